@@ -37,7 +37,6 @@ import { checkTenants } from "./plan/lint/tenants";
 import { load } from "./plan/load";
 import { tenantsOf } from "./plan/tenants";
 import { RECOVERS } from "./recover/preview";
-import { versionOf } from "./render/scripts";
 import { DerivedSecrets } from "./secrets/derive";
 import { readReleases } from "./tiers/app/readReleases";
 import { changedReleases, withReleases } from "./tiers/app/release";
@@ -107,7 +106,7 @@ export = async () => {
     ...otherSecrets(secrets, derived, deployed),
     ...changedReleases(read.releases, deployed.releases),
     ...former(plan, secrets, deployed, change),
-    ...upgrade(versionOf(nodeFiles.scripts), deployed),
+    ...upgrade(nodeFiles, plan, deployed),
   ];
   if (summary.length > 0) void pulumi.log.info(`what this changes, by datacenter:\n${summary.join("\n")}`);
 

@@ -38,7 +38,7 @@ const ANEW: Record<Role, string> = {
   "app-server": "its requests are answered before, and it runs the release that its group runs",
 };
 
-/** Before these a load balancer hands over, as balancer_apply in node/roles/load-balancer.sh does. */
+/** Before these a load balancer hands over, as balancer_apply in node/balancer/role-load-balancer.sh does. */
 const HANDOVER =
   /^\/etc\/(haproxy|keepalived|systemd\/system\/keepalived\.service\.d|sysctl\.d)\/|^\/etc\/ha-cluster\/(addresses|packages)$/;
 

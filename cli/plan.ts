@@ -25,7 +25,6 @@ import { describe } from "../plan/describe";
 import { checkTenants, NOTHING_HELD } from "../plan/lint/tenants";
 import { type Loaded, load } from "../plan/load";
 import { tenantsOf } from "../plan/tenants";
-import { versionOf } from "../render/scripts";
 import { readReleases } from "../tiers/app/readReleases";
 import { changedReleases, withReleases } from "../tiers/app/release";
 import { verb } from "./verb";
@@ -97,12 +96,12 @@ async function main(): Promise<number> {
     const change = changeOf(plan, deployed, intent);
     const against = refusals(plan, intent, secrets, deployed, change);
     if (against.length > 0) return refused(against, file);
-    const { scripts, samples } = readNodeFiles();
+    const nodeFiles = readNodeFiles();
     const lines = [
-      ...words(change, deployed, bundlesOf(plan, samples)),
+      ...words(change, deployed, bundlesOf(plan, nodeFiles.samples)),
       ...otherCertificates(plan, deployed),
       ...changedReleases(read.releases, deployed.releases),
-      ...upgrade(versionOf(scripts), deployed),
+      ...upgrade(nodeFiles, plan, deployed),
     ];
     console.log(
       [

@@ -5,6 +5,10 @@ import { forgets } from "../change/logins";
 import { type Begun, mapTexts } from "../change/rollout";
 import type { NodeFiles } from "../node/files";
 import type { Plan } from "../plan/plan";
+import { byRole } from "../plan/servers";
+import { SCRIPTS } from "../plan/vrrp";
+import { abridged, besideScripts } from "../render/bundle";
+import { shown } from "../render/scripts";
 import { DerivedSecrets } from "../secrets/derive";
 import { known, type Releases } from "../tiers/app/release";
 import { AppServer } from "./appServer";
@@ -51,10 +55,14 @@ export class Cluster extends pulumi.ComponentResource {
 
   constructor(name: string, args: ClusterArgs, opts?: pulumi.ComponentResourceOptions) {
     const { plan, nodeFiles, releases = {} } = args;
-    const scripts = new NodeScripts(nodeFiles.scripts);
-    // A preview shows what changes in them.
-    const shown = Object.keys(releases).length > 0 ? { releases: known(releases) } : {};
-    super("ha-cluster:index:Cluster", name, { ...scripts.inputs, ...shown }, opts);
+    // The state has the scripts here and nowhere else: so a preview shows each line that changes once, and `npm run verify` knows what
+    // belongs on a machine. Of what was copied to one it has a hash.
+    const inputs = {
+      ...shown(nodeFiles, SCRIPTS),
+      ...(Object.keys(releases).length > 0 && { releases: known(releases) }),
+    };
+    super("ha-cluster:index:Cluster", name, inputs, opts);
+    const scripts = byRole((role) => new NodeScripts(nodeFiles, role));
     const parent = { parent: this };
     const secrets = DerivedSecrets.of(args.secrets, plan);
     const machines = this.machines(name, args, secrets);
@@ -100,8 +108,9 @@ export class Cluster extends pulumi.ComponentResource {
     const turned = pulumi.all(forgets(change) ? forgotten.map(({ urn }) => urn) : []);
     this.clientKey = turned.apply(() => machines.clientKey);
     this.knownHosts = turned.apply(() => machines.knownHosts);
+    const texts = besideScripts(inputs.texts);
     // Of outputs the engine takes note at once, and no preview shows them.
-    const rollout = mapTexts(args.begun, (text) => scripts.abridged(text));
+    const rollout = mapTexts(args.begun, (text) => abridged(text, texts));
     this.registerOutputs({ rollout, publicKey: args.publicKey ?? secrets.clientKey(1).publicKey });
   }
 

@@ -40,7 +40,7 @@ export class LoadBalancer extends pulumi.ComponentResource {
       {
         role: node.role,
         machine,
-        scripts: context.scripts,
+        scripts: context.scripts[node.role],
         files: loadBalancerFiles(plan, node),
         change: context.change,
         signature: context.signatures[node.id],

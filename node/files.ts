@@ -1,13 +1,13 @@
 import { readFileSync, readdirSync } from "node:fs";
-import { basename, dirname, join, relative } from "node:path";
+import { basename, dirname, join, relative, sep } from "node:path";
+import type { Role } from "../plan/servers";
 import { commonTexts } from "../render/common";
-import type { Scripts } from "../render/scripts";
+import type { AllScripts } from "../render/scripts";
 import { samplePaths, type Samples } from "../tiers/app/samples";
 import { ENGINES } from "../tiers/database/engines";
 
-export interface NodeFiles {
-  /** All that machines have installed, by name; beside scripts texts that files are made of, see {@link commonTexts}. */
-  scripts: Scripts;
+/** Its scripts are all that machines have installed; beside them are texts that files are made of, see {@link commonTexts}. */
+export interface NodeFiles extends AllScripts {
   /** What lets a user in; see node/login. */
   login: string;
   /** What lets nobody in by a key any more; likewise. */
@@ -22,7 +22,15 @@ export interface NodeFiles {
 const ROOT = join(__dirname, "..");
 
 /** Come over SSH when they are wanted, and are never installed. */
-const VISITORS = ["inspect", "login", "visitors"];
+const VISITORS = ["inspect", "login", "preflight", "visitors"];
+
+/** Folders whose scripts one role alone has. */
+const OWNERS: Record<string, Role> = {
+  "node/balancer": "load-balancer",
+  "node/keepalived": "load-balancer",
+  "tiers/app": "app-server",
+  "tiers/database": "database",
+};
 
 /** The text of a file that machines run; see {@link allToRun}. */
 export function readToRun(path: string): string {
@@ -57,7 +65,7 @@ export function readNodeFiles(): NodeFiles {
   const paths = samplePaths();
   const texts = allToRun(paths.map((path) => join(ROOT, "tiers/app", path)));
   const samples = Object.fromEntries(paths.map((path, index) => [path, texts[index]!]));
-  return { scripts: { ...readScripts(), ...commonTexts(samples) }, login, forget, hostKey, passwords, samples };
+  return { ...withScripts(commonTexts(samples)), login, forget, hostKey, passwords, samples };
 }
 
 /** Path of a script that comes to databases when it is wanted. */
@@ -65,17 +73,18 @@ export function visitor(engine: string, name: string): string {
   return join(ROOT, "tiers", "database", engine, "visitors", name);
 }
 
-function readScripts(): Scripts {
+function withScripts(texts: AllScripts): AllScripts {
   const paths = ["node", "tiers"]
     .flatMap((folder) =>
       readdirSync(join(ROOT, folder), { recursive: true, encoding: "utf8" }).map((path) => join(ROOT, folder, path)),
     )
     .filter((path) => path.endsWith(".sh") && !VISITORS.includes(basename(dirname(path))));
-  const scripts: Scripts = {};
+  const [scripts, owners] = [{ ...texts.scripts }, { ...texts.owners }];
   for (const [index, text] of allToRun(paths).entries()) {
     const name = basename(paths[index]!);
     if (name in scripts) throw new Error(`two scripts of machines are called ${name}`);
     scripts[name] = text;
+    owners[name] = OWNERS[relative(ROOT, paths[index]!).split(sep, 2).join("/")];
   }
-  return scripts;
+  return { scripts, owners };
 }

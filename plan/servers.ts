@@ -2,7 +2,12 @@ import type { ExistingBalancer, ExistingHost } from "../config/hosts";
 import type { Release } from "../config/spec";
 import type { Capacity } from "../tiers/app/capacity";
 
-export type Role = "load-balancer" | "database" | "app-server";
+export const ROLES = ["load-balancer", "database", "app-server"] as const;
+export type Role = (typeof ROLES)[number];
+
+export function byRole<T>(of: (role: Role) => T): Record<Role, T> {
+  return Object.fromEntries(ROLES.map((role) => [role, of(role)])) as Record<Role, T>;
+}
 
 /** One machine of the cluster. `id` is its identity in Pulumi's state; `hostname` is only what people read. */
 export interface Server {

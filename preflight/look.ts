@@ -8,7 +8,7 @@ import type { Look } from "./judge";
 import { type Packet, packets } from "./packets";
 
 const NODE = join(__dirname, "..", "node");
-const FACTS = ["adopt/timeouts.sh", "preflight/facts.sh"].map((path) => join(NODE, path));
+const FACTS = ["balancer/timeouts.sh", "preflight/facts.sh"].map((path) => join(NODE, path));
 const VRRP_PROBE = join(NODE, "preflight", "vrrp-probe.sh");
 const ASK = join(NODE, "push", "ask.sh");
 

@@ -45,10 +45,15 @@ export function unabridged(text: string, texts: Readonly<Record<string, string>>
 
 /** What {@link abridged} takes, of a bundle that the scripts themselves are: all of them by name that are no script. */
 export function besideScripts(scripts: string): Record<string, string> {
+  return Object.fromEntries(Object.entries(textsByName(scripts)).filter(([name]) => !name.endsWith(".sh")));
+}
+
+/** Of a bundle whose files are all in one directory. */
+export function textsByName(text: string): Record<string, string> {
   return Object.fromEntries(
-    sections(scripts).flatMap(([header, body]) => {
+    sections(text).flatMap(([header, body]) => {
       const [, name] = /^==> \S*\/(\S+) /.exec(header) ?? [];
-      return name === undefined || name.endsWith(".sh") ? [] : [[name, body]];
+      return name === undefined ? [] : [[name, body]];
     }),
   );
 }

@@ -1,10 +1,11 @@
 import { createHash } from "node:crypto";
 import { basename } from "node:path";
+import { type Role, ROLES } from "../plan/servers";
 import { SCRIPTS } from "../plan/vrrp";
 import { type ConfigFile, file } from "./bundle";
 import { RECOVER_SERVICE } from "./recover";
 import { DRAIN_SERVICE, RELAY_SERVICE } from "./relay";
-import type { Scripts } from "./scripts";
+import type { AllScripts } from "./scripts";
 import { updatesFiles } from "./updates";
 import { renderReleaseService } from "../tiers/app/files";
 import { sampleFiles, type Samples } from "../tiers/app/samples";
@@ -15,23 +16,29 @@ import { ENGINES } from "../tiers/database/engines";
  * Texts that are the same in every cluster, by names that follow from them: they come with the scripts, and the state has them once and not
  * twice for each machine; see {@link abridged}. Whoever has one by name is pushed to when it changes.
  */
-export function commonTexts(samples: Samples): Scripts {
-  const files: ConfigFile[] = [
-    ...updatesFiles(),
-    file("ha-cluster-recover.service", RECOVER_SERVICE),
-    file("ha-cluster-relay.service", RELAY_SERVICE),
-    file("ha-cluster-drain.service", DRAIN_SERVICE),
-    ...Object.values(ENGINES).flatMap(({ common }) => common),
-    file("app-release@.service", renderReleaseService(`${SCRIPTS}/give-release.sh`)),
-    ...Object.entries(RUNTIMES).flatMap(([name, { capacity, files }]) => [
-      ...files(capacity),
-      ...sampleFiles(name, samples),
-    ]),
-  ];
-  return Object.fromEntries(
-    files.map(({ path, text }) => [
-      `${basename(path)}-${createHash("sha256").update(text).digest("hex").slice(0, 12)}`,
-      text,
-    ]),
-  );
+export function commonTexts(samples: Samples): AllScripts {
+  const own: Record<Role, ConfigFile[]> = {
+    "load-balancer": [
+      file("ha-cluster-recover.service", RECOVER_SERVICE),
+      file("ha-cluster-relay.service", RELAY_SERVICE),
+      file("ha-cluster-drain.service", DRAIN_SERVICE),
+    ],
+    database: Object.values(ENGINES).flatMap(({ common }) => common),
+    "app-server": [
+      file("app-release@.service", renderReleaseService(`${SCRIPTS}/give-release.sh`)),
+      ...Object.entries(RUNTIMES).flatMap(([name, { capacity, files }]) => [
+        ...files(capacity),
+        ...sampleFiles(name, samples),
+      ]),
+    ],
+  };
+  const all = [...updatesFiles(), ...Object.values(own).flat()];
+  return {
+    scripts: Object.fromEntries(all.map((each) => [nameOf(each), each.text])),
+    owners: Object.fromEntries(ROLES.flatMap((role) => own[role].map((each) => [nameOf(each), role]))),
+  };
+}
+
+function nameOf({ path, text }: ConfigFile): string {
+  return `${basename(path)}-${createHash("sha256").update(text).digest("hex").slice(0, 12)}`;
 }

@@ -119,7 +119,7 @@ export function loadBalancerFiles(plan: Plan, node: PlannedLoadBalancer): Config
   return node.host ? existingFiles(plan, node, files) : files;
 }
 
-/** What sets up the network at the next boot; see node/roles/boot-network.sh. */
+/** What sets up the network at the next boot; see node/system/boot-network.sh. */
 function bootFiles({ nameservers }: Plan, stanzas: readonly Stanza[]): ConfigFile[] {
   return [
     file("/etc/network/interfaces", renderInterfaces(stanzas, nameservers)),

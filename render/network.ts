@@ -2,7 +2,7 @@ import { parseNetwork } from "../config/ip";
 import type { Plan, PlannedLoadBalancer } from "../plan/plan";
 import type { Server } from "../plan/servers";
 
-/** One address of a machine as interfaces(5) and node/roles/network.sh want it. */
+/** One address of a machine as interfaces(5) and node/system/network.sh want it. */
 export interface Stanza {
   device: string;
   address: string;
@@ -79,7 +79,7 @@ function stanza({ device, address, prefixLength: length, gateway }: Stanza, dns:
 ${gateway === undefined ? "" : `    gateway ${gateway}\n`}${dns}`;
 }
 
-/** The same for node/roles/network.sh, which brings a running machine there without taking an interface down. */
+/** The same for node/system/network.sh, which brings a running machine there without taking an interface down. */
 export function renderAddresses(stanzas: readonly Stanza[]): string {
   return stanzas.map((each) => `${each.device} ${each.address}/${each.prefixLength} ${each.gateway ?? "-"}\n`).join("");
 }

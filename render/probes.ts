@@ -2,7 +2,7 @@ import type { Haproxy } from "../plan/haproxy";
 import type { PlannedAppServer } from "../plan/plan";
 
 /**
- * /etc/ha-cluster/probes: what node/roles/probe.sh asks after a push, "ADDRESS PORT http|https|tcp [CERTIFICATE]". It asks from the loopback
+ * /etc/ha-cluster/probes: what node/balancer/probe.sh asks after a push, "ADDRESS PORT http|https|tcp [CERTIFICATE]". It asks from the loopback
  * address, to which haproxy shows no metrics outside.
  */
 export function renderProbes({ frontends, metrics: { address, port } }: Haproxy): string {
@@ -14,7 +14,7 @@ export function renderProbes({ frontends, metrics: { address, port } }: Haproxy)
   return [...lines, `${address} ${port} http`].map((line) => `${line}\n`).join("");
 }
 
-/** /etc/ha-cluster/health: what load balancers ask an application server for, "http PATH HOST STATUS" or "tcp"; see node/app-server.sh. */
+/** /etc/ha-cluster/health: what load balancers ask an application server for, "http PATH HOST STATUS" or "tcp"; see node/role-app-server.sh. */
 export function renderHealth({ backends }: Haproxy, { internal }: PlannedAppServer): string {
   const lines = backends
     .filter(({ servers }) => servers.some(({ address }) => address === internal))

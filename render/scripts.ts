@@ -1,28 +1,51 @@
 import { createHash } from "node:crypto";
-import { bundle } from "./bundle";
+import type { Role } from "../plan/servers";
+import { bundle, textsByName } from "./bundle";
 
 /** The scripts of node/ by their names. */
 export type Scripts = Record<string, string>;
+
+/** The role that alone has a script, by the script's name; all machines have those that are not here. */
+export type Owners = Partial<Record<string, Role>>;
+
+/** The scripts of all roles. */
+export interface AllScripts {
+  scripts: Scripts;
+  owners: Owners;
+}
+
+/** What a machine of that role has, and no more: a change of another role's scripts does not touch it. */
+export function scriptsOf({ scripts, owners }: AllScripts, role: Role): Scripts {
+  return Object.fromEntries(Object.entries(scripts).filter(([name]) => (owners[name] ?? role) === role));
+}
 
 const MARK = "HA-CLUSTER-END-OF-SCRIPT";
 
 /** What an operator reads in a preview, once for all machines; `npm run verify` takes the texts from there. */
 export interface Shown {
-  /** A line for each script with what its text comes to, so that it is clear whose lines have changed. */
+  /** A line for each script with what its text comes to, so that it is clear whose lines have changed, and with its owner. */
   names: string;
   /** All texts, as {@link bundle} has them. */
   texts: string;
 }
 
-export function shown(scripts: Scripts, directory: string): Shown {
+export function shown({ scripts, owners }: AllScripts, directory: string): Shown {
   return {
     names: namesOf(scripts)
-      .map((name) => `${sum(withNewline(scripts[name]!)).slice(0, 12)} ${name}\n`)
+      .map(
+        (name) => `${sum(withNewline(scripts[name]!)).slice(0, 12)} ${[name, owners[name] ?? []].flat().join(" ")}\n`,
+      )
       .join(""),
     texts: bundle(
       namesOf(scripts).map((name) => ({ path: `${directory}/${name}`, mode: "0755", text: scripts[name]! })),
     ),
   };
+}
+
+/** The reverse. Earlier releases name no owners, as all their machines have everything. */
+export function readShown({ names, texts }: Shown): AllScripts {
+  const owned = [...names.matchAll(/^\S+ (\S+) (\S+)$/gm)].map(([, name, role]) => [name!, role as Role] as const);
+  return { scripts: textsByName(texts), owners: Object.fromEntries(owned) };
 }
 
 /** Of all texts and names, by which machines, state and operators call them; node/push/upgrade.sh finds the same. */
@@ -32,7 +55,7 @@ export function versionOf(scripts: Scripts): string {
 }
 
 /**
- * All scripts of node/ as one shell script that stages them beside `directory` and has them take their place there; its arguments are those
+ * A machine's scripts as one shell script that stages them beside `directory` and has them take their place there; its arguments are those
  * of node/push/upgrade.sh. It needs nothing but sh on the machine. The braces make it all or nothing: a shell takes the end of a text that
  * was cut on its way for the end of a here-document, and would stage half a script.
  *

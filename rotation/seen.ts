@@ -12,7 +12,7 @@ export interface Place {
   check: string;
 }
 
-/** An operator's wish, as load balancers keep it; see node/roles/rotation.sh. */
+/** An operator's wish, as load balancers keep it; see node/balancer/rotation.sh. */
 export interface Drained {
   server: string;
   /** ISO 8601, to the second. */

@@ -3,7 +3,7 @@ import { until } from "../operate/poll";
 import { type Drained, isUp, type Rotation, rotationOf } from "./seen";
 import { answered, command, drainedBy, noteOf, openAt, type Seen, why } from "./words";
 
-/** All load balancers, and how each is asked: with the words of node/roles/rotation.sh. */
+/** All load balancers, and how each is asked: with the words of node/balancer/rotation.sh. */
 export interface Hands {
   balancers: readonly string[];
   ask: (balancer: string, words: string) => Promise<Result>;

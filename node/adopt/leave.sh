@@ -13,7 +13,7 @@ HERE=$(cd "$(dirname "$0")" && pwd)
 
 finish() {
     code=$?
-    end_handover
+    role_does ended
     rm -rf "$INCOMING"
     exit $code
 }
@@ -22,9 +22,9 @@ mkdir -p "$STATE"
 exec 9>"$STATE/lock"
 flock -w 120 9 || fail "a push has been running on this host for two minutes: wait for it, then destroy again"
 mkdir -p "$INCOMING"
-trap finish EXIT
 if adopted; then
     ROLE=$(role_in "$ORIGINAL/facts")
+    trap finish EXIT
     role_does lets_go
     restore_originals
     role_does returns

@@ -9,6 +9,7 @@
 set -eu
 umask 022
 . "$(dirname "$0")/vips.sh"
+RUN=/run/ha-cluster
 kind=$1 name=$2 state=$3
 group=$RUN/group-$name
 last=$RUN/notify-$name # when the notify was started that was kept last

@@ -2,8 +2,6 @@
 # Where the VIPs are. Sourced by push.sh and drain.sh.
 set -eu
 
-# shellcheck disable=SC2034 # for those who source this
-RUN=/run/ha-cluster       # marks that must not outlive a boot
 VIPS=/etc/ha-cluster/vips # lines "INTERFACE ADDRESS/LENGTH"
 
 # Any of them.

@@ -47,7 +47,7 @@ fact nonlocal-bind "$(cat /proc/sys/net/ipv4/ip_nonlocal_bind)"
 fact ipv6-disabled "$(cat /proc/sys/net/ipv6/conf/all/disable_ipv6 2>/dev/null || echo 1)"
 [ ! -e /var/lib/ha-cluster/original/complete ] || fact adopted yes
 for place in /srv/app /etc/systemd/system/app.service; do [ ! -e $place ] || fact taken $place; done
-# By the function of node/adopt/timeouts.sh, which comes before this text.
+# By the function of node/balancer/timeouts.sh, which comes before this text.
 if [ -r /etc/haproxy/haproxy.cfg ]; then longest_timeouts </etc/haproxy/haproxy.cfg | sed 's/^/timeout /'; fi
 # Whether it may restart them on all hosts in the same hour.
 if [ "$(dpkg-query -W -f='${Status}' unattended-upgrades 2>/dev/null)" = 'install ok installed' ]; then

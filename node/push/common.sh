@@ -4,6 +4,8 @@ set -eu
 
 STATE=/var/lib/ha-cluster # root's alone: it holds copies of secret files
 INCOMING=$STATE/incoming  # the push under way: bundle, files, view, reason
+# shellcheck disable=SC2034 # for those who source this
+RUN=/run/ha-cluster # marks that must not outlive a boot
 
 # say TEXT…: a line for the operator. Nobody may be left to read it: a change of addresses can cut
 # the very SSH session that asked for it, and the push must come to its end all the same.

@@ -107,7 +107,7 @@ finish() {
     if [ -n "$AWAY" ]; then
         return_to_service || code=1
     fi
-    if [ -z "$UNFIT" ]; then end_handover; else keep_handover; fi
+    role_does ended
     allow_starts
     rm -rf "$INCOMING" "$REASON"
     echo $code >"$ENDED"

@@ -79,6 +79,15 @@ compare() {
 # Secrets come first to a fresh machine and have nobody to serve yet.
 nothing_serves_yet() { [ "$BUNDLE" = secrets ] && [ ! -s "$STATE/owned/files" ]; }
 
+# show_differences: what the first push changes in the files found here. Passwords stay out of it.
+show_differences() {
+    if ! adopted || [ -e "$TAKEN_OVER" ] || [ "$BUNDLE" != files ]; then return 0; fi
+    while read -r kind path; do
+        [ "$kind" = changed ] || continue
+        difference "$path" <"$INCOMING/files$path" || :
+    done <"$INCOMING/changes" | redact
+}
+
 judge_all() {
     validate "$INCOMING/list" "$INCOMING/files"
     role_does take

@@ -15,7 +15,7 @@ set -eu
 #   stays        serves again, after a farewell that did not come to its end
 # and may have
 #   goes_on      prints what goes on by itself when a push is stopped from outside, so that nothing is to be taken back
-#   ended        a push has come to its end, whatever became of it
+#   ended        a push, an update or a giving back has come to its end, whatever became of it; UNFIT says so where it does not serve
 # and, where somebody else may have built the machine,
 #   suits FACTS  refuses one that it can't be on, by what the stack says of it; see render/existing.ts
 #   found        notes what the machine does before us
@@ -37,21 +37,11 @@ is_role() { command -v "$(role_function apply)" >/dev/null; }
 . "$HERE/boot-network.sh"
 . "$HERE/network.sh"
 . "$HERE/logins.sh"
-. "$HERE/haproxy.sh"
-. "$HERE/haproxy-state.sh"
-. "$HERE/probe.sh"
-. "$HERE/vips.sh"
-. "$HERE/keepalived.sh"
-. "$HERE/load-balancer.sh"
-. "$HERE/database.sh"
-. "$HERE/take-release.sh"
-. "$HERE/follow-release.sh"
-. "$HERE/workers.sh"
-. "$HERE/app-server.sh"
-. "$HERE/runtimes.sh"
 . "$HERE/running.sh"
 . "$HERE/originals.sh"
-. "$HERE/found-balancer.sh"
-. "$HERE/found-app-server.sh"
-. "$HERE/theirs.sh"
 . "$HERE/leaving.sh"
+# A machine has that of its own role alone.
+for each in "$HERE"/role-*.sh; do
+    # shellcheck source=/dev/null
+    . "$each"
+done

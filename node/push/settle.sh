@@ -138,9 +138,8 @@ finish_push() {
         # shellcheck disable=SC2181
         [ $? -eq 0 ] || UNFIT=yes
     fi
-    if [ -z "$UNFIT" ]; then end_handover; else keep_handover; fi
-    allow_starts
     role_does ended
+    allow_starts
     rm -rf "$INCOMING" "$REASON" "$REASON.refused"
     exit $code
 }

@@ -76,28 +76,6 @@ refuse_with() {
     exit 1
 }
 
-# keepalived -t says 0 and complains when an include is missing, and other than 0 for mere warnings:
-# only silence is consent. haproxy -dW makes its warnings errors.
-validate_haproxy() {
-    in_view /etc/haproxy/haproxy.cfg || return 0
-    # haproxy warns of each server that is down or drained there, also with -c.
-    echo 1 >"$VIEW/servers"
-    sed -i "s|^\( *server-state-file\) .*|\1 $VIEW/servers|" "$VIEW/etc/haproxy/haproxy.cfg"
-    strictly=
-    ! understands HAPROXY_STRICT || strictly=-dW
-    # shellcheck disable=SC2086 # one word or none
-    judge haproxy haproxy -c $strictly -f "$VIEW/etc/haproxy/haproxy.cfg"
-}
-
-validate_keepalived() {
-    in_view /etc/keepalived/keepalived.conf || return 0
-    if understands KEEPALIVED_TEST; then
-        judge_strictly keepalived keepalived -t -f "$VIEW/etc/keepalived/keepalived.conf"
-    else
-        judge keepalived read_keepalived "$VIEW/etc/keepalived/keepalived.conf"
-    fi
-}
-
 # "nft -c" also looks at the live ruleset: what it accepts here, it accepts a second later.
 # The relay's rules name a device, which a first push has yet to make.
 validate_nftables() {

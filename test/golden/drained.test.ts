@@ -8,7 +8,7 @@ import { until } from "../../operate/poll";
 import { type Reader, READERS, readerRoots } from "./releases/roots";
 import { Tree } from "./releases/tree";
 
-const ROLES = join(ROOT, "node", "roles");
+const BALANCER = join(ROOT, "node", "balancer");
 
 /** Whoever is drained has failed one check when it is looked at, and goes down with the third. */
 const HAPROXY = `global
@@ -54,7 +54,8 @@ describe("haproxy starts with the servers drained that an operator has drained, 
       };
       const set = Object.entries(places).map(([name, value]) => `${name}=${value}`);
       const sh = (call: string): string =>
-        spawnSync("sh", ["-ec", [...set, `. ${ROLES}/haproxy-state.sh`, call].join("\n")], { encoding: "utf8" }).stdout;
+        spawnSync("sh", ["-ec", [...set, `. ${BALANCER}/haproxy-state.sh`, call].join("\n")], { encoding: "utf8" })
+          .stdout;
       sh("forget_servers");
       const daemon = tree.start("haproxy -db -f /etc/haproxy/haproxy.cfg");
       try {

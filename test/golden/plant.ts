@@ -8,7 +8,8 @@ import { Tree } from "./releases/tree";
 /** A copy of a release's root with rendered files and what they refer to. */
 export function plant(files: readonly ConfigFile[], lower: string): Tree {
   const tree = new Tree(lower);
-  for (const [name, text] of Object.entries(readScripts())) tree.write(`/opt/ha-cluster/${name}`, text, 0o755);
+  for (const [name, text] of Object.entries(readScripts("load-balancer")))
+    tree.write(`/opt/ha-cluster/${name}`, text, 0o755);
   tree.write("/etc/keepalived/password.conf", renderVrrpPassword("password"), 0o600);
   const certificates = files.flatMap(({ text }) => text.match(/\/etc\/haproxy\/certs\/\w+\.pem/g) ?? []);
   for (const path of new Set(certificates)) tree.write(path, selfSigned(basename(path, ".pem")), 0o600);

@@ -28,7 +28,7 @@ frontend web
     tcp-request content accept if { req.len gt 1000 }
 `;
 
-describe("a reload is seen by the functions of node/roles, in each release's daemon", () => {
+describe("a reload is seen by the functions of node/balancer, in each release's daemon", () => {
   let roots: Record<Reader, string>;
   before(async () => {
     roots = await readerRoots();
@@ -167,13 +167,13 @@ function haproxyAsk(tree: Tree, call: string): Answer {
     HERE: tree.locate("/here"),
   };
   const set = Object.entries(places).map(([name, value]) => `${name}=${value}`);
-  return shell([sourced("push/common.sh"), sourced("roles/haproxy.sh"), ...set, call]);
+  return shell([sourced("push/common.sh"), sourced("balancer/haproxy.sh"), ...set, call]);
 }
 
 /** Whether node/ takes these words of the journal for the end of a reload: 0 or 1. */
 function keepalivedAsk(words: string): number {
   const { status } = shell(
-    ["RUN=/run/ha-cluster", sourced("roles/keepalived.sh"), "journal_after() { cat; }", "keepalived_reloaded any"],
+    ["RUN=/run/ha-cluster", sourced("balancer/keepalived.sh"), "journal_after() { cat; }", "keepalived_reloaded any"],
     words,
   );
   return status!;

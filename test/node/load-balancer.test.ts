@@ -104,7 +104,7 @@ test("the same push again changes nothing", async () => {
 });
 
 test("new scripts take their place under a keepalived that notices nothing, and those that fail here are refused", async () => {
-  const scripts = readScripts();
+  const scripts = readScripts("load-balancer");
   const bring = (what: Scripts): Promise<Result> =>
     lb1.run(`sh -s load-balancer ${versionOf(what)}`, selfExtracting(what, "/opt/ha-cluster", "/var/lib/ha-cluster"));
   const before = await footprint(lb1);

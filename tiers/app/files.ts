@@ -6,7 +6,7 @@ import { confined } from "../../render/confinement";
 import { MIGRATE_FILE, RELEASE_FILE } from "./release";
 import { runtimeOf } from "./runtimes";
 
-/** systemd unit of the application. Its description tells the machine's scripts the runtime; see node/app-server.sh. */
+/** systemd unit of the application. Its description tells the machine's scripts the runtime; see node/role-app-server.sh. */
 export function renderAppUnit(app: PlannedAppServer): string {
   const { unit = "", type, start } = runtimeOf(app).service;
   return `[Unit]

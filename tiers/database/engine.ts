@@ -4,7 +4,7 @@ import type { DatabaseCluster, DatabaseNode } from "./cluster";
 
 /**
  * What databases are. A folder beside this file has all that is known of one: this, the scripts that machines have of it (`node/`, with
- * `engine-NAME.sh`, whose functions database.sh calls by its name), and those that come over SSH when they are wanted (`visitors/`).
+ * `engine-NAME.sh`, whose functions role-database.sh calls by its name), and those that come over SSH when they are wanted (`visitors/`).
  */
 export interface Engine {
   /** What messages call it. */

@@ -1,3 +1,4 @@
+import type { Role } from "../../plan/servers";
 import { deployedEngine } from "../../tiers/database/engines";
 import type { Finding } from "../finding";
 import type { DeployedMachine } from "../gather/deployed";
@@ -119,14 +120,14 @@ export function checkVersions(looks: readonly Look[]): Finding[] {
 }
 
 /** An upgrade that was cut, or refused, leaves the machines after that one with the version before. */
-export function checkScripts(looks: readonly Look[], newest: string | undefined): Finding[] {
-  return looks.flatMap(({ machine: { name, scripts } }): Finding[] =>
-    newest === undefined || scripts === newest
+export function checkScripts(looks: readonly Look[], newest: Record<Role, string> | undefined): Finding[] {
+  return looks.flatMap(({ machine: { name, role, scripts } }): Finding[] =>
+    newest === undefined || scripts === newest[role]
       ? []
       : [
           {
             ...{ check: "versions", where: name, what: "scripts", severity: "warning" },
-            expected: `${newest}, the newest that was deployed`,
+            expected: `${newest[role]}, the newest that was deployed`,
             found: scripts ?? "those of an earlier release",
             mend: "pulumi up",
           },

@@ -3,8 +3,10 @@ import { versionIn } from "../../change/commands";
 import type { Begun } from "../../change/rollout";
 import type { Outputs } from "../../operate/fleet";
 import type { Stack } from "../../operate/stack";
-import type { Role } from "../../plan/servers";
+import { byRole, type Role } from "../../plan/servers";
+import { SCRIPTS } from "../../plan/vrrp";
 import { besideScripts } from "../../render/bundle";
+import { readShown, scriptsOf, shown, versionOf } from "../../render/scripts";
 import type { Part } from "../finding";
 import { filesOfBundle, filesOfOldScripts, type PushedFile } from "./pushed";
 import { type Connection, type Reach, reach } from "./reach";
@@ -46,8 +48,8 @@ export interface DeployedMachine {
 /** What the last deployments made, as Pulumi's state has it. */
 export interface Deployed {
   machines: DeployedMachine[];
-  /** Version of the scripts that the last run brought, whoever got them; absent where an earlier release did that. */
-  scripts?: string;
+  /** Versions of the scripts that the last run brought, whoever got them; absent where an earlier release did that. */
+  scripts?: Record<Role, string>;
   /** Of the last plan. Absent where the first `up` did not come so far. */
   urls?: string[];
   /** The last `pulumi up`, and whether it came to its end; absent where a release did it that noted nobody. */
@@ -93,15 +95,14 @@ export function deployed(resources: readonly Resource[]): Deployed {
   for (const id of planned.keys()) if (!pieces.has(id)) pieces.set(id, { ports: [], commands: new Map() });
 
   const [cluster] = of("ha-cluster:index:Cluster");
-  const [version, texts] = [text(cluster?.inputs?.version), text(cluster?.inputs?.texts)];
-  const scripts = version !== undefined && texts !== undefined ? { version, texts } : undefined;
+  const scripts = newestScripts(cluster);
   const machines: DeployedMachine[] = [];
   const connections = new Map<string, Connection>();
   for (const [id, piece] of pieces) {
     const plan = planned.get(id);
     const role = piece.role ?? (plan?.role as Role | undefined);
     if (role === undefined) continue;
-    const machine = machineFrom(id, plan?.name, role, used, piece, scripts);
+    const machine = machineFrom(id, plan?.name, role, used, piece, scripts?.[role]);
     machines.push(machine);
     const connection = connectionOf(piece);
     if (connection) connections.set(machine.name, connection);
@@ -112,7 +113,7 @@ export function deployed(resources: readonly Resource[]): Deployed {
   const ended = begun?.number === protection?.outputs?.rollout;
   return {
     machines: machines.sort((a, b) => (a.name < b.name ? -1 : 1)),
-    ...(scripts && { scripts: scripts.version }),
+    ...(scripts && { scripts: byRole((role) => scripts[role].version) }),
     ...(outputs.urls === undefined ? {} : { urls: outputs.urls }),
     ...(begun?.by && { last: { number: begun.number, by: begun.by, ended } }),
     reach: reach(connections),
@@ -123,6 +124,22 @@ export function deployed(resources: readonly Resource[]): Deployed {
       rules: new Set(of("openstack:networking/secGroupRule:SecGroupRule").flatMap(({ id }) => id ?? [])),
     },
   };
+}
+
+/** What the last run brought to one role; `texts` is a bundle. */
+interface Newest {
+  version: string;
+  texts: string;
+}
+
+function newestScripts(cluster: Resource | undefined): Record<Role, Newest> | undefined {
+  const [names, texts] = [text(cluster?.inputs?.names), text(cluster?.inputs?.texts)];
+  if (names === undefined || texts === undefined) return undefined;
+  const all = readShown({ names, texts });
+  return byRole((role) => {
+    const scripts = scriptsOf(all, role);
+    return { version: versionOf(scripts), texts: shown({ ...all, scripts }, SCRIPTS).texts };
+  });
 }
 
 function piecesOf(live: readonly Resource[]): Map<string, Pieces> {
@@ -147,7 +164,7 @@ function machineFrom(
   role: Role,
   ours: boolean,
   pieces: Pieces,
-  newest: { version: string; texts: string } | undefined,
+  newest: Newest | undefined,
 ): DeployedMachine {
   const { instance, copy } = pieces;
   const part = (which: Part): Resource | undefined => {

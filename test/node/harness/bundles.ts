@@ -1,15 +1,14 @@
-import { readFileSync, readdirSync } from "node:fs";
-import { basename, join } from "node:path";
+import { readFileSync } from "node:fs";
+import { join } from "node:path";
 import { readNodeFiles } from "../../../node/files";
+import type { Role } from "../../../plan/servers";
+import { type Scripts, scriptsOf } from "../../../render/scripts";
 
-const SCRIPTS = join(__dirname, "../../../node");
 const FIXTURES = join(__dirname, "../fixtures");
 
-/** All scripts of node/, also those that are never installed, and what comes with them, by the names they have in /opt/ha-cluster. */
-export function readScripts(): Record<string, string> {
-  const paths = readdirSync(SCRIPTS, { recursive: true, encoding: "utf8" }).filter((path) => path.endsWith(".sh"));
-  const scripts = paths.map((path) => [basename(path), readFileSync(join(SCRIPTS, path), "utf8")]);
-  return { ...readNodeFiles().scripts, ...(Object.fromEntries(scripts) as Record<string, string>) };
+/** What a machine of that role has in /opt/ha-cluster, by name. */
+export function readScripts(role: Role): Scripts {
+  return scriptsOf(readNodeFiles(), role);
 }
 
 /** A fixture is a bundle with names like @ADDRESS@ in it; every name must have a value, and every value be used. */

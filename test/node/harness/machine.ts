@@ -5,6 +5,7 @@ import { readScripts } from "./bundles";
 import { makeCgroup, removeCgroup } from "./cgroup";
 import { findImage } from "./image";
 import { until } from "../../../operate/poll";
+import type { Role } from "../../../plan/servers";
 import { type Result, may, must, run } from "./shell";
 
 /** What the tests start by pushes alone; a machine starts with them off unless it says otherwise. */
@@ -26,6 +27,11 @@ export class Machine {
     return join(this.directory, "root");
   }
 
+  /** Whose scripts it has; its name says it. */
+  private get role(): Role {
+    return this.name.startsWith("lb") ? "load-balancer" : this.name.startsWith("db") ? "database" : "app-server";
+  }
+
   /** `enabled`: daemons that already run, as after an installation that nobody held back. */
   async boot(enabled: string[]): Promise<void> {
     const [upper, work] = [join(this.directory, "upper"), join(this.directory, "work")];
@@ -35,7 +41,8 @@ export class Machine {
     must("chroot", this.root, "systemctl", "-q", "disable", ...DAEMONS);
     if (enabled.length > 0) must("chroot", this.root, "systemctl", "-q", "enable", ...enabled);
     this.write("/etc/cloud/cloud-init.disabled", "");
-    for (const [name, text] of Object.entries(readScripts())) this.write(`/opt/ha-cluster/${name}`, text, 0o755);
+    for (const [name, text] of Object.entries(readScripts(this.role)))
+      this.write(`/opt/ha-cluster/${name}`, text, 0o755);
     this.start();
     await this.reached("multi-user.target");
   }

@@ -2,6 +2,14 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { deployed, type Resource } from "../../../change/deployed";
 import { upgrade } from "../../../change/versions";
+import { readNodeFiles } from "../../../node/files";
+import { plan, serversOf } from "../../../plan/plan";
+import { scriptsOf, versionOf } from "../../../render/scripts";
+import { dualStack, specOf } from "../../support/specs";
+
+const ALL = readNodeFiles();
+const PLAN = plan(specOf(dualStack()));
+const NEWEST = versionOf(scriptsOf(ALL, "load-balancer"));
 
 const command = (id: string, inputs: Record<string, unknown>): Resource => ({
   urn: `urn:pulumi:dev::ha-cluster::x$command:remote:Command::${id}-scripts`,
@@ -13,19 +21,36 @@ const installs = (id: string, version: string, more = ""): Resource =>
 
 test("an upgrade says how many servers get which version in the place of which", () => {
   const standing = deployed([
-    installs("lb-dc1", "aaaaaaaaaaaa"),
+    installs("lb-dc1", NEWEST),
     installs("lb-dc2", "bbbbbbbbbbbb", " # after: rollout 7 was cut"),
     command("lb-dc3", { create: "sudo -n sh # as debian", stdin: "install_script farewell.sh" }),
   ]);
-  const [line, ...more] = upgrade("aaaaaaaaaaaa", standing);
+  const [line, ...more] = upgrade(ALL, PLAN, standing);
   assert.deepEqual(more, []);
   assert.match(
     line!,
-    /^scripts: 2 of 3 servers get version a{12} in the place of b{12}, those of an earlier release, /,
+    new RegExp(
+      `^load-balancer scripts: 2 of 3 servers get version ${NEWEST} in the place of b{12}, those of an earlier release, `,
+    ),
   );
 });
 
 test("nothing is said of a first build, nor where all have it", () => {
-  assert.deepEqual(upgrade("aaaaaaaaaaaa", deployed([])), []);
-  assert.deepEqual(upgrade("aaaaaaaaaaaa", deployed([installs("lb-dc1", "aaaaaaaaaaaa")])), []);
+  assert.deepEqual(upgrade(ALL, PLAN, deployed([])), []);
+  assert.deepEqual(upgrade(ALL, PLAN, deployed([installs("lb-dc1", NEWEST)])), []);
+});
+
+test("a script that changes concerns the roles that run it, and no other", () => {
+  const standing = deployed(serversOf(PLAN).map(({ id, role }) => installs(id, versionOf(scriptsOf(ALL, role)))));
+  const concerned = (name: string): string[] =>
+    upgrade({ ...ALL, scripts: { ...ALL.scripts, [name]: "another" } }, PLAN, standing).map(
+      (line) => line.split(" ")[0]!,
+    );
+  assert.deepEqual(["notify.sh", "haproxy.sh", "galera.sh", "runtime-php.sh", "push.sh"].map(concerned), [
+    ["load-balancer"],
+    ["load-balancer"],
+    ["database"],
+    ["app-server"],
+    ["load-balancer", "database", "app-server"],
+  ]);
 });

@@ -57,7 +57,7 @@ function noted(number: number, ended: number): Resource[] {
   return Object.entries({ Cluster: begun, Protection: ended }).map(([name, rollout]) => ({
     urn: `urn:pulumi:dev::ha-cluster::x::${name}`,
     type: `ha-cluster:index:${name}`,
-    inputs: { ...shown(readNodeFiles().scripts, SCRIPTS) },
+    inputs: { ...shown(readNodeFiles(), SCRIPTS) },
     outputs: { rollout },
   }));
 }

@@ -11,7 +11,7 @@ after(() => folder.remove());
 
 test("after a first push that failed a reboot finds networkd, and after others what they have", () => {
   const unmasked = (ours: boolean): boolean => {
-    const script = `STATE=${folder.path}; . ${join(ROOT, "node", "roles", "boot-network.sh")}
+    const script = `STATE=${folder.path}; . ${join(ROOT, "node", "system", "boot-network.sh")}
       owned() { ${ours}; }
       systemctl() { echo "$*"; }
       boot_as_before`;

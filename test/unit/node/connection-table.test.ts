@@ -11,7 +11,7 @@ after(() => folder.remove());
 
 test("the kernel has room for more connections on a machine with more memory, and for no fewer than before", () => {
   writeFileSync(join(folder.path, "meminfo"), "MemTotal:        2030360 kB\nMemFree:          999999 kB\n");
-  const script = readFileSync(join(ROOT, "node", "roles", "connection-table.sh"), "utf8");
+  const script = readFileSync(join(ROOT, "node", "system", "connection-table.sh"), "utf8");
   const here = script
     .replace("/proc/meminfo", `${folder.path}/meminfo`)
     .replace(/\/proc\/sys\S+/, `${folder.path}/max`);

@@ -14,7 +14,7 @@ const [GONE, STAYS] = ["198.51.100.31:8080", "198.51.100.32:8080"];
 
 /** Where a machine has files of haproxy, and what stands for its commands. */
 const SCRIPT = `. ${join(ROOT, "node/push/common.sh")}
-. ${join(ROOT, "node/roles/haproxy.sh")}
+. ${join(ROOT, "node/balancer/haproxy.sh")}
 HERE=$PWD INCOMING=$PWD HAPROXY_CONFIG=config KEPT_SECONDS=0 DRAIN_SECONDS=1
 forgotten_finish`;
 

@@ -31,7 +31,7 @@ backend web
 `;
 
 function sh(script: string): string {
-  const start = `STATE=${folder.path} HAPROXY_CONFIG=${join(folder.path, "config")} WAY_BACK=; . ${join(NODE, "roles", "haproxy-state.sh")}`;
+  const start = `STATE=${folder.path} HAPROXY_CONFIG=${join(folder.path, "config")} WAY_BACK=; . ${join(NODE, "balancer", "haproxy-state.sh")}`;
   const { stdout, stderr, status } = spawnSync("sh", ["-ec", `${start}; ${script}`], { encoding: "utf8" });
   assert.equal(status, 0, stderr);
   return stdout;

@@ -65,7 +65,7 @@ vrrp_instance VI_1 {
     priority 100 # high
 }
 `;
-    const lowered = spawnSync("sh", ["-ec", `. ${join(NODE, "adopt", "theirs.sh")}; lower_priorities`], {
+    const lowered = spawnSync("sh", ["-ec", `. ${join(NODE, "balancer", "theirs.sh")}; lower_priorities`], {
       encoding: "utf8",
       input: found,
     });

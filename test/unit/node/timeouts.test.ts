@@ -5,7 +5,7 @@ import { test } from "node:test";
 import { ROOT } from "../../../operate/lab/places";
 
 function longest(...lines: string[]): string {
-  const script = `. ${join(ROOT, "node", "adopt", "timeouts.sh")}; longest_timeouts`;
+  const script = `. ${join(ROOT, "node", "balancer", "timeouts.sh")}; longest_timeouts`;
   return spawnSync("sh", ["-c", script], { input: lines.join("\n"), encoding: "utf8" }).stdout;
 }
 

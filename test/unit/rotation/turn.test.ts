@@ -12,7 +12,7 @@ const WISH: Drained = { server: "app-1", since: "2026-12-22T03:00:00Z", who: "an
 /** Looks once. */
 const ONCE = { seconds: 0, force: false };
 
-/** haproxies that do as node/roles/rotation.sh tells them. */
+/** haproxies that do as node/balancer/rotation.sh tells them. */
 class Fake {
   readonly said: string[] = [];
   readonly notes = new Map(BALANCERS.map((name) => [name, new Map<string, string>()]));

@@ -51,7 +51,7 @@ database_greets() {
 
 # release_follow: MOVED is yes when another one is linked now.
 release_follow() {
-    # shellcheck disable=SC2034 # for app-server.sh
+    # shellcheck disable=SC2034 # for role-app-server.sh
     MOVED=
     if [ -s "$FORMER" ]; then
         lead_to "$(cat "$FORMER")"

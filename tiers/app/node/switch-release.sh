@@ -8,6 +8,7 @@ trap '' HUP PIPE
 
 HERE=$(cd "$(dirname "$0")" && pwd)
 . "$HERE/common.sh"
+# shellcheck source=role-app-server.sh # which it takes in
 . "$HERE/roles.sh"
 
 # run_it BACK: what does not answer is shown to nobody, unless it is all that there is.

@@ -1,5 +1,5 @@
 #!/bin/sh
-# MariaDB with Galera: what database.sh asks of an engine. Sourced by it.
+# MariaDB with Galera: what role-database.sh asks of an engine. Sourced by it.
 set -eu
 
 . "$HERE/galera-history.sh"

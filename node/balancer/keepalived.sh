@@ -45,7 +45,7 @@ end_handover() {
 
 # Until a push succeeds, this machine is only to have the VIPs when nobody else can.
 keep_handover() {
-    [ "$ROLE" = load-balancer ] && [ -d "$RUN" ] || return 0
+    [ -d "$RUN" ] || return 0
     [ -e "$MAINTENANCE" ] || echo "$PUSH_MARK" >"$MAINTENANCE"
     complain "It keeps the maintenance mark $MAINTENANCE, and so has VIPs only while no other load balancer is well."
 }

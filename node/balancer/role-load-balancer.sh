@@ -1,8 +1,16 @@
 #!/bin/sh
 # What a load balancer does with changed files, in this order: others take its VIPs, then network, packages, haproxy,
 # keepalived.
-# Sourced by push.sh.
+# Sourced by roles.sh.
 set -eu
+
+. "$HERE/haproxy.sh"
+. "$HERE/haproxy-state.sh"
+. "$HERE/probe.sh"
+. "$HERE/vips.sh"
+. "$HERE/keepalived.sh"
+. "$HERE/found-balancer.sh"
+. "$HERE/theirs.sh"
 
 RECOVER_UNIT=/etc/systemd/system/ha-cluster-recover.service
 
@@ -30,6 +38,28 @@ load_balancer_daemons() { printf '%s\n' keepalived haproxy; }
 load_balancer_validate() {
     validate_haproxy
     validate_keepalived
+}
+
+# keepalived -t says 0 and complains when an include is missing, and other than 0 for mere warnings:
+# only silence is consent. haproxy -dW makes its warnings errors.
+validate_haproxy() {
+    in_view /etc/haproxy/haproxy.cfg || return 0
+    # haproxy warns of each server that is down or drained there, also with -c.
+    echo 1 >"$VIEW/servers"
+    sed -i "s|^\( *server-state-file\) .*|\1 $VIEW/servers|" "$VIEW/etc/haproxy/haproxy.cfg"
+    strictly=
+    ! understands HAPROXY_STRICT || strictly=-dW
+    # shellcheck disable=SC2086 # one word or none
+    judge haproxy haproxy -c $strictly -f "$VIEW/etc/haproxy/haproxy.cfg"
+}
+
+validate_keepalived() {
+    in_view /etc/keepalived/keepalived.conf || return 0
+    if understands KEEPALIVED_TEST; then
+        judge_strictly keepalived keepalived -t -f "$VIEW/etc/keepalived/keepalived.conf"
+    else
+        judge keepalived read_keepalived "$VIEW/etc/keepalived/keepalived.conf"
+    fi
 }
 
 load_balancer_take() { fetch_packages "$INCOMING/files$VERSIONS"; }
@@ -136,4 +166,8 @@ load_balancer_leaves() {
 load_balancer_stays() {
     [ ! -e "$STOPPED" ] || systemctl start keepalived || :
     end_handover
+}
+
+load_balancer_ended() {
+    if [ -z "$UNFIT" ]; then end_handover; else keep_handover; fi
 }

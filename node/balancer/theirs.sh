@@ -63,15 +63,6 @@ give_back() {
     restore_units
 }
 
-# show_differences: what the first push changes in the files found here. Passwords stay out of it.
-show_differences() {
-    if ! adopted || [ -e "$TAKEN_OVER" ] || [ "$BUNDLE" != files ]; then return 0; fi
-    while read -r kind path; do
-        [ "$kind" = changed ] || continue
-        difference "$path" <"$INCOMING/files$path" || :
-    done <"$INCOMING/changes" | redact
-}
-
 # haproxy_reload_plainly: before 2.0 there is no master to ask. The newest worker answers on the statistics socket.
 haproxy_reload_plainly() {
     before=$(haproxy_worker)

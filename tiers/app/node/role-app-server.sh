@@ -1,6 +1,15 @@
 #!/bin/sh
-# What an application server does with changed files: network, release, service. Sourced by push.sh.
+# What an application server does with changed files: network, release, service. Sourced by roles.sh.
 set -eu
+
+. "$HERE/take-release.sh"
+. "$HERE/follow-release.sh"
+. "$HERE/workers.sh"
+. "$HERE/found-app-server.sh"
+for each in "$HERE"/runtime-*.sh; do
+    # shellcheck source=/dev/null
+    . "$each"
+done
 
 APP_UNIT=/etc/systemd/system/app.service
 RELEASE_SOCKET=/etc/systemd/system/app-release.socket
