@@ -1,4 +1,5 @@
-import type { Flow } from "../plan/firewall";
+import { type Flow, SSH_PORT } from "../plan/firewall";
+import { DRAIN_PORT, RELAY_PORT } from "../plan/relay";
 
 /** Input rules of one interface; without `device`, of all. */
 export interface InputRules {
@@ -31,13 +32,13 @@ export function renderNftables(
 table inet ha_cluster
 delete table inet ha_cluster
 table inet ha_cluster {
-${TIMEOUTS}${gateway ? ADVERTS : ""}    chain input {
+${TIMEOUTS}${gateway ? untracked(gateway) : ""}    chain input {
         type filter hook input priority filter; policy drop;
         # First, as conntrack takes some of these for answers. Routers and addresses are in files alone.
         icmpv6 type { nd-router-advert, nd-redirect } drop
         icmp type redirect drop
 ${gateway ? FROM_OFF_THE_LINK : ""}        ct state established,related accept
-        iifname "lo" accept
+${gateway ? SSH_GOES_ON : ""}        iifname "lo" accept
 ${SOON_FORGOTTEN}        icmpv6 type { nd-neighbor-solicit, nd-neighbor-advert } accept
 ${inputs.flatMap(({ device, flows }) => flows.map((flow) => `        ${inputRule(flow, device)}\n`)).join("")}${gateway ? FROM_STRANGERS : ""}    }
 ${OUTPUT}${redirects ? redirectChains(redirects) : ""}${gateway ? gatewayChains(gateway) : ""}}
@@ -57,15 +58,31 @@ const SOON_FORGOTTEN = `        ct state new meta nfproto ipv4 meta l4proto tcp 
         ct state new meta nfproto ipv6 meta l4proto tcp ct timeout set "tcp6"
 `;
 
-/** They find no room in a table that is full, and need none. */
-const ADVERTS = `    chain adverts_in {
+/**
+ * What has to go on when the table is full, and so takes no room in it: adverts, SSH to this machine and by way of it, and a drain.
+ * Nothing that the gateway passes on, which is masqueraded by that table.
+ */
+function untracked({ external, masquerade: internal }: Gateway): string {
+  const drain = `ip daddr ${internal} udp dport { ${RELAY_PORT}, ${DRAIN_PORT} } notrack`;
+  return `    chain untracked_in {
         type filter hook prerouting priority raw; policy accept;
         meta l4proto vrrp notrack
+        iifname "${external}" tcp dport ${SSH_PORT} notrack
+        ip daddr ${internal} tcp sport ${SSH_PORT} notrack
+        ${drain}
     }
-    chain adverts_out {
+    chain untracked_out {
         type filter hook output priority raw; policy accept;
         meta l4proto vrrp notrack
+        oifname "${external}" tcp sport ${SSH_PORT} notrack
+        ip daddr ${internal} tcp dport ${SSH_PORT} notrack
+        ${drain}
     }
+`;
+}
+
+const SSH_GOES_ON = `        # SSH that is under way, also that of a push which changes who may come. Who may begin one stands below.
+        ct state untracked tcp flags & (syn | ack) != syn accept
 `;
 
 /** Adverts. `npm run verify` asks for the counters. */

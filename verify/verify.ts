@@ -13,7 +13,15 @@ import { certificateOf, checkAnswers } from "./checks/outside";
 import { checkPorts, cutOff, isForgotten, saidOfPorts } from "./checks/ports";
 import { checkDrained } from "./checks/drained";
 import { checkBackends, checkDatabases } from "./checks/services";
-import { checkClock, checkDisk, checkScripts, checkUnits, checkUpdates, checkVersions } from "./checks/system";
+import {
+  checkClock,
+  checkConnections,
+  checkDisk,
+  checkScripts,
+  checkUnits,
+  checkUpdates,
+  checkVersions,
+} from "./checks/system";
 import { checkVrrp, isMaster, type Look } from "./checks/vrrp";
 import { copiesOf, doubt } from "./data";
 import { CHECKS, type Check, type Finding, LOST_DATABASES, STATE } from "./finding";
@@ -158,6 +166,7 @@ export function judge(deployed: Deployed, seen: Seen, now: Date): Finding[] {
       ...checkDaemons(machine, facts),
       ...checkFirewall(machine, facts),
       ...checkNetwork(machine, facts),
+      ...checkConnections(machine, facts),
       ...checkClock(machine, facts),
       ...checkDisk(machine, facts),
       ...checkUnits(machine, facts),

@@ -63,7 +63,7 @@ sections() {
     echo @inodes
     df -Pi / /var/lib 2>/dev/null | awk 'NR > 1 && $2 > 0 { print $6, $2, $4 }' | sort -u
     echo @sysctls
-    for name in $SYSCTLS net.ipv4.ip_nonlocal_bind net.ipv6.ip_nonlocal_bind; do
+    for name in $SYSCTLS net.ipv4.ip_nonlocal_bind net.ipv6.ip_nonlocal_bind net.netfilter.nf_conntrack_count net.netfilter.nf_conntrack_max; do
         # shellcheck disable=SC2046 # a pattern is for the shell
         values=$(sort -u /proc/sys/$(echo "$name" | tr . /) 2>/dev/null | paste -s -d ' ')
         [ -z "$values" ] || echo "$name $values"

@@ -11,6 +11,13 @@ NETWORKS=/etc/ha-cluster/networks
 GATEWAY_ANSWERED=/run/ha-cluster/gateway-answered
 if [ ! -e $NETWORKS ] || ! command -v ping >/dev/null; then exit 0; fi
 
+# Nor where the kernel's table of connections is all but full, and has no room for pings: the VIPs would leave without a drain, and take
+# along whatever has filled it.
+TABLE=/proc/sys/net/netfilter/nf_conntrack
+fail_unless_full() {
+    [ -e ${TABLE}_max ] && [ $(($(cat ${TABLE}_count) * 100 / 95)) -gt "$(cat ${TABLE}_max)" ] || exit 1
+}
+
 answers=$(
     while read -r network source gateway peers; do
         for address in $gateway $peers; do
@@ -27,7 +34,7 @@ answers=$(
 )
 case $answers in *gateway*) [ -e $GATEWAY_ANSWERED ] || { mkdir -p /run/ha-cluster && : >$GATEWAY_ANSWERED; } ;; esac
 case $answers in
-*peer*) while read -r network _; do case $answers in *"$network "*) ;; *) exit 1 ;; esac done <$NETWORKS ;;
+*peer*) while read -r network _; do case $answers in *"$network "*) ;; *) fail_unless_full ;; esac done <$NETWORKS ;;
 *gateway*) ;;
-*) [ ! -e $GATEWAY_ANSWERED ] ;;
+*) [ ! -e $GATEWAY_ANSWERED ] || fail_unless_full ;;
 esac
