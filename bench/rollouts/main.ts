@@ -7,7 +7,7 @@ import { LAB_PASSPHRASE, ROOT, stackState } from "../../operate/lab/places";
 import { rollOut } from "../../harness/rollout";
 import { StackFile } from "../../harness/stackFile";
 import { Stack } from "../../operate/stack";
-import { encrypted, newKeyPair } from "./certificate";
+import { encrypted, newKeyPair } from "../../harness/certificate";
 import { type Change, type Material, type Step, steps, unchanged } from "./steps";
 import { events, row, TABLE_HEAD } from "./table";
 import { offerVersions } from "./versions";

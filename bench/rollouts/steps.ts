@@ -1,6 +1,6 @@
 import type { Family } from "../../harness/cluster";
 import type { StackFile } from "../../harness/stackFile";
-import type { StackCertificate } from "./certificate";
+import type { StackCertificate } from "../../harness/certificate";
 import { NEXT, type Versions } from "./versions";
 
 /** What steps put into the stack file. */

@@ -62,15 +62,29 @@ export async function cutShort(stack: Stack, command: Command, cut: Cut): Promis
   return code === 0 ? undefined : printed;
 }
 
-/** @returns the processes that have to be gone afterwards: the host of the program's language waits for minutes, and holds nothing */
+/** Pulumi's hosts of the program's language, of all runs that were cut. They hold nothing, and ask for their engine every five minutes. */
+const hosts: number[] = [];
+
+export async function hostsEnd(): Promise<void> {
+  await until(
+    "the language's hosts to end",
+    () => alive(hosts),
+    (left) => left.length === 0,
+    { seconds: 360, every: 1000 },
+  );
+}
+
+/** @returns the processes that have to be gone at once */
 async function strike(state: string, stack: string, { once, signal, whom }: Cut): Promise<number[]> {
   const engine = engineOf(state, stack);
   if (engine === undefined) throw new Error("no engine holds the lock");
-  const [openstack, command, verbs] = await Promise.all([
+  const [openstack, command, language, verbs] = await Promise.all([
     childrenOf([engine], "pulumi-resource-openstack"),
     childrenOf([engine], "pulumi-resource-command"),
+    childrenOf([engine], "pulumi-language-nodejs"),
     childrenOf([process.pid], "replace.ts"),
   ]);
+  hosts.push(...language);
   const hit = { engine: [engine], openstack, command, verb: verbs }[whom];
   if (hit.length === 0) throw new Error(`there is no ${whom}`);
   if (once) await until("the moment to cut it", once, Boolean, { every: 100 });

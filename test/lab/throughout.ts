@@ -17,7 +17,7 @@ import { Witnesses } from "../witnesses/witnesses";
 import { CLIENT, cluster, lab } from "./support";
 
 /** New connections a second and family, half of them HTTPS; less where a machine doesn't carry it, which the result then says. */
-const RATE = Number(process.env.HA_CLUSTER_RATE ?? 200);
+export const RATE = Number(process.env.HA_CLUSTER_RATE ?? 200);
 
 /** A row of {@link throughout}'s table. */
 export interface Row {
@@ -27,6 +27,8 @@ export interface Row {
   of?: Cluster;
   /** The application server that holds the database session; one that stays. */
   session?: string;
+  /** A certificate that clients trust beside the one that all tests have. */
+  trusted?: string;
   /** How many servers of each kind stop for good or for a while: what is open there for longer than a minute is cut (docs/rollouts.md). */
   stops?: { loadBalancers?: number; databases?: number; appServers?: number; session?: number };
 }
@@ -41,11 +43,12 @@ export async function throughout(t: TestContext, row: Row, change: () => Promise
   const token = "written-before";
   const says = (family: Family): string => `release=${RELEASE} row=${token} client=${CLIENT[family]} `;
   const caFile = join(folder.path, "ca.pem");
-  writeFileSync(caFile, CERTIFICATE);
+  const ca = `${CERTIFICATE}\n${row.trusted ?? ""}`;
+  writeFileSync(caFile, ca);
   const { status } = await fromClient(lab, of.url("ipv4", `/rows/${token}`), { method: "PUT" });
   assert.equal(status, 201);
   const path = `/content/${token}`;
-  const witnesses = holders(new Witnesses(), of, path, says, clientCommand);
+  const witnesses = holders(new Witnesses(), of, path, says, clientCommand, ca);
   databaseSession(witnesses, (script) => [LAB, ["ssh", "--project", of.facts.project, session, script]]);
   try {
     await witnesses.begun();

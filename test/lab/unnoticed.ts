@@ -17,11 +17,12 @@ const PER_SECOND = 10;
  *
  * @param options.path `/` has each of them write a row and read it back; the application's cheapest unless given
  * @param options.of the cluster as it is before; as all tests have it unless given
+ * @param options.perSecond new connections to each of the four
  */
 export async function unnoticed(
   t: TestContext,
   change: () => Promise<string>,
-  { path, of = cluster }: { path?: string; of?: Cluster } = {},
+  { path, of = cluster, perSecond = PER_SECOND }: { path?: string; of?: Cluster; perSecond?: number } = {},
 ): Promise<Rollout> {
   const folder = temporaryFolder();
   try {
@@ -29,7 +30,7 @@ export async function unnoticed(
     writeFileSync(caFile, CERTIFICATE);
     const options = {
       families: ["ipv4", "ipv6"] as const,
-      perSecond: PER_SECOND,
+      perSecond,
       caFile,
       ...(path !== undefined && { path }),
     };

@@ -3,7 +3,16 @@ import { after, before, describe, test } from "node:test";
 import type { StackFile } from "../../harness/stackFile";
 import { stackState } from "../../operate/lab/places";
 import type { Stack } from "../../operate/stack";
-import { type Command, type Cut, cutShort, everythingIsKnown, isBegun, isWriting, recovered } from "../lab/cut";
+import {
+  type Command,
+  type Cut,
+  cutShort,
+  everythingIsKnown,
+  hostsEnd,
+  isBegun,
+  isWriting,
+  recovered,
+} from "../lab/cut";
 import { engineOf } from "../lab/engine";
 import { Guest, guestFile } from "../lab/guest";
 import { resources } from "../lab/standing";
@@ -36,8 +45,9 @@ const PHASES: { what: string; file: StackFile; command: Command; points: Point[]
       { at: /SecGroupRule \S+ creating/ },
       { at: /Port \S+ creating/ },
       { at: /Instance lb-dc1 creating/, once: (stack) => isBegun(stack, `${NAME}-lb-dc1`) },
-      { at: /Command \S+-scripts creating/ },
-      { at: /Command \S+-config creating/ },
+      { at: /Command \S+-scripts creating/, lines: 1 },
+      { at: /Command lb-\S+-config creating.* files differ/, lines: 1 },
+      { at: /Command lb-\S+-config creating.* haproxy: (started|reloaded)/, lines: 1 },
       { at: /Command \S+ created/, once: isWriting },
     ],
   },
@@ -67,7 +77,9 @@ const PHASES: { what: string; file: StackFile; command: Command; points: Point[]
   },
 ];
 
-const ROUNDS = 2;
+/** How often each point has to be hit. A signal may come too late: then there is another round, for those points alone. */
+const TIMES = 2;
+const MOST_ROUNDS = 4;
 
 /** The plugin is the one that is at work then: another may not have begun. */
 const hits = fc.oneof(
@@ -94,20 +106,22 @@ describe("runs that are cut anywhere", () => {
     folder.remove();
   });
 
-  const cuts = ROUNDS * PHASES.flatMap(({ points }) => points).length;
+  const due = new Map(PHASES.flatMap(({ points }) => points).map((point) => [point, TIMES]));
 
-  test(`${cuts} of them, seed ${SEED}: one command, and the next run goes on; nothing is left behind`, async (t) => {
-    const drawn = fc.sample(fc.tuple(hits, fc.nat(5)), { numRuns: cuts, seed: SEED });
-    for (let round = 0; round < ROUNDS; round++)
+  test(`${TIMES * due.size} of them, seed ${SEED}: one command, and the next run goes on; nothing is left behind`, async (t) => {
+    const drawn = fc.sample(fc.tuple(hits, fc.nat(5)), { numRuns: MOST_ROUNDS * due.size, seed: SEED });
+    const missed = (): Point[] => [...due].flatMap(([point, times]) => (times > 0 ? point : []));
+    for (let round = 0; round < MOST_ROUNDS && missed().length > 0; round++)
       for (const { what, file, command, points } of PHASES) {
         const stack = await guest.open(file, folder.path);
-        for (const point of points) {
+        for (const point of missed().filter((each) => points.includes(each))) {
           const { at, once, lines = 3 } = point;
           const [hit, number] = drawn.shift()!;
-          const nth = 1 + (number % lines);
+          const nth = round < TIMES ? 1 + (number % lines) : 1;
           const whom = whomOf(hit.whom, point, command);
           const cut: Cut = { at, signal: hit.signal, whom, ...(once ? { once: () => once(stack) } : { nth }) };
           const end = (await cutShort(stack, command, cut)) === undefined ? ", and it came to its end" : "";
+          if (end === "") due.set(point, due.get(point)! - 1);
           t.diagnostic(`${what}, ${String(at)} ${once ? "" : nth}: ${hit.signal} to ${whom}${end}`);
           const said = await recovered(stack);
           t.diagnostic(said.trim().split("\n").join("; "));
@@ -120,5 +134,7 @@ describe("runs that are cut anywhere", () => {
       }
     const stack = await guest.open(SMALL, folder.path);
     assert.deepEqual([...(await resources(stack)).keys()], []);
+    assert.deepEqual(missed(), [], "never cut there");
+    await hostsEnd();
   });
 });

@@ -1,7 +1,6 @@
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import type { Cluster, Family } from "../../harness/cluster";
-import { CERTIFICATE } from "../support/specs";
 import type { Order } from "./client";
 import type { Witnesses } from "./witnesses";
 
@@ -15,6 +14,7 @@ export function holders(
   path: string,
   says: (family: Family) => string,
   via: Via,
+  ca: string,
 ): Witnesses {
   const order = (kind: Order["kind"], family: Family, secure: boolean, to: string): Order => {
     const url = cluster.url(family, to);
@@ -22,7 +22,7 @@ export function holders(
       kind,
       witness: `${kind} ${family}${secure ? " TLS" : ""}`,
       contains: says(family),
-      ...(secure ? { url: url.replace("http:", "https:"), ca: CERTIFICATE, servername: "www.example.com" } : { url }),
+      ...(secure ? { url: url.replace("http:", "https:"), ca, servername: "www.example.com" } : { url }),
     };
   };
   const orders = [
