@@ -102,6 +102,19 @@ Object.keys(RUNTIMES).forEach((runtime, index) => {
       assert.match(await ask(`/rows/${runtime}`), / 200$/);
     });
 
+    test("its sample keeps the newest 100,000 rows, whoever writes more", async () => {
+      const sql = (statement: string): Promise<string> => database.output(`mariadb -N app -e "${statement}"`);
+      await sql(
+        "INSERT INTO ha_cluster_rows (token, server, datacenter, written) SELECT seq, '', '', NOW() - INTERVAL 1 DAY - INTERVAL seq SECOND FROM seq_1_to_100500",
+      );
+      const writes = async (): Promise<string> => {
+        assert.equal((await ask("/rows/more[1-25]", "-X POST")).match(/\s201/g)?.length, 25);
+        return sql("SELECT COUNT(*), SUM(token = '1'), SUM(token = '100500') FROM ha_cluster_rows");
+      };
+      await until("the oldest to go", writes, (found) => found === "100000\t1\t0", { seconds: 120 });
+      await sql("TRUNCATE ha_cluster_rows");
+    });
+
     test("it has the customer's variables as they are written", async () => {
       const pid = await app.output("systemctl show -p MainPID --value app");
       const variables = (await app.output(`tr '\\0' '\\n' </proc/${pid}/environ`)).split("\n");

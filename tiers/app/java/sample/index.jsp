@@ -52,6 +52,7 @@ static void createTable(Connection database) throws SQLException {
 }
 
 static void write(Connection database, String token) throws SQLException {
+    forgetOldRows(database);
     try (PreparedStatement statement = database.prepareStatement(
             "INSERT INTO ha_cluster_rows (token, server, datacenter) VALUES (?, ?, ?)"
             + " ON DUPLICATE KEY UPDATE server = VALUES(server), datacenter = VALUES(datacenter)")) {
@@ -73,11 +74,15 @@ static String[] read(Connection database, String token) throws SQLException {
     }
 }
 
-/** Keeps the table small: rows of GET / older than a day go, now and then. */
-static void forgetOldVisits(Connection database) throws SQLException {
+/** Anybody may write, and shall not fill the disks: now and then rows go that are not among the newest 100,000. */
+static void forgetOldRows(Connection database) throws SQLException {
     if (Math.random() >= 0.01) return;
-    try (Statement statement = database.createStatement()) {
-        statement.execute("DELETE FROM ha_cluster_rows WHERE token LIKE 'visit-%' AND written < NOW() - INTERVAL 1 DAY LIMIT 1000");
+    try (Statement find = database.createStatement();
+            PreparedStatement forget = database.prepareStatement("DELETE FROM ha_cluster_rows WHERE written <= ? LIMIT 1000")) {
+        ResultSet old = find.executeQuery("SELECT CAST(written AS CHAR) FROM ha_cluster_rows ORDER BY written DESC LIMIT 1 OFFSET 100000");
+        if (!old.next()) return;
+        forget.setString(1, old.getString(1));
+        forget.execute();
     }
 }
 
@@ -105,7 +110,7 @@ try {
         out.print("{" + server + "}");
     } else if (path.equals("/")) {
         String token = "visit-" + UUID.randomUUID();
-        String[] row = withDatabase(database -> { write(database, token); forgetOldVisits(database); return read(database, token); });
+        String[] row = withDatabase(database -> { write(database, token); return read(database, token); });
         out.print("{" + server + ",\"client\":{\"realIp\":" + text(request.getRemoteAddr()) + ",\"forwardedFor\":"
             + text(request.getHeader("X-Forwarded-For")) + ",\"forwardedProto\":" + text(request.getHeader("X-Forwarded-Proto"))
             + "},\"database\":{\"server\":" + text(row[4]) + ",\"written\":" + text(token) + ",\"read\":" + text(row[0]) + "}}");

@@ -65,6 +65,7 @@ function create_table(mysqli $database): void
 
 function write_row(mysqli $database, string $token): void
 {
+    forget_old_rows($database);
     $database->execute_query(
         'INSERT INTO ha_cluster_rows (token, server, datacenter) VALUES (?, ?, ?)
             ON DUPLICATE KEY UPDATE server = VALUES(server), datacenter = VALUES(datacenter)',
@@ -88,11 +89,15 @@ function read_row(mysqli $database, string $token): ?array
     ];
 }
 
-/** Keeps the table small: rows of GET / older than a day go, now and then. */
-function forget_old_visits(mysqli $database): void
+/** Anybody may write, and shall not fill the disks: now and then rows go that are not among the newest 100,000. */
+function forget_old_rows(mysqli $database): void
 {
-    if (random_int(1, 100) === 1) {
-        $database->query("DELETE FROM ha_cluster_rows WHERE token LIKE 'visit-%' AND written < NOW() - INTERVAL 1 DAY LIMIT 1000");
+    if (random_int(1, 100) > 1) {
+        return;
+    }
+    $old = $database->query('SELECT written FROM ha_cluster_rows ORDER BY written DESC LIMIT 1 OFFSET 100000')->fetch_row();
+    if ($old) {
+        $database->execute_query('DELETE FROM ha_cluster_rows WHERE written <= ? LIMIT 1000', $old);
     }
 }
 
@@ -117,7 +122,6 @@ try {
         $token = 'visit-' . bin2hex(random_bytes(16));
         $row = with_database(function (mysqli $database) use ($token): ?array {
             write_row($database, $token);
-            forget_old_visits($database);
             return read_row($database, $token);
         });
         answer(200, $server + [

@@ -106,6 +106,7 @@ def attempt(work):
 
 
 def write(cursor, token):
+    forget_old_rows(cursor)
     cursor.execute(
         "INSERT INTO ha_cluster_rows (token, server, datacenter) VALUES (%s, %s, %s)"
         " ON DUPLICATE KEY UPDATE server = VALUES(server), datacenter = VALUES(datacenter)",
@@ -129,12 +130,12 @@ def read(cursor, token):
     }
 
 
-def forget_old_visits(cursor):
-    """Keeps the table small: rows of GET / older than a day go, now and then."""
-    if random.random() < 0.01:
-        cursor.execute(
-            "DELETE FROM ha_cluster_rows WHERE token LIKE 'visit-%' AND written < NOW() - INTERVAL 1 DAY LIMIT 1000"
-        )
+def forget_old_rows(cursor):
+    """Anybody may write, and shall not fill the disks: now and then rows go that are not among the newest 100,000."""
+    if random.random() >= 0.01:
+        return
+    if cursor.execute("SELECT written FROM ha_cluster_rows ORDER BY written DESC LIMIT 1 OFFSET 100000"):
+        cursor.execute("DELETE FROM ha_cluster_rows WHERE written <= %s LIMIT 1000", cursor.fetchone())
 
 
 @application.get("/")
@@ -143,7 +144,6 @@ def visit():
 
     def work(cursor):
         write(cursor, token)
-        forget_old_visits(cursor)
         return read(cursor, token)
 
     row = with_database(work)

@@ -65,6 +65,7 @@ class Rows
   end
 
   def write(token)
+    forget_old_rows
     @database.prepare(
       "INSERT INTO ha_cluster_rows (token, server, datacenter) VALUES (?, ?, ?)" \
       " ON DUPLICATE KEY UPDATE server = VALUES(server), datacenter = VALUES(datacenter)"
@@ -81,10 +82,11 @@ class Rows
     }
   end
 
-  # Keeps the table small: rows of GET / older than a day go, now and then.
-  def forget_old_visits
+  # Anybody may write, and shall not fill the disks: now and then rows go that are not among the newest 100,000.
+  def forget_old_rows
     return unless rand < 0.01
-    @database.query("DELETE FROM ha_cluster_rows WHERE token LIKE 'visit-%' AND written < NOW() - INTERVAL 1 DAY LIMIT 1000")
+    old = @database.query("SELECT CAST(written AS CHAR) FROM ha_cluster_rows ORDER BY written DESC LIMIT 1 OFFSET 100000").first
+    @database.prepare("DELETE FROM ha_cluster_rows WHERE written <= ? LIMIT 1000").execute(*old.values) if old
   end
 end
 
@@ -108,7 +110,6 @@ class SampleController < ActionController::API
     token = "visit-#{SecureRandom.uuid}"
     row = Rows.open do |rows|
       rows.write(token)
-      rows.forget_old_visits
       rows.read(token)
     end
     client = %w[X-Real-IP X-Forwarded-For X-Forwarded-Proto].map { |name| request.headers[name] }
