@@ -23,6 +23,7 @@ import { addAddresses } from "./components/machines/addresses";
 import { askCloud, objections, switchedOff } from "./components/machines/ask";
 import { askHosts, objectionsOf } from "./components/machines/hosts";
 import { unreached } from "./components/machines/lost";
+import { inAllocationPools } from "./components/machines/pools";
 import { askRooms } from "./components/machines/room";
 import { wanted } from "./components/machines/taken";
 import { unseen } from "./components/machines/unseen";
@@ -65,8 +66,7 @@ export = async () => {
   const shared = checkTenants(tenant, others.tenants, heldBy(deployed));
   const open = openToAll(config, plan);
   refuse([...shared.problems, ...read.problems, ...(neverBuilt(deployed) ? open : [])]);
-  for (const warning of [...warnings, ...read.warnings, ...open, ...others.warnings, ...shared.warnings])
-    void pulumi.log.warn(formatProblem(warning));
+  warn([...warnings, ...read.warnings, ...open, ...others.warnings, ...shared.warnings]);
 
   const { mayDelete, mayReplace } = spec;
   const named = (variable: string): string[] => (process.env[variable] ?? "").split(",");
@@ -94,8 +94,10 @@ export = async () => {
     : await askRooms(deployed, plan.clusterName, changeWith, session);
   const change = changeWith(rooms);
   refuse([...notAsked, ...firstOfEach(room(change, { ...cloud, rooms }))]);
+  const newAddresses = wanted(plan, deployed, change);
+  if (newAddresses.length > 0) warn(await inAllocationPools(plan));
   if (!looks) {
-    refuse(await unseen(plan, wanted(plan, deployed, change), session));
+    refuse(await unseen(plan, newAddresses, session));
     refuse(await addAddresses(plan, change, session));
   }
   const texts = bundlesOf(plan, nodeFiles.samples);
@@ -148,6 +150,10 @@ export = async () => {
     if (found.length > 0) throw new pulumi.RunError(formatProblems(found, `stack ${stack}`));
   }
 };
+
+function warn(found: readonly Problem[]): void {
+  for (const warning of found) void pulumi.log.warn(formatProblem(warning));
+}
 
 /** The cloud that the OpenStack provider makes everything in. */
 function session(): Promise<CloudSession> {

@@ -8,6 +8,7 @@ import { whyOf } from "./why";
 
 /** Neutron's words for an address that somebody has; which project that is it tells nobody. */
 const ALLOCATED = /already allocated/i;
+const ANOTHER = "write an address that the provider has given to this customer";
 
 /**
  * Asks Neutron for every address that is new, and gives them all back, before anything is made. No tenant sees another's ports:
@@ -44,7 +45,9 @@ export async function unseen(
   await giveBack();
   try {
     const problems = await Promise.all(comes.map((each) => ask(session, { name, network_id: network }, plan, each)));
-    return problems.flatMap((each) => each ?? []);
+    const found = problems.flatMap((each) => each ?? []);
+    // Rights, or a cloud that fails, are the same matter at every address.
+    return found.filter((each) => each.mend === ANOTHER || each === found.find(({ mend }) => mend === each.mend));
   } finally {
     await giveBack();
   }
@@ -72,12 +75,14 @@ async function ask(
       return {
         path,
         cause: `${address} is taken, by somebody whom this project can't see`,
-        mend: "write an address that the provider has given to this customer",
+        mend: ANOTHER,
       };
     return {
       path,
       cause: `Neutron does not give ${address}: ${why}`,
-      mend: "docs/build-a-cluster.md says what the provider has to allow: addresses of your choice, and allowed address pairs",
+      mend: / answers 4\d\d/.test(why)
+        ? "whoever logs in (openstack:cloud) needs the role member; docs/build-a-cluster.md says what the provider has to allow: addresses of your choice, and allowed address pairs"
+        : "`openstack port list` shows whether Neutron works; then once more",
     };
   }
 }

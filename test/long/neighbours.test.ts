@@ -60,7 +60,34 @@ describe("two customers on one network, neither of whom sees the other", () => {
     ]);
   });
 
-  test("so is what the project's quota has no room for", async () => {
+  test("a range that Neutron gives addresses from is warned of", async () => {
+    const stack = await open(guestFile().set("external.ipv4.loadBalancers", ["203.0.113.210-203.0.113.216"]));
+    const { code, stdout } = await stack.preview();
+    assert.equal(code, 0, stdout);
+    assert.match(
+      stdout,
+      /ipv4\.loadBalancers\n.* crosses the subnet's allocation pool 203\.0\.113\.216-203\.0\.113\.231/,
+    );
+    assert.doesNotMatch(stdout, /vipRanges\n/);
+  });
+
+  test("an image that is not there, and a login that is none, are said in words", async () => {
+    await refused(guestFile().set("image", "debian-7"), [/ha-cluster:image\n\s+debian-7 is no image of this cloud/]);
+    const stack = await open(guestFile());
+    const { code, stdout } = await stack.preview([], { env: { ...stack.env, OS_PASSWORD: "another" } });
+    assert.notEqual(code, 0);
+    assert.match(stdout, /the cloud can't be asked, and nothing was changed: Authentication failed/);
+  });
+
+  test("a user who may only read is told so, with nothing made", async (t) => {
+    const role = (verb: string, name: string) => lab.admin("role", verb, "--project", OTHER, "--user", OTHER, name);
+    t.after(() => role("add", "member"));
+    await role("add", "reader");
+    await role("remove", "member");
+    await refused(guestFile(), [/: 1 problem, nothing was changed\n[^]*disallowed by policy.*\n.*role member/]);
+  });
+
+  test("what the project's quota has no room for is refused", async () => {
     await lab.admin("quota", "set", "--instances", "8", OTHER);
     await refused(guestFile(), [/\(quota of instances\)\n\s+9 are to come, and the project may have 8 more of its 8/]);
     await lab.admin("quota", "set", "--instances", "9", OTHER);

@@ -28,6 +28,8 @@ export const cloud = {
   images: {} as Record<string, Image>,
   zones: ["dc1", "dc2", "dc3", "dc4"] as string[] | undefined,
   subnets: SUBNETS,
+  /** By subnet. */
+  pools: {} as Record<string, { start: string; end: string }[]>,
   /** What the provider says to every question, as long as it says so. */
   shut: undefined as string | undefined,
   servers: {} as Record<string, { availabilityZone: string; flavorName: string }>,
@@ -92,7 +94,10 @@ function answer(token: string, inputs: Record<string, unknown>): object {
       return { disk: known(FLAVORS[name]), vcpus: 2, ram: 1000 };
     case "getSubnet":
       assert.equal(inputs["networkId"], "id-of-external");
-      return { id: known(cloud.subnets.find((each) => each === inputs["cidr"])) };
+      return {
+        id: known(cloud.subnets.find((each) => each === inputs["cidr"])),
+        allocationPools: cloud.pools[String(inputs["cidr"])] ?? [],
+      };
     case "getPortIds": {
       assert.equal(inputs["networkId"], "id-of-external");
       const port = cloud.ports[String(inputs["fixedIp"])];

@@ -3,6 +3,7 @@
 identity: projects, users, roles and the catalog. cloud: flavors, images, zones and the external networks.
 """
 
+import ipaddress
 import sys
 
 from .. import settings
@@ -68,10 +69,16 @@ def _external_network(neutron: Api, project: settings.Project, owner: str) -> No
         neutron.call("POST", "/rbac-policies", json={"rbac_policy": {
             "object_type": "network", "object_id": net["id"], "action": "access_as_shared", "target_tenant": owner}})
     for subnet in project.subnets:
-        if not neutron.find("/subnets", "subnets", subnet.name, network_id=net["id"]):
-            neutron.call("POST", "/subnets", json={"subnet": {
+        found = neutron.find("/subnets", "subnets", subnet.name, network_id=net["id"])
+        if not found:
+            found = neutron.call("POST", "/subnets", json={"subnet": {
                 "name": subnet.name, "network_id": net["id"], "project_id": owner, "ip_version": subnet.version,
-                "cidr": subnet.cidr, "gateway_ip": subnet.gateway, "enable_dhcp": False}})
+                "cidr": subnet.cidr, "gateway_ip": subnet.gateway, "enable_dhcp": False}})["subnet"]
+        # As providers have it: what customers were given is not handed to whoever asks for any address.
+        addresses = ipaddress.ip_network(subnet.cidr)
+        pools = [{"start": str(addresses[24]), "end": str(addresses[39])}]
+        if found["allocation_pools"] != pools:
+            neutron.call("PUT", f"/subnets/{found['id']}", json={"subnet": {"allocation_pools": pools}})
 
 
 def _flavors(nova: Api) -> None:

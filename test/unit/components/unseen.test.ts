@@ -114,6 +114,19 @@ test("every address that somebody has is told at once, by its key, and so is wha
   assert.deepEqual(ports, []);
 });
 
+test("what is the same at every address is said once, with its own mend; addresses that are taken are all named", async () => {
+  const mends = async (why: string): Promise<string[]> => {
+    against = Object.fromEntries([...VIPS, ...OWN].map((address) => [address, why]));
+    return (await said({}, [])).map(({ mend }) => mend);
+  };
+  assert.match(
+    (await mends("/v2.0/ports of the cloud answers 403: disallowed by policy")).join("\n"),
+    /^.*role member.*$/,
+  );
+  assert.match((await mends("/v2.0/ports of the cloud answers 503")).join("\n"), /^.*whether Neutron works.*$/);
+  assert.equal((await mends("already allocated")).length, 8);
+});
+
 test("what a run left that was killed is in nobody's way", async () => {
   ports = [{ id: "left", address: "203.0.113.100", pairs: [] }];
   assert.deepEqual(await said({}, []), []);
