@@ -18,8 +18,14 @@ export interface KeepalivedRelease {
   groupTracking: boolean;
   /** An instance needs `native_ipv6` before its unicast peers may be IPv6 addresses. */
   nativeIpv6: boolean;
-  /** A link-local address has to be the first of an IPv6 instance's `virtual_ipaddress`. */
+  /**
+   * IPv6 adverts carry a link-local address and no VIP, so that VIPs come and go beside them. 2.0 insists on it; earlier ones may flap while
+   * adverts differ, whereas from 2.1 on a sync group holds as long as one instance is heard. It needs no place in a hypervisor's ACL:
+   * keepalived sets a /128 as deprecated, and nothing is sent from it.
+   */
   linkLocalFirst: boolean;
+  /** A backup sets the VIPs when it tells the master to give them up (from 2.0); before, it does one to three adverts later. */
+  takesOverAtOnce: boolean;
   /** Answers at the VIPs of an instance of version 3 that doesn't say `accept` (from 1.3); before, it has iptables drop what comes there. */
   acceptsByDefault: boolean;
   /** The package's unit is Debian's own. Upstream's says `KillMode=process`: the VIPs stay with the children of one that was killed. */
@@ -75,6 +81,7 @@ const KEEPALIVED_2_2: Omit<KeepalivedRelease, "version"> = {
   groupTracking: true,
   nativeIpv6: false,
   linkLocalFirst: false,
+  takesOverAtOnce: true,
   acceptsByDefault: true,
   ownUnit: true,
   unicastTtl: true,
@@ -109,7 +116,8 @@ export const ROWS: Record<Release, ReleaseRow> = {
       garpRefresh: false,
       groupTracking: false,
       nativeIpv6: true,
-      linkLocalFirst: false,
+      linkLocalFirst: true,
+      takesOverAtOnce: false,
       acceptsByDefault: false,
       ownUnit: false,
       unicastTtl: false,
@@ -137,6 +145,8 @@ export const ROWS: Record<Release, ReleaseRow> = {
     keepalived: {
       ...KEEPALIVED_2_2,
       version: "1.3.9",
+      linkLocalFirst: true,
+      takesOverAtOnce: false,
       configTest: false,
       reloadReport: false,
       groupTracking: false,

@@ -54,6 +54,7 @@ export function renderAdoption(plan: Plan, node: PlannedLoadBalancer): string {
   return `RELEASE=${node.release}
 KEEPALIVED_TEST=${yes(keepalived.configTest)}
 KEEPALIVED_RELOAD=${yes(keepalived.reloadReport)}
+LATE_SUCCESSOR=${yes(plan.loadBalancers.some(({ syncGroup }) => !syncGroup.release.takesOverAtOnce))}
 HAPROXY_STRICT=${yes(haproxy.strictCheck)}
 HAPROXY_MASTER=${yes(haproxy.masterSocket)}
 ${Object.entries(unsaidTimeouts(node.haproxy))

@@ -14,7 +14,7 @@ export function renderProbes({ frontends, metrics: { address, port } }: Haproxy)
   return [...lines, `${address} ${port} http`].map((line) => `${line}\n`).join("");
 }
 
-/** /etc/ha-cluster/health: what load balancers ask an application server for, "http PATH HOST STATUS" or "tcp"; see node/role-app-server.sh. */
+/** /etc/ha-cluster/health: what load balancers ask an application server for, "http PATH HOST STATUS" or "tcp"; see tiers/app/node/role-app-server.sh. */
 export function renderHealth({ backends }: Haproxy, { internal }: PlannedAppServer): string {
   const lines = backends
     .filter(({ servers }) => servers.some(({ address }) => address === internal))

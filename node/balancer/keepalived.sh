@@ -16,19 +16,26 @@ RELAY_UNIT=/etc/systemd/system/ha-cluster-relay.service
 # Nobody there to take them: go on, the reload itself is short.
 handover() {
     if [ -e "$MAINTENANCE" ] || [ ! -e "$RUN/master" ] || ! holds_vip; then return 0; fi
-    started=$(clock)
+    linger
     echo "$PUSH_MARK" >"$MAINTENANCE"
     stat -c %y "$MAINTENANCE" >"$MARKED"
     # The others must know before the VIPs move; check-maintenance.sh waits for that.
     ! systemctl cat ha-cluster-drain >/dev/null 2>&1 || systemctl restart ha-cluster-drain ||
         say "handover: connections that are open will break, the drain does not start: systemctl status ha-cluster-drain"
+    await_successor 'the other load balancers are away'
+}
+
+# await_successor WHY: why nobody may come.
+await_successor() {
+    started=$(clock)
     if wait_for 12 lacks_vips; then
-        # shellcheck disable=SC2034 # for haproxy.sh
+        # shellcheck disable=SC2034 # for haproxy.sh and successor.sh
         HANDED_OVER=yes
         say "handover: another load balancer took the VIPs after $(since "$started") s"
     else
-        say "handover: nobody took the VIPs within 12 s (the other load balancers are away); going on with them here"
+        say "handover: nobody took the VIPs within 12 s ($1); going on with them here"
     fi
+    end_linger
 }
 
 # The mark of the planned handover; without it the machine has its full priority again.

@@ -9,6 +9,7 @@ set -eu
 . "$HERE/probe.sh"
 . "$HERE/vips.sh"
 . "$HERE/keepalived.sh"
+. "$HERE/successor.sh"
 . "$HERE/found-balancer.sh"
 . "$HERE/theirs.sh"
 
@@ -96,6 +97,7 @@ balancer_apply() {
 $(last_words haproxy)"
     if owned "$HAPROXY_CONFIG"; then
         probe_after
+        probe_active
         forgotten_finish
     fi
 }
@@ -169,5 +171,6 @@ load_balancer_stays() {
 }
 
 load_balancer_ended() {
+    ! adopted || drop_linger
     if [ -z "$UNFIT" ]; then end_handover; else keep_handover; fi
 }

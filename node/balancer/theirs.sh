@@ -24,6 +24,7 @@ $(last_words haproxy)"
 $(last_words keepalived)"
     wait_for 20 keepalived_settled || fail "keepalived is not ready to serve ($(group_states)):
 $(last_words keepalived)"
+    probe_active
     : >"$TAKEN_OVER"
     say "taken over: $(group_states)"
 }
@@ -33,16 +34,12 @@ $(last_words keepalived)"
 lower_theirs() {
     theirs=$ORIGINAL/root$KEEPALIVED_CONFIG
     if [ ! -e "$theirs" ] || ! systemctl -q is-active keepalived || ! holds_vip; then return 0; fi
-    started=$(clock)
+    linger
     cp -a "$theirs" "$INCOMING/lowered"
     lower_priorities <"$theirs" >"$INCOMING/lowered"
     place "$INCOMING/lowered" "$KEEPALIVED_CONFIG"
     systemctl reload keepalived
-    if wait_for 12 lacks_vips; then
-        say "handover: another load balancer took the VIPs after $(since "$started") s"
-    else
-        say "handover: nobody took the VIPs within 12 s (the others are away, or don't preempt); going on with them here"
-    fi
+    await_successor "the others are away, or don't preempt"
     place "$INCOMING/files$KEEPALIVED_CONFIG" "$KEEPALIVED_CONFIG"
 }
 

@@ -13,9 +13,9 @@ if [ ! -e $NETWORKS ] || ! command -v ping >/dev/null; then exit 0; fi
 
 # Nor where the kernel's table of connections is all but full, and has no room for pings: the VIPs would leave without a drain, and take
 # along whatever has filled it.
-TABLE=/proc/sys/net/netfilter/nf_conntrack
+CONNTRACK=/proc/sys/net/netfilter/nf_conntrack
 fail_unless_full() {
-    [ -e ${TABLE}_max ] && [ $(($(cat ${TABLE}_count) * 100 / 95)) -gt "$(cat ${TABLE}_max)" ] || exit 1
+    [ -e ${CONNTRACK}_max ] && [ $(($(cat ${CONNTRACK}_count) * 100 / 95)) -gt "$(cat ${CONNTRACK}_max)" ] || exit 1
 }
 
 answers=$(

@@ -1,4 +1,5 @@
 import type { Problem } from "../../config/problems";
+import { pathText } from "../../config/shape/words";
 import type { Haproxy } from "../haproxy";
 import type { Plan, PlannedLoadBalancer } from "../plan";
 import type { HaproxyTimers } from "../timers";
@@ -189,6 +190,15 @@ function passages({ frontends, backends, timers }: Haproxy): [where: string, pas
 
 /** A choice of timers that works, but makes a lost load balancer last longer than any other fault. */
 export function* warnTimers({ loadBalancers }: Plan): Iterable<Problem> {
+  const late = loadBalancers.find(({ syncGroup }) => !syncGroup.release.takesOverAtOnce);
+  if (late) {
+    const { release, instances } = late.syncGroup;
+    yield {
+      path: pathText(["machines", "loadBalancers", late.datacenter, "release"]),
+      cause: `${late.release} has keepalived ${release.version}, which takes over in two steps: a push bridges that, but at a handover by hand nobody has the VIPs for up to ${(3 * instances[0]!.advertInterval).toFixed(1)} s`,
+      mend: "mark it for maintenance when few clients come; from Ubuntu 20.04 on there is no such gap",
+    };
+  }
   const slowest = Math.max(...loadBalancers.map(downAfter));
   if (slowest <= GOAL) return;
   yield {

@@ -7,8 +7,8 @@ import { type Reader, READERS, readerRoots } from "./releases/roots";
 /** What shows whether a release has a capability: its daemon takes the text without a word. */
 type Probes<Row> = { [Name in Exclude<keyof Row, "version">]: (tree: Tree) => boolean };
 
-/** `reloadReport` is for reloads.test.ts to see; no release here needs to be told to accept. */
-const KEEPALIVED: Probes<Omit<KeepalivedRelease, "reloadReport" | "acceptsByDefault">> = {
+/** `reloadReport` is for reloads.test.ts to see; no release here needs to be told to accept, or takes over late. */
+const KEEPALIVED: Probes<Omit<KeepalivedRelease, "reloadReport" | "acceptsByDefault" | "takesOverAtOnce">> = {
   configTest: (tree) => keepalived(tree, ""),
   scriptSecurity: (tree) => keepalived(tree, globals("script_user root", "enable_script_security")),
   garpRefresh: (tree) => keepalived(tree, globals("vrrp_garp_master_refresh 1")),

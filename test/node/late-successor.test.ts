@@ -1,0 +1,65 @@
+import assert from "node:assert/strict";
+import { after, before, test } from "node:test";
+import { until } from "../../operate/poll";
+import type { Plan } from "../../plan/plan";
+import { Hosts, hostsPlan, VIP } from "./harness/hosts";
+import { Client, vips } from "./harness/load-balancers";
+import { must } from "./harness/shell";
+import { Site } from "./harness/site";
+
+const EXTERNAL = [VIP.ipv4, VIP.ipv6];
+
+let site: Site;
+let client: Client;
+let hosts: Hosts;
+
+/** The third datacenter, which is away, has a keepalived from before 2.0. */
+function push(planned: Plan, hostname: string): Promise<string> {
+  const { syncGroup } = planned.loadBalancers[0]!;
+  syncGroup.release = { ...syncGroup.release, takesOverAtOnce: false };
+  return hosts.push(
+    planned,
+    planned.loadBalancers.find((each) => each.hostname === hostname)!,
+  );
+}
+
+const answers = (): Promise<string[]> =>
+  Promise.all([VIP.ipv4, `[${VIP.ipv6}]`].map(async (host) => (await client.get(`http://${host}/`, 5)).slice(0, 3)));
+
+before(async () => {
+  site = Site.open();
+  client = Client.on(site);
+  hosts = await Hosts.boot(site, [1, 2]);
+  must(...client.inside("ip", "address", "add", "2001:db8:40::1/48", "dev", "eth0", "nodad").flat());
+  for (const hostname of ["lb1", "lb2"]) await push(hostsPlan(true), hostname);
+});
+after(() => site.close());
+
+test("who hands over in a push serves until its successor tells the network, and keeps nothing of that", async () => {
+  const name = await hosts.oneHolder(...EXTERNAL);
+  const active = hosts.all.find((each) => each.name === name)!;
+  const successor = hosts.all.find((each) => each !== active)!;
+  await until("the VIPs to answer", answers, (said) => said.join() === "app,app");
+  // To its neighbours it is as keepalived 1.2 between its two steps.
+  const atSwitch = (rules: string): string => must("ip", "netns", "exec", site.switch, "nft", rules);
+  const from = `iifname "${successor.name}-0"`;
+  atSwitch(`table bridge late { chain ports { type filter hook prerouting priority 0
+    ${from} arp saddr ip ${VIP.ipv4} drop
+    ${from} ip6 saddr ${VIP.ipv6} drop; }; }`);
+  const pushed = push(hostsPlan(true, { services: { web: { http: 80, healthCheck: "/?again" } } }), name);
+  await until(
+    "the VIPs to leave",
+    () => vips(active, EXTERNAL),
+    (held) => held.length === 0,
+    { seconds: 60 },
+  );
+  const meanwhile = await answers();
+  atSwitch("delete table bridge late");
+  assert.match(await pushed, /probe: over the network, 2 of 2 VIPs serve/);
+  assert.deepEqual(meanwhile, ["app", "app"]);
+  assert.doesNotMatch(
+    await active.output("ip rule; ip -6 rule; ip route show table all; ps -eo args"),
+    /(lookup|table) 6804/,
+  );
+  assert.deepEqual(await answers(), ["app", "app"]);
+});

@@ -1,0 +1,47 @@
+import assert from "node:assert/strict";
+import { after, before, test } from "node:test";
+import { edit } from "./harness/bundles";
+import { assertDone, assertRefused, bootPair, files, untilMaster } from "./harness/load-balancers";
+import type { Machine } from "./harness/machine";
+import { Site } from "./harness/site";
+
+let site: Site;
+let lb1: Machine, lb2: Machine;
+
+before(async () => {
+  site = Site.open();
+  ({ lb1, lb2 } = await bootPair(site));
+});
+after(() => site.close());
+
+const push = (seconds: number) =>
+  lb1.push("load-balancer", "files", edit(files.lb1, "hard-stop-after 10s", `hard-stop-after ${seconds}s`));
+
+/** What lb2 drops of all that comes over the network; its own probes don't. */
+const drop = (what: string) =>
+  lb2.output(
+    `nft 'table inet mute; flush table inet mute; table inet mute { chain input { type filter hook input priority -5; iifname eth0 ${what} drop; }; }'`,
+  );
+
+test("a push that has handed over to somebody whose VIP is dead from outside ends, and says whom to look at", async () => {
+  // As keepalived 1.2 does without `accept`.
+  await drop("icmpv6 type nd-neighbor-solicit accept; iifname eth0 ip6 daddr 2001:db8:40::80");
+  assertRefused(
+    await push(11),
+    /the active load balancer has 2001:db8:40::80, and answers nothing[^]*The previous files are back and applied/,
+  );
+  await untilMaster(lb2);
+});
+
+test("the next one says so and goes through, as it may be on its way with the mend", async () => {
+  const result = await push(11);
+  assertDone(result);
+  assert.match(result.stdout, /probe: the active load balancer has 2001:db8:40::80, and answers nothing/);
+});
+
+test("a port that the active one does not have yet is no failure", async () => {
+  await drop("ip daddr 203.0.113.48 tcp dport 80");
+  assert.match((await push(12)).stdout, /probe: over the network, 1 of 2 VIPs serve/);
+  await lb2.output("nft delete table inet mute");
+  assert.match((await push(13)).stdout, /probe: over the network, 2 of 2 VIPs serve/);
+});
