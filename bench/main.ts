@@ -1,6 +1,7 @@
 import { join } from "node:path";
 import { parseArgs } from "node:util";
 import { ROOT } from "../operate/lab/places";
+import { measureBuild } from "./build";
 import { facts } from "./facts";
 import { measurePlan, type PlanFigures } from "./plan";
 import { measurePreview, type PreviewFigures } from "./preview";
@@ -10,8 +11,8 @@ import { SMALLEST } from "./stack";
 import { measureUp, type UpFigures } from "./up/measure";
 
 const USAGE = `npm run bench -- [--runs N] [--json] [CASE...]
-  CASE      push, plan, preview, up, or a part of the name of one push ("one line"); all of them unless given
-  --runs N  rounds of each push, and runs of everything else; 3 unless given
+  CASE      push, plan, preview, up, build, or a part of the name of one push ("one line"); all of them unless given
+  --runs N  rounds of each push, and runs of everything else but build; 3 unless given
   --json    figures for programs instead of tables`;
 
 const SERVERS = [SMALLEST, 30, 300];
@@ -22,6 +23,7 @@ interface Results {
   plan?: PlanFigures[];
   preview?: PreviewFigures[];
   up?: UpFigures[];
+  build?: UpFigures[];
 }
 
 async function main(): Promise<number> {
@@ -44,6 +46,7 @@ async function main(): Promise<number> {
   if (wanted("plan")) results.plan = await each(SERVERS, (servers) => measurePlan(servers, runs));
   if (wanted("preview")) results.preview = await each(SERVERS, (servers) => measurePreview(servers, runs));
   if (wanted("up")) results.up = await each([SMALLEST, 60], (servers) => measureUp(servers, runs));
+  if (wanted("build")) results.build = await each([SMALLEST, 60], measureBuild);
   if (pushes.length > 0) {
     const contest = await Contest.open("dev", join(ROOT, "Pulumi.dev.yaml"));
     try {
@@ -70,7 +73,7 @@ async function each<From, To>(items: readonly From[], work: (item: From) => Prom
   return made;
 }
 
-function report({ facts: about, push, plan, preview, up }: Results): string {
+function report({ facts: about, push, plan, preview, up, build }: Results): string {
   const parts = [table(["", "value"], Object.entries(about))];
   if (push) {
     const rows = push.map(({ name, pulumi, ansible }) => {
@@ -96,14 +99,15 @@ function report({ facts: about, push, plan, preview, up }: Results): string {
     ]);
     parts.push(table(["pulumi preview, s: servers", "resources", "time"], rows));
   }
-  if (up) {
-    const rows = up.map(({ servers, resources, each, state }) => [
+  for (const [by, figures] of Object.entries({ "by stand-ins": up, "in the cloud": build })) {
+    if (!figures) continue;
+    const rows = figures.map(({ servers, resources, each, state }) => [
       String(servers),
       String(resources),
       shown(each, 0),
       `${(state / 1000).toFixed(1)} kB`,
     ]);
-    parts.push(table(["first pulumi up: servers", "resources", "ms for each", "state for each server"], rows));
+    parts.push(table([`first pulumi up ${by}: servers`, "resources", "ms for each", "state for each server"], rows));
   }
   return parts.join("\n\n");
 }

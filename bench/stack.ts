@@ -1,7 +1,7 @@
 import { StackFile } from "../harness/stackFile";
 
 /** Servers that a cluster of three datacenters has besides application servers: load balancers and databases. */
-const OTHERS = 6;
+export const OTHERS = 6;
 
 /** The smallest cluster has one application server in each datacenter. */
 export const SMALLEST = OTHERS + 3;

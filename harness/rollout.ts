@@ -31,6 +31,8 @@ export interface RolloutOptions {
   path?: string;
   /** What every answer has to contain; the name of an application server unless given. */
   contains?: (family: Family) => string;
+  /** New connections a second and family in all: those beyond the above ask for the cheapest, by HTTP. */
+  inAll?: number;
   /** Who is asked instead of all that. */
   targets?: readonly Target[];
 }
@@ -50,6 +52,11 @@ export function targetsOf(
   });
 }
 
+function cheapOnes(cluster: Cluster, { families, caFile, perSecond, inAll = 0 }: RolloutOptions): Target[] {
+  const plain = targetsOf(cluster, { families, caFile }).filter(({ url }) => url.startsWith("http:"));
+  return Array.from({ length: Math.ceil(inAll / perSecond) - 2 }, () => plain).flat();
+}
+
 /** Runs `up` while clients never stop asking for what existed before it, and two seconds longer. */
 export function rollOut(cluster: Cluster, stack: Stack, options: RolloutOptions): Promise<Rollout> {
   return underTraffic(cluster, options, () => stack.up());
@@ -62,7 +69,7 @@ export async function underTraffic(
   change: () => Promise<string>,
 ): Promise<Rollout> {
   const master = await cluster.master(cluster.addresses(options.families));
-  const traffic = Traffic.start(options.targets ?? targetsOf(cluster, options), {
+  const traffic = Traffic.start(options.targets ?? [...targetsOf(cluster, options), ...cheapOnes(cluster, options)], {
     perSecond: options.perSecond,
     timeout: TIMEOUT,
     via: clientCommand,

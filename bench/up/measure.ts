@@ -43,12 +43,17 @@ export async function measureUp(servers: number, runs: number): Promise<UpFigure
       const times = made.flatMap(({ created }) => (created === undefined ? [] : [Date.parse(created)]));
       each.push((Math.max(...times) - Math.min(...times)) / made.length);
       resources = made.length;
-      bytes = statSync(join(state, ".pulumi", "stacks", "ha-cluster", "bench.json.zst")).size;
+      bytes = stateSize(stack);
     }
     return { servers, resources, each: spread(each), state: bytes / servers };
   } finally {
     folder.remove();
   }
+}
+
+/** Bytes, as it lies there. */
+export function stateSize({ options: { state, name } }: Stack): number {
+  return statSync(join(state!, ".pulumi", "stacks", "ha-cluster", `${name}.json.zst`)).size;
 }
 
 /** A home for Pulumi with {@link ./plugin.ts} under the names of the plugins that the program asks for. */

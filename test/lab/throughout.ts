@@ -16,8 +16,13 @@ import { RELEASE } from "../witnesses/release";
 import { Witnesses } from "../witnesses/witnesses";
 import { CLIENT, cluster, lab } from "./support";
 
-/** New connections a second and family, half of them HTTPS; less where a machine doesn't carry it, which the result then says. */
+/** New connections a second and family; less where a machine doesn't carry it, which the result then says. */
 export const RATE = Number(process.env.HA_CLUSTER_RATE ?? 200);
+
+/** Of them those that ask for content, half by HTTPS: a handshake costs the client alone as much as four plain requests. */
+const COSTLY = Number(process.env.HA_CLUSTER_COSTLY ?? RATE);
+
+export const LOAD = { perSecond: COSTLY / 2, inAll: RATE };
 
 /** A row of {@link throughout}'s table. */
 export interface Row {
@@ -52,13 +57,13 @@ export async function throughout(t: TestContext, row: Row, change: () => Promise
   databaseSession(witnesses, (script) => [LAB, ["ssh", "--project", of.facts.project, session, script]]);
   try {
     await witnesses.begun();
-    const options = { families: ["ipv4", "ipv6"] as const, perSecond: RATE / 2, caFile, path, contains: says };
+    const options = { families: ["ipv4", "ipv6"] as const, ...LOAD, caFile, path, contains: says };
     const rollout = await underTraffic(of, options, change);
     const seen = await witnesses.stop();
     const failures = failuresOf(rollout.attempts);
     const { sent, failed, slowest, retransmitted } = summaryOf(rollout.attempts);
     const result = {
-      row: name,
+      row: COSTLY < RATE ? `${name} (${COSTLY} a second for content)` : name,
       rate: RATE,
       seconds: rollout.seconds,
       ...{ sent, failed, slowest, retransmitted },

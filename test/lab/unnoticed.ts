@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import type { TestContext } from "node:test";
-import { type Rollout, underTraffic } from "../../harness/rollout";
+import { type Rollout, type RolloutOptions, underTraffic } from "../../harness/rollout";
 import { failuresOf, summaryOf } from "../../operate/traffic/summary";
 import { temporaryFolder } from "../support/folder";
 import { CERTIFICATE } from "../support/specs";
@@ -17,12 +17,15 @@ const PER_SECOND = 10;
  *
  * @param options.path `/` has each of them write a row and read it back; the application's cheapest unless given
  * @param options.of the cluster as it is before; as all tests have it unless given
- * @param options.perSecond new connections to each of the four
  */
 export async function unnoticed(
   t: TestContext,
   change: () => Promise<string>,
-  { path, of = cluster, perSecond = PER_SECOND }: { path?: string; of?: Cluster; perSecond?: number } = {},
+  {
+    path,
+    of = cluster,
+    ...load
+  }: { path?: string; of?: Cluster } & Partial<Pick<RolloutOptions, "perSecond" | "inAll">> = {},
 ): Promise<Rollout> {
   const folder = temporaryFolder();
   try {
@@ -30,7 +33,8 @@ export async function unnoticed(
     writeFileSync(caFile, CERTIFICATE);
     const options = {
       families: ["ipv4", "ipv6"] as const,
-      perSecond,
+      perSecond: PER_SECOND,
+      ...load,
       caFile,
       ...(path !== undefined && { path }),
     };

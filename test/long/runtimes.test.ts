@@ -10,11 +10,10 @@ import type { Stack } from "../../operate/stack";
 import { failuresOf, summaryOf } from "../../operate/traffic/summary";
 import { RUNTIMES } from "../../tiers/app/runtimes";
 import { cluster, lab, open, stackFile, verb } from "../lab/support";
+import { RATE } from "../lab/throughout";
 import { temporaryFolder } from "../support/folder";
 import { type Manner, RELEASES, writeRelease } from "../support/releases";
 
-/** New connections a second and family; less where a machine doesn't carry it. */
-const RATE = Number(process.env.HA_CLUSTER_RATE ?? 200);
 const FAMILIES = ["ipv4", "ipv6"] as const;
 const NAMES = Object.keys(RUNTIMES);
 /** The internal network has room for four groups: that of other tests is one of them. */

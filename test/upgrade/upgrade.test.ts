@@ -9,7 +9,7 @@ import { temporaryFolder } from "../support/folder";
 import { removeLeftovers } from "../lab/leftovers";
 import { servers } from "../lab/standing";
 import { cluster, lab, NAME, open, stackFile } from "../lab/support";
-import { RATE } from "../lab/throughout";
+import { LOAD } from "../lab/throughout";
 import { unnoticed } from "../lab/unnoticed";
 
 const RESTART = /dc1 +app-dc1-1: .*; the application restarts\n(.*\n)* +customers: one server after the other is away/;
@@ -20,7 +20,8 @@ const RULES = 15;
 const PORTS_ALONE = new RegExp(` \\+ ${4 + COPIES + RULES} to create\\n`);
 const SCRIPTS_ALONE = new RegExp(` \\+ ${COPIES + RULES} to create\\n`);
 const NOBODY_STOPS = /app-dc1-1: .*; nothing stops\n[^]*customers: nothing\n[^]*\n +~ 29 to update\n +\d+ unchanged\n/;
-const FIREWALL_ALONE = /lb-dc1: .*nftables\.conf.*\n[^]*customers: nothing\n[^]*\n +~ 22 to update\n +\d+ unchanged\n/;
+const FIREWALL_AND_SAMPLE =
+  /lb-dc1: .*nftables\.conf.*\n[^]*customers: nothing\n[^]*\n +~ 25 to update\n +\d+ unchanged\n/;
 
 /** The commits that were handed out, whose clusters run somewhere, and what a preview says of their upgrade. */
 const RELEASES: Record<string, RegExp> = {
@@ -33,7 +34,7 @@ const RELEASES: Record<string, RegExp> = {
   f288bde: RESTART,
   "399a4ff": RESTART,
   "49c1842": NOBODY_STOPS,
-  "67c882e": FIREWALL_ALONE,
+  "67c882e": FIREWALL_AND_SAMPLE,
 };
 
 /** Key pairs, which servers need no more, and the rules that named that group. */
@@ -70,7 +71,7 @@ for (const [release, words] of Object.entries(RELEASES)) {
     });
 
     test("`up` goes through on the same servers, and nobody notices", async (t) => {
-      await unnoticed(t, () => stack.up(), { perSecond: RATE / 2 });
+      await unnoticed(t, () => stack.up(), LOAD);
       assert.deepEqual(await servers(), built);
       assert.equal((await fromClient(lab, cluster.url("ipv4", `/rows/${token}`))).status, 200);
       await stack.up(["--expect-no-changes"]);

@@ -22,6 +22,9 @@ def application(environ, start_response):
     path = environ["PATH_INFO"]
     if path.startswith("/content/"):
         return content(environ, start_response, path[len("/content/") :])
+    if path == "/healthz":  # as the sample, at a fraction of Flask's cost
+        start_response("200 OK", PLAIN)
+        return [f'{{"server":"{os.environ["SERVER_NAME"]}"}}\n'.encode()]
     if path == "/download":
         start_response("200 OK", PLAIN)
         return download()

@@ -1,0 +1,24 @@
+import { removeLeftovers } from "../test/lab/leftovers";
+import { resources } from "../test/lab/standing";
+import { open, stackFile } from "../test/lab/support";
+import { temporaryFolder } from "../test/support/folder";
+import { spread } from "./report";
+import { groups, OTHERS } from "./stack";
+import { stateSize, type UpFigures } from "./up/measure";
+
+/** The first `pulumi up` with machines that boot and are pushed to, once, in the tests' project of the embedded cloud, which is emptied. */
+export async function measureBuild(servers: number): Promise<UpFigures> {
+  const folder = temporaryFolder();
+  try {
+    await removeLeftovers();
+    const stack = await open(stackFile().set("appServers.app.perDatacenter", groups(servers - OTHERS)[0]), folder.path);
+    const began = performance.now();
+    await stack.up();
+    const milliseconds = performance.now() - began;
+    const { size } = await resources(stack);
+    return { servers, resources: size, each: spread([milliseconds / size]), state: stateSize(stack) / servers };
+  } finally {
+    await removeLeftovers();
+    folder.remove();
+  }
+}
