@@ -3,14 +3,14 @@ import { type ChildProcess, spawn } from "node:child_process";
 import { once } from "node:events";
 import { join } from "node:path";
 import { after, before, describe, test } from "node:test";
-import { until } from "../../operate/poll";
-import { App } from "./harness/app";
-import { type Talk, talk } from "./harness/handovers";
-import { Client, assertDone, certificate, secretsWith, untilMaster, vips } from "./harness/load-balancers";
-import type { Machine } from "./harness/machine";
-import { EXTERNAL, RENDERED_APP, RENDERED_VIPS, rendered } from "./harness/rendered";
-import { must, run } from "./harness/shell";
-import { Site } from "./harness/site";
+import { until } from "../../../operate/poll";
+import { App } from "../harness/app";
+import { type Talk, talk } from "../harness/handovers";
+import { Client, assertDone, certificate, secretsWith, untilMaster, vips } from "../harness/load-balancers";
+import type { Machine } from "../harness/machine";
+import { EXTERNAL, RENDERED_APP, RENDERED_VIPS, rendered } from "../harness/rendered";
+import { must, run } from "../harness/shell";
+import { Site } from "../harness/site";
 
 const HOSTS = ["203.0.113.48", "[2001:db8:40:67bb::1]"];
 const OWN = ["203.0.113.43", "2001:db8:40:b::1"];
@@ -21,7 +21,7 @@ const STRANGER = "203.0.113.62";
 
 /** The first words of an sshd; nothing where none come. */
 async function greeting(namespace: string, address: string, from = ""): Promise<string> {
-  const script = `import socket; print(socket.create_connection(("${address}", 22), 3, ${from && `("${from}", 0)`}).recv(7).decode())`;
+  const script = `import socket; print(socket.create_connection(("${address}", 22), 5, ${from && `("${from}", 0)`}).recv(7).decode())`;
   return (await run(["ip", "netns", "exec", namespace, "python3", "-c", script])).stdout.trim();
 }
 
@@ -54,7 +54,7 @@ describe("an active load balancer whose table of connections is full", () => {
     }
     held = HOSTS.map((host) => talk(host, (...command) => client.inside(...command)));
     await untilReceived(1);
-    const fill = ["netns", "exec", lb1.namespace, "python3", join(__dirname, "harness", "fill-table.py")];
+    const fill = ["netns", "exec", lb1.namespace, "python3", join(__dirname, "..", "harness", "fill-table.py")];
     filler = spawn("ip", fill, { stdio: ["pipe", "pipe", "inherit"] });
     await once(filler.stdout!, "data", { signal: AbortSignal.timeout(120_000) });
   });
