@@ -9,10 +9,12 @@ import { until } from "../../operate/poll";
 import { Provider, ROUTER, ROUTER_LEG } from "../lab/provider";
 import { CLIENT, cluster, lab, VIPS } from "../lab/support";
 import { throughout } from "../lab/throughout";
-import { advert, routerAdvertisement, sending, syn } from "../node/harness/forged";
+import { advert, redirect, routerAdvertisement, sending, syn } from "../node/harness/forged";
 import { deploy, withdraw } from "../witnesses/release";
 
 const ATTACKER = { name: "attacker", ipv4: "203.0.113.236", ipv6: "2001:db8:46:300::1" };
+/** Clients behind the gateway, whose answers the attacker wants. */
+const FAR = { ipv4: "203.0.113.7", ipv6: "2001:db8:7::7" };
 const SECONDS = 15;
 /** Of one flood, eight times a second. */
 const SOURCES = 500;
@@ -74,7 +76,16 @@ describe("an attacker with a server on the provider's network, and one behind a 
       }),
     );
     const router = { to: "33:33:00:00:00:01", hops: 255, source: "fe80::bad", destination: "ff02::1" };
-    return [...adverts, routerAdvertisement(router)];
+    const redirects = balancers.flatMap(({ mac: to, sources }) => [
+      redirect(FAR.ipv4, ATTACKER.ipv4, {
+        to,
+        hops: 255,
+        source: "203.0.113.193",
+        destination: sources.get("EXTERN")!,
+      }),
+      redirect(FAR.ipv6, "fe80::bad:2", { ...router, to, destination: sources.get("EXTERN6")! }),
+    ]);
+    return [...adverts, ...redirects, routerAdvertisement(router)];
   }
 
   async function unmoved(t: TestContext, name: string, attack: () => Promise<Result>): Promise<void> {
@@ -86,10 +97,14 @@ describe("an attacker with a server on the provider's network, and one behind a 
     assert.equal(mastership.handovers, 0);
   }
 
-  test("forged adverts and routers move no VIP, neither from that server nor from behind the router", async (t) => {
+  test("forged adverts, routers and redirects move no VIP and no route, neither from that server nor from behind the router", async (t) => {
     const command = sending(frames, SECONDS, "eth0").map((word) => `'${word}'`);
-    await unmoved(t, "forged adverts and routers, from a server", () => onServer(command.join(" ")));
+    await unmoved(t, "forged adverts, routers and redirects, from a server", () => onServer(command.join(" ")));
     await unmoved(t, "the same, from behind a router", () => behindRouter(frames));
+    for (const name of cluster.loadBalancers) {
+      const routes = await lab.on(name, `ip route get ${FAR.ipv4} && ip route get ${FAR.ipv6}`);
+      assert.deepEqual(routes.match(/via \S+/g), ["via 203.0.113.193", "via 2001:db8:46::1"]);
+    }
   });
 
   test("a flood from forged addresses fails nobody", async (t) => {

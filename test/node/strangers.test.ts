@@ -189,7 +189,7 @@ test("the cloud's metadata service answers root alone, and nobody by way of a lo
   assert.deepEqual(await userData(), { root: "user data", daemon: "", behind: "" });
 });
 
-test("forged adverts, routers and redirects change nothing any more, nor after a boot", async () => {
+test("forged adverts and routers change nothing any more, nor after a boot", async () => {
   // What a router has given them stays until its lifetime ends.
   for (const machine of [lb1, lb2]) await machine.output("ip -6 address flush dev eth0 dynamic");
   const own = await Promise.all([lb1, lb2].map(ways));
