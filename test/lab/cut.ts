@@ -30,9 +30,9 @@ export type Command = "up" | "destroy" | { replace: string };
 /**
  * Runs it, and has a signal hit it in the middle. Comes back when nothing of it is at work any more.
  *
- * @returns what it printed; undefined where it came to its end all the same
+ * @returns its exit code, which is 0 also where INT or TERM stop Pulumi among deletes; undefined where that line never came
  */
-export async function cutShort(stack: Stack, command: Command, cut: Cut): Promise<string | undefined> {
+export async function cutShort(stack: Stack, command: Command, cut: Cut): Promise<number | undefined> {
   const { name, state, configFile } = stack.options;
   let [printed, lines, hit] = ["", 0, undefined as Promise<number[]> | undefined];
   const echo = (text: string): void => {
@@ -59,7 +59,7 @@ export async function cutShort(stack: Stack, command: Command, cut: Cut): Promis
     (left) => left.length === 0,
     { seconds: 300 },
   );
-  return code === 0 ? undefined : printed;
+  return code;
 }
 
 /** Pulumi's hosts of the program's language, of all runs that were cut. They hold nothing, and ask for their engine every five minutes. */
@@ -101,7 +101,7 @@ export async function recovered(stack: Stack): Promise<string> {
 
 /** An `up` is cut, and the state knows again what the cloud has; what preview and recovery said. */
 export async function cutAndRecovered(stack: Stack, cut: Cut): Promise<string> {
-  assert.notEqual(await cutShort(stack, "up", cut), undefined, `nothing was cut at ${cut.at}`);
+  assert.notEqual((await cutShort(stack, "up", cut)) ?? 0, 0, `nothing was cut at ${cut.at}`);
   const { stdout } = await stack.preview();
   const said = await recovered(stack);
   await everythingIsKnown(stack);

@@ -53,7 +53,10 @@ const PHASES: { what: string; file: StackFile; command: Command; points: Point[]
   },
   {
     ...{ what: "grow", file: GROWN, command: "up" },
-    points: [{ at: /Command lb-\S+-config updating/, lines: 2 }, { at: /(Port|Instance) app-\S+ creating/ }],
+    points: [
+      { at: /Command lb-\S+-config updating/, lines: 2 },
+      { at: /(Port|Instance) app-\S+ creating/, lines: 1 },
+    ],
   },
   {
     ...{ what: "replace", file: GROWN, command: { replace: "app-dc1-1" } },
@@ -77,7 +80,7 @@ const PHASES: { what: string; file: StackFile; command: Command; points: Point[]
   },
 ];
 
-/** How often each point has to be hit. A signal may come too late: then there is another round, for those points alone. */
+/** How often each point has to be hit. Its line may not come: then there is another round, for those points alone. */
 const TIMES = 2;
 const MOST_ROUNDS = 4;
 

@@ -27,7 +27,7 @@ describe("another secret of those that operators give", () => {
 
   before(async () => {
     await deploy(cluster);
-    operators("ann", "bob").set("vrrp.password", await secret("former"));
+    operators("ann", "bob").set("vrrp.password", await secret("f1rst-pw"));
     await (await opened()).up();
   });
   after(async () => {
@@ -54,14 +54,14 @@ describe("another secret of those that operators give", () => {
   });
 
   test("the VRRP password: who has the new one refuses the old one, and the VIPs stay with one", async (t) => {
-    file.set("vrrp.password", await secret("another"));
+    file.set("vrrp.password", await secret("s3cond"));
     const stack = await opened();
     const { begin } = await throughout(t, { name: "another VRRP password" }, () => stack.up());
     // The first that is changed.
     const said = await lab.on("test-lb-dc3", `journalctl -q -o cat -u keepalived --since @${Math.floor(begin / 1000)}`);
     assert.match(said, /\(EXTERN\) received an invalid passwd/);
     for (const at of [1, 2, 3])
-      assert.match(await lab.on(`test-lb-dc${at}`, "cat /etc/keepalived/password.conf"), /auth_pass another\n/);
+      assert.match(await lab.on(`test-lb-dc${at}`, "cat /etc/keepalived/password.conf"), /auth_pass s3cond\n/);
     await cluster.master(cluster.addresses(["ipv4", "ipv6"]));
   });
 
