@@ -1,3 +1,4 @@
+import { createHash } from "node:crypto";
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import * as pulumi from "@pulumi/pulumi";
@@ -18,7 +19,7 @@ export class NodeScripts {
   private readonly text: string;
   /** Paths of what {@link file} has written, by its words. */
   private readonly paths = new Map<string, string>();
-  private folder: string | undefined;
+  private static folder: string | undefined;
 
   constructor(all: AllScripts, role: Role) {
     const scripts = scriptsOf(all, role);
@@ -42,9 +43,10 @@ export class NodeScripts {
   }
 
   private write(words: string): string {
-    this.folder ??= ownFolder("scripts");
-    const path = join(this.folder, String(this.paths.size));
-    writeFileSync(path, `${this.text}#${words}\n`);
+    NodeScripts.folder ??= ownFolder("scripts");
+    const text = `${this.text}#${words}\n`;
+    const path = join(NodeScripts.folder, createHash("sha256").update(text).digest("hex"));
+    writeFileSync(path, text);
     this.paths.set(words, path);
     return path;
   }

@@ -5,6 +5,7 @@ import { dirname, join } from "node:path";
 import { after, describe, test } from "node:test";
 import { ROOT } from "../../../operate/lab/places";
 import { temporaryFolder } from "../../support/folder";
+import { sourcedRole } from "../../support/role";
 
 const folder = temporaryFolder();
 after(() => folder.remove());
@@ -112,7 +113,7 @@ test("new files are judged without what haproxy knows of its servers, and that s
   const known = `1\n# ${COLUMNS}\n${KNOWN.join("\n")}\n`;
   writeFileSync(remembered, known);
   const stubs = "in_view() { :; }; understands() { :; }; judge() { :; }";
-  sh(`INCOMING=$STATE; . ${join(NODE, "push", "validate.sh")}; ${stubs}; validate_haproxy`);
+  sh(`${sourcedRole("load-balancer", folder.path)}; . "$HERE/validate.sh"; ${stubs}; validate_haproxy`);
   const [, read] = /server-state-file (.*)/.exec(readFileSync(judged, "utf8"))!;
   assert.equal(readFileSync(read!, "utf8"), "1\n");
   assert.equal(readFileSync(remembered, "utf8"), known);

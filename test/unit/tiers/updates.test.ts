@@ -7,6 +7,7 @@ import { ROOT } from "../../../operate/lab/places";
 import { updatesFiles } from "../../../render/updates";
 import { RUNTIMES } from "../../../tiers/app/runtimes";
 import { temporaryFolder } from "../../support/folder";
+import { sourcedRole } from "../../support/role";
 
 const folder = temporaryFolder();
 after(() => folder.remove());
@@ -44,8 +45,8 @@ for (const [name, { held }] of Object.entries(RUNTIMES))
 
 test("an application's workers are its daemons: they stop for an update, and start on what it brought", () => {
   for (const name of ["queue", "mail-out"]) writeFileSync(join(folder.path, `app-worker-${name}.service`), "");
-  const script = join(ROOT, "tiers", "app", "node", "role-app-server.sh");
-  const daemons = (prefix: string): string[] => sh(`WORKERS=${folder.path}/${prefix}; . ${script}; app_server_daemons`);
+  const role = sourcedRole("app-server", folder.path);
+  const daemons = (prefix: string): string[] => sh(`${role}; WORKERS=${folder.path}/${prefix}; app_server_daemons`);
   assert.deepEqual(daemons("app-worker-"), ["app", "app-worker-mail-out", "app-worker-queue"]);
   assert.deepEqual(daemons("none-"), ["app"]);
 });
