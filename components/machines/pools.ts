@@ -4,26 +4,20 @@ import type { Problem } from "../../config/problems";
 import type { Plan } from "../../plan/plan";
 
 /**
- * Ranges of this customer out of which Neutron gives addresses to whoever asks for any. No reason to refuse: those that the cluster
+ * Ranges for VIPs out of which Neutron gives addresses to whoever asks for any. No reason to refuse: those that the cluster
  * uses are held by its ports. Nothing where Neutron can't be asked, which is said elsewhere.
  */
 export async function inAllocationPools({ source, external }: Plan): Promise<Problem[]> {
   if (source === "existing") return [];
   const pools = await poolsOf(external).catch(() => []);
-  const given = {
-    "external.ipv4.loadBalancers": external.ipv4.loadBalancers ?? [],
-    "external.vipRanges": external.vipRanges,
-  };
-  return Object.entries(given).flatMap(([path, ranges]) =>
-    ranges.flatMap((range) =>
-      pools
-        .filter((pool) => cross(range, pool))
-        .map((pool) => ({
-          path,
-          cause: `${range} crosses the subnet's allocation pool ${pool}: Neutron may give others those of its addresses that this cluster does not hold`,
-          mend: "have the provider take it out of the pool (`openstack subnet set --no-allocation-pool --allocation-pool start=…,end=…`)",
-        })),
-    ),
+  return external.vipRanges.flatMap((range) =>
+    pools
+      .filter((pool) => cross(range, pool))
+      .map((pool) => ({
+        path: "external.vipRanges",
+        cause: `${range} crosses the subnet's allocation pool ${pool}: Neutron may give others those of its addresses that this cluster does not hold`,
+        mend: "have the provider take it out of the pool (`openstack subnet set --no-allocation-pool --allocation-pool start=…,end=…`)",
+      })),
   );
 }
 

@@ -42,14 +42,19 @@ export async function unseen(
     const { ports } = await session.read<{ ports: { id: string }[] }>("network", query);
     await Promise.all(ports.map(({ id }) => session.call("network", `v2.0/ports/${id}`, "DELETE")));
   };
-  await giveBack();
   try {
-    const problems = await Promise.all(comes.map((each) => ask(session, { name, network_id: network }, plan, each)));
+    await giveBack();
+    const problems = await Promise.all(
+      comes.map((each) => ask(session, { name, network_id: network }, plan, each)),
+    ).finally(giveBack);
     const found = problems.flatMap((each) => each ?? []);
     // Rights, or a cloud that fails, are the same matter at every address.
     return found.filter((each) => each.mend === ANOTHER || each === found.find(({ mend }) => mend === each.mend));
-  } finally {
-    await giveBack();
+  } catch (error) {
+    // On a shared network Neutron lets a mere reader make ports, and not delete them.
+    const why = whyOf(error);
+    const cause = `ports ${name}, which ask for addresses, may stay until the next run: ${why}`;
+    return [{ path: "external.network", cause, mend: mendOf(why) }];
   }
 }
 
@@ -80,9 +85,13 @@ async function ask(
     return {
       path,
       cause: `Neutron does not give ${address}: ${why}`,
-      mend: / answers 4\d\d/.test(why)
-        ? "whoever logs in (openstack:cloud) needs the role member; docs/build-a-cluster.md says what the provider has to allow: addresses of your choice, and allowed address pairs"
-        : "`openstack port list` shows whether Neutron works; then once more",
+      mend: mendOf(why),
     };
   }
+}
+
+function mendOf(why: string): string {
+  return / answers 4\d\d/.test(why)
+    ? "whoever logs in (openstack:cloud) needs the role member; docs/build-a-cluster.md says what the provider has to allow: addresses of your choice, and allowed address pairs"
+    : "`openstack port list` shows whether Neutron works; then once more";
 }

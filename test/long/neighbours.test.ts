@@ -61,14 +61,11 @@ describe("two customers on one network, neither of whom sees the other", () => {
   });
 
   test("a range that Neutron gives addresses from is warned of", async () => {
-    const stack = await open(guestFile().set("external.ipv4.loadBalancers", ["203.0.113.210-203.0.113.216"]));
+    const stack = await open(guestFile().set("external.vipRanges", ["203.0.113.224/28", "2001:db8:46:1ff::/64"]));
     const { code, stdout } = await stack.preview();
     assert.equal(code, 0, stdout);
-    assert.match(
-      stdout,
-      /ipv4\.loadBalancers\n.* crosses the subnet's allocation pool 203\.0\.113\.216-203\.0\.113\.231/,
-    );
-    assert.doesNotMatch(stdout, /vipRanges\n/);
+    assert.match(stdout, /vipRanges\n.* crosses the subnet's allocation pool 203\.0\.113\.216-203\.0\.113\.231/);
+    assert.doesNotMatch(stdout, /64 crosses/);
   });
 
   test("an image that is not there, and a login that is none, are said in words", async () => {
@@ -79,7 +76,7 @@ describe("two customers on one network, neither of whom sees the other", () => {
     assert.match(stdout, /the cloud can't be asked, and nothing was changed: Authentication failed/);
   });
 
-  test("a user who may only read is told so, with nothing made", async (t) => {
+  test("a user who may only read is told so, and no resource is made", async (t) => {
     const role = (verb: string, name: string) => lab.admin("role", verb, "--project", OTHER, "--user", OTHER, name);
     t.after(() => role("add", "member"));
     await role("add", "reader");

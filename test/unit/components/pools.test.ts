@@ -9,18 +9,17 @@ import { dualStack, specOf } from "../../support/specs";
 before(mocked);
 
 const planned = plan(specOf(dualStack()));
-planned.external.ipv4.loadBalancers = ["203.0.113.11-203.0.113.14"];
 
 test("a range is warned of when one of its addresses is in an allocation pool", () => {
-  const edge = fc.constantFrom(2, 10, 11, 14, 15, 95, 96, 111, 112, 254);
+  const edge = fc.constantFrom(2, 95, 96, 111, 112, 254);
   return fc.assert(
     fc.asyncProperty(edge, edge, async (a, b) => {
       const pool = Array.from({ length: Math.abs(a - b) + 1 }, (_, index) => Math.min(a, b) + index);
       cloud.pools = { "203.0.113.0/24": [{ start: `203.0.113.${pool[0]!}`, end: `203.0.113.${pool.at(-1)!}` }] };
-      assert.deepEqual(paths(await inAllocationPools(planned)), [
-        ...(pool.some((host) => host >= 11 && host <= 14) ? ["external.ipv4.loadBalancers"] : []),
-        ...(pool.some((host) => host >= 96 && host <= 111) ? ["external.vipRanges"] : []),
-      ]);
+      assert.deepEqual(
+        paths(await inAllocationPools(planned)),
+        pool.some((host) => host >= 96 && host <= 111) ? ["external.vipRanges"] : [],
+      );
     }),
   );
 });
