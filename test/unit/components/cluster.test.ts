@@ -157,7 +157,7 @@ describe("resource graph of a dual-stack cluster", () => {
     const sources = await Promise.all(
       copies.map(async ({ inputs }) => basename(await (inputs["source"] as pulumi.asset.FileAsset).path)),
     );
-    assert.equal(new Set(sources).size, 1, "one file for all whom the same user logs in to");
+    assert.equal(new Set(sources).size, 3, "one file for all of a role whom the same user logs in to");
     for (const { name, inputs } of of("command:remote:Command")) {
       assert.doesNotMatch(String(inputs["stdin"]), /^#!\/bin\/sh/m, name);
       if (name.endsWith("-scripts"))
