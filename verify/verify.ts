@@ -8,20 +8,12 @@ import { checkAhead, checkDrift, checkLoss, checkProbes, checkRules, checkState 
 import { checkDaemons } from "./checks/daemons";
 import { checkFiles, checkFinished } from "./checks/files";
 import { type Broken, checkMachine } from "./checks/machines";
-import { checkFirewall, checkListeners, checkNetwork } from "./checks/network";
+import { checkConnections, checkFirewall, checkListeners, checkNetwork } from "./checks/network";
 import { certificateOf, checkAnswers } from "./checks/outside";
 import { checkPorts, cutOff, isForgotten, saidOfPorts } from "./checks/ports";
 import { checkDrained } from "./checks/drained";
 import { checkBackends, checkDatabases } from "./checks/services";
-import {
-  checkClock,
-  checkConnections,
-  checkDisk,
-  checkScripts,
-  checkUnits,
-  checkUpdates,
-  checkVersions,
-} from "./checks/system";
+import { checkClock, checkDisk, checkScripts, checkUnits, checkUpdates, checkVersions } from "./checks/system";
 import { checkVrrp, isMaster, type Look } from "./checks/vrrp";
 import { copiesOf, doubt } from "./data";
 import { CHECKS, type Check, type Finding, LOST_DATABASES, STATE } from "./finding";

@@ -124,3 +124,19 @@ function unique(findings: Finding[]): Finding[] {
 function endpoint(address: string, port: string): string {
   return address.includes(":") ? `[${address}]:${port}` : `${address}:${port}`;
 }
+
+/** Share of the kernel's table of connections from which on it is warned of: when it is full, no client gets a new one. */
+const MANY_CONNECTIONS = 0.8;
+
+export function checkConnections({ name }: DeployedMachine, { sysctls }: MachineFacts): Finding[] {
+  const [count, most] = ["count", "max"].map((each) => Number(sysctls.get(`net.netfilter.nf_conntrack_${each}`) ?? 0));
+  if (!most || count! < MANY_CONNECTIONS * most) return [];
+  return [
+    {
+      ...{ check: "network", where: name, what: "table of connections", severity: "warning" },
+      expected: `less than ${MANY_CONNECTIONS * 100} % full`,
+      found: `${count!} of ${most}`,
+      mend: `/proc/net/nf_conntrack on ${name} shows whose they are; room until the next boot: sysctl net.netfilter.nf_conntrack_max=${2 * most}; for good: more memory`,
+    },
+  ];
+}

@@ -30,22 +30,6 @@ export function checkDisk(machine: DeployedMachine, facts: MachineFacts): Findin
   return [...facts.disk.flatMap((each) => find("space", each)), ...facts.inodes.flatMap((each) => find("files", each))];
 }
 
-/** Share of the kernel's table of connections from which on it is warned of: when it is full, no client gets a new one. */
-const MANY_CONNECTIONS = 0.8;
-
-export function checkConnections({ name }: DeployedMachine, { sysctls }: MachineFacts): Finding[] {
-  const [count, most] = ["count", "max"].map((each) => Number(sysctls.get(`net.netfilter.nf_conntrack_${each}`) ?? 0));
-  if (!most || count! < MANY_CONNECTIONS * most) return [];
-  return [
-    {
-      ...{ check: "network", where: name, what: "table of connections", severity: "warning" },
-      expected: `less than ${MANY_CONNECTIONS * 100} % full`,
-      found: `${count!} of ${most}`,
-      mend: `/proc/net/nf_conntrack on ${name} shows whose they are; room until the next boot: sysctl net.netfilter.nf_conntrack_max=${2 * most}; for good: more memory`,
-    },
-  ];
-}
-
 /**
  * Only what is certain counts: the machine looked at its clock at some time between question and answer, so a
  * difference shows as far as it is larger than that.
