@@ -56,8 +56,9 @@ test("three machines form a Galera cluster by pushes alone", async () => {
   for (const machine of databases) assertDone(await machine.push("database", "secrets", databaseSecrets(PASSWORD)));
   const started = assertDone(await databases[0]!.push("database", "files", databaseFiles(211)));
   assert.match(started.stdout, /started the cluster/);
-  const joins = [1, 2].map((index) => databases[index]!.push("database", "files", databaseFiles(HOSTS[index]!)));
-  for (const joined of await Promise.all(joins)) {
+  // In turn, as the program has it: two at once may part the donor from its cluster (long/joining.test.ts).
+  for (const index of [1, 2]) {
+    const joined = await databases[index]!.push("database", "files", databaseFiles(HOSTS[index]!));
     assert.match(assertDone(joined).stdout, /joined and synced after [0-9.]+ s, [23] nodes/);
   }
   assert.equal(

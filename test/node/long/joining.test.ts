@@ -18,15 +18,15 @@ import { must, type Result } from "../harness/shell";
 import { Site } from "../harness/site";
 
 let site: Site;
-let donor: Machine, joiner: Machine;
+let donor: Machine, joiner: Machine, third: Machine;
 
 /** So slow that a state transfer of 130 MB lasts some 40 s: longer than a push in these tests waits without any progress. */
 const RATE = "28mbit";
 
 before(async () => {
   site = Site.open();
-  // Nodes ask all others; the third one is never pushed to.
-  [donor, joiner] = await bootDatabases(site);
+  // Nodes ask all others; the third one is pushed to at the very end.
+  [donor, joiner, third] = await bootDatabases(site);
   await letFound(donor);
   assertDone(await pushDatabase(donor, HOSTS[0]));
   await write(donor, 30);
@@ -104,4 +104,38 @@ test("a join that stands still is given up, and the next push begins another", a
   );
   assertDone(await joiner.push("database", "files", databaseFiles(HOSTS[1])));
   assert.equal(await count(joiner), 30);
+});
+
+test("a donor that was cut off when its transfer ended stays one, until a push restarts it", async () => {
+  const said = (name: string): Promise<string> =>
+    donor.output(`mariadb -N -e "SHOW STATUS LIKE 'wsrep_${name}'" | cut -f 2`);
+  const transfers = (): Promise<string> => donor.output("pgrep -f '[w]srep_sst_rsync --role donor' || :");
+  await joiner.output("mariadb -e 'SET GLOBAL wsrep_desync = ON'");
+  const joins = pushDatabase(third, HOSTS[2]);
+  await until(
+    "the transfer runs",
+    () => third.output("ss -Htn state established sport = :4444"),
+    (text) => text.includes(":4444"),
+    { seconds: 60 },
+  );
+  await joiner.output("mariadb -e 'SET GLOBAL wsrep_desync = OFF'");
+  await donor.output(
+    "nft 'table inet apart { chain input { type filter hook input priority -1; tcp dport 4567 drop; tcp sport 4567 drop; }; }'",
+  );
+  await until("the transfer has ended", transfers, (pids) => pids === "", { seconds: 120 });
+  await donor.output("nft delete table inet apart");
+  await joins;
+  await until(
+    "the donor is back",
+    () => said("cluster_status"),
+    (status) => status === "Primary",
+    { seconds: 60 },
+  );
+  assertDone(await pushDatabase(third, HOSTS[2]));
+  assert.deepEqual([await said("local_state_comment"), await said("ready")], ["Donor/Desynced", "OFF"]);
+
+  await write(joiner, 5);
+  const mended = assertDone(await donor.push("database", "files", databaseFiles(HOSTS[0])));
+  assert.match(mended.stdout, /is stuck as a donor(.*\n)*.*restarted and synced/);
+  assert.equal(await count(donor), 35);
 });

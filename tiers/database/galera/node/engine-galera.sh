@@ -55,7 +55,7 @@ status_answers() { status=$("$HERE/ask.sh" http "$(setting "$GALERA" NODE)" "$ST
 
 galera_unapplied() {
     owned "$GALERA_CONFIG" || return 0
-    if ! runs mariadb || ! in_cluster; then
+    if ! runs mariadb || ! in_cluster || stuck_as_donor; then
         echo "$GALERA"
     elif changed_since "$(started "$(unit_property mariadb MainPID)")" "$GALERA_CONFIG"; then
         echo "$GALERA_CONFIG"

@@ -26,7 +26,11 @@ $(way_out)"
     if [ "$(mariadb_state)" = active ]; then
         ask_membership
         if in_cluster; then
-            ! grep -q " $GALERA_CONFIG\$" "$1" || galera_refuses_restart
+            if stuck_as_donor; then
+                galera_refuses_restart "MariaDB is stuck as a donor here and has to restart"
+            elif grep -q " $GALERA_CONFIG\$" "$1"; then
+                galera_refuses_restart "a change of $GALERA_CONFIG restarts MariaDB here"
+            fi
             return
         fi
     fi
@@ -34,7 +38,7 @@ $(way_out)"
 }
 
 galera_refuses_restart() {
-    need_peers "a change of $GALERA_CONFIG restarts MariaDB here"
+    need_peers "$1"
     may_start "$GALERA"
 }
 
@@ -90,6 +94,13 @@ peer_answers() { [ "$("$HERE/ask.sh" tcp "$1" "$GALERA_PORT" 2)" != silent ]; }
 # whether it answers at all: a busy one may be the last that has the data.
 in_cluster() { [ -n "$(wsrep cluster_state_uuid)" ] && [ "$(wsrep cluster_size)" != 0 ]; }
 
+# A donor that is cut off from its cluster when the transfer ends ("sst sent called when not SST donor") comes back as one, and stays so
+# until it restarts (MariaDB 10.11, Galera 26.4). One that really donates, or is desynced by hand, is ready.
+stuck_as_donor() {
+    [ "$(wsrep local_state)" = 2 ] && [ "$(wsrep ready) $(wsrep cluster_status)" = 'OFF Primary' ] &&
+        ! pgrep -f -- 'wsrep_sst_[a-z_]* --role donor' >/dev/null
+}
+
 answers_sql() { { echo 'SELECT 1' | sql; } >/dev/null 2>&1; }
 
 ask_membership() {
@@ -111,6 +122,10 @@ mariadb_apply() {
             stop_mariadb
             found_or_join
         elif changed $GALERA_CONFIG; then
+            restart_mariadb
+        elif stuck_as_donor; then
+            say "mariadb: is stuck as a donor"
+            galera_refuses_restart "MariaDB has to restart here"
             restart_mariadb
         fi
         ;;
