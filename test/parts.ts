@@ -128,6 +128,16 @@ function failures(part: Part, { stdout, stderr }: Result): string {
   return start < 0 ? output.trimEnd().split("\n").slice(-LAST_LINES).join("\n") : output.slice(start).trimEnd();
 }
 
+/** Of node's chapter on failures the first one of each file, of which the others mostly follow; one line each. */
+export function firstCauses(chapter: string): string[] {
+  const causes = new Map<string, string>();
+  for (const failure of chapter.split(/^test at /m).slice(1)) {
+    const [file = ""] = failure.split(":");
+    if (!causes.has(file)) causes.set(file, failure.replace(/\s+/g, " ").slice(0, 600));
+  }
+  return [...causes.values()];
+}
+
 function count(part: Part, code: number, stdout: string, report: string): Counts {
   switch (part.count) {
     case "exit":

@@ -1,5 +1,5 @@
 import { parseArgs } from "node:util";
-import { type Outcome, type Part, runPart, sum } from "./parts";
+import { firstCauses, type Outcome, type Part, runPart, sum } from "./parts";
 import { cloud, long, tools, unit } from "./suites";
 
 const USAGE = `test/run.ts [--unit | --long] [NAME...]
@@ -42,6 +42,9 @@ async function main(): Promise<number> {
     const told = `${counts.passed} passed, ${counts.failed} failed, ${counts.skipped} skipped`;
     console.log(`${part.name.padEnd(28)} ${told.padEnd(36)} ${seconds.toFixed(1).padStart(7)} s`);
   }
+  // For whoever is shown the last lines alone.
+  for (const { part, failures } of results)
+    for (const line of firstCauses(failures)) console.log(`${part.name}: ${line}`);
   const total = sum(results.map((each) => each.counts));
   console.log(`\ntests: ${total.passed} passed, ${total.failed} failed, ${total.skipped} skipped`);
   return total.failed > 0 || total.passed === 0 ? 1 : 0;

@@ -84,7 +84,9 @@ describe("hosts that somebody else built", () => {
     await killEngine(folder.path, NAME);
     assert.notEqual((await ended).code, 0);
     await lab.sshWithInput(host.name, "sh", signal("KILL"));
-    await on.must(["cancel", "--yes", "--stack", NAME]);
+    // `pulumi cancel` is not enough where the kill has hit a write of the state.
+    const recovered = await cli("recover", on, "run");
+    assert.equal(recovered.code, 0, recovered.stdout + recovered.stderr);
   }
 
   test("preflight has nothing to say", async () => {

@@ -14,9 +14,11 @@ export function engineOf(state: string, stack: string): number | undefined {
 export async function killEngine(state: string, stack: string): Promise<void> {
   const pid = engineOf(state, stack);
   if (pid === undefined) throw new Error(`no engine holds the lock of stack ${stack}`);
+  // Stopped, it starts no plugin and buries none. It goes last: they end with it, and could be gone before their signal.
+  process.kill(pid, "SIGSTOP");
   const plugins = await childrenOf([pid]);
   const programs = await childrenOf(plugins);
-  for (const each of [pid, ...plugins]) process.kill(each, "SIGKILL");
+  for (const each of [...plugins, pid]) process.kill(each, "SIGKILL");
   await until(
     "the program to end",
     () => alive(programs),
@@ -38,7 +40,10 @@ export async function childrenOf(parents: readonly number[], named = ""): Promis
 }
 
 export async function alive(processes: readonly number[]): Promise<number[]> {
-  return processes.length === 0 ? [] : pids((await exec("ps", ["-o", "pid=", "-p", processes.join(",")])).stdout);
+  if (processes.length === 0) return [];
+  const { stdout } = await exec("ps", ["-o", "pid=,state=", "-p", processes.join(",")]);
+  // Nobody may be there to bury an orphan.
+  return [...stdout.matchAll(/(\d+) +[^Z ]$/gm)].map(([, each]) => Number(each));
 }
 
 function pids(text: string): number[] {

@@ -104,7 +104,11 @@ function namespaced(config: Record<string, unknown>): Record<string, unknown> {
 }
 
 /** A command of cli/ on the stack, as npm runs it. */
-export function cli(command: "preflight" | "verify", { options }: Stack, ...more: string[]): Promise<Result> {
+export function cli(
+  command: "preflight" | "verify" | "recover",
+  { options }: Stack,
+  ...more: string[]
+): Promise<Result> {
   const stack = ["--stack", NAME, "--config-file", options.configFile!];
   return exec(process.execPath, ["--import", "tsx", join("cli", `${command}.ts`), ...stack, ...more], {
     cwd: ROOT,
