@@ -8,6 +8,7 @@ import { type Deployed } from "./change/deployed";
 import { standingOf } from "./change/standing";
 import { bundlesOf } from "./change/files";
 import { heldBy } from "./change/held";
+import { REBUILT } from "./change/logins";
 import { cutShort, MAY_REPLACE, refusals, UNHEARD } from "./change/refuse";
 import type { Rooms } from "./change/route";
 import { marksOf, otherCertificates, otherSecrets } from "./change/otherSecrets";
@@ -70,7 +71,13 @@ export = async () => {
 
   const { mayDelete, mayReplace } = spec;
   const named = (variable: string): string[] => (process.env[variable] ?? "").split(",");
-  const intent = { mayDelete, mayReplace, mayRepair: named(MAY_REPLACE), unheard: named(UNHEARD) };
+  const intent = {
+    mayDelete,
+    mayReplace,
+    mayRepair: named(MAY_REPLACE),
+    unheard: named(UNHEARD),
+    rebuilt: named(REBUILT),
+  };
   const asked = await askCloud(plan, matched(plan, deployed), intent);
   const told = !pulumi.runtime.isDryRun() && versionsWith(plan.secretVersions, deployed).databasePassword.length > 1;
   const cloud = { ...asked.cloud, off: told ? await switchedOff(deployed, session) : [] };

@@ -2,7 +2,7 @@ import { type Plan, type PlannedServer, serversOf } from "../plan/plan";
 import type { Deployed } from "./deployed";
 import type { DeployedServer } from "./server";
 import { afterOf, OTHER_PUSHES, type OtherPush } from "./after";
-import { type Forgetting, forgettingOf, hostKeysOf, type Login, loginOf, loginsOf, userAndKeys } from "./logins";
+import { type Access, accessOf, loginOf, userAndKeys } from "./logins";
 import { type Move, movesOf, type Pause, pauseOf } from "./moves";
 import { suppliedOf } from "./releases";
 import { type Rooms, type Route, inOrder, routesOf } from "./route";
@@ -31,6 +31,8 @@ export interface Intent {
   mayRepair: readonly string[];
   /** Ids of servers that may leave without a farewell, as they are lost; only those that leave count. */
   unheard?: readonly string[];
+  /** Host names of servers that Nova has begun anew from their user data, as `npm run verify` has found. */
+  rebuilt?: readonly string[];
 }
 
 /** What only the cloud knows; names say it where it was not asked. */
@@ -63,7 +65,7 @@ export interface Matched {
 }
 
 /** What one `up` would do to the servers of a cluster, as far as plan and state tell. */
-export interface Change extends Matched {
+export interface Change extends Matched, Access {
   /** Nothing was built yet. */
   first: boolean;
   /** Ids of all that were pushed to, whoever built them. */
@@ -122,16 +124,8 @@ export interface Change extends Matched {
   versions: Versions;
   /** Of the databases' account, if it ever got another one. */
   password?: PasswordChange;
-  /** How each server came, or comes, to let in another user than the one that it was made with; by id. */
-  logins: Record<string, Login>;
   /** Ids of application servers that were brought their release already. */
   supplied: string[];
-  /** Whom it lets in no more at the end; by id. */
-  forgetting: Record<string, Forgetting>;
-  /** How each server came, or comes, to show another host key than the one that it was made with; by id. */
-  hostKeys: Record<string, Login>;
-  /** Which ones it has no more at the end; by id. */
-  hiding: Record<string, Forgetting>;
 }
 
 export function matched(plan: Plan, deployed: Deployed): Matched {
@@ -155,7 +149,7 @@ export function matched(plan: Plan, deployed: Deployed): Matched {
 export function changeOf(
   plan: Plan,
   deployed: Deployed,
-  { mayReplace, mayRepair, unheard = [] }: Intent = NOTHING_MEANT,
+  { mayReplace, mayRepair, unheard = [], rebuilt = [] }: Intent = NOTHING_MEANT,
   cloud: Cloud = UNASKED,
 ): Change {
   const servers = matched(plan, deployed);
@@ -245,11 +239,8 @@ export function changeOf(
     ...(pause && { pause }),
     versions,
     ...(password && { password }),
-    logins: loginsOf(loginOf(plan), reached),
     supplied: suppliedOf(kept, [...replaced, ...kept.filter(repaired)], plan, deployed),
-    forgetting: forgettingOf("sshKey", versions, made),
-    hostKeys: hostKeysOf(loginOf(plan), reached),
-    hiding: forgettingOf("hostKeys", versions, made),
+    ...accessOf(loginOf(plan), versions, { made, reached, rebuilt }),
   };
 }
 

@@ -4,6 +4,38 @@ import type { Change, Pair } from "./change";
 import type { DeployedServer } from "./server";
 import type { Versions } from "./secretVersions";
 
+/** What becomes of the ways into servers that stand. */
+export interface Access {
+  /** How each server came, or comes, to let in another user than the one that it was made with; by id. */
+  logins: Record<string, Login>;
+  /** Whom it lets in no more at the end; by id. */
+  forgetting: Record<string, Forgetting>;
+  /** How each server came, or comes, to show another host key than the one that it was made with; by id. */
+  hostKeys: Record<string, Login>;
+  /** Which ones it has no more at the end; by id. */
+  hiding: Record<string, Forgetting>;
+  /** Who is still believed when it shows the host key of its user data: the fingerprints of these, by id. */
+  firstHostKeys: Record<string, string>;
+}
+
+/**
+ * @param servers.reached those of `made` that are not about to be deleted unasked
+ * @param servers.rebuilt see {@link REBUILT}
+ */
+export function accessOf(
+  login: string,
+  versions: Versions,
+  { made, reached, rebuilt }: { made: readonly Pair[]; reached: readonly Pair[]; rebuilt: readonly string[] },
+): Access {
+  return {
+    logins: loginsOf(login, reached),
+    forgetting: forgettingOf("sshKey", versions, made),
+    hostKeys: hostKeysOf(login, reached),
+    hiding: forgettingOf("hostKeys", versions, made),
+    firstHostKeys: firstHostKeysOf(made, rebuilt),
+  };
+}
+
 /** How a server comes to let another user in, or the same one by another key; or to be recognised by another one. */
 export interface Login {
   /** Who can log in until then, and how it is recognised; see {@link loginOf}. */
@@ -30,7 +62,7 @@ export function userAndKeys(login: string): { user: string; sshKey: Version; hos
 }
 
 /** Who lets whom in, by id; of each server only what its own resources say, as a run may have been cut after any of them. */
-export function loginsOf(login: string, pairs: readonly Pair[]): Record<string, Login> {
+function loginsOf(login: string, pairs: readonly Pair[]): Record<string, Login> {
   const who = (each: string): string => {
     const { user, sshKey } = userAndKeys(each);
     return sshKey === 1 ? user : `${user} with key ${sshKey}`;
@@ -39,12 +71,23 @@ export function loginsOf(login: string, pairs: readonly Pair[]): Record<string, 
 }
 
 /** Who shows another host key beside its own, likewise. */
-export function hostKeysOf(login: string, pairs: readonly Pair[]): Record<string, Login> {
+function hostKeysOf(login: string, pairs: readonly Pair[]): Record<string, Login> {
   const { hostKeys: wanted } = userAndKeys(login);
   return told(login, pairs, "shown", (by) => {
     const { hostKeys } = userAndKeys(by);
     return hostKeys === wanted ? undefined : `shows host key ${wanted} beside ${hostKeys}`;
   });
+}
+
+/** Host names, with commas between them, of servers that Nova has begun anew from their user data; by `npm run verify -- --repair`. */
+export const REBUILT = "HA_CLUSTER_REBUILT";
+
+function firstHostKeysOf(pairs: readonly Pair[], rebuilt: readonly string[]): Record<string, string> {
+  return Object.fromEntries(
+    pairs.flatMap(({ standing: { id, hostname, firstHostKey, unvisited } }) =>
+      firstHostKey !== undefined && (unvisited ?? rebuilt.includes(hostname)) ? [[id, firstHostKey]] : [],
+    ),
+  );
 }
 
 function told(
@@ -81,7 +124,7 @@ const FORGOTTEN = {
 } as const satisfies Partial<Record<keyof Versions, { said: keyof DeployedServer; words: string }>>;
 
 /** By id. */
-export function forgettingOf(
+function forgettingOf(
   kind: keyof typeof FORGOTTEN,
   { [kind]: known }: Versions,
   pairs: readonly Pair[],

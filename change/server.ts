@@ -1,6 +1,6 @@
 import type { Role } from "../plan/servers";
 import { type Commands, input, knowsFarewell, nameOf, reason, saidIn } from "./commands";
-import { ADOPTED, HALF_RECOVERED } from "../plan/mark";
+import { ADOPTED, FIRST_HOST_KEY, HALF_RECOVERED } from "../plan/mark";
 import type { Resource } from "./deployed";
 import { told } from "./way";
 
@@ -30,6 +30,10 @@ export interface DeployedServer {
   pushed: boolean;
   /** Whether it was found in the cloud: it may have data, though the state knows of no push. */
   adopted?: true;
+  /** Fingerprint of the host key in its user data; absent where an earlier release has put its own one there. */
+  firstHostKey?: string;
+  /** Whether the state knows of no login to this very machine by its own host key. */
+  unvisited?: true;
   /** Whether its scripts know how to say farewell. */
   knowsFarewell: boolean;
   /** Who can log in to it, as logins.ts has it; absent where it was last pushed to by a release that did not say so. */
@@ -79,7 +83,9 @@ export function serverOf(
     ?.filter((error) => error !== HALF_RECOVERED)
     .map(reason)
     .join("; ");
-  const adopted = ADOPTED in ((instance.outputs?.["allMetadata"] ?? {}) as Record<string, string>);
+  const metadata = (instance.outputs?.["allMetadata"] ?? {}) as Partial<Record<string, string>>;
+  const firstHostKey = metadata[FIRST_HOST_KEY];
+  const unvisited = firstHostKey !== undefined && !ranOn(instance, commands.get(`${id}-scripts`));
   return {
     id,
     role,
@@ -96,10 +102,12 @@ export function serverOf(
     ...(externalPort !== undefined && { externalPort }),
     lostPorts: own.filter((which) => !ports.has(`${id}-${which}`)),
     pushed: commands.has(`${id}-config`),
-    ...(adopted && { adopted: true as const }),
+    ...(ADOPTED in metadata && { adopted: true as const }),
+    ...(unvisited && { unvisited }),
     knowsFarewell: knowsFarewell(commands.get(`${id}-scripts`)),
     ...defined({
       user,
+      firstHostKey,
       login: said("login"),
       forgot: said("old-key"),
       shown: said("host-key"),
@@ -112,10 +120,14 @@ export function serverOf(
 }
 
 /** Who logged in when this very machine was pushed to; before that, whom it was made with. */
-function userOf({ id, inputs }: Resource, scripts: Resource | undefined): string | undefined {
-  const [machine] = (scripts?.inputs?.["triggers"] ?? []) as unknown[];
-  if (machine === id) return / # as (\S+)$/.exec(input(scripts, "create"))?.[1];
-  return ((inputs?.["metadata"] ?? {}) as Partial<Record<string, string>>)["sshUser"];
+function userOf(instance: Resource, scripts: Resource | undefined): string | undefined {
+  if (ranOn(instance, scripts)) return / # as (\S+)$/.exec(input(scripts, "create"))?.[1];
+  return ((instance.inputs?.["metadata"] ?? {}) as Partial<Record<string, string>>)["sshUser"];
+}
+
+function ranOn({ id }: Resource, command: Resource | undefined): boolean {
+  const [machine] = (command?.inputs?.["triggers"] ?? []) as unknown[];
+  return machine === id;
 }
 
 export function text({ inputs, outputs }: Resource, key: string): string {

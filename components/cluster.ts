@@ -126,12 +126,12 @@ export class Cluster extends pulumi.ComponentResource {
 
   private machines(
     name: string,
-    { plan, change, secrets: given, nodeFiles }: ClusterArgs,
+    { plan, change, secrets: given, nodeFiles, begun, inPart = false }: ClusterArgs,
     secrets: DerivedSecrets,
   ): MachineSource {
     switch (plan.source) {
       case "openstack":
-        return new OpenStackMachines(name, plan, change, secrets, this);
+        return new OpenStackMachines(name, plan, change, { number: begun.number, inPart }, secrets, this);
       case "existing":
         if (given.sshPrivateKey === undefined) throw new Error("machines that exist need a private key");
         return new ExistingMachines(plan, given.sshPrivateKey, nodeFiles.samples);

@@ -5,6 +5,7 @@ import type { Context, Gate } from "./context";
 import type { LoadBalancer } from "./loadBalancer";
 import type { Machine } from "./machines/machine";
 import { beforeStop } from "./farewell";
+import { recognised } from "./login";
 import { push, type Push } from "./push";
 import type { Door } from "./machines/machine";
 
@@ -39,7 +40,7 @@ export function internalServer(
       ...content,
     },
     { parent },
-    turn,
+    recognised(node.id, machine, context, turn),
   );
   return { machine, done };
 }

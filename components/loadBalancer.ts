@@ -4,6 +4,7 @@ import type { PlannedLoadBalancer } from "../plan/plan";
 import { loadBalancerFiles, loadBalancerSecretFiles } from "../render/files";
 import type { Context, Gate } from "./context";
 import { beforeStop } from "./farewell";
+import { recognised } from "./login";
 import { push } from "./push";
 import type { Door } from "./machines/machine";
 
@@ -47,7 +48,7 @@ export class LoadBalancer extends pulumi.ComponentResource {
         secrets: loadBalancerSecretFiles(plan, vrrpPassword, args.secrets.certificateKeys),
       },
       { parent: this },
-      args.gate,
+      recognised(node.id, machine, context, args.gate),
     );
     this.registerOutputs({ serverId: machine.id, external: node.external });
   }

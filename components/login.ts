@@ -1,41 +1,69 @@
 import * as pulumi from "@pulumi/pulumi";
-import { userAndKeys } from "../change/logins";
+import { type Login, userAndKeys } from "../change/logins";
 import { serversOf } from "../plan/plan";
 import type { Context } from "./context";
-import type { Door } from "./machines/machine";
-import { forget, letIn, showAlone, showBeside } from "./told";
+import type { Door, Machine } from "./machines/machine";
+import { giveOwnHostKey } from "./machines/ownHostKey";
+import { forget, letIn, showAlone, showBeside, withKey } from "./told";
+
+/** The same gate, which opens only when the machine shows the host key of its door. */
+export function recognised(
+  id: string,
+  { door, firstHostKey }: Pick<Machine, "door" | "firstHostKey">,
+  { secrets, nodeFiles }: Context,
+  gate: pulumi.Resource[],
+): pulumi.Input<pulumi.Resource[]> {
+  if (!firstHostKey || pulumi.runtime.isDryRun()) return gate;
+  return pulumi.all([firstHostKey, pulumi.all(gate.map(({ urn }) => urn))]).apply(async ([first]) => {
+    if (first === undefined) return gate;
+    const own = secrets.hostKey(id, userAndKeys(door.login!).hostKeys);
+    await giveOwnHostKey({ door, own, first, script: nodeFiles.hostKey }).catch(({ message }: Error) => {
+      throw new pulumi.RunError(
+        `${id}: ${message}\nNothing was pushed to it. \`openstack console log show\` says how it booted, and \`ssh.allowedFrom\` has to let this machine in; the next \`pulumi up\` goes on`,
+      );
+    });
+    return gate;
+  });
+}
 
 /** Has a server that stands let in the user of `door`, and show the host key that it is recognised by there, before anybody comes by that door. */
 export function login(
   id: string,
   door: Door,
-  { change, secrets, nodeFiles }: Context,
+  context: Context,
   opts: { parent: pulumi.Resource },
   gate: pulumi.Resource[],
 ): pulumi.Resource[] {
+  const { change, secrets, nodeFiles } = context;
   const former = (by: string): Door => {
     const { user, sshKey, hostKeys } = userAndKeys(by);
     return {
       ...door,
       user,
+      login: by,
       privateKey: secrets.clientKey(sshKey).pkcs8,
       hostKey: secrets.hostKey(id, hostKeys).publicKey,
     };
   };
   const told: pulumi.Resource[] = [];
+  const turn = ({ by, due }: Login): pulumi.Input<pulumi.Resource[]> => {
+    const first = due ? change.firstHostKeys[id] : undefined;
+    const machine = { door: former(by), ...(first !== undefined && { firstHostKey: pulumi.output(first) }) };
+    return recognised(id, machine, context, [...gate, ...told]);
+  };
   const user = change.logins[id];
   if (user) {
     const { publicKey } = secrets.clientKey();
     const { by, ...said } = user;
     const args = { door: former(by), user: door.user, publicKey, stdin: nodeFiles.login, ...said };
-    told.push(letIn(id, args, opts, gate));
+    told.push(letIn(id, args, opts, turn(user)));
   }
   const hostKey = change.hostKeys[id];
   if (hostKey) {
-    const { kind, privateKey } = secrets.hostKey(id);
+    const key = secrets.hostKey(id);
     const { by, ...said } = hostKey;
-    const stdin = pulumi.secret(`key='${privateKey.trim()}'\n${nodeFiles.hostKey}`);
-    told.push(showBeside(id, { door: former(by), kind, stdin, ...said }, opts, [...gate, ...told]));
+    const stdin = pulumi.secret(withKey(key, nodeFiles.hostKey));
+    told.push(showBeside(id, { door: former(by), kind: key.kind, stdin, ...said }, opts, turn(hostKey)));
   }
   return told;
 }

@@ -47,7 +47,7 @@ export function push(
   name: string,
   args: Push,
   opts: { parent: pulumi.Resource },
-  gate: pulumi.Resource[],
+  gate: pulumi.Input<pulumi.Resource[]>,
 ): pulumi.Resource {
   const root = asRoot(args.machine.door);
   const { after, othersAfter } = args.change;
@@ -89,7 +89,7 @@ function bringScripts(
   name: string,
   args: Push,
   opts: { parent: pulumi.Resource },
-  gate: pulumi.Resource[],
+  gate: pulumi.Input<pulumi.Resource[]>,
 ): pulumi.Resource {
   const { door } = args.machine;
   // Whoever reads the state learns who can log in: connections are encrypted there. It stands last, where earlier releases look

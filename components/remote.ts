@@ -94,7 +94,7 @@ export function once(
     attempts = ATTEMPTS.up,
   }: Once & Pick<Run, "stdin" | "attempts"> & { script: string },
   opts: { parent: pulumi.Resource },
-  gate: pulumi.Resource[],
+  gate: pulumi.Input<pulumi.Resource[]>,
 ): pulumi.Resource {
   const run = `${asRoot(door)}${script} # ${words}`;
   return new command.remote.Command(

@@ -1,6 +1,6 @@
 import type * as pulumi from "@pulumi/pulumi";
 import type { Role } from "../plan/servers";
-import type { KeyKind } from "../secrets/openssh";
+import type { KeyKind, KeyPair } from "../secrets/openssh";
 import { type ConfigFile, bundle } from "../render/bundle";
 import { pushCommand } from "./push";
 import { ATTEMPTS, type Once, once } from "./remote";
@@ -34,7 +34,7 @@ export function letIn(
   name: string,
   { user, publicKey, ...said }: Once & { user: string; publicKey: string; stdin: string },
   opts: { parent: pulumi.Resource },
-  gate: pulumi.Resource[],
+  gate: pulumi.Input<pulumi.Resource[]>,
 ): pulumi.Resource {
   const script = `timeout -k 10 60 sh -s -- ${user} '${publicKey}'`;
   return once(`${name}-login`, { ...said, script, attempts: ATTEMPTS.booting }, opts, gate);
@@ -60,7 +60,7 @@ export function showBeside(
   name: string,
   { kind, ...said }: Once & { kind: KeyKind; stdin: pulumi.Output<string> },
   opts: { parent: pulumi.Resource },
-  gate: pulumi.Resource[],
+  gate: pulumi.Input<pulumi.Resource[]>,
 ): pulumi.Resource {
   return once(`${name}-host-key`, { ...said, script: showing("beside", kind), attempts: ATTEMPTS.booting }, opts, gate);
 }
@@ -75,8 +75,13 @@ export function showAlone(
   return once(`${name}-old-host-key`, { ...said, script: showing("alone", kind) }, opts, gate);
 }
 
+/** The text of node/login/host-key.sh with the key that it is to bring. */
+export function withKey({ privateKey }: KeyPair, script: string): string {
+  return `key='${privateKey.trim()}'\n${script}`;
+}
+
 /** sshd says in the variable where somebody came in: there it is asked what it shows. */
-function showing(how: "beside" | "alone", kind: KeyKind): string {
+export function showing(how: "beside" | "alone", kind: KeyKind): string {
   return `timeout -k 10 60 sh -s -- ${how} ${kind} $SSH_CONNECTION`;
 }
 

@@ -6,6 +6,9 @@ export const CUSTOMER = "ha-cluster-customer";
 /** In the metadata of a server that was found in the cloud and taken into the state; see recover/. */
 export const ADOPTED = "ha-cluster-adopted";
 
+/** In a server's metadata, the fingerprint of the host key in its user data; see components/machines/ownHostKey.ts. */
+export const FIRST_HOST_KEY = "ha-cluster-first-host-key";
+
 /** In the state, of a resource that was taken into it, until it was read from the cloud. */
 export const HALF_RECOVERED = "npm run recover -- run did not come to its end";
 

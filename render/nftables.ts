@@ -96,7 +96,7 @@ const FROM_STRANGERS = `        meta l4proto vrrp meta pkttype host counter drop
 `;
 
 /**
- * The cloud tells a server its user data to whoever asks from there, the private key of its sshd among them: cloud-init is root.
+ * The cloud tells a server its user data to whoever asks from there, the first key of its sshd among them: cloud-init is root.
  * TCP alone, as some clouds have their name and time servers at these addresses.
  */
 const OUTPUT = `    chain output {

@@ -66,6 +66,12 @@ export class DerivedSecrets {
     return this.keyPair(`ssh-host-key/${server}`, version, server, kindOf(version));
   }
 
+  /** By which a server that run number `run` has made is recognised once, to be given its own; of the same kind as that. */
+  firstHostKey(server: string, run: number): KeyPair {
+    const version = this.versions.hostKeys;
+    return this.keyPair(`ssh-first-host-key/${server}/run ${run}`, version, server, kindOf(version));
+  }
+
   /** Eight characters: keepalived uses no more (keepalived.conf(5), auth_pass). */
   vrrpPassword(version = this.versions.vrrpPassword): string {
     return this.text("vrrp-password", version, 8);

@@ -1,4 +1,4 @@
-import { createECDH, createPrivateKey, createPublicKey, type KeyObject } from "node:crypto";
+import { createECDH, createHash, createPrivateKey, createPublicKey, type KeyObject } from "node:crypto";
 
 export interface KeyPair {
   kind: KeyKind;
@@ -50,6 +50,12 @@ export function keyPairFromSeed(kind: KeyKind, seed: Buffer, check: Buffer, comm
     pkcs8: key.export({ format: "pem", type: "pkcs8" }).toString(),
     publicKey: `${type} ${publicBlob.toString("base64")} ${comment}`,
   };
+}
+
+/** Of a public key, a line or its bytes, as `ssh-keygen -l` prints it. */
+export function fingerprint(key: string | Buffer): string {
+  const bytes = typeof key === "string" ? Buffer.from(key.split(" ")[1]!, "base64") : key;
+  return `SHA256:${createHash("sha256").update(bytes).digest("base64").replace(/=+$/, "")}`;
 }
 
 /** Any private key as every release of OpenSSH reads it. */

@@ -1,3 +1,4 @@
+import { REBUILT } from "../change/logins";
 import { IN_PART } from "../change/rollout";
 import type { ExecOptions } from "../operate/exec";
 import type { Stack } from "../operate/stack";
@@ -147,7 +148,12 @@ export async function repair(stack: Stack, verdict: Verdict, options: RepairOpti
     }
   }
   if (up !== undefined) {
-    const env = up.includes("--target") ? { ...stack.env, [IN_PART]: "1" } : stack.env;
+    const rebuilt = findings.filter(({ repair: way }) => way?.kind === "push-all").map(({ where }) => where);
+    const env = {
+      ...stack.env,
+      ...(up.includes("--target") && { [IN_PART]: "1" }),
+      ...(attach.length === 0 && rebuilt.length > 0 && { [REBUILT]: rebuilt.join(",") }),
+    };
     await stack.up(up, { ...options, env });
   }
   if (attach.length > 0) await giveBack(stack, attach);

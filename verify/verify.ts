@@ -208,7 +208,12 @@ function brokenMachines({ machines }: Deployed, seen: Seen): Map<string, Broken>
     machines.flatMap((machine) => {
       const server = listed(seen.servers)?.find(({ id }) => id === machine.server?.id);
       const facts = seen.looks.find((look) => look.machine.name === machine.name)?.facts;
-      const broken = checkMachine(machine, server, facts);
+      const broken = checkMachine(
+        machine,
+        server,
+        facts,
+        seen.unreached.find(({ name }) => name === machine.name)?.reason,
+      );
       return broken ? [[machine.name, broken] as const] : [];
     }),
   );

@@ -4,7 +4,7 @@ import type { PlannedAppServer, PlannedDatabase, PlannedLoadBalancer } from "../
 
 /** How a machine is reached; host keys are always verified, on the way too. */
 export interface Door {
-  host: pulumi.Input<string>;
+  host: string;
   /** 22 unless given. */
   port?: number;
   user: string;
@@ -25,6 +25,8 @@ export interface Machine {
   door: Door;
   /** What a host that somebody else built has to be told before anything of it is replaced; absent where it is made. */
   adoption?: string;
+  /** Fingerprint of the host key that it booted with, where it may still show that; see ownHostKey.ts. */
+  firstHostKey?: pulumi.Output<string | undefined>;
 }
 
 /** Told how a machine is reached, says what has to be done before anything that stops it. */

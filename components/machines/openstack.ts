@@ -8,11 +8,10 @@ import type { Zone } from "../../plan/firewall";
 import type { Plan, PlannedAppServer, PlannedDatabase, PlannedLoadBalancer } from "../../plan/plan";
 import type { Role, Server } from "../../plan/servers";
 import type { DerivedSecrets } from "../../secrets/derive";
-import type { KeyPair } from "../../secrets/openssh";
-import { CUSTOMER, markOf, whose } from "../../plan/mark";
+import { FIRST_HOST_KEY } from "../../plan/mark";
 import { Networks } from "../openstack/networks";
 import { SecurityGroups } from "../openstack/securityGroups";
-import { SOON } from "../openstack/timeouts";
+import { NovaServer, type PortArgs } from "../openstack/server";
 import type { Before, Door, Machine, MachineSource } from "./machine";
 
 /** Machines that Nova makes, with the networks, security groups and keys they need. */
@@ -27,7 +26,9 @@ export class OpenStackMachines implements MachineSource {
   constructor(
     name: string,
     private readonly plan: Plan,
-    private readonly change: Pick<Change, "held" | "replaced" | "remade" | "waiting" | "kept" | "images" | "moves">,
+    private readonly change: Change,
+    /** This `pulumi up`: its number, and whether it is for a few targets alone, and pushes to nobody. */
+    private readonly run: { number: number; inPart: boolean },
     private readonly secrets: DerivedSecrets,
     parent: pulumi.Resource,
   ) {
@@ -94,17 +95,17 @@ export class OpenStackMachines implements MachineSource {
 
   private machine(node: Server, ports: PortArgs[], door: Door, before: Before, parent: pulumi.Resource): Machine {
     const is = ({ planned }: Pair): boolean => planned.id === node.id;
-    const { replaced, remade, waiting, kept, images } = this.change;
+    const { replaced, remade, waiting, kept, images, firstHostKeys } = this.change;
     const held = this.change.held.includes(node.id);
     const { image } = node;
     if (image === undefined) throw new Error(`${node.id} has no image`);
-    const { serverId } = new NovaServer(
+    const { serverId, metadata } = new NovaServer(
       node.id,
       {
         plan: this.plan,
         server: node,
         image: images[image] === undefined ? { imageName: image } : { imageId: images[image] },
-        hostKey: this.secrets.hostKey(node.id),
+        hostKey: this.secrets.firstHostKey(node.id, this.run.number),
         user: this.plan.sshUser,
         firstNetwork: firstNetwork(this.plan, node),
         publicKey: this.secrets.clientKey().publicKey,
@@ -118,7 +119,15 @@ export class OpenStackMachines implements MachineSource {
       },
       { parent },
     );
-    return { id: serverId, door };
+    if (this.run.inPart || pulumi.runtime.isDryRun()) return { id: serverId, door };
+    // By Nova's id: --replace and --refresh make servers of which no Change knows.
+    const standing = [...kept, ...this.change.unfinished].find(is)?.standing.machine;
+    const firstHostKey = pulumi
+      .all([serverId, metadata])
+      .apply(([id, said]) =>
+        id === standing ? firstHostKeys[node.id] : (said?.[FIRST_HOST_KEY] as string | undefined),
+      );
+    return { id: serverId, door, firstHostKey };
   }
 }
 
@@ -148,107 +157,6 @@ function knownHosts(plan: Plan, secrets: DerivedSecrets): string[] {
   });
 }
 
-interface NovaServerArgs {
-  plan: Plan;
-  server: Server;
-  image: { imageName: string } | { imageId: string };
-  /** Its identity from the first boot on, so that no connection to it ever has to trust blindly. */
-  hostKey: KeyPair;
-  /** Who logs in, and with which key. */
-  user: string;
-  publicKey: string;
-  serverGroup: pulumi.Input<string>;
-  /** Commands by which its network is whole before the first push; undefined where Nova's word is enough. */
-  firstNetwork: string | undefined;
-  /** In the order of the machine's interfaces. */
-  ports: PortArgs[];
-  /** Whether nothing may replace it. */
-  held: boolean;
-  /** Whether it is to be made anew where the file says otherwise than what it was made of. */
-  anew: boolean;
-  /** Whether it keeps its flavor for now, whatever the file says. */
-  waits: boolean;
-  /** What it waits for before it is changed. */
-  before: pulumi.Resource[];
-}
-
-interface PortArgs {
-  /** What the port is called beside its machine, e.g. `external`. */
-  name: string;
-  networkId: pulumi.Input<string>;
-  securityGroup: pulumi.Input<string>;
-  fixedIps: { subnetId: pulumi.Input<string>; ipAddress: string }[];
-  /** Addresses that the hypervisor's ACL lets the port use besides its own. */
-  allowedAddresses: string[];
-  /** What has to be done before it is changed. */
-  waitsFor: pulumi.Resource[];
-}
-
-const IMAGE = ["imageName", "imageId"];
-
-// Key pairs of earlier releases: Nova shows their name as long as the server lives.
-const FOR_NEW_ONES = [...IMAGE, "userData", "metadata", "keyPair", "schedulerHints", "availabilityZone"];
-
-/** One server of Nova with its Neutron ports. */
-class NovaServer extends pulumi.ComponentResource {
-  /** The server's id in Nova. */
-  readonly serverId: pulumi.Output<string>;
-
-  constructor(name: string, args: NovaServerArgs, opts?: pulumi.ComponentResourceOptions) {
-    super("ha-cluster:openstack:Machine", name, {}, opts);
-    const { server } = args;
-    const ports = args.ports.map(
-      (port) =>
-        new openstack.networking.Port(
-          `${name}-${port.name}`,
-          {
-            name: `${server.hostname}-${port.name}`,
-            description: markOf(args.plan),
-            networkId: port.networkId,
-            adminStateUp: true,
-            securityGroupIds: [port.securityGroup],
-            fixedIps: port.fixedIps,
-            allowedAddressPairs: port.allowedAddresses.map((ipAddress) => ({ ipAddress })),
-          },
-          { parent: this, dependsOn: port.waitsFor, customTimeouts: SOON },
-        ),
-    );
-    this.serverId = new openstack.compute.Instance(
-      name,
-      {
-        name: server.hostname,
-        ...args.image,
-        flavorName: server.flavor,
-        availabilityZone: server.availabilityZone,
-        networks: ports.map((port) => ({ port: port.id })),
-        schedulerHints: [{ group: args.serverGroup }],
-        configDrive: true,
-        powerState: "active",
-        userData: pulumi.secret(userData(args)),
-        // As the user data is encrypted in the state; see change/server.ts.
-        metadata: { sshUser: loginOf(args.plan), [CUSTOMER]: whose(args.plan) },
-      },
-      {
-        parent: this,
-        // What is for new servers: it never replaces one that serves. A server group that somebody deleted is made anew, and
-        // a zone may be called otherwise by its provider; whether a server would have to move is asked before (ask.ts). To one
-        // that stays, a port that was made anew is attached (verify/reattach.ts); made anew itself it gets what there is.
-        ignoreChanges: [
-          ...(args.anew ? [] : FOR_NEW_ONES),
-          ...(args.held && !args.anew ? ["networks"] : []),
-          ...(args.waits ? ["flavorName"] : []),
-        ],
-        // The provider would rebuild the server in place: a disk emptied under the same id, which nobody is told of.
-        ...(args.anew ? { replaceOnChanges: IMAGE } : {}),
-        // The server's address is its port's, so the old server has to go first.
-        deleteBeforeReplace: true,
-        dependsOn: args.before,
-      },
-    ).id;
-    this.registerOutputs({ serverId: this.serverId });
-  }
-}
-
 /**
  * Nova knows the subnet that a server is in, and not the network that subnets make together: until the first push, nobody in
  * another one would get an answer, nor would the server find its gateway.
@@ -265,29 +173,4 @@ function firstNetwork(plan: Plan, node: Server): string | undefined {
     ...(node.role === "load-balancer" ? [] : [`ip route replace default via ${vip}`]),
   ];
   return commands.length > 0 ? commands.join("; ") : undefined;
-}
-
-/**
- * cloud-init's cloud-config (JSON is YAML): nothing but the host key, what Nova doesn't know of the network, and the one that logs in, beside the image's own user or
- * the same; all else is pushed, and shows in a preview. Of root's key, cloud-init makes a refusal unless it is told not to.
- * The key comes by no key pair of Nova's: these belong to the user of the cloud who made them, and no other one sees them.
- */
-function userData({
-  hostKey,
-  user,
-  publicKey,
-  firstNetwork,
-}: Pick<NovaServerArgs, "hostKey" | "user" | "publicKey" | "firstNetwork">): string {
-  const login = { name: user, shell: "/bin/bash", lock_passwd: true, sudo: "ALL=(ALL) NOPASSWD:ALL" };
-  return `#cloud-config\n${JSON.stringify({
-    ...(user === "root"
-      ? { disable_root: false, ssh_authorized_keys: [publicKey] }
-      : { users: ["default", { ...login, ssh_authorized_keys: [publicKey] }] }),
-    ...(firstNetwork !== undefined && {
-      bootcmd: [["cloud-init-per", "instance", "ha-cluster-network", "sh", "-c", firstNetwork]],
-    }),
-    ssh_deletekeys: true,
-    ssh_genkeytypes: [],
-    ssh_keys: { [`${hostKey.kind}_private`]: hostKey.privateKey, [`${hostKey.kind}_public`]: hostKey.publicKey },
-  })}\n`;
 }

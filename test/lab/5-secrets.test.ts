@@ -102,6 +102,20 @@ describe("what must not be known", () => {
     assert.equal(stdout, "");
   });
 
+  test("no server shows the host key of its user data any more", async () => {
+    for (const machine of [cluster.loadBalancers[0]!, cluster.databases[0]!, cluster.appServers[0]!]) {
+      const userData = await lab.on(machine, "cat /var/lib/cloud/instance/user-data.txt");
+      const shown = (await lab.on(machine, "ssh-keyscan 127.0.0.1 2>/dev/null")).trim().split("\n");
+      assert.ok(userData.includes('"ed25519_public":"ssh-ed25519 '), machine);
+      assert.deepEqual(
+        shown.map((line) => userData.includes(line.split(" ")[2] ?? "")),
+        [false],
+        machine,
+      );
+      noneIn(userData, `the user data of ${machine}`);
+    }
+  });
+
   test("files with secrets are root's alone", async () => {
     for (const [machine, paths] of [
       ["test-lb-dc1", ["/etc/keepalived/password.conf", "/etc/haproxy/certs/www.pem"]],

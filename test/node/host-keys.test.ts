@@ -2,8 +2,11 @@ import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { after, before, describe, test } from "node:test";
+import type { Newcomer } from "../../components/machines/ownHostKey";
+import { exec } from "../../operate/exec";
 import { ROOT } from "../../operate/lab/places";
 import { DerivedSecrets } from "../../secrets/derive";
+import { fingerprint } from "../../secrets/openssh";
 import type { Machine } from "./harness/machine";
 import { Site } from "./harness/site";
 
@@ -99,6 +102,62 @@ describe("a server's host key", () => {
     assert.equal(code, 1);
     assert.match(stderr, /sshd does not show \S+ecdsa_key: see HostKey and HostKeyAlgorithms in/);
     assert.deepEqual(await allRecognised(), [3]);
-    await machine.output(`rm ${setting}`);
+    await machine.output(`rm ${setting} && systemctl reload ssh`);
+  });
+
+  describe("of its user data", () => {
+    const first = SECRETS.firstHostKey("app1", 1);
+    const { pkcs8, publicKey } = SECRETS.clientKey();
+    const door = (hostKey: string) => ({ host: HOST, user: "root", privateKey: pkcs8, hostKey });
+    const boot = () =>
+      machine.run("rm /etc/ssh/ssh_host_*; umask 077; cat >/etc/ssh/ssh_host_ed25519_key", first.privateKey);
+    const shown = () => machine.output(`ssh-keyscan ${HOST} 2>/dev/null | ssh-keygen -lf - | cut -d ' ' -f 2`);
+
+    /** In the machine's network, which nobody else reaches. @returns why not */
+    async function give(version: number, seconds: number, changes: Partial<Newcomer> = {}): Promise<string> {
+      const own = key(version);
+      const newcomer = {
+        door: door(own.publicKey),
+        own,
+        first: fingerprint(first.publicKey),
+        script: SCRIPT,
+        ...changes,
+      };
+      const call = `require("./components/machines/ownHostKey").giveOwnHostKey(${JSON.stringify(newcomer)}, ${seconds})`;
+      const { stdout, stderr } = await exec(
+        "ip",
+        ["netns", "exec", machine.namespace, process.execPath, "--require", "tsx/cjs"],
+        {
+          cwd: ROOT,
+          input: `${call}.catch(({ message }) => console.log(message))`,
+        },
+      );
+      return stdout + stderr;
+    }
+
+    before(() => machine.output(`echo '${publicKey}' >>/root/.ssh/authorized_keys`));
+
+    for (const version of [1, 2])
+      test(`gives way to its own, ${key(version).kind}, also when that is asked twice`, async () => {
+        await boot();
+        assert.equal(
+          await give(version, 30, { door: { ...door(key(version).publicKey), jump: door(first.publicKey) } }),
+          "",
+        );
+        assert.equal(await shown(), fingerprint(key(version).publicKey));
+        assert.equal(await give(version, 30, { script: "exit 1" }), "");
+      });
+
+    test("is not that of the server before, nor good for a jump host: who shows it gets nothing", async () => {
+      await boot();
+      const own = door(key(1).publicKey);
+      for (const changes of [
+        { first: fingerprint(SECRETS.firstHostKey("app1", 2).publicKey) },
+        { door: { ...own, jump: own } },
+      ])
+        assert.match(await give(1, 0, changes), /127\.0\.0\.1: host key mismatch, it shows SHA256:/);
+      assert.match(await give(1, 0, { script: "echo no room >&2; exit 1" }), /last seen: no room/);
+      assert.equal(await shown(), fingerprint(first.publicKey));
+    });
   });
 });

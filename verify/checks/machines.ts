@@ -1,3 +1,4 @@
+import { FIRST_HOST_KEY } from "../../plan/mark";
 import { type Finding, LOST_DATABASE, REPAIR } from "../finding";
 import type { DeployedMachine } from "../gather/deployed";
 import type { MachineFacts } from "../gather/facts";
@@ -15,8 +16,14 @@ export interface Broken {
  *
  * @param server what Nova says of it; absent where it can't be asked, or has none
  * @param facts absent where it could not be looked at
+ * @param unreached then why not, in the words of ssh
  */
-export function checkMachine(machine: DeployedMachine, server?: Server, facts?: MachineFacts): Broken | undefined {
+export function checkMachine(
+  machine: DeployedMachine,
+  server?: Server,
+  facts?: MachineFacts,
+  unreached = "",
+): Broken | undefined {
   const { name, role, commands, ports, ours } = machine;
   const pushed = Object.keys(commands).length > 0;
   const drift = (what: string, expected: string, found: string, mend: string): Finding => ({
@@ -40,11 +47,23 @@ export function checkMachine(machine: DeployedMachine, server?: Server, facts?: 
     };
     return { finding, whole: true };
   }
-  if (facts === undefined || !isEmpty(machine, facts)) return undefined;
-  const found = "it has an empty disk: nothing that was pushed is there (rebuilt, or evacuated?)";
+  if (!(facts ? isEmpty(machine, facts) : wasRebuilt(machine, server, unreached))) return undefined;
+  const sign = facts
+    ? "nothing that was pushed is there"
+    : "its host key is gone, and Nova has launched it since the last push";
+  const found = `it has an empty disk: ${sign} (rebuilt, or evacuated?)`;
   const mend = role === "database" ? `${REPAIR}: it joins anew and copies the data from another` : REPAIR;
   const finding = drift("disk", "what was pushed", found, mend);
   return { finding: { ...finding, repair: { kind: "push-all" } }, whole: true };
+}
+
+/** Then the host key of its user data is believed once more. Only by Nova's word: whoever has read that key could show it, too. */
+function wasRebuilt({ pushedAt = "" }: DeployedMachine, server: Server | undefined, unreached: string): boolean {
+  return (
+    unreached.includes("Host key verification failed") &&
+    server?.metadata?.[FIRST_HOST_KEY] !== undefined &&
+    Date.parse(`${server["OS-SRV-USG:launched_at"]}Z`) > Date.parse(pushedAt)
+  );
 }
 
 /** Where only pushes write. Elsewhere an image has files of its own by the same names, e.g. /etc/nftables.conf. */

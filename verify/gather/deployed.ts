@@ -35,6 +35,8 @@ export interface DeployedMachine {
   scripts?: string;
   /** URN of the Command that pushes each part; one that is missing was never finished on this very server. */
   commands: Partial<Record<Part, string>>;
+  /** When its files were pushed last, RFC 3339. */
+  pushedAt?: string | undefined;
   /** URN of the copy that the scripts are taken from. */
   copy?: string;
   /** Whether it is for Pulumi to make its server; otherwise somebody else built it. */
@@ -189,6 +191,7 @@ function machineFrom(
     ],
     ...(version !== undefined && { scripts: version }),
     commands: Object.fromEntries(commands),
+    pushedAt: part("config")?.modified,
     ...(copy && { copy: copy.urn }),
     ours,
     ...(instance?.id === undefined ? {} : { server: { id: instance.id, urn: instance.urn } }),

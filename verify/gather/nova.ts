@@ -7,6 +7,8 @@ export interface Server {
   fault?: { message: string };
   name?: string;
   metadata?: Record<string, string>;
+  /** When it was built, rebuilt, evacuated or resized last; UTC, which it doesn't say. */
+  "OS-SRV-USG:launched_at"?: string | null;
 }
 
 /** In the metadata of servers that are there to find something out, with their cluster's first name. */

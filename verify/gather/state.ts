@@ -10,6 +10,8 @@ export interface Resource {
   inputs?: Record<string, unknown>;
   outputs?: Record<string, unknown>;
   delete?: boolean;
+  /** When it was made or changed last, RFC 3339. */
+  modified?: string;
 }
 
 /** The state as `pulumi stack export` prints it; secrets stay encrypted unless they are to be shown. */

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { changeOf } from "../../../change/change";
+import { changeOf, NOTHING_MEANT } from "../../../change/change";
 import { deployed, type Resource } from "../../../change/deployed";
 import { bundlesOf } from "../../../change/files";
 import { type Login, loginOf, userAndKeys } from "../../../change/logins";
@@ -9,6 +9,7 @@ import { begin, type Begun } from "../../../change/rollout";
 import { rooted } from "../../../change/roots";
 import { words } from "../../../change/words";
 import { FIRST_VERSIONS } from "../../../config/spec";
+import { FIRST_HOST_KEY } from "../../../plan/mark";
 import { plan } from "../../../plan/plan";
 import { DerivedSecrets } from "../../../secrets/derive";
 import type { KeyKind } from "../../../secrets/openssh";
@@ -239,4 +240,23 @@ test("who was to leave when others got new keys, and stays as its deletion was c
   );
   assert.deepEqual(forgetting["db-dc1"], { versions: [1], words: "without key 1", due: true });
   assert.deepEqual(hiding["db-dc1"], { versions: [1], words: "without host key 1", due: true });
+});
+
+test("the host key of user data is believed of those alone that nobody has logged in to, or that were rebuilt", () => {
+  const some = fc.subarray(IDS);
+  const property = fc.property(some, some, some, (have, fresh, rebuilt) => {
+    const state = stateOf(BUILT).map((each): Resource => {
+      const id = each.urn.split("::").at(-1)!;
+      if (!have.includes(id)) return each;
+      const outputs = { ...each.outputs, allMetadata: { [FIRST_HOST_KEY]: `of ${id}` } };
+      return { ...each, outputs, ...(fresh.includes(id) && { id: "another" }) };
+    });
+    const { firstHostKeys } = changeOf(BUILT, deployed(state), {
+      ...NOTHING_MEANT,
+      rebuilt: rebuilt.map((id) => `dev-${id}`),
+    });
+    const believed = have.filter((id) => [...fresh, ...rebuilt].includes(id));
+    assert.deepEqual(firstHostKeys, Object.fromEntries(believed.map((id) => [id, `of ${id}`])));
+  });
+  fc.assert(property, { numRuns: draws(20) });
 });

@@ -166,6 +166,35 @@ describe("one finding for one cause", () => {
     });
   }
 
+  test("another host key is taken for an empty disk only where Nova has launched the server since the last push", () => {
+    const all = deployed();
+    const machine = Object.assign(
+      all.machines.find(({ name }) => name === APP)!,
+      { pushedAt: "2026-12-25T05:30:00.5Z" },
+    );
+    const said = (launched: string, reason = "Host key verification failed.", mark = "ha-cluster-first-host-key") =>
+      found(all, (seen) => {
+        seen.looks = seen.looks.filter((look) => look.machine.name !== APP);
+        seen.unreached = [{ name: APP, reason }];
+        const metadata = { [mark]: "SHA256:first" };
+        seen.servers = [
+          {
+            id: machine.server!.id,
+            status: "ACTIVE",
+            metadata,
+            "OS-SRV-USG:launched_at": `2026-12-25T${launched}.000000`,
+          },
+        ];
+      }).map(({ what, repair }) => [what, repair?.kind]);
+    assert.deepEqual(said("05:30:01"), [["disk", "push-all"]]);
+    for (const other of [
+      said("05:29:59"),
+      said("05:30:01", "Connection timed out"),
+      said("05:30:01", undefined, "other"),
+    ])
+      assert.deepEqual(other, [["SSH", undefined]]);
+  });
+
   for (const { left, same } of [
     { left: "/opt/ha-cluster/ask.sh", same: false },
     { left: "/etc/nftables.conf", same: true },
