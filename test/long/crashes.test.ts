@@ -65,7 +65,7 @@ test("after a crash, what nobody knows is reset at once", async () => {
     () => lb2.run("cat /run/ha-cluster/group-VG_1"),
     ({ stdout }) => stdout === "BACKUP\n",
   );
-  const { port, kept } = keptAlive(client, 60);
+  const { port, kept } = keptAlive(client);
   await connected(lb1, port);
   lb1.powerOff();
   const met = await kept;

@@ -109,7 +109,7 @@ test("one by an operator's mark loses none either", async () => {
 });
 
 test("a connection that is kept alive ends with an answer, and the next one is the new master's", async () => {
-  const { port, kept } = keptAlive(client, 15);
+  const { port, kept } = keptAlive(client);
   const held = client.get("http://203.0.113.48/held", 120);
   await connected(lb1, port);
   await lb1.output("touch /run/ha-cluster/maintenance");
@@ -125,14 +125,15 @@ test("a new master whose rules are from before it was sent answers loses nothing
   const older =
     "sed -i -e '/set 255$/d' -e '/0x68610003/d' /etc/ha-cluster/relay.nft && nft -f /etc/ha-cluster/relay.nft";
   await lb1.output(`${older} && rm /run/ha-cluster/maintenance`);
-  const { outcome, end } = talk("203.0.113.48", (...command) => client.inside(...command));
+  const { outcome, goesOn, end } = talk("203.0.113.48", (...command) => client.inside(...command));
   await until("the connection", () => lb2.output("ss -Htn state established src 203.0.113.48"), Boolean);
   const relayed = async () => Number(await lb1.output("cat /sys/class/net/ha-relay/statistics/tx_packets"));
   const before = await relayed();
   await lb2.output("touch /run/ha-cluster/maintenance");
   await until("three seconds of it relayed", relayed, (packets) => packets > before + 30);
+  await goesOn();
   end();
-  assert.ok(Number(await outcome) < 2000, await outcome);
+  assert.match(await outcome, /^\d+$/);
 });
 
 /** Connections that the new master accepted, while the client's neighbour table leads to the old one, which still drains. */

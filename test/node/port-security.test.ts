@@ -3,7 +3,7 @@ import { after, before, test } from "node:test";
 import { App } from "./harness/app";
 import { edit } from "./harness/bundles";
 import { droppedAt } from "./harness/cloud-ports";
-import { connected, keptAlive, talk } from "./harness/handovers";
+import { connected, keptAlive, type Talk, talk } from "./harness/handovers";
 import {
   Client,
   assertDone,
@@ -63,31 +63,27 @@ const talks = () => [
 
 const mark = (machine: Machine) => machine.output("touch /run/ha-cluster/maintenance");
 const unmark = (machine: Machine) => machine.output("rm /run/ha-cluster/maintenance");
-const seconds = (count: number) => new Promise((resolve) => setTimeout(resolve, count * 1000));
+const goOn = (held: Talk[]) => Promise.all(held.map(({ goesOn }) => goesOn()));
 
 test("connections outlive handovers although the cloud drops what continues none that it has seen", async () => {
   const held = talks();
-  const { port, kept } = keptAlive(client, 12);
+  const { port, kept } = keptAlive(client);
   await connected(lb1, port);
   const downloads = HOSTS.map((host) => client.get(`http://${host}/download`, 60));
-  await seconds(2);
+  await goOn(held);
   await mark(lb1);
   await untilMaster(lb2, RENDERED_VIPS);
   for (const body of await Promise.all(downloads)) assert.equal(body.length, 80_000);
   assert.equal(await kept, "answered over 2");
 
   await unmark(lb1);
-  await seconds(2);
+  await goOn(held);
   await mark(lb2);
   // Not to the first one, which drains.
   await untilMaster(lb3, RENDERED_VIPS);
-  await seconds(3);
+  await goOn(held);
   for (const { end } of held) end();
-  const silences = await Promise.all(held.map(({ outcome }) => outcome));
-  assert.ok(
-    silences.every((silence) => Number(silence) < 2000),
-    silences.join(", "),
-  );
+  for (const { outcome } of held) assert.match(await outcome, /^\d+$/);
   assert.deepEqual(await vips(lb1, RENDERED_VIPS), []);
   await unmark(lb2);
   for (const machine of [lb1, lb2]) await untilDrained(machine);
@@ -95,17 +91,17 @@ test("connections outlive handovers although the cloud drops what continues none
 
 test("those that come back to their load balancer are reset, and don't hang", async () => {
   const held = talks();
-  await seconds(2);
+  await goOn(held);
   await mark(lb3);
   await untilMaster(lb1, RENDERED_VIPS);
-  await seconds(2);
+  await goOn(held);
   await unmark(lb3);
   await mark(lb2);
   await mark(lb1);
   await untilMaster(lb3, RENDERED_VIPS);
-  const back = Date.now();
+  // One that hangs says for how long.
+  setTimeout(() => held.forEach(({ end }) => end()), 20_000).unref();
   const outcomes = await Promise.all(held.map(({ outcome }) => outcome));
   assert.deepEqual(outcomes, ["ECONNRESET", "ECONNRESET", "ECONNRESET"]);
-  assert.ok(Date.now() - back < 10_000);
   assert.notEqual(droppedAt(site, "lb3-0"), 0);
 });

@@ -1,5 +1,5 @@
 import { spawn } from "node:child_process";
-import { text } from "node:stream/consumers";
+import { once } from "node:events";
 import { exec } from "../../../operate/exec";
 import { until } from "../../../operate/poll";
 import { APP_ADDRESS } from "./app";
@@ -22,20 +22,21 @@ export function behind(text: string): string {
 /** Below those that the kernel gives other clients. */
 let clientPort = 20_000;
 
-/** A connection that asks once a second from a port of its own, and tells what it got after the last. */
-export function keptAlive(client: Client, requests: number): { port: number; kept: Promise<string> } {
-  const port = clientPort++;
+/** A connection that asks once a second from a port of its own, until three answers have come over a later one, or for a minute; tells what it got. */
+export function keptAlive(client: Client): { port: number; kept: Promise<string> } {
+  const [port, requests] = [clientPort++, 60];
   const script = `
     const { Agent, get } = require("node:http");
     const agent = new Agent({ keepAlive: true, maxSockets: 1 });
     const sockets = new Set();
     const ask = (left) => get({ host: "203.0.113.48", agent, ...(left === ${requests} && { localPort: ${port} }) }, (answer) => {
       sockets.add(answer.socket.localPort);
+      if (sockets.size > 1) left = Math.min(left, 3);
       answer.resume().on("end", () => left > 1 ? setTimeout(ask, 1000, left - 1) : console.log("answered over " + sockets.size));
     }).on("error", ({ code }) => console.log(code));
     ask(${requests});`;
   const [file, args] = client.inside(process.execPath, "-e", script);
-  const ended = exec(file, args, { timeout: 90_000 });
+  const ended = exec(file, args, { timeout: 120_000 });
   return { port, kept: ended.then(({ code, stdout }) => (code === 0 ? stdout.trim() : "silence")) };
 }
 
@@ -52,22 +53,40 @@ export async function connected(machine: Machine, port: number): Promise<void> {
 export interface Talk {
   /** The longest silence in milliseconds once it was ended, or why it broke. */
   outcome: Promise<string>;
+  /** Waits until what is sent in a whole second has come back. */
+  goesOn: () => Promise<unknown>;
   end: () => void;
 }
 
 export function talk(host: string, inside: Client["inside"]): Talk {
   const script = `
-    let last = Date.now(), longest = 0;
+    let last = Date.now(), longest = 0, bytes = 0;
     const heard = () => {
       longest = Math.max(longest, Date.now() - last);
       last = Date.now();
     };
+    const count = ({ length }) => {
+      for (bytes += length; bytes >= 200_000; bytes -= 200_000) process.stdout.write(".");
+    };
     const tell = (words) => process.stdout.write(words + "\\n", () => process.exit());
     const call = require("node:http").request("http://${host}/echo", { method: "POST" });
-    call.on("response", (answer) => answer.on("data", heard)).on("error", ({ code }) => tell(code));
+    call.on("response", (answer) => answer.on("data", heard).on("data", count)).on("error", ({ code }) => tell(code));
     setInterval(() => call.write("x".repeat(20_000)), 100);
     process.stdin.resume().on("end", () => tell((heard(), longest)));`;
   const [file, args] = inside(process.execPath, "-e", script);
   const child = spawn(file, args, { stdio: ["pipe", "pipe", "inherit"] });
-  return { outcome: text(child.stdout).then((words) => words.trim()), end: () => child.stdin.end() };
+  let said = "";
+  child.stdout.on("data", (piece: Buffer) => (said += piece.toString()));
+  return {
+    outcome: once(child, "close").then(() => said.replaceAll(".", "").trim()),
+    goesOn: () => {
+      const more = `${said}..`;
+      return until(
+        `the talk with ${host} to go on`,
+        () => Promise.resolve(said),
+        (now) => now.startsWith(more),
+      );
+    },
+    end: () => child.stdin.end(),
+  };
 }

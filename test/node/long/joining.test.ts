@@ -7,6 +7,7 @@ import {
   count,
   databaseFiles,
   HOSTS,
+  journal,
   letFound,
   mainPid,
   pushDatabase,
@@ -106,25 +107,24 @@ test("a join that stands still is given up, and the next push begins another", a
   assert.equal(await count(joiner), 30);
 });
 
-test("a donor that was cut off when its transfer ended stays one, until a push restarts it", async () => {
+test("a donor whose cluster had no majority when its transfer ended stays one, until a push restarts it", async () => {
   const said = (name: string): Promise<string> =>
     donor.output(`mariadb -N -e "SHOW STATUS LIKE 'wsrep_${name}'" | cut -f 2`);
   const transfers = (): Promise<string> => donor.output("pgrep -f '[w]srep_sst_rsync --role donor' || :");
-  await joiner.output("mariadb -e 'SET GLOBAL wsrep_desync = ON'");
-  const joins = pushDatabase(third, HOSTS[2]);
-  await until(
-    "the transfer runs",
-    () => third.output("ss -Htn state established sport = :4444"),
-    (text) => text.includes(":4444"),
-    { seconds: 60 },
-  );
-  await joiner.output("mariadb -e 'SET GLOBAL wsrep_desync = OFF'");
+  const { push: joins } = await joinAgain();
+  await until("data flows", () => joiner.output("ss -Htn state established sport = :4444"), Boolean);
   await donor.output(
     "nft 'table inet apart { chain input { type filter hook input priority -1; tcp dport 4567 drop; tcp sport 4567 drop; }; }'",
   );
+  await until(
+    "nobody has a majority",
+    () => journal(donor, "mariadb"),
+    (text) => text.includes("DONOR/DESYNCED -> OPEN"),
+  );
+  must("tc", "-n", donor.namespace, "qdisc", "del", "dev", "eth0", "root");
   await until("the transfer has ended", transfers, (pids) => pids === "", { seconds: 120 });
   await donor.output("nft delete table inet apart");
-  await joins;
+  assertDone(await joins);
   await until(
     "the donor is back",
     () => said("cluster_status"),

@@ -94,7 +94,7 @@ peer_answers() { [ "$("$HERE/ask.sh" tcp "$1" "$GALERA_PORT" 2)" != silent ]; }
 # whether it answers at all: a busy one may be the last that has the data.
 in_cluster() { [ -n "$(wsrep cluster_state_uuid)" ] && [ "$(wsrep cluster_size)" != 0 ]; }
 
-# A donor that is cut off from its cluster when the transfer ends ("sst sent called when not SST donor") comes back as one, and stays so
+# A donor whose cluster has no majority when the transfer ends ("sst sent called when not SST donor") comes back as one, and stays so
 # until it restarts (MariaDB 10.11, Galera 26.4). One that really donates, or is desynced by hand, is ready.
 stuck_as_donor() {
     [ "$(wsrep local_state)" = 2 ] && [ "$(wsrep ready) $(wsrep cluster_status)" = 'OFF Primary' ] &&
