@@ -16,3 +16,15 @@ function line(frame) {
   const name = frame.getFunctionName();
   return name ? `${name} (${place})` : place;
 }
+
+// To collect frames that nobody reads takes its time, too. Without a limit that is a number, V8 collects none.
+const debuggable = require("@pulumi/pulumi/runtime/debuggable");
+const { debuggablePromise } = debuggable;
+if (!wanted)
+  debuggable.debuggablePromise = (promise, context) => {
+    const limit = Error.stackTraceLimit;
+    Error.stackTraceLimit = undefined;
+    const noted = debuggablePromise(promise, context);
+    Error.stackTraceLimit = limit;
+    return noted;
+  };
