@@ -1,4 +1,5 @@
 import * as pulumi from "@pulumi/pulumi";
+import { LogRequest, LogSeverity } from "@pulumi/pulumi/proto/engine_pb";
 import { type Login, userAndKeys } from "../change/logins";
 import { serversOf } from "../plan/plan";
 import type { Context } from "./context";
@@ -17,13 +18,30 @@ export function recognised(
   return pulumi.all([firstHostKey, pulumi.all(gate.map(({ urn }) => urn))]).apply(async ([first]) => {
     if (first === undefined) return gate;
     const own = secrets.hostKey(id, userAndKeys(door.login!).hostKeys);
-    await giveOwnHostKey({ door, own, first, script: nodeFiles.hostKey }).catch(({ message }: Error) => {
-      throw new pulumi.RunError(
-        `${id}: ${message}\nNothing was pushed to it. \`openstack console log show\` says how it booted, and \`ssh.allowedFrom\` has to let this machine in; the next \`pulumi up\` goes on`,
-      );
-    });
+    await giveOwnHostKey({ door, own, first, script: nodeFiles.hostKey }, { waits: tellsOfWaiting(id) }).catch(
+      ({ message }: Error) => {
+        throw new pulumi.RunError(
+          `${id}: ${message}\nNothing was pushed to it. \`openstack console log show\` says how it booted, and \`ssh.allowedFrom\` has to let this machine in; the next \`pulumi up\` goes on`,
+        );
+      },
+    );
     return gate;
   });
+}
+
+/** Shows each reason once. Throws when the engine was killed, which pulumi.log keeps to itself: the program would go on alone. */
+function tellsOfWaiting(id: string): (why: string) => Promise<void> {
+  const said = new Set<string>();
+  return (why) => {
+    const line = new LogRequest()
+      .setSeverity(said.has(why) ? LogSeverity.DEBUG : LogSeverity.INFO)
+      .setMessage(`waiting for ${id} to answer SSH: ${why}`)
+      .setEphemeral(true);
+    said.add(why);
+    return new Promise((resolve, reject) =>
+      pulumi.runtime.getEngine()!.log(line, (error) => (error ? reject(error) : resolve())),
+    );
+  };
 }
 
 /** Has a server that stands let in the user of `door`, and show the host key that it is recognised by there, before anybody comes by that door. */

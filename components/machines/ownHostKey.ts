@@ -1,7 +1,7 @@
 import { text } from "node:stream/consumers";
+import { setTimeout } from "node:timers/promises";
 import { promisify } from "node:util";
 import type { Client, ClientChannel, ServerHostKeyAlgorithm } from "ssh2";
-import { until } from "../../operate/poll";
 import { fingerprint, forOpenSsh, type KeyPair } from "../../secrets/openssh";
 import { asRoot } from "../remote";
 import { showing, withKey } from "../told";
@@ -31,19 +31,25 @@ const ALGORITHMS: ServerHostKeyAlgorithm[] = ["ssh-ed25519", "ecdsa-sha2-nistp25
 /**
  * Has a server show its own host key, and the first one no more. Who shows neither is told nothing.
  *
+ * @param options.waits is told why an attempt has failed; what it throws ends all
  * @throws with the last reason, when that has not come about in so many seconds
  */
-export async function giveOwnHostKey(newcomer: Newcomer, seconds = BOOT_SECONDS): Promise<void> {
-  const what = `${newcomer.door.host} to answer SSH and take its own host key`;
-  await until(
-    what,
-    () => attempt(newcomer),
-    () => true,
-    { seconds, every: 1000 },
-  );
+export async function giveOwnHostKey(
+  newcomer: Newcomer,
+  { seconds = BOOT_SECONDS, waits }: { seconds?: number; waits?: (why: string) => Promise<void> },
+): Promise<void> {
+  const deadline = Date.now() + seconds * 1000;
+  for (;;) {
+    const why = await attempt(newcomer).catch(({ message }: Error) => message);
+    if (why === undefined) return;
+    if (Date.now() >= deadline)
+      throw new Error(`waited ${seconds} s for it to take its own host key; last seen: ${why}`);
+    await waits?.(why);
+    await setTimeout(1000);
+  }
 }
 
-async function attempt({ door, own, first, script }: Newcomer): Promise<void> {
+async function attempt({ door, own, first, script }: Newcomer): Promise<undefined> {
   const { Client } = await import("ssh2");
   const [jump, server] = [new Client(), new Client()];
   try {

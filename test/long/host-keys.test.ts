@@ -2,7 +2,11 @@ import assert from "node:assert/strict";
 import { after, describe, test } from "node:test";
 import { DerivedSecrets } from "../../secrets/derive";
 import type { Stack } from "../../operate/stack";
-import { lab, open, stackFile } from "../lab/support";
+import { stackState } from "../../operate/lab/places";
+import { until } from "../../operate/poll";
+import { recovered } from "../lab/cut";
+import { alive, childrenOf, engineOf } from "../lab/engine";
+import { lab, NAME, open, stackFile } from "../lab/support";
 import { temporaryFolder } from "../support/folder";
 
 describe("host keys", () => {
@@ -54,5 +58,50 @@ describe("host keys", () => {
     const healed = await open(stackFile(), folder.path);
     await healed.up();
     await healed.up(["--expect-no-changes"]);
+  });
+
+  test("a run that waits for a new server can be cut; the next one brings that its own key, though it is another by then", async () => {
+    const name = "test-app-dc1-2";
+    const grown = () => stackFile().set("appServers.app.perDatacenter", { dc1: 2, dc2: 1, dc3: 1 });
+    const standing = await Promise.all(["test-app-dc1-1", "test-db-dc1"].map((each) => lab.on(each, "hostname -I")));
+    const rule = `oifname != lo ip daddr != { ${standing.map((each) => each.trim()).join(", ")} } tcp dport 22 reject`;
+    const stack = await open(grown(), folder.path);
+    const up = ["up", "--yes", "--skip-preview", "--stack", NAME, "--config-file", stack.options.configFile!];
+    await lab.on(
+      "test-lb-dc1",
+      `nft 'table inet mute { chain output { type filter hook output priority 0; ${rule}; }; }'`,
+    );
+    try {
+      for (const signal of ["SIGINT", "SIGKILL"]) {
+        let printed = "";
+        const ended = stack.pulumi(up, { echo: (text) => (printed += text) });
+        await until(
+          "the new server to be tried",
+          () => Promise.resolve(printed),
+          (text) => text.includes("waiting for app-dc1-2 to answer SSH: "),
+          { seconds: 240 },
+        );
+        const engine = engineOf(stackState(NAME), NAME)!;
+        const all = [engine, ...(await childrenOf(await childrenOf([engine])))];
+        process.kill(engine, signal);
+        await until(
+          `engine and program to end after ${signal}`,
+          () => alive(all),
+          (left) => left.length === 0,
+        );
+        const { code, stdout } = await ended;
+        assert.notEqual(code, 0, stdout);
+        await recovered(stack);
+      }
+    } finally {
+      await lab.on("test-lb-dc1", "nft delete table inet mute");
+    }
+    await (await open(grown().set("secretVersions", { hostKeys: 2 }), folder.path)).up();
+    const { publicKey } = new DerivedSecrets(await rootSecret(stack)).hostKey("app-dc1-2", 2);
+    assert.equal(
+      await lab.on(name, "ssh-keyscan 127.0.0.1 2>/dev/null | cut -d ' ' -f 3"),
+      `${publicKey.split(" ")[1]!}\n`,
+    );
+    await (await open(stackFile(), folder.path)).up();
   });
 });
