@@ -133,7 +133,7 @@ test("a new master whose rules are from before it was sent answers loses nothing
   await until("three seconds of it relayed", relayed, (packets) => packets > before + 30);
   await goesOn();
   end();
-  assert.match(await outcome, /^\d+$/);
+  assert.ok(Number(await outcome) < 2000, await outcome);
 });
 
 /** Connections that the new master accepted, while the client's neighbour table leads to the old one, which still drains. */

@@ -83,7 +83,11 @@ test("connections outlive handovers although the cloud drops what continues none
   await untilMaster(lb3, RENDERED_VIPS);
   await goOn(held);
   for (const { end } of held) end();
-  for (const { outcome } of held) assert.match(await outcome, /^\d+$/);
+  const silences = await Promise.all(held.map(({ outcome }) => outcome));
+  assert.ok(
+    silences.every((silence) => Number(silence) < 2000),
+    silences.join(", "),
+  );
   assert.deepEqual(await vips(lb1, RENDERED_VIPS), []);
   await unmark(lb2);
   for (const machine of [lb1, lb2]) await untilDrained(machine);
@@ -99,9 +103,11 @@ test("those that come back to their load balancer are reset, and don't hang", as
   await mark(lb2);
   await mark(lb1);
   await untilMaster(lb3, RENDERED_VIPS);
+  const back = Date.now();
   // One that hangs says for how long.
   setTimeout(() => held.forEach(({ end }) => end()), 20_000).unref();
   const outcomes = await Promise.all(held.map(({ outcome }) => outcome));
   assert.deepEqual(outcomes, ["ECONNRESET", "ECONNRESET", "ECONNRESET"]);
+  assert.ok(Date.now() - back < 10_000);
   assert.notEqual(droppedAt(site, "lb3-0"), 0);
 });
