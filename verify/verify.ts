@@ -7,7 +7,7 @@ import { checkCertificates } from "./checks/certificates";
 import { checkAhead, checkDrift, checkLoss, checkProbes, checkRules, checkState } from "./checks/cloud";
 import { checkDaemons } from "./checks/daemons";
 import { checkFiles, checkFinished } from "./checks/files";
-import { type Broken, checkMachine } from "./checks/machines";
+import { type Broken, checkMachine, checkUnreached } from "./checks/machines";
 import { checkConnections, checkFirewall, checkListeners, checkNetwork } from "./checks/network";
 import { certificateOf, checkAnswers } from "./checks/outside";
 import { checkPorts, cutOff, isForgotten, saidOfPorts } from "./checks/ports";
@@ -151,7 +151,7 @@ export function judge(deployed: Deployed, seen: Seen, now: Date): Finding[] {
   const findings = [
     ...loss,
     ...[...broken.values()].map(({ finding }) => finding),
-    ...missed.map(unreached),
+    ...missed.map(checkUnreached),
     ...machines.filter(({ name }) => !whole.has(name)).flatMap(checkFinished),
     ...looks.flatMap(({ machine, facts }) => checkFiles(machine, facts)),
     ...finished.flatMap(({ machine, facts }) => [
@@ -244,27 +244,6 @@ function leaveData(findings: Finding[], { machines }: Deployed, why: string | un
     if (!databases.has(finding.where) || repair === undefined) return finding;
     return { ...rest, mend: `${why}: ${LOST_DATABASES}` };
   });
-}
-
-function unreached({ name, reason, jump }: Unreached): Finding {
-  const about = {
-    check: "reachability",
-    where: name,
-    what: "SSH",
-    expected: "reached, by the deployed host key",
-  } as const;
-  if (jump !== undefined) {
-    const found = `can't be asked: its jump host ${jump} is away, and so is every other load balancer`;
-    return { ...about, severity: "unknown", found, mend: `mend ${jump} first` };
-  }
-  return {
-    ...about,
-    severity: "drift",
-    found: reason,
-    mend: reason.includes("Permission denied")
-      ? "npm run recover -- run: it finds out by which key of this program the server lets it in"
-      : "is it on (openstack server list)? docs/recover.md: a machine is lost, host key mismatch",
-  };
 }
 
 function unknownUrls(): Finding {

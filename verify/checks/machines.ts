@@ -2,6 +2,7 @@ import { FIRST_HOST_KEY } from "../../plan/mark";
 import { type Finding, LOST_DATABASE, REPAIR } from "../finding";
 import type { DeployedMachine } from "../gather/deployed";
 import type { MachineFacts } from "../gather/facts";
+import type { Unreached } from "../gather/machine";
 import type { Server } from "../gather/nova";
 
 /** A machine of which there is one thing to say. */
@@ -87,4 +88,25 @@ function revive({ id, name, role }: DeployedMachine, pushed: boolean): string {
   if (!pushed) return `mend the cause, then ${anew}`;
   const reset = `openstack server reboot --hard ${name}`;
   return `${reset}; if that fails, ${role === "database" ? LOST_DATABASE : anew}`;
+}
+
+export function checkUnreached({ name, reason, jump }: Unreached): Finding {
+  const about = {
+    check: "reachability",
+    where: name,
+    what: "SSH",
+    expected: "reached, by the deployed host key",
+  } as const;
+  if (jump !== undefined) {
+    const found = `can't be asked: its jump host ${jump} is away, and so is every other load balancer`;
+    return { ...about, severity: "unknown", found, mend: `mend ${jump} first` };
+  }
+  return {
+    ...about,
+    severity: "drift",
+    found: reason,
+    mend: reason.includes("Permission denied")
+      ? "npm run recover -- run: it finds out by which key of this program the server lets it in"
+      : "is it on (openstack server list)? docs/recover.md: a machine is lost, host key mismatch",
+  };
 }
