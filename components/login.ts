@@ -19,9 +19,9 @@ export function recognised(
     if (first === undefined) return gate;
     const own = secrets.hostKey(id, userAndKeys(door.login!).hostKeys);
     await giveOwnHostKey({ door, own, first, script: nodeFiles.hostKey }, { waits: tellsOfWaiting(id) }).catch(
-      ({ message }: Error) => {
+      (error: unknown) => {
         throw new pulumi.RunError(
-          `${id}: ${message}\nNothing was pushed to it. \`openstack console log show\` says how it booted, and \`ssh.allowedFrom\` has to let this machine in; the next \`pulumi up\` goes on`,
+          `${id}: ${(error as Error).message}\nNothing was pushed to it. \`openstack console log show\` says how it booted, and \`ssh.allowedFrom\` has to let this machine in; the next \`pulumi up\` goes on`,
         );
       },
     );

@@ -40,7 +40,7 @@ export async function giveOwnHostKey(
 ): Promise<void> {
   const deadline = Date.now() + seconds * 1000;
   for (;;) {
-    const why = await attempt(newcomer).catch(({ message }: Error) => message);
+    const why = await attempt(newcomer).catch((error: unknown) => (error as Error).message);
     if (why === undefined) return;
     if (Date.now() >= deadline)
       throw new Error(`waited ${seconds} s for it to take its own host key; last seen: ${why}`);

@@ -5,6 +5,7 @@ import { changeOf } from "../../../change/change";
 import { deployed } from "../../../change/deployed";
 import { readNodeFiles } from "../../../node/files";
 import { plan } from "../../../plan/plan";
+import { fingerprint } from "../../../secrets/openssh";
 import { dualStack, specOf } from "../../support/specs";
 import { stateOf } from "../../support/state";
 
@@ -93,8 +94,9 @@ describe("another user and another port of the applications, in one run", () => 
 
   test("a new machine is made with the user", () => {
     const { metadata, userData } = seen[at("server app-dc1-1")]!.inputs;
-    assert.deepEqual(metadata, { sshUser: "ops", "ha-cluster-customer": "dev" });
     const { value } = userData as { value: string };
+    const first = fingerprint(/"ed25519_public":"([^"]+)"/.exec(value)![1]!);
+    assert.deepEqual(metadata, { sshUser: "ops", "ha-cluster-customer": "dev", "ha-cluster-first-host-key": first });
     const cloudConfig = JSON.parse(value.replace("#cloud-config\n", "")) as {
       users: [string, { name: string; ssh_authorized_keys: string[] }];
       bootcmd: [string[]];
