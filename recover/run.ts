@@ -227,9 +227,9 @@ async function planned(stack: Stack): Promise<Resource[] | Error> {
   }
 }
 
-/** A server is taken in after its ports and its group: the provider can't read one of which a preview leaves something open. */
+/** Each is taken in after all whose ids it has: the provider can't read one of which a preview leaves something open. */
 function isWhole({ type, inputs }: Resource): boolean {
-  return type !== INSTANCE || !JSON.stringify(inputs).includes(OPEN);
+  return !(type in KINDS) || !JSON.stringify(inputs).includes(OPEN);
 }
 
 /** A preview shows this word in their place. */

@@ -258,6 +258,19 @@ test("a server of which the preview leaves something open waits for the preview 
   assert.deepEqual(known, ["app-2-id"]);
 });
 
+test("nothing of any kind is taken in with an input that the preview leaves open", async () => {
+  const { cloud: inventory, resources } = cutShort(2, () => "done");
+  cloud.inventory = inventory;
+  const ids = ["04da6b54-80e4-46f7-96ec-b56ff0331ba9"];
+  for (const open of resources.filter(({ type }) => type in KINDS)) {
+    const state = new State({ resources: [], pending_operations: [] }, cloud);
+    state.lost = true;
+    state.wanted = resources.map((each) => (each === open ? { ...each, inputs: { ...each.inputs, ids } } : each));
+    assert.equal((await state.run()).older, true, "others are");
+    assert.ok(!state.deployment.resources!.some(({ urn }) => urn === open.urn), open.urn);
+  }
+});
+
 test("a cloud that does not answer is named, with why", async () => {
   const state = cut(() => "done");
   const away = { ...cloud.environment, OS_AUTH_URL: "http://127.0.0.1:2" };
