@@ -59,7 +59,12 @@ export function words(change: Change, deployed: Deployed, bundles: Record<string
   });
   const lines: [datacenter: string, line: string][] = [
     ...change.created.map((node): [string, string] => [node.datacenter, `${node.id}: made`]),
-    ...change.unfinished.map(({ planned }): [string, string] => {
+    ...change.unfinished.map(({ planned, standing }): [string, string] => {
+      if (standing.adopted)
+        return [
+          planned.datacenter,
+          `${planned.id}: the state knows none of its files, and all are pushed; what runs on others restarts`,
+        ];
       const why = change.remade.find((each) => each.planned.id === planned.id)?.why.join(", ");
       return [
         planned.datacenter,
@@ -128,7 +133,7 @@ export function words(change: Change, deployed: Deployed, bundles: Record<string
       `${(datacenter === sorted[index - 1]?.[0] ? "" : datacenter).padEnd(width)}  ${line}`.trimEnd(),
     ),
     ...others,
-    `customers: ${notice(change, restarted.length + change.resized.length + change.replaced.length > 0 || change.password?.due === true, deployed)}`,
+    `customers: ${notice(change, restarted.length + change.resized.length + change.replaced.length > 0 || restartsForPassword(change), deployed)}`,
   ];
 }
 
@@ -158,11 +163,18 @@ function needless({ needless: ids }: Change): string[] {
   ];
 }
 
-function otherPassword({ password, versions }: Change, { role }: PlannedServer): string | undefined {
-  if (role === "app-server" && password?.due === true)
-    return "is told another password of the databases; the application restarts";
-  if (role === "load-balancer" && versions.vrrpPassword.length > 1) return `gets another VRRP password; ${HANDED_OVER}`;
+function otherPassword({ password, versions }: Change, node: PlannedServer): string | undefined {
+  if (node.role === "app-server" && password?.due === true)
+    return `is told another password of the databases; the application ${node.readsPasswordFile ? "reads it from its file" : "restarts"}`;
+  if (node.role === "load-balancer" && versions.vrrpPassword.length > 1)
+    return `gets another VRRP password; ${HANDED_OVER}`;
   return undefined;
+}
+
+function restartsForPassword({ password, kept }: Change): boolean {
+  return (
+    password?.due === true && kept.some(({ planned }) => planned.role === "app-server" && !planned.readsPasswordFile)
+  );
 }
 
 /** Why nobody is locked out by that. */

@@ -18,6 +18,7 @@ export class AppServer extends pulumi.ComponentResource {
       secrets: appServerSecretFiles(
         plan.database && secrets.databasePassword(plan.database.user),
         environments[args.node.group] ?? {},
+        args.node,
       ),
       ...(release && { delivery: { release, supplied: change.supplied.includes(args.node.id) } }),
       ...(args.node.founder && {

@@ -60,6 +60,7 @@ export function buildSpec(file: StackFile, stack: string, standing: Standing = N
       image: group.image ?? file.image,
       ...(group.release !== undefined && { release: group.release }),
       ...(group.migrate !== undefined && { migrate: group.migrate }),
+      ...(group.readsPasswordFile && { readsPasswordFile: true }),
       workers: sortedEntries(group.workers),
       environment: sortedEntries(group.environment),
       secrets: names(group.secrets).sort(),

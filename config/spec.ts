@@ -233,6 +233,8 @@ export interface AppServers {
   release?: string;
   /** Shell command that is run once for each release, on one server, in its folder, before any server runs it. */
   migrate?: string;
+  /** The application reads the databases' password from a file whenever it connects, and so needs no restart for another one. */
+  readsPasswordFile?: true;
   /** Shell commands that run beside the application on each server, in its folder; sorted by name. */
   workers: [name: string, command: string][];
   /** Environment variables of the application, sorted by name. */

@@ -77,6 +77,7 @@ export function applicationOf(group: AppServers): Omit<AppServer, "role" | "host
     capacity: group.capacity,
     port: group.port,
     ...(group.migrate !== undefined && { migrate: group.migrate }),
+    ...(group.readsPasswordFile && { readsPasswordFile: true }),
     workers: group.workers,
     environment: group.environment,
     hasSecrets: group.secrets.length > 0,

@@ -61,6 +61,8 @@ export interface AppServer extends Server, BackendServer {
   capacity: Capacity;
   /** Shell command that one server of the group runs in each new release. */
   migrate?: string;
+  /** The application reads the databases' password from a file whenever it connects, and so needs no restart for another one. */
+  readsPasswordFile?: true;
   /** Shell commands that run beside the application, by name. */
   workers: [name: string, command: string][];
   /** Environment variables of the application, beside what every one is told. */

@@ -2,7 +2,9 @@
 export interface ConfigFile {
   path: string;
   /** Octal, as chmod takes it; 0644 unless it holds a secret, or is a script. */
-  mode: "0644" | "0600" | "0755";
+  mode: "0644" | "0640" | "0600" | "0755";
+  /** root unless given; its owner is root. */
+  group?: string;
   text: string;
 }
 
@@ -73,5 +75,5 @@ function section(file: ConfigFile): string {
   if (text.split("\n").some((line) => line.startsWith(HEADER))) {
     throw new Error(`${file.path} has a line that starts with "${HEADER}", which separates the files of a bundle`);
   }
-  return `${HEADER}${file.path} ${file.mode} root:root\n${text}`;
+  return `${HEADER}${file.path} ${file.mode} root:${file.group ?? "root"}\n${text}`;
 }

@@ -24,7 +24,13 @@ import { renderHealth, renderProbes } from "./probes";
 import { RECOVER_SERVICE } from "./recover";
 import { relayFiles } from "./relay";
 import { updatesFiles } from "./updates";
-import { environmentFiles, renderVariables, SECRET_ENVIRONMENT, SECRET_SETTINGS } from "../tiers/app/environment";
+import {
+  DATABASE_PASSWORD_FILE,
+  environmentFiles,
+  renderVariables,
+  SECRET_ENVIRONMENT,
+  SECRET_SETTINGS,
+} from "../tiers/app/environment";
 import {
   APP_SUPERVISION,
   renderAppEnvironment,
@@ -64,16 +70,16 @@ export function filesOf(plan: Plan, node: PlannedServer, samples: Samples): Conf
 /** @param passwords in the clear, as the keys of certificates are, by name */
 export function secretFilesOf(
   plan: Plan,
-  { role }: Pick<PlannedServer, "role">,
+  node: PlannedServer,
   passwords: { vrrp: string; database: string; certificateKeys: Record<string, string> },
 ): ConfigFile[] {
-  switch (role) {
+  switch (node.role) {
     case "load-balancer":
       return loadBalancerSecretFiles(plan, passwords.vrrp, passwords.certificateKeys);
     case "database":
       return databaseSecretFiles(passwords.database);
     case "app-server":
-      return appServerSecretFiles(passwords.database);
+      return appServerSecretFiles(passwords.database, {}, node);
   }
 }
 
@@ -208,11 +214,15 @@ export function databaseSecretFiles(password: string): ConfigFile[] {
 export function appServerSecretFiles(
   password: string | undefined,
   environment: Readonly<Record<string, string>> = {},
+  { readsPasswordFile }: Pick<PlannedAppServer, "readsPasswordFile"> = {},
 ): ConfigFile[] {
   const variables = Object.entries(environment);
   return [
     secret(SECRET_SETTINGS, password === undefined ? "" : `DATABASE_PASSWORD=${password}\n`),
     ...(variables.length > 0 ? [secret(SECRET_ENVIRONMENT, renderVariables(variables))] : []),
+    ...(readsPasswordFile && password !== undefined
+      ? [{ path: DATABASE_PASSWORD_FILE, mode: "0640" as const, group: "www-data", text: `${password}\n` }]
+      : []),
   ];
 }
 

@@ -25,7 +25,7 @@ const ONLY_MADE: PathPart[][] = [
   ["secretVersions", "sshKey"],
   ["secretVersions", "hostKeys"],
 ];
-const ONLY_MADE_PER_GROUP = ["flavor", "image", "perDatacenter", "slots"];
+const ONLY_MADE_PER_GROUP = ["flavor", "image", "perDatacenter", "readsPasswordFile", "slots"];
 
 /** Keys that describe an application which this program runs. */
 const ONLY_RUN = ["environment", "migrate", "processes", "release", "runtime", "secrets", "threads", "workers"];

@@ -11,7 +11,8 @@ import { temporaryFolder } from "../support/folder";
 import { recovered } from "../lab/cut";
 import { killEngine } from "../lab/engine";
 import { cluster, INTERNAL_VIP, lab, NAME, open, stackFile, verb } from "../lab/support";
-import { throughout } from "../lab/throughout";
+import { LOAD, throughout } from "../lab/throughout";
+import { unnoticed } from "../lab/unnoticed";
 import { deploy, withdraw } from "../witnesses/release";
 
 /** A server is not recognised, or lets nobody in by this key. */
@@ -23,16 +24,20 @@ const WAY_IN = "load-balancer";
 describe("another secret", () => {
   const folder = temporaryFolder();
 
+  /** A restart would cut the downloads that never end. */
+  const reading = () => stackFile().set("appServers.app.readsPasswordFile", true);
+
   before(() => deploy(cluster));
   after(async () => {
+    await (await open(stackFile(), folder.path)).up();
     await withdraw(cluster);
     folder.remove();
   });
 
   /** Each writes the one stack file anew. */
-  const plain = () => open(stackFile(), folder.path);
+  const plain = () => open(reading(), folder.path);
   const version = (databasePassword: number) =>
-    open(stackFile().set("secretVersions", { databasePassword }), folder.path);
+    open(reading().set("secretVersions", { databasePassword }), folder.path);
 
   /** What an application logs in with; `[client]` of my.cnf. */
   const login = (server: string): Promise<string> =>
@@ -73,6 +78,14 @@ describe("another secret", () => {
     }
   }
 
+  test("of the databases fails no request where applications restart for it, nor when they go over to its file", async (t) => {
+    const old = await login("test-app-dc1-1");
+    const up = (stack: Stack) => unnoticed(t, () => stack.up(), { ...LOAD, path: "/" });
+    await up(await open(stackFile().set("secretVersions", { databasePassword: 4 }), folder.path));
+    assert.deepEqual([await isTaken(old), await isTaken(await login("test-app-dc1-1"))], [false, true]);
+    await up(await plain());
+  });
+
   test("of the databases is unnoticed by clients, and the old one is refused afterwards", async (t) => {
     const old = await login("test-app-dc1-1");
     assert.ok(await isTaken(old));
@@ -83,6 +96,8 @@ describe("another secret", () => {
     assert.notEqual(now, old);
     assert.deepEqual([await isTaken(old), await isTaken(now)], [false, true]);
     await stack.up(["--expect-no-changes"]);
+    const { code, stdout } = await verb("verify", stack);
+    assert.equal(code, 0, stdout);
   });
 
   test("of the databases goes back after a run that was killed half-way", async (t) => {
@@ -136,7 +151,7 @@ describe("another secret", () => {
     };
     assert.equal((await holders(before)).length, 9);
     const backup = await before.must(["stack", "export", "--stack", NAME]);
-    const stack = await open(stackFile().set("secretVersions", { sshKey: 2 }), folder.path);
+    const stack = await open(reading().set("secretVersions", { sshKey: 2 }), folder.path);
     const { mastership } = await throughout(t, { name: "another key of the program" }, () => stack.up());
     assert.equal(mastership.handovers, 0, "nothing stops");
     assert.deepEqual(await holders(stack), []);
@@ -154,7 +169,7 @@ describe("another secret", () => {
   test("to recognise servers by is another one in the run after one that was killed, and the old one is refused", async (t) => {
     const before = await plain();
     const { sshKnownHosts } = await before.outputs<Outputs>();
-    const stack = await open(stackFile().set("secretVersions", { hostKeys: 2 }), folder.path);
+    const stack = await open(reading().set("secretVersions", { hostKeys: 2 }), folder.path);
     await killedAtSecondApplication(stack);
     assert.equal((await reached(stack)).length, 9, "nobody is locked out");
     const { mastership } = await throughout(t, { name: "other host keys" }, () => stack.up());
@@ -173,7 +188,7 @@ describe("another secret", () => {
     const former = String((await before.config()).rootSecret);
     const root = `v2.${randomBytes(33).toString("base64")}`;
     const withRoots = async (roots: Record<string, string>, hostKeys: number): Promise<Stack> => {
-      const stack = await open(stackFile().set("secretVersions", { hostKeys }), folder.path);
+      const stack = await open(reading().set("secretVersions", { hostKeys }), folder.path);
       const file = ["--stack", NAME, "--config-file", stack.options.configFile!];
       for (const [key, input] of Object.entries(roots))
         await stack.must(["config", "set", "--secret", `ha-cluster:${key}`, ...file], { input });

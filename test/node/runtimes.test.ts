@@ -6,6 +6,7 @@ import { until } from "../../operate/poll";
 import { plan, type PlannedAppServer } from "../../plan/plan";
 import { bundle } from "../../render/bundle";
 import { appServerFiles, appServerSecretFiles } from "../../render/files";
+import { DATABASE_PASSWORD_FILE } from "../../tiers/app/environment";
 import { RUNTIMES } from "../../tiers/app/runtimes";
 import { RELEASES } from "../support/releases";
 import { dualStack, specOf } from "../support/specs";
@@ -113,6 +114,33 @@ Object.keys(RUNTIMES).forEach((runtime, index) => {
       };
       await until("the oldest to go", writes, (found) => found === "100000\t1\t0", { seconds: 120 });
       await sql("TRUNCATE ha_cluster_rows");
+    });
+
+    test("takes another password from a file without a restart, and from a variable again", async () => {
+      const reading = { ...node, readsPasswordFile: true as const };
+      const told = async (password: string, as: PlannedAppServer): Promise<string> => {
+        await database.output(`mariadb -e "ALTER USER app@'%' IDENTIFIED BY '${password}'; KILL USER app"`);
+        return assertDone(
+          await app.push("app-server", "secrets", bundle(appServerSecretFiles(password, { TOKEN }, as))),
+        ).stdout;
+      };
+      const files = bundle(appServerFiles(planned, reading, readNodeFiles().samples));
+      const main = (): Promise<string> => app.output("systemctl show -p MainPID --value app");
+      await told(PASSWORD, reading);
+      assertDone(await app.push("app-server", "files", files));
+      const before = await main();
+      assert.doesNotMatch(await app.output(`cat /proc/${before}/environ`), /DATABASE_PASSWORD=/);
+      assert.match((await app.run(`runuser -u nobody cat ${DATABASE_PASSWORD_FILE}`)).stderr, /Permission denied/);
+      await told("the next one", reading);
+      assert.match(await ask("/"), / 200$/);
+      assertDone(await app.push("app-server", "files", files));
+      assert.equal(await main(), before);
+
+      await told(PASSWORD, node);
+      await app.output(`test -e ${DATABASE_PASSWORD_FILE}`);
+      assertDone(await push());
+      await app.output(`test ! -e ${DATABASE_PASSWORD_FILE}`);
+      assert.match(await ask("/"), / 200$/);
     });
 
     test("it has the customer's variables as they are written", async () => {

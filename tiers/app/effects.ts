@@ -21,6 +21,11 @@ export const APP_EFFECTS: Record<string, KeyEffect> = {
     words: "each application restarts with it, one after the other, when its requests are answered",
   },
   "appServers.<name>.secrets.<name>": { effect: "restart", words: "the same" },
+  "appServers.<name>.readsPasswordFile": {
+    effect: "restart",
+    words:
+      "each application restarts, one after the other, with `DATABASE_PASSWORD_FILE` in the place of `DATABASE_PASSWORD`, or the reverse. Its release has to read that, and may come in the same run",
+  },
   "appServers.<name>.processes": {
     effect: "restart",
     words:

@@ -7,13 +7,18 @@ const ENVIRONMENT = "/etc/ha-cluster/environment";
 /** What this program itself tells the application and nobody else. */
 export const SECRET_SETTINGS = "/etc/ha-cluster/secrets/app.env";
 export const SECRET_ENVIRONMENT = "/etc/ha-cluster/secrets/environment";
+/** Not beside the other secrets, whose directory is root's alone. */
+export const DATABASE_PASSWORD_FILE = "/etc/ha-cluster/database-password";
 
 /** The customer's own variables, and what has all services of the application read them; nothing where there are none. */
 export function environmentFiles(node: PlannedAppServer): ConfigFile[] {
   const { environment, hasSecrets } = node;
   const files = [...(environment.length > 0 ? [ENVIRONMENT] : []), ...(hasSecrets ? [SECRET_ENVIRONMENT] : [])];
-  if (files.length === 0) return [];
-  const dropIn = `[Service]\n${files.map((path) => `EnvironmentFile=${path}\n`).join("")}`;
+  const lines = files.map((path) => `EnvironmentFile=${path}\n`);
+  // It would work until the password is another one, and fail then on all servers at once.
+  if (node.readsPasswordFile) lines.push("UnsetEnvironment=DATABASE_PASSWORD\n");
+  if (lines.length === 0) return [];
+  const dropIn = `[Service]\n${lines.join("")}`;
   const units = [...runtimeFiles(node), ...workerFiles(node)].flatMap(({ path }) =>
     path.endsWith(".service") ? [path] : [],
   );

@@ -3,6 +3,7 @@ import type { DatabaseCluster } from "../database/cluster";
 import type { PlannedAppServer } from "../../plan/plan";
 import { type ConfigFile, file } from "../../render/bundle";
 import { confined } from "../../render/confinement";
+import { DATABASE_PASSWORD_FILE } from "./environment";
 import { MIGRATE_FILE, RELEASE_FILE } from "./release";
 import { runtimeOf } from "./runtimes";
 
@@ -47,7 +48,7 @@ export function renderAppEnvironment(app: PlannedAppServer, database: DatabaseCl
 LISTEN_PORT=${app.port}
 SERVER_NAME=${app.hostname}
 DATACENTER=${app.datacenter}
-${database ? renderDatabase(database) : ""}`;
+${database ? renderDatabase(database) : ""}${app.readsPasswordFile ? `DATABASE_PASSWORD_FILE=${DATABASE_PASSWORD_FILE}\n` : ""}`;
 }
 
 function renderDatabase({ address, port, database, user }: DatabaseCluster): string {

@@ -1,5 +1,15 @@
 import { z } from "zod";
-import { fields, flavor, image, perDatacenter, port, secret, text, wholeNumber } from "../../config/shape/fields";
+import {
+  fields,
+  flavor,
+  image,
+  perDatacenter,
+  port,
+  secret,
+  text,
+  wholeNumber,
+  yesNo,
+} from "../../config/shape/fields";
 import { host } from "../../config/shape/machines";
 
 /** More than the largest internal network has room for. */
@@ -51,6 +61,7 @@ export const appServers = z
             hidden: true,
           })
           .optional(),
+        readsPasswordFile: yesNo().default(false),
         addresses: z
           .array(text("an IPv4 address", "198.51.100.31"))
           .register(fields, { what: "a list of IPv4 addresses", example: "[198.51.100.31, 198.51.100.32]" })

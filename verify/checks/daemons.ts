@@ -1,4 +1,5 @@
 import type { Role } from "../../plan/servers";
+import { DATABASE_PASSWORD_FILE } from "../../tiers/app/environment";
 import { type Daemon, NOTHING } from "../../tiers/daemon";
 import { deployedEngine } from "../../tiers/database/engines";
 import { type Finding, pushable } from "../finding";
@@ -14,6 +15,14 @@ const FIREWALL_DAEMON: Daemon = {
   with: FIREWALL,
 };
 
+/** One that reads the databases' password from a file goes on when the variable is another one. */
+function application(files: DeployedMachine["files"]): Daemon {
+  const reads = files.some(({ path }) => path === DATABASE_PASSWORD_FILE)
+    ? /\/(app\.service|ha-cluster\/app\.env|environment)$/
+    : /\/(app\.service|app\.env|environment)$/;
+  return { unit: "app.service", runs: "always", reads, since: "main" };
+}
+
 const UNITS = "/etc/systemd/system";
 const RELAY_UNIT = "ha-cluster-relay.service";
 const RELEASE_SOCKET = "app-release.socket";
@@ -27,7 +36,6 @@ const DAEMONS: Record<Role, Daemon[]> = {
   ],
   database: [FIREWALL_DAEMON],
   "app-server": [
-    { unit: "app.service", runs: "always", reads: /\/(app\.service|app\.env|environment)$/, since: "main" },
     {
       unit: RELEASE_SOCKET,
       runs: "always",
@@ -48,7 +56,8 @@ export function daemonsOf({ role, files }: Pick<DeployedMachine, "role" | "files
     const [, unit] = /^\/etc\/systemd\/system\/(app-worker-[^/]+\.service)$/.exec(path) ?? [];
     return unit === undefined ? [] : [{ unit, runs: "always", reads: NOTHING, since: "main" }];
   });
-  return [...(deployedEngine(files)?.engine.daemons ?? []), ...DAEMONS[role], ...workers];
+  const own = role === "app-server" ? [application(files)] : (deployedEngine(files)?.engine.daemons ?? []);
+  return [...own, ...DAEMONS[role], ...workers];
 }
 
 /** Daemons run, will after the next boot, and on the files that are on the disk. */

@@ -149,6 +149,17 @@ describe("another version of the databases' password", () => {
     );
   });
 
+  test("stops nobody where applications read it from a file", () => {
+    const [built, standing] = [withPassword(2), deployed(MACHINES)];
+    const now = {
+      ...built,
+      appServers: built.appServers.map((node) => ({ ...node, readsPasswordFile: true as const })),
+    };
+    const lines = words(changeOf(now, standing), standing, bundlesOf(BUILT, SAMPLES));
+    assert.match(lines[0]!, /the application reads it from its file$/);
+    assert.equal(lines.at(-1), "customers: nothing");
+  });
+
   test("is told before", () => {
     const [now, standing] = [withPassword(2), deployed(MACHINES)];
     const lines = words(changeOf(now, standing), standing, bundlesOf(BUILT, SAMPLES));

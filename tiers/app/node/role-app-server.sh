@@ -61,7 +61,7 @@ app_server_apply() {
     start_at_boot app
     release_loads
     # shellcheck disable=SC2046 # one word per path
-    if [ -n "$MOVED" ] || changed $APP_UNIT $APP_ENV $APP_SECRET $APP_READS $(settings_read) $("$(runtime)_settings") || ! systemctl -q is-active app; then
+    if [ -n "$MOVED" ] || changed $APP_UNIT $APP_ENV $APP_READS $(settings_read) $("$(runtime)_settings") || ! systemctl -q is-active app; then
         app_restart
     elif changed "$(readlink -f "$CURRENT")/*"; then
         app_reload
@@ -98,7 +98,7 @@ app_server_unapplied() {
 app_runs() {
     # shellcheck disable=SC2046 # one word per path
     runs app && app_answers &&
-        ! changed_since "$(started "$(unit_property app MainPID)")" "$APP_UNIT" "$APP_ENV" "$APP_SECRET" $(settings_read)
+        ! changed_since "$(started "$(unit_property app MainPID)")" "$APP_UNIT" "$APP_ENV" $(settings_read)
 }
 
 app_server_not_serving() { app_answers || echo "the application does not answer as load balancers want it: $health"; }
@@ -114,8 +114,9 @@ app_server_leaves() {
 
 app_server_stays() { [ ! -e "$STOPPED" ] || systemctl start app || :; }
 
-# settings_read: of the customer's variables the files that the service reads. Secrets come before it does.
+# settings_read: of the password and the customer's variables the files that the service reads at its start. Secrets come before it does.
 settings_read() {
+    grep -qs ^DATABASE_PASSWORD_FILE= $APP_ENV || echo $APP_SECRET
     for path in $APP_SETTINGS $APP_SECRET_SETTINGS; do
         ! grep -qsxF "EnvironmentFile=$path" $APP_READS || echo "$path"
     done
@@ -141,6 +142,7 @@ as_app() {
     folder=$1 seconds=$2
     shift 2
     systemd-run -q --pipe --wait --collect -p User="$(unit_property app User)" -p PrivateTmp=yes \
+        -p UnsetEnvironment="$(unit_property app UnsetEnvironment)" \
         -p EnvironmentFile=$APP_ENV -p EnvironmentFile=-$APP_SECRET \
         -p EnvironmentFile=-$APP_SETTINGS -p EnvironmentFile=-$APP_SECRET_SETTINGS -p WorkingDirectory="$folder" -p RuntimeMaxSec="$seconds" \
         "$@" </dev/null

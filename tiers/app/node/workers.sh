@@ -24,7 +24,7 @@ workers_apply() {
         unit=${path##*/}
         start_at_boot "${unit%.service}"
         # shellcheck disable=SC2046 # one word per path
-        if [ -n "$MOVED" ] || changed "$path*" "$APP_ENV" "$APP_SECRET" $(settings_read) || ! systemctl -q is-active "$unit"; then
+        if [ -n "$MOVED" ] || changed "$path*" "$APP_ENV" $(settings_read) || ! systemctl -q is-active "$unit"; then
             worker_restart "$unit"
         fi
     done

@@ -9,17 +9,27 @@ The sample application: shows who answered, for whom, and that the database keep
 /healthz leaves the database out on purpose: a load balancer that asks it would take every application server away at once when
 the database stutters.
 --%><%@ page contentType="application/json; charset=UTF-8" session="false" trimDirectiveWhitespaces="true"
-import="java.sql.*,java.util.UUID" %><%!
+import="java.io.IOException,java.nio.file.*,java.sql.*,java.util.UUID" %><%!
 static final int NO_SUCH_TABLE = 1146;
 
 interface Work { String[] with(Connection database) throws SQLException; }
 
 static String env(String name) { return System.getenv(name); }
 
+// Read for each connection: the file is exchanged while this runs.
+static String password() throws SQLException {
+    if (env("DATABASE_PASSWORD_FILE") == null) return env("DATABASE_PASSWORD");
+    try {
+        return Files.readString(Path.of(env("DATABASE_PASSWORD_FILE"))).strip();
+    } catch (IOException error) {
+        throw new SQLException(error);
+    }
+}
+
 static Connection connect() throws SQLException {
     String url = "jdbc:mariadb://" + env("DATABASE_HOST") + ":" + env("DATABASE_PORT") + "/" + env("DATABASE_NAME")
         + "?connectTimeout=2000&socketTimeout=4000";
-    Connection database = DriverManager.getConnection(url, env("DATABASE_USER"), env("DATABASE_PASSWORD"));
+    Connection database = DriverManager.getConnection(url, env("DATABASE_USER"), password());
     // A read sees every write that was confirmed before, through whichever node (Galera: causality check).
     try (Statement statement = database.createStatement()) { statement.execute("SET SESSION wsrep_sync_wait = 1"); }
     return database;

@@ -10,7 +10,7 @@
  * /healthz leaves the database out on purpose: a load balancer that asks it would take every application server away at once when
  * the database stutters.
  *
- * Environment, of which a web server's own SERVER_NAME hides ours unless getenv() is told to look there alone: SERVER_NAME, DATACENTER, DATABASE_HOST, DATABASE_PORT, DATABASE_NAME, DATABASE_USER, DATABASE_PASSWORD.
+ * Environment, of which a web server's own SERVER_NAME hides ours unless getenv() is told to look there alone: SERVER_NAME, DATACENTER, DATABASE_HOST, DATABASE_PORT, DATABASE_NAME, DATABASE_USER, DATABASE_PASSWORD or DATABASE_PASSWORD_FILE.
  */
 declare(strict_types=1);
 
@@ -29,7 +29,7 @@ function connect(): mysqli
     $database->real_connect(
         getenv('DATABASE_HOST'),
         getenv('DATABASE_USER'),
-        getenv('DATABASE_PASSWORD'),
+        getenv('DATABASE_PASSWORD') ?: trim(file_get_contents(getenv('DATABASE_PASSWORD_FILE'))),
         getenv('DATABASE_NAME'),
         (int) getenv('DATABASE_PORT'),
     );

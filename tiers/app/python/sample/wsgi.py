@@ -9,7 +9,8 @@
 server away at once when the database stutters, and nobody could even say so to the client.
 
 Environment: SERVER_NAME, DATACENTER, DATABASE_HOST, DATABASE_PORT, DATABASE_NAME, DATABASE_USER,
-DATABASE_PASSWORD. Served by gunicorn as wsgi:application; Flask 2.2 and PyMySQL 1.0 (Debian 12).
+DATABASE_PASSWORD or DATABASE_PASSWORD_FILE.
+Served by gunicorn as wsgi:application; Flask 2.2 and PyMySQL 1.0 (Debian 12).
 """
 
 import os
@@ -49,6 +50,14 @@ PASSING = (pymysql.err.OperationalError, pymysql.err.InterfaceError, pymysql.err
 _thread = threading.local()
 
 
+def password():
+    """Read for each connection: the file is exchanged while this runs."""
+    if "DATABASE_PASSWORD_FILE" not in os.environ:
+        return os.environ["DATABASE_PASSWORD"]
+    with open(os.environ["DATABASE_PASSWORD_FILE"], encoding="utf-8") as file:
+        return file.read().strip()
+
+
 def connect():
     """This thread's connection, made anew when it has grown old."""
     if time.monotonic() - getattr(_thread, "since", float("-inf")) > CONNECTION_SECONDS:
@@ -58,7 +67,7 @@ def connect():
             host=os.environ["DATABASE_HOST"],
             port=int(os.environ["DATABASE_PORT"]),
             user=os.environ["DATABASE_USER"],
-            password=os.environ["DATABASE_PASSWORD"],
+            password=password(),
             database=os.environ["DATABASE_NAME"],
             charset="utf8mb4",
             autocommit=True,

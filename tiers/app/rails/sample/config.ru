@@ -41,7 +41,8 @@ class Rows
   def self.connect
     Mysql2::Client.new(
       host: ENV.fetch("DATABASE_HOST"), port: ENV.fetch("DATABASE_PORT").to_i, database: ENV.fetch("DATABASE_NAME"),
-      username: ENV.fetch("DATABASE_USER"), password: ENV.fetch("DATABASE_PASSWORD"),
+      username: ENV.fetch("DATABASE_USER"),
+      password: ENV.fetch("DATABASE_PASSWORD") { File.read(ENV.fetch("DATABASE_PASSWORD_FILE")).strip },
       connect_timeout: 2, read_timeout: 4, write_timeout: 4,
       # A read sees every write that was confirmed before, through whichever node (Galera: causality check).
       init_command: "SET SESSION wsrep_sync_wait = 1"
