@@ -1,5 +1,6 @@
 import { APP_EFFECTS } from "../tiers/app/effects";
 import { existing, IMAGE, type KeyEffect, wayTo } from "./effect";
+import { STORE_EFFECTS } from "../tiers/store/shape";
 
 /** By key, `<name>` for a name that the operator chooses; complete (test/unit/change/effects.test.ts). */
 export const EFFECTS: Record<string, KeyEffect> = {
@@ -128,6 +129,7 @@ export const EFFECTS: Record<string, KeyEffect> = {
   "loadBalancers.packages.haproxy": { effect: "handover", words: "" },
   "loadBalancers.packages.keepalived": { effect: "handover", words: "" },
   ...APP_EFFECTS,
+  ...STORE_EFFECTS,
   "database.engine": { effect: "nothing", words: "this release has one" },
   "database.port": {
     effect: "restart",
@@ -194,7 +196,7 @@ export const EFFECTS: Record<string, KeyEffect> = {
   "secretVersions.databasePassword": {
     effect: "restart",
     words:
-      "databases accept both passwords; applications are told the new one, one after the other; then databases refuse the old one. [In one run](#another-password)",
+      "databases and stores accept both passwords; applications are told the new one, one after the other; then those refuse the old one. [In one run](#another-password)",
   },
   "secretVersions.sshKey": {
     effect: "reload",

@@ -137,7 +137,7 @@ function moveOf(
     return { former: [], transition: { endpoints, gateways, adverts, ports, shares, formerly }, why };
   }
   const gateway = gatewaysIn(texts, plan).map((each) => `gateway ${each} to ${plan.internal.vip}`);
-  if (node.role === "database") return { former: [], why: gateway };
+  if (node.role !== "app-server") return { former: [], why: gateway };
   const former = formerPorts(node, asked);
   const why = [
     ...gateway,

@@ -9,6 +9,7 @@ import { hosts } from "./checks/hosts";
 import { internalNetwork, moves, names, runtimes, source, user } from "./checks/identity";
 import { atOnce, unfinished, unprepared } from "./checks/machines";
 import { databasePassword, hostKeys, newRoot, vrrpPassword } from "./checks/secrets";
+import { leavingStores, storePasswords } from "./checks/stores";
 import { ownSettings, transitions, unheard, unheardHosts } from "./checks/transitions";
 import { room, strangers } from "./checks/zones";
 import type { Deployed } from "./deployed";
@@ -53,6 +54,8 @@ export function refusals(
       ? root
       : [...databasePassword(change), ...hostKeys(change, plan), ...vrrpPassword(plan, secrets, deployed, change)]),
     ...departures(deployed, change, mayDelete),
+    ...leavingStores(plan, deployed, change, mayDelete),
+    ...storePasswords(change),
     ...endpoints(plan, deployed, change),
     ...unheard(plan, deployed, change),
     ...transitions(plan, deployed, change),

@@ -161,6 +161,18 @@ export function isAlone({
   return resized.length + replaced.length + otherLength.length > 0 || pause?.due === true;
 }
 
+/** Those that stand, as does the load balancer that they are reached by; then the others, the new ones last. */
+export function standingFirst<Node extends PlannedServer>(
+  nodes: readonly Node[],
+  change: Pick<Change, "kept" | "route" | "returning">,
+): [reached: Node[], others: Node[]] {
+  const stands = (id: string): boolean => change.kept.some(({ planned }) => planned.id === id);
+  const ordered = inTheirOrder(nodes, change);
+  const reached = ordered.filter(({ id, datacenter }) => stands(id) && stands(`lb-${datacenter}`));
+  const others = ordered.filter((node) => !reached.includes(node));
+  return [reached, [...others.filter(({ id }) => stands(id)), ...others.filter(({ id }) => !stands(id))]];
+}
+
 /** In the order of components/turns.ts. */
 export function begin(
   plan: Plan,
@@ -186,6 +198,7 @@ export function begin(
   const roles: readonly (readonly PlannedServer[])[] = [
     inTheirOrder(plan.loadBalancers, change),
     [...databases.filter((each) => !waits.includes(each)), ...waits],
+    standingFirst(plan.stores, change).flat(),
     inTheirTurn(plan.appServers, change),
   ];
   roles.forEach((nodes, index) => {

@@ -82,6 +82,6 @@ export function passwordChange(
 }
 
 /** Pulumi runs a Command anew when its text changes. */
-function another(words: string, last: string | undefined): string {
+export function another(words: string, last: string | undefined): string {
   return last === words ? `${words}, again` : words;
 }

@@ -1,4 +1,4 @@
-import type { Role } from "../plan/servers";
+import { COMPONENTS, type Role } from "../plan/servers";
 import { type Commands, input, knowsFarewell, nameOf, reason, saidIn } from "./commands";
 import { ADOPTED, FIRST_HOST_KEY, HALF_RECOVERED } from "../plan/mark";
 import type { Resource } from "./deployed";
@@ -50,15 +50,12 @@ export interface DeployedServer {
   farewell?: string;
   /** The words of the last time that it was pushed to for the time between, if it ever was; see change/moves.ts. */
   between?: string;
+  /** Of a store's: the words of the last time that it was told to accept several passwords, and one again. */
+  acceptsAll?: string;
+  acceptsOne?: string;
   /** Nova's or the provider's words of a change that did not come to its end. */
   failed?: string;
 }
-
-const ROLES: Record<string, Role> = {
-  LoadBalancer: "load-balancer",
-  DatabaseServer: "database",
-  AppServer: "app-server",
-};
 
 /** @returns undefined for a machine that is none of a cluster's */
 export function serverOf(
@@ -66,7 +63,7 @@ export function serverOf(
   ports: ReadonlyMap<string, Resource>,
   commands: Commands,
 ): DeployedServer | undefined {
-  const role = ROLES[/ha-cluster:index:(\w+)\$ha-cluster:openstack:Machine\$/.exec(instance.urn)?.[1] ?? ""];
+  const role = COMPONENTS[/(ha-cluster:index:\w+)\$ha-cluster:openstack:Machine\$/.exec(instance.urn)?.[1] ?? ""];
   if (role === undefined) return undefined;
   const id = nameOf(instance);
   const addresses = (which: PortName): string[] => {
@@ -113,6 +110,8 @@ export function serverOf(
       shown: said("host-key"),
       hidden: said("old-host-key"),
       farewell: said("farewell"),
+      acceptsAll: said("passwords"),
+      acceptsOne: said("password"),
       between: said("between"),
     }),
     ...(failed !== undefined && failed !== "" && { failed }),

@@ -15,7 +15,7 @@ export function standingOf({ servers, internalCidr, customer, bundles, rollout, 
   if (internalCidr === undefined || !network) return { ...NOTHING_KNOWN, ...known };
   const place = ({ role, addresses }: DeployedServer): Place | undefined => {
     const ip = parseIp(addresses.internal?.[0] ?? "");
-    return ip && placeOf(role, ip, network);
+    return ip && role !== "store" ? placeOf(role, ip, network) : undefined;
   };
   const placed = servers.flatMap((each) => {
     const found = place(each);

@@ -9,6 +9,8 @@ import type { PlannedServer } from "../plan/plan";
 import { RELEASE_FILE } from "../tiers/app/release";
 import { RUNTIMES } from "../tiers/app/runtimes";
 import { ENGINES } from "../tiers/database/engines";
+import { ownFiles } from "../tiers/store/files";
+import { storeOf } from "../tiers/store/stores";
 
 const APP_RESTARTS = [
   "/etc/systemd/system/app.service",
@@ -35,6 +37,7 @@ const RESTARTS: Partial<Record<Role, { path: (path: string) => boolean; words: s
 const ANEW: Record<Role, string> = {
   "load-balancer": "it hands over and drains before",
   database: "only while the others are synced, and copies all data from one of them",
+  store: "only while the others serve, after it has handed over",
   "app-server": "its requests are answered before, and it runs the release that its group runs",
 };
 
@@ -111,7 +114,7 @@ export function words(change: Change, deployed: Deployed, bundles: Record<string
       }),
     ...change.leaving.map(({ id, role }): [string, string] => [
       id.replace(/^[^-]+-|-\d+$/g, ""),
-      `${id}: DELETED at the end${role === "database" ? ", with its copy of the data" : ""}${change.away.includes(id) ? "; it is told nothing, as it is lost" : ""}`,
+      `${id}: DELETED at the end${role === "database" || role === "store" ? ", with its copy of the data" : ""}${change.away.includes(id) ? "; it is told nothing, as it is lost" : ""}`,
     ]),
   ];
   const others = [
@@ -165,16 +168,20 @@ function needless({ needless: ids }: Change): string[] {
 
 function otherPassword({ password, versions }: Change, node: PlannedServer): string | undefined {
   if (node.role === "app-server" && password?.due === true)
-    return `is told another password of the databases; the application ${node.readsPasswordFile ? "reads it from its file" : "restarts"}`;
+    return `is told another password of the databases; the application ${hasPasswordVariable(node) ? "restarts" : "reads it from its file"}`;
+  if (node.role === "store" && password?.due === true && storeOf(node.store).passwords)
+    return "gets other passwords together with the databases; nothing stops";
   if (node.role === "load-balancer" && versions.vrrpPassword.length > 1)
     return `gets another VRRP password; ${HANDED_OVER}`;
   return undefined;
 }
 
 function restartsForPassword({ password, kept }: Change): boolean {
-  return (
-    password?.due === true && kept.some(({ planned }) => planned.role === "app-server" && !planned.readsPasswordFile)
-  );
+  return password?.due === true && kept.some(({ planned }) => hasPasswordVariable(planned));
+}
+
+function hasPasswordVariable(node: PlannedServer): boolean {
+  return node.role === "app-server" && (!node.readsPasswordFile || node.uses.some((name) => storeOf(name).passwords));
 }
 
 /** Why nobody is locked out by that. */
@@ -255,8 +262,10 @@ function how(planned: PlannedServer, files: string[]): string {
   return `${shown} changed; ${effect}`;
 }
 
-function restartOf({ role }: PlannedServer, files: string[]): string | undefined {
-  const restart = RESTARTS[role];
+function restartOf(node: PlannedServer, files: string[]): string | undefined {
+  if (node.role === "store" && ownFiles(node).some(({ path }) => files.includes(path)))
+    return `${storeOf(node.store).title} restarts, only while the others serve: its clients connect anew`;
+  const restart = RESTARTS[node.role];
   return restart && files.some((path) => restart.path(path)) ? restart.words : undefined;
 }
 

@@ -2,6 +2,7 @@ import * as pulumi from "@pulumi/pulumi";
 import type { PlannedAppServer } from "../plan/plan";
 import { appServerFiles, appServerSecretFiles } from "../render/files";
 import { internalServer, type InternalServerArgs } from "./internalServer";
+import { passwordsOf } from "../tiers/store/files";
 
 /** One application server. */
 export class AppServer extends pulumi.ComponentResource {
@@ -13,11 +14,11 @@ export class AppServer extends pulumi.ComponentResource {
     const { plan, secrets, nodeFiles, change, releases, environments } = args.context;
     const release = releases[args.node.group];
     const { serversNamed } = args.node;
-    const { machine, done } = internalServer(this, args, "app", {
+    const { machine, done } = internalServer(this, args, {
       files: appServerFiles(plan, args.node, nodeFiles.samples),
       secrets: appServerSecretFiles(
         plan.database && secrets.databasePassword(plan.database.user),
-        environments[args.node.group] ?? {},
+        { ...environments[args.node.group], ...passwordsOf(args.node.uses, secrets) },
         args.node,
       ),
       ...(release && { delivery: { release, supplied: change.supplied.includes(args.node.id) } }),

@@ -5,6 +5,7 @@ import type { Problem } from "../config/problems";
 import { authorOf, lackingOf } from "../operate/checkout";
 import type { CloudSession } from "../verify/gather/cloud";
 import { Notes } from "./machines/notes";
+import { isOfDatacenter } from "../plan/servers";
 
 /** Who runs this, and what speaks against it as somebody else has pushed since. */
 export interface Turn {
@@ -21,7 +22,7 @@ export async function turnOf(
   open: () => Promise<CloudSession>,
 ): Promise<Turn> {
   const [folder, file] = [process.cwd(), `Pulumi.${stack}.yaml`];
-  const ids = servers.filter(({ role }) => role !== "app-server").map(({ machine }) => machine);
+  const ids = servers.filter(isOfDatacenter).map(({ machine }) => machine);
   const [by, notes] = await Promise.all([authorOf(folder, file), ids.length === 0 ? undefined : read(ids, open)]);
   const lacking =
     rollout.by === undefined || rollout.by.who === by.who

@@ -24,6 +24,7 @@ import { OpenStackMachines } from "./machines/openstack";
 import { acceptAll, acceptOne } from "./passwords";
 import { Protection } from "./protection";
 import { NodeScripts } from "./scripts";
+import { StoreServer } from "./storeServer";
 import { inTurn } from "./turns";
 
 export interface ClusterArgs {
@@ -46,7 +47,7 @@ export interface ClusterArgs {
   mayDestroy: boolean;
 }
 
-/** A whole cluster: load balancers one at a time, then databases and application servers. */
+/** A whole cluster: load balancers one at a time, then databases, stores and application servers. */
 export class Cluster extends pulumi.ComponentResource {
   /** By which this program logs in to every server. */
   readonly clientKey: pulumi.Output<string>;
@@ -83,18 +84,19 @@ export class Cluster extends pulumi.ComponentResource {
     };
 
     const ready = machines instanceof OpenStackMachines ? this.prepare(context, machines) : [];
-    const { balancers, databases, apps } = inTurn(plan, args.change, ready, {
+    const { balancers, databases, stores, apps } = inTurn(plan, args.change, ready, {
       pause: (gate, by: LoadBalancer | undefined) => letPass(context, by?.door, parent, gate),
       balancer: (node, gate) => new LoadBalancer(node.id, { context, node, secrets: args.secrets, gate }, parent),
       database: (node, jump, gate) => new DatabaseServer(node.id, { context, node, jump, gate }, parent),
+      store: (node, jump, gate) => new StoreServer(node.id, { context, node, jump, gate }, parent),
       app: (node, jump, gate) => new AppServer(node.id, { context, node, jump, gate }, parent),
     });
 
     const forgotten: pulumi.Resource[] = [];
-    const everything = [...machines.shared, ...balancers, ...databases, ...apps];
+    const everything = [...machines.shared, ...balancers, ...databases, ...stores, ...apps];
     if (machines instanceof OpenStackMachines) {
-      const through = [...balancers, ...databases, ...apps];
-      everything.push(...acceptOne(context, machines, balancers, parent, [...databases, ...apps]));
+      const through = [...balancers, ...databases, ...stores, ...apps];
+      everything.push(...acceptOne(context, machines, balancers, parent, [...databases, ...stores, ...apps]));
       forgotten.push(...forgetKeys(context, balancers, (id, way) => machines.door(id, way), parent, through));
       everything.push(...forgotten);
     }

@@ -14,7 +14,7 @@ export class DatabaseServer extends pulumi.ComponentResource {
     super("ha-cluster:index:DatabaseServer", name, {}, opts);
     const { plan, secrets, founded } = args.context;
     const cluster = databaseOf(plan);
-    const { machine, done } = internalServer(this, args, "database", {
+    const { machine, done } = internalServer(this, args, {
       files: databaseFiles(plan, args.node),
       secrets: databaseSecretFiles(secrets.databasePassword(cluster.user)),
       ...(args.node.founder && {

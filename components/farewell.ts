@@ -6,6 +6,8 @@ import { login } from "./login";
 import type { Door } from "./machines/machine";
 import { farewell } from "./told";
 import type { PlannedServer } from "../plan/plan";
+import { datacenterOf } from "../change/checks/departures";
+import { storeName } from "../tiers/store/stores";
 
 /**
  * What has to be done before this server is touched: that it lets the stack file's user in, and its farewell, if one is due
@@ -34,7 +36,7 @@ export function beforeStop(
 export type StandingDoor = (standing: DeployedServer, way: Pick<Door, "host" | "jump">) => Door;
 
 /**
- * Has the load balancers and databases that leave for good stop serving, before the others forget them: Pulumi deletes them
+ * Has the load balancers, databases and stores' servers that leave for good stop serving, before the others forget them: Pulumi deletes them
  * only after it has changed all others, and a load balancer that nobody sends adverts to takes the VIPs. Who is lost is deleted as it is:
  * by then the other databases have proved that they do without it.
  */
@@ -47,15 +49,18 @@ export function leave(
     each.role === "load-balancer" && each.pushed && each.way !== undefined;
   const leaving = all.filter(({ id }) => !away.includes(id));
   const balancers = leaving.filter(reached);
-  const databases = leaving.filter(({ role, pushed }) => role === "database" && pushed);
+  // Of a store that leaves as a whole nobody is left to take over.
+  const hasPeers = (each: DeployedServer): boolean =>
+    each.role === "store" && kept.some(({ planned }) => planned.role === "store" && planned.store === storeName(each));
+  const behind = leaving.filter((each) => each.pushed && (each.role === "database" || hasPeers(each)));
   const others = kept.map(({ standing }) => standing).filter(reached);
   const doors = new Map([...balancers, ...others].map((each) => [each.id, door(each, { host: each.way! })]));
   const gone: pulumi.Resource[] = [];
   const say = ({ id, role }: DeployedServer, way: Door): void => {
     gone.push(farewell(id, { role, door: way, words: farewells[id]!, due: true }, opts, gone.slice(-1)));
   };
-  for (const each of databases) {
-    const jump = doors.get(each.id.replace(/^db-/, "lb-")) ?? [...doors.values()][0];
+  for (const each of behind) {
+    const jump = doors.get(`lb-${datacenterOf(each.id)}`) ?? [...doors.values()][0];
     if (jump) say(each, door(each, { host: each.addresses.internal![0]!, jump }));
   }
   for (const each of balancers) say(each, doors.get(each.id)!);

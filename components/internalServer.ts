@@ -1,6 +1,5 @@
 import type * as pulumi from "@pulumi/pulumi";
-import type { Zone } from "../plan/firewall";
-import type { PlannedAppServer, PlannedDatabase } from "../plan/plan";
+import type { InternalServer } from "../plan/plan";
 import type { Context, Gate } from "./context";
 import type { LoadBalancer } from "./loadBalancer";
 import type { Machine } from "./machines/machine";
@@ -20,15 +19,14 @@ export interface InternalServerArgs<Node> {
 /** A machine on the internal network alone, and what is pushed to it. */
 export function internalServer(
   parent: pulumi.Resource,
-  { context, node, jump, gate }: InternalServerArgs<PlannedDatabase | PlannedAppServer>,
-  zone: Zone,
+  { context, node, jump, gate }: InternalServerArgs<InternalServer>,
   content: Pick<Push, "files" | "secrets" | "founding" | "delivery">,
 ): { machine: Machine; done: pulumi.Resource } {
   // Its jump host has to be done first: loading the firewall there for the first time cuts connections that conntrack
   // has not seen begin, and they hang. Besides, a load balancer is the way out to package archives.
   const turn = [...gate, ...(jump ? [jump.done] : [])];
   const before = (door: Door): pulumi.Resource[] => beforeStop(node, door, context, { parent }, turn);
-  const machine = context.machines.internalServer(node, zone, jump?.door, before, parent);
+  const machine = context.machines.internalServer(node, jump?.door, before, parent);
   const done = push(
     node.id,
     {

@@ -1,6 +1,7 @@
 import * as pulumi from "@pulumi/pulumi";
-import type { PasswordStep } from "../change/secretVersions";
-import { toldOfPasswords } from "../change/way";
+import type { Pair } from "../change/change";
+import { another, type PasswordStep } from "../change/secretVersions";
+import { jumpsOf, toldOfPasswords } from "../change/way";
 import { databaseOf } from "../tiers/database/cluster";
 import type { Version } from "../plan/versions";
 import type { Context, Gate } from "./context";
@@ -9,6 +10,9 @@ import type { LoadBalancer } from "./loadBalancer";
 import type { OpenStackMachines } from "./machines/openstack";
 import type { Door } from "./machines/machine";
 import { setPasswords } from "./told";
+import { limited, once } from "./remote";
+import { renderAccepted } from "../tiers/store/files";
+import { storeOf } from "../tiers/store/stores";
 
 /**
  * Before applications are told another password of the databases, these accept it beside the one that applications have.
@@ -23,7 +27,12 @@ export function acceptAll(context: Context, door: StandingDoor, opts: { parent: 
   const { database, way } = told;
   const host = { host: database.addresses.internal![0]!, jump: door(way, { host: way.way! }) };
   const done = tell("database-passwords", password.versions, context, door(database, host), opts, gate);
-  return password.due ? [done] : gate;
+  const jumps = jumpsOf(context.change);
+  const stores = tellStores("passwords", context, opts, gate, ({ planned, standing }) => {
+    const by = jumps(planned.datacenter)!;
+    return door(standing, { host: planned.internal, jump: door(by, { host: by.way! }) });
+  });
+  return password.due ? [done, ...stores] : gate;
 }
 
 /** When all of them have it, the others are refused. */
@@ -39,7 +48,32 @@ export function acceptOne(
   const jump = balancers.find(({ datacenter }) => datacenter === database?.datacenter)?.door;
   if (!password || !database || !jump) return [];
   const door = machines.door(database.id, { host: database.internal, jump });
-  return [tell("database-password", password.versions.slice(-1), context, door, opts, gate)];
+  const stores = tellStores("password", context, opts, gate, ({ planned }) =>
+    machines.door(planned.id, { host: planned.internal, jump }),
+  );
+  return [tell("database-password", password.versions.slice(-1), context, door, opts, gate), ...stores];
+}
+
+/** Each server of a store is told by itself: they don't pass passwords on as databases do. */
+function tellStores(
+  step: "passwords" | "password",
+  { change, secrets }: Context,
+  opts: { parent: pulumi.Resource },
+  gate: Gate,
+  doorOf: (server: Pair) => Door,
+): pulumi.Resource[] {
+  const { versions } = change.password!;
+  return change.kept.flatMap((server) => {
+    const { planned, standing } = server;
+    if (planned.role !== "store" || !storeOf(planned.store).passwords) return [];
+    const [last, others] = step === "passwords" ? [standing.acceptsAll, versions] : [standing.acceptsOne, []];
+    const due = change.password!.due && (step === "password" || !change.away.includes(planned.id));
+    const words = due ? another(`versions ${versions.join(" and ")}`, last) : last;
+    if (words === undefined) return [];
+    const stdin = pulumi.secret(renderAccepted(planned.store, secrets, others));
+    const script = limited("/opt/ha-cluster/store-passwords.sh");
+    return once(`${planned.id}-${step}`, { door: doorOf(server), script, stdin, words, due }, opts, gate);
+  });
 }
 
 function tell(

@@ -1,9 +1,9 @@
 import type * as pulumi from "@pulumi/pulumi";
 import type { Change } from "../change/change";
 import { inTheirTurn } from "../change/releases";
-import { isAlone } from "../change/rollout";
+import { isAlone, standingFirst } from "../change/rollout";
 import { inTheirOrder } from "../change/route";
-import type { Plan, PlannedAppServer, PlannedDatabase, PlannedLoadBalancer } from "../plan/plan";
+import type { Plan, PlannedAppServer, PlannedDatabase, PlannedLoadBalancer, PlannedStoreServer } from "../plan/plan";
 import type { Gate } from "./context";
 
 interface Made {
@@ -11,11 +11,12 @@ interface Made {
   done: pulumi.Resource;
 }
 
-export interface Makers<Balancer, Database, App> {
+export interface Makers<Balancer, Database, Store, App> {
   /** What else the applications wait for, on a load balancer. */
   pause: (gate: Gate, by: Balancer | undefined) => Gate;
   balancer: (node: PlannedLoadBalancer, gate: Gate) => Balancer;
   database: (node: PlannedDatabase, jump: Balancer, gate: Gate) => Database;
+  store: (node: PlannedStoreServer, jump: Balancer, gate: Gate) => Store;
   /** @param jump absent where somebody else built the machine, and said the way there */
   app: (node: PlannedAppServer, jump: Balancer | undefined, gate: Gate) => App;
 }
@@ -30,18 +31,19 @@ export interface Makers<Balancer, Database, App> {
  *
  * @param gate what has to be done before any of it
  */
-export function inTurn<Balancer extends Made, Database extends Made, App extends Made>(
+export function inTurn<Balancer extends Made, Database extends Made, Store extends Made, App extends Made>(
   plan: Plan,
   change: Pick<Change, "kept" | "served" | "resized" | "replaced" | "route" | "pause" | "otherLength" | "returning">,
   gate: Gate,
-  make: Makers<Balancer, Database, App>,
-): { balancers: Balancer[]; databases: Database[]; apps: App[] } {
+  make: Makers<Balancer, Database, Store, App>,
+): { balancers: Balancer[]; databases: Database[]; stores: Store[]; apps: App[] } {
   const { kept } = change;
   const standing = new Set(kept.map(({ planned }) => planned.id));
   const [oldBalancers, newBalancers] = parted(inTheirOrder(plan.loadBalancers, change), ({ id }) => standing.has(id));
   const jumps = new Map<string, Balancer>();
   const balancers: Balancer[] = [];
   const databases: Database[] = [];
+  const stores: Store[] = [];
   const apps: App[] = [];
   const [hosts, others] = parted(inTheirTurn(plan.appServers, change), ({ host }) => host !== undefined);
   for (const node of hosts) apps.push(make.app(node, undefined, apps.length > 0 ? last(apps) : gate));
@@ -60,22 +62,27 @@ export function inTurn<Balancer extends Made, Database extends Made, App extends
       databases.push(make.database(node, jump(jumps, node), before));
     }
   };
+  const afterOthers = (): Gate => (alone ? [...last(balancers), ...last(databases)] : gate);
+  const addStores = (nodes: PlannedStoreServer[]): void => {
+    for (const node of nodes) stores.push(make.store(node, jump(jumps, node), [...last(stores), ...afterOthers()]));
+  };
 
   addBalancers(oldBalancers, []);
   // The way to a database of a new load balancer's datacenter is that load balancer: it can't wait for it.
-  const [reached, unreached] = parted(
-    inTheirOrder(plan.databases, change),
-    (node) => standing.has(node.id) && jumps.has(node.datacenter),
-  );
+  const [reached, unreached] = standingFirst(plan.databases, change);
+  const [storesReached, storesUnreached] = standingFirst(plan.stores, change);
   addDatabases(reached);
-  addBalancers(newBalancers, last(databases));
-  addDatabases(parted(unreached, ({ id }) => standing.has(id)).flat());
-  const first = make.pause(alone ? [...last(balancers), ...last(databases)] : gate, balancers[0]);
+  addStores(storesReached);
+  addBalancers(newBalancers, [...last(databases), ...last(stores)]);
+  addDatabases(unreached);
+  addStores(storesUnreached);
+  // Applications are told of a store when it serves.
+  const first = make.pause([...afterOthers(), ...last(stores)], balancers[0]);
   for (const node of others) {
     const before = apps.length > 0 ? last(apps) : first;
     apps.push(make.app(node, jump(jumps, node), before));
   }
-  return { balancers, databases, apps };
+  return { balancers, databases, stores, apps };
 }
 
 function jump<Balancer>(jumps: ReadonlyMap<string, Balancer>, { id, datacenter }: { id: string; datacenter: string }) {

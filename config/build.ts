@@ -61,6 +61,7 @@ export function buildSpec(file: StackFile, stack: string, standing: Standing = N
       ...(group.release !== undefined && { release: group.release }),
       ...(group.migrate !== undefined && { migrate: group.migrate }),
       ...(group.readsPasswordFile && { readsPasswordFile: true }),
+      uses: [...new Set(group.uses)].sort(),
       workers: sortedEntries(group.workers),
       environment: sortedEntries(group.environment),
       secrets: names(group.secrets).sort(),
@@ -73,6 +74,10 @@ export function buildSpec(file: StackFile, stack: string, standing: Standing = N
       flavor: perDatacenter(file.database.flavor),
       image: file.database.image ?? file.image,
     },
+    stores: sortedEntries(file.stores).map(([name, keys]) => {
+      const { flavor, image = file.image, ...settings } = keys!;
+      return { name, settings, flavor: perDatacenter(flavor), image };
+    }),
     vrrp: buildVrrp(file),
     ssh: {
       user: file.ssh.user,

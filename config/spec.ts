@@ -30,6 +30,8 @@ export interface Spec {
   /** Sorted by name. */
   appServers: AppServers[];
   database: Database;
+  /** Sorted by name. */
+  stores: StoreSpec[];
   vrrp: Vrrp;
   ssh: { user: string; allowedFrom: string[]; authorizedKeys: AuthorizedKey[] };
   /** Networks that may read haproxy's metrics at the load balancers' external addresses. */
@@ -235,6 +237,8 @@ export interface AppServers {
   migrate?: string;
   /** The application reads the databases' password from a file whenever it connects, and so needs no restart for another one. */
   readsPasswordFile?: true;
+  /** Names of the stores that it is told of, sorted. */
+  uses: string[];
   /** Shell commands that run beside the application on each server, in its folder; sorted by name. */
   workers: [name: string, command: string][];
   /** Environment variables of the application, sorted by name. */
@@ -245,6 +249,14 @@ export interface AppServers {
   addresses: string[];
   /** That somebody else built and this program runs the application on, sorted by name. */
   hosts: ExistingHost[];
+}
+
+export interface StoreSpec {
+  /** A folder of tiers/store, which knows what its settings are. */
+  name: string;
+  settings: Record<string, unknown>;
+  flavor: Record<string, string>;
+  image: string;
 }
 
 export interface Database {

@@ -11,6 +11,7 @@ import { checkDatacenters } from "./checks/quorum";
 import { checkSecrets } from "./checks/secrets";
 import { checkClients, checkPorts, checkServices } from "./checks/services";
 import { checkSource } from "./checks/source";
+import { checkStores } from "./checks/stores";
 import { checkVips } from "./checks/vips";
 import { checkVrrp } from "./checks/vrrp";
 import { NOTHING_STANDS, placesOf, type Standing } from "./places";
@@ -54,6 +55,7 @@ function* checkAll(
   yield* checkPorts(draft);
   yield* checkClients(draft);
   yield* checkMachines(draft);
+  yield* checkStores(draft);
   yield* checkSource(draft, raw);
   yield* checkExisting(draft, external, internal);
   yield* checkVrrp(draft);

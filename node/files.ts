@@ -30,6 +30,7 @@ const OWNERS: Record<string, Role> = {
   "node/keepalived": "load-balancer",
   "tiers/app": "app-server",
   "tiers/database": "database",
+  "tiers/store": "store",
 };
 
 /** The text of a file that machines run; see {@link allToRun}. */

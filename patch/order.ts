@@ -1,4 +1,4 @@
-import type { Role } from "../plan/servers";
+import { type Role, ROLES } from "../plan/servers";
 
 /** One server of a cluster, as far as its turn depends on it. */
 export interface Server {
@@ -9,10 +9,8 @@ export interface Server {
   role: Role;
 }
 
-const ROLES: Role[] = ["load-balancer", "database", "app-server"];
-
 /**
- * Whose turn it is: load balancers, databases, application servers; of a role the last datacenter first, as in a rollout. The
+ * Whose turn it is: load balancers, databases, stores, application servers; of a role the last datacenter first, as in a rollout. The
  * active load balancer is the last of them, so that VIPs move once.
  *
  * @param left those whose turn has not come yet; @param active who has the VIPs now

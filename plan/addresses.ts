@@ -19,7 +19,10 @@ import type { Role } from "./servers";
  * Where each role's addresses start inside a network. A server's offset follows from the slot of its datacenter and from its
  * row (of application servers: the slot of its group and its number), so that no neighbour that comes or goes moves it.
  */
-const FIRST: Record<Role, number> = { "load-balancer": 11, database: 21, "app-server": 31 };
+const FIRST = { "load-balancer": 11, database: 21, "app-server": 31 };
+
+/** Of each row of stores: what is free between those. */
+const STORE_ROWS = [14, 17, 24, 27];
 
 /** A server's place: its datacenter's slot, from 1, and among those of its role there, from 0. */
 export interface Place {
@@ -28,11 +31,11 @@ export interface Place {
 }
 
 function offset(role: Role, { slot, row }: Place): bigint {
-  return BigInt(FIRST[role] + row * MOST_DATACENTERS + slot - 1);
+  return BigInt((role === "store" ? STORE_ROWS[row]! : FIRST[role] + row * MOST_DATACENTERS) + slot - 1);
 }
 
 /** The reverse: whose place an address is in an internal network that grew from this one, or didn't yet. */
-export function placeOf(role: Role, ip: Ip, builtAs: Network): Place | undefined {
+export function placeOf(role: keyof typeof FIRST, ip: Ip, builtAs: Network): Place | undefined {
   let before = 0n;
   for (const subnet of growth(builtAs)) {
     if (contains(subnet, ip)) return placeAt(role, before + ip.value - subnet.first);
@@ -41,7 +44,7 @@ export function placeOf(role: Role, ip: Ip, builtAs: Network): Place | undefined
   return undefined;
 }
 
-function placeAt(role: Role, offset: bigint): Place | undefined {
+function placeAt(role: keyof typeof FIRST, offset: bigint): Place | undefined {
   const away = Number(offset) - FIRST[role];
   return away < 0 ? undefined : { slot: (away % MOST_DATACENTERS) + 1, row: Math.floor(away / MOST_DATACENTERS) };
 }

@@ -4,6 +4,7 @@ import type { AppServers, ExistingMachines, Spec } from "../config/spec";
 import type { Haproxy } from "./haproxy";
 import type { AppServer, BackendServer, LoadBalancer, Server } from "./servers";
 import { basePriority } from "./vrrp";
+import { storeOf, variableOf } from "../tiers/store/stores";
 
 /** Load balancers that somebody else built, with the addresses they have; by the slots of their datacenters. */
 export function existingBalancers(spec: Spec, machines: ExistingMachines): LoadBalancer[] {
@@ -62,14 +63,14 @@ export function existingApps(spec: Spec): AppServer[] {
       availabilityZone: zones.get(host.datacenter)!,
       internal: host.internal,
       internalInterface: spec.interfaces.server,
-      ...applicationOf(group),
+      ...applicationOf(spec, group),
       host,
     })),
   );
 }
 
 /** What every server of a group runs. */
-export function applicationOf(group: AppServers): Omit<AppServer, "role" | "host" | keyof Server> {
+export function applicationOf({ internal }: Spec, group: AppServers): Omit<AppServer, "role" | "host" | keyof Server> {
   return {
     group: group.name,
     serversNamed: group.serversNamed,
@@ -79,7 +80,14 @@ export function applicationOf(group: AppServers): Omit<AppServer, "role" | "host
     ...(group.migrate !== undefined && { migrate: group.migrate }),
     ...(group.readsPasswordFile && { readsPasswordFile: true }),
     workers: group.workers,
-    environment: group.environment,
-    hasSecrets: group.secrets.length > 0,
+    uses: group.uses,
+    environment: [
+      ...group.environment,
+      ...group.uses.flatMap((name): [string, string][] => [
+        [variableOf(name, "HOST"), internal.vip],
+        [variableOf(name, "PORT"), String(storeOf(name).port)],
+      ]),
+    ],
+    hasSecrets: group.secrets.length > 0 || group.uses.some((name) => storeOf(name).passwords),
   };
 }

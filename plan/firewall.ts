@@ -5,12 +5,20 @@ import { engineOf } from "../tiers/database/engines";
 import { METRICS_PORT } from "./haproxy";
 import { RELAY_PORT } from "./relay";
 import { vipPairs } from "./pairs";
-import type { Servers } from "./servers";
+import type { AppServer, DatabaseServer, Servers, StoreServer } from "./servers";
+import { storeOf } from "../tiers/store/stores";
 
 /** Where packets come in: each zone is one security group in the cloud, and one input rule set on the servers. */
-export type Zone = "lb-external" | "lb-internal" | "database" | "app";
+export type Zone = "lb-external" | "lb-internal" | "database" | "app" | `store-${string}`;
 
-export const ZONES: readonly Zone[] = ["lb-external", "lb-internal", "database", "app"];
+export function zonesOf({ flows }: Firewall): Zone[] {
+  return Object.keys(flows) as Zone[];
+}
+
+/** Of a server that is on the internal network alone. */
+export function zoneOf(node: DatabaseServer | StoreServer | AppServer): Zone {
+  return node.role === "store" ? `store-${node.store}` : node.role === "database" ? "database" : "app";
+}
 
 export interface Flow {
   family: "ipv4" | "ipv6";
@@ -68,6 +76,7 @@ export function planFirewall(spec: Spec, servers: Servers, database: DatabaseClu
       { family: "ipv4", protocol: "vrrp", ...balancers, why: "VRRP between load balancers" },
       { ...tcp(RELAY_PORT, balancers, "relay to a load balancer that drains"), protocol: "udp" },
       ...(database ? [databaseFlow(database.port, spec.internal.cidr)] : []),
+      ...spec.stores.map(({ name }) => tcp(storeOf(name).port, internal, `${name} frontend`)),
       tcp(METRICS_PORT, internal, "Prometheus exporter"),
       ping,
     ],
@@ -81,8 +90,20 @@ export function planFirewall(spec: Spec, servers: Servers, database: DatabaseClu
       ping,
     ],
   };
+  for (const { name } of spec.stores) flows[`store-${name}`] = storeFlows(name);
   const gateway: Flow = { family: "ipv4", protocol: "any", ...internal, why: "by way of the gateway" };
   return { masquerade: spec.internal.cidr, flows, cloudFlows: { ...flows, "lb-internal": [gateway] } };
+
+  function storeFlows(name: string): Flow[] {
+    const { title, port, peerPorts } = storeOf(name);
+    const from = servers.stores.filter(({ store }) => store === name).map((node) => node.internal);
+    return [
+      tcp(SSH_PORT, balancers, "SSH by way of a load balancer"),
+      tcp(port, balancers, `${title} by way of a load balancer`),
+      ...peerPorts.map((each) => tcp(each.port, { from, fromZone: `store-${name}` }, each.why)),
+      ping,
+    ];
+  }
 
   function databaseFlows(): Flow[] {
     const { clients, status, nodes } = engineOf(database!).ports;

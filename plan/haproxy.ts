@@ -29,6 +29,8 @@ export interface Frontend {
   binds: Bind[];
   /** Seconds; the timers' own unless said here. */
   clientTimeout?: number;
+  /** While this backend has no server, new clients are kept waiting for so long instead of being refused. */
+  waitsFor?: { backend: string; seconds: number };
   /** Of those that strangers reach. */
   limits?: ConnectionLimits;
   /**
@@ -78,7 +80,7 @@ export interface UploadLimits {
 export interface Backend {
   name: string;
   mode: "http" | "tcp";
-  check: HttpCheck | { kind: "tcp" } | StatusCheck;
+  check: HttpCheck | { kind: "tcp" } | StatusCheck | DialogueCheck;
   /** Only in mode http. */
   headers?: ClientHeaders;
   /** Where it is known how many requests servers take. */
@@ -102,6 +104,15 @@ export interface StatusCheck {
   port: number;
   inter: number;
   fastInter: number;
+}
+
+/** In a server's own protocol. It is up with its first good answer. */
+export interface DialogueCheck {
+  kind: "dialogue";
+  /** A line, and regular expressions without blanks that its answer has to meet. */
+  steps: { send: string; expect: string[] }[];
+  /** Seconds. */
+  inter: number;
 }
 
 /** What becomes of a request; nothing where it gets a 404. */

@@ -6,13 +6,14 @@ import { applicationOf, existingApps, existingBackends, existingBalancers } from
 import { planFirewall, type Firewall } from "./firewall";
 import type { Haproxy } from "./haproxy";
 import { planHaproxy } from "./planHaproxy";
-import { planAppServers, type PlannedAppServer } from "./neighbours";
+import { planAppServers, type PlannedAppServer, type PlannedStoreServer, planStoreServers } from "./neighbours";
 import { type NeighbouringNetwork, planNetworks } from "./networks";
 import { vipPairs } from "./pairs";
 import { planRelay, type Relay } from "./relay";
-import type { AppServer, DatabaseServer, LoadBalancer, Role, Server } from "./servers";
+import type { AppServer, DatabaseServer, LoadBalancer, Role, Server, StoreServer } from "./servers";
 import type { WantedVersions } from "./versions";
 import { basePriority, planVrrp, type SyncGroup } from "./vrrp";
+import { storeOf } from "../tiers/store/stores";
 
 /** Everything decided before a resource exists: same spec, same plan, byte for byte. It holds no secret. */
 export interface Plan {
@@ -37,6 +38,8 @@ export interface Plan {
   loadBalancers: PlannedLoadBalancer[];
   /** In the order of a rollout, which follows the load balancers they are reached by; the first founds the cluster. */
   databases: PlannedDatabase[];
+  /** In the order of a rollout, store by store; the first of each founds it. */
+  stores: PlannedStoreServer[];
   /** In the order of a rollout; the first of each group founds it. */
   appServers: PlannedAppServer[];
   /** Absent where somebody else runs the machines behind the load balancers. */
@@ -67,17 +70,20 @@ export interface PlannedDatabase extends DatabaseServer {
   founder: boolean;
 }
 
-export type { PlannedAppServer } from "./neighbours";
+export type { PlannedAppServer, PlannedStoreServer } from "./neighbours";
 
-export type PlannedServer = PlannedLoadBalancer | PlannedDatabase | PlannedAppServer;
+/** On the internal network alone. */
+export type InternalServer = PlannedDatabase | PlannedStoreServer | PlannedAppServer;
+
+export type PlannedServer = PlannedLoadBalancer | InternalServer;
 
 /** In the order of a rollout. */
-export function serversOf({
-  loadBalancers,
-  databases,
-  appServers,
-}: Pick<Plan, "loadBalancers" | "databases" | "appServers">): PlannedServer[] {
-  return [...loadBalancers, ...databases, ...appServers];
+export function serversOf(plan: Pick<Plan, "loadBalancers" | "databases" | "stores" | "appServers">): PlannedServer[] {
+  return [...plan.loadBalancers, ...internalServersOf(plan)];
+}
+
+export function internalServersOf(plan: Pick<Plan, "databases" | "stores" | "appServers">): InternalServer[] {
+  return [...plan.databases, ...plan.stores, ...plan.appServers];
 }
 
 /** What is known of a server that somebody else built. */
@@ -101,7 +107,8 @@ export function plan(spec: Spec): Plan {
   const balancers = (existing ? existingBalancers(spec, machines) : loadBalancers(spec)).toReversed();
   const databases = existing ? [] : databaseServers(spec);
   const apps = existing ? existingApps(spec) : appServers(spec);
-  const servers = { balancers, databases, apps: [...existingBackends(spec), ...apps] };
+  const stores = storeServers(spec);
+  const servers = { balancers, databases, stores, apps: [...existingBackends(spec), ...apps] };
   const database = existing ? undefined : planDatabase(spec, databases);
   return {
     customer: spec.customer,
@@ -131,6 +138,7 @@ export function plan(spec: Spec): Plan {
       };
     }),
     databases: databases.toReversed().map((node, index) => ({ ...node, founder: index === 0 })),
+    stores: planStoreServers(spec, stores.toReversed()),
     appServers: planAppServers(apps.toReversed()),
     ...(database && { database }),
     firewall: planFirewall(spec, servers, database),
@@ -161,6 +169,22 @@ function databaseServers(spec: Spec): DatabaseServer[] {
   }));
 }
 
+function storeServers(spec: Spec): StoreServer[] {
+  return spec.stores.flatMap((store) =>
+    spec.datacenters.map((datacenter) => {
+      const { name, settings } = store;
+      const place = { slot: datacenter.slot, row: storeOf(name).row };
+      return {
+        ...server(spec, "store", `${name}-${datacenter.name}`, datacenter, place, store),
+        role: "store" as const,
+        internalInterface: spec.interfaces.server,
+        store: name,
+        settings,
+      };
+    }),
+  );
+}
+
 function appServers(spec: Spec): AppServer[] {
   return spec.appServers.flatMap((group) =>
     spec.datacenters.flatMap((datacenter) =>
@@ -177,7 +201,7 @@ function appServers(spec: Spec): AppServer[] {
           ),
           role: "app-server" as const,
           internalInterface: spec.interfaces.server,
-          ...applicationOf(group),
+          ...applicationOf(spec, group),
         };
       }),
     ),

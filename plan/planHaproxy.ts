@@ -20,7 +20,8 @@ import { planCheck } from "./health";
 import { type HaproxyRelease, ROWS } from "./releases";
 import { bySpecificity, matchesOf } from "./routing";
 import type { BackendServer, LoadBalancer, Servers } from "./servers";
-import { DATABASE_CHECK, DATABASE_IDLE, HAPROXY_TIMERS } from "./timers";
+import { DATABASE_CHECK, DATABASE_IDLE, HAPROXY_TIMERS, STORE_TIMERS } from "./timers";
+import { backendOf, storeOf } from "../tiers/store/stores";
 
 export function planHaproxy(
   spec: Spec,
@@ -35,10 +36,12 @@ export function planHaproxy(
     frontends: [
       ...limited(spec, [...httpFrontends(spec), ...tcpFrontends(spec)], release),
       ...(database ? [databaseFrontend(database)] : []),
+      ...spec.stores.map(({ name }) => storeFrontend(spec, name)),
     ],
     backends: [
       ...spec.services.map((service) => serviceBackend(spec, service, servers, release)),
       ...(database ? [databaseBackend(database)] : []),
+      ...spec.stores.map(({ name }) => storeBackend(name, servers)),
     ],
     metrics: planMetrics(spec, node),
     timers: { ...HAPROXY_TIMERS, hardStopAfter: Math.max(HAPROXY_TIMERS.hardStopAfter, ...answers) },
@@ -205,6 +208,29 @@ function databaseBackend(database: DatabaseCluster): Backend {
       port: engineOf(database).ports.clients.port,
       backup: index > 0,
     })),
+  };
+}
+
+function storeFrontend({ internal }: Spec, name: string): Frontend {
+  const backend = backendOf(name);
+  return {
+    name: `${name}.in`,
+    mode: "tcp",
+    binds: [{ address: internal.vip, port: storeOf(name).port }],
+    waitsFor: { backend, seconds: STORE_TIMERS.wait },
+    rules: [{ service: name, action: { backend } }],
+  };
+}
+
+function storeBackend(name: string, { stores }: Servers): Backend {
+  const { check, port } = storeOf(name);
+  return {
+    name: backendOf(name),
+    mode: "tcp",
+    check: { kind: "dialogue", steps: check, inter: STORE_TIMERS.inter },
+    servers: stores
+      .filter(({ store }) => store === name)
+      .map((node, index) => ({ name: node.hostname, address: node.internal, port, backup: index > 0 })),
   };
 }
 

@@ -2,8 +2,22 @@ import type { ExistingBalancer, ExistingHost } from "../config/hosts";
 import type { Release } from "../config/spec";
 import type { Capacity } from "../tiers/app/capacity";
 
-export const ROLES = ["load-balancer", "database", "app-server"] as const;
+/** In the order of a rollout. */
+export const ROLES = ["load-balancer", "database", "store", "app-server"] as const;
 export type Role = (typeof ROLES)[number];
+
+/** By the types of their components, which stand in the URN of all that belongs to a server. */
+export const COMPONENTS: Readonly<Record<string, Role>> = {
+  "ha-cluster:index:LoadBalancer": "load-balancer",
+  "ha-cluster:index:DatabaseServer": "database",
+  "ha-cluster:index:StoreServer": "store",
+  "ha-cluster:index:AppServer": "app-server",
+};
+
+/** Whether such a server comes and goes with its datacenter, and never otherwise. */
+export function isOfDatacenter({ role }: { role: Role }): boolean {
+  return role === "load-balancer" || role === "database";
+}
 
 export function byRole<T>(of: (role: Role) => T): Record<Role, T> {
   return Object.fromEntries(ROLES.map((role) => [role, of(role)])) as Record<Role, T>;
@@ -43,6 +57,13 @@ export interface DatabaseServer extends Server {
   role: "database";
 }
 
+export interface StoreServer extends Server {
+  role: "store";
+  /** A folder of tiers/store. */
+  store: string;
+  settings: Record<string, unknown>;
+}
+
 /** What a service's requests end at, whoever runs it. */
 export interface BackendServer {
   group: string;
@@ -63,6 +84,8 @@ export interface AppServer extends Server, BackendServer {
   migrate?: string;
   /** The application reads the databases' password from a file whenever it connects, and so needs no restart for another one. */
   readsPasswordFile?: true;
+  /** Names of the stores that it is told of, sorted. */
+  uses: string[];
   /** Shell commands that run beside the application, by name. */
   workers: [name: string, command: string][];
   /** Environment variables of the application, beside what every one is told. */
@@ -76,5 +99,6 @@ export interface AppServer extends Server, BackendServer {
 export interface Servers {
   balancers: LoadBalancer[];
   databases: DatabaseServer[];
+  stores: StoreServer[];
   apps: BackendServer[];
 }

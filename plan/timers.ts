@@ -46,5 +46,8 @@ export const DATABASE_IDLE = 600;
 /** The status service of databases is checked less often than an application, until an answer is not the expected one. */
 export const DATABASE_CHECK = { inter: 2, fastInter: 0.5 };
 
+/** Seconds between two checks of a store's server, and for which a client waits while there is none: about one failover. */
+export const STORE_TIMERS = { inter: 0.2, wait: 3 };
+
 /** keepalived's track scripts, in seconds. keepalived starts no second run of a script while one is under way. */
 export const SCRIPT_TIMERS = { interval: 1, timeout: 2 };

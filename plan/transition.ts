@@ -1,9 +1,10 @@
 import { databaseFlow } from "./firewall";
-import { type Bind, isDatabaseFrontend } from "./haproxy";
+import { type Bind, type Frontend, isDatabaseFrontend } from "./haproxy";
 import type { NeighbouringNetwork } from "./networks";
 import type { OwnAddress, Plan, PlannedLoadBalancer } from "./plan";
 import { planRelay } from "./relay";
 import type { VrrpInstance } from "./vrrp";
+import { isOfStore } from "../tiers/store/stores";
 
 /** What the adverts of a VRRP instance say, and by what another one recognises them. */
 export interface Advert {
@@ -40,11 +41,18 @@ export function inTransition(
     if (port !== database?.port)
       flows["lb-internal"] = [...flows["lb-internal"], databaseFlow(port, firewall.masquerade)];
   }
+  const held = [...new Set([...gateways, ...endpoints.map(({ address }) => address)])];
+  const formerBinds = (frontend: Frontend): Bind[] => {
+    if (isDatabaseFrontend(frontend)) return endpoints;
+    const vips = isOfStore(frontend.name) ? held.filter((address) => address !== plan.internal.vip) : [];
+    return vips.map((address) => ({ ...frontend.binds[0]!, address }));
+  };
   const haproxy = {
     ...node.haproxy,
-    frontends: node.haproxy.frontends.map((frontend) =>
-      isDatabaseFrontend(frontend) ? { ...frontend, binds: [...frontend.binds, ...endpoints] } : frontend,
-    ),
+    frontends: node.haproxy.frontends.map((frontend) => ({
+      ...frontend,
+      binds: [...frontend.binds, ...formerBinds(frontend)],
+    })),
     backends: node.haproxy.backends.map((backend) => ({
       ...backend,
       servers: backend.servers.map((each) => {
@@ -53,7 +61,6 @@ export function inTransition(
       }),
     })),
   };
-  const held = [...new Set([...gateways, ...endpoints.map(({ address }) => address)])];
   return {
     plan: { ...plan, firewall: { ...firewall, flows } },
     node: {

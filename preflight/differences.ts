@@ -37,7 +37,7 @@ export async function differences(
     return stdout;
   };
   // Of these only the paths count: what is in them stays here.
-  const nothing = { vrrp: "", database: "", certificateKeys: {} };
+  const nothing = { vrrp: "", database: "", storePassword: () => "", certificateKeys: {} };
   const paths = secretFilesOf(plan, node, nothing).map(({ path }) => path);
   try {
     const text = await textOf(ask, filesOf(plan, node, samples), paths);

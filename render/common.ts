@@ -24,6 +24,7 @@ export function commonTexts(samples: Samples): AllScripts {
       file("ha-cluster-drain.service", DRAIN_SERVICE),
     ],
     database: Object.values(ENGINES).flatMap(({ common }) => common),
+    store: [],
     "app-server": [
       file("app-release@.service", renderReleaseService(`${SCRIPTS}/give-release.sh`)),
       ...Object.entries(RUNTIMES).flatMap(([name, { capacity, files }]) => [

@@ -1,5 +1,12 @@
 import { certificatePath, metricsBinds } from "../plan/haproxy";
-import type { Plan, PlannedAppServer, PlannedDatabase, PlannedLoadBalancer, PlannedServer } from "../plan/plan";
+import type {
+  InternalServer,
+  Plan,
+  PlannedAppServer,
+  PlannedDatabase,
+  PlannedLoadBalancer,
+  PlannedServer,
+} from "../plan/plan";
 import { SCRIPTS } from "../plan/vrrp";
 import { type ConfigFile, file } from "./bundle";
 import { confinedDaemon, HAPROXY_OTHERWISE, KEEPALIVED_OTHERWISE } from "./confinement";
@@ -45,6 +52,9 @@ import { workerFiles } from "../tiers/app/workers";
 import { runtimeFiles, runtimeOf } from "../tiers/app/runtimes";
 import { databaseOf, nodeOf } from "../tiers/database/cluster";
 import { engineOf } from "../tiers/database/engines";
+import { passwordsOf, storeFiles, type StorePasswords, storeSecretFiles } from "../tiers/store/files";
+import { storeOf } from "../tiers/store/stores";
+import { zoneOf } from "../plan/firewall";
 
 const SYSCTL = "/etc/sysctl.d/50-ha-cluster.conf";
 
@@ -62,6 +72,8 @@ export function filesOf(plan: Plan, node: PlannedServer, samples: Samples): Conf
       return loadBalancerFiles(plan, node);
     case "database":
       return databaseFiles(plan, node);
+    case "store":
+      return [...internalServerFiles(plan, node), ...storeFiles(node)];
     case "app-server":
       return appServerFiles(plan, node, samples);
   }
@@ -71,15 +83,17 @@ export function filesOf(plan: Plan, node: PlannedServer, samples: Samples): Conf
 export function secretFilesOf(
   plan: Plan,
   node: PlannedServer,
-  passwords: { vrrp: string; database: string; certificateKeys: Record<string, string> },
+  passwords: StorePasswords & { vrrp: string; database: string; certificateKeys: Record<string, string> },
 ): ConfigFile[] {
   switch (node.role) {
     case "load-balancer":
       return loadBalancerSecretFiles(plan, passwords.vrrp, passwords.certificateKeys);
     case "database":
       return databaseSecretFiles(passwords.database);
+    case "store":
+      return storeSecretFiles(node.store, passwords);
     case "app-server":
-      return appServerSecretFiles(passwords.database, {}, node);
+      return appServerSecretFiles(passwords.database, passwordsOf(node.uses, passwords), node);
   }
 }
 
@@ -140,10 +154,7 @@ function renderPackages(plan: Plan): string {
 
 export function databaseFiles(plan: Plan, node: PlannedDatabase): ConfigFile[] {
   const cluster = databaseOf(plan);
-  return [
-    ...internalServerFiles(plan, node, "database"),
-    ...engineOf(cluster).files(cluster, nodeOf(cluster, node.id)),
-  ];
+  return [...internalServerFiles(plan, node), ...engineOf(cluster).files(cluster, nodeOf(cluster, node.id))];
 }
 
 /**
@@ -158,7 +169,7 @@ export function appServerFiles(
   const redirects = former.map((from) => ({ from, to: node.port }));
   return [
     // The rest of a host that somebody else built is theirs.
-    ...(node.host ? [] : internalServerFiles(plan, node, "app", redirects)),
+    ...(node.host ? [] : internalServerFiles(plan, node, redirects)),
     file("/etc/systemd/system/app.service", renderAppUnit(node)),
     APP_SUPERVISION,
     ...runtimeFiles(node),
@@ -174,23 +185,30 @@ export function appServerFiles(
   ];
 }
 
-function internalServerFiles(
-  plan: Plan,
-  node: PlannedDatabase | PlannedAppServer,
-  zone: "database" | "app",
-  redirects?: readonly Redirect[],
-): ConfigFile[] {
+function internalServerFiles(plan: Plan, node: InternalServer, redirects?: readonly Redirect[]): ConfigFile[] {
   const stanzas = internalStanzas(plan, node);
   return [
     ...bootFiles(plan, stanzas),
     file("/etc/ha-cluster/addresses", renderAddresses(stanzas)),
     file(SYSCTL, NEIGHBOURS_UNHEARD),
-    file("/etc/nftables.conf", renderNftables([{ flows: plan.firewall.flows[zone] }], redirects && { redirects })),
+    file(
+      "/etc/nftables.conf",
+      renderNftables([{ flows: plan.firewall.flows[zoneOf(node)]! }], redirects && { redirects }),
+    ),
     CONNECTION_TABLE,
     ...loginFiles(plan),
     SSHD_LIMITS,
-    ...updatesFiles(node.role === "app-server" ? runtimeOf(node).held : []),
+    ...heldBack(node),
   ];
+}
+
+function heldBack(node: InternalServer): ConfigFile[] {
+  if (node.role !== "store") return updatesFiles(node.role === "app-server" ? runtimeOf(node).held : []);
+  const { packages, daemons } = storeOf(node.store);
+  return updatesFiles(
+    packages.map((name) => `^${name}$`),
+    daemons.map(({ unit }) => unit.replace(/\.service$/, "")),
+  );
 }
 
 /** What a load balancer must keep to itself. */

@@ -1,4 +1,13 @@
-import type { Backend, Bind, ConnectionLimits, Frontend, Haproxy, Rule, UploadLimits } from "../plan/haproxy";
+import type {
+  Backend,
+  Bind,
+  ConnectionLimits,
+  DialogueCheck,
+  Frontend,
+  Haproxy,
+  Rule,
+  UploadLimits,
+} from "../plan/haproxy";
 import type { ClientHeaders } from "../plan/headers";
 import type { HaproxyRelease } from "../plan/releases";
 
@@ -83,7 +92,7 @@ ${release.idleClose ? "    option idle-close-on-response\n" : ""}    option http
 `;
   return `frontend ${front.name}
     mode ${front.mode}
-${front.binds.map((each) => bind(each, release)).join("")}${front.limits ? limits(front.limits, release) : ""}${timeout("client", front.clientTimeout)}${http}${rules(front.rules, release)}`;
+${front.binds.map((each) => bind(each, release)).join("")}${front.limits ? limits(front.limits, release) : ""}${timeout("client", front.clientTimeout)}${http}${front.waitsFor ? waiting(front.waitsFor) : ""}${rules(front.rules, release)}`;
 }
 
 /** Those of http-request first: haproxy applies them before any choice of a backend, and complains of others. */
@@ -180,16 +189,19 @@ function rule({ condition, action }: Pick<Rule, "action"> & { condition: string 
 
 function backend(back: Backend, release: HaproxyRelease): string {
   const servers = back.servers.map((server) => {
-    const check =
-      back.check.kind === "status"
-        ? ` check port ${back.check.port} inter ${duration(back.check.inter)} fastinter ${duration(back.check.fastInter)} on-marked-down shutdown-sessions`
-        : " check";
     const most = server.most === undefined ? "" : ` maxconn ${server.most}`;
-    return `    server ${server.name} ${server.address}:${server.port}${check}${most}${server.backup ? " backup" : ""}\n`;
+    return `    server ${server.name} ${server.address}:${server.port} check${serverCheck(back)}${most}${server.backup ? " backup" : ""}\n`;
   });
   return `backend ${back.name}
     mode ${back.mode}
 ${checkOptions(back, release)}${back.uploads ? uploads(back.uploads) : ""}${back.headers ? clientHeaders(back.headers) : ""}${timeout("server", back.serverTimeout)}${timeout("tunnel", back.tunnelTimeout)}${servers.join("")}`;
+}
+
+function serverCheck({ check }: Backend): string {
+  const cuts = "on-marked-down shutdown-sessions";
+  if (check.kind === "dialogue") return ` inter ${duration(check.inter)} rise 1 ${cuts}`;
+  if (check.kind !== "status") return "";
+  return ` port ${check.port} inter ${duration(check.inter)} fastinter ${duration(check.fastInter)} ${cuts}`;
 }
 
 /** An application hears of the client what is said here alone; see plan/headers.ts. */
@@ -236,12 +248,26 @@ ${
       return `    option httpchk GET /
     http-check expect status 200
 `;
+    case "dialogue":
+      return `    option tcp-check\n${check.steps.map(dialogue).join("")}`;
     case "tcp":
       return `    balance leastconn
 `;
     default:
       return check satisfies never;
   }
+}
+
+function dialogue({ send, expect }: DialogueCheck["steps"][number]): string {
+  return [`send "${send}\\r\\n"`, ...expect.map((each) => `expect rstring ${each}`)]
+    .map((line) => `    tcp-check ${line}\n`)
+    .join("");
+}
+
+function waiting({ backend, seconds }: Frontend["waitsFor"] & {}): string {
+  return `    tcp-request inspect-delay ${duration(seconds)}
+    tcp-request content accept if { nbsrv(${backend}) gt 0 } || WAIT_END
+`;
 }
 
 /** Outside haproxy itself looks who asks, too: on hosts that somebody else built the firewall is theirs. */

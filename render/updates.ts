@@ -7,12 +7,13 @@ import { type ConfigFile, file } from "./bundle";
  *
  * To restart nftables.service empties the whole ruleset, the relay's tables with it.
  *
- * @param runtime what the machine's application runs on, as regular expressions for packages
+ * @param runtime what the machine's application or store runs on, as regular expressions for packages
+ * @param own services of its store
  */
-export function updatesFiles(runtime: readonly string[] = []): ConfigFile[] {
+export function updatesFiles(runtime: readonly string[] = [], own: readonly string[] = []): ConfigFile[] {
   return [
     file("/etc/apt/apt.conf.d/52ha-cluster", renderUnattended(runtime)),
-    file("/etc/needrestart/conf.d/ha-cluster.conf", renderNeedrestart()),
+    file("/etc/needrestart/conf.d/ha-cluster.conf", renderNeedrestart(own)),
   ];
 }
 
@@ -28,9 +29,9 @@ Unattended-Upgrade::Automatic-Reboot "false";
 }
 
 /** Perl; 0: never restarted. */
-function renderNeedrestart(): string {
+function renderNeedrestart(own: readonly string[]): string {
   const databases = Object.values(ENGINES).flatMap(({ services }) => services);
-  const names = ["keepalived", "haproxy", ...databases, "app(-.+)?", "nftables"];
+  const names = ["keepalived", "haproxy", ...databases, "app(-.+)?", "nftables", ...own];
   return `# ha-cluster: npm run patch restarts these, one machine at a time.
 $nrconf{override_rc}{qr(^(${names.join("|")})(\\.service)?$)} = 0;
 `;

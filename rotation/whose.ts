@@ -5,7 +5,7 @@ export interface Named {
   server: string;
   /** The cloud's id of it; `-` where somebody else runs it. */
   machine: string;
-  /** Why it can't be drained, and what is done instead; of load balancers alone. */
+  /** Why it can't be drained, and what is done instead; of load balancers and stores alone. */
   instead?: string;
 }
 
@@ -23,6 +23,11 @@ export function serverOf(name: string, { machines }: Pick<Deployed, "machines">,
     return {
       ...{ server, machine: "-" },
       instead: `${server} is a load balancer, and hands its VIPs over instead (docs/fail-over.md, "Hand over on purpose"). For updates and a reboot: npm run patch -- --only ${found.id} --reboot always`,
+    };
+  if (found?.role === "store")
+    return {
+      ...{ server, machine: "-" },
+      instead: `${server} belongs to a store, whose servers hand over among themselves. For updates and a reboot: npm run patch -- --only ${found.id} --reboot always`,
     };
   if (known.includes(server)) return { server, machine: found?.server?.id ?? "-" };
   if (found) throw new Error(`no load balancer sends ${server} requests: no service names its group`);

@@ -1,5 +1,6 @@
 import { columns } from "../operate/columns";
 import { type Drained, isUp, type Place, type Rotation } from "./seen";
+import { hasOneUp } from "../tiers/store/stores";
 
 /** By load balancer; a text says why one could not be asked. */
 export type Seen = ReadonlyMap<string, Rotation | string>;
@@ -67,7 +68,11 @@ function isDrained({ places, drained }: Rotation, server: string): boolean {
 
 /** One that is out of the ordinary is in capitals, as haproxy has it. */
 function state(place: Place): string {
-  return isUp(place) ? "up" : place.status;
+  return isUp(place) ? "up" : standsBy(place) ? "not the writer" : place.status;
+}
+
+function standsBy({ backend, status }: Place): boolean {
+  return hasOneUp(backend) && status.startsWith("DOWN");
 }
 
 /** Requests, or connections, that one load balancer still has there. */
@@ -92,7 +97,7 @@ function about(seen: Seen, server: string): string[] {
 export function why(seen: Seen, server: string): string[] {
   return answered(seen).flatMap(([name, { places }]) =>
     places
-      .filter((place) => place.server === server && !isUp(place) && place.status !== "DRAIN")
+      .filter((place) => place.server === server && !isUp(place) && !standsBy(place) && place.status !== "DRAIN")
       .map(
         ({ backend, status, check, since }) =>
           `${server}: ${status} for ${name} (${backend}) since ${duration(since)}: ${check || "not checked yet"}`,

@@ -81,6 +81,11 @@ export class DerivedSecrets {
     return this.text(`database-password/${user}`, version, 32);
   }
 
+  /** By which applications log in to a store, or its servers to each other. */
+  storePassword(store: string, whose: "clients" | "peers", version = this.versions.databasePassword): string {
+    return this.text(`store-password/${store}/${whose}`, version, 32);
+  }
+
   /**
    * By which a text is known again, and that tell nothing to whoever lacks the root secret: one of that, and one of the former root secret where there
    * is one.

@@ -25,6 +25,7 @@ export const CHECKS = [
   "vrrp",
   "backends",
   "databases",
+  "stores",
   "certificates",
   "outside",
   "cloud",
@@ -47,6 +48,7 @@ export const SERVING: readonly Check[] = [
   "listeners",
   "vrrp",
   "databases",
+  "stores",
 ];
 
 /** One difference between what was deployed and what is. It never holds a secret. */

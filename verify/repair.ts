@@ -12,6 +12,7 @@ import { Neutron } from "./gather/neutron";
 import { INSTANCE, PORT } from "./gather/state";
 import { giveBack } from "./reattach";
 import { fleetOf, type Verdict } from "./verify";
+import { ROLES } from "../plan/servers";
 
 /** What has to be done, without a run of Pulumi where there is nothing for it. */
 export interface Repairs {
@@ -51,10 +52,9 @@ export function planRepairs(findings: readonly Finding[], { machines }: Deployed
     if (urns.includes(commands.scripts)) urns.push(copy);
     for (const urn of urns) if (urn !== undefined) replaced.add(urn);
   }
-  const roles = ["load-balancer", "database", "app-server"];
   const attach = machines
     .filter(({ name }) => apart.has(name))
-    .sort((a, b) => roles.indexOf(a.role) - roles.indexOf(b.role))
+    .sort((a, b) => ROLES.indexOf(a.role) - ROLES.indexOf(b.role))
     .map(({ name }) => name);
   if (attach.length > 0) replaced.clear();
   if (attach.length > 0 && isAhead(findings)) return portsAlone({ rules, marked, attach }, machines, anew);

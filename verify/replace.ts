@@ -12,6 +12,8 @@ import type { Deployed, DeployedMachine } from "./gather/deployed";
 import { readPlanned } from "./gather/engine";
 import { refusal } from "./repair";
 import { fleetOf, type Seen, type Verdict } from "./verify";
+import { datacenterOf } from "../change/checks/departures";
+import { hasOneUp, storeName } from "../tiers/store/stores";
 
 /** Longer than farewell.sh may take; see components/remote.ts. */
 const FAREWELL_SECONDS = 310;
@@ -101,12 +103,15 @@ function writeWithMore(copies: readonly Copy[]): boolean {
 
 /** Whether a load balancer sends it requests, as far as any has it among its servers. */
 function isAsked(name: string, looks: Seen["looks"]): boolean {
-  const places = looks.flatMap(({ facts }) => facts.backends).filter(({ server }) => server === name);
+  const places = looks
+    .flatMap(({ facts }) => facts.backends)
+    .filter(({ backend, server }) => server === name && !hasOneUp(backend));
   return places.length === 0 || places.some(({ status }) => /^(UP|no check)/.test(status));
 }
 
 /** Servers of one kind stand in for each other: those of a role, of a group. Both a group's name and a datacenter's may have hyphens. */
 function kindOf({ id, role }: DeployedMachine, { machines }: Deployed): string {
+  if (role === "store") return `store ${storeName({ id })}`;
   if (role !== "app-server") return role;
   const datacenters = machines
     .filter((each) => each.role === "load-balancer")
@@ -121,7 +126,7 @@ function jumpOf({ id, role }: DeployedMachine, { machines }: Deployed): Deployed
   const balancers = machines.filter((each) => each.role === "load-balancer").sort((a, b) => b.id.length - a.id.length);
   return balancers.find((each) => {
     const datacenter = each.id.slice("lb-".length);
-    return role === "database" ? id === `db-${datacenter}` : new RegExp(`-${datacenter}-\\d+$`).test(id);
+    return role !== "app-server" ? datacenterOf(id) === datacenter : new RegExp(`-${datacenter}-\\d+$`).test(id);
   });
 }
 

@@ -12,7 +12,7 @@ import { checkConnections, checkFirewall, checkListeners, checkNetwork } from ".
 import { certificateOf, checkAnswers } from "./checks/outside";
 import { checkPorts, cutOff, isForgotten, saidOfPorts } from "./checks/ports";
 import { checkDrained } from "./checks/drained";
-import { checkBackends, checkDatabases } from "./checks/services";
+import { checkBackends, checkDatabases, checkStores } from "./checks/services";
 import { checkClock, checkDisk, checkScripts, checkUnits, checkUpdates, checkVersions } from "./checks/system";
 import { checkVrrp, isMaster, type Look } from "./checks/vrrp";
 import { copiesOf, doubt } from "./data";
@@ -156,6 +156,7 @@ export function judge(deployed: Deployed, seen: Seen, now: Date): Finding[] {
     ...looks.flatMap(({ machine, facts }) => checkFiles(machine, facts)),
     ...finished.flatMap(({ machine, facts }) => [
       ...checkDaemons(machine, facts),
+      ...checkStores(machine, facts),
       ...checkFirewall(machine, facts),
       ...checkNetwork(machine, facts),
       ...checkConnections(machine, facts),

@@ -7,7 +7,12 @@ import { type Target, type Targets, writeTree } from "./files";
 import { type Variant, vary } from "./variant";
 
 const HERE = join(ROOT, "bench", "push");
-const GROUPS = { "load-balancer": "load_balancers", database: "databases", "app-server": "app_servers" } as const;
+const GROUPS = {
+  "load-balancer": "load_balancers",
+  database: "databases",
+  store: "stores",
+  "app-server": "app_servers",
+} as const;
 
 /** ansible-playbook with everything it needs: its environment, an inventory, SSH's configuration, the files of all variants. */
 export class Ansible {

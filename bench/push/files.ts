@@ -41,6 +41,7 @@ export async function targets(stack: Stack): Promise<Targets> {
   const passwords = {
     vrrp: derived.vrrpPassword(),
     database: derived.databasePassword(databaseOf(plan).user),
+    storePassword: derived.storePassword.bind(derived),
     certificateKeys: secrets.certificateKeys,
   };
   const nodes = serversOf(plan);

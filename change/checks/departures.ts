@@ -3,6 +3,7 @@ import { listNames, pathText } from "../../config/shape/words";
 import type { Change } from "../change";
 import type { Deployed } from "../deployed";
 import type { DeployedServer } from "../server";
+import { isOfDatacenter } from "../../plan/servers";
 
 /** Datacenters that leave: never under another name in the same run, and never with the last copy. */
 export function departures(
@@ -10,9 +11,10 @@ export function departures(
   { created, leaving, kept }: Change,
   mayDelete: readonly string[],
 ): Problem[] {
-  const edge = ({ role }: { role: string }): boolean => role !== "app-server";
-  const going = [...new Set(leaving.filter((each) => edge(each) && each.pushed).map(({ id }) => datacenterOf(id)))];
-  const coming = [...new Set(created.filter(edge).map(({ datacenter }) => datacenter))].filter(
+  const going = [
+    ...new Set(leaving.filter((each) => isOfDatacenter(each) && each.pushed).map(({ id }) => datacenterOf(id))),
+  ];
+  const coming = [...new Set(created.filter(isOfDatacenter).map(({ datacenter }) => datacenter))].filter(
     (name) => !deployed.servers.some(({ id }) => id === `lb-${name}` || id === `db-${name}`),
   );
   if (going.length > 0 && coming.length > 0) {
@@ -35,9 +37,9 @@ export function departures(
   return databases.filter(({ id }) => !mayDelete.includes(id)).map(dataLeaves);
 }
 
-/** @param id of a load balancer or a database */
+/** @param id of a load balancer, a database or a store's server */
 export function datacenterOf(id: string): string {
-  return id.replace(/^(lb|db)-/, "");
+  return id.replace(/^[a-z]+-/, "");
 }
 
 function dataLeaves({ id, hostname }: DeployedServer): Problem {

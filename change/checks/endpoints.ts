@@ -3,6 +3,7 @@ import { listNames, pathText } from "../../config/shape/words";
 import type { Plan } from "../../plan/plan";
 import type { Change } from "../change";
 import type { Deployed } from "../deployed";
+import { isOfStore } from "../../tiers/store/stores";
 
 /** The backend whose servers {@link departures} looks after. */
 const DATABASE = "database";
@@ -12,13 +13,13 @@ export function endpoints(plan: Plan, deployed: Deployed, { kept }: Change): Pro
   const standing = new Set(kept.map(({ planned }) => planned.hostname));
   const problems: Problem[] = [];
   const backends = plan.loadBalancers[0]?.haproxy.backends ?? [];
-  const before = backendsOf(deployed);
+  const before = backendsOf(deployed).filter((name) => !isOfStore(name));
   // Whose clients are still there, maybe under a new name.
   const goes = before.find((name) => isServed(name, deployed) && !backends.some((each) => each.name === name));
   for (const { name, servers } of backends) {
     // Where all are lost, they have to be made anew.
     const renamed = goes !== undefined && !before.includes(name);
-    if (name === DATABASE || servers.some((each) => standing.has(each.name))) continue;
+    if (name === DATABASE || isOfStore(name) || servers.some((each) => standing.has(each.name))) continue;
     if (!renamed && !isServed(name, deployed)) continue;
     const group = plan.appServers.find(({ hostname }) => hostname === servers[0]?.name);
     const gone = deployed.foundedGroups.filter((each) => !plan.appServers.some((app) => app.serversNamed === each));

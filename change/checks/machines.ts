@@ -2,6 +2,7 @@ import type { Problem } from "../../config/problems";
 import { listNames, pathText } from "../../config/shape/words";
 import type { Change } from "../change";
 import type { PlannedServer } from "../../plan/plan";
+import { isOfDatacenter } from "../../plan/servers";
 
 /** A machine that Nova gave up on is no machine to push to: each attempt would take minutes and fail. */
 export function unfinished({ unfinished: pairs }: Change): Problem[] {
@@ -36,7 +37,7 @@ export function atOnce({ resized, replaced, leaving, moves }: Change): Problem[]
   const path = stopper({ resized, replaced });
   const mend = "in two runs: first the one, then the other";
   if (path === undefined) return [];
-  if (leaving.some(({ role, pushed }) => role !== "app-server" && pushed))
+  if (leaving.some((each) => isOfDatacenter(each) && each.pushed))
     return [{ path, cause: "would stop servers in the run in which a datacenter leaves", mend }];
   const moving = Object.entries(moves).find(([, { due }]) => due);
   if (moving)
@@ -70,6 +71,8 @@ function ofKind(node: PlannedServer, key: "flavor" | "image"): string {
       return `loadBalancers.${key}`;
     case "database":
       return `database.${key}`;
+    case "store":
+      return `stores.${node.store}.${key}`;
     case "app-server":
       return pathText(["appServers", node.group, key]);
   }
@@ -77,6 +80,7 @@ function ofKind(node: PlannedServer, key: "flavor" | "image"): string {
 
 /** The key that a server comes from. */
 export function pathOf(planned: PlannedServer): string {
+  if (planned.role === "store") return `stores.${planned.store}`;
   return planned.role === "app-server"
     ? pathText(["appServers", planned.group])
     : pathText(["datacenters", planned.datacenter]);

@@ -1,13 +1,6 @@
 import * as pulumi from "@pulumi/pulumi";
 import type { ExistingHost, Login } from "../../config/hosts";
-import {
-  hostOf,
-  type Plan,
-  type PlannedAppServer,
-  type PlannedDatabase,
-  type PlannedLoadBalancer,
-  serversOf,
-} from "../../plan/plan";
+import { hostOf, type Plan, type InternalServer, type PlannedLoadBalancer, serversOf } from "../../plan/plan";
 import { renderAdoption, renderAppAdoption } from "../../render/existing";
 import { appServerFiles } from "../../render/files";
 import type { Samples } from "../../tiers/app/samples";
@@ -33,8 +26,9 @@ export class ExistingMachines implements MachineSource {
     return this.machine(hostOf(node), renderAdoption(this.plan, node));
   }
 
-  internalServer(node: PlannedDatabase | PlannedAppServer): Machine {
-    if (node.role === "database") throw new Error("databases behind load balancers that exist are somebody else's");
+  internalServer(node: InternalServer): Machine {
+    if (node.role !== "app-server")
+      throw new Error("databases and stores behind load balancers that exist are somebody else's");
     return this.machine(hostOf(node), renderAppAdoption(node, appServerFiles(this.plan, node, this.samples)));
   }
 

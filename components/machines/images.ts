@@ -18,7 +18,7 @@ export async function imageId(name: string): Promise<{ id?: string; why?: string
 }
 
 /**
- * What speaks against the images that servers would be made of. A database's data goes one way only: a database of another release
+ * What speaks against the images that servers would be made of. The data of a database or a store goes one way only: one of another release
  * than the others could neither take their data nor give them its own. And a release has no package in the version of another
  * one. Where the images don't say what is in them nothing is said: then the new server can't join, or can't be pushed to, and the
  * others serve.
@@ -26,13 +26,14 @@ export async function imageId(name: string): Promise<{ id?: string; why?: string
 export async function otherReleases({ packages }: Plan, { bundles }: Deployed, change: Change): Promise<Problem[]> {
   const { created, kept, remade } = change;
   const replaced = [...change.replaced, ...repairedOf(change)];
-  const databases = kept.filter(({ planned }) => planned.role === "database");
   const joining = [...created, ...[...replaced, ...remade].map(({ planned }) => planned)];
   const problems = await Promise.all([
     ...joining
-      .filter(({ role }) => role === "database")
+      .filter(({ role }) => role === "database" || role === "store")
       .flatMap((node) =>
-        databases.filter(({ planned }) => planned.id !== node.id).map(({ standing }) => besides(node, standing)),
+        kept
+          .filter(({ planned }) => planned.id !== node.id && imageOf(planned) === imageOf(node))
+          .map(({ standing }) => besides(node, standing)),
       ),
     ...replaced
       .filter(({ planned }) => planned.role === "load-balancer")

@@ -1,6 +1,5 @@
 import type * as pulumi from "@pulumi/pulumi";
-import type { Zone } from "../../plan/firewall";
-import type { PlannedAppServer, PlannedDatabase, PlannedLoadBalancer } from "../../plan/plan";
+import type { InternalServer, PlannedLoadBalancer } from "../../plan/plan";
 
 /** How a machine is reached; host keys are always verified, on the way too. */
 export interface Door {
@@ -43,11 +42,5 @@ export interface MachineSource {
   /** @param turn what has to be done before its addresses change, where they do */
   loadBalancer(node: PlannedLoadBalancer, before: Before, parent: pulumi.Resource, turn: pulumi.Resource[]): Machine;
   /** @param jump the load balancer by way of which the machine is reached, if it is by one */
-  internalServer(
-    node: PlannedDatabase | PlannedAppServer,
-    zone: Zone,
-    jump: Door | undefined,
-    before: Before,
-    parent: pulumi.Resource,
-  ): Machine;
+  internalServer(node: InternalServer, jump: Door | undefined, before: Before, parent: pulumi.Resource): Machine;
 }

@@ -4,8 +4,7 @@ import type { Change, Pair } from "../../change/change";
 import { loginOf, userAndKeys } from "../../change/logins";
 import { changesAddresses } from "../../change/moves";
 import { network, subnetOf } from "../../plan/addresses";
-import type { Zone } from "../../plan/firewall";
-import type { Plan, PlannedAppServer, PlannedDatabase, PlannedLoadBalancer } from "../../plan/plan";
+import { type InternalServer, internalServersOf, type Plan, type PlannedLoadBalancer } from "../../plan/plan";
 import type { Role, Server } from "../../plan/servers";
 import type { DerivedSecrets } from "../../secrets/derive";
 import { FIRST_HOST_KEY } from "../../plan/mark";
@@ -13,6 +12,7 @@ import { Networks } from "../openstack/networks";
 import { SecurityGroups } from "../openstack/securityGroups";
 import { NovaServer, type PortArgs } from "../openstack/server";
 import type { Before, Door, Machine, MachineSource } from "./machine";
+import { type Zone, zoneOf } from "../../plan/firewall";
 
 /** Machines that Nova makes, with the networks, security groups and keys they need. */
 export class OpenStackMachines implements MachineSource {
@@ -21,7 +21,7 @@ export class OpenStackMachines implements MachineSource {
   readonly shared: pulumi.Resource[];
   private readonly networks: Networks;
   private readonly securityGroups: SecurityGroups;
-  private readonly serverGroups: Record<Role, pulumi.Output<string>>;
+  private readonly serverGroups: Partial<Record<Role, pulumi.Output<string>>>;
 
   constructor(
     name: string,
@@ -64,15 +64,9 @@ export class OpenStackMachines implements MachineSource {
     return this.machine(node, ports, this.door(node.id, { host: node.external.ipv4 }), before, parent);
   }
 
-  internalServer(
-    node: PlannedDatabase | PlannedAppServer,
-    zone: Zone,
-    jump: Door | undefined,
-    before: Before,
-    parent: pulumi.Resource,
-  ): Machine {
+  internalServer(node: InternalServer, jump: Door | undefined, before: Before, parent: pulumi.Resource): Machine {
     const door = this.door(node.id, { host: node.internal, ...(jump && { jump }) });
-    return this.machine(node, [this.internalPort(zone, node, [])], door, before, parent);
+    return this.machine(node, [this.internalPort(zoneOf(node), node, [])], door, before, parent);
   }
 
   /** @param login who can log in, where that is not as the stack file says yet; see change/logins.ts */
@@ -86,7 +80,7 @@ export class OpenStackMachines implements MachineSource {
     return {
       name: "internal",
       networkId: this.networks.internalId,
-      securityGroup: this.securityGroups.ids[zone],
+      securityGroup: this.securityGroups.ids[zone]!,
       fixedIps: [{ subnetId: this.networks.internalSubnetId(node.internal), ipAddress: node.internal }],
       allowedAddresses,
       waitsFor: [],
@@ -109,7 +103,7 @@ export class OpenStackMachines implements MachineSource {
         user: this.plan.sshUser,
         firstNetwork: firstNetwork(this.plan, node),
         publicKey: this.secrets.clientKey().publicKey,
-        serverGroup: this.serverGroups[node.role],
+        serverGroup: this.serverGroups[node.role]!,
         ports,
         held,
         // One that a repair may replace is not held, and gets what the file says too.
@@ -131,8 +125,8 @@ export class OpenStackMachines implements MachineSource {
   }
 }
 
-/** No two servers that stand in for each other share a hypervisor; application servers only where it can be had. */
-function serverGroups(plan: Plan, options: pulumi.CustomResourceOptions): Record<Role, pulumi.Output<string>> {
+/** No two servers that stand in for each other share a hypervisor; stores and application servers only where it can be had. */
+function serverGroups(plan: Plan, options: pulumi.CustomResourceOptions): Partial<Record<Role, pulumi.Output<string>>> {
   const group = (role: Role, policy: string): pulumi.Output<string> =>
     new openstack.compute.ServerGroup(
       `group-${role}`,
@@ -142,6 +136,7 @@ function serverGroups(plan: Plan, options: pulumi.CustomResourceOptions): Record
   return {
     "load-balancer": group("load-balancer", "anti-affinity"),
     database: group("database", "anti-affinity"),
+    ...(plan.stores.length > 0 && { store: group("store", "soft-anti-affinity") }),
     "app-server": group("app-server", "soft-anti-affinity"),
   };
 }
@@ -149,7 +144,7 @@ function serverGroups(plan: Plan, options: pulumi.CustomResourceOptions): Record
 function knownHosts(plan: Plan, secrets: DerivedSecrets): string[] {
   const names = [
     ...plan.loadBalancers.map(({ id, external }) => ({ id, addresses: [external.ipv4, external.ipv6] })),
-    ...[...plan.databases, ...plan.appServers].map(({ id, internal }) => ({ id, addresses: [internal] })),
+    ...internalServersOf(plan).map(({ id, internal }) => ({ id, addresses: [internal] })),
   ];
   return names.map(({ id, addresses }) => {
     const known = addresses.filter((address) => address !== undefined).join(",");

@@ -5,7 +5,7 @@ import { flavorOf, pathOf } from "../../change/checks/machines";
 import { type Deployed, vipPort } from "../../change/deployed";
 import { firstOfEach, type Problem } from "../../config/problems";
 import { internalSubnets } from "../../plan/addresses";
-import { sendersOf, ZONES } from "../../plan/firewall";
+import { sendersOf } from "../../plan/firewall";
 import type { Plan, PlannedServer } from "../../plan/plan";
 import type { CloudSession } from "../../verify/gather/cloud";
 import { whyOf } from "./why";
@@ -54,7 +54,7 @@ export async function beyondQuota(
     const session = await open();
     const [nova, neutron] = await Promise.all([novaLeft(session), neutronLeft(session)]);
     return [
-      ...tooMany({ ...servers, ...groupsOf(deployed) }, nova),
+      ...tooMany({ ...servers, ...groupsOf(plan, deployed) }, nova),
       ...tooMany(networkOf(plan, deployed, created), neutron),
       ...fullGroups(plan, created, nova["members of a server group"]!.limit),
     ];
@@ -81,7 +81,7 @@ function tooMany(wanted: Record<string, number>, has: Record<string, Left>): Pro
 
 /** One server group has all servers of a role, and Nova counts its members. */
 function fullGroups(plan: Plan, created: readonly PlannedServer[], limit: number): Problem[] {
-  const roles = [plan.loadBalancers, plan.databases, plan.appServers];
+  const roles = [plan.loadBalancers, plan.databases, plan.stores, plan.appServers];
   return roles.flatMap((nodes) => {
     const comes = created.find(({ role }) => role === nodes[0]?.role);
     if (comes === undefined || nodes.length <= limit) return [];
@@ -95,8 +95,8 @@ function fullGroups(plan: Plan, created: readonly PlannedServer[], limit: number
   });
 }
 
-function groupsOf({ serverGroups }: Deployed): Record<string, number> {
-  return { "server groups": 3 - Object.keys(serverGroups).length };
+function groupsOf({ stores }: Plan, { serverGroups }: Deployed): Record<string, number> {
+  return { "server groups": (stores.length > 0 ? 4 : 3) - Object.keys(serverGroups).length };
 }
 
 function networkOf(plan: Plan, deployed: Deployed, created: readonly PlannedServer[]): Record<string, number> {
@@ -106,13 +106,14 @@ function networkOf(plan: Plan, deployed: Deployed, created: readonly PlannedServ
     .filter((address) => address !== undefined && !deployed.reserved.includes(vipPort(address)));
   const ports = vips.length + servers.reduce((sum, { role }) => sum + (role === "load-balancer" ? 2 : 1), 0);
   if (deployed.customer !== undefined) return { ports };
-  const rules = ZONES.flatMap((zone) => plan.firewall.cloudFlows[zone]).flatMap(sendersOf);
+  const zones = Object.values(plan.firewall.cloudFlows);
+  const rules = zones.flat().flatMap(sendersOf);
   return {
     ports,
     networks: 1,
     subnets: internalSubnets(plan.internal).length,
-    "security groups": ZONES.length,
-    "security group rules": rules.length + RULES_OF_GROUP * ZONES.length,
+    "security groups": zones.length,
+    "security group rules": rules.length + RULES_OF_GROUP * zones.length,
   };
 }
 

@@ -1,6 +1,6 @@
 import * as openstack from "@pulumi/openstack";
 import * as pulumi from "@pulumi/pulumi";
-import { type Flow, type Sender, sendersOf, type Zone, ZONES } from "../../plan/firewall";
+import { type Flow, type Sender, sendersOf, type Zone, zonesOf } from "../../plan/firewall";
 import type { Plan } from "../../plan/plan";
 import { markOf } from "../../plan/mark";
 import { GONE_SOON } from "./timeouts";
@@ -23,14 +23,10 @@ export class SecurityGroups extends pulumi.ComponentResource {
         { name: `${plan.customer}-${zone}`, description: `${markOf(plan)}: ${zone}` },
         { parent: this, dependsOn: after, customTimeouts: GONE_SOON },
       ).id;
-    this.ids = {
-      "lb-external": group("lb-external"),
-      "lb-internal": group("lb-internal"),
-      database: group("database"),
-      app: group("app"),
-    };
-    for (const zone of ZONES) {
-      for (const flow of plan.firewall.cloudFlows[zone]) this.rules(zone, flow);
+    const zones = zonesOf(plan.firewall);
+    this.ids = Object.fromEntries(zones.map((zone) => [zone, group(zone)])) as typeof this.ids;
+    for (const zone of zones) {
+      for (const flow of plan.firewall.cloudFlows[zone]!) this.rules(zone, flow);
     }
     this.registerOutputs({ ids: this.ids });
   }
@@ -47,7 +43,7 @@ export class SecurityGroups extends pulumi.ComponentResource {
     new openstack.networking.SecGroupRule(
       name,
       {
-        securityGroupId: this.ids[zone],
+        securityGroupId: this.ids[zone]!,
         direction: "ingress",
         ethertype: flow.family === "ipv4" ? "IPv4" : "IPv6",
         description: flow.why,

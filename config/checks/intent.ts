@@ -2,6 +2,7 @@ import type { Problem } from "../problems";
 import { names, sortedEntries, type Draft } from "../shape/draft";
 import { nearest, quote } from "../shape/words";
 import { appServerIds } from "./names";
+import { STORES } from "../../tiers/store/stores";
 
 /** Lines that allow what can't be undone: each names what it is about. */
 export function* checkIntent(draft: Draft, stack: string): Generator<Problem> {
@@ -18,16 +19,23 @@ export function* checkIntent(draft: Draft, stack: string): Generator<Problem> {
   }
 }
 
-/** Databases, and none that the file keeps. */
-function* checkDeletions({ mayDelete, datacenters }: Draft): Generator<Problem> {
+/** Databases and stores, and none that the file keeps. */
+function* checkDeletions({ mayDelete, datacenters, stores }: Draft): Generator<Problem> {
   for (const [index, id] of (mayDelete ?? []).entries()) {
     const name = /^db-(.+)$/.exec(id ?? "")?.[1];
     if (id === undefined) continue;
     const path = `mayDelete[${index}]`;
-    if (name === undefined) {
+    if (Object.hasOwn(STORES, id)) {
+      if (names(stores).includes(id))
+        yield {
+          path,
+          cause: `allows the deletion of ${id}, but \`stores\` still has it`,
+          mend: `remove the line; it is for the run in which \`${id}\` leaves`,
+        };
+    } else if (name === undefined) {
       yield {
         path,
-        cause: `${quote(id)} is no database server; others hold no data, and go when the file no longer has them`,
+        cause: `${quote(id)} is no database server, and no store; other servers go when the file no longer has them`,
         mend: "name a database server by its id, for example db-dc3, or remove the line",
       };
     } else if (datacenters && names(datacenters).includes(name)) {
@@ -41,9 +49,9 @@ function* checkDeletions({ mayDelete, datacenters }: Draft): Generator<Problem> 
 }
 
 /** Servers that the file has. */
-function* checkReplacements({ mayReplace, datacenters, appServers }: Draft): Generator<Problem> {
+function* checkReplacements({ mayReplace, datacenters, appServers, stores }: Draft): Generator<Problem> {
   if (!datacenters) return;
-  const edge = names(datacenters).flatMap((name) => [`lb-${name}`, `db-${name}`]);
+  const edge = names(datacenters).flatMap((name) => ["lb", "db", ...names(stores)].map((kind) => `${kind}-${name}`));
   const apps = sortedEntries(appServers).flatMap(([group, servers]) =>
     appServerIds(group, servers, names(datacenters)),
   );

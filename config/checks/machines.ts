@@ -16,6 +16,8 @@ export function* checkMachines(draft: Draft): Generator<Problem> {
   const datacenters = draft.datacenters && names(draft.datacenters);
   yield* checkPerDatacenter(["loadBalancers", "flavor"], draft.loadBalancers?.flavor, datacenters);
   yield* checkPerDatacenter(["database", "flavor"], draft.database?.flavor, datacenters);
+  for (const [name, store] of sortedEntries(draft.stores))
+    yield* checkPerDatacenter(["stores", name, "flavor"], store?.flavor, datacenters);
   for (const [name, version] of sortedEntries(draft.loadBalancers?.packages ?? {})) {
     yield* checkVersion(`loadBalancers.packages.${name}`, version);
   }

@@ -89,6 +89,7 @@ function* checkServerNames(draft: Draft, customer: string): Generator<Problem> {
     datacenters.flatMap((datacenter) => [
       [`lb-${datacenter}`, "loadBalancers"],
       [`db-${datacenter}`, "database"],
+      ...names(draft.stores).map((name): [string, string] => [`${name}-${datacenter}`, `stores.${name}`]),
     ]),
   );
   for (const [group, servers] of sortedEntries(draft.appServers)) {

@@ -8,6 +8,7 @@ const SOURCES = ["existing", "openstack"];
 const ONLY_MADE: PathPart[][] = [
   ["clusterName"],
   ["database"],
+  ["stores"],
   ["mayDelete"],
   ["mayReplace"],
   ["mayDestroy"],
@@ -25,7 +26,7 @@ const ONLY_MADE: PathPart[][] = [
   ["secretVersions", "sshKey"],
   ["secretVersions", "hostKeys"],
 ];
-const ONLY_MADE_PER_GROUP = ["flavor", "image", "perDatacenter", "readsPasswordFile", "slots"];
+const ONLY_MADE_PER_GROUP = ["flavor", "image", "perDatacenter", "readsPasswordFile", "slots", "uses"];
 
 /** Keys that describe an application which this program runs. */
 const ONLY_RUN = ["environment", "migrate", "processes", "release", "runtime", "secrets", "threads", "workers"];

@@ -5,6 +5,7 @@ import { database } from "../../tiers/database/shape";
 import { block, fields, flavor, image, secret, text, wholeNumber, yesNo } from "./fields";
 import { machines } from "./machines";
 import { services } from "./services";
+import { stores } from "../../tiers/store/shape";
 
 /*
  * The shape of a stack file: keys, types, ranges of numbers and fixed defaults. Whatever needs two keys, or the meaning of a
@@ -229,6 +230,7 @@ export const stackFile = z
     loadBalancers,
     appServers,
     database,
+    stores,
     vrrp,
     ssh,
     monitoring,

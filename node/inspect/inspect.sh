@@ -86,6 +86,9 @@ sections() {
     [ "$ROLE" != load-balancer ] || load_balancer
     echo @database
     if [ -n "$LOOK" ]; then sh -c "$LOOK"; fi
+    echo @store
+    # By its own scripts, as a push and an update judge it.
+    [ "$ROLE" != store ] || /opt/ha-cluster/patch.sh store serves 2>&1 </dev/null || :
     echo @end
 }
 

@@ -9,6 +9,7 @@ export interface Health {
   problems: string[];
 }
 
+/** Of a store with one writer the backend is to be up, of all others each server. */
 const LOOK = `for file in /run/ha-cluster/group-*; do [ -e "$file" ] && echo "state $(cat "$file")"; done
 while read -r interface address; do
     ip -oneline address show dev "$interface" | grep -qF " $address " && echo "holds \${address%/*}"
@@ -17,7 +18,7 @@ done </etc/ha-cluster/vips
 [ ! -e /run/ha-cluster/maintenance ] || echo maintenance
 [ ! -e /run/systemd/system/ha-cluster-fault.service ] || echo fault
 /opt/ha-cluster/ask.sh unix /run/haproxy/admin.sock 'show stat' 2>/dev/null |
-    awk -F, '$2 != "FRONTEND" && $2 != "BACKEND" && $18 ~ /^DOWN/ { print "down " $1 "/" $2 }'
+    awk -F, '$2 != "FRONTEND" && ($2 == "BACKEND") == ($1 ~ /[.]writer$/) && $18 ~ /^DOWN/ { print "down " $1 "/" $2 }'
 true`;
 
 export async function healthOf(fleet: Fleet, vips: readonly Vip[]): Promise<Health> {

@@ -2,7 +2,7 @@ import { contains, containsNetwork, formatIp, parseIp } from "../../config/ip";
 import type { Problem } from "../../config/problems";
 import type { Spec } from "../../config/spec";
 import { network } from "../addresses";
-import { type Plan, serversOf } from "../plan";
+import { internalServersOf, type Plan, serversOf } from "../plan";
 
 /** What only shows once the servers have their addresses: clashes with them, and networks too small for them. */
 export function checkAddresses(spec: Spec, planned: Plan): Problem[] {
@@ -74,7 +74,7 @@ function subnets({ external: { ipv6 } }: Spec, planned: Plan): Problem[] {
 }
 
 function room(spec: Spec, planned: Plan): Problem[] {
-  const servers = [...planned.databases, ...planned.appServers];
+  const servers = internalServersOf(planned);
   if (servers.length === 0 || planned.source === "existing") return [];
   const internal = network(spec.internal.cidr);
   const addresses = servers.map((node) => parseIp(node.internal)!);

@@ -7,6 +7,7 @@ import type { Backend } from "../haproxy";
 import type { Plan } from "../plan";
 import type { BackendServer } from "../servers";
 import { contradiction, groupBy, onEach, repeated } from "./report";
+import { backendOf, storeOf } from "../../tiers/store/stores";
 
 const FILE = "plan/planHaproxy.ts";
 
@@ -41,6 +42,11 @@ export function* checkBackends(spec: Spec, planned: Plan): Iterable<Problem> {
     } else if (cluster) {
       yield contradiction("database", "haproxy has no backend for the database", FILE);
     }
+    for (const { name } of spec.stores) {
+      const nodes = planned.stores.filter(({ store }) => store === name);
+      const wanted = nodes.map((node) => ({ name: node.hostname, address: node.internal, port: storeOf(name).port }));
+      yield* checkServers(`stores.${name}`, take(backendOf(name)) ?? { servers: [] }, wanted);
+    }
     for (const name of left.keys()) {
       yield contradiction("(haproxy)", `the backend ${name} belongs to no service`, FILE);
     }
@@ -71,7 +77,11 @@ function* checkService(service: Service, backend: Backend | undefined, apps: Bac
   }
 }
 
-function* checkServers(path: string, { servers }: Backend, wanted: (Target & { name: string })[]): Iterable<Problem> {
+function* checkServers(
+  path: string,
+  { servers }: Pick<Backend, "servers">,
+  wanted: (Target & { name: string })[],
+): Iterable<Problem> {
   const left = new Map(wanted.map((target) => [target.name, target]));
   for (const { name, address, port } of servers) {
     const target = left.get(name);

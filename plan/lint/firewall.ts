@@ -3,12 +3,13 @@ import type { Problem } from "../../config/problems";
 import type { Service, Spec } from "../../config/spec";
 import type { DatabaseCluster } from "../../tiers/database/cluster";
 import { engineOf } from "../../tiers/database/engines";
-import { SSH_PORT, ZONES, type Flow, type Zone } from "../firewall";
+import { SSH_PORT, type Flow, type Zone, zoneOf } from "../firewall";
 import { METRICS_PORT } from "../haproxy";
 import { RELEASE_PORT } from "../../config/spec";
 import type { Plan } from "../plan";
 import { RELAY_PORT } from "../relay";
-import { contradiction } from "./report";
+import { contradiction, groupBy } from "./report";
+import { storeOf } from "../../tiers/store/stores";
 
 const FILE = "plan/firewall.ts";
 const ANYBODY = "anybody";
@@ -31,12 +32,16 @@ export function* checkFirewall(spec: Spec, planned: Plan): Iterable<Problem> {
   const members = zoneMembers(planned);
   const wanted = openings(spec, planned.database, members);
   const gateway: Opening[] = [{ family: "ipv4", protocol: "any", from: [spec.internal.cidr], path: "internal.cidr" }];
-  for (const zone of ZONES) {
-    yield* checkZone(`the servers' firewall (${zone})`, flows[zone], wanted[zone], (flow) => flow.from);
+  for (const zone of Object.keys(wanted) as Zone[]) {
+    yield* checkZone(`the servers' firewall (${zone})`, flows[zone] ?? [], wanted[zone]!, (flow) => flow.from);
     // A gateway's port passes on what is for others, so the cloud can't look closer there.
-    const inCloud = zone === "lb-internal" ? gateway : wanted[zone];
-    yield* checkZone(`the cloud's security group (${zone})`, cloudFlows[zone], inCloud, ({ fromZone, from, family }) =>
-      fromZone === undefined ? from : [...members[fromZone][family], ...passedOn(planned, fromZone)],
+    const inCloud = zone === "lb-internal" ? gateway : wanted[zone]!;
+    yield* checkZone(
+      `the cloud's security group (${zone})`,
+      cloudFlows[zone] ?? [],
+      inCloud,
+      ({ fromZone, from, family }) =>
+        fromZone === undefined ? from : [...members[fromZone]![family], ...passedOn(planned, fromZone)],
     );
   }
   if (planned.firewall.masquerade !== spec.internal.cidr) {
@@ -47,7 +52,7 @@ export function* checkFirewall(spec: Spec, planned: Plan): Iterable<Problem> {
 
 type Members = Record<Zone, Record<Family, string[]>>;
 
-function zoneMembers({ loadBalancers, databases, appServers }: Plan): Members {
+function zoneMembers({ loadBalancers, databases, stores, appServers }: Plan): Members {
   const inside = (nodes: { internal: string }[]): Record<Family, string[]> => ({
     ipv4: nodes.map((node) => node.internal),
     ipv6: [],
@@ -60,6 +65,7 @@ function zoneMembers({ loadBalancers, databases, appServers }: Plan): Members {
     "lb-internal": inside(loadBalancers),
     database: inside(databases),
     app: inside(appServers),
+    ...Object.fromEntries([...groupBy(stores, zoneOf)].map(([zone, nodes]) => [zone, inside(nodes)])),
   };
 }
 
@@ -83,12 +89,19 @@ function openings(spec: Spec, database: DatabaseCluster, members: Members): Reco
   });
   const ping: Opening = { family: "ipv4", protocol: "icmp", from: internal, path: "internal.cidr" };
   const { clients, nodes } = engineOf(database).ports;
+  const ofStore = (name: string, path = `stores.${name}`): Opening[] => [
+    ...[SSH_PORT, storeOf(name).port].map((port) => tcp(path, port, balancers)),
+    ...storeOf(name).peerPorts.map(({ port }) => tcp(path, port, members[`store-${name}`]!.ipv4)),
+    ping,
+  ];
   return {
+    ...Object.fromEntries(spec.stores.map(({ name }) => [`store-${name}`, ofStore(name)])),
     "lb-external": outside(spec, members),
     "lb-internal": [
       { family: "ipv4", protocol: "vrrp", from: balancers, path: "datacenters" },
       { family: "ipv4", protocol: "udp", port: RELAY_PORT, from: balancers, path: "datacenters" },
       tcp("database.port", spec.database.port, internal),
+      ...spec.stores.map(({ name }) => tcp(`stores.${name}`, storeOf(name).port, internal)),
       tcp("loadBalancers", METRICS_PORT, internal),
       ping,
     ],

@@ -4,6 +4,7 @@ import { certificatePath, METRICS_PORT, ruleFor, type Bind, type Frontend, type 
 import type { Plan, PlannedLoadBalancer } from "../plan";
 import { example, type Match, matchesOf } from "../routing";
 import { contradiction, onEach, repeated } from "./report";
+import { backendOf, storeOf } from "../../tiers/store/stores";
 
 /** What haproxy must listen for, and what becomes of it. */
 interface Listener {
@@ -31,7 +32,8 @@ export function* checkListeners(spec: Spec, planned: Plan): Iterable<Problem> {
         service.vips.flatMap((name) => addresses.get(name) ?? []),
       ),
     ),
-    ...(planned.database ? [databaseListener(spec)] : []),
+    ...(planned.database ? [internalListener(spec, "database.port", spec.database.port, "database")] : []),
+    ...spec.stores.map(({ name }) => internalListener(spec, `stores.${name}`, storeOf(name).port, backendOf(name))),
   ];
   yield* onEach(planned, function* (node) {
     yield* checkBinds(node.haproxy, wanted);
@@ -39,16 +41,8 @@ export function* checkListeners(spec: Spec, planned: Plan): Iterable<Problem> {
   });
 }
 
-function databaseListener({ database, internal }: Spec): Listener {
-  const path = "database.port";
-  return {
-    path,
-    port: database.port,
-    addresses: [internal.vip],
-    mode: "tcp",
-    action: { backend: "database" },
-    matches: [{}],
-  };
+function internalListener({ internal }: Spec, path: string, port: number, backend: string): Listener {
+  return { path, port, addresses: [internal.vip], mode: "tcp", action: { backend }, matches: [{}] };
 }
 
 function listenersOf(service: Service, addresses: string[]): Listener[] {

@@ -1,13 +1,16 @@
 import assert from "node:assert/strict";
+import { randomBytes } from "node:crypto";
+import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { after, before, describe, test, type TestContext } from "node:test";
 import type { Family } from "../../harness/cluster";
 import { fromClient } from "../../harness/http";
-import { underTraffic } from "../../harness/rollout";
+import { type Rollout, underTraffic } from "../../harness/rollout";
 import type { StackFile } from "../../harness/stackFile";
 import { until } from "../../operate/poll";
 import type { Stack } from "../../operate/stack";
 import { failuresOf, summaryOf } from "../../operate/traffic/summary";
+import { HAPROXY_TIMERS } from "../../plan/timers";
 import { RUNTIMES } from "../../tiers/app/runtimes";
 import { cluster, lab, open, stackFile, verb } from "../lab/support";
 import { RATE } from "../lab/throughout";
@@ -19,6 +22,20 @@ const NAMES = Object.keys(RUNTIMES);
 /** The internal network has room for four groups: that of other tests is one of them. */
 const group = (runtime: string): string => (runtime === "python" ? "app" : `in-${runtime}`);
 const port = (runtime: string): number => (runtime === "python" ? 80 : 8001 + NAMES.indexOf(runtime));
+
+/** Resets the connection that brings the second megabyte, and no other. */
+const CUTS_UPLOADS = `nft 'add table inet cut; add chain inet cut in { type filter hook input priority -20; }
+add rule inet cut in tcp dport 22 ct original bytes > 1000000 reject with tcp reset'`;
+
+async function isSeen(server: string, status: string): Promise<void> {
+  const look = `/opt/ha-cluster/ask.sh unix /run/haproxy/admin.sock 'show stat' | awk -F , '$2 == "${server}" { print $18 }'`;
+  await until(
+    `${server} ${status}`,
+    () => lab.on("test-lb-dc1", look),
+    (said) => said.trim() === status,
+    { seconds: 120, every: 1000 },
+  );
+}
 
 describe("a group of application servers for each runtime, in one cluster", () => {
   const folder = temporaryFolder();
@@ -57,11 +74,14 @@ describe("a group of application servers for each runtime, in one cluster", () =
     }
   }
 
-  /** Makes a change while clients ask this runtime's servers; none of them may fail. */
-  async function unnoticed(t: TestContext, runtime: string, change: () => Promise<string>): Promise<string> {
+  /** Makes a change while clients ask this runtime's servers. */
+  function asked(runtime: string, change: () => Promise<string>): Promise<Rollout> {
     const targets = FAMILIES.map((family) => ({ url: url(runtime, family, "/healthz") }));
-    const options = { families: FAMILIES, perSecond: RATE, caFile: "", targets };
-    const { attempts, output, seconds } = await underTraffic(cluster, options, change);
+    return underTraffic(cluster, { families: FAMILIES, perSecond: RATE, caFile: "", targets }, change);
+  }
+
+  async function unnoticed(t: TestContext, runtime: string, change: () => Promise<string>): Promise<string> {
+    const { attempts, output, seconds } = await asked(runtime, change);
     const { sent, failed, slowest } = summaryOf(attempts);
     t.diagnostic(`${seconds.toFixed(1)} s; ${failed} of ${sent} requests failed, slowest ${slowest} ms`);
     assert.deepEqual(failuresOf(attempts), []);
@@ -145,10 +165,46 @@ describe("a group of application servers for each runtime, in one cluster", () =
       });
     }
 
-    test(`${runtime}: the next good one goes through`, async (t) => {
+    const first = `test-${group(runtime)}-dc3-1`;
+
+    test(`${runtime}: the next good one is cut in mid-upload, and goes through with the next up`, async (t) => {
       build(runtime, { word: "three" });
-      await unnoticed(t, runtime, up);
+      writeFileSync(join(releases[runtime]!, "ballast"), randomBytes(4_000_000));
+      await lab.on(first, CUTS_UPLOADS);
+      await unnoticed(t, runtime, async () => {
+        try {
+          await assert.rejects(up(), /release-copy/);
+        } finally {
+          await lab.on(first, "nft delete table inet cut");
+        }
+        const came = Number(await lab.on(first, "stat -c %s /home/*/.ha-cluster-release*"));
+        assert.ok(came > 0 && came < 4_000_000, `${came} bytes came`);
+        await says(runtime, "one");
+        return up();
+      });
       await says(runtime, "three");
+    });
+
+    test(`${runtime}: a worker that is killed, and a server without power, cost requests only until checks know`, async (t) => {
+      const unit = runtime === "php" ? "app-php" : "app";
+      const worker = `main=$(systemctl show -p MainPID --value ${unit}); kill -9 $(pgrep -o -P $main || echo $main)`;
+      for (const [what, fault] of Object.entries({
+        killed: () => lab.on(first, worker),
+        off: () => lab.power(first, "off"),
+      })) {
+        const { attempts } = await asked(runtime, async () => {
+          await fault();
+          if (what === "off") await isSeen(first, "DOWN");
+          return "";
+        });
+        if (what === "off") await lab.power(first, "on");
+        await isSeen(first, "UP");
+        const failed = attempts.filter(({ ok }) => !ok).map(({ at }) => at);
+        const span = failed.length === 0 ? 0 : Math.round(Math.max(...failed) - Math.min(...failed));
+        t.diagnostic(`${what}: ${failed.length} of ${attempts.length} requests failed, within ${span} ms`);
+        const { inter, check, fall } = HAPROXY_TIMERS;
+        assert.ok(span <= fall * (inter + check) * 1000, `${span} ms`);
+      }
     });
   }
 });

@@ -6,7 +6,12 @@ import type { Plan } from "../../plan/plan";
 import { SAMPLES } from "./samples";
 
 const CLUSTER = "urn:pulumi:dev::ha-cluster::ha-cluster:index:Cluster";
-const COMPONENTS = { "load-balancer": "LoadBalancer", database: "DatabaseServer", "app-server": "AppServer" };
+const COMPONENTS = {
+  "load-balancer": "LoadBalancer",
+  database: "DatabaseServer",
+  store: "StoreServer",
+  "app-server": "AppServer",
+};
 
 /** The state of a cluster that was built as planned, as far as anybody reads it; as `pulumi stack export` prints it. */
 export function stateOf(plan: Plan): Resource[] {

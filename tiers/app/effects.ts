@@ -21,6 +21,10 @@ export const APP_EFFECTS: Record<string, KeyEffect> = {
     words: "each application restarts with it, one after the other, when its requests are answered",
   },
   "appServers.<name>.secrets.<name>": { effect: "restart", words: "the same" },
+  "appServers.<name>.uses": {
+    effect: "restart",
+    words: "each application restarts with the variables of those stores, one after the other, when they serve",
+  },
   "appServers.<name>.readsPasswordFile": {
     effect: "restart",
     words:

@@ -61,6 +61,10 @@ export const appServers = z
             hidden: true,
           })
           .optional(),
+        uses: z
+          .array(text("the name of a store", "redis"))
+          .register(fields, { what: "a list of stores", example: "[redis]" })
+          .default([]),
         readsPasswordFile: yesNo().default(false),
         addresses: z
           .array(text("an IPv4 address", "198.51.100.31"))

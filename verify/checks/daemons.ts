@@ -6,6 +6,7 @@ import { type Finding, pushable } from "../finding";
 import type { DeployedMachine } from "../gather/deployed";
 import type { MachineFacts, UnitFacts } from "../gather/facts";
 import { FIREWALL, owns } from "./network";
+import { deployedStore } from "../../tiers/store/stores";
 
 const FIREWALL_DAEMON: Daemon = {
   unit: "nftables.service",
@@ -35,6 +36,7 @@ const DAEMONS: Record<Role, Daemon[]> = {
     FIREWALL_DAEMON,
   ],
   database: [FIREWALL_DAEMON],
+  store: [FIREWALL_DAEMON],
   "app-server": [
     {
       unit: RELEASE_SOCKET,
@@ -51,12 +53,13 @@ const DAEMONS: Record<Role, Daemon[]> = {
 const GRAIN_SECONDS = 0.1;
 
 /** All that may run on a machine of this role; see {@link Daemon.with}. */
-export function daemonsOf({ role, files }: Pick<DeployedMachine, "role" | "files">): Daemon[] {
+export function daemonsOf({ id, role, files }: Pick<DeployedMachine, "id" | "role" | "files">): Daemon[] {
   const workers = files.flatMap(({ path }): Daemon[] => {
     const [, unit] = /^\/etc\/systemd\/system\/(app-worker-[^/]+\.service)$/.exec(path) ?? [];
     return unit === undefined ? [] : [{ unit, runs: "always", reads: NOTHING, since: "main" }];
   });
-  const own = role === "app-server" ? [application(files)] : (deployedEngine(files)?.engine.daemons ?? []);
+  const tier = deployedStore({ id, role }) ?? deployedEngine(files)?.engine;
+  const own = role === "app-server" ? [application(files)] : (tier?.daemons ?? []);
   return [...own, ...DAEMONS[role], ...workers];
 }
 

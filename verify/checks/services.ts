@@ -5,6 +5,7 @@ import { type Finding, pushable } from "../finding";
 import type { DeployedMachine } from "../gather/deployed";
 import type { MachineFacts } from "../gather/facts";
 import type { Look } from "./vrrp";
+import { hasOneUp } from "../../tiers/store/stores";
 
 /**
  * Every load balancer's haproxy finds every server behind it healthy.
@@ -15,7 +16,7 @@ export function checkBackends(machine: DeployedMachine, facts: MachineFacts, bro
   const drained = new Set(facts.drained.map(({ server }) => server));
   return facts.backends
     .filter(({ server, status }) => server !== "BACKEND" && !/^UP\b/.test(status) && !broken.has(server))
-    .filter(({ server }) => !drained.has(server))
+    .filter(({ backend, server }) => !drained.has(server) && !hasOneUp(backend))
     .map(({ backend, server, status }) => ({
       check: "backends",
       where: machine.name,
@@ -27,6 +28,24 @@ export function checkBackends(machine: DeployedMachine, facts: MachineFacts, bro
         ? `somebody told haproxy so: ${command("ready", server)}`
         : `look at ${server}: systemctl --failed; its own findings, if any, are mended first`,
     }));
+}
+
+/** Each server of a store does its part, and each load balancer finds one writer where a store has one. */
+export function checkStores({ name: where }: DeployedMachine, { store, backends }: MachineFacts): Finding[] {
+  const about = { check: "stores", where } as const;
+  const writers = [...new Set(backends.map(({ backend }) => backend))].filter(hasOneUp).flatMap((what): Finding[] => {
+    const up = backends.filter(
+      ({ backend, server, status }) => backend === what && server !== "BACKEND" && /^UP\b/.test(status),
+    );
+    if (up.length === 1) return [];
+    const found = up.map(({ server }) => server).join(" and ") || "none";
+    const mend = "its servers' own findings, if any, are mended first; do they reach each other?";
+    return [{ ...about, check: "backends", what, severity: "drift", expected: "one server UP", found, mend }];
+  });
+  return [
+    ...store.map((found) => pushable("config", { ...about, what: "its part", expected: "done", found })),
+    ...writers,
+  ];
 }
 
 /** Of a database on a machine that is there. */

@@ -4,6 +4,7 @@ import type { Finding } from "../finding";
 import type { DeployedMachine } from "../gather/deployed";
 import type { MachineFacts, SpaceFacts } from "../gather/facts";
 import type { Look } from "./vrrp";
+import { deployedStore } from "../../tiers/store/stores";
 
 /** A full disk keeps a push, a database and a journal from being written: drift below this share, a warning below twice. */
 export const FREE_SPACE = 0.05;
@@ -92,9 +93,9 @@ export function checkUpdates({ name, ours }: DeployedMachine, { updates, reboot 
 }
 
 /** Whose versions are compared between machines that stand in for each other. */
-export function comparedPackages({ role, files }: Pick<DeployedMachine, "role" | "files">): string[] {
+export function comparedPackages({ id, role, files }: Pick<DeployedMachine, "id" | "role" | "files">): string[] {
   if (role === "load-balancer") return ["keepalived", "haproxy", "nftables"];
-  return deployedEngine(files)?.engine.packages ?? [];
+  return (deployedStore({ id, role }) ?? deployedEngine(files)?.engine)?.packages ?? [];
 }
 
 /** The same packages on machines that stand in for each other. */

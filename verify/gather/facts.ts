@@ -52,6 +52,8 @@ export interface MachineFacts {
   sysctlFiles: string[];
   /** Databases only: what the node says of itself. */
   database: Map<string, string>;
+  /** Stores only: why the server does not do its part. */
+  store: string[];
 }
 
 export type FileFacts =
@@ -125,6 +127,7 @@ export function parseFacts(name: string, output: string, asked: MachineFacts["as
     strayVips: lines("strays"),
     sysctlFiles: lines("sysctlfiles"),
     database: pairs("database"),
+    store: lines("store"),
   };
 }
 

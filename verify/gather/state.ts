@@ -1,5 +1,5 @@
 import type { Stack } from "../../operate/stack";
-import type { Role } from "../../plan/servers";
+import { COMPONENTS, type Role } from "../../plan/servers";
 
 /** A resource of Pulumi's state, as `pulumi stack export --show-secrets` has it. */
 export interface Resource {
@@ -31,12 +31,6 @@ export function typeOf(urn: string): string {
 export function nameOf(urn: string): string {
   return urn.split("::").at(-1) ?? urn;
 }
-
-const COMPONENTS: Record<string, Role> = {
-  "ha-cluster:index:LoadBalancer": "load-balancer",
-  "ha-cluster:index:DatabaseServer": "database",
-  "ha-cluster:index:AppServer": "app-server",
-};
 
 /** A URN has the types of all its parents: the role of the machine that the resource belongs to, if to any. */
 export function roleOf(urn: string): Role | undefined {

@@ -2,7 +2,14 @@ import { existsSync, readdirSync, statSync } from "node:fs";
 import { join } from "node:path";
 
 /** Of the machines' image; all of these are in a finished one. */
-const MARKS = ["usr/sbin/keepalived", "usr/sbin/haproxy", "usr/sbin/mariadbd", "usr/bin/gunicorn", "usr/bin/curl"];
+const MARKS = [
+  "usr/sbin/keepalived",
+  "usr/sbin/haproxy",
+  "usr/sbin/mariadbd",
+  "usr/bin/gunicorn",
+  "usr/bin/curl",
+  "usr/bin/redis-cli",
+];
 
 /** Root of the lab's newest image; machines only ever see it through an overlay. */
 export function findImage(): string {

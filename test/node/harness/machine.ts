@@ -29,6 +29,7 @@ export class Machine {
 
   /** Whose scripts it has; its name says it. */
   private get role(): Role {
+    if (this.name.startsWith("store")) return "store";
     return this.name.startsWith("lb") ? "load-balancer" : this.name.startsWith("db") ? "database" : "app-server";
   }
 

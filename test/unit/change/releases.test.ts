@@ -86,7 +86,7 @@ test("what a release needs once is done by one server before any other of its gr
           return { done: id as unknown as pulumi.Resource };
         };
         const change = changeOf(now, standing);
-        inTurn(now, change, [], { pause: (gate) => gate, balancer: made, database: made, app: made });
+        inTurn(now, change, [], { pause: (gate) => gate, balancer: made, database: made, store: made, app: made });
         assert.deepEqual(chosen, [order.find((id) => ids.some((each) => each.id === id))]);
         if (!lost && ids.some(({ id }) => id === former)) assert.deepEqual(chosen, [former]);
         const noted = begin(now, change, standing, SAMPLES).steps.map(({ id }) => id);

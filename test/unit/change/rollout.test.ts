@@ -159,7 +159,7 @@ describe("a run that did not come to its end", () => {
         order.push(node.id);
         return { done: node.id as unknown as pulumi.Resource };
       };
-      inTurn(now, change, [], { pause: (gate) => gate, balancer: made, database: made, app: made });
+      inTurn(now, change, [], { pause: (gate) => gate, balancer: made, database: made, store: made, app: made });
       const { steps, made: newcomers } = begin(now, change, standing, SAMPLES);
       assert.deepEqual(
         steps.map(({ id }) => id),

@@ -6,7 +6,7 @@ import { changeOf } from "../../../change/change";
 import { bundlesOf } from "../../../change/files";
 import { deployed } from "../../../change/deployed";
 import { readNodeFiles } from "../../../node/files";
-import { sendersOf, ZONES } from "../../../plan/firewall";
+import { sendersOf } from "../../../plan/firewall";
 import { plan } from "../../../plan/plan";
 import { abridged } from "../../../render/bundle";
 import { DerivedSecrets } from "../../../secrets/derive";
@@ -98,7 +98,7 @@ describe("resource graph of a dual-stack cluster", () => {
   test("as many rules of the cloud are made as its quota was asked for", () => {
     const { cloudFlows } = plan(specOf(dualStack())).firewall;
     const rules = of("openstack:networking/secGroupRule:SecGroupRule");
-    assert.equal(rules.length, ZONES.flatMap((zone) => cloudFlows[zone]).flatMap(sendersOf).length);
+    assert.equal(rules.length, Object.values(cloudFlows).flat().flatMap(sendersOf).length);
     assert.equal(new Set(rules.map(({ name }) => name)).size, rules.length);
   });
 

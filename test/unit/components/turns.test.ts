@@ -27,6 +27,7 @@ function order(before: Raw, now: Raw, state: (all: Resource[]) => Resource[] = (
     pause: (gate) => (change.pause?.due === true ? [...gate, "pause" as unknown as pulumi.Resource] : gate),
     balancer: (node, gate) => made(node.id, gate),
     database: (node, jump, gate) => made(node.id, gate, [jump.done as unknown as string]),
+    store: (node, jump, gate) => made(node.id, gate, [jump.done as unknown as string]),
     app: (node, jump, gate) => made(node.id, gate, jump ? [jump.done as unknown as string] : []),
   });
   return waits;
@@ -68,6 +69,18 @@ describe("the order of a change", () => {
     const known = ["lb-dc1", "lb-dc2", "db-dc1", "db-dc2"];
     for (const id of known) assert.ok(allBefore(waits, "lb-dc3").has(id), id);
     for (const id of [...known, "lb-dc3"]) assert.ok(allBefore(waits, "db-dc3").has(id), id);
+  });
+
+  test("a store serves through every load balancer before an application is told, and its lost server comes last", () => {
+    const stores = { redis: {} };
+    const comes = allBefore(order(dualStack(), dualStack({ stores })), "app-dc3-1");
+    for (const at of [1, 2, 3]) assert.ok(comes.has(`redis-dc${at}`) && comes.has(`lb-dc${at}`));
+    const lost = order(dualStack({ stores }), dualStack({ stores }), (all) =>
+      all.filter(({ urn }) => !urn.includes("::redis-dc3")),
+    );
+    assert.ok(allBefore(lost, "redis-dc3").has("redis-dc1") && allBefore(lost, "redis-dc1").has("redis-dc2"));
+    const resized = order(dualStack({ stores }), dualStack({ stores: { redis: { flavor: "m1.medium" } } }));
+    assert.ok(allBefore(resized, "redis-dc3").has("db-dc1"));
   });
 
   test("nobody waits in a circle, whichever load balancer was lost", () => {

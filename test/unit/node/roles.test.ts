@@ -35,9 +35,11 @@ for (const role of ROLES)
     });
 
     test("are all that they and the machine's files name", () => {
-      const planned = plan(specOf(dualStack()));
+      const planned = plan(specOf(dualStack({ stores: { redis: {} } })));
       const files = bundlesOf(planned, ALL.samples)[serversOf(planned).find((each) => each.role === role)!.id]!;
       const named = found(/(?:\$HERE|\/opt\/ha-cluster)\/([\w-]+\.sh)/g, { ...own, "files.sh": files });
+      // The program and its verbs call these.
+      for (const name of ["push.sh", "upgrade.sh", "patch.sh", "farewell.sh"]) named.add(name);
       assert.ok(named.size > 20);
       assert.deepEqual(
         [...named].filter((name) => !(name in own)),

@@ -7,11 +7,11 @@ import { breaking, drop } from "./break";
 type Layer = "flows" | "cloudFlows";
 
 function flow(plan: Plan, layer: Layer, zone: Zone, which: Partial<Flow>): Flow {
-  return plan.firewall[layer][zone].find((each) => matches(each, which))!;
+  return plan.firewall[layer][zone]!.find((each) => matches(each, which))!;
 }
 
 function close(plan: Plan, layer: Layer, zone: Zone, which: Partial<Flow>): void {
-  drop(plan.firewall[layer][zone], (each) => matches(each, which));
+  drop(plan.firewall[layer][zone]!, (each) => matches(each, which));
 }
 
 function matches(each: Flow, which: Partial<Flow>): boolean {

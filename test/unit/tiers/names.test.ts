@@ -3,17 +3,18 @@ import { spawnSync } from "node:child_process";
 import { test } from "node:test";
 import { RUNTIMES } from "../../../tiers/app/runtimes";
 import { ENGINES } from "../../../tiers/database/engines";
+import { STORES } from "../../../tiers/store/stores";
 
 /** What tries or explains them, and the example of a stack file. */
 const MAY_NAME = ["test", "docs", "bench", "lab", "toolchain", "*.md", "Pulumi.*", "package-lock.json"];
 
-test("no file outside tiers/ names what an application or a database runs on", () => {
+test("no file outside tiers/ names what an application, a database or a store runs on", () => {
   assert.match(named(), /^tiers\//m);
   assert.equal(named("tiers"), "");
 });
 
 function named(...elsewhere: string[]): string {
-  const names = [...Object.keys(RUNTIMES), ...Object.keys(ENGINES), "mariadb", "mysql"].join("|");
+  const names = [...Object.keys(RUNTIMES), ...Object.keys({ ...ENGINES, ...STORES }), "mariadb", "mysql"].join("|");
   const but = [...MAY_NAME, ...elsewhere].map((path) => `:!${path}`);
   const { status, stdout, stderr } = spawnSync(
     "git",

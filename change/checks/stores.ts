@@ -1,0 +1,54 @@
+import type { Problem } from "../../config/problems";
+import { listNames } from "../../config/shape/words";
+import type { Plan } from "../../plan/plan";
+import { storeName, storeOf, variableOf } from "../../tiers/store/stores";
+import type { Change } from "../change";
+import type { Deployed } from "../deployed";
+import { textsOf } from "../texts";
+
+/** Stores that leave as a whole: not unasked, and not under applications that use them, as load balancers forget them first. */
+export function leavingStores(
+  plan: Plan,
+  deployed: Deployed,
+  { leaving }: Change,
+  mayDelete: readonly string[],
+): Problem[] {
+  const going = leaving.filter(({ role, pushed, adopted }) => role === "store" && (pushed || adopted)).map(storeName);
+  return [...new Set(going)]
+    .filter((name) => !plan.stores.some(({ store }) => store === name))
+    .flatMap((name) => {
+      const path = `stores.${name}`;
+      const users = deployed.servers.filter((each) => textsOf(each, deployed).some((text) => isToldOf(name, text)));
+      if (users.length > 0)
+        return {
+          path,
+          cause: `is gone from the file, and applications still use it: ${listNames(users.map(({ id }) => id))}`,
+          mend: `in two runs: first take it out of \`uses\`; then out of \`stores\`, with \`ha-cluster:mayDelete: [${name}]\``,
+        };
+      if (mayDelete.includes(name)) return [];
+      return {
+        path,
+        cause: "is gone from the file, so its servers would be deleted with all its data",
+        mend: `write it back; or, if it shall go, add \`ha-cluster:mayDelete: [${name}]\``,
+      };
+    });
+}
+
+/** At the internal VIP, where the database is too: the customer's own variable of that name may lead elsewhere. */
+function isToldOf(name: string, bundle: string): boolean {
+  const [, vip] = /^DATABASE_HOST=(.+)$/m.exec(bundle) ?? [];
+  return vip !== undefined && bundle.includes(`\n${variableOf(name, "HOST")}="${vip}"\n`);
+}
+
+/** A server that is made anew knows the new password alone, and is the writer before applications have that. */
+export function storePasswords({ password, replaced }: Change): Problem[] {
+  const anew = replaced.filter(({ planned }) => planned.role === "store" && storeOf(planned.store).passwords);
+  if (password?.due !== true || anew.length === 0) return [];
+  return [
+    {
+      path: "mayReplace",
+      cause: `would make ${listNames(anew.map(({ planned }) => planned.id))} anew in the run that turns passwords over`,
+      mend: "in two runs: first the password, then this",
+    },
+  ];
+}

@@ -1,0 +1,27 @@
+import * as pulumi from "@pulumi/pulumi";
+import type { PlannedStoreServer } from "../plan/plan";
+import { filesOf } from "../render/files";
+import { storeSecretFiles } from "../tiers/store/files";
+import { internalServer, type InternalServerArgs } from "./internalServer";
+
+/** One server of a store. */
+export class StoreServer extends pulumi.ComponentResource {
+  /** Finished when it does its part. */
+  readonly done: pulumi.Resource;
+
+  constructor(name: string, args: InternalServerArgs<PlannedStoreServer>, opts?: pulumi.ComponentResourceOptions) {
+    super("ha-cluster:index:StoreServer", name, {}, opts);
+    const { plan, secrets, nodeFiles, change } = args.context;
+    const { store, founder, internal } = args.node;
+    const founded = plan.stores.some((each) => each.store === store && change.served.includes(each.id));
+    const { machine, done } = internalServer(this, args, {
+      files: filesOf(plan, args.node, nodeFiles.samples),
+      secrets: storeSecretFiles(store, secrets),
+      ...(founder && {
+        founding: { name: `${store}.founding`, script: "store-founding.sh", what: "the store exists", founded },
+      }),
+    });
+    this.done = done;
+    this.registerOutputs({ serverId: machine.id, internal });
+  }
+}

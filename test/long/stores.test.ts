@@ -1,0 +1,75 @@
+import assert from "node:assert/strict";
+import { after, describe, test } from "node:test";
+import { healthOf } from "../../operate/measure/health";
+import { Fleet } from "../../operate/fleet";
+import { servers } from "../lab/standing";
+import { INTERNAL_VIP, lab, open, stackFile, verb } from "../lab/support";
+import { unnoticed } from "../lab/unnoticed";
+import { Verifier } from "../lab/verifier";
+import { temporaryFolder } from "../support/folder";
+import { lostWrites } from "../witnesses/redis";
+
+describe("Redis in a cluster that runs", () => {
+  const folder = temporaryFolder();
+  /** Twelve machines on one host keep each other waiting for longer than the default. */
+  const file = stackFile()
+    .set("stores", { redis: { downAfter: 3000 } })
+    .set("appServers.app.uses", ["redis"]);
+  const opened = () => open(file, folder.path);
+  const up = async (...options: string[]) => (await opened()).up(options);
+  const asApplication = (script: string): Promise<string> =>
+    lab.on(
+      "test-app-dc1-1",
+      `export $(grep -z ^REDIS_ /proc/$(systemctl show -p MainPID --value app)/environ | xargs -0)\n${script}`,
+    );
+  const ask = async (words: string, password = "$REDIS_PASSWORD"): Promise<string> =>
+    (await asApplication(`REDISCLI_AUTH=${password} redis-cli -h $REDIS_HOST -p $REDIS_PORT ${words} 2>&1`)).trim();
+  const does = async (name: string, ...words: string[]): Promise<void> => {
+    const { code, stdout, stderr } = await verb(name, await opened(), ...words);
+    assert.equal(code, 0, stdout + stderr);
+  };
+  after(() => folder.remove());
+
+  test("comes unnoticed, is reached by the internal VIP alone, and verify and drill find all well", async (t) => {
+    await unnoticed(t, () => up());
+    assert.equal(await ask("SET first kept"), "OK");
+    for (const port of [6379, 26379])
+      assert.match(await asApplication(`/opt/ha-cluster/ask.sh tcp 198.51.100.142 ${port} 1`), /silent/);
+    await new Verifier(await opened()).clean();
+    const fleet = await Fleet.open(await opened());
+    t.after(() => fleet.close());
+    assert.deepEqual((await healthOf(fleet, [{ address: INTERNAL_VIP, kind: "internal" }])).problems, []);
+  });
+
+  test("gets other passwords with the databases", async (t) => {
+    const old = (await asApplication("echo $REDIS_PASSWORD")).trim();
+    file.set("secretVersions", { databasePassword: 2 });
+    await unnoticed(t, () => up());
+    assert.equal(await ask("GET first"), "kept");
+    assert.match(await ask("GET first", old), /WRONGPASS/);
+    assert.ok(!(await (await opened()).must(["stack", "export", "--stack", "test"])).includes(old));
+    await up("--expect-no-changes");
+  });
+
+  test("its founder is made anew, and no write is lost", async (t) => {
+    assert.equal(await lostWrites(t, asApplication, () => does("replace", "--yes", "redis-dc3")), 0);
+    assert.equal(await ask("GET first"), "kept");
+  });
+
+  test("a daemon that somebody stopped is found and mended", async () => {
+    await lab.on("test-redis-dc2", "systemctl stop redis-sentinel");
+    const { code, stdout } = await verb("verify", await opened(), "--repair");
+    assert.match(stdout, /Sentinel does not answer/);
+    assert.equal(code, 0, stdout);
+  });
+
+  test("goes when nobody uses it and the file says so", async (t) => {
+    file.delete("appServers.app.uses").delete("secretVersions");
+    await unnoticed(t, () => up());
+    file.delete("stores");
+    await assert.rejects(up(), /would be deleted with all its data/);
+    file.set("mayDelete", ["redis"]);
+    await unnoticed(t, () => up());
+    assert.equal((await servers()).size, 9);
+  });
+});

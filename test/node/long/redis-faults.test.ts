@@ -1,0 +1,101 @@
+import assert from "node:assert/strict";
+import { after, before, test } from "node:test";
+import { until } from "../../../operate/poll";
+import { lostWrites } from "../../witnesses/redis";
+import { assertDone } from "../harness/databases";
+import type { Machine } from "../harness/machine";
+import { Redis } from "../harness/redis";
+import { Site } from "../harness/site";
+
+let site: Site;
+let redis: Redis;
+
+before(async () => {
+  site = Site.open();
+  redis = await Redis.build(site);
+});
+after(() => site.close());
+
+/** One for each connection of the client. */
+const UNDER_WAY = 4;
+/** What the client writes in the four seconds that docs/redis.md names. */
+const UNREPLICATED = 400;
+
+interface Fault {
+  /** Acknowledged writes that it may lose. */
+  loses: number;
+  begin: (writer: Machine) => unknown;
+  heal: (writer: Machine) => Promise<unknown>;
+}
+
+const signal = (name: string) => (writer: Machine) =>
+  writer.output(`systemctl kill -s ${name} redis-server redis-sentinel`);
+
+const FAULTS: Record<string, Fault> = {
+  "hands over": {
+    loses: 0,
+    begin: (writer) => writer.output("/opt/ha-cluster/farewell.sh store"),
+    heal: async (writer) => assertDone(await redis.push(redis.servers.indexOf(writer))),
+  },
+  "is killed": {
+    loses: UNDER_WAY,
+    begin: (writer) => writer.output("systemctl kill -s KILL redis-server"),
+    heal: () => Promise.resolve(),
+  },
+  "loses its power": { loses: UNDER_WAY, begin: (writer) => writer.powerOff(), heal: (writer) => writer.powerOn() },
+  freezes: { loses: UNDER_WAY, begin: signal("STOP"), heal: signal("CONT") },
+  "is cut off from its replicas alone": {
+    loses: UNREPLICATED,
+    begin: async (writer) => {
+      await writer.output(". /etc/ha-cluster/store; for peer in $PEERS; do ip route add blackhole $peer; done");
+      const info = () =>
+        writer.output(". /etc/ha-cluster/store; REDISCLI_AUTH=none redis-cli -h $NODE --user check INFO");
+      await until("it knows", info, (said) => said.includes("good_slaves:0"));
+    },
+    heal: (writer) => writer.output("ip route flush type blackhole"),
+  },
+  "loses its power with all others, and stays away": {
+    loses: UNDER_WAY,
+    begin: (writer) => {
+      const others = redis.servers.filter((each) => each !== writer);
+      for (const each of [writer, ...others]) each.powerOff();
+      return Promise.all(others.map((each) => each.powerOn()));
+    },
+    heal: (writer) => writer.powerOn(),
+  },
+};
+
+for (const [name, { loses, begin, heal }] of Object.entries(FAULTS))
+  test(`the writer ${name}, three times`, async (t) => {
+    for (let round = 0; round < 3; round++) {
+      const writer = redis.servers[await redis.writer()]!;
+      const lost = await lostWrites(t, redis.client, async (writes) => {
+        await begin(writer);
+        try {
+          await writes();
+        } finally {
+          await heal(writer);
+        }
+        await redis.writer();
+      });
+      assert.ok(lost <= loses, `${lost} are lost`);
+    }
+  });
+
+test("writes that are gone are counted", async (t) => {
+  assert.ok((await lostWrites(t, redis.client, () => redis.ask("FLUSHALL"))) > 100);
+});
+
+test("two are lost for good: an empty machine founds nothing, and joins when the last one is made the writer", async () => {
+  const writer = await redis.writer();
+  const [gone, last] = [(writer + 1) % 3, redis.servers[(writer + 2) % 3]!];
+  assert.equal(await redis.ask("<<END\nSET last kept\nWAIT 2 5000\nEND\n:"), "OK\n2");
+  for (const at of [gone, writer]) redis.servers[at]!.powerOff();
+  for (const at of [gone, writer]) await redis.make(at, `store-new${at}`);
+  assert.match((await redis.push(writer)).stderr, /finds no writer to take them from/);
+  await last.output("/opt/ha-cluster/redis-promote.sh");
+  for (const at of [gone, writer]) assertDone(await redis.push(at));
+  await redis.writer();
+  assert.equal(await redis.ask("GET last"), "kept");
+  assert.match((await redis.servers[gone]!.run("/opt/ha-cluster/redis-promote.sh")).stderr, /is a writer/);
+});

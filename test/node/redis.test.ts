@@ -1,0 +1,81 @@
+import assert from "node:assert/strict";
+import { after, afterEach, before, test } from "node:test";
+import { renderAccepted } from "../../tiers/store/files";
+import { lostWrites } from "../witnesses/redis";
+import { assertDone } from "./harness/databases";
+import { ALL, DERIVED, Redis } from "./harness/redis";
+import { Site } from "./harness/site";
+
+let site: Site;
+let redis: Redis;
+let writer: number;
+
+/** Other files of tests run beside this one, and keep a server from answering for longer than the default. */
+const downAfter = 4000;
+
+before(async () => {
+  site = Site.open();
+  redis = await Redis.build(site, { downAfter });
+  writer = await redis.writer();
+  assert.equal(await redis.ask("SET first kept"), "OK");
+});
+afterEach(async () => {
+  writer = await redis.writer();
+  assert.equal(await redis.ask("GET first"), "kept");
+});
+after(() => site.close());
+
+test("applications can't change who writes, the health check reads no data, and no password lies open", async () => {
+  assert.match(await redis.ask("REPLICAOF NO ONE"), /^NOPERM/);
+  assert.match(await redis.ask("--user check GET first"), /^NOPERM/);
+  assert.match(await redis.ask("--user peer GET first"), /WRONGPASS/);
+  const open = await redis.servers[1]!.output(
+    "journalctl -q; ps axww; runuser -u nobody -- grep -rs . /var/lib/redis /etc/ha-cluster /var/lib/ha-cluster || :",
+  );
+  assert.match(open, /min-replicas-to-write/);
+  for (const whose of ["clients", "peers"] as const) assert.ok(!open.includes(DERIVED.storePassword("redis", whose)));
+  assert.match(assertDone(await redis.push(1)).stdout, /nothing to change/);
+});
+
+test("passwords are turned over while it is written to", async (t) => {
+  const accept = async (versions: number[]): Promise<void> => {
+    for (const each of redis.servers)
+      assertDone(await each.run("/opt/ha-cluster/store-passwords.sh", renderAccepted("redis", DERIVED, versions)));
+  };
+  await accept([1, 2]);
+  redis.version = 2;
+  const lost = await lostWrites(t, redis.client, async () => {
+    for (const at of ALL) await redis.pushSecrets(at);
+    assert.equal(await redis.ask("PING", 1), "PONG");
+    await accept([]);
+  });
+  assert.equal(lost, 0);
+  assert.match(await redis.ask("PING", 1), /WRONGPASS/);
+});
+
+test("nobody stops while another one is away, and a push brings that back", async () => {
+  const other = (writer + 1) % 3;
+  await redis.servers[other]!.output("systemctl stop redis-sentinel");
+  const { code, stderr } = await redis.servers[writer]!.run("/opt/ha-cluster/farewell.sh store");
+  assert.equal(code, 1);
+  assert.match(stderr, /can't do without it:\n.*: Sentinel does not answer/);
+  assert.match(assertDone(await redis.push(other)).stdout, /in force again/);
+});
+
+test("another setting restarts one after the other, and loses no write", async (t) => {
+  redis.keys = { downAfter, cache: true };
+  const lost = await lostWrites(t, redis.client, async () => {
+    assert.match(assertDone(await redis.push(writer)).stdout, /is the writer now/);
+    for (const at of ALL) assertDone(await redis.push(at));
+  });
+  assert.equal(lost, 0);
+  assert.match(await redis.ask("INFO memory"), /maxmemory:[1-9][^]*maxmemory_policy:allkeys-lru/);
+});
+
+test("an empty machine in the writer's place takes the others' data, even with leave to found", async () => {
+  redis.servers[writer]!.powerOff();
+  const fresh = await redis.make(writer, "store-new");
+  await fresh.output("/opt/ha-cluster/store-founding.sh");
+  assertDone(await redis.push(writer));
+  assert.match(await fresh.output("cat /var/lib/redis/redis.conf"), /^replicaof .*\nreplica-priority 100$/m);
+});

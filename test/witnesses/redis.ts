@@ -1,0 +1,43 @@
+import { randomUUID } from "node:crypto";
+import { readFileSync } from "node:fs";
+import { join } from "node:path";
+import type { TestContext } from "node:test";
+import { until } from "../../operate/poll";
+
+/**
+ * Has Redis written to before, during and after something happens.
+ *
+ * @param on runs a shell's command where an application would be, with its variables
+ * @param happens is given what waits until writes are acknowledged again
+ * @returns how many acknowledged writes are lost
+ */
+export async function lostWrites(
+  t: TestContext,
+  on: (script: string) => Promise<string>,
+  happens: (writes: () => Promise<void>) => Promise<unknown>,
+): Promise<number> {
+  const stop = `/run/${randomUUID()}`;
+  const script = readFileSync(join(__dirname, "redis-writer.py")).toString("base64");
+  await on(`setsid python3 -Bc "$(echo ${script} | base64 -d)" ${stop} </dev/null >${stop}.said 2>&1 &`);
+  const count = async (): Promise<number> => Number(await on(`cat ${stop}.count 2>/dev/null || :`));
+  const writes = async (): Promise<void> => {
+    const before = await count();
+    await until("writes to be acknowledged", count, (now) => now > before + 100, { seconds: 90 });
+  };
+  try {
+    await writes();
+    await happens(writes);
+    await writes();
+  } finally {
+    await on(`touch ${stop}`);
+  }
+  const said = await until(
+    "the writer's count",
+    () => on(`cat ${stop}.said`),
+    (text) => text.startsWith("{"),
+    { seconds: 40 },
+  );
+  const { acknowledged, lost, gap } = JSON.parse(said) as Record<"acknowledged" | "lost" | "gap", number>;
+  t.diagnostic(`${lost} of ${acknowledged} acknowledged writes lost, longest gap ${gap} ms`);
+  return lost;
+}

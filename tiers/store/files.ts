@@ -1,0 +1,50 @@
+import type { PlannedStoreServer } from "../../plan/plan";
+import type { Version } from "../../plan/versions";
+import { type ConfigFile, file } from "../../render/bundle";
+import type { DerivedSecrets } from "../../secrets/derive";
+import { STORE_FACTS, STORE_SECRETS } from "./store";
+import { storeOf, variableOf } from "./stores";
+
+export function storeFiles(node: PlannedStoreServer): ConfigFile[] {
+  const { port, packages, daemons } = storeOf(node.store);
+  const facts = `STORE=${node.store}
+NODE=${node.internal}
+PORT=${port}
+PEERS="${node.peers.join(" ")}"
+PLACES="${node.places.join(" ")}"
+PACKAGES="${packages.join(" ")}"
+UNITS="${daemons.map(({ unit }) => unit).join(" ")}"
+RESTARTS_FOR="${ownFiles(node)
+    .map(({ path }) => path)
+    .join(" ")}"
+`;
+  return [file(STORE_FACTS, facts), ...ownFiles(node)];
+}
+
+/** For which it restarts. */
+export function ownFiles({ store, settings, internal }: PlannedStoreServer): ConfigFile[] {
+  return storeOf(store).files(settings, internal);
+}
+
+export type StorePasswords = Pick<DerivedSecrets, "storePassword">;
+
+export function storeSecretFiles(name: string, secrets: StorePasswords): ConfigFile[] {
+  const text = `CLIENT_PASSWORD=${secrets.storePassword(name, "clients")}\nPEER_PASSWORD=${secrets.storePassword(name, "peers")}\n`;
+  return [{ path: STORE_SECRETS, mode: "0600", text: storeOf(name).passwords ? text : "" }];
+}
+
+/** What node/store-passwords.sh reads: what a server accepts beside its own. */
+export function renderAccepted(name: string, secrets: StorePasswords, versions: readonly Version[]): string {
+  const of = (whose: "clients" | "peers"): string =>
+    versions.map((version) => secrets.storePassword(name, whose, version)).join(" ");
+  return `OTHER_CLIENT_PASSWORDS="${of("clients")}"\nOTHER_PEER_PASSWORDS="${of("peers")}"\n`;
+}
+
+/** The secret variables of an application that uses these stores. */
+export function passwordsOf(uses: readonly string[], secrets: StorePasswords): Record<string, string> {
+  return Object.fromEntries(
+    uses
+      .filter((name) => storeOf(name).passwords)
+      .map((name) => [variableOf(name, "PASSWORD"), secrets.storePassword(name, "clients")]),
+  );
+}

@@ -1,0 +1,127 @@
+#!/bin/sh
+# What the server of a store does with changed files. Sourced by roles.sh. What it is, kind-NAME.sh in a folder beside this one knows, by
+#   NAME_lacks ADDRESS  prints why the server there, this one or a peer, does not do its part; nothing when it does
+# and, where it needs them,
+#   NAME_prepare        before its units start; a fresh machine joins the others, or founds where STORE_MAY_FOUND is there
+#   NAME_settled        it serves
+#   NAME_hands_over     before its units stop, while all peers serve
+#   NAME_passwords      brings STORE_SECRETS and STORE_ACCEPTED into force without a restart
+set -eu
+
+STORE_FACTS=/etc/ha-cluster/store           # see tiers/store/files.ts
+STORE_SECRETS=/etc/ha-cluster/secrets/store # CLIENT_PASSWORD, PEER_PASSWORD
+# shellcheck disable=SC2034 # for the kinds
+STORE_ACCEPTED=$STATE/store-accepted # OTHER_CLIENT_PASSWORDS, OTHER_PEER_PASSWORDS, while passwords are turned over
+STORE_MAY_FOUND=$STATE/store-may-found
+STORE_SYNC_SECONDS=240 # to take all data from another
+STORE_PEERS_SECONDS=20
+
+for each in "$HERE"/kind-*.sh; do
+    # shellcheck source=/dev/null
+    . "$each"
+done
+
+# store_fact KEY: of a fresh machine as the push says it that is under way. Nothing before, as secrets come first.
+store_fact() {
+    for tree in '' "$INCOMING/files"; do
+        if [ -e "$tree$STORE_FACTS" ]; then
+            setting "$tree$STORE_FACTS" "$1"
+            return
+        fi
+    done
+}
+
+store_does() {
+    of_kind=$(store_fact STORE)_$1
+    shift
+    ! command -v "$of_kind" >/dev/null || "$of_kind" "$@"
+}
+
+store_units() { store_fact UNITS | xargs -r systemctl "$@"; }
+
+store_packages() { echo "nftables $(store_fact PACKAGES)" | xargs -n 1; }
+
+store_daemons() { store_fact UNITS | xargs -n 1 | sed 's/\.service$//'; }
+
+store_not_serving() { store_does lacks "$(store_fact NODE)"; }
+
+store_serves() { [ -z "$(store_not_serving)" ]; }
+
+# store_peers_serve: otherwise "lacking" says why not.
+store_peers_serve() {
+    lacking=$(for peer in $(store_fact PEERS); do store_does lacks "$peer" | sed "s/^/    $peer: /"; done)
+    [ -z "$lacking" ]
+}
+
+store_needs_peers() {
+    wait_for $STORE_PEERS_SECONDS store_peers_serve || fail "this server is to stop, and the others can't do without it:
+$lacking
+Heal them first, with the stack file as it was: npm run verify -- --repair"
+}
+
+store_take() {
+    for path in $(store_fact RESTARTS_FOR); do
+        if grep -q " $path\$" "$INCOMING/changes" && owned $STORE_FACTS && store_serves; then
+            store_needs_peers
+            return
+        fi
+    done
+}
+
+# One that does not serve is missed by nobody.
+store_stop() {
+    if store_serves; then
+        store_needs_peers
+        store_does hands_over
+    fi
+    store_units stop
+}
+
+store_apply() {
+    reload_units
+    network_apply
+    if ! owned $STORE_FACTS; then
+        store_units -q disable --now 2>/dev/null || :
+        return
+    fi
+    # shellcheck disable=SC2046 # one word per path
+    if changed $(store_fact RESTARTS_FOR); then store_stop; fi
+    store_does prepare
+    for daemon in $(store_daemons); do start_at_boot "$daemon"; done
+    store_units start --no-block
+    wait_for $STORE_SYNC_SECONDS store_serves_yet || fail "$(store_fact STORE) does not serve: $(store_not_serving)
+$(for daemon in $(store_daemons); do last_words "$daemon"; done)"
+    if changed $STORE_SECRETS; then store_does passwords; fi
+    store_does settled
+    rm -f "$STORE_MAY_FOUND"
+    say "$(store_fact STORE): serves"
+}
+
+# 2 when there is nothing to wait for: a daemon has ended by itself.
+store_serves_yet() {
+    ! store_serves || return 0
+    ! store_units show -p Result | grep -qx Result=exit-code || return 2
+    return 1
+}
+
+store_unapplied() {
+    owned $STORE_FACTS || return 0
+    for daemon in $(store_daemons); do
+        if ! runs "$daemon"; then
+            echo $STORE_FACTS
+            return
+        fi
+        for path in $(store_fact RESTARTS_FOR); do
+            ! changed_since "$(started "$(unit_property "$daemon" MainPID)")" "$path" || echo "$path"
+        done
+    done
+    wait_for 5 store_serves || store_fact RESTARTS_FOR | xargs -n 1
+}
+
+# Also where it does not serve: what it has may be the only copy, and its disk may be about to go.
+store_leaves() {
+    store_needs_peers
+    store_stop
+}
+
+store_stays() { store_units start --no-block || :; }

@@ -1,0 +1,16 @@
+#!/bin/sh
+# store-passwords.sh <accepted: has this server accept these passwords beside those that were pushed, and no others; see tiers/store/files.ts.
+set -eu
+umask 077
+
+HERE=$(cd "$(dirname "$0")" && pwd)
+. "$HERE/common.sh"
+. "$HERE/roles.sh"
+
+exec 9>"$STATE/lock"
+flock -w 120 9 || fail "a push has been running on this machine for two minutes: wait for it, then try again"
+cat >"$STORE_ACCEPTED.new"
+[ "$(wc -l <"$STORE_ACCEPTED.new")" = 2 ] || fail "the passwords were cut on their way: pulumi up again"
+sync "$STORE_ACCEPTED.new"
+mv "$STORE_ACCEPTED.new" "$STORE_ACCEPTED"
+store_does passwords

@@ -1,0 +1,73 @@
+#!/bin/sh
+# Redis with Sentinel: what role-store.sh asks of a store. Sourced by it.
+set -eu
+
+REDIS_JOINED=/var/lib/redis/redis.conf
+REDIS_FAILOVER_SECONDS=60 # beyond the longest downAfter, and some elections that nobody wins
+
+# Not as root, who would follow links that somebody put into the daemon's folder.
+redis_configure() {
+    systemd-run -q --pipe --wait --collect -p User=redis -p EnvironmentFile="$STORE_FACTS" -p EnvironmentFile="$STORE_SECRETS" \
+        -p EnvironmentFile=-"$STORE_ACCEPTED" "$HERE/redis-configure.sh" "$@" </dev/null
+}
+
+redis_info() { REDISCLI_AUTH=none timeout 3 redis-cli -h "$1" --user check INFO replication 2>/dev/null | tr -d '\r'; }
+
+# redis_sentinel ADDRESS WORDS…
+redis_sentinel() {
+    asked=$1
+    shift
+    timeout 3 redis-cli -h "$asked" -p 26379 SENTINEL "$@" 2>/dev/null || :
+}
+
+# redis_writers ADDRESS…: whom the Sentinels there name, each once.
+redis_writers() { for place; do redis_sentinel "$place" get-master-addr-by-name writer | sed -n 1p; done | sort -u; }
+
+# redis_another_writes: all Sentinels elsewhere that answer name the same one, which is not this machine: "writer".
+redis_another_writes() {
+    # shellcheck disable=SC2046 # one word per address
+    writer=$(redis_writers $(store_fact PEERS))
+    [ "$(echo "$writer" | wc -w)" = 1 ] && [ "$writer" != "$(store_fact NODE)" ] && redis_info "$writer" | grep -qx role:master
+}
+
+redis_prepare() {
+    [ ! -e $REDIS_JOINED ] || return 0
+    # shellcheck disable=SC2046 # one word per address
+    if [ -e "$STORE_MAY_FOUND" ] && [ -z "$(redis_writers $(store_fact PEERS))" ]; then
+        writer=$(store_fact NODE)
+    elif ! wait_for $REDIS_FAILOVER_SECONDS redis_another_writes; then
+        fail "this machine has no data of Redis, and finds no writer to take them from: bring the other servers back.
+If they are lost for good, see docs/redis.md: \"No writer is left\""
+    fi
+    redis_configure join "$writer"
+}
+
+redis_lacks() {
+    info=$(redis_info "$1") named=$(redis_writers "$1")
+    if [ -z "$info" ]; then
+        echo "Redis does not answer"
+    elif [ -z "$named" ]; then
+        echo "Sentinel does not answer"
+    elif [ "$named" = "$1" ]; then
+        echo "$info" | grep -qx role:master || echo "its Sentinel takes it for the writer, and it is a replica"
+    elif [ "$(echo "$info" | grep -cxF -e "master_host:$named" -e master_link_status:up)" != 2 ]; then
+        echo "it does not have what the writer has ($named)"
+    fi
+}
+
+redis_settled() { redis_configure promotable; }
+
+redis_passwords() { redis_configure passwords; }
+
+# A writer that stops takes no more writes, and waits until replicas have all it took (shutdown-timeout, from Redis 7 on). SENTINEL FAILOVER
+# would have it go on taking writes, which are lost. Its Sentinel stays for the election.
+redis_hands_over() {
+    redis_info "$(store_fact NODE)" | grep -qx role:master || return 0
+    systemctl stop redis-server
+    wait_for $REDIS_FAILOVER_SECONDS redis_another_writes || fail "Sentinels have chosen no other writer:
+$(last_words redis-sentinel)"
+    redis_configure follow "$writer"
+    # The Sentinel that leads the failover may be this one, and has yet to tell the other replica.
+    wait_for $REDIS_FAILOVER_SECONDS store_peers_serve || :
+    say "redis: $writer is the writer now"
+}

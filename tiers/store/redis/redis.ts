@@ -1,0 +1,115 @@
+import { wholeNumber, yesNo } from "../../../config/shape/fields";
+import { SCRIPTS } from "../../../plan/vrrp";
+import { file } from "../../../render/bundle";
+import { confined } from "../../../render/confinement";
+import { type Store, STORE_ACCEPTED, STORE_FACTS, STORE_SECRETS } from "../store";
+
+const PORT = 6379;
+const SENTINEL_PORT = 26379;
+const DATA = "/var/lib/redis";
+
+const keys = {
+  cache: yesNo().default(false),
+  downAfter: wholeNumber("a number of milliseconds", 500, 30_000, 1000).default(1000),
+};
+
+/** One writer and two replicas, with a Sentinel beside each. Replication is asynchronous: see docs/redis.md for what can be lost. */
+export const redis: Store<typeof keys> = {
+  title: "Redis",
+  keys,
+  effects: {
+    cache: {
+      effect: "restart",
+      words: "one server after the other; the writer hands over first, and its clients connect anew",
+    },
+    downAfter: { effect: "restart", words: "the same" },
+  },
+  row: 0,
+  port: PORT,
+  peerPorts: [
+    { port: PORT, why: "replication of Redis" },
+    { port: SENTINEL_PORT, why: "Sentinels agree on the writer" },
+  ],
+  // A former writer that comes back says "master" until Sentinels tell it otherwise, but has no replica.
+  check: [
+    { send: "AUTH check none", expect: ["^[+]OK"] },
+    { send: "INFO replication", expect: ["role:master", "min_slaves_good_slaves:[1-9]"] },
+  ],
+  passes: "writer",
+  passwords: true,
+  files: ({ cache, downAfter }, address) => [
+    file("/etc/ha-cluster/redis.conf", renderServer(address, cache)),
+    file("/etc/ha-cluster/sentinel.conf", renderSentinel(address, downAfter)),
+    // A writer that is back in the midst of its failover would take writes that are lost.
+    file("/etc/systemd/system/redis-server.service", renderUnit("server", `${DATA}/redis.conf`, downAfter + 4000)),
+    file(
+      "/etc/systemd/system/redis-sentinel.service",
+      renderUnit("sentinel", `${DATA}/sentinel.conf --sentinel`, 1000),
+    ),
+  ],
+  daemons: [
+    { unit: "redis-server.service", runs: "always", reads: /\/redis(\.conf|-server\.service)$/, since: "main" },
+    { unit: "redis-sentinel.service", runs: "always", reads: /sentinel\.(conf|service)$/, since: "main" },
+  ],
+  packages: ["redis-server", "redis-tools"],
+};
+
+function renderServer(address: string, cache: boolean): string {
+  return `bind ${address}
+port ${PORT}
+supervised systemd
+appendonly yes
+appendfsync ${cache ? "everysec" : "always"}
+save ""
+maxmemory-policy ${cache ? "allkeys-lru" : "noeviction"}
+# A writer that is cut off from the others stops taking writes. Replicas answer once a second.
+min-replicas-to-write 1
+min-replicas-max-lag 2
+repl-backlog-size 16mb
+repl-diskless-sync-delay 0
+masteruser peer
+`;
+}
+
+function renderSentinel(address: string, downAfter: number): string {
+  return `bind ${address}
+port ${SENTINEL_PORT}
+supervised systemd
+# Only the other servers of Redis reach this port (/etc/nftables.conf).
+protected-mode no
+sentinel down-after-milliseconds writer ${downAfter}
+# After an election that nobody won they wait twice as long.
+sentinel failover-timeout writer 3000
+sentinel parallel-syncs writer 2
+sentinel auth-user writer peer
+`;
+}
+
+/** Both daemons write what they learn into their configuration: redis-configure.sh makes theirs of ours and of that. */
+function renderUnit(daemon: string, start: string, restartMilliseconds: number): string {
+  return `[Unit]
+Description=Redis (${daemon})
+After=network-online.target
+Wants=network-online.target
+StartLimitIntervalSec=0
+
+[Service]
+Type=notify
+User=redis
+Group=redis
+UMask=0077
+LimitNOFILE=16384
+EnvironmentFile=${STORE_FACTS}
+EnvironmentFile=${STORE_SECRETS}
+EnvironmentFile=-${STORE_ACCEPTED}
+ExecStartPre=${SCRIPTS}/redis-configure.sh ${daemon}
+ExecStart=/usr/bin/redis-server ${start}
+TimeoutStartSec=infinity
+Restart=always
+RestartSec=${restartMilliseconds}ms
+CapabilityBoundingSet=
+${confined()}
+[Install]
+WantedBy=multi-user.target
+`;
+}

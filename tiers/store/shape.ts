@@ -1,0 +1,28 @@
+import { z } from "zod";
+import { IMAGE, type KeyEffect } from "../../change/effect";
+import { fields, flavor, image } from "../../config/shape/fields";
+import type { Store } from "./store";
+import { STORES } from "./stores";
+
+const shapeOf = ({ title, keys }: Store) =>
+  z
+    .strictObject({ flavor: flavor().default("m1.small"), image: image().optional(), ...keys })
+    .register(fields, { what: `a map that describes ${title}`, example: "{ flavor: m1.small }" })
+    .optional();
+
+export const stores = z
+  .strictObject(Object.fromEntries(Object.entries(STORES).map(([name, store]) => [name, shapeOf(store)])))
+  .register(fields, { what: "a map of stores by name", example: "{ redis: {} }" })
+  .prefault({});
+
+const FLAVOR: KeyEffect = {
+  effect: "stop",
+  words: "Nova resizes one server after the other, only while the others serve",
+};
+
+/** What changing a key of a store does to a cluster that runs. */
+export const STORE_EFFECTS: Record<string, KeyEffect> = Object.fromEntries(
+  Object.entries(STORES).flatMap(([name, { effects }]) =>
+    Object.entries({ flavor: FLAVOR, image: IMAGE, ...effects }).map(([key, each]) => [`stores.${name}.${key}`, each]),
+  ),
+);

@@ -1,0 +1,41 @@
+import type { z } from "zod";
+import type { KeyEffect } from "../../change/effect";
+import type { DialogueCheck } from "../../plan/haproxy";
+import type { ConfigFile } from "../../render/bundle";
+import type { Daemon } from "../daemon";
+
+/**
+ * A service for applications that has a server of its own in each datacenter, and is reached at the internal VIP. A folder beside this
+ * file has all that is known of one: this, and `kind-NAME.sh` for machines (see node/role-store.sh). Stack file, servers, firewalls,
+ * load balancers, the order of a rollout, `verify`, `patch` and `replace` follow from it.
+ */
+export interface Store<Keys extends z.ZodRawShape = z.ZodRawShape> {
+  /** What messages call it. */
+  title: string;
+  /** Its keys below `stores.NAME`, beside `flavor` and `image`. */
+  keys: Keys;
+  /** What changing each does to a cluster that runs. */
+  effects: Record<keyof Keys, KeyEffect>;
+  /** Which addresses its servers have, for life; no other store's. See plan/addresses.ts. */
+  row: 0 | 1 | 2 | 3;
+  /** TCP, on each server and on the internal VIP. */
+  port: number;
+  /** TCP, on which its servers reach each other. */
+  peerPorts: { port: number; why: string }[];
+  /** By which load balancers choose the one server that gets all clients. */
+  check: DialogueCheck["steps"];
+  /** Who passes that while all are well. Of `all` the first one gets the clients, and the others stand by. */
+  passes: "writer" | "all";
+  /** Whether applications and its own servers log in. Their passwords are turned over with that of the databases. */
+  passwords: boolean;
+  /** What a server has beside what every internal server has. It restarts for each. */
+  files(settings: z.output<z.ZodObject<Keys>>, address: string): ConfigFile[];
+  daemons: Daemon[];
+  /** Debian packages: the first push installs them, `npm run patch` alone updates them, and `verify` compares their versions. */
+  packages: string[];
+}
+
+/** Lines KEY=VALUE on each server, for its scripts and units; see node/role-store.sh. */
+export const STORE_FACTS = "/etc/ha-cluster/store";
+export const STORE_SECRETS = "/etc/ha-cluster/secrets/store";
+export const STORE_ACCEPTED = "/var/lib/ha-cluster/store-accepted";
