@@ -8,7 +8,7 @@ import { labSetting } from "../harness/setting";
 import { StackFile } from "../harness/stackFile";
 import { faultByName, faults } from "../operate/faults";
 import { conduct } from "../operate/measure/conduct";
-import { judge } from "../operate/measure/judge";
+import { figuresOf } from "../operate/measure/figures";
 import { protocolLimit } from "../operate/measure/promises";
 import { Stack } from "../operate/stack";
 import { failoverTable, type Measured } from "./failoverTable";
@@ -82,7 +82,7 @@ async function round(stack: Stack, configFile: string, names: readonly string[],
       for (const name of names) {
         const trial = await conduct({ ...setting, hold, perSecond: rate }, faultByName(name));
         const { record, after } = trial;
-        const figures = judge(record);
+        const figures = figuresOf(record);
         measured.push({ fault: name, figures, lag: record.lag, problems: after.problems });
         console.error(
           `run ${run} ${name}: ${figures.ipv4?.longest} / ${figures.ipv6?.longest} ms ${after.problems.join(", ")}`,

@@ -18,7 +18,7 @@ import { ownFolder } from "../operate/folder";
 import { answerWith, interruption, unlessInterrupted } from "../operate/interruption";
 import { conduct, Sick } from "../operate/measure/conduct";
 import { healthOf } from "../operate/measure/health";
-import { judge } from "../operate/measure/judge";
+import { figuresOf } from "../operate/measure/figures";
 import { promises } from "../operate/measure/promises";
 import { targetsOf, vipsOf } from "../operate/measure/targets";
 import { Stack } from "../operate/stack";
@@ -129,7 +129,7 @@ It meets ${hit.join(", ")}; afterwards everything is put back, also after Ctrl-C
     },
     fault,
   );
-  const figures = judge(trial.record);
+  const figures = figuresOf(trial.record);
   const advertInterval = plan.loadBalancers[0]!.syncGroup.instances[0]!.advertInterval;
   const pledges = promises(trial, figures, advertInterval, 1000 / rate);
   const date = new Date(trial.record.began).toISOString().slice(0, 16).replace("T", " ");

@@ -9,8 +9,8 @@ import type { Plan } from "../plan/plan";
 import { differences } from "../preflight/differences";
 import { expectedOf, reachOf } from "../preflight/existing";
 import { lookAtApplications } from "../preflight/applications";
-import type { Finding } from "../preflight/host";
-import { judge } from "../preflight/judge";
+import type { HostFinding } from "../preflight/host";
+import { judgeHosts } from "../preflight/judge";
 import { look } from "../preflight/look";
 import { verb } from "./verb";
 import { stackOf, WHICH, WHICH_USAGE } from "./which";
@@ -59,7 +59,7 @@ async function main(): Promise<number> {
     if (values.diff) return await showDifferences(fleet, plan, secrets);
     const applications = await unlessInterrupted(lookAtApplications(fleet, expected.applications));
     const { looks, sent } = await unlessInterrupted(look(fleet, expected));
-    const findings = judge(expected, looks, sent, applications);
+    const findings = judgeHosts(expected, looks, sent, applications);
     const hosts = looks.length + applications.length;
     console.log(values.json ? JSON.stringify(findings, undefined, 2) : report(findings, hosts, sent.length));
     return findings.some(({ level }) => level === "problem") ? 1 : 0;
@@ -83,7 +83,7 @@ async function showDifferences(fleet: Fleet, plan: Plan, secrets: Secrets): Prom
   return hosts.some(({ unreachable }) => unreachable !== undefined) ? 2 : 0;
 }
 
-function report(findings: readonly Finding[], hosts: number, packets: number): string {
+function report(findings: readonly HostFinding[], hosts: number, packets: number): string {
   const lines = findings.map(
     ({ level, host, what, mend }) => `${level === "problem" ? "✖" : "!"} ${host} ${what}\n    ${mend}`,
   );

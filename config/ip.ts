@@ -121,3 +121,8 @@ export function nthSubnet(network: Network, prefixLength: number, index: bigint)
     first: network.first + index * (1n << BigInt(WIDTH[network.family] - prefixLength)),
   };
 }
+
+/** `address:port`, with the brackets of RFC 3986 where IPv6 needs them. */
+export function endpoint({ address, port }: { address: string; port: number }): string {
+  return address.includes(":") ? `[${address}]:${port}` : `${address}:${port}`;
+}

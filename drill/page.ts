@@ -1,5 +1,5 @@
 import type { Description } from "../plan/describe";
-import type { Figures } from "../operate/measure/judge";
+import type { Figures } from "../operate/measure/figures";
 import type { Pledge } from "../operate/measure/promises";
 import type { Trial } from "../operate/measure/conduct";
 import { COLOURS } from "./colours";

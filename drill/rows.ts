@@ -1,4 +1,4 @@
-import type { Figures } from "../operate/measure/judge";
+import type { Figures } from "../operate/measure/figures";
 import { duration } from "./markup";
 
 export interface Row {

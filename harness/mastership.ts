@@ -28,7 +28,7 @@ export async function mastershipSince(cluster: Cluster, begin: number, master: s
       return transitionsIn(name, stdout).filter(({ at }) => at >= begin);
     }),
   );
-  return judge(
+  return mastershipOf(
     journals.flat().sort((a, b) => a.at - b.at),
     master,
   );
@@ -43,7 +43,7 @@ export function transitionsIn(name: string, journal: string): Transition[] {
   }));
 }
 
-export function judge(transitions: readonly Transition[], master: string): Mastership {
+export function mastershipOf(transitions: readonly Transition[], master: string): Mastership {
   const masters = new Set([master]);
   let [handovers, twoMasters, since] = [0, 0, 0];
   for (const { at, name, state } of transitions) {

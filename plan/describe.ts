@@ -1,3 +1,4 @@
+import { endpoint } from "../config/ip";
 import { metricsBinds } from "./haproxy";
 import { type Plan, serversOf } from "./plan";
 import type { Login } from "../config/hosts";
@@ -72,11 +73,6 @@ function sshCommand(plan: Plan, server: Server & Pick<AppServer, "host">): strin
 /** As ssh(1) takes it, with an option where the port is not SSH's own. */
 function destination({ user, host: name, port }: Login): string {
   return `${port === 22 ? "" : `-p ${port} `}${user}@${name}`;
-}
-
-/** `address:port`, with the brackets of RFC 3986 where IPv6 needs them. */
-function endpoint({ address, port }: { address: string; port: number }): string {
-  return `${host(address)}:${port}`;
 }
 
 function host(address: string): string {

@@ -1,7 +1,8 @@
+import { endpoint } from "../config/ip";
 import type { Fleet } from "../operate/fleet";
-import { type AppHost, endpoint } from "./expected";
+import type { AppHost } from "./expected";
 import type { HostFacts } from "./facts";
-import { covers, type Finding, reached, usable } from "./host";
+import { covers, type HostFinding, reached, usable } from "./host";
 import { factsOf } from "./look";
 
 /** What was seen on a host that is to run an application. */
@@ -21,7 +22,7 @@ export function lookAtApplications(fleet: Fleet, hosts: readonly AppHost[]): Pro
 }
 
 /** The first push refuses the same (tiers/app/node/found-app-server.sh). */
-export function judgeApplication(look: AppLook): Finding[] {
+export function judgeApplication(look: AppLook): HostFinding[] {
   const { host, facts } = look;
   if (!facts) return reached(look);
   const found = usable(host, facts, NEEDED);

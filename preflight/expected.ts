@@ -37,7 +37,3 @@ export interface Endpoint {
   address: string;
   port: number;
 }
-
-export function endpoint({ address, port }: Endpoint): string {
-  return address.includes(":") ? `[${address}]:${port}` : `${address}:${port}`;
-}

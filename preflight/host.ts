@@ -2,7 +2,7 @@ import type { Release } from "../config/spec";
 import type { HostFacts } from "./facts";
 
 /** `problem`: a push would fail, or break something; `warning`: worth knowing first. */
-export interface Finding {
+export interface HostFinding {
   level: "problem" | "warning";
   host: string;
   what: string;
@@ -15,7 +15,7 @@ export const NO_SFTP = {
   mend: "add `Subsystem sftp internal-sftp` to /etc/ssh/sshd_config; systemctl reload ssh",
 };
 
-export function reached({ host, unreachable }: { host: { name: string }; unreachable?: string }): Finding[] {
+export function reached({ host, unreachable }: { host: { name: string }; unreachable?: string }): HostFinding[] {
   if (unreachable === undefined) return [];
   const mend = /sudo/.test(unreachable)
     ? "let the user run everything without a password: `USER ALL=(ALL) NOPASSWD: ALL` in /etc/sudoers.d"
@@ -28,9 +28,9 @@ export function usable(
   host: { name: string; release?: Release },
   facts: HostFacts,
   needed: { tools: readonly string[]; mib: number },
-): Finding[] {
-  const found: Finding[] = [];
-  const add = (level: Finding["level"], what: string, mend: string): void =>
+): HostFinding[] {
+  const found: HostFinding[] = [];
+  const add = (level: HostFinding["level"], what: string, mend: string): void =>
     void found.push({ level, host: host.name, what, mend });
   if (host.release !== undefined && facts.release !== undefined && host.release !== facts.release)
     add("problem", `runs ${facts.release}, the stack file says ${host.release}`, `write release: ${facts.release}`);

@@ -1,9 +1,9 @@
+import { endpoint } from "../config/ip";
 import { ROWS } from "../plan/releases";
 import { type AppLook, judgeApplication } from "./applications";
 import type { Expected, Host } from "./expected";
-import { endpoint } from "./expected";
 import type { Heard, HostFacts } from "./facts";
-import { covers, type Finding, reached, usable } from "./host";
+import { covers, type HostFinding, reached, usable } from "./host";
 import type { Packet } from "./packets";
 
 /** All that was seen on one host; absent facts mean that it could not be reached. */
@@ -21,12 +21,12 @@ const NEEDED = { tools: ["systemctl", "ss", "ip", "perl", "openssl", "sftp"], mi
 const CLOCK_LIMIT_MS = 1000;
 
 /** @param applications hosts that are to run one */
-export function judge(
+export function judgeHosts(
   expected: Expected,
   looks: readonly Look[],
   sent: readonly Packet[],
   applications: readonly AppLook[] = [],
-): Finding[] {
+): HostFinding[] {
   return [
     ...looks.flatMap((look) => [
       ...reached(look),
@@ -53,8 +53,8 @@ export function judge(
   ];
 }
 
-function machine(host: Host, facts: HostFacts): Finding[] {
-  const found: Finding[] = [];
+function machine(host: Host, facts: HostFacts): HostFinding[] {
+  const found: HostFinding[] = [];
   const problem = (what: string, mend: string): void =>
     void found.push({ level: "problem", host: host.name, what, mend });
   const warning = (what: string, mend: string): void =>
@@ -86,8 +86,8 @@ function machine(host: Host, facts: HostFacts): Finding[] {
   return found;
 }
 
-function addresses({ vips, binds }: Expected, host: Host, facts: HostFacts): Finding[] {
-  const found: Finding[] = [];
+function addresses({ vips, binds }: Expected, host: Host, facts: HostFacts): HostFinding[] {
+  const found: HostFinding[] = [];
   const problem = (what: string, mend: string): void =>
     void found.push({ level: "problem", host: host.name, what, mend });
   const on = (name: string, address: string): boolean =>
@@ -124,10 +124,10 @@ function addresses({ vips, binds }: Expected, host: Host, facts: HostFacts): Fin
 }
 
 /** On machines that are made, firewall and kernel settings see to these; here they are the operator's. */
-function strangers({ hosts }: Expected, host: Host, { obeysRouters, routesByRouter }: HostFacts): Finding[] {
+function strangers({ hosts }: Expected, host: Host, { obeysRouters, routesByRouter }: HostFacts): HostFinding[] {
   const name = host.interfaces.external;
   const file = "/etc/sysctl.d/60-neighbours.conf";
-  const found: Finding[] = [];
+  const found: HostFinding[] = [];
   const warning = (what: string, mend: string): void =>
     void found.push({ level: "warning", host: host.name, what, mend });
   if (host.external.ipv6 !== undefined && obeysRouters.includes(name))
@@ -145,7 +145,7 @@ function strangers({ hosts }: Expected, host: Host, { obeysRouters, routesByRout
 }
 
 /** The first push refuses the same (node/adopt/adopt.sh). */
-function timeouts(expected: Expected, host: Host, facts: HostFacts): Finding[] {
+function timeouts(expected: Expected, host: Host, facts: HostFacts): HostFinding[] {
   return Object.entries(expected.timeouts).flatMap(([name, ours]) => {
     const theirs = facts.timeouts[name] ?? 0;
     if (theirs <= ours) return [];
@@ -156,7 +156,7 @@ function timeouts(expected: Expected, host: Host, facts: HostFacts): Finding[] {
 }
 
 /** The median of the hosts is the time; ours may be wrong. */
-function clocks(looks: readonly { host: { name: string }; facts?: HostFacts }[]): Finding[] {
+function clocks(looks: readonly { host: { name: string }; facts?: HostFacts }[]): HostFinding[] {
   const known = looks.flatMap(({ host, facts }) => (facts ? [{ host, facts }] : []));
   const sorted = known.map(({ facts }) => facts.clockAhead).sort((a, b) => a - b);
   const median = sorted[Math.floor(sorted.length / 2)];
@@ -172,9 +172,9 @@ function clocks(looks: readonly { host: { name: string }; facts?: HostFacts }[])
 }
 
 /** Somebody else's VRRP on the segment: the same VRID there means the same virtual MAC and adverts that look like ours. */
-function foreignRouters({ hosts, routerIds }: Expected, looks: readonly Look[]): Finding[] {
+function foreignRouters({ hosts, routerIds }: Expected, looks: readonly Look[]): HostFinding[] {
   const ours = new Set(hosts.flatMap((host) => [host.external.ipv4, host.external.ipv6, host.internal]));
-  const seen = new Map<string, Finding>();
+  const seen = new Map<string, HostFinding>();
   for (const { host, heard } of looks)
     for (const { interface: name, source, routerId } of heard?.adverts ?? [])
       if (!ours.has(source) && routerIds.includes(routerId) && !linkLocalOfOurs(source))
@@ -193,7 +193,7 @@ function linkLocalOfOurs(source: string): boolean {
 }
 
 /** Packets that did not arrive; the ones from VIPs only where the same way works from the host's own address. */
-function lost(looks: readonly Look[], sent: readonly Packet[]): Finding[] {
+function lost(looks: readonly Look[], sent: readonly Packet[]): HostFinding[] {
   const heard = new Map(looks.map((look) => [look.host.name, look.heard]));
   // A firewall may well let VRRP in from the hosts' own addresses alone: of a VIP, it is enough that the packet came.
   const arrived = ({ to, vip, word }: Packet): boolean =>

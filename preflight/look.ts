@@ -1,8 +1,9 @@
 import { join } from "node:path";
+import { endpoint } from "../config/ip";
 import { readToRun } from "../node/files";
 import type { Fleet } from "../operate/fleet";
 import { until } from "../operate/poll";
-import { endpoint, type Endpoint, type Expected, type Host } from "./expected";
+import type { Endpoint, Expected, Host } from "./expected";
 import { type Heard, type HostFacts, parseFacts, parseHeard } from "./facts";
 import type { Look } from "./judge";
 import { type Packet, packets } from "./packets";

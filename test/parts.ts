@@ -81,13 +81,13 @@ async function outcomeOf(part: Part, blocked: boolean, print: (text: string) => 
       timeout: 3_600_000,
       echo: (text) => (part.count === "go" ? undefined : print(text)),
     });
-    return judge(part, result, report);
+    return readOutcome(part, result, report);
   } finally {
     rmSync(folder, { recursive: true, force: true });
   }
 }
 
-/** Options that make the runner write what {@link judge} reads; they go right behind the program's name. */
+/** Options that make the runner write what {@link readOutcome} reads; they go right behind the program's name. */
 function reporting(part: Part, report: string): string[] {
   switch (part.count) {
     case "node":
@@ -105,7 +105,7 @@ function reporting(part: Part, report: string): string[] {
   }
 }
 
-function judge(part: Part, result: Result, report: string): Outcome {
+function readOutcome(part: Part, result: Result, report: string): Outcome {
   const counts = count(part, result.code, result.stdout, report);
   const badEnd = result.code !== 0 && counts.failed === 0;
   const nothing = counts.passed + counts.failed === 0;

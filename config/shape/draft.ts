@@ -1,7 +1,7 @@
 import type { Problem } from "../problems";
 import { Encrypted } from "../encrypted";
 import { fillDefaults } from "./introspect";
-import { explain, unknownKey, type Finding } from "./issues";
+import { explain, unknownKey, type ShapeFinding } from "./issues";
 import { stackFile, type StackFile } from "./schema";
 import { pathText, type PathPart } from "./words";
 
@@ -27,7 +27,7 @@ export interface Shape {
 }
 
 export function readShape(raw: unknown): Shape {
-  const impossible: Finding[] = [];
+  const impossible: ShapeFinding[] = [];
   const draft = copy(raw, [], impossible);
   const parsed = stackFile.safeParse(draft);
   const findings = [...impossible, ...(parsed.error?.issues ?? []).flatMap((issue) => explain(issue, draft))];
@@ -41,7 +41,7 @@ export function readShape(raw: unknown): Shape {
 }
 
 /** A misspelt key is one mistake, not two: the key that it was meant to be is not reported as missing. */
-function withoutEchoes(findings: Finding[]): Finding[] {
+function withoutEchoes(findings: ShapeFinding[]): ShapeFinding[] {
   const meant = new Set(
     findings.flatMap((finding) =>
       finding.meant === undefined ? [] : [pathText([...finding.path.slice(0, -1), finding.meant])],
@@ -51,7 +51,7 @@ function withoutEchoes(findings: Finding[]): Finding[] {
 }
 
 /** A deep copy to prune; leaves out `__proto__` as a key, which zod would skip in silence. */
-function copy(value: unknown, path: PathPart[], impossible: Finding[]): unknown {
+function copy(value: unknown, path: PathPart[], impossible: ShapeFinding[]): unknown {
   if (Array.isArray(value)) return value.map((item, index) => copy(item, [...path, index], impossible));
   if (!isMap(value)) return value;
   const result: Record<string, unknown> = {};
@@ -62,7 +62,7 @@ function copy(value: unknown, path: PathPart[], impossible: Finding[]): unknown 
   return result;
 }
 
-function prune(draft: unknown, finding: Finding): void {
+function prune(draft: unknown, finding: ShapeFinding): void {
   if (finding.kind === "missing") return;
   let holder: unknown = draft;
   for (const part of finding.path.slice(0, -1)) {

@@ -7,7 +7,7 @@ import { stackFile } from "./schema";
 import { describe, listNames, nearest, pathText, type PathPart } from "./words";
 
 /** A problem of shape, and which part of the file can't be used because of it. */
-export interface Finding {
+export interface ShapeFinding {
   kind: "unknown" | "missing" | "wrong";
   path: PathPart[];
   problem: Problem;
@@ -17,11 +17,11 @@ export interface Finding {
 
 type Issue = z.core.$ZodIssue;
 
-export function explain(issue: Issue, raw: unknown): Finding[] {
+export function explain(issue: Issue, raw: unknown): ShapeFinding[] {
   return translate(issue, [], raw);
 }
 
-function translate(issue: Issue, prefix: readonly PathPart[], raw: unknown): Finding[] {
+function translate(issue: Issue, prefix: readonly PathPart[], raw: unknown): ShapeFinding[] {
   const path = [...prefix, ...(issue.path as PathPart[])];
   switch (issue.code) {
     case "unrecognized_keys":
@@ -47,7 +47,7 @@ function translate(issue: Issue, prefix: readonly PathPart[], raw: unknown): Fin
 }
 
 /** A key that the schema has no place for. */
-export function unknownKey(parent: readonly PathPart[], key: string): Finding {
+export function unknownKey(parent: readonly PathPart[], key: string): ShapeFinding {
   const path = [...parent, key];
   const known = knownKeys(stackFile, parent) ?? [];
   const meant = nearest(key, known);
@@ -63,7 +63,7 @@ export function unknownKey(parent: readonly PathPart[], key: string): Finding {
   };
 }
 
-function missingOrWrongType(path: PathPart[], raw: unknown): Finding {
+function missingOrWrongType(path: PathPart[], raw: unknown): ShapeFinding {
   const field = fieldAt(stackFile, path) ?? { what: "something else", example: "…" };
   const key = path.at(-1);
   const namespace = path.length === 1 ? "ha-cluster:" : "";

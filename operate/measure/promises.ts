@@ -1,5 +1,5 @@
 import { basePriority } from "../../plan/vrrp";
-import type { Figures } from "./judge";
+import type { Figures } from "./figures";
 import type { Trial } from "./conduct";
 
 export interface Pledge {

@@ -81,7 +81,7 @@ class Client {
     request.on("response", (response) => {
       let body = "";
       response.setEncoding("latin1").on("data", (text: string) => (body += text));
-      response.on("end", () => tell(judge(target, response.statusCode, body)));
+      response.on("end", () => tell(whyWrong(target, response.statusCode, body)));
       response.on("error", (error) => tell(words(error)));
     });
     request.on("error", (error) => tell(words(error)));
@@ -100,7 +100,7 @@ class Client {
 const TICK = 1;
 const FLUSH = 100;
 
-function judge({ status, contains }: ClientTarget, answered: number | undefined, body: string): string | undefined {
+function whyWrong({ status, contains }: ClientTarget, answered: number | undefined, body: string): string | undefined {
   if (answered !== status) return `status ${answered ?? "missing"}`;
   if (contains !== undefined && !body.includes(contains)) return `answer without ${JSON.stringify(contains)}`;
   return undefined;

@@ -1,3 +1,4 @@
+import { endpoint } from "../../config/ip";
 import type { Problem } from "../../config/problems";
 import type { Service, Spec } from "../../config/spec";
 import { certificatePath, METRICS_PORT, ruleFor, type Bind, type Frontend, type Haproxy, type Rule } from "../haproxy";
@@ -136,8 +137,4 @@ function* checkMetrics({ monitoring }: Spec, { haproxy, internal, external }: Pl
     const cause = `haproxy shows its metrics to ${from.join(", ") || "nobody"} rather than to ${monitoring.from.join(", ") || "nobody"}`;
     yield contradiction("monitoring.from", cause, FILE);
   }
-}
-
-function endpoint({ address, port }: { address: string; port: number }): string {
-  return address.includes(":") ? `[${address}]:${port}` : `${address}:${port}`;
 }

@@ -4,7 +4,7 @@ import { after, before, describe, test } from "node:test";
 import { type LabSetting, labSetting } from "../../harness/setting";
 import { faultByName } from "../../operate/faults";
 import { conduct } from "../../operate/measure/conduct";
-import { judge } from "../../operate/measure/judge";
+import { figuresOf } from "../../operate/measure/figures";
 import { promises } from "../../operate/measure/promises";
 import { until } from "../../operate/poll";
 import type { Stack } from "../../operate/stack";
@@ -36,9 +36,9 @@ describe("failover", () => {
   for (const name of FAULTS) {
     test(`${name}: what was promised held, and all is as before`, async (t) => {
       const trial = await conduct({ ...setting, hold: 8, perSecond: RATE }, faultByName(name));
-      const { bySchemes: ipv4, ...figures4 } = judge(trial.record).ipv4!;
-      const { bySchemes: ipv6, ...figures6 } = judge(trial.record).ipv6!;
-      const { twoMasters, apart, heal, gateway } = judge(trial.record);
+      const { bySchemes: ipv4, ...figures4 } = figuresOf(trial.record).ipv4!;
+      const { bySchemes: ipv6, ...figures6 } = figuresOf(trial.record).ipv6!;
+      const { twoMasters, apart, heal, gateway } = figuresOf(trial.record);
       t.diagnostic(JSON.stringify({ ipv4: figures4, ipv6: figures6, gateway, twoMasters, apart, heal }));
       assert.deepEqual(
         [ipv4, ipv6].map((each) => Object.keys(each)),
@@ -47,7 +47,7 @@ describe("failover", () => {
           ["http", "https"],
         ],
       );
-      const pledges = promises(trial, judge(trial.record), setting.advertInterval, 1000 / RATE);
+      const pledges = promises(trial, figuresOf(trial.record), setting.advertInterval, 1000 / RATE);
       const broken = pledges.filter(({ held, speed }) => !held && speed === undefined);
       const seen = failuresOf(trial.record.attempts).map((each) => JSON.stringify(each));
       const said = [...broken.map(({ text }) => `broken: ${text}`), ...trial.after.problems, ...seen];

@@ -8,7 +8,7 @@ import { LAB_PASSPHRASE, ROOT } from "../../operate/lab/places";
 import { exec } from "../../operate/exec";
 import type { Outputs } from "../../operate/fleet";
 import { Stack } from "../../operate/stack";
-import type { Finding } from "../../preflight/host";
+import type { HostFinding } from "../../preflight/host";
 import { temporaryFolder } from "../support/folder";
 import { cluster, INTERNAL_VIP, lab, open, stackFile, VIPS } from "./support";
 
@@ -52,12 +52,12 @@ describe("preflight", () => {
   });
   after(() => folder.remove());
 
-  async function preflight(): Promise<{ code: number; findings: Finding[] }> {
+  async function preflight(): Promise<{ code: number; findings: HostFinding[] }> {
     const args = ["--import", "tsx", "cli/preflight.ts", "--stack", "hosts", "--config-file", file, "--json"];
     const env = { PULUMI_BACKEND_URL: `file://${folder.path}`, PULUMI_CONFIG_PASSPHRASE: LAB_PASSPHRASE };
     const result = await exec(process.execPath, args, { cwd: ROOT, env: { ...process.env, ...env } });
     assert.ok(result.code < 2, result.stderr);
-    return { code: result.code, findings: JSON.parse(result.stdout) as Finding[] };
+    return { code: result.code, findings: JSON.parse(result.stdout) as HostFinding[] };
   }
 
   test("has nothing to say of hosts that are ready", async () => {

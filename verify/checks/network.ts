@@ -1,3 +1,4 @@
+import { endpoint } from "../../config/ip";
 import { type Finding, pushable } from "../finding";
 import type { DeployedMachine } from "../gather/deployed";
 import type { MachineFacts } from "../gather/facts";
@@ -98,7 +99,9 @@ function shortened(lines: readonly string[]): string {
 
 /** haproxy listens on exactly what the plan says, also where the VIP is not. */
 export function checkListeners(machine: DeployedMachine, facts: MachineFacts): Finding[] {
-  const expected = pushedLines(machine, LISTENERS).map(([address, port]) => endpoint(address!, port!));
+  const expected = pushedLines(machine, LISTENERS).map(([address, port]) =>
+    endpoint({ address: address!, port: Number(port) }),
+  );
   const findings: Finding[] = [];
   const finding = (what: string, wanted: string, found: string): Finding =>
     pushable("config", { check: "listeners", where: machine.name, what, expected: wanted, found });
@@ -119,10 +122,6 @@ export function checkListeners(machine: DeployedMachine, facts: MachineFacts): F
 /** haproxy has one socket per thread on each place. */
 function unique(findings: Finding[]): Finding[] {
   return [...new Map(findings.map((each) => [each.what, each])).values()];
-}
-
-function endpoint(address: string, port: string): string {
-  return address.includes(":") ? `[${address}]:${port}` : `${address}:${port}`;
 }
 
 /** Share of the kernel's table of connections from which on it is warned of: when it is full, no client gets a new one. */

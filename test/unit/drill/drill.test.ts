@@ -6,7 +6,7 @@ import { duration, escape } from "../../../drill/markup";
 import { page } from "../../../drill/page";
 import { timeline } from "../../../drill/timeline";
 import { topology } from "../../../drill/topology";
-import { judge } from "../../../operate/measure/judge";
+import { figuresOf } from "../../../operate/measure/figures";
 import { promises } from "../../../operate/measure/promises";
 import { ALL, attempts, beats, record, sample, VIPS } from "../operate/record";
 
@@ -41,7 +41,7 @@ const SERVERS = {
 
 function drawn(): string {
   const trial = { record: RECORD, after: { active: "lb-dc2", problems: [`lb-${EVIL} can't be reached`] } };
-  const figures = judge(RECORD);
+  const figures = figuresOf(RECORD);
   const pledges = promises(trial, figures, 1, 100);
   return page({
     stack: EVIL,
@@ -112,7 +112,7 @@ describe("the drill's words", () => {
   test("the bench's table gives min, median and max", () => {
     const runs = [3, 1, 2].map((failed) => ({
       ...{ fault: "power-off", lag: 1, problems: [] },
-      figures: { ...judge(RECORD), heal: failed * 1000 },
+      figures: { ...figuresOf(RECORD), heal: failed * 1000 },
     }));
     assert.match(failoverTable(runs), /^\| power-off \| 3100 \|.*\| 1000 \/ 2000 \/ 3000 \| 1 \| 3 of 3 \|$/m);
   });

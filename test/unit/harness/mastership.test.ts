@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { judge, transitionsIn } from "../../../harness/mastership";
+import { mastershipOf, transitionsIn } from "../../../harness/mastership";
 
 test("transitions are read from what notify.sh writes of groups, and of nothing else", () => {
   const journal = `1763850001.500000 lb1 ha-cluster[7]: keepalived: GROUP VG_1 is now MASTER
@@ -21,6 +21,6 @@ test("handovers and the time with two masters", () => {
     { at: 6000, name: "lb1", state: "MASTER" },
     { at: 7000, name: "lb3", state: "BACKUP" },
   ];
-  const { handovers, twoMasters } = judge(transitions, "lb1");
+  const { handovers, twoMasters } = mastershipOf(transitions, "lb1");
   assert.deepEqual({ handovers, twoMasters }, { handovers: 2, twoMasters: 40 });
 });

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { describe, test } from "node:test";
-import { judge } from "../../../operate/measure/judge";
+import { figuresOf } from "../../../operate/measure/figures";
 import { promises, protocolLimit } from "../../../operate/measure/promises";
 import { readPings, readSamples } from "../../../operate/measure/record";
 import { spansOf } from "../../../operate/measure/spans";
@@ -27,7 +27,7 @@ const LOST = record({
 
 describe("what a fault cost", () => {
   test("gaps and failures by family, the worse scheme counting", () => {
-    const { ipv4, ipv6, gateway, internalVip } = judge(LOST);
+    const { ipv4, ipv6, gateway, internalVip } = figuresOf(LOST);
     assert.equal(ipv4!.longest, 3300);
     assert.equal(ipv4!.failed, 30 + 32);
     assert.equal(ipv4!.sent, 440);
@@ -37,27 +37,27 @@ describe("what a fault cost", () => {
   });
 
   test("a family that was not asked has no figures", () => {
-    const figures = judge(record({ attempts: attempts(HTTP4, 0, 0) }));
+    const figures = figuresOf(record({ attempts: attempts(HTTP4, 0, 0) }));
     assert.equal(figures.ipv6, undefined);
     assert.equal(figures.gateway, undefined);
   });
 
   test("a machine that is silent is no second master, and the VIPs moved once", () => {
-    const { twoMasters, apart, moves } = judge(LOST);
+    const { twoMasters, apart, moves } = figuresOf(LOST);
     assert.deepEqual({ twoMasters, apart, moves }, { twoMasters: 0, apart: 0, moves: 1 });
   });
 
   test("it takes until the last one is back to heal", () => {
-    assert.equal(judge(LOST).heal, 4000);
+    assert.equal(figuresOf(LOST).heal, 4000);
   });
 
   test("a failed request after the heal makes it longer", () => {
     const late = { url: HTTP4, at: 26_000, late: 0, milliseconds: 800, ok: false };
-    assert.equal(judge({ ...LOST, attempts: [...LOST.attempts, late] }).heal, 6800);
+    assert.equal(figuresOf({ ...LOST, attempts: [...LOST.attempts, late] }).heal, 6800);
   });
 
   test("time with two masters, and with the families apart", () => {
-    const { twoMasters, apart } = judge(
+    const { twoMasters, apart } = figuresOf(
       record({
         lanes: [
           {
@@ -89,23 +89,24 @@ describe("what was promised", () => {
 
   test("a gap within 10 % of it is kept, a longer one is not", () => {
     const speed = (interval: number): boolean =>
-      promises({ record: LOST, after: healthy }, judge(LOST), interval, 100).find(({ text }) => text.includes("gap"))!
-        .held;
+      promises({ record: LOST, after: healthy }, figuresOf(LOST), interval, 100).find(({ text }) =>
+        text.includes("gap"),
+      )!.held;
     assert.equal(speed(1), true);
     assert.equal(speed(0.3), false);
   });
 
   test("a planned handover loses no request", () => {
     const planned = { ...LOST, fault: { ...LOST.fault, kind: "planned" as const } };
-    const [first] = promises({ record: planned, after: healthy }, judge(planned), 1, 100);
+    const [first] = promises({ record: planned, after: healthy }, figuresOf(planned), 1, 100);
     assert.deepEqual(first, { text: "No request fails", held: false });
     const clean = { ...planned, attempts: attempts(HTTP4, 0, 0) };
-    assert.equal(promises({ record: clean, after: healthy }, judge(clean), 1, 100)[0]!.held, true);
+    assert.equal(promises({ record: clean, after: healthy }, figuresOf(clean), 1, 100)[0]!.held, true);
   });
 
   test("a cluster that is not as before breaks its promise", () => {
     const after = { problems: ["keepalived of lb-dc1 is in state FAULT"] };
-    assert.ok(promises({ record: LOST, after }, judge(LOST), 1, 100).some(({ held }) => !held));
+    assert.ok(promises({ record: LOST, after }, figuresOf(LOST), 1, 100).some(({ held }) => !held));
   });
 });
 

@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { Expected, Host } from "../../../preflight/expected";
 import { type HostFacts, parseFacts, parseHeard } from "../../../preflight/facts";
-import { judge, type Look } from "../../../preflight/judge";
+import { judgeHosts, type Look } from "../../../preflight/judge";
 import { packets } from "../../../preflight/packets";
 
 function host(number: number): Host {
@@ -62,7 +62,7 @@ function healthy(number: number, more = ""): Look {
 }
 
 function findings(first: Look, second: Look = healthy(2)): string[] {
-  return judge(EXPECTED, [first, second], SENT).map(({ level, host: name, what }) => `${level} ${name}: ${what}`);
+  return judgeHosts(EXPECTED, [first, second], SENT).map(({ level, host: name, what }) => `${level} ${name}: ${what}`);
 }
 
 function changed(change: Partial<HostFacts>): Look {
@@ -95,7 +95,7 @@ test("what facts.sh prints is read", () => {
 });
 
 test("whose default route comes by advertisements is told to configure it before they are switched off", () => {
-  const mends = (more: string): string[] => judge(EXPECTED, [healthy(1, more)], []).map(({ mend }) => mend);
+  const mends = (more: string): string[] => judgeHosts(EXPECTED, [healthy(1, more)], []).map(({ mend }) => mend);
   assert.deepEqual(mends("obeys-routers eth1\n"), []);
   assert.match(mends("obeys-routers eth0\n")[0]!, /^echo 'net.ipv6.conf.eth0.accept_ra = 0'/);
   assert.match(
@@ -108,7 +108,7 @@ test("one old keepalived is said on every host, as the others can't ask of it wh
   const [lb1, lb2] = EXPECTED.hosts as [Host, Host];
   const hosts = [lb1, { ...lb2, release: "ubuntu-20.04" as const }];
   const looks = [healthy(1), { ...healthy(2, "release ubuntu-20.04\n"), host: hosts[1]! }];
-  const said = judge({ ...EXPECTED, hosts }, looks, SENT).filter(({ what }) =>
+  const said = judgeHosts({ ...EXPECTED, hosts }, looks, SENT).filter(({ what }) =>
     what.includes("VRRP from behind a router"),
   );
   assert.deepEqual(

@@ -25,7 +25,7 @@ export interface FamilyFigures extends Gap {
   bySchemes: { [scheme: string]: Gap };
 }
 
-export function judge(record: Record): Figures {
+export function figuresOf(record: Record): Figures {
   const { began, ended } = record;
   const spans = sideBySide(record, began - 2000, ended);
   const held = (vip: Vip, samples: (typeof spans)[number]["samples"]): string =>
