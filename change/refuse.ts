@@ -9,7 +9,7 @@ import { hosts } from "./checks/hosts";
 import { internalNetwork, moves, names, runtimes, source, user } from "./checks/identity";
 import { atOnce, unfinished, unprepared } from "./checks/machines";
 import { databasePassword, hostKeys, newRoot, vrrpPassword } from "./checks/secrets";
-import { leavingStores, storePasswords } from "./checks/stores";
+import { leavingStores, storePasswords, storeRestarts } from "./checks/stores";
 import { ownSettings, transitions, unheard, unheardHosts } from "./checks/transitions";
 import { room, strangers } from "./checks/zones";
 import type { Deployed } from "./deployed";
@@ -56,6 +56,7 @@ export function refusals(
     ...departures(deployed, change, mayDelete),
     ...leavingStores(plan, deployed, change, mayDelete),
     ...storePasswords(change),
+    ...firstOfEach(storeRestarts(change, deployed)),
     ...endpoints(plan, deployed, change),
     ...unheard(plan, deployed, change),
     ...transitions(plan, deployed, change),

@@ -11,6 +11,7 @@ import { inTheirTurn } from "./releases";
 import { inTheirOrder } from "./route";
 import type { SecretMarks } from "./otherSecrets";
 import { noted, type Versions } from "./secretVersions";
+import { storeName } from "../tiers/store/stores";
 
 /**
  * The last `pulumi up` of a stack. Pulumi's own notes would not do: a push whose connection broke has failed, though the machine
@@ -173,6 +174,25 @@ export function standingFirst<Node extends PlannedServer>(
   return [reached, [...others.filter(({ id }) => stands(id)), ...others.filter(({ id }) => !stands(id))]];
 }
 
+/** Of stores: no server restarts while one is missing, so who is made anew comes before the others, who know its address. */
+export function lostFirst<Node extends PlannedServer>(
+  nodes: readonly Node[],
+  change: Pick<Change, "kept" | "held" | "route" | "returning">,
+): [reached: Node[], others: Node[]] {
+  const all = standingFirst(nodes, change).flat();
+  // In the first build of a store its founder comes first, whichever load balancers stand.
+  const isNew = (node: Node): boolean =>
+    !change.kept.some(({ planned }) => storeName(planned) === storeName(node) && planned.role === "store");
+  const reached = all.filter(
+    (node) => !isNew(node) && change.kept.some(({ planned }) => planned.id === `lb-${node.datacenter}`),
+  );
+  const stays = ({ id }: Node): boolean => change.held.includes(id);
+  return [
+    [...reached.filter((node) => !stays(node)), ...reached.filter(stays)],
+    all.filter((node) => !reached.includes(node)),
+  ];
+}
+
 /** In the order of components/turns.ts. */
 export function begin(
   plan: Plan,
@@ -198,7 +218,7 @@ export function begin(
   const roles: readonly (readonly PlannedServer[])[] = [
     inTheirOrder(plan.loadBalancers, change),
     [...databases.filter((each) => !waits.includes(each)), ...waits],
-    standingFirst(plan.stores, change).flat(),
+    lostFirst(plan.stores, change).flat(),
     inTheirTurn(plan.appServers, change),
   ];
   roles.forEach((nodes, index) => {

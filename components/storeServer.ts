@@ -13,7 +13,12 @@ export class StoreServer extends pulumi.ComponentResource {
     super("ha-cluster:index:StoreServer", name, {}, opts);
     const { plan, secrets, nodeFiles, change } = args.context;
     const { store, founder, internal } = args.node;
-    const founded = plan.stores.some((each) => each.store === store && change.served.includes(each.id));
+    // Those that were found in the cloud may have data, of which a lost state knows nothing.
+    const withData = [
+      ...change.served,
+      ...change.unfinished.flatMap(({ standing }) => (standing.adopted ? standing.id : [])),
+    ];
+    const founded = plan.stores.some((each) => each.store === store && withData.includes(each.id));
     const { machine, done } = internalServer(this, args, {
       files: filesOf(plan, args.node, nodeFiles.samples),
       secrets: storeSecretFiles(store, secrets),

@@ -1,7 +1,7 @@
 import type * as pulumi from "@pulumi/pulumi";
 import type { Change } from "../change/change";
 import { inTheirTurn } from "../change/releases";
-import { isAlone, standingFirst } from "../change/rollout";
+import { isAlone, lostFirst, standingFirst } from "../change/rollout";
 import { inTheirOrder } from "../change/route";
 import type { Plan, PlannedAppServer, PlannedDatabase, PlannedLoadBalancer, PlannedStoreServer } from "../plan/plan";
 import type { Gate } from "./context";
@@ -33,7 +33,10 @@ export interface Makers<Balancer, Database, Store, App> {
  */
 export function inTurn<Balancer extends Made, Database extends Made, Store extends Made, App extends Made>(
   plan: Plan,
-  change: Pick<Change, "kept" | "served" | "resized" | "replaced" | "route" | "pause" | "otherLength" | "returning">,
+  change: Pick<
+    Change,
+    "kept" | "held" | "served" | "resized" | "replaced" | "route" | "pause" | "otherLength" | "returning"
+  >,
   gate: Gate,
   make: Makers<Balancer, Database, Store, App>,
 ): { balancers: Balancer[]; databases: Database[]; stores: Store[]; apps: App[] } {
@@ -70,7 +73,7 @@ export function inTurn<Balancer extends Made, Database extends Made, Store exten
   addBalancers(oldBalancers, []);
   // The way to a database of a new load balancer's datacenter is that load balancer: it can't wait for it.
   const [reached, unreached] = standingFirst(plan.databases, change);
-  const [storesReached, storesUnreached] = standingFirst(plan.stores, change);
+  const [storesReached, storesUnreached] = lostFirst(plan.stores, change);
   addDatabases(reached);
   addStores(storesReached);
   addBalancers(newBalancers, [...last(databases), ...last(stores)]);

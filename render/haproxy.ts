@@ -258,8 +258,9 @@ ${
   }
 }
 
+/** Without `min-recv` haproxy waits for more of an answer that does not fit, until `timeout check`. */
 function dialogue({ send, expect }: DialogueCheck["steps"][number]): string {
-  return [`send "${send}\\r\\n"`, ...expect.map((each) => `expect rstring ${each}`)]
+  return [`send "${send}\\r\\n"`, ...expect.map((each) => `expect min-recv 1 rstring ${each}`)]
     .map((line) => `    tcp-check ${line}\n`)
     .join("");
 }

@@ -91,6 +91,9 @@ export function objection(
           (SERVING.includes(each.check) || each.repair?.kind === "push-all"),
       ),
   );
+  const unwell = alike.filter((each) => !well.includes(each)).map(({ name }) => name);
+  if (target.role === "store" && well.length > 0 && unwell.length > 0 && !unheard)
+    return `${unwell.join(", ")} is not well, and one server alone is no majority: heal that first. If ${target.name} serves nobody either: --unheard`;
   if (well.length > 0) return undefined;
   return `no other ${target.role === "load-balancer" ? "load balancer" : "server of its group"} is well: heal one first (npm run verify -- --repair)${drained.length > 0 ? `, or take back who is drained (npm run server -- status)` : ""}`;
 }

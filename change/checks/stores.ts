@@ -5,6 +5,9 @@ import { storeName, storeOf, variableOf } from "../../tiers/store/stores";
 import type { Change } from "../change";
 import type { Deployed } from "../deployed";
 import { textsOf } from "../texts";
+import { changedFiles } from "../files";
+import { bundle } from "../../render/bundle";
+import { ownFiles } from "../../tiers/store/files";
 
 /** Stores that leave as a whole: not unasked, and not under applications that use them, as load balancers forget them first. */
 export function leavingStores(
@@ -51,4 +54,20 @@ export function storePasswords({ password, replaced }: Change): Problem[] {
       mend: "in two runs: first the password, then this",
     },
   ];
+}
+
+/** A server restarts only while all its peers serve, which one does not that has yet to come, or has said farewell. */
+export function storeRestarts({ kept }: Change, { bundles }: Deployed): Problem[] {
+  return kept.flatMap(({ planned }) => {
+    if (planned.role !== "store") return [];
+    const pushed = bundles[planned.id] ?? "";
+    if (pushed.includes(`\nPEERS="${planned.peers.join(" ")}"\n`)) return [];
+    const changed = changedFiles(pushed, bundle(ownFiles(planned)));
+    if (!ownFiles(planned).some(({ path }) => changed.includes(path))) return [];
+    return {
+      path: `stores.${planned.store}`,
+      cause: "would restart in the run in which a datacenter comes or leaves",
+      mend: "in two runs: first the one, then the other",
+    };
+  });
 }

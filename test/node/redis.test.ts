@@ -30,7 +30,7 @@ test("applications can't change who writes, the health check reads no data, and 
   assert.match(await redis.ask("--user check GET first"), /^NOPERM/);
   assert.match(await redis.ask("--user peer GET first"), /WRONGPASS/);
   const open = await redis.servers[1]!.output(
-    "journalctl -q; ps axww; runuser -u nobody -- grep -rs . /var/lib/redis /etc/ha-cluster /var/lib/ha-cluster || :",
+    "journalctl -q; ps axww; runuser -u nobody -- grep -rs . /var/lib/redis /etc/*ha-cluster /var/lib/ha-cluster || :",
   );
   assert.match(open, /min-replicas-to-write/);
   for (const whose of ["clients", "peers"] as const) assert.ok(!open.includes(DERIVED.storePassword("redis", whose)));

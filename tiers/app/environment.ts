@@ -7,8 +7,8 @@ const ENVIRONMENT = "/etc/ha-cluster/environment";
 /** What this program itself tells the application and nobody else. */
 export const SECRET_SETTINGS = "/etc/ha-cluster/secrets/app.env";
 export const SECRET_ENVIRONMENT = "/etc/ha-cluster/secrets/environment";
-/** Not beside the other secrets, whose directory is root's alone. */
-export const DATABASE_PASSWORD_FILE = "/etc/ha-cluster/database-password";
+/** Not in /etc/ha-cluster, which is root's alone. */
+export const DATABASE_PASSWORD_FILE = "/etc/app-database-password";
 
 /** The customer's own variables, and what has all services of the application read them; nothing where there are none. */
 export function environmentFiles(node: PlannedAppServer): ConfigFile[] {

@@ -28,7 +28,7 @@ export interface Store<Keys extends z.ZodRawShape = z.ZodRawShape> {
   passes: "writer" | "all";
   /** Whether applications and its own servers log in. Their passwords are turned over with that of the databases. */
   passwords: boolean;
-  /** What a server has beside what every internal server has. It restarts for each. */
+  /** What a server has beside what every internal server has. It restarts for each. /etc/ha-cluster is root's alone. */
   files(settings: z.output<z.ZodObject<Keys>>, address: string): ConfigFile[];
   daemons: Daemon[];
   /** Debian packages: the first push installs them, `npm run patch` alone updates them, and `verify` compares their versions. */

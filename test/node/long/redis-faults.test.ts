@@ -82,6 +82,27 @@ for (const [name, { loses, begin, heal }] of Object.entries(FAULTS))
     }
   });
 
+test("after a power cut a replica that was away loses against the one that was there", async (t) => {
+  for (let round = 0; round < 3; round++) {
+    const at = await redis.writer();
+    const [writer, stale, current] = [0, 1, 2].map((each) => redis.servers[(at + each) % 3]!) as [
+      Machine,
+      Machine,
+      Machine,
+    ];
+    const lost = await lostWrites(t, redis.client, async (writes) => {
+      stale.powerOff();
+      await writes();
+      await writes();
+      for (const each of [writer, current]) each.powerOff();
+      await Promise.all([stale.powerOn(), current.powerOn()]);
+      await writes();
+      await writer.powerOn();
+    });
+    assert.ok(lost <= UNDER_WAY, `${lost} are lost`);
+  }
+});
+
 test("writes that are gone are counted", async (t) => {
   assert.ok((await lostWrites(t, redis.client, () => redis.ask("FLUSHALL"))) > 100);
 });
@@ -97,5 +118,5 @@ test("two are lost for good: an empty machine founds nothing, and joins when the
   for (const at of [gone, writer]) assertDone(await redis.push(at));
   await redis.writer();
   assert.equal(await redis.ask("GET last"), "kept");
-  assert.match((await redis.servers[gone]!.run("/opt/ha-cluster/redis-promote.sh")).stderr, /is a writer/);
+  assert.match((await redis.servers[gone]!.run("/opt/ha-cluster/redis-promote.sh")).stderr, /may have more/);
 });

@@ -71,14 +71,14 @@ describe("the order of a change", () => {
     for (const id of [...known, "lb-dc3"]) assert.ok(allBefore(waits, "db-dc3").has(id), id);
   });
 
-  test("a store serves through every load balancer before an application is told, and its lost server comes last", () => {
+  test("a store serves through every load balancer before an application is told, and its lost server comes first", () => {
     const stores = { redis: {} };
     const comes = allBefore(order(dualStack(), dualStack({ stores })), "app-dc3-1");
     for (const at of [1, 2, 3]) assert.ok(comes.has(`redis-dc${at}`) && comes.has(`lb-dc${at}`));
     const lost = order(dualStack({ stores }), dualStack({ stores }), (all) =>
-      all.filter(({ urn }) => !urn.includes("::redis-dc3")),
+      all.filter(({ urn }) => !urn.includes("::redis-dc1")),
     );
-    assert.ok(allBefore(lost, "redis-dc3").has("redis-dc1") && allBefore(lost, "redis-dc1").has("redis-dc2"));
+    assert.ok(allBefore(lost, "redis-dc3").has("redis-dc1") && allBefore(lost, "redis-dc2").has("redis-dc3"));
     const resized = order(dualStack({ stores }), dualStack({ stores: { redis: { flavor: "m1.medium" } } }));
     assert.ok(allBefore(resized, "redis-dc3").has("db-dc1"));
   });

@@ -54,6 +54,10 @@ describe("stores", () => {
     );
     const two = { ...USED, datacenters: { dc1: {}, dc2: {} }, quorumRisk: RISK, mayDelete: ["db-dc3"] };
     assert.deepEqual(found({ before: USED, now: two }), []);
+    assert.deepEqual(
+      found({ before: USED, now: { ...two, stores: { redis: { cache: true } } } }).map(({ path }) => path),
+      ["stores.redis"],
+    );
     assert.match(changed(USED, two).told, /redis-dc1: .*nothing stops/);
   });
 

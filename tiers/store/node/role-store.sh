@@ -3,7 +3,7 @@
 #   NAME_lacks ADDRESS  prints why the server there, this one or a peer, does not do its part; nothing when it does
 # and, where it needs them,
 #   NAME_prepare        before its units start; a fresh machine joins the others, or founds where STORE_MAY_FOUND is there
-#   NAME_settled        it serves
+#   NAME_has_clients    whether load balancers send it any, although it lacks something
 #   NAME_hands_over     before its units stop, while all peers serve
 #   NAME_passwords      brings STORE_SECRETS and STORE_ACCEPTED into force without a restart
 set -eu
@@ -13,6 +13,7 @@ STORE_SECRETS=/etc/ha-cluster/secrets/store # CLIENT_PASSWORD, PEER_PASSWORD
 # shellcheck disable=SC2034 # for the kinds
 STORE_ACCEPTED=$STATE/store-accepted # OTHER_CLIENT_PASSWORDS, OTHER_PEER_PASSWORDS, while passwords are turned over
 STORE_MAY_FOUND=$STATE/store-may-found
+STORE_SERVED=$STATE/store-served # a push has come to its end here
 STORE_SYNC_SECONDS=240 # to take all data from another
 STORE_PEERS_SECONDS=20
 
@@ -59,18 +60,22 @@ $lacking
 Heal them first, with the stack file as it was: npm run verify -- --repair"
 }
 
+store_is_missed() {
+    [ -e "$STORE_SERVED" ] || return 1
+    store_serves || "$(store_fact STORE)_has_clients" 2>/dev/null
+}
+
 store_take() {
     for path in $(store_fact RESTARTS_FOR); do
-        if grep -q " $path\$" "$INCOMING/changes" && owned $STORE_FACTS && store_serves; then
+        if grep -q " $path\$" "$INCOMING/changes" && store_is_missed; then
             store_needs_peers
             return
         fi
     done
 }
 
-# One that does not serve is missed by nobody.
 store_stop() {
-    if store_serves; then
+    if store_is_missed; then
         store_needs_peers
         store_does hands_over
     fi
@@ -81,7 +86,8 @@ store_apply() {
     reload_units
     network_apply
     if ! owned $STORE_FACTS; then
-        store_units -q disable --now 2>/dev/null || :
+        store_units stop 2>/dev/null || :
+        store_units -q disable 2>/dev/null || :
         return
     fi
     # shellcheck disable=SC2046 # one word per path
@@ -92,7 +98,7 @@ store_apply() {
     wait_for $STORE_SYNC_SECONDS store_serves_yet || fail "$(store_fact STORE) does not serve: $(store_not_serving)
 $(for daemon in $(store_daemons); do last_words "$daemon"; done)"
     if changed $STORE_SECRETS; then store_does passwords; fi
-    store_does settled
+    : >"$STORE_SERVED"
     rm -f "$STORE_MAY_FOUND"
     say "$(store_fact STORE): serves"
 }

@@ -50,12 +50,12 @@ redis_lacks() {
         echo "Sentinel does not answer"
     elif [ "$named" = "$1" ]; then
         echo "$info" | grep -qx role:master || echo "its Sentinel takes it for the writer, and it is a replica"
-    elif [ "$(echo "$info" | grep -cxF -e "master_host:$named" -e master_link_status:up)" != 2 ]; then
+    elif [ "$(echo "$info" | grep -cxF -e "master_host:$named" -e master_link_status:up -e slave_priority:100)" != 3 ]; then
         echo "it does not have what the writer has ($named)"
     fi
 }
 
-redis_settled() { redis_configure promotable; }
+redis_has_clients() { redis_info "$(store_fact NODE)" | grep -q '^min_slaves_good_slaves:[1-9]'; }
 
 redis_passwords() { redis_configure passwords; }
 

@@ -5,11 +5,13 @@
 #   redis-configure.sh join WRITER      a fresh machine's first; its own address where it founds
 #   redis-configure.sh follow WRITER    a stopped server is to start as a replica of that one
 #   redis-configure.sh passwords        both use and accept those of the variables, without a restart
-#   redis-configure.sh promotable       Sentinels may make this server the writer
+#   redis-configure.sh promotable       in the background: when this server has caught up, it is as good a successor as any
 # shellcheck disable=SC2153 # the units' variables
 set -eu
 umask 077
 cd /var/lib/redis
+
+PUSHED=/etc/redis-ha-cluster
 
 # replace FILE <text: whole or not at all, also when the power goes.
 replace() {
@@ -38,16 +40,25 @@ memory() {
     } | grep -x '[0-9]*' | sort -n | awk 'NR == 1 { printf "%.0f\n", $1 / 2 }'
 }
 
+# Sentinels choose by the offset of replication, which the log on disk does not keep: after a power cut one that was away for a day
+# could win. So until it has caught up, the later its last write, the lower its priority, which is better. 0 is never chosen.
+priority() {
+    written=$(stat -c %Y appendonlydir/* 2>/dev/null | sort -n | tail -n 1)
+    if [ -z "$written" ] || grep -qx 'replica-priority 0' redis.conf; then echo 0; else echo $((3800000000 - written)); fi
+}
+
 server() {
-    learnt=$(sed -En '/^(replicaof|replica-priority) /p' redis.conf)
+    pushed=$(cat $PUSHED/redis.conf)
+    learnt=$(sed -n '/^replicaof /p' redis.conf)
     users | replace users.acl
     replace redis.conf <<END
-$(cat /etc/ha-cluster/redis.conf)
+$pushed
 dir $PWD
 aclfile $PWD/users.acl
 maxmemory $(memory)
 masterauth $PEER_PASSWORD
 $learnt
+replica-priority $(priority)
 END
 }
 
@@ -56,11 +67,12 @@ identity() { printf %s "$1" | sha1sum | cut -c 1-40; }
 
 # It knows all from its start: by itself it learns of replicas every 10 s, and only from a writer that lives.
 sentinel() {
+    pushed=$(cat $PUSHED/sentinel.conf)
     learnt=$(grep -E '^sentinel (monitor|[a-z]+-epoch) ' sentinel.conf)
     writer=$(echo "$learnt" | awk '$2 == "monitor" { print $4 }')
     {
         echo "$learnt"
-        cat /etc/ha-cluster/sentinel.conf
+        echo "$pushed"
         echo "sentinel myid $(identity "$NODE")"
         echo "sentinel auth-pass writer $PEER_PASSWORD"
         for place in $PLACES; do
@@ -98,6 +110,12 @@ passwords() {
     if systemctl -q is-active redis-sentinel; then echo "SENTINEL SET writer auth-pass $PEER_PASSWORD" | tell 26379; fi
 }
 
-promotable() { printf 'CONFIG SET replica-priority 100\nCONFIG REWRITE\n' | tell_server; }
+caught_up() {
+    REDISCLI_AUTH=none redis-cli -h "$NODE" --user check INFO replication | grep -qE '^(role:master|master_link_status:up)'
+}
+
+promotable() {
+    until caught_up && printf 'CONFIG SET replica-priority 100\nCONFIG REWRITE\n' | tell_server; do sleep 0.5; done &
+}
 
 "$@"

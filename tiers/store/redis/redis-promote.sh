@@ -7,8 +7,9 @@ HERE=$(cd "$(dirname "$0")" && pwd)
 . "$HERE/roles.sh"
 
 for peer in $(store_fact PEERS); do
-    ! redis_info "$peer" | grep -qx role:master || fail "$peer is a writer: nothing was changed"
+    [ -z "$(redis_info "$peer")" ] || fail "Redis answers at $peer, and may have more: nothing was changed"
 done
+grep -qs '^replica-priority [1-9]' "$REDIS_JOINED" || fail "this server never had the data: nothing was changed"
 store_units stop
 redis_configure join "$(store_fact NODE)"
 store_units start

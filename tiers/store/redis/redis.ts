@@ -38,8 +38,8 @@ export const redis: Store<typeof keys> = {
   passes: "writer",
   passwords: true,
   files: ({ cache, downAfter }, address) => [
-    file("/etc/ha-cluster/redis.conf", renderServer(address, cache)),
-    file("/etc/ha-cluster/sentinel.conf", renderSentinel(address, downAfter)),
+    file("/etc/redis-ha-cluster/redis.conf", renderServer(address, cache)),
+    file("/etc/redis-ha-cluster/sentinel.conf", renderSentinel(address, downAfter)),
     // A writer that is back in the midst of its failover would take writes that are lost.
     file("/etc/systemd/system/redis-server.service", renderUnit("server", `${DATA}/redis.conf`, downAfter + 4000)),
     file(
@@ -104,7 +104,7 @@ EnvironmentFile=${STORE_SECRETS}
 EnvironmentFile=-${STORE_ACCEPTED}
 ExecStartPre=${SCRIPTS}/redis-configure.sh ${daemon}
 ExecStart=/usr/bin/redis-server ${start}
-TimeoutStartSec=infinity
+${daemon === "server" ? `ExecStartPost=${SCRIPTS}/redis-configure.sh promotable\n` : ""}TimeoutStartSec=infinity
 Restart=always
 RestartSec=${restartMilliseconds}ms
 CapabilityBoundingSet=
