@@ -19,9 +19,12 @@ function line(frame) {
 
 // To collect frames that nobody reads takes its time, too. Without a limit that is a number, V8 collects none.
 const debuggable = require("@pulumi/pulumi/runtime/debuggable");
+const { isDryRun } = require("@pulumi/pulumi/runtime/settings");
 const { debuggablePromise } = debuggable;
 if (!wanted)
   debuggable.debuggablePromise = (promise, context) => {
+    // It makes three promises of one, to fail a program that ends with resources untold, which the engine would delete. A preview deletes nothing.
+    if (isDryRun()) return promise;
     const limit = Error.stackTraceLimit;
     Error.stackTraceLimit = undefined;
     const noted = debuggablePromise(promise, context);

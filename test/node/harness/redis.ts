@@ -76,10 +76,10 @@ export class Redis {
     return this.client(`REDISCLI_AUTH=$REDIS_PASSWORD redis-cli -h $REDIS_HOST ${words} 2>&1 || :`, version);
   }
 
-  /** Waits until all serve, and haproxy has one of them up. @returns that one's place */
-  async writer(): Promise<number> {
+  /** Waits until these serve, and haproxy has one of them up. @returns that one's place */
+  async writer(serving = this.servers): Promise<number> {
     const look = async (): Promise<string> => {
-      const lacks = await Promise.all(this.servers.map((each) => each.patch("store", "serves")));
+      const lacks = await Promise.all(serving.map((each) => each.patch("store", "serves")));
       const up = `/opt/ha-cluster/ask.sh unix /run/haproxy/admin.sock 'show stat -1 4 -1' | awk -F , '$18 == "UP" { print $2 }'`;
       return lacks.map(({ text }) => text).join("") + (await this.balancer.output(up));
     };

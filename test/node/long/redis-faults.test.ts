@@ -54,6 +54,35 @@ const FAULTS: Record<string, Fault> = {
     },
     heal: (writer) => writer.output("ip route flush type blackhole"),
   },
+  "is voted out while it lives, and keeps a replica": {
+    loses: UNREPLICATED,
+    begin: async (writer) => {
+      const [next, kept] = redis.servers.filter((each) => each !== writer) as [Machine, Machine];
+      const sentinel = (words: string) =>
+        next.output(`. /etc/ha-cluster/store; redis-cli -h $NODE -p 26379 SENTINEL ${words} writer`);
+      await next.output(`ip route add blackhole ${await kept.output(". /etc/ha-cluster/store; echo $NODE")}`);
+      await until(
+        "the other replica is missed",
+        () => sentinel("REPLICAS"),
+        (said) => said.includes("s_down"),
+      );
+      await until(
+        "a failover",
+        () => sentinel("FAILOVER"),
+        (said) => said === "OK",
+        { seconds: 30 },
+      );
+    },
+    heal: () => Promise.all(redis.servers.map((each) => each.output("ip route flush type blackhole"))),
+  },
+  "loses its power with all others": {
+    loses: UNDER_WAY,
+    begin: (writer) => {
+      for (const each of new Set([writer, ...redis.servers])) each.powerOff();
+      return Promise.all(redis.servers.map((each) => each.powerOn()));
+    },
+    heal: () => Promise.resolve(),
+  },
   "loses its power with all others, and stays away": {
     loses: UNDER_WAY,
     begin: (writer) => {
@@ -82,26 +111,26 @@ for (const [name, { loses, begin, heal }] of Object.entries(FAULTS))
     }
   });
 
-test("after a power cut a replica that was away loses against the one that was there", async (t) => {
-  for (let round = 0; round < 3; round++) {
-    const at = await redis.writer();
-    const [writer, stale, current] = [0, 1, 2].map((each) => redis.servers[(at + each) % 3]!) as [
-      Machine,
-      Machine,
-      Machine,
-    ];
-    const lost = await lostWrites(t, redis.client, async (writes) => {
-      stale.powerOff();
-      await writes();
-      await writes();
-      for (const each of [writer, current]) each.powerOff();
-      await Promise.all([stale.powerOn(), current.powerOn()]);
-      await writes();
-      await writer.powerOn();
-    });
-    assert.ok(lost <= UNDER_WAY, `${lost} are lost`);
-  }
-});
+for (const [who, step] of [
+  ["a replica", 1],
+  ["a former writer", 0],
+] as const)
+  test(`after a power cut ${who} that was away loses against the one that was there`, async (t) => {
+    for (let round = 0; round < 3; round++) {
+      const stale = redis.servers[((await redis.writer()) + step) % 3]!;
+      const lost = await lostWrites(t, redis.client, async (writes) => {
+        stale.powerOff();
+        await writes();
+        await writes();
+        const writer = redis.servers[await redis.writer([])]!;
+        const current = redis.servers.find((each) => each !== stale && each !== writer)!;
+        for (const each of [writer, current]) each.powerOff();
+        for (const each of [stale, current]) await each.powerOn();
+        await writes().finally(() => writer.powerOn());
+      });
+      assert.ok(lost <= UNDER_WAY, `${lost} are lost`);
+    }
+  });
 
 test("writes that are gone are counted", async (t) => {
   assert.ok((await lostWrites(t, redis.client, () => redis.ask("FLUSHALL"))) > 100);

@@ -15,7 +15,7 @@ STORE_ACCEPTED=$STATE/store-accepted # OTHER_CLIENT_PASSWORDS, OTHER_PEER_PASSWO
 STORE_MAY_FOUND=$STATE/store-may-found
 STORE_SERVED=$STATE/store-served # a push has come to its end here
 STORE_SYNC_SECONDS=240 # to take all data from another
-STORE_PEERS_SECONDS=20
+STORE_PEERS_SECONDS=35
 
 for each in "$HERE"/kind-*.sh; do
     # shellcheck source=/dev/null

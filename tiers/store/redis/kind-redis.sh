@@ -48,6 +48,8 @@ redis_lacks() {
         echo "Redis does not answer"
     elif [ -z "$named" ]; then
         echo "Sentinel does not answer"
+    elif timeout 3 redis-cli -h "$1" -p 26379 INFO sentinel 2>/dev/null | grep -q ^sentinel_tilt:1; then
+        echo "Sentinel was held up, or its clock jumped, and takes part in no failover for 30 s (TILT)"
     elif [ "$named" = "$1" ]; then
         echo "$info" | grep -qx role:master || echo "its Sentinel takes it for the writer, and it is a replica"
     elif [ "$(echo "$info" | grep -cxF -e "master_host:$named" -e master_link_status:up -e slave_priority:100)" != 3 ]; then

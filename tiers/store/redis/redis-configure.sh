@@ -5,7 +5,7 @@
 #   redis-configure.sh join WRITER      a fresh machine's first; its own address where it founds
 #   redis-configure.sh follow WRITER    a stopped server is to start as a replica of that one
 #   redis-configure.sh passwords        both use and accept those of the variables, without a restart
-#   redis-configure.sh promotable       in the background: when this server has caught up, it is as good a successor as any
+#   redis-configure.sh tell_server      commands on standard input, each of which has to be answered by OK
 # shellcheck disable=SC2153 # the units' variables
 set -eu
 umask 077
@@ -40,16 +40,15 @@ memory() {
     } | grep -x '[0-9]*' | sort -n | awk 'NR == 1 { printf "%.0f\n", $1 / 2 }'
 }
 
-# Sentinels choose by the offset of replication, which the log on disk does not keep: after a power cut one that was away for a day
-# could win. So until it has caught up, the later its last write, the lower its priority, which is better. 0 is never chosen.
-priority() {
-    written=$(stat -c %Y appendonlydir/* 2>/dev/null | sort -n | tail -n 1)
-    if [ -z "$written" ] || grep -qx 'replica-priority 0' redis.conf; then echo 0; else echo $((3800000000 - written)); fi
+# In milliseconds; 0 before it has had the data.
+last_write() {
+    if [ -e empty ]; then echo 0; else stat -c %.3Y appendonlydir/* 2>/dev/null | tr -d . | sort -n | tail -n 1 | grep . || echo 0; fi
 }
 
+# It starts as a replica that nobody may choose, a former writer as one of nobody; see redis-return.sh.
 server() {
     pushed=$(cat $PUSHED/redis.conf)
-    learnt=$(sed -n '/^replicaof /p' redis.conf)
+    learnt=$(grep '^replicaof ' redis.conf) || [ -e alone ] || learnt="replicaof $NODE 1"
     users | replace users.acl
     replace redis.conf <<END
 $pushed
@@ -58,7 +57,8 @@ aclfile $PWD/users.acl
 maxmemory $(memory)
 masterauth $PEER_PASSWORD
 $learnt
-replica-priority $(priority)
+replica-priority 0
+proc-title-template "{title} {listen-addr} last-write $(last_write)"
 END
 }
 
@@ -82,11 +82,17 @@ sentinel() {
     } | replace sentinel.conf
 }
 
-# Until it has the data it must not become the writer: all others would take its emptiness over.
 join() {
     head -c 24 /dev/urandom | base64 | replace local-password
     echo "sentinel monitor writer $1 $PORT 2" | replace sentinel.conf
-    if [ "$1" != "$NODE" ]; then printf 'replicaof %s %s\nreplica-priority 0\n' "$1" "$PORT"; fi | replace redis.conf
+    if [ "$1" = "$NODE" ]; then
+        rm -f empty
+        touch alone
+        replace redis.conf </dev/null
+    else
+        touch empty
+        follow "$1"
+    fi
 }
 
 follow() { echo "replicaof $1 $PORT" | replace redis.conf; }
@@ -108,14 +114,6 @@ passwords() {
         { users | sed 's/^user/ACL SETUSER/' && echo "CONFIG SET masterauth $PEER_PASSWORD"; } | tell_server
     fi
     if systemctl -q is-active redis-sentinel; then echo "SENTINEL SET writer auth-pass $PEER_PASSWORD" | tell 26379; fi
-}
-
-caught_up() {
-    REDISCLI_AUTH=none redis-cli -h "$NODE" --user check INFO replication | grep -qE '^(role:master|master_link_status:up)'
-}
-
-promotable() {
-    until caught_up && printf 'CONFIG SET replica-priority 100\nCONFIG REWRITE\n' | tell_server; do sleep 0.5; done &
 }
 
 "$@"

@@ -9,7 +9,7 @@ HERE=$(cd "$(dirname "$0")" && pwd)
 for peer in $(store_fact PEERS); do
     [ -z "$(redis_info "$peer")" ] || fail "Redis answers at $peer, and may have more: nothing was changed"
 done
-grep -qs '^replica-priority [1-9]' "$REDIS_JOINED" || fail "this server never had the data: nothing was changed"
+if [ ! -e "$REDIS_JOINED" ] || [ -e /var/lib/redis/empty ]; then fail "this server never had the data: nothing was changed"; fi
 store_units stop
 redis_configure join "$(store_fact NODE)"
 store_units start

@@ -30,7 +30,7 @@ export const redis: Store<typeof keys> = {
     { port: PORT, why: "replication of Redis" },
     { port: SENTINEL_PORT, why: "Sentinels agree on the writer" },
   ],
-  // A former writer that comes back says "master" until Sentinels tell it otherwise, but has no replica.
+  // A former writer that was frozen or cut off says "master" until Sentinels tell it otherwise, but has no replica.
   check: [
     { send: "AUTH check none", expect: ["^[+]OK"] },
     { send: "INFO replication", expect: ["role:master", "min_slaves_good_slaves:[1-9]"] },
@@ -82,6 +82,7 @@ sentinel down-after-milliseconds writer ${downAfter}
 sentinel failover-timeout writer 3000
 sentinel parallel-syncs writer 2
 sentinel auth-user writer peer
+sentinel client-reconfig-script writer ${SCRIPTS}/redis-follow.sh
 `;
 }
 
@@ -104,7 +105,7 @@ EnvironmentFile=${STORE_SECRETS}
 EnvironmentFile=-${STORE_ACCEPTED}
 ExecStartPre=${SCRIPTS}/redis-configure.sh ${daemon}
 ExecStart=/usr/bin/redis-server ${start}
-${daemon === "server" ? `ExecStartPost=${SCRIPTS}/redis-configure.sh promotable\n` : ""}TimeoutStartSec=infinity
+${daemon === "server" ? `ExecStartPost=${SCRIPTS}/redis-return.sh\n` : ""}TimeoutStartSec=infinity
 Restart=always
 RestartSec=${restartMilliseconds}ms
 CapabilityBoundingSet=
