@@ -56,9 +56,11 @@ test("everything left out has a default", () => {
         image: "debian-12",
         addresses: [],
         hosts: [],
+        uses: [],
       },
     ],
     database: { engine: "galera", port: 3306, flavor: small, image: "debian-12" },
+    stores: [],
     vrrp: {
       advertInterval: 0.3,
       routerIds: { ipv4: 51, ipv6: 52, internal: 53 },

@@ -9,6 +9,7 @@ import { readShown, type Scripts, scriptsOf, shown } from "../../../render/scrip
 import { dualStack, specOf } from "../../support/specs";
 
 const ALL = readNodeFiles();
+const PLANNED = plan(specOf(dualStack({ stores: { redis: {} } })));
 
 /** Functions and constants. Not functions of a single word, which messages have too. */
 const DEFINED = /^ *(?:sub )?([a-z0-9]+_\w+)(?:\(\)| \{)|^([A-Z_]+)=/gm;
@@ -24,9 +25,11 @@ function found(pattern: RegExp, scripts: Scripts): Set<string> {
 for (const role of ROLES)
   describe(`the scripts of a ${role}`, () => {
     const own = scriptsOf(ALL, role);
+    const files = bundlesOf(PLANNED, ALL.samples)[serversOf(PLANNED).find((each) => each.role === role)!.id]!;
 
     test("use no function and no constant of another role's, which would fail on a machine in mid-change", () => {
-      const [anywhere, here] = [found(DEFINED, ALL.scripts), found(DEFINED, own)];
+      // Units give their scripts the lines of a file as variables.
+      const [anywhere, here] = [found(DEFINED, ALL.scripts), found(DEFINED, { ...own, "files.sh": files })];
       assert.ok(anywhere.size > here.size + 50);
       assert.deepEqual(
         [...found(USED, own)].filter((name) => anywhere.has(name) && !here.has(name)),
@@ -35,8 +38,6 @@ for (const role of ROLES)
     });
 
     test("are all that they and the machine's files name", () => {
-      const planned = plan(specOf(dualStack({ stores: { redis: {} } })));
-      const files = bundlesOf(planned, ALL.samples)[serversOf(planned).find((each) => each.role === role)!.id]!;
       const named = found(/(?:\$HERE|\/opt\/ha-cluster)\/([\w-]+\.sh)/g, { ...own, "files.sh": files });
       // The program and its verbs call these.
       for (const name of ["push.sh", "upgrade.sh", "patch.sh", "farewell.sh"]) named.add(name);
