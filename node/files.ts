@@ -1,6 +1,7 @@
 import { readFileSync, readdirSync } from "node:fs";
 import { basename, dirname, join, relative, sep } from "node:path";
 import type { Role } from "../plan/servers";
+import { isScript } from "../render/bundle";
 import { commonTexts } from "../render/common";
 import type { AllScripts } from "../render/scripts";
 import { samplePaths, type Samples } from "../tiers/app/samples";
@@ -79,7 +80,7 @@ function withScripts(texts: AllScripts): AllScripts {
     .flatMap((folder) =>
       readdirSync(join(ROOT, folder), { recursive: true, encoding: "utf8" }).map((path) => join(ROOT, folder, path)),
     )
-    .filter((path) => path.endsWith(".sh") && !VISITORS.includes(basename(dirname(path))));
+    .filter((path) => isScript(path) && !VISITORS.includes(basename(dirname(path))));
   const [scripts, owners] = [{ ...texts.scripts }, { ...texts.owners }];
   for (const [index, text] of allToRun(paths).entries()) {
     const name = basename(paths[index]!);

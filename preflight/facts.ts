@@ -73,7 +73,7 @@ function parseEndpoint(text: string): Endpoint {
   return { address, port: Number(text.slice(colon + 1)) };
 }
 
-/** What node/preflight/vrrp-probe.sh heard on one host. */
+/** What node/preflight/vrrp-probe.pl heard on one host. */
 export interface Heard {
   adverts: { interface: string; source: string; routerId: number }[];
   /** Words of our own packets that came as far as the host. */

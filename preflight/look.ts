@@ -10,8 +10,8 @@ import { type Packet, packets } from "./packets";
 
 const NODE = join(__dirname, "..", "node");
 const FACTS = ["balancer/timeouts.sh", "preflight/facts.sh"].map((path) => join(NODE, path));
-const VRRP_PROBE = join(NODE, "preflight", "vrrp-probe.sh");
-const ASK = join(NODE, "push", "ask.sh");
+const VRRP_PROBE = join(NODE, "preflight", "vrrp-probe.pl");
+const ASK = join(NODE, "push", "ask.pl");
 
 /** Long enough for three adverts of the slowest keepalived (1 s is the default), and for all packets of ours. */
 const LISTEN_SECONDS = 8;
@@ -61,7 +61,7 @@ export async function factsOf(
 
 async function silent(fleet: Fleet, host: Host, backends: readonly Endpoint[]): Promise<string[]> {
   const places = backends.map(({ address, port }) => `${address}=${port}`).join(" ");
-  const script = `t=$(mktemp) && cat >$t; for place in ${places}; do sh $t tcp "\${place%=*}" "\${place#*=}" 2; done; rm -f $t`;
+  const script = `t=$(mktemp) && cat >$t; for place in ${places}; do perl $t tcp "\${place%=*}" "\${place#*=}" 2; done; rm -f $t`;
   const { stdout } = await fleet.run(host.name, script, { input: readToRun(ASK), seconds: 30 + 3 * backends.length });
   const answers = stdout.split("\n");
   return backends.filter((_, index) => answers[index] !== "open").map(endpoint);
@@ -72,7 +72,7 @@ async function listen(fleet: Fleet, hosts: readonly Host[], sent: readonly Packe
   const ready = new Set<Host>();
   const listening = hosts.map(async (host): Promise<[string, Heard]> => {
     const { external, internal } = host.interfaces;
-    const { stdout } = await fleet.run(host.name, `sh -s -- listen ${LISTEN_SECONDS} ${external} ${internal}`, {
+    const { stdout } = await fleet.run(host.name, `perl - listen ${LISTEN_SECONDS} ${external} ${internal}`, {
       input: readToRun(VRRP_PROBE),
       echo: (text) => text.includes("ready") && ready.add(host),
     });
@@ -94,6 +94,6 @@ async function listen(fleet: Fleet, hosts: readonly Host[], sent: readonly Packe
 
 async function send(fleet: Fleet, host: Host, sent: readonly Packet[]): Promise<void> {
   const own = sent.filter(({ from }) => from.name === host.name);
-  const lines = own.map(({ word, source, target }) => `sh $t send ${word} ${source} ${target}`).join("\n");
+  const lines = own.map(({ word, source, target }) => `perl $t send ${word} ${source} ${target}`).join("\n");
   await fleet.run(host.name, `t=$(mktemp) && cat >$t\n${lines}\nrm -f $t`, { input: readToRun(VRRP_PROBE) });
 }

@@ -45,9 +45,14 @@ export function unabridged(text: string, texts: Readonly<Record<string, string>>
   );
 }
 
+/** Of sh, or of Perl for what needs a socket or a system call: perl-base is part of every Debian and Ubuntu. */
+export function isScript(name: string): boolean {
+  return /\.(sh|pl)$/.test(name);
+}
+
 /** What {@link abridged} takes, of a bundle that the scripts themselves are: all of them by name that are no script. */
 export function besideScripts(scripts: string): Record<string, string> {
-  return Object.fromEntries(Object.entries(textsByName(scripts)).filter(([name]) => !name.endsWith(".sh")));
+  return Object.fromEntries(Object.entries(textsByName(scripts)).filter(([name]) => !isScript(name)));
 }
 
 /** Of a bundle whose files are all in one directory. */

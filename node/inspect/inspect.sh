@@ -2,7 +2,7 @@
 # What `npm run verify` sees of a machine: prints facts, judges nothing, changes nothing. It comes over SSH and is never
 # installed, so that it tells the truth of a machine on which anything may be wrong.
 #
-# Before this text stand ROLE, ASK (the text of ask.sh), SYSCTLS (names of kernel settings, or patterns of names), UNITS and PACKAGES
+# Before this text stand ROLE, ASK (the text of ask.pl), SYSCTLS (names of kernel settings, or patterns of names), UNITS and PACKAGES
 # (names), WANTED (lines "SHA256 shown|secret PATH" of what was pushed) and, for a database, LOOK: a script that has it speak of itself.
 # Every section starts with "@NAME"; "@end" tells a whole answer from one that was cut.
 set -eu
@@ -11,7 +11,7 @@ STATE=/var/lib/ha-cluster
 WORK=$(mktemp -d /run/ha-cluster-inspect.XXXXXX)
 trap 'rm -rf "$WORK"' EXIT
 
-ask() { sh -c "$ASK" ask.sh "$@" 2>/dev/null; }
+ask() { perl -e "$ASK" -- "$@" 2>/dev/null; }
 
 # Seconds since 1970 and since boot, read together: what the kernel counts from boot is compared with the times of files.
 clock() {

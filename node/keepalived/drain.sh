@@ -18,24 +18,10 @@ PEERS=/etc/ha-cluster/relay-peers # lines "INTERNAL MAC LINK-LOCAL"
 LIMIT=600                         # seconds; as hard-stop-after in haproxy.cfg
 QUIET=3                           # seconds that neighbours may need to learn where a VIP is now
 
-# announce: a datagram to this machine and to every peer, five times a second; its sender's address is all that counts.
-announce() {
-    # shellcheck disable=SC2046 # one word per peer
-    exec perl -MSocket -e '
-        my ($self, $port, @peers) = @ARGV;
-        socket(my $socket, AF_INET, SOCK_DGRAM, 0) or die "no socket: $!\n";
-        bind($socket, pack_sockaddr_in(0, inet_aton($self)))
-            or die "cannot send from $self: $!\n";
-        while (1) {
-            send($socket, "draining", 0, pack_sockaddr_in($port, inet_aton($_))) for $self, @peers;
-            select(undef, undef, undef, 0.2);
-        }
-    ' -- "$(setting $SETTINGS INTERNAL)" "$(setting $SETTINGS DRAIN_PORT)" $(cut -d ' ' -f 1 $PEERS)
-}
-
 run() {
     mkdir -p "$RUN"
-    announce &
+    # shellcheck disable=SC2046 # one word per peer
+    "$HERE/announce-drain.pl" "$(setting $SETTINGS INTERNAL)" "$(setting $SETTINGS DRAIN_PORT)" $(cut -d ' ' -f 1 $PEERS) &
     announcer=$!
     trap 'rm -f $DRAINING; kill $announcer' EXIT
     trap 'exit 0' INT TERM

@@ -27,18 +27,8 @@ refuse() {
 # version DIRECTORY: of the texts there and their names; the same as in render/scripts.ts.
 version() { (cd "$1" && sha256sum -- *) | LC_ALL=C sort -k 2 | sha256sum | cut -c 1-12; }
 
-# exchange A B: two directories, in one step, for which no shell has a word (renameat2(2) with RENAME_EXCHANGE).
-exchange() {
-    case $(dpkg --print-architecture 2>/dev/null) in
-    amd64) call=316 ;;
-    arm64 | riscv64) call=276 ;;
-    *) call=0 ;;
-    esac
-    perl -e '
-        my ($call, $here, $a, $b) = ($ARGV[0] + 0, -100, "$ARGV[1]", "$ARGV[2]");
-        exit($call > 0 && syscall($call, $here, $a, $here, $b, 2) == 0 ? 0 : 1);
-    ' "$call" "$1" "$2" || exchange_each "$1" "$2"
-}
+# exchange A B: two directories. The working directory is that of the new scripts, whatever it is called by now.
+exchange() { perl ./exchange.pl "$1" "$2" || exchange_each "$1" "$2"; }
 
 # The same where the kernel or the file system can't: script by script. What is cut in between is whole with the next upgrade.
 exchange_each() {
@@ -55,6 +45,8 @@ judge() {
     [ "$first" = '#!/bin/sh' ] || refuse "$1 does not begin with #!/bin/sh"
     words=$(sh -n "$1" 2>&1) || refuse "$1 is no shell script: $words"
 }
+
+judge_perl() { words=$(perl -c "$1" 2>&1) || refuse "$1 is no script of this machine's Perl: $words"; }
 
 # load SCRIPT: of one that is run, the beginning, in which it takes its other parts in and does nothing yet.
 load() {
@@ -120,6 +112,7 @@ cd "$NEW"
 windows=$(grep -l "$(printf '\r')" -- * | paste -s -d ' ' -) || windows=
 [ -z "$windows" ] || refuse "lines end as on Windows (CRLF) in $windows: git config core.autocrlf input, and check it out anew"
 for script in *.sh; do judge "$script"; done
+for script in *.pl; do judge_perl "$script"; done
 for script in *.sh; do load "$script"; done
 
 # An upgrade was cut before it had proved itself.

@@ -44,7 +44,7 @@ describe("haproxy starts with the servers drained that an operator has drained, 
       after(() => tree.remove());
       mkdirSync(tree.locate("/run/haproxy"), { recursive: true });
       tree.write("/etc/haproxy/haproxy.cfg", HAPROXY);
-      tree.write("/here/ask.sh", readFileSync(join(ROOT, "node", "push", "ask.sh"), "utf8"), 0o755);
+      tree.write("/here/ask.sh", readFileSync(join(ROOT, "node", "push", "ask.pl"), "utf8"), 0o755);
       tree.write("/var/lib/ha-cluster/drained", ["app2", "db1", "gone"].map((name) => `${name} now ann -\n`).join(""));
       const places = {
         STATE: tree.locate("/var/lib/ha-cluster"),

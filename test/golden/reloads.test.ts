@@ -46,7 +46,7 @@ describe("a reload is seen by the functions of node/balancer, in each release's 
 
       test("haproxy", async (context) => {
         tree.write("/etc/haproxy/haproxy.cfg", HAPROXY);
-        tree.write("/here/ask.sh", readFileSync(join(NODE, "push", "ask.sh"), "utf8"), 0o755);
+        tree.write("/here/ask.sh", readFileSync(join(NODE, "push", "ask.pl"), "utf8"), 0o755);
         const daemon = tree.start("haproxy -W -S /run/haproxy-master.sock -f /etc/haproxy/haproxy.cfg");
         try {
           await haproxyReloads(tree, daemon, context);

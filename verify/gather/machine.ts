@@ -92,7 +92,7 @@ export function script(machine: DeployedMachine): string {
   const engine = deployedEngine(machine.files)?.name;
   return [
     `ROLE=${machine.role}`,
-    `ASK=${quote(readToRun(join(NODE, "push", "ask.sh")))}`,
+    `ASK=${quote(readToRun(join(NODE, "push", "ask.pl")))}`,
     `SYSCTLS=${quote([...pushedSysctls(machine).keys()].join(" "))}`,
     `UNITS=${quote(units.join(" "))}`,
     `PACKAGES=${quote(comparedPackages(machine).join(" "))}`,

@@ -8,7 +8,7 @@ import { deployed } from "../../../change/deployed";
 import { readNodeFiles } from "../../../node/files";
 import { sendersOf } from "../../../plan/firewall";
 import { plan } from "../../../plan/plan";
-import { abridged } from "../../../render/bundle";
+import { abridged, isScript } from "../../../render/bundle";
 import { DerivedSecrets } from "../../../secrets/derive";
 import { RUNTIMES } from "../../../tiers/app/runtimes";
 import { dualStack, specOf } from "../../support/specs";
@@ -130,7 +130,7 @@ describe("resource graph of a dual-stack cluster", () => {
     assert.deepEqual(
       [...new Set(names)].sort(),
       Object.keys(scripts)
-        .filter((name) => !name.endsWith(".sh"))
+        .filter((name) => !isScript(name))
         .sort(),
     );
     for (const { inputs } of pushed) assert.ok(!String(inputs.stdin).includes(samples["python/sample/wsgi.py"]!));

@@ -12,6 +12,7 @@ const REAL: Scripts = readNodeFiles().scripts;
 /** As few as there can be, so that a test takes no second. */
 const FEW: Scripts = {
   "upgrade.sh": REAL["upgrade.sh"]!,
+  "exchange.pl": REAL["exchange.pl"]!,
   "part.sh": "#!/bin/sh\nPART=1\n",
   "work.sh": '#!/bin/sh\nset -eu\nHERE=$(cd "$(dirname "$0")" && pwd)\n. "$HERE/part.sh"\nexit 3\n',
   "check-own.sh": "#!/bin/sh\nexit 0\n",
@@ -75,6 +76,10 @@ describe("a new version of the scripts on a machine", () => {
     "one that no shell can read": {
       change: { "work.sh": "#!/bin/sh\nif true; then\n" },
       words: /work\.sh is no shell/,
+    },
+    "one that Perl can't read": {
+      change: { "more.pl": "#!/usr/bin/perl\nuse Nobody::Has;\n" },
+      words: /more\.pl is no script of this machine's Perl: Can't locate Nobody/,
     },
     "one with the line ends of Windows": {
       change: { "part.sh": "#!/bin/sh\r\nPART=1\r\n" },

@@ -41,13 +41,7 @@ $(tail -n 30 "$said" | sed 's/^/    /')"
 }
 
 # database_greets: as MariaDB does whoever connects; a load balancer that has none says nothing.
-database_greets() {
-    perl -MIO::Socket::IP -e '
-        alarm(5);
-        my $socket = IO::Socket::IP->new(PeerHost => $ARGV[0], PeerPort => $ARGV[1]) or exit 1;
-        exit !sysread($socket, my $greeting, 5);
-    ' -- "$(setting "$APP_ENV" DATABASE_HOST)" "$(setting "$APP_ENV" DATABASE_PORT)"
-}
+database_greets() { "$HERE/ask.sh" greets "$(setting "$APP_ENV" DATABASE_HOST)" "$(setting "$APP_ENV" DATABASE_PORT)" 5; }
 
 # release_follow: MOVED is yes when another one is linked now.
 release_follow() {
