@@ -16,7 +16,7 @@ RELAY_UNIT=/etc/systemd/system/ha-cluster-relay.service
 # Nobody there to take them: go on, the reload itself is short.
 handover() {
     if [ -e "$MAINTENANCE" ] || [ ! -e "$RUN/master" ] || ! holds_vip; then return 0; fi
-    linger
+    expect_successor
     echo "$PUSH_MARK" >"$MAINTENANCE"
     stat -c %y "$MAINTENANCE" >"$MARKED"
     # The others must know before the VIPs move; check-maintenance.sh waits for that.
@@ -36,6 +36,7 @@ await_successor() {
         say "handover: nobody took the VIPs within 12 s ($1); going on with them here"
     fi
     end_linger
+    say_ties
 }
 
 # The mark of the planned handover; without it the machine has its full priority again.

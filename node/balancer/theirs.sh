@@ -34,7 +34,7 @@ $(last_words keepalived)"
 lower_theirs() {
     theirs=$ORIGINAL/root$KEEPALIVED_CONFIG
     if [ ! -e "$theirs" ] || ! systemctl -q is-active keepalived || ! holds_vip; then return 0; fi
-    linger
+    expect_successor
     cp -a "$theirs" "$INCOMING/lowered"
     lower_priorities <"$theirs" >"$INCOMING/lowered"
     place "$INCOMING/lowered" "$KEEPALIVED_CONFIG"

@@ -6,8 +6,33 @@ set -eu
 LINGER_TABLE=6804 # routing table, and the preference of its rules
 LINGER_SECONDS=30 # at most, also where the push is killed
 LINGER_GUARD=     # process that sees to that
+TIE_BREAKERS=     # processes, see break-tie.pl
 
-# linger: before a handover. keepalived before 2.0 has the master give the VIPs up, and sets them up to three adverts later. Neighbours
+# expect_successor: before a handover.
+expect_successor() {
+    linger
+    break_ties
+}
+
+# Load balancers that we made have a priority each, and repeat their gratuitous ARP every second.
+break_ties() {
+    adopted || return 0
+    : >"$INCOMING/ties"
+    for interface in $(cut -d ' ' -f 1 "$VIPS" | sort -u | xargs); do
+        "$HERE/break-tie.pl" "$interface" 13 </dev/null >>"$INCOMING/ties" 9>&- &
+        TIE_BREAKERS="$TIE_BREAKERS $!"
+    done
+}
+
+say_ties() {
+    [ -n "$TIE_BREAKERS" ] || return 0
+    # shellcheck disable=SC2086 # one word per process
+    wait $TIE_BREAKERS || :
+    TIE_BREAKERS=
+    while read -r both; do say "handover: $both took over at once; the one that stays was asked to announce the VIPs again"; done <"$INCOMING/ties"
+}
+
+# linger: keepalived before 2.0 has the master give the VIPs up, and sets them up to three adverts later. Neighbours
 # send here until then: so what comes for them is delivered here, to a haproxy that listens anyway.
 linger() {
     adopted && understands LATE_SUCCESSOR || return 0
