@@ -9,7 +9,7 @@ import { Site } from "./harness/site";
 
 const HAND_MADE = { vip: VIP.ipv4, internalVip: INTERNAL_VIP, password: PASSWORD, backends: ["198.51.100.193:8080"] };
 
-/** Both become master, and neighbours hear the first gratuitous ARPs of lb1 alone, which yields. By chance that is one handover in some twenty. */
+/** Both become master, and neighbours hear the first gratuitous ARPs of lb1 alone, which yields. By chance that is one handover in some twelve. */
 const TIE = `table bridge tie {
   chain adverts { type filter hook forward priority 0
     iifname "lb1-*" oifname "lb2-*" ip protocol vrrp drop
