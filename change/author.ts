@@ -1,23 +1,4 @@
-import type { Deployed } from "./deployed";
-
-/** Who began a `pulumi up`, when, and with what. */
-export interface Author {
-  /** E.g. `ann@admin1`. */
-  who: string;
-  /** What git calls them. */
-  name?: string;
-  /** ISO 8601, to the second. */
-  at: string;
-  /** Of the program's checkout; absent where there is no git. */
-  commit?: string;
-  /** Git's id of all that is in that commit, and when it was made, in seconds: the same may come into a history by another one. */
-  tree?: string;
-  committed?: number;
-  /** Whether that had changes which were not committed. */
-  changed?: boolean;
-  /** Git's id of the stack file's text. */
-  file?: string;
-}
+import type { Author, Deployed } from "./deployed";
 
 export function saidOf({ who, name, at, commit, changed }: Author): string {
   return [

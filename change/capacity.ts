@@ -1,10 +1,10 @@
 import type { PlannedAppServer } from "../plan/plan";
 import { requestsOf } from "../tiers/app/capacity";
 import { runtimeFiles, runtimeOf } from "../tiers/app/runtimes";
-import type { Pair } from "./change";
 import type { Deployed } from "./deployed";
 import { fileIn } from "./files";
 import { textsOf } from "./texts";
+import type { Pair } from "./matched";
 
 /*
  * Load balancers know how many requests an application answers at a time. While they send more than that, their health checks wait behind

@@ -1,19 +1,13 @@
 import { type Plan, type PlannedServer, serversOf } from "../plan/plan";
-import type { Deployed } from "./deployed";
-import type { DeployedServer } from "./server";
-import { afterOf, OTHER_PUSHES, type OtherPush } from "./after";
+import { type Deployed, type DeployedServer, OTHER_PUSHES, type OtherPush, type Versions } from "./deployed";
+import { afterOf } from "./after";
 import { type Access, accessOf, loginOf, userAndKeys } from "./logins";
 import { type Move, movesOf, type Pause, pauseOf } from "./moves";
 import { suppliedOf } from "./releases";
 import { type Rooms, type Route, inOrder, routesOf } from "./route";
-import { type PasswordChange, passwordChange, type Versions, versionsWith } from "./secretVersions";
+import { type PasswordChange, passwordChange, versionsWith } from "./secretVersions";
 import { otherLength } from "./way";
-
-/** A server that runs and goes on running, or is to. */
-export interface Pair {
-  planned: PlannedServer;
-  standing: DeployedServer;
-}
+import type { Matched, Pair } from "./matched";
 
 /** A server that is to be stopped, or deleted and made anew. */
 export interface Replacement extends Pair {
@@ -50,19 +44,6 @@ export interface Cloud {
 export const NOTHING_MEANT: Intent = { mayDelete: [], mayReplace: [], mayRepair: [] };
 
 export const UNASKED: Cloud = { images: {}, zones: {} };
-
-/** The plan's servers and the state's, matched by id. */
-export interface Matched {
-  created: PlannedServer[];
-  /** Everything was pushed to them once. */
-  kept: Pair[];
-  /** Made, but what belongs on them was never pushed whole: they serve nobody yet. */
-  unfinished: Pair[];
-  /** Deleted at the end. */
-  leaving: DeployedServer[];
-  /** Of those that are kept: the file names another zone than the one that the state has. */
-  rezoned: Pair[];
-}
 
 /** What one `up` would do to the servers of a cluster, as far as plan and state tell. */
 export interface Change extends Matched, Access {

@@ -1,27 +1,7 @@
 import type { Role } from "../plan/servers";
-import { OTHER_PUSHES, type OtherPush } from "./after";
-import {
-  afterIn,
-  begunIn,
-  broughtIn,
-  bundlesIn,
-  COMMAND,
-  cutIn,
-  foundedGroups,
-  input,
-  isFounded,
-  machinesIn,
-  nameOf,
-  saidIn,
-  signedIn,
-  versionsIn,
-} from "./commands";
-import { besideScripts, unabridged } from "../render/bundle";
 import type { Known } from "../tiers/app/release";
-import { type Begun, mapTexts, type Rollout, rolloutOf } from "./rollout";
-import type { PasswordStep } from "./secretVersions";
-import { defined, type DeployedServer, serverOf, text } from "./server";
-import { wayOf } from "./way";
+import type { SecretVersions } from "../config/spec";
+import type { Version } from "../plan/versions";
 
 /** One resource of a stack's state, as `pulumi stack export` prints it. */
 export interface Resource {
@@ -104,89 +84,124 @@ export function vipPort(address: string): string {
   return `vip-${address.replaceAll(":", "-")}`;
 }
 
-/** @param resources of a deployment; secrets may be encrypted, as none is read */
-export function deployed(resources: readonly Resource[], pending: readonly Pending[] = []): Deployed {
-  const byType = new Map<string, Map<string, Resource>>();
-  for (const each of resources) {
-    if (each.delete === true) continue;
-    const named = byType.get(each.type) ?? new Map<string, Resource>();
-    byType.set(each.type, named.set(nameOf(each), each));
-  }
-  const of = (type: string): ReadonlyMap<string, Resource> => byType.get(type) ?? new Map<string, Resource>();
-  const commands = of(COMMAND);
-  const ports = of("openstack:networking/port:Port");
-  const servers = [...of("openstack:compute/instance:Instance").values()].flatMap(
-    (instance) => serverOf(instance, ports, commands) ?? [],
-  );
-  const internal = of("openstack:networking/subnet:Subnet").get("internal-ipv4");
-  const outside = [...ports.values()].filter((each) => nameOf(each).endsWith("-external"));
-  const [external] = outside;
-  const [root] = of("pulumi:pulumi:Stack").values();
-  const [cluster] = of("ha-cluster:index:Cluster").values();
-  const texts = besideScripts(input(cluster, "texts"));
-  const whole = (bundle: string): string => unabridged(bundle, texts);
-  const [bundles, after] = [bundlesIn(commands, "config", whole), afterIn(commands, "config")];
-  const betweens = Object.fromEntries(
-    servers.flatMap(({ id, between }) => (between === undefined ? [] : [[id, between]])),
-  );
-  const [protection] = of("ha-cluster:index:Protection").values();
-  const begun = cluster?.outputs?.["rollout"] as Begun | undefined;
-  const noted = cluster?.outputs?.["publicKey"] ? cluster : of("openstack:compute/keypair:Keypair").get("keypair");
-  const logins = Object.values((root?.outputs?.["ssh"] ?? {}) as Record<string, string>);
-  const found: Deployed = {
-    servers: servers.sort((a, b) => (a.id < b.id ? -1 : 1)),
-    traces: [...new Set([...ports.keys()].map((name) => name.replace(/-(external|internal)$/, "")))].filter(
-      (id) => !id.startsWith(vipPort("")) && !servers.some((each) => each.id === id),
-    ),
-    pairs: Math.max(
-      0,
-      ...outside.map(({ outputs }) => (outputs?.["allowedAddressPairs"] as unknown[] | undefined)?.length ?? 0),
-    ),
-    reserved: [...ports.keys()].filter((name) => name.startsWith(vipPort(""))),
-    ...defined({
-      customer: withoutSuffix(of("openstack:networking/network:Network").get("internal"), "-internal"),
-      clusterName: withoutSuffix(of("openstack:compute/serverGroup:ServerGroup").get("group-database"), "-database"),
-      internalCidr: internal && text(internal, "cidr"),
-      sshUser: /(\S+)@\S+$/.exec(logins[0] ?? "")?.[1],
-      externalNetwork: external && text(external, "networkId"),
-      pause: saidIn(commands, "ports-pause"),
-      publicKey: noted && text(noted, "publicKey"),
-    }),
-    serverGroups: Object.fromEntries(
-      [...of("openstack:compute/serverGroup:ServerGroup")].map(([name, { id }]) => [name.replace(/^group-/, ""), id]),
-    ),
-    passwords: defined({
-      "database-passwords": saidIn(commands, "database-passwords"),
-      "database-password": saidIn(commands, "database-password"),
-    }),
-    founded: isFounded(commands),
-    foundedGroups: foundedGroups(commands),
-    bundles,
-    signed: signedIn(commands),
-    betweens: bundlesIn(commands, "between", whole),
-    begun: begunIn(pending, resources),
-    versions: versionsIn(commands),
-    releases: (cluster?.inputs?.["releases"] ?? {}) as Known,
-    brought: broughtIn(commands),
-    broughtTo: machinesIn(commands, "release"),
-    after,
-    othersAfter: Object.fromEntries(
-      OTHER_PUSHES.map((what) => [what, afterIn(commands, what)]),
-    ) as Deployed["othersAfter"],
-    rollout: rolloutOf(
-      begun && mapTexts(begun, whole),
-      protection?.outputs?.["rollout"] as number | undefined,
-      cutIn(pending, commands),
-      { bundles, betweens, after },
-    ),
-  };
-  return {
-    ...found,
-    servers: found.servers.map((each) => ({ ...each, ...defined({ way: wayOf(each, found) }) })),
-  };
+export type PortName = "external" | "internal";
+
+/** One machine that Nova made, as the state has it. */
+export interface DeployedServer {
+  id: string;
+  role: Role;
+  /** Nova's id. */
+  machine: string;
+  hostname: string;
+  zone: string;
+  flavor: string;
+  /** Name of its image, and Glance's id. */
+  image: string;
+  imageId: string;
+  /** Fixed addresses by port, in Neutron's order; of one that is lost those that the server was told. */
+  addresses: Partial<Record<PortName, string[]>>;
+  /** The address by which a load balancer is reached; absent where its port is gone. */
+  way?: string;
+  /** Neutron's id of a load balancer's port on the external network. */
+  externalPort?: string;
+  /** Its ports that the state has no more: they are made anew. */
+  lostPorts: PortName[];
+  /** Whether all that belongs on it was pushed once: from then on it may serve, and have data. */
+  pushed: boolean;
+  /** Whether it was found in the cloud: it may have data, though the state knows of no push. */
+  adopted?: true;
+  /** Fingerprint of the host key in its user data; absent where an earlier release has put its own one there. */
+  firstHostKey?: string;
+  /** Whether the state knows of no login to this very machine by its own host key. */
+  unvisited?: true;
+  /** Whether its scripts know how to say farewell. */
+  knowsFarewell: boolean;
+  /** Who can log in to it, as logins.ts has it; absent where it was last pushed to by a release that did not say so. */
+  user?: string;
+  /** The words of the last time that another user was let in. */
+  login?: string;
+  /** The words of the last time that a key was let in no more. */
+  forgot?: string;
+  /** The same of another host key that it was given. */
+  shown?: string;
+  /** The same of old ones that were taken away. */
+  hidden?: string;
+  /** Why it said farewell the last time, if it ever did. */
+  farewell?: string;
+  /** The words of the last time that it was pushed to for the time between, if it ever was; see change/moves.ts. */
+  between?: string;
+  /** Of a store's: the words of the last time that it was told to accept several passwords, and one again. */
+  acceptsAll?: string;
+  acceptsOne?: string;
+  /** Nova's or the provider's words of a change that did not come to its end. */
+  failed?: string;
 }
 
-function withoutSuffix(resource: Resource | undefined, suffix: string): string | undefined {
-  const name = resource && text(resource, "name");
-  return name?.endsWith(suffix) ? name.slice(0, -suffix.length) : undefined;
+/**
+ * The last `pulumi up` of a stack. Pulumi's own notes would not do: a push whose connection broke has failed, though the machine
+ * went on and has the new files; and of what a killed run had begun most is forgotten when the next one begins.
+ */
+export interface Rollout {
+  /** Of all runs of the stack, from 1; 0 for one by a release that noted nothing. */
+  number: number;
+  /** Whether all that it brought has arrived. */
+  ended: boolean;
+  /** Otherwise, by server id: texts that a machine may have, beside the one that the state says; none of those that are new. */
+  brings: Record<string, string[]>;
+  /** Who began it; absent where a release did that noted nobody. */
+  by?: Author;
+  /** What it has written into the cloud; see components/machines/notes.ts. */
+  note?: string;
+  /** Of secrets; see secretVersions.ts. */
+  versions?: Versions;
+  /** Digests of the certificates that load balancers may serve; absent where a release began it that noted none. */
+  certificates?: string[];
+  /** Of secrets that the stack file gives; absent where a release began it that noted none. */
+  secrets?: SecretMarks;
 }
+
+/** Who began a `pulumi up`, when, and with what. */
+export interface Author {
+  /** E.g. `ann@admin1`. */
+  who: string;
+  /** What git calls them. */
+  name?: string;
+  /** ISO 8601, to the second. */
+  at: string;
+  /** Of the program's checkout; absent where there is no git. */
+  commit?: string;
+  /** Git's id of all that is in that commit, and when it was made, in seconds: the same may come into a history by another one. */
+  tree?: string;
+  committed?: number;
+  /** Whether that had changes which were not committed. */
+  changed?: boolean;
+  /** Git's id of the stack file's text. */
+  file?: string;
+}
+
+/**
+ * Marks by which the next run knows again what servers were brought of secrets that the stack file gives. The state has the secrets themselves
+ * encrypted, and whoever reads it learns nothing from these: {@link DerivedSecrets.marks}.
+ */
+export interface SecretMarks {
+  /** Of the root secret that made the marks. */
+  root: string;
+  /** Absent where the file gives none. */
+  vrrpPassword?: string;
+  /** Of applications' secret variables, by group and name. */
+  environments: Record<string, Record<string, string>>;
+}
+
+/**
+ * Of each kind of secret, the versions that any server may have, the one of the stack file last. No server can be asked, and
+ * the state has secrets encrypted: each run notes this of itself before it touches anything.
+ */
+export type Versions = Record<keyof SecretVersions, Version[]>;
+
+/** Names of the Commands, too. */
+export type PasswordStep = "database-passwords" | "database-password";
+
+/** What is pushed to a machine before its configuration, in this order; of those that we made no adoption. */
+export const OTHER_PUSHES = ["scripts", "adoption", "secrets"] as const;
+
+export type OtherPush = (typeof OTHER_PUSHES)[number];

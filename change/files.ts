@@ -1,21 +1,11 @@
 import type { Samples } from "../tiers/app/samples";
-import { type Plan, type PlannedServer, serversOf } from "../plan/plan";
-import { inTransition } from "../plan/transition";
-import { bundle, type ConfigFile, HEADER } from "../render/bundle";
-import { appServerFiles, filesOf } from "../render/files";
-import type { Move } from "./moves";
+import { type Plan, serversOf } from "../plan/plan";
+import { bundle, HEADER } from "../render/bundle";
+import { filesOf } from "../render/files";
 
 /** What a server's configuration push will carry, by server id. */
 export function bundlesOf(plan: Plan, samples: Samples): Record<string, string> {
   return Object.fromEntries(serversOf(plan).map((node) => [node.id, bundle(filesOf(plan, node, samples))]));
-}
-
-/** What a push for the time between old and new carries. */
-export function filesBetween(plan: Plan, node: PlannedServer, move: Move, samples: Samples): ConfigFile[] {
-  // Its release comes later, with its own push.
-  if (node.role === "app-server") return appServerFiles(plan, { ...node, release: undefined }, samples, move.former);
-  const between = node.role === "load-balancer" ? inTransition(plan, node, move.transition!) : { plan, node };
-  return filesOf(between.plan, between.node, samples);
 }
 
 /** Paths of the files that differ between two bundles, or are in one alone; sorted. */

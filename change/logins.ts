@@ -1,8 +1,7 @@
 import type { Plan } from "../plan/plan";
 import { type Version, versionIn } from "../plan/versions";
-import type { Change, Pair } from "./change";
-import type { DeployedServer } from "./server";
-import type { Versions } from "./secretVersions";
+import type { DeployedServer, Versions } from "./deployed";
+import type { Pair } from "./matched";
 
 /** What becomes of the ways into servers that stand. */
 export interface Access {
@@ -140,6 +139,6 @@ function forgettingOf(
 }
 
 /** Whether servers are to have an old key no more when this run ends. */
-export function forgets({ forgetting, hiding }: Pick<Change, "forgetting" | "hiding">): boolean {
+export function forgets({ forgetting, hiding }: Pick<Access, "forgetting" | "hiding">): boolean {
   return [forgetting, hiding].some((all) => Object.values(all).some(({ due }) => due));
 }

@@ -1,13 +1,16 @@
 import type { OwnAddress, Plan, PlannedAppServer, PlannedLoadBalancer, PlannedServer } from "../plan/plan";
-import type { Transition } from "../plan/transition";
+import { inTransition, type Transition } from "../plan/transition";
 import type { Bind } from "../plan/haproxy";
-import type { Pair } from "./change";
 import { requestsIn, toAnswerFewer, toAnswerMore } from "./capacity";
 import { share } from "../tiers/app/capacity";
 import { advertOf, type Adverts, advertsIn, advertsOf, meanwhile } from "./adverts";
 import type { Deployed } from "./deployed";
 import { fileIn } from "./files";
 import { isOpen, textsOf } from "./texts";
+import type { Pair } from "./matched";
+import type { Samples } from "../tiers/app/samples";
+import type { ConfigFile } from "../render/bundle";
+import { appServerFiles, filesOf } from "../render/files";
 
 /**
  * What a server does between the old and the new, where both sides of something change and each is changed one server after
@@ -228,4 +231,12 @@ function gatewaysIn(bundles: readonly string[], { internal }: Plan): string[] {
     ...fileIn(text, "/etc/ha-cluster/addresses").matchAll(/^\S+ \S+\/\d+ ([0-9.]+)$/gm),
   ]);
   return [...new Set(found.map(([, gateway]) => gateway!))].filter((each) => each !== internal.vip);
+}
+
+/** What a push for the time between old and new carries. */
+export function filesBetween(plan: Plan, node: PlannedServer, move: Move, samples: Samples): ConfigFile[] {
+  // Its release comes later, with its own push.
+  if (node.role === "app-server") return appServerFiles(plan, { ...node, release: undefined }, samples, move.former);
+  const between = node.role === "load-balancer" ? inTransition(plan, node, move.transition!) : { plan, node };
+  return filesOf(between.plan, between.node, samples);
 }

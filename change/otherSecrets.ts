@@ -2,20 +2,7 @@ import type { Secrets } from "../config/spec";
 import { certificatesOf, day, digestOf, endOf } from "../plan/lint/chain";
 import type { Plan } from "../plan/plan";
 import type { DerivedSecrets } from "../secrets/derive";
-import type { Deployed } from "./deployed";
-
-/**
- * Marks by which the next run knows again what servers were brought of secrets that the stack file gives. The state has the secrets themselves
- * encrypted, and whoever reads it learns nothing from these: {@link DerivedSecrets.marks}.
- */
-export interface SecretMarks {
-  /** Of the root secret that made the marks. */
-  root: string;
-  /** Absent where the file gives none. */
-  vrrpPassword?: string;
-  /** Of applications' secret variables, by group and name. */
-  environments: Record<string, Record<string, string>>;
-}
+import type { Deployed, SecretMarks } from "./deployed";
 
 type Marker = Pick<DerivedSecrets, "marks">;
 

@@ -1,8 +1,8 @@
 import type { Plan, PlannedAppServer } from "../plan/plan";
-import type { Change, Pair } from "./change";
 import type { Deployed } from "./deployed";
 import { MIGRATE_FILE } from "../tiers/app/release";
 import { fileIn } from "./files";
+import type { Matched, Pair } from "./matched";
 
 /**
  * A plan in which the one server of a group that runs `migrate` is still the one that did, as long as it is there, else one that stands: a new
@@ -36,7 +36,7 @@ export function migratedByStanding(plan: Plan, { servers, bundles }: Pick<Deploy
  */
 export function inTheirTurn(
   nodes: readonly PlannedAppServer[],
-  { kept, served }: Pick<Change, "kept" | "served">,
+  { kept, served }: Pick<Matched, "kept"> & { served: readonly string[] },
 ): PlannedAppServer[] {
   const [there, onHosts] = [new Set(kept.map(({ planned }) => planned.id)), new Set(served)];
   const rank = ({ id, host, migrates }: PlannedAppServer): number =>

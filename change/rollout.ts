@@ -3,38 +3,14 @@ import { digestOf } from "../plan/lint/chain";
 import type { Plan, PlannedServer } from "../plan/plan";
 import { bundle } from "../render/bundle";
 import { cut } from "./after";
-import type { Author } from "./author";
 import type { Change } from "./change";
-import type { Deployed, Resource } from "./deployed";
-import { bundlesOf, difference, filesBetween, patched } from "./files";
+import type { Deployed, Resource, Rollout, Versions } from "./deployed";
+import { bundlesOf, difference, patched } from "./files";
 import { inTheirTurn } from "./releases";
 import { inTheirOrder } from "./route";
-import type { SecretMarks } from "./otherSecrets";
-import { noted, type Versions } from "./secretVersions";
+import { noted } from "./secretVersions";
 import { storeName } from "../tiers/store/stores";
-
-/**
- * The last `pulumi up` of a stack. Pulumi's own notes would not do: a push whose connection broke has failed, though the machine
- * went on and has the new files; and of what a killed run had begun most is forgotten when the next one begins.
- */
-export interface Rollout {
-  /** Of all runs of the stack, from 1; 0 for one by a release that noted nothing. */
-  number: number;
-  /** Whether all that it brought has arrived. */
-  ended: boolean;
-  /** Otherwise, by server id: texts that a machine may have, beside the one that the state says; none of those that are new. */
-  brings: Record<string, string[]>;
-  /** Who began it; absent where a release did that noted nobody. */
-  by?: Author;
-  /** What it has written into the cloud; see components/machines/notes.ts. */
-  note?: string;
-  /** Of secrets; see secretVersions.ts. */
-  versions?: Versions;
-  /** Digests of the certificates that load balancers may serve; absent where a release began it that noted none. */
-  certificates?: string[];
-  /** Of secrets that the stack file gives; absent where a release began it that noted none. */
-  secrets?: SecretMarks;
-}
+import { filesBetween } from "./moves";
 
 /**
  * Environment variable of a run that brings a few targets alone. The program can't see that, and Pulumi notes all the same that it came to its

@@ -1,6 +1,6 @@
 import type { Role } from "../plan/servers";
-import type { Pair } from "./change";
 import type { PlannedServer } from "../plan/plan";
+import type { Pair } from "./matched";
 
 /** A load balancer or database that moves to another zone. */
 export interface Step {

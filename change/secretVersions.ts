@@ -1,13 +1,6 @@
 import { FIRST_VERSIONS, type SecretVersions } from "../config/spec";
 import type { Version, WantedVersions } from "../plan/versions";
-import type { Deployed } from "./deployed";
-import type { Rollout } from "./rollout";
-
-/**
- * Of each kind of secret, the versions that any server may have, the one of the stack file last. No server can be asked, and
- * the state has secrets encrypted: each run notes this of itself before it touches anything.
- */
-export type Versions = Record<keyof SecretVersions, Version[]>;
+import type { Deployed, PasswordStep, Rollout, Versions } from "./deployed";
 
 const KINDS = Object.keys(FIRST_VERSIONS) as (keyof SecretVersions)[];
 
@@ -56,9 +49,6 @@ export interface PasswordChange {
   words: Record<PasswordStep, string>;
   due: boolean;
 }
-
-/** Names of the Commands, too. */
-export type PasswordStep = "database-passwords" | "database-password";
 
 export function passwordChange(
   { databasePassword: versions }: Versions,

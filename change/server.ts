@@ -1,61 +1,8 @@
-import { COMPONENTS, type Role } from "../plan/servers";
+import { COMPONENTS } from "../plan/servers";
 import { type Commands, input, knowsFarewell, nameOf, reason, saidIn } from "./commands";
 import { ADOPTED, FIRST_HOST_KEY, HALF_RECOVERED } from "../plan/mark";
-import type { Resource } from "./deployed";
+import type { DeployedServer, PortName, Resource } from "./deployed";
 import { told } from "./way";
-
-export type PortName = "external" | "internal";
-
-/** One machine that Nova made, as the state has it. */
-export interface DeployedServer {
-  id: string;
-  role: Role;
-  /** Nova's id. */
-  machine: string;
-  hostname: string;
-  zone: string;
-  flavor: string;
-  /** Name of its image, and Glance's id. */
-  image: string;
-  imageId: string;
-  /** Fixed addresses by port, in Neutron's order; of one that is lost those that the server was told. */
-  addresses: Partial<Record<PortName, string[]>>;
-  /** The address by which a load balancer is reached; absent where its port is gone. */
-  way?: string;
-  /** Neutron's id of a load balancer's port on the external network. */
-  externalPort?: string;
-  /** Its ports that the state has no more: they are made anew. */
-  lostPorts: PortName[];
-  /** Whether all that belongs on it was pushed once: from then on it may serve, and have data. */
-  pushed: boolean;
-  /** Whether it was found in the cloud: it may have data, though the state knows of no push. */
-  adopted?: true;
-  /** Fingerprint of the host key in its user data; absent where an earlier release has put its own one there. */
-  firstHostKey?: string;
-  /** Whether the state knows of no login to this very machine by its own host key. */
-  unvisited?: true;
-  /** Whether its scripts know how to say farewell. */
-  knowsFarewell: boolean;
-  /** Who can log in to it, as logins.ts has it; absent where it was last pushed to by a release that did not say so. */
-  user?: string;
-  /** The words of the last time that another user was let in. */
-  login?: string;
-  /** The words of the last time that a key was let in no more. */
-  forgot?: string;
-  /** The same of another host key that it was given. */
-  shown?: string;
-  /** The same of old ones that were taken away. */
-  hidden?: string;
-  /** Why it said farewell the last time, if it ever did. */
-  farewell?: string;
-  /** The words of the last time that it was pushed to for the time between, if it ever was; see change/moves.ts. */
-  between?: string;
-  /** Of a store's: the words of the last time that it was told to accept several passwords, and one again. */
-  acceptsAll?: string;
-  acceptsOne?: string;
-  /** Nova's or the provider's words of a change that did not come to its end. */
-  failed?: string;
-}
 
 /** @returns undefined for a machine that is none of a cluster's */
 export function serverOf(

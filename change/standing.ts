@@ -2,8 +2,7 @@ import { parseIp, parseNetwork } from "../config/ip";
 import { NOTHING_KNOWN, NOTHING_STANDS, type Standing } from "../config/places";
 import { BLOCK, MOST_PAIRS } from "../config/spec";
 import { type Place, placeOf } from "../plan/addresses";
-import type { Deployed } from "./deployed";
-import type { DeployedServer } from "./server";
+import type { Deployed, DeployedServer } from "./deployed";
 
 /** Where everybody stands, from the addresses that their ports have; nobody's place is guessed. */
 export function standingOf({ servers, internalCidr, customer, bundles, rollout, pairs }: Deployed): Standing {

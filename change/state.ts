@@ -1,5 +1,6 @@
 import { exec, type ExecOptions } from "../operate/exec";
-import { deployed, type Deployed, type Pending, type Resource } from "./deployed";
+import type { Deployed, Pending, Resource } from "./deployed";
+import { deployed } from "./read";
 
 /**
  * What the state has of a stack, as `pulumi stack export` reads it: also inside a running `up` or `preview`, and without

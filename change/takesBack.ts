@@ -1,6 +1,6 @@
 import type { Problem } from "../config/problems";
-import { type Author, saidOf } from "./author";
-import type { Rollout } from "./rollout";
+import { saidOf } from "./author";
+import type { Author, Rollout } from "./deployed";
 
 /** What of somebody else's last run this checkout's history does not have, as far as git can tell. */
 export interface Lacking {

@@ -1,5 +1,4 @@
-import type { Deployed } from "./deployed";
-import type { DeployedServer } from "./server";
+import type { Deployed, DeployedServer } from "./deployed";
 
 /** Whether what was pushed for the time between is what the server has, as far as the state knows. */
 export function isOpen({ id, between }: Pick<DeployedServer, "id" | "between">, { after }: Deployed): boolean {

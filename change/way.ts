@@ -1,11 +1,10 @@
 import { network } from "../plan/addresses";
 import type { Plan } from "../plan/plan";
 import type { Role } from "../plan/servers";
-import type { Change, Pair } from "./change";
-import type { Deployed } from "./deployed";
-import type { DeployedServer, PortName } from "./server";
+import type { Deployed, DeployedServer, PortName } from "./deployed";
 import { fileIn } from "./files";
 import { textsOf } from "./texts";
+import type { Matched, Pair } from "./matched";
 
 /** By port, the addresses that a push brought: the internal one is the last; see render/network.ts. */
 export function told(role: Role, bundle: string): Partial<Record<PortName, string[]>> {
@@ -25,11 +24,11 @@ export function wayOf(server: DeployedServer, found: Deployed): string | undefin
   return own.find((each) => texts.length > 0 && texts.every((all) => all.includes(each))) ?? own[0];
 }
 
+/** Who stays, and the ids of those that can't be told anything; as a change has them. */
+type Staying = Pick<Matched, "kept"> & { away: readonly string[] };
+
 /** By which load balancer a datacenter's servers are reached before anybody is changed: its own, unless that is away. */
-export function jumpsOf({
-  kept,
-  away,
-}: Pick<Change, "kept" | "away">): (datacenter: string) => DeployedServer | undefined {
+export function jumpsOf({ kept, away }: Staying): (datacenter: string) => DeployedServer | undefined {
   const balancers = kept
     .map(({ standing }) => standing)
     .filter(({ id, role, way }) => role === "load-balancer" && way !== undefined && !away.includes(id));
@@ -37,15 +36,13 @@ export function jumpsOf({
 }
 
 /** The database that is told of passwords before anybody is changed, and the load balancer by which it is reached. */
-export function toldOfPasswords(
-  change: Pick<Change, "kept" | "away">,
-): { database: DeployedServer; way: DeployedServer } | undefined {
+export function toldOfPasswords(change: Staying): { database: DeployedServer; way: DeployedServer } | undefined {
   const found = change.kept.find(({ planned: { id, role } }) => role === "database" && !change.away.includes(id));
   const way = found && jumpsOf(change)(found.planned.datacenter);
   return way && { database: found.standing, way };
 }
 
-/** See {@link Change}. */
+/** See `Change` in change/change.ts. */
 export function otherLength({ internal }: Plan, kept: readonly Pair[], deployed: Deployed): string[] {
   const told = ({ planned, standing }: Pair): string[] =>
     textsOf(standing, deployed).flatMap((text) =>

@@ -1,5 +1,5 @@
-import { type Author, noteOf } from "../change/author";
-import type { Deployed } from "../change/deployed";
+import { noteOf } from "../change/author";
+import type { Author, Deployed } from "../change/deployed";
 import { MAY_TAKE_BACK, takesBack } from "../change/takesBack";
 import type { Problem } from "../config/problems";
 import { authorOf, lackingOf } from "../operate/checkout";

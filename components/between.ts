@@ -1,11 +1,11 @@
 import type * as pulumi from "@pulumi/pulumi";
-import { filesBetween } from "../change/files";
 import { jumpsOf } from "../change/way";
 import { HAPROXY_TIMERS } from "../plan/timers";
 import type { Context, Gate } from "./context";
 import type { StandingDoor } from "./farewell";
 import type { Door } from "./machines/machine";
 import { pause, pushBetween } from "./told";
+import { filesBetween } from "../change/moves";
 
 /**
  * Has servers do the old as well as the new, one after the other: the load balancers first, so that whoever is behind them may

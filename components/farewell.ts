@@ -1,6 +1,5 @@
 import type * as pulumi from "@pulumi/pulumi";
-import type { Change, Pair } from "../change/change";
-import type { DeployedServer } from "../change/server";
+import type { Change } from "../change/change";
 import type { Context } from "./context";
 import { login } from "./login";
 import type { Door } from "./machines/machine";
@@ -8,6 +7,8 @@ import { farewell } from "./told";
 import type { PlannedServer } from "../plan/plan";
 import { datacenterOf } from "../change/checks/departures";
 import { storeName } from "../tiers/store/stores";
+import type { DeployedServer } from "../change/deployed";
+import type { Pair } from "../change/matched";
 
 /**
  * What has to be done before this server is touched: that it lets the stack file's user in, and its farewell, if one is due

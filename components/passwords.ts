@@ -1,6 +1,5 @@
 import * as pulumi from "@pulumi/pulumi";
-import type { Pair } from "../change/change";
-import { another, type PasswordStep } from "../change/secretVersions";
+import { another } from "../change/secretVersions";
 import { jumpsOf, toldOfPasswords } from "../change/way";
 import { databaseOf } from "../tiers/database/cluster";
 import type { Version } from "../plan/versions";
@@ -13,6 +12,8 @@ import { setPasswords } from "./told";
 import { limited, once } from "./remote";
 import { renderAccepted } from "../tiers/store/files";
 import { storeOf } from "../tiers/store/stores";
+import type { PasswordStep } from "../change/deployed";
+import type { Pair } from "../change/matched";
 
 /**
  * Before applications are told another password of the databases, these accept it beside the one that applications have.

@@ -5,13 +5,13 @@ import { tidyPath } from "./checks/routing";
 import { readDate } from "./checks/quorum";
 import { routerIdsOf } from "./checks/vrrp";
 import { Encrypted, UNREADABLE } from "./encrypted";
-import { buildApplicationHosts, buildMachines } from "./hosts";
 import { canonicalIp, containsNetwork, formatIp, formatNetwork, parseIp, parseNetwork, parseSpan } from "./ip";
 import { tidyPem } from "./pem";
 import { NOTHING_STANDS, placesOf, type Standing } from "./places";
 import { type HealthCheck, MOST_DATACENTERS, type Secrets, type Service, type Spec, type Vip, type Vrrp } from "./spec";
 import { names, sortedEntries } from "./shape/draft";
 import type { StackFile } from "./shape/schema";
+import { buildApplicationHosts, buildMachines } from "./buildHosts";
 
 /** Turns a stack file without problems into the spec: the defaults that depend on other keys, canonical forms, order. */
 export function buildSpec(file: StackFile, stack: string, standing: Standing = NOTHING_STANDS): Spec {

@@ -1,8 +1,3 @@
-import { canonicalIp } from "./ip";
-import { sortedEntries } from "./shape/draft";
-import type { StackFile } from "./shape/schema";
-import type { Machines, Release } from "./spec";
-
 /** How SSH reaches a machine; its host key is known beforehand. */
 export interface Login {
   host: string;
@@ -26,32 +21,16 @@ export interface ExistingBalancer extends ExistingHost {
   external: { ipv4: string; ipv6?: string };
 }
 
-type FileBalancer = NonNullable<StackFile["machines"]["loadBalancers"]>[string];
-type FileHosts = StackFile["appServers"][string]["hosts"];
+/** Operating systems, by the ID and VERSION_ID of their os-release(5). */
+export const RELEASES = [
+  "ubuntu-16.04",
+  "ubuntu-18.04",
+  "ubuntu-20.04",
+  "ubuntu-22.04",
+  "ubuntu-24.04",
+  "debian-11",
+  "debian-12",
+  "debian-13",
+] as const;
 
-export function buildMachines({ source, configureIpv6, loadBalancers }: StackFile["machines"]): Machines {
-  if (source !== "existing") return { source: "openstack" };
-  const hosts = sortedEntries(loadBalancers).map(([datacenter, balancer]) => {
-    const { ipv4, ipv6 } = balancer.external;
-    const external = { ipv4: canonicalIp(ipv4), ...(ipv6 !== undefined && { ipv6: canonicalIp(ipv6) }) };
-    return { ...buildHost({ ...balancer, datacenter }, external.ipv4), external };
-  });
-  return { source, configureIpv6, hosts };
-}
-
-export function buildApplicationHosts(hosts: FileHosts): ExistingHost[] {
-  return sortedEntries(hosts).map(([hostname, host]) => buildHost({ ...host, hostname }, canonicalIp(host.internal)));
-}
-
-/** @param reached the address that SSH reaches it at unless it has one for that */
-function buildHost(host: Omit<FileBalancer, "external"> & { datacenter: string }, reached: string): ExistingHost {
-  const login = ({ user, port, hostKey }: Omit<Login, "host">) => ({ user, port, hostKey: hostKey.trim() });
-  return {
-    datacenter: host.datacenter,
-    hostname: host.hostname,
-    release: host.release as Release,
-    internal: canonicalIp(host.internal),
-    login: { host: host.address ?? reached, ...login(host) },
-    ...(host.jump && { jump: { host: host.jump.host, ...login(host.jump) } }),
-  };
-}
+export type Release = (typeof RELEASES)[number];

@@ -78,20 +78,6 @@ export interface AuthorizedKey {
   key: string;
 }
 
-/** Operating systems, by the ID and VERSION_ID of their os-release(5). */
-export const RELEASES = [
-  "ubuntu-16.04",
-  "ubuntu-18.04",
-  "ubuntu-20.04",
-  "ubuntu-22.04",
-  "ubuntu-24.04",
-  "debian-11",
-  "debian-12",
-  "debian-13",
-] as const;
-
-export type Release = (typeof RELEASES)[number];
-
 /** A value per datacenter name; complete. */
 export type PerDatacenter<T> = Record<string, T>;
 

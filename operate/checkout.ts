@@ -1,7 +1,7 @@
 import { hostname, userInfo } from "node:os";
-import type { Author } from "../change/author";
 import type { Lacking } from "../change/takesBack";
 import { exec } from "./exec";
+import type { Author } from "../change/deployed";
 
 /** What git prints; undefined where it fails, or there is none, as in a checkout from an archive. */
 async function git(folder: string, ...args: string[]): Promise<string | undefined> {

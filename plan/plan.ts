@@ -1,6 +1,6 @@
 import type { ExistingHost } from "../config/hosts";
 import type { AuthorizedKey, Datacenter, Spec } from "../config/spec";
-import { planDatabase, type DatabaseCluster } from "../tiers/database/cluster";
+import type { DatabaseCluster } from "../tiers/database/cluster";
 import { externalAddress, internalAddress, type Place, rowOf, serverSubnet } from "./addresses";
 import { applicationOf, existingApps, existingBackends, existingBalancers } from "./existing";
 import { planFirewall, type Firewall } from "./firewall";
@@ -14,6 +14,7 @@ import type { AppServer, DatabaseServer, LoadBalancer, Role, Server, StoreServer
 import type { WantedVersions } from "./versions";
 import { basePriority, planVrrp, type SyncGroup } from "./vrrp";
 import { storeOf } from "../tiers/store/stores";
+import { planDatabase } from "../tiers/database/plan";
 
 /** Everything decided before a resource exists: same spec, same plan, byte for byte. It holds no secret. */
 export interface Plan {

@@ -1,4 +1,4 @@
-import type { Release } from "../config/spec";
+import type { Release } from "../config/hosts";
 
 /** What a release's keepalived understands; keepalived.conf(5) of that release, tried with its daemon. */
 export interface KeepalivedRelease {

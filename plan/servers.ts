@@ -1,5 +1,4 @@
-import type { ExistingBalancer, ExistingHost } from "../config/hosts";
-import type { Release } from "../config/spec";
+import type { ExistingBalancer, ExistingHost, Release } from "../config/hosts";
 import type { Capacity } from "../tiers/app/capacity";
 
 /** In the order of a rollout. */

@@ -1,4 +1,4 @@
-import type { Release } from "../config/spec";
+import type { Release } from "../config/hosts";
 
 /** What is asked of the hosts, taken from the plan. */
 export interface Expected {

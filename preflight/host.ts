@@ -1,5 +1,5 @@
-import type { Release } from "../config/spec";
 import type { HostFacts } from "./facts";
+import type { Release } from "../config/hosts";
 
 /** `problem`: a push would fail, or break something; `warning`: worth knowing first. */
 export interface HostFinding {

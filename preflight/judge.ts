@@ -2,20 +2,10 @@ import { endpoint } from "../config/ip";
 import { ROWS } from "../plan/releases";
 import { type AppLook, judgeApplication } from "./applications";
 import type { Expected, Host } from "./expected";
-import type { Heard, HostFacts } from "./facts";
+import type { HostFacts } from "./facts";
 import { covers, type HostFinding, reached, usable } from "./host";
 import type { Packet } from "./packets";
-
-/** All that was seen on one host; absent facts mean that it could not be reached. */
-export interface Look {
-  host: Host;
-  /** Why it could not be looked at. */
-  unreachable?: string;
-  facts?: HostFacts;
-  heard?: Heard;
-  /** Backends that did not answer it. */
-  silent: string[];
-}
+import type { Look } from "./look";
 
 const NEEDED = { tools: ["systemctl", "ss", "ip", "perl", "openssl", "sftp"], mib: 200 };
 const CLOCK_LIMIT_MS = 1000;

@@ -5,7 +5,6 @@ import type { Fleet } from "../operate/fleet";
 import { until } from "../operate/poll";
 import type { Endpoint, Expected, Host } from "./expected";
 import { type Heard, type HostFacts, parseFacts, parseHeard } from "./facts";
-import type { Look } from "./judge";
 import { type Packet, packets } from "./packets";
 
 const NODE = join(__dirname, "..", "node");
@@ -96,4 +95,15 @@ async function send(fleet: Fleet, host: Host, sent: readonly Packet[]): Promise<
   const own = sent.filter(({ from }) => from.name === host.name);
   const lines = own.map(({ word, source, target }) => `perl $t send ${word} ${source} ${target}`).join("\n");
   await fleet.run(host.name, `t=$(mktemp) && cat >$t\n${lines}\nrm -f $t`, { input: readToRun(VRRP_PROBE) });
+}
+
+/** All that was seen on one host; absent facts mean that it could not be reached. */
+export interface Look {
+  host: Host;
+  /** Why it could not be looked at. */
+  unreachable?: string;
+  facts?: HostFacts;
+  heard?: Heard;
+  /** Backends that did not answer it. */
+  silent: string[];
 }

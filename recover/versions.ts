@@ -1,7 +1,6 @@
-import { deployed, type Deployed } from "../change/deployed";
+import type { Deployed, Versions } from "../change/deployed";
 import { loginOf, userAndKeys } from "../change/logins";
 import { rooted } from "../change/roots";
-import type { Versions } from "../change/secretVersions";
 import { standingOf } from "../change/standing";
 import type { Fleet } from "../operate/fleet";
 import type { Stack } from "../operate/stack";
@@ -16,6 +15,7 @@ import { deployed as machinesOf, type DeployedMachine } from "../verify/gather/d
 import { COMMAND, nameOf } from "../verify/gather/state";
 import { fleetOf } from "../verify/verify";
 import type { Deployment, Resource } from "./state";
+import { deployed } from "../change/read";
 
 /*
  * A state that was put back may be from before a secret was turned over: the program would come by a key that nobody lets in any

@@ -1,4 +1,3 @@
-import type { Author } from "../change/author";
 import { MAY_REPLACE } from "../change/refuse";
 import { authorOf } from "../operate/checkout";
 import type { ExecOptions } from "../operate/exec";
@@ -14,6 +13,7 @@ import { refusal } from "./repair";
 import { fleetOf, type Seen, type Verdict } from "./verify";
 import { datacenterOf } from "../change/checks/departures";
 import { hasOneUp, storeName } from "../tiers/store/stores";
+import type { Author } from "../change/deployed";
 
 /** Longer than farewell.sh may take; see components/remote.ts. */
 const FAREWELL_SECONDS = 310;

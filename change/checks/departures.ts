@@ -1,8 +1,7 @@
 import type { Problem } from "../../config/problems";
 import { listNames, pathText } from "../../config/shape/words";
 import type { Change } from "../change";
-import type { Deployed } from "../deployed";
-import type { DeployedServer } from "../server";
+import type { Deployed, DeployedServer } from "../deployed";
 import { isOfDatacenter } from "../../plan/servers";
 
 /** Datacenters that leave: never under another name in the same run, and never with the last copy. */

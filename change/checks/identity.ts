@@ -4,10 +4,11 @@ import { listNames, pathText } from "../../config/shape/words";
 import { network } from "../../plan/addresses";
 import type { Plan, PlannedAppServer } from "../../plan/plan";
 import { markOf } from "../../plan/versions";
-import type { Change, Pair } from "../change";
+import type { Change } from "../change";
 import type { Deployed } from "../deployed";
 import { fileIn } from "../files";
 import { loginOf } from "../logins";
+import type { Pair } from "../matched";
 
 /*
  * What a server, and the cluster, is for life: names that nobody can change, addresses, keys.

@@ -1,13 +1,5 @@
 import * as openstack from "@pulumi/openstack";
-import {
-  type Change,
-  type Cloud,
-  type Matched,
-  everyServer,
-  type Intent,
-  type Pair,
-  repairedOf,
-} from "../../change/change";
+import { type Change, type Cloud, everyServer, type Intent, repairedOf } from "../../change/change";
 import { flavorOf, imageOf, pathOf } from "../../change/checks/machines";
 import { zoneOf } from "../../change/checks/zones";
 import type { Deployed } from "../../change/deployed";
@@ -22,6 +14,7 @@ import { beyondMemory } from "./memory";
 import { beyondQuota } from "./quota";
 import { taken } from "./taken";
 import { whyOf } from "./why";
+import type { Matched, Pair } from "../../change/matched";
 
 /*
  * What only the cloud knows. It is asked as little as can be: every preview waits for it.

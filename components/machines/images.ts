@@ -1,12 +1,12 @@
 import * as openstack from "@pulumi/openstack";
-import { type Change, type Pair, repairedOf } from "../../change/change";
+import { type Change, repairedOf } from "../../change/change";
 import { imageOf } from "../../change/checks/machines";
-import type { Deployed } from "../../change/deployed";
-import type { DeployedServer } from "../../change/server";
+import type { Deployed, DeployedServer } from "../../change/deployed";
 import type { Problem } from "../../config/problems";
 import { listNames } from "../../config/shape/words";
 import type { Plan, PlannedServer } from "../../plan/plan";
 import { whyOf } from "./why";
+import type { Pair } from "../../change/matched";
 
 /** Glance's id of the newest image of that name, or why there is none. */
 export async function imageId(name: string): Promise<{ id?: string; why?: string }> {

@@ -1,6 +1,6 @@
 import * as openstack from "@pulumi/openstack";
 import * as pulumi from "@pulumi/pulumi";
-import type { Change, Pair } from "../../change/change";
+import type { Change } from "../../change/change";
 import { loginOf, userAndKeys } from "../../change/logins";
 import { changesAddresses } from "../../change/moves";
 import { network, subnetOf } from "../../plan/addresses";
@@ -13,6 +13,7 @@ import { SecurityGroups } from "../openstack/securityGroups";
 import { NovaServer, type PortArgs } from "../openstack/server";
 import type { Before, Door, Machine, MachineSource } from "./machine";
 import { type Zone, zoneOf } from "../../plan/firewall";
+import type { Pair } from "../../change/matched";
 
 /** Machines that Nova makes, with the networks, security groups and keys they need. */
 export class OpenStackMachines implements MachineSource {

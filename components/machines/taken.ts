@@ -1,10 +1,10 @@
 import * as openstack from "@pulumi/openstack";
 import * as pulumi from "@pulumi/pulumi";
-import type { Matched } from "../../change/change";
 import { type Deployed, vipPort } from "../../change/deployed";
 import type { Problem } from "../../config/problems";
 import type { Plan } from "../../plan/plan";
 import { whyOf } from "./why";
+import type { Matched } from "../../change/matched";
 
 /** What a port's name begins with that is only there to find out whether its address may be had; then comes the cluster's. */
 export const ASKS = "ha-cluster-asks";

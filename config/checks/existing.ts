@@ -1,13 +1,13 @@
 import { readHost, reservedInNetwork } from "../addresses";
 import { contains, formatIp, formatNetwork, type Family, type Ip, type Network } from "../ip";
 import type { Problem } from "../problems";
-import { RELEASES } from "../spec";
 import { isGiven, names, sortedEntries, type Draft } from "../shape/draft";
 import { listNames, nearest, pathText, quote } from "../shape/words";
 import { checkBehind } from "./behind";
 import type { ExternalNetworks } from "./external";
 import { checkFree, checkHostname, checkReach, type Taken } from "./host";
 import { checkPrivateKey } from "./login";
+import { RELEASES } from "../hosts";
 
 type DraftHost = NonNullable<NonNullable<NonNullable<Draft["machines"]>["loadBalancers"]>[string]>;
 

@@ -1,5 +1,4 @@
 import { join } from "node:path";
-import { type Release, RELEASES } from "../../config/spec";
 import { plan, type Plan } from "../../plan/plan";
 import type { ConfigFile } from "../../render/bundle";
 import { appServerFiles, databaseFiles, loadBalancerFiles } from "../../render/files";
@@ -16,6 +15,7 @@ import {
 } from "../support/specs";
 import { READERS } from "./releases/roots";
 import { SAMPLES } from "../support/samples";
+import { type Release, RELEASES } from "../../config/hosts";
 
 export interface GoldenCase {
   /** Name of the golden file. */

@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { after, before, describe, test } from "node:test";
-import { deployed, type Resource } from "../../change/deployed";
+import type { Resource } from "../../change/deployed";
 import { Fleet } from "../../operate/fleet";
 import { until } from "../../operate/poll";
 import type { Stack } from "../../operate/stack";
@@ -15,6 +15,7 @@ import { dualStack, specOf } from "../support/specs";
 import { stateOf } from "../support/state";
 import type { Machine } from "./harness/machine";
 import { Site } from "./harness/site";
+import { deployed } from "../../change/read";
 
 const ADDRESS = "198.51.100.222";
 const ROOT = "of-the-tests-9xQ7-32-long-Lm4P-fGh2";

@@ -1,12 +1,13 @@
 import assert from "node:assert/strict";
 import * as pulumi from "@pulumi/pulumi";
 import { changeOf, matched } from "../../change/change";
-import { deployed, type Resource, vipPort } from "../../change/deployed";
+import { type Resource, vipPort } from "../../change/deployed";
 import type { Problem } from "../../config/problems";
 import { plan } from "../../plan/plan";
 import type { CloudSession } from "../../verify/gather/cloud";
 import { dualStack, specOf } from "./specs";
 import { stateOf } from "./state";
+import { deployed } from "../../change/read";
 
 /*
  * A cloud that answers what is asked of it before anything is made, and what is said of its answers. The lab shows that a real one answers so

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { changeOf } from "../../change/change";
-import { deployed, type Pending, type Resource } from "../../change/deployed";
+import type { Pending, Resource } from "../../change/deployed";
 import { standingOf } from "../../change/standing";
 import { refusals } from "../../change/refuse";
 import { rooted } from "../../change/roots";
@@ -10,6 +10,7 @@ import { formatProblems, type Problem } from "../../config/problems";
 import { plan } from "../../plan/plan";
 import { dualStack, type Raw, specOf } from "./specs";
 import { stateOf } from "./state";
+import { deployed } from "../../change/read";
 
 export const SECRETS = { root: "fGh2-of-the-tests-9xQ7-32-long-Lm4P", certificateKeys: {} };
 /** The same with all that a cluster may need, on machines of either source. */

@@ -1,10 +1,11 @@
 import { type Change, changeOf, type Cloud, everyServer, UNASKED } from "../../change/change";
-import { deployed, type Resource } from "../../change/deployed";
+import type { Resource } from "../../change/deployed";
 import { refusals } from "../../change/refuse";
 import { plan } from "../../plan/plan";
 import { SECRETS } from "./changes";
 import { dualStack, type Raw, specOf } from "./specs";
 import { stateOf } from "./state";
+import { deployed } from "../../change/read";
 
 /** Of the plain dual stack: who there is. */
 export const ALL = everyServer(plan(specOf(dualStack()))).map(({ id }) => id);

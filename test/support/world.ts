@@ -1,10 +1,10 @@
 import assert from "node:assert/strict";
 import { type Change, changeOf, NOTHING_MEANT } from "../../change/change";
-import { deployed, type Deployed, type Resource } from "../../change/deployed";
+import type { Deployed, Resource } from "../../change/deployed";
 import { requestsIn } from "../../change/capacity";
 import { COMMAND } from "../../change/commands";
-import { bundlesOf, filesBetween } from "../../change/files";
-import { changesAddresses } from "../../change/moves";
+import { bundlesOf } from "../../change/files";
+import { changesAddresses, filesBetween } from "../../change/moves";
 import { begin, type Begun } from "../../change/rollout";
 import { refusals } from "../../change/refuse";
 import type { Plan, PlannedLoadBalancer } from "../../plan/plan";
@@ -14,6 +14,7 @@ import { SECRETS } from "./changes";
 import { BUILT, planned, scriptsOf, type Setting } from "./setting";
 import { stateOf } from "./state";
 import { SAMPLES } from "./samples";
+import { deployed } from "../../change/read";
 
 /** A Command's text; what is compared is all of it. */
 interface Said {

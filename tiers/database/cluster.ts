@@ -1,8 +1,3 @@
-import { MOST_DATACENTERS, type Spec } from "../../config/spec";
-import { internalAddress } from "../../plan/addresses";
-import type { DatabaseServer } from "../../plan/servers";
-import { engineOf } from "./engines";
-
 export interface DatabaseCluster {
   /** A folder beside this file. */
   engine: string;
@@ -43,26 +38,4 @@ export function databaseOf({ database }: { database?: DatabaseCluster }): Databa
 /** @param id of its server */
 export function nodeOf({ nodes }: DatabaseCluster, id: string): DatabaseNode {
   return nodes.find((node) => node.id === id)!;
-}
-
-export function planDatabase(spec: Spec, servers: DatabaseServer[]): DatabaseCluster {
-  return {
-    engine: spec.database.engine,
-    name: spec.clusterName,
-    address: spec.internal.vip,
-    port: spec.database.port,
-    statusPort: engineOf(spec.database).ports.status.port,
-    database: "app",
-    user: "app",
-    places: Array.from({ length: MOST_DATACENTERS }, (_, index) =>
-      internalAddress(spec, "database", { slot: index + 1, row: 0 }),
-    ),
-    nodes: servers.map(({ id, hostname, datacenter, internal }) => ({
-      id,
-      hostname,
-      name: `${spec.clusterName}-${id}`,
-      segment: spec.datacenters.find(({ name }) => name === datacenter)!.slot,
-      address: internal,
-    })),
-  };
 }

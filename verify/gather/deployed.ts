@@ -1,4 +1,3 @@
-import type { Author } from "../../change/author";
 import { versionIn } from "../../change/commands";
 import type { Begun } from "../../change/rollout";
 import type { Outputs } from "../../operate/fleet";
@@ -11,6 +10,7 @@ import type { Part } from "../finding";
 import { filesOfBundle, filesOfOldScripts, type PushedFile } from "./pushed";
 import { type Connection, type Reach, reach } from "./reach";
 import { clear, COMMAND, COPY, INSTANCE, machineOf, nameOf, PORT, readState, type Resource, roleOf } from "./state";
+import type { Author } from "../../change/deployed";
 
 export interface DeployedPort {
   /** Neutron's. Empty where nobody remembers it. */

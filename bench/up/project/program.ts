@@ -1,12 +1,12 @@
 import * as pulumi from "@pulumi/pulumi";
 import { changeOf } from "../../../change/change";
-import { deployed } from "../../../change/deployed";
 import { begin } from "../../../change/rollout";
 import { Cluster } from "../../../components/cluster";
 import { formatProblems } from "../../../config/problems";
 import { readPulumiConfig } from "../../../config/pulumi";
 import { readNodeFiles } from "../../../node/files";
 import { load } from "../../../plan/load";
+import { deployed } from "../../../change/read";
 
 Error.stackTraceLimit = 3;
 

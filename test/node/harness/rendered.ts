@@ -1,13 +1,13 @@
 import type { Spec } from "../../../config/spec";
 import { changeOf } from "../../../change/change";
-import { deployed } from "../../../change/deployed";
-import { filesBetween } from "../../../change/files";
 import { plan, type Plan, type PlannedLoadBalancer } from "../../../plan/plan";
 import { bundle, type ConfigFile } from "../../../render/bundle";
 import { loadBalancerFiles } from "../../../render/files";
 import { dualStack, type Raw, specOf } from "../../support/specs";
 import { stateOf } from "../../support/state";
 import { SAMPLES } from "../../support/samples";
+import { deployed } from "../../../change/read";
+import { filesBetween } from "../../../change/moves";
 
 /** The first server that the rendered files name for the application; there are no others. */
 export const RENDERED_APP = "198.51.100.223";

@@ -1,10 +1,10 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { neverBuilt, openToAll } from "../../../change/checks/access";
-import { deployed } from "../../../change/deployed";
 import { plan } from "../../../plan/plan";
 import { dualStack, specOf } from "../../support/specs";
 import { stateOf } from "../../support/state";
+import { deployed } from "../../../change/read";
 
 test("SSH from everywhere has to be written", () => {
   const made = { source: "openstack" as const };

@@ -2,14 +2,15 @@ import assert from "node:assert/strict";
 import { describe, test } from "node:test";
 import { type Adverts, advertsIn, advertsOf, meanwhile } from "../../../change/adverts";
 import { changeOf } from "../../../change/change";
-import { deployed } from "../../../change/deployed";
-import { bundlesOf, filesBetween } from "../../../change/files";
+import { bundlesOf } from "../../../change/files";
 import { plan, type Plan } from "../../../plan/plan";
 import { bundle } from "../../../render/bundle";
 import { fc } from "../../support/draws";
 import { dualStack, ipv4Only, type Raw, specOf } from "../../support/specs";
 import { stateOf } from "../../support/state";
 import { SAMPLES } from "../../support/samples";
+import { deployed } from "../../../change/read";
+import { filesBetween } from "../../../change/moves";
 
 const planned = (raw: Raw): Plan => plan(specOf(raw));
 const wanted = (raw: Raw): Adverts => advertsOf(planned(raw).loadBalancers[0]!.syncGroup);

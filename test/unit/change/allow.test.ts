@@ -1,12 +1,13 @@
 import assert from "node:assert/strict";
 import { describe, test } from "node:test";
-import { deployed, type Resource } from "../../../change/deployed";
+import type { Resource } from "../../../change/deployed";
 import { standingOf } from "../../../change/standing";
 import { NOTHING_STANDS } from "../../../config/places";
 import { type Case, found, RISK, withoutPort } from "../../support/changes";
 import { plan } from "../../../plan/plan";
 import { dualStack, type Raw, specOf } from "../../support/specs";
 import { stateOf } from "../../support/state";
+import { deployed } from "../../../change/read";
 
 function allows(title: string, changed: Case): void {
   test(title, () => assert.deepEqual(found(changed), []));

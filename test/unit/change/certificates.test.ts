@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { describe, test } from "node:test";
 import { changeOf } from "../../../change/change";
-import { type Deployed, deployed, type Resource } from "../../../change/deployed";
+import type { Deployed, Resource } from "../../../change/deployed";
 import { begin } from "../../../change/rollout";
 import { standingOf } from "../../../change/standing";
 import { Encrypted } from "../../../config/encrypted";
@@ -11,6 +11,7 @@ import { dualStack, existing, type Raw, specOf } from "../../support/specs";
 import { stateOf, stateOfHosts } from "../../support/state";
 import { CERTIFICATE, OTHER_CERTIFICATE } from "../config/fixtures/pem";
 import { SAMPLES } from "../../support/samples";
+import { deployed } from "../../../change/read";
 
 /** When every certificate of the tests has expired. */
 const LATER = new Date("2200-01-01T00:00:00Z");

@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { describe, test } from "node:test";
 import { meanwhile, advertsOf } from "../../../change/adverts";
 import { changeOf } from "../../../change/change";
-import { deployed, type Resource } from "../../../change/deployed";
+import type { Resource } from "../../../change/deployed";
 import { bundlesOf } from "../../../change/files";
 import { words } from "../../../change/words";
 import { plan, type Plan } from "../../../plan/plan";
@@ -10,6 +10,7 @@ import { found, refuses, RISK, withoutPort } from "../../support/changes";
 import { dualStack, ipv4Only, type Raw, specOf } from "../../support/specs";
 import { stateOf } from "../../support/state";
 import { SAMPLES } from "../../support/samples";
+import { deployed } from "../../../change/read";
 
 const OLD = { prefix: "2001:db8:45::/48", gateway: "2001:db8:45::1" };
 const NEW = { prefix: "2001:db8:46::/48", gateway: "2001:db8:46::1" };

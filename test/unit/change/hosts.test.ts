@@ -1,13 +1,14 @@
 import assert from "node:assert/strict";
 import { describe, test } from "node:test";
 import { changeOf } from "../../../change/change";
-import { deployed, type Resource } from "../../../change/deployed";
+import type { Resource } from "../../../change/deployed";
 import { refusals } from "../../../change/refuse";
 import { plan } from "../../../plan/plan";
 import { withReleases } from "../../../tiers/app/release";
 import { ALL_SECRETS } from "../../support/changes";
 import { appHost, existing, existingHosts, type Raw, specOf } from "../../support/specs";
 import { stateOfHosts } from "../../support/state";
+import { deployed } from "../../../change/read";
 
 /** What is refused where `before` stands, with its mend. */
 function refused(before: Raw, now: Raw): string[] {

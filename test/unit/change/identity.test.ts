@@ -2,7 +2,6 @@ import assert from "node:assert/strict";
 import { describe, test } from "node:test";
 import { Document, parse } from "yaml";
 import { everyServer } from "../../../change/change";
-import { deployed } from "../../../change/deployed";
 import { standingOf } from "../../../change/standing";
 import { bundlesOf } from "../../../change/files";
 import { validate } from "../../../config/validate";
@@ -15,6 +14,7 @@ import { draws, fc } from "../../support/draws";
 import { dualStack, type Raw } from "../../support/specs";
 import { stateOf } from "../../support/state";
 import { SAMPLES } from "../../support/samples";
+import { deployed } from "../../../change/read";
 
 /** What an operator adds, removes and grows; everything else of the file stays. */
 interface File {

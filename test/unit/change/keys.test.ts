@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { changeOf, NOTHING_MEANT } from "../../../change/change";
-import { deployed, type Resource } from "../../../change/deployed";
+import type { Resource } from "../../../change/deployed";
 import { bundlesOf } from "../../../change/files";
 import { type Login, loginOf, userAndKeys } from "../../../change/logins";
 import { refusals } from "../../../change/refuse";
@@ -18,6 +18,7 @@ import { SECRETS } from "../../support/changes";
 import { dualStack, specOf } from "../../support/specs";
 import { stateOf } from "../../support/state";
 import { SAMPLES } from "../../support/samples";
+import { deployed } from "../../../change/read";
 
 const withKeys = (secretVersions: { sshKey?: number; hostKeys?: number }, user = "debian") =>
   plan(specOf(dualStack({ ssh: { user }, secretVersions })));

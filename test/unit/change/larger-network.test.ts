@@ -2,7 +2,6 @@ import assert from "node:assert/strict";
 import { describe, test } from "node:test";
 import { Document, parse } from "yaml";
 import { changeOf, everyServer } from "../../../change/change";
-import { deployed } from "../../../change/deployed";
 import { standingOf } from "../../../change/standing";
 import { bundlesOf, changedFiles } from "../../../change/files";
 import { pin } from "../../../change/pin";
@@ -28,6 +27,7 @@ import { dualStack, type Raw } from "../../support/specs";
 import { stateOf } from "../../support/state";
 import { NOW } from "../plan/break";
 import { SAMPLES } from "../../support/samples";
+import { deployed } from "../../../change/read";
 
 interface Internal {
   cidr: string;

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { describe, test } from "node:test";
 import { changeOf, NOTHING_MEANT } from "../../../change/change";
-import { deployed, type Resource } from "../../../change/deployed";
+import type { Resource } from "../../../change/deployed";
 import { standingOf } from "../../../change/standing";
 import { bundlesOf } from "../../../change/files";
 import type { Login } from "../../../change/logins";
@@ -12,6 +12,7 @@ import { found } from "../../support/changes";
 import { dualStack, type Raw, specOf } from "../../support/specs";
 import { stateOf } from "../../support/state";
 import { SAMPLES } from "../../support/samples";
+import { deployed } from "../../../change/read";
 
 type State = (all: Resource[]) => Resource[];
 

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { describe, test } from "node:test";
 import { changeOf } from "../../../change/change";
-import { type Deployed, deployed } from "../../../change/deployed";
+import type { Deployed } from "../../../change/deployed";
 import { marksOf, otherCertificates, otherSecrets } from "../../../change/otherSecrets";
 import { begin, type Begun } from "../../../change/rollout";
 import { Encrypted } from "../../../config/encrypted";
@@ -12,6 +12,7 @@ import { dualStack, specOf } from "../../support/specs";
 import { SAMPLES } from "../../support/samples";
 import { stateOf } from "../../support/state";
 import { CERTIFICATE, OTHER_CERTIFICATE } from "../config/fixtures/pem";
+import { deployed } from "../../../change/read";
 
 const ROOT = "a root secret of the tests, 32 long";
 const OTHER_ROOT = "another root secret of the tests, 32 long";

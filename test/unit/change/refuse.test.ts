@@ -1,13 +1,14 @@
 import assert from "node:assert/strict";
 import { describe, test } from "node:test";
 import { changeOf } from "../../../change/change";
-import { deployed, type Resource } from "../../../change/deployed";
+import type { Resource } from "../../../change/deployed";
 import { refusals } from "../../../change/refuse";
 import { plan } from "../../../plan/plan";
 import { DerivedSecrets } from "../../../secrets/derive";
 import { found, refuses, RISK, SECRETS } from "../../support/changes";
 import { dualStack, specOf } from "../../support/specs";
 import { stateOf } from "../../support/state";
+import { deployed } from "../../../change/read";
 
 /** As the provider puts it. */
 const NOVAS = `creating urn:pulumi:dev::ha-cluster::x$Instance::app-dc2-1: 1 error occurred:

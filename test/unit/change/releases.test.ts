@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import type * as pulumi from "@pulumi/pulumi";
 import { changeOf, NOTHING_MEANT } from "../../../change/change";
-import { deployed, type Resource } from "../../../change/deployed";
+import type { Resource } from "../../../change/deployed";
 import { bundlesOf } from "../../../change/files";
 import { migratedByStanding } from "../../../change/releases";
 import { begin } from "../../../change/rollout";
@@ -14,6 +14,7 @@ import { draws, fc } from "../../support/draws";
 import { dualStack, type Raw, specOf } from "../../support/specs";
 import { SAMPLES } from "../../support/samples";
 import { stateOf } from "../../support/state";
+import { deployed } from "../../../change/read";
 
 const APPS = ["app-dc3-1", "app-dc2-1", "app-dc1-1"];
 

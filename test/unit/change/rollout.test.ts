@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { describe, test } from "node:test";
 import { afterOf } from "../../../change/after";
 import { changeOf } from "../../../change/change";
-import { deployed, type Pending, type Resource } from "../../../change/deployed";
+import type { Pending, Resource } from "../../../change/deployed";
 import { bundlesOf, difference, patched } from "../../../change/files";
 import { begin, type Begun, shortened } from "../../../change/rollout";
 import type * as pulumi from "@pulumi/pulumi";
@@ -12,6 +12,7 @@ import { plan } from "../../../plan/plan";
 import { dualStack, existing, specOf } from "../../support/specs";
 import { stateOf, stateOfHosts } from "../../support/state";
 import { SAMPLES } from "../../support/samples";
+import { deployed } from "../../../change/read";
 
 const BUILT = plan(specOf(dualStack()));
 const CHANGED = plan(specOf(dualStack({ appServers: { app: { port: 9000 } } })));

@@ -4,13 +4,13 @@ import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { describe, test } from "node:test";
 import { NOTHING_MEANT, changeOf } from "../../../change/change";
-import { deployed } from "../../../change/deployed";
 import { refusals } from "../../../change/refuse";
 import { LAB_PASSPHRASE, ROOT } from "../../../operate/lab/places";
 import { plan } from "../../../plan/plan";
 import { draws, fc } from "../../support/draws";
 import { dualStack, existing, specOf } from "../../support/specs";
 import { stateOf } from "../../support/state";
+import { deployed } from "../../../change/read";
 
 /** As Pulumi's passphrase provider encrypts it (sdk/go/common/resource/config/crypt.go): `v1:nonce:text`, PBKDF2 and AES-256-GCM. */
 function rootOfDev(): string {

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { describe, test } from "node:test";
 import { changeOf, NOTHING_MEANT, UNASKED } from "../../../change/change";
-import { deployed, type Resource } from "../../../change/deployed";
+import type { Resource } from "../../../change/deployed";
 import { untold } from "../../../change/checks/secrets";
 import { bundlesOf } from "../../../change/files";
 import { refusals } from "../../../change/refuse";
@@ -15,6 +15,7 @@ import { fc } from "../../support/draws";
 import { dualStack, existing, existingIpv4, ipv4Only, type Raw, specOf } from "../../support/specs";
 import { stateOf } from "../../support/state";
 import { SAMPLES } from "../../support/samples";
+import { deployed } from "../../../change/read";
 
 const BUILT = plan(specOf(dualStack()));
 const MACHINES = stateOf(BUILT);

@@ -1,7 +1,8 @@
 import assert from "node:assert/strict";
 import { describe, test } from "node:test";
-import { type Author, noteOf, signatures } from "../../../change/author";
+import { noteOf, signatures } from "../../../change/author";
 import { takesBack } from "../../../change/takesBack";
+import type { Author } from "../../../change/deployed";
 
 const ANN: Author = {
   who: "ann@admin1",

@@ -1,7 +1,6 @@
 import assert from "node:assert/strict";
 import { describe, test } from "node:test";
 import { changeOf, NOTHING_MEANT } from "../../../change/change";
-import { deployed } from "../../../change/deployed";
 import { bundlesOf } from "../../../change/files";
 import { refusals } from "../../../change/refuse";
 import { Encrypted } from "../../../config/encrypted";
@@ -9,6 +8,7 @@ import { plan } from "../../../plan/plan";
 import { refuses, SECRETS } from "../../support/changes";
 import { CERTIFICATE, dualStack, existing, ipv4Only, specOf } from "../../support/specs";
 import { SAMPLES } from "../../support/samples";
+import { deployed } from "../../../change/read";
 
 const withOther = {
   certificates: {

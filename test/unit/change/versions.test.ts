@@ -1,11 +1,12 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { deployed, type Resource } from "../../../change/deployed";
+import type { Resource } from "../../../change/deployed";
 import { upgrade } from "../../../change/versions";
 import { readNodeFiles } from "../../../node/files";
 import { plan, serversOf } from "../../../plan/plan";
 import { scriptsOf, versionOf } from "../../../render/scripts";
 import { dualStack, specOf } from "../../support/specs";
+import { deployed } from "../../../change/read";
 
 const ALL = readNodeFiles();
 const PLAN = plan(specOf(dualStack()));

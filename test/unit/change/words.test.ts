@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { describe, test } from "node:test";
 import { changeOf } from "../../../change/change";
-import { deployed, type Resource } from "../../../change/deployed";
+import type { Resource } from "../../../change/deployed";
 import { standingOf } from "../../../change/standing";
 import { bundlesOf, changedFiles } from "../../../change/files";
 import { words } from "../../../change/words";
@@ -10,6 +10,7 @@ import { plan } from "../../../plan/plan";
 import { dualStack, ipv4Only, type Raw, specOf } from "../../support/specs";
 import { stateOf } from "../../support/state";
 import { SAMPLES } from "../../support/samples";
+import { deployed } from "../../../change/read";
 
 const RISK = { acceptedBy: "J. Doe", on: "2026-11-22" };
 

@@ -3,13 +3,14 @@ import { createServer, type Server } from "node:http";
 import type { AddressInfo } from "node:net";
 import { after, before, beforeEach, describe, test } from "node:test";
 import { changeOf } from "../../../change/change";
-import { deployed, type Resource } from "../../../change/deployed";
+import type { Resource } from "../../../change/deployed";
 import { addAddresses } from "../../../components/machines/addresses";
 import type { Problem } from "../../../config/problems";
 import { plan } from "../../../plan/plan";
 import { CloudSession } from "../../../verify/gather/cloud";
 import { dualStack, type Raw, specOf } from "../../support/specs";
 import { stateOf } from "../../support/state";
+import { deployed } from "../../../change/read";
 
 /*
  * What Neutron is asked for before servers move to another external network. A real one answers in

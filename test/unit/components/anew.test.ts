@@ -2,11 +2,12 @@ import assert from "node:assert/strict";
 import { before, test } from "node:test";
 import * as pulumi from "@pulumi/pulumi";
 import { type Change, changeOf } from "../../../change/change";
-import { deployed, type Resource } from "../../../change/deployed";
+import type { Resource } from "../../../change/deployed";
 import { readNodeFiles } from "../../../node/files";
 import { plan } from "../../../plan/plan";
 import { dualStack, specOf } from "../../support/specs";
 import { stateOf } from "../../support/state";
+import { deployed } from "../../../change/read";
 
 /*
  * Which servers the engine may make anew, and for what. Who is resized by Nova, and who rebuilt in place, which must never be,

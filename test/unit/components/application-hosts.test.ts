@@ -2,13 +2,13 @@ import assert from "node:assert/strict";
 import { before, describe, test } from "node:test";
 import * as pulumi from "@pulumi/pulumi";
 import { changeOf } from "../../../change/change";
-import { deployed } from "../../../change/deployed";
 import { readNodeFiles } from "../../../node/files";
 import { plan } from "../../../plan/plan";
 import { type Release, withReleases } from "../../../tiers/app/release";
 import { ALL_SECRETS } from "../../support/changes";
 import { appHost, existing, specOf } from "../../support/specs";
 import { stateOfHosts } from "../../support/state";
+import { deployed } from "../../../change/read";
 
 const JUMP = {
   host: "203.0.113.9",

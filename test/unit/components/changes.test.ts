@@ -2,12 +2,12 @@ import assert from "node:assert/strict";
 import { before, describe, test } from "node:test";
 import * as pulumi from "@pulumi/pulumi";
 import { changeOf } from "../../../change/change";
-import { deployed } from "../../../change/deployed";
 import { readNodeFiles } from "../../../node/files";
 import { plan } from "../../../plan/plan";
 import { fingerprint } from "../../../secrets/openssh";
 import { dualStack, specOf } from "../../support/specs";
 import { stateOf } from "../../support/state";
+import { deployed } from "../../../change/read";
 
 interface Connection {
   user: string;

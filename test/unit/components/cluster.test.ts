@@ -4,7 +4,6 @@ import { before, describe, test } from "node:test";
 import * as pulumi from "@pulumi/pulumi";
 import { changeOf } from "../../../change/change";
 import { bundlesOf } from "../../../change/files";
-import { deployed } from "../../../change/deployed";
 import { readNodeFiles } from "../../../node/files";
 import { sendersOf } from "../../../plan/firewall";
 import { plan } from "../../../plan/plan";
@@ -12,6 +11,7 @@ import { abridged, isScript } from "../../../render/bundle";
 import { DerivedSecrets } from "../../../secrets/derive";
 import { RUNTIMES } from "../../../tiers/app/runtimes";
 import { dualStack, specOf } from "../../support/specs";
+import { deployed } from "../../../change/read";
 
 interface Seen {
   type: string;

@@ -4,7 +4,7 @@ import { before, describe, test } from "node:test";
 import * as pulumi from "@pulumi/pulumi";
 import { changeOf } from "../../../change/change";
 import { COMMAND, nameOf } from "../../../change/commands";
-import { deployed, type Resource } from "../../../change/deployed";
+import type { Resource } from "../../../change/deployed";
 import { begin, type Begun } from "../../../change/rollout";
 import { readNodeFiles } from "../../../node/files";
 import { plan, type Plan } from "../../../plan/plan";
@@ -13,6 +13,7 @@ import { shown } from "../../../render/scripts";
 import { ALL_SECRETS } from "../../support/changes";
 import { dualStack, existing, specOf } from "../../support/specs";
 import { stateOf } from "../../support/state";
+import { deployed } from "../../../change/read";
 
 const seen: Resource[] = [];
 

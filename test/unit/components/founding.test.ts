@@ -2,10 +2,10 @@ import assert from "node:assert/strict";
 import { before, test } from "node:test";
 import * as pulumi from "@pulumi/pulumi";
 import { changeOf } from "../../../change/change";
-import { deployed } from "../../../change/deployed";
 import { readNodeFiles } from "../../../node/files";
 import { plan } from "../../../plan/plan";
 import { ipv4Only, specOf } from "../../support/specs";
+import { deployed } from "../../../change/read";
 
 const ignored: Record<string, string[] | undefined> = {};
 const seen: { name: string; inputs: Record<string, unknown> }[] = [];

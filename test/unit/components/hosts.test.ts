@@ -1,12 +1,12 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { deployed } from "../../../change/deployed";
 import { bundlesOf } from "../../../change/files";
 import { objectionsOf, type Said } from "../../../components/machines/hosts";
 import { plan } from "../../../plan/plan";
 import { ALL_SECRETS } from "../../support/changes";
 import { existing, existingIpv4, type Raw, specOf } from "../../support/specs";
 import { SAMPLES } from "../../support/samples";
+import { deployed } from "../../../change/read";
 
 /** Of hosts that were pushed to with this file. */
 function paths(raw: Raw, ...said: Partial<Said>[]): string[] {

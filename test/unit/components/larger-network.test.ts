@@ -2,10 +2,10 @@ import assert from "node:assert/strict";
 import { before, describe, test } from "node:test";
 import * as pulumi from "@pulumi/pulumi";
 import { changeOf } from "../../../change/change";
-import { deployed } from "../../../change/deployed";
 import { readNodeFiles } from "../../../node/files";
 import { plan } from "../../../plan/plan";
 import { dualStack, specOf } from "../../support/specs";
+import { deployed } from "../../../change/read";
 
 interface Resource {
   type: string;

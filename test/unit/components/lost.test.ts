@@ -3,7 +3,6 @@ import { type AddressInfo, createServer } from "node:net";
 import { describe, test } from "node:test";
 import * as pulumi from "@pulumi/pulumi";
 import { type Change, changeOf, NOTHING_MEANT } from "../../../change/change";
-import { deployed } from "../../../change/deployed";
 import { words } from "../../../change/words";
 import { leave } from "../../../components/farewell";
 import { answer, unreached } from "../../../components/machines/lost";
@@ -12,6 +11,7 @@ import { plan } from "../../../plan/plan";
 import { RISK } from "../../support/changes";
 import { dualStack, specOf } from "../../support/specs";
 import { stateOf } from "../../support/state";
+import { deployed } from "../../../change/read";
 
 /** What comes of it that dc3 leaves. */
 function changeWith(unheard: string[]): Change {

@@ -3,7 +3,6 @@ import { before, describe, test } from "node:test";
 import { setTimeout } from "node:timers/promises";
 import * as pulumi from "@pulumi/pulumi";
 import { changeOf } from "../../../change/change";
-import { deployed } from "../../../change/deployed";
 import { readNodeFiles } from "../../../node/files";
 import { plan } from "../../../plan/plan";
 import { DerivedSecrets } from "../../../secrets/derive";
@@ -11,6 +10,7 @@ import type { KeyPair } from "../../../secrets/openssh";
 import { ALL_SECRETS } from "../../support/changes";
 import { dualStack, specOf } from "../../support/specs";
 import { stateOf } from "../../support/state";
+import { deployed } from "../../../change/read";
 
 /** Mocks stand for the engine only to see who is told what, and when. */
 describe("another password of the databases, another key of the program, and other host keys", () => {

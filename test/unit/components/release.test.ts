@@ -2,11 +2,11 @@ import assert from "node:assert/strict";
 import { before, test } from "node:test";
 import * as pulumi from "@pulumi/pulumi";
 import { changeOf } from "../../../change/change";
-import { deployed } from "../../../change/deployed";
 import { readNodeFiles } from "../../../node/files";
 import { plan } from "../../../plan/plan";
 import { type Packed, type Release, withReleases } from "../../../tiers/app/release";
 import { dualStack, specOf } from "../../support/specs";
+import { deployed } from "../../../change/read";
 
 const SHOP = "releases/shop-0123456789ab";
 const API = "releases/api-0123456789ab";

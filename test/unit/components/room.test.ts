@@ -4,13 +4,13 @@ import type { AddressInfo } from "node:net";
 import { after, before, beforeEach, describe, test } from "node:test";
 import * as pulumi from "@pulumi/pulumi";
 import { changeOf, type Change } from "../../../change/change";
-import { deployed } from "../../../change/deployed";
 import type { Rooms } from "../../../change/route";
 import { askRooms } from "../../../components/machines/room";
 import { plan } from "../../../plan/plan";
 import { CloudSession } from "../../../verify/gather/cloud";
 import { dualStack, specOf } from "../../support/specs";
 import { stateOf } from "../../support/state";
+import { deployed } from "../../../change/read";
 
 /*
  * What is asked of Nova to find out whether a zone has room, and what is left of it: nothing. A real one answers in

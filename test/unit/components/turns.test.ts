@@ -2,13 +2,14 @@ import assert from "node:assert/strict";
 import { describe, test } from "node:test";
 import type * as pulumi from "@pulumi/pulumi";
 import { changeOf } from "../../../change/change";
-import { deployed, type Resource } from "../../../change/deployed";
+import type { Resource } from "../../../change/deployed";
 import { standingOf } from "../../../change/standing";
 import { inTurn } from "../../../components/turns";
 import { validate } from "../../../config/validate";
 import { plan } from "../../../plan/plan";
 import { dualStack, type Raw, specOf } from "../../support/specs";
 import { stateOf } from "../../support/state";
+import { deployed } from "../../../change/read";
 
 const RISK = { acceptedBy: "J. Doe", on: "2026-11-22" };
 

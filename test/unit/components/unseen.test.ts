@@ -2,7 +2,6 @@ import assert from "node:assert/strict";
 import { before, beforeEach, test } from "node:test";
 import * as pulumi from "@pulumi/pulumi";
 import { matched } from "../../../change/change";
-import { deployed } from "../../../change/deployed";
 import { wanted } from "../../../components/machines/taken";
 import { ASKS } from "../../../components/machines/taken";
 import { unseen } from "../../../components/machines/unseen";
@@ -11,6 +10,7 @@ import { plan } from "../../../plan/plan";
 import type { CloudSession } from "../../../verify/gather/cloud";
 import { dualStack, specOf } from "../../support/specs";
 import { stateOf } from "../../support/state";
+import { deployed } from "../../../change/read";
 
 /*
  * Addresses of a network that other projects share, of which Neutron tells nothing but a refusal. A real one answers in

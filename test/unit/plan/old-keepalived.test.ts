@@ -1,11 +1,11 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { advertsOf } from "../../../change/adverts";
-import { RELEASES } from "../../../config/spec";
 import { warnTimers } from "../../../plan/lint/timers";
 import { plan } from "../../../plan/plan";
 import { fc } from "../../support/draws";
 import { existing, specOf } from "../../support/specs";
+import { RELEASES } from "../../../config/hosts";
 
 const BEFORE_2 = ["ubuntu-16.04", "ubuntu-18.04"];
 

@@ -1,12 +1,12 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { deployed } from "../../../change/deployed";
 import { standingOf } from "../../../change/standing";
 import { plan } from "../../../plan/plan";
 import { load } from "../../../plan/load";
 import { dualStack, type Raw, specOf } from "../../support/specs";
 import { stateOf } from "../../support/state";
 import { NOW } from "./break";
+import { deployed } from "../../../change/read";
 
 const RANGES = ["203.0.113.96/28", "2001:db8:45:67bb::/64"];
 

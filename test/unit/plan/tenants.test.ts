@@ -3,7 +3,6 @@ import { mkdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { describe, test } from "node:test";
 import { otherStackFiles } from "../../../config/folder";
-import { deployed } from "../../../change/deployed";
 import { heldBy } from "../../../change/held";
 import type { Problem } from "../../../config/problems";
 import { plan } from "../../../plan/plan";
@@ -13,6 +12,7 @@ import { fc } from "../../support/draws";
 import { temporaryFolder } from "../../support/folder";
 import { dualStack, existing, type Raw, specOf } from "../../support/specs";
 import { stateOf } from "../../support/state";
+import { deployed } from "../../../change/read";
 
 /** What the provider gave a customer, each a number of its own. */
 interface Given {

@@ -2,8 +2,9 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { Expected, Host } from "../../../preflight/expected";
 import { type HostFacts, parseFacts, parseHeard } from "../../../preflight/facts";
-import { judgeHosts, type Look } from "../../../preflight/judge";
+import { judgeHosts } from "../../../preflight/judge";
 import { packets } from "../../../preflight/packets";
+import type { Look } from "../../../preflight/look";
 
 function host(number: number): Host {
   return {

@@ -1,6 +1,5 @@
 import assert from "node:assert/strict";
 import { describe, test } from "node:test";
-import { deployed } from "../../../change/deployed";
 import { decide, neverRan, nothing, saidOfAll, strangers } from "../../../recover/decide";
 import type { Inventory } from "../../../recover/inventory";
 import { KINDS } from "../../../recover/match";
@@ -8,6 +7,7 @@ import { inTheCloud } from "../../../recover/settle";
 import { type Deployment, type Resource, withAdopted } from "../../../recover/state";
 import { cutShort, type Fate, idsIn, nothingThere, urnOf, wanted } from "./project";
 import { fc } from "../../support/draws";
+import { deployed } from "../../../change/read";
 
 const INSTANCE = "openstack:compute/instance:Instance";
 

@@ -1,12 +1,12 @@
 import assert from "node:assert/strict";
 import { createHash } from "node:crypto";
 import { describe, test } from "node:test";
-import { deployed } from "../../../change/deployed";
 import { HALF_RECOVERED } from "../../../plan/mark";
 import { assertSame } from "../../../recover/decide";
 import { inTheCloud } from "../../../recover/settle";
 import { type Resource, withAdopted } from "../../../recover/state";
 import { cutShort, nothingThere, urnOf } from "./project";
+import { deployed } from "../../../change/read";
 
 const INSTANCE = "openstack:compute/instance:Instance";
 

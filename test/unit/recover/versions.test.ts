@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { describe, test } from "node:test";
 import { changeOf } from "../../../change/change";
-import { deployed, type Resource } from "../../../change/deployed";
+import type { Resource } from "../../../change/deployed";
 import { loginOf } from "../../../change/logins";
 import { FIRST_VERSIONS, type SecretVersions } from "../../../config/spec";
 import { plan } from "../../../plan/plan";
@@ -13,6 +13,7 @@ import { SECRETS } from "../../support/changes";
 import { fc } from "../../support/draws";
 import { dualStack, specOf } from "../../support/specs";
 import { stateOf } from "../../support/state";
+import { deployed } from "../../../change/read";
 
 const secrets = new DerivedSecrets(SECRETS.root);
 const planned = (secretVersions: SecretVersions) => plan(specOf(dualStack({ secretVersions })));

@@ -2,8 +2,7 @@ import assert from "node:assert/strict";
 import { execFileSync } from "node:child_process";
 import { describe, test } from "node:test";
 import { changeOf } from "../../../change/change";
-import { deployed } from "../../../change/deployed";
-import { bundlesOf, filesBetween } from "../../../change/files";
+import { bundlesOf } from "../../../change/files";
 import { words } from "../../../change/words";
 import { ROOT } from "../../../operate/lab/places";
 import { internalAddress } from "../../../plan/addresses";
@@ -17,6 +16,8 @@ import { SAMPLES } from "../../support/samples";
 import { dualStack, type Raw, specOf } from "../../support/specs";
 import { stateOf } from "../../support/state";
 import * as fixture from "../verify/fixtures/cluster";
+import { deployed } from "../../../change/read";
+import { filesBetween } from "../../../change/moves";
 
 const stores = { redis: {} };
 const UNUSED = dualStack({ stores });

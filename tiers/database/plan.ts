@@ -1,0 +1,27 @@
+import { MOST_DATACENTERS, type Spec } from "../../config/spec";
+import { internalAddress } from "../../plan/addresses";
+import type { DatabaseServer } from "../../plan/servers";
+import { engineOf } from "./engines";
+import type { DatabaseCluster } from "./cluster";
+
+export function planDatabase(spec: Spec, servers: DatabaseServer[]): DatabaseCluster {
+  return {
+    engine: spec.database.engine,
+    name: spec.clusterName,
+    address: spec.internal.vip,
+    port: spec.database.port,
+    statusPort: engineOf(spec.database).ports.status.port,
+    database: "app",
+    user: "app",
+    places: Array.from({ length: MOST_DATACENTERS }, (_, index) =>
+      internalAddress(spec, "database", { slot: index + 1, row: 0 }),
+    ),
+    nodes: servers.map(({ id, hostname, datacenter, internal }) => ({
+      id,
+      hostname,
+      name: `${spec.clusterName}-${id}`,
+      segment: spec.datacenters.find(({ name }) => name === datacenter)!.slot,
+      address: internal,
+    })),
+  };
+}
