@@ -6,6 +6,7 @@ import { type Move, movesOf, type Pause, pauseOf } from "./moves";
 import { suppliedOf } from "./releases";
 import { type Rooms, type Route, inOrder, routesOf } from "./route";
 import { type PasswordChange, passwordChange, versionsWith } from "./secretVersions";
+import { hasLeft, isForgotten, LEAVES } from "./leaving";
 import { otherLength } from "./way";
 import type { Matched, Pair } from "./matched";
 
@@ -84,6 +85,11 @@ export interface Change extends Matched, Access {
    * them, and have to know them before they serve again.
    */
   returning: string[];
+  /**
+   * Ids of those that leave, had said farewell in a run that was cut, and may be forgotten by a peer since. They can't say it again: for that
+   * they ask their peers, whose firewalls drop them.
+   */
+  forgotten: string[];
   /** Ids that `mayReplace` names of servers that have what the file says already. */
   needless: string[];
   /**
@@ -148,6 +154,7 @@ export function changeOf(
   const repaired = ({ standing }: Pair): boolean => mayRepair.includes(standing.hostname);
   const [replaced, resized, waiting] = lost.length > 0 ? [[], [], [...wanted, ...grown]] : [wanted, grown, []];
   const route = routesOf(kept, replaced, cloud.zones, cloud.rooms ?? {});
+  const forgotten = leaving.filter((each) => hasLeft(each, deployed) && isForgotten(each, kept, deployed));
   const farewells: Record<string, string> = {
     ...Object.fromEntries(
       kept.flatMap(({ standing: { id, farewell } }) => (farewell === undefined ? [] : [[id, farewell]])),
@@ -155,6 +162,7 @@ export function changeOf(
     ...Object.fromEntries(resized.map(({ planned, standing, why }) => [planned.id, another(why.join(", "), standing)])),
     ...Object.fromEntries(replaced.map(({ standing, why }) => [standing.id, another(why.join(", "), standing)])),
     ...Object.fromEntries(leaving.map((standing) => [standing.id, another(LEAVES, standing)])),
+    ...Object.fromEntries(forgotten.map(({ id, farewell }) => [id, farewell!])),
   };
   const moves = movesOf(plan, kept, deployed);
   const pause = pauseOf(moves, kept, deployed);
@@ -198,12 +206,8 @@ export function changeOf(
     }),
     images: cloud.images,
     otherLength: otherLength(plan, kept, deployed),
-    returning: kept
-      .filter(({ standing: { id, farewell } }) => {
-        const proved = deployed.after[id]?.split("; ") ?? [];
-        return farewell?.startsWith(LEAVES) === true && !proved.includes(farewell);
-      })
-      .map(({ planned }) => planned.id),
+    returning: kept.filter(({ standing }) => hasLeft(standing, deployed)).map(({ planned }) => planned.id),
+    forgotten: forgotten.map(({ id }) => id),
     needless: kept
       .filter((pair) => mayReplace.includes(pair.planned.id) && differences(pair, cloud).length === 0)
       .map(({ planned }) => planned.id),
@@ -255,9 +259,6 @@ export function differences(
 function image(name: string, id: string | undefined): string {
   return id === undefined ? name : `${name} (${id.slice(0, 8)})`;
 }
-
-/** What is said to a server that goes for good. */
-const LEAVES = "leaves";
 
 /** Said for the same reason as last time, in other words. */
 function another(why: string, { farewell }: DeployedServer): string {

@@ -42,7 +42,13 @@ export type StandingDoor = (standing: DeployedServer, way: Pick<Door, "host" | "
  * by then the other databases have proved that they do without it.
  */
 export function leave(
-  { leaving: all, away, farewells, kept }: Pick<Change, "leaving" | "away" | "farewells" | "kept">,
+  {
+    leaving: all,
+    away,
+    farewells,
+    forgotten,
+    kept,
+  }: Pick<Change, "leaving" | "away" | "farewells" | "forgotten" | "kept">,
   door: StandingDoor,
   opts: { parent: pulumi.Resource },
 ): pulumi.Resource[] {
@@ -58,7 +64,8 @@ export function leave(
   const doors = new Map([...balancers, ...others].map((each) => [each.id, door(each, { host: each.way! })]));
   const gone: pulumi.Resource[] = [];
   const say = ({ id, role }: DeployedServer, way: Door): void => {
-    gone.push(farewell(id, { role, door: way, words: farewells[id]!, due: true }, opts, gone.slice(-1)));
+    const due = !forgotten.includes(id);
+    gone.push(farewell(id, { role, door: way, words: farewells[id]!, due }, opts, gone.slice(-1)));
   };
   for (const each of behind) {
     const jump = doors.get(`lb-${datacenterOf(each.id)}`) ?? [...doors.values()][0];

@@ -1,0 +1,29 @@
+import { storeName } from "../tiers/store/stores";
+import type { Deployed, DeployedServer } from "./deployed";
+import { fileIn } from "./files";
+import type { Pair } from "./matched";
+import { textsOf } from "./texts";
+
+/** What is said to a server that goes for good. */
+export const LEAVES = "leaves";
+
+/** Whether it has said farewell for good, and has not served since. */
+export function hasLeft({ id, farewell }: DeployedServer, { after }: Deployed): boolean {
+  return farewell?.startsWith(LEAVES) === true && !(after[id] ?? "").split("; ").includes(farewell);
+}
+
+/** Whether a database, or a store's server, may be shut out by the firewall of a peer that stays. */
+export function isForgotten(server: DeployedServer, kept: readonly Pair[], deployed: Deployed): boolean {
+  const { role, addresses } = server;
+  const isPeer = ({ standing }: Pair): boolean =>
+    standing.role === role && (role === "database" || (role === "store" && storeName(standing) === storeName(server)));
+  return kept
+    .filter(isPeer)
+    .flatMap(({ standing }) => textsOf(standing, deployed))
+    .some(
+      (text) =>
+        !fileIn(text, "/etc/nftables.conf")
+          .split(/[\s,]+/)
+          .includes(addresses.internal![0]!),
+    );
+}
