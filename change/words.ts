@@ -9,8 +9,9 @@ import type { PlannedServer } from "../plan/plan";
 import { RELEASE_FILE } from "../tiers/app/release";
 import { RUNTIMES } from "../tiers/app/runtimes";
 import { ENGINES } from "../tiers/database/engines";
+import { restartsForSample } from "../tiers/app/samples";
 import { ownFiles } from "../tiers/store/files";
-import { storeOf } from "../tiers/store/stores";
+import { storeOf, withoutMajority } from "../tiers/store/stores";
 
 const APP_RESTARTS = [
   "/etc/systemd/system/app.service",
@@ -131,12 +132,14 @@ export function words(change: Change, deployed: Deployed, bundles: Record<string
   const sorted = lines.sort(([a, x], [b, y]) => compare(a, b) || compare(x, y));
   const width = Math.max(...sorted.map(([datacenter]) => datacenter.length));
   const restarted = pushed.filter(({ planned, files }) => restartOf(planned, files) !== undefined);
+  const stopped = [...restarted, ...change.resized, ...change.replaced].map(({ planned }) => planned);
   return [
     ...sorted.map(([datacenter, line], index) =>
       `${(datacenter === sorted[index - 1]?.[0] ? "" : datacenter).padEnd(width)}  ${line}`.trimEnd(),
     ),
     ...others,
-    `customers: ${notice(change, restarted.length + change.resized.length + change.replaced.length > 0 || restartsForPassword(change), deployed)}`,
+    ...withoutMajority(stopped),
+    `customers: ${notice(change, stopped.length > 0 || restartsForPassword(change), deployed)}`,
   ];
 }
 
@@ -265,6 +268,7 @@ function how(planned: PlannedServer, files: string[]): string {
 function restartOf(node: PlannedServer, files: string[]): string | undefined {
   if (node.role === "store" && ownFiles(node).some(({ path }) => files.includes(path)))
     return `${storeOf(node.store).title} restarts, only while the others serve: its clients connect anew`;
+  if (node.role === "app-server" && restartsForSample(node, files)) return RESTARTS[node.role]!.words;
   const restart = RESTARTS[node.role];
   return restart && files.some((path) => restart.path(path)) ? restart.words : undefined;
 }

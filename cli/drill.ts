@@ -113,6 +113,8 @@ async function drill({
   console.log(`Stack ${name} is healthy; ${active} is active.
 For ${hold} s, ${fault.does}.
 It meets ${hit.join(", ")}; afterwards everything is put back, also after Ctrl-C.`);
+  for (const server of hit.filter((each) => fleet.names("store").includes(each)))
+    console.log(`If ${server} is the writer of its store, the last seconds of what it acknowledges may be LOST.`);
   if (!values.yes && !(await agreed("Go on? [y/N] "))) return say("Nothing was done.", 1);
 
   const cloud = fault.needs === "cloud" ? await cloudOf(lab, cloudName) : undefined;

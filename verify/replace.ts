@@ -95,6 +95,8 @@ export function objection(
   if (target.role === "store" && well.length > 0 && unwell.length > 0 && !unheard)
     return `${unwell.join(", ")} is not well, and one server alone is no majority: heal that first. If ${target.name} serves nobody either: --unheard`;
   if (well.length > 0) return undefined;
+  if (target.role === "store")
+    return `no other server of its store is well: heal one first (npm run verify -- --repair). If all but one are lost for good: docs/${storeName(target)}.md`;
   return `no other ${target.role === "load-balancer" ? "load balancer" : "server of its group"} is well: heal one first (npm run verify -- --repair)${drained.length > 0 ? `, or take back who is drained (npm run server -- status)` : ""}`;
 }
 

@@ -5,7 +5,7 @@ import { flavorOf, pathOf } from "../../change/checks/machines";
 import { type Deployed, vipPort } from "../../change/deployed";
 import { firstOfEach, type Problem } from "../../config/problems";
 import { internalSubnets } from "../../plan/addresses";
-import { sendersOf } from "../../plan/firewall";
+import { sendersOf, zoneOf } from "../../plan/firewall";
 import type { Plan, PlannedServer } from "../../plan/plan";
 import type { CloudSession } from "../../verify/gather/cloud";
 import { whyOf } from "./why";
@@ -105,13 +105,16 @@ function networkOf(plan: Plan, deployed: Deployed, created: readonly PlannedServ
     .flatMap(({ ipv4, ipv6 }) => [ipv4, ipv6])
     .filter((address) => address !== undefined && !deployed.reserved.includes(vipPort(address)));
   const ports = vips.length + servers.reduce((sum, { role }) => sum + (role === "load-balancer" ? 2 : 1), 0);
-  if (deployed.customer !== undefined) return { ports };
-  const zones = Object.values(plan.firewall.cloudFlows);
+  const isFirst = deployed.customer === undefined;
+  const isNew = (zone: string): boolean => {
+    const there = plan.stores.filter((node) => zoneOf(node) === zone);
+    return isFirst || (there.length > 0 && there.every((node) => servers.includes(node)));
+  };
+  const zones = Object.entries(plan.firewall.cloudFlows).flatMap(([zone, flows]) => (isNew(zone) ? [flows] : []));
   const rules = zones.flat().flatMap(sendersOf);
   return {
     ports,
-    networks: 1,
-    subnets: internalSubnets(plan.internal).length,
+    ...(isFirst && { networks: 1, subnets: internalSubnets(plan.internal).length }),
     "security groups": zones.length,
     "security group rules": rules.length + RULES_OF_GROUP * zones.length,
   };

@@ -47,7 +47,8 @@ drain_again() {
 server_statistics() { "$HERE/ask.sh" unix "$HAPROXY_STATS" 'show stat -1 4 -1'; }
 
 # served: backends with a server that gets requests.
-served() { server_statistics | awk -F , '$18 ~ /^(UP|no check)/ { print $1 }' | sort -u; }
+# Not a store's writer, which may be handing over in the same run.
+served() { server_statistics | awk -F , '$1 !~ /[.]writer$/ && $18 ~ /^(UP|no check)/ { print $1 }' | sort -u; }
 
 # unserved: those of $INCOMING/served that the file still has, and that have none by now.
 unserved() {

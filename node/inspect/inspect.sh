@@ -89,6 +89,8 @@ sections() {
     echo @store
     # By its own scripts, as a push and an update judge it.
     [ "$ROLE" != store ] || /opt/ha-cluster/patch.sh store serves 2>&1 </dev/null || :
+    echo @store-warnings
+    [ "$ROLE" != store ] || /opt/ha-cluster/store-warnings.sh 2>/dev/null </dev/null || :
     echo @end
 }
 

@@ -39,7 +39,17 @@ export async function healthOf(fleet: Fleet, vips: readonly Vip[]): Promise<Heal
   const masters = names.filter((_, index) => told[index]?.includes("state MASTER"));
   if (together && masters.join() !== first)
     problems.push(`${first ?? "nobody"} has the VIPs, but MASTER is ${masters.join(" and ") || "nobody"}`);
+  problems.push(...(await ofStores(fleet)));
   return { ...(together && first !== undefined ? { active: first } : {}), problems };
+}
+
+/** Load balancers see the writer alone, and a fault may meet the only replica that is left. */
+async function ofStores(fleet: Fleet): Promise<string[]> {
+  const problems = fleet.names("store").map(async (name) => {
+    const { code, stderr } = await fleet.run(name, "/opt/ha-cluster/patch.sh store serves", { seconds: 30 });
+    return code === 0 ? [] : [`${name} does not do its part: ${stderr.trim()}`];
+  });
+  return (await Promise.all(problems)).flat();
 }
 
 function problemsOf(name: string, lines: readonly string[]): string[] {

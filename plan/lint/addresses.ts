@@ -27,6 +27,7 @@ function clashes(spec: Spec, planned: Plan): Problem[] {
       [`vips.${vip.name}.ipv6`, vip.ipv6, "a VIP"],
     ]),
   ];
+  const kept = planned.stores.find(({ places }) => places.includes(spec.internal.vip));
   const problems: Problem[] = given.flatMap(([path, address, what]) => {
     const owner = address === undefined ? undefined : owners.get(address);
     if (owner === undefined) return [];
@@ -38,6 +39,12 @@ function clashes(spec: Spec, planned: Plan): Problem[] {
       },
     ];
   });
+  if (kept && !owners.has(spec.internal.vip))
+    problems.push({
+      path: "internal.vip",
+      cause: `${spec.internal.vip} is where the servers of ${kept.store} look for the one of a third datacenter`,
+      mend: "choose another address for the internal VIP, in a run before the one that brings the store",
+    });
   spec.vips.forEach((vip) => {
     const address = vip.ipv6 === undefined ? undefined : parseIp(vip.ipv6);
     const owner = planned.loadBalancers.find(

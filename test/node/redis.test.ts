@@ -27,6 +27,9 @@ after(() => site.close());
 
 test("applications can't change who writes, the health check reads no data, and no password lies open", async () => {
   assert.match(await redis.ask("REPLICAOF NO ONE"), /^NOPERM/);
+  assert.match(await redis.ask("PUBLISH __sentinel__:hello me"), /^NOPERM/);
+  assert.match(await redis.ask(`EVAL "return redis.call('publish', '__sentinel__:hello', 'me')" 0`), /^(NOPERM|ERR)/);
+  assert.equal(await redis.ask("PUBLISH news me"), "0");
   assert.match(await redis.ask("--user check GET first"), /^NOPERM/);
   assert.match(await redis.ask("--user peer GET first"), /WRONGPASS/);
   const open = await redis.servers[1]!.output(
@@ -51,6 +54,19 @@ test("passwords are turned over while it is written to", async (t) => {
   });
   assert.equal(lost, 0);
   assert.match(await redis.ask("PING", 1), /WRONGPASS/);
+  assert.match(await redis.ask("PUBLISH __sentinel__:hello me"), /^NOPERM/);
+  assert.equal(await redis.ask("PUBLISH news me"), "0");
+});
+
+test("a server whose memory is all but full is warned of", async () => {
+  const replica = redis.servers[(writer + 1) % 3]!;
+  assert.equal(await replica.output("/opt/ha-cluster/store-warnings.sh"), "");
+  await redis.tell(replica, "CONFIG SET maxmemory 1mb");
+  assert.match(
+    await replica.output("/opt/ha-cluster/store-warnings.sh"),
+    /^its data take .* of 1.00M, .* => write a larger/,
+  );
+  await redis.tell(replica, "CONFIG SET maxmemory 100mb");
 });
 
 test("nobody stops while another one is away, and a push brings that back", async () => {

@@ -34,6 +34,14 @@ export function hasOneUp(backend: string): boolean {
   return backend.endsWith(".writer");
 }
 
+/** A line for each store that can't do without one of these servers, which are to stop. */
+export function withoutMajority(stopped: readonly { id: string; role: string; peers?: readonly string[] }[]): string[] {
+  const stores = stopped.flatMap((each) => (each.peers?.length === 1 ? (deployedStore(each) ?? []) : []));
+  return [...new Set(stores)]
+    .filter(({ passes }) => passes === "writer")
+    .map(({ title }) => `${title}: STOPS while either of its two servers is away, as one alone is no majority`);
+}
+
 /** By which applications are told of it. */
 export function variableOf(name: string, what: "HOST" | "PORT" | "PASSWORD"): string {
   return `${name.toUpperCase()}_${what}`;

@@ -31,7 +31,10 @@ export function checkBackends(machine: DeployedMachine, facts: MachineFacts, bro
 }
 
 /** Each server of a store does its part, and each load balancer finds one writer where a store has one. */
-export function checkStores({ name: where }: DeployedMachine, { store, backends }: MachineFacts): Finding[] {
+export function checkStores(
+  { name: where }: DeployedMachine,
+  { store, storeWarnings, backends }: MachineFacts,
+): Finding[] {
   const about = { check: "stores", where } as const;
   const writers = [...new Set(backends.map(({ backend }) => backend))].filter(hasOneUp).flatMap((what): Finding[] => {
     const up = backends.filter(
@@ -44,6 +47,10 @@ export function checkStores({ name: where }: DeployedMachine, { store, backends 
   });
   return [
     ...store.map((found) => pushable("config", { ...about, what: "its part", expected: "done", found })),
+    ...storeWarnings.map((line): Finding => {
+      const [found = "", mend = ""] = line.split(" => ");
+      return { ...about, what: "its outlook", severity: "warning", expected: "to go on serving", found, mend };
+    }),
     ...writers,
   ];
 }

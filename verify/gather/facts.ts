@@ -54,6 +54,8 @@ export interface MachineFacts {
   database: Map<string, string>;
   /** Stores only: why the server does not do its part. */
   store: string[];
+  /** Likewise: what will keep it from that, and after ` => ` what to do. */
+  storeWarnings: string[];
 }
 
 export type FileFacts =
@@ -128,6 +130,7 @@ export function parseFacts(name: string, output: string, asked: MachineFacts["as
     sysctlFiles: lines("sysctlfiles"),
     database: pairs("database"),
     store: lines("store"),
+    storeWarnings: lines("store-warnings"),
   };
 }
 

@@ -76,6 +76,12 @@ export class Redis {
     return this.client(`REDISCLI_AUTH=$REDIS_PASSWORD redis-cli -h $REDIS_HOST ${words} 2>&1 || :`, version);
   }
 
+  /** What an application may not. */
+  async tell(server: Machine, words: string): Promise<void> {
+    const script = "set -a; . /etc/ha-cluster/store; /opt/ha-cluster/redis-configure.sh tell_server";
+    assertDone(await server.run(script, `${words}\n`));
+  }
+
   /** Waits until these serve, and haproxy has one of them up. @returns that one's place */
   async writer(serving = this.servers): Promise<number> {
     const look = async (): Promise<string> => {

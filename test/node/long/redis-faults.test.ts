@@ -136,6 +136,24 @@ test("writes that are gone are counted", async (t) => {
   assert.ok((await lostWrites(t, redis.client, () => redis.ask("FLUSHALL"))) > 100);
 });
 
+test("a server that takes the data for longer than a push may goes on with it, and the next push waits for that", async () => {
+  const at = ((await redis.writer()) + 1) % 3;
+  const writer = redis.servers[await redis.writer()]!;
+  await redis.ask("<<END\n$(seq -f 'SET slow%g 1' 40)\nEND\n:");
+  await redis.tell(writer, "CONFIG SET rdb-key-save-delay 1000000");
+  redis.servers[at]!.powerOff();
+  const fresh = await redis.make(at, "store-slow");
+  await fresh.output("sed -i 's/^STORE_SYNC_SECONDS=240/STORE_SYNC_SECONDS=10/' /opt/ha-cluster/role-store.sh");
+  const process = (): Promise<string> => fresh.output("systemctl show -p MainPID redis-server");
+  assert.match((await redis.push(at)).stderr, /not finished after[^]*still taking the data/);
+  const first = await process();
+  assert.match((await redis.push(at)).stderr, /not in force yet[^]*still taking the data/);
+  await redis.tell(writer, "CONFIG SET rdb-key-save-delay 0");
+  await redis.writer();
+  assert.match(assertDone(await redis.push(at)).stdout, /redis: serves/);
+  assert.equal(await process(), first);
+});
+
 test("two are lost for good: an empty machine founds nothing, and joins when the last one is made the writer", async () => {
   const writer = await redis.writer();
   const [gone, last] = [(writer + 1) % 3, redis.servers[(writer + 2) % 3]!];

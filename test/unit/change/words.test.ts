@@ -23,6 +23,19 @@ function told(now: Raw, before: Raw = dualStack(), state: (all: Resource[]) => R
 describe("what a change does, in words", () => {
   test("nothing", () => assert.deepEqual(told(dualStack()), []));
 
+  test("another sample restarts the applications that can't reload", () => {
+    const older = (all: Resource[]) =>
+      JSON.parse(
+        JSON.stringify(all).replaceAll(/(releases\/sample\/\S+ 0644 root:root\\n)/g, "$1older\\n"),
+      ) as Resource[];
+    const of = (runtime: string): string => {
+      const raw = dualStack({ appServers: { app: { runtime } } });
+      return told(raw, raw, older).join("\n");
+    };
+    assert.match(of("php"), /app-dc1-1: .* the application restarts/);
+    assert.match(of("python"), /app-dc1-1: .* nothing stops/);
+  });
+
   test("an operator's key", () => {
     const key = "ssh-ed25519 AAAAC3NzaC1lZDI1NTE5AAAAIAABAgMEBQYHCAkKCwwNDg8QERITFBUWFxgZGhscHR4f";
     const lines = told(dualStack({ ssh: { authorizedKeys: { ann: key } } }));
@@ -190,6 +203,24 @@ describe("farewells", () => {
     assert.equal(farewells(two)["db-dc2"], "leaves");
     assert.deepEqual(farewells(dualStack(), said("leaves")), { "db-dc2": "leaves" });
     assert.equal(farewells(two, said("leaves"))["db-dc2"], "leaves, again");
+  });
+
+  test("are not said again by who has left, once a peer's firewall may shut it out", () => {
+    const two = plan(specOf(dualStack({ datacenters: { dc1: {}, dc3: { slot: 3 } }, quorumRisk: RISK })));
+    const pushed = (id: string, inputs: object) => (each: Resource) =>
+      each.urn.endsWith(`::${id}-config`) ? { ...each, inputs: { ...each.inputs, ...inputs } } : each;
+    const forgets = (id: string) => pushed(id, { stdin: bundlesOf(two, SAMPLES)[id] });
+    const next = (state: Resource[]): unknown[] => {
+      const { forgotten, farewells } = changeOf(two, deployed(state));
+      return [forgotten, farewells["db-dc2"]];
+    };
+    const built = stateOf(plan(specOf(dualStack())));
+    const left = said("leaves")(built);
+    assert.deepEqual(next(left.map(forgets("db-dc3"))), [["db-dc2"], "leaves"]);
+    assert.deepEqual(next(left.map(forgets("lb-dc3"))), [[], "leaves, again"]);
+    assert.deepEqual(next(built.map(forgets("db-dc3"))), [[], "leaves"]);
+    const served = pushed("db-dc2", { create: "push # after: leaves" });
+    assert.deepEqual(next(left.map(forgets("db-dc3")).map(served)), [[], "leaves, again"]);
   });
 
   test("are said again when the stop is tried again", () => {

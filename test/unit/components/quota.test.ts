@@ -46,6 +46,16 @@ test("what the project has no room for is said before anything is made, and to t
   }
 });
 
+test("a store that comes to a cluster needs a security group of its own", async () => {
+  images(BOOKWORM, TRIXIE);
+  try {
+    cloud.left = { security_group: 0, network: 0 };
+    assert.deepEqual(paths(await said({ stores: { redis: {} } })), ["(quota of security groups)"]);
+  } finally {
+    cloud.left = {};
+  }
+});
+
 test("a server group takes no more servers than its quota says, however many are there already", async () => {
   images(BOOKWORM, TRIXIE);
   const with11 = { appServers: { app: { runtime: "python", port: 8080, perDatacenter: { dc1: 4, dc2: 4, dc3: 3 } } } };

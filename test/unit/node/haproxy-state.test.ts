@@ -129,4 +129,5 @@ test("a backend whose last server is out by the new check is found, and one that
     );
   assert.equal(seen("DOWN"), "web\n");
   assert.equal(seen("UP 1/2"), "");
+  assert.equal(sh(`server_statistics() { echo redis.writer,a,${"0,".repeat(15)}UP; }; served`), "");
 });

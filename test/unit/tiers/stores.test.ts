@@ -62,6 +62,19 @@ describe("stores", () => {
     assert.match(changed(USED, two).told, /redis-dc1: .*nothing stops/);
   });
 
+  test("with two datacenters a restart is said to stop it, and the third one's address is no VIP", () => {
+    const two = (raw: Raw): Raw => ({ ...raw, datacenters: { dc1: {}, dc2: {} }, quorumRisk: RISK });
+    const cache = dualStack({ stores: { redis: { cache: true } } });
+    assert.match(changed(two(UNUSED), two(cache)).told, /^Redis: STOPS while either of its two servers is away/m);
+    assert.doesNotMatch(changed(UNUSED, cache).told, /STOPS/);
+    const vip = internalAddress(specOf(UNUSED), "store", { slot: 3, row: 0 });
+    const paths = (raw: Raw): string[] =>
+      load(two({ ...raw, internal: { cidr: "198.51.100.0/24", vip } }), "dev", new Date()).problems.map(
+        ({ path }) => path,
+      );
+    assert.deepEqual([paths(dualStack()), paths(UNUSED)], [[], ["internal.vip"]]);
+  });
+
   refuses(
     "it does not go unasked",
     { before: UNUSED, now: dualStack() },
@@ -120,6 +133,7 @@ describe("stores", () => {
       [[], ["none"], ["a and b"]],
     );
     assert.deepEqual(findings("dev-redis-dc2", { store: ["it lags"] }), ["it lags"]);
+    assert.deepEqual(findings("dev-redis-dc2", { storeWarnings: ["it is full => delete keys"] }), ["it is full"]);
     assert.equal(findings("dev-redis-dc2", { units: new Map() }).length, 3);
   });
 

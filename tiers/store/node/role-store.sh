@@ -4,6 +4,8 @@
 # and, where it needs them,
 #   NAME_prepare        before its units start; a fresh machine joins the others, or founds where STORE_MAY_FOUND is there
 #   NAME_has_clients    whether load balancers send it any, although it lacks something
+#   NAME_takes_data     whether it is reading its data, from its disk or a peer, which goes on by itself
+#   NAME_warns          prints what will keep it from serving unless somebody acts, and after " => " what to do; for verify
 #   NAME_hands_over     before its units stop, while all peers serve
 #   NAME_passwords      brings STORE_SECRETS and STORE_ACCEPTED into force without a restart
 set -eu
@@ -95,13 +97,23 @@ store_apply() {
     store_does prepare
     for daemon in $(store_daemons); do start_at_boot "$daemon"; done
     store_units start --no-block
-    wait_for $STORE_SYNC_SECONDS store_serves_yet || fail "$(store_fact STORE) does not serve: $(store_not_serving)
-$(for daemon in $(store_daemons); do last_words "$daemon"; done)"
+    store_await
     if changed $STORE_SECRETS; then store_does passwords; fi
     : >"$STORE_SERVED"
     rm -f "$STORE_MAY_FOUND"
     say "$(store_fact STORE): serves"
 }
+
+store_await() {
+    ! wait_for $STORE_SYNC_SECONDS store_serves_yet || return 0
+    ! store_goes_on | grep . >&2 || exit "$GOES_ON"
+    fail "$(store_fact STORE) does not serve: $(store_not_serving)
+$(for daemon in $(store_daemons); do last_words "$daemon"; done)"
+}
+
+store_takes_data() { "$(store_fact STORE)_takes_data" 2>/dev/null; }
+
+store_goes_on() { ! store_takes_data || echo "this server is still taking the data. That goes on by itself; run up again."; }
 
 # 2 when there is nothing to wait for: a daemon has ended by itself.
 store_serves_yet() {
@@ -121,7 +133,11 @@ store_unapplied() {
             ! changed_since "$(started "$(unit_property "$daemon" MainPID)")" "$path" || echo "$path"
         done
     done
-    wait_for 5 store_serves || store_fact RESTARTS_FOR | xargs -n 1
+    if ! store_takes_data && ! wait_for 5 store_serves; then
+        store_fact RESTARTS_FOR | xargs -n 1
+    elif [ ! -e "$STORE_SERVED" ] || ! store_serves; then
+        echo $STORE_FACTS # to be waited for, and not to begin again
+    fi
 }
 
 # Also where it does not serve: what it has may be the only copy, and its disk may be about to go.

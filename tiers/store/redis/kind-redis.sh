@@ -11,7 +11,8 @@ redis_configure() {
         -p EnvironmentFile=-"$STORE_ACCEPTED" "$HERE/redis-configure.sh" "$@" </dev/null
 }
 
-redis_info() { REDISCLI_AUTH=none timeout 3 redis-cli -h "$1" --user check INFO replication 2>/dev/null | tr -d '\r'; }
+# redis_info ADDRESS [SECTION]
+redis_info() { REDISCLI_AUTH=none timeout 3 redis-cli -h "$1" --user check INFO "${2:-replication}" 2>/dev/null | tr -d '\r'; }
 
 # redis_sentinel ADDRESS WORDS…
 redis_sentinel() {
@@ -58,6 +59,20 @@ redis_lacks() {
 }
 
 redis_has_clients() { redis_info "$(store_fact NODE)" | grep -q '^min_slaves_good_slaves:[1-9]'; }
+
+redis_takes_data() { redis_info "$(store_fact NODE)" default | grep -x -e loading:1 -e master_sync_in_progress:1 >/dev/null; }
+
+# Of replicas too: they take whatever the writer has, and would refuse writes from the moment in which they are chosen.
+redis_warns() {
+    redis_info "$(store_fact NODE)" memory | awk -F : '
+        { said[$1] = $2 }
+        END {
+            if (said["maxmemory_policy"] != "noeviction" || said["used_memory"] < said["maxmemory"] * 0.8) exit
+            printf "its data take %s of %s, and beyond that writes are refused", said["used_memory_human"], said["maxmemory_human"]
+            print " => write a larger stores.redis.flavor, or delete keys"
+        }
+    '
+}
 
 redis_passwords() { redis_configure passwords; }
 

@@ -23,10 +23,12 @@ replace() {
 
 hashes() { for password; do printf ' #%s' "$(printf %s "$password" | sha256sum | cut -c 1-64)"; done; }
 
-# Applications can't change who writes. "local" is this script, whatever becomes of the other passwords.
+# Applications can't change who writes: not by publishing to __sentinel__:hello either, which Sentinels believe. A pattern that is
+# subscribed to has to be allowed letter by letter, hence the selector. "local" is this script, whatever becomes of the other passwords.
 # shellcheck disable=SC2086 # one word per password
 users() {
-    echo "user default on resetpass$(hashes $CLIENT_PASSWORD ${OTHER_CLIENT_PASSWORDS-}) ~* &* +@all -@admin"
+    echo "user default on resetpass$(hashes $CLIENT_PASSWORD ${OTHER_CLIENT_PASSWORDS-}) ~* &* +@all -@admin -publish" \
+        "clearselectors (+publish &[^_]* &_[^_]* &__[^s]*)"
     echo "user peer on resetpass$(hashes $PEER_PASSWORD ${OTHER_PEER_PASSWORDS-}) ~* &* +@all"
     echo "user local on resetpass$(hashes "$(cat local-password)") +@all"
     echo "user check on nopass -@all +info"

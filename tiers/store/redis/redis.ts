@@ -20,7 +20,8 @@ export const redis: Store<typeof keys> = {
   effects: {
     cache: {
       effect: "restart",
-      words: "one server after the other; the writer hands over first, and its clients connect anew",
+      words:
+        "one server after the other; when the writer stops there is none for `downAfter` and some 2 s, and its clients connect anew",
     },
     downAfter: { effect: "restart", words: "the same" },
   },
