@@ -2,6 +2,7 @@ import assert from "node:assert/strict";
 import { after, describe, test } from "node:test";
 import { healthOf } from "../../operate/measure/health";
 import { Fleet } from "../../operate/fleet";
+import { cutShort, recovered } from "../lab/cut";
 import { servers } from "../lab/standing";
 import { INTERNAL_VIP, lab, open, stackFile, verb } from "../lab/support";
 import { unnoticed } from "../lab/unnoticed";
@@ -61,6 +62,22 @@ describe("Redis in a cluster that runs", () => {
     const { code, stdout } = await verb("verify", await opened(), "--repair");
     assert.match(stdout, /Sentinel does not answer/);
     assert.equal(code, 0, stdout);
+  });
+
+  test("a datacenter leaves in the run after one that was killed when its peers had forgotten it, and comes back", async () => {
+    const risk = { acceptedBy: "the tests", on: "2026-12-25" };
+    file.set("datacenters", { dc1: {}, dc2: {} }).set("quorumRisk", risk).set("mayDelete", ["db-dc3"]);
+    const stack = await opened();
+    const cut = { at: /(db|redis)-dc\d-config updated/, nth: 4, signal: "SIGKILL", whom: "engine" } as const;
+    assert.notEqual((await cutShort(stack, "up", cut)) ?? 0, 0);
+    await recovered(stack);
+    assert.equal((await servers()).size, 12);
+    await stack.up();
+    assert.equal((await servers()).size, 8);
+    assert.equal(await ask("GET first"), "kept");
+    file.set("datacenters", { dc1: {}, dc2: {}, dc3: {} }).delete("quorumRisk").delete("mayDelete");
+    await up();
+    await new Verifier(await opened()).clean();
   });
 
   test("goes when nobody uses it and the file says so", async (t) => {

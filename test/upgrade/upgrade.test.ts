@@ -35,6 +35,7 @@ const RELEASES: Record<string, RegExp> = {
   "399a4ff": RESTART,
   "49c1842": NOBODY_STOPS,
   "67c882e": FIREWALL_AND_SAMPLE,
+  e1f59c9: /app-dc1-1: .*; nothing stops\n[^]*customers: nothing\n/,
 };
 
 /** Key pairs, which servers need no more, and the rules that named that group. */
