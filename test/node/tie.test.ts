@@ -1,5 +1,6 @@
 import assert from "node:assert/strict";
 import { after, before, test } from "node:test";
+import { until } from "../../operate/poll";
 import { theirHaproxy, theirKeepalived } from "../support/handmade";
 import { Hosts, hostsPlan, INTERNAL_VIP, PASSWORD, VIP } from "./harness/hosts";
 import { Client } from "./harness/load-balancers";
@@ -43,7 +44,11 @@ before(async () => {
 after(() => site.close());
 
 test("two hand-made load balancers take over at once: clients are led to the one that stays", async () => {
-  assert.equal(await client.get(`http://${VIP.ipv4}/`, 10), "app1\n");
+  await until(
+    "the VIP to answer",
+    () => client.get(`http://${VIP.ipv4}/`),
+    (said) => said === "app1\n",
+  );
   must("ip", "netns", "exec", site.switch, "nft", TIE);
   const planned = hostsPlan(false);
   const said = await hosts.push(
