@@ -18,8 +18,6 @@ if [ -z "$(users_pulumi)" ]; then
   printf 'export PULUMI_CREDENTIALS_PATH=%q\n' "$(cache_folder)/pulumi"
 fi
 echo 'export PULUMI_SKIP_UPDATE_CHECK=true'
-# Types are checked by the tests; doing it again in every run costs seconds.
-echo 'export PULUMI_NODEJS_TRANSPILE_ONLY=true'
 # Each step of a run writes the whole state: a fifth of it this way. Both are refused, and a shell may have the other from before.
 echo 'unset PULUMI_DIY_BACKEND_GZIP'
 echo 'export PULUMI_DIY_BACKEND_ZSTD=true'

@@ -60,14 +60,14 @@ own_engine() {
   use_go
   # Downloads for the later builds, while the first one keeps the processors busy. What fails here fails there, and is told.
   local part
-  for part in openstack command nodejs-host; do
+  for part in openstack command; do
     fetch_modules "$part" >"$work/$part-modules.log" 2>&1 9>&- &
     fetching+=($!)
   done
   build engine "$work/bin/pulumi" "the Pulumi engine $pulumi_version"
   wait
   fetching=()
-  build nodejs-host "$work/bin/pulumi-language-nodejs" "the Node.js language host $nodejs_host_version"
+  build engine/nodejs "$work/bin/pulumi-language-nodejs" "the Node.js language host"
 }
 
 own_toolchain() {

@@ -1,5 +1,5 @@
 #!/bin/bash
-# Tests the plugins of this folder; installs what it lacks (Go, OpenSSH's server). Needs `npm ci` in the checkout.
+# Tests the plugins and the language host of this folder; installs what it lacks (Go, OpenSSH's server). Needs `npm ci` in the checkout.
 #
 # Usage: toolchain/test.sh [flags of `go test`]      with -json: one event a line, for counting
 #        COMMAND_PLUGIN=/path/to/pulumi-resource-command toolchain/test.sh      the same tests against the original
@@ -32,7 +32,7 @@ need_sshd() {
 need_sshd
 use_go
 failed=0
-for module in command openstack; do
+for module in command openstack engine; do
   # Not cached: Go does not see which program, or which npm package, is tested.
   (cd "$toolchain/$module" && GOWORK=off CGO_ENABLED=0 "$go" test -mod=readonly -count=1 "$@" ./...) || failed=1
 done

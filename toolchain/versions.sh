@@ -2,7 +2,6 @@
 # The releases that belong together. A change here makes a new toolchain beside the old one.
 pulumi_version=3.278.0
 pulumi_minimum=3.274.0     # also in Pulumi.yaml, which says why
-nodejs_host_version=3.68.0 # the last SDK whose Go module still holds the Node.js language host; used only when built
 plugins="openstack:3.15.2 command:1.2.1"
 go_minimum=1.26.6          # what the modules' go.mod asks for
 go_version=1.26.8          # what is fetched where Go is missing or older

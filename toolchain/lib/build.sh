@@ -8,19 +8,14 @@ readonly sdk=github.com/pulumi/pulumi/sdk/v3
 package_of() {
   case $1 in
     engine) echo github.com/pulumi/pulumi/pkg/v3/cmd/pulumi ;;
-    nodejs-host) echo $sdk/nodejs/cmd/pulumi-language-nodejs ;;
     *) echo . ;;
   esac
 }
 
 # go_build PART FILE
 go_build() {
-  local flags="-s -w" version=
-  case $1 in
-    engine) version=$pulumi_version ;;
-    nodejs-host) version=$nodejs_host_version ;;
-  esac
-  [ -z "$version" ] || flags+=" -X $sdk/go/common/version.Version=v$version"
+  local flags="-s -w"
+  case $1 in engine*) flags+=" -X $sdk/go/common/version.Version=v$pulumi_version" ;; esac
   # Static, so that the result does not depend on a C compiler being there. GOGC: memory for speed.
   (cd "$toolchain/$1" && GOWORK=off CGO_ENABLED=0 GOGC=400 \
     "$go" build -mod=readonly -buildvcs=false -ldflags "$flags" -o "$2.new" "$(package_of "$1")") && mv "$2.new" "$2"
@@ -33,5 +28,5 @@ fetch_modules() {
 
 # build PART FILE "what it is": builds a part unless it is there already.
 build() {
-  [ -x "$2" ] || step "building $3" "$work/$1.log" go_build "$1" "$2"
+  [ -x "$2" ] || step "building $3" "$work/${1##*/}.log" go_build "$1" "$2"
 }

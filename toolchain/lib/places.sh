@@ -16,7 +16,7 @@ cache_folder() {
 # age don't disturb each other.
 own_folder() {
   local hash
-  hash=$(cd "$toolchain" && find versions.sh lib/build.sh engine nodejs-host openstack command \
+  hash=$(cd "$toolchain" && find versions.sh lib/build.sh engine openstack command \
     -type f ! -name '*_test.go' -print0 | LC_ALL=C sort -z | xargs -0 sha256sum | sha256sum | cut -c1-12)
   printf '%s/toolchain-%s-%s\n' "$(cache_folder)" "$hash" "$(uname -m)"
 }
