@@ -3,6 +3,7 @@
 require("tsx/cjs");
 // Whoever reads this is gone. Pulumi's handler of uncaught errors would write of that to the same pipe, and so on for ever.
 for (const stream of [process.stdout, process.stderr]) stream.on("error", () => process.exit(1));
+require("./deferred");
 require("./traces");
 // Pulumi tells the engine what it is about to do, in calls that wait for one another: a fifth of a large cluster's preview. Nobody reads
 // that but who looks for a promise that was left.
