@@ -1,23 +1,34 @@
 import assert from "node:assert/strict";
 import { join } from "node:path";
-import { after, before, describe, test } from "node:test";
+import { after, before, describe, test, type TestContext } from "node:test";
 import { type LabSetting, labSetting } from "../../harness/setting";
 import { faultByName } from "../../operate/faults";
-import { conduct } from "../../operate/measure/conduct";
+import { conduct, type Trial } from "../../operate/measure/conduct";
 import { figuresOf } from "../../operate/measure/figures";
-import { promises } from "../../operate/measure/promises";
+import { healthOf } from "../../operate/measure/health";
+import { type Pledge, promises } from "../../operate/measure/promises";
 import { until } from "../../operate/poll";
 import type { Stack } from "../../operate/stack";
 import { failuresOf } from "../../operate/traffic/summary";
 import { listed } from "./standing";
 import { cluster, lab, NAME, open, stackFile } from "./support";
 import { temporaryFolder } from "../support/folder";
+import { withSteal } from "../support/steal";
 
-/** New connections a second to each address; there are eight. */
-const RATE = 10;
+/**
+ * New connections a second to each address; there are eight. Client, load balancers and applications share the tests' two cores: twice as many left
+ * a sixth of them idle, and on a slower machine answers came too late.
+ */
+const RATE = 5;
 
 /** Each goes another way through keepalived: a handover by priority, silence, and a master that goes on in isolation. */
 const FAULTS = ["planned", "power-off", "datacenter-cut-off"];
+
+/**
+ * An answer has failed after 800 ms, so that a lost packet shows. Where this machine is itself a guest, and a quarter of its processors' time goes to
+ * others, that can't be told from waiting for one: such a trial is made again, twice at most. No other is.
+ */
+const STARVED = { share: 0.25, trials: 3 };
 
 describe("failover", () => {
   const folder = temporaryFolder();
@@ -33,9 +44,22 @@ describe("failover", () => {
     folder.remove();
   });
 
+  async function tried(t: TestContext, name: string): Promise<{ trial: Trial; broken: Pledge[] }> {
+    for (let number = 1; ; number++) {
+      const health = (): Promise<string[]> => healthOf(setting.fleet, setting.vips).then(({ problems }) => problems);
+      await until("the cluster to be healthy", health, ({ length }) => length === 0, { seconds: 60, every: 500 });
+      const conducted = (): Promise<Trial> => conduct({ ...setting, hold: 8, perSecond: RATE }, faultByName(name));
+      const { result: trial, stolen } = await withSteal(conducted);
+      const pledges = promises(trial, figuresOf(trial.record), setting.advertInterval, 1000 / RATE);
+      const broken = pledges.filter(({ held, speed }) => !held && speed === undefined);
+      t.diagnostic(`trial ${number}: ${broken.length} promises broken, up to ${Math.round(stolen * 100)} % stolen`);
+      if (broken.length === 0 || stolen < STARVED.share || number === STARVED.trials) return { trial, broken };
+    }
+  }
+
   for (const name of FAULTS) {
     test(`${name}: what was promised held, and all is as before`, async (t) => {
-      const trial = await conduct({ ...setting, hold: 8, perSecond: RATE }, faultByName(name));
+      const { trial, broken } = await tried(t, name);
       const { bySchemes: ipv4, ...figures4 } = figuresOf(trial.record).ipv4!;
       const { bySchemes: ipv6, ...figures6 } = figuresOf(trial.record).ipv6!;
       const { twoMasters, apart, heal, gateway } = figuresOf(trial.record);
@@ -47,8 +71,6 @@ describe("failover", () => {
           ["http", "https"],
         ],
       );
-      const pledges = promises(trial, figuresOf(trial.record), setting.advertInterval, 1000 / RATE);
-      const broken = pledges.filter(({ held, speed }) => !held && speed === undefined);
       const seen = failuresOf(trial.record.attempts).map((each) => JSON.stringify(each));
       const said = [...broken.map(({ text }) => `broken: ${text}`), ...trial.after.problems, ...seen];
       assert.equal(broken.length, 0, [...said, `fault at ${trial.record.began}`].join("\n"));
