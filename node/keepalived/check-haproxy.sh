@@ -5,7 +5,7 @@
 # Backends are left out on purpose: they are the same behind every load balancer, and VIPs that move for their sake
 # only break connections (openshift/machine-config-operator PR 3339).
 set -eu
-ask() { "$(dirname "$0")/ask.sh" unix /run/haproxy/admin.sock 'show info' 1 2>/dev/null; }
+ask() { exec "${0%/*}/ask.sh" unix /run/haproxy/admin.sock 'show info' 1 2>/dev/null; }
 code=0
 answer=$(ask) || code=$?
 # In a reload the socket just goes from one worker to the next: ask again. A question that hung has had its second.

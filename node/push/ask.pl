@@ -10,9 +10,9 @@
 #
 # SOURCE is the address to ask from; the kernel's choice unless given, or empty. HOST is the name to ask for.
 #
-# perl-base is part of every Debian and Ubuntu, curl and socat are not; it starts in 5 ms.
+# perl-base is part of every Debian and Ubuntu, curl and socat are not. Perl starts in 3 ms, with Socket in 15 and with IO::Socket::IP
+# in 50, and keepalived asks by "unix" every second, a push that waits ten times as often: no module is loaded that can be spared.
 use strict;
-use Socket;
 
 sub end_with {
     my ($code, $stream, $words) = @_;
@@ -26,27 +26,39 @@ sub within {
     alarm($seconds);
 }
 
-# Loaded before the deadline begins, and only where it is needed: keepalived asks by "unix" every second.
+# To the first address of that name which takes it; else nothing, and $! says why.
 sub connection {
-    my ($address, $port, $seconds, $otherwise, $source, @more) = @_;
-    require IO::Socket::IP;
+    my ($address, $port, $seconds, $otherwise, $source, $datagrams) = @_;
+    require Socket; # before the deadline begins
+    require Errno;
     within($seconds, $otherwise);
-    return IO::Socket::IP->new(PeerHost => $address, PeerPort => $port, $source ? (LocalHost => $source) : (), @more);
+    my $type = $datagrams ? Socket::SOCK_DGRAM() : Socket::SOCK_STREAM();
+    my (undef, @peers) = Socket::getaddrinfo($address, $port, { socktype => $type });
+    my $why = Errno::EINVAL();
+    for my $peer (@peers) {
+        my (undef, $own) = $source ? Socket::getaddrinfo($source, "", { socktype => $type, family => $peer->{family} }) : ();
+        next if $source && !$own;
+        my $socket;
+        return $socket
+            if socket($socket, $peer->{family}, $type, 0) && (!$own || bind($socket, $own->{addr})) && connect($socket, $peer->{addr});
+        $why = $! + 0;
+    }
+    $! = $why;
+    return;
 }
 
 sub get {
     my ($socket, $address, $port, $path, $name) = @_;
     $name ||= ($address =~ /:/ ? "[$address]" : $address) . ":$port";
-    print $socket "GET $path HTTP/1.0\r\nHost: $name\r\nConnection: close\r\n\r\n";
-    $socket->flush;
+    syswrite($socket, "GET $path HTTP/1.0\r\nHost: $name\r\nConnection: close\r\n\r\n");
 }
 
 sub unix {
     my ($path, $command, $seconds) = @_;
     $seconds ||= 2;
     within($seconds, sub { end_with(2, *STDERR, "no answer on $path within $seconds s") });
-    my $socket;
-    socket($socket, AF_UNIX, SOCK_STREAM, 0) && connect($socket, pack_sockaddr_un($path))
+    my ($socket, $af_unix, $sock_stream) = (undef, 1, 1); # of Linux, but on MIPS; see unix(7)
+    socket($socket, $af_unix, $sock_stream, 0) && connect($socket, pack("S a108", $af_unix, $path))
         or end_with(1, *STDERR, "cannot connect to $path: $!");
     syswrite($socket, "$command\n");
     shutdown($socket, 1); # the master of haproxy keeps the connection open for more
@@ -79,7 +91,6 @@ sub status {
 
 sub tcp {
     my ($address, $port, $seconds, $source) = @_;
-    require Errno;
     my $socket = connection($address, $port, $seconds || 2, sub { end_with(0, *STDOUT, "silent") }, $source);
     print $socket ? "open\n" : $! == Errno::ECONNREFUSED() ? "closed\n" : "silent\n";
 }
@@ -92,11 +103,11 @@ sub greets {
 
 sub dns {
     my ($address, $seconds) = @_;
-    my $socket = connection($address, 53, $seconds || 2, sub { exit 1 }, "", Proto => "udp") or exit 1;
+    my $socket = connection($address, 53, $seconds || 2, sub { exit 1 }, "", "datagrams") or exit 1;
     # RFC 1035, 4.1: one question, recursion desired; name ".", type NS, class IN.
-    $socket->send(pack("n6 C n2", $$ & 0xffff, 0x0100, 1, 0, 0, 0, 0, 2, 1)) or exit 1;
+    send($socket, pack("n6 C n2", $$ & 0xffff, 0x0100, 1, 0, 0, 0, 0, 2, 1), 0) or exit 1;
     my $answer;
-    defined($socket->recv($answer, 4096)) && length($answer) >= 12 or exit 1;
+    defined(recv($socket, $answer, 4096, 0)) && length($answer) >= 12 or exit 1;
     print unpack("n", substr($answer, 2)) & 15, "\n";
 }
 

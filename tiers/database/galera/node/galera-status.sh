@@ -3,9 +3,11 @@
 # data it has, for the other nodes: "has UUID:SEQNO, MODE", "founded at 0 SEQNO_TIME…" and, after a power cut, "view FOUNDED NUMBER NODE
 # MEMBER…"; see galera-history.sh.
 # For galera-status@.service (Accept=yes, StandardInput=socket), as user mysql or root: both log in over the socket.
+#
+# Every load balancer asks every 2 s, and four times as often once an answer is late: a synced node starts no program but the client.
 set -eu
 
-HERE=$(cd "$(dirname "$0")" && pwd)
+HERE=${0%/*}
 . "$HERE/common.sh"
 . "$HERE/galera-history.sh"
 
@@ -13,36 +15,51 @@ HERE=$(cd "$(dirname "$0")" && pwd)
 [ "${1-}" = answer ] || exec timeout -k 1 5 "$0" answer
 
 # The whole request first: closing a socket with unread bytes resets it, and haproxy takes that for a dead server.
-carriage_return=$(printf '\r')
-while read -r line && [ "${line%"$carriage_return"}" != "" ]; do :; done
+while read -r line; do
+    case $line in *[![:cntrl:]]*) ;; *) break ;; esac
+done
 
-values=$(echo "SHOW GLOBAL STATUS WHERE Variable_name IN
-    ('wsrep_local_state', 'wsrep_local_state_comment', 'wsrep_ready', 'wsrep_cluster_status',
-    'wsrep_cluster_state_uuid', 'wsrep_local_state_uuid', 'wsrep_last_committed')" |
-    timeout 2 mariadb --no-defaults --socket=/run/mysqld/mysqld.sock --connect-timeout=2 \
-        --batch --skip-column-names 2>/dev/null) || values=
-value() { echo "$values" | sed -n "s/^$1	//p"; }
+values=$(
+    exec timeout 2 mariadb --no-defaults --socket=/run/mysqld/mysqld.sock --connect-timeout=2 --batch --skip-column-names 2>/dev/null <<SQL
+SHOW GLOBAL STATUS WHERE Variable_name IN ('wsrep_local_state', 'wsrep_local_state_comment', 'wsrep_ready', 'wsrep_cluster_status',
+    'wsrep_cluster_state_uuid', 'wsrep_local_state_uuid', 'wsrep_last_committed')
+SQL
+) || values=
+
+state='' comment='' ready='' component='' cluster_uuid='' local_uuid='' seqno=''
+while read -r name value; do
+    case $name in
+    wsrep_local_state) state=$value ;;
+    wsrep_local_state_comment) comment=$value ;;
+    wsrep_ready) ready=$value ;;
+    wsrep_cluster_status) component=$value ;;
+    wsrep_cluster_state_uuid) cluster_uuid=$value ;;
+    wsrep_local_state_uuid) local_uuid=$value ;;
+    wsrep_last_committed) seqno=$value ;;
+    esac
+done <<VALUES
+$values
+VALUES
 
 if [ -z "$values" ]; then
     status='503 Service Unavailable' text='MariaDB does not answer'
 elif [ -e /run/ha-cluster/leaving ]; then
     status='503 Service Unavailable' text='about to stop (farewell.sh)'
-elif [ "$(value wsrep_local_state)" = 4 ] && [ "$(value wsrep_ready)" = ON ]; then
+elif [ "$state" = 4 ] && [ "$ready" = ON ]; then
     status='200 OK' text='synced'
 else
     status='503 Service Unavailable'
-    text="not synced: $(value wsrep_local_state_comment), $(value wsrep_cluster_status), ready $(value wsrep_ready)"
+    text="not synced: $comment, $component, ready $ready"
 fi
 
 mode=waiting
-if [ "$(value wsrep_cluster_status)" = Primary ]; then
-    mode=primary has=$(value wsrep_cluster_state_uuid)
+if [ "$component" = Primary ]; then
+    mode=primary has=$cluster_uuid
 else
-    has=$(value wsrep_local_state_uuid)
+    has=$local_uuid
 fi
 case $has in
 *[1-9a-f]*)
-    seqno=$(value wsrep_last_committed)
     case $seqno in '' | -*) seqno=unknown ;; esac
     has=$has:$seqno
     ;;
@@ -51,9 +68,11 @@ case $has in
     if [ -n "$values" ]; then :; elif marked; then mode=marked; elif no_uuid; then mode=unsure; fi
     ;;
 esac
+# shellcheck disable=SC2046 # one word per founding
+set -- $(foundings)
 text="$text
 has $has, $mode
-founded at $(foundings | paste -s -d ' ')"
+founded at $*"
 # Of one that runs nobody asks.
 if [ -z "$values" ] && [ -s $GVWSTATE ]; then text="$text
 view $(last_view)"; fi
