@@ -62,6 +62,18 @@ export async function cutShort(stack: Stack, command: Command, cut: Cut): Promis
   return code;
 }
 
+/** Pulumi's hosts of the program's language, of all runs that were cut. They hold nothing; the vendor's ask for their engine every five minutes. */
+const hosts: number[] = [];
+
+export async function hostsEnd(): Promise<void> {
+  await until(
+    "the language's hosts to end",
+    () => alive(hosts),
+    (left) => left.length === 0,
+    { seconds: 360, every: 1000 },
+  );
+}
+
 /** @returns the processes that have to be gone at once */
 async function strike(state: string, stack: string, { once, signal, whom }: Cut): Promise<number[]> {
   const engine = engineOf(state, stack);
@@ -72,11 +84,12 @@ async function strike(state: string, stack: string, { once, signal, whom }: Cut)
     childrenOf([engine], "pulumi-language-nodejs"),
     childrenOf([process.pid], "replace.ts"),
   ]);
+  hosts.push(...language);
   const hit = { engine: [engine], openstack, command, verb: verbs }[whom];
   if (hit.length === 0) throw new Error(`there is no ${whom}`);
   if (once) await until("the moment to cut it", once, Boolean, { every: 100 });
   for (const each of hit) process.kill(each, signal);
-  return [engine, ...openstack, ...command, ...language];
+  return [engine, ...openstack, ...command];
 }
 
 /** What docs/recover.md says comes next; what it printed. */

@@ -3,7 +3,16 @@ import { after, before, describe, test } from "node:test";
 import type { StackFile } from "../../harness/stackFile";
 import { stackState } from "../../operate/lab/places";
 import type { Stack } from "../../operate/stack";
-import { type Command, type Cut, cutShort, everythingIsKnown, isBegun, isWriting, recovered } from "../lab/cut";
+import {
+  type Command,
+  type Cut,
+  cutShort,
+  everythingIsKnown,
+  hostsEnd,
+  isBegun,
+  isWriting,
+  recovered,
+} from "../lab/cut";
 import { engineOf } from "../lab/engine";
 import { Guest, guestFile } from "../lab/guest";
 import { resources } from "../lab/standing";
@@ -129,5 +138,6 @@ describe("runs that are cut anywhere", () => {
     const stack = await guest.open(SMALL, folder.path);
     assert.deepEqual([...(await resources(stack)).keys()], []);
     assert.deepEqual(missed(), [], "never cut there");
+    await hostsEnd();
   });
 });

@@ -110,12 +110,20 @@ func TestNoFailureIsTakenForAnEnd(t *testing.T) {
 	same(t, run(t, t.Context(), &pulumirpc.RunRequest{Info: project(t, nil)}).Error, "@pulumi/pulumi is not installed: run npm ci")
 }
 
-func TestProgramEndsWithTheEngine(t *testing.T) {
-	alive, gone := context.WithTimeout(t.Context(), time.Second)
-	defer gone()
-	if run(t, alive, &pulumirpc.RunRequest{Info: withRunner(t, "setTimeout(() => {}, 60000)")}).Error == "" {
-		t.Error("it went on to its end")
-	}
+func TestProgramIsAskedToEndWithTheEngine(t *testing.T) {
+	info := withRunner(t, `process.on("SIGTERM", () => process.exit(7)); setTimeout(() => {}, 60000)
+		require("fs").writeFileSync(__dirname + "/../../../../../begun", "")`)
+	alive, gone := context.WithCancel(t.Context())
+	go func() {
+		defer gone()
+		for alive.Err() == nil {
+			if _, err := os.Stat(filepath.Join(info.RootDirectory, "begun")); err == nil {
+				return
+			}
+			time.Sleep(20 * time.Millisecond)
+		}
+	}()
+	same(t, run(t, alive, &pulumirpc.RunRequest{Info: info}).Error, "the program did not come to its end: exit status 7")
 }
 
 func TestEndsWithItsEngine(t *testing.T) {

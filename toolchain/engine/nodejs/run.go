@@ -9,6 +9,8 @@ import (
 	"os/exec"
 	"strconv"
 	"strings"
+	"syscall"
+	"time"
 
 	pulumirpc "github.com/pulumi/pulumi/sdk/v3/proto/go"
 )
@@ -23,6 +25,9 @@ func (h *host) Run(_ context.Context, request *pulumirpc.RunRequest) (*pulumirpc
 		return &pulumirpc.RunResponse{Error: "@pulumi/pulumi is not installed: run npm ci"}, nil
 	}
 	program := exec.CommandContext(h.alive, "node", h.arguments(runner, request)...)
+	// It may have something to take back in the cloud.
+	program.Cancel = func() error { return program.Process.Signal(syscall.SIGTERM) }
+	program.WaitDelay = 2 * time.Minute
 	program.Env = append(os.Environ(), environment(request)...)
 	program.Stdout, program.Stderr = os.Stdout, os.Stderr
 	err := program.Run()
