@@ -44,7 +44,7 @@ import { readReleases } from "./tiers/app/readReleases";
 import { changedReleases, withReleases } from "./tiers/app/release";
 import { cloudAccess, CloudSession } from "./verify/gather/cloud";
 
-// @pulumi/pulumi has an error made for every promise, see traces.js. Three frames still say where a mistake is.
+// @pulumi/pulumi has an error made for every promise, see startup/traces.js. Three frames still say where a mistake is.
 Error.stackTraceLimit = 3;
 
 /** The stack file becomes a plan, the plan is held against what stands, and only then is anything made. */

@@ -92,7 +92,7 @@ function reporting(part: Part, report: string): string[] {
   switch (part.count) {
     case "node":
       return [
-        ...["--require", join(__dirname, "..", "deferred.js"), "--import", "tsx", "--test"],
+        ...["--require", join(__dirname, "..", "startup", "deferred.js"), "--import", "tsx", "--test"],
         ...["--test-reporter=spec", "--test-reporter-destination=stdout"],
         ...["--test-reporter=tap", `--test-reporter-destination=${report}`],
       ];

@@ -1,5 +1,3 @@
 // As ../../../main.js.
-require("tsx/cjs");
-require("../../../deferred");
-require("../../../traces");
+require("../../../startup");
 module.exports = require("./program.ts");

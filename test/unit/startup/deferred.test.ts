@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { run } from "../../operate/exec";
-import { ROOT } from "../../operate/lab/places";
+import { run } from "../../../operate/exec";
+import { ROOT } from "../../../operate/lab/places";
 
 const PROGRAM = `
 const pulumi = require("@pulumi/pulumi");
@@ -15,7 +15,7 @@ pulumi.runtime.serializeFunction(() => "its text").then(({ text }) => {
 `;
 
 test("what Pulumi needs for serializing functions is loaded when one is, and not before", async () => {
-  const printed = await run(process.execPath, ["--require", "./deferred", "--eval", PROGRAM], { cwd: ROOT });
+  const printed = await run(process.execPath, ["--require", "./startup/deferred", "--eval", PROGRAM], { cwd: ROOT });
   const { before, after, text } = JSON.parse(printed) as { before: string[]; after: string[]; text: string };
   assert.deepEqual({ before, after }, { before: [], after: ["typescript", "@npmcli/arborist"] });
   assert.match(text, /"its text"/);

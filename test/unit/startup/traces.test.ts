@@ -3,8 +3,8 @@ import { execFileSync } from "node:child_process";
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { after, describe, test } from "node:test";
-import { ROOT } from "../../operate/lab/places";
-import { temporaryFolder } from "../support/folder";
+import { ROOT } from "../../../operate/lab/places";
+import { temporaryFolder } from "../../support/folder";
 
 /** What is compiled has its errors in other places. */
 const PROGRAM = `interface Gone {
@@ -20,7 +20,7 @@ describe("stack traces of the program that pulumi runs", () => {
   const program = join(folder.path, "program.ts");
   writeFileSync(program, PROGRAM);
   const stacks = (more = {}): [said: string, silent: string] => {
-    const script = `require("tsx/cjs"); require("./traces"); require(${JSON.stringify(program)})`;
+    const script = `require("tsx/cjs"); require("./startup/traces"); require(${JSON.stringify(program)})`;
     const env = { ...process.env, ...more };
     return JSON.parse(execFileSync(process.execPath, ["-e", script], { cwd: ROOT, env, encoding: "utf8" })) as never;
   };
