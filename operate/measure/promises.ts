@@ -9,6 +9,8 @@ export interface Pledge {
   speed?: true;
 }
 
+export const NO_REQUEST_FAILS = "No request fails";
+
 /** Milliseconds: some samples of who holds what. */
 const INSTANT = 500;
 /** Milliseconds within which everything is as before once a fault is put back; a machine that was off has to boot. */
@@ -46,7 +48,7 @@ export function promises(
     },
   ];
   if (record.fault.kind === "planned")
-    list.unshift({ text: "No request fails", held: families.every(({ failed }) => failed === 0) });
+    list.unshift({ text: NO_REQUEST_FAILS, held: families.every(({ failed }) => failed === 0) });
   if (record.fault.kind === "crash") {
     const limit = protocolLimit(advertInterval);
     const longest = Math.max(...families.map((each) => each.longest));

@@ -6,14 +6,15 @@ import { faultByName } from "../../operate/faults";
 import { conduct, type Trial } from "../../operate/measure/conduct";
 import { figuresOf } from "../../operate/measure/figures";
 import { healthOf } from "../../operate/measure/health";
-import { type Pledge, promises } from "../../operate/measure/promises";
+import { NO_REQUEST_FAILS, type Pledge, promises } from "../../operate/measure/promises";
 import { until } from "../../operate/poll";
 import type { Stack } from "../../operate/stack";
+import type { Attempt } from "../../operate/traffic/gap";
 import { failuresOf } from "../../operate/traffic/summary";
 import { listed } from "./standing";
 import { cluster, lab, NAME, open, stackFile } from "./support";
 import { temporaryFolder } from "../support/folder";
-import { withSteal } from "../support/steal";
+import { stolen, withReadings } from "../support/steal";
 
 /**
  * New connections a second to each address; there are eight. Client, load balancers and applications share the tests' two cores: twice as many left
@@ -26,7 +27,8 @@ const FAULTS = ["planned", "power-off", "datacenter-cut-off"];
 
 /**
  * An answer has failed after 800 ms, so that a lost packet shows. Where this machine is itself a guest, and a quarter of its processors' time goes to
- * others, that can't be told from waiting for one: such a trial is made again, twice at most. No other is.
+ * others, that can't be told from waiting for one: a trial is made again, twice at most, if all that is wrong with it is
+ * requests that were left without an answer at such moments.
  */
 const STARVED = { share: 0.25, trials: 3 };
 
@@ -49,11 +51,16 @@ describe("failover", () => {
       const health = (): Promise<string[]> => healthOf(setting.fleet, setting.vips).then(({ problems }) => problems);
       await until("the cluster to be healthy", health, ({ length }) => length === 0, { seconds: 60, every: 500 });
       const conducted = (): Promise<Trial> => conduct({ ...setting, hold: 8, perSecond: RATE }, faultByName(name));
-      const { result: trial, stolen } = await withSteal(conducted);
+      const { result: trial, readings } = await withReadings(conducted);
       const pledges = promises(trial, figuresOf(trial.record), setting.advertInterval, 1000 / RATE);
       const broken = pledges.filter(({ held, speed }) => !held && speed === undefined);
-      t.diagnostic(`trial ${number}: ${broken.length} promises broken, up to ${Math.round(stolen * 100)} % stolen`);
-      if (broken.length === 0 || stolen < STARVED.share || number === STARVED.trials) return { trial, broken };
+      const starved = ({ at, late, milliseconds, error = "" }: Attempt): boolean =>
+        error.startsWith("no answer") && stolen(readings, at, at + late + milliseconds) >= STARVED.share;
+      const excused =
+        broken.map(({ text }) => text).join() === NO_REQUEST_FAILS &&
+        trial.record.attempts.every((each) => each.ok || starved(each));
+      if (!excused || number === STARVED.trials) return { trial, broken };
+      t.diagnostic(`trial ${number} is made again: requests failed while others had this machine's processors`);
     }
   }
 

@@ -1,15 +1,23 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { mostStolen } from "../../support/steal";
+import { type Reading, stolen } from "../../support/steal";
 
-const stat = (user: number, idle: number, steal: number): string =>
-  `cpu  ${user} 0 0 ${idle} 0 0 0 ${steal} 77${user} 0\ncpu0 1 1 1 1 1 1 1 1 1 1\n`;
+const read = (at: number, user: number, idle: number, steal: number): Reading => ({
+  at,
+  stat: `cpu  ${user} 0 0 ${idle} 0 0 0 ${steal} 77${user} 0\ncpu0 1 1 1 1 1 1 1 1 1 1\n`,
+});
+const READINGS = [read(0, 0, 0, 900), read(10, 300, 100, 900), read(20, 500, 200, 1000), read(30, 900, 200, 1000)];
 
-test("of the time that a hypervisor gave to others, the worst stretch counts, and not what was before", () => {
-  assert.equal(mostStolen([stat(0, 0, 900), stat(300, 100, 900), stat(500, 200, 1000), stat(600, 480, 1020)]), 0.25);
+test("of the time that a hypervisor gave to others, that counts which was taken meanwhile", () => {
+  assert.equal(stolen(READINGS, 11, 19), 0.25);
+  assert.equal(stolen(READINGS, 11, 21), 0.125);
 });
 
-test("a machine that is busy by itself has lost nothing", () => {
-  assert.equal(mostStolen([stat(0, 0, 900), stat(400, 0, 900), stat(400, 0, 900)]), 0);
-  assert.equal(mostStolen([stat(0, 0, 900)]), 0);
+test("nothing is lost before or after that, nor where nobody looked", () => {
+  for (const [from, to] of [
+    [1, 9],
+    [21, 29],
+    [11, 31],
+  ] as const)
+    assert.equal(stolen(READINGS, from, to), 0);
 });
