@@ -54,6 +54,18 @@ describe("npm run replace", () => {
     }
   });
 
+  test("does not where one of two databases runs and can't be told: the other would stop", () => {
+    const two = { ...ALL, machines: ALL.machines.filter(({ id }) => id !== "db-dc3") };
+    const told = (size: string, ...away: string[]): string | undefined => {
+      const of = verdict([], unseen("dev-db-dc3", ...away));
+      for (const { facts } of of.seen.looks)
+        if (facts.database.size > 0) facts.database.set("wsrep_cluster_size", size);
+      return objection(machineOf("db-dc1", two), { ...of, deployed: two });
+    };
+    assert.match(told("2", "dev-db-dc1")!, /dev-db-dc2 alone is no majority/);
+    assert.deepEqual([told("1", "dev-db-dc1"), told("2")], [undefined, undefined]);
+  });
+
   test("does not where a lost port can be had again: its disk would go for nothing", () => {
     const port = { check: "cloud", where: "dev-db-dc1", what: "port dev-db-dc1-internal", found: "gone" } as const;
     const lost = [{ ...port, repair: { kind: "attach", anew: true } } as const];
