@@ -22,7 +22,8 @@ mmdebstrap --quiet --mode=root --variant=minbase \
   "$suite" "$target" ${HA_CLUSTER_DEBIAN_MIRROR:+"$HA_CLUSTER_DEBIAN_MIRROR"}
 
 # Installed, but started only by whoever configures them.
-for unit in keepalived haproxy mariadb nftables garb rsync gunicorn php8.2-fpm php8.4-fpm tomcat10 redis-server memcached; do
+for unit in keepalived haproxy mariadb nftables garb rsync gunicorn php8.2-fpm php8.4-fpm tomcat10 redis-server memcached \
+  postgresql patroni etcd; do
   chroot "$target" systemctl disable --quiet "$unit.service" 2>/dev/null || true
 done
 # What only takes time in a container, or never ends there.

@@ -9,13 +9,14 @@ const MARKS = [
   "usr/bin/gunicorn",
   "usr/bin/curl",
   "usr/bin/redis-cli",
+  "usr/bin/patroni",
 ];
 
 /** Root of the lab's newest image; machines only ever see it through an overlay. */
 export function findImage(): string {
   const cache = process.env["HA_CLUSTER_CACHE"] ?? "/var/cache/ha-cluster";
   const images = (existsSync(cache) ? readdirSync(cache) : [])
-    .filter((name) => name.startsWith("image-"))
+    .filter((name) => /^image-\w+$/.test(name))
     .map((name) => join(cache, name))
     .filter((path) => MARKS.every((mark) => existsSync(join(path, mark))))
     .sort((a, b) => statSync(b).mtimeMs - statSync(a).mtimeMs);
