@@ -1,5 +1,6 @@
 import { APP_EFFECTS } from "../tiers/app/effects";
 import { existing, IMAGE, type KeyEffect, wayTo } from "./effect";
+import { ENGINE_EFFECTS } from "../tiers/database/shape";
 import { STORE_EFFECTS } from "../tiers/store/shape";
 
 /** By key, `<name>` for a name that the operator chooses; complete (test/unit/change/effects.test.ts). */
@@ -130,7 +131,11 @@ export const EFFECTS: Record<string, KeyEffect> = {
   "loadBalancers.packages.keepalived": { effect: "handover", words: "" },
   ...APP_EFFECTS,
   ...STORE_EFFECTS,
-  "database.engine": { effect: "nothing", words: "this release has one" },
+  "database.engine": {
+    effect: "refused",
+    words: "data don't move by themselves: build another stack, and bring them there",
+  },
+  ...ENGINE_EFFECTS,
   "database.port": {
     effect: "restart",
     words:

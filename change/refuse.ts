@@ -6,7 +6,7 @@ import { collisions } from "./checks/addresses";
 import { departures } from "./checks/departures";
 import { endpoints } from "./checks/endpoints";
 import { hosts } from "./checks/hosts";
-import { internalNetwork, moves, names, runtimes, source, user } from "./checks/identity";
+import { engine, internalNetwork, moves, names, runtimes, source, user } from "./checks/identity";
 import { atOnce, unfinished, unprepared } from "./checks/machines";
 import { databasePassword, hostKeys, newRoot, vrrpPassword } from "./checks/secrets";
 import { leavingStores, storePasswords, storeRestarts } from "./checks/stores";
@@ -49,6 +49,7 @@ export function refusals(
     ...network,
     ...(network.length > 0 ? [] : moves(change)),
     ...runtimes(change, deployed),
+    ...engine(plan, deployed),
     ...user(plan, deployed, change),
     ...(root.length > 0
       ? root

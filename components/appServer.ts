@@ -2,6 +2,7 @@ import * as pulumi from "@pulumi/pulumi";
 import type { PlannedAppServer } from "../plan/plan";
 import { appServerFiles, appServerSecretFiles } from "../render/files";
 import { internalServer, type InternalServerArgs } from "./internalServer";
+import { accountOf } from "../tiers/database/engines";
 import { passwordsOf } from "../tiers/store/files";
 
 /** One application server. */
@@ -17,7 +18,7 @@ export class AppServer extends pulumi.ComponentResource {
     const { machine, done } = internalServer(this, args, {
       files: appServerFiles(plan, args.node, nodeFiles.samples),
       secrets: appServerSecretFiles(
-        plan.database && secrets.databasePassword(plan.database.user),
+        plan.database && accountOf(plan.database, secrets.databasePassword(plan.database.user)),
         { ...environments[args.node.group], ...passwordsOf(args.node.uses, secrets) },
         args.node,
       ),

@@ -1,3 +1,5 @@
+import { engineOf } from "../tiers/database/engines";
+import { settingsIn } from "../tiers/database/shape";
 import type { Capacity } from "../tiers/app/capacity";
 import { runtimeOf } from "../tiers/app/runtimes";
 import { keyOf } from "./checks/authorizedKeys";
@@ -70,7 +72,8 @@ export function buildSpec(file: StackFile, stack: string, standing: Standing = N
     })),
     database: {
       engine: file.database.engine,
-      port: file.database.port,
+      port: file.database.port ?? engineOf(file.database).ports.clients.port,
+      settings: settingsIn(file.database),
       flavor: perDatacenter(file.database.flavor),
       image: file.database.image ?? file.image,
     },

@@ -250,6 +250,8 @@ export interface Database {
   engine: string;
   /** Port of the frontend on the internal VIP. */
   port: number;
+  /** The engine's own keys, as far as they are written. */
+  settings: Record<string, unknown>;
   flavor: PerDatacenter<string>;
   image: string;
 }

@@ -88,6 +88,8 @@ export interface Backend {
   /** Seconds; the timers' own unless said here. */
   serverTimeout?: number;
   tunnelTimeout?: number;
+  /** The timers' own unless said here. */
+  retries?: number;
   servers: {
     name: string;
     address: string;
@@ -102,6 +104,8 @@ export interface Backend {
 export interface StatusCheck {
   kind: "status";
   port: number;
+  /** Method and path. */
+  request: string;
   inter: number;
   fastInter: number;
 }

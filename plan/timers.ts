@@ -46,6 +46,9 @@ export const DATABASE_IDLE = 600;
 /** The status service of databases is checked less often than an application, until an answer is not the expected one. */
 export const DATABASE_CHECK = { inter: 2, fastInter: 0.5 };
 
+/** Where nodes elect their writer, each says no until it is: nobody writes until that is seen. */
+export const ELECTED_CHECK = { inter: 0.5, fastInter: 0.2 };
+
 /** Seconds between two checks of a store's server, and for which a client waits while there is none: about one failover. */
 export const STORE_TIMERS = { inter: 0.2, wait: 3 };
 

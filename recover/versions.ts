@@ -5,6 +5,7 @@ import { standingOf } from "../change/standing";
 import type { Fleet } from "../operate/fleet";
 import type { Stack } from "../operate/stack";
 import { databaseOf } from "../tiers/database/cluster";
+import { accountOf } from "../tiers/database/engines";
 import { load } from "../plan/load";
 import type { Plan } from "../plan/plan";
 import { markOf, type Version, versionOf } from "../plan/versions";
@@ -104,7 +105,7 @@ async function ask(
   refused: Set<string>,
 ): Promise<{ id: string; name: string; text: string }[]> {
   const said: { id: string; name: string; text: string }[] = [];
-  const files = [...appServerSecretFiles(""), { path: PASSWORD_FILE }].map(({ path }) => path);
+  const files = [...appServerSecretFiles(undefined), { path: PASSWORD_FILE }].map(({ path }) => path);
   const script = `home=$(getent passwd "\${SUDO_USER:-root}" | cut -d : -f 6)
 cat "$home/.ssh/authorized_keys" ${files.join(" ")} 2>/dev/null || :`;
   const balancers = machines.filter(({ role }) => role === "load-balancer");
@@ -148,10 +149,11 @@ export function learntFrom(
   secrets: DerivedSecrets,
   answers: ReadonlyMap<string, Answer>,
 ): Learnt | undefined {
-  const { user: account } = databaseOf(plan);
+  const database = databaseOf(plan);
   const texts: Partial<Record<keyof Versions, (version: Version) => string>> = {
     sshKey: (version) => secrets.clientKey(version).publicKey.split(" ")[1]!,
-    databasePassword: (version) => appServerSecretFiles(secrets.databasePassword(account, version))[0]!.text,
+    databasePassword: (version) =>
+      appServerSecretFiles(accountOf(database, secrets.databasePassword(database.user, version)))[0]!.text,
     vrrpPassword: (version) => renderVrrpPassword(secrets.vrrpPassword(version)),
   };
   const all = [...answers.values()].map(({ text }) => text).join("\n");

@@ -23,7 +23,10 @@ export function commonTexts(samples: Samples): AllScripts {
       file("ha-cluster-relay.service", RELAY_SERVICE),
       file("ha-cluster-drain.service", DRAIN_SERVICE),
     ],
-    database: Object.values(ENGINES).flatMap(({ common }) => common),
+    database: Object.values(ENGINES).flatMap(({ common, held, services }) => [
+      ...common,
+      ...updatesFiles(held, services),
+    ]),
     store: [],
     "app-server": [
       file("app-release@.service", renderReleaseService(`${SCRIPTS}/give-release.sh`)),

@@ -26,11 +26,12 @@ import {
   renderVips,
   type Stanza,
 } from "./network";
-import { type Redirect, renderNftables } from "./nftables";
+import { type Extras, renderNftables } from "./nftables";
 import { renderHealth, renderProbes } from "./probes";
 import { RECOVER_SERVICE } from "./recover";
 import { relayFiles } from "./relay";
 import { updatesFiles } from "./updates";
+import { waitingFiles } from "./waiting";
 import {
   DATABASE_PASSWORD_FILE,
   environmentFiles,
@@ -51,7 +52,7 @@ import { sampleFiles, type Samples } from "../tiers/app/samples";
 import { workerFiles } from "../tiers/app/workers";
 import { runtimeFiles, runtimeOf } from "../tiers/app/runtimes";
 import { databaseOf, nodeOf } from "../tiers/database/cluster";
-import { engineOf } from "../tiers/database/engines";
+import { engineOf, type Account, accountOf } from "../tiers/database/engines";
 import { passwordsOf, storeFiles, type StorePasswords, storeSecretFiles } from "../tiers/store/files";
 import { storeOf } from "../tiers/store/stores";
 import { zoneOf } from "../plan/firewall";
@@ -93,7 +94,11 @@ export function secretFilesOf(
     case "store":
       return storeSecretFiles(node.store, passwords);
     case "app-server":
-      return appServerSecretFiles(passwords.database, passwordsOf(node.uses, passwords), node);
+      return appServerSecretFiles(
+        plan.database && accountOf(plan.database, passwords.database),
+        passwordsOf(node.uses, passwords),
+        node,
+      );
   }
 }
 
@@ -131,6 +136,7 @@ export function loadBalancerFiles(plan: Plan, node: PlannedLoadBalancer): Config
     file("/etc/systemd/system/keepalived.service.d/ha-cluster.conf", renderKeepalivedDropIn(node.syncGroup)),
     confinedDaemon("keepalived", KEEPALIVED_OTHERWISE),
     file("/etc/haproxy/haproxy.cfg", renderHaproxy(node.haproxy)),
+    ...waitingFiles(node.haproxy),
     confinedDaemon("haproxy", HAPROXY_OTHERWISE),
     ...loginFiles(plan),
     SSHD_LIMITS,
@@ -154,7 +160,13 @@ function renderPackages(plan: Plan): string {
 
 export function databaseFiles(plan: Plan, node: PlannedDatabase): ConfigFile[] {
   const cluster = databaseOf(plan);
-  return [...internalServerFiles(plan, node), ...engineOf(cluster).files(cluster, nodeOf(cluster, node.id))];
+  const { files, ports, trusted: users } = engineOf(cluster);
+  const reserved = users && {
+    addresses: cluster.places,
+    ports: [ports.status, ...ports.nodes].map(({ port }) => port),
+    users,
+  };
+  return [...internalServerFiles(plan, node, reserved && { reserved }), ...files(cluster, nodeOf(cluster, node.id))];
 }
 
 /**
@@ -169,8 +181,8 @@ export function appServerFiles(
   const redirects = former.map((from) => ({ from, to: node.port }));
   return [
     // The rest of a host that somebody else built is theirs.
-    ...(node.host ? [] : internalServerFiles(plan, node, redirects)),
-    file("/etc/systemd/system/app.service", renderAppUnit(node)),
+    ...(node.host ? [] : internalServerFiles(plan, node, { redirects })),
+    file("/etc/systemd/system/app.service", renderAppUnit(node, plan.database)),
     APP_SUPERVISION,
     ...runtimeFiles(node),
     file("/etc/ha-cluster/app.env", renderAppEnvironment(node, plan.database)),
@@ -185,25 +197,26 @@ export function appServerFiles(
   ];
 }
 
-function internalServerFiles(plan: Plan, node: InternalServer, redirects?: readonly Redirect[]): ConfigFile[] {
+function internalServerFiles(plan: Plan, node: InternalServer, extras?: Extras): ConfigFile[] {
   const stanzas = internalStanzas(plan, node);
   return [
     ...bootFiles(plan, stanzas),
     file("/etc/ha-cluster/addresses", renderAddresses(stanzas)),
     file(SYSCTL, NEIGHBOURS_UNHEARD),
-    file(
-      "/etc/nftables.conf",
-      renderNftables([{ flows: plan.firewall.flows[zoneOf(node)]! }], redirects && { redirects }),
-    ),
+    file("/etc/nftables.conf", renderNftables([{ flows: plan.firewall.flows[zoneOf(node)]! }], extras)),
     CONNECTION_TABLE,
     ...loginFiles(plan),
     SSHD_LIMITS,
-    ...heldBack(node),
+    ...heldBack(plan, node),
   ];
 }
 
-function heldBack(node: InternalServer): ConfigFile[] {
-  if (node.role !== "store") return updatesFiles(node.role === "app-server" ? runtimeOf(node).held : []);
+function heldBack(plan: Plan, node: InternalServer): ConfigFile[] {
+  if (node.role === "app-server") return updatesFiles(runtimeOf(node).held);
+  if (node.role === "database") {
+    const { held, services } = engineOf(databaseOf(plan));
+    return updatesFiles(held, services);
+  }
   const { packages, daemons } = storeOf(node.store);
   return updatesFiles(
     packages.map((name) => `^${name}$`),
@@ -226,17 +239,19 @@ export function databaseSecretFiles(password: string): ConfigFile[] {
 }
 
 /**
- * @param password of the databases; absent where they are somebody else's, and the file, which services read everywhere, has nothing
+ * @param account at the databases; absent where they are somebody else's, and the file, which services read everywhere, has nothing
  * @param environment secret variables of the application, by name
  */
 export function appServerSecretFiles(
-  password: string | undefined,
+  account: Account | undefined,
   environment: Readonly<Record<string, string>> = {},
   { readsPasswordFile }: Pick<PlannedAppServer, "readsPasswordFile"> = {},
 ): ConfigFile[] {
   const variables = Object.entries(environment);
+  const { user, password } = account ?? {};
+  const line = (name: string, value: string | undefined): string => (value === undefined ? "" : `${name}=${value}\n`);
   return [
-    secret(SECRET_SETTINGS, password === undefined ? "" : `DATABASE_PASSWORD=${password}\n`),
+    secret(SECRET_SETTINGS, line("DATABASE_USER", user) + line("DATABASE_PASSWORD", password)),
     ...(variables.length > 0 ? [secret(SECRET_ENVIRONMENT, renderVariables(variables))] : []),
     ...(readsPasswordFile && password !== undefined
       ? [{ path: DATABASE_PASSWORD_FILE, mode: "0640" as const, group: "www-data", text: `${password}\n` }]

@@ -10,6 +10,7 @@ import type {
 } from "../plan/haproxy";
 import type { ClientHeaders } from "../plan/headers";
 import type { HaproxyRelease } from "../plan/releases";
+import { waiting, waitingGlobal } from "./waiting";
 
 /** haproxy's configuration manual, of the release that the machine has. */
 export function renderHaproxy(haproxy: Haproxy): string {
@@ -22,7 +23,7 @@ export function renderHaproxy(haproxy: Haproxy): string {
   ].join("\n");
 }
 
-function global({ release, timers }: Haproxy): string {
+function global({ release, timers, frontends }: Haproxy): string {
   const expose = release.exposeListeners ? " expose-fd listeners" : "";
   const fdLimit = `    # maxconn follows from the machine's limit of open files, up to this; a fixed one would keep haproxy from starting
     # where the limit is lower.
@@ -45,7 +46,7 @@ ${release.chroot ? "    chroot /var/lib/haproxy\n" : ""}    user haproxy
     server-state-file /var/lib/ha-cluster/haproxy-servers
 ${release.fdHardLimit ? fdLimit : "    maxconn 20000\n"}${release.hardStopAfter ? hardStop : ""}    ssl-default-bind-options ${tls} no-tls-tickets
     ssl-default-bind-ciphers ECDHE+AESGCM:ECDHE+CHACHA20
-${release.defaultCurves ? curves : ""}`;
+${release.defaultCurves ? curves : ""}${waitingGlobal({ frontends })}`;
 }
 
 function defaults({ timers }: Haproxy): string {
@@ -192,9 +193,10 @@ function backend(back: Backend, release: HaproxyRelease): string {
     const most = server.most === undefined ? "" : ` maxconn ${server.most}`;
     return `    server ${server.name} ${server.address}:${server.port} check${serverCheck(back)}${most}${server.backup ? " backup" : ""}\n`;
   });
+  const retries = back.retries === undefined ? "" : `    retries ${back.retries}\n`;
   return `backend ${back.name}
     mode ${back.mode}
-${checkOptions(back, release)}${back.uploads ? uploads(back.uploads) : ""}${back.headers ? clientHeaders(back.headers) : ""}${timeout("server", back.serverTimeout)}${timeout("tunnel", back.tunnelTimeout)}${servers.join("")}`;
+${checkOptions(back, release)}${back.uploads ? uploads(back.uploads) : ""}${back.headers ? clientHeaders(back.headers) : ""}${timeout("server", back.serverTimeout)}${timeout("tunnel", back.tunnelTimeout)}${retries}${servers.join("")}`;
 }
 
 function serverCheck({ check }: Backend): string {
@@ -245,7 +247,7 @@ ${
 `
 }${check.status === undefined ? "" : `    http-check expect status ${check.status}\n`}`;
     case "status":
-      return `    option httpchk GET /
+      return `    option httpchk ${check.request}
     http-check expect status 200
 `;
     case "dialogue":
@@ -263,12 +265,6 @@ function dialogue({ send, expect }: DialogueCheck["steps"][number]): string {
   return [`send "${send}\\r\\n"`, ...expect.map((each) => `expect min-recv 1 rstring ${each}`)]
     .map((line) => `    tcp-check ${line}\n`)
     .join("");
-}
-
-function waiting({ backend, seconds }: Frontend["waitsFor"] & {}): string {
-  return `    tcp-request inspect-delay ${duration(seconds)}
-    tcp-request content accept if { nbsrv(${backend}) gt 0 } || WAIT_END
-`;
 }
 
 /** Outside haproxy itself looks who asks, too: on hosts that somebody else built the firewall is theirs. */

@@ -20,14 +20,24 @@ export interface Redirect {
   to: number;
 }
 
+/** Ports of some machines to which only these users of this one may connect. */
+export interface Reserved {
+  addresses: readonly string[];
+  ports: readonly number[];
+  users: readonly string[];
+}
+
+export interface Extras {
+  gateway?: Gateway;
+  redirects?: readonly Redirect[];
+  reserved?: Reserved;
+}
+
 /**
  * /etc/nftables.conf, nft(8). The table is ours alone, and is replaced in one transaction: what others made of their own
  * tables stays, and no packet meets half a rule set.
  */
-export function renderNftables(
-  inputs: readonly InputRules[],
-  { gateway, redirects }: { gateway?: Gateway; redirects?: readonly Redirect[] } = {},
-): string {
+export function renderNftables(inputs: readonly InputRules[], { gateway, redirects, reserved }: Extras = {}): string {
   return `#!/usr/sbin/nft -f
 table inet ha_cluster
 delete table inet ha_cluster
@@ -41,7 +51,7 @@ ${gateway ? FROM_OFF_THE_LINK : ""}        ct state established,related accept
 ${gateway ? SSH_GOES_ON : ""}        iifname "lo" accept
 ${SOON_FORGOTTEN}        icmpv6 type { nd-neighbor-solicit, nd-neighbor-advert } accept
 ${inputs.flatMap(({ device, flows }) => flows.map((flow) => `        ${inputRule(flow, device)}\n`)).join("")}${gateway ? FROM_STRANGERS : ""}    }
-${OUTPUT}${redirects ? redirectChains(redirects) : ""}${gateway ? gatewayChains(gateway) : ""}}
+${output(reserved)}${redirects ? redirectChains(redirects) : ""}${gateway ? gatewayChains(gateway) : ""}}
 `;
 }
 
@@ -99,12 +109,19 @@ const FROM_STRANGERS = `        meta l4proto vrrp meta pkttype host counter drop
  * The cloud tells a server its user data to whoever asks from there, the first key of its sshd among them: cloud-init is root.
  * TCP alone, as some clouds have their name and time servers at these addresses.
  */
-const OUTPUT = `    chain output {
+function output(reserved: Reserved | undefined): string {
+  return `    chain output {
         type filter hook output priority filter; policy accept;
 ${SOON_FORGOTTEN}        ip daddr 169.254.169.254 meta l4proto tcp meta skuid != 0 reject with tcp reset
         ip6 daddr fe80::a9fe:a9fe meta l4proto tcp meta skuid != 0 reject with tcp reset
-    }
+${reserved ? reservedRule(reserved) : ""}    }
 `;
+}
+
+function reservedRule({ addresses, ports, users }: Reserved): string {
+  const who = users.map((user) => `"${user}"`).join(", ");
+  return `        ip daddr { ${addresses.join(", ")} } tcp dport { ${ports.join(", ")} } meta skuid != { ${who} } reject with tcp reset\n`;
+}
 
 /**
  * What comes in has its new port by the time that the input chain sees it. Afterwards the kernel still knows redirected

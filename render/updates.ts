@@ -1,4 +1,3 @@
-import { ENGINES } from "../tiers/database/engines";
 import { type ConfigFile, file } from "./bundle";
 
 /**
@@ -7,8 +6,8 @@ import { type ConfigFile, file } from "./bundle";
  *
  * To restart nftables.service empties the whole ruleset, the relay's tables with it.
  *
- * @param runtime what the machine's application or store runs on, as regular expressions for packages
- * @param own services of its store
+ * @param runtime what the machine's application, database or store runs on, as regular expressions for packages
+ * @param own services of its database or store
  */
 export function updatesFiles(runtime: readonly string[] = [], own: readonly string[] = []): ConfigFile[] {
   return [
@@ -19,8 +18,7 @@ export function updatesFiles(runtime: readonly string[] = [], own: readonly stri
 
 /** Read after 50unattended-upgrades. Its list is of regular expressions, each tried from the start of a package's name. */
 function renderUnattended(runtime: readonly string[]): string {
-  const databases = Object.values(ENGINES).flatMap((engine) => engine.held);
-  const held = ["^keepalived$", "^haproxy$", ...databases, "^nftables$", ...runtime];
+  const held = ["^keepalived$", "^haproxy$", "^nftables$", ...runtime];
   return `// ha-cluster: npm run patch updates these, and reboots, one machine at a time.
 Unattended-Upgrade::Package-Blacklist {
 ${held.map((expression) => `    "${expression}";\n`).join("")}};
@@ -30,8 +28,7 @@ Unattended-Upgrade::Automatic-Reboot "false";
 
 /** Perl; 0: never restarted. */
 function renderNeedrestart(own: readonly string[]): string {
-  const databases = Object.values(ENGINES).flatMap(({ services }) => services);
-  const names = ["keepalived", "haproxy", ...databases, "app(-.+)?", "nftables", ...own];
+  const names = ["keepalived", "haproxy", "app(-.+)?", "nftables", ...own];
   return `# ha-cluster: npm run patch restarts these, one machine at a time.
 $nrconf{override_rc}{qr(^(${names.join("|")})(\\.service)?$)} = 0;
 `;

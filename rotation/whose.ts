@@ -1,11 +1,12 @@
 import { nearest } from "../config/shape/words";
+import { deployedEngine } from "../tiers/database/engines";
 import type { Deployed } from "../verify/gather/deployed";
 
 export interface Named {
   server: string;
   /** The cloud's id of it; `-` where somebody else runs it. */
   machine: string;
-  /** Why it can't be drained, and what is done instead; of load balancers and stores alone. */
+  /** Why it can't be drained, and what is done instead; of load balancers, and of servers that choose their writer. */
   instead?: string;
 }
 
@@ -28,6 +29,12 @@ export function serverOf(name: string, { machines }: Pick<Deployed, "machines">,
     return {
       ...{ server, machine: "-" },
       instead: `${server} belongs to a store, whose servers hand over among themselves. For updates and a reboot: npm run patch -- --only ${found.id} --reboot always`,
+    };
+  // They would know nothing of it, and may make it the writer, to which nobody is sent.
+  if (found && deployedEngine(found.files)?.engine.writer === "elected")
+    return {
+      ...{ server, machine: "-" },
+      instead: `${server} is one of databases that elect their writer, and hand over among themselves. For updates and a reboot: npm run patch -- --only ${found.id} --reboot always`,
     };
   if (known.includes(server)) return { server, machine: found?.server?.id ?? "-" };
   if (found) throw new Error(`no load balancer sends ${server} requests: no service names its group`);

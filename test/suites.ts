@@ -65,7 +65,7 @@ function drawn(path: string): boolean {
   return readFileSync(path, "utf8").includes("support/draws");
 }
 
-/** What takes too long for every run, on a cluster of its own; the upgrades build theirs. */
+/** What takes too long for every run, on a cluster of its own; the upgrades and another engine build theirs. */
 export function long(): Part[] {
   const named = (name: string): Part => cluster().find((part) => part.name === `cluster: ${name}`)!;
   const build = { ...named("build"), prepare: removeLeftovers };
@@ -77,6 +77,7 @@ export function long(): Part[] {
     machines("machines: long", (path) => path.startsWith(LONG_MACHINES)),
     build,
     ...story.map((part) => ({ ...part, needs: build.name })),
+    node("long: postgresql", files("postgresql")),
     node("long: upgrade", files("upgrade")),
   ];
 }

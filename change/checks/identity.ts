@@ -6,6 +6,8 @@ import type { Plan, PlannedAppServer } from "../../plan/plan";
 import { markOf } from "../../plan/versions";
 import type { Change } from "../change";
 import type { Deployed } from "../deployed";
+import { ENGINES } from "../../tiers/database/engines";
+import { textsOf } from "../texts";
 import { fileIn } from "../files";
 import { loginOf } from "../logins";
 import type { Pair } from "../matched";
@@ -117,6 +119,22 @@ export function runtimesOf(servers: readonly PlannedAppServer[], bundles: Deploy
     });
   }
   return [...found.values()];
+}
+
+/** Also of databases that leave: those that come would start without their data. */
+export function engine({ database }: Plan, deployed: Deployed): Problem[] {
+  const texts = deployed.servers.flatMap((each) => (each.role === "database" ? textsOf(each, deployed) : []));
+  const runs = Object.keys(ENGINES).find(
+    (name) => name !== database?.engine && texts.some((text) => fileIn(text, `/etc/ha-cluster/${name}`) !== ""),
+  );
+  if (runs === undefined || !database) return [];
+  return [
+    {
+      path: "database.engine",
+      cause: `is ${database.engine}, but the data are in ${runs}`,
+      mend: `write ${runs}; for ${database.engine} build another stack, and bring the data there`,
+    },
+  ];
 }
 
 /** Of a server that doesn't say who can log in to it, the outputs may: but no longer once an `up` with another user has failed. */

@@ -1,3 +1,4 @@
+import { checkDatabase } from "./database";
 import type { Problem } from "../problems";
 import { RELEASE_PORT } from "../spec";
 import { RUNTIMES } from "../../tiers/app/runtimes";
@@ -22,6 +23,7 @@ export function* checkMachines(draft: Draft): Generator<Problem> {
     yield* checkVersion(`loadBalancers.packages.${name}`, version);
   }
   yield* checkSupported("database.engine", draft.database?.engine, Object.keys(ENGINES));
+  yield* checkDatabase(draft);
   if (!draft.appServers) return;
   if (names(draft.appServers).length === 0) {
     yield {

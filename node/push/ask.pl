@@ -5,13 +5,13 @@
 #   ask.pl http ADDRESS PORT PATH [SECONDS]  prints the body; 1 unless the answer is 200
 #   ask.pl status ADDRESS PORT PATH SECONDS SOURCE [HOST]   prints the status, 200; "none: WHY" and 1 without one
 #   ask.pl tcp ADDRESS PORT [SECONDS [SOURCE]]       prints open, closed (refused) or silent (no answer)
-#   ask.pl greets ADDRESS PORT SECONDS       1 unless the other side speaks first
+#   ask.pl greets ADDRESS PORT SECONDS       1 unless a database says anything
 #   ask.pl dns ADDRESS [SECONDS]             asks a name server for the root, and prints its response code; 1 without one
 #
 # SOURCE is the address to ask from; the kernel's choice unless given, or empty. HOST is the name to ask for.
 #
-# perl-base is part of every Debian and Ubuntu, curl and socat are not. Perl starts in 3 ms, with Socket in 15 and with IO::Socket::IP
-# in 50, and keepalived asks by "unix" every second, a push that waits ten times as often: no module is loaded that can be spared.
+# perl-base is part of every Debian and Ubuntu, curl and socat are not. Modules cost more than Perl's own start,
+# and keepalived asks by "unix" every second, a push that waits ten times as often: no module is loaded that can be spared.
 use strict;
 
 sub end_with {
@@ -98,6 +98,8 @@ sub tcp {
 sub greets {
     my ($address, $port, $seconds) = @_;
     my $socket = connection($address, $port, $seconds, sub { exit 1 }) or exit 1;
+    # Some speak first; others wait to be asked whether they have TLS (SSLRequest of their protocol).
+    syswrite($socket, pack("N2", 8, 80877103)) unless select(my $ready = pack("b*", "0" x fileno($socket) . "1"), undef, undef, 0.5);
     sysread($socket, my $greeting, 5) or exit 1;
 }
 

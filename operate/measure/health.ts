@@ -18,7 +18,8 @@ done </etc/ha-cluster/vips
 [ ! -e /run/ha-cluster/maintenance ] || echo maintenance
 [ ! -e /run/systemd/system/ha-cluster-fault.service ] || echo fault
 /opt/ha-cluster/ask.sh unix /run/haproxy/admin.sock 'show stat' 2>/dev/null |
-    awk -F, '$2 != "FRONTEND" && ($2 == "BACKEND") == ($1 ~ /[.]writer$/) && $18 ~ /^DOWN/ { print "down " $1 "/" $2 }'
+    awk -F, '$2 != "FRONTEND" && ($2 == "BACKEND") == ($1 ~ /[.]writer$/) && $18 ~ /^DOWN/ { print "down " $1 "/" $2 }
+        $1 == "database.writer" { print "elected" }'
 true`;
 
 export async function healthOf(fleet: Fleet, vips: readonly Vip[]): Promise<Health> {
@@ -39,14 +40,15 @@ export async function healthOf(fleet: Fleet, vips: readonly Vip[]): Promise<Heal
   const masters = names.filter((_, index) => told[index]?.includes("state MASTER"));
   if (together && masters.join() !== first)
     problems.push(`${first ?? "nobody"} has the VIPs, but MASTER is ${masters.join(" and ") || "nobody"}`);
-  problems.push(...(await ofStores(fleet)));
+  problems.push(...(await ofPeers(fleet, "store")));
+  if (told.some((lines) => lines?.includes("elected"))) problems.push(...(await ofPeers(fleet, "database")));
   return { ...(together && first !== undefined ? { active: first } : {}), problems };
 }
 
 /** Load balancers see the writer alone, and a fault may meet the only replica that is left. */
-async function ofStores(fleet: Fleet): Promise<string[]> {
-  const problems = fleet.names("store").map(async (name) => {
-    const { code, stderr } = await fleet.run(name, "/opt/ha-cluster/patch.sh store serves", { seconds: 30 });
+async function ofPeers(fleet: Fleet, role: "store" | "database"): Promise<string[]> {
+  const problems = fleet.names(role).map(async (name) => {
+    const { code, stderr } = await fleet.run(name, `/opt/ha-cluster/patch.sh ${role} serves`, { seconds: 30 });
     return code === 0 ? [] : [`${name} does not do its part: ${stderr.trim()}`];
   });
   return (await Promise.all(problems)).flat();

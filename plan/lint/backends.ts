@@ -1,7 +1,7 @@
 import type { Problem } from "../../config/problems";
 import type { Service, Spec } from "../../config/spec";
 import type { DatabaseCluster } from "../../tiers/database/cluster";
-import { engineOf } from "../../tiers/database/engines";
+import { databaseBackendOf, engineOf } from "../../tiers/database/engines";
 import { existingBackends } from "../existing";
 import type { Backend } from "../haproxy";
 import type { Plan } from "../plan";
@@ -18,7 +18,7 @@ export function* checkBackends(spec: Spec, planned: Plan): Iterable<Problem> {
   const cluster = planned.database;
   if (cluster) {
     yield* checkDatabase(spec, planned, cluster);
-    yield* checkWriter(planned);
+    yield* checkWriter(planned, cluster);
   }
   const apps = [...existingBackends(spec), ...planned.appServers];
   const groups = groupBy(apps, (app) => app.group);
@@ -34,7 +34,7 @@ export function* checkBackends(spec: Spec, planned: Plan): Iterable<Problem> {
     for (const service of spec.services) {
       yield* checkService(service, take(service.name), groups.get(service.servers) ?? []);
     }
-    const database = cluster && take("database");
+    const database = cluster && take(databaseBackendOf(cluster));
     if (database) {
       yield* checkServers("database", database, databases);
       if (database.mode !== "tcp") yield contradiction("database", `its backend speaks ${database.mode}`, FILE);
@@ -107,9 +107,9 @@ function* checkStatus({ check }: Backend, statusPort: number): Iterable<Problem>
 }
 
 /** Of two that write one may fail at commit, so all load balancers must choose the same one. */
-function* checkWriter({ loadBalancers }: Plan): Iterable<Problem> {
+function* checkWriter({ loadBalancers }: Plan, cluster: DatabaseCluster): Iterable<Problem> {
   const writers = groupBy(loadBalancers, ({ haproxy }) => {
-    const database = haproxy.backends.find((backend) => backend.name === "database");
+    const database = haproxy.backends.find((backend) => backend.name === databaseBackendOf(cluster));
     return database?.servers
       .filter((server) => !server.backup)
       .map((server) => server.name)

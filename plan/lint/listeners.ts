@@ -5,6 +5,7 @@ import { certificatePath, METRICS_PORT, ruleFor, type Bind, type Frontend, type 
 import type { Plan, PlannedLoadBalancer } from "../plan";
 import { example, type Match, matchesOf } from "../routing";
 import { contradiction, onEach, repeated } from "./report";
+import { databaseBackendOf } from "../../tiers/database/engines";
 import { backendOf, storeOf } from "../../tiers/store/stores";
 
 /** What haproxy must listen for, and what becomes of it. */
@@ -33,7 +34,9 @@ export function* checkListeners(spec: Spec, planned: Plan): Iterable<Problem> {
         service.vips.flatMap((name) => addresses.get(name) ?? []),
       ),
     ),
-    ...(planned.database ? [internalListener(spec, "database.port", spec.database.port, "database")] : []),
+    ...(planned.database
+      ? [internalListener(spec, "database.port", spec.database.port, databaseBackendOf(spec.database))]
+      : []),
     ...spec.stores.map(({ name }) => internalListener(spec, `stores.${name}`, storeOf(name).port, backendOf(name))),
   ];
   yield* onEach(planned, function* (node) {

@@ -1,5 +1,5 @@
 # expect: appServers.app.runtime | "perl" is not supported by this release; `java`, `php`, `python` and `rails` are
-# expect: database.engine | "postgresql" is not supported by this release; `galera` is
+# expect: database.engine | "oracle" is not supported by this release; `galera` and `postgresql` are
 config:
   ha-cluster:appServers: { app: { runtime: perl } }
-  ha-cluster:database: { engine: postgresql }
+  ha-cluster:database: { engine: oracle }

@@ -28,6 +28,8 @@ export interface GoldenCase {
 
 export const EXPECTED = join(__dirname, "expected");
 
+const POSTGRESQL = dualStack({ database: { engine: "postgresql" } });
+
 function load(raw: Raw): Plan {
   return plan(specOf(raw));
 }
@@ -60,6 +62,13 @@ export function goldenCases(): GoldenCase[] {
       role: "database",
       release: "debian-12",
       files: databaseFiles(dual, byId(dual.databases, "db-dc1")),
+    },
+    balancer("postgresql-lb-dc1", POSTGRESQL, "lb-dc1"),
+    {
+      name: "postgresql-db-dc1",
+      role: "database",
+      release: "debian-12",
+      files: databaseFiles(load(POSTGRESQL), byId(load(POSTGRESQL).databases, "db-dc1")),
     },
     {
       name: "dual-db-dc3",

@@ -64,6 +64,12 @@ const JUDGES: {
     spoil: (text) => text.replace("Accept=yes", "Accept=perhaps"),
   },
   {
+    role: "database",
+    path: "/etc/patroni/config.yml",
+    command: `python3 -Bc 'import patroni.config as c; c.Config("/etc/patroni/config.yml")'`,
+    spoil: (text) => text.replace("watchdog:", "watchdog: ["),
+  },
+  {
     role: "app-server",
     path: "/etc/systemd/system/app.service",
     command: "systemd-analyze verify --man=no app.service",

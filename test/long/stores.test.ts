@@ -8,7 +8,7 @@ import { INTERNAL_VIP, lab, open, stackFile, verb } from "../lab/support";
 import { unnoticed } from "../lab/unnoticed";
 import { Verifier } from "../lab/verifier";
 import { temporaryFolder } from "../support/folder";
-import { lostWrites } from "../witnesses/redis";
+import { lostWrites } from "../witnesses/writes";
 
 describe("Redis in a cluster that runs", () => {
   const folder = temporaryFolder();
@@ -53,7 +53,7 @@ describe("Redis in a cluster that runs", () => {
   });
 
   test("its founder is made anew, and no write is lost", async (t) => {
-    assert.equal(await lostWrites(t, asApplication, () => does("replace", "--yes", "redis-dc3")), 0);
+    assert.equal(await lostWrites(t, "redis", asApplication, () => does("replace", "--yes", "redis-dc3")), 0);
     assert.equal(await ask("GET first"), "kept");
   });
 

@@ -77,7 +77,7 @@ test("what keeps updates from daemons comes without a handover, and apt reads it
   assert.equal(await pids(lb1), before);
   assert.deepEqual(await vips(lb1), VIPS);
   const read = await lb1.output("apt-config dump | grep ^Unattended-Upgrade");
-  for (const name of ["keepalived", "haproxy", "mariadb-", "galera-", "nftables"])
+  for (const name of ["keepalived", "haproxy", "nftables"])
     assert.match(read, new RegExp(`Package-Blacklist:: "\\^${name}`));
   assert.match(read, /Automatic-Reboot "false"/);
   // As needrestart reads it.
@@ -88,7 +88,7 @@ test("what keeps updates from daemons comes without a handover, and apt reads it
     await lb1.output(
       `${regular} haproxy.service keepalived mariadb.service app-php.service ssh.service haproxy-exporter.service`,
     ),
-    "haproxy.service\nkeepalived\nmariadb.service\napp-php.service",
+    "haproxy.service\nkeepalived\napp-php.service",
   );
 });
 

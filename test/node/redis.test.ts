@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { after, afterEach, before, test } from "node:test";
 import { renderAccepted } from "../../tiers/store/files";
-import { lostWrites } from "../witnesses/redis";
+import { lostWrites } from "../witnesses/writes";
 import { assertDone } from "./harness/databases";
 import { ALL, DERIVED, Redis } from "./harness/redis";
 import { Site } from "./harness/site";
@@ -47,7 +47,7 @@ test("passwords are turned over while it is written to", async (t) => {
   };
   await accept([1, 2]);
   redis.version = 2;
-  const lost = await lostWrites(t, redis.client, async () => {
+  const lost = await lostWrites(t, "redis", redis.client, async () => {
     for (const at of ALL) await redis.pushSecrets(at);
     assert.equal(await redis.ask("PING", 1), "PONG");
     await accept([]);
@@ -80,7 +80,7 @@ test("nobody stops while another one is away, and a push brings that back", asyn
 
 test("another setting restarts one after the other, and loses no write", async (t) => {
   redis.keys = { downAfter, cache: true };
-  const lost = await lostWrites(t, redis.client, async () => {
+  const lost = await lostWrites(t, "redis", redis.client, async () => {
     assert.match(assertDone(await redis.push(writer)).stdout, /is the writer now/);
     for (const at of ALL) assertDone(await redis.push(at));
   });

@@ -81,7 +81,9 @@ Object.keys(RUNTIMES).forEach((runtime, index) => {
 
     before(async () => {
       app = await bootApp(site, `app-${runtime}`, node);
-      assertDone(await app.push("app-server", "secrets", bundle(appServerSecretFiles(PASSWORD, { TOKEN }))));
+      assertDone(
+        await app.push("app-server", "secrets", bundle(appServerSecretFiles({ password: PASSWORD }, { TOKEN }))),
+      );
       await letServeSample(app);
       assertDone(await push());
     });
@@ -121,7 +123,7 @@ Object.keys(RUNTIMES).forEach((runtime, index) => {
       const told = async (password: string, as: PlannedAppServer): Promise<string> => {
         await database.output(`mariadb -e "ALTER USER app@'%' IDENTIFIED BY '${password}'; KILL USER app"`);
         return assertDone(
-          await app.push("app-server", "secrets", bundle(appServerSecretFiles(password, { TOKEN }, as))),
+          await app.push("app-server", "secrets", bundle(appServerSecretFiles({ password }, { TOKEN }, as))),
         ).stdout;
       };
       const files = bundle(appServerFiles(planned, reading, readNodeFiles().samples));

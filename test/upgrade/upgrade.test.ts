@@ -23,6 +23,8 @@ const NOBODY_STOPS = /app-dc1-1: .*; nothing stops\n[^]*customers: nothing\n[^]*
 const FIREWALL_AND_SAMPLE =
   /lb-dc1: .*nftables\.conf.*\n[^]*customers: nothing\n[^]*\n +~ 25 to update\n +\d+ unchanged\n/;
 
+const UNFELT = /app-dc1-1: .*; nothing stops\n[^]*customers: nothing\n/;
+
 /** The commits that were handed out, whose clusters run somewhere, and what a preview says of their upgrade. */
 const RELEASES: Record<string, RegExp> = {
   "41a27bf": RESTART,
@@ -35,7 +37,8 @@ const RELEASES: Record<string, RegExp> = {
   "399a4ff": RESTART,
   "49c1842": NOBODY_STOPS,
   "67c882e": FIREWALL_AND_SAMPLE,
-  e1f59c9: /app-dc1-1: .*; nothing stops\n[^]*customers: nothing\n/,
+  e1f59c9: UNFELT,
+  "61127cd": UNFELT,
 };
 
 /** Key pairs, which servers need no more, and the rules that named that group. */

@@ -1,5 +1,6 @@
 import { RELEASE_PORT } from "../../config/spec";
 import type { DatabaseCluster } from "../database/cluster";
+import { engineOf } from "../database/engines";
 import type { PlannedAppServer } from "../../plan/plan";
 import { type ConfigFile, file } from "../../render/bundle";
 import { confined } from "../../render/confinement";
@@ -8,7 +9,7 @@ import { MIGRATE_FILE, RELEASE_FILE } from "./release";
 import { runtimeOf } from "./runtimes";
 
 /** systemd unit of the application. Its description tells the machine's scripts the runtime; see node/role-app-server.sh. */
-export function renderAppUnit(app: PlannedAppServer): string {
+export function renderAppUnit(app: PlannedAppServer, database?: DatabaseCluster): string {
   const { unit = "", type, start } = runtimeOf(app).service;
   return `[Unit]
 Description=Application (${app.runtime})
@@ -23,7 +24,7 @@ User=www-data
 Group=www-data
 EnvironmentFile=/etc/ha-cluster/app.env
 EnvironmentFile=/etc/ha-cluster/secrets/app.env
-${start}Restart=on-failure
+${start(database?.engine)}Restart=on-failure
 RestartSec=2
 ${confined()}
 [Install]
@@ -51,12 +52,19 @@ DATACENTER=${app.datacenter}
 ${database ? renderDatabase(database) : ""}${app.readsPasswordFile ? `DATABASE_PASSWORD_FILE=${DATABASE_PASSWORD_FILE}\n` : ""}`;
 }
 
-function renderDatabase({ address, port, database, user }: DatabaseCluster): string {
-  return `DATABASE_HOST=${address}
-DATABASE_PORT=${port}
-DATABASE_NAME=${database}
-DATABASE_USER=${user}
-`;
+function renderDatabase(cluster: DatabaseCluster): string {
+  const { variables, loginOf } = engineOf(cluster);
+  const all = {
+    DATABASE_HOST: cluster.address,
+    DATABASE_PORT: cluster.port,
+    DATABASE_NAME: cluster.database,
+    // Else it comes with the password.
+    ...(!loginOf && { DATABASE_USER: cluster.user }),
+    ...variables,
+  };
+  return Object.entries(all)
+    .map(([name, value]) => `${name}=${value}\n`)
+    .join("");
 }
 
 /** Internal addresses of the other servers of its group: who is asked for the running release, and who is given it. */

@@ -20,8 +20,8 @@ export interface Runtime {
     /** Lines of `[Unit]`. */
     unit?: string;
     type: "notify" | "simple";
-    /** Lines of `[Service]`. */
-    start: string;
+    /** Lines of `[Service]`. @param engine of the databases, where they are this program's */
+    start: (engine?: string) => string;
   };
   /** Its settings, and services beside that one, the same on every server of a group. The application restarts for them. */
   files: (capacity: Capacity) => ConfigFile[];

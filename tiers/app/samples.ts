@@ -13,7 +13,7 @@ const SAMPLE = "/srv/app/releases/sample/";
 
 /** Whether a server that has no release restarts for these files: they are of its sample, and its runtime can't reload. */
 export function restartsForSample(server: { runtime: string; release?: unknown }, files: readonly string[]): boolean {
-  const reloads = runtimeOf(server).service.start.includes("ExecReload=");
+  const reloads = runtimeOf(server).service.start().includes("ExecReload=");
   return server.release === undefined && !reloads && files.some((path) => path.startsWith(SAMPLE));
 }
 

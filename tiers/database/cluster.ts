@@ -8,6 +8,8 @@ export interface DatabaseCluster {
   port: number;
   /** Port of the service that says whether a node is synced. */
   statusPort: number;
+  /** The engine's own keys, as far as the stack file has them. */
+  settings: Record<string, unknown>;
   database: string;
   user: string;
   /**
@@ -15,7 +17,7 @@ export interface DatabaseCluster {
    * or goes changes nothing for which nodes would restart.
    */
   places: string[];
-  /** By the slots of their datacenters; the first is the one that writes. */
+  /** By the slots of their datacenters; the first is the one that writes, unless they elect. */
   nodes: DatabaseNode[];
 }
 

@@ -1,3 +1,5 @@
+import type { z } from "zod";
+import type { KeyEffect } from "../../change/effect";
 import type { ConfigFile } from "../../render/bundle";
 import type { Daemon } from "../daemon";
 import type { DatabaseCluster, DatabaseNode } from "./cluster";
@@ -11,12 +13,22 @@ export interface Engine {
   title: string;
   /** How many it takes at a time, unless somebody told it otherwise. */
   connections: number;
+  /** Keys of `database` that it alone has, and what changing them does. What is written of them is in {@link DatabaseCluster.settings}. */
+  keys: Record<string, EngineKey>;
+  /** Whom load balancers send clients to: the `first` node that is well, or the one that the nodes have `elected`, whose status alone says so. */
+  writer: "first" | "elected";
+  /** What applications are told beside where it is and who they are. */
+  variables: Record<string, string>;
+  /** Where an account has one password at a time: as whom applications log in with this one, so that two can be good while it is turned over. */
+  loginOf?: (user: string, password: string) => string;
+  /** Where nodes believe whatever comes from each other's addresses: the users of a node who alone may speak to their ports. */
+  trusted?: string[];
   /** On each node. */
   ports: {
     /** Of load balancers, which pass clients on. */
     clients: Opening;
     /** Says 200 over HTTP as long as the node may be written to; load balancers ask, and the other nodes. */
-    status: Opening;
+    status: Opening & { request: string };
     /** Of the other nodes alone. */
     nodes: (Opening & { protocol: "tcp" | "udp" })[];
   };
@@ -37,6 +49,12 @@ export interface Engine {
   founding: string;
   /** @param said lines "KEY VALUE" of `visitors/look.sh`; undefined: the node does not answer */
   read: (said: ReadonlyMap<string, string>) => NodeState | undefined;
+}
+
+interface EngineKey extends KeyEffect {
+  shape: z.ZodType;
+  /** Why it can't be `true` with two datacenters. */
+  needsThree?: string;
 }
 
 interface Opening {

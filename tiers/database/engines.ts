@@ -1,13 +1,31 @@
+import type { DatabaseCluster } from "./cluster";
 import type { Engine } from "./engine";
 import { galera } from "./galera/galera";
+import { postgresql } from "./postgresql/postgresql";
 
 /** By the names that stack files have for them. */
-export const ENGINES: Readonly<Record<string, Engine>> = { galera };
+export const ENGINES: Readonly<Record<string, Engine>> = { galera, postgresql };
 
 export function engineOf({ engine }: { engine: string }): Engine {
   const found = ENGINES[engine];
   if (!found) throw new Error(`no database engine ${engine}`);
   return found;
+}
+
+/** In haproxy. Whoever reads statistics sees by the name how many are to be up, as of stores. */
+export function databaseBackendOf(cluster: { engine: string }): string {
+  return engineOf(cluster).writer === "elected" ? "database.writer" : "database";
+}
+
+/** What is secret of an application's account: its user too, where that goes with the password. */
+export interface Account {
+  user?: string;
+  password: string;
+}
+
+export function accountOf(cluster: Pick<DatabaseCluster, "engine" | "user">, password: string): Account {
+  const user = engineOf(cluster).loginOf?.(cluster.user, password);
+  return { password, ...(user !== undefined && { user }) };
 }
 
 /** What a machine is that was pushed to, by the name and the file of its own that every engine has. */

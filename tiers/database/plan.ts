@@ -11,6 +11,7 @@ export function planDatabase(spec: Spec, servers: DatabaseServer[]): DatabaseClu
     address: spec.internal.vip,
     port: spec.database.port,
     statusPort: engineOf(spec.database).ports.status.port,
+    settings: spec.database.settings,
     database: "app",
     user: "app",
     places: Array.from({ length: MOST_DATACENTERS }, (_, index) =>

@@ -37,7 +37,11 @@ export async function bootApp(site: Site, name: string, { internal }: App): Prom
 }
 
 export async function pushApp(machine: Machine, node: App, files = bundle(appFiles(node))): Promise<Result> {
-  const secrets = await machine.push("app-server", "secrets", bundle(appServerSecretFiles("a password of the tests")));
+  const secrets = await machine.push(
+    "app-server",
+    "secrets",
+    bundle(appServerSecretFiles({ password: "a password of the tests" })),
+  );
   return secrets.code === 0 ? machine.push("app-server", "files", files) : secrets;
 }
 

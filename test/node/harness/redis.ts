@@ -2,11 +2,11 @@ import { until } from "../../../operate/poll";
 import { plan } from "../../../plan/plan";
 import { bundle } from "../../../render/bundle";
 import { filesOf } from "../../../render/files";
-import { renderHaproxy } from "../../../render/haproxy";
 import { DerivedSecrets } from "../../../secrets/derive";
 import { storeSecretFiles } from "../../../tiers/store/files";
 import { SAMPLES } from "../../support/samples";
 import { assertDone } from "./databases";
+import { bootInner } from "./inner";
 import type { Machine } from "./machine";
 import { renderedSpec } from "./rendered";
 import type { Result } from "./shell";
@@ -31,13 +31,8 @@ export class Redis {
   ) {}
 
   static async build(site: Site, keys: object = {}): Promise<Redis> {
-    const redis = new Redis(site, await site.boot("lb1", ["internal"]));
+    const redis = new Redis(site, await bootInner(site, loadBalancers[0]!, internal.vip, "redis."));
     redis.keys = keys;
-    const { haproxy, internal: own } = loadBalancers[0]!;
-    const its = <T extends { name: string }>(all: T[]): T[] => all.filter(({ name }) => name.startsWith("redis."));
-    const config = renderHaproxy({ ...haproxy, frontends: its(haproxy.frontends), backends: its(haproxy.backends) });
-    await redis.balancer.output(`ip addr add ${own}/26 dev eth0 && ip addr add ${internal.vip}/32 dev eth0`);
-    assertDone(await redis.balancer.run("cat >/etc/haproxy/haproxy.cfg && systemctl start haproxy", config));
     await Promise.all(ALL.map((at) => redis.make(at, `store${at}`)));
     await redis.servers[0]!.output("/opt/ha-cluster/store-founding.sh");
     for (const at of ALL) assertDone(await redis.push(at));

@@ -34,7 +34,7 @@ export function renderedSpec(changes: Raw = {}): Spec {
     vips: { www: { ipv4: "203.0.113.48", ipv6: "2001:db8:40:67bb::1" } },
     ...changes,
   });
-  delete raw["database"];
+  if (!changes["database"]) delete raw["database"];
   const spec = specOf(raw);
   // The tests' networks are smaller than a stack file may have.
   spec.external.ipv4.cidr = "203.0.113.32/27";

@@ -95,7 +95,7 @@ before(async () => {
   ]);
   [lb, apps] = [first, others];
   for (const [index, app] of apps.entries()) {
-    assertDone(await app.push("app-server", "secrets", bundle(appServerSecretFiles("of no database"))));
+    assertDone(await app.push("app-server", "secrets", bundle(appServerSecretFiles({ password: "of no database" }))));
     await letServeSample(app);
     assertDone(await app.push("app-server", "files", application(index, 8080)));
   }

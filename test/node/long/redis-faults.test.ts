@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { after, before, test } from "node:test";
 import { until } from "../../../operate/poll";
-import { lostWrites } from "../../witnesses/redis";
+import { lostWrites } from "../../witnesses/writes";
 import { assertDone } from "../harness/databases";
 import type { Machine } from "../harness/machine";
 import { Redis } from "../harness/redis";
@@ -98,7 +98,7 @@ for (const [name, { loses, begin, heal }] of Object.entries(FAULTS))
   test(`the writer ${name}, three times`, async (t) => {
     for (let round = 0; round < 3; round++) {
       const writer = redis.servers[await redis.writer()]!;
-      const lost = await lostWrites(t, redis.client, async (writes) => {
+      const lost = await lostWrites(t, "redis", redis.client, async (writes) => {
         await begin(writer);
         try {
           await writes();
@@ -118,7 +118,7 @@ for (const [who, step] of [
   test(`after a power cut ${who} that was away loses against the one that was there`, async (t) => {
     for (let round = 0; round < 3; round++) {
       const stale = redis.servers[((await redis.writer()) + step) % 3]!;
-      const lost = await lostWrites(t, redis.client, async (writes) => {
+      const lost = await lostWrites(t, "redis", redis.client, async (writes) => {
         stale.powerOff();
         await writes();
         await writes();
@@ -133,7 +133,7 @@ for (const [who, step] of [
   });
 
 test("writes that are gone are counted", async (t) => {
-  assert.ok((await lostWrites(t, redis.client, () => redis.ask("FLUSHALL"))) > 100);
+  assert.ok((await lostWrites(t, "redis", redis.client, () => redis.ask("FLUSHALL"))) > 100);
 });
 
 test("a server that takes the data for longer than a push may goes on with it, and the next push waits for that", async () => {

@@ -9,6 +9,7 @@ import { sendersOf } from "../../../plan/firewall";
 import { plan } from "../../../plan/plan";
 import { abridged, isScript } from "../../../render/bundle";
 import { DerivedSecrets } from "../../../secrets/derive";
+import { ENGINES } from "../../../tiers/database/engines";
 import { RUNTIMES } from "../../../tiers/app/runtimes";
 import { dualStack, specOf } from "../../support/specs";
 import { deployed } from "../../../change/read";
@@ -120,8 +121,11 @@ describe("resource graph of a dual-stack cluster", () => {
   test("texts that all machines have are named, and none of them in vain", () => {
     const { scripts, samples } = readNodeFiles();
     const pushed = of("command:remote:Command").filter(({ name }) => name.endsWith("-config"));
-    const elsewhere = Object.keys(RUNTIMES).flatMap((runtime) => {
-      const planned = plan(specOf(dualStack({ appServers: { app: { runtime } } })));
+    const elsewhere = [
+      ...Object.keys(RUNTIMES).map((runtime) => ({ appServers: { app: { runtime } } })),
+      ...Object.keys(ENGINES).map((engine) => ({ database: { engine } })),
+    ].flatMap((keys) => {
+      const planned = plan(specOf(dualStack(keys)));
       return Object.values(bundlesOf(planned, samples)).map((text) => abridged(text, scripts));
     });
     const names = [...pushed.map(({ inputs }) => String(inputs.stdin)), ...elsewhere].flatMap((text) =>

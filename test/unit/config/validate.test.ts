@@ -59,7 +59,7 @@ test("everything left out has a default", () => {
         uses: [],
       },
     ],
-    database: { engine: "galera", port: 3306, flavor: small, image: "debian-12" },
+    database: { engine: "galera", port: 3306, settings: {}, flavor: small, image: "debian-12" },
     stores: [],
     vrrp: {
       advertInterval: 0.3,

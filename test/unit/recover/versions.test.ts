@@ -41,7 +41,7 @@ function stateWith(versions: SecretVersions): Resource[] {
 function answers(versions: SecretVersions, user = "debian"): Map<string, Answer> {
   const text = [
     secrets.clientKey(versions.sshKey).publicKey,
-    appServerSecretFiles(secrets.databasePassword("app", versions.databasePassword))[0]!.text,
+    appServerSecretFiles({ password: secrets.databasePassword("app", versions.databasePassword) })[0]!.text,
     renderVrrpPassword(secrets.vrrpPassword(versions.vrrpPassword)),
   ].join("\n");
   return new Map(deployed(stateWith(versions)).servers.map(({ id }) => [id, { user, text }]));

@@ -21,3 +21,9 @@ test("of a load balancer it is said what is done instead, of others what was mea
   assert.throws(() => serverOf("x", ALL, KNOWN), /^Error: no server x; there are dev-app-dc1-1, dev-db-dc1, legacy$/);
   assert.throws(() => serverOf("app-dc2-1", ALL, KNOWN), /no service names its group/);
 });
+
+test("databases that elect their writer are not drained: they might elect that one", () => {
+  const files = [{ ...ALL.machines[0]!.files[0]!, path: "/etc/ha-cluster/postgresql" }];
+  const machines = ALL.machines.map((each) => (each.role === "database" ? { ...each, files } : each));
+  assert.match(serverOf("db-dc1", { machines }, KNOWN).instead!, /elect their writer.*--only db-dc1/);
+});

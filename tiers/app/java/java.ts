@@ -7,7 +7,8 @@ const TOMCAT = "/usr/share/tomcat10/bin";
 /** Tomcat's own, for uploads and compiled pages. On the disk: /run is a small part of the memory, and systemd needs it. */
 const BASE = "/var/cache/app";
 /** Of databases: where applications find it whatever they bring. */
-const DRIVER = "/usr/share/java/mariadb-java-client.jar";
+const driverOf = (engine: string | undefined): string =>
+  `/usr/share/java/${engine === "postgresql" ? "postgresql" : "mariadb-java-client"}.jar`;
 
 /** Servlets and JSP under Tomcat 10: a release is an unpacked war file. Tomcat's own unit can't be told where to listen. */
 export const java: Runtime = {
@@ -15,14 +16,14 @@ export const java: Runtime = {
   fixed: "processes",
   service: {
     type: "simple",
-    start: `# Tomcat's own settings are for its group alone.
+    start: (engine) => `# Tomcat's own settings are for its group alone.
 SupplementaryGroups=tomcat
 CacheDirectory=app
 # Pages of another release may be as old as this one's, and would be taken for them.
 ExecStartPre=/bin/rm -rf ${BASE}/temp ${BASE}/work
 ExecStartPre=/bin/mkdir ${BASE}/temp
 ExecStartPre=/bin/ln -sfn /etc/tomcat10 ${BASE}/conf
-ExecStart=/bin/sh -c 'exec java -Drelease="$$(readlink -e ${CURRENT_RELEASE})" -XX:MaxRAMPercentage=50 -Djava.awt.headless=true -Djava.io.tmpdir=${BASE}/temp -Dlisten.address=\${LISTEN_ADDRESS} -Dlisten.port=\${LISTEN_PORT} -Dcatalina.home=/usr/share/tomcat10 -Dcatalina.base=${BASE} -classpath ${TOMCAT}/bootstrap.jar:${TOMCAT}/tomcat-juli.jar:${DRIVER} org.apache.catalina.startup.Bootstrap -config ${SETTINGS} start'
+ExecStart=/bin/sh -c 'exec java -Drelease="$$(readlink -e ${CURRENT_RELEASE})" -XX:MaxRAMPercentage=50 -Djava.awt.headless=true -Djava.io.tmpdir=${BASE}/temp -Dlisten.address=\${LISTEN_ADDRESS} -Dlisten.port=\${LISTEN_PORT} -Dcatalina.home=/usr/share/tomcat10 -Dcatalina.base=${BASE} -classpath ${TOMCAT}/bootstrap.jar:${TOMCAT}/tomcat-juli.jar:${driverOf(engine)} org.apache.catalina.startup.Bootstrap -config ${SETTINGS} start'
 # What a Java program says that was told to end.
 SuccessExitStatus=143
 KillMode=mixed

@@ -2,7 +2,7 @@
 # Applications in Java, under Tomcat. Sourced by roles.sh.
 set -eu
 
-java_packages() { printf '%s\n' tomcat10 libmariadb-java; }
+java_packages() { printf '%s\n' tomcat10 "$(driver libmariadb-java libpostgresql-jdbc-java)"; }
 
 java_settings() { echo /etc/app/tomcat.xml; }
 

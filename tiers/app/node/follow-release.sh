@@ -40,7 +40,7 @@ $(tail -n 30 "$said" | sed 's/^/    /')"
     say "release: did $(cat $MIGRATION)"
 }
 
-# database_greets: as MariaDB does whoever connects; a load balancer that has none says nothing.
+# database_greets: a load balancer that has none says nothing.
 database_greets() { "$HERE/ask.sh" greets "$(setting "$APP_ENV" DATABASE_HOST)" "$(setting "$APP_ENV" DATABASE_PORT)" 5; }
 
 # release_follow: MOVED is yes when another one is linked now.

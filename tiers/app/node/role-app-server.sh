@@ -28,6 +28,13 @@ runtime() {
     sed -n 's/^Description=Application (\([a-z]*\))$/\1/p' "$unit" 2>/dev/null || :
 }
 
+# driver OF_MARIADB OF_POSTGRESQL: the package by which a runtime speaks to this cluster's databases.
+driver() {
+    settings=$INCOMING/files$APP_ENV
+    [ -e "$settings" ] || settings=$APP_ENV
+    if grep -qsx DATABASE_ENGINE=postgresql "$settings"; then echo "$2"; else echo "$1"; fi
+}
+
 # Secrets come first to a fresh machine, and need nothing.
 app_server_packages() {
     echo nftables

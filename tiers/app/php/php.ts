@@ -26,7 +26,7 @@ export const php: Runtime = {
 After=app-php.service
 `,
     type: "simple",
-    start: `RuntimeDirectory=app
+    start: () => `RuntimeDirectory=app
 ExecStart=/bin/sh -c 'RELEASE=$$(readlink -e ${CURRENT_RELEASE}) exec apache2 -D FOREGROUND -f ${APACHE}'
 KillMode=mixed
 `,

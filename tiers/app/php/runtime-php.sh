@@ -3,7 +3,7 @@
 set -eu
 
 # apache2 itself would bring a server of its own.
-php_packages() { printf '%s\n' apache2-bin media-types php-fpm php-mysql php-mbstring php-xml php-curl; }
+php_packages() { printf '%s\n' apache2-bin media-types php-fpm "$(driver php-mysql php-pgsql)" php-mbstring php-xml php-curl; }
 
 php_settings() { printf '%s\n' /etc/app/apache.conf /etc/app/php-fpm.conf /etc/systemd/system/app-php.service; }
 

@@ -10,7 +10,8 @@ export const python: Runtime = {
   memory: 23,
   service: {
     type: "notify",
-    start: `ExecStart=/usr/bin/gunicorn --config ${SETTINGS} --bind \${LISTEN_ADDRESS}:\${LISTEN_PORT} wsgi:application
+    start:
+      () => `ExecStart=/usr/bin/gunicorn --config ${SETTINGS} --bind \${LISTEN_ADDRESS}:\${LISTEN_PORT} wsgi:application
 ExecReload=/bin/kill -HUP $MAINPID
 KillMode=mixed
 `,

@@ -4,7 +4,7 @@ set -eu
 
 PYTHON_SETTINGS=/etc/gunicorn.conf.py
 
-python_packages() { printf '%s\n' gunicorn python3-flask python3-pymysql; }
+python_packages() { printf '%s\n' gunicorn python3-flask "$(driver python3-pymysql python3-psycopg2)"; }
 
 python_settings() { echo $PYTHON_SETTINGS; }
 

@@ -14,7 +14,7 @@ export const rails: Runtime = {
   memory: 37,
   service: {
     type: "simple",
-    start: `WorkingDirectory=${CURRENT_RELEASE}
+    start: () => `WorkingDirectory=${CURRENT_RELEASE}
 Environment=RAILS_ENV=production RACK_ENV=production RAILS_LOG_TO_STDOUT=1 RAILS_SERVE_STATIC_FILES=1
 ExecStart=/bin/sh -c '[ ! -e Gemfile ] || exec bundle exec puma --config ${SETTINGS}; exec puma --config ${SETTINGS}'
 KillMode=mixed

@@ -2,7 +2,7 @@
 # Applications in Ruby, under puma. Sourced by roles.sh.
 set -eu
 
-rails_packages() { printf '%s\n' puma ruby-rails ruby-mysql2 ruby-bundler; }
+rails_packages() { printf '%s\n' puma ruby-rails "$(driver ruby-mysql2 ruby-pg)" ruby-bundler; }
 
 rails_settings() { echo /etc/app/puma.rb; }
 

@@ -9,9 +9,12 @@ const NO_CLUSTER = /^[0-]*$/;
 export const galera: Engine = {
   title: "MariaDB",
   connections: 151,
+  keys: {},
+  writer: "first",
+  variables: {},
   ports: {
     clients: { port: 3306, why: "MariaDB by way of a load balancer" },
-    status: { port: 9200, why: "health check of Galera" },
+    status: { port: 9200, request: "GET /", why: "health check of Galera" },
     nodes: [
       { port: 4567, protocol: "tcp", why: "Galera group communication" },
       { port: 4567, protocol: "udp", why: "Galera group communication" },

@@ -2,6 +2,9 @@
 # What a database server does with changed files; what it is, a folder beside this one knows. Sourced by roles.sh.
 set -eu
 
+# shellcheck disable=SC2034 # for the engines
+DATABASE_SECRET=/etc/ha-cluster/secrets/database # DATABASE_PASSWORD=…
+
 for each in "$HERE"/engine-*.sh; do
     # shellcheck source=/dev/null
     . "$each"
@@ -36,7 +39,14 @@ database_daemons() { engine_does daemons; }
 
 database_validate() { engine_does validate; }
 
-database_take() { engine_does take; }
+database_take() {
+    for each in "$HERE"/engine-*.sh; do
+        other=${each##*/engine-} && other=${other%.sh}
+        [ ! -e "/etc/ha-cluster/$other" ] || [ "$other" = "$(engine)" ] ||
+            fail "this machine has its data in $other, and these files are of $(engine): write \`database.engine: $other\`"
+    done
+    engine_does take
+}
 
 database_apply() {
     reload_units

@@ -10,7 +10,8 @@ The sample application: shows who answered, for whom, and that the database keep
 the database stutters.
 --%><%@ page contentType="application/json; charset=UTF-8" session="false" trimDirectiveWhitespaces="true"
 import="java.io.IOException,java.nio.file.*,java.sql.*,java.util.UUID" %><%!
-static final int NO_SUCH_TABLE = 1146;
+static final boolean POSTGRESQL = "postgresql".equals(System.getenv("DATABASE_ENGINE"));
+static final String NO_SUCH_TABLE = POSTGRESQL ? "42P01" : "42S02";
 
 interface Work { String[] with(Connection database) throws SQLException; }
 
@@ -27,9 +28,11 @@ static String password() throws SQLException {
 }
 
 static Connection connect() throws SQLException {
-    String url = "jdbc:mariadb://" + env("DATABASE_HOST") + ":" + env("DATABASE_PORT") + "/" + env("DATABASE_NAME")
-        + "?connectTimeout=2000&socketTimeout=4000";
+    String where = env("DATABASE_HOST") + ":" + env("DATABASE_PORT") + "/" + env("DATABASE_NAME");
+    String url = POSTGRESQL ? "jdbc:postgresql://" + where + "?connectTimeout=2&socketTimeout=4"
+        : "jdbc:mariadb://" + where + "?connectTimeout=2000&socketTimeout=4000";
     Connection database = DriverManager.getConnection(url, env("DATABASE_USER"), password());
+    if (POSTGRESQL) return database;
     // A read sees every write that was confirmed before, through whichever node (Galera: causality check).
     try (Statement statement = database.createStatement()) { statement.execute("SET SESSION wsrep_sync_wait = 1"); }
     return database;
@@ -42,7 +45,7 @@ static String[] withDatabase(Work work) throws SQLException {
             try {
                 return work.with(database);
             } catch (SQLException error) {
-                if (error.getErrorCode() != NO_SUCH_TABLE) throw error;
+                if (!NO_SUCH_TABLE.equals(error.getSQLState())) throw error;
                 createTable(database);
                 return work.with(database);
             }
@@ -55,9 +58,9 @@ static String[] withDatabase(Work work) throws SQLException {
 static void createTable(Connection database) throws SQLException {
     try (Statement statement = database.createStatement()) {
         statement.execute("CREATE TABLE IF NOT EXISTS ha_cluster_rows ("
-            + "token VARCHAR(64) CHARACTER SET ascii COLLATE ascii_bin PRIMARY KEY, server VARCHAR(255) NOT NULL,"
+            + "token VARCHAR(64) " + (POSTGRESQL ? "" : "CHARACTER SET ascii COLLATE ascii_bin") + " PRIMARY KEY, server VARCHAR(255) NOT NULL,"
             + "datacenter VARCHAR(255) NOT NULL, written TIMESTAMP(3) NOT NULL DEFAULT CURRENT_TIMESTAMP(3),"
-            + "KEY (written)) CHARACTER SET utf8mb4");
+            + (POSTGRESQL ? "UNIQUE (written, token))" : "KEY (written)) CHARACTER SET utf8mb4"));
     }
 }
 
@@ -65,7 +68,8 @@ static void write(Connection database, String token) throws SQLException {
     forgetOldRows(database);
     try (PreparedStatement statement = database.prepareStatement(
             "INSERT INTO ha_cluster_rows (token, server, datacenter) VALUES (?, ?, ?)"
-            + " ON DUPLICATE KEY UPDATE server = VALUES(server), datacenter = VALUES(datacenter)")) {
+            + (POSTGRESQL ? " ON CONFLICT (token) DO UPDATE SET server = EXCLUDED.server, datacenter = EXCLUDED.datacenter"
+                : " ON DUPLICATE KEY UPDATE server = VALUES(server), datacenter = VALUES(datacenter)"))) {
         statement.setString(1, token);
         statement.setString(2, env("SERVER_NAME"));
         statement.setString(3, env("DATACENTER"));
@@ -76,7 +80,8 @@ static void write(Connection database, String token) throws SQLException {
 /** Token, server, datacenter, time, and the database that said so. */
 static String[] read(Connection database, String token) throws SQLException {
     try (PreparedStatement statement = database.prepareStatement(
-            "SELECT token, server, datacenter, CAST(written AS CHAR), @@hostname FROM ha_cluster_rows WHERE token = ?")) {
+            "SELECT token, server, datacenter, CONCAT(written), " + (POSTGRESQL ? "host(inet_server_addr())" : "@@hostname")
+            + " FROM ha_cluster_rows WHERE token = ?")) {
         statement.setString(1, token);
         ResultSet rows = statement.executeQuery();
         if (!rows.next()) return null;
@@ -88,11 +93,13 @@ static String[] read(Connection database, String token) throws SQLException {
 static void forgetOldRows(Connection database) throws SQLException {
     if (Math.random() >= 0.01) return;
     try (Statement find = database.createStatement();
-            PreparedStatement forget = database.prepareStatement("DELETE FROM ha_cluster_rows WHERE written <= ? LIMIT 1000")) {
-        ResultSet old = find.executeQuery("SELECT CAST(written AS CHAR) FROM ha_cluster_rows ORDER BY written DESC LIMIT 1 OFFSET 100000");
-        if (!old.next()) return;
-        forget.setString(1, old.getString(1));
-        forget.execute();
+            PreparedStatement forget = database.prepareStatement("DELETE FROM ha_cluster_rows WHERE token = ?")) {
+        ResultSet old = find.executeQuery("SELECT token FROM ha_cluster_rows ORDER BY written DESC LIMIT 1000 OFFSET 100000");
+        while (old.next()) {
+            forget.setString(1, old.getString(1));
+            forget.addBatch();
+        }
+        forget.executeBatch();
     }
 }
 

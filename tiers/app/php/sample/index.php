@@ -10,78 +10,81 @@
  * /healthz leaves the database out on purpose: a load balancer that asks it would take every application server away at once when
  * the database stutters.
  *
- * Environment, of which a web server's own SERVER_NAME hides ours unless getenv() is told to look there alone: SERVER_NAME, DATACENTER, DATABASE_HOST, DATABASE_PORT, DATABASE_NAME, DATABASE_USER, DATABASE_PASSWORD or DATABASE_PASSWORD_FILE.
+ * Environment, of which a web server's own SERVER_NAME hides ours unless getenv() is told to look there alone: SERVER_NAME, DATACENTER, DATABASE_HOST, DATABASE_PORT, DATABASE_NAME, DATABASE_USER, DATABASE_PASSWORD or DATABASE_PASSWORD_FILE; DATABASE_ENGINE where it is not MariaDB.
  */
 declare(strict_types=1);
 
-const NO_SUCH_TABLE = 1146;
-/* What may pass on a fresh connection: none could be had, it is gone, the node has left its cluster, another node wrote the same row first. */
-const PASSING = [2002, 2006, 2013, 1047, 1213];
+define('POSTGRESQL', getenv('DATABASE_ENGINE') === 'postgresql');
+const NO_SUCH_TABLE = ['42S02', '42P01'];
 
-function connect(): mysqli
+function connect(): PDO
 {
-    mysqli_report(MYSQLI_REPORT_ERROR | MYSQLI_REPORT_STRICT);
-    $database = mysqli_init();
-    $database->options(MYSQLI_OPT_CONNECT_TIMEOUT, 2);
-    $database->options(MYSQLI_OPT_READ_TIMEOUT, 4);
-    /* A read sees every write that was confirmed before, through whichever node (Galera: causality check). */
-    $database->options(MYSQLI_INIT_COMMAND, 'SET SESSION wsrep_sync_wait = 1');
-    $database->real_connect(
-        getenv('DATABASE_HOST'),
+    $where = sprintf('host=%s;port=%d;dbname=%s', getenv('DATABASE_HOST'), getenv('DATABASE_PORT'), getenv('DATABASE_NAME'));
+    ini_set('mysqlnd.net_read_timeout', '4');
+    $database = new PDO(
+        POSTGRESQL ? "pgsql:$where;tcp_user_timeout=4000" : "mysql:$where",
         getenv('DATABASE_USER'),
         getenv('DATABASE_PASSWORD') ?: trim(file_get_contents(getenv('DATABASE_PASSWORD_FILE'))),
-        getenv('DATABASE_NAME'),
-        (int) getenv('DATABASE_PORT'),
+        [PDO::ATTR_TIMEOUT => 2],
     );
+    if (!POSTGRESQL) {
+        /* A read sees every write that was confirmed before, through whichever node (Galera: causality check). */
+        $database->exec('SET SESSION wsrep_sync_wait = 1');
+    }
     return $database;
 }
 
 /** What $work returns of a fresh connection; tried three times, so it must bear a repetition. */
 function with_database(callable $work): mixed
 {
-    for ($attempt = 1; ; $attempt++) {
+    for ($attempt = 1, $missing = false; ; $attempt++) {
         try {
-            return $work(connect());
-        } catch (mysqli_sql_exception $error) {
-            if ($attempt < 3 && $error->getCode() === NO_SUCH_TABLE) {
-                create_table(connect());
-            } elseif ($attempt === 3 || !in_array($error->getCode(), PASSING, true)) {
+            $database = connect();
+            if ($missing) {
+                create_table($database);
+            }
+            return $work($database);
+        } catch (PDOException $error) {
+            if ($attempt === 3) {
                 throw $error;
             }
+            $missing = in_array($error->getCode(), NO_SUCH_TABLE, true);
         }
     }
 }
 
-function create_table(mysqli $database): void
+function create_table(PDO $database): void
 {
-    $database->query('CREATE TABLE IF NOT EXISTS ha_cluster_rows (
-        token VARCHAR(64) CHARACTER SET ascii COLLATE ascii_bin PRIMARY KEY,
+    [$ascii, $index, $charset] = POSTGRESQL
+        ? ['', 'UNIQUE (written, token)', '']
+        : ['CHARACTER SET ascii COLLATE ascii_bin', 'KEY (written)', 'CHARACTER SET utf8mb4'];
+    $database->exec("CREATE TABLE IF NOT EXISTS ha_cluster_rows (
+        token VARCHAR(64) $ascii PRIMARY KEY,
         server VARCHAR(255) NOT NULL,
         datacenter VARCHAR(255) NOT NULL,
         written TIMESTAMP(3) NOT NULL DEFAULT CURRENT_TIMESTAMP(3),
-        KEY (written)
-    ) CHARACTER SET utf8mb4');
+        $index
+    ) $charset");
 }
 
-function write_row(mysqli $database, string $token): void
+function write_row(PDO $database, string $token): void
 {
     forget_old_rows($database);
-    $database->execute_query(
-        'INSERT INTO ha_cluster_rows (token, server, datacenter) VALUES (?, ?, ?)
-            ON DUPLICATE KEY UPDATE server = VALUES(server), datacenter = VALUES(datacenter)',
-        [$token, getenv('SERVER_NAME', true), getenv('DATACENTER')],
-    );
+    $again = POSTGRESQL
+        ? 'ON CONFLICT (token) DO UPDATE SET server = EXCLUDED.server, datacenter = EXCLUDED.datacenter'
+        : 'ON DUPLICATE KEY UPDATE server = VALUES(server), datacenter = VALUES(datacenter)';
+    $database
+        ->prepare("INSERT INTO ha_cluster_rows (token, server, datacenter) VALUES (?, ?, ?) $again")
+        ->execute([$token, getenv('SERVER_NAME', true), getenv('DATACENTER')]);
 }
 
-function read_row(mysqli $database, string $token): ?array
+function read_row(PDO $database, string $token): ?array
 {
-    $row = $database
-        ->execute_query(
-            'SELECT token, server, datacenter, written, @@hostname AS host FROM ha_cluster_rows WHERE token = ?',
-            [$token],
-        )
-        ->fetch_assoc();
-    return $row === null ? null : [
+    $host = POSTGRESQL ? 'host(inet_server_addr())' : '@@hostname';
+    $rows = $database->prepare("SELECT token, server, datacenter, written, $host AS host FROM ha_cluster_rows WHERE token = ?");
+    $rows->execute([$token]);
+    $row = $rows->fetch();
+    return $row === false ? null : [
         'token' => $row['token'],
         'writtenBy' => ['server' => $row['server'], 'datacenter' => $row['datacenter']],
         'writtenAt' => $row['written'],
@@ -90,14 +93,14 @@ function read_row(mysqli $database, string $token): ?array
 }
 
 /** Anybody may write, and shall not fill the disks: now and then rows go that are not among the newest 100,000. */
-function forget_old_rows(mysqli $database): void
+function forget_old_rows(PDO $database): void
 {
     if (random_int(1, 100) > 1) {
         return;
     }
-    $old = $database->query('SELECT written FROM ha_cluster_rows ORDER BY written DESC LIMIT 1 OFFSET 100000')->fetch_row();
+    $old = $database->query('SELECT token FROM ha_cluster_rows ORDER BY written DESC LIMIT 1000 OFFSET 100000')->fetchAll(PDO::FETCH_COLUMN);
     if ($old) {
-        $database->execute_query('DELETE FROM ha_cluster_rows WHERE written <= ? LIMIT 1000', $old);
+        $database->prepare('DELETE FROM ha_cluster_rows WHERE token IN (?' . str_repeat(', ?', count($old) - 1) . ')')->execute($old);
     }
 }
 
@@ -120,7 +123,7 @@ if ($path === '/healthz') {
 try {
     if ($path === '/') {
         $token = 'visit-' . bin2hex(random_bytes(16));
-        $row = with_database(function (mysqli $database) use ($token): ?array {
+        $row = with_database(function (PDO $database) use ($token): ?array {
             write_row($database, $token);
             return read_row($database, $token);
         });
@@ -141,15 +144,15 @@ try {
         answer(400, ['error' => 'a token has 1 to 64 letters, digits, dots, dashes or underscores']);
     }
     if ($method === 'POST' || $method === 'PUT') {
-        $row = with_database(function (mysqli $database) use ($token): ?array {
+        $row = with_database(function (PDO $database) use ($token): ?array {
             write_row($database, $token);
             return read_row($database, $token);
         });
         answer(201, $server + ['row' => $row]);
     }
-    $row = with_database(fn (mysqli $database): ?array => read_row($database, $token));
+    $row = with_database(fn (PDO $database): ?array => read_row($database, $token));
     answer($row === null ? 404 : 200, $row === null ? ['error' => 'no such row', 'token' => $token] : $server + ['row' => $row]);
-} catch (mysqli_sql_exception $error) {
+} catch (PDOException $error) {
     /* The client learns that the database is away, the journal learns why. */
     error_log('database: ' . $error->getMessage());
     answer(503, $server + ['error' => 'the database does not answer; try again in a few seconds']);

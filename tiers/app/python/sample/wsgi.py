@@ -9,8 +9,8 @@
 server away at once when the database stutters, and nobody could even say so to the client.
 
 Environment: SERVER_NAME, DATACENTER, DATABASE_HOST, DATABASE_PORT, DATABASE_NAME, DATABASE_USER,
-DATABASE_PASSWORD or DATABASE_PASSWORD_FILE.
-Served by gunicorn as wsgi:application; Flask 2.2 and PyMySQL 1.0 (Debian 12).
+DATABASE_PASSWORD or DATABASE_PASSWORD_FILE; DATABASE_ENGINE where it is not MariaDB.
+Served by gunicorn as wsgi:application; Flask 2.2, and PyMySQL 1.0 or psycopg 2.9 (Debian 12).
 """
 
 import os
@@ -20,32 +20,55 @@ import threading
 import time
 import uuid
 
-import pymysql
 from flask import Flask, jsonify, request
+
+POSTGRESQL = os.environ.get("DATABASE_ENGINE") == "postgresql"
+if POSTGRESQL:
+    import psycopg2 as driver
+else:
+    import pymysql as driver
 
 application = Flask(__name__)
 
 SERVER = {"server": os.environ["SERVER_NAME"], "datacenter": os.environ["DATACENTER"]}
 TOKEN = re.compile(r"[A-Za-z0-9._-]{1,64}")
 
-# A failover of the database takes up to 3 s: one attempt gives up before haproxy's client does.
+# One attempt gives up before haproxy's client does.
 CONNECT_SECONDS = 2
 ANSWER_SECONDS = 4
 # An old connection would stay with the database server that was second choice for a while.
 CONNECTION_SECONDS = 30
 
-CREATE_TABLE = """CREATE TABLE IF NOT EXISTS ha_cluster_rows (
-    token VARCHAR(64) CHARACTER SET ascii COLLATE ascii_bin PRIMARY KEY,
+if POSTGRESQL:
+    OPTIONS = {"tcp_user_timeout": ANSWER_SECONDS * 1000}
+    TOKEN_TYPE, INDEX, CHARSET = "VARCHAR(64)", "UNIQUE (written, token)", ""
+    AGAIN = "ON CONFLICT (token) DO UPDATE SET server = EXCLUDED.server, datacenter = EXCLUDED.datacenter"
+    HOST = "host(inet_server_addr())"
+else:
+    OPTIONS = {
+        "charset": "utf8mb4",
+        "autocommit": True,
+        "read_timeout": ANSWER_SECONDS,
+        "write_timeout": ANSWER_SECONDS,
+        # A read sees every write that was confirmed before, through whichever node (Galera: causality check).
+        "init_command": "SET SESSION wsrep_sync_wait = 1",
+    }
+    TOKEN_TYPE, INDEX, CHARSET = "VARCHAR(64) CHARACTER SET ascii COLLATE ascii_bin", "KEY (written)", "CHARACTER SET utf8mb4"
+    AGAIN = "ON DUPLICATE KEY UPDATE server = VALUES(server), datacenter = VALUES(datacenter)"
+    HOST = "@@hostname"
+
+CREATE_TABLE = f"""CREATE TABLE IF NOT EXISTS ha_cluster_rows (
+    token {TOKEN_TYPE} PRIMARY KEY,
     server VARCHAR(255) NOT NULL,
     datacenter VARCHAR(255) NOT NULL,
     written TIMESTAMP(3) NOT NULL DEFAULT CURRENT_TIMESTAMP(3),
-    KEY (written)
-) CHARACTER SET utf8mb4"""
+    {INDEX}
+) {CHARSET}"""
 
-NO_SUCH_TABLE = 1146
-# What may pass on a fresh connection: the old one is gone, the node has left its cluster (1047), another node
-# wrote the same row first (1213, deadlock).
-PASSING = (pymysql.err.OperationalError, pymysql.err.InterfaceError, pymysql.err.InternalError)
+NO_SUCH_TABLE = (1146, "42P01")
+# What may pass on a fresh connection: the old one is gone, the node has left its cluster or only reads, somebody else wrote the
+# same row or made the table first.
+PASSING = (driver.OperationalError, driver.InterfaceError, driver.InternalError, driver.IntegrityError)
 
 _thread = threading.local()
 
@@ -63,20 +86,17 @@ def connect():
     if time.monotonic() - getattr(_thread, "since", float("-inf")) > CONNECTION_SECONDS:
         disconnect()
     if getattr(_thread, "connection", None) is None:
-        _thread.connection = pymysql.connect(
+        _thread.connection = driver.connect(
             host=os.environ["DATABASE_HOST"],
             port=int(os.environ["DATABASE_PORT"]),
             user=os.environ["DATABASE_USER"],
             password=password(),
             database=os.environ["DATABASE_NAME"],
-            charset="utf8mb4",
-            autocommit=True,
             connect_timeout=CONNECT_SECONDS,
-            read_timeout=ANSWER_SECONDS,
-            write_timeout=ANSWER_SECONDS,
-            # A read sees every write that was confirmed before, through whichever node (Galera: causality check).
-            init_command="SET SESSION wsrep_sync_wait = 1",
+            **OPTIONS,
         )
+        if POSTGRESQL:
+            _thread.connection.autocommit = True
         _thread.since = time.monotonic()
     return _thread.connection
 
@@ -86,7 +106,7 @@ def disconnect():
     if connection is not None:
         try:
             connection.close()
-        except pymysql.err.Error:
+        except driver.Error:
             pass
 
 
@@ -107,8 +127,8 @@ def attempt(work):
     with connect().cursor() as cursor:
         try:
             return work(cursor)
-        except pymysql.err.ProgrammingError as error:
-            if error.args[0] != NO_SUCH_TABLE:
+        except driver.ProgrammingError as error:
+            if getattr(error, "pgcode", error.args[0]) not in NO_SUCH_TABLE:
                 raise
             cursor.execute(CREATE_TABLE)
             return work(cursor)
@@ -117,16 +137,13 @@ def attempt(work):
 def write(cursor, token):
     forget_old_rows(cursor)
     cursor.execute(
-        "INSERT INTO ha_cluster_rows (token, server, datacenter) VALUES (%s, %s, %s)"
-        " ON DUPLICATE KEY UPDATE server = VALUES(server), datacenter = VALUES(datacenter)",
+        f"INSERT INTO ha_cluster_rows (token, server, datacenter) VALUES (%s, %s, %s) {AGAIN}",
         (token, SERVER["server"], SERVER["datacenter"]),
     )
 
 
 def read(cursor, token):
-    cursor.execute(
-        "SELECT token, server, datacenter, written, @@hostname FROM ha_cluster_rows WHERE token = %s", (token,)
-    )
+    cursor.execute(f"SELECT token, server, datacenter, written, {HOST} FROM ha_cluster_rows WHERE token = %s", (token,))
     row = cursor.fetchone()
     if row is None:
         return None
@@ -143,8 +160,9 @@ def forget_old_rows(cursor):
     """Anybody may write, and shall not fill the disks: now and then rows go that are not among the newest 100,000."""
     if random.random() >= 0.01:
         return
-    if cursor.execute("SELECT written FROM ha_cluster_rows ORDER BY written DESC LIMIT 1 OFFSET 100000"):
-        cursor.execute("DELETE FROM ha_cluster_rows WHERE written <= %s LIMIT 1000", cursor.fetchone())
+    cursor.execute("SELECT token FROM ha_cluster_rows ORDER BY written DESC LIMIT 1000 OFFSET 100000")
+    if old := tuple(token for (token,) in cursor.fetchall()):
+        cursor.execute("DELETE FROM ha_cluster_rows WHERE token IN %s", (old,))
 
 
 @application.get("/")
@@ -198,7 +216,7 @@ def healthz():
     return jsonify(SERVER)
 
 
-@application.errorhandler(pymysql.err.Error)
+@application.errorhandler(driver.Error)
 def database_away(error):
     """The client learns that the database is away, the journal learns why."""
     application.logger.warning("database: %s", error)

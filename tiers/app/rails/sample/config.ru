@@ -9,7 +9,10 @@
 # the database stutters.
 
 require "action_controller/railtie"
-require "mysql2"
+
+POSTGRESQL = ENV["DATABASE_ENGINE"] == "postgresql"
+require POSTGRESQL ? "pg" : "mysql2"
+DatabaseError = POSTGRESQL ? PG::Error : Mysql2::Error
 
 class Sample < Rails::Application
   config.eager_load = true
@@ -21,73 +24,77 @@ end
 
 # A row a token, in whichever database answers. What it does is tried three times, so it must bear a repetition.
 class Rows
-  NO_SUCH_TABLE = 1146
-
   def self.open
-    attempts = 0
+    attempts, missing = 0, false
     begin
       database = connect
-      yield new(database)
-    rescue Mysql2::Error => error
-      attempts += 1
-      raise if attempts == 3
-      create(database) if error.error_number == NO_SUCH_TABLE
+      rows = new(database)
+      rows.create if missing
+      yield rows
+    rescue DatabaseError => error
+      database&.close
+      database = nil
+      raise if (attempts += 1) == 3
+      missing = POSTGRESQL ? error.is_a?(PG::UndefinedTable) : error.error_number == 1146
       retry
+    ensure
+      database&.close
     end
-  ensure
-    database&.close
   end
 
   def self.connect
-    Mysql2::Client.new(
-      host: ENV.fetch("DATABASE_HOST"), port: ENV.fetch("DATABASE_PORT").to_i, database: ENV.fetch("DATABASE_NAME"),
-      username: ENV.fetch("DATABASE_USER"),
-      password: ENV.fetch("DATABASE_PASSWORD") { File.read(ENV.fetch("DATABASE_PASSWORD_FILE")).strip },
-      connect_timeout: 2, read_timeout: 4, write_timeout: 4,
-      # A read sees every write that was confirmed before, through whichever node (Galera: causality check).
-      init_command: "SET SESSION wsrep_sync_wait = 1"
-    )
-  end
-
-  def self.create(database)
-    database.query(<<~SQL)
-      CREATE TABLE IF NOT EXISTS ha_cluster_rows (
-        token VARCHAR(64) CHARACTER SET ascii COLLATE ascii_bin PRIMARY KEY,
-        server VARCHAR(255) NOT NULL,
-        datacenter VARCHAR(255) NOT NULL,
-        written TIMESTAMP(3) NOT NULL DEFAULT CURRENT_TIMESTAMP(3),
-        KEY (written)
-      ) CHARACTER SET utf8mb4
-    SQL
+    host, port, name, user = %w[HOST PORT NAME USER].map { |each| ENV.fetch("DATABASE_#{each}") }
+    password = ENV.fetch("DATABASE_PASSWORD") { File.read(ENV.fetch("DATABASE_PASSWORD_FILE")).strip }
+    common = { host: host, port: port.to_i, password: password, connect_timeout: 2 }
+    return PG.connect(**common, dbname: name, user: user, tcp_user_timeout: 4000) if POSTGRESQL
+    # A read sees every write that was confirmed before, through whichever node (Galera: causality check).
+    Mysql2::Client.new(**common, database: name, username: user, read_timeout: 4, write_timeout: 4, init_command: "SET SESSION wsrep_sync_wait = 1")
   end
 
   def initialize(database)
     @database = database
   end
 
+  def create
+    ascii, index, charset =
+      POSTGRESQL ? ["", "UNIQUE (written, token)", ""] : ["CHARACTER SET ascii COLLATE ascii_bin", "KEY (written)", "CHARACTER SET utf8mb4"]
+    ask(<<~SQL)
+      CREATE TABLE IF NOT EXISTS ha_cluster_rows (
+        token VARCHAR(64) #{ascii} PRIMARY KEY,
+        server VARCHAR(255) NOT NULL,
+        datacenter VARCHAR(255) NOT NULL,
+        written TIMESTAMP(3) NOT NULL DEFAULT CURRENT_TIMESTAMP(3),
+        #{index}
+      ) #{charset}
+    SQL
+  end
+
   def write(token)
     forget_old_rows
-    @database.prepare(
-      "INSERT INTO ha_cluster_rows (token, server, datacenter) VALUES (?, ?, ?)" \
-      " ON DUPLICATE KEY UPDATE server = VALUES(server), datacenter = VALUES(datacenter)"
-    ).execute(token, ENV.fetch("SERVER_NAME"), ENV.fetch("DATACENTER"))
+    again = POSTGRESQL ? "ON CONFLICT (token) DO UPDATE SET server = EXCLUDED.server, datacenter = EXCLUDED.datacenter" :
+      "ON DUPLICATE KEY UPDATE server = VALUES(server), datacenter = VALUES(datacenter)"
+    ask("INSERT INTO ha_cluster_rows (token, server, datacenter) VALUES (?, ?, ?) #{again}", token, ENV.fetch("SERVER_NAME"), ENV.fetch("DATACENTER"))
   end
 
   def read(token)
-    row = @database.prepare(
-      "SELECT token, server, datacenter, written, @@hostname AS host FROM ha_cluster_rows WHERE token = ?"
-    ).execute(token).first
+    host = POSTGRESQL ? "host(inet_server_addr())" : "@@hostname"
+    row = ask("SELECT token, server, datacenter, REPLACE(CONCAT(written), ' ', 'T') AS written, #{host} AS host FROM ha_cluster_rows WHERE token = ?", token).first
     row && {
       token: row["token"], writtenBy: { server: row["server"], datacenter: row["datacenter"] },
-      writtenAt: row["written"].iso8601(3), database: row["host"]
+      writtenAt: row["written"], database: row["host"]
     }
   end
 
   # Anybody may write, and shall not fill the disks: now and then rows go that are not among the newest 100,000.
   def forget_old_rows
     return unless rand < 0.01
-    old = @database.query("SELECT CAST(written AS CHAR) FROM ha_cluster_rows ORDER BY written DESC LIMIT 1 OFFSET 100000").first
-    @database.prepare("DELETE FROM ha_cluster_rows WHERE written <= ? LIMIT 1000").execute(*old.values) if old
+    old = ask("SELECT token FROM ha_cluster_rows ORDER BY written DESC LIMIT 1000 OFFSET 100000").map { |row| row["token"] }
+    ask("DELETE FROM ha_cluster_rows WHERE token IN (#{(["?"] * old.size).join(", ")})", *old) if old.any?
+  end
+
+  def ask(statement, *values)
+    return @database.prepare(statement).execute(*values) unless POSTGRESQL
+    @database.exec_params(statement.gsub("?").with_index { |_, index| "$#{index + 1}" }, values)
   end
 end
 
@@ -98,7 +105,7 @@ class SampleController < ActionController::API
   before_action { response.headers["Cache-Control"] = "no-store" }
 
   # The client learns that the database is away, the journal learns why.
-  rescue_from Mysql2::Error do |error|
+  rescue_from DatabaseError do |error|
     logger.warn("database: #{error.message}")
     render json: { **SERVER, error: "the database does not answer; try again in a few seconds" }, status: 503
   end

@@ -2,8 +2,6 @@
 # The application's account at the databases. Sourced by engine-galera.sh.
 set -eu
 
-DATABASE_SECRET=/etc/ha-cluster/secrets/database # DATABASE_PASSWORD=…
-
 # Runs on every node alike: the cluster replicates it, and each of them finds it done. The password goes from
 # file to standard input, past every command line.
 account_apply() {

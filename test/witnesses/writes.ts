@@ -5,7 +5,7 @@ import type { TestContext } from "node:test";
 import { until } from "../../operate/poll";
 
 /**
- * Has Redis written to before, during and after something happens.
+ * Has a store or the database written to before, during and after something happens.
  *
  * @param on runs a shell's command where an application would be, with its variables
  * @param happens is given what waits until writes are acknowledged again
@@ -13,12 +13,13 @@ import { until } from "../../operate/poll";
  */
 export async function lostWrites(
   t: TestContext,
+  kind: "redis" | "postgresql",
   on: (script: string) => Promise<string>,
   happens: (writes: () => Promise<void>) => Promise<unknown>,
 ): Promise<number> {
   const stop = `/run/${randomUUID()}`;
-  const script = readFileSync(join(__dirname, "redis-writer.py")).toString("base64");
-  await on(`setsid python3 -Bc "$(echo ${script} | base64 -d)" ${stop} </dev/null >${stop}.said 2>&1 &`);
+  const script = readFileSync(join(__dirname, "writer.py")).toString("base64");
+  await on(`setsid python3 -Bc "$(echo ${script} | base64 -d)" ${kind} ${stop} </dev/null >${stop}.said 2>&1 &`);
   const count = async (): Promise<number> => Number(await on(`cat ${stop}.count 2>/dev/null || :`));
   const writes = async (): Promise<void> => {
     const before = await count();

@@ -1,0 +1,32 @@
+import { ENGINES } from "../../tiers/database/engines";
+import { settingsIn } from "../../tiers/database/shape";
+import type { Problem } from "../problems";
+import { type Draft, names, sortedEntries } from "../shape/draft";
+import { listNames, pathText } from "../shape/words";
+
+/** What other keys ask of the database's engine. */
+export function* checkDatabase({ database, appServers, datacenters }: Draft): Generator<Problem> {
+  const [name, engine] = Object.entries(ENGINES).find(([each]) => each === database?.engine) ?? [];
+  if (!database || !engine) return;
+  for (const key of Object.keys(settingsIn(database)).filter((each) => !(each in engine.keys))) {
+    const whose = Object.keys(ENGINES).filter((each) => key in ENGINES[each]!.keys);
+    yield {
+      path: `database.${key}`,
+      cause: `is a key of ${listNames(whose)}, and the engine is ${name!}`,
+      mend: `remove it; or, for a cluster that is yet to be built, write \`engine: ${whose[0]!}\``,
+    };
+  }
+  for (const [key, value] of Object.entries(settingsIn(database))) {
+    const why = engine.keys[key]?.needsThree;
+    if (why !== undefined && value === true && names(datacenters).length === 2)
+      yield { path: `database.${key}`, cause: `with two datacenters ${why}`, mend: "remove it, or have three" };
+  }
+  for (const [group, keys] of sortedEntries(appServers)) {
+    if (keys?.readsPasswordFile !== true || !engine.loginOf) continue;
+    yield {
+      path: pathText(["appServers", group, "readsPasswordFile"]),
+      cause: `${engine.title} has another user for each password, which an application that reads the password alone would miss`,
+      mend: "remove it: the application restarts for another password, one server after the other",
+    };
+  }
+}

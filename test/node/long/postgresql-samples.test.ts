@@ -1,0 +1,59 @@
+import assert from "node:assert/strict";
+import { after, before, test } from "node:test";
+import { readNodeFiles } from "../../../node/files";
+import { until } from "../../../operate/poll";
+import { bundle } from "../../../render/bundle";
+import { appServerFiles, appServerSecretFiles } from "../../../render/files";
+import { RUNTIMES } from "../../../tiers/app/runtimes";
+import { accountOf } from "../../../tiers/database/engines";
+import { bootApp, letServeSample } from "../harness/apps";
+import { assertDone } from "../harness/databases";
+import { PASSWORD, Postgres } from "../harness/postgresql";
+import { Site } from "../harness/site";
+
+let site: Site;
+let cluster: Postgres;
+
+before(async () => {
+  site = Site.open();
+  cluster = await Postgres.build(site, { leaderTtl: 30 });
+  await cluster.writer();
+});
+after(() => site.close());
+
+test("a migration can tell that the database is there", async () => {
+  await cluster.client("/opt/ha-cluster/ask.sh greets $DATABASE_HOST $DATABASE_PORT 5");
+});
+
+for (const runtime of Object.keys(RUNTIMES))
+  test(`the sample in ${runtime} makes its table in PostgreSQL, and keeps the newest 100,000 rows there`, async (t) => {
+    cluster.rest = { appServers: { app: { runtime } } };
+    const { plan } = cluster;
+    const node = { ...plan.appServers[0]!, neighbours: [] };
+    const app = await bootApp(site, `app-${runtime}`, node);
+    t.after(async () => {
+      app.powerOff();
+      await cluster.balancer.output("ip neigh flush all");
+    });
+    await cluster.ask("DROP TABLE IF EXISTS ha_cluster_rows");
+    assertDone(
+      await app.push("app-server", "secrets", bundle(appServerSecretFiles(accountOf(plan.database!, PASSWORD)))),
+    );
+    await letServeSample(app);
+    assertDone(await app.push("app-server", "files", bundle(appServerFiles(plan, node, readNodeFiles().samples))));
+    const ask = (path: string, options = ""): Promise<string> =>
+      cluster.client(`curl -s --max-time 20 -w ' %{http_code}' ${options} http://${node.internal}:${node.port}${path}`);
+
+    assert.match(await ask("/"), /"read":"visit-.* 200$/s);
+    assert.match(await ask("/rows/one"), /no such row.* 404$/s);
+    for (let count = 0; count < 2; count++)
+      assert.match(await ask("/rows/one", "-X POST"), /"database":"198\.51\.100\.\d+".* 201$/s);
+    await cluster.ask(
+      "INSERT INTO ha_cluster_rows SELECT i, '', '', now() - (86400 + i) * interval '1 s' FROM generate_series(1, 100500) i",
+    );
+    const writes = async (): Promise<string> => {
+      assert.equal((await ask("/rows/more[1-25]", "-X POST")).match(/\s201/g)?.length, 25);
+      return cluster.ask("SELECT count(*), count(*) FILTER (WHERE token IN ('one', '1')) FROM ha_cluster_rows");
+    };
+    await until("the oldest to go", writes, (found) => found === "100000|2", { seconds: 120 });
+  });

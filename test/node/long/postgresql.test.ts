@@ -1,0 +1,242 @@
+import assert from "node:assert/strict";
+import { after, afterEach, before, test } from "node:test";
+import { localRepository } from "../../../harness/packages";
+import { until } from "../../../operate/poll";
+import { postgresql } from "../../../tiers/database/postgresql/postgresql";
+import { lostWrites } from "../../witnesses/writes";
+import { assertDone, assertRefused, databaseFiles } from "../harness/databases";
+import { PASSWORD, Postgres } from "../harness/postgresql";
+import { repacked } from "../harness/repository";
+import { Site } from "../harness/site";
+
+let site: Site;
+let cluster: Postgres;
+let writer: number;
+let serving = [0, 1, 2];
+
+const PACKAGES = ["postgresql-15", "patroni", "etcd-server"];
+
+const farewell = (at: number) => cluster.servers[at]!.run("/opt/ha-cluster/farewell.sh database");
+const settings = (): Promise<string> =>
+  cluster.servers[writer]!.output("patronictl -c /etc/patroni/config.yml show-config");
+const pids = (): Promise<string[]> =>
+  Promise.all(cluster.servers.map((each) => each.output("systemctl show -p MainPID patroni etcd")));
+
+async function state(at: number) {
+  const lines = assertDone(await cluster.visit(at, "look.sh"))
+    .stdout.trim()
+    .split("\n");
+  return postgresql.read(new Map(lines.map((line) => [line.split(" ")[0]!, line.split(" ").slice(1).join(" ")])))!;
+}
+
+before(async () => {
+  site = Site.open();
+  // Other files of tests run beside this one.
+  cluster = await Postgres.build(site, { leaderTtl: 20 });
+  writer = await cluster.writer();
+  assert.equal(await cluster.ask("CREATE TABLE first AS SELECT 'kept' AS word"), "");
+});
+afterEach(async () => {
+  writer = await cluster.writer(serving);
+  assert.equal(await cluster.ask("SELECT word FROM first"), "kept");
+});
+after(() => site.close());
+
+test("all are one cluster, which the same push leaves alone", async () => {
+  const states = await Promise.all(serving.map(state));
+  assert.match(states[0]!.cluster!, /^\d{15,}$/);
+  for (const each of states) assert.deepEqual(each, { lacks: [], cluster: states[0]!.cluster, size: 3 });
+  for (const at of serving) assert.match(assertDone(await cluster.push(at)).stdout, /nothing to change/);
+  assert.doesNotMatch(await cluster.servers[writer]!.output("journalctl -q -u patroni --since -5s"), /Traceback/);
+});
+
+test("nobody logs in, or tells Patroni or etcd anything, who has no business; no password lies open", async () => {
+  assert.match(await cluster.ask("SELECT 1", PASSWORD, "postgres"), /rejects connection/);
+  for (const user of ["app", "replicator"])
+    assert.match(await cluster.ask("SELECT 1", PASSWORD, user), /authentication failed/);
+  assert.equal(await cluster.ask("SELECT current_user, usesuper FROM pg_user WHERE usename = session_user"), "app|f");
+  const address = cluster.address(writer);
+  assert.match(await cluster.client(`curl -s -X PATCH -d {} http://${address}:8008/config`), /denied/);
+  assert.equal(await cluster.client(`/opt/ha-cluster/ask.sh tcp ${address} 2379 1`), "silent");
+  const machine = cluster.servers[writer]!;
+  for (const to of [address, cluster.address((writer + 1) % 3)])
+    for (const port of [5432, 8008, 2379, 2380]) {
+      const ask = (user: string) => machine.output(`runuser -u ${user} /opt/ha-cluster/ask.sh tcp ${to} ${port}`);
+      assert.deepEqual([await ask("nobody"), await ask("postgres")], ["closed", "open"]);
+    }
+  const open = await machine.output(
+    "journalctl -q; ps axww; runuser -u nobody -- grep -rs . /etc/patroni /etc/ha-cluster /var/lib/postgresql/ha-cluster || :",
+  );
+  assert.match(open, /use_pg_rewind/);
+  assert.ok(!open.includes(PASSWORD));
+});
+
+test("two passwords are good while they are turned over, and then one; what the first made is the second's", async (t) => {
+  const next = "TheSecondPassword";
+  const accept = async (...passwords: string[]) =>
+    assertDone(await cluster.visit((writer + 1) % 3, "passwords.sh", `passwords='${passwords.join("\n")}'\n`));
+  assert.match(await cluster.ask("SELECT 1", next), /authentication failed/);
+  await accept(PASSWORD, next);
+  cluster.password = next;
+  const lost = await lostWrites(t, "postgresql", cluster.client, async () => {
+    for (const at of serving) await cluster.pushSecrets(at);
+    assert.equal(await cluster.ask("SELECT 1", PASSWORD), "1");
+    await accept(next);
+  });
+  assert.equal(lost, 0);
+  assert.match(await cluster.ask("SELECT 1", PASSWORD), /authentication failed/);
+  assert.equal(await cluster.ask("ALTER TABLE first ADD more int"), "");
+});
+
+test("keys of the stack file restart nothing, and leave what the operator has tuned", async () => {
+  await cluster.servers[0]!.output("patronictl -c /etc/patroni/config.yml edit-config --force --quiet -p work_mem=7MB");
+  const before = await pids();
+  cluster.keys = { leaderTtl: 21, strict: true };
+  for (const at of serving) assertDone(await cluster.push(at));
+  assert.match(await settings(), /work_mem: 7MB[^]*retry_timeout: 10[^]*synchronous_mode_strict: true[^]*ttl: 21/);
+  assert.deepEqual(await pids(), before);
+});
+
+for (const strict of [true, false])
+  test(`with no standby left a write ${strict ? "waits, where it is strict" : "is acknowledged"}`, async () => {
+    cluster.keys = { leaderTtl: 20, strict };
+    for (const at of serving) assertDone(await cluster.push(at));
+    const synchronous = await cluster.synchronous();
+    const others = [3 - writer - synchronous, synchronous];
+    for (const at of others) await cluster.servers[at]!.output("systemctl stop patroni");
+    const names = () => cluster.sql(writer, "SHOW synchronous_standby_names");
+    await until("the writer to know", names, (said) => said === (strict ? "*" : ""));
+    const write = `timeout 3 psql -XqtAw -h $DATABASE_HOST -U $DATABASE_USER app -c 'UPDATE first SET word = word'`;
+    assert.equal(await cluster.client(`PGPASSWORD=$DATABASE_PASSWORD ${write}; echo $?`), strict ? "124" : "0");
+    assert.deepEqual((await state(others[0]!)).lacks, [
+      { what: "PostgreSQL", expected: "primary or standby", found: "does not answer" },
+    ]);
+    for (const at of others) assert.match(assertDone(await cluster.push(at)).stdout, /in force again/);
+  });
+
+const RESTARTS = (text: string): string => text.replace("500ms", "400ms");
+
+test("nobody stops or restarts while another one is away, and a push brings that back", async () => {
+  const other = (writer + 1) % 3;
+  await cluster.servers[other]!.output("systemctl stop etcd");
+  const { code, stderr } = await farewell(writer);
+  assert.equal(code, 1);
+  assert.match(stderr, /can't do without it: on [\d.]+ etcd does not answer/);
+  assertRefused(await cluster.push(writer, RESTARTS), /can't do without it/);
+  assert.match(assertDone(await cluster.push(other)).stdout, /in force again/);
+});
+
+test("files that Patroni can't read, and those of another engine, are refused", async () => {
+  assertRefused(await cluster.push(writer, (text) => text.replace("watchdog:", "watchdog: [")), /patroni refuses/);
+  assertRefused(
+    await cluster.servers[writer]!.push("database", "files", databaseFiles(211)),
+    /has its data in postgresql/,
+  );
+});
+
+test("other files restart one after the other, and no write is lost", async (t) => {
+  const lost = await lostWrites(t, "postgresql", cluster.client, async () => {
+    assert.match(assertDone(await cluster.push(writer, RESTARTS)).stdout, /is the writer now/);
+    assert.equal(await cluster.sql(writer, "SHOW wal_retrieve_retry_interval"), "400ms");
+    assertDone(await cluster.push(writer));
+  });
+  assert.equal(lost, 0);
+});
+
+test("a machine without data or packages in the writer's place takes the others' data, even with leave to found", async (t) => {
+  const lost = await lostWrites(t, "postgresql", cluster.client, async () => {
+    assertDone(await farewell(writer));
+    cluster.servers[writer]!.powerOff();
+    const fresh = await cluster.make(writer);
+    await fresh.output(repacked("postgresql", ...PACKAGES));
+    await fresh.output("/opt/ha-cluster/postgresql-founding.sh");
+    assert.match(
+      assertDone(await cluster.push(writer)).stdout,
+      /installed postgresql patroni etcd-server[^]*serves as standby/,
+    );
+  });
+  assert.equal(lost, 0);
+});
+
+test("all are updated in turn, no package starts anything, and no write is lost", async (t) => {
+  const lost = await lostWrites(t, "postgresql", cluster.client, async () => {
+    for (const machine of cluster.servers) {
+      await machine.output(localRepository(PACKAGES.map((name) => ({ package: name, suffix: "+next" }))));
+      const cursor = await machine.output("journalctl -q -n 0 --show-cursor | sed 's/.* //'");
+      assert.match(assertDone(await machine.patch("database", "run", "never")).stdout, /updated[^]*serves again/);
+      assert.equal(await machine.output(`dpkg-query -W ${PACKAGES.join(" ")} | grep -c +next`), "3");
+      const starts = `journalctl -q -o cat --after-cursor '${cursor}' | grep -oE '^Starting (postgresql|patroni|etcd)' | sort`;
+      assert.equal(await machine.output(starts), "Starting etcd\nStarting patroni");
+    }
+  });
+  assert.equal(lost, 0);
+});
+
+test("a standby that was away for longer than the writer remembers takes all data anew", async () => {
+  const away = (writer + 1) % 3;
+  await cluster.servers[writer]!.output(
+    "patronictl -c /etc/patroni/config.yml edit-config --force --quiet -p wal_keep_size=16MB",
+  );
+  assertDone(await farewell(away));
+  await until(
+    "its slot to go",
+    () => cluster.sql(writer, "SELECT count(*) FROM pg_replication_slots"),
+    (said) => said === "1",
+    { seconds: 60 },
+  );
+  for (let round = 0; round < 5; round++)
+    for (const each of ["SELECT txid_current()", "SELECT pg_switch_wal()", "CHECKPOINT"])
+      await cluster.sql(writer, each);
+  assert.match(assertDone(await cluster.push(away)).stdout, /takes all data anew/);
+});
+
+test("a datacenter leaves; of the two that stay each can be stopped; it comes back", async (t) => {
+  const lost = await lostWrites(t, "postgresql", cluster.client, async (writes) => {
+    assertDone(await farewell(0));
+    cluster.rest = { datacenters: { dc1: {}, dc2: {} }, quorumRisk: { acceptedBy: "the tests", on: "2026-12-26" } };
+    assert.match(assertDone(await cluster.push(1)).stdout, /has forgotten/);
+    assertDone(await cluster.push(2));
+    cluster.servers[0]!.powerOff();
+    serving = [1, 2];
+    for (const at of serving) {
+      await cluster.writer(serving);
+      assertDone(await farewell(at));
+      cluster.servers[at]!.powerOff();
+      await writes();
+      assert.deepEqual((await state(3 - at)).lacks, []);
+      await cluster.servers[at]!.powerOn();
+    }
+    await cluster.writer(serving);
+    cluster.rest = {};
+    await cluster.make(0);
+    serving = [1, 2, 0];
+    for (const at of serving) assertDone(await cluster.push(at));
+  });
+  assert.equal(lost, 0);
+});
+
+test("two are lost for good: nobody founds anything, until the last one is told whose data go on", async () => {
+  const synchronous = await cluster.synchronous();
+  const last = 3 - writer - synchronous;
+  const promote = (...lost: number[]) =>
+    cluster.servers[last]!.run(
+      `/opt/ha-cluster/postgresql-promote.sh ${lost.map((at) => cluster.address(at)).join(" ")}`,
+    );
+  assert.match((await promote(writer, synchronous)).stderr, /may have more/);
+  for (const at of [writer, synchronous]) cluster.servers[at]!.powerOff();
+  const fresh = await cluster.make(writer);
+  await fresh.output(
+    "/opt/ha-cluster/postgresql-founding.sh; sed -i 's/^PG_STUCK_SECONDS=120/PG_STUCK_SECONDS=8/' /opt/ha-cluster/engine-postgresql.sh",
+  );
+  await cluster.make(synchronous);
+  assert.match((await cluster.push(writer)).stderr, /no other database has a majority/);
+  assert.equal((await fresh.run("test -e /var/lib/postgresql/ha-cluster/PG_VERSION")).code, 1);
+  await fresh.output("sed -i 's/^PG_STUCK_SECONDS=8/PG_STUCK_SECONDS=120/' /opt/ha-cluster/engine-postgresql.sh");
+  assert.match((await promote(writer)).stderr, /A machine runs at [^]*will never start again/);
+  assertDone(await promote(writer, synchronous));
+  assert.match(
+    await cluster.servers[last]!.output("patronictl -c /etc/patroni/config.yml show-config"),
+    /work_mem: 7MB/,
+  );
+  for (const at of [writer, synchronous]) assertDone(await cluster.push(at));
+});

@@ -1,0 +1,103 @@
+"""writer.py redis|postgresql STOP: writes unique ids over four connections until the file STOP is there, and reads them back.
+
+Prints JSON: how many were acknowledged, how many of those are lost, and the longest time without one, in milliseconds.
+STOP.count has the first number all along. Environment: as an application's.
+"""
+
+import json
+import os
+import socket
+import sys
+import threading
+import time
+import uuid
+from contextlib import closing
+from pathlib import Path
+
+STOP = Path(sys.argv[2])
+KEY = f"ids_{uuid.uuid4().hex}"
+
+
+class Redis:
+    def __init__(self, patient=False):
+        address = (os.environ["REDIS_HOST"], int(os.environ["REDIS_PORT"]))
+        self.stream = socket.create_connection(address, 20 if patient else 0.5).makefile("rwb")
+        self.close = self.stream.close
+        self.ask(f"AUTH {os.environ['REDIS_PASSWORD']}")
+
+    def ask(self, line):
+        self.stream.write(f"{line}\r\n".encode())
+        self.stream.flush()
+        answer = self.stream.readline().decode()
+        if answer[:1] not in ("+", ":", "*"):
+            raise OSError(answer)
+        return answer
+
+    def prepare(self):
+        pass
+
+    def add(self, member):
+        self.ask(f"SADD {KEY} {member}")
+
+    def members(self):
+        return {self.stream.readline().decode().strip() for _ in range(2 * int(self.ask(f"SMEMBERS {KEY}")[1:]))}
+
+
+class PostgreSQL:
+    """Each id is a transaction of two rows, and counts as found with both."""
+
+    def __init__(self, patient=False):
+        import psycopg2
+
+        names = {"host": "HOST", "port": "PORT", "dbname": "NAME", "user": "USER", "password": "PASSWORD"}
+        told = {key: os.environ[f"DATABASE_{name}"] for key, name in names.items()}
+        self.connection = psycopg2.connect(**told, connect_timeout=20 if patient else 4, tcp_user_timeout=4000)
+        self.close = self.connection.close
+
+    def ask(self, *statements):
+        with self.connection, self.connection.cursor() as cursor:
+            for each in statements:
+                cursor.execute(each)
+            return cursor.description and cursor.fetchall()
+
+    def prepare(self):
+        self.ask(f"CREATE TABLE {KEY} (id text, half int, PRIMARY KEY (id, half))")
+
+    def add(self, member):
+        self.ask(*(f"INSERT INTO {KEY} VALUES ('{member}', {half})" for half in (1, 2)))
+
+    def members(self):
+        return {member for (member,) in self.ask(f"SELECT id FROM {KEY} GROUP BY id HAVING count(*) = 2")}
+
+
+Store = {"redis": Redis, "postgresql": PostgreSQL}[sys.argv[1]]
+acknowledged = []
+
+
+def write():
+    while not STOP.exists():
+        try:
+            with closing(Store()) as store:
+                while not STOP.exists():
+                    member = uuid.uuid4().hex
+                    store.add(member)
+                    acknowledged.append((time.monotonic(), member))
+                    time.sleep(0.04)
+        except Exception:  # whatever it was, nothing was acknowledged
+            time.sleep(0.04)
+
+
+with closing(Store(patient=True)) as first:
+    first.prepare()
+writers = [threading.Thread(target=write) for _ in range(4)]
+for each in writers:
+    each.start()
+while any(each.is_alive() for each in writers):
+    Path(f"{STOP}.new").write_text(str(len(acknowledged)))
+    os.rename(f"{STOP}.new", f"{STOP}.count")
+    time.sleep(0.1)
+found = Store(patient=True).members()
+times = sorted(at for at, _ in acknowledged)
+gap = max(later - earlier for earlier, later in zip(times, times[1:]))
+lost = sum(member not in found for _, member in acknowledged)
+print(json.dumps({"acknowledged": len(acknowledged), "lost": lost, "gap": round(gap * 1000)}))

@@ -1,0 +1,145 @@
+import { SCRIPTS } from "../../../plan/vrrp";
+import { type ConfigFile, file } from "../../../render/bundle";
+import { confined } from "../../../render/confinement";
+import type { DatabaseCluster, DatabaseNode } from "../cluster";
+
+export const PORTS = { clients: 5432, patroni: 8008, etcd: 2379, raft: 2380 };
+
+export const PATRONI_CONFIG = "/etc/patroni/config.yml";
+export const ETCD_UNIT = "/etc/systemd/system/etcd.service";
+
+/** PostgreSQL ends with a Patroni that was killed: nobody would take its writes away from it when another one leads. */
+export const PATRONI_UNIT = file(
+  "/etc/systemd/system/patroni.service",
+  `[Unit]
+Description=PostgreSQL under Patroni
+# At a shutdown it gives the lead back, for which it needs etcd and the network.
+After=network-online.target etcd.service
+Wants=network-online.target
+StartLimitIntervalSec=0
+
+[Service]
+Type=exec
+User=postgres
+ExecStartPre=+${SCRIPTS}/postgresql-guard.sh
+ExecStart=/usr/bin/patroni ${PATRONI_CONFIG}
+KillMode=mixed
+OOMPolicy=continue
+TimeoutStopSec=180
+Restart=always
+RestartSec=1
+${confined()}
+[Install]
+WantedBy=multi-user.target
+`,
+);
+
+/** What the stack file says, with defaults. */
+export interface Settings {
+  /** Whether a write waits where there is no standby. */
+  strict: boolean;
+  /** Seconds for which a writer leads that is no longer heard of. */
+  leaderTtl: number;
+}
+
+export function postgresqlFiles(cluster: DatabaseCluster, node: DatabaseNode, settings: Settings): ConfigFile[] {
+  return [
+    file("/etc/ha-cluster/postgresql", renderFacts(cluster, node, settings)),
+    file(PATRONI_CONFIG, renderPatroni(cluster, node)),
+    PATRONI_UNIT,
+    file(ETCD_UNIT, renderEtcd(cluster, node)),
+  ];
+}
+
+/** What the node's scripts must know, and all that changes with the stack file: nothing restarts for it. */
+function renderFacts(cluster: DatabaseCluster, { name, address }: DatabaseNode, settings: Settings): string {
+  const { leaderTtl, strict } = settings;
+  // Patroni wants loop_wait + 2 × retry_timeout ≤ ttl.
+  const retry = Math.floor((leaderTtl - 1) / 2);
+  return `NODE=${address}
+NODES="${cluster.nodes.map((node) => node.address).join(" ")}"
+NAME=${name}
+CLUSTER=${cluster.name}
+DATABASE=${cluster.database}
+DATABASE_USER=${cluster.user}
+SETTINGS="synchronous_mode=true synchronous_mode_strict=${String(strict)} ttl=${leaderTtl} loop_wait=1 retry_timeout=${retry}"
+`;
+}
+
+/**
+ * By etcd's API 2: with API 3, Debian 12's Patroni 3.0.2 overwrites the key of a leader that lives, and two write (mended in 3.0.3).
+ *
+ * Nodes know each other by their addresses, from which the firewall lets nobody but these daemons and root speak. `bootstrap` counts once: from then on
+ * its `dcs` is in etcd, and the operator's to tune.
+ */
+function renderPatroni({ name: scope, places }: DatabaseCluster, { name, address }: DatabaseNode): string {
+  const trusted = places.flatMap((each) => [`all postgres ${each}`, `replication replicator ${each}`]);
+  return `scope: "${scope}"
+name: "${name}"
+restapi:
+  listen: ${address}:${PORTS.patroni}
+  connect_address: ${address}:${PORTS.patroni}
+  allowlist: [${places.join(", ")}]
+etcd:
+  hosts: ${places.map((each) => `${each}:${PORTS.etcd}`).join(",")}
+watchdog:
+  mode: "off"
+bootstrap:
+  initdb: [data-checksums, { encoding: UTF8 }, { locale: C.UTF-8 }]
+  dcs:
+    loop_wait: 1
+    synchronous_mode: true
+    primary_start_timeout: 0
+    postgresql:
+      parameters:
+        max_connections: 200
+        wal_keep_size: 1GB
+        max_slot_wal_keep_size: 2GB
+postgresql:
+  listen: ${address}:${PORTS.clients}
+  connect_address: ${address}:${PORTS.clients}
+  data_dir: /var/lib/postgresql/ha-cluster
+  bin_dir: /run/postgresql-programs
+  use_unix_socket: true
+  use_pg_rewind: true
+  remove_data_directory_on_rewind_failure: true
+  basebackup: { checkpoint: fast }
+  authentication:
+    superuser: { username: postgres }
+    replication: { username: replicator }
+  parameters:
+    unix_socket_directories: /run/postgresql
+    wal_retrieve_retry_interval: 500ms
+  pg_hba:
+    - local all postgres peer
+${trusted.map((each) => `    - host ${each}/32 trust\n`).join("")}    - host all postgres all reject
+    - host all all all scram-sha-256
+`;
+}
+
+/** Not `notify`: that would keep a boot waiting for a majority. */
+function renderEtcd({ name: token }: DatabaseCluster, { name, address }: DatabaseNode): string {
+  const [clients, peers] = [PORTS.etcd, PORTS.raft].map((port) => `http://${address}:${port}`);
+  return `[Unit]
+Description=etcd, in which databases elect their writer
+After=network-online.target nftables.service
+Wants=network-online.target
+StartLimitIntervalSec=0
+
+[Service]
+Type=exec
+User=etcd
+EnvironmentFile=-/run/etcd-joining
+ExecStartPre=+${SCRIPTS}/postgresql-etcd.sh join
+ExecStart=/usr/bin/etcd --name ${name} --data-dir /var/lib/etcd/ha-cluster --initial-cluster-token ${token} \\
+    --listen-client-urls ${clients!} --advertise-client-urls ${clients!} \\
+    --listen-peer-urls ${peers!} --initial-advertise-peer-urls ${peers!} \\
+    --enable-v2 --pre-vote --snapshot-count 10000 --heartbeat-interval 100 --election-timeout 600
+ExecStartPost=+${SCRIPTS}/postgresql-etcd.sh vote
+Restart=always
+RestartSec=2
+${confined()}
+[Install]
+WantedBy=multi-user.target
+`;
+}

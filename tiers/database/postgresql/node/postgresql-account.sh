@@ -1,0 +1,47 @@
+#!/bin/sh
+# The application's account. Sourced, after postgresql-ask.sh.
+#
+# A role of PostgreSQL has one password, and applications have two for as long as it is turned over. So the role that owns the data
+# can't log in; each password has a login of its own, which acts as that role. postgresql.ts names them the same.
+set -eu
+
+pg_login() { echo "$(pg_fact DATABASE_USER)_$(printf '%s' "$1" | sha256sum | cut -c 1-8)"; }
+
+# pg_accept also|alone: the passwords on its standard input, one a line. They go past every command line and log.
+pg_accept() {
+    owner=$(pg_fact DATABASE_USER) database=$(pg_fact DATABASE)
+    statements=$(pg_account_sql "$1")
+    primary=$(wait_for 30 patroni_find primary) || fail "no database is the writer, which alone takes passwords"
+    # No more of its words: they may quote the statement.
+    answer=$(printf '%s\n' "$statements" | pg_sql "$primary" 30 2>&1) ||
+        fail "$primary does not take the passwords of $owner ($(printf '%s\n' "$answer" | grep -o 'ERROR: *[0-9A-Z]*' || echo 'no answer'))"
+}
+
+pg_account_sql() {
+    cat <<SQL
+\\set VERBOSITY sqlstate
+SET log_statement = none; SET log_min_error_statement = panic; SET log_min_duration_statement = -1;
+-- The founder has no standby yet that it could wait for.
+SELECT set_config('synchronous_commit', 'local', false) WHERE NOT EXISTS (SELECT FROM pg_stat_replication);
+SELECT 'CREATE ROLE $owner' WHERE to_regrole('$owner') IS NULL \\gexec
+SELECT 'CREATE DATABASE $database OWNER $owner' WHERE NOT EXISTS (SELECT FROM pg_database WHERE datname = '$database') \\gexec
+BEGIN;
+SQL
+    logins="''"
+    while read -r password; do
+        case $password in '' | *[!A-Za-z0-9]*) fail "a password has characters that it can't have" ;; esac
+        login=$(pg_login "$password")
+        logins="$logins, '$login'"
+        cat <<SQL
+SELECT 'CREATE ROLE $login IN ROLE $owner' WHERE to_regrole('$login') IS NULL \\gexec
+ALTER ROLE $login LOGIN PASSWORD '$password';
+ALTER ROLE $login SET role = $owner;
+SQL
+    done
+    # Not dropped: who is connected stays so.
+    [ "$1" = also ] || cat <<SQL
+SELECT format('ALTER ROLE %I NOLOGIN PASSWORD NULL', rolname) FROM pg_roles
+    WHERE rolcanlogin AND rolname ~ '^${owner}_[0-9a-f]{8}\$' AND rolname NOT IN ($logins) \\gexec
+SQL
+    echo 'COMMIT;'
+}

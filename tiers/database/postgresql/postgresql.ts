@@ -1,0 +1,64 @@
+import { createHash } from "node:crypto";
+import { wholeNumber, yesNo } from "../../../config/shape/fields";
+import type { Engine } from "../engine";
+import { ETCD_UNIT, PATRONI_CONFIG, PATRONI_UNIT, PORTS, postgresqlFiles, type Settings } from "./files";
+
+const DEFAULTS: Settings = { strict: false, leaderTtl: 8 };
+
+/** One writer, a synchronous standby and another one, by Patroni; they elect in an etcd of their own. See docs/postgresql.md. */
+export const postgresql: Engine = {
+  title: "PostgreSQL",
+  // Three are kept for the superuser.
+  connections: 197,
+  keys: {
+    strict: {
+      shape: yesNo(),
+      effect: "reload",
+      words: "for all nodes with the first one's push",
+      needsThree: "every write would wait while either database is patched, resized or made anew",
+    },
+    leaderTtl: {
+      shape: wholeNumber("a number of seconds", 7, 120, DEFAULTS.leaderTtl),
+      effect: "reload",
+      words: "for all nodes with the first one's push",
+    },
+  },
+  writer: "elected",
+  variables: { DATABASE_ENGINE: "postgresql" },
+  loginOf: (user, password) => `${user}_${createHash("sha256").update(password).digest("hex").slice(0, 8)}`,
+  ports: {
+    clients: { port: PORTS.clients, why: "PostgreSQL by way of a load balancer" },
+    // haproxy does not wait for a body, and Patroni would log a traceback for each that it could not send.
+    status: { port: PORTS.patroni, request: "OPTIONS /primary", why: "Patroni says who writes" },
+    nodes: [
+      { port: PORTS.clients, protocol: "tcp", why: "replication of PostgreSQL" },
+      { port: PORTS.etcd, protocol: "tcp", why: "Patroni asks etcd" },
+      { port: PORTS.raft, protocol: "tcp", why: "members of etcd agree" },
+    ],
+  },
+  trusted: ["root", "postgres", "etcd"],
+  files: (cluster, node) => postgresqlFiles(cluster, node, { ...DEFAULTS, ...cluster.settings }),
+  common: [PATRONI_UNIT],
+  restartsFor: (path) => [PATRONI_CONFIG, PATRONI_UNIT.path, ETCD_UNIT].includes(path),
+  services: ["patroni", "etcd"],
+  daemons: [
+    { unit: "patroni.service", runs: "always", reads: /\/patroni(\/config\.yml|\.service)$/, since: "main" },
+    { unit: "etcd.service", runs: "always", reads: /\/etcd\.service$/, since: "main" },
+  ],
+  // The server's own is named after its major version; the library is built with it.
+  packages: ["libpq5", "patroni", "etcd-server"],
+  held: ["^postgresql", "^libpq5$", "^patroni$", "^etcd-"],
+  founding: "postgresql-founding.sh",
+  read: (said) => {
+    if (said.size === 0) return undefined;
+    const cluster = said.get("cluster");
+    return {
+      lacks: Object.entries({ PostgreSQL: ["primary", "standby"], etcd: ["votes"] })
+        .map(([what, well]) => ({ what, well, found: said.get(what) ?? "does not answer" }))
+        .filter(({ well, found }) => !well.includes(found))
+        .map(({ what, well, found }) => ({ what, expected: well.join(" or "), found })),
+      ...(cluster && { cluster }),
+      size: Number(said.get("size") ?? 0),
+    };
+  },
+};

@@ -1,0 +1,15 @@
+#!/bin/sh
+# Prints what this node says of itself, for postgresql.ts; by its own scripts, as a push and an update judge it.
+set -eu
+
+HERE=/opt/ha-cluster
+. "$HERE/common.sh"
+. "$HERE/postgresql-ask.sh"
+
+node=$(pg_fact NODE)
+echo "PostgreSQL $(pg_part "$node")"
+echo "etcd $(etcd_part "$node")"
+echo "cluster $(pg_id)"
+if source=$(pg_source "$node") && [ "$source" != nobody ]; then
+    pg_value "$source" "SELECT 'size', 1 + count(DISTINCT client_addr) FROM pg_stat_replication WHERE state = 'streaming'" || :
+fi
