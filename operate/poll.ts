@@ -16,9 +16,14 @@ export async function until<T>(
       last = error;
     }
     if (Date.now() >= deadline) {
-      const shown = last instanceof Error ? last.message : JSON.stringify(last);
+      const shown = last instanceof Error ? last.message : JSON.stringify(last, withEntries);
       throw new Error(`waited ${seconds} s for ${what}; last seen: ${shown}`);
     }
     await new Promise((resolve) => setTimeout(resolve, every));
   }
+}
+
+/** JSON has `{}` for every Map and Set. */
+function withEntries(_: string, value: unknown): unknown {
+  return value instanceof Map || value instanceof Set ? [...value] : value;
 }

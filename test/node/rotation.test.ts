@@ -1,11 +1,11 @@
 import assert from "node:assert/strict";
 import { spawn } from "node:child_process";
-import { after, before, test } from "node:test";
+import { after, before, test, type TestContext } from "node:test";
 import { setTimeout } from "node:timers/promises";
 import { until } from "../../operate/poll";
 import type { Drained } from "../../rotation/seen";
 import { drain, type Hands, look, ready } from "../../rotation/turn";
-import { table } from "../../rotation/words";
+import { answered, openAt, table } from "../../rotation/words";
 import { App } from "./harness/app";
 import { edit } from "./harness/bundles";
 import { Client, assertDone, certificate, secretsWith, untilMaster, vips } from "./harness/load-balancers";
@@ -74,16 +74,29 @@ async function sent(machine: Machine, server: string): Promise<number> {
   return Number(await machine.output(`${ask} | awk -F, '$2 == "${server}" { print $8 }'`));
 }
 
-test("what is under way is waited for, and told of when the time is up", async () => {
-  const bodies = [ONE, OTHER, THIRD].map(() => client.get(`${URL}/held`, 300));
-  await until(
-    "one is at each server",
-    () => look(hands),
-    (seen) => /^dev-app-dc1-1 +up, 1 open .*\n.* +up, 1 open/m.test(table(seen, [ONE, OTHER])),
-  );
+/** One request after the other until ONE has one: round robin promises no order, and on a busy machine the VIPs may have moved. */
+async function holdAtOne(context: TestContext): Promise<{ by: string; bodies: Promise<string>[] }> {
+  context.after(() => client.get(`${URL}/release`));
+  const bodies: Promise<string>[] = [];
+  while (bodies.length < 6) {
+    bodies.push(client.get(`${URL}/held`, 300));
+    const seen = await until(
+      `${bodies.length} are held`,
+      async () => answered(await look(hands)),
+      (all) => all.flatMap(([, { places }]) => places).reduce((sum, { open }) => sum + open, 0) === bodies.length,
+    );
+    const by = seen.find(([, rotation]) => openAt(rotation, ONE) > 0)?.[0];
+    if (by) return { by, bodies };
+  }
+  assert.fail(`none of six went to ${ONE}:\n${table(await look(hands), [ONE, OTHER, THIRD])}`);
+}
+
+test("what is under way is waited for, and told of when the time is up", async (context) => {
+  const { by, bodies } = await holdAtOne(context);
+  assert.match(table(await look(hands), [ONE]), /^dev-app-dc1-1 .*up, 1 open/m);
   assert.equal(await drain([wish(ONE)], ONCE, hands), false);
-  assert.match(said.join("\n"), /^dev-app-dc1-1: still connected: 1 by way of lb1$/m);
-  await lb1.output("systemctl reload haproxy");
+  assert.match(said.join("\n"), new RegExp(`^dev-app-dc1-1: still connected: 1 by way of ${by}$`, "m"));
+  await (by === "lb1" ? lb1 : lb2).output("systemctl reload haproxy");
   assert.equal(await drain([wish(ONE)], ONCE, hands), false, "the process from before the reload still has it");
   const waits = drain([wish(ONE)], { ...ONCE, seconds: 30 }, hands);
   assert.equal(await client.get(`${URL}/release`), "released");
@@ -147,14 +160,9 @@ test("the last ones stay, and who is ready is so after a restart, too", async ()
   await until("all are up after a restart", statuses, (seen) => seen.join() === up);
 });
 
-test("a push that takes a server away for good ends when that has answered what it was asked", async () => {
-  const [machine, text] = (await vips(lb1, RENDERED_VIPS)).length > 0 ? [lb1, rendered()[0]] : [lb2, rendered()[1]];
-  const bodies = [ONE, OTHER, THIRD].map(() => client.get(`${URL}/held`, 300));
-  await until(
-    "one is at each server",
-    () => look(hands),
-    (seen) => /^dev-app-dc1-1 .*1 open.*\n.*1 open/m.test(table(seen, [ONE, OTHER])),
-  );
+test("a push that takes a server away for good ends when that has answered what it was asked", async (context) => {
+  const { by, bodies } = await holdAtOne(context);
+  const [machine, text] = by === "lb1" ? [lb1, rendered()[0]] : [lb2, rendered()[1]];
   const without = text.replaceAll(new RegExp(`^ +server ${ONE} .*\n`, "gm"), "");
   let over = false;
   const push = machine.push("load-balancer", "files", without).finally(() => (over = true));
