@@ -63,10 +63,18 @@ interface Opening {
   why: string;
 }
 
+interface Difference {
+  what: string;
+  expected: string;
+  found: string;
+}
+
 /** What a node says of itself. */
 export interface NodeState {
   /** Why it may not be written to; nothing on one that is synced. */
-  lacks: { what: string; expected: string; found: string }[];
+  lacks: Difference[];
+  /** What it serves with and should not; a push mends it. */
+  astray?: Difference;
   /** Of the cluster whose data it has; absent where it has none. */
   cluster?: string;
   /** How many nodes it writes together with, itself as well. */

@@ -81,18 +81,18 @@ function checkNode(
   const lacks = state?.lacks ?? [{ what: title, expected: "answers", found: `${title} ${SILENT}` }];
   if (!state || lacks.length > 0) return lacks.map((each) => pushable("config", { ...about, ...each }));
   const all = (/^NODES="(.*)"$/m.exec(facts.text)?.[1] ?? "").split(" ").length;
-  if (state.size === all || (state.size < all && state.size >= all - absent)) return [];
+  const astray = state.astray ? [pushable("config", { ...about, ...state.astray })] : [];
+  if (state.size === all || (state.size < all && state.size >= all - absent)) return astray;
   const between = [...new Set(ports.nodes.map(({ port }) => port))].sort((a, b) => a - b);
   // It does its part: a push of it would change nothing.
   return [
+    ...astray,
     {
-      ...{
-        ...about,
-        what: "nodes in the cluster",
-        severity: "drift",
-        expected: String(all),
-        found: String(state.size),
-      },
+      ...about,
+      what: "nodes in the cluster",
+      severity: "drift",
+      expected: String(all),
+      found: String(state.size),
       mend: `mend the databases that are missing from it; do they reach each other (ports ${between.join(", ")})?`,
     },
   ];

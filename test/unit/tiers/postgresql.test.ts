@@ -101,11 +101,12 @@ describe("PostgreSQL", () => {
     const read = (said: Record<string, string>) => postgresql.read(new Map(Object.entries(said)));
     assert.equal(read({}), undefined);
     for (const PostgreSQL of ["primary", "standby"])
-      assert.deepEqual(read({ PostgreSQL, etcd: "votes", cluster: "7", size: "2" }), {
+      assert.deepEqual(read({ PostgreSQL, etcd: "votes", cluster: "7", size: "2", lacking: "" }), {
         lacks: [],
         cluster: "7",
         size: 2,
       });
+    assert.equal(read({ PostgreSQL: "primary", etcd: "votes", lacking: "ttl=8" })?.astray?.expected, "ttl=8");
     assert.deepEqual(read({ PostgreSQL: "follows nobody", etcd: "has no majority", cluster: "" }), {
       lacks: [
         { what: "PostgreSQL", expected: "primary or standby", found: "follows nobody" },

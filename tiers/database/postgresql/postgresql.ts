@@ -51,12 +51,13 @@ export const postgresql: Engine = {
   founding: "postgresql-founding.sh",
   read: (said) => {
     if (said.size === 0) return undefined;
-    const cluster = said.get("cluster");
+    const [cluster, lacking] = [said.get("cluster"), said.get("lacking")];
     return {
       lacks: Object.entries({ PostgreSQL: ["primary", "standby"], etcd: ["votes"] })
         .map(([what, well]) => ({ what, well, found: said.get(what) ?? "does not answer" }))
         .filter(({ well, found }) => !well.includes(found))
         .map(({ what, well, found }) => ({ what, expected: well.join(" or "), found })),
+      ...(lacking && { astray: { what: "Patroni's settings", expected: lacking, found: "others, set by hand" } }),
       ...(cluster && { cluster }),
       size: Number(said.get("size") ?? 0),
     };

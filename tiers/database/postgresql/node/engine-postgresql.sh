@@ -138,12 +138,7 @@ pg_settings_apply() {
     }
 }
 
-pg_settings_hold() {
-    held=$(etcd_value "$(pg_fact NODE)" config | tr -d '\\ ')
-    for each in $(pg_fact SETTINGS); do
-        case $held in *"\"${each%=*}\":${each#*=}"[,\}]*) ;; *) return 1 ;; esac
-    done
-}
+pg_settings_hold() { lacking=$(pg_settings_lacking) && [ -z "$lacking" ]; }
 
 postgresql_unapplied() {
     owned "$PATRONI_CONFIG" || return 0

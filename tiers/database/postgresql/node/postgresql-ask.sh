@@ -65,6 +65,15 @@ etcd_value() {
         sed -n 's/.*"value":"\(.*\)","modifiedIndex".*/\1/p'
 }
 
+# pg_settings_lacking: those of the stack file that Patroni does not have, one a line; 1 where etcd does not say.
+pg_settings_lacking() {
+    held=$(etcd_value "$(pg_fact NODE)" config | tr -d '\\ ')
+    [ -n "$held" ] || return 1
+    for each in $(pg_fact SETTINGS); do
+        case $held in *"\"${each%=*}\":${each#*=}"[,\}]*) ;; *) echo "$each" ;; esac
+    done
+}
+
 # etcd_members ADDRESS: lines "ID ADDRESS LEARNER", the last true or false; 1 where it does not say, as a learner doesn't.
 etcd_members() {
     listed=$(etcd_do "$1" member list 2>/dev/null) || return 1

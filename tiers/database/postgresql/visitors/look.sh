@@ -9,6 +9,7 @@ HERE=/opt/ha-cluster
 node=$(pg_fact NODE)
 echo "PostgreSQL $(pg_part "$node")"
 echo "etcd $(etcd_part "$node")"
+echo "lacking $(pg_settings_lacking | paste -s -d ' ')"
 echo "cluster $(pg_id)"
 if source=$(pg_source "$node") && [ "$source" != nobody ]; then
     pg_value "$source" "SELECT 'size', 1 + count(DISTINCT client_addr) FROM pg_stat_replication WHERE state = 'streaming'" || :
