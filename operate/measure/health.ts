@@ -1,3 +1,4 @@
+import { ELECTED_BACKEND } from "../../tiers/database/engines";
 import type { Fleet } from "../fleet";
 import type { Vip } from "./record";
 
@@ -19,7 +20,7 @@ done </etc/ha-cluster/vips
 [ ! -e /run/systemd/system/ha-cluster-fault.service ] || echo fault
 /opt/ha-cluster/ask.sh unix /run/haproxy/admin.sock 'show stat' 2>/dev/null |
     awk -F, '$2 != "FRONTEND" && ($2 == "BACKEND") == ($1 ~ /[.]writer$/) && $18 ~ /^DOWN/ { print "down " $1 "/" $2 }
-        $1 == "database.writer" { print "elected" }'
+        $1 == "${ELECTED_BACKEND}" { print "elected" }'
 true`;
 
 export async function healthOf(fleet: Fleet, vips: readonly Vip[]): Promise<Health> {

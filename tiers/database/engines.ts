@@ -12,9 +12,12 @@ export function engineOf({ engine }: { engine: string }): Engine {
   return found;
 }
 
+/** Of databases that elect their writer. */
+export const ELECTED_BACKEND = "database.writer";
+
 /** In haproxy. Whoever reads statistics sees by the name how many are to be up, as of stores. */
 export function databaseBackendOf(cluster: { engine: string }): string {
-  return engineOf(cluster).writer === "elected" ? "database.writer" : "database";
+  return engineOf(cluster).writer === "elected" ? ELECTED_BACKEND : "database";
 }
 
 /** What is secret of an application's account: its user too, where that goes with the password. */
