@@ -188,6 +188,8 @@ export interface SecretMarks {
   root: string;
   /** Absent where the file gives none. */
   vrrpPassword?: string;
+  /** By their keys; absent where there are no backups. */
+  backup?: Record<string, string>;
   /** Of applications' secret variables, by group and name. */
   environments: Record<string, Record<string, string>>;
 }

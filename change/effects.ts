@@ -1,5 +1,6 @@
 import { APP_EFFECTS } from "../tiers/app/effects";
 import { existing, IMAGE, type KeyEffect, wayTo } from "./effect";
+import { BACKUP_EFFECTS } from "../tiers/database/backup/shape";
 import { ENGINE_EFFECTS } from "../tiers/database/shape";
 import { STORE_EFFECTS } from "../tiers/store/shape";
 
@@ -152,6 +153,7 @@ export const EFFECTS: Record<string, KeyEffect> = {
     words:
       "of the databases that `mayReplace` names, one after the other, only while the others are synced; refused where the image is of another Debian release",
   },
+  ...BACKUP_EFFECTS,
 
   "vrrp.advertInterval": { effect: "handover", words: "" },
   "vrrp.firstRouterId": { effect: "handover", words: "all that are not written follow it; as below" },

@@ -8,12 +8,13 @@ type Marker = Pick<DerivedSecrets, "marks">;
 
 export function marksOf({ appServers }: Pick<Plan, "appServers">, secrets: Secrets, derived: Marker): SecretMarks {
   const mark = (text: string): string => derived.marks(text)[0]!;
-  const { vrrpPassword, environments = {} } = secrets;
+  const { vrrpPassword, backup, environments = {} } = secrets;
   const marked = (group: string): [string, string][] =>
     Object.entries(environments[group] ?? {}).map(([name, value]) => [name, mark(variable(group, name, value))]);
   return {
     root: mark(ROOT),
     ...(vrrpPassword !== undefined && { vrrpPassword: mark(vrrpPassword) }),
+    ...(backup && { backup: { password: mark(backup.password), privateKey: mark(backup.privateKey) } }),
     environments: Object.fromEntries(appServers.map(({ group }) => [group, Object.fromEntries(marked(group))])),
   };
 }
@@ -35,11 +36,14 @@ export function otherSecrets(secrets: Secrets, derived: Marker, { rollout }: Pic
     return [
       "rootSecret: another one; so is the VRRP password, unless `vrrp.password` gives it. Whether other secrets changed can't be told",
     ];
-  const { vrrpPassword, environments = {} } = secrets;
+  const { vrrpPassword, backup, environments = {} } = secrets;
   const samePassword =
     vrrpPassword === undefined ? before.vrrpPassword === undefined : isAsBefore(vrrpPassword, before.vrrpPassword);
   return [
     ...(samePassword ? [] : [`vrrp.password: another one; ${HAND_OVER}`]),
+    ...(["password", "privateKey"] as const)
+      .filter((key) => backup && before.backup && !isAsBefore(backup[key], before.backup[key]))
+      .map((key) => `backup.${key}: another one; each database tries it before it takes it, and nothing stops`),
     ...Object.entries(before.environments).flatMap(([group, marks]) => {
       const values = environments[group] ?? {};
       const names = [...new Set([...Object.keys(marks), ...Object.keys(values)])].sort();

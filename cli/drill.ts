@@ -26,7 +26,7 @@ import type { TrafficOptions } from "../operate/traffic/traffic";
 import { load } from "../plan/load";
 import type { Plan } from "../plan/plan";
 import { agreed } from "./agreed";
-import { verb } from "./verb";
+import { say, verb } from "./verb";
 
 const USAGE = `npm run drill -- [--stack NAME] [--fault NAME] [--from COMMAND] [--out DIR] [--hold SECONDS] [--yes]
 Fails over on purpose, measures what it costs, puts everything back, and draws it.
@@ -195,11 +195,6 @@ function via(from: string | undefined, lab: Lab | undefined): { via?: TrafficOpt
   const [file, ...first] = (from ?? "").split(/\s+/).filter((word) => word !== "");
   if (file !== undefined) return { via: (...command) => [file, [...first, ...command]] };
   return lab ? { via: clientCommand } : {};
-}
-
-function say(text: string, code: number): number {
-  (code === 0 ? console.log : console.error)(text);
-  return code;
 }
 
 void verb(main, 1);

@@ -10,7 +10,7 @@ import { SCRIPTS } from "../plan/vrrp";
 import { type Deployed, readDeployed } from "../verify/gather/deployed";
 import { fleetOf } from "../verify/verify";
 import { agreed } from "./agreed";
-import { verb } from "./verb";
+import { say, verb } from "./verb";
 import { stackOf, WHICH, WHICH_USAGE } from "./which";
 
 const USAGE = `npm run patch -- [OPTION…]   updates packages and reboots, one server at a time
@@ -131,11 +131,6 @@ function report({ done, alone, left, stopped }: Outcome): number {
     `${serves === false ? "npm run verify says more, and --repair mends. " : ""}Then the same command goes on: npm run patch -- ${words}`,
   );
   return 1;
-}
-
-function say(text: string, code: number): number {
-  (code === 0 ? console.log : console.error)(text);
-  return code;
 }
 
 void verb(main, 2);

@@ -5,7 +5,7 @@ import { SCRIPTS } from "../plan/vrrp";
 import { groupOf, type Running, runningOf, switchTo } from "../tiers/app/running";
 import { type DeployedMachine, readDeployed } from "../verify/gather/deployed";
 import { fleetOf } from "../verify/verify";
-import { verb } from "./verb";
+import { say, verb } from "./verb";
 import { stackOf, WHICH, WHICH_USAGE } from "./which";
 
 const USAGE = `npm run release -- [OPTION…]   shows which releases application servers have, and has them run another one of those
@@ -98,11 +98,6 @@ function marks(release: string, { runs, previous, file }: Omit<Running, "name" |
     ...(release === file ? ["as the stack file says"] : []),
   ];
   return words.length === 0 ? "" : `  (${words.join(", ")})`;
-}
-
-function say(text: string, code: number): number {
-  (code === 0 ? console.log : console.error)(text);
-  return code;
 }
 
 void verb(main, 2);

@@ -8,7 +8,7 @@ import { serverOf } from "../rotation/whose";
 import { answered, command, serversIn, silent, table } from "../rotation/words";
 import { readDeployed } from "../verify/gather/deployed";
 import { fleetOf } from "../verify/verify";
-import { verb } from "./verb";
+import { say, verb } from "./verb";
 import { stackOf, WHICH, WHICH_USAGE } from "./which";
 
 const USAGE = `npm run server -- [OPTION…] drain|ready|status [SERVER…]   takes servers out of rotation on all load balancers, and back
@@ -84,11 +84,6 @@ async function main(): Promise<number> {
   } finally {
     await fleet.close();
   }
-}
-
-function say(text: string, code: number): number {
-  (code === 0 ? console.log : console.error)(text);
-  return code;
 }
 
 void verb(main, 2);

@@ -19,3 +19,9 @@ export async function verb(main: () => Promise<number>, failure: number): Promis
   // What was given up may still be under way, and would be waited for.
   process.exit(code);
 }
+
+/** A verb's last words. @returns its exit code */
+export function say(text: string, code: number): number {
+  (code === 0 ? console.log : console.error)(text);
+  return code;
+}

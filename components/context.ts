@@ -23,6 +23,8 @@ export interface Context {
   founded: boolean;
   /** Secret environment variables of applications, by group; in the clear. */
   environments: Secrets["environments"] & {};
+  /** In the clear; absent where there are no backups. */
+  backup: Secrets["backup"];
   /** What applications run, by group, as far as the stack file says it. */
   releases: Releases;
 }

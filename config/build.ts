@@ -1,3 +1,5 @@
+import type { Backup } from "../tiers/database/backup/backup";
+import { KEEP_DAYS } from "../tiers/database/backup/shape";
 import { engineOf } from "../tiers/database/engines";
 import { settingsIn } from "../tiers/database/shape";
 import type { Capacity } from "../tiers/app/capacity";
@@ -77,6 +79,7 @@ export function buildSpec(file: StackFile, stack: string, standing: Standing = N
       flavor: perDatacenter(file.database.flavor),
       image: file.database.image ?? file.image,
     },
+    ...(file.backup && { backup: buildBackup(file.backup) }),
     stores: sortedEntries(file.stores).map(([name, keys]) => {
       const { flavor, image = file.image, ...settings } = keys!;
       return { name, settings, flavor: perDatacenter(flavor), image };
@@ -115,7 +118,18 @@ export function buildSecrets(file: StackFile): Secrets {
     ...(Object.keys(environments).length > 0 && { environments }),
     ...(file.machines.privateKey !== undefined && { sshPrivateKey: tidyPem(readable(file.machines.privateKey)) }),
     ...(file.vrrp.password !== undefined && { vrrpPassword: readable(file.vrrp.password).trim() }),
+    ...(file.backup && {
+      backup: {
+        password: readable(file.backup.password).trim(),
+        privateKey: tidyPem(readable(file.backup.privateKey)),
+      },
+    }),
   };
+}
+
+function buildBackup(keys: StackFile["backup"] & {}): Backup {
+  const { host, port, user, hostKey, path, appendOnly, hour, everyHours, keepDays = KEEP_DAYS } = keys;
+  return { host, port, user, hostKey: keyOf(hostKey), path, appendOnly, hour, everyHours, keepDays };
 }
 
 function buildCapacity(group: StackFile["appServers"][string]): Capacity {

@@ -54,6 +54,8 @@ export function keysInTheClear(raw: Record<string, unknown>): Problem[] {
           },
         ]
       : []),
+    ...single("backup", "privateKey", "private key", "with a new key that its host accepts in the old one's place"),
+    ...single("backup", "password", "password", "with a new one"),
     ...single("vrrp", "password", "password", "which every host on the network sees anyway"),
   ];
 }

@@ -1,4 +1,5 @@
 import type { Capacity } from "../tiers/app/capacity";
+import type { Backup, BackupSecrets } from "../tiers/database/backup/backup";
 import type { ExistingBalancer, ExistingHost } from "./hosts";
 
 /** What a valid stack file says, with every default filled in and every address in canonical form. */
@@ -30,6 +31,7 @@ export interface Spec {
   /** Sorted by name. */
   appServers: AppServers[];
   database: Database;
+  backup?: Backup;
   /** Sorted by name. */
   stores: StoreSpec[];
   vrrp: Vrrp;
@@ -283,4 +285,5 @@ export interface Secrets {
   sshPrivateKey?: string;
   /** Of VRRPv2, at most 8 characters; absent where it is derived from the root secret. */
   vrrpPassword?: string;
+  backup?: BackupSecrets;
 }

@@ -1,4 +1,5 @@
 import { buildSecrets, buildSpec } from "./build";
+import { checkBackup } from "./checks/backup";
 import { checkExisting } from "./checks/existing";
 import { checkExternal, checkOwnPlaces } from "./checks/external";
 import { checkIntent } from "./checks/intent";
@@ -55,6 +56,7 @@ function* checkAll(
   yield* checkPorts(draft);
   yield* checkClients(draft);
   yield* checkMachines(draft);
+  yield* checkBackup(draft);
   yield* checkStores(draft);
   yield* checkSource(draft, raw);
   yield* checkExisting(draft, external, internal);

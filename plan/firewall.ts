@@ -53,6 +53,15 @@ export interface Firewall {
   cloudFlows: Record<Zone, Flow[]>;
   /** Network whose packets the load balancers pass on and masquerade. */
   masquerade: string;
+  /** On databases that believe whatever comes from each other's addresses. */
+  reserved?: Reserved;
+}
+
+/** TCP ports at these addresses, to which none but these users of a machine may speak. */
+export interface Reserved {
+  addresses: readonly string[];
+  ports: readonly number[];
+  users: readonly string[];
 }
 
 export const SSH_PORT = 22;
@@ -92,7 +101,9 @@ export function planFirewall(spec: Spec, servers: Servers, database: DatabaseClu
   };
   for (const { name } of spec.stores) flows[`store-${name}`] = storeFlows(name);
   const gateway: Flow = { family: "ipv4", protocol: "any", ...internal, why: "by way of the gateway" };
-  return { masquerade: spec.internal.cidr, flows, cloudFlows: { ...flows, "lb-internal": [gateway] } };
+  const reserved = database && reservedOf(database);
+  const cloudFlows = { ...flows, "lb-internal": [gateway] };
+  return { masquerade: spec.internal.cidr, flows, cloudFlows, ...(reserved && { reserved }) };
 
   function storeFlows(name: string): Flow[] {
     const { title, port, peerPorts } = storeOf(name);
@@ -116,6 +127,11 @@ export function planFirewall(spec: Spec, servers: Servers, database: DatabaseClu
       ping,
     ];
   }
+}
+
+function reservedOf(database: DatabaseCluster): Reserved | undefined {
+  const { ports, trusted: users } = engineOf(database);
+  return users && { addresses: database.places, ports: [ports.status, ...ports.nodes].map(({ port }) => port), users };
 }
 
 /** @param cidr the internal network */

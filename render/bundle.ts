@@ -13,6 +13,11 @@ export function file(path: string, text: string): ConfigFile {
   return { path, mode: "0644", text };
 }
 
+/** One that is root's alone. */
+export function secretFile(path: string, text: string): ConfigFile {
+  return { path, mode: "0600", text };
+}
+
 /** Starts the line before each file of a bundle. */
 export const HEADER = "==> ";
 

@@ -10,6 +10,7 @@ import { updatesFiles } from "./updates";
 import { renderReleaseService } from "../tiers/app/files";
 import { sampleFiles, type Samples } from "../tiers/app/samples";
 import { RUNTIMES } from "../tiers/app/runtimes";
+import { BACKUP_UNITS } from "../tiers/database/backup/files";
 import { ENGINES } from "../tiers/database/engines";
 
 /**
@@ -23,10 +24,10 @@ export function commonTexts(samples: Samples): AllScripts {
       file("ha-cluster-relay.service", RELAY_SERVICE),
       file("ha-cluster-drain.service", DRAIN_SERVICE),
     ],
-    database: Object.values(ENGINES).flatMap(({ common, held, services }) => [
-      ...common,
-      ...updatesFiles(held, services),
-    ]),
+    database: [
+      ...BACKUP_UNITS,
+      ...Object.values(ENGINES).flatMap(({ common, held, services }) => [...common, ...updatesFiles(held, services)]),
+    ],
     store: [],
     "app-server": [
       file("app-release@.service", renderReleaseService(`${SCRIPTS}/give-release.sh`)),

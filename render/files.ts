@@ -8,7 +8,7 @@ import type {
   PlannedServer,
 } from "../plan/plan";
 import { SCRIPTS } from "../plan/vrrp";
-import { type ConfigFile, file } from "./bundle";
+import { type ConfigFile, file, secretFile } from "./bundle";
 import { confinedDaemon, HAPROXY_OTHERWISE, KEEPALIVED_OTHERWISE } from "./confinement";
 import { existingFiles } from "./existing";
 import { renderHaproxy } from "./haproxy";
@@ -51,7 +51,9 @@ import {
 import { sampleFiles, type Samples } from "../tiers/app/samples";
 import { workerFiles } from "../tiers/app/workers";
 import { runtimeFiles, runtimeOf } from "../tiers/app/runtimes";
-import { databaseOf, nodeOf } from "../tiers/database/cluster";
+import type { BackupSecrets } from "../tiers/database/backup/backup";
+import { backupFiles, backupSecretFiles } from "../tiers/database/backup/files";
+import { type DatabaseCluster, databaseOf, nodeOf } from "../tiers/database/cluster";
 import { engineOf, type Account, accountOf } from "../tiers/database/engines";
 import { passwordsOf, storeFiles, type StorePasswords, storeSecretFiles } from "../tiers/store/files";
 import { storeOf } from "../tiers/store/stores";
@@ -84,13 +86,18 @@ export function filesOf(plan: Plan, node: PlannedServer, samples: Samples): Conf
 export function secretFilesOf(
   plan: Plan,
   node: PlannedServer,
-  passwords: StorePasswords & { vrrp: string; database: string; certificateKeys: Record<string, string> },
+  passwords: StorePasswords & {
+    vrrp: string;
+    database: string;
+    certificateKeys: Record<string, string>;
+    backup?: BackupSecrets;
+  },
 ): ConfigFile[] {
   switch (node.role) {
     case "load-balancer":
       return loadBalancerSecretFiles(plan, passwords.vrrp, passwords.certificateKeys);
     case "database":
-      return databaseSecretFiles(passwords.database);
+      return databaseSecretFiles(databaseOf(plan), passwords.database, passwords.backup);
     case "store":
       return storeSecretFiles(node.store, passwords);
     case "app-server":
@@ -160,13 +167,12 @@ function renderPackages(plan: Plan): string {
 
 export function databaseFiles(plan: Plan, node: PlannedDatabase): ConfigFile[] {
   const cluster = databaseOf(plan);
-  const { files, ports, trusted: users } = engineOf(cluster);
-  const reserved = users && {
-    addresses: cluster.places,
-    ports: [ports.status, ...ports.nodes].map(({ port }) => port),
-    users,
-  };
-  return [...internalServerFiles(plan, node, reserved && { reserved }), ...files(cluster, nodeOf(cluster, node.id))];
+  const { reserved } = plan.firewall;
+  return [
+    ...internalServerFiles(plan, node, reserved && { reserved }),
+    ...engineOf(cluster).files(cluster, nodeOf(cluster, node.id)),
+    ...backupFiles(cluster),
+  ];
 }
 
 /**
@@ -227,15 +233,22 @@ function heldBack(plan: Plan, node: InternalServer): ConfigFile[] {
 /** What a load balancer must keep to itself. */
 export function loadBalancerSecretFiles(plan: Plan, vrrpPassword: string, keys: Record<string, string>): ConfigFile[] {
   return [
-    secret(PASSWORD_FILE, renderVrrpPassword(vrrpPassword)),
+    secretFile(PASSWORD_FILE, renderVrrpPassword(vrrpPassword)),
     ...plan.certificates.map(({ name, certificate }) =>
-      secret(certificatePath(name), `${certificate.trimEnd()}\n${(keys[name] ?? "").trimEnd()}\n`),
+      secretFile(certificatePath(name), `${certificate.trimEnd()}\n${(keys[name] ?? "").trimEnd()}\n`),
     ),
   ];
 }
 
-export function databaseSecretFiles(password: string): ConfigFile[] {
-  return [secret("/etc/ha-cluster/secrets/database", `DATABASE_PASSWORD=${password}\n`)];
+export function databaseSecretFiles(
+  { backup }: DatabaseCluster,
+  password: string,
+  ofBackup?: BackupSecrets,
+): ConfigFile[] {
+  return [
+    secretFile("/etc/ha-cluster/secrets/database", `DATABASE_PASSWORD=${password}\n`),
+    ...(backup && ofBackup ? backupSecretFiles(backup, ofBackup) : []),
+  ];
 }
 
 /**
@@ -251,14 +264,10 @@ export function appServerSecretFiles(
   const { user, password } = account ?? {};
   const line = (name: string, value: string | undefined): string => (value === undefined ? "" : `${name}=${value}\n`);
   return [
-    secret(SECRET_SETTINGS, line("DATABASE_USER", user) + line("DATABASE_PASSWORD", password)),
-    ...(variables.length > 0 ? [secret(SECRET_ENVIRONMENT, renderVariables(variables))] : []),
+    secretFile(SECRET_SETTINGS, line("DATABASE_USER", user) + line("DATABASE_PASSWORD", password)),
+    ...(variables.length > 0 ? [secretFile(SECRET_ENVIRONMENT, renderVariables(variables))] : []),
     ...(readsPasswordFile && password !== undefined
       ? [{ path: DATABASE_PASSWORD_FILE, mode: "0640" as const, group: "www-data", text: `${password}\n` }]
       : []),
   ];
-}
-
-function secret(path: string, text: string): ConfigFile {
-  return { path, mode: "0600", text };
 }

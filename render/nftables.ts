@@ -1,4 +1,4 @@
-import { type Flow, SSH_PORT } from "../plan/firewall";
+import { type Flow, type Reserved, SSH_PORT } from "../plan/firewall";
 import { DRAIN_PORT, RELAY_PORT } from "../plan/relay";
 
 /** Input rules of one interface; without `device`, of all. */
@@ -18,13 +18,6 @@ export interface Gateway {
 export interface Redirect {
   from: number;
   to: number;
-}
-
-/** Ports of some machines to which only these users of this one may connect. */
-export interface Reserved {
-  addresses: readonly string[];
-  ports: readonly number[];
-  users: readonly string[];
 }
 
 export interface Extras {

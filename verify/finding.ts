@@ -25,6 +25,7 @@ export const CHECKS = [
   "vrrp",
   "backends",
   "databases",
+  "backups",
   "stores",
   "certificates",
   "outside",

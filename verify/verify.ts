@@ -3,6 +3,7 @@ import { interruption } from "../operate/interruption";
 import type { Stack } from "../operate/stack";
 import { OtherCloud } from "../recover/decide";
 import { toRecover } from "../recover/look";
+import { checkBackups } from "./checks/backups";
 import { checkCertificates } from "./checks/certificates";
 import { checkAhead, checkDrift, checkLoss, checkProbes, checkRules, checkState } from "./checks/cloud";
 import { checkDaemons } from "./checks/daemons";
@@ -172,6 +173,7 @@ export function judge(deployed: Deployed, seen: Seen, now: Date): Finding[] {
     ...checkDrained(balancers, machines),
     ...checkVrrp(finished, complete),
     ...checkDatabases(finished, absentDatabases(deployed, seen)),
+    ...checkBackups(finished),
     ...checkVersions(finished),
     ...checkScripts(looks, deployed.scripts),
     ...checkCertificates(machines, now),

@@ -3,7 +3,7 @@ import { Encrypted } from "../encrypted";
 import type { Problem } from "../problems";
 import type { Draft } from "../shape/draft";
 import { setSecret } from "../shape/issues";
-import { quote } from "../shape/words";
+import { pathText, quote } from "../shape/words";
 
 /** Types of host keys that today's sshd and the SSH client of the push both speak (RFC 8709, RFC 5656, RFC 8332). */
 const KEY_TYPES = ["ssh-ed25519", "ecdsa-sha2-nistp256", "ecdsa-sha2-nistp384", "ecdsa-sha2-nistp521", "ssh-rsa"];
@@ -14,8 +14,12 @@ interface DraftLogin {
   hostKey?: string;
 }
 
-/** What is needed to log in to a host, or to the jump host on the way. */
-export function* checkLogin(path: string, { host, user, hostKey }: DraftLogin): Generator<Problem> {
+/** What is needed to log in to a host, or to the jump host on the way. @param whom the mend of a user */
+export function* checkLogin(
+  path: string,
+  { host, user, hostKey }: DraftLogin,
+  whom = "write a user that may become root with sudo and without a password, or root",
+): Generator<Problem> {
   if (host !== undefined && !/^[A-Za-z0-9:]([A-Za-z0-9.:-]{0,251}[A-Za-z0-9:])?$/.test(host)) {
     yield {
       path: `${path}.host`,
@@ -27,7 +31,7 @@ export function* checkLogin(path: string, { host, user, hostKey }: DraftLogin): 
     yield {
       path: `${path}.user`,
       cause: `${quote(user)} can't be the name of a user`,
-      mend: "write a user that may become root with sudo and without a password, or root",
+      mend: whom,
     };
   }
   if (hostKey !== undefined) yield* checkHostKey(`${path}.hostKey`, hostKey);
@@ -66,15 +70,16 @@ export function isKey(type: string, base64: string | undefined): boolean {
   return at === blob.length && fields[0] === type && fields.slice(1).join("").length >= 32;
 }
 
-/** No message here may contain the key, nor an error's text: OpenSSL's may quote its input. */
 export function* checkPrivateKey(machines: NonNullable<Draft["machines"]>, given: boolean): Generator<Problem> {
-  const path = "machines.privateKey";
-  const mend = setSecret(["machines", "privateKey"]);
-  if (!given) {
-    yield { path, cause: "is missing; the private key that logs in to the hosts belongs here", mend };
-    return;
-  }
-  const { privateKey } = machines;
+  const parts = ["machines", "privateKey"];
+  const cause = "is missing; the private key that logs in to the hosts belongs here";
+  if (given) yield* checkKey(parts, machines.privateKey);
+  else yield { path: pathText(parts), cause, mend: setSecret(parts) };
+}
+
+/** No message here may contain the key, nor an error's text: OpenSSL's may quote its input. */
+export function* checkKey(parts: string[], privateKey: string | Encrypted | undefined): Generator<Problem> {
+  const [path, mend] = [pathText(parts), setSecret(parts)];
   if (privateKey === undefined || privateKey instanceof Encrypted) return;
   switch (kindOf(privateKey)) {
     case "usable":

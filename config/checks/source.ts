@@ -8,6 +8,7 @@ const SOURCES = ["existing", "openstack"];
 const ONLY_MADE: PathPart[][] = [
   ["clusterName"],
   ["database"],
+  ["backup"],
   ["stores"],
   ["mayDelete"],
   ["mayReplace"],

@@ -1,6 +1,7 @@
 import { z } from "zod";
 import { MOST_DATACENTERS } from "../spec";
 import { appServers } from "../../tiers/app/shape";
+import { backup } from "../../tiers/database/backup/shape";
 import { database } from "../../tiers/database/shape";
 import { block, fields, flavor, image, secret, text, wholeNumber, yesNo } from "./fields";
 import { machines } from "./machines";
@@ -230,6 +231,7 @@ export const stackFile = z
     loadBalancers,
     appServers,
     database,
+    backup,
     stores,
     vrrp,
     ssh,

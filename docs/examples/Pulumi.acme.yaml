@@ -81,6 +81,7 @@ config:
     engine: galera
     port: 3306
     flavor: { dc1: m1.large, dc2: m1.large, dc3: m1.medium }
+  # ha-cluster:backup wants a host of yours: docs/backups.md. Without it there are none.
   ha-cluster:stores: {} # { redis: {} } adds three servers: docs/redis.md
   ha-cluster:image: debian-12
   ha-cluster:nameservers: [203.0.113.53, 203.0.113.54]

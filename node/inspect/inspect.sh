@@ -86,6 +86,8 @@ sections() {
     [ "$ROLE" != load-balancer ] || load_balancer
     echo @database
     if [ -n "$LOOK" ]; then sh -c "$LOOK"; fi
+    echo @backup
+    [ ! -e /etc/ha-cluster/backup ] || timeout 20 /opt/ha-cluster/backup.sh look 2>/dev/null </dev/null || echo 'trouble backup.sh look does not come to its end'
     echo @store
     # By its own scripts, as a push and an update judge it.
     [ "$ROLE" != store ] || /opt/ha-cluster/patch.sh store serves 2>&1 </dev/null || :

@@ -50,6 +50,16 @@ export function ipv4Only(changes: Raw = {}): Raw {
 
 const HOST_KEY = "ssh-ed25519 AAAAC3NzaC1lZDI1NTE5AAAAIAABAgMEBQYHCAkKCwwNDg8QERITFBUWFxgZGhscHR4f";
 
+/** The least that `backup` has to say. */
+export const BACKUP = {
+  host: "backup.example.com",
+  user: "acme",
+  hostKey: HOST_KEY,
+  path: "/srv/backups/acme",
+  privateKey: new Encrypted(),
+  password: new Encrypted(),
+};
+
 /** The dual-stack cluster on hosts that somebody else built, with the VRRP settings of the article. */
 export function existing(release = "debian-12", changes: Raw = {}): Raw {
   const host = (number: number): object => ({

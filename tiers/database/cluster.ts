@@ -1,3 +1,5 @@
+import type { Backup } from "./backup/backup";
+
 export interface DatabaseCluster {
   /** A folder beside this file. */
   engine: string;
@@ -19,6 +21,8 @@ export interface DatabaseCluster {
   places: string[];
   /** By the slots of their datacenters; the first is the one that writes, unless they elect. */
   nodes: DatabaseNode[];
+  /** Absent where the stack file asks for none. */
+  backup?: Backup;
 }
 
 export interface DatabaseNode {

@@ -24,5 +24,6 @@ export function planDatabase(spec: Spec, servers: DatabaseServer[]): DatabaseClu
       segment: spec.datacenters.find(({ name }) => name === datacenter)!.slot,
       address: internal,
     })),
+    ...(spec.backup && { backup: spec.backup }),
   };
 }

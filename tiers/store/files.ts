@@ -1,6 +1,6 @@
 import type { PlannedStoreServer } from "../../plan/plan";
 import type { Version } from "../../plan/versions";
-import { type ConfigFile, file } from "../../render/bundle";
+import { type ConfigFile, file, secretFile } from "../../render/bundle";
 import type { DerivedSecrets } from "../../secrets/derive";
 import { STORE_FACTS, STORE_SECRETS } from "./store";
 import { storeOf, variableOf } from "./stores";
@@ -30,7 +30,7 @@ export type StorePasswords = Pick<DerivedSecrets, "storePassword">;
 
 export function storeSecretFiles(name: string, secrets: StorePasswords): ConfigFile[] {
   const text = `CLIENT_PASSWORD=${secrets.storePassword(name, "clients")}\nPEER_PASSWORD=${secrets.storePassword(name, "peers")}\n`;
-  return [{ path: STORE_SECRETS, mode: "0600", text: storeOf(name).passwords ? text : "" }];
+  return [secretFile(STORE_SECRETS, storeOf(name).passwords ? text : "")];
 }
 
 /** What node/store-passwords.sh reads: what a server accepts beside its own. */

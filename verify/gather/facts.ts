@@ -52,6 +52,8 @@ export interface MachineFacts {
   sysctlFiles: string[];
   /** Databases only: what the node says of itself. */
   database: Map<string, string>;
+  /** Databases with backups only: what it says of those. */
+  backup: Map<string, string>;
   /** Stores only: why the server does not do its part. */
   store: string[];
   /** Likewise: what will keep it from that, and after ` => ` what to do. */
@@ -129,6 +131,7 @@ export function parseFacts(name: string, output: string, asked: MachineFacts["as
     strayVips: lines("strays"),
     sysctlFiles: lines("sysctlfiles"),
     database: pairs("database"),
+    backup: pairs("backup"),
     store: lines("store"),
     storeWarnings: lines("store-warnings"),
   };

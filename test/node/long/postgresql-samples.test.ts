@@ -8,7 +8,8 @@ import { RUNTIMES } from "../../../tiers/app/runtimes";
 import { accountOf } from "../../../tiers/database/engines";
 import { bootApp, letServeSample } from "../harness/apps";
 import { assertDone } from "../harness/databases";
-import { PASSWORD, Postgres } from "../harness/postgresql";
+import { Postgres } from "../harness/postgresql";
+import { PASSWORD } from "../harness/rendered-databases";
 import { Site } from "../harness/site";
 
 let site: Site;

@@ -5,7 +5,8 @@ import { until } from "../../../operate/poll";
 import { postgresql } from "../../../tiers/database/postgresql/postgresql";
 import { lostWrites } from "../../witnesses/writes";
 import { assertDone, assertRefused, databaseFiles } from "../harness/databases";
-import { PASSWORD, Postgres } from "../harness/postgresql";
+import { Postgres } from "../harness/postgresql";
+import { PASSWORD } from "../harness/rendered-databases";
 import { repacked } from "../harness/repository";
 import { Site } from "../harness/site";
 
@@ -95,6 +96,15 @@ test("keys of the stack file restart nothing, and leave what the operator has tu
   for (const at of serving) assertDone(await cluster.push(at));
   assert.match(await settings(), /work_mem: 7MB[^]*retry_timeout: 10[^]*synchronous_mode_strict: true[^]*ttl: 21/);
   assert.deepEqual(await pids(), before);
+});
+
+test("a setting of ours that somebody has changed is seen, and a push takes that back", async () => {
+  const edit = "patronictl -c /etc/patroni/config.yml edit-config --force --quiet --set synchronous_mode=false";
+  await cluster.servers[0]!.output(edit);
+  assert.equal((await state(0)).astray?.expected, "synchronous_mode=true");
+  assert.match(assertDone(await cluster.push(0)).stdout, /in force again/);
+  assert.equal((await state(0)).astray, undefined);
+  writer = await cluster.writer();
 });
 
 for (const strict of [true, false])

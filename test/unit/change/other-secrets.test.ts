@@ -20,6 +20,7 @@ const FILE: Secrets = {
   root: ROOT,
   certificateKeys: {},
   vrrpPassword: "hidden01",
+  backup: { password: "hidden06", privateKey: "hidden07" },
   environments: { app: { API_KEY: "hidden02", SMTP: "hidden03" } },
 };
 
@@ -73,6 +74,11 @@ describe("secrets that the state can't show are told to be others", () => {
     assert.deepEqual(said({ vrrpPassword: "hidden05" }), ["vrrp.password: another one"]);
     const { root, certificateKeys, environments } = FILE;
     assert.deepEqual(said({}, { root, certificateKeys, environments: environments! }), ["vrrp.password: another one"]);
+  });
+
+  test("those of backups", () => {
+    for (const key of ["password", "privateKey"])
+      assert.deepEqual(said({ backup: { ...FILE.backup!, [key]: "hidden08" } }), [`backup.${key}: another one`]);
   });
 
   test("not because of another root secret, as long as the former one is there", () => {

@@ -34,6 +34,10 @@ for (const [verb, ...args] of [
   ["patch", "--reboot", "perhaps"],
   ["patch", "lb-dc1"],
   ["release", "--nonsense"],
+  ["backup", "--nonsense"],
+  ["restore"],
+  ["restore", "--reopen", "--from", "0123abcd"],
+  ["restore", "--beside", "--discard", "--from", "0123abcd"],
   ["server", "--nonsense"],
   ["server", "drain"],
   ["server", "status", "--seconds", "soon"],
@@ -42,7 +46,7 @@ for (const [verb, ...args] of [
     const file = join(ROOT, "cli", `${verb}.ts`);
     const { code, stderr } = await exec(process.execPath, ["--import", "tsx", file, ...args], { cwd: ROOT });
     assert.equal(code, 2);
-    assert.match(stderr, /--(nonsense|repair|reboot|only|seconds)/);
+    assert.match(stderr, /--(nonsense|repair|reboot|only|seconds|from)/);
     assert.doesNotMatch(stderr, /^\s+at /m);
   });
 }

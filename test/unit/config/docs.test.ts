@@ -9,7 +9,7 @@ import { validate } from "../../../config/validate";
 
 const DOCS = path.join(__dirname, "../../../docs");
 
-test("the example is a good stack, and has every key but those of special moments", () => {
+test("the example is a good stack, and has every key but those of special moments, and `backup`", () => {
   const { raw, problems } = readStackFile(path.join(DOCS, "examples/Pulumi.acme.yaml"));
   assert.deepEqual(problems, []);
   const { spec, problems: found } = validate(raw, "acme");
@@ -18,6 +18,7 @@ test("the example is a good stack, and has every key but those of special moment
   assert.deepEqual(
     [
       ...Object.keys(raw),
+      "backup",
       "clusterName",
       "formerRootSecret",
       "mayDelete",

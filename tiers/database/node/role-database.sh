@@ -5,6 +5,7 @@ set -eu
 # shellcheck disable=SC2034 # for the engines
 DATABASE_SECRET=/etc/ha-cluster/secrets/database # DATABASE_PASSWORD=…
 
+. "$HERE/backup-push.sh"
 for each in "$HERE"/engine-*.sh; do
     # shellcheck source=/dev/null
     . "$each"
@@ -33,6 +34,7 @@ engine_does() {
 database_packages() {
     echo nftables
     engine_does packages
+    backup_packages
 }
 
 database_daemons() { engine_does daemons; }
@@ -46,15 +48,20 @@ database_take() {
             fail "this machine has its data in $other, and these files are of $(engine): write \`database.engine: $other\`"
     done
     engine_does take
+    backup_take
 }
 
 database_apply() {
     reload_units
     network_apply
     engine_does apply
+    backup_apply
 }
 
-database_unapplied() { engine_does unapplied; }
+database_unapplied() {
+    engine_does unapplied
+    backup_unapplied
+}
 
 database_not_serving() { engine_does not_serving; }
 

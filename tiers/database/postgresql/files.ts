@@ -110,6 +110,8 @@ postgresql:
   parameters:
     unix_socket_directories: /run/postgresql
     wal_retrieve_retry_interval: 500ms
+    # Else a standby gives up a backup whose rows the writer has cleared away.
+    hot_standby_feedback: "on"
   pg_hba:
     - local all postgres peer
 ${trusted.map((each) => `    - host ${each}/32 trust\n`).join("")}    - host all postgres all reject

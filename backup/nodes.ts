@@ -1,0 +1,80 @@
+import type { Result } from "../operate/exec";
+import type { Fleet } from "../operate/fleet";
+import { SCRIPTS } from "../plan/vrrp";
+import { BACKUP_FACTS } from "../tiers/database/backup/files";
+import type { DeployedMachine } from "../verify/gather/deployed";
+
+/** A database server, as backup.sh speaks there. */
+export interface Node {
+  name: string;
+  /** What `backup.sh part` says of it: `writer`, `taker`, `shut`. */
+  is: string[];
+  ask: (words: string) => Promise<Result>;
+}
+
+export interface Nodes {
+  answered: Node[];
+  /** Lines that say who didn't, and why. */
+  silent: string[];
+}
+
+/** ssh's own exit code, as opposed to the remote command's. */
+export const SSH_FAILED = 255;
+
+/** A connection that is lost is noticed by itself. */
+const SECONDS = { part: 60, work: 24 * 3600 };
+
+/**
+ * Asks every database for its part, by way of another load balancer where its own is away.
+ *
+ * @throws where the cluster has no backups
+ */
+export async function nodesOf(
+  fleet: Pick<Fleet, "run">,
+  machines: readonly Pick<DeployedMachine, "name" | "role" | "files">[],
+): Promise<Nodes> {
+  const databases = machines.filter(({ files }) => files.some(({ path }) => path === BACKUP_FACTS));
+  if (databases.length === 0)
+    throw new Error("this cluster has no backups: write `backup` in the stack file (docs/backups.md), then pulumi up");
+  const ways = [{}, ...machines.filter(({ role }) => role === "load-balancer").map(({ name }) => ({ by: name }))];
+  const reach = async (name: string): Promise<Node | string> => {
+    let why = "";
+    for (const way of ways) {
+      const run = (words: string, seconds: number) =>
+        fleet.run(name, `${SCRIPTS}/backup.sh ${words}`, { seconds, ...way });
+      const { code, stdout, stderr } = await run("part", SECONDS.part);
+      if (code === 0) return { name, is: stdout.split("\n"), ask: (words) => run(words, SECONDS.work) };
+      why = stderr.trim();
+      if (code !== SSH_FAILED) break;
+    }
+    return `${name} could not be asked: ${why}`;
+  };
+  const all = await Promise.all(databases.map(({ name }) => reach(name)));
+  return {
+    answered: all.filter((each) => typeof each !== "string"),
+    silent: all.filter((each) => typeof each === "string"),
+  };
+}
+
+/** The node with that part. @throws where there is none */
+export function the(part: "writer" | "taker", { answered, silent }: Nodes): Node {
+  const node = answered.find(({ is }) => is.includes(part));
+  if (node) return node;
+  const lacking = part === "writer" ? "takes writes" : "has its turn with backups";
+  throw new Error(
+    [`no database that answers ${lacking}: npm run verify says what to mend first`, ...silent].join("\n"),
+  );
+}
+
+/** @returns what it printed @throws its own words */
+export async function must(node: Node, words: string): Promise<string> {
+  const result = await node.ask(words);
+  if (result.code === 0) return result.stdout.trimEnd();
+  throw new Error(whyOf(node, result));
+}
+
+export function whyOf({ name }: Node, { code, stdout, stderr }: Result): string {
+  const lost =
+    code === SSH_FAILED ? `\nThe connection to ${name} is lost; what was begun there goes on by itself.` : "";
+  return `${stdout}${stderr}`.trimEnd() + lost;
+}

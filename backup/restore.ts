@@ -1,0 +1,66 @@
+import { must, type Nodes, SSH_FAILED, the, whyOf } from "./nodes";
+
+/** Exit code of `backup.sh replace`. */
+const UNTOUCHED = 3;
+
+/**
+ * Puts a backup in the place of the application's database. Whatever can be known before is, and only then are applications shut out.
+ *
+ * @param untried whether the backup is only read before, and not loaded into a scratch instance
+ * @param discard whether what the database has now goes without a backup
+ * @param signal heeded until applications are shut out; what is begun then comes to its end
+ * @throws saying how the database stands, and what to do
+ */
+export async function restore(
+  nodes: Nodes,
+  id: string,
+  {
+    untried,
+    discard,
+    say,
+    signal,
+  }: { untried: boolean; discard: boolean; say: (text: string) => void; signal: AbortSignal },
+): Promise<void> {
+  const writer = the("writer", nodes);
+  const again = `npm run restore -- --from ${id}`;
+  /** A restore before this one may have left half a database, to which nobody is let in unasked. */
+  const untouched = async (why: string): Promise<Error> => {
+    const opened = !writer.is.includes("shut") && (await writer.ask("open")).code === 0;
+    const stands = opened
+      ? "Applications are let in again."
+      : `Applications stay shut out until ${again}, or --reopen.`;
+    return new Error(`${why}\nThe database is as it was. ${stands}`);
+  };
+
+  const trier = untried ? writer : (nodes.answered.find(({ is }) => is.includes("taker")) ?? writer);
+  say(`${untried ? "reading" : "trying"} backup ${id} on ${trier.name}`);
+  await must(trier, `${untried ? "read" : "try"} ${id}`).catch((error: unknown) => {
+    const { message } = error as Error;
+    const without = message.includes("no room") ? ` Without a scratch instance: ${again} --untried` : "";
+    throw new Error(`${message}\nNothing was touched.${without}`);
+  });
+  signal.throwIfAborted();
+  say("shutting applications out");
+  try {
+    await must(writer, "shut");
+    await Promise.all(nodes.answered.map((node) => must(node, "disconnect")));
+  } catch (error) {
+    throw await untouched((error as Error).message);
+  }
+  say(discard ? "restoring" : "backing up what the database has now, then restoring");
+  const result = await writer.ask(`replace ${id}${discard ? " discard" : ""}`);
+  if (result.code === 0) {
+    say(result.stdout.trimEnd());
+    return;
+  }
+  const why = whyOf(writer, result);
+  if (result.code === UNTOUCHED)
+    throw await untouched(
+      discard ? why : `${why}\nWhere what it has now can't be backed up, and may go: ${again} --discard`,
+    );
+  if (result.code === SSH_FAILED)
+    throw new Error(`${why}\nnpm run verify says whether applications are still shut out; if they stay so: ${again}`);
+  throw new Error(
+    `${why}\nApplications stay shut out of a database that is not whole. Mend that, then ${again}; or go back, by another of npm run backup -- list`,
+  );
+}

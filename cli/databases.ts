@@ -1,0 +1,32 @@
+import { type Nodes, nodesOf } from "../backup/nodes";
+import { unlessInterrupted } from "../operate/interruption";
+import { deployedEngine } from "../tiers/database/engines";
+import { readDeployed } from "../verify/gather/deployed";
+import { fleetOf } from "../verify/verify";
+import { stackOf } from "./which";
+
+interface Databases {
+  stack: string;
+  nodes: Nodes;
+  engine: string;
+}
+
+/** For the verbs of backups. What they have begun on a machine goes on after a signal. */
+export async function withDatabases(
+  which: Parameters<typeof stackOf>[0],
+  does: (databases: Databases) => Promise<number>,
+): Promise<number> {
+  const stack = await stackOf(which);
+  const { name } = stack.options;
+  const deployed = await readDeployed(stack);
+  if (deployed.machines.length === 0)
+    throw new Error(`stack ${name} has no machines yet: pulumi up builds its cluster`);
+  const fleet = fleetOf(deployed, { ownSession: true });
+  try {
+    const nodes = await unlessInterrupted(nodesOf(fleet, deployed.machines));
+    const engine = deployedEngine(deployed.machines.flatMap(({ files }) => files))!.name;
+    return await does({ stack: name, nodes, engine });
+  } finally {
+    await fleet.close();
+  }
+}

@@ -1,0 +1,83 @@
+import { parseArgs } from "node:util";
+import { snapshotCalled, snapshotsOf, timeOf } from "../backup/list";
+import { must, the } from "../backup/nodes";
+import { restore } from "../backup/restore";
+import { interruption, unlessInterrupted } from "../operate/interruption";
+import { agreed } from "./agreed";
+import { withDatabases } from "./databases";
+import { say, verb } from "./verb";
+import { WHICH, WHICH_USAGE } from "./which";
+
+const USAGE = `npm run restore -- [OPTION…] --from ID   puts a backup in the place of the application's database; see docs/backups.md
+  --from ID            one of \`npm run backup -- list\`, also of another cluster
+  --beside             as another database instead, app_ID; applications go on with theirs
+  --untried            it is not loaded into a scratch instance first: half the time, and no room beside the data
+  --discard            what the database has now is not backed up first
+  --reopen             in the place of --from: lets applications in again after a restore that has not come to its end
+  --yes                does not ask
+${WHICH_USAGE}
+Exit code: 0 done; 1 not done, and it says how the database stands; 2 wrong usage.`;
+
+const flag = { type: "boolean", default: false } as const;
+const OPTIONS = {
+  ...WHICH,
+  from: { type: "string" },
+  beside: flag,
+  untried: flag,
+  discard: flag,
+  reopen: flag,
+  yes: flag,
+  help: { ...flag, short: "h" },
+} as const;
+
+function read() {
+  const { values } = parseArgs({ options: OPTIONS });
+  const { from, beside, discard, reopen, help } = values;
+  if (from === undefined && !reopen && !help) throw new Error("--from which backup? npm run backup -- list shows them");
+  if (reopen && (from !== undefined || beside || discard)) throw new Error("--reopen restores nothing: give it alone");
+  if (beside && discard) throw new Error("--beside discards nothing: give one of them");
+  return values;
+}
+
+async function main(): Promise<number> {
+  let values: ReturnType<typeof read>;
+  try {
+    values = read();
+  } catch (error) {
+    return say(`${(error as Error).message}\n\n${USAGE}`, 2);
+  }
+  const { from, beside, untried, discard, yes, help } = values;
+  if (help) return say(USAGE, 0);
+  return withDatabases(values, async ({ stack, nodes, engine }) => {
+    const writer = the("writer", nodes);
+    const goesOn = async (what: string): Promise<boolean> => {
+      console.log(what);
+      return yes || agreed("Go on? [y/N] ");
+    };
+    if (from === undefined) {
+      if (!writer.is.includes("shut")) return say("applications are not shut out", 0);
+      if (
+        !(await goesOn(
+          `Applications of stack ${stack} get the database as it is, which may have a part of a backup alone.`,
+        ))
+      )
+        return say("nothing was done; --yes does not ask", 1);
+      await must(writer, "open");
+      return say("applications are let in", 0);
+    }
+    const snapshot = snapshotCalled(from, await unlessInterrupted(snapshotsOf(nodes)), engine);
+    if (beside) return say(await unlessInterrupted(must(writer, `beside ${snapshot.id}`)), 0);
+    const what = [
+      ...nodes.silent.map(
+        (line) => `${line}\n  If it runs, applications that are connected there go on writing: power it off first.`,
+      ),
+      `The database of stack ${stack} becomes what that of cluster ${snapshot.cluster} was at ${timeOf(snapshot)}.`,
+      `What it has now ${discard ? "is LOST" : "is backed up first"}. Applications are shut out of it until the backup is loaded and compared.`,
+    ];
+    if (!(await goesOn(what.join("\n")))) return say("nothing was done; --yes does not ask", 1);
+    await restore(nodes, snapshot.id, { untried, discard, say: (text) => console.log(text), signal: interruption });
+    return 0;
+  });
+}
+
+void verb(main, 1);

@@ -1,0 +1,45 @@
+import type { Problem } from "../problems";
+import type { Draft } from "../shape/draft";
+import { quote } from "../shape/words";
+import { checkKey, checkLogin } from "./login";
+
+const SHORTEST_PASSWORD = 20;
+const HOURS = [1, 2, 3, 4, 6, 8, 12, 24];
+
+export function* checkBackup({ backup }: Draft): Generator<Problem> {
+  if (!backup) return;
+  const { host, path, password, everyHours } = backup;
+  yield* checkLogin("backup", backup, "write the user as whom databases log in there; it needs no sudo");
+  yield* checkKey(["backup", "privateKey"], backup.privateKey);
+  if (host?.includes(":"))
+    yield {
+      path: "backup.host",
+      cause: `${quote(host)} has a colon, but databases speak IPv4 alone`,
+      mend: "write its IPv4 address or its name, and a port as `backup.port`",
+    };
+  // It goes through the shell of that host.
+  if (path !== undefined && !/^[\w/][\w./-]*$/.test(path))
+    yield {
+      path: "backup.path",
+      cause: `${quote(path)} has something else than letters, digits, and \`_ . / -\`, or begins with a dot or a hyphen`,
+      mend: "write for example /srv/backups/acme, or backups/acme for a folder in that user's home",
+    };
+  if (typeof password === "string" && (password.trim().length < SHORTEST_PASSWORD || password.trim().includes("\n")))
+    yield {
+      path: "backup.password",
+      cause: `is not one line of ${SHORTEST_PASSWORD} characters or more; whoever gets the backups can try passwords for ever`,
+      mend: "`openssl rand -base64 24 | tee PASSWORD | pulumi config set --secret --path ha-cluster:backup.password`, and keep PASSWORD elsewhere too",
+    };
+  if (everyHours !== undefined && !HOURS.includes(everyHours))
+    yield {
+      path: "backup.everyHours",
+      cause: `${everyHours} does not divide a day`,
+      mend: `write one of ${HOURS.join(", ")}`,
+    };
+  if (backup.appendOnly === true && backup.keepDays !== undefined)
+    yield {
+      path: "backup.keepDays",
+      cause: "means nothing with `appendOnly`: servers can't remove a backup then",
+      mend: 'remove it, and have that host do so: docs/backups.md, "Backups that an intruder cannot delete"',
+    };
+}

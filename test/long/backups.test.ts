@@ -1,0 +1,127 @@
+import assert from "node:assert/strict";
+import { randomBytes } from "node:crypto";
+import { join } from "node:path";
+import { after, before, describe, test } from "node:test";
+import { fromClient } from "../../harness/http";
+import { until } from "../../operate/poll";
+import type { Stack } from "../../operate/stack";
+import { cluster, lab, open, stackFile, verb } from "../lab/support";
+import { unnoticed } from "../lab/unnoticed";
+import { Verifier } from "../lab/verifier";
+import { temporaryFolder } from "../support/folder";
+
+/** A host of somebody else, on the provider's network. */
+const KEEPER = { name: "keeper", address: "203.0.113.220" };
+
+describe("backups of a cluster that runs", () => {
+  const folder = temporaryFolder();
+  const password = randomBytes(24).toString("base64");
+  let privateKey: string;
+  let stack: Stack;
+  let id: string;
+
+  const setSecret = (key: string, input: string): Promise<string> => {
+    const where = ["--stack", "test", "--config-file", join(folder.path, "Pulumi.test.yaml")];
+    return stack.must(["config", "set", "--secret", "--path", `ha-cluster:backup.${key}`, ...where], { input });
+  };
+  const does = async (name: string, ...words: string[]): Promise<string> => {
+    const { code, stdout, stderr } = await verb(name, stack, ...words);
+    assert.equal(code, 0, stdout + stderr);
+    return stdout;
+  };
+  const row = async (token: string, method = "GET"): Promise<number | undefined> =>
+    (await fromClient(lab, cluster.url("ipv4", `/rows/${token}`), { method })).status;
+
+  before(async () => {
+    const { name, address } = KEEPER;
+    await lab.openstackAll([
+      `security group create ${name}`,
+      `security group rule create --ingress --protocol tcp --dst-port 22 ${name}`,
+      `port create --network external --fixed-ip subnet=external-ipv4,ip-address=${address} --security-group ${name} ${name}`,
+      `server create --image debian-12 --flavor m1.tiny --availability-zone dc1 --port ${name} ${name}`,
+    ]);
+    const booted = () => lab.ssh(name, "cloud-init status");
+    await until("its boot", booted, ({ stdout }) => stdout.includes("done"), { seconds: 120 });
+    // As docs/backups.md has it.
+    privateKey = await lab.on(
+      name,
+      `useradd -m -p '*' acme && install -d -o acme -m 0700 /home/acme/.ssh /srv/backups/acme && ssh-keygen -q -t ed25519 -N '' -f /root/key &&
+      echo "restrict,command=\\"internal-sftp\\" $(cat /root/key.pub)" >/home/acme/.ssh/authorized_keys && cat /root/key`,
+    );
+    const hostKey = (await lab.on(name, "cat /etc/ssh/ssh_host_ed25519_key.pub")).trim();
+    stack = await open(
+      stackFile().set("backup", { host: address, user: "acme", hostKey, path: "/srv/backups/acme" }),
+      folder.path,
+    );
+    await setSecret("privateKey", privateKey);
+    await setSecret("password", password);
+  });
+  after(async () => {
+    const { name } = KEEPER;
+    await lab.openstackAll([`server delete --wait ${name}`, `port delete ${name}`, `security group delete ${name}`]);
+    folder.remove();
+  });
+
+  test("come unnoticed, and no secret of them is in a preview, an up or the state", async (t) => {
+    let said = await stack.must(["preview", "--diff", "--stack", "test", "--config-file", stack.options.configFile!]);
+    assert.match(said, /\+ +KEEP_DAYS=30/);
+    await unnoticed(t, async () => (said += await stack.up()));
+    said += await stack.must(["stack", "export", "--stack", "test"]);
+    for (const secret of [password, privateKey.split("\n")[3]!]) assert.ok(!said.includes(secret));
+  });
+
+  test("the timer takes one by itself, and verify finds all well", async (t) => {
+    const listed = () => does("backup", "list");
+    t.diagnostic(
+      await until("the timer", listed, (said) => said.includes("by the schedule"), { seconds: 700, every: 20_000 }),
+    );
+    await new Verifier(stack).clean();
+  });
+
+  test("one is taken and checked, unnoticed", async (t) => {
+    assert.equal(await row("before-the-backup", "PUT"), 201);
+    await unnoticed(t, async () => {
+      const taken = await does("backup", "now");
+      id = /^backup (\w{8}): taken on test-db-dc3/.exec(taken)![1]!;
+      const checked = await does("backup", "check");
+      t.diagnostic(taken + checked);
+      assert.match(checked, new RegExp(`backup ${id}: restored into a scratch instance`));
+      return checked;
+    });
+  });
+
+  test("a restore asks first; then applications have the rows of the backup, and none from after it", async (t) => {
+    assert.equal(await row("after-the-backup", "PUT"), 201);
+    const unasked = await verb("restore", stack, "--from", id);
+    assert.deepEqual([unasked.code, await row("after-the-backup")], [1, 200]);
+    t.diagnostic(await does("restore", "--from", id, "--yes"));
+    await until(
+      "the application",
+      () => row("before-the-backup"),
+      (status) => status === 200,
+    );
+    assert.equal(await row("after-the-backup"), 404);
+    t.diagnostic(await does("backup", "list"));
+  });
+
+  test("verify tells of a restore that was cut, and of a timer that was stopped", async () => {
+    await lab.on("test-db-dc1", "/opt/ha-cluster/backup.sh shut");
+    assert.match((await verb("verify", stack)).stdout, /shut out by a restore/);
+    await does("restore", "--reopen", "--yes");
+    await lab.on("test-db-dc2", "systemctl stop ha-cluster-backup.timer");
+    assert.match(await does("verify", "--repair"), /test-db-dc2[^]*timer/);
+  });
+
+  test("another password is told of, and opens the backups from before", async () => {
+    await setSecret("password", `${password}, but another`);
+    assert.match(await stack.up(), /backup\.password: another one/);
+    await does("backup", "check", id);
+  });
+
+  test("they go unnoticed", async (t) => {
+    stack = await open(stackFile(), folder.path);
+    await unnoticed(t, () => stack.up());
+    assert.match((await verb("backup", stack, "now")).stderr, /this cluster has no backups/);
+    await new Verifier(stack).clean();
+  });
+});

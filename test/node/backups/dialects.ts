@@ -1,0 +1,78 @@
+/** What the tests say to an engine. */
+export interface Dialect {
+  /** Shell command with an application's variables that runs its standard input in this database. */
+  client: (database: string) => string;
+  /** The same as the operator, on a database server. */
+  operator: string;
+  /** Tables whose rows are awkward in a dump, and what else a database has. */
+  schema: string;
+  /** What an application may not add to that. */
+  added: string;
+  /** Prints every row of them, and what the view and the function make of them. */
+  everything: string;
+  /** Makes a table `local`, whose rows no other node gets. */
+  local: string;
+  /** A session that stays for minutes. */
+  stays: string;
+  /** The program that dumps, as pgrep knows it. */
+  dumper: string;
+  /** What a client is told who is shut out. */
+  shut: RegExp;
+  /** A dump that comes back without its one row. */
+  treacherous: string;
+}
+
+export const ROWS = 3000;
+
+export const DIALECTS: Record<string, Dialect> = {
+  galera: {
+    client: (database) =>
+      `MYSQL_PWD=$DATABASE_PASSWORD mariadb --no-defaults --default-character-set=utf8mb4 -N -h $DATABASE_HOST -u $DATABASE_USER ${database}`,
+    operator: "mariadb",
+    schema: String.raw`
+CREATE TABLE orders (id BIGINT AUTO_INCREMENT PRIMARY KEY, words TEXT, price DECIMAL(9, 2), at DATETIME(6), bytes LONGBLOB);
+CREATE TABLE ${"`line items`"} (of_order BIGINT, words TEXT, FOREIGN KEY (of_order) REFERENCES orders (id));
+CREATE TABLE none (id INT PRIMARY KEY);
+INSERT INTO orders SELECT seq, CONCAT('Zoë 🙂 ''', seq, '),\n(\\;'), seq / 7, '2026-03-29 02:30:00.123456', UNHEX(SHA1(seq)) FROM seq_1_to_${ROWS};
+UPDATE orders SET words = NULL, bytes = REPEAT(x'00ff0a', 3000000) WHERE id = 1;
+INSERT INTO ${"`line items`"} VALUES (2, 'twice'), (2, 'twice'), (3, '\n-- Dumping data for table\n');
+CREATE VIEW dear AS SELECT COUNT(*) AS many FROM orders WHERE price > 100;
+CREATE FUNCTION doubled(n INT) RETURNS INT DETERMINISTIC RETURN n * 2;
+ALTER DATABASE COLLATE utf8mb4_bin;`,
+    added:
+      "USE app; CREATE DEFINER = app TRIGGER app.shouts BEFORE INSERT ON app.orders FOR EACH ROW SET NEW.words = UPPER(NEW.words)",
+    everything: `SELECT id, words, price, at, MD5(bytes) FROM orders ORDER BY id; SELECT * FROM \`line items\` ORDER BY 1;
+SELECT doubled(many), @@collation_database FROM dear; SELECT COUNT(*) FROM none; SELECT trigger_name FROM information_schema.triggers WHERE trigger_schema = DATABASE();`,
+    local: "CREATE TABLE local (i INT) ENGINE=MyISAM",
+    stays: "SELECT SLEEP(300)",
+    dumper: "mariadb-dump",
+    shut: /account is locked/,
+    treacherous:
+      "CREATE TABLE t (i INT);\n-- Dumping data for table `t`\nINSERT INTO `t` VALUES\n(1);\n-- \nDELETE FROM t;",
+  },
+  postgresql: {
+    client: (database) =>
+      `PGPASSWORD=$DATABASE_PASSWORD psql -XqtAw -v ON_ERROR_STOP=1 -h $DATABASE_HOST -U $DATABASE_USER ${database}`,
+    operator: "cd / && runuser -u postgres -- psql -XqtA -v ON_ERROR_STOP=1",
+    schema: String.raw`
+CREATE EXTENSION pgcrypto;
+CREATE TABLE orders (id BIGSERIAL PRIMARY KEY, words TEXT, price DECIMAL(9, 2), at TIMESTAMPTZ, bytes BYTEA);
+CREATE TABLE "line items" (of_order BIGINT REFERENCES orders, words TEXT);
+CREATE TABLE "none" (id INT PRIMARY KEY);
+INSERT INTO orders (words, price, at, bytes)
+    SELECT E'Zoë 🙂 ''' || n || E'\n\\.\n', n / 7.0, '2026-03-29 02:30:00.123456+01', digest(n::text, 'sha1') FROM generate_series(1, ${ROWS}) n;
+UPDATE orders SET words = NULL, bytes = decode(repeat('00ff0a', 3000000), 'hex') WHERE id = 1;
+INSERT INTO "line items" VALUES (2, 'twice'), (2, 'twice'), (3, 'COPY x (y) FROM stdin;');
+CREATE VIEW dear AS SELECT COUNT(*)::int AS many FROM orders WHERE price > 100;
+CREATE FUNCTION doubled(n INT) RETURNS INT RETURN n * 2;
+ALTER DATABASE app SET search_path = "Other, one", public;`,
+    added: '\\c app\nCREATE EXTENSION pg_buffercache; CREATE ROLE "Reports"; GRANT SELECT ON orders TO "Reports"',
+    everything: `SELECT id, to_json(words), price, at, MD5(bytes) FROM orders ORDER BY id; SELECT * FROM "line items" ORDER BY 1;
+SELECT doubled(many), current_setting('search_path') FROM dear; SELECT COUNT(*) FROM "none"; SELECT last_value >= ${ROWS} FROM orders_id_seq;`,
+    local: "CREATE UNLOGGED TABLE local (i INT)",
+    stays: "SELECT pg_sleep(300)",
+    dumper: "pg_dump",
+    shut: /too many connections for database/,
+    treacherous: "CREATE TABLE t (i INT);\nCOPY public.t (i) FROM stdin;\n1\n\\.\nDELETE FROM t;",
+  },
+};

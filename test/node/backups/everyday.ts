@@ -1,0 +1,102 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { must, the } from "../../../backup/nodes";
+import { until } from "../../../operate/poll";
+import { assertDone, assertRefused } from "../harness/databases";
+import { ROWS } from "./dialects";
+import { idIn, KEEPER, REPOSITORY, type World } from "./world";
+
+/** Backups come to a cluster that runs, and bring back what was lost. One story: each test goes on from the one before. */
+export function everyday(world: () => World): void {
+  let id: string;
+  let everything: string;
+
+  test("a host that is not the one of the stack file is refused; the right one gets a repository, and no database restarts", async () => {
+    const { cluster, dialect, keeper } = world();
+    assert.equal(await world().ask(dialect.schema), "");
+    assertDone(await cluster.servers[await cluster.writer()]!.run(dialect.operator, dialect.added));
+    everything = await world().ask(dialect.everything);
+    assert.ok(everything.split("\n").length > ROWS, everything);
+    const pids = () => Promise.all(cluster.servers.map((each) => each.output("pgrep -o -x 'mariadbd|postgres'")));
+    const before = await pids();
+    await world().wants({ hostKey: await keeper.output("cat /root/key.pub") });
+    assertRefused(
+      await world().push(),
+      new RegExp(`can't go to acme@${KEEPER}:${REPOSITORY}: Host key verification failed`),
+    );
+    await world().wants();
+    assert.match(assertDone(await world().push()).stdout, /had no repository, and has a new one/);
+    assert.deepEqual(await pids(), before);
+  });
+
+  test("of three timers one takes a backup, on a node that does not write; then none is due", async () => {
+    const nodes = await world().nodes();
+    assert.notEqual(the("taker", nodes), the("writer", nodes));
+    for (let round = 0; round < 2; round++) {
+      assert.equal(await world().tick(), "");
+      assert.equal((await world().snapshots()).length, 1);
+    }
+    id = (await world().snapshots())[0]!.id;
+    const look = await must(the("writer", nodes), "look");
+    assert.ok(Date.now() / 1000 - Number(/^newest (\d+)$/m.exec(look)?.[1]) < 600, look);
+    assert.equal(await world().keeper.output(`grep -rl -e Zoë -e 'line items' ${REPOSITORY} || :`), "");
+  });
+
+  test("check restores it into a scratch instance, counts the rows of every table, and leaves nothing", async () => {
+    const taker = the("taker", await world().nodes());
+    const said = await must(taker, `check ${id}`);
+    assert.match(said, new RegExp(`^ +${ROWS} rows +\\w{16} +\\S*orders$`, "m"));
+    assert.match(said, /^ +3 rows +\w{16} +\S*line items"?$/m);
+    assert.match(said, /^ +0 rows +0{16} +\S*none"?$/m);
+    const left =
+      "ls -d /var/lib/ha-cluster-scratch /var/lib/ha-cluster/backup/work 2>/dev/null; pgrep -f 'ha-cluster-[s]cratch/' || :";
+    assert.equal(await world().machine(taker).output(left), "");
+  });
+
+  test("a backup with one flipped byte is refused, and applications notice nothing", async () => {
+    const { keeper } = world();
+    const pack = await keeper.output(`ls -S ${REPOSITORY}/data/*/* | head -n 1`);
+    const flip = `perl -e 'open F, "+<", shift or die; seek F, 100, 0; read F, $b, 1; seek F, 100, 0; print F $b ^ "\\1"' ${pack}`;
+    await keeper.output(flip);
+    try {
+      await assert.rejects(world().restore(id), /can't be read: .*verification failed[^]*\nNothing was touched/);
+      assert.equal(await world().ask("SELECT COUNT(*) FROM orders"), `${ROWS}`);
+    } finally {
+      await keeper.output(flip);
+    }
+  });
+
+  test("a restore ends the sessions of applications, keeps what was there, and brings back every row", async () => {
+    const { dialect } = world();
+    assert.equal(
+      await world().ask(
+        "DELETE FROM orders WHERE id > 9; CREATE TABLE later (id INT PRIMARY KEY); INSERT INTO later VALUES (7);",
+      ),
+      "",
+    );
+    const session = world().ask(dialect.stays);
+    const writer = the("writer", await world().nodes());
+    await until(
+      "a session",
+      () =>
+        world()
+          .machine(writer)
+          .output(
+            "ss -Htn state established '( sport = :3306 or sport = :5432 )' | grep -wF " +
+              world().cluster.planned.internal,
+          ),
+      Boolean,
+    );
+    const said = await world().restore(id, { untried: false });
+    assert.match(await session, /Lost connection|was killed|terminating connection/);
+    assert.equal(await world().ask(dialect.everything), everything);
+    assert.match(await world().ask("SELECT * FROM later"), /exist/);
+    assert.equal(await world().ask("INSERT INTO orders (words) VALUES ('after')"), "");
+
+    const before = idIn(said);
+    await must(writer, `beside ${before}`);
+    assert.equal(await world().ask("SELECT id FROM later", `app_${before}`), "7");
+    await assert.rejects(must(writer, `beside ${before}`), /there is a database app_\w+ already/);
+    assert.equal(await world().ask("SELECT COUNT(*) FROM orders"), `${ROWS + 1}`);
+  });
+}

@@ -1,0 +1,162 @@
+import { type Snapshot, snapshotsOf } from "../../../backup/list";
+import { type Node, type Nodes, nodesOf } from "../../../backup/nodes";
+import { restore } from "../../../backup/restore";
+import { until } from "../../../operate/poll";
+import { BACKUP_FACTS } from "../../../tiers/database/backup/files";
+import type { Machine } from "../harness/machine";
+import { RenderedDatabases } from "../harness/rendered-databases";
+import type { Result } from "../harness/shell";
+import type { Site } from "../harness/site";
+import { type Dialect, DIALECTS } from "./dialects";
+
+export const KEEPER = "198.51.100.250";
+export const REPOSITORY = "/home/acme/backups";
+export const PASSWORD = "the password of the tests' backups";
+/** No backup falls due in the midst of the tests. */
+const HOUR = (new Date().getUTCHours() + 12) % 24;
+const ALL = [0, 1, 2];
+
+/** Databases, and a host that keeps their backups. */
+export class World {
+  readonly cluster: RenderedDatabases;
+  readonly dialect: Dialect;
+  keeper!: Machine;
+  private hostKey = "";
+
+  constructor(
+    private readonly site: Site,
+    engine: string,
+  ) {
+    this.cluster = new RenderedDatabases(site, engine);
+    this.dialect = DIALECTS[engine]!;
+  }
+
+  /** Without backups yet. */
+  async build(): Promise<void> {
+    [this.keeper] = await Promise.all([this.site.boot("keeper", ["internal"]), this.cluster.found()]);
+    await this.keeper
+      .output(`ip addr add ${KEEPER}/26 dev eth0 && useradd -m -p '*' acme && ssh-keygen -A && systemctl restart ssh
+ssh-keygen -q -t ed25519 -N '' -f /root/key && install -d -o acme /home/acme/.ssh`);
+    await this.allow('restrict,command="internal-sftp"');
+    this.hostKey = await this.keeper.output("cat /etc/ssh/ssh_host_ed25519_key.pub");
+    await this.serves();
+  }
+
+  /** @param options of the key in authorized_keys */
+  async allow(options: string): Promise<void> {
+    await this.keeper.run('echo "$(cat) $(cat /root/key.pub)" >/home/acme/.ssh/authorized_keys', options);
+  }
+
+  /** Writes `backup` into the stack file; nothing is pushed. */
+  async wants(keys: object = {}, password = PASSWORD): Promise<void> {
+    const secrets = (this.cluster.backup = { password, privateKey: await this.keeper.output("cat /root/key") });
+    const backup = {
+      host: KEEPER,
+      user: "acme",
+      hostKey: this.hostKey,
+      path: REPOSITORY,
+      hour: HOUR,
+      ...secrets,
+      ...keys,
+    };
+    this.cluster.rest = { backup };
+  }
+
+  /** Secrets and files, as the program brings them. @returns the first that fails, else all that was said */
+  async push(servers = ALL): Promise<Result> {
+    let stdout = "";
+    for (const at of servers)
+      for (const push of [() => this.cluster.pushSecrets(at), () => this.cluster.push(at)]) {
+        const result = await push();
+        if (result.code !== 0) return result;
+        stdout += result.stdout;
+      }
+    await this.stopTimers();
+    return { code: 0, stdout, stderr: "", text: stdout };
+  }
+
+  /** The clock would have them take backups in the midst of a test. */
+  async stopTimers(): Promise<void> {
+    for (const server of this.cluster.servers) await server.run("systemctl stop 'ha-cluster-backup.*'");
+  }
+
+  /** As the verbs find them; on a busy machine a node may be out of its cluster for a moment. */
+  nodes(): Promise<Nodes> {
+    const { servers } = this.cluster;
+    const files = [{ path: BACKUP_FACTS, mode: "0644", owner: "root:root", text: "", part: "config" as const }];
+    const find = () =>
+      nodesOf(
+        { run: (name, script) => this.machine({ name }).run(script) },
+        servers.map(({ name }) => ({ name, role: "database", files })),
+      );
+    const hasBoth = ({ answered }: Nodes) =>
+      ["writer", "taker"].every((part) => answered.some(({ is }) => is.includes(part)));
+    return until("a writer and a taker", find, hasBoth, { seconds: 90 });
+  }
+
+  machine({ name }: Pick<Node, "name">): Machine {
+    return this.cluster.servers.find((each) => each.name === name)!;
+  }
+
+  async snapshots(): Promise<Snapshot[]> {
+    return snapshotsOf(await this.nodes());
+  }
+
+  /** @returns what it has said */
+  async restore(id: string, { untried = true, discard = false } = {}): Promise<string> {
+    const said: string[] = [];
+    await restore(await this.nodes(), id, {
+      untried,
+      discard,
+      say: (text) => said.push(text),
+      signal: new AbortController().signal,
+    });
+    return said.join("\n");
+  }
+
+  /** What the timers do, all at once. @returns why those failed that did */
+  async tick(servers = this.cluster.servers): Promise<string> {
+    const start = "systemctl start ha-cluster-backup.service 2>/dev/null || cat /var/lib/ha-cluster/backup/failed";
+    return (await Promise.all(servers.map((server) => server.output(start)))).join("");
+  }
+
+  /** As an application; its words, also of an error. */
+  ask(statements: string, database = "app"): Promise<string> {
+    return this.cluster.client(`${this.dialect.client(database)} 2>&1 <<'SQL' || :\n${statements}\nSQL`);
+  }
+
+  async serves(): Promise<void> {
+    await this.cluster.writer();
+    await until(
+      "the database",
+      () => this.ask("SELECT 1"),
+      (said) => said === "1",
+      { seconds: 60 },
+    );
+  }
+
+  /** On the host itself. */
+  restic(words: string, input = ""): Promise<Result> {
+    return this.keeper.run(
+      `RESTIC_PASSWORD="${PASSWORD}" runuser -u acme -- restic --no-cache -r ${REPOSITORY} ${words}`,
+      input,
+    );
+  }
+
+  /** A backup that nobody took. @returns its id */
+  async forge(dump: string, data: string, time = ""): Promise<string> {
+    const tags = `ha-cluster,engine=${this.cluster.engine},data=${data},why=schedule`;
+    const { text } = await this.restic(
+      `backup --stdin --stdin-filename dump.sql --tag ${tags} ${time && `--time '${time}'`}`,
+      dump,
+    );
+    return /snapshot (\w+) saved/.exec(text)![1]!;
+  }
+}
+
+export const idIn = (said: string): string => /backup (\w{8}): taken/.exec(said)![1]!;
+
+/** For restic's `--time`. */
+export function daysAgo(days: number): string {
+  return new Date(Date.now() - days * 86_400_000).toISOString().slice(0, 19).replace("T", " ");
+}

@@ -1,0 +1,112 @@
+import { until } from "../../../operate/poll";
+import { plan, type Plan, type PlannedDatabase, type PlannedLoadBalancer } from "../../../plan/plan";
+import { bundle } from "../../../render/bundle";
+import { databaseSecretFiles, filesOf } from "../../../render/files";
+import type { BackupSecrets } from "../../../tiers/database/backup/backup";
+import { accountOf, engineOf } from "../../../tiers/database/engines";
+import { SAMPLES } from "../../support/samples";
+import type { Raw } from "../../support/specs";
+import { assertDone } from "./databases";
+import { bootInner } from "./inner";
+import type { Machine } from "./machine";
+import { renderedSpec } from "./rendered";
+import type { Result } from "./shell";
+import type { Site } from "./site";
+
+export const PASSWORD = "TheFirstPasswordOfTheTests";
+
+/** Databases as the program renders them, by their order in a rollout, behind one haproxy on which clients run too. */
+export class RenderedDatabases {
+  readonly servers: Machine[] = [];
+  /** What the stack file has beside `database`. */
+  rest: Raw = {};
+  password = PASSWORD;
+  backup?: BackupSecrets;
+  balancer!: Machine;
+  protected readonly nodes: PlannedDatabase[];
+  private made = 0;
+
+  /** @param keys of `database` in the stack file */
+  constructor(
+    private readonly site: Site,
+    readonly engine: string,
+    public keys: object = {},
+  ) {
+    this.nodes = this.plan.databases;
+  }
+
+  async found(): Promise<this> {
+    this.balancer = await bootInner(this.site, this.planned, this.plan.internal.vip, "database");
+    return this.foundAnew();
+  }
+
+  /** On fresh machines. */
+  async foundAnew(): Promise<this> {
+    for (const machine of this.servers) machine.powerOff();
+    await Promise.all([0, 1, 2].map((at) => this.make(at)));
+    await this.servers[0]!.output(`/opt/ha-cluster/${engineOf(this).founding}`);
+    for (const at of [0, 1, 2]) assertDone(await this.push(at));
+    return this;
+  }
+
+  get plan(): Plan {
+    return plan(renderedSpec({ database: { engine: this.engine, ...this.keys }, ...this.rest }));
+  }
+
+  /** The load balancer, of the datacenter that never leaves. */
+  get planned(): PlannedLoadBalancer {
+    return this.plan.loadBalancers.find(({ id }) => id === "lb-dc1")!;
+  }
+
+  address(at: number): string {
+    return this.nodes[at]!.internal;
+  }
+
+  /** A fresh machine in this place, with its secrets. */
+  async make(at: number): Promise<Machine> {
+    const machine = (this.servers[at] = await this.site.boot(`db${this.made++}`, ["internal"]));
+    await machine.output(
+      `ip link set eth0 address 02:00:00:00:00:2${at} && ip addr add ${this.address(at)}/26 dev eth0`,
+    );
+    assertDone(await this.pushSecrets(at));
+    return machine;
+  }
+
+  push(at: number, edit = (text: string): string => text): Promise<Result> {
+    const planned = this.plan;
+    const node = planned.databases.find(({ id }) => id === this.nodes[at]!.id)!;
+    return this.servers[at]!.push("database", "files", edit(bundle(filesOf(planned, node, SAMPLES))));
+  }
+
+  pushSecrets(at: number): Promise<Result> {
+    const files = databaseSecretFiles(this.plan.database!, this.password, this.backup);
+    return this.servers[at]!.push("database", "secrets", bundle(files));
+  }
+
+  /** A shell's command with an application's variables. */
+  readonly client = (script: string, password = this.password): Promise<string> => {
+    const { database } = this.plan;
+    const told = `DATABASE_USER=${accountOf(database!, password).user ?? database!.user} DATABASE_PASSWORD=${password}`;
+    return this.balancer.output(
+      `export DATABASE_HOST=${database!.address} DATABASE_PORT=${database!.port} DATABASE_NAME=app ${told}\n${script}`,
+    );
+  };
+
+  /** Waits until these serve, and haproxy has them up as its engine has it. @returns the place of the one that gets clients */
+  async writer(serving = [0, 1, 2]): Promise<number> {
+    const names = this.nodes.map(({ hostname }) => hostname);
+    const count = engineOf(this).writer === "elected" ? 1 : serving.length;
+    const look = async (): Promise<string[]> => {
+      const lacks = await Promise.all(serving.map((at) => this.servers[at]!.patch("database", "serves")));
+      const up = `/opt/ha-cluster/ask.sh unix /run/haproxy/admin.sock 'show stat -1 4 -1' | awk -F , '$18 == "UP" { print $2 }'`;
+      const said = lacks.map(({ text }) => text).join("") + ((await this.lacks?.(serving)) ?? "");
+      return (said + (await this.balancer.output(up))).split("\n");
+    };
+    const fits = (said: string[]): boolean => said.length === count && said.every((each) => names.includes(each));
+    const [first] = await until("one writer, and the others", look, fits, { seconds: 120, every: 500 });
+    return names.indexOf(first!);
+  }
+
+  /** What else has to be before a cluster counts as well. */
+  protected lacks?(serving: number[]): Promise<string>;
+}

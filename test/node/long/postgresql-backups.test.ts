@@ -1,0 +1,3 @@
+import { whole } from "../backups/whole";
+
+whole("postgresql");

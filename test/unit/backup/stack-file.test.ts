@@ -1,0 +1,70 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { bundlesOf } from "../../../change/files";
+import { validate } from "../../../config/validate";
+import { plan, serversOf } from "../../../plan/plan";
+import { secretFilesOf } from "../../../render/files";
+import { SAMPLES } from "../../support/samples";
+import { BACKUP, dualStack, existing, specOf } from "../../support/specs";
+
+const planned = (keys: object = {}) => plan(specOf(dualStack({ backup: { ...BACKUP, ...keys } })));
+const SECRETS = { password: "hidden password", privateKey: "hidden key" };
+
+function secretsOf(keys: object = {}): Record<string, string> {
+  const all = planned(keys);
+  const passwords = { vrrp: "", database: "", storePassword: () => "", certificateKeys: {}, backup: SECRETS };
+  const files = serversOf(all).flatMap((node) =>
+    secretFilesOf(all, node, passwords).map(({ path, mode, text }) => [`${node.id} ${path} ${mode}`, text] as const),
+  );
+  return Object.fromEntries(files.filter(([name]) => name.includes("backup")));
+}
+
+test("databases alone get other files for `backup`, and its secrets, which are root's", () => {
+  const [without, now] = [bundlesOf(plan(specOf(dualStack())), SAMPLES), bundlesOf(planned(), SAMPLES)];
+  assert.deepEqual(
+    Object.keys(now)
+      .filter((id) => now[id] !== without[id])
+      .sort(),
+    ["db-dc1", "db-dc2", "db-dc3"],
+  );
+  const secrets = secretsOf();
+  for (const name of Object.keys(secrets)) assert.match(name, /^db-dc\d \/etc\/ha-cluster\/secrets\/\S+ 0600$/);
+  assert.equal(secrets["db-dc2 /etc/ha-cluster/secrets/backup-password 0600"], "PASSWORD=hidden password\n");
+  assert.equal(secrets["db-dc2 /etc/ha-cluster/secrets/backup-key 0600"], "hidden key\n");
+});
+
+test("every key reaches the machines, and secrets are for another place just when the way there is another", () => {
+  const place = { host: "203.0.113.8", port: 23, user: "other", path: "elsewhere", appendOnly: true };
+  const hostKey = BACKUP.hostKey.replace(/f$/, "g");
+  const time = { hour: 4, everyHours: 6, keepDays: 7 };
+  const placeIn = (text: string): string => /^PLACE=\w+$/m.exec(text)![0];
+  for (const [key, value] of Object.entries({ ...place, hostKey, ...time })) {
+    const files = bundlesOf(planned({ [key]: value }), SAMPLES)["db-dc1"]!;
+    assert.match(files, new RegExp(`^(\\w+=|backup )${String(value)}$`, "m"), key);
+    const [before, now] = [secretsOf(), secretsOf({ [key]: value })].map((each) =>
+      placeIn(Object.values(each).join("")),
+    );
+    assert.equal(now, placeIn(files));
+    assert.equal(now === before, key in time, key);
+  }
+});
+
+test("a password is taken without the line break that a pipe gives it, and is never shown", () => {
+  const read = (password: string) => validate(dualStack({ backup: { ...BACKUP, password } }), "dev");
+  assert.equal(read("twenty characters, 1\n").secrets?.backup?.password, "twenty characters, 1");
+  for (const bad of ["hidden, and short", "hidden, and long enough\nin two lines"]) {
+    assert.deepEqual(
+      read(bad).problems.map(({ path }) => path),
+      ["backup.password"],
+    );
+    assert.doesNotMatch(JSON.stringify(read(bad).problems), /hidden/);
+  }
+});
+
+test("where somebody else runs the databases, `backup` is refused", () => {
+  const { problems } = validate(existing("debian-12", { backup: BACKUP }), "dev");
+  assert.deepEqual(
+    problems.map(({ path }) => path),
+    ["backup"],
+  );
+});

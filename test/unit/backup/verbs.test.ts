@@ -1,0 +1,143 @@
+import assert from "node:assert/strict";
+import { describe, test } from "node:test";
+import { readSnapshots, snapshotCalled, snapshotsOf, table } from "../../../backup/list";
+import { type Nodes, nodesOf, the } from "../../../backup/nodes";
+import { restore } from "../../../backup/restore";
+import { BACKUP_FACTS } from "../../../tiers/database/backup/files";
+
+const FILES = [{ path: BACKUP_FACTS, mode: "0644", owner: "root:root", text: "", part: "config" as const }];
+const MACHINES = [
+  ...["lb1", "lb2"].map((name) => ({ name, role: "load-balancer" as const, files: [] })),
+  ...["db1", "db2"].map((name) => ({ name, role: "database" as const, files: FILES })),
+];
+
+/** @param answers by what is asked: a text is printed, a number is an exit code */
+async function fleet(answers: Record<string, string | number>): Promise<{ nodes: Nodes; asked: string[] }> {
+  const all: typeof answers = { "db1 part": "writer\n", "db2 part": "taker\n", ...answers };
+  const asked: string[] = [];
+  const run = (name: string, script: string, { by = "" } = {}) => {
+    const question = [name, ...script.split(" ").slice(1), ...(by ? ["by", by] : [])].join(" ");
+    asked.push(question);
+    const answer = all[question] ?? "";
+    return Promise.resolve(
+      typeof answer === "string"
+        ? { code: 0, stdout: answer, stderr: "" }
+        : { code: answer, stdout: "", stderr: "its words" },
+    );
+  };
+  const nodes = await nodesOf({ run }, MACHINES);
+  asked.length = 0;
+  return { nodes, asked };
+}
+
+describe("who is asked", () => {
+  test("a database whose load balancer is away, by way of another", async () => {
+    const { nodes, asked } = await fleet({ "db2 part": 255, "db2 part by lb1": 255, "db2 part by lb2": "taker" });
+    await the("taker", nodes).ask("now");
+    assert.deepEqual(asked, ["db2 now by lb2"]);
+  });
+
+  test("nobody, where the one with that part does not answer", async () => {
+    const { nodes } = await fleet({ "db1 part": 1 });
+    assert.throws(
+      () => the("writer", nodes),
+      /no database that answers takes writes.*\ndb1 could not be asked: its words/,
+    );
+  });
+
+  test("for the list the next one, until all have failed", async () => {
+    assert.deepEqual(await snapshotsOf((await fleet({ "db1 list": 1, "db2 list": "null" })).nodes), []);
+    await assert.rejects(
+      snapshotsOf((await fleet({ "db1 list": 1, "db2 list": 1 })).nodes),
+      /db1: its words\ndb2: its words/,
+    );
+  });
+
+  test("nobody without `backup`", () =>
+    assert.rejects(nodesOf({ run: () => assert.fail("asked") }, MACHINES.slice(0, 2)), /has no backups/));
+});
+
+describe("a restore", () => {
+  const STEPS = ["db2 try x", "db1 shut", "db1 disconnect", "db2 disconnect", "db1 replace x"];
+  async function run(
+    answers: Record<string, string | number>,
+    { untried = false, discard = false, signal = new AbortController().signal } = {},
+  ) {
+    const { nodes, asked } = await fleet(answers);
+    const said = await restore(nodes, "x", { untried, discard, say: () => undefined, signal }).then(
+      () => "done",
+      String,
+    );
+    return { asked, said };
+  }
+
+  test("tries it on another node before it shuts out, and ends sessions on every node before it replaces", async () => {
+    assert.deepEqual(await run({}), { asked: STEPS, said: "done" });
+    assert.equal((await run({}, { discard: true })).asked.at(-1), "db1 replace x discard");
+    assert.deepEqual((await run({}, { untried: true })).asked, STEPS.with(0, "db1 read x"));
+  });
+
+  test("shuts nobody out for a backup that can't be read, nor after Ctrl-C", async () => {
+    assert.deepEqual(await run({ "db2 try x": 1 }), {
+      asked: ["db2 try x"],
+      said: "Error: its words\nNothing was touched.",
+    });
+    assert.deepEqual((await run({}, { signal: AbortSignal.abort() })).asked, ["db2 try x"]);
+  });
+
+  for (const [step, code, untouched] of [
+    ["db1 shut", 1, true],
+    ["db2 disconnect", 255, true],
+    ["db1 replace x", 3, true],
+    ["db1 replace x", 1, false],
+    ["db1 replace x", 255, false],
+  ] as const)
+    for (const shut of ["", "shut"])
+      test(`${step} ends with ${code}${shut && " after an earlier one"}: applications are let in only to a database that is whole`, async () => {
+        const { asked, said } = await run({ [step]: code, "db1 part": `writer\n${shut}` });
+        const opened = untouched && !shut;
+        assert.equal(asked.at(-1) === "db1 open", opened);
+        assert.equal(asked.includes("db1 replace x"), step === "db1 replace x");
+        assert.match(said, opened ? /let in again/ : /shut out.*npm run restore -- --from x/);
+        assert.equal(said.includes("as it was"), untouched);
+      });
+
+  test("does not say that they are let in where that fails", async () => {
+    assert.match((await run({ "db1 replace x": 3, "db1 open": 1 })).said, /stay shut out/);
+  });
+});
+
+describe("the list", () => {
+  const one = (id: string, time: string, data: string, why: string, engine = "galera") => ({
+    ...{ id: id.repeat(64), time, hostname: "acme" },
+    tags: ["ha-cluster", `engine=${engine}`, `data=${data}`, `why=${why}`],
+  });
+  const snapshots = readSnapshots(
+    JSON.stringify([
+      one("c", "2026-12-26T05:00:00.123456789Z", "new", "restore"),
+      one("b", "2026-12-26T05:30:00+01:00", "old", "operator", "postgresql"),
+      one("a", "2026-12-25T03:00:00Z", "new", "schedule"),
+    ]),
+  );
+
+  test("has each cluster's by their time, in UTC", () => {
+    assert.equal(
+      table(snapshots),
+      `cluster acme (postgresql, data old)
+  bbbbbbbb  2026-12-26 04:30:00 UTC  by hand
+
+cluster acme (galera, data new)
+  aaaaaaaa  2026-12-25 03:00:00 UTC  by the schedule
+  cccccccc  2026-12-26 05:00:00 UTC  before a restore`,
+    );
+  });
+
+  test("knows a backup by its whole id, and of this engine alone", () => {
+    assert.equal(snapshotCalled("aaaaaaaa", snapshots, "galera").why, "schedule");
+    assert.throws(() => snapshotCalled("latest", snapshots, "galera"), /no backup latest; there are:\n[^]*aaaaaaaa/);
+    assert.throws(
+      () => snapshotCalled("bbbbbbbb", snapshots, "galera"),
+      /is of postgresql, and this cluster has galera/,
+    );
+  });
+});

@@ -1,0 +1,46 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { judge } from "../../../verify/verify";
+import { at } from "./fixtures/change";
+import { deployed, healthy, NOW } from "./fixtures/cluster";
+
+const HOUR = 3600;
+
+/** @param said by the first database, beside what is well; by all, where `all` */
+function found(said: Record<string, string | number>, all = false): string[] {
+  const cluster = deployed();
+  const seen = healthy(cluster);
+  for (const name of ["dev-db-dc1", "dev-db-dc2", "dev-db-dc3"]) {
+    const facts = at(seen, name);
+    const { age = 0, ...rest } = all || name === "dev-db-dc1" ? said : {};
+    const lines = { timer: "enabled", hours: 6, omits: "", newest: facts.clock.now - Number(age), ...rest };
+    facts.backup = new Map(Object.entries(lines).map(([key, value]) => [key, String(value)]));
+  }
+  return judge(cluster, seen, NOW).map(({ check, what, severity, found, repair }) =>
+    [check, what, severity, found, repair?.kind ?? "by hand"].join(" | "),
+  );
+}
+
+test("a backup may be as old as the schedule has it, and two hours", () => {
+  assert.deepEqual(found({ age: 8 * HOUR }, true), []);
+  assert.deepEqual(found({ age: 8 * HOUR + 1 }, true), ["backups | newest backup | drift | 8 h old | by hand"]);
+  assert.deepEqual(found({ newest: 0 }, true), [
+    "backups | newest backup | warning | none of this cluster's data yet | by hand",
+  ]);
+});
+
+test("what keeps one database from taking backups is told, once", () => {
+  assert.deepEqual(found({ timer: "inactive" }), ["backups | timer | drift | inactive | push"]);
+  assert.deepEqual(found({ failed: "full" }), ["backups | last try | warning | full | by hand"]);
+  assert.deepEqual(found({ failed: "away", trouble: "away" }), ["backups | repository | drift | away | by hand"]);
+});
+
+test("tables that a backup has empty are told once", () => {
+  assert.deepEqual(found({ omits: "a b" }, true), [
+    "backups | tables | warning | the rows of a b are on the writer alone | by hand",
+  ]);
+});
+
+test("a restore that keeps applications out is told once", () => {
+  assert.match(found({ shut: "yes" }, true).join("\n"), /^backups \| restore \| drift \| they are shut out.*by hand$/);
+});

@@ -1,0 +1,27 @@
+/** Where backups of the databases go, and when; see docs/backups.md. */
+export interface Backup {
+  /** A name or an IPv4 address, reached by SSH by way of the active load balancer. */
+  host: string;
+  port: number;
+  user: string;
+  /** Its public key: type and key, without a comment. */
+  hostKey: string;
+  /** Of the restic repository there. */
+  path: string;
+  /** Whether that host runs rclone, which deletes nothing, in the place of SFTP. */
+  appendOnly: boolean;
+  /** Of the day, UTC: one of the times at which a backup is due. */
+  hour: number;
+  /** From one to the next; it divides 24. */
+  everyHours: number;
+  /** Backups that are so much older than the newest are removed. */
+  keepDays: number;
+}
+
+/** Not derived from the root secret: backups outlive that, and the cluster. */
+export interface BackupSecrets {
+  /** Of the repository. */
+  password: string;
+  /** Logs in to its host. */
+  privateKey: string;
+}

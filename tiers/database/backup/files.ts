@@ -1,0 +1,67 @@
+import { createHash } from "node:crypto";
+import { SCRIPTS } from "../../../plan/vrrp";
+import { type ConfigFile, file, secretFile } from "../../../render/bundle";
+import { confined } from "../../../render/confinement";
+import type { DatabaseCluster } from "../cluster";
+import type { Backup, BackupSecrets } from "./backup";
+
+/** A database that has it takes part in backups. */
+export const BACKUP_FACTS = "/etc/ha-cluster/backup";
+
+/** It asks the repository whether one is due: so one that failed is tried again, and another node goes on for one that is away. */
+export const BACKUP_UNITS = [
+  file(
+    "/etc/systemd/system/ha-cluster-backup.timer",
+    `[Unit]
+Description=Backup of the database, when one is due
+
+[Timer]
+OnCalendar=*:0/10
+
+[Install]
+WantedBy=timers.target
+`,
+  ),
+  file(
+    "/etc/systemd/system/ha-cluster-backup.service",
+    `[Unit]
+Description=Backup of the database, when one is due
+
+[Service]
+Type=oneshot
+ExecStart=${SCRIPTS}/backup.sh due
+TimeoutStartSec=20h
+${confined()}`,
+  ),
+];
+
+export function backupFiles({ backup, engine, name }: DatabaseCluster): ConfigFile[] {
+  if (!backup) return [];
+  const facts = `ENGINE=${engine}
+CLUSTER=${name}
+HOST=${backup.host}
+PORT=${backup.port}
+USER=${backup.user}
+FOLDER=${backup.path}
+APPEND_ONLY=${String(backup.appendOnly)}
+PLACE=${placeOf(backup)}
+HOUR=${backup.hour}
+EVERY_HOURS=${backup.everyHours}
+KEEP_DAYS=${backup.keepDays}
+`;
+  return [file(BACKUP_FACTS, facts), file(`${BACKUP_FACTS}-host-key`, `backup ${backup.hostKey}\n`), ...BACKUP_UNITS];
+}
+
+export function backupSecretFiles(backup: Backup, { password, privateKey }: BackupSecrets): ConfigFile[] {
+  return [
+    secretFile("/etc/ha-cluster/secrets/backup-key", `${privateKey.trimEnd()}\n`),
+    secretFile("/etc/ha-cluster/secrets/backup-password", `PASSWORD=${password}\n`),
+    secretFile("/etc/ha-cluster/secrets/backup-place", `PLACE=${placeOf(backup)}\n`),
+  ];
+}
+
+/** Files and secrets come by two pushes: by this a machine knows whether those that it has belong together, and can be tried. */
+function placeOf({ host, port, user, hostKey, path, appendOnly }: Backup): string {
+  const all = JSON.stringify([host, port, user, hostKey, path, appendOnly]);
+  return createHash("sha256").update(all).digest("hex").slice(0, 12);
+}

@@ -1,0 +1,136 @@
+#!/bin/sh
+# The way back of a backup. Sourced by backup.sh.
+set -eu
+
+SCRATCH=/var/lib/ha-cluster-scratch # not in STATE, which is root's alone
+SCRATCH_UNIT=ha-cluster-scratch.service
+SPARE_KIB=524288 # of the disk, for the database that serves
+
+free_kib() { df -Pk /var/lib | awk 'NR == 2 { print $4 }'; }
+
+# fetch ID: prints its dump; WORK/unread says what went wrong, as a pipeline won't. Without a lock, which a full disk has no room for.
+fetch() {
+    rm -f "$WORK/unread"
+    restic_within 0 --no-lock dump "$1" /dump.sql 2>"$WORK/restic" </dev/null || one_line <"$WORK/restic" >"$WORK/unread"
+}
+
+# restore_read ID: WORK/wanted has what its tables come to. restic believes no byte without its signature.
+restore_read() {
+    whole=yes
+    fetch "$1" | engine sums >"$WORK/wanted" || whole=
+    [ ! -e "$WORK/unread" ] || fail "backup $1 can't be read: $(cat "$WORK/unread")"
+    [ -n "$whole" ] || fail "backup $1 is not whole: its dump ends before its end"
+}
+
+# load ID DB: into an empty database, which then has to come to the same.
+load() {
+    fetch "$1" | engine load "$2" >/dev/null 2>"$WORK/words" || fail "backup $1 does not load: $(cat "$WORK/short" "$WORK/words" 2>/dev/null | one_line)"
+    [ ! -e "$WORK/unread" ] || fail "backup $1 can't be read: $(cat "$WORK/unread")"
+    dump "$2" 2>"$WORK/words" | engine sums >"$WORK/found" || fail "what backup $1 has brought can't be read: $(one_line <"$WORK/words")"
+    diff "$WORK/wanted" "$WORK/found" >"$WORK/differences" || fail "backup $1 comes back with other rows than it has (rows, checksum, table):
+$(sed -n 's/^</    in the backup/p; s/^>/    restored     /p' "$WORK/differences")"
+    awk '{ rows = $1; sum = $2; sub(/^[^ ]* [^ ]* /, ""); printf "%12s rows  %s  %s\n", rows, sum, $0 }' "$WORK/found" 2>/dev/null || :
+}
+
+# scratch_run USER COMMAND…: a database that nobody can reach but root, by its socket.
+scratch_run() {
+    user=$1
+    shift
+    systemd-run -q --collect --unit $SCRATCH_UNIT --uid "$user" --nice 10 -p OOMScoreAdjust=1000 -p PrivateNetwork=yes \
+        -p ProtectSystem=strict -p ReadWritePaths=$SCRATCH -p NoNewPrivileges=yes -p KillSignal=KILL "$@"
+}
+
+scratch_stop() {
+    [ -e $SCRATCH ] || return 0
+    systemctl stop $SCRATCH_UNIT 2>/dev/null || :
+    rm -rf $SCRATCH
+}
+
+# scratch_watch: how much room a dump needs nobody knows before.
+scratch_watch() {
+    while [ -e $SCRATCH ] && [ -e /proc/$$ ] && [ "$(free_kib)" -ge $SPARE_KIB ]; do sleep 0.2; done
+    [ -e $SCRATCH ] || return 0
+    echo "$(uname -n) has no room for it beside its own data, and $((SPARE_KIB / 1024)) MiB to spare." >"$WORK/short"
+    scratch_stop
+}
+
+restore_try() {
+    began=$(clock)
+    restore_read "$1"
+    [ "$(free_kib)" -ge $((SPARE_KIB * 2)) ] || fail "$(uname -n) has $(($(free_kib) / 1024)) MiB free, which is no room for a scratch instance"
+    mkdir $SCRATCH
+    # shellcheck disable=SC2034 # for the engines
+    IN_SCRATCH=yes
+    engine scratch >"$WORK/words" 2>&1 || fail "the scratch instance does not start: $(one_line <"$WORK/words")
+$(last_words $SCRATCH_UNIT)"
+    scratch_watch 8>&- >/dev/null 2>&1 &
+    engine make "$DATABASE"
+    load "$1" "$DATABASE"
+    say "backup $1: restored into a scratch instance on $(uname -n) in $(since "$began") s; every table has the rows of the backup"
+}
+
+restore_check() {
+    restore_try "$1"
+    [ "$(backup_fact APPEND_ONLY)" != true ] || check_append_only
+}
+
+# check_append_only: tries what an intruder would, on a snapshot that is there for nothing else.
+check_append_only() {
+    mend='allow this key nothing but the command in docs/backups.md, "Backups that an intruder cannot delete"'
+    [ "$($(backup_ssh) echo a shell </dev/null 2>/dev/null)" != 'a shell' ] || fail "$(backup_place) runs whatever these servers ask: $mend"
+    [ -n "$(bait)" ] || echo bait | restic_within 120 backup --quiet --stdin --tag bait
+    bait=$(bait)
+    [ -n "$bait" ] || fail "$(backup_place) does not say what it has"
+    # A refusal is tried again and again.
+    restic_within 10 forget "$bait" >"$WORK/restic" 2>&1 </dev/null || :
+    restic_within 60 unlock >/dev/null 2>&1 </dev/null || :
+    [ "$(bait)" = "$bait" ] || fail "$(backup_place) lets these servers delete backups: $mend"
+    grep -q 403 "$WORK/restic" || fail "whether $(backup_place) lets these servers delete can't be told: $(one_line <"$WORK/restic")"
+    say "$(backup_place) lets these servers delete nothing"
+}
+
+bait() { restic_within 60 --no-lock snapshots --json --tag bait </dev/null | grep -o '"short_id":"[^"]*"' | cut -d '"' -f 4 | head -n 1; }
+
+# need_room ID: tables and their indexes are taken for twice their dump.
+need_room() {
+    bytes=$(restic_within 600 --no-lock stats --json "$1" </dev/null | sed -n 's/.*"total_size":\([0-9]*\).*/\1/p')
+    needed=$((${bytes:-0} / 512 + SPARE_KIB))
+    [ "$(free_kib)" -ge $needed ] || fail "backup $1 may need $((needed / 1024)) MiB on every database, and $(uname -n) has $(($(free_kib) / 1024)): give them a larger \`database.flavor\`"
+}
+
+# hold_pushes: and updates, which would restart the database.
+hold_pushes() {
+    exec 9>"$STATE/lock"
+    flock -w 120 9 || fail "a push has been running on $(uname -n) for two minutes: wait for it, then try again"
+}
+
+restore_beside() {
+    began=$(clock) name=${DATABASE}_$1
+    ! engine has "$name" || fail "there is a database $name already, which is not whole if its restore was cut: drop it first"
+    hold_pushes
+    restore_read "$1"
+    need_room "$1"
+    engine make "$name"
+    trap 'engine drop "$name" || :; tidy' EXIT
+    load "$1" "$name"
+    trap tidy EXIT
+    say "backup $1: restored as database $name in $(since "$began") s; $DATABASE is as it was"
+}
+
+restore_replace() {
+    trap 'exit 3' EXIT
+    need_lock
+    trap 'tidy; exit 3' EXIT
+    is_shut || fail "applications are not shut out"
+    hold_pushes
+    restore_read "$1"
+    [ "$2" = discard ] || take restore
+    began=$(clock)
+    trap 'tidy; exit 1' EXIT
+    engine drop "$DATABASE"
+    engine make "$DATABASE"
+    load "$1" "$DATABASE"
+    engine open
+    trap tidy EXIT
+    say "backup $1: restored as database $DATABASE in $(since "$began") s; applications are let in"
+}

@@ -1,0 +1,98 @@
+#!/bin/sh
+# MariaDB with Galera: what backup.sh asks of an engine. Sourced by it.
+set -eu
+
+ACTING='-- ha-cluster: triggers and events' # not for a copy beside the database, which they may name
+
+# as_root PROGRAM WORDS…
+as_root() {
+    program=$1 socket=/run/mysqld/mysqld.sock
+    shift
+    [ -z "$IN_SCRATCH" ] || socket=$SCRATCH/socket
+    "$program" --no-defaults --socket="$socket" --user=root --default-character-set=utf8mb4 --max-allowed-packet=1G "$@"
+}
+
+galera_do() { as_root mariadb --connect-timeout=3 --batch --skip-column-names --execute "$1" </dev/null; }
+
+galera_well() { "$HERE/ask.sh" http "$1" 9200 / 3 >/dev/null 2>&1; }
+
+galera_writer() {
+    for each in $(setting "$FACTS" NODES); do
+        galera_well "$each" || continue
+        echo "$each"
+        return
+    done
+    return 1
+}
+
+galera_data() {
+    ! galera_well "$NODE" || galera_do "SHOW STATUS LIKE 'wsrep_cluster_state_uuid'" | cut -f 2
+}
+
+# galera_catch_up: with all that any node has acknowledged.
+galera_catch_up() { galera_do 'SET SESSION wsrep_sync_wait = 1; SELECT 1 FROM mysql.db LIMIT 1' >/dev/null; }
+
+# Galera has no LOCK TABLES, and takes no transaction of more than 2 GiB.
+galera_dump() {
+    [ -n "$IN_SCRATCH" ] || galera_catch_up || return 1
+    galera_do "SELECT CONCAT('ALTER DATABASE CHARACTER SET ', default_character_set_name, ' COLLATE ', default_collation_name, ';')
+        FROM information_schema.schemata WHERE schema_name = '$1'" &&
+        as_root mariadb-dump --single-transaction --routines --skip-triggers --hex-blob --skip-add-locks --skip-disable-keys \
+            --no-autocommit=0 --skip-dump-date "$1" </dev/null &&
+        echo "$ACTING" &&
+        as_root mariadb-dump --single-transaction --no-data --no-create-info --triggers --events --skip-dump-date "$1" </dev/null
+}
+
+galera_omits() {
+    galera_do "SELECT table_name FROM information_schema.tables WHERE table_schema = '$DATABASE' AND engine <> 'InnoDB'" 2>/dev/null || :
+}
+
+# A row is twice as long in a dump as the server may have taken it. A session keeps the limit that it has begun with.
+galera_load() {
+    limit=$(galera_do 'SELECT @@GLOBAL.max_allowed_packet; SET GLOBAL max_allowed_packet = 1073741824') || return 1
+    if [ "$1" = "$DATABASE" ]; then cat; else LC_ALL=C sed "/^$ACTING\$/,\$d"; fi |
+        as_root mariadb --binary-mode --skip-reconnect --init-command="SET GLOBAL max_allowed_packet = $limit" --skip-print-query-on-error "$1"
+}
+
+galera_sums() {
+    # shellcheck disable=SC2016 # MariaDB's quotes
+    "$HERE/table-sums.pl" "$LAST_LINE" '^-- Dumping data for table `(.*)`$' '^(?:INSERT INTO .*? VALUES )?(\(.*\))[,;]$' '^(?:DELIMITER|-- )'
+}
+
+galera_has() { [ -n "$(galera_do "SELECT 1 FROM information_schema.schemata WHERE schema_name = '$1'")" ]; }
+
+galera_drop() { galera_do "DROP DATABASE IF EXISTS \`$1\`"; }
+
+galera_make() { galera_do "CREATE DATABASE IF NOT EXISTS \`$1\` CHARACTER SET utf8mb4; GRANT ALL PRIVILEGES ON \`$1\`.* TO '$OWNER'@'%'"; }
+
+galera_scratch() {
+    chown mysql "$SCRATCH" &&
+        mariadb-install-db --no-defaults --user=mysql --datadir="$SCRATCH/data" --skip-test-db --skip-name-resolve >/dev/null &&
+        scratch_run mysql /usr/sbin/mariadbd --no-defaults --datadir="$SCRATCH/data" --socket="$SCRATCH/socket" --tmpdir="$SCRATCH" \
+            --pid-file="$SCRATCH/pid" --skip-networking --innodb-flush-log-at-trx-commit=0 &&
+        wait_for 60 galera_do "CREATE USER '$OWNER'@'%'" 2>/dev/null
+}
+
+galera_shut() {
+    galera_do "ALTER USER '$OWNER'@'%' ACCOUNT LOCK"
+    galera_make "$DATABASE"
+}
+
+galera_state() {
+    galera_do "SELECT IF(Priv RLIKE 'account_locked.: *true', 'shut', 'open') FROM mysql.global_priv
+        WHERE User = '$OWNER' AND Host = '%'" 2>/dev/null || :
+}
+
+galera_disconnect() {
+    # Until then the account is open here. One that is not synced has no clients.
+    galera_catch_up 2>/dev/null || :
+    ! systemctl -q is-active mariadb || wait_for 30 galera_is_left || fail "sessions of $OWNER do not end on $(uname -n)"
+}
+
+# One that is committing can't be killed.
+galera_is_left() {
+    galera_do "KILL USER '$OWNER'" 2>/dev/null || :
+    [ "$(galera_do "SELECT COUNT(*) FROM information_schema.processlist WHERE user = '$OWNER'" 2>/dev/null)" = 0 ]
+}
+
+galera_open() { galera_do "ALTER USER '$OWNER'@'%' ACCOUNT UNLOCK"; }

@@ -1,0 +1,74 @@
+import { type Finding, pushable } from "../finding";
+import type { Look } from "./vrrp";
+
+/** For a backup to be taken, and tried again. */
+const GRACE_HOURS = 2;
+
+const NOW = "npm run backup -- now";
+
+/** Every database could take a backup, and the newest one is as young as the schedule has it; see `look` in backup.sh. */
+export function checkBackups(looks: readonly Look[]): Finding[] {
+  const asked = looks.filter(({ facts }) => facts.backup.size > 0);
+  // What holds for the cluster is told once.
+  const first = (key: string): Look[] => asked.filter(({ facts }) => facts.backup.has(key)).slice(0, 1);
+  return [
+    ...asked.flatMap(ofNode),
+    ...first("shut").map(shutOut),
+    ...first("omits").flatMap(omitted),
+    ...first("newest").flatMap(ofNewest),
+  ];
+}
+
+function ofNode({ machine: { name: where }, facts: { backup } }: Look): Finding[] {
+  const about = { check: "backups", where } as const;
+  const [timer = "unknown", trouble, failed] = ["timer", "trouble", "failed"].map((key) => backup.get(key));
+  const findings: Finding[] = [];
+  if (timer !== "enabled")
+    findings.push(pushable("config", { ...about, what: "timer", expected: "active and enabled", found: timer }));
+  if (trouble !== undefined) {
+    const mend = `mend that host, or \`backup\` in the stack file (docs/backups.md); then ${NOW}`;
+    findings.push({ ...about, what: "repository", severity: "drift", expected: "opens", found: trouble, mend });
+  } else if (failed !== undefined) {
+    const mend = `it is tried again within the hour; ${NOW} does so at once`;
+    findings.push({ ...about, what: "last try", severity: "warning", expected: "done", found: failed, mend });
+  }
+  return findings;
+}
+
+function omitted({ machine, facts: { backup } }: Look): Finding[] {
+  const tables = backup.get("omits");
+  if (!tables) return [];
+  return [
+    {
+      check: "backups",
+      where: machine.name,
+      what: "tables",
+      severity: "warning",
+      expected: "all are replicated",
+      found: `the rows of ${tables} are on the writer alone`,
+      mend: "ALTER TABLE … ENGINE=InnoDB, or SET LOGGED; else a backup, and a failover, has them empty",
+    },
+  ];
+}
+
+function shutOut({ machine }: Look): Finding {
+  return {
+    check: "backups",
+    where: machine.name,
+    what: "restore",
+    severity: "drift",
+    expected: "applications are let in",
+    found: "they are shut out by a restore that is under way, or has not come to its end",
+    mend: "npm run restore -- --from ID, once more; or, for the database as it is, npm run restore -- --reopen",
+  };
+}
+
+function ofNewest({ machine, facts: { backup, clock } }: Look): Finding[] {
+  const [newest, every] = [Number(backup.get("newest")), Number(backup.get("hours"))];
+  const about = { check: "backups", where: machine.name, what: "newest backup", mend: NOW } as const;
+  const expected = `of the last ${every} h`;
+  if (newest === 0) return [{ ...about, severity: "warning", expected, found: "none of this cluster's data yet" }];
+  const hours = (clock.now - newest) / 3600;
+  if (hours <= every + GRACE_HOURS) return [];
+  return [{ ...about, severity: "drift", expected, found: `${Math.floor(hours)} h old` }];
+}
