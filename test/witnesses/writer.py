@@ -1,4 +1,4 @@
-"""writer.py redis|postgresql STOP: writes unique ids over four connections until the file STOP is there, and reads them back.
+"""writer.py redis|galera|postgresql STOP: writes unique ids by four connections until STOP is there, and reads them back.
 
 Prints JSON: how many were acknowledged, how many of those are lost, and the longest time without one, in milliseconds.
 STOP.count has the first number all along. Environment: as an application's.
@@ -43,25 +43,26 @@ class Redis:
         return {self.stream.readline().decode().strip() for _ in range(2 * int(self.ask(f"SMEMBERS {KEY}")[1:]))}
 
 
-class PostgreSQL:
+class Database:
     """Each id is a transaction of two rows, and counts as found with both."""
 
     def __init__(self, patient=False):
-        import psycopg2
-
-        names = {"host": "HOST", "port": "PORT", "dbname": "NAME", "user": "USER", "password": "PASSWORD"}
+        names = {"host": "HOST", "database": "NAME", "user": "USER", "password": "PASSWORD"}
         told = {key: os.environ[f"DATABASE_{name}"] for key, name in names.items()}
-        self.connection = psycopg2.connect(**told, connect_timeout=20 if patient else 4, tcp_user_timeout=4000)
+        told["port"] = int(os.environ["DATABASE_PORT"])
+        self.connection = self.connect(**told, connect_timeout=20 if patient else 4)
         self.close = self.connection.close
 
     def ask(self, *statements):
-        with self.connection, self.connection.cursor() as cursor:
+        with self.connection.cursor() as cursor:
             for each in statements:
                 cursor.execute(each)
-            return cursor.description and cursor.fetchall()
+            rows = cursor.description and cursor.fetchall()
+        self.connection.commit()
+        return rows
 
     def prepare(self):
-        self.ask(f"CREATE TABLE {KEY} (id text, half int, PRIMARY KEY (id, half))")
+        self.ask(f"CREATE TABLE {KEY} (id varchar(32), half int, PRIMARY KEY (id, half))")
 
     def add(self, member):
         self.ask(*(f"INSERT INTO {KEY} VALUES ('{member}', {half})" for half in (1, 2)))
@@ -70,7 +71,25 @@ class PostgreSQL:
         return {member for (member,) in self.ask(f"SELECT id FROM {KEY} GROUP BY id HAVING count(*) = 2")}
 
 
-Store = {"redis": Redis, "postgresql": PostgreSQL}[sys.argv[1]]
+class PostgreSQL(Database):
+    def connect(self, **told):
+        import psycopg2
+
+        return psycopg2.connect(**told, tcp_user_timeout=4000)
+
+
+class Galera(Database):
+    def connect(self, **told):
+        import pymysql
+
+        return pymysql.connect(**told)
+
+    def members(self):
+        self.ask("SET SESSION wsrep_sync_wait = 1")
+        return super().members()
+
+
+Store = {"redis": Redis, "galera": Galera, "postgresql": PostgreSQL}[sys.argv[1]]
 acknowledged = []
 
 

@@ -7,13 +7,14 @@ import { until } from "../../operate/poll";
 /**
  * Has a store or the database written to before, during and after something happens.
  *
+ * @param kind one that writer.py knows
  * @param on runs a shell's command where an application would be, with its variables
  * @param happens is given what waits until writes are acknowledged again
  * @returns how many acknowledged writes are lost
  */
 export async function lostWrites(
   t: TestContext,
-  kind: "redis" | "postgresql",
+  kind: string,
   on: (script: string) => Promise<string>,
   happens: (writes: () => Promise<void>) => Promise<unknown>,
 ): Promise<number> {

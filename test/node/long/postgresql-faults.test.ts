@@ -2,6 +2,7 @@ import assert from "node:assert/strict";
 import { after, before, test } from "node:test";
 import { until } from "../../../operate/poll";
 import { lostWrites } from "../../witnesses/writes";
+import { faultsOf, others } from "../harness/database-faults";
 import { assertDone } from "../harness/databases";
 import { Postgres } from "../harness/postgresql";
 import { Site } from "../harness/site";
@@ -15,54 +16,15 @@ before(async () => {
 });
 after(() => site.close());
 
-const ALL = [0, 1, 2];
 const DATA = "/var/lib/postgresql/ha-cluster";
 
-/** Both are given the place of whom it befalls. */
-interface Fault {
-  begin: (at: number) => unknown;
-  heal?: (at: number) => Promise<unknown>;
-  /** The writer, unless this says another. */
-  whom?: () => Promise<number>;
-}
+const { on, powerOff, powerOn, cut, uncut, peersOf, common, lostBy, losesNothing } = faultsOf(
+  () => cluster,
+  "patroni etcd",
+);
 
-const on = (at: number, script: string): Promise<string> => cluster.servers[at]!.output(script);
-const others = (at: number): number[] => ALL.filter((each) => each !== at);
-const powerOff = (...places: number[]): void => places.forEach((at) => cluster.servers[at]!.powerOff());
-const powerOn = (...places: number[]): Promise<unknown> =>
-  Promise.all(places.map((at) => cluster.servers[at]!.powerOn()));
-const cut = (at: number, ...from: string[]): Promise<string> =>
-  on(at, from.map((each) => `ip route add blackhole ${each}`).join("\n"));
-const uncut = (at: number): Promise<string> => on(at, "ip route flush type blackhole");
-const peersOf = (at: number): string[] => others(at).map((each) => cluster.address(each));
-const signal = (name: string) => (at: number) => on(at, `systemctl kill -s ${name} patroni etcd`);
-
-const FAULTS: Record<string, Fault> = {
-  "the writer hands over": {
-    begin: (at) => on(at, "/opt/ha-cluster/farewell.sh database"),
-    heal: async (at) => assertDone(await cluster.push(at)),
-  },
-  "the writer's PostgreSQL is killed": { begin: (at) => on(at, `kill -KILL $(head -n 1 ${DATA}/postmaster.pid)`) },
-  "the writer's Patroni is killed": { begin: (at) => on(at, "systemctl kill --kill-whom=main -s KILL patroni") },
-  "the writer loses its power": { begin: powerOff, heal: powerOn },
-  "the writer freezes": { begin: signal("STOP"), heal: signal("CONT") },
-  "the writer is cut off from all": {
-    begin: (at) => cut(at, ...peersOf(at), cluster.planned.internal),
-    heal: uncut,
-  },
-  "the writer is cut off from the other databases alone": { begin: (at) => cut(at, ...peersOf(at)), heal: uncut },
-  "the synchronous standby loses its power": { whom: () => cluster.synchronous(), begin: powerOff, heal: powerOn },
-  "the other standby loses its power": {
-    whom: async () => 3 - (await cluster.writer()) - (await cluster.synchronous()),
-    begin: powerOff,
-    heal: powerOn,
-  },
-  "all lose their power": {
-    begin: (at) => {
-      powerOff(at, ...others(at));
-      return powerOn(...ALL);
-    },
-  },
+losesNothing({
+  ...common,
   "all lose their power, and the writer stays away": {
     begin: (at) => {
       powerOff(at, ...others(at));
@@ -70,26 +32,15 @@ const FAULTS: Record<string, Fault> = {
     },
     heal: powerOn,
   },
-};
-
-const lostBy = async (t: Parameters<typeof lostWrites>[0], { begin, heal, whom }: Fault): Promise<number> => {
-  const writer = await cluster.writer();
-  const at = (await whom?.()) ?? writer;
-  return lostWrites(t, "postgresql", cluster.client, async (writes) => {
-    await begin(at);
-    try {
-      await writes();
-    } finally {
-      await heal?.(at);
-    }
-    await cluster.writer();
-  });
-};
-
-for (const [name, fault] of Object.entries(FAULTS))
-  test(`${name}, three times`, async (t) => {
-    for (let round = 0; round < 3; round++) assert.equal(await lostBy(t, fault), 0);
-  });
+  "the writer's PostgreSQL is killed": { begin: (at) => on(at, `kill -KILL $(head -n 1 ${DATA}/postmaster.pid)`) },
+  "the writer's Patroni is killed": { begin: (at) => on(at, "systemctl kill --kill-whom=main -s KILL patroni") },
+  "the synchronous standby loses its power": { whom: () => cluster.synchronous(), begin: powerOff, heal: powerOn },
+  "the other standby loses its power": {
+    whom: async () => 3 - (await cluster.writer()) - (await cluster.synchronous()),
+    begin: powerOff,
+    heal: powerOn,
+  },
+});
 
 test("a writer that clients alone can't reach stays the writer, and they wait for it", async (t) => {
   const writer = await cluster.writer();
