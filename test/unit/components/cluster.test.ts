@@ -11,7 +11,7 @@ import { abridged, isScript } from "../../../render/bundle";
 import { DerivedSecrets } from "../../../secrets/derive";
 import { ENGINES } from "../../../tiers/database/engines";
 import { RUNTIMES } from "../../../tiers/app/runtimes";
-import { dualStack, specOf } from "../../support/specs";
+import { BACKUP, dualStack, specOf } from "../../support/specs";
 import { deployed } from "../../../change/read";
 
 interface Seen {
@@ -124,6 +124,7 @@ describe("resource graph of a dual-stack cluster", () => {
     const elsewhere = [
       ...Object.keys(RUNTIMES).map((runtime) => ({ appServers: { app: { runtime } } })),
       ...Object.keys(ENGINES).map((engine) => ({ database: { engine } })),
+      { backup: BACKUP },
     ].flatMap((keys) => {
       const planned = plan(specOf(dualStack(keys)));
       return Object.values(bundlesOf(planned, samples)).map((text) => abridged(text, scripts));

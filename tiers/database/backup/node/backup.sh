@@ -33,7 +33,7 @@ HERE=$(cd "$(dirname "$0")" && pwd)
 . "$HERE/backup-restore.sh"
 
 WORK=$STATE/backup/work
-FAILED=$STATE/backup/failed # why the last one of the schedule did
+LAST_FAILURE=$STATE/backup/failed # why the last one of the schedule did
 BROKEN=$STATE/backup/broken # a byte for each that has broken off since the last whole one
 LAST_LINE='-- ha-cluster: this dump is whole'
 IN_SCRATCH=
@@ -97,7 +97,7 @@ look() {
     if runs=$(systemctl is-active "$BACKUP_TIMER"); then runs=$(systemctl is-enabled "$BACKUP_TIMER") || :; fi
     echo "timer $runs"
     echo "hours $(backup_fact EVERY_HOURS)"
-    [ ! -e "$FAILED" ] || echo "failed $(one_line <"$FAILED")"
+    [ ! -e "$LAST_FAILURE" ] || echo "failed $(one_line <"$LAST_FAILURE")"
     # Of a database that does not answer others tell.
     [ -n "$(engine data)" ] || return 0
     ! is_shut || echo 'shut yes'
@@ -113,7 +113,7 @@ look() {
 
 dump() { engine dump "$1" && echo "$LAST_LINE"; }
 
-# take WHY: TAKEN has its id. restic keeps whatever came before the end of its input, so that end does not come of a dump that failed.
+# take WHY: restic keeps whatever came before the end of its input, so that end does not come of a dump that failed.
 take() {
     began=$(clock) data=$(engine data)
     [ -n "$data" ] || fail "the database on $(uname -n) does not answer"
@@ -133,8 +133,8 @@ take() {
     exec 7>&-
     wait $restic || broke_off "$WORK/restic"
     rm -f "$BROKEN"
-    TAKEN=$(sed -n 's/^snapshot \([0-9a-f]*\) saved$/\1/p' "$WORK/restic")
-    say "backup $TAKEN: taken on $(uname -n) in $(since "$began") s;$(sed -n 's/^processed [0-9]* files,\( .*\) in .*/\1/p' "$WORK/restic") of SQL"
+    snapshot=$(sed -n 's/^snapshot \([0-9a-f]*\) saved$/\1/p' "$WORK/restic")
+    say "backup $snapshot: taken on $(uname -n) in $(since "$began") s;$(sed -n 's/^processed [0-9]* files,\( .*\) in .*/\1/p' "$WORK/restic") of SQL"
     omitted=$(engine omits | paste -s -d ' ')
     [ -z "$omitted" ] || say "WARNING: the rows of these tables are not replicated, and may be missing from it: $omitted"
 }
@@ -179,7 +179,7 @@ due() {
         take schedule
         forget
     fi
-    rm -f "$FAILED"
+    rm -f "$LAST_FAILURE"
 }
 
 [ -e "$BACKUP_FACTS" ] || fail "this cluster has no backups: write \`backup\` in the stack file (docs/backups.md), then pulumi up"
@@ -197,13 +197,13 @@ case "${1-} $#" in
     restic_within 120 --no-lock snapshots --json --tag ha-cluster </dev/null
     ;;
 'due 1')
-    [ "$(taker)" = "$NODE" ] || { rm -f "$FAILED" && exit; }
+    [ "$(taker)" = "$NODE" ] || { rm -f "$LAST_FAILURE" && exit; }
     lock 0 || exit 0
     # Not "( … ) || …": within a condition, nothing in it would end at a command that fails.
     set +e
     (set -e && due) 2>"$WORK/reason"
     code=$?
-    [ $code -eq 0 ] || tee "$FAILED" <"$WORK/reason" >&2
+    [ $code -eq 0 ] || tee "$LAST_FAILURE" <"$WORK/reason" >&2
     exit $code
     ;;
 'now 1')
@@ -211,7 +211,7 @@ case "${1-} $#" in
     repository_ready || fail "backups can't go to $(backup_place): $RESTIC_SAID"
     take operator
     forget
-    rm -f "$FAILED"
+    rm -f "$LAST_FAILURE"
     ;;
 'check 2' | 'try 2' | 'beside 2' | 'read 2')
     need_lock
