@@ -1,5 +1,5 @@
 import type { Result } from "../operate/exec";
-import type { Fleet } from "../operate/fleet";
+import { type Fleet, SSH_FAILED } from "../operate/fleet";
 import { SCRIPTS } from "../plan/vrrp";
 import { BACKUP_FACTS } from "../tiers/database/backup/files";
 import type { DeployedMachine } from "../verify/gather/deployed";
@@ -17,9 +17,6 @@ export interface Nodes {
   /** Lines that say who didn't, and why. */
   silent: string[];
 }
-
-/** ssh's own exit code, as opposed to the remote command's. */
-export const SSH_FAILED = 255;
 
 /** A connection that is lost is noticed by itself. */
 const SECONDS = { part: 60, work: 24 * 3600 };

@@ -1,4 +1,5 @@
-import { must, type Nodes, SSH_FAILED, the, whyOf } from "./nodes";
+import { SSH_FAILED } from "../operate/fleet";
+import { must, type Nodes, the, whyOf } from "./nodes";
 
 /** Exit code of `backup.sh replace`. */
 const UNTOUCHED = 3;

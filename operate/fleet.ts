@@ -7,6 +7,9 @@ import { exec, type Result, run } from "./exec";
 import { ownFolder } from "./folder";
 import type { Stack } from "./stack";
 
+/** ssh's own exit code, as opposed to the remote command's. */
+export const SSH_FAILED = 255;
+
 /** What the program exports; see index.ts. */
 export interface Outputs extends Description {
   sshPrivateKey: string;

@@ -2,7 +2,7 @@ import { createHash } from "node:crypto";
 import { join } from "node:path";
 import { readToRun, visitor } from "../../node/files";
 import type { Result } from "../../operate/exec";
-import type { Fleet } from "../../operate/fleet";
+import { type Fleet, SSH_FAILED } from "../../operate/fleet";
 import { deployedEngine } from "../../tiers/database/engines";
 import type { Look } from "../checks/vrrp";
 import { daemonsOf } from "../checks/daemons";
@@ -13,9 +13,6 @@ import { type MachineFacts, parseFacts } from "./facts";
 
 /** Long enough for a machine under load; one that hangs is a finding, not a reason to wait. */
 const LIMIT_SECONDS = 30;
-
-/** ssh's own exit code, as opposed to the remote command's. */
-const SSH_FAILED = 255;
 
 const NODE = join(__dirname, "..", "..", "node");
 
