@@ -112,6 +112,26 @@ export function whole(engine: string): void {
     assert.equal(await world.tick(), "");
   });
 
+  test("the next one falls due at the hour of the schedule, and not before", async () => {
+    await world.keeper.output(`mv ${REPOSITORY} ${REPOSITORY}-aside`);
+    try {
+      await now();
+      const { data } = (await world.snapshots())[0]!;
+      // That hour was a little more than twelve ago.
+      for (const [hours, count] of [
+        [11, 1],
+        [15, 2],
+      ] as const) {
+        assertDone(await world.restic(`forget ${(await ids()).join(" ")}`));
+        await world.forge(WHOLE, data, daysAgo(hours / 24));
+        assert.equal(await world.tick(), "");
+        assert.equal((await ids()).length, count, `the newest is ${hours} h old`);
+      }
+    } finally {
+      await world.keeper.output(`rm -rf ${REPOSITORY} && mv ${REPOSITORY}-aside ${REPOSITORY}`);
+    }
+  });
+
   test("a database that was dropped comes back", async () => {
     const [everything, id] = [await world.ask(dialect.everything), await now()];
     assertDone(await world.machine(await writer()).run(dialect.operator, "DROP DATABASE app"));
