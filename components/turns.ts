@@ -29,13 +29,15 @@ export interface Makers<Balancer, Database, Store, App> {
  * Where {@link isAlone} says so no two roles are changed side by side either: whoever is made in what is new of the internal
  * network finds everybody else there.
  *
+ * Application servers that are made serve nobody yet: when the first of each group has proved itself, they come datacenter beside datacenter.
+ *
  * @param gate what has to be done before any of it
  */
 export function inTurn<Balancer extends Made, Database extends Made, Store extends Made, App extends Made>(
   plan: Plan,
   change: Pick<
     Change,
-    "kept" | "held" | "served" | "resized" | "replaced" | "route" | "pause" | "otherLength" | "returning"
+    "created" | "kept" | "held" | "served" | "resized" | "replaced" | "route" | "pause" | "otherLength" | "returning"
   >,
   gate: Gate,
   make: Makers<Balancer, Database, Store, App>,
@@ -81,11 +83,20 @@ export function inTurn<Balancer extends Made, Database extends Made, Store exten
   addStores(storesUnreached);
   // Applications are told of a store when it serves.
   const first = make.pause([...afterOthers(), ...last(stores)], balancers[0]);
-  for (const node of others) {
-    const before = apps.length > 0 ? last(apps) : first;
-    apps.push(make.app(node, jump(jumps, node), before));
+  const created = new Set(change.created.map(({ id }) => id));
+  const [followers, leaders] = parted(others, (node) => created.has(node.id) && !leads(node));
+  for (const node of leaders) apps.push(make.app(node, jump(jumps, node), apps.length > 0 ? last(apps) : first));
+  const proved = apps.length > 0 ? last(apps) : first;
+  const lanes = new Map<string, Gate>();
+  for (const node of followers) {
+    apps.push(make.app(node, jump(jumps, node), lanes.get(node.datacenter) ?? proved));
+    lanes.set(node.datacenter, last(apps));
   }
   return { balancers, databases, stores, apps };
+}
+
+function leads({ founder, migrates }: PlannedAppServer): boolean {
+  return founder || migrates;
 }
 
 function jump<Balancer>(jumps: ReadonlyMap<string, Balancer>, { id, datacenter }: { id: string; datacenter: string }) {

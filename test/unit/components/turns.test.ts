@@ -60,8 +60,34 @@ describe("the order of a change", () => {
       "db-dc1": ["db-dc2", "lb-dc1"],
       "app-dc3-1": ["gone", "lb-dc3"],
       "app-dc2-1": ["app-dc3-1", "lb-dc2"],
-      "app-dc1-1": ["app-dc2-1", "lb-dc1"],
+      "app-dc1-1": ["app-dc3-1", "lb-dc1"],
     });
+  });
+
+  test("applications that are made come datacenter beside datacenter, after all that serve and the first of every group", () => {
+    const now = dualStack({ appServers: { app: { perDatacenter: 3 }, more: { perDatacenter: 2 } } });
+    const waits = order(dualStack(), now);
+    const apps = [...waits.keys()].filter((id) => /^(app|more)-/.test(id));
+    const leaders = [
+      "app-dc3-1",
+      "app-dc2-1",
+      "app-dc1-1",
+      ...plan(specOf(now))
+        .appServers.filter(({ founder }) => founder)
+        .map(({ id }) => id),
+    ];
+    assert.equal(apps.length, 15);
+    for (const [index, id] of apps.entries())
+      for (const earlier of apps.slice(0, index)) {
+        const alike = id.split("-")[1] === earlier.split("-")[1];
+        assert.equal(allBefore(waits, id).has(earlier), leaders.includes(earlier) || alike, `${id} after ${earlier}`);
+      }
+    for (const id of leaders) assert.ok(apps.indexOf(id) < new Set(leaders).size, id);
+  });
+
+  test("applications that may serve although the state knows none of their files come one after the other", () => {
+    const waits = order(dualStack(), dualStack(), (all) => all.filter(({ urn }) => !/::app-dc\d-1-config$/.test(urn)));
+    assert.ok(allBefore(waits, "app-dc1-1").has("app-dc2-1"));
   });
 
   test("a new datacenter comes when all that stand know of it", () => {
