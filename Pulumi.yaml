@@ -5,6 +5,8 @@ runtime:
   options:
     packagemanager: npm
     typescript: false
+    # Most of what Pulumi's library makes is dropped at once: in a young generation this large it is never copied.
+    nodeargs: --max-semi-space-size=64
 main: main.js
 # An older one goes on for minutes after a delete that failed, and with many servers for ever, holding the lock.
 requiredPulumiVersion: ">=3.274.0"

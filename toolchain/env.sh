@@ -18,6 +18,8 @@ if [ -z "$(users_pulumi)" ]; then
   printf 'export PULUMI_CREDENTIALS_PATH=%q\n' "$(cache_folder)/pulumi"
 fi
 echo 'export PULUMI_SKIP_UPDATE_CHECK=true'
+# Engine and plugins would collect their garbage for a fifth of their time; GOMEMLIMIT has them do so again where that costs too much memory.
+echo 'export GOGC=400 GOMEMLIMIT=2GiB'
 # Each step of a run writes the whole state: a fifth of it this way. Both are refused, and a shell may have the other from before.
 echo 'unset PULUMI_DIY_BACKEND_GZIP'
 echo 'export PULUMI_DIY_BACKEND_ZSTD=true'
