@@ -24,13 +24,14 @@ export async function restore(
 ): Promise<void> {
   const writer = the("writer", nodes);
   const again = `npm run restore -- --from ${id}`;
-  /** A restore before this one may have left half a database, to which nobody is let in unasked. */
+  /** A restore before this one, or beside it, may have left half a database, to which nobody is let in unasked. */
   const untouched = async (why: string): Promise<Error> => {
-    const opened = !writer.is.includes("shut") && (await writer.ask("open")).code === 0;
-    const stands = opened
-      ? "Applications are let in again."
-      : `Applications stay shut out until ${again}, or --reopen.`;
-    return new Error(`${why}\nThe database is as it was. ${stands}`);
+    const resumed = writer.is.includes("shut") ? undefined : await writer.ask("resume");
+    if (resumed?.code === 0) return new Error(`${why}\nThe database is as it was. Applications are let in again.`);
+    const stands = resumed
+      ? `This restore has touched nothing, but: ${whyOf(writer, resumed)}\n`
+      : "The database is as it was. ";
+    return new Error(`${why}\n${stands}Applications stay shut out until ${again}, or --reopen.`);
   };
 
   const trier = untried ? writer : (nodes.answered.find(({ is }) => is.includes("taker")) ?? writer);

@@ -63,9 +63,15 @@ export function whole(engine: string): void {
     assert.match(await world.ask("SELECT 1"), dialect.shut);
     assert.match(await must(await taker(), "look"), /^shut yes$/m);
     await assert.rejects(now(), /a restore has not come to its end/);
+    // As a second operator's verb does, which began before the first one's and has touched nothing.
+    await assert.rejects(
+      must(the("writer", await world.nodes()), "resume"),
+      /another restore has left database app half/,
+    );
     assertDone(await world.push());
     assert.match(await world.ask("SELECT 1"), dialect.shut);
     await world.restore(idIn(said));
+    for (const verb of ["shut", "resume"]) await must(the("writer", await world.nodes()), verb);
     assert.equal(await world.ask(dialect.everything), everything);
   });
 

@@ -96,14 +96,16 @@ describe("a restore", () => {
       test(`${step} ends with ${code}${shut && " after an earlier one"}: applications are let in only to a database that is whole`, async () => {
         const { asked, said } = await run({ [step]: code, "db1 part": `writer\n${shut}` });
         const opened = untouched && !shut;
-        assert.equal(asked.at(-1) === "db1 open", opened);
+        assert.equal(asked.at(-1) === "db1 resume", opened);
         assert.equal(asked.includes("db1 replace x"), step === "db1 replace x");
         assert.match(said, opened ? /let in again/ : /shut out.*npm run restore -- --from x/);
         assert.equal(said.includes("as it was"), untouched);
       });
 
   test("does not say that they are let in where that fails", async () => {
-    assert.match((await run({ "db1 replace x": 3, "db1 open": 1 })).said, /stay shut out/);
+    const { said } = await run({ "db1 replace x": 3, "db1 resume": 1 });
+    assert.match(said, /has touched nothing, but: its words\nApplications stay shut out/);
+    assert.doesNotMatch(said, /as it was/);
   });
 });
 

@@ -127,10 +127,12 @@ restore_replace() {
     [ "$2" = discard ] || take restore
     began=$(clock)
     trap 'tidy; exit 1' EXIT
+    : >"$HALF"
     engine drop "$DATABASE"
     engine make "$DATABASE"
     load "$1" "$DATABASE"
     engine open
+    rm "$HALF"
     trap tidy EXIT
     say "backup $1: restored as database $DATABASE in $(since "$began") s; applications are let in"
 }

@@ -11,6 +11,7 @@
 #   backup.sh beside ID            restores it as another database
 #   backup.sh read ID              reads all of it, and touches nothing
 #   backup.sh shut|disconnect|open keeps applications out; ends the sessions that they have here; lets them in
+#   backup.sh resume               lets them in, unless a restore here has left half a database
 #   backup.sh replace ID [discard] while shut: backs up what is there unless told, restores in its place, compares, opens.
 #                                  Exit code 3: it failed before anything was touched
 #
@@ -34,6 +35,7 @@ HERE=$(cd "$(dirname "$0")" && pwd)
 
 WORK=$STATE/backup/work
 LAST_FAILURE=$STATE/backup/failed # why the last one of the schedule did
+HALF=$STATE/backup/half # a restore here has begun to replace the database, and has not come to its end
 BROKEN=$STATE/backup/broken # a byte for each that has broken off since the last whole one
 LAST_LINE='-- ha-cluster: this dump is whole'
 IN_SCRATCH=
@@ -128,10 +130,10 @@ take() {
     if ! dump_for "$1" >&7 2>"$WORK/words"; then
         kill $restic 2>/dev/null || :
         wait $restic 2>/dev/null || :
-        broke_off "$WORK/words" "$WORK/restic"
+        broke_off "$1" "$WORK/words" "$WORK/restic"
     fi
     exec 7>&-
-    wait $restic || broke_off "$WORK/restic"
+    wait $restic || broke_off "$1" "$WORK/restic"
     rm -f "$BROKEN"
     snapshot=$(sed -n 's/^snapshot \([0-9a-f]*\) saved$/\1/p' "$WORK/restic")
     say "backup $snapshot: taken on $(uname -n) in $(since "$began") s;$(sed -n 's/^processed [0-9]* files,\( .*\) in .*/\1/p' "$WORK/restic") of SQL"
@@ -151,11 +153,13 @@ fit_for() {
     esac
 }
 
-# broke_off FILE…: with their words.
+# broke_off WHY FILE…: with their words. What it has left there is not cleared away while applications are shut out.
 broke_off() {
+    occasion=$1
+    shift
     why=$(cat "$@" | one_line)
     echo >>"$BROKEN"
-    if [ "$(backup_fact APPEND_ONLY)" != true ] && restic_within 60 unlock >/dev/null 2>&1 </dev/null; then
+    if [ "$occasion" != restore ] && [ "$(backup_fact APPEND_ONLY)" != true ] && restic_within 60 unlock >/dev/null 2>&1 </dev/null; then
         restic_within 600 prune >/dev/null 2>&1 </dev/null || :
     fi
     fail "no backup was taken: $why"
@@ -218,10 +222,16 @@ case "${1-} $#" in
     "restore_$1" "$2"
     ;;
 'replace 2' | 'replace 3') restore_replace "$2" "${3-}" ;;
-'shut 1' | 'disconnect 1') engine "$1" ;;
-'open 1')
+'shut 1')
+    [ "$(engine state)" != open ] || rm -f "$HALF"
+    engine shut
+    ;;
+'disconnect 1') engine disconnect ;;
+'open 1' | 'resume 1')
     need_lock
+    [ "$1" = open ] || [ ! -e "$HALF" ] || fail "another restore has left database $DATABASE half loaded"
     engine open
+    rm -f "$HALF"
     ;;
 *) fail "usage: see the beginning of $0" ;;
 esac
