@@ -136,7 +136,7 @@ export = async () => {
     inPart: process.env[IN_PART] !== undefined,
     mayDestroy: spec.mayDestroy,
   });
-  const { vips, urls, servers, listeners, ssh } = describe(plan);
+  const { vips, urls, servers, listeners, ssh, quorumRisk } = describe(plan);
   return {
     /** VIPs by name and family. */
     vips,
@@ -151,6 +151,7 @@ export = async () => {
     sshPrivateKey: cluster.clientKey,
     /** Lines for known_hosts(5), so that no login has to trust blindly. */
     sshKnownHosts: cluster.knownHosts,
+    ...(quorumRisk !== undefined && { quorumRisk }),
   };
 
   function refuse(found: readonly Problem[]): void {

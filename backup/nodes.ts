@@ -1,3 +1,4 @@
+import { byAnyWay } from "../operate/anyWay";
 import type { Result } from "../operate/exec";
 import { type Fleet, SSH_FAILED } from "../operate/fleet";
 import { SCRIPTS } from "../plan/vrrp";
@@ -18,9 +19,6 @@ export interface Nodes {
   silent: string[];
 }
 
-/** A connection that is lost is noticed by itself. */
-const SECONDS = { part: 60, work: 24 * 3600 };
-
 /**
  * Asks every database for its part, by way of another load balancer where its own is away.
  *
@@ -33,18 +31,11 @@ export async function nodesOf(
   const databases = machines.filter(({ files }) => files.some(({ path }) => path === BACKUP_FACTS));
   if (databases.length === 0)
     throw new Error("this cluster has no backups: write `backup` in the stack file (docs/backups.md), then pulumi up");
-  const ways = [{}, ...machines.filter(({ role }) => role === "load-balancer").map(({ name }) => ({ by: name }))];
+  const script = `${SCRIPTS}/backup.sh`;
   const reach = async (name: string): Promise<Node | string> => {
-    let why = "";
-    for (const way of ways) {
-      const run = (words: string, seconds: number) =>
-        fleet.run(name, `${SCRIPTS}/backup.sh ${words}`, { seconds, ...way });
-      const { code, stdout, stderr } = await run("part", SECONDS.part);
-      if (code === 0) return { name, is: stdout.split("\n"), ask: (words) => run(words, SECONDS.work) };
-      why = stderr.trim();
-      if (code !== SSH_FAILED) break;
-    }
-    return `${name} could not be asked: ${why}`;
+    const { first, run } = await byAnyWay(fleet, machines, name, `${script} part`);
+    if (first.code !== 0) return `${name} could not be asked: ${first.stderr.trim()}`;
+    return { name, is: first.stdout.split("\n"), ask: (words) => run(`${script} ${words}`) };
   };
   const all = await Promise.all(databases.map(({ name }) => reach(name)));
   return {

@@ -142,6 +142,11 @@ export const EFFECTS: Record<string, KeyEffect> = {
     words:
       "load balancers listen on both; then applications are told, one after the other; then load balancers forget the old one. [In one run](#what-both-sides-must-agree-on)",
   },
+  "database.readPort": {
+    effect: "restart",
+    words:
+      "load balancers listen there, and the writer answers at the old one; then applications are told, one after the other; then load balancers forget the old one",
+  },
   "database.flavor": {
     effect: "stop",
     words:

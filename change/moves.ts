@@ -4,6 +4,7 @@ import type { Bind } from "../plan/haproxy";
 import { requestsIn, toAnswerFewer, toAnswerMore } from "./capacity";
 import { share } from "../tiers/app/capacity";
 import { advertOf, type Adverts, advertsIn, advertsOf, meanwhile } from "./adverts";
+import { endpointsIn, placeText, readersIn, readersOf } from "./database";
 import type { Deployed } from "./deployed";
 import { fileIn } from "./files";
 import { isOpen, textsOf } from "./texts";
@@ -42,6 +43,7 @@ interface Found {
   asked: ReadonlyMap<string, ReadonlySet<number>>;
   /** Other ones than planned. */
   endpoints: Bind[];
+  readers: Bind[] | undefined;
   gateways: string[];
   /** Of applications that may not answer at the planned port yet, one at which they do; by address. */
   ports: Record<string, number>;
@@ -80,6 +82,7 @@ function foundOf(plan: Plan, kept: readonly Pair[], deployed: Deployed): Found {
   return {
     asked,
     endpoints: endpointsIn(behind, plan),
+    readers: readersIn(behind, plan),
     gateways: gatewaysIn(behind, plan),
     ports: Object.fromEntries(
       kept.flatMap(({ planned, standing }): [string, number][] => {
@@ -127,17 +130,24 @@ function moveOf(
   node: PlannedServer,
   texts: readonly string[],
   plan: Plan,
-  { asked, endpoints, gateways, ports, shares, adverts: said, formerly }: Found,
+  { asked, endpoints, readers, gateways, ports, shares, adverts: said, formerly }: Found,
 ): Pick<Move, "former" | "transition"> & { why: string[] } {
+  const planned = readersOf(plan);
   if (node.role === "load-balancer") {
     const adverts = advertsMeanwhile(node, said);
     const why = [
       ...endpoints.map(({ address, port }) => `the database also at ${address}:${port}`),
+      ...(readers
+        ? [
+            `readers at ${[...(planned ? [planned] : []), ...readers].map(placeText).join(" and ") || placeText(plan.database!)}`,
+          ]
+        : []),
       ...gateways.map((each) => `${each} also a gateway`),
       ...(Object.keys(adverts).length > 0 ? [`${Object.keys(adverts).join(" and ")} as before`] : []),
       ...ownAddresses(node.id, formerly),
     ];
-    return { former: [], transition: { endpoints, gateways, adverts, ports, shares, formerly }, why };
+    const transition = { endpoints, ...(readers && { readers }), gateways, adverts, ports, shares, formerly };
+    return { former: [], transition, why };
   }
   const gateway = gatewaysIn(texts, plan).map((each) => `gateway ${each} to ${plan.internal.vip}`);
   if (node.role !== "app-server") return { former: [], why: gateway };
@@ -148,6 +158,7 @@ function moveOf(
     ...endpointsIn(texts, plan).map(
       ({ address, port }) => `database ${address}:${port} to ${plan.database!.address}:${plan.database!.port}`,
     ),
+    ...(readersIn(texts, plan) ? [planned ? `readers at ${placeText(planned)}` : "no port for readers"] : []),
     ...toAnswerMore(node, texts),
   ];
   return { former, why };
@@ -211,18 +222,6 @@ function portsAnswered(bundles: readonly string[]): number[] {
 
 function formerPorts({ internal, port }: PlannedAppServer, asked: Found["asked"]): number[] {
   return [...(asked.get(internal) ?? [])].filter((each) => each !== port).sort((a, b) => a - b);
-}
-
-/** Where applications look for the database, each once, but for where they are to. */
-function endpointsIn(bundles: readonly string[], { database }: Plan): Bind[] {
-  const found = bundles.flatMap((text) => {
-    const environment = fileIn(text, "/etc/ha-cluster/app.env");
-    const [, address] = /^DATABASE_HOST=(.+)$/m.exec(environment) ?? [];
-    const [, port] = /^DATABASE_PORT=(\d+)$/m.exec(environment) ?? [];
-    return address !== undefined && port !== undefined ? [{ address, port: Number(port) }] : [];
-  });
-  const once = [...new Map(found.map((each) => [`${each.address}:${each.port}`, each])).values()];
-  return once.filter(({ address, port }) => address !== database?.address || port !== database.port);
 }
 
 /** Of servers on the internal network alone, each once, but for the planned one. */

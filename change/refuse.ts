@@ -10,7 +10,7 @@ import { engine, internalNetwork, moves, names, runtimes, source, user } from ".
 import { atOnce, unfinished, unprepared } from "./checks/machines";
 import { databasePassword, hostKeys, newRoot, vrrpPassword } from "./checks/secrets";
 import { leavingStores, storePasswords, storeRestarts } from "./checks/stores";
-import { ownSettings, transitions, unheard, unheardHosts } from "./checks/transitions";
+import { ownSettings, readersInPlaceOfWriter, transitions, unheard, unheardHosts } from "./checks/transitions";
 import { room, strangers } from "./checks/zones";
 import type { Deployed } from "./deployed";
 import { rootSecret } from "./roots";
@@ -61,6 +61,7 @@ export function refusals(
     ...endpoints(plan, deployed, change),
     ...unheard(plan, deployed, change),
     ...transitions(plan, deployed, change),
+    ...readersInPlaceOfWriter(plan, change),
     ...firstOfEach(ownSettings(deployed, change)),
     ...collisions(plan, deployed, change),
     ...unfinished(change),

@@ -75,6 +75,7 @@ export function buildSpec(file: StackFile, stack: string, standing: Standing = N
     database: {
       engine: file.database.engine,
       port: file.database.port ?? engineOf(file.database).ports.clients.port,
+      ...(file.database.readPort !== undefined && { readPort: file.database.readPort }),
       settings: settingsIn(file.database),
       flavor: perDatacenter(file.database.flavor),
       image: file.database.image ?? file.image,

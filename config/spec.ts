@@ -252,6 +252,8 @@ export interface Database {
   engine: string;
   /** Port of the frontend on the internal VIP. */
   port: number;
+  /** Of another one there, which spreads clients that only read over all nodes. */
+  readPort?: number;
   /** The engine's own keys, as far as they are written. */
   settings: Record<string, unknown>;
   flavor: PerDatacenter<string>;

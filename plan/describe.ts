@@ -3,6 +3,7 @@ import { metricsBinds } from "./haproxy";
 import { type Plan, serversOf } from "./plan";
 import type { Login } from "../config/hosts";
 import type { AppServer, Server } from "./servers";
+import { storeOf } from "../tiers/store/stores";
 
 /** What an operator asks of a cluster: where it answers, who is who, how to get there. */
 export interface Description {
@@ -13,6 +14,8 @@ export interface Description {
   listeners: Record<string, string[]>;
   /** Per server, the command that logs in. */
   ssh: Record<string, string>;
+  /** Of two datacenters: what the customer has accepted, in words. */
+  quorumRisk?: string;
 }
 
 export interface ServerDescription {
@@ -39,7 +42,22 @@ export function describe(plan: Plan): Description {
       ]),
     ),
     ssh: Object.fromEntries(servers.map((server) => [server.hostname, sshCommand(plan, server)])),
+    ...(plan.quorumRisk && { quorumRisk: riskOf(plan, plan.quorumRisk) }),
   };
+}
+
+function riskOf({ database, stores }: Plan, { acceptedBy, on }: NonNullable<Plan["quorumRisk"]>): string {
+  const writers = [...new Set(stores.map(({ store }) => storeOf(store)))].filter(({ passes }) => passes === "writer");
+  const costs = [
+    "when the link between them is cut, both sides have the VIPs",
+    ...(database
+      ? [
+          "without either, or that link, the database takes no writes until an operator says which side goes on (npm run recover -- database)",
+        ]
+      : []),
+    ...writers.map(({ title }) => `nor does ${title}`),
+  ];
+  return `two datacenters have no majority: ${costs.join("; ")}. Accepted by ${acceptedBy} on ${on}`;
 }
 
 function urls(plan: Plan): string[] {

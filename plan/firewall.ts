@@ -1,7 +1,7 @@
 import { formatNetwork, parseNetwork } from "../config/ip";
 import { RELEASE_PORT, type Spec } from "../config/spec";
 import type { DatabaseCluster } from "../tiers/database/cluster";
-import { engineOf } from "../tiers/database/engines";
+import { engineOf, portsOf } from "../tiers/database/engines";
 import { METRICS_PORT } from "./haproxy";
 import { RELAY_PORT } from "./relay";
 import { vipPairs } from "./pairs";
@@ -84,7 +84,7 @@ export function planFirewall(spec: Spec, servers: Servers, database: DatabaseClu
     "lb-internal": [
       { family: "ipv4", protocol: "vrrp", ...balancers, why: "VRRP between load balancers" },
       { ...tcp(RELAY_PORT, balancers, "relay to a load balancer that drains"), protocol: "udp" },
-      ...(database ? [databaseFlow(database.port, spec.internal.cidr)] : []),
+      ...(database ? portsOf(database) : []).map((port) => databaseFlow(port, spec.internal.cidr)),
       ...spec.stores.map(({ name }) => tcp(storeOf(name).port, internal, `${name} frontend`)),
       tcp(METRICS_PORT, internal, "Prometheus exporter"),
       ping,

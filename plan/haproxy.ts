@@ -108,6 +108,8 @@ export interface StatusCheck {
   request: string;
   inter: number;
   fastInter: number;
+  /** The timers' own unless said here. */
+  fall?: number;
 }
 
 /** In a server's own protocol. It is up with its first good answer. */

@@ -23,6 +23,7 @@ export interface Plan {
   clusterName: string;
   /** Where the machines come from. */
   source: Spec["machines"]["source"];
+  quorumRisk?: NonNullable<Spec["quorumRisk"]>;
   sshUser: string;
   /** Of operators, who log in as that user. */
   authorizedKeys: AuthorizedKey[];
@@ -115,6 +116,7 @@ export function plan(spec: Spec): Plan {
     customer: spec.customer,
     clusterName: spec.clusterName,
     source: machines.source,
+    ...(spec.quorumRisk && { quorumRisk: spec.quorumRisk }),
     sshUser: spec.ssh.user,
     authorizedKeys: spec.ssh.authorizedKeys,
     nameservers: spec.nameservers,

@@ -2,13 +2,12 @@ import { parseNetwork } from "../config/ip";
 import type { HttpService, Service, Spec } from "../config/spec";
 import { requestsOf, share } from "../tiers/app/capacity";
 import type { DatabaseCluster } from "../tiers/database/cluster";
-import { databaseBackendOf, engineOf } from "../tiers/database/engines";
+import { databaseBackends, databaseFrontends } from "../tiers/database/haproxy";
 import {
   type Backend,
   type Bind,
   certificatePath,
   type ConnectionLimits,
-  DATABASE_FRONTEND,
   type Frontend,
   type Haproxy,
   type Metrics,
@@ -20,7 +19,7 @@ import { planCheck } from "./health";
 import { type HaproxyRelease, ROWS } from "./releases";
 import { bySpecificity, matchesOf } from "./routing";
 import type { BackendServer, LoadBalancer, Servers } from "./servers";
-import { DATABASE_CHECK, DATABASE_IDLE, ELECTED_CHECK, HAPROXY_TIMERS, STORE_TIMERS } from "./timers";
+import { HAPROXY_TIMERS, STORE_TIMERS } from "./timers";
 import { backendOf, storeOf } from "../tiers/store/stores";
 
 export function planHaproxy(
@@ -35,12 +34,12 @@ export function planHaproxy(
     release,
     frontends: [
       ...limited(spec, [...httpFrontends(spec), ...tcpFrontends(spec)], release),
-      ...(database ? [databaseFrontend(database)] : []),
+      ...(database ? databaseFrontends(database) : []),
       ...spec.stores.map(({ name }) => storeFrontend(spec, name)),
     ],
     backends: [
       ...spec.services.map((service) => serviceBackend(spec, service, servers, release)),
-      ...(database ? [databaseBackend(database)] : []),
+      ...(database ? databaseBackends(database) : []),
       ...spec.stores.map(({ name }) => storeBackend(name, servers)),
     ],
     metrics: planMetrics(spec, node),
@@ -182,39 +181,6 @@ function tcpFrontends(spec: Spec): Frontend[] {
           },
         ],
   );
-}
-
-function databaseFrontend(database: DatabaseCluster): Frontend {
-  const backend = databaseBackendOf(database);
-  return {
-    name: DATABASE_FRONTEND,
-    mode: "tcp",
-    binds: [{ address: database.address, port: database.port }],
-    clientTimeout: DATABASE_IDLE,
-    ...(engineOf(database).writer === "elected" && { waitsFor: { backend, seconds: STORE_TIMERS.wait } }),
-    rules: [{ service: "database", action: { backend } }],
-  };
-}
-
-/** One writer, the others stand by: where all may write, one of two that change the same row fails at commit. */
-function databaseBackend(database: DatabaseCluster): Backend {
-  const { writer, ports } = engineOf(database);
-  const timers = writer === "elected" ? ELECTED_CHECK : DATABASE_CHECK;
-  return {
-    name: databaseBackendOf(database),
-    mode: "tcp",
-    check: { kind: "status", port: database.statusPort, request: ports.status.request, ...timers },
-    serverTimeout: DATABASE_IDLE,
-    tunnelTimeout: DATABASE_IDLE,
-    // A client would be tried with the former writer for three seconds, and then be cut with that one's sessions.
-    ...(writer === "elected" && { retries: 0 }),
-    servers: database.nodes.map((node, index) => ({
-      name: node.hostname,
-      address: node.address,
-      port: ports.clients.port,
-      backup: index > 0,
-    })),
-  };
 }
 
 function storeFrontend({ internal }: Spec, name: string): Frontend {

@@ -43,8 +43,11 @@ export const HAPROXY_TIMERS: HaproxyTimers = {
 /** Connections to the database stay open without traffic: pools keep them, and a query may take its time. */
 export const DATABASE_IDLE = 600;
 
-/** The status service of databases is checked less often than an application, until an answer is not the expected one. */
-export const DATABASE_CHECK = { inter: 2, fastInter: 0.5 };
+/**
+ * Of databases of which all may write. `inter` is also what a check's connection may take, so one that is silent goes after 1.9 to 2.4 s:
+ * not before its peers give it up, and before they go on.
+ */
+export const DATABASE_CHECK = { inter: 0.5, fastInter: 0.2, fall: 3 };
 
 /** Where nodes elect their writer, each says no until it is: nobody writes until that is seen. */
 export const ELECTED_CHECK = { inter: 0.5, fastInter: 0.2 };

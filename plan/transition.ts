@@ -4,6 +4,7 @@ import type { NeighbouringNetwork } from "./networks";
 import type { OwnAddress, Plan, PlannedLoadBalancer } from "./plan";
 import { planRelay } from "./relay";
 import type { VrrpInstance } from "./vrrp";
+import { portsOf } from "../tiers/database/engines";
 import { isOfStore } from "../tiers/store/stores";
 
 /** What the adverts of a VRRP instance say, and by what another one recognises them. */
@@ -17,6 +18,8 @@ export interface Advert {
 export interface Transition {
   /** Where applications may still look for the database. */
   endpoints: Bind[];
+  /** Where they may still look for its readers, if those are to be elsewhere, nowhere, or somewhere at last. The writer answers there. */
+  readers?: Bind[];
   /** Internal VIPs that servers may still have as their gateway. */
   gateways: string[];
   /** By instance; of the others as planned. */
@@ -33,12 +36,13 @@ export interface Transition {
 export function inTransition(
   plan: Plan,
   node: PlannedLoadBalancer,
-  { endpoints, gateways, adverts, ports, shares, formerly }: Transition,
+  { endpoints: writers, readers = [], gateways, adverts, ports, shares, formerly }: Transition,
 ): { plan: Plan; node: PlannedLoadBalancer } {
   const { firewall, database } = plan;
+  const endpoints = [...writers, ...readers];
   const flows = { ...firewall.flows };
   for (const port of new Set(endpoints.map((each) => each.port))) {
-    if (port !== database?.port)
+    if (!portsOf(database!).includes(port))
       flows["lb-internal"] = [...flows["lb-internal"], databaseFlow(port, firewall.masquerade)];
   }
   const held = [...new Set([...gateways, ...endpoints.map(({ address }) => address)])];

@@ -2,8 +2,7 @@ import { type ConfigFile, file } from "./bundle";
 
 /* What a service may do, so that whoever breaks into it gets no further: systemd.exec(5), as of Debian 11's systemd 247. */
 
-/** By filters of system calls, which cost a start next to nothing. */
-const CALLS = {
+const ALL = {
   LockPersonality: "true",
   NoNewPrivileges: "true",
   RestrictAddressFamilies: "AF_INET AF_INET6 AF_NETLINK AF_UNIX",
@@ -14,10 +13,6 @@ const CALLS = {
   // By default such a call kills the whole process.
   SystemCallErrorNumber: "EPERM",
   SystemCallFilter: "@system-service",
-};
-
-/** By a view of the files of its own, which costs each start some 50 ms of a small machine. */
-const VIEW = {
   PrivateDevices: "true",
   PrivateTmp: "true",
   ProtectClock: "true",
@@ -29,22 +24,11 @@ const VIEW = {
   ProtectSystem: "full",
 };
 
-const ALL = { ...CALLS, ...VIEW };
-
 type Otherwise = { [directive in keyof typeof ALL]?: string | undefined };
 
 /** Lines of `[Service]`. @param but what this service needs otherwise; `undefined`: not at all */
 export function confined(but: Otherwise = {}): string {
-  return lines({ ...ALL, ...but });
-}
-
-/** Of a service that starts for every question. It must not need a capability. */
-export function confinedBriefly(): string {
-  return lines({ CapabilityBoundingSet: "", ...CALLS });
-}
-
-function lines(directives: Record<string, string | undefined>): string {
-  return Object.entries(directives)
+  return Object.entries({ ...ALL, ...but })
     .filter(([, value]) => value !== undefined)
     .map(([directive, value]) => `${directive}=${value!}\n`)
     .join("");
@@ -59,7 +43,7 @@ export const HAPROXY_OTHERWISE: Otherwise = { SystemCallFilter: "@system-service
 
 export const KEEPALIVED_OTHERWISE: Otherwise = {
   // Gratuitous ARP.
-  RestrictAddressFamilies: `${CALLS.RestrictAddressFamilies} AF_PACKET`,
+  RestrictAddressFamilies: `${ALL.RestrictAddressFamilies} AF_PACKET`,
   // It changes settings of the interfaces that it works with.
   ProtectKernelTunables: undefined,
 };

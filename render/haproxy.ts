@@ -203,7 +203,8 @@ function serverCheck({ check }: Backend): string {
   const cuts = "on-marked-down shutdown-sessions";
   if (check.kind === "dialogue") return ` inter ${duration(check.inter)} rise 1 ${cuts}`;
   if (check.kind !== "status") return "";
-  return ` port ${check.port} inter ${duration(check.inter)} fastinter ${duration(check.fastInter)} ${cuts}`;
+  const fall = check.fall === undefined ? "" : ` fall ${check.fall}`;
+  return ` port ${check.port} inter ${duration(check.inter)} fastinter ${duration(check.fastInter)}${fall} ${cuts}`;
 }
 
 /** An application hears of the client what is said here alone; see plan/headers.ts. */

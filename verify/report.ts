@@ -20,6 +20,7 @@ export function asJson(stack: string, { deployed, findings }: Verdict, strict = 
       stack,
       exitCode: exitCode(findings, strict),
       ...(deployed.last && { lastUp: deployed.last }),
+      ...(deployed.quorumRisk !== undefined && { quorumRisk: deployed.quorumRisk }),
       machines: deployed.machines.map(({ name }) => name),
       certificates: endsOf(deployed.machines),
       findings: shown,
@@ -39,6 +40,7 @@ export function asTable(stack: string, { deployed, findings }: Verdict, seconds:
     `stack ${stack}: ${deployed.machines.length} machines, ${deployed.urls?.length ?? 0} URLs, looked at in ${seconds.toFixed(1)} s`,
     ...(deployed.last ? [`last pulumi up: ${deployed.last.number}, ${saidOf(deployed.last.by)}`] : []),
     ...(ends.length > 0 ? [`certificates: ${ends.join(", ")}`] : []),
+    ...(deployed.quorumRisk === undefined ? [] : [deployed.quorumRisk]),
     `as deployed: ${fine.join(", ") || "nothing"}`,
   ];
   if (findings.length === 0) return summary.join("\n");

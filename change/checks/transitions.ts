@@ -9,6 +9,7 @@ import { environmentFiles } from "../../tiers/app/environment";
 import { workerFiles } from "../../tiers/app/workers";
 import { type Adverts, advertsIn, advertsOf, meanwhile } from "../adverts";
 import type { Change } from "../change";
+import { placeText, readersOf } from "../database";
 import type { Deployed } from "../deployed";
 import { changedFiles, fileIn } from "../files";
 import { changesAddresses } from "../moves";
@@ -88,6 +89,20 @@ export function transitions(
   ];
 }
 
+/** Those who write would be spread over all nodes, of which only one may be written to. */
+export function readersInPlaceOfWriter(plan: Plan, { moves }: Change): Problem[] {
+  const readers = readersOf(plan);
+  const writers = Object.values(moves).flatMap(({ transition }) => transition?.endpoints ?? []);
+  if (!readers || !writers.map(placeText).includes(placeText(readers))) return [];
+  return [
+    {
+      path: "database.readPort",
+      cause: `${readers.port} is where applications write until they have been told of \`database.port\``,
+      mend: "in two runs: first `database.port`, then this",
+    },
+  ];
+}
+
 /** What an application is told for the time between comes before its secrets and its release, which new variables and workers may need. */
 export function ownSettings({ bundles }: Deployed, { kept, moves }: Change): Problem[] {
   return kept.flatMap(({ planned }) => {
@@ -136,9 +151,10 @@ function newcomers(plan: Plan, id: string, bundle: string, allowed: boolean): st
   ];
 }
 
-function keyOf(plan: Plan, { endpoints, gateways, formerly, adverts }: Transition): string {
+function keyOf(plan: Plan, { endpoints, readers, gateways, formerly, adverts }: Transition): string {
   if (gateways.length > 0) return "internal.vip";
   if (endpoints.length > 0) return "database.port";
+  if (readers) return "database.readPort";
   const [former] = Object.values(formerly).flat();
   if (former) return keyOfMove(former, plan);
   const others = plan.loadBalancers[0]!.syncGroup.instances.some(

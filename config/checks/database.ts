@@ -8,6 +8,13 @@ import { listNames, pathText } from "../shape/words";
 export function* checkDatabase({ database, appServers, datacenters }: Draft): Generator<Problem> {
   const [name, engine] = Object.entries(ENGINES).find(([each]) => each === database?.engine) ?? [];
   if (!database || !engine) return;
+  const port = database.port ?? engine.ports.clients.port;
+  if (database.readPort === port)
+    yield {
+      path: "database.readPort",
+      cause: `${port} is the port of those who write (\`database.port\`)`,
+      mend: `choose another one, for example ${port === 65535 ? port - 1 : port + 1}`,
+    };
   for (const key of Object.keys(settingsIn(database)).filter((each) => !(each in engine.keys))) {
     const whose = Object.keys(ENGINES).filter((each) => key in ENGINES[each]!.keys);
     yield {

@@ -180,7 +180,10 @@ export function* checkPorts(draft: Draft): Generator<Problem> {
       yield* checkClash({ path, key, service }, port, vipsOf(service, draft), owners);
     }
   }
-  if (draft.database?.port !== undefined) yield* checkTaken("database.port", draft.database.port);
+  for (const key of ["port", "readPort"] as const) {
+    const port = draft.database?.[key];
+    if (port !== undefined) yield* checkTaken(`database.${key}`, port);
+  }
 }
 
 function* checkTaken(path: string, port: number): Generator<Problem> {

@@ -7,9 +7,9 @@ import { listNames, pathText, quote } from "../shape/words";
 export function* checkStores({ stores, database, appServers }: Draft): Generator<Problem> {
   if (!stores) return;
   for (const { port, title } of names(stores).map(storeOf)) {
-    if (database?.port === port)
+    for (const key of (["port", "readPort"] as const).filter((each) => database?.[each] === port))
       yield {
-        path: "database.port",
+        path: `database.${key}`,
         cause: `${port} is the port of ${title} on the internal VIP`,
         mend: "choose another port",
       };

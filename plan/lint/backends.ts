@@ -1,7 +1,7 @@
 import type { Problem } from "../../config/problems";
 import type { Service, Spec } from "../../config/spec";
 import type { DatabaseCluster } from "../../tiers/database/cluster";
-import { databaseBackendOf, engineOf } from "../../tiers/database/engines";
+import { databaseBackendOf, engineOf, READERS_BACKEND } from "../../tiers/database/engines";
 import { existingBackends } from "../existing";
 import type { Backend } from "../haproxy";
 import type { Plan } from "../plan";
@@ -42,6 +42,8 @@ export function* checkBackends(spec: Spec, planned: Plan): Iterable<Problem> {
     } else if (cluster) {
       yield contradiction("database", "haproxy has no backend for the database", FILE);
     }
+    if (spec.database.readPort !== undefined)
+      yield* checkServers("database.readPort", take(READERS_BACKEND) ?? { servers: [] }, databases);
     for (const { name } of spec.stores) {
       const nodes = planned.stores.filter(({ store }) => store === name);
       const wanted = nodes.map((node) => ({ name: node.hostname, address: node.internal, port: storeOf(name).port }));

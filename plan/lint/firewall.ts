@@ -101,6 +101,7 @@ function openings(spec: Spec, database: DatabaseCluster, members: Members): Reco
       { family: "ipv4", protocol: "vrrp", from: balancers, path: "datacenters" },
       { family: "ipv4", protocol: "udp", port: RELAY_PORT, from: balancers, path: "datacenters" },
       tcp("database.port", spec.database.port, internal),
+      ...(spec.database.readPort === undefined ? [] : [tcp("database.readPort", spec.database.readPort, internal)]),
       ...spec.stores.map(({ name }) => tcp(`stores.${name}`, storeOf(name).port, internal)),
       tcp("loadBalancers", METRICS_PORT, internal),
       ping,

@@ -5,7 +5,7 @@ import { certificatePath, METRICS_PORT, ruleFor, type Bind, type Frontend, type 
 import type { Plan, PlannedLoadBalancer } from "../plan";
 import { example, type Match, matchesOf } from "../routing";
 import { contradiction, onEach, repeated } from "./report";
-import { databaseBackendOf } from "../../tiers/database/engines";
+import { databaseBackendOf, READERS_BACKEND } from "../../tiers/database/engines";
 import { backendOf, storeOf } from "../../tiers/store/stores";
 
 /** What haproxy must listen for, and what becomes of it. */
@@ -37,6 +37,9 @@ export function* checkListeners(spec: Spec, planned: Plan): Iterable<Problem> {
     ...(planned.database
       ? [internalListener(spec, "database.port", spec.database.port, databaseBackendOf(spec.database))]
       : []),
+    ...(spec.database.readPort === undefined
+      ? []
+      : [internalListener(spec, "database.readPort", spec.database.readPort, READERS_BACKEND)]),
     ...spec.stores.map(({ name }) => internalListener(spec, `stores.${name}`, storeOf(name).port, backendOf(name))),
   ];
   yield* onEach(planned, function* (node) {

@@ -1,6 +1,6 @@
 import type { Problem } from "../../config/problems";
 import { pathText } from "../../config/shape/words";
-import type { Haproxy } from "../haproxy";
+import type { Haproxy, StatusCheck } from "../haproxy";
 import type { Plan, PlannedLoadBalancer } from "../plan";
 import type { HaproxyTimers } from "../timers";
 import type { TrackScript } from "../vrrp";
@@ -129,7 +129,7 @@ const PASSAGE_RULES: Rule<Passage>[] = [
   },
 ];
 
-const DATABASE_RULES: Rule<{ inter: number; fastInter: number; timers: HaproxyTimers }>[] = [
+const DATABASE_RULES: Rule<StatusCheck & { timers: HaproxyTimers }>[] = [
   {
     name: "a doubtful database is looked at more often",
     why: "fastinter replaces inter from the first answer that is not the expected one",
@@ -138,8 +138,8 @@ const DATABASE_RULES: Rule<{ inter: number; fastInter: number; timers: HaproxyTi
   {
     name: "a database that hangs goes within the goal",
     why: "all writes go to it until then",
-    most: ({ inter, fastInter, timers: { check, fall } }) => [
-      inter + check + (fall - 1) * (fastInter + check),
+    most: ({ inter, fastInter, timers, fall = timers.fall }) => [
+      inter + timers.check + (fall - 1) * (fastInter + timers.check),
       "inter + timeout check + (fall - 1) × (fastinter + timeout check)",
       GOAL,
       "the goal",

@@ -28,7 +28,7 @@ export interface GoldenCase {
 
 export const EXPECTED = join(__dirname, "expected");
 
-const POSTGRESQL = dualStack({ database: { engine: "postgresql" } });
+const POSTGRESQL = dualStack({ database: { engine: "postgresql", readPort: 5433 } });
 
 function load(raw: Raw): Plan {
   return plan(specOf(raw));

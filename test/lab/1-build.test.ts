@@ -125,7 +125,7 @@ describe("`pulumi up` builds the cluster on IPv4", () => {
   test("no service may do much more than it has to, and each has started so", async () => {
     const services = {
       lb: ["haproxy", "keepalived", "ha-cluster-drain"],
-      db: ["mariadb", "galera-boot", "galera-status@1"],
+      db: ["mariadb", "galera-boot", "galera-status@all"],
       app: ["app", "app-release@1"],
     };
     for (const [role, units] of Object.entries(services)) {

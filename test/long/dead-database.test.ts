@@ -46,6 +46,37 @@ describe("`npm run replace` of a database whose machine is dead", () => {
     assert.match(await lab.on(broken, `mariadb -BNe "SHOW STATUS LIKE 'wsrep_cluster_size'"`), /3/);
   });
 
+  test("two are silent: `recover database` goes on when the cloud says that they are off, and they join when they are back", async (t) => {
+    const lost = ["test-db-dc1", "test-db-dc2"];
+    const token = "written-before-two-died";
+    await cluster.rowAcrossDatacenters(token);
+    const row = async () => (await fromClient(lab, cluster.url("ipv4", `/rows/${token}`))).status;
+    const recover = (...more: string[]) => verb("recover", stack, "database", "--yes", ...more);
+    assert.match((await recover()).stdout, /serves, and there is nothing to decide/);
+    await Promise.all(lost.map((name) => lab.power(name, "off")));
+    await until("the last one to be outvoted", row, (status) => status === 503);
+    await lab.openstackDo("server", "stop", ...lost).catch(String);
+    const statuses = () => Promise.all(lost.map((name) => lab.openstack<{ status: string }>("server", "show", name)));
+    await until("Nova to say so", statuses, (all) => all.every(({ status }) => status === "SHUTOFF"), { seconds: 120 });
+    assert.match((await recover()).stderr, /are off, and together a majority/);
+    const { code, stdout, stderr } = await recover("--lost", "db-dc1");
+    assert.equal(code, 0, stdout + stderr);
+    assert.match(stdout, /go on with what test-db-dc3 has, without test-db-dc1 and test-db-dc2/);
+    t.diagnostic(stdout);
+    await until("the row", row, (status) => status === 200);
+    const size = () => lab.on("test-db-dc3", `mariadb -BNe "SHOW STATUS LIKE 'wsrep_cluster_size'"`);
+    for (const [at, name] of lost.entries()) {
+      await lab.openstackDo("server", "start", name);
+      await until(`${name} to join`, size, (said) => said.includes(`${at + 2}`), { seconds: 180 });
+    }
+    await until(
+      "verify",
+      () => verb("verify", stack),
+      (result) => result.code === 0,
+      { seconds: 180 },
+    );
+  });
+
   test("a datacenter that is dead for good leaves when somebody says that it is, and nobody else is lost", async () => {
     const gone = ["test-lb-dc3", "test-db-dc3", "test-app-dc3-1"];
     const token = "written-before-the-datacenter-died";
@@ -65,6 +96,10 @@ describe("`npm run replace` of a database whose machine is dead", () => {
     assert.deepEqual(await servers(), before);
     await stack.up([], { env: { ...stack.env, HA_CLUSTER_UNHEARD: said[1] } });
     assert.deepEqual(await servers(), new Map([...before].filter(([name]) => !gone.includes(name))));
+    assert.match(
+      (await verb("verify", stack)).stdout,
+      /^two datacenters have no majority: .* Accepted by the tests on/m,
+    );
     const { status, body } = await fromClient(lab, cluster.url("ipv4", `/rows/${token}`));
     assert.equal(status, 200, body);
   });

@@ -33,6 +33,18 @@ const WAYS: Way[] = [
     back: () => databaseAt(`${INTERNAL_VIP}:3306`),
   },
   {
+    what: "a port for readers",
+    there: (file) => file.set("database.readPort", 3316),
+    look: async () => {
+      const ask = `. /etc/ha-cluster/app.env; . /etc/ha-cluster/secrets/app.env; for _ in 1 2 3 4 5 6; do
+MYSQL_PWD=$DATABASE_PASSWORD mariadb -N -h $DATABASE_HOST -P $DATABASE_READ_PORT -u app -e 'SELECT @@hostname'; done | sort -u`;
+      assert.deepEqual((await lab.on("test-app-dc1-1", ask)).trim().split("\n"), cluster.databases);
+    },
+    back: async () => {
+      for (const name of cluster.loadBalancers) assert.doesNotMatch(await lab.on(name, "ss -Hltn"), /:3316 /);
+    },
+  },
+  {
     what: "another internal VIP",
     there: (file) => file.set("internal.vip", VIP),
     then: new Cluster({ ...cluster.facts, internalVip: VIP }),

@@ -79,6 +79,9 @@ test("the account exists, and what one node writes another reads", async () => {
     await databases[1]!.output("mariadb -N app -e 'SET SESSION wsrep_sync_wait = 1; SELECT i FROM t'"),
     "42",
   );
+  await databases[2]!.output(
+    `echo 'CREATE TRIGGER twice BEFORE INSERT ON t FOR EACH ROW SET NEW.i = 2 * NEW.i' | ${client}`,
+  );
 });
 
 test("the same pushes again change nothing", async () => {
@@ -110,6 +113,16 @@ test("a MariaDB that does not answer is left as it is, whatever is pushed", asyn
 });
 
 test("the status service says 200 for a synced node, 503 and why for any other", async () => {
+  const balancersHear = (words: string) =>
+    until(
+      `load balancers to hear "${words}"`,
+      () => app.output(`curl -s --max-time 2 -w '%{http_code}' http://${address(212)}:9200/synced`),
+      (said) => said === words,
+    );
+  await balancersHear("synced\n200");
+  await databases[1]!.output("touch /run/ha-cluster/leaving");
+  await balancersHear("about to stop (farewell.sh)\n503");
+  await databases[1]!.output("rm /run/ha-cluster/leaving");
   const ok = await status(212);
   assert.match(
     ok,
@@ -120,9 +133,11 @@ test("the status service says 200 for a synced node, 503 and why for any other",
     await status(212),
     /^HTTP\/1\.1 503 (.*\n)*not synced: Donor\/Desynced, Primary, ready ON\nhas \S+:\d+, primary\nfounded at 0( \d+_\d+)*\n$/,
   );
+  await balancersHear("not synced: Donor/Desynced, Primary, ready ON\n503");
   await databases[1]!.output('echo "SET GLOBAL wsrep_desync = OFF" | mariadb');
   await until("db2 is synced", async () => (await status(212)).includes("200 OK"), Boolean, { seconds: 10 });
   await databases[1]!.output("systemctl stop mariadb");
+  await balancersHear("MariaDB does not answer\n503");
   assert.match(
     await status(212),
     /^HTTP\/1\.1 503 (.*\n)*MariaDB does not answer\nhas [0-9a-f-]{36}:\d+, waiting\nfounded at 0.*\n$/,

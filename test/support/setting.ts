@@ -8,6 +8,7 @@ export interface Setting {
   processes: number;
   threads: number;
   databasePort: number;
+  readPort?: number;
   internalVip: string;
   routerIds: { ipv4: number; ipv6: number; internal: number };
   primary: "www" | "api";
@@ -52,7 +53,7 @@ export function planned(setting: Setting): Plan {
     specOf(
       dualStack({
         appServers: { app: { port, processes, threads } },
-        database: { port: databasePort },
+        database: { port: databasePort, ...(setting.readPort !== undefined && { readPort: setting.readPort }) },
         internal: { cidr: "198.51.100.0/24", vip: internalVip },
         vrrp: { routerIds },
         vips: { www: vip("www", 1), api: vip("api", 2) },

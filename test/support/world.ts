@@ -173,19 +173,27 @@ export class World {
     for (const { id, text } of balancers) {
       this.applicationsAnswer(id, text, when);
       const vips = [...text.matchAll(/^eth1 ([0-9.]+)\/32$/gm)].map(([, address]) => address);
-      const listens = [.../^frontend database-in\n((?: .*\n)*)/m.exec(text)![1]!.matchAll(/bind (\S+)/g)].map(
-        ([, address]) => address,
-      );
+      const [listens, reads] = ["database-in", "database:readers-in"].map((name) =>
+        [...(new RegExp(`^frontend ${name}\\n((?: .*\\n)*)`, "m").exec(text)?.[1] ?? "").matchAll(/bind (\S+)/g)].map(
+          ([, address]) => address!,
+        ),
+      ) as [string[], string[]];
+      assert.equal(new Set([...listens, ...reads]).size, listens.length + reads.length, `${when}: ${id} binds twice`);
+      for (const each of [...listens, ...reads])
+        assert.match(text, new RegExp(`tcp dport ${each.split(":")[1]!} .*database frontend`), when);
       for (const { id: server } of [...this.built.databases, ...this.built.appServers]) {
         const own = this.machines.get(server)!;
         const [, gateway] = /^eth0 [0-9./]+ ([0-9.]+)$/m.exec(own)!;
         assert.ok(vips.includes(gateway), `${when}: ${id} is ${server}'s gateway ${gateway!}, not ${vips.join(" ")}`);
-        const [host, port] = ["HOST", "PORT"].map((key) => new RegExp(`^DATABASE_${key}=(.*)$`, "m").exec(own)?.[1]);
+        const [host, port, readPort = port] = ["HOST", "PORT", "READ_PORT"].map(
+          (key) => new RegExp(`^DATABASE_${key}=(.*)$`, "m").exec(own)?.[1],
+        );
         if (host === undefined) continue;
         assert.ok(
           listens.includes(`${host}:${port!}`),
           `${when}: ${id} has the database at ${host}:${port!} for ${server}`,
         );
+        assert.ok([...listens, ...reads].includes(`${host}:${readPort!}`), `${when}: ${id} has ${server}'s readers`);
         assert.ok(vips.includes(host), when);
       }
     }

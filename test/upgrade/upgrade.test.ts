@@ -39,6 +39,7 @@ const RELEASES: Record<string, RegExp> = {
   "67c882e": FIREWALL_AND_SAMPLE,
   e1f59c9: UNFELT,
   "61127cd": UNFELT,
+  "441ab30": UNFELT,
 };
 
 /** Key pairs, which servers need no more, and the rules that named that group. */

@@ -57,6 +57,7 @@ function renderDatabase(cluster: DatabaseCluster): string {
   const all = {
     DATABASE_HOST: cluster.address,
     DATABASE_PORT: cluster.port,
+    ...(cluster.readPort !== undefined && { DATABASE_READ_PORT: cluster.readPort }),
     DATABASE_NAME: cluster.database,
     // Else it comes with the password.
     ...(!loginOf && { DATABASE_USER: cluster.user }),

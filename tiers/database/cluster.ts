@@ -8,6 +8,8 @@ export interface DatabaseCluster {
   /** Where the application finds it: the internal VIP. */
   address: string;
   port: number;
+  /** For those who only read; absent where the stack file asks for none. */
+  readPort?: number;
   /** Port of the service that says whether a node is synced. */
   statusPort: number;
   /** The engine's own keys, as far as the stack file has them. */

@@ -27,8 +27,8 @@ export interface Engine {
   ports: {
     /** Of load balancers, which pass clients on. */
     clients: Opening;
-    /** Says 200 over HTTP as long as the node may be written to; load balancers ask, and the other nodes. */
-    status: Opening & { request: string };
+    /** Says 200 over HTTP to `request` as long as the node may be written to, to `reading` as long as it may be read; load balancers ask, and the other nodes. */
+    status: Opening & { request: string; reading: string };
     /** Of the other nodes alone. */
     nodes: (Opening & { protocol: "tcp" | "udp" })[];
   };
@@ -45,6 +45,17 @@ export interface Engine {
   packages: string[];
   /** Regular expressions for packages that nothing updates but `npm run patch`; see apt.conf(5) of unattended-upgrades. */
   held: string[];
+  /** What makes a table one whose rows all nodes have. */
+  replicates: string;
+  /** How nodes of which none may write go on without those that are lost. */
+  without: {
+    /** On a node: with `look` it says `serves`, `nothing`, or `has CLUSTER NUMBER…`, the more the higher; with the addresses of the lost it goes on. */
+    script: string;
+    /** What their servers have to be, so that there are never two truths. */
+    lost: "off" | "deleted";
+    /** A sentence. */
+    costs: string;
+  };
   /** Script of the machine that gives the first node leave to found the cluster. */
   founding: string;
   /** @param said lines "KEY VALUE" of `visitors/look.sh`; undefined: the node does not answer */

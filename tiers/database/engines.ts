@@ -20,6 +20,14 @@ export function databaseBackendOf(cluster: { engine: string }): string {
   return engineOf(cluster).writer === "elected" ? ELECTED_BACKEND : "database";
 }
 
+/** Of all nodes, for those who only read. */
+export const READERS_BACKEND = "database.readers";
+
+/** The ports of the internal VIP that lead to the databases. */
+export function portsOf({ port, readPort }: Pick<DatabaseCluster, "port" | "readPort">): number[] {
+  return readPort === undefined ? [port] : [port, readPort];
+}
+
 /** What is secret of an application's account: its user too, where that goes with the password. */
 export interface Account {
   user?: string;

@@ -10,6 +10,7 @@ export function planDatabase(spec: Spec, servers: DatabaseServer[]): DatabaseClu
     name: spec.clusterName,
     address: spec.internal.vip,
     port: spec.database.port,
+    ...(spec.database.readPort !== undefined && { readPort: spec.database.readPort }),
     statusPort: engineOf(spec.database).ports.status.port,
     settings: spec.database.settings,
     database: "app",

@@ -9,6 +9,7 @@ export const database = z
   .strictObject({
     engine: text("the name of a database engine", "galera").default("galera"),
     port: port(3306).optional(),
+    readPort: port(3307).optional(),
     flavor: flavor().default("m1.small"),
     image: image().optional(),
     ...(Object.fromEntries(KEYS.map(([key, { shape }]) => [key, shape.optional()])) as object),

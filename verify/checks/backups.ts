@@ -1,3 +1,4 @@
+import { deployedEngine } from "../../tiers/database/engines";
 import { type Finding, pushable } from "../finding";
 import type { Look } from "./vrrp";
 
@@ -46,7 +47,7 @@ function omitted({ machine, facts: { backup } }: Look): Finding[] {
       severity: "warning",
       expected: "all are replicated",
       found: `the rows of ${tables} are on the writer alone`,
-      mend: "ALTER TABLE … ENGINE=InnoDB, or SET LOGGED; else a backup, and a failover, has them empty",
+      mend: `${deployedEngine(machine.files)!.engine.replicates}; else a backup, and a failover, has them empty`,
     },
   ];
 }

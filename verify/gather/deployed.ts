@@ -54,6 +54,8 @@ export interface Deployed {
   scripts?: Record<Role, string>;
   /** Of the last plan. Absent where the first `up` did not come so far. */
   urls?: string[];
+  /** Likewise, in words, where it has two datacenters. */
+  quorumRisk?: string;
   /** The last `pulumi up`, and whether it came to its end; absent where a release did it that noted nobody. */
   last?: { number: number; by: Author; ended: boolean };
   reach: Reach;
@@ -117,6 +119,7 @@ export function deployed(resources: readonly Resource[]): Deployed {
     machines: machines.sort((a, b) => (a.name < b.name ? -1 : 1)),
     ...(scripts && { scripts: byRole((role) => scripts[role].version) }),
     ...(outputs.urls === undefined ? {} : { urls: outputs.urls }),
+    ...(outputs.quorumRisk !== undefined && { quorumRisk: outputs.quorumRisk }),
     ...(begun?.by && { last: { number: begun.number, by: begun.by, ended } }),
     reach: reach(connections),
     cloud: {

@@ -35,6 +35,14 @@ export class Nova {
     return (await this.session.read<{ server: Server }>("compute", `servers/${server}`)).server.status;
   }
 
+  /** The same; nothing where Nova says that there is no such server. */
+  statusOrNone(server: string): Promise<string | undefined> {
+    return this.status(server).catch((error: unknown) => {
+      if (/ of the cloud answers 404\b/.test(String(error))) return undefined;
+      throw error;
+    });
+  }
+
   async start(server: string): Promise<void> {
     await this.session.call("compute", `servers/${server}/action`, "POST", { body: { "os-start": null } });
   }

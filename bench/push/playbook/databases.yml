@@ -20,6 +20,13 @@
         validate: mariadbd --defaults-file=%s --user=mysql --help --verbose
       notify: [mariadb, account]
 
+    - name: Settings that need no restart
+      ansible.builtin.copy:
+        src: "{{ tree }}/etc/mysql/mariadb.conf.d/61-ha-cluster-at-once.cnf"
+        dest: /etc/mysql/mariadb.conf.d/61-ha-cluster-at-once.cnf
+        mode: "0644"
+        validate: mariadbd --defaults-file=%s --user=mysql --help --verbose
+
     - name: Facts about the node
       ansible.builtin.copy:
         src: "{{ tree }}/etc/ha-cluster/galera"

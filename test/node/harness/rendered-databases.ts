@@ -1,9 +1,11 @@
+import { SSH_FAILED } from "../../../operate/fleet";
 import { until } from "../../../operate/poll";
 import { plan, type Plan, type PlannedDatabase, type PlannedLoadBalancer } from "../../../plan/plan";
+import { recoverDatabase } from "../../../recover/database";
 import { bundle } from "../../../render/bundle";
 import { databaseSecretFiles, filesOf } from "../../../render/files";
 import type { BackupSecrets } from "../../../tiers/database/backup/backup";
-import { accountOf, engineOf } from "../../../tiers/database/engines";
+import { accountOf, engineOf, READERS_BACKEND } from "../../../tiers/database/engines";
 import { SAMPLES } from "../../support/samples";
 import type { Raw } from "../../support/specs";
 import { assertDone } from "./databases";
@@ -83,6 +85,24 @@ export class RenderedDatabases {
     return this.servers[at]!.push("database", "secrets", bundle(files));
   }
 
+  /** `npm run recover -- database`, with a cloud that says of these that they are gone. */
+  recover(...gone: number[]): Promise<string> {
+    const planned = this.plan;
+    const machines = this.nodes.map((node, at) => ({
+      ...{ id: node.id, name: node.hostname, role: node.role, server: { id: `${at}`, urn: "" } },
+      files: filesOf(planned, node, SAMPLES).map((file) => ({ ...file, owner: "root:root", part: "config" as const })),
+    }));
+    const run = async (name: string, command: string) => {
+      const at = this.nodes.findIndex(({ hostname }) => hostname === name);
+      return gone.includes(at) ? { code: SSH_FAILED, stdout: "", stderr: "" } : this.servers[at]!.run(command);
+    };
+    const hands = { fleet: { run }, named: [], say: () => undefined, agreed: () => Promise.resolve(true) };
+    return recoverDatabase(machines, {
+      ...hands,
+      statusOf: (at) => Promise.resolve(gone.includes(Number(at)) ? undefined : "ACTIVE"),
+    });
+  }
+
   /** A shell's command with an application's variables. */
   readonly client = (script: string, password = this.password): Promise<string> => {
     const { database } = this.plan;
@@ -98,7 +118,7 @@ export class RenderedDatabases {
     const count = engineOf(this).writer === "elected" ? 1 : serving.length;
     const look = async (): Promise<string[]> => {
       const lacks = await Promise.all(serving.map((at) => this.servers[at]!.patch("database", "serves")));
-      const up = `/opt/ha-cluster/ask.sh unix /run/haproxy/admin.sock 'show stat -1 4 -1' | awk -F , '$18 == "UP" { print $2 }'`;
+      const up = `/opt/ha-cluster/ask.sh unix /run/haproxy/admin.sock 'show stat -1 4 -1' | awk -F , '$1 != "${READERS_BACKEND}" && $18 == "UP" { print $2 }'`;
       const said = lacks.map(({ text }) => text).join("") + ((await this.lacks?.(serving)) ?? "");
       return (said + (await this.balancer.output(up))).split("\n");
     };

@@ -1,9 +1,10 @@
 import assert from "node:assert/strict";
 import { after, before, test } from "node:test";
+import { localRepository } from "../../../harness/packages";
 import { until } from "../../../operate/poll";
 import { lostWrites } from "../../witnesses/writes";
 import { ALL, faultsOf, others } from "../harness/database-faults";
-import { foundByHand } from "../harness/databases";
+import { assertDone } from "../harness/databases";
 import { RenderedDatabases } from "../harness/rendered-databases";
 import { Site } from "../harness/site";
 
@@ -16,7 +17,7 @@ before(async () => {
 });
 after(() => site.close());
 
-const { on, powerOff, powerOn, cut, uncut, peersOf, common, losesNothing } = faultsOf(() => cluster, "mariadb");
+const { on, powerOff, powerOn, cut, uncut, peersOf, common, lostBy, losesNothing } = faultsOf(() => cluster, "mariadb");
 const sql = (at: number, statement: string): Promise<string> => on(at, `mariadb -N -e "${statement}"`);
 
 losesNothing({
@@ -62,30 +63,49 @@ test("each commit is flushed by the writer", async (t) => {
   assert.ok(off < commits / 2);
 });
 
-test("all lose their power, and the writer stays away: the others wait, and go on by docs/recover.md", async (t) => {
-  const writer = await cluster.writer();
-  const back = others(writer);
+test("all are updated in turn, and no package starts anything", async (t) => {
+  await cluster.writer();
+  const packages = ["mariadb-server", "galera-4"];
   const lost = await lostWrites(t, "galera", cluster.client, async () => {
-    powerOff(writer, ...back);
-    await powerOn(...back);
-    const seqnos: number[] = [];
-    for (const at of back) {
-      await until(
-        "it to wait",
-        () => on(at, "systemctl is-active mariadb || :"),
-        (said) => said === "activating",
-      );
-      await on(
-        at,
-        "systemctl stop galera-boot; systemctl kill -s KILL mariadb; systemctl stop mariadb; systemctl reset-failed mariadb",
-      );
-      seqnos.push(
-        Number(await on(at, "rm -f /var/lib/mysql/gvwstate.dat; galera_recovery 2>/dev/null | sed 's/.*://'")),
+    for (const machine of cluster.servers) {
+      await machine.output(localRepository(packages.map((name) => ({ package: name, suffix: "+next" }))));
+      const cursor = await machine.output("journalctl -q -n 0 --show-cursor | sed 's/.* //'");
+      assert.match(assertDone(await machine.patch("database", "run", "never")).stdout, /updated[^]*serves again/);
+      assert.equal(await machine.output(`dpkg-query -W ${packages.join(" ")} | grep -c +next`), "2");
+      assert.equal(
+        await machine.output(`journalctl -q -o cat --after-cursor '${cursor}' | grep -c '^Starting mariadb'`),
+        "1",
       );
     }
-    const newest = back[seqnos.indexOf(Math.max(...seqnos))]!;
-    await foundByHand(cluster.servers[newest]!);
-    await on(3 - writer - newest, "systemctl start mariadb");
+  });
+  assert.equal(lost, 0);
+});
+
+test("the writer's disk fills", async (t) => {
+  const at = await cluster.writer();
+  const data = "/var/lib/mysql";
+  await on(
+    at,
+    `/opt/ha-cluster/farewell.sh database && cp -a ${data} /var/tmp/data
+mount -t tmpfs -o size=1g,mode=755,uid=$(id -u mysql) none ${data} && cp -a /var/tmp/data/. ${data}`,
+  );
+  assertDone(await cluster.push(at));
+  await sql(at, "CREATE TABLE app.large (i INT AUTO_INCREMENT PRIMARY KEY, words TEXT)");
+  const lost = await lostBy(t, {
+    begin: async () => {
+      await on(at, `cat /dev/zero >${data}/filler || :`);
+      const full = async (): Promise<string> => {
+        // Written elsewhere: the writer itself would refuse it, and go on.
+        await sql(others(at)[0]!, "INSERT INTO app.large (words) VALUES (REPEAT('x', 60000))").catch(String);
+        return on(at, "journalctl -q -o cat -u mariadb --since -20s | grep -i 'is full\\|disk space' || :");
+      };
+      await until("it to need room", full, Boolean, { seconds: 90 });
+      await cluster.writer(others(at));
+    },
+    heal: async () => {
+      await on(at, `rm ${data}/filler`);
+      assertDone(await cluster.push(at));
+    },
   });
   assert.equal(lost, 0);
   await cluster.foundAnew();

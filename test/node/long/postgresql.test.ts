@@ -33,7 +33,7 @@ async function state(at: number) {
 before(async () => {
   site = Site.open();
   // Other files of tests run beside this one.
-  cluster = await Postgres.build(site, { leaderTtl: 20 });
+  cluster = await Postgres.build(site, { leaderTtl: 20, readPort: 5433 });
   writer = await cluster.writer();
   assert.equal(await cluster.ask("CREATE TABLE first AS SELECT 'kept' AS word"), "");
 });
@@ -49,6 +49,13 @@ test("all are one cluster, which the same push leaves alone", async () => {
   for (const each of states) assert.deepEqual(each, { lacks: [], cluster: states[0]!.cluster, size: 3 });
   for (const at of serving) assert.match(assertDone(await cluster.push(at)).stdout, /nothing to change/);
   assert.doesNotMatch(await cluster.servers[writer]!.output("journalctl -q -u patroni --since -5s"), /Traceback/);
+});
+
+test("readers are spread over all nodes, and standbys let nobody write", async () => {
+  const ask = `PGPASSWORD=$DATABASE_PASSWORD psql -At -h $DATABASE_HOST -p 5433 -U $DATABASE_USER app -c "SELECT inet_server_addr(), current_setting('transaction_read_only'), word FROM first"`;
+  const wanted = serving.map((at) => `${cluster.address(at)}|${at === writer ? "off" : "on"}|kept`).sort();
+  const readers = () => cluster.client(`for _ in 1 2 3 4 5 6; do ${ask}; done | sort -u`);
+  await until("all three to answer", readers, (said) => said === wanted.join("\n"));
 });
 
 test("nobody logs in, or tells Patroni or etcd anything, who has no business; no password lies open", async () => {
@@ -243,7 +250,8 @@ test("two are lost for good: nobody founds anything, until the last one is told 
   assert.equal((await fresh.run("test -e /var/lib/postgresql/ha-cluster/PG_VERSION")).code, 1);
   await fresh.output("sed -i 's/^PG_STUCK_SECONDS=8/PG_STUCK_SECONDS=120/' /opt/ha-cluster/engine-postgresql.sh");
   assert.match((await promote(writer)).stderr, /A machine runs at [^]*will never start again/);
-  assertDone(await promote(writer, synchronous));
+  assert.match(await cluster.recover(synchronous), /this database is the writer, alone/);
+  assert.match(await cluster.recover(writer, synchronous), /serves, and there is nothing to decide/);
   assert.match(
     await cluster.servers[last]!.output("patronictl -c /etc/patroni/config.yml show-config"),
     /work_mem: 7MB/,

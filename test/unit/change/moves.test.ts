@@ -93,6 +93,7 @@ describe("what load balancers and those behind them must agree on", () => {
     ...port,
     ...vip,
     databasePort: 3307,
+    readPort: 3316,
     routerIds: ids.routerIds,
     primary: "api",
     port: 9000,
@@ -120,6 +121,12 @@ describe("what load balancers and those behind them must agree on", () => {
         "db-dc1": "gateway 198.51.100.1 to 198.51.100.2",
         "app-dc1-1": "gateway 198.51.100.1 to 198.51.100.2, database 198.51.100.1:3306 to 198.51.100.2:3306",
       },
+    ],
+    [
+      "a port for readers",
+      { ...BUILT, readPort: 3316 },
+      balancers + apps + balancers + 1 + apps,
+      { "lb-dc1": "readers at 198.51.100.1:3316", "app-dc1-1": "readers at 198.51.100.1:3316" },
     ],
     ["all router ids", ids, balancers + balancers, { "lb-dc1": "INTERN as before" }],
     ["another primary VIP", primary, balancers, {}],
@@ -158,10 +165,17 @@ describe("what load balancers and those behind them must agree on", () => {
     });
   }
 
+  test("those who write may move to the readers' port, and never the other way", () => {
+    const world = new World(planned({ ...BUILT, readPort: 3316 }));
+    assert.equal(world.up({ ...BUILT, databasePort: 3316, readPort: 3306 }), undefined);
+    converges(world, { ...BUILT, databasePort: 3316 }, "without readers");
+    converges(world, { ...BUILT, databasePort: 3316, readPort: 3306 }, "in two runs");
+  });
+
   everywhere("all of it at once", all, {
     onwards: all,
     back: BUILT,
-    elsewhere: { ...all, databasePort: 3308, routerIds: { ipv4: 71, ipv6: 62, internal: 73 } },
+    elsewhere: { ...all, databasePort: 3308, readPort: 3317, routerIds: { ipv4: 71, ipv6: 62, internal: 73 } },
   });
   everywhere("both external networks", networks, {
     onwards: networks,
@@ -214,6 +228,7 @@ test("however often runs end early, and whichever file they go on with", () => {
     processes: fc.constantFrom(1, 2, 8),
     threads: fc.constantFrom(12, 24),
     databasePort: fc.constantFrom(3306, 3307, 3308),
+    readPort: fc.constantFrom(undefined, 3316, 3317),
     internalVip: fc.constantFrom("198.51.100.1", "198.51.100.2", "198.51.100.3"),
     routerIds: fc.record({
       ipv4: fc.constantFrom(51, 61, 71),

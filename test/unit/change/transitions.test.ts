@@ -24,6 +24,7 @@ const withOther = {
 describe("what both sides have to agree on", () => {
   for (const [what, key, changes] of [
     ["another port of the database", "database.port", { database: { port: 3307 } }],
+    ["a port for readers", "database.readPort", { database: { readPort: 3307 } }],
     ["another internal VIP", "internal.vip", { internal: { cidr: "198.51.100.0/24", vip: "198.51.100.2" } }],
     ["other router ids", "vrrp.routerIds", { vrrp: { routerIds: { ipv4: 61, ipv6: 62, internal: 63 } } }],
   ] as const) {
@@ -65,6 +66,13 @@ describe("what both sides have to agree on", () => {
       /in two runs/,
     );
   }
+  refuses(
+    "readers where applications still write",
+    { now: dualStack({ database: { port: 3307, readPort: 3306 } }) },
+    "database.readPort",
+    /^3306 is where applications write until/,
+    /in two runs: first `database.port`/,
+  );
   refuses(
     "another transport in the run in which a certificate comes",
     {

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { spawnSync, type SpawnSyncReturns } from "node:child_process";
-import { chmodSync, cpSync, mkdirSync, rmSync, writeFileSync } from "node:fs";
+import { chmodSync, cpSync, existsSync, mkdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { afterEach, beforeEach, describe, test } from "node:test";
 import { readNodeFiles } from "../../../node/files";
@@ -24,6 +24,9 @@ ROOT=\${ROOT%/*}/$2
 PATH=$ROOT/bin:$PATH "$ROOT/bin/galera-status.sh" answer </dev/null | sed '1,/^\\r$/d'`,
 };
 
+/** Exit code of a guard that has looked twice, and would go on waiting. */
+const WAITS = 124;
+
 let folder: Folder;
 beforeEach(() => void (folder = temporaryFolder()));
 afterEach(() => folder.remove());
@@ -42,10 +45,9 @@ class Node {
 
   /** Which waits for nobody. */
   script(name: string): string {
-    return scripts[name]!.replace(/\/(var\/lib|run|etc)\//g, `${this.root}$&`).replace(
-      /^([A-Z_]+_SECONDS)=\d+/gm,
-      "$1=0",
-    );
+    return scripts[name]!.replace(/\/(var\/lib|run|etc)\//g, `${this.root}$&`)
+      .replace(/^([A-Z_]+_SECONDS)=\d+/gm, "$1=0")
+      .replace(/^ +sleep 1$/m, `[ -z "\${again-}" ] || exit ${WAITS}; again=yes`);
   }
 
   put(path: string, text: string): void {
@@ -93,10 +95,10 @@ class Node {
   }
 
   /** By a power cut, in this view of the cluster; a node's id has how often it has started. */
-  lostPower(number: number, members: readonly Node[], starts = 0): this {
+  lostPower(number: number, members: readonly Node[], starts = 0, seqno = 100): this {
     const id = (node: Node, times: number): string =>
       `${node.address.slice(-2)}d17e79-fdf9-11f1-${8000 + times}-ba473d5fb215`;
-    this.stopped(-1).put("recovered", `--wsrep_start_position=${UUID}:100\n`);
+    this.stopped(-1).put("recovered", `--wsrep_start_position=${UUID}:${seqno}\n`);
     const lines = members.map((node) => `member: ${id(node, 0)} 0\n`).join("");
     this.put(
       "var/lib/mysql/gvwstate.dat",
@@ -107,7 +109,18 @@ class Node {
 
   /** MariaDB is not started yet, for as long as the others are as they are. */
   waits(): boolean {
-    return this.run("timeout 3 galera-guard.sh start").status === 124;
+    return this.run("galera-guard.sh start").status === WAITS;
+  }
+
+  /** What it says while it waits, or `founds`. */
+  goesOn(): string {
+    const { status, stdout, stderr } = this.run("galera-guard.sh start");
+    return status === 0 && existsSync(join(this.root, "run/ha-cluster-founds")) ? "founds" : stdout + stderr;
+  }
+
+  /** As it does when it has waited long enough. */
+  saysWhatItHas(): void {
+    this.run(". common.sh; . galera-history.sh; recover_position");
   }
 
   /** Of the data that another one has. */
@@ -229,6 +242,89 @@ describe("nodes that lost their power", () => {
     assert.equal(a.waits(), true);
     rmSync(b.root, { recursive: true });
     assert.equal(a.waits(), true);
+  });
+});
+
+describe("nodes that lost their power, of which one stays away", () => {
+  const WRITES = "var/lib/galera-status/writes";
+  /** @param writer which of the two that are back */
+  function back(seqnos: [number, number], writer?: 0 | 1): [Node, Node] {
+    const all = NODES.map((address) => new Node(address));
+    const [away, ...others] = all;
+    others.forEach((node, at) => node.lostPower(4, all, 0, seqnos[at]).saysWhatItHas());
+    rmSync(away!.root, { recursive: true });
+    if (writer !== undefined) others[writer]!.put(WRITES, "");
+    return others as [Node, Node];
+  }
+
+  for (const [seqnos, writer, founder] of [
+    [[100, 99], 0, 0],
+    [[99, 100], 0, 1],
+    [[100, 100], 1, 0],
+  ] as const)
+    test(`with ${seqnos.join(" and ")} and the writer among them, the one with the most founds the cluster anew`, () => {
+      const nodes = back([...seqnos], writer);
+      assert.match(nodes[1 - founder]!.goesOn(), new RegExp(`${nodes[founder].address} is to start the cluster`));
+      if (writer !== founder) {
+        assert.notEqual(nodes[founder].goesOn(), "founds", "not while the other might go on with the one that is away");
+        nodes[founder].put("run/ha-cluster-founds", "");
+        assert.equal(nodes[writer].waits(), true);
+        assert.ok(!existsSync(join(nodes[writer].root, WRITES)));
+        // What it was told a moment before.
+        nodes[founder].put(WRITES, "");
+      }
+      assert.equal(nodes[founder].goesOn(), "founds");
+      assert.equal(readFileSync(join(nodes[founder].root, "run/ha-cluster-founded-at"), "utf8"), "100\n");
+    });
+
+  test("without the writer they wait, and say how an operator gives up what it alone had", () => {
+    for (const node of back([100, 99]))
+      assert.match(node.goesOn(), /none of those that are back is known to have been the writer.*recover -- database/);
+  });
+
+  test("one alone goes on by nobody's word, nor with one that had left before", () => {
+    const [b, c] = back([100, 99], 0);
+    c.lostPower(3, [b, c]);
+    assert.match(b.goesOn(), /no more than half of the 3 that wrote together are back/);
+    rmSync(c.root, { recursive: true });
+    assert.match(b.goesOn(), /no more than half of the 3/);
+  });
+
+  test("half of them are not enough", () => {
+    const [b, c] = back([100, 99], 0);
+    b.lostPower(5, [b, c]);
+    rmSync(c.root, { recursive: true });
+    assert.match(b.goesOn(), /no more than half of the 2/);
+  });
+
+  test("nobody founds while the other can't say what it has", () => {
+    const [b, c] = back([100, 99], 0);
+    c.remove("run/ha-cluster-position");
+    assert.match(b.goesOn(), /whoever has the most is to start/);
+  });
+
+  test("one that comes back while another founds waits, and is then asked what it has", () => {
+    const [b, c] = back([100, 99], 0);
+    assert.equal(b.goesOn(), "founds");
+    const a = new Node(NODES[0]);
+    assert.equal(a.lostPower(4, [a, b, c], 0, 105).waits(), true);
+    b.runs(200);
+    assert.match(a.start(), /was started anew, and has not noted from which transaction on/);
+    b.put("var/lib/mysql/ha_cluster/founded_100_1.frm", "");
+    b.remove("run/ha-cluster-founded-at");
+    assert.match(a.start(), /it has transactions up to 105, and the cluster that runs has others from 101 on/);
+  });
+
+  test("nobody founds when the missing one answers at the last moment", () => {
+    const [b, c] = back([100, 99], 0);
+    const a = new Node(NODES[0]);
+    a.lostPower(4, [a, b, c]);
+    b.put(
+      "bin/ask.sh",
+      `#!/bin/sh\n[ -e $ROOT/run/ha-cluster-founds ] && touch $ROOT/seen\n[ "$2" != ${a.address} ] || [ -e $ROOT/seen ] || exit 1\n${PROGRAMS["ask.sh"]}\n`,
+    );
+    assert.equal(b.goesOn(), "", "starts as one of all");
+    assert.ok(existsSync(join(b.root, "seen")) && existsSync(join(b.root, "var/lib/mysql/gvwstate.dat")));
   });
 });
 

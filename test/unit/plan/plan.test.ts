@@ -46,6 +46,14 @@ describe("plan", () => {
   });
 });
 
+test("what two datacenters cost is repeated in words, as far as the cluster has it", () => {
+  const two = { datacenters: { dc1: {}, dc2: {} }, quorumRisk: { acceptedBy: "J. Doe", on: "2026-11-22" } };
+  const said = (changes: object) => describePlan(plan(specOf(dualStack({ ...changes })))).quorumRisk;
+  assert.equal(said({}), undefined);
+  assert.match(said(two)!, /both sides have the VIPs; .*recover -- database\)\. Accepted by J\. Doe on 2026-11-22$/);
+  assert.match(said({ ...two, stores: { redis: {} } })!, /database\); nor does Redis\. Accepted/);
+});
+
 describe("connections", () => {
   for (const [release, each] of [
     ["debian-12", 6666],

@@ -1,7 +1,10 @@
 import { SCRIPTS } from "../../../plan/vrrp";
 import { type ConfigFile, file } from "../../../render/bundle";
-import { confined, confinedBriefly, confinedDaemon } from "../../../render/confinement";
+import { confined, confinedDaemon } from "../../../render/confinement";
 import type { DatabaseCluster, DatabaseNode } from "../cluster";
+
+/** What MariaDB reads when it starts, and never again. */
+export const CONFIG = "/etc/mysql/mariadb.conf.d/60-ha-cluster.cnf";
 
 export const COMMON_FILES = [
   file("/etc/systemd/system/galera-status@.service", renderStatusService(`${SCRIPTS}/galera-status.sh`)),
@@ -10,7 +13,8 @@ export const COMMON_FILES = [
 
 export function galeraFiles(cluster: DatabaseCluster, node: DatabaseNode): ConfigFile[] {
   return [
-    file("/etc/mysql/mariadb.conf.d/60-ha-cluster.cnf", renderGalera(cluster, node)),
+    file(CONFIG, renderGalera(cluster, node)),
+    file("/etc/mysql/mariadb.conf.d/61-ha-cluster-at-once.cnf", renderSettings(cluster, node)),
     file("/etc/ha-cluster/galera", renderFacts(cluster, node)),
     file("/etc/systemd/system/mariadb.service.d/ha-cluster.conf", renderDropIn(SCRIPTS)),
     // As in Debian's unit: `SELECT … INTO OUTFILE '/tmp/…'` is for others to read.
@@ -52,6 +56,21 @@ wsrep_provider_options = "${options.join(";")}"
 `;
 }
 
+/**
+ * What a push also tells a MariaDB that runs; each line has to be good SQL after `SET GLOBAL`.
+ *
+ * Galera counts as a binary log, with which only SUPER may create triggers and functions (error 1419); rows are replicated, not statements,
+ * so nothing speaks against them. A donor takes no clients: the last node is asked first, and the writer only where nobody else can (the
+ * comma at the end).
+ */
+function renderSettings({ nodes }: DatabaseCluster, node: DatabaseNode): string {
+  const donors = nodes.filter(({ id }) => id !== node.id).toReversed();
+  return `[mysqld]
+log_bin_trust_function_creators = 1
+wsrep_sst_donor = "${donors.map(({ name }) => `${name},`).join("")}"
+`;
+}
+
 /** What the node's scripts must know; nothing here says who founds the cluster, as a machine made anew gets the same. */
 function renderFacts(cluster: DatabaseCluster, { address }: DatabaseNode): string {
   return `NODE=${address}
@@ -69,8 +88,7 @@ Description=Galera status for health checks
 [Socket]
 ListenStream=${address}:${cluster.statusPort}
 FreeBind=true
-Accept=yes
-MaxConnections=64
+Service=galera-status@all.service
 # By default systemd stops a socket for good that is asked more than 200 times in 2 s (systemd.socket(5)).
 TriggerLimitIntervalSec=0
 
@@ -79,21 +97,27 @@ WantedBy=sockets.target
 `;
 }
 
+/**
+ * A template with one instance. Until 2026-12 each question started one of its own; with this name the socket finds a service at every
+ * moment of the push from that to this, and no load balancer goes without an answer.
+ */
 function renderStatusService(script: string): string {
   return `[Unit]
 Description=Galera status for health checks
-# Several times a second: no trace of those that failed is kept, nor two lines in the journal of each.
+Requires=galera-status.socket
 CollectMode=inactive-or-failed
+StartLimitIntervalSec=0
 
 [Service]
 User=mysql
-LogLevelMax=notice
-ExecStart=${script}
+ExecStart=${script} %i
 StandardInput=socket
 StandardError=journal
-TimeoutStartSec=10
-RuntimeMaxSec=10
-${confinedBriefly()}`;
+StateDirectory=galera-status
+# Nobody would take it away when another node writes.
+ExecStopPost=rm -f /var/lib/galera-status/writes
+CapabilityBoundingSet=
+${confined()}`;
 }
 
 /**
@@ -104,6 +128,9 @@ function renderDropIn(scripts: string): string {
   return `[Service]
 ExecStartPre=+${scripts}/galera-guard.sh start
 ExecStartPost=-+${scripts}/galera-started.sh
+# By which the guard says that this start founds the cluster anew.
+EnvironmentFile=-/run/ha-cluster-founds
+ExecStopPost=+rm -f /run/ha-cluster-founds
 # Nodes that lost their power together wait for the last of them.
 TimeoutStartSec=infinity
 `;

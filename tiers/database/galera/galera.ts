@@ -1,6 +1,6 @@
 import type { Engine } from "../engine";
 import { NOTHING } from "../../daemon";
-import { COMMON_FILES, galeraFiles } from "./files";
+import { COMMON_FILES, CONFIG, galeraFiles } from "./files";
 
 /** Whoever has none is told so by a number of zeros and hyphens. */
 const NO_CLUSTER = /^[0-]*$/;
@@ -14,7 +14,7 @@ export const galera: Engine = {
   variables: {},
   ports: {
     clients: { port: 3306, why: "MariaDB by way of a load balancer" },
-    status: { port: 9200, request: "GET /", why: "health check of Galera" },
+    status: { port: 9200, request: "GET /synced", reading: "GET /synced", why: "health check of Galera" },
     nodes: [
       { port: 4567, protocol: "tcp", why: "Galera group communication" },
       { port: 4567, protocol: "udp", why: "Galera group communication" },
@@ -24,15 +24,22 @@ export const galera: Engine = {
   },
   files: galeraFiles,
   common: COMMON_FILES,
-  restartsFor: (path) => path.startsWith("/etc/mysql/"),
+  restartsFor: (path) => path === CONFIG,
   services: ["mariadb"],
   daemons: [
-    { unit: "mariadb.service", runs: "always", reads: /^\/etc\/mysql\//, since: "main" },
+    { unit: "mariadb.service", runs: "always", reads: new RegExp(`^${CONFIG}$`), since: "main" },
     { unit: "galera-status.socket", runs: "always", reads: /\/galera-status\.socket$/, since: "unit" },
     { unit: "galera-boot.service", runs: "boot", reads: NOTHING, since: "unit" },
   ],
   packages: ["mariadb-server", "galera-4"],
   held: ["^mariadb-", "^galera-"],
+  replicates: "ALTER TABLE … ENGINE=InnoDB",
+  without: {
+    script: "galera-without.sh",
+    lost: "off",
+    costs:
+      "If the writer is among them and all lost their power together, its last transactions are missing, also acknowledged ones; else none is.",
+  },
   founding: "galera-founding.sh",
   read: (said) => {
     if (said.size === 0) return undefined;
@@ -41,9 +48,10 @@ export const galera: Engine = {
       { what: "state", expected: "Synced", found: value("local_state_comment") },
       { what: "component", expected: "Primary", found: value("cluster_status") },
     ];
-    const cluster = value("cluster_state_uuid");
+    const [cluster, account] = [value("cluster_state_uuid"), said.get("account")];
     return {
       lacks: wanted.filter(({ expected, found }) => found !== expected),
+      ...(account && { astray: { what: "the application's account", expected: "as pushed", found: account } }),
       ...(!NO_CLUSTER.test(cluster) && { cluster }),
       size: Number(value("cluster_size")),
     };

@@ -29,7 +29,12 @@ export const postgresql: Engine = {
   ports: {
     clients: { port: PORTS.clients, why: "PostgreSQL by way of a load balancer" },
     // haproxy does not wait for a body, and Patroni would log a traceback for each that it could not send.
-    status: { port: PORTS.patroni, request: "OPTIONS /primary", why: "Patroni says who writes" },
+    status: {
+      port: PORTS.patroni,
+      request: "OPTIONS /primary",
+      reading: "OPTIONS /read-only?lag=16MB",
+      why: "Patroni says who writes",
+    },
     nodes: [
       { port: PORTS.clients, protocol: "tcp", why: "replication of PostgreSQL" },
       { port: PORTS.etcd, protocol: "tcp", why: "Patroni asks etcd" },
@@ -48,6 +53,12 @@ export const postgresql: Engine = {
   // The server's own is named after its major version; the library is built with it.
   packages: ["libpq5", "patroni", "etcd-server"],
   held: ["^postgresql", "^libpq5$", "^patroni$", "^etcd-"],
+  replicates: "ALTER TABLE … SET LOGGED",
+  without: {
+    script: "postgresql-promote.sh",
+    lost: "deleted",
+    costs: "If this one was neither the writer nor its synchronous standby, the last commits may be missing.",
+  },
   founding: "postgresql-founding.sh",
   read: (said) => {
     if (said.size === 0) return undefined;

@@ -1,6 +1,9 @@
 #!/bin/sh
 # MariaDB with Galera: what backup.sh asks of an engine. Sourced by it.
+# shellcheck disable=SC2153 # NODE is of backup.sh
 set -eu
+
+. "$HERE/galera-history.sh"
 
 ACTING='-- ha-cluster: triggers and events' # not for a copy beside the database, which they may name
 
@@ -14,7 +17,7 @@ as_root() {
 
 galera_do() { as_root mariadb --connect-timeout=3 --batch --skip-column-names --execute "$1" </dev/null; }
 
-galera_well() { "$HERE/ask.sh" http "$1" 9200 / 3 >/dev/null 2>&1; }
+galera_well() { "$HERE/ask.sh" http "$1" "$STATUS_PORT" / 3 >/dev/null 2>&1; }
 
 galera_writer() {
     for each in $(setting "$FACTS" NODES); do

@@ -7,6 +7,7 @@ set -eu
 . "$HERE/galera.sh"
 . "$HERE/galera-account.sh"
 
+GALERA_SETTINGS=/etc/mysql/mariadb.conf.d/61-ha-cluster-at-once.cnf # what MariaDB takes while it runs
 STATUS_SOCKET=/etc/systemd/system/galera-status.socket
 BOOT_SERVICE=/etc/systemd/system/galera-boot.service
 NOTICED_SECONDS=10 # until the load balancers have seen that this machine is not to be asked
@@ -19,20 +20,32 @@ galera_daemons() { printf '%s\n' mariadb mysql; }
 # mariadbd --help reads and checks its options and starts nothing. A bad value may leave the exit
 # code at 0 and only say [ERROR].
 galera_validate() {
-    in_view "$GALERA_CONFIG" || return 0
-    judge mariadbd mariadbd --defaults-file="$VIEW$GALERA_CONFIG" --user=mysql --help --verbose
-    sed -i '/\[ERROR\]/!d' "$INCOMING/judgement"
-    [ ! -s "$INCOMING/judgement" ] || refuse_with "mariadbd complains about the new files"
+    for options in "$GALERA_CONFIG" $GALERA_SETTINGS; do
+        in_view "$options" || continue
+        judge mariadbd mariadbd --defaults-file="$VIEW$options" --user=mysql --help --verbose
+        sed -i '/\[ERROR\]/!d' "$INCOMING/judgement"
+        [ ! -s "$INCOMING/judgement" ] || refuse_with "mariadbd complains about the new files"
+    done
 }
 
 galera_take() { galera_refuses_change "$INCOMING/changes"; }
 
 galera_apply() {
     mariadb_apply
+    settings_apply
     status_apply
     boot_apply
     if owned "$GALERA_CONFIG" && changed "$GALERA" "$GALERA_CONFIG" "$DATABASE_SECRET"; then account_apply; fi
 }
+
+# A line of the file is an assignment in SQL, and a comparison.
+settings_apply() {
+    if ! owned $GALERA_SETTINGS || settings_hold; then return 0; fi
+    words=$(sed -n 's/.* = .*/SET GLOBAL &;/p' $GALERA_SETTINGS | sql 2>&1) || fail "MariaDB does not take $GALERA_SETTINGS: $words"
+    say "mariadb: has taken its settings, without a restart"
+}
+
+settings_hold() { [ "$(sed -n 's/.* = .*/SELECT @@GLOBAL.&;/p' $GALERA_SETTINGS | sql 2>/dev/null | sort -u)" = 1 ]; }
 
 status_apply() {
     socket_apply galera-status.socket
@@ -51,7 +64,12 @@ boot_apply() {
     fi
 }
 
-status_answers() { status=$("$HERE/ask.sh" http "$(setting "$GALERA" NODE)" "$STATUS_PORT" / 3 2>&1); }
+# status_answers: what other nodes ask, and what load balancers do.
+status_answers() {
+    for question in / /synced; do
+        status=$("$HERE/ask.sh" http "$(setting "$GALERA" NODE)" "$STATUS_PORT" $question 3 2>&1) || return 1
+    done
+}
 
 galera_unapplied() {
     owned "$GALERA_CONFIG" || return 0
@@ -60,6 +78,8 @@ galera_unapplied() {
     elif changed_since "$(started "$(unit_property mariadb MainPID)")" "$GALERA_CONFIG"; then
         echo "$GALERA_CONFIG"
     fi
+    [ -z "$(account_lacks)" ] || echo "$GALERA"
+    ! owned $GALERA_SETTINGS || settings_hold || echo $GALERA_SETTINGS
     ! owned "$STATUS_SOCKET" || runs galera-status.socket || echo "$STATUS_SOCKET"
     ! owned "$BOOT_SERVICE" || systemctl -q is-enabled galera-boot.service || echo "$BOOT_SERVICE"
 }

@@ -9,15 +9,32 @@ account_apply() {
         say "account: waits for the secrets bundle, which brings its password"
         return
     fi
-    database=$(setting "$GALERA" DATABASE)
-    user=$(setting "$GALERA" DATABASE_USER)
-    password=$(setting "$DATABASE_SECRET" DATABASE_PASSWORD)
+    account_read
     if [ -z "$database" ] || [ -z "$user" ] || [ -z "$password" ]; then
         fail "want DATABASE and DATABASE_USER in $GALERA, and DATABASE_PASSWORD in $DATABASE_SECRET"
     fi
     account_sql | sql >"$INCOMING/sql-words" 2>&1 ||
         fail "cannot make the database's account: $(cat "$INCOMING/sql-words")"
     say "account: $user may use database $database"
+}
+
+account_read() {
+    database=$(setting "$GALERA" DATABASE)
+    user=$(setting "$GALERA" DATABASE_USER)
+    password=$(setting "$DATABASE_SECRET" DATABASE_PASSWORD)
+}
+
+# account_lacks: what somebody has changed by hand; nothing where a node can't say. That it is locked is a restore's matter.
+account_lacks() {
+    [ -e "$DATABASE_SECRET" ] && [ "$(wsrep ready)" = ON ] || return 0
+    account_read
+    if ! grants=$(echo "SHOW GRANTS FOR $(quoted "$user")@'%'" | sql 2>&1); then
+        case $grants in *'ERROR 1141'*) echo "there is no user $user" ;; esac
+    elif ! printf '%s\n' "$grants" | grep -qF "GRANT ALL PRIVILEGES ON \`$database\`.* TO"; then
+        echo "$user lacks privileges on $database"
+    elif ! account_accepts; then
+        echo "$user has another password"
+    fi
 }
 
 # quoted TEXT: as a string literal.

@@ -8,6 +8,7 @@ set -eu
 HERE=$(cd "$(dirname "$0")" && pwd)
 . "$HERE/common.sh"
 . "$HERE/galera-history.sh"
+. "$HERE/galera-majority.sh"
 GALERA=${2:-$GALERA}
 SILENCE_SECONDS=10
 CATCH_UP_SECONDS=20 # a node of the cluster applies what this one has applied before it left
@@ -58,6 +59,9 @@ apart() {
     [ -z "$theirs" ] || { foundings && echo "$theirs"; } | once_below "$1"
 }
 
+# founding_noted: a cluster runs a moment before it says that it was founded anew; see galera-started.sh.
+founding_noted() { for each in $(of_table 'mode == "primary"'); do [ -z "$(told_by "$each" founding)" ] || return 1; done; }
+
 may_join() {
     clusters=$(printf '%s\n' "$TABLE" | awk '$2 == "primary" && $3 != "unknown" { sub(/:.*/, "", $3); print $3 }' | sort -u)
     [ "$(printf '%s\n' "$clusters" | wc -l)" -eq 1 ] || refuse "two clusters run, $(printf '%s\n' "$clusters" | paste -s -d ' ')"
@@ -71,6 +75,7 @@ may_join() {
     [ "$seqno" != unknown ] || return 0
     wait_for $CATCH_UP_SECONDS caught_up "$seqno" ||
         refuse "it has transactions up to $seqno, and the cluster that runs only up to $(committed)"
+    wait_for $CATCH_UP_SECONDS founding_noted || refuse "the cluster that runs was started anew, and has not noted from which transaction on"
     since=$(apart "$seqno")
     [ -z "$since" ] ||
         refuse "it has transactions up to $seqno, and the cluster that runs has others from $((since + 1)) on, started anew without them"
@@ -96,19 +101,26 @@ left_behind() {
 # may_take_up: whether a cluster runs, or this node is one of those with which Galera takes one up after a power cut. It needs all of them.
 may_take_up() {
     TABLE=$(ask_peers)
+    # Else this node and one that is away might go on as well, on what they know from before.
+    [ -z "$(of_table 'mode == "primary" || mode == "founding"')" ] || forget_writes
     [ -z "$(of_table 'mode == "primary"')" ] || return 0
-    heard=$(of_table 'mode != "silent" && mode != "closed"' | wc -w)
+    [ -z "$(of_table 'mode == "founding"')" ] || return 1
+    heard=$(of_table "!($UNHEARD)" | wc -w)
     [ "$heard" -ge $(($(last_view | wc -w) - 4)) ] && ! left_behind
 }
 
 if [ "$1" = start ]; then
-    rm -f $POSITION $FOUNDED_AT
+    rm -f $POSITION $FOUNDED_AT $FOUNDS
     ! no_uuid || recover_position
 fi
 MINE=$(position_on_disk)
 if [ "$MINE" = nothing ]; then TABLE=$(ask_peers); else wait_for $SILENCE_SECONDS all_said || :; fi
 if [ "$1" = start ] && [ -z "${_WSREP_NEW_CLUSTER-}" ] && [ -s $GVWSTATE ]; then
-    until may_take_up; do sleep 1; done
+    WAITS_SINCE=$(clock)
+    until may_take_up; do
+        if goes_on_without; then _WSREP_NEW_CLUSTER=yes && break; fi
+        sleep 1
+    done
 fi
 if [ "$MINE" != nothing ] && no_uuid; then
     decide silent
@@ -118,6 +130,7 @@ if [ "$1" = start ] && [ -n "${_WSREP_NEW_CLUSTER-}" ]; then may_found; else may
 if [ "$1" = start ]; then
     # All of it may be replaced from now on; see galera-started.sh.
     rm -f $POSITION "$WHOLE"
+    forget_writes
     # Data has come to this machine: whatever becomes of it, no other cluster is founded here.
     [ "$MINE" = nothing ] || rm -f "$MAY_FOUND"
 fi

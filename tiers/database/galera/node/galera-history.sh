@@ -14,6 +14,8 @@ POSITION=/run/ha-cluster-position # UUID:SEQNO of a MariaDB that does not run, w
 FOUNDINGS=/var/lib/mysql/ha_cluster # see foundings
 FOUNDED_AT=/run/ha-cluster-founded-at # seqno of the data that a cluster is being founded on
 GVWSTATE=/var/lib/mysql/gvwstate.dat # of Galera: the nodes with which this one wrote when it lost its power; gone after a clean stop
+FOUNDS=/run/ha-cluster-founds # of mariadb.service, from its guard: this start founds the cluster anew; see galera-majority.sh
+WRITES=/var/lib/galera-status/writes # clients write to this node, and to no other; see galera-watch.pl
 GALERA_PORT=4567
 STATUS_PORT=9200
 NONE_RUNS='docs/recover.md of ha-cluster, "No database runs"'
@@ -70,11 +72,11 @@ foundings() {
     done
 }
 
+last_founding() { foundings | sed 's/.*_//' | sort -n | tail -n 1; }
+
 # foundings_of CONDITION: those of other nodes, see of_table; nothing where they have scripts that don't tell.
 foundings_of() {
-    for peer in $(of_table "$1"); do
-        "$HERE/ask.sh" http "$peer" $STATUS_PORT / 5 2>&1 | sed -n 's/^founded at //p'
-    done | tr ' ' '\n' | sort -u
+    for peer in $(of_table "$1"); do told_by "$peer" 'founded at'; done | tr ' ' '\n' | sort -u
 }
 
 # once_below SEQNO: the lowest seqno of the foundings on standard input that are there only once, if it is below SEQNO.
@@ -83,7 +85,7 @@ once_below() { sort | uniq -u | sort -n | awk -F _ -v "limit=$1" '$1 + 0 < limit
 # last_view: "FOUNDED NUMBER NODE MEMBER…" of $GVWSTATE: when the cluster was last founded, which of its views that was, who this node is,
 # and who was in it. The fourth part of a node's id counts its starts, and is left out.
 last_view() {
-    [ ! -s $GVWSTATE ] || awk -v "founded=$(foundings | sed 's/.*_//' | sort -n | tail -n 1)" '
+    [ ! -s $GVWSTATE ] || awk -v "founded=$(last_founding)" '
         function id(uuid) { split(uuid, part, "-"); return part[1] "-" part[2] "-" part[3] "-" part[5] }
         $1 == "my_uuid:" { self = id($2) }
         $1 == "view_id:" { number = $4 }
@@ -93,17 +95,20 @@ last_view() {
 }
 
 # views_of CONDITION: the same of other nodes, see of_table; nothing where they have scripts that don't tell.
-views_of() {
-    for peer in $(of_table "$1"); do
-        "$HERE/ask.sh" http "$peer" $STATUS_PORT / 5 2>&1 | sed -n 's/^view \(.\)/\1/p'
-    done
-}
+views_of() { for peer in $(of_table "$1"); do told_by "$peer" view; done; }
+
+# told_by ADDRESS WORDS: the rest of the line of its status that begins so.
+told_by() { "$HERE/ask.sh" http "$1" $STATUS_PORT / 5 2>&1 | sed -n "s/^$2 \(.\)/\1/p"; }
 
 # marked: Galera marks the last that leaves.
 marked() { ! no_uuid && grep -qs '^safe_to_bootstrap: *1' $GRASTATE; }
 
+forget_writes() { [ ! -e $WRITES ] || { rm $WRITES && sync "${WRITES%/*}"; }; }
+
+mark_as_founder() { sed -i 's/^safe_to_bootstrap:.*/safe_to_bootstrap: 1/' $GRASTATE && rm -f $GVWSTATE; }
+
 # ask_peer ADDRESS: "MODE UUID:SEQNO", as its status service has it: primary (in a cluster that runs), marked (stopped, was the
-# last to leave) or waiting (neither). The service of an older version does not tell: primary or old, and unknown. Where
+# last to leave), founding (is about to start one) or waiting (none of these). The service of an older version does not tell: primary or old, and unknown. Where
 # there is none, closed; no answer, silent.
 ask_peer() {
     synced=yes
@@ -131,6 +136,7 @@ ask_peers() {
 }
 
 # Conditions for of_table.
+UNHEARD='mode == "silent" || mode == "closed"'
 OTHER_DATA='data && uuid != "unknown" && uuid != own'
 MORE_DATA='data && uuid == own && seqno != "unknown" && least != "unknown" && seqno + 0 > least + 0'
 

@@ -15,6 +15,7 @@ CREATE TABLE IF NOT EXISTS ha_cluster.founded_$1 (i INT PRIMARY KEY);
 SQL
 }
 
+rm -f $FOUNDS
 : >"$WHOLE"
 seqno=$(cat $FOUNDED_AT 2>/dev/null) || exit 0
 case $seqno in *[!0-9]*) exit 0 ;; esac

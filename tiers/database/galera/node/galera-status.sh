@@ -1,16 +1,16 @@
 #!/bin/sh
-# Answers haproxy's health check over HTTP: 200 when this MariaDB node is synced, else 503 and the reason. More lines say what
-# data it has, for the other nodes: "has UUID:SEQNO, MODE", "founded at 0 SEQNO_TIME…" and, after a power cut, "view FOUNDED NUMBER NODE
-# MEMBER…"; see galera-history.sh.
-# For galera-status@.service (Accept=yes, StandardInput=socket), as user mysql or root: both log in over the socket.
+# Answers one request over HTTP: 200 when this MariaDB node is synced, else 503 and the reason. More lines say what data it has, for the
+# other nodes: "has UUID:SEQNO, MODE", "founded at 0 SEQNO_TIME…" and, after a power cut, "view FOUNDED NUMBER NODE MEMBER…" and "wrote
+# last"; see galera-history.sh. As user mysql or root: both log in over the socket.
 #
-# Every load balancer asks every 2 s, and four times as often once an answer is late: a synced node starts no program but the client.
+#   galera-status.sh [all]    all: standard input is the listening socket, and galera-watch.pl takes it
 set -eu
 
 HERE=${0%/*}
 . "$HERE/common.sh"
 . "$HERE/galera-history.sh"
 
+[ "${1-}" != all ] || exec "$HERE/galera-watch.pl"
 # Nobody may hold a service instance by asking slowly or by letting a question hang.
 [ "${1-}" = answer ] || exec timeout -k 1 5 "$0" answer
 
@@ -68,13 +68,20 @@ case $has in
     if [ -n "$values" ]; then :; elif marked; then mode=marked; elif no_uuid; then mode=unsure; fi
     ;;
 esac
+if [ $mode != primary ] && [ -e $FOUNDS ]; then mode=founding; fi
 # shellcheck disable=SC2046 # one word per founding
 set -- $(foundings)
 text="$text
 has $has, $mode
 founded at $*"
+[ ! -e $FOUNDED_AT ] || text="$text
+founding not noted yet"
 # Of one that runs nobody asks.
-if [ -z "$values" ] && [ -s $GVWSTATE ]; then text="$text
-view $(last_view)"; fi
+if [ -z "$values" ] && [ -s $GVWSTATE ]; then
+    text="$text
+view $(last_view)"
+    [ ! -e $WRITES ] || text="$text
+wrote last"
+fi
 printf 'HTTP/1.1 %s\r\nContent-Type: text/plain\r\nContent-Length: %d\r\nConnection: close\r\n\r\n%s\n' \
     "$status" $((${#text} + 1)) "$text"

@@ -193,8 +193,8 @@ $(last_words mariadb)"
 
 way_out() {
     cat <<TEXT
-Database servers that lost their power together wait for each other for ever if not all came back.
-Bring back the missing one; all of them recover by themselves. If it is lost for good, see
+Database servers that lost their power together wait for each other: for a minute where the writer and one more are back, else for ever
+(journalctl -u mariadb says why). Bring back the missing one; all of them recover by themselves. If it is lost for good, see
 $NONE_RUNS.
 TEXT
 }

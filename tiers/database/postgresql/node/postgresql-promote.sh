@@ -1,6 +1,7 @@
 #!/bin/sh
 # postgresql-promote.sh ADDRESS…: makes this database the writer, and a majority by itself, when all others are lost for good.
 # They are named by their addresses, as silence does not show that they are; see docs/postgresql.md.
+# postgresql-promote.sh look: for `npm run recover -- database`.
 set -eu
 
 HERE=$(cd "$(dirname "$0")" && pwd)
@@ -10,6 +11,10 @@ HERE=$(cd "$(dirname "$0")" && pwd)
 leads() { patroni_is "$NODE" primary && [ -n "$(etcd_value "$NODE" initialize)" ] && [ -n "$(etcd_value "$NODE" config)" ]; }
 
 NODE=$(pg_fact NODE)
+if [ "${1-}" = look ]; then
+    if patroni_is "$NODE" primary; then echo serves; elif [ -n "$(pg_id)" ]; then echo "has $(pg_id)"; else echo nothing; fi
+    exit
+fi
 [ -n "$(pg_id)" ] || fail "nothing was changed: this machine has no data"
 running=
 for peer in $(pg_peers); do

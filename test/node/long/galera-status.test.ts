@@ -1,0 +1,125 @@
+import assert from "node:assert/strict";
+import { after, before, test } from "node:test";
+import { readToRun, visitor } from "../../../node/files";
+import { galera } from "../../../tiers/database/galera/galera";
+import { until } from "../../../operate/poll";
+import { ALL, faultsOf } from "../harness/database-faults";
+import { edit } from "../harness/bundles";
+import { assertDone, mainPid } from "../harness/databases";
+import { RenderedDatabases } from "../harness/rendered-databases";
+import { Site } from "../harness/site";
+
+let site: Site;
+let cluster: RenderedDatabases;
+let writer: number;
+
+before(async () => {
+  site = Site.open();
+  cluster = await new RenderedDatabases(site, "galera", { readPort: 3316 }).found();
+  writer = await cluster.writer();
+});
+after(() => site.close());
+
+const { on } = faultsOf(() => cluster, "mariadb");
+const watcher = (): Promise<string> => on(writer, "pgrep -f '[g]alera-watch.pl' || :");
+const lines = async (script: string): Promise<string[]> => (await cluster.client(script)).split("\n");
+
+/** Fails where haproxy has taken anybody for down meanwhile. */
+async function unnoticed(work: () => Promise<unknown>): Promise<void> {
+  const stat = "/opt/ha-cluster/ask.sh unix /run/haproxy/admin.sock 'show stat -1 4 -1' | cut -d , -f 1,2,23";
+  const before = await cluster.client(stat);
+  await work();
+  assert.equal(await cluster.writer(), writer);
+  assert.equal(await cluster.client(stat), before);
+}
+
+test("from a service for each question to one for all nobody is taken for down, and there is a way back", async () => {
+  const formerly = (text: string): string =>
+    [
+      ["Service=galera-status@all.service\n", "Accept=yes\n"],
+      ["Requires=galera-status.socket\n", ""],
+      ["galera-status.sh %i\n", "galera-status.sh\nRuntimeMaxSec=10\n"],
+    ].reduce((all, [now, then]) => edit(all, now!, then!), text);
+  for (let round = 0; round < 3; round++) {
+    // As on every cluster that is older than ten seconds.
+    const age = () => on(writer, "ps -o etimes= -p $(pgrep -f '[g]alera-watch.pl')");
+    await until("it to be old", age, (seconds) => Number(seconds) > 10);
+    assertDone(await cluster.push(writer, formerly));
+    await until("it to be gone", watcher, (said) => said === "");
+    await cluster.writer();
+    await unnoticed(async () => assertDone(await cluster.push(writer)));
+    assert.match(await watcher(), /^\d+$/);
+  }
+});
+
+test("a script of another version takes over, as does a new process for one that is killed", async () => {
+  for (const happens of [
+    "cd /opt/ha-cluster && cp -a galera-watch.pl new && mv new galera-watch.pl",
+    "pkill -KILL -f '[g]alera-watch.pl'",
+  ])
+    await unnoticed(async () => {
+      const before = await watcher();
+      await on(writer, happens);
+      await until("another one", watcher, (now) => now !== "" && now !== before);
+    });
+});
+
+test("those who connect and say nothing keep no load balancer from its answer", async () => {
+  const mute = `import socket, sys
+held = [socket.create_connection(("${cluster.address(writer)}", 9200), 20) for _ in range(200)]
+assert all(each.recv(1) == b"" for each in held)`;
+  await unnoticed(() => cluster.client(`python3 -c '${mute}'`));
+});
+
+test("a setting that was changed by hand comes back by a push, without a restart", async () => {
+  const before = await mainPid(cluster.servers[writer]!);
+  await on(writer, "mariadb -e 'SET GLOBAL log_bin_trust_function_creators = 0'");
+  assert.match(assertDone(await cluster.push(writer)).stdout, /has taken its settings, without a restart/);
+  assert.equal(await on(writer, "mariadb -N -e 'SELECT @@log_bin_trust_function_creators'"), "1");
+  assert.equal(await mainPid(cluster.servers[writer]!), before);
+});
+
+test("an account that was changed by hand is told of, and comes back by a push; one that a restore has locked stays so", async () => {
+  const astray = async (): Promise<string | undefined> => {
+    const { stdout } = assertDone(await cluster.servers[0]!.run("sh -s", readToRun(visitor("galera", "look.sh"))));
+    const pairs = stdout
+      .trim()
+      .split("\n")
+      .map((line) => [line.split(" ")[0]!, line.split(" ").slice(1).join(" ")] as const);
+    return galera.read(new Map(pairs))!.astray?.found;
+  };
+  const logsIn = () =>
+    cluster.client("MYSQL_PWD=$DATABASE_PASSWORD mariadb -N -h $DATABASE_HOST -u app app -e 'SELECT 1' 2>&1 || :");
+  for (const [statement, found] of [
+    ["ALTER USER app IDENTIFIED BY 'by hand'", "app has another password"],
+    ["REVOKE INSERT ON app.* FROM app", "app lacks privileges on app"],
+    ["DROP USER app", "there is no user app"],
+  ]) {
+    await on(0, `mariadb -e "${statement!}"`);
+    assert.equal(await astray(), found);
+    assertDone(await cluster.push(0));
+    assert.equal(await astray(), undefined);
+    await until("the application to log in", logsIn, (said) => said === "1");
+  }
+  await on(0, "mariadb -e 'ALTER USER app ACCOUNT LOCK'");
+  assert.equal(await astray(), undefined);
+  assert.match(assertDone(await cluster.push(0)).stdout, /nothing to change/);
+  await on(0, "mariadb -e 'ALTER USER app ACCOUNT UNLOCK'");
+});
+
+test("readers are spread over all that are synced; and the writer gives no data to one that joins while another can", async () => {
+  const ask =
+    "MYSQL_PWD=$DATABASE_PASSWORD mariadb -N -h $DATABASE_HOST -P 3316 -u app -e 'SELECT @@wsrep_node_address'";
+  const readers = () => lines(`for _ in 1 2 3 4 5 6; do ${ask}; done | sort -u`);
+  const addresses = (places: number[]): string[] => places.map((at) => cluster.address(at)).sort();
+  const gave = () => on(writer, "journalctl -q -o cat -u mariadb | grep -c 'Shifting SYNCED -> DONOR' || :");
+  const before = await gave();
+  assert.deepEqual(await readers(), addresses(ALL));
+  for (const at of ALL.filter((each) => each !== writer)) {
+    await on(at, "/opt/ha-cluster/farewell.sh database && rm /var/lib/mysql/grastate.dat");
+    assert.deepEqual(await readers(), addresses(ALL.filter((each) => each !== at)));
+    assertDone(await cluster.push(at));
+    await cluster.writer();
+  }
+  assert.equal(await gave(), before);
+});

@@ -1,0 +1,112 @@
+import assert from "node:assert/strict";
+import { describe, test } from "node:test";
+import { recoverDatabase } from "../../../recover/database";
+import { draws, fc } from "../../support/draws";
+
+interface World {
+  /** What each says; a number is an exit code. */
+  says: (string | number)[];
+  /** Nova's; none where the server is gone. */
+  cloud?: (string | undefined)[] | Error;
+  named?: string[];
+  engine?: string;
+  agrees?: boolean;
+}
+
+async function run({ says, cloud = [], named = [], engine = "galera", agrees = true }: World) {
+  const machines = says.map((_, at) => ({
+    ...{ id: `db-dc${at}`, name: `acme-db-dc${at}`, role: "database" as const, server: { id: `${at}`, urn: "" } },
+    files: [
+      {
+        path: `/etc/ha-cluster/${engine}`,
+        mode: "644",
+        owner: "root:root",
+        text: `NODE=192.0.2.2${at}\n`,
+        part: "config" as const,
+      },
+    ],
+  }));
+  const told: string[] = [];
+  const said = await recoverDatabase(machines.toReversed(), {
+    fleet: {
+      run: (name, command) => {
+        const answer = says[Number(name.at(-1))]!;
+        if (!command.endsWith(" look")) told.push(`${name}${command.replace(/^\S+/, "")}`);
+        const code = typeof answer === "number" ? answer : 0;
+        return Promise.resolve({ code, stdout: told.length > 0 ? "goes on\n" : `${answer}\n`, stderr: "" });
+      },
+    },
+    statusOf: (at) =>
+      cloud instanceof Error
+        ? Promise.reject(cloud)
+        : Promise.resolve(Number(at) in cloud || says[Number(at)] === SILENT ? cloud[Number(at)] : "ACTIVE"),
+    named,
+    say: () => undefined,
+    agreed: () => Promise.resolve(agrees),
+  }).catch(String);
+  return { said, told };
+}
+
+const SILENT = 255;
+
+describe("recover database", () => {
+  test("goes on with whoever has the most: of the last founding, then by number, then the first, as the nodes would by themselves", async () => {
+    for (const [says, told] of [
+      [[SILENT, "has u 0 99", "has u 0 100"], "acme-db-dc2 192.0.2.20"],
+      [["has u 0 105", "has u 7 103", "nothing"], "acme-db-dc1 192.0.2.22"],
+      [[SILENT, "has u 0 9", "has u 0 9"], "acme-db-dc1 192.0.2.20"],
+      [[SILENT, "has u 0 9", SILENT], "acme-db-dc1 192.0.2.20 192.0.2.22"],
+    ] as const)
+      assert.deepEqual(await run({ says: [...says], cloud: ["SHUTOFF"] }), { said: "goes on", told: [told] });
+  });
+
+  const one = [SILENT, "has u 0 9"];
+  for (const [title, world, words] of [
+    ["one serves", { says: [SILENT, "serves", 1] }, /^acme-db-dc1 serves, and there is nothing to decide/],
+    ["the silent one runs", { says: one, cloud: ["ACTIVE"] }, /acme-db-dc0: ACTIVE\nSwitch them off.*--lost/],
+    [
+      "the cloud knows none of them",
+      { says: one, cloud: [undefined, undefined] },
+      /does not know acme-db-dc1, which answers/,
+    ],
+    [
+      "those that are off are a majority",
+      { says: [SILENT, ...one], cloud: ["SHUTOFF", "SHUTOFF"] },
+      /together a majority. Delete one/,
+    ],
+    ["the cloud is away", { says: one, cloud: new Error("no answer") }, /acme-db-dc0: no answer\n/],
+    ["off is not enough", { says: one, cloud: ["SHUTOFF"], engine: "postgresql" }, /dc0: SHUTOFF\nDelete them/],
+    [
+      "one that answers is named",
+      { says: one, named: ["db-dc1"] },
+      /--lost db-dc1 is none of the databases that do not/,
+    ],
+    ["one can't say", { says: [1, "has u 0 9"] }, /acme-db-dc0 answers, and can't say what it has/],
+    ["there are two clusters", { says: ["has u 0 9", "has v 0 1"] }, /data of two clusters/],
+    ["nobody has data", { says: [SILENT, "nothing"] }, /no database that answers has data/],
+    ["the operator says no", { says: one, agrees: false }, /nothing was changed: --yes/],
+  ] as [string, World, RegExp][])
+    test(`touches nothing where ${title}`, async () => {
+      const { said, told } = await run(world);
+      assert.match(said, words);
+      assert.deepEqual(told, []);
+    });
+
+  test("goes on exactly where each silent one is off by the cloud's word, or the operator's", async () => {
+    const status = fc.constantFrom(undefined, "ACTIVE", "ERROR", "PAUSED", "SUSPENDED", "UNKNOWN", "SHUTOFF");
+    const lost = fc.record({ status, name: fc.constantFrom("", "db-dc", "acme-db-dc") });
+    await fc.assert(
+      fc.asyncProperty(fc.tuple(lost, lost), async (both) => {
+        const { told } = await run({
+          says: [SILENT, SILENT, "has u 0 9"],
+          cloud: both.map((each) => each.status),
+          named: both.flatMap(({ name }, at) => (name ? `${name}${at}` : [])),
+        });
+        const off = both.every(({ status, name }) => name !== "" || status === undefined || status === "SHUTOFF");
+        const majority = both.every(({ status, name }) => name === "" && status === "SHUTOFF");
+        assert.equal(told.length, Number(off && !majority));
+      }),
+      { numRuns: draws(200) },
+    );
+  });
+});

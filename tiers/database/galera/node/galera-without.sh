@@ -1,0 +1,62 @@
+#!/bin/sh
+# Has a cluster of which no node writes go on here. For `npm run recover -- database`, which finds the node that has the most.
+#
+#   galera-without.sh look         "serves"; or "has CLUSTER FOUNDED SEQNO", of which the numbers say who has the most; or "nothing"
+#   galera-without.sh [ADDRESS…]   without those, among which are all that do not answer here: silence does not show that they are off
+set -eu
+
+HERE=$(cd "$(dirname "$0")" && pwd)
+. "$HERE/common.sh"
+. "$HERE/galera-history.sh"
+. "$HERE/galera-sync.sh"
+. "$HERE/galera.sh"
+
+is_outvoted() { [ "$(mariadb_state)" = active ] && [ "$(wsrep cluster_status)" = non-Primary ]; }
+
+look() {
+    if [ "$(wsrep cluster_status)" = Primary ]; then echo serves && return; fi
+    if is_outvoted; then
+        has=$(wsrep local_state_uuid):$(wsrep last_committed)
+    else
+        [ "$(systemctl show -p MainPID --value mariadb)" = 0 ] ||
+            fail "MariaDB is $(mariadb_state), and does not say what it has. If it stays so, there: systemctl kill -s KILL mariadb; systemctl stop mariadb"
+        recover_position
+        ! no_uuid || fail "Galera does not vouch for the data here. See $NONE_RUNS."
+        has=$(position_on_disk)
+    fi
+    case $has in
+    nothing) echo nothing ;;
+    *:[0-9]*) echo "has ${has%:*} $(last_founding) ${has#*:}" ;;
+    *) fail "how much data there is can't be told ($has). See $NONE_RUNS." ;;
+    esac
+}
+
+if [ "${1-}" = look ]; then
+    look
+    exit
+fi
+TABLE=$(ask_peers)
+writes=$(of_table 'mode == "primary" || mode == "founding"')
+[ -z "$writes" ] || fail "nothing was changed: a cluster runs on $writes"
+for each in $(of_table 'mode == "silent"'); do
+    case " $* " in *" $each "*) continue ;; esac
+    fail "nothing was changed: $each does not answer $(uname -n), and is not said to be off.
+Where only the link between them is cut, switch one side off (openstack server stop): else there would be two truths."
+done
+for each in $(of_table data); do
+    case " $* " in *" $each "*) fail "nothing was changed: $each is said to be lost, and answers $(uname -n) with data" ;; esac
+done
+said=$(look)
+case $said in has*) ;; *) fail "nothing was changed: this database says '$said'" ;; esac
+if is_outvoted; then
+    echo "${said##* }" >$FOUNDED_AT
+    echo "SET GLOBAL wsrep_provider_options = 'pc.bootstrap=YES'" | sql
+    "$HERE/galera-started.sh"
+else
+    systemctl stop galera-boot
+    stop_mariadb
+    mark_as_founder
+    timeout "$SYNC_SECONDS" galera_new_cluster || fail "MariaDB does not start:
+$(last_words mariadb)"
+fi
+say "$(uname -n) has started the cluster anew. Those that were away join when they come back, or say why not: npm run verify -- --repair"

@@ -1,0 +1,56 @@
+import { type Backend, DATABASE_FRONTEND, type Frontend, type StatusCheck } from "../../plan/haproxy";
+import { DATABASE_CHECK, DATABASE_IDLE, ELECTED_CHECK, STORE_TIMERS } from "../../plan/timers";
+import type { DatabaseCluster } from "./cluster";
+import { databaseBackendOf, engineOf, READERS_BACKEND } from "./engines";
+
+/** No service has a colon in its name. */
+const READERS_FRONTEND = "database:readers-in";
+
+export function databaseFrontends(database: DatabaseCluster): Frontend[] {
+  const { address, port, readPort } = database;
+  const frontend = (name: string, port: number, backend: string): Frontend => ({
+    name,
+    mode: "tcp",
+    binds: [{ address, port }],
+    clientTimeout: DATABASE_IDLE,
+    rules: [{ service: "database", action: { backend } }],
+  });
+  const backend = databaseBackendOf(database);
+  return [
+    {
+      ...frontend(DATABASE_FRONTEND, port, backend),
+      ...(engineOf(database).writer === "elected" && { waitsFor: { backend, seconds: STORE_TIMERS.wait } }),
+    },
+    ...(readPort === undefined ? [] : [frontend(READERS_FRONTEND, readPort, READERS_BACKEND)]),
+  ];
+}
+
+/** One writer, the others stand by: where all may write, one of two that change the same row fails at commit. */
+export function databaseBackends(database: DatabaseCluster): Backend[] {
+  const { writer, ports } = engineOf(database);
+  const backend = (name: string, check: Omit<StatusCheck, "kind" | "port">, standsBy: boolean): Backend => ({
+    name,
+    mode: "tcp",
+    check: { kind: "status", port: database.statusPort, ...check },
+    serverTimeout: DATABASE_IDLE,
+    tunnelTimeout: DATABASE_IDLE,
+    servers: database.nodes.map((node, index) => ({
+      name: node.hostname,
+      address: node.address,
+      port: ports.clients.port,
+      backup: standsBy && index > 0,
+    })),
+  });
+  const { request, reading } = ports.status;
+  const timers = writer === "elected" ? ELECTED_CHECK : DATABASE_CHECK;
+  return [
+    {
+      ...backend(databaseBackendOf(database), { request, ...timers }, true),
+      // A client would be tried with the former writer for three seconds, and then be cut with that one's sessions.
+      ...(writer === "elected" && { retries: 0 }),
+    },
+    ...(database.readPort === undefined
+      ? []
+      : [backend(READERS_BACKEND, { request: reading, ...DATABASE_CHECK }, false)]),
+  ];
+}
