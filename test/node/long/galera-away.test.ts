@@ -27,6 +27,8 @@ async function without(t: TestContext, away: number, meanwhile?: () => Promise<v
     powerOff(writer, ...others(writer));
     await powerOn(...others(away));
     await meanwhile?.();
+    const states = () => Promise.all(others(away).map((at) => on(at, "systemctl is-active mariadb || :")));
+    await until("one to start the cluster", states, (said) => said.includes("active"), { seconds: 180 });
     await cluster.writer(others(away));
   });
   assert.equal(lost, 0);
@@ -52,7 +54,7 @@ async function returns(t: TestContext, away: number): Promise<void> {
   assert.equal(new Set(await Promise.all(ALL.map((at) => on(at, rows)))).size, 1);
 }
 
-for (const away of [0, 1, 0])
+for (const away of [0, 1])
   test(`all lose their power, and one that did not write stays away (${away}): the others go on by themselves`, async (t) => {
     await without(t, away);
     await returns(t, away);
