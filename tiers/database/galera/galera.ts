@@ -38,7 +38,7 @@ export const galera: Engine = {
     script: "galera-without.sh",
     lost: "off",
     costs:
-      "If the writer is among them and all lost their power together, its last transactions are missing, also acknowledged ones; else none is.",
+      "Whatever they acknowledged after this one had lost touch with them is missing; where all lost their power together, the writer's last transactions may be.",
   },
   founding: "galera-founding.sh",
   read: (said) => {
