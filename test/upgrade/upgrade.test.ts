@@ -39,7 +39,7 @@ const RELEASES: Record<string, RegExp> = {
   "67c882e": FIREWALL_AND_SAMPLE,
   e1f59c9: UNFELT,
   "61127cd": UNFELT,
-  "441ab30": UNFELT,
+  "441ab30": /db-dc1: .*; nothing stops\n[^]*customers: nothing\n/,
 };
 
 /** Key pairs, which servers need no more, and the rules that named that group. */
@@ -76,7 +76,8 @@ for (const [release, words] of Object.entries(RELEASES)) {
     });
 
     test("`up` goes through on the same servers, and nobody notices", async (t) => {
-      await unnoticed(t, () => stack.up(), LOAD);
+      // Of the newest, each request writes a row.
+      await unnoticed(t, () => stack.up(), { ...LOAD, ...(release === Object.keys(RELEASES).at(-1) && { path: "/" }) });
       assert.deepEqual(await servers(), built);
       assert.equal((await fromClient(lab, cluster.url("ipv4", `/rows/${token}`))).status, 200);
       await stack.up(["--expect-no-changes"]);

@@ -144,7 +144,7 @@ describe("what a change does, in words", () => {
     assert.ok(lines.some((line) => line.endsWith("db-dc2: DELETED at the end, with its copy of the data")));
     assert.ok(lines.some((line) => line.endsWith("lb-dc2: DELETED at the end")));
     assert.ok(
-      lines.some((line) => /db-dc1: galera, nftables\.conf changed; nothing stops$/.test(line)),
+      lines.some((line) => /db-dc1: galera, \S+at-once\.cnf, nftables\.conf changed; nothing stops$/.test(line)),
       lines.join("\n"),
     );
   });

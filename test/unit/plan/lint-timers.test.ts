@@ -99,7 +99,7 @@ describe("timers", () => {
   breaking(
     "a doubtful database looked at less often",
     dualStack(),
-    (plan) => Object.assign(backend(plan, "lb-dc2", "database").check, { fastInter: 3 }),
+    (plan) => Object.assign(backend(plan, "lb-dc2", "database").check, { fastInter: 0.6 }),
     "(timers)",
     /“a doubtful database is looked at more often”/,
   );
