@@ -113,12 +113,7 @@ test("a MariaDB that does not answer is left as it is, whatever is pushed", asyn
 });
 
 test("the status service says 200 for a synced node, 503 and why for any other", async () => {
-  const balancersHear = (words: string) =>
-    until(
-      `load balancers to hear "${words}"`,
-      () => app.output(`curl -s --max-time 2 -w '%{http_code}' http://${address(212)}:9200/synced`),
-      (said) => said === words,
-    );
+  const balancersHear = (words: string) => application.balancersHear(212, words);
   await balancersHear("synced\n200");
   await databases[1]!.output("touch /run/ha-cluster/leaving");
   await balancersHear("about to stop (farewell.sh)\n503");

@@ -1,6 +1,7 @@
 import assert from "node:assert/strict";
 import { address } from "./databases";
 import { letServeSample } from "./apps";
+import { until } from "../../../operate/poll";
 import { python } from "../../../tiers/app/python/python";
 import { fixture, sampleApp } from "./bundles";
 import type { Machine } from "./machine";
@@ -44,9 +45,15 @@ export class Application {
     assertDone(await this.machine.push("app-server", "files", appFiles()));
   }
 
-  /** A database's status service's answer, as haproxy in another machine gets it. */
+  /** A database's status service's answer, as another node gets it. */
   async status(host: number): Promise<string> {
     return (await this.machine.run(`curl -si --max-time 5 http://${address(host)}:9200/`)).stdout.replaceAll("\r", "");
+  }
+
+  /** Waits until haproxy's question gets this answer, and this status after it. */
+  async balancersHear(host: number, words: string): Promise<void> {
+    const ask = () => this.machine.output(`curl -s --max-time 2 -w '%{http_code}' http://${address(host)}:9200/synced`);
+    await until(`load balancers to hear "${words}"`, ask, (said) => said === words);
   }
 
   ask(path: string, ...options: string[]): Promise<string> {
