@@ -28,7 +28,7 @@ type Otherwise = { [directive in keyof typeof ALL]?: string | undefined };
 
 /** Lines of `[Service]`. @param but what this service needs otherwise; `undefined`: not at all */
 export function confined(but: Otherwise = {}): string {
-  return Object.entries({ ...ALL, ...but })
+  return Object.entries<string | undefined>({ ...ALL, ...but })
     .filter(([, value]) => value !== undefined)
     .map(([directive, value]) => `${directive}=${value!}\n`)
     .join("");
