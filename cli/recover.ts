@@ -56,7 +56,7 @@ async function database(stack: Stack, named: string[], yes: boolean): Promise<nu
     const words = await recoverDatabase(deployed.machines, {
       fleet,
       named,
-      statusOf: async (server) => new Nova(await openCloud(stack, deployed)).statusOrNone(server),
+      statusOf: async (server, name) => new Nova(await openCloud(stack, deployed)).statusOrNone(server, name),
       say: (text) => console.log(text),
       agreed: async () => yes || agreed("Go on? [y/N] "),
     });

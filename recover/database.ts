@@ -9,8 +9,8 @@ type Machine = Pick<DeployedMachine, "id" | "name" | "role" | "files" | "server"
 
 export interface Hands {
   fleet: Pick<Fleet, "run">;
-  /** Nova's, of a server by its id; nothing where it says that there is none. Its list leaves out those of a cell that is down. */
-  statusOf: (server: string) => Promise<string | undefined>;
+  /** Nova's, of a server by its id and its name; nothing where it says that there is none. */
+  statusOf: (server: string, name: string) => Promise<string | undefined>;
   /** Names or ids of those that the operator vouches for. */
   named: readonly string[];
   say: (text: string) => void;
@@ -98,9 +98,9 @@ async function doubtOf(
   { statusOf }: Hands,
 ): Promise<string | undefined> {
   if (silent.length === 0) return undefined;
-  const ask = async ({ server }: Machine): Promise<string> =>
+  const ask = async ({ server, name }: Machine): Promise<string> =>
     server
-      ? ((await statusOf(server.id).catch((error: unknown) => (error as Error).message)) ?? GONE)
+      ? ((await statusOf(server.id, name).catch((error: unknown) => (error as Error).message)) ?? GONE)
       : "the state knows no server of it";
   const [own, ...statuses] = await Promise.all([known, ...silent].map(ask));
   if (own === GONE) return `the cloud does not know ${known.name}, which answers: log in to this stack's project`;

@@ -61,7 +61,7 @@ const JUDGES: {
     role: "database",
     path: "/etc/systemd/system/galera-status.socket",
     command: "systemd-analyze verify --man=no galera-status.socket",
-    spoil: (text) => text.replace("Accept=yes", "Accept=perhaps"),
+    spoil: (text) => text.replace("FreeBind=true", "FreeBind=perhaps"),
   },
   {
     role: "database",
@@ -79,7 +79,7 @@ const JUDGES: {
     role: "app-server",
     path: "/etc/systemd/system/app-release.socket",
     command: "systemd-analyze verify --man=no app-release.socket",
-    spoil: (text) => text.replace("Accept=yes", "Accept=perhaps"),
+    spoil: (text) => text.replace("FreeBind=true", "FreeBind=perhaps"),
   },
 ];
 

@@ -115,7 +115,7 @@ test("a MariaDB that does not answer is left as it is, whatever is pushed", asyn
 test("the status service says 200 for a synced node, 503 and why for any other", async () => {
   const balancersHear = (words: string) => application.balancersHear(212, words);
   await balancersHear("synced\n200");
-  await databases[1]!.output("touch /run/ha-cluster/leaving");
+  await databases[1]!.output("install -D /dev/null /run/ha-cluster/leaving");
   await balancersHear("about to stop (farewell.sh)\n503");
   await databases[1]!.output("rm /run/ha-cluster/leaving");
   const ok = await status(212);

@@ -35,11 +35,14 @@ export class Nova {
     return (await this.session.read<{ server: Server }>("compute", `servers/${server}`)).server.status;
   }
 
-  /** The same; nothing where Nova says that there is no such server. */
-  statusOrNone(server: string): Promise<string | undefined> {
-    return this.status(server).catch((error: unknown) => {
-      if (/ of the cloud answers 404\b/.test(String(error))) return undefined;
-      throw error;
+  /**
+   * The same; nothing where there is no such server. The list alone would leave out those of a cell that is down, the id alone one that was
+   * made anew since the state.
+   */
+  statusOrNone(server: string, name: string): Promise<string | undefined> {
+    return this.status(server).catch(async (error: unknown) => {
+      if (!/ of the cloud answers 404\b/.test(String(error))) throw error;
+      return (await this.servers()).find((each) => each.name === name)?.status;
     });
   }
 

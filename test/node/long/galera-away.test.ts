@@ -84,6 +84,7 @@ test("a writer that takes no clients for a while does not say that it writes", a
   for (const [begin, end] of [
     ["mariadb -e 'SET GLOBAL wsrep_desync = ON'", "mariadb -e 'SET GLOBAL wsrep_desync = OFF'"],
     ["systemctl stop galera-status.socket", "systemctl start galera-status.socket"],
+    ["systemctl restart mariadb", "true"],
     ["pkill -STOP -x mariadbd", "pkill -CONT -x mariadbd"],
   ] as const) {
     await on(writer, "mariadb -e 'CREATE OR REPLACE TABLE app.marked (i INT PRIMARY KEY)'");

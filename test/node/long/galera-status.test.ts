@@ -101,6 +101,9 @@ test("an account that was changed by hand is told of, and comes back by a push; 
     assert.equal(await astray(), undefined);
     await until("the application to log in", logsIn, (said) => said === "1");
   }
+  await on(0, "mv /opt/ha-cluster/galera.sh /root/");
+  assert.equal(await astray(), undefined, "and a script that is missing blinds nobody");
+  await on(0, "mv /root/galera.sh /opt/ha-cluster/");
   await on(0, "mariadb -e 'ALTER USER app ACCOUNT LOCK'");
   assert.equal(await astray(), undefined);
   assert.match(assertDone(await cluster.push(0)).stdout, /nothing to change/);

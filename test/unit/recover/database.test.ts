@@ -1,6 +1,8 @@
 import assert from "node:assert/strict";
 import { describe, test } from "node:test";
 import { recoverDatabase } from "../../../recover/database";
+import type { CloudSession } from "../../../verify/gather/cloud";
+import { Nova } from "../../../verify/gather/nova";
 import { draws, fc } from "../../support/draws";
 
 interface World {
@@ -48,6 +50,19 @@ async function run({ says, cloud = [], named = [], engine = "galera", agrees = t
 }
 
 const SILENT = 255;
+
+test("a server is gone where Nova knows neither its id nor its name, and not where it can't say", async () => {
+  const statusWhere = (code: number, servers: object[]) => {
+    const read = (_: string, path: string) =>
+      path === "servers/detail"
+        ? Promise.resolve({ servers })
+        : Promise.reject(new Error(`/${path} of the cloud answers ${code}: no`));
+    return new Nova({ read } as unknown as CloudSession).statusOrNone("old", "db");
+  };
+  assert.equal(await statusWhere(404, [{ name: "other", status: "ACTIVE" }]), undefined);
+  assert.equal(await statusWhere(404, [{ name: "db", status: "ACTIVE" }]), "ACTIVE");
+  await assert.rejects(statusWhere(500, []), /answers 500/);
+});
 
 describe("recover database", () => {
   test("goes on with whoever has the most: of the last founding, then by number, then the first, as the nodes would by themselves", async () => {

@@ -13,6 +13,8 @@ account_apply() {
     if [ -z "$database" ] || [ -z "$user" ] || [ -z "$password" ]; then
         fail "want DATABASE and DATABASE_USER in $GALERA, and DATABASE_PASSWORD in $DATABASE_SECRET"
     fi
+    accepts=$(account_accepts)
+    [ -n "$accepts" ] || fail "cannot make the database's account: MariaDB does not say which passwords it has"
     account_sql | sql >"$INCOMING/sql-words" 2>&1 ||
         fail "cannot make the database's account: $(cat "$INCOMING/sql-words")"
     say "account: $user may use database $database"
@@ -32,7 +34,7 @@ account_lacks() {
         case $grants in *'ERROR 1141'*) echo "there is no user $user" ;; esac
     elif ! printf '%s\n' "$grants" | grep -qF "GRANT ALL PRIVILEGES ON \`$database\`.* TO"; then
         echo "$user lacks privileges on $database"
-    elif ! account_accepts; then
+    elif [ "$(account_accepts)" = 0 ]; then
         echo "$user has another password"
     fi
 }
@@ -40,20 +42,20 @@ account_lacks() {
 # quoted TEXT: as a string literal.
 quoted() { printf '%s' "$1" | sed "s/'/''/g; s/^/'/; s/\$/'/"; }
 
-# account_accepts: whether it takes this password, maybe among others: while applications are told another one, it takes both
-# (passwords.sh), and nobody may be locked out by the push of one node, or by its way back.
+# account_accepts: prints 1 if it takes this password, 0 if not, nothing if that can't be told. Maybe among others: while applications are
+# told another one, it takes both (passwords.sh), and nobody may be locked out by the push of one node, or by its way back.
 account_accepts() {
-    [ "$(sql 2>/dev/null <<SQL
+    sql 2>/dev/null <<SQL || :
 SET SESSION sql_mode = 'NO_BACKSLASH_ESCAPES';
 SELECT COUNT(*) FROM mysql.global_priv WHERE User = $(quoted "$user") AND Host = '%'
     AND INSTR(Priv, PASSWORD($(quoted "$password"))) > 0;
 SQL
-    )" = 1 ]
 }
 
 account_sql() {
     account="$(quoted "$user")@'%'"
-    if account_accepts; then alter=; else alter="ALTER USER $account IDENTIFIED BY $(quoted "$password");"; fi
+    alter=
+    [ "$accepts" = 1 ] || alter="ALTER USER $account IDENTIFIED BY $(quoted "$password");"
     password=$(quoted "$password")
     cat <<SQL
 SET SESSION sql_mode = 'NO_BACKSLASH_ESCAPES';

@@ -24,6 +24,7 @@ my $QUESTION = "SHOW GLOBAL STATUS WHERE Variable_name IN (" . join(",", map { "
 my ($client, $from, $to, $heard, $asked); # the kept connection; since when it owes an answer
 my ($due, $said) = (0, undef);            # what it has said by names; nothing where it does not answer; undefined at first
 my (%requests, %children);
+my ($before, $highest, $own_at, $others_at, $noted); # see note_writer
 
 sub now { (POSIX::times())[0] / POSIX::sysconf(POSIX::_SC_CLK_TCK()) }
 
@@ -48,6 +49,8 @@ sub hear {
     if (!sysread($from, $heard, 4096, length($heard))) {
         close($_) for $from, $to;
         ($client, $from, $to, $asked, $said, $due) = (undef, undef, undef, undef, {}, now() + $AGAIN);
+        # The mark stays, for a power cut; the next start of MariaDB takes it away.
+        ($before, $own_at, $noted) = ();
     } elsif ($heard =~ /^end\n/m) {
         ($asked, $said, $due) = (undef, { $heard =~ /^wsrep_(\w+)\t(.*)$/mg }, now() + $EVERY);
         note_writer() if $said->{cluster_status} eq "Primary";
@@ -56,8 +59,6 @@ sub hear {
 
 # Transactions of other nodes are those that are committed here and were not sent from here. Own ones are sent before they are committed,
 # so that count dips while they are under way: only a new highest says anything. Another view of the cluster takes a number as well.
-my ($before, $highest, $own_at, $others_at, $noted);
-
 sub note_writer {
     my $others = $said->{last_committed} - $said->{replicated};
     if ($before && $said->{replicated} >= $before->{replicated}) {

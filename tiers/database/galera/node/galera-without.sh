@@ -4,6 +4,7 @@
 #   galera-without.sh look         "serves"; or "has CLUSTER FOUNDED SEQNO", of which the numbers say who has the most; or "nothing"
 #   galera-without.sh [ADDRESS…]   without those, among which are all that do not answer here: silence does not show that they are off
 set -eu
+trap '' HUP PIPE
 
 HERE=$(cd "$(dirname "$0")" && pwd)
 . "$HERE/common.sh"
@@ -50,7 +51,7 @@ said=$(look)
 case $said in has*) ;; *) fail "nothing was changed: this database says '$said'" ;; esac
 if is_outvoted; then
     echo "${said##* }" >$FOUNDED_AT
-    echo "SET GLOBAL wsrep_provider_options = 'pc.bootstrap=YES'" | sql
+    echo "SET GLOBAL wsrep_provider_options = 'pc.bootstrap=YES'" | sql || { rm $FOUNDED_AT && exit 1; }
     "$HERE/galera-started.sh"
 else
     systemctl stop galera-boot

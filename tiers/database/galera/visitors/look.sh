@@ -8,10 +8,7 @@ said=$(echo "SHOW GLOBAL STATUS WHERE Variable_name IN ('wsrep_local_state_comme
         --batch --skip-column-names 2>/dev/null) || exit 0
 printf '%s\n' "$said" | tr '\t' ' '
 
-# By its own scripts, as a push judges it; those of earlier versions don't.
-HERE=/opt/ha-cluster
-grep -qs '^account_lacks' "$HERE/galera-account.sh" || exit 0
-. "$HERE/common.sh"
-# shellcheck source=/dev/null
-. "$HERE/role-database.sh"
-echo "account $(account_lacks)"
+# By its own scripts, as a push judges it. Where they are older, or damaged, others tell of that.
+# shellcheck disable=SC2016 # for that shell
+judge='. "$HERE/common.sh"; . "$HERE/role-database.sh"; account_lacks'
+echo "account $(HERE=/opt/ha-cluster timeout 5 sh -euc "$judge" 2>/dev/null </dev/null)"
