@@ -148,8 +148,8 @@ test("a change that restarts MariaDB is refused while another node is away, and 
   await databases[1]!.output("systemctl start mariadb");
   await until("db2 is synced", async () => (await status(212)).includes("200 OK"), Boolean, { seconds: 30 });
   // As one is for a moment that has given its data to another.
-  await databases[1]!.output("mariadb -e 'SET GLOBAL wsrep_desync = ON'");
-  await databases[1]!.output("systemd-run -q --on-active=4 mariadb -e 'SET GLOBAL wsrep_desync = OFF'");
+  const later = "systemd-run -q --on-active=4 --timer-property=AccuracySec=1ms"; // else up to a minute late
+  await databases[1]!.output(`mariadb -e 'SET GLOBAL wsrep_desync=1'; ${later} mariadb -e 'SET GLOBAL wsrep_desync=0'`);
   const done = assertDone(await databases[2]!.push("database", "files", text));
   assert.match(done.stdout, /restarted and synced .* 3 nodes/);
   assert.equal(await databases[2]!.output("mariadb -N -e 'SELECT @@max_connections'"), "222");
