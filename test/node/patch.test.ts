@@ -6,7 +6,17 @@ import { parseFacts, type Facts } from "../../patch/facts";
 import { updatesFiles } from "../../render/updates";
 import { bundle } from "../../render/bundle";
 import { edit } from "./harness/bundles";
-import { assertDone, certificate, Client, files, secretsWith, untilMaster, VIPS, vips } from "./harness/load-balancers";
+import {
+  assertDone,
+  beginAt,
+  certificate,
+  Client,
+  files,
+  secretsWith,
+  untilMaster,
+  VIPS,
+  vips,
+} from "./harness/load-balancers";
 import type { Machine } from "./harness/machine";
 import { Site } from "./harness/site";
 
@@ -31,7 +41,7 @@ before(async () => {
     assertDone(await machine.push(ROLE, "secrets", secretsWith(pem)));
     assertDone(await machine.push(ROLE, "files", machine === lb1 ? files.lb1 : files.lb2));
   }
-  await untilMaster(lb1);
+  await beginAt(lb1, [lb2]);
   await Promise.all([lb1, lb2].map((machine) => machine.output(localRepository([]))));
   installed = { haproxy: await version("haproxy"), keepalived: await version("keepalived") };
 });

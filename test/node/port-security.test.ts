@@ -7,6 +7,7 @@ import { connected, keptAlive, type Talk, talk } from "./harness/handovers";
 import {
   Client,
   assertDone,
+  beginAt,
   certificate,
   secretsWith,
   untilDrained,
@@ -37,7 +38,7 @@ before(async () => {
     assertDone(await machine.push("load-balancer", "secrets", secrets));
     assertDone(await machine.push("load-balancer", "files", files[index]!));
   }
-  await untilMaster(lb1, RENDERED_VIPS);
+  await beginAt(lb1, [lb2, lb3], RENDERED_VIPS);
 });
 after(() => {
   app.stop();

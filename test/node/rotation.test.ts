@@ -8,7 +8,7 @@ import { drain, type Hands, look, ready } from "../../rotation/turn";
 import { answered, openAt, table } from "../../rotation/words";
 import { App } from "./harness/app";
 import { edit } from "./harness/bundles";
-import { Client, assertDone, certificate, secretsWith, untilMaster, vips } from "./harness/load-balancers";
+import { Client, assertDone, beginAt, certificate, secretsWith, vips } from "./harness/load-balancers";
 import type { Machine } from "./harness/machine";
 import { RENDERED_APP, RENDERED_VIPS, rendered } from "./harness/rendered";
 import { Site } from "./harness/site";
@@ -40,7 +40,7 @@ before(async () => {
     assertDone(await machine.push("load-balancer", "secrets", secrets));
     assertDone(await machine.push("load-balancer", "files", bundles[index]!));
   }
-  await untilMaster(lb1, RENDERED_VIPS);
+  await beginAt(lb1, [lb2], RENDERED_VIPS);
   hands = {
     balancers: ["lb1", "lb2"],
     ask: (name, words) => (name === "lb1" ? lb1 : lb2).run(`/opt/ha-cluster/rotation.sh ${words}`),

@@ -96,7 +96,32 @@ export async function untilMaster(machine: Machine, all: readonly string[] = VIP
     () => vips(machine, all),
     (held) => held.length === all.length,
     { seconds: 60 },
-  );
+  ).catch(async (error: unknown) => {
+    throw new Error(`${String(error)}\n${await lastWords(machine)}`);
+  });
+}
+
+const lastWords = (machine: Machine): Promise<string> =>
+  machine.output("journalctl -q -o short-precise -n 40 -u keepalived");
+
+/**
+ * After their first pushes: the VIPs are at the first one. Mastership is sticky, so one that has lost them while the others came, as by a check
+ * that failed on a busy host, does not get them back by itself; the log then says why it was.
+ */
+export async function beginAt(
+  first: Machine,
+  others: readonly Machine[],
+  all: readonly string[] = VIPS,
+): Promise<void> {
+  const held = await Promise.all(others.map((each) => vips(each, all)));
+  if (held.flat().length === 0) return untilMaster(first, all);
+  console.log(`${first.name} has lost the VIPs while the others came:\n${await lastWords(first)}`);
+  for (const each of others) await each.output("touch /run/ha-cluster/maintenance");
+  await untilMaster(first, all);
+  const isSticky = () => first.output("journalctl -q -o cat -u keepalived | grep -F 'VRRP_Script(master)' | tail -n 1");
+  await until(`${first.name} keeps them`, isSticky, (said) => said.endsWith("succeeded"));
+  for (const each of others) await each.output("rm /run/ha-cluster/maintenance");
+  for (const each of others) await untilDrained(each);
 }
 
 /** The drain ends when no connection is left, and the mark is the operator's, or gone. */
@@ -128,7 +153,7 @@ export async function bootPair(site: Site, change = (text: string): string => te
     assertDone(await machine.push("load-balancer", "secrets", secretsWith(pem)));
     assertDone(await machine.push("load-balancer", "files", change(machine === lb1 ? files.lb1 : files.lb2)));
   }
-  await untilMaster(lb1);
+  await beginAt(lb1, [lb2]);
   return { lb1, lb2, pem };
 }
 
