@@ -1,10 +1,10 @@
 import assert from "node:assert/strict";
 import { after, afterEach, before, test } from "node:test";
-import { renderAccepted } from "../../tiers/store/files";
 import { lostWrites } from "../witnesses/writes";
 import { assertDone } from "./harness/databases";
-import { ALL, DERIVED, Redis } from "./harness/redis";
+import { Redis } from "./harness/redis";
 import { Site } from "./harness/site";
+import { ALL, DERIVED } from "./harness/stores";
 
 let site: Site;
 let redis: Redis;
@@ -41,16 +41,12 @@ test("applications can't change who writes, the health check reads no data, and 
 });
 
 test("passwords are turned over while it is written to", async (t) => {
-  const accept = async (versions: number[]): Promise<void> => {
-    for (const each of redis.servers)
-      assertDone(await each.run("/opt/ha-cluster/store-passwords.sh", renderAccepted("redis", DERIVED, versions)));
-  };
-  await accept([1, 2]);
+  await redis.accept(1, 2);
   redis.version = 2;
   const lost = await lostWrites(t, "redis", redis.client, async () => {
     for (const at of ALL) await redis.pushSecrets(at);
     assert.equal(await redis.ask("PING", 1), "PONG");
-    await accept([]);
+    await redis.accept();
   });
   assert.equal(lost, 0);
   assert.match(await redis.ask("PING", 1), /WRONGPASS/);

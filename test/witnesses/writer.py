@@ -1,9 +1,11 @@
-"""writer.py redis|galera|postgresql STOP: writes unique ids by four connections until STOP is there, and reads them back.
+"""writer.py KIND STOP: writes unique ids by four connections until STOP is there, and reads them back.
 
 Prints JSON: how many were acknowledged, how many of those are lost, and the longest time without one, in milliseconds.
 STOP.count has the first number all along. Environment: as an application's.
 """
 
+import base64
+import http.client
 import json
 import os
 import socket
@@ -41,6 +43,58 @@ class Redis:
 
     def members(self):
         return {self.stream.readline().decode().strip() for _ in range(2 * int(self.ask(f"SMEMBERS {KEY}")[1:]))}
+
+
+class MongoDB:
+    """WRITE_CONCERN, where the test asks for less than the default."""
+
+    def __init__(self, patient=False):
+        import pymongo
+
+        url = "mongodb://{MONGODB_USER}:{MONGODB_PASSWORD}@{MONGODB_HOST}:{MONGODB_PORT}/app?directConnection=true"
+        patience = {f"{what}TimeoutMS": 20000 if patient else 1000 for what in ("connect", "socket", "serverSelection")}
+        concern = {"w": int(os.environ["WRITE_CONCERN"])} if "WRITE_CONCERN" in os.environ else {}
+        client = pymongo.MongoClient(url.format(**os.environ), **patience, **concern)
+        self.close, self.ids = client.close, client.app[KEY]
+
+    def prepare(self):
+        self.ids.database.create_collection(KEY)
+
+    def add(self, member):
+        self.ids.insert_one({"_id": member})
+
+    def members(self):
+        return {each["_id"] for each in self.ids.find()}
+
+
+class Elasticsearch:
+    """An index of three shards with a replica each. A write counts when a search of all three has been answered too."""
+
+    def __init__(self, patient=False):
+        told = {what: os.environ[f"ELASTICSEARCH_{what}"] for what in ("HOST", "PORT", "USER", "PASSWORD")}
+        self.connection = http.client.HTTPConnection(told["HOST"], told["PORT"], 40 if patient else 1)
+        self.login = base64.b64encode(f"{told['USER']}:{told['PASSWORD']}".encode()).decode()
+        self.close = self.connection.close
+
+    def ask(self, method, path, body=None):
+        headers = {"Authorization": f"Basic {self.login}", "Content-Type": "application/json"}
+        self.connection.request(method, f"/{KEY}{path}", body and json.dumps(body), headers)
+        answer = self.connection.getresponse()
+        said = json.load(answer)
+        if answer.status >= 300:
+            raise OSError(said)
+        return said
+
+    def prepare(self):
+        self.ask("PUT", "?wait_for_active_shards=2", {"settings": {"number_of_shards": 3}, "mappings": {"dynamic": False}})
+
+    def add(self, member):
+        self.ask("PUT", f"/_doc/{member}", {"is": 1})
+        self.ask("GET", "/_search?size=0&allow_partial_search_results=false")
+
+    def members(self):
+        ids = [member for _, member in acknowledged]
+        return {each["_id"] for each in self.ask("POST", "/_mget?_source=false", {"ids": ids})["docs"] if each.get("found")}
 
 
 class Database:
@@ -89,7 +143,7 @@ class Galera(Database):
         return super().members()
 
 
-Store = {"redis": Redis, "galera": Galera, "postgresql": PostgreSQL}[sys.argv[1]]
+Store = {each.__name__.lower(): each for each in (Redis, MongoDB, Elasticsearch, Galera, PostgreSQL)}[sys.argv[1]]
 acknowledged = []
 
 

@@ -36,10 +36,14 @@ export async function lostWrites(
   const said = await until(
     "the writer's count",
     () => on(`cat ${stop}.said`),
-    (text) => text.startsWith("{"),
+    (text) => text.trimEnd().endsWith("}"),
     { seconds: 40 },
   );
-  const { acknowledged, lost, gap } = JSON.parse(said) as Record<"acknowledged" | "lost" | "gap", number>;
+  // A driver may have complained before.
+  const { acknowledged, lost, gap } = JSON.parse(said.slice(said.lastIndexOf("{"))) as Record<
+    "acknowledged" | "lost" | "gap",
+    number
+  >;
   t.diagnostic(`${lost} of ${acknowledged} acknowledged writes lost, longest gap ${gap} ms`);
   return lost;
 }

@@ -1,0 +1,108 @@
+import { until } from "../../../operate/poll";
+import { plan, type Plan } from "../../../plan/plan";
+import { bundle } from "../../../render/bundle";
+import { filesOf } from "../../../render/files";
+import { DerivedSecrets } from "../../../secrets/derive";
+import { passwordsOf, renderAccepted, type StorePasswords, storeSecretFiles } from "../../../tiers/store/files";
+import { storeOf, variableOf } from "../../../tiers/store/stores";
+import { SAMPLES } from "../../support/samples";
+import { assertDone } from "./databases";
+import { bootInner } from "./inner";
+import type { Machine } from "./machine";
+import { renderedSpec } from "./rendered";
+import type { Result } from "./shell";
+import type { Site } from "./site";
+
+export const DERIVED = new DerivedSecrets("of the tests");
+export const ALL = [0, 1, 2];
+
+const passwords = (version: number): StorePasswords => ({
+  storePassword: (name, whose) => DERIVED.storePassword(name, whose, version),
+});
+
+/** Three servers of a store as the program renders them, by their order in a rollout, behind one haproxy on which clients run too. */
+export class StoreServers {
+  readonly servers: Machine[] = [];
+  balancer!: Machine;
+  /** Of the passwords. */
+  version = 1;
+  /** Of the stack file, beside the store's own. */
+  otherKeys: Record<string, unknown> = {};
+
+  /** @param keys of the stack file */
+  constructor(
+    private readonly site: Site,
+    readonly name: string,
+    public keys: object = {},
+  ) {}
+
+  get planned(): Plan {
+    return plan(renderedSpec({ ...this.otherKeys, stores: { [this.name]: this.keys } }));
+  }
+
+  async build(): Promise<this> {
+    const { loadBalancers, internal } = this.planned;
+    this.balancer = await bootInner(this.site, loadBalancers.at(-1)!, internal.vip, `${this.name}.`);
+    await Promise.all(ALL.map((at) => this.make(at, `store${at}`)));
+    await this.servers[0]!.output("/opt/ha-cluster/store-founding.sh");
+    for (const at of ALL) assertDone(await this.push(at));
+    return this;
+  }
+
+  address(at: number): string {
+    return this.planned.stores[at]!.internal;
+  }
+
+  /** A fresh machine in this place, with its secrets. */
+  async make(at: number, name: string): Promise<Machine> {
+    const machine = (this.servers[at] = await this.site.boot(name, ["internal"]));
+    const address = this.address(at);
+    await machine.output(
+      `ip link set eth0 address 02:00:00:00:01:${address.slice(-2)} && ip addr add ${address}/26 dev eth0`,
+    );
+    await this.pushSecrets(at);
+    return machine;
+  }
+
+  push(at: number): Promise<Result> {
+    const { planned } = this;
+    return this.servers[at]!.push("store", "files", bundle(filesOf(planned, planned.stores[at]!, SAMPLES)));
+  }
+
+  async pushSecrets(at: number): Promise<void> {
+    assertDone(
+      await this.servers[at]!.push("store", "secrets", bundle(storeSecretFiles(this.name, passwords(this.version)))),
+    );
+  }
+
+  /** Has each server accept the passwords of these versions beside its own. */
+  async accept(...versions: number[]): Promise<void> {
+    for (const each of this.servers)
+      assertDone(await each.run("/opt/ha-cluster/store-passwords.sh", renderAccepted(this.name, DERIVED, versions)));
+  }
+
+  /** A shell's command with an application's variables. */
+  readonly client = (script: string, version = this.version): Promise<string> => {
+    const told = Object.entries({
+      [variableOf(this.name, "HOST")]: this.planned.internal.vip,
+      [variableOf(this.name, "PORT")]: storeOf(this.name).port,
+      ...passwordsOf([this.name], passwords(version)),
+    });
+    return this.balancer.output(`export ${told.map((each) => each.join("=")).join(" ")}\n${script}`);
+  };
+
+  /** Waits until these serve, and haproxy has as many of them up as it is to. @returns the place of the one that has the clients */
+  async writer(serving = this.servers): Promise<number> {
+    const names = this.planned.stores.map(({ hostname }) => hostname);
+    const many = storeOf(this.name).passes === "writer" ? 1 : serving.length;
+    const look = async (): Promise<string[]> => {
+      const lacks = await Promise.all(serving.map((each) => each.patch("store", "serves")));
+      const up = `/opt/ha-cluster/ask.sh unix /run/haproxy/admin.sock 'show stat -1 4 -1' | awk -F , '$18 == "UP" { print $2 }'`;
+      return (lacks.map(({ text }) => text).join("") + (await this.balancer.output(up))).split("\n");
+    };
+    const well = (said: string[]): boolean =>
+      said.length >= many && (many > 1 || said.length === 1) && said.every((each) => names.includes(each));
+    const [first] = await until("all to serve, and haproxy to know it", look, well, { seconds: 180, every: 500 });
+    return names.indexOf(first!);
+  }
+}
