@@ -9,7 +9,7 @@ import { hosts } from "./checks/hosts";
 import { engine, internalNetwork, moves, names, runtimes, source, user } from "./checks/identity";
 import { atOnce, unfinished, unprepared } from "./checks/machines";
 import { databasePassword, hostKeys, newRoot, vrrpPassword } from "./checks/secrets";
-import { leavingStores, storePasswords, storeRestarts } from "./checks/stores";
+import { incompleteStores, leavingStores, storeDowngrades, storePasswords, storeRestarts } from "./checks/stores";
 import { ownSettings, readersInPlaceOfWriter, transitions, unheard, unheardHosts } from "./checks/transitions";
 import { room, strangers } from "./checks/zones";
 import type { Deployed } from "./deployed";
@@ -57,6 +57,8 @@ export function refusals(
     ...departures(deployed, change, mayDelete),
     ...leavingStores(plan, deployed, change, mayDelete),
     ...storePasswords(change),
+    ...incompleteStores(plan, change, deployed),
+    ...firstOfEach(storeDowngrades(plan, deployed)),
     ...firstOfEach(storeRestarts(change, deployed)),
     ...endpoints(plan, deployed, change),
     ...unheard(plan, deployed, change),

@@ -173,7 +173,7 @@ function otherPassword({ password, versions }: Change, node: PlannedServer): str
   if (node.role === "app-server" && password?.due === true)
     return `is told another password of the databases; the application ${hasPasswordVariable(node) ? "restarts" : "reads it from its file"}`;
   if (node.role === "store" && password?.due === true && storeOf(node.store).passwords)
-    return "gets other passwords together with the databases; nothing stops";
+    return `gets other passwords together with the databases; ${storeOf(node.store).restartsForPasswords ? `${storeOf(node.store).title} restarts twice, only while the others serve` : "nothing stops"}`;
   if (node.role === "load-balancer" && versions.vrrpPassword.length > 1)
     return `gets another VRRP password; ${HANDED_OVER}`;
   return undefined;

@@ -55,7 +55,7 @@ export function acceptOne(
   return [tell("database-password", password.versions.slice(-1), context, door, opts, gate), ...stores];
 }
 
-/** Each server of a store is told by itself: they don't pass passwords on as databases do. */
+/** Each server of a store is told by itself: they don't pass passwords on as databases do. In turn, as it may restart for them. */
 function tellStores(
   step: "passwords" | "password",
   { change, secrets }: Context,
@@ -64,16 +64,20 @@ function tellStores(
   doorOf: (server: Pair) => Door,
 ): pulumi.Resource[] {
   const { versions } = change.password!;
+  const last = new Map<string, pulumi.Resource[]>();
   return change.kept.flatMap((server) => {
     const { planned, standing } = server;
     if (planned.role !== "store" || !storeOf(planned.store).passwords) return [];
-    const [last, others] = step === "passwords" ? [standing.acceptsAll, versions] : [standing.acceptsOne, []];
+    const [said, others] = step === "passwords" ? [standing.acceptsAll, versions] : [standing.acceptsOne, []];
     const due = change.password!.due && (step === "password" || !change.away.includes(planned.id));
-    const words = due ? another(`versions ${versions.join(" and ")}`, last) : last;
+    const words = due ? another(`versions ${versions.join(" and ")}`, said) : said;
     if (words === undefined) return [];
     const stdin = pulumi.secret(renderAccepted(planned.store, secrets, others));
     const script = limited("/opt/ha-cluster/store-passwords.sh");
-    return once(`${planned.id}-${step}`, { door: doorOf(server), script, stdin, words, due }, opts, gate);
+    const turn = [...gate, ...(last.get(planned.store) ?? [])];
+    const told = [once(`${planned.id}-${step}`, { door: doorOf(server), script, stdin, words, due }, opts, turn)];
+    last.set(planned.store, told);
+    return told;
   });
 }
 

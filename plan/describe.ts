@@ -47,7 +47,7 @@ export function describe(plan: Plan): Description {
 }
 
 function riskOf({ database, stores }: Plan, { acceptedBy, on }: NonNullable<Plan["quorumRisk"]>): string {
-  const writers = [...new Set(stores.map(({ store }) => storeOf(store)))].filter(({ passes }) => passes === "writer");
+  const voting = [...new Set(stores.map(({ store }) => storeOf(store)))].filter(({ needsMajority }) => needsMajority);
   const costs = [
     "when the link between them is cut, both sides have the VIPs",
     ...(database
@@ -55,7 +55,7 @@ function riskOf({ database, stores }: Plan, { acceptedBy, on }: NonNullable<Plan
           "without either, or that link, the database takes no writes until an operator says which side goes on (npm run recover -- database)",
         ]
       : []),
-    ...writers.map(({ title }) => `nor does ${title}`),
+    ...voting.map(({ title }) => `nor does ${title}`),
   ];
   return `two datacenters have no majority: ${costs.join("; ")}. Accepted by ${acceptedBy} on ${on}`;
 }

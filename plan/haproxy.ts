@@ -115,8 +115,8 @@ export interface StatusCheck {
 /** In a server's own protocol. It is up with its first good answer. */
 export interface DialogueCheck {
   kind: "dialogue";
-  /** A line, and regular expressions without blanks that its answer has to meet. */
-  steps: { send: string; expect: string[] }[];
+  /** A line, and regular expressions without blanks that its answer has to meet; or bytes, and some that are among its answer's, as hex. */
+  steps: { send: string; expect: string[]; binary?: true }[];
   /** Seconds. */
   inter: number;
 }

@@ -50,9 +50,9 @@ export function unabridged(text: string, texts: Readonly<Record<string, string>>
   );
 }
 
-/** Of sh, or of Perl for what needs a socket or a system call: perl-base is part of every Debian and Ubuntu. */
+/** Of sh, or of Perl for what needs a socket or a system call: perl-base is part of every Debian and Ubuntu. Of python3 where a tier needs a library. */
 export function isScript(name: string): boolean {
-  return /\.(sh|pl)$/.test(name);
+  return /\.(sh|pl|py)$/.test(name);
 }
 
 /** What {@link abridged} takes, of a bundle that the scripts themselves are: all of them by name that are no script. */

@@ -262,8 +262,9 @@ ${
 }
 
 /** Without `min-recv` haproxy waits for more of an answer that does not fit, until `timeout check`. */
-function dialogue({ send, expect }: DialogueCheck["steps"][number]): string {
-  return [`send "${send}\\r\\n"`, ...expect.map((each) => `expect min-recv 1 rstring ${each}`)]
+function dialogue({ send, expect, binary }: DialogueCheck["steps"][number]): string {
+  const [sent, as] = binary ? [`send-binary ${send}`, "binary"] : [`send "${send}\\r\\n"`, "rstring"];
+  return [sent, ...expect.map((each) => `expect min-recv 1 ${as} ${each}`)]
     .map((line) => `    tcp-check ${line}\n`)
     .join("");
 }

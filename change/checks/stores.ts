@@ -5,6 +5,7 @@ import { storeName, storeOf, variableOf } from "../../tiers/store/stores";
 import type { Change } from "../change";
 import type { Deployed } from "../deployed";
 import { textsOf } from "../texts";
+import { VERSIONS_FILE, type VendorSettings } from "../../tiers/store/vendor";
 import { changedFiles } from "../files";
 import { bundle } from "../../render/bundle";
 import { ownFiles } from "../../tiers/store/files";
@@ -54,6 +55,47 @@ export function storePasswords({ password, replaced }: Change): Problem[] {
       mend: "in two runs: first the password, then this",
     },
   ];
+}
+
+/** One that was begun is not refused: the way back would be, too. */
+export function incompleteStores(
+  { stores }: Plan,
+  { password, kept, leaving, away, replaced }: Change,
+  { rollout }: Deployed,
+): Problem[] {
+  if (password?.due !== true || (rollout.versions?.databasePassword?.length ?? 1) > 1) return [];
+  const standing = new Set(kept.flatMap(({ planned }) => (planned.role === "store" ? planned.store : [])));
+  const there = [...kept, ...replaced].map(({ planned }) => planned.id).filter((id) => !away.includes(id));
+  return [...standing].flatMap((name) => {
+    const missing = [...stores, ...leaving.filter(({ role }) => role === "store")].filter(
+      (each) => storeName(each) === name && !there.includes(each.id),
+    );
+    if (!storeOf(name).passwordsNeedAll || missing.length === 0) return [];
+    return {
+      path: `stores.${name}`,
+      cause: `gets other passwords only while all its servers stand and stay, which ${listNames(missing.map(({ id }) => id))} does not`,
+      mend: "in two runs: first that, with `secretVersions` and the root secret as they were; then the passwords",
+    };
+  });
+}
+
+/** Also of a server that is made anew, which could neither join newer ones nor take their data. */
+export function storeDowngrades({ stores }: Plan, { servers, bundles }: Deployed): Problem[] {
+  return stores.flatMap(({ store, settings }) => {
+    const { vendor, title } = storeOf(store);
+    if (vendor?.oneWay !== true) return [];
+    const pushed = new RegExp(`^==> ${VERSIONS_FILE} .*\\n${vendor.package} (.+)$`, "m");
+    const { version } = settings as VendorSettings;
+    const newest = [version, ...servers.flatMap(({ id }) => pushed.exec(bundles[id] ?? "")?.[1] ?? [])]
+      .sort(new Intl.Collator("en", { numeric: true }).compare)
+      .at(-1)!;
+    if (newest === version) return [];
+    return {
+      path: `stores.${store}.version`,
+      cause: `is ${version}, and a server has ${newest}: ${title} does not open data that a newer version has had`,
+      mend: `write ${newest} or a higher one`,
+    };
+  });
 }
 
 /** A server restarts only while all its peers serve, which one does not that has yet to come, or has said farewell. */

@@ -27,7 +27,8 @@ export function* checkStores({ stores, database, appServers }: Draft): Generator
         };
         continue;
       }
-      const told = (["HOST", "PORT", "PASSWORD"] as const).map((what) => variableOf(name, what));
+      const user = storeOf(name).userPerPassword ? (["USER"] as const) : [];
+      const told = (["HOST", "PORT", "PASSWORD", ...user] as const).map((what) => variableOf(name, what));
       for (const key of ["environment", "secrets"] as const)
         for (const variable of names(keys?.[key]).filter((each) => told.includes(each)))
           yield {

@@ -58,6 +58,18 @@ export function block(what: string, example: string) {
     .register(fields, { what, example, hidden: true });
 }
 
+/** A text of a certain form. It is not repeated in the message: what does not fit may be a secret. */
+export function matching(pattern: RegExp, what: string, example: string) {
+  return z
+    .string()
+    .check(
+      rule((value) =>
+        pattern.test(value) ? undefined : { cause: `is not ${what}`, mend: `write for example \`${example}\`` },
+      ),
+    )
+    .register(fields, { what, example, hidden: true });
+}
+
 export function secret(what: string, example: string) {
   return z.union([z.string(), z.instanceof(Encrypted)]).register(fields, { what, example, secret: true });
 }

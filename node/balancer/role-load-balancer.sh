@@ -36,6 +36,8 @@ load_balancer_packages() {
 
 load_balancer_daemons() { printf '%s\n' keepalived haproxy; }
 
+load_balancer_version_key() { echo "loadBalancers.packages.$1"; }
+
 load_balancer_validate() {
     validate_haproxy
     validate_keepalived

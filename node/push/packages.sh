@@ -3,6 +3,7 @@
 set -eu
 
 VERSIONS=/etc/ha-cluster/packages # lines "NAME VERSION"; others stay as they are
+SOURCES=/etc/apt/sources.list.d/ha-cluster.sources # a vendor's repository, where the role has one
 
 POLICY=/usr/sbin/policy-rc.d
 POLICY_MARK='# put here by ha-cluster while it installs packages'
@@ -51,7 +52,24 @@ LOCK_HELD='Could not get lock|locked by another process' # apt's words, and dpkg
 LOCK_SECONDS=240
 
 # apt WORDS…
-apt() { patiently apt-get -q -y -o Dpkg::Options::=--force-confold "$@"; }
+apt() {
+    if [ -e "$INCOMING/files$SOURCES" ] && [ -z "$WAY_BACK" ]; then
+        # Packages come before the bundle's files are in their places.
+        mkdir -p "$INCOMING/sources"
+        cp -rL "${SOURCES%/*}/." "$INCOMING/sources"
+        cp "$INCOMING/files$SOURCES" "$INCOMING/sources"
+        set -- -o "Dir::Etc::sourceparts=$INCOMING/sources" "$@"
+    fi
+    patiently apt-get -q -y -o Dpkg::Options::=--force-confold "$@"
+}
+
+# sources_answer: whether the repository that the bundle names is there, and signed by its key.
+sources_answer() {
+    [ -e "$INCOMING/files$SOURCES" ] || return 0
+    : >"$APT_WORDS"
+    apt -o "Dir::Etc::sourceparts=$INCOMING/files${SOURCES%/*}" -o Dir::Etc::sourcelist=/dev/null -o APT::Get::List-Cleanup=0 \
+        -o APT::Update::Error-Mode=any update
+}
 
 # patiently COMMAND…: while cloud-init or unattended-upgrades hold a lock, for minutes at times. apt-get's own
 # DPkg::Lock::Timeout does not help "apt-get update", nor "dpkg --configure".
@@ -98,6 +116,7 @@ install_packages() {
     missing=$(missing_packages)
     [ -n "$missing" ] || return 0
     started=$(clock)
+    role_does has_sources
     : >"$APT_WORDS"
     update_lists || fail_with_apt "install $(echo "$missing" | paste -s -d ' ')"
     # shellcheck disable=SC2046 # one word per package

@@ -59,7 +59,7 @@ look() {
 # held SIMULATION: "held NAME INSTALLED CANDIDATE WHY" of what stays behind.
 held() {
     [ ! -e "$VERSIONS" ] || while read -r package _; do
-        say_held "$package" "loadBalancers.packages.$package"
+        say_held "$package" "$(role_does version_key "$package")"
     done <"$VERSIONS"
     apt-mark showhold >"${1%/*}/holds"
     awk '/ kept back:$/ { kept = 1; next } !/^  / { kept = 0 } kept { for (i = 1; i <= NF; i++) print $i }' "$1" |

@@ -48,6 +48,10 @@ judge() {
 
 judge_perl() { words=$(perl -c "$1" 2>&1) || refuse "$1 is no script of this machine's Perl: $words"; }
 
+judge_python() {
+    words=$(python3 -c 'import ast, sys; ast.parse(sys.stdin.read())' <"$1" 2>&1) || refuse "$1 is no script of this machine's python3: $words"
+}
+
 # load SCRIPT: of one that is run, the beginning, in which it takes its other parts in and does nothing yet.
 load() {
     grep -q '^HERE=' "$1" || return 0
@@ -113,6 +117,7 @@ windows=$(grep -l "$(printf '\r')" -- * | paste -s -d ' ' -) || windows=
 [ -z "$windows" ] || refuse "lines end as on Windows (CRLF) in $windows: git config core.autocrlf input, and check it out anew"
 for script in *.sh; do judge "$script"; done
 for script in *.pl; do judge_perl "$script"; done
+for script in *.py; do [ ! -e "$script" ] || judge_python "$script"; done
 for script in *.sh; do load "$script"; done
 
 # An upgrade was cut before it had proved itself.

@@ -2,11 +2,13 @@ import type { PlannedStoreServer } from "../../plan/plan";
 import type { Version } from "../../plan/versions";
 import { type ConfigFile, file, secretFile } from "../../render/bundle";
 import type { DerivedSecrets } from "../../secrets/derive";
-import { STORE_FACTS, STORE_SECRETS } from "./store";
+import { STORE_FACTS, STORE_SECRETS, userOf } from "./store";
 import { storeOf, variableOf } from "./stores";
+import { sourcesFile, type VendorSettings, versionFile } from "./vendor";
 
 export function storeFiles(node: PlannedStoreServer): ConfigFile[] {
-  const { port, packages, daemons } = storeOf(node.store);
+  const store = storeOf(node.store);
+  const { port, packages, daemons, vendor } = store;
   const facts = `STORE=${node.store}
 NODE=${node.internal}
 PORT=${port}
@@ -17,13 +19,18 @@ UNITS="${daemons.map(({ unit }) => unit).join(" ")}"
 RESTARTS_FOR="${ownFiles(node)
     .map(({ path }) => path)
     .join(" ")}"
-`;
-  return [file(STORE_FACTS, facts), ...ownFiles(node)];
+${vendor?.oneWay === true ? "ONE_WAY=yes\n" : ""}${store.facts?.(node.settings) ?? ""}`;
+  const sources = vendor ? [sourcesFile(vendor, node.settings as VendorSettings)] : [];
+  return [file(STORE_FACTS, facts), ...ownFiles(node), ...sources];
 }
 
 /** For which it restarts. */
 export function ownFiles({ store, settings, internal }: PlannedStoreServer): ConfigFile[] {
-  return storeOf(store).files(settings, internal);
+  const { vendor } = storeOf(store);
+  return [
+    ...storeOf(store).files(settings, internal),
+    ...(vendor ? [versionFile(vendor, settings as VendorSettings)] : []),
+  ];
 }
 
 export type StorePasswords = Pick<DerivedSecrets, "storePassword">;
@@ -45,6 +52,10 @@ export function passwordsOf(uses: readonly string[], secrets: StorePasswords): R
   return Object.fromEntries(
     uses
       .filter((name) => storeOf(name).passwords)
-      .map((name) => [variableOf(name, "PASSWORD"), secrets.storePassword(name, "clients")]),
+      .flatMap((name): [string, string][] => {
+        const password = secrets.storePassword(name, "clients");
+        const told: [string, string] = [variableOf(name, "PASSWORD"), password];
+        return storeOf(name).userPerPassword ? [[variableOf(name, "USER"), userOf(password)], told] : [told];
+      }),
   );
 }

@@ -1,8 +1,10 @@
+import { createHash } from "node:crypto";
 import type { z } from "zod";
 import type { KeyEffect } from "../../change/effect";
 import type { DialogueCheck } from "../../plan/haproxy";
 import type { ConfigFile } from "../../render/bundle";
 import type { Daemon } from "../daemon";
+import type { Vendor } from "./vendor";
 
 /**
  * A service for applications that has a server of its own in each datacenter, and is reached at the internal VIP. A folder beside this
@@ -26,13 +28,30 @@ export interface Store<Keys extends z.ZodRawShape = z.ZodRawShape> {
   check: DialogueCheck["steps"];
   /** Who passes that while all are well. Of `all` the first one gets the clients, and the others stand by. */
   passes: "writer" | "all";
+  /** Whether it can't be relied on with one server of two. */
+  needsMajority: boolean;
   /** Whether applications and its own servers log in. Their passwords are turned over with that of the databases. */
   passwords: boolean;
+  /** Where a server that misses a step of turning them over can't join the others, or keeps them from theirs. */
+  passwordsNeedAll?: true;
+  /** Where its servers read theirs at their start alone. */
+  restartsForPasswords?: true;
+  /** Where a user has one password at a time: each has a user of its own, see {@link userOf}. */
+  userPerPassword?: true;
+  /** With it, `keys` has those of `vendorKeys`. */
+  vendor?: Vendor;
+  /** Further lines of {@link STORE_FACTS}, for what its scripts bring into force without a restart. */
+  facts?(settings: z.output<z.ZodObject<Keys>>): string;
   /** What a server has beside what every internal server has. It restarts for each. /etc/ha-cluster is root's alone. */
   files(settings: z.output<z.ZodObject<Keys>>, address: string): ConfigFile[];
   daemons: Daemon[];
-  /** Debian packages: the first push installs them, `npm run patch` alone updates them, and `verify` compares their versions. */
+  /** The first push installs them, `npm run patch` alone updates them (but the vendor's), and `verify` compares their versions. */
   packages: string[];
+}
+
+/** The same in the scripts of those that have `userPerPassword`. */
+export function userOf(password: string): string {
+  return `app-${createHash("sha256").update(password).digest("hex").slice(0, 8)}`;
 }
 
 /** Lines KEY=VALUE on each server, for its scripts and units; see node/role-store.sh. */

@@ -1,8 +1,10 @@
+import { elasticsearch } from "./elasticsearch/elasticsearch";
+import { mongodb } from "./mongodb/mongodb";
 import { redis } from "./redis/redis";
 import type { Store } from "./store";
 
 /** By the names that stack files and servers have for them: small letters alone. */
-export const STORES: Readonly<Record<string, Store>> = { redis };
+export const STORES: Readonly<Record<string, Store>> = { elasticsearch, mongodb, redis };
 
 export function storeOf(name: string): Store {
   const found = STORES[name];
@@ -38,11 +40,11 @@ export function hasOneUp(backend: string): boolean {
 export function withoutMajority(stopped: readonly { id: string; role: string; peers?: readonly string[] }[]): string[] {
   const stores = stopped.flatMap((each) => (each.peers?.length === 1 ? (deployedStore(each) ?? []) : []));
   return [...new Set(stores)]
-    .filter(({ passes }) => passes === "writer")
+    .filter(({ needsMajority }) => needsMajority)
     .map(({ title }) => `${title}: STOPS while either of its two servers is away, as one alone is no majority`);
 }
 
 /** By which applications are told of it. */
-export function variableOf(name: string, what: "HOST" | "PORT" | "PASSWORD"): string {
+export function variableOf(name: string, what: "HOST" | "PORT" | "USER" | "PASSWORD"): string {
   return `${name.toUpperCase()}_${what}`;
 }

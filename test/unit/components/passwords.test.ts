@@ -20,7 +20,8 @@ describe("another password of the databases, another key of the program, and oth
     assert.ok(found >= 0, name);
     return found;
   };
-  const planned = plan(specOf(dualStack({ secretVersions: { databasePassword: 2, sshKey: 2, hostKeys: 2 } })));
+  const stores = { redis: {} };
+  const planned = plan(specOf(dualStack({ stores, secretVersions: { databasePassword: 2, sshKey: 2, hostKeys: 2 } })));
   const derived = new DerivedSecrets(ALL_SECRETS.root, planned.secretVersions);
   const [old, other] = [1, 2].map((version) => derived.databasePassword("app", version)) as [string, string];
 
@@ -33,6 +34,10 @@ describe("another password of the databases, another key of the program, and oth
           await setTimeout(500);
           seen.push({ name: "databases accept both", inputs: {} });
         }
+        if (/^redis-dc.-passwords?$/.test(name)) {
+          await setTimeout(100);
+          seen.push({ name: `${name} has ended`, inputs: {} });
+        }
         return { id: `id-of-${name}`, state: { ...(inputs as object), name } };
       },
       call: ({ token, inputs }) => ({ ...(inputs as object), id: token }),
@@ -43,7 +48,7 @@ describe("another password of the databases, another key of the program, and oth
         plan: planned,
         secrets: ALL_SECRETS,
         nodeFiles: readNodeFiles(),
-        change: changeOf(planned, deployed(stateOf(plan(specOf(dualStack()))))),
+        change: changeOf(planned, deployed(stateOf(plan(specOf(dualStack({ stores })))))),
         begun: { number: 1, left: {}, steps: [], made: [] },
         mayDestroy: false,
       });
@@ -54,12 +59,22 @@ describe("another password of the databases, another key of the program, and oth
 
   test("databases accept both before anybody is told, and one when everybody has been", () => {
     const pushes = seen.map(({ name }) => name).filter((name) => name.endsWith("-config"));
-    assert.equal(pushes.length, 9);
+    assert.equal(pushes.length, 12);
     for (const name of pushes) {
       assert.ok(at("databases accept both") < at(name.replace("-config", "-scripts")), name);
       if (!name.startsWith("lb-")) assert.ok(at(name) < at("database-password"), name);
     }
     assert.ok(at("database-password") < at("cluster-protection"), "a run that was cut before has not ended");
+  });
+
+  test("the servers of a store are told in turn, as they may restart for it", () => {
+    for (const step of ["passwords", "password"]) {
+      const told = seen.map(({ name }) => name).filter((name) => new RegExp(`^redis-dc.-${step}\\b`).test(name));
+      assert.deepEqual(
+        told.map((name) => name.endsWith("has ended")),
+        [false, true, false, true, false, true],
+      );
+    }
   });
 
   test("passwords travel as secrets alone", () => {
@@ -95,7 +110,7 @@ describe("another password of the databases, another key of the program, and oth
     assert.equal(create, "sudo -n timeout -k 10 60 sh -s -- beside ecdsa $SSH_CONNECTION # shows host key 2 beside 1");
     assert.ok(at("db-dc1-host-key") < at("db-dc1-copy"));
     const gone = seen.filter(({ name }) => name.endsWith("-old-host-key"));
-    assert.equal(gone.length, 9);
+    assert.equal(gone.length, 12);
     const last = Math.max(...seen.flatMap(({ name }, index) => (name.endsWith("-config") ? [index] : [])));
     for (const { name, inputs } of gone) {
       assert.ok(last < at(name) && at(name) < at("cluster-protection"), name);
@@ -123,7 +138,7 @@ describe("another password of the databases, another key of the program, and oth
     assert.match(String(seen[at("db-dc1-scripts")]!.inputs["create"]), / # as debian\/2\/2$/);
     assert.deepEqual(keys("db-dc1-copy"), keys("db-dc1-scripts"));
     const gone = seen.filter(({ name }) => name.endsWith("-old-key"));
-    assert.equal(gone.length, 9);
+    assert.equal(gone.length, 12);
     const last = Math.max(
       ...seen.map(({ name }) => name).flatMap((name) => (name.endsWith("-config") ? [at(name)] : [])),
     );

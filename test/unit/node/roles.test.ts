@@ -38,7 +38,7 @@ for (const role of ROLES)
     });
 
     test("are all that they and the machine's files name", () => {
-      const named = found(/(?:\$HERE|\/opt\/ha-cluster)\/([\w-]+\.(?:sh|pl))/g, { ...own, "files.sh": files });
+      const named = found(/(?:\$HERE|\/opt\/ha-cluster)\/([\w-]+\.(?:sh|pl|py))/g, { ...own, "files.sh": files });
       // The program and its verbs call these.
       for (const name of ["push.sh", "upgrade.sh", "patch.sh", "farewell.sh"]) named.add(name);
       assert.ok(named.size > 20);

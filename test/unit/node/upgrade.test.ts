@@ -81,6 +81,10 @@ describe("a new version of the scripts on a machine", () => {
       change: { "more.pl": "#!/usr/bin/perl\nuse Nobody::Has;\n" },
       words: /more\.pl is no script of this machine's Perl: Can't locate Nobody/,
     },
+    "one that Python can't read": {
+      change: { "more.py": "#!/usr/bin/python3\nif True\n" },
+      words: /more\.py is no script of this machine's python3: [^]*SyntaxError/,
+    },
     "one with the line ends of Windows": {
       change: { "part.sh": "#!/bin/sh\r\nPART=1\r\n" },
       words: /CRLF\) in part\.sh/,

@@ -15,6 +15,7 @@ import { found, refuses, RISK } from "../../support/changes";
 import { SAMPLES } from "../../support/samples";
 import { dualStack, type Raw, specOf } from "../../support/specs";
 import { stateOf } from "../../support/state";
+import { leastOf } from "../../support/vendors";
 import * as fixture from "../verify/fixtures/cluster";
 import { deployed } from "../../../change/read";
 import { filesBetween } from "../../../change/moves";
@@ -31,7 +32,7 @@ function changed(before: Raw, now: Raw) {
 
 describe("stores", () => {
   test("all fit into one cluster, and no row has an address of anybody else", () => {
-    const all = Object.fromEntries(Object.keys(STORES).map((name) => [name, {}]));
+    const all = Object.fromEntries(Object.keys(STORES).map((name) => [name, leastOf(name)]));
     assert.deepEqual(load(dualStack({ stores: all }), "dev", new Date()).problems, []);
     assert.equal(new Set(Object.values(STORES).map(({ row }) => row)).size, Object.keys(STORES).length);
     for (const name of Object.keys(STORES)) assert.match(name, /^[a-z]+$/);

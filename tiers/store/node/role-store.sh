@@ -1,13 +1,18 @@
 #!/bin/sh
 # What the server of a store does with changed files. Sourced by roles.sh. What it is, kind-NAME.sh in a folder beside this one knows, by
-#   NAME_lacks ADDRESS  prints why the server there, this one or a peer, does not do its part; nothing when it does
+#   NAME_lacks ADDRESS  prints why the server there, this one or a peer, does not do its part; nothing when it does. With "yet" at its
+#                       end where that takes long and needs nobody
 # and, where it needs them,
 #   NAME_prepare        before its units start; a fresh machine joins the others, or founds where STORE_MAY_FOUND is there
+#   NAME_is_member ADDRESS  whether the server there belongs to a store that was founded; see store_founds
+#   NAME_joins          again and again after its units have started, until it serves
+#   NAME_serving        at the end of each push: what all servers share is brought to what this one was told
+#   NAME_is_needed      prints what this server alone has, although its peers serve; ends with 2 where waiting does not help
 #   NAME_has_clients    whether load balancers send it any, although it lacks something
 #   NAME_takes_data     whether it is reading its data, from its disk or a peer, which goes on by itself
 #   NAME_warns          prints what will keep it from serving unless somebody acts, and after " => " what to do; for verify
 #   NAME_hands_over     before its units stop, while all peers serve
-#   NAME_passwords      brings STORE_SECRETS and STORE_ACCEPTED into force without a restart
+#   NAME_passwords      brings STORE_SECRETS and STORE_ACCEPTED into force; "only": all others are refused from now on
 set -eu
 
 STORE_FACTS=/etc/ha-cluster/store           # see tiers/store/files.ts
@@ -46,6 +51,36 @@ store_packages() { echo "nftables $(store_fact PACKAGES)" | xargs -n 1; }
 
 store_daemons() { store_fact UNITS | xargs -n 1 | sed 's/\.service$//'; }
 
+store_version_key() { echo "stores.$(store_fact STORE).version"; }
+
+store_has_sources() {
+    sources_answer || fail "apt can't read the repository:
+$(tail -n 6 "$APT_WORDS" | sed 's/^/    /')
+Mend stores.$(store_fact STORE).repository or .repositoryKey, or this machine's way there$(knows_name_server || echo ": it has no name server, see \`nameservers\`")"
+}
+
+store_stands() {
+    for peer in $(store_fact PEERS); do
+        ! store_does is_member "$peer" || return 0
+    done
+    return 1
+}
+
+store_founds() { [ -e "$STORE_MAY_FOUND" ] && ! store_stands; }
+
+store_needs_origin() {
+    [ -e "$STORE_SERVED" ] || store_founds || wait_for $STORE_PEERS_SECONDS store_stands ||
+        fail "this machine has no data, and finds no server to take them from: bring the others back.
+If they are lost for good, see docs/$(store_fact STORE).md: \"Servers are lost\""
+}
+
+# store_disk_warns PATH
+store_disk_warns() {
+    df --output=pcent "$1" | awk -v mend="write a stores.$(store_fact STORE).flavor with a larger disk, or delete data" '
+        NR == 2 && $1 + 0 >= 80 { print "its disk is " $1 " full => " mend }
+    '
+}
+
 store_not_serving() { store_does lacks "$(store_fact NODE)"; }
 
 store_serves() { [ -z "$(store_not_serving)" ]; }
@@ -56,10 +91,24 @@ store_peers_serve() {
     [ -z "$lacking" ]
 }
 
+store_peers_will_serve() {
+    ! store_peers_serve || return 0
+    if echo "$lacking" | grep -qv 'yet$'; then return 2; fi
+    return 1
+}
+
 store_needs_peers() {
-    wait_for $STORE_PEERS_SECONDS store_peers_serve || fail "this server is to stop, and the others can't do without it:
+    wait_for $STORE_PEERS_SECONDS store_peers_serve || wait_for $STORE_SYNC_SECONDS store_peers_will_serve || fail "this server is to stop, and the others can't do without it:
 $lacking
 Heal them first, with the stack file as it was: npm run verify -- --repair"
+    wait_for $STORE_SYNC_SECONDS store_can_be_spared || fail "this server is to stop, and the others lack what it has:
+$needed"
+}
+
+# store_can_be_spared: otherwise "needed" says why not.
+store_can_be_spared() {
+    needed=$(store_does is_needed) || return $?
+    [ -z "$needed" ]
 }
 
 store_is_missed() {
@@ -68,6 +117,12 @@ store_is_missed() {
 }
 
 store_take() {
+    if grep -q " $SOURCES\$" "$INCOMING/changes"; then store_has_sources; fi
+    [ "$(store_fact ONE_WAY)" != yes ] || other_versions "$INCOMING/files$VERSIONS" | while read -r package version; do
+        dpkg --compare-versions "$version" gt "$(installed_version "$package")" ||
+            fail "this server has $package $(installed_version "$package"), and no older one opens its data: write that under $(store_version_key)"
+    done
+    fetch_packages "$INCOMING/files$VERSIONS"
     for path in $(store_fact RESTARTS_FOR); do
         if grep -q " $path\$" "$INCOMING/changes" && store_is_missed; then
             store_needs_peers
@@ -92,13 +147,18 @@ store_apply() {
         store_units -q disable 2>/dev/null || :
         return
     fi
+    list_packages
     # shellcheck disable=SC2046 # one word per path
-    if changed $(store_fact RESTARTS_FOR); then store_stop; fi
+    if packages_differ || changed $(store_fact RESTARTS_FOR); then store_stop; fi
+    change_packages
+    # From its first start on, a push that is taken back must leave it: the older one would never start again.
+    [ "$(store_fact ONE_WAY)" != yes ] || rm -f "$REPLACED"
     store_does prepare
     for daemon in $(store_daemons); do start_at_boot "$daemon"; done
     store_units start --no-block
     store_await
     if changed $STORE_SECRETS; then store_does passwords; fi
+    store_does serving
     : >"$STORE_SERVED"
     rm -f "$STORE_MAY_FOUND"
     say "$(store_fact STORE): serves"
@@ -119,6 +179,7 @@ store_goes_on() { ! store_takes_data || echo "this server is still taking the da
 store_serves_yet() {
     ! store_serves || return 0
     ! store_units show -p Result | grep -qx Result=exit-code || return 2
+    store_does joins || :
     return 1
 }
 

@@ -2,6 +2,7 @@
 # store-passwords.sh <accepted: has this server accept these passwords beside those that were pushed, and no others; see tiers/store/files.ts.
 set -eu
 umask 077
+trap '' HUP PIPE
 
 HERE=$(cd "$(dirname "$0")" && pwd)
 . "$HERE/common.sh"
@@ -13,4 +14,8 @@ cat >"$STORE_ACCEPTED.new"
 [ "$(wc -l <"$STORE_ACCEPTED.new")" = 2 ] || fail "the passwords were cut on their way: pulumi up again"
 sync "$STORE_ACCEPTED.new"
 mv "$STORE_ACCEPTED.new" "$STORE_ACCEPTED"
-store_does passwords
+# Where it has stopped for them, it serves again whatever becomes of this.
+trap '[ $? -eq 0 ] || store_stays' EXIT
+trap 'exit 130' INT
+trap 'exit 143' TERM
+store_does passwords only

@@ -37,6 +37,7 @@ export const redis: Store<typeof keys> = {
     { send: "INFO replication", expect: ["role:master", "min_slaves_good_slaves:[1-9]"] },
   ],
   passes: "writer",
+  needsMajority: true,
   passwords: true,
   files: ({ cache, downAfter }, address) => [
     file("/etc/redis-ha-cluster/redis.conf", renderServer(address, cache)),

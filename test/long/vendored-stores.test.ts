@@ -1,0 +1,92 @@
+import assert from "node:assert/strict";
+import { after, describe, test } from "node:test";
+import { clientCommand } from "../../operate/lab/lab";
+import { servers } from "../lab/standing";
+import { CLIENT, lab, open, stackFile, verb } from "../lab/support";
+import { unnoticed } from "../lab/unnoticed";
+import { Verifier } from "../lab/verifier";
+import { temporaryFolder } from "../support/folder";
+import { askElasticsearch, askMongodb } from "../vendors/ask";
+import { type Repository, serveRepository, VERSIONS } from "../vendors/repository";
+import { lostWrites } from "../witnesses/writes";
+
+const asApplication = (script: string): Promise<string> =>
+  lab
+    .on(
+      "test-app-dc1-1",
+      `export $(grep -zE '^(MONGODB|ELASTICSEARCH)_' /proc/$(systemctl show -p MainPID --value app)/environ | xargs -0)\n${script}`,
+    )
+    .then((said) => said.trim());
+
+const STORES = [
+  {
+    name: "mongodb",
+    unit: "mongod",
+    write: () => askMongodb(asApplication, `db.things.insert_one({"is": "kept"})`),
+    read: () => askMongodb(asApplication, "db.things.find_one()"),
+  },
+  {
+    name: "elasticsearch",
+    unit: "elasticsearch",
+    write: () => askElasticsearch(asApplication, "PUT /things/_doc/first", { is: "kept" }),
+    read: () => askElasticsearch(asApplication, "GET /things/_doc/first"),
+  },
+] as const;
+
+for (const { name, unit, write, read } of STORES)
+  describe(`${name} in a cluster that runs`, () => {
+    const folder = temporaryFolder();
+    const file = stackFile();
+    let repository: Repository | undefined;
+    const opened = () => open(file, folder.path);
+    const up = async (...options: string[]) => (await opened()).up(options);
+    const does = async (which: string, ...words: string[]): Promise<string> => {
+      const { code, stdout, stderr } = await verb(which, await opened(), ...words);
+      assert.equal(code, 0, stdout + stderr);
+      return stdout;
+    };
+    after(() => {
+      repository?.close();
+      folder.remove();
+    });
+
+    test("comes unnoticed from its repository, by way of the load balancers, and verify finds all well", async (t) => {
+      repository = await serveRepository(name, CLIENT.ipv4, clientCommand);
+      // Twelve machines on one host keep each other waiting for longer than the default.
+      file.set("stores", { [name]: { ...repository.keys, downAfter: 15_000 } });
+      file.set("appServers.app.uses", [name]);
+      await unnoticed(t, () => up());
+      await write();
+      assert.match(await read(), /kept/);
+      await new Verifier(await opened()).clean();
+    });
+
+    test("gets other passwords with the databases", async () => {
+      const old = await asApplication(`echo $${name.toUpperCase()}_PASSWORD`);
+      file.set("secretVersions", { databasePassword: 2 });
+      const said = await up();
+      assert.notEqual(await asApplication(`echo $${name.toUpperCase()}_PASSWORD`), old);
+      assert.match(await read(), /kept/);
+      assert.ok(!(said + (await (await opened()).must(["stack", "export", "--stack", "test"]))).includes(old));
+    });
+
+    test("gets another version, its founder is made anew, and no write is lost", async (t) => {
+      file.set(`stores.${name}.version`, VERSIONS[name][1]);
+      assert.equal(await lostWrites(t, name, asApplication, () => up()), 0);
+      assert.equal(await lostWrites(t, name, asApplication, () => does("replace", "--yes", `${name}-dc3`)), 0);
+      assert.match(await read(), /kept/);
+    });
+
+    test("a daemon that somebody stopped is found and mended", async () => {
+      await lab.on(`test-${name}-dc2`, `systemctl stop ${unit}`);
+      assert.match(await does("verify", "--repair"), /does not answer/);
+    });
+
+    test("goes when nobody uses it and the file says so", async () => {
+      file.delete("appServers.app.uses");
+      await up();
+      file.delete("stores").delete("secretVersions").set("mayDelete", [name]);
+      await up();
+      assert.equal((await servers()).size, 9);
+    });
+  });

@@ -1,0 +1,61 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { askElasticsearch } from "../../vendors/ask";
+import { vendored } from "../harness/vendored";
+
+/** Three of them start on two cores. */
+const { store, isKept } = vendored("elasticsearch", { downAfter: 10_000 });
+const ask = (request: string, body?: object, version?: number) =>
+  askElasticsearch(store().client, request, body, version);
+const kept = async (version?: number) =>
+  (await ask("GET /things/_search?q=is:kept", undefined, version)).includes('"_id":"first"');
+const warnings = async () =>
+  (await Promise.all(store().servers.map((each) => each.output("/opt/ha-cluster/store-warnings.sh")))).join("");
+
+test("an application has the indices, and nothing else; strangers have less; the heap is half of the memory at most", async () => {
+  await store().writer();
+  assert.match(await ask("PUT /things/_doc/first?refresh=true&wait_for_active_shards=2", { is: "kept" }), /201$/);
+  assert.ok(await kept());
+  assert.match(await ask("PUT /_cluster/settings", { persistent: { "cluster.blocks.read_only": true } }), /403$/);
+  assert.match(await ask("POST /_cluster/voting_config_exclusions?node_names=nobody"), /403$/);
+  for (const path of ["things/_search", "_cat/indices", "_cluster/state"])
+    assert.match(await store().client(`curl -s $ELASTICSEARCH_HOST:9200/${path}`), /"status":401/);
+  const heaps = (await ask("GET /_cat/nodes?h=heap.max&bytes=mb")).split(/\s+/).slice(0, -1).map(Number);
+  assert.deepEqual(
+    heaps.map((each) => each <= 512),
+    [true, true, true],
+  );
+  const knock = `echo | timeout 5 openssl s_client -tls1_2 -connect ${store().address(1)}:9300 2>&1 || :`;
+  assert.match(
+    await store().servers[0]!.output(knock),
+    /alert (bad certificate|certificate required|handshake failure)/,
+  );
+});
+
+test("an index without a replica is warned of, and its server does not stop", async () => {
+  assert.doesNotMatch(await warnings(), /index/);
+  assert.match(await ask("PUT /lonely", { settings: { number_of_replicas: 0 } }), /200$/);
+  assert.match(await warnings(), /the index lonely has one copy alone of a shard => set its number_of_replicas to 1/);
+  const holder = await ask("GET /_cat/shards/lonely?h=ip");
+  const server = store().servers.find((_, at) => holder.includes(store().address(at)))!;
+  assert.match((await server.run("/opt/ha-cluster/farewell.sh store")).stderr, /lonely: it has no replica/);
+  assert.match(await ask("DELETE /lonely"), /200$/);
+});
+
+test("a push that fails when the newer version has started leaves it there, and the lower one is refused from then on", async () => {
+  const [good, server] = [store().keys, store().servers[2]!];
+  const kind = "/opt/ha-cluster/kind-elasticsearch.sh";
+  await server.output(`echo 'elasticsearch_serving() { [ -n "$WAY_BACK" ]; }' >>${kind}`);
+  store().keys = { ...good, version: "8.19.21" };
+  assert.match((await store().push(2)).stderr, /The previous files are back and applied/);
+  await server.output(`sed -i '$d' ${kind}`);
+  assert.equal(await server.output("dpkg-query -W -f='${Version}' elasticsearch"), "8.19.21");
+  store().keys = { ...good, downAfter: 9000 };
+  assert.match(
+    (await store().push(2)).stderr,
+    /no older one opens its data: write that under stores.elasticsearch.version/,
+  );
+  store().keys = good;
+});
+
+isKept(kept);

@@ -1,0 +1,59 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { assertDone } from "../harness/databases";
+import { askMongodb } from "../../vendors/ask";
+import { vendored } from "../harness/vendored";
+
+const { store, isKept } = vendored("mongodb");
+const ask = (expression: string, version?: number) => askMongodb(store().client, expression, version);
+const kept = async (version?: number) => (await ask(`db.things.find_one("first")["is"]`, version)) === "kept";
+
+test("an application has its database, with indexes, joins and transactions, and nothing else", async () => {
+  await store().writer();
+  assert.equal(await ask(`db.things.insert_one({"_id": "first", "is": "kept"}).inserted_id`), "first");
+  assert.equal(await ask(`db.things.create_index("is")`), "is_1");
+  const lookup = `{"$lookup": {"from": "things", "localField": "is", "foreignField": "is", "as": "same"}}`;
+  assert.equal(await ask(`len(db.things.aggregate([${lookup}]).next()["same"])`), "1");
+  const transaction = `lambda session: db.things.insert_one({"_id": 2}, session=session).inserted_id`;
+  assert.equal(await ask(`db.client.start_session().with_transaction(${transaction})`), "2");
+  for (const forbidden of [
+    `db.client.admin.command("replSetStepDown", 60)`,
+    `db.command("createUser", "mine", pwd="mine", roles=[])`,
+    `db.client.local.oplog.rs.find_one()`,
+    `pymongo.MongoClient(*db.client.address, directConnection=True).app.things.find_one()`,
+  ])
+    assert.equal(await ask(forbidden), "Unauthorized", forbidden);
+});
+
+test("another downAfter restarts nobody", async () => {
+  const [server] = store().servers;
+  const running = await server!.output("systemctl show -p MainPID mongod");
+  store().keys = { ...store().keys, downAfter: 4000 };
+  for (const at of [0, 1, 2]) assertDone(await store().push(at));
+  assert.equal(await server!.output("systemctl show -p MainPID mongod"), running);
+  assert.match(
+    await server!.output("journalctl -u mongod | grep 'New replica set config' | tail -n 1"),
+    /"electionTimeoutMillis":4000/,
+  );
+});
+
+isKept(kept);
+
+test("one of two is lost: the other goes on when it is told to, and takes it in when it returns", async () => {
+  const [last, lost] = store().servers;
+  assert.match((await last!.run("/opt/ha-cluster/mongodb.py promote")).stderr, /may have more: nothing was changed/);
+  lost!.powerOff();
+  assert.match(await last!.output("/opt/ha-cluster/mongodb.py promote"), /this server is the writer/);
+  await store().writer([last!]);
+  assert.equal(await ask(`db.things.insert_one({"_id": "alone"}).inserted_id`), "alone");
+  await lost!.powerOn();
+  assertDone(await store().push(1));
+  await store().writer();
+  assert.ok(await kept());
+});
+
+test("an empty machine that finds nobody founds nothing", async () => {
+  for (const each of store().servers) each.powerOff();
+  await store().make(0, "store-last");
+  assert.match((await store().push(0)).stderr, /finds no server to take them from/);
+});

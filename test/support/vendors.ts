@@ -1,0 +1,19 @@
+import { STORES } from "../../tiers/store/stores";
+
+/** It signs nothing. */
+export const PUBLIC_KEY = `-----BEGIN PGP PUBLIC KEY BLOCK-----
+
+mDMEay/DihYJKwYBBAHaRw8BAQdAEmCoX8CU7RIvSSm/WGZj9fxg1T0Cf4ymlY64
+jXNihGa0Bm5vYm9keYiQBBMWCAA4FiEENgSWAa4PcdB/725GPICt5Ujg+yMFAmsv
+w4oCGwMFCwkIBwIGFQoJCAsCBBYCAwECHgECF4AACgkQPICt5Ujg+yNvAAD9Fvsg
+pD7sprp1bcPpHkALy24SmCQGOBtKqxsl/HHd32gBAM+/o9WOwE6XvfauvyjSB0x9
+EqCSYmoOCVx5BS6A990C
+=GZe4
+-----END PGP PUBLIC KEY BLOCK-----
+`;
+
+/** The least that a stack file says of a store. */
+export function leastOf(name: string): Record<string, string> {
+  const { vendor } = STORES[name]!;
+  return vendor ? { version: vendor.versions.example, repositoryKey: PUBLIC_KEY } : {};
+}

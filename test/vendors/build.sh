@@ -1,0 +1,113 @@
+#!/usr/bin/env bash
+# An apt repository in the place of a vendor's, which closed networks don't reach: build.sh mongodb|elasticsearch prints its folder, in which
+# key.asc signs it. Built when it is missing, and kept; run it as root.
+#
+# The daemons are real. The packages are not the vendors': they have those paths, users and habits of theirs that matter here.
+set -euo pipefail
+umask 022
+
+store=$1
+here=$(cd "$(dirname "${BASH_SOURCE[0]}")" && pwd)
+cache=${HA_CLUSTER_CACHE:-/var/cache/ha-cluster}
+target=$cache/vendor-$store-$(cat "$here/build.sh" "$here/files-limit.c" | sha256sum | cut -c1-12)
+work=$cache/vendor-$store.building
+tree=$work/tree
+
+# needs COMMAND PACKAGE…
+needs() {
+    command -v "$1" >/dev/null && return
+    apt-get -o DPkg::Lock::Timeout=300 update -qq
+    DEBIAN_FRONTEND=noninteractive apt-get -o DPkg::Lock::Timeout=300 install -y -qq --no-install-recommends "${@:2}"
+}
+
+# pack PACKAGE VERSION USER
+pack() {
+    mkdir -p "$tree/DEBIAN"
+    printf 'Package: %s\nVersion: %s\nArchitecture: %s\nMaintainer: the tests\nDescription: stands in\n' \
+        "$1" "$2" "$(dpkg --print-architecture)" >"$tree/DEBIAN/control"
+    printf '#!/bin/sh\ngetent passwd %s >/dev/null || useradd --system --user-group %s\n' "$3" "$3" >"$tree/DEBIAN/postinst"
+    chmod 755 "$tree/DEBIAN/postinst"
+    dpkg-deb -Znone -b "$tree" "$work/repository/$1_$2.deb"
+}
+
+# conda-forge's build, under two numbers: it has one of this series.
+mongodb() {
+    suite=bookworm/mongodb-org/8.0
+    command -v micromamba >/dev/null || {
+        echo "the tests take mongod from conda-forge: install micromamba"
+        exit 1
+    }
+    micromamba create -q -y -p "$work/conda" -c conda-forge mongodb=8.0.23
+    install -D -t "$tree/usr/lib/mongodb/bin" "$work/conda/bin/mongod"
+    ldd "$work/conda/bin/mongod" | awk -v own="$work" 'index($3, own) == 1 { print $3 }' | xargs install -D -t "$tree/usr/lib/mongodb/lib"
+    mkdir "$tree/usr/bin"
+    ln -s ../lib/mongodb/bin/mongod "$tree/usr/bin"
+    for version in 8.0.22 8.0.23; do pack mongodb-org-server $version mongodb; done
+}
+
+# The vendor's build for testing plugins: with security, without most other modules; on the machines' own Java.
+elasticsearch() {
+    suite=stable
+    needs mvn maven
+    needs unzip unzip
+    needs gcc gcc libc6-dev
+    local home=$tree/usr/share/elasticsearch
+    for version in 8.19.20 8.19.21; do
+        mvn -q -B org.apache.maven.plugins:maven-dependency-plugin:3.6.1:copy -DoutputDirectory="$work" \
+            "-Dartifact=org.elasticsearch.distribution.integ-test-zip:elasticsearch:$version:zip"
+        unzip -q "elasticsearch-$version.zip"
+        rm -rf "$tree"
+        mkdir -p "$tree"/{usr/share,etc/default,usr/lib/systemd/system/elasticsearch.service.d}
+        mv "elasticsearch-$version" "$home"
+        mv "$home/config" "$tree/etc/elasticsearch"
+        chmod -R a+rX "$tree"
+        ln -s /usr/lib/jvm/default-java "$home/jdk"
+        echo ES_PATH_CONF=/etc/elasticsearch >"$tree/etc/default/elasticsearch"
+        sed -i '/^export HOSTNAME=/a source /etc/default/elasticsearch' "$home/bin/elasticsearch-env"
+        gcc -shared -fPIC -o "$home/files-limit.so" "$here/files-limit.c"
+        # Machines see all memory of their host, and share two cores. The index of built-in roles needs modules that this build lacks.
+        printf '%s\n' '[Service]' Environment=LD_PRELOAD=/usr/share/elasticsearch/files-limit.so \
+            'Environment="ES_JAVA_OPTS=-Des.total_memory_bytes=1073741824 -XX:TieredStopAtLevel=1 -Des.queryable_built_in_roles_enabled=false"' \
+            >"$tree/usr/lib/systemd/system/elasticsearch.service.d/tests.conf"
+        pack elasticsearch $version elasticsearch
+    done
+}
+
+sign() {
+    needs dpkg-scanpackages dpkg-dev
+    needs gpg gpg gpg-agent
+    local list
+    list=main/binary-$(dpkg --print-architecture)/Packages
+    cd "$work/repository"
+    dpkg-scanpackages -m . | install -D -m 644 /dev/stdin "dists/$suite/$list"
+    export GNUPGHOME=$work/gnupg
+    mkdir -m 700 "$GNUPGHOME"
+    gpg -q --batch --passphrase '' --quick-generate-key "the tests" ed25519 sign never
+    gpg --armor --export >key.asc
+    cd "dists/$suite"
+    gpg --clearsign >InRelease <<END
+Suite: $suite
+Components: main
+Date: $(LC_ALL=C date -Ru)
+SHA256:
+ $(sha256sum <"$list" | cut -c 1-64) $(stat -c %s "$list") $list
+END
+    gpgconf --kill all
+}
+
+mkdir -p "$cache"
+exec 9>"$cache/vendor-$store.lock"
+flock 9
+if [ ! -d "$target" ]; then
+    rm -rf "$work" "$cache/vendor-$store"-*
+    trap 'rm -rf "$work"' EXIT
+    trap 'exit 130' INT TERM HUP
+    mkdir -p "$work/repository"
+    cd "$work"
+    {
+        "$store"
+        sign
+    } >&2 9>&-
+    mv -T "$work/repository" "$target"
+fi
+echo "$target"

@@ -1,0 +1,32 @@
+import { spawn } from "node:child_process";
+import { readFileSync } from "node:fs";
+import { join } from "node:path";
+import { exec, run } from "../../operate/exec";
+import { until } from "../../operate/poll";
+
+/** The two that build.sh has of each, the older one first. */
+export const VERSIONS = { mongodb: ["8.0.22", "8.0.23"], elasticsearch: ["8.19.20", "8.19.21"] } as const;
+export type Vendored = keyof typeof VERSIONS;
+
+export interface Repository {
+  /** Of the stack file, for the older version. */
+  keys: { version: string; repository: string; repositoryKey: string };
+  close: () => void;
+}
+
+/** Serves what build.sh makes. @param within how a command is run where `address` is */
+export async function serveRepository(
+  store: Vendored,
+  address: string,
+  within: (...command: string[]) => [file: string, args: string[]],
+): Promise<Repository> {
+  const folder = (await run(join(__dirname, "build.sh"), [store], { timeout: 900_000 })).trim();
+  const port = 8000 + Object.keys(VERSIONS).indexOf(store);
+  const serve = ["python3", "-m", "http.server", "--bind", address, "--directory", folder, `${port}`];
+  const server = spawn(...within("setpriv", "--pdeathsig", "TERM", ...serve), { stdio: "ignore" });
+  const repository = `http://${address}:${port}`;
+  const asked = () => exec(...within("curl", "-fs", "--noproxy", "*", `${repository}/key.asc`));
+  await until("the repository to answer", asked, ({ code }) => code === 0);
+  const repositoryKey = readFileSync(join(folder, "key.asc"), "utf8");
+  return { keys: { version: VERSIONS[store][0], repository, repositoryKey }, close: () => server.kill() };
+}

@@ -1,0 +1,153 @@
+import { wholeNumber } from "../../../config/shape/fields";
+import { SCRIPTS } from "../../../plan/vrrp";
+import { file } from "../../../render/bundle";
+import { confined } from "../../../render/confinement";
+import { type Store, STORE_ACCEPTED, STORE_FACTS, STORE_SECRETS } from "../store";
+import { type Vendor, vendorEffects, vendorKeys } from "../vendor";
+
+const PORT = 9200;
+const TRANSPORT_PORT = 9300;
+const FOLDER = "/etc/elasticsearch-ha-cluster";
+
+const vendor: Vendor = {
+  package: "elasticsearch",
+  url: "https://artifacts.elastic.co/packages/8.x/apt",
+  suite: "stable",
+  versions: { pattern: /^8\.19\.(0|[1-9]\d*)$/, words: "a version of Elasticsearch 8.19", example: "8.19.21" },
+  keyAt: "https://artifacts.elastic.co/GPG-KEY-elasticsearch",
+  oneWay: true,
+};
+
+const keys = {
+  ...vendorKeys(vendor),
+  downAfter: wholeNumber("a number of milliseconds", 1000, 30_000, 3000).default(3000),
+};
+
+/** Three nodes, each with all roles. Any of them takes any request. */
+export const elasticsearch: Store<typeof keys> = {
+  title: "Elasticsearch",
+  keys,
+  effects: {
+    ...vendorEffects(vendor),
+    downAfter: {
+      effect: "restart",
+      words: "one server after the other, each when the others have a copy of every shard",
+    },
+  },
+  row: 2,
+  port: PORT,
+  peerPorts: [
+    { port: PORT, why: "a server asks the others before it stops" },
+    { port: TRANSPORT_PORT, why: "shards and elections of Elasticsearch" },
+  ],
+  // The health of no index at all is red where a node has no master, and only there: one that is lost takes no node out.
+  check: [
+    {
+      send: "GET /_cluster/health/no-such-index-*?local=true&wait_for_status=green&timeout=0s HTTP/1.0\\r\\n",
+      expect: ["^HTTP/1...200"],
+    },
+  ],
+  passes: "all",
+  needsMajority: true,
+  passwords: true,
+  userPerPassword: true,
+  passwordsNeedAll: true,
+  vendor,
+  files: ({ downAfter }, address) => [
+    file(`${FOLDER}/elasticsearch.yml`, renderNode(address, downAfter)),
+    file(`${FOLDER}/roles.yml`, ROLES),
+    file(`${FOLDER}/log4j2.properties`, LOGGING),
+    file("/etc/systemd/system/elasticsearch.service", UNIT),
+  ],
+  daemons: [
+    {
+      unit: "elasticsearch.service",
+      runs: "always",
+      reads: /\/(elasticsearch\.(yml|service)|roles\.yml|log4j2\.properties)$/,
+      since: "main",
+    },
+  ],
+  packages: [vendor.package, "curl", "python3-cryptography"],
+};
+
+function renderNode(address: string, downAfter: number): string {
+  // By default three checks of 10 s each, for which every request hangs that needs a shard of the silent node.
+  const checks = ["leader", "follower"].map(
+    (of) => `cluster.fault_detection.${of}_check: { interval: 250ms, timeout: ${downAfter}ms, retry_count: 1 }\n`,
+  );
+  return `cluster.name: ha-cluster
+node.name: ${address}
+network.host: ${address}
+http.port: ${PORT}
+transport.port: ${TRANSPORT_PORT}
+path.data: /var/lib/elasticsearch
+path.logs: /var/log/elasticsearch
+# It needs a licence, and keeps a node from starting on processors that it does not like.
+xpack.ml.enabled: false
+${checks.join("")}# A new master's first word goes to the former one too, and until that is given up nothing else happens.
+cluster.publish.timeout: ${downAfter}ms
+xpack.security:
+  enabled: true
+  autoconfiguration.enabled: false
+  authc.anonymous: { roles: check, authz_exception: false }
+  # All servers have one key, see elasticsearch-configure.py.
+  transport.ssl:
+    enabled: true
+    verification_mode: certificate
+    key: peer.key
+    certificate: peer.crt
+    certificate_authorities: peers.crt
+`;
+}
+
+/** Applications can't change the cluster's settings, who votes, or who may log in. */
+const ROLES = `check:
+  cluster: ["cluster:monitor/health"]
+app:
+  cluster: [monitor, manage_index_templates, manage_ilm, manage_pipeline]
+  indices: [{ names: ["*"], privileges: [all] }]
+`;
+
+const LOGGING = `appender.journal.type = Console
+appender.journal.name = journal
+appender.journal.layout.type = PatternLayout
+appender.journal.layout.pattern = [%p][%c{1.}] [%node_name]%marker %m%n
+rootLogger.level = info
+rootLogger.appenderRef.journal.ref = journal
+`;
+
+const UNIT = `[Unit]
+Description=Elasticsearch
+After=network-online.target
+Wants=network-online.target
+StartLimitIntervalSec=0
+
+[Service]
+User=elasticsearch
+Group=elasticsearch
+UMask=0077
+StateDirectory=elasticsearch
+StateDirectoryMode=0700
+LogsDirectory=elasticsearch
+RuntimeDirectory=elasticsearch
+LimitNOFILE=65535
+LimitNPROC=4096
+TasksMax=infinity
+EnvironmentFile=${STORE_FACTS}
+EnvironmentFile=${STORE_SECRETS}
+EnvironmentFile=-${STORE_ACCEPTED}
+EnvironmentFile=-/var/lib/ha-cluster/elasticsearch-founds
+Environment=ES_PATH_CONF=/run/elasticsearch
+# The package's scripts read that, and it leads them to the configuration which its installation has made up.
+BindReadOnlyPaths=/dev/null:/etc/default/elasticsearch
+ExecStart=${SCRIPTS}/elasticsearch-configure.py start
+# The launcher ends the others in their order.
+KillMode=mixed
+SuccessExitStatus=143
+Restart=always
+RestartSec=1
+CapabilityBoundingSet=
+${confined({ SystemCallFilter: "@system-service seccomp" })}
+[Install]
+WantedBy=multi-user.target
+`;

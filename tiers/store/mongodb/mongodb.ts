@@ -1,0 +1,109 @@
+import { wholeNumber } from "../../../config/shape/fields";
+import { file } from "../../../render/bundle";
+import { confined } from "../../../render/confinement";
+import type { Store } from "../store";
+import { type Vendor, vendorEffects, vendorKeys } from "../vendor";
+
+const PORT = 27017;
+const FOLDER = "/etc/mongodb-ha-cluster";
+
+const vendor: Vendor = {
+  package: "mongodb-org-server",
+  url: "https://repo.mongodb.org/apt/debian",
+  suite: "bookworm/mongodb-org/8.0",
+  versions: { pattern: /^8\.0\.(0|[1-9]\d*)$/, words: "a version of MongoDB 8.0", example: "8.0.23" },
+  keyAt: "https://pgp.mongodb.com/server-8.0.asc",
+  oneWay: false,
+};
+
+const keys = {
+  ...vendorKeys(vendor),
+  downAfter: wholeNumber("a number of milliseconds", 1000, 30_000, 2000).default(2000),
+};
+
+/** `{ hello: 1, $db: "admin" }`, which needs no login, as MongoDB's wire protocol has it. */
+const HELLO = [
+  "34000000 01000000 00000000 dd070000", // 52 bytes, request 1, in answer to none, OP_MSG
+  "00000000 00 1f000000", // no flags, one document, of 31 bytes
+  `10 ${hex("hello\0")} 01000000`,
+  `02 ${hex("$db\0")} 06000000 ${hex("admin\0")} 00`,
+]
+  .join("")
+  .replaceAll(" ", "");
+
+/** A replica set of one primary and two secondaries. A write is acknowledged when two have it on their disks, unless its client asks for less. */
+export const mongodb: Store<typeof keys> = {
+  title: "MongoDB",
+  keys,
+  effects: {
+    ...vendorEffects(vendor),
+    downAfter: { effect: "reload", words: "the replica set takes it with the first server's push" },
+  },
+  row: 1,
+  port: PORT,
+  peerPorts: [{ port: PORT, why: "replication and elections of MongoDB" }],
+  check: [{ binary: true, send: HELLO, expect: [`08${hex("isWritablePrimary\0")}01`] }],
+  passes: "writer",
+  needsMajority: true,
+  passwords: true,
+  restartsForPasswords: true,
+  userPerPassword: true,
+  passwordsNeedAll: true,
+  vendor,
+  facts: ({ downAfter }) => `DOWN_AFTER=${downAfter}\n`,
+  files: (_, address) => [
+    file(`${FOLDER}/mongod.conf`, renderServer(address)),
+    file("/etc/systemd/system/mongod.service", UNIT),
+  ],
+  daemons: [{ unit: "mongod.service", runs: "always", reads: /\/mongod\.(conf|service)$/, since: "main" }],
+  packages: [vendor.package, "python3-pymongo"],
+};
+
+function hex(text: string): string {
+  return Buffer.from(text).toString("hex");
+}
+
+function renderServer(address: string): string {
+  return `net:
+  bindIp: ${address}
+  port: ${PORT}
+  unixDomainSocket: { enabled: false }
+storage:
+  dbPath: /var/lib/mongodb
+replication:
+  replSetName: ha-cluster
+security:
+  keyFile: ${FOLDER}/keys
+# Without this and the next, each check of a load balancer is three lines.
+systemLog:
+  quiet: true
+setParameter:
+  enableDetailedConnectionHealthMetricLogLines: false
+  enableLocalhostAuthBypass: false
+  # Otherwise it waits 15 s for clients to leave, of which a secondary has none.
+  shutdownTimeoutMillisForSignaledShutdown: 2000
+`;
+}
+
+const UNIT = `[Unit]
+Description=MongoDB
+After=network-online.target
+Wants=network-online.target
+StartLimitIntervalSec=0
+
+[Service]
+User=mongodb
+Group=mongodb
+UMask=0077
+StateDirectory=mongodb
+StateDirectoryMode=0700
+LimitNOFILE=64000
+TasksMax=infinity
+ExecStart=/usr/bin/mongod --config ${FOLDER}/mongod.conf
+Restart=always
+RestartSec=1
+CapabilityBoundingSet=
+${confined()}
+[Install]
+WantedBy=multi-user.target
+`;
