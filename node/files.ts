@@ -80,7 +80,7 @@ function withScripts(texts: AllScripts): AllScripts {
     .flatMap((folder) =>
       readdirSync(join(ROOT, folder), { recursive: true, encoding: "utf8" }).map((path) => join(ROOT, folder, path)),
     )
-    .filter((path) => isScript(path) && !VISITORS.includes(basename(dirname(path))));
+    .filter((path) => isScript(path) && ![...VISITORS, "sample"].includes(basename(dirname(path))));
   const [scripts, owners] = [{ ...texts.scripts }, { ...texts.owners }];
   for (const [index, text] of allToRun(paths).entries()) {
     const name = basename(paths[index]!);

@@ -31,14 +31,14 @@ describe("bundle", () => {
     const texts = fc.array(fc.constantFrom("", "a", "b", "a\nb", "==", "b\na\n"), { minLength: 1, maxLength: 6 });
     fc.assert(
       fc.property(texts, fc.subarray(["a\n", "b\n", "a\nb\n"]), (all, common) => {
-        const scripts = common.map((text, index) => ({ path: `/opt/${index}.py`, mode: "0755" as const, text }));
+        const scripts = common.map((text, index) => ({ path: `/opt/${index}.conf`, mode: "0755" as const, text }));
         const known = besideScripts(bundle([...scripts, { path: "/opt/push.sh", mode: "0755", text: "a" }]));
         assert.deepEqual(Object.values(known), common);
         const whole = bundle(all.map((text, index) => ({ path: `/etc/${index}`, mode: "0644", text })));
         const short = abridged(whole, known);
         assert.equal(unabridged(short, known), whole);
         const named = all.filter((text) => common.includes(text.endsWith("\n") ? text : `${text}\n`));
-        assert.equal(short.match(/^==> \S+ \S+ \S+ \d\.py$/gm)?.length ?? 0, named.length);
+        assert.equal(short.match(/^==> \S+ \S+ \S+ \d\.conf$/gm)?.length ?? 0, named.length);
         assert.equal(unabridged(short, {}), short);
       }),
     );
