@@ -1,6 +1,7 @@
 import { existsSync, mkdtempSync, readFileSync, readdirSync, renameSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { securePorts } from "./cloud-ports";
+import { tellLastWords } from "./last-words";
 import { Machine, killMachine } from "./machine";
 import { may, must } from "./shell";
 
@@ -21,6 +22,10 @@ const INOTIFY_INSTANCES = 1024;
 /** The networks of a site: a bridge each, in a namespace of its own without any leg on the host. */
 export type Network = "external" | "internal";
 
+const open = new Set<Site>();
+// Benchmarks have sites too, and would become runs of tests.
+if (process.env["NODE_TEST_CONTEXT"]) tellLastWords(() => [...open].flatMap((site) => site.machines));
+
 /** A few machines on an external and an internal network. */
 export class Site {
   readonly machines: Machine[] = [];
@@ -36,6 +41,7 @@ export class Site {
     clearLeftovers();
     const directory = mkdtempSync(join(PLACE, `${PREFIX}${process.pid}-`));
     const site = new Site(`hant${process.pid}`, directory, cloud);
+    open.add(site);
     process.once("exit", () => site.close());
     for (const signal of ["SIGINT", "SIGTERM", "SIGHUP"] as const) process.once(signal, () => process.exit(1));
     for (const range of RANGES) {
@@ -84,6 +90,7 @@ export class Site {
   }
 
   close(): void {
+    open.delete(this);
     for (const machine of this.machines) machine.kill();
     clear(this.directory, this.name);
     if (sites().length === 0) may("ip", "route", "flush", "proto", ROUTES_MARK);
