@@ -189,7 +189,6 @@ Object.keys(RUNTIMES).forEach((runtime, index) => {
 
       app.powerOff();
       await app.powerOn();
-      await app.output(`ip addr replace ${node.internal}/26 dev eth0`);
       await until(
         "it serves after a boot",
         () => ask("/").catch(String),

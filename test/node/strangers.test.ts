@@ -113,10 +113,11 @@ const mastersIn = (machine: Machine): Promise<string> =>
 async function failed(during: () => Promise<void>): Promise<string[]> {
   const running = Traffic.start(
     [`http://${VIPS[0]!}/`, `http://[${VIPS[1]!}]/`].map((url) => ({ url, contains: "served" })),
-    { perSecond: 50, timeout: 30_000, via: (...command) => client.inside(...command) },
+    // One application server answers here, 11 requests at a time: some 60 a second.
+    { perSecond: 15, timeout: 30_000, via: (...command) => client.inside(...command) },
   );
   const steady = (): Promise<boolean> =>
-    until("steady traffic", () => Promise.resolve(running.steady(50)), Boolean, { seconds: 60 });
+    until("steady traffic", () => Promise.resolve(running.steady(15)), Boolean, { seconds: 60 });
   let before = 0;
   try {
     await steady();
