@@ -9,6 +9,8 @@
 set -eu
 NETWORKS=/etc/ha-cluster/networks
 GATEWAY_ANSWERED=/run/ha-cluster/gateway-answered
+LAST_ONE=/run/ha-cluster/last-one # touched whenever it is
+COMING_SECONDS=15
 if [ ! -e $NETWORKS ] || ! command -v ping >/dev/null; then exit 0; fi
 
 # Nor where the kernel's table of connections is all but full, and has no room for pings: the VIPs would leave without a drain, and take
@@ -16,6 +18,19 @@ if [ ! -e $NETWORKS ] || ! command -v ping >/dev/null; then exit 0; fi
 CONNTRACK=/proc/sys/net/netfilter/nf_conntrack
 fail_unless_full() {
     [ -e ${CONNTRACK}_max ] && [ $(($(cat ${CONNTRACK}_count) * 100 / 95)) -gt "$(cat ${CONNTRACK}_max)" ] || exit 1
+}
+
+mark() {
+    [ -d /run/ha-cluster ] || mkdir -p /run/ha-cluster
+    : >"$1"
+}
+
+# One that boots answers on one network after the other. Taken for a fault here, that would count until three runs have passed, while
+# its own keepalived believes the first: it would take the VIPs, without a drain.
+others_are_coming() {
+    [ -e $LAST_ONE ] || return 1
+    age=$(($(date +%s) - $(stat -c %Y $LAST_ONE)))
+    [ $age -ge 0 ] && [ $age -lt $COMING_SECONDS ]
 }
 
 answers=$(
@@ -32,9 +47,9 @@ answers=$(
     done <$NETWORKS
     wait
 )
-case $answers in *gateway*) [ -e $GATEWAY_ANSWERED ] || { mkdir -p /run/ha-cluster && : >$GATEWAY_ANSWERED; } ;; esac
+case $answers in *gateway*) [ -e $GATEWAY_ANSWERED ] || mark $GATEWAY_ANSWERED ;; esac
 case $answers in
-*peer*) while read -r network _; do case $answers in *"$network "*) ;; *) fail_unless_full ;; esac done <$NETWORKS ;;
-*gateway*) ;;
-*) [ ! -e $GATEWAY_ANSWERED ] || fail_unless_full ;;
+*peer*) while read -r network _; do case $answers in *"$network "*) ;; *) others_are_coming || fail_unless_full ;; esac done <$NETWORKS ;;
+*gateway*) mark $LAST_ONE ;;
+*) if [ -e $GATEWAY_ANSWERED ]; then fail_unless_full; else mark $LAST_ONE; fi ;;
 esac

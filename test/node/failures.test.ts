@@ -11,6 +11,7 @@ import {
   certificate,
   files,
   secretsWith,
+  untilDrained,
   untilMaster,
   VIPS,
   vips,
@@ -202,4 +203,30 @@ test("a power cut in mid-push, before the handover, is felt as any other, and no
   const taken = Date.now();
   asking.excuse(({ began, ended }) => ended >= cut && began <= taken);
   await comesUpAsBefore();
+});
+
+test("one that boots, and has one network long before the others, takes nothing from the last one left", async () => {
+  const hook = "/etc/network/if-pre-up.d/slow";
+  await lb2.output(`printf '#!/bin/sh\\n[ $ADDRFAM != inet6 ] || sleep 5\\n' >${hook}; chmod +x ${hook}`);
+  const said = (): Promise<string> =>
+    lb1.output("journalctl -q -b -o cat -u keepalived | grep -E 'Entering|VRRP_Script.network'");
+  const before = await said();
+  await untilDrained(lb2);
+  await lb1.output("rm -f /run/ha-cluster/last-one");
+  lb2.powerOff();
+  await until(
+    "lb1 to miss it",
+    () => lb1.run("test -e /run/ha-cluster/last-one"),
+    ({ code }) => code === 0,
+  );
+  await lb2.powerOn();
+  await until(
+    "lb2 to find its networks well",
+    () => lb2.run("journalctl -q -b -o cat -u keepalived | grep -F 'VRRP_Script(network) succeeded'"),
+    ({ code }) => code === 0,
+    { seconds: 60 },
+  );
+  assert.equal(await said(), before);
+  assert.deepEqual(await vips(lb1), VIPS);
+  await lb2.output(`rm ${hook}`);
 });
