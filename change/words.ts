@@ -132,14 +132,17 @@ export function words(change: Change, deployed: Deployed, bundles: Record<string
   const sorted = lines.sort(([a, x], [b, y]) => compare(a, b) || compare(x, y));
   const width = Math.max(...sorted.map(([datacenter]) => datacenter.length));
   const restarted = pushed.filter(({ planned, files }) => restartOf(planned, files) !== undefined);
-  const stopped = [...restarted, ...change.resized, ...change.replaced].map(({ planned }) => planned);
+  const forPassword = change.kept.filter(
+    ({ planned }) => change.password?.due === true && restartsForPassword(planned),
+  );
+  const stopped = [...restarted, ...forPassword, ...change.resized, ...change.replaced].map(({ planned }) => planned);
   return [
     ...sorted.map(([datacenter, line], index) =>
       `${(datacenter === sorted[index - 1]?.[0] ? "" : datacenter).padEnd(width)}  ${line}`.trimEnd(),
     ),
     ...others,
     ...withoutMajority(stopped),
-    `customers: ${notice(change, stopped.length > 0 || restartsForPassword(change), deployed)}`,
+    `customers: ${notice(change, stopped.length > 0, deployed)}`,
   ];
 }
 
@@ -171,19 +174,16 @@ function needless({ needless: ids }: Change): string[] {
 
 function otherPassword({ password, versions }: Change, node: PlannedServer): string | undefined {
   if (node.role === "app-server" && password?.due === true)
-    return `is told another password of the databases; the application ${hasPasswordVariable(node) ? "restarts" : "reads it from its file"}`;
+    return `is told another password of the databases; the application ${restartsForPassword(node) ? "restarts" : "reads it from its file"}`;
   if (node.role === "store" && password?.due === true && storeOf(node.store).passwords)
-    return `gets other passwords together with the databases; ${storeOf(node.store).restartsForPasswords ? `${storeOf(node.store).title} restarts twice, only while the others serve` : "nothing stops"}`;
+    return `gets other passwords together with the databases; ${restartsForPassword(node) ? `${storeOf(node.store).title} restarts twice, only while the others serve` : "nothing stops"}`;
   if (node.role === "load-balancer" && versions.vrrpPassword.length > 1)
     return `gets another VRRP password; ${HANDED_OVER}`;
   return undefined;
 }
 
-function restartsForPassword({ password, kept }: Change): boolean {
-  return password?.due === true && kept.some(({ planned }) => hasPasswordVariable(planned));
-}
-
-function hasPasswordVariable(node: PlannedServer): boolean {
+function restartsForPassword(node: PlannedServer): boolean {
+  if (node.role === "store") return storeOf(node.store).restartsForPasswords === true;
   return node.role === "app-server" && (!node.readsPasswordFile || node.uses.some((name) => storeOf(name).passwords));
 }
 

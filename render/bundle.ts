@@ -8,6 +8,9 @@ export interface ConfigFile {
   text: string;
 }
 
+/** Lines "PACKAGE VERSION"; see node/push/packages.sh. */
+export const VERSIONS_FILE = "/etc/ha-cluster/packages";
+
 /** One that anybody may read. */
 export function file(path: string, text: string): ConfigFile {
   return { path, mode: "0644", text };

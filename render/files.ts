@@ -8,7 +8,7 @@ import type {
   PlannedServer,
 } from "../plan/plan";
 import { SCRIPTS } from "../plan/vrrp";
-import { type ConfigFile, file, secretFile } from "./bundle";
+import { type ConfigFile, file, secretFile, VERSIONS_FILE } from "./bundle";
 import { confinedDaemon, HAPROXY_OTHERWISE, KEEPALIVED_OTHERWISE } from "./confinement";
 import { existingFiles } from "./existing";
 import { renderHaproxy } from "./haproxy";
@@ -124,7 +124,7 @@ export function loadBalancerFiles(plan: Plan, node: PlannedLoadBalancer): Config
       [...binds, ...metricsBinds(node.haproxy.metrics)].map(({ address, port }) => `${address} ${port}\n`).join(""),
     ),
     file("/etc/ha-cluster/probes", renderProbes(node.haproxy)),
-    ...(plan.packages.length > 0 ? [file("/etc/ha-cluster/packages", renderPackages(plan))] : []),
+    ...(plan.packages.length > 0 ? [file(VERSIONS_FILE, renderPackages(plan))] : []),
     file(SYSCTL, FORWARDING),
     file(
       "/etc/nftables.conf",

@@ -5,9 +5,9 @@ import { storeName, storeOf, variableOf } from "../../tiers/store/stores";
 import type { Change } from "../change";
 import type { Deployed } from "../deployed";
 import { textsOf } from "../texts";
-import { VERSIONS_FILE, type VendorSettings } from "../../tiers/store/vendor";
+import type { VendorSettings } from "../../tiers/store/vendor";
 import { changedFiles } from "../files";
-import { bundle } from "../../render/bundle";
+import { bundle, VERSIONS_FILE } from "../../render/bundle";
 import { ownFiles } from "../../tiers/store/files";
 
 /** Stores that leave as a whole: not unasked, and not under applications that use them, as load balancers forget them first. */

@@ -1,7 +1,7 @@
 import type { z } from "zod";
 import type { KeyEffect } from "../../change/effect";
 import { matching } from "../../config/shape/fields";
-import { type ConfigFile, file } from "../../render/bundle";
+import { type ConfigFile, file, VERSIONS_FILE } from "../../render/bundle";
 
 /** Where a store's package comes from that Debian does not have. */
 export interface Vendor {
@@ -52,9 +52,6 @@ export function vendorEffects({ oneWay }: Vendor): Record<keyof VendorKeys, KeyE
     repositoryKey: { effect: "reload", words: "the same" },
   };
 }
-
-/** See node/push/packages.sh. */
-export const VERSIONS_FILE = "/etc/ha-cluster/packages";
 
 export function versionFile(vendor: Vendor, { version }: VendorSettings): ConfigFile {
   return file(VERSIONS_FILE, `${vendor.package} ${version}\n`);

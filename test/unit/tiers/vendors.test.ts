@@ -71,6 +71,9 @@ for (const name of ["elasticsearch", "mongodb"])
     test("is said to stop with one of two datacenters", () => {
       const two = { datacenters: { dc1: {}, dc2: {} }, quorumRisk: RISK };
       assert.match(told(having(name, {}, two), having(name, { version: newer }, two)), /: STOPS while either/);
+      const turned = told(having(name, {}, two), having(name, {}, { ...two, secretVersions: { databasePassword: 2 } }));
+      assert.match(turned, /gets other passwords/);
+      assert.equal(/: STOPS while either/.test(turned), name === "mongodb", turned);
     });
 
     test("gets no other passwords while a server comes, leaves or is lost", () => {

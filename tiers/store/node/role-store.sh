@@ -97,11 +97,15 @@ store_peers_will_serve() {
     return 1
 }
 
+store_time_left() { echo $((store_deadline - $(clock) / 100)); }
+
+# One deadline for all of it: a farewell that takes 300 s is ended without a word (components/told.ts).
 store_needs_peers() {
-    wait_for $STORE_PEERS_SECONDS store_peers_serve || wait_for $STORE_SYNC_SECONDS store_peers_will_serve || fail "this server is to stop, and the others can't do without it:
+    store_deadline=$(($(clock) / 100 + STORE_SYNC_SECONDS))
+    wait_for $STORE_PEERS_SECONDS store_peers_serve || wait_for "$(store_time_left)" store_peers_will_serve || fail "this server is to stop, and the others can't do without it:
 $lacking
 Heal them first, with the stack file as it was: npm run verify -- --repair"
-    wait_for $STORE_SYNC_SECONDS store_can_be_spared || fail "this server is to stop, and the others lack what it has:
+    wait_for "$(store_time_left)" store_can_be_spared || fail "this server is to stop, and the others lack what it has:
 $needed"
 }
 
