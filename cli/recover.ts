@@ -1,6 +1,6 @@
 import { parseArgs } from "node:util";
 import type { Stack } from "../operate/stack";
-import { recoverDatabase } from "../recover/database";
+import { recoverDatabase, Undecided } from "../recover/database";
 import { recover } from "../recover/run";
 import { readDeployed } from "../verify/gather/deployed";
 import { Nova } from "../verify/gather/nova";
@@ -62,7 +62,8 @@ async function database(stack: Stack, named: string[], yes: boolean): Promise<nu
     });
     return say(words, 0);
   } catch (error) {
-    return say((error as Error).message, 1);
+    if (!(error instanceof Undecided)) throw error;
+    return say(error.message, 1);
   } finally {
     await fleet.close();
   }

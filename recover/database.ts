@@ -24,12 +24,15 @@ const GONE = "gone";
 const ONE_AT_A_TIME =
   "start them one at a time, each when the one before has joined: two that don't reach this one would go on by themselves, with what they had";
 
+/** Somebody has to look first. */
+export class Undecided extends Error {}
+
 /**
  * Has databases of which none may write go on with the one that has the most, without those that don't answer. Silence isn't death: of each of
  * these the cloud has to say that it is off, or the operator.
  *
  * @returns its last words
- * @throws saying why nothing was changed, and what to do
+ * @throws an {@link Undecided} that says why nothing was changed, and what to do; another error where it could not be done
  */
 export async function recoverDatabase(machines: readonly Machine[], hands: Hands): Promise<string> {
   const databases = machines.flatMap((machine) => {
@@ -52,7 +55,7 @@ export async function recoverDatabase(machines: readonly Machine[], hands: Hands
   const serving = heard.find((each) => said(each) === "serves");
   if (serving)
     return `${serving.name} serves, and there is nothing to decide: npm run verify -- --repair brings the others`;
-  const refuse = (why: string): Error => new Error(`nothing was changed: ${why}`);
+  const refuse = (why: string): Error => new Undecided(`nothing was changed: ${why}`);
   const unsure = heard.find(({ first }) => first.code !== 0);
   if (unsure) throw refuse(`${unsure.name} answers, and can't say what it has`);
   const isNamed = ({ id, name }: Machine): boolean => hands.named.includes(id) || hands.named.includes(name);
