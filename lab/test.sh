@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# The lab's own tests: test.sh lint | unit | cloud [pytest options].
+# The lab's own tests: test.sh lint [further folders with Python] | unit | cloud [pytest options].
 # lint, unit: seconds, no root needed once the environment is there. cloud: on a running lab, in project "test".
 set -euo pipefail
 
@@ -14,6 +14,7 @@ bin=$(/usr/bin/python3 -m cloudlab.install tests)/bin
 case $what in
   lint)
     "$bin/ruff" check .
+    [ $# = 0 ] || "$bin/ruff" check --config pyproject.toml --ignore E501,SIM105 "$@"
     shellcheck lab.sh test.sh image/build.sh cloudlab/hypervisor/supervise.sh
     ;;
   unit) exec "$bin/python" -m pytest tests/unit "$@" ;;

@@ -46,7 +46,7 @@ export function tools(): Part[] {
   const lab = join(ROOT, "lab", "test.sh");
   return [
     beside({ name: "shell lint", command: [join(ROOT, "test", "shellcheck.sh")], count: "exit" }),
-    beside({ name: "lab: lint", command: [lab, "lint"], count: "exit" }),
+    beside({ name: "lab: lint", command: [lab, "lint", join(ROOT, "tiers")], count: "exit" }),
     beside({ name: "lab: unit", command: [lab, "unit"], count: "pytest" }),
     beside({ name: "toolchain: plugins", command: [join(ROOT, "toolchain", "test.sh"), "-json"], count: "go" }),
     beside(node("engine: bad stacks", files("engine"))),
