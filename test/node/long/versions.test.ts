@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { after, before, test } from "node:test";
-import { localRepository } from "../../harness/packages";
+import { localRepository } from "../../../harness/packages";
 import {
   assertDone,
   assertRefused,
@@ -9,9 +9,9 @@ import {
   files,
   secretsWith,
   untilMaster,
-} from "./harness/load-balancers";
-import type { Machine } from "./harness/machine";
-import { Site } from "./harness/site";
+} from "../harness/load-balancers";
+import type { Machine } from "../harness/machine";
+import { Site } from "../harness/site";
 
 let site: Site;
 let client: Client;

@@ -1,11 +1,11 @@
 import assert from "node:assert/strict";
 import { after, before, test } from "node:test";
-import { until } from "../../operate/poll";
-import type { Plan } from "../../plan/plan";
-import { Hosts, hostsPlan, VIP } from "./harness/hosts";
-import { Client, vips } from "./harness/load-balancers";
-import { must } from "./harness/shell";
-import { Site } from "./harness/site";
+import { until } from "../../../operate/poll";
+import type { Plan } from "../../../plan/plan";
+import { Hosts, hostsPlan, VIP } from "../harness/hosts";
+import { Client, vips } from "../harness/load-balancers";
+import { must } from "../harness/shell";
+import { Site } from "../harness/site";
 
 const EXTERNAL = [VIP.ipv4, VIP.ipv6];
 

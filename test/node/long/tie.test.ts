@@ -1,12 +1,12 @@
 import assert from "node:assert/strict";
 import { after, before, test } from "node:test";
-import { until } from "../../operate/poll";
-import { theirHaproxy, theirKeepalived } from "../support/handmade";
-import { Hosts, hostsPlan, INTERNAL_VIP, PASSWORD, VIP } from "./harness/hosts";
-import { Client } from "./harness/load-balancers";
-import type { Machine } from "./harness/machine";
-import { must } from "./harness/shell";
-import { Site } from "./harness/site";
+import { until } from "../../../operate/poll";
+import { theirHaproxy, theirKeepalived } from "../../support/handmade";
+import { Hosts, hostsPlan, INTERNAL_VIP, PASSWORD, VIP } from "../harness/hosts";
+import { Client } from "../harness/load-balancers";
+import type { Machine } from "../harness/machine";
+import { must } from "../harness/shell";
+import { Site } from "../harness/site";
 
 const HAND_MADE = { vip: VIP.ipv4, internalVip: INTERNAL_VIP, password: PASSWORD, backends: ["198.51.100.193:8080"] };
 

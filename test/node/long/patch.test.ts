@@ -1,11 +1,11 @@
 import assert from "node:assert/strict";
 import { after, before, test } from "node:test";
-import { localRepository } from "../../harness/packages";
-import { until } from "../../operate/poll";
-import { parseFacts, type Facts } from "../../patch/facts";
-import { updatesFiles } from "../../render/updates";
-import { bundle } from "../../render/bundle";
-import { edit } from "./harness/bundles";
+import { localRepository } from "../../../harness/packages";
+import { until } from "../../../operate/poll";
+import { parseFacts, type Facts } from "../../../patch/facts";
+import { updatesFiles } from "../../../render/updates";
+import { bundle } from "../../../render/bundle";
+import { edit } from "../harness/bundles";
 import {
   assertDone,
   beginAt,
@@ -16,9 +16,9 @@ import {
   untilMaster,
   VIPS,
   vips,
-} from "./harness/load-balancers";
-import type { Machine } from "./harness/machine";
-import { Site } from "./harness/site";
+} from "../harness/load-balancers";
+import type { Machine } from "../harness/machine";
+import { Site } from "../harness/site";
 
 const ROLE = "load-balancer";
 const OWN_FILES = edit(bundle(updatesFiles()), "==> end\n", "");

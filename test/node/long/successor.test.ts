@@ -1,9 +1,9 @@
 import assert from "node:assert/strict";
 import { after, before, test } from "node:test";
-import { edit } from "./harness/bundles";
-import { assertDone, assertRefused, bootPair, files, untilMaster } from "./harness/load-balancers";
-import type { Machine } from "./harness/machine";
-import { Site } from "./harness/site";
+import { edit } from "../harness/bundles";
+import { assertDone, assertRefused, bootPair, files, untilMaster } from "../harness/load-balancers";
+import type { Machine } from "../harness/machine";
+import { Site } from "../harness/site";
 
 let site: Site;
 let lb1: Machine, lb2: Machine;

@@ -1,0 +1,95 @@
+import assert from "node:assert/strict";
+import { join } from "node:path";
+import { after, before, describe, test } from "node:test";
+import type { Stack } from "../../operate/stack";
+import { temporaryFolder } from "../support/folder";
+import { cluster, lab, open, stackFile, verb, VIPS } from "../lab/support";
+import { type Shown, Verifier } from "../lab/verifier";
+
+const ADDRESSES = cluster.addresses(["ipv4", "ipv6"]);
+
+describe("what `npm run verify` tells apart from drift", () => {
+  const folder = temporaryFolder();
+  let stack: Stack;
+  let verifier: Verifier;
+
+  before(async () => {
+    stack = await open(stackFile(), folder.path);
+    verifier = new Verifier(stack);
+  });
+  after(() => folder.remove());
+
+  test("from a machine without IPv6, a load balancer asks those VIPs", async () => {
+    const elsewhere = new Verifier(stack, ["perl", join(__dirname, "without-ipv6.pl")]);
+    await elsewhere.clean();
+    const master = await cluster.master(ADDRESSES);
+    const chain = "add chain ip6 deaf input { type filter hook input priority -200; }";
+    await lab.on(
+      master,
+      `nft 'add table ip6 deaf; ${chain}; add rule ip6 deaf input tcp dport 80 reject with tcp reset'`,
+    );
+    try {
+      const { found } = await elsewhere.findings();
+      const urls = found.filter(({ check }) => check === "outside");
+      assert.deepEqual(
+        urls.map(({ where }) => where),
+        Object.values(VIPS).map(({ ipv6 }) => `http://[${ipv6}]/`),
+      );
+      for (const { found: error } of urls) assert.match(error, /, asked from test-lb-/);
+    } finally {
+      await lab.on(master, "nft delete table ip6 deaf");
+    }
+  });
+
+  test("a server that an operator took out of rotation is named as such, and is no drift", async () => {
+    const server = async (...words: string[]): Promise<string> => {
+      const { code, stdout, stderr } = await verb("server", stack, ...words);
+      assert.equal(code, 0, stdout + stderr);
+      return stdout;
+    };
+    await server("drain", "app-dc1-1");
+    const { code, found } = await verifier.findings();
+    assert.deepEqual(
+      [code, ...found.map(({ severity, where }) => `${severity} ${where}`)],
+      [0, "warning test-app-dc1-1"],
+    );
+    assert.match(found[0]!.mend, /^npm run server -- ready test-app-dc1-1 /);
+    assert.match(await server("status"), /^test-app-dc1-1 +drain +drain +drain *$/m);
+    await server("ready", "app-dc1-1");
+    await verifier.clean();
+  });
+
+  test("a reboot that is due is a warning, and --strict counts it", async () => {
+    const marks = "/run/reboot-required /run/reboot-required.pkgs";
+    await lab.on("test-db-dc1", `echo libc6 | tee ${marks}`);
+    try {
+      const { code, stdout, stderr } = await verifier.run("--strict", "--json");
+      const { findings: found } = JSON.parse(stdout) as { findings: Shown[] };
+      assert.deepEqual(
+        [code, ...found.map((each) => `${each.where} ${each.what}: ${each.found}`)],
+        [3, "test-db-dc1 reboot: asked for by libc6"],
+        stderr,
+      );
+    } finally {
+      await lab.on("test-db-dc1", `rm ${marks}`);
+    }
+  });
+
+  test("a stack file that has moved on is told apart from drift, and keeps --repair from rolling it out", async () => {
+    const moved = await open(stackFile().set("services.web.healthCheck", "/"), folder.path);
+    try {
+      await lab.on("test-app-dc1-1", "systemctl stop app");
+      const { code, stdout, stderr } = await verifier.run("--repair", "--json");
+      assert.equal(code, 1);
+      assert.match(stderr, /nothing repaired: the stack file or the program has moved on/);
+      const { findings: found } = JSON.parse(stdout) as { findings: Shown[] };
+      assert.ok(found.some(({ check, severity }) => check === "stack" && severity === "warning"));
+      assert.ok(found.some(({ where, check }) => where === "test-app-dc1-1" && check === "daemons"));
+    } finally {
+      await lab.on("test-app-dc1-1", "systemctl start app");
+      stack = await open(stackFile(), folder.path);
+    }
+    assert.equal(moved.options.configFile, stack.options.configFile);
+    await verifier.clean();
+  });
+});

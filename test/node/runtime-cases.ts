@@ -1,0 +1,256 @@
+import assert from "node:assert/strict";
+import { dirname } from "node:path";
+import { after, before, describe, test } from "node:test";
+import { readNodeFiles } from "../../node/files";
+import { until } from "../../operate/poll";
+import { plan, type PlannedAppServer } from "../../plan/plan";
+import { bundle } from "../../render/bundle";
+import { appServerFiles, appServerSecretFiles } from "../../render/files";
+import { DATABASE_PASSWORD_FILE } from "../../tiers/app/environment";
+import { RUNTIMES } from "../../tiers/app/runtimes";
+import { RELEASES } from "../support/releases";
+import { dualStack, specOf } from "../support/specs";
+import { bootApp, letServeSample } from "./harness/apps";
+import { assertDone } from "./harness/databases";
+import type { Machine } from "./harness/machine";
+import type { Result } from "./harness/shell";
+import { Site } from "./harness/site";
+
+/** All that is special within the quotes of an environment file. */
+const GREETING = `it's "so" \\ $HOME \`x\` #1`;
+const TOKEN = `a "secret" \\$1`;
+const PASSWORD = "a password of the tests";
+const DATABASE = "198.51.100.200";
+/** Nobody else reaches applications. */
+const BALANCER = "198.51.100.203";
+const CLIENT = "192.0.2.7";
+
+let site: Site;
+let database: Machine;
+
+/**
+ * Asks every runtime the same, each on a machine of its own.
+ *
+ * @param deep those that are also asked what takes several restarts
+ */
+export function tryRuntimes(deep: readonly string[]): void {
+  before(begin);
+  after(() => site.close());
+  test("each runtime is tried here", () => {
+    assert.deepEqual(Object.keys(RELEASES).sort(), Object.keys(RUNTIMES).sort());
+  });
+  Object.keys(RUNTIMES).forEach((runtime, index) => tryRuntime(runtime, index, deep.includes(runtime)));
+}
+
+async function begin(): Promise<void> {
+  site = Site.open();
+  database = await site.boot("db1", ["internal"]);
+  await database.output(`ip addr add ${DATABASE}/26 dev eth0 && ip addr add ${BALANCER}/26 dev eth0
+printf '[mysqld]\\nbind-address = 0.0.0.0\\n' >/etc/mysql/mariadb.conf.d/99-test.cnf
+systemctl start mariadb
+mariadb -e "CREATE DATABASE app; GRANT ALL ON app.* TO app@'%' IDENTIFIED BY '${PASSWORD}'"`);
+}
+
+function tryRuntime(runtime: string, index: number, deep: boolean): void {
+  describe(`an application in ${runtime}`, () => {
+    const { says, broken } = RELEASES[runtime]!;
+    const spec = specOf(
+      dualStack({
+        internal: { cidr: "198.51.100.0/24", vip: DATABASE },
+        appServers: { app: { runtime, environment: { GREETING }, secrets: { TOKEN } } },
+      }),
+    );
+    // The tests' network is smaller than a stack file may have.
+    spec.internal = { ...spec.internal, cidr: "198.51.100.192/26", builtAs: "198.51.100.192/26" };
+    const planned = plan(spec);
+    const node: PlannedAppServer = { ...planned.appServers[0]!, internal: `198.51.100.${220 + index}`, neighbours: [] };
+    // What load balancers ask it for goes by its address.
+    for (const { servers } of planned.loadBalancers[0]!.haproxy.backends)
+      for (const server of servers) if (server.name === node.hostname) server.address = node.internal;
+    const url = `http://${node.internal}:${node.port}`;
+    let app: Machine;
+
+    const push = (capacity = node.capacity): Promise<Result> =>
+      app.push("app-server", "files", bundle(appServerFiles(planned, { ...node, capacity }, readNodeFiles().samples)));
+    const ask = (path: string, options = ""): Promise<string> =>
+      database.output(
+        `curl -s --interface ${BALANCER} --max-time 20 -w ' %{http_code}' -H 'X-Real-IP: ${CLIENT}' ${options} ${url}${path}`,
+      );
+    const release = (name: string, files: Record<string, string>): Promise<string> =>
+      app.output(
+        Object.entries(files)
+          .map(([path, text]) => {
+            const file = `/srv/app/releases/${name}/${path}`;
+            return `mkdir -p ${dirname(file)}\ncat >${file} <<'END'\n${text}END\n`;
+          })
+          .join(""),
+      );
+
+    const run = (name: string): Promise<Result> => app.run(`/opt/ha-cluster/switch-release.sh ${name}`);
+
+    before(async () => {
+      app = await bootApp(site, `app-${runtime}`, node);
+      assertDone(
+        await app.push("app-server", "secrets", bundle(appServerSecretFiles({ password: PASSWORD }, { TOKEN }))),
+      );
+      await letServeSample(app);
+      assertDone(await push());
+    });
+
+    test("has a sample, which knows the client and keeps rows in the database", async () => {
+      assert.match(await ask("/healthz"), /"server":"dev-app-dc3-1".* 200$/s);
+      const [, answer] = /^(.*) 200$/s.exec(await ask("/"))!;
+      const visit = JSON.parse(answer!) as { client: { realIp: string }; database: { written: string; read: string } };
+      assert.equal(visit.client.realIp, CLIENT);
+      assert.match(visit.database.written, /^visit-/);
+      assert.equal(visit.database.read, visit.database.written);
+      assert.match(await ask(`/rows/${runtime}`), /no such row.* 404$/s);
+      assert.match(await ask(`/rows/${runtime}`, "-X POST"), /"writtenBy":\{[^}]*"server":"dev-app-dc3-1".* 201$/s);
+      assert.match(await ask(`/rows/${runtime}`), /"token":"\w+".* 200$/s);
+      assert.match(await ask("/rows/a%20row"), / 400$/);
+      await database.output("systemctl stop mariadb");
+      assert.match(await ask(`/rows/${runtime}`), /the database does not answer.* 503$/s);
+      await database.output("systemctl start mariadb");
+      assert.match(await ask(`/rows/${runtime}`), / 200$/);
+    });
+
+    test("its sample keeps the newest 100,000 rows, whoever writes more", async () => {
+      const sql = (statement: string): Promise<string> => database.output(`mariadb -N app -e "${statement}"`);
+      await sql(
+        "INSERT INTO ha_cluster_rows (token, server, datacenter, written) SELECT seq, '', '', NOW() - INTERVAL 1 DAY - INTERVAL seq SECOND FROM seq_1_to_100500",
+      );
+      const writes = async (): Promise<string> => {
+        assert.equal((await ask("/rows/more[1-25]", "-X POST")).match(/\s201/g)?.length, 25);
+        return sql("SELECT COUNT(*), SUM(token = '1'), SUM(token = '100500') FROM ha_cluster_rows");
+      };
+      await until("the oldest to go", writes, (found) => found === "100000\t1\t0", { seconds: 120 });
+      await sql("TRUNCATE ha_cluster_rows");
+    });
+
+    if (deep)
+      test("takes another password from a file without a restart, and from a variable again", async () => {
+        const reading = { ...node, readsPasswordFile: true as const };
+        const told = async (password: string, as: PlannedAppServer): Promise<string> => {
+          await database.output(`mariadb -e "ALTER USER app@'%' IDENTIFIED BY '${password}'; KILL USER app"`);
+          return assertDone(
+            await app.push("app-server", "secrets", bundle(appServerSecretFiles({ password }, { TOKEN }, as))),
+          ).stdout;
+        };
+        const files = bundle(appServerFiles(planned, reading, readNodeFiles().samples));
+        const main = (): Promise<string> => app.output("systemctl show -p MainPID --value app");
+        await told(PASSWORD, reading);
+        assertDone(await app.push("app-server", "files", files));
+        const before = await main();
+        assert.doesNotMatch(await app.output(`cat /proc/${before}/environ`), /DATABASE_PASSWORD=/);
+        assert.match((await app.run(`runuser -u nobody cat ${DATABASE_PASSWORD_FILE}`)).stderr, /Permission denied/);
+        await told("the next one", reading);
+        assert.match(await ask("/"), / 200$/);
+        assertDone(await app.push("app-server", "files", files));
+        assert.equal(await main(), before);
+
+        await told(PASSWORD, node);
+        await app.output(`test -e ${DATABASE_PASSWORD_FILE}`);
+        assertDone(await push());
+        await app.output(`test ! -e ${DATABASE_PASSWORD_FILE}`);
+        assert.match(await ask("/"), / 200$/);
+      });
+
+    test("it has the customer's variables as they are written", async () => {
+      const pid = await app.output("systemctl show -p MainPID --value app");
+      const variables = (await app.output(`tr '\\0' '\\n' </proc/${pid}/environ`)).split("\n");
+      assert.ok(
+        variables.includes(`GREETING=${GREETING}`) && variables.includes(`TOKEN=${TOKEN}`),
+        variables.join("\n"),
+      );
+      if (runtime !== "php") return;
+      // A service of its own, which writes its title over what others see of its variables.
+      const script = "/srv/app/releases/sample/variables.php";
+      await app.output(`cat >${script} <<'END'\n<?php echo getenv("GREETING"), "\\n", getenv("TOKEN");\nEND\n`);
+      assert.equal(await ask("/variables.php"), `${GREETING}\n${TOKEN} 200`);
+      await app.output(`rm ${script}`);
+    });
+
+    test("nothing changes with the same push, and its services may do little", async () => {
+      assert.match(assertDone(await push()).stdout, /nothing to change/);
+      const units = await app.output("systemctl list-units --plain --no-legend 'app*.service' | cut -d ' ' -f 1");
+      assert.match(units, /^app\.service$/m);
+      for (const unit of units.split("\n").filter((name) => !name.includes("@"))) {
+        const exposure = /Overall exposure level for .*: (\S+)/.exec(
+          await app.output(`systemd-analyze security ${unit}`),
+        )!;
+        assert.ok(Number(exposure[1]) <= 5, `${unit}: ${exposure[1]!}`);
+      }
+    });
+
+    test("answers what it has of one release before it runs the next, and after a boot", async () => {
+      await release("one", says({ word: "one", slow: 4 }));
+      await release("two", says({ word: "two" }));
+      assertDone(await run("one"));
+      assert.equal(await ask("/"), "one 200");
+      const slow = ask("/slow");
+      await until(
+        "the slow request is there",
+        () => app.output(`ss -Htn state established 'sport = :${node.port}'`),
+        (said) => said !== "",
+      );
+      assert.match(assertDone(await run("two")).stdout, /runs releases\/two, and ran releases\/one before/);
+      assert.equal(await slow, "one 200");
+      assert.equal(await ask("/"), "two 200");
+
+      app.powerOff();
+      await app.powerOn();
+      await until(
+        "it serves after a boot",
+        () => ask("/").catch(String),
+        (said) => said === "two 200",
+        { seconds: 30 },
+      );
+    });
+
+    if (deep)
+      test("shows a release that does not answer as it should to nobody", async () => {
+        await release("bad", says({ word: "bad", status: 500 }));
+        const asking = database.output(
+          `rm -f /run/enough; until [ -e /run/enough ]; do
+curl -s --interface ${BALANCER} --max-time 2 ${url}/ || :; echo; sleep 0.05; done | sort | uniq -c`,
+        );
+        const refused = await run("bad");
+        await database.output("touch /run/enough");
+        assert.match(refused.stderr, /load balancers want it: 500 (.*\n)*.*releases\/two serves as before/);
+        const answers = (await asking).split("\n").map((line) => line.trim().replace(/^\d+ ?/, ""));
+        assert.deepEqual(answers.sort(), ["", "two"]);
+      });
+
+    if (broken !== undefined) {
+      test("says why a release does not load, while the one before goes on", async () => {
+        await release("broken", broken);
+        const refused = await run("broken");
+        assert.equal(refused.code, 1, refused.text);
+        assert.match(
+          refused.stderr,
+          /the release does not load:\n.*(no_such|parse error).*releases\/two serves as before/is,
+        );
+        assert.equal(await ask("/"), "two 200");
+        assert.match(assertDone(await push()).stdout, /nothing to change/);
+      });
+    }
+
+    if (deep)
+      test("answers as many requests at a time as it is told", async () => {
+        const { fixed } = RUNTIMES[runtime]!;
+        const [processes, threads] = fixed === "threads" ? [30, 1] : fixed === "processes" ? [1, 30] : [5, 6];
+        assertDone(await push({ processes, threads }));
+        await release("wide", says({ word: "wide", slow: 60 }));
+        assertDone(await run("wide"));
+        await database.output(
+          `for each in $(seq 29); do curl -s --interface ${BALANCER} ${url}/slow >/dev/null 2>&1 & done`,
+        );
+        await until(
+          "all but one are busy",
+          () => app.output(`ss -Htn state established 'sport = :${node.port}' | wc -l`),
+          (said) => said === "29",
+        );
+        assert.equal(await ask("/"), "wide 200");
+      });
+  });
+}
