@@ -48,7 +48,7 @@ export interface Verdict {
   findings: Finding[];
 }
 
-/** Looks at everything at once, and judges. */
+/** Looks at everything, and judges. */
 export async function verify(stack: Stack): Promise<Verdict> {
   const deployed = await readDeployed(stack);
   if (deployed.machines.length === 0) {
@@ -73,12 +73,14 @@ export function fleetOf({ reach, urls = [] }: Deployed, options?: FleetOptions):
 async function gather(stack: Stack, fleet: Fleet, deployed: Deployed): Promise<Seen> {
   const { machines, urls = [], cloud } = deployed;
   const pushed = machines.filter(({ commands }) => Object.keys(commands).length > 0);
+  // Before all else: beside two engines and a login for each server, a busy machine is too late for the answers that it has got.
+  const direct = await Promise.all(urls.map((url) => ask(url, serverName(url, deployed))));
   const looking = lookAtAll(fleet, pushed);
   const [seen, answers, drift, asked, ahead] = await Promise.all([
     looking,
     Promise.all(
-      urls.map(async (url) => {
-        const answer = await ask(url, serverName(url, deployed));
+      direct.map(async (answer) => {
+        const { url } = answer;
         const other = hasNoWay(answer) ? backupOf((await looking).looks) : undefined;
         return other === undefined ? answer : askFrom(fleet, other, url, serverName(url, deployed));
       }),
