@@ -217,6 +217,7 @@ change_package() {
     kept=$(kept_package "$1" "$2")
     : >"$APT_WORDS"
     without_starts install --allow-downgrades --no-install-recommends "${kept:-$1=$2}" || fail_with_apt "install $1=$2"
+    systemctl daemon-reload # Debian's own packages see to that; a vendor's may not
     say "$1: $old replaced by $2"
 }
 
