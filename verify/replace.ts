@@ -80,26 +80,28 @@ export function objection(
   const kind = kindOf(target, deployed);
   const alike = deployed.machines.filter((each) => each.name !== target.name && kindOf(each, deployed) === kind);
   const drained = drainedOn(seen.looks).map(({ server }) => server);
-  const well = alike.filter(
-    ({ name, commands }) =>
-      commands.config !== undefined &&
-      !drained.includes(name) &&
-      isAsked(name, seen.looks) &&
-      seen.looks.some(({ machine }) => machine.name === name) &&
-      !findings.some(
-        (each) =>
-          each.where === name &&
-          each.severity === "drift" &&
-          (SERVING.includes(each.check) || each.repair?.kind === "push-all"),
-      ),
-  );
-  const unwell = alike.filter((each) => !well.includes(each)).map(({ name }) => name);
+  const faultOf = ({ name, commands }: DeployedMachine): string | undefined => {
+    if (commands.config === undefined) return "was never pushed to";
+    if (drained.includes(name)) return "is drained";
+    if (!seen.looks.some(({ machine }) => machine.name === name)) return "could not be looked at";
+    const drift = findings.find(
+      (each) =>
+        each.where === name &&
+        each.severity === "drift" &&
+        (SERVING.includes(each.check) || each.repair?.kind === "push-all"),
+    );
+    if (drift) return `${drift.what}: ${drift.found}`;
+    return isAsked(name, seen.looks) ? undefined : "no load balancer finds it up";
+  };
+  const well = alike.filter((each) => faultOf(each) === undefined);
+  const unwell = alike.filter((each) => !well.includes(each));
+  const why = unwell.map((each) => `\n    ${each.name}: ${faultOf(each)!}`).join("");
   if (target.role === "store" && well.length > 0 && unwell.length > 0 && !unheard)
-    return `${unwell.join(", ")} is not well, and one server alone is no majority: heal that first. If ${target.name} serves nobody either: --unheard`;
+    return `${unwell.map(({ name }) => name).join(", ")} is not well, and one server alone is no majority: heal that first. If ${target.name} serves nobody either: --unheard${why}`;
   if (well.length > 0) return undefined;
   if (target.role === "store")
-    return `no other server of its store is well: heal one first (npm run verify -- --repair). If all but one are lost for good: docs/${storeName(target)}.md`;
-  return `no other ${target.role === "load-balancer" ? "load balancer" : "server of its group"} is well: heal one first (npm run verify -- --repair)${drained.length > 0 ? `, or take back who is drained (npm run server -- status)` : ""}`;
+    return `no other server of its store is well: heal one first (npm run verify -- --repair). If all but one are lost for good: docs/${storeName(target)}.md${why}`;
+  return `no other ${target.role === "load-balancer" ? "load balancer" : "server of its group"} is well: heal one first (npm run verify -- --repair)${drained.length > 0 ? `, or take back who is drained (npm run server -- status)` : ""}${why}`;
 }
 
 /** Whether databases are synced with others than these. */

@@ -111,7 +111,10 @@ describe("npm run replace", () => {
       names.map((where) => ({ check: "daemons", where, what: "haproxy.service" }) as const);
     assert.equal(why("lb-dc1", away("dev-lb-dc2")), undefined);
     assert.match(why("lb-dc1", away("dev-lb-dc2", "dev-lb-dc3"))!, /^no other load balancer is well/);
-    assert.match(why("lb-dc1", [], unseen("dev-lb-dc2", "dev-lb-dc3"))!, /^no other load balancer is well/);
+    assert.match(
+      why("lb-dc1", away("dev-lb-dc2"), unseen("dev-lb-dc3"))!,
+      /^no other load balancer is well.*\n +dev-lb-dc2: haproxy.service: .*\n +dev-lb-dc3: could not be looked at$/,
+    );
     assert.match(why("app-dc1-1", away("dev-app-dc2-1", "dev-app-dc3-1"))!, /^no other server of its group is well/);
     const warned = [{ check: "daemons", where: "dev-lb-dc2", severity: "warning" }] as const;
     assert.equal(why("lb-dc1", [...warned, ...away("dev-lb-dc3")]), undefined, "a warning is no reason");
