@@ -17,7 +17,8 @@ export function tellLastWords(machines: () => readonly Machine[]): void {
     if (!(cause instanceof Error)) return;
     for (const machine of machines()) {
       const { stdout } = await machine.run(ASK);
-      if (stdout !== "") cause.stack += `\n${machine.name} has logged:\n${stdout.trimEnd()}`;
+      if (stdout !== "")
+        cause.stack = `${cause.stack ?? cause.message}\n${machine.name} has logged:\n${stdout.trimEnd()}`;
     }
   });
 }

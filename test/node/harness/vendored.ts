@@ -145,6 +145,7 @@ export function vendored(name: Vendored, keys: object = {}) {
         });
         const installed = `dpkg-query -W -f='\${Version}' ${storeOf(name).vendor!.package}`;
         for (const each of store.servers) assert.equal(await each.output(installed), VERSIONS[name][1]);
+        assert.match(assertDone(await store.push(0)).stdout, /nothing to change/);
       });
 
       test("an empty machine in the founder's place takes the others' data, even with leave to found", async (t) => {
