@@ -15,7 +15,8 @@ export function behind(text: string): string {
       .replace("hard-stop-after 10s", "hard-stop-after 10m")
       .replaceAll(/ {4}http-request return status 200 .*\n/g, "    default_backend app\n"),
     "frontend http-in\n",
-    `backend app\n    server app ${APP_ADDRESS}:8080\n\nfrontend http-in\n`,
+    // As render/haproxy.ts has it: without it a reload closes a kept connection at any moment, also under a request.
+    `backend app\n    server app ${APP_ADDRESS}:8080\n\nfrontend http-in\n    option idle-close-on-response\n`,
   );
 }
 
