@@ -45,7 +45,8 @@ before(async () => {
   site = Site.open();
   client = Client.on(site);
   must("ip", "-n", `${site.name}-client`, "address", "add", `${GATEWAY}/48`, "dev", "eth0", "nodad");
-  app = await App.on(site, RENDERED_APP);
+  // All three: one alone is sent 11 requests at a time, some 60 a second, and the rest would queue.
+  app = await App.on(site, RENDERED_APP, "198.51.100.224", "198.51.100.225");
   must("ip", "-n", `${site.name}-app`, "route", "add", "default", "via", VIPS[2]!);
   metadata = await serveMetadata();
   [lb1, lb2] = await Promise.all([
@@ -113,11 +114,10 @@ const mastersIn = (machine: Machine): Promise<string> =>
 async function failed(during: () => Promise<void>): Promise<string[]> {
   const running = Traffic.start(
     [`http://${VIPS[0]!}/`, `http://[${VIPS[1]!}]/`].map((url) => ({ url, contains: "served" })),
-    // One application server answers here, 11 requests at a time: some 60 a second.
-    { perSecond: 15, timeout: 30_000, via: (...command) => client.inside(...command) },
+    { perSecond: 50, timeout: 30_000, via: (...command) => client.inside(...command) },
   );
   const steady = (): Promise<boolean> =>
-    until("steady traffic", () => Promise.resolve(running.steady(15)), Boolean, { seconds: 60 });
+    until("steady traffic", () => Promise.resolve(running.steady(50)), Boolean, { seconds: 60 });
   let before = 0;
   try {
     await steady();

@@ -111,6 +111,7 @@ describe("npm run replace", () => {
       names.map((where) => ({ check: "daemons", where, what: "haproxy.service" }) as const);
     assert.equal(why("lb-dc1", away("dev-lb-dc2")), undefined);
     assert.match(why("lb-dc1", away("dev-lb-dc2", "dev-lb-dc3"))!, /^no other load balancer is well/);
+    assert.match(why("lb-dc1", [], unseen("dev-lb-dc2", "dev-lb-dc3"))!, /^no other load balancer is well/);
     assert.match(
       why("lb-dc1", away("dev-lb-dc2"), unseen("dev-lb-dc3"))!,
       /^no other load balancer is well.*\n +dev-lb-dc2: haproxy.service: .*\n +dev-lb-dc3: could not be looked at$/,
