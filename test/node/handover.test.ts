@@ -24,6 +24,7 @@ before(async () => {
   app = await App.on(site);
   let pem: string;
   ({ lb1, lb2, pem } = await bootPair(site, behind));
+  for (const machine of [lb1, lb2]) await machine.keepUp();
   caFile = join(site.directory, "ca.pem");
   writeFileSync(caFile, pem.slice(0, pem.indexOf("-----BEGIN PRIVATE KEY-----")));
 });
@@ -32,20 +33,25 @@ after(() => {
   site.close();
 });
 
-/** To each of four targets; an answer takes 50 to 300 ms, so that some twenty are under way at any moment. */
-const PER_SECOND = 25;
+const HOSTS = ["203.0.113.48", "[2001:db8:40::80]"];
+
+/** An answer takes 50 to 300 ms, so that some twenty are under way at any moment. */
+const PER_SECOND = 100;
+
+/** Plain requests for each encrypted one, which costs client and haproxy 14 ms of a processor: at one for one a busy host falls behind. */
+const PLAIN = 4;
 
 async function withTraffic(during: (running: Traffic) => Promise<void>): Promise<Attempt[]> {
   const https = { caFile, servername: "www" };
-  const running = Traffic.start(
-    [
-      { url: "http://203.0.113.48/", contains: "served" },
-      { url: "http://[2001:db8:40::80]/", contains: "served" },
-      { url: "https://203.0.113.48/", contains: "served", ...https },
-      { url: "https://[2001:db8:40::80]/", contains: "served", ...https },
-    ],
-    { perSecond: PER_SECOND, timeout: 30_000, via: (...command) => client.inside(...command) },
-  );
+  const targets = HOSTS.flatMap((host) => [
+    ...Array.from({ length: PLAIN }, () => ({ url: `http://${host}/`, contains: "served" })),
+    { url: `https://${host}/`, contains: "served", ...https },
+  ]);
+  const running = Traffic.start(targets, {
+    perSecond: PER_SECOND / targets.length,
+    timeout: 30_000,
+    via: (...command) => client.inside(...command),
+  });
   try {
     await steady(running);
     await during(running);
@@ -65,14 +71,24 @@ function failures(attempts: readonly Attempt[]): string[] {
   return failed.map(({ url, at, error }) => `${url} ${Math.round(at - attempts[0]!.at)} ms: ${error ?? ""}`);
 }
 
-/** Both families, HTTP and HTTPS, new connections all the time, and downloads that last longer than the handover. */
+/** Both families, HTTP and HTTPS, new connections all the time, downloads, and answers that last from before the handover until after it. */
 async function losesNothing(handOver: () => Promise<void>, from: Machine, to: Machine): Promise<void> {
   assert.deepEqual(await vips(from), VIPS);
   const downloads = ["http://203.0.113.48/download", "http://[2001:db8:40::80]/download"];
   const attempts = await withTraffic(async () => {
     const bodies = downloads.map((url) => client.get(url, 120));
+    const held = HOSTS.flatMap((host) =>
+      ["http", "https"].map((scheme) => client.get(`${scheme}://${host}/held`, 240)),
+    );
+    await until(
+      "all of them held",
+      () => client.get("http://203.0.113.48/holding"),
+      (count) => count === `${held.length}`,
+    );
     await handOver();
     await untilMaster(to);
+    await until("the release", () => client.get("http://203.0.113.48/release"), Boolean);
+    for (const body of await Promise.all(held)) assert.match(body, /^1\n[^]*\nend\n$/);
     for (const body of await Promise.all(bodies)) assert.equal(body.length, 80_000);
   });
   assert.deepEqual(failures(attempts), []);

@@ -1,4 +1,4 @@
-import { existsSync, mkdirSync, readdirSync, rmdirSync } from "node:fs";
+import { existsSync, mkdirSync, readdirSync, rmdirSync, writeFileSync } from "node:fs";
 import { basename, dirname, join } from "node:path";
 
 const ROOT = "/sys/fs/cgroup";
@@ -12,6 +12,16 @@ export function makeCgroup(directory: string): string[] {
     mkdirSync(folder, { recursive: true });
     return join(folder, "cgroup.procs");
   });
+}
+
+/** What a group weighs unless somebody says otherwise, under v1 and v2. */
+const WEIGHTS = { "cpu.shares": 1024, "cpu.weight": 100 };
+
+/** Where processors are scarce, it gets as much of them as `times` other machines. */
+export function weighCgroup(directory: string, times: number): void {
+  for (const folder of folders(directory))
+    for (const [name, usual] of Object.entries(WEIGHTS))
+      if (existsSync(join(folder, name))) writeFileSync(join(folder, name), `${usual * times}`);
 }
 
 /** Once all its processes are gone. */

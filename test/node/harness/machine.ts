@@ -2,7 +2,7 @@ import { type ChildProcess, spawn } from "node:child_process";
 import { existsSync, mkdirSync, openSync, readFileSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { readScripts } from "./bundles";
-import { makeCgroup, removeCgroup } from "./cgroup";
+import { makeCgroup, removeCgroup, weighCgroup } from "./cgroup";
 import { findImage } from "./image";
 import { until } from "../../../operate/poll";
 import type { Role } from "../../../plan/servers";
@@ -81,6 +81,15 @@ export class Machine {
     await until(`${target} reached by ${this.name}`, started, Boolean, { seconds: 30 }).catch((error: unknown) => {
       throw new Error(`${String(error)}\n${words}\n${readFileSync(join(this.directory, "console"), "utf8")}`);
     });
+  }
+
+  /**
+   * For one that has to keep up with an open-loop client, which has the highest priority itself. haproxy does TLS handshakes when it has nothing
+   * else to do: with an equal share of two processors beside other tests they queue up for half a minute, while plain HTTP is answered.
+   */
+  async keepUp(): Promise<void> {
+    weighCgroup(this.directory, 4);
+    await this.output("renice -n -5 -p $(ps -L -o tid= -C haproxy)");
   }
 
   /** As if the plug was pulled. */

@@ -6,6 +6,7 @@ import { createServer, type IncomingMessage, type ServerResponse } from "node:ht
  *
  *   /download  over eight seconds
  *   /held      lines with numbers, twenty a second, until somebody asks for /release; the last line is "end"
+ *   /holding   how many of those are under way
  *   /echo      what is sent, at once
  *   /upload    once the body is there, "BYTES SHA256" of it
  *   /once      "served" to the first request of a connection; the next one it has closed by then, as one that was idle for too long
@@ -56,6 +57,9 @@ const server = createServer((request, response) => {
       break;
     case "/held":
       hold(response);
+      break;
+    case "/holding":
+      response.end(`${held.size}`);
       break;
     case "/release":
       for (const release of [...held]) release();
