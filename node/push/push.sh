@@ -150,7 +150,7 @@ if ! nothing_serves_yet; then
     [ -z "$STEP_FAILED" ] || refuse "the new files are not fit to serve"
 fi
 
-say "$ROLE $BUNDLE: $(wc -l <"$INCOMING/changes") of $(wc -l <"$INCOMING/list") files differ"
+say "$ROLE $BUNDLE: $(wc -l <"$INCOMING/changes") of $(grep '^removed ' "$INCOMING/changes" | cat "$INCOMING/list" - | wc -l) files differ"
 while read -r line; do say "  $line"; done <"$INCOMING/changes"
 show_differences
 {
