@@ -10,7 +10,7 @@ import { bundlesOf } from "./change/files";
 import { heldBy } from "./change/held";
 import { REBUILT } from "./change/logins";
 import { cutShort, MAY_REPLACE, refusals, UNHEARD } from "./change/refuse";
-import type { Rooms } from "./change/route";
+import { type Rooms, UNWELL } from "./change/route";
 import { marksOf, otherCertificates, otherSecrets } from "./change/otherSecrets";
 import { migratedByStanding } from "./change/releases";
 import { begin, IN_PART, shortened } from "./change/rollout";
@@ -77,6 +77,7 @@ export = async () => {
     mayRepair: named(MAY_REPLACE),
     unheard: named(UNHEARD),
     rebuilt: named(REBUILT),
+    unwell: named(UNWELL),
   };
   const asked = await askCloud(plan, matched(plan, deployed), intent);
   const told = !pulumi.runtime.isDryRun() && versionsWith(plan.secretVersions, deployed).databasePassword.length > 1;

@@ -28,6 +28,8 @@ export interface Intent {
   unheard?: readonly string[];
   /** Host names of servers that Nova has begun anew from their user data, as `npm run verify` has found. */
   rebuilt?: readonly string[];
+  /** Host names of servers that don't serve, likewise. */
+  unwell?: readonly string[];
 }
 
 /** What only the cloud knows; names say it where it was not asked. */
@@ -85,6 +87,8 @@ export interface Change extends Matched, Access {
    * them, and have to know them before they serve again.
    */
   returning: string[];
+  /** Ids of those that are kept and are known not to serve. */
+  unwell: string[];
   /**
    * Ids of those that leave, had said farewell in a run that was cut, and may be forgotten by a peer since. They can't say it again: for that
    * they ask their peers, whose firewalls drop them.
@@ -136,7 +140,7 @@ export function matched(plan: Plan, deployed: Deployed): Matched {
 export function changeOf(
   plan: Plan,
   deployed: Deployed,
-  { mayReplace, mayRepair, unheard = [], rebuilt = [] }: Intent = NOTHING_MEANT,
+  { mayReplace, mayRepair, unheard = [], rebuilt = [], unwell = [] }: Intent = NOTHING_MEANT,
   cloud: Cloud = UNASKED,
 ): Change {
   const servers = matched(plan, deployed);
@@ -207,6 +211,7 @@ export function changeOf(
     images: cloud.images,
     otherLength: otherLength(plan, kept, deployed),
     returning: kept.filter(({ standing }) => hasLeft(standing, deployed)).map(({ planned }) => planned.id),
+    unwell: kept.filter(({ standing }) => unwell.includes(standing.hostname)).map(({ planned }) => planned.id),
     forgotten: forgotten.map(({ id }) => id),
     needless: kept
       .filter((pair) => mayReplace.includes(pair.planned.id) && differences(pair, cloud).length === 0)

@@ -36,12 +36,13 @@ export function migratedByStanding(plan: Plan, { servers, bundles }: Pick<Deploy
  */
 export function inTheirTurn(
   nodes: readonly PlannedAppServer[],
-  { kept, served }: Pick<Matched, "kept"> & { served: readonly string[] },
+  { kept, served, unwell }: Pick<Matched, "kept"> & Record<"served" | "unwell", readonly string[]>,
 ): PlannedAppServer[] {
   const [there, onHosts] = [new Set(kept.map(({ planned }) => planned.id)), new Set(served)];
   const rank = ({ id, host, migrates }: PlannedAppServer): number =>
     host === undefined ? 3 + place(there.has(id), migrates) : place(onHosts.has(id), migrates);
-  return nodes.toSorted((a, b) => rank(a) - rank(b));
+  const serves = ({ id }: PlannedAppServer): number => Number(!unwell.includes(id));
+  return nodes.toSorted((a, b) => rank(a) - rank(b) || serves(a) - serves(b));
 }
 
 function place(stands: boolean, migrates: boolean): number {

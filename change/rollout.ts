@@ -7,7 +7,7 @@ import type { Change } from "./change";
 import type { Deployed, Resource, Rollout, Versions } from "./deployed";
 import { bundlesOf, difference, patched } from "./files";
 import { inTheirTurn } from "./releases";
-import { inTheirOrder } from "./route";
+import { inTheirOrder, type Order } from "./route";
 import { noted } from "./secretVersions";
 import { storeName } from "../tiers/store/stores";
 import { filesBetween } from "./moves";
@@ -141,7 +141,7 @@ export function isAlone({
 /** Those that stand, as does the load balancer that they are reached by; then the others, the new ones last. */
 export function standingFirst<Node extends PlannedServer>(
   nodes: readonly Node[],
-  change: Pick<Change, "kept" | "route" | "returning">,
+  change: Pick<Change, "kept" | keyof Order>,
 ): [reached: Node[], others: Node[]] {
   const stands = (id: string): boolean => change.kept.some(({ planned }) => planned.id === id);
   const ordered = inTheirOrder(nodes, change);
@@ -153,7 +153,7 @@ export function standingFirst<Node extends PlannedServer>(
 /** Of stores: no server restarts while one is missing, so who is made anew comes before the others, who know its address. */
 export function lostFirst<Node extends PlannedServer>(
   nodes: readonly Node[],
-  change: Pick<Change, "kept" | "held" | "route" | "returning">,
+  change: Pick<Change, "kept" | "held" | keyof Order>,
 ): [reached: Node[], others: Node[]] {
   const all = standingFirst(nodes, change).flat();
   // In the first build of a store its founder comes first, whichever load balancers stand.

@@ -96,12 +96,21 @@ export function inOrder<T>(all: readonly T[], steps: readonly Step[], idOf: (eac
   return all.map((each) => (ids.has(idOf(each)) ? moving.shift()! : each));
 }
 
-/** In the order in which they are changed: whoever was sent away by a run that was cut comes last; see components/turns.ts. */
-export function inTheirOrder<T extends { id: string }>(
-  nodes: readonly T[],
-  { route, returning }: { route: Route; returning: readonly string[] },
-): T[] {
-  const ordered = inOrder(nodes, route.steps, ({ id }) => id);
-  const isBack = ({ id }: T): boolean => returning.includes(id);
-  return [...ordered.filter((each) => !isBack(each)), ...ordered.filter(isBack)];
+/** Host names, with commas between them, of servers that don't serve; by `npm run verify -- --repair`. */
+export const UNWELL = "HA_CLUSTER_UNWELL";
+
+/** What decides whose turn it is among servers of one kind. */
+export interface Order {
+  route: Route;
+  returning: readonly string[];
+  unwell: readonly string[];
+}
+
+/**
+ * In the order in which they are changed. Whoever does not serve comes first, as no other restarts while one is missing; whoever was sent
+ * away by a run that was cut comes last, see components/turns.ts.
+ */
+export function inTheirOrder<T extends { id: string }>(nodes: readonly T[], { route, returning, unwell }: Order): T[] {
+  const rank = ({ id }: T): number => (returning.includes(id) ? 2 : Number(!unwell.includes(id)));
+  return inOrder(nodes, route.steps, ({ id }) => id).toSorted((a, b) => rank(a) - rank(b));
 }

@@ -2,7 +2,7 @@ import type * as pulumi from "@pulumi/pulumi";
 import type { Change } from "../change/change";
 import { inTheirTurn } from "../change/releases";
 import { isAlone, lostFirst, standingFirst } from "../change/rollout";
-import { inTheirOrder } from "../change/route";
+import { inTheirOrder, type Order } from "../change/route";
 import type { Plan, PlannedAppServer, PlannedDatabase, PlannedLoadBalancer, PlannedStoreServer } from "../plan/plan";
 import type { Gate } from "./context";
 
@@ -37,7 +37,7 @@ export function inTurn<Balancer extends Made, Database extends Made, Store exten
   plan: Plan,
   change: Pick<
     Change,
-    "created" | "kept" | "held" | "served" | "resized" | "replaced" | "route" | "pause" | "otherLength" | "returning"
+    "created" | "kept" | "held" | "served" | "resized" | "replaced" | "pause" | "otherLength" | keyof Order
   >,
   gate: Gate,
   make: Makers<Balancer, Database, Store, App>,

@@ -1,7 +1,9 @@
 import { REBUILT } from "../change/logins";
 import { IN_PART } from "../change/rollout";
+import { UNWELL } from "../change/route";
 import type { ExecOptions } from "../operate/exec";
 import type { Stack } from "../operate/stack";
+import { ACTIVE } from "./checks/daemons";
 import { announced, consequences, objection } from "./consequences";
 import { copiesOf, doubt } from "./data";
 import { type Finding, LAST_RUN, LOST_DATABASES, STATE } from "./finding";
@@ -28,7 +30,7 @@ export interface Repairs {
 
 /**
  * One `pulumi up` mends cloud and machines: replacing a Command runs its push again, in the program's own order (load
- * balancers one at a time, after a handover), and has no other effect, as none of these has a `delete`.
+ * balancers one at a time, after a handover; of each kind first who does not serve), and has no other effect, as none of these has a `delete`.
  *
  * Where a machine lacks a port, all pushes wait for the next round: they would fail on it, and by way of it.
  */
@@ -147,16 +149,29 @@ export async function repair(stack: Stack, verdict: Verdict, options: RepairOpti
       await fleet.close();
     }
   }
-  if (up !== undefined) {
-    const rebuilt = findings.filter(({ repair: way }) => way?.kind === "push-all").map(({ where }) => where);
-    const env = {
-      ...stack.env,
-      ...(up.includes("--target") && { [IN_PART]: "1" }),
-      ...(attach.length === 0 && rebuilt.length > 0 && { [REBUILT]: rebuilt.join(",") }),
-    };
-    await stack.up(up, { ...options, env });
-  }
+  if (up !== undefined) await stack.up(up, { ...options, env: { ...stack.env, ...toldOf(findings, { up, attach }) } });
   if (attach.length > 0) await giveBack(stack, attach);
+}
+
+/** Whether its server does not do its work. One that only runs on older files does, and restarts when all others do. */
+function isOutage({ check, expected, repair: way }: Finding): boolean {
+  if (way === undefined) return false;
+  return way.kind === "push-all" || check === "databases" || check === "stores" || expected === ACTIVE;
+}
+
+/** What the program can't see itself, as variables of its environment. */
+export function toldOf(
+  findings: readonly Finding[],
+  { up = [], attach }: Pick<Repairs, "up" | "attach">,
+): Record<string, string> {
+  const rebuilt = findings.filter(({ repair: way }) => way?.kind === "push-all");
+  const unwell = findings.filter(isOutage);
+  const names = (some: readonly Finding[]): string => [...new Set(some.map(({ where }) => where))].join(",");
+  return {
+    ...(up.includes("--target") && { [IN_PART]: "1" }),
+    ...(attach.length === 0 && rebuilt.length > 0 && { [REBUILT]: names(rebuilt) }),
+    ...(unwell.length > 0 && { [UNWELL]: names(unwell) }),
+  };
 }
 
 /** In words, before it is done. */

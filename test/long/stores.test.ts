@@ -57,10 +57,12 @@ describe("Redis in a cluster that runs", () => {
     assert.equal(await ask("GET first"), "kept");
   });
 
-  test("a daemon that somebody stopped is found and mended", async () => {
+  test("a daemon that somebody stopped is found and mended, before an earlier server that is due for a restart", async () => {
+    await lab.on("test-redis-dc3", "touch /etc/systemd/system/redis-server.service");
     await lab.on("test-redis-dc2", "systemctl stop redis-sentinel");
     const { code, stdout } = await verb("verify", await opened(), "--repair");
     assert.match(stdout, /Sentinel does not answer/);
+    assert.match(stdout, /test-redis-dc3[^]*redis-server\.service/);
     assert.equal(code, 0, stdout);
   });
 

@@ -49,6 +49,9 @@ const DAEMONS: Record<Role, Daemon[]> = {
   ],
 };
 
+/** What is expected of a daemon that runs always, in systemd's word. */
+export const ACTIVE = "active";
+
 /** The kernel gives files' times by its ticks, and processes' starts in hundredths of a second. */
 const GRAIN_SECONDS = 0.1;
 
@@ -83,7 +86,7 @@ function checkDaemon(machine: DeployedMachine, facts: MachineFacts, daemon: Daem
     findings.push(config({ expected: "systemd runs the unit's file", found: "systemd has not read the changed file" }));
   }
   if (daemon.runs === "boot") return findings;
-  if (unit.active !== "active") return [...findings, config({ expected: "active", found: unit.active })];
+  if (unit.active !== ACTIVE) return [...findings, config({ expected: ACTIVE, found: unit.active })];
 
   const read = readAt(daemon, unit, facts);
   if (read === undefined) return [...findings, config({ expected: "answers", found: "active, and does not answer" })];

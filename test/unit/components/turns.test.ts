@@ -6,7 +6,8 @@ import type { Resource } from "../../../change/deployed";
 import { standingOf } from "../../../change/standing";
 import { inTurn } from "../../../components/turns";
 import { validate } from "../../../config/validate";
-import { plan } from "../../../plan/plan";
+import { plan, serversOf } from "../../../plan/plan";
+import { draws, fc } from "../../support/draws";
 import { dualStack, type Raw, specOf } from "../../support/specs";
 import { stateOf } from "../../support/state";
 import { deployed } from "../../../change/read";
@@ -14,7 +15,12 @@ import { deployed } from "../../../change/read";
 const RISK = { acceptedBy: "J. Doe", on: "2026-11-22" };
 
 /** Who has to be done before each server is touched, by id; the way to it included. */
-function order(before: Raw, now: Raw, state: (all: Resource[]) => Resource[] = (all) => all): Map<string, string[]> {
+function order(
+  before: Raw,
+  now: Raw,
+  state: (all: Resource[]) => Resource[] = (all) => all,
+  unwell: string[] = [],
+): Map<string, string[]> {
   const standing = deployed(state(stateOf(plan(specOf(before)))));
   const planned = plan(validate(now, "dev", standingOf(standing)).spec!);
   const waits = new Map<string, string[]>();
@@ -23,7 +29,7 @@ function order(before: Raw, now: Raw, state: (all: Resource[]) => Resource[] = (
     return { done: id as unknown as pulumi.Resource };
   };
   const { mayDelete, mayReplace } = specOf(now);
-  const change = changeOf(planned, standing, { mayDelete, mayReplace, mayRepair: [] });
+  const change = changeOf(planned, standing, { mayDelete, mayReplace, mayRepair: [], unwell });
   inTurn(planned, change, ["gone" as unknown as pulumi.Resource], {
     pause: (gate) => (change.pause?.due === true ? [...gate, "pause" as unknown as pulumi.Resource] : gate),
     balancer: (node, gate) => made(node.id, gate),
@@ -49,6 +55,24 @@ function allBefore(waits: Map<string, string[]>, id: string): Set<string> {
 }
 
 describe("the order of a change", () => {
+  test("of each kind, whoever does not serve comes before all that do", () => {
+    const raw = dualStack({ stores: { redis: {} } });
+    const servers = serversOf(plan(specOf(raw)));
+    assert.equal(new Set(servers.map(({ role }) => role)).size, 4);
+    const property = fc.property(fc.subarray([...servers]), (unwell) => {
+      const waits = order(
+        raw,
+        raw,
+        undefined,
+        unwell.map(({ hostname }) => hostname),
+      );
+      for (const well of servers.filter((each) => !unwell.includes(each)))
+        for (const { id } of unwell.filter(({ role }) => role === well.role))
+          assert.ok(allBefore(waits, well.id).has(id), `${well.id} does not wait for ${id}`);
+    });
+    fc.assert(property, { numRuns: draws(15) });
+  });
+
   test("a first build waits for nothing but the way to each server and the one before it of its role", () => {
     const waits = order(dualStack(), dualStack(), () => []);
     assert.deepEqual(Object.fromEntries(waits), {

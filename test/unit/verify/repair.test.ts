@@ -8,7 +8,7 @@ import { copiesOf, doubt } from "../../../verify/data";
 import { type Finding, LOST_DATABASE, LOST_DATABASES } from "../../../verify/finding";
 import type { Deployed } from "../../../verify/gather/deployed";
 import type { Step } from "../../../verify/gather/engine";
-import { planRepairs } from "../../../verify/repair";
+import { planRepairs, toldOf } from "../../../verify/repair";
 import { mended, type Timed } from "../../../verify/rounds";
 import { judge, type Seen } from "../../../verify/verify";
 import { deployed, healthy, NOW } from "./fixtures/cluster";
@@ -195,6 +195,24 @@ describe("data is in doubt", () => {
     seen.looks.find(({ machine }) => machine.name === "dev-db-dc3")!.facts.database.clear();
     const { commands } = ALL.machines.find(({ name }) => name === "dev-db-dc3")!;
     assert.deepEqual(planRepairs(judge(ALL, seen, NOW), ALL).up, ["--replace", commands.config]);
+  });
+});
+
+test("the program is told who does not serve, and not of those that only run on older files", () => {
+  const seen = healthy(ALL);
+  const factsOf = (name: string) => seen.looks.find(({ machine }) => machine.name === name)!.facts;
+  const told = () => toldOf(judge(ALL, seen, NOW), { attach: [] });
+  factsOf("dev-db-dc3").units.get("mariadb.service")!.needsDaemonReload = true;
+  assert.equal(judge(ALL, seen, NOW).length, 1);
+  assert.deepEqual(told(), {});
+  galera(seen, DATABASES, { wsrep_cluster_size: "2" });
+  factsOf("dev-db-dc1").database.clear();
+  factsOf("dev-app-dc2-1").units.get("app.service")!.active = "failed";
+  assert.deepEqual(told()["HA_CLUSTER_UNWELL"]!.split(",").sort(), ["dev-app-dc2-1", "dev-db-dc1"]);
+  const store = { check: "stores", where: "dev-redis-dc1" } as Finding;
+  assert.deepEqual(toldOf([store], { attach: [] }), {});
+  assert.deepEqual(toldOf([{ ...store, repair: { kind: "push", part: "config" } }], { attach: [] }), {
+    HA_CLUSTER_UNWELL: "dev-redis-dc1",
   });
 });
 
