@@ -39,7 +39,7 @@ sections() {
     # As upgrade.sh finds it, which may be what is broken.
     (cd /opt/ha-cluster && sha256sum -- *) 2>/dev/null | LC_ALL=C sort -k 2 | sha256sum | cut -c 1-12
     echo @owned
-    cat $STATE/owned/* 2>/dev/null | while read -r path; do [ -e "$path" ] || echo "$path"; done
+    cat $STATE/owned/files $STATE/owned/secrets 2>/dev/null | while read -r path; do [ -e "$path" ] || echo "$path"; done
     echo @interrupted
     if [ -e $STATE/journal ]; then head -n 1 $STATE/journal; fi
     echo @marks

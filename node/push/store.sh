@@ -24,7 +24,7 @@ REPLACED=$STATE/replaced-packages # lines "NAME VERSION" of what the push replac
 OLD_PACKAGES=$STATE/old-packages  # their .deb files, for the way back: archives drop old versions
 
 # owned PATH: whether a bundle put it here.
-owned() { grep -qsxF "$1" "$STATE"/owned/*; }
+owned() { grep -qsxF "$1" "$STATE/owned/files" "$STATE/owned/secrets"; } # not a BUNDLE.new, which a cut push leaves
 
 # same FILE LIVE: text, mode and owner.
 same() {

@@ -137,6 +137,8 @@ describe("hosts that somebody else built", () => {
 
   test("an adoption that is cut in the middle: the next up takes them over, and the second has nothing to do", async () => {
     await cut(stack.ipv4, up, FIRST, '[ "$(head -n 1 /var/lib/ha-cluster/journal 2>&1)" = files ]', "push.sh");
+    // As a cut leaves it that comes while the list of what is ours is being written.
+    await lab.on(FIRST.name, "echo /etc/keepalived/keepalived.conf >>/var/lib/ha-cluster/owned/files.new");
     const said = await must(stack.ipv4, ...up);
     assert.match(said, /an earlier push did not come to its end/);
     assert.match(said, /-\s+state EQUAL$/m);
