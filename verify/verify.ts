@@ -76,7 +76,7 @@ async function gather(stack: Stack, fleet: Fleet, deployed: Deployed): Promise<S
   // Before all else: beside two engines and a login for each server, a busy machine is too late for the answers that it has got.
   const direct = await Promise.all(urls.map((url) => ask(url, serverName(url, deployed))));
   const looking = lookAtAll(fleet, pushed);
-  const [seen, answers, drift, asked, ahead] = await Promise.all([
+  const [first, answers, drift, asked, ahead] = await Promise.all([
     looking,
     Promise.all(
       direct.map(async (answer) => {
@@ -89,6 +89,9 @@ async function gather(stack: Stack, fleet: Fleet, deployed: Deployed): Promise<S
     cloud.used ? askCloud(stack, deployed) : {},
     settled(readAhead(stack)),
   ]);
+  // Beside the engines even two logins may not be greeted in time: that a machine is lost is only said without them.
+  const late = first.unreached.some(({ reason }) => reason.includes("timed out during banner exchange"));
+  const seen = late ? await lookAtAll(fleet, pushed) : first;
   return { ...seen, answers, drift, ...asked, ahead };
 }
 
