@@ -24,7 +24,8 @@ REPLACED=$STATE/replaced-packages # lines "NAME VERSION" of what the push replac
 OLD_PACKAGES=$STATE/old-packages  # their .deb files, for the way back: archives drop old versions
 
 # owned PATH: whether a bundle put it here.
-owned() { grep -qsxF "$1" "$STATE/owned/files" "$STATE/owned/secrets"; } # not a BUNDLE.new, which a cut push leaves
+# Not by a BUNDLE.new, which a cut push leaves. grep ends with 2 where a file is missing, and wait_for gives up on that.
+owned() { grep -qsxF "$1" "$STATE/owned/files" "$STATE/owned/secrets" || return 1; }
 
 # same FILE LIVE: text, mode and owner.
 same() {
