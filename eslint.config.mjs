@@ -5,25 +5,42 @@ const FOLDERS = readdirSync(import.meta.dirname, { withFileTypes: true })
   .filter((entry) => entry.isDirectory() && !/^[.]|^node_modules$/.test(entry.name))
   .map(({ name }) => name);
 
-/** Files in `folder` import from themselves and `others` alone, so that data goes one way: see docs/develop.md. */
-const knows = (folder, ...others) => ({
-  files: [`${folder}/**/*.ts`],
-  // The one door through which Pulumi tells what a stack file says.
-  ignores: ["config/pulumi.ts"],
-  rules: {
-    "no-restricted-imports": [
-      "error",
-      {
-        patterns: [
-          {
-            regex: `^([.][.]/)+(?!(${[folder, ...others].join("|")})/)(${FOLDERS.join("|")})/|^@pulumi/`,
-            message: `Of our own, files in ${folder}/ know only ${others.map((other) => `${other}/`).join(", ")}.`,
-          },
-        ],
-      },
-    ],
-  },
-});
+/** Those that know no Pulumi, from the ground up. */
+const PURE = [["base"], ["tiers"], ["config"], ["plan"], ["secrets"], ["render"], ["node"], ["change"]];
+
+/** A folder imports from the floors below its own alone, so that data goes one way: see docs/develop.md. */
+const FLOORS = [
+  ...PURE,
+  ["operate"],
+  ["backup", "drill", "preflight", "recover", "rotation"],
+  ["components", "verify"],
+  ["patch"],
+  ["cli"],
+];
+
+function onFloor(folder, floor) {
+  const below = FLOORS.slice(0, floor).flat();
+  const others = FOLDERS.filter((each) => each !== folder && !below.includes(each));
+  // By depth, as `../backup/` may also be a room of this very folder.
+  return [0, 1, 2, 3].map((depth) => ({
+    files: [`${folder}/${"*/".repeat(depth)}*.ts`],
+    // The one door through which Pulumi tells what a stack file says.
+    ignores: ["config/pulumi.ts"],
+    rules: {
+      "no-restricted-imports": [
+        "error",
+        {
+          patterns: [
+            {
+              regex: `^([.][.]/){${depth + 1}}(${others.join("|")})/${floor < PURE.length ? "|^@pulumi/" : ""}`,
+              message: `Files in ${folder}/ know only the floors below: ${below.join(", ") || "there is none"}.`,
+            },
+          ],
+        },
+      ],
+    },
+  }));
+}
 
 export default tseslint.config(
   { ignores: ["node_modules/"] },
@@ -40,9 +57,7 @@ export default tseslint.config(
       "@typescript-eslint/restrict-template-expressions": ["error", { allowNumber: true }],
     },
   },
-  knows("config", "tiers"),
-  knows("plan", "config", "tiers"),
-  knows("render", "config", "plan", "tiers"),
+  ...FLOORS.flatMap((folders, floor) => folders.flatMap((folder) => onFloor(folder, floor))),
   {
     // node:test returns promises that the runner itself awaits.
     files: ["test/**/*.ts"],

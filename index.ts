@@ -16,7 +16,7 @@ import { migratedByStanding } from "./change/releases";
 import { begin, IN_PART, shortened } from "./change/rollout";
 import { former, rooted } from "./change/roots";
 import { versionsWith } from "./change/secretVersions";
-import { readState } from "./change/state";
+import { readState } from "./operate/state/read";
 import { REFUSED } from "./change/takesBack";
 import { upgrade } from "./change/versions";
 import { words } from "./change/words";
@@ -40,9 +40,9 @@ import { load } from "./plan/load";
 import { tenantsOf } from "./plan/tenants";
 import { RECOVERS } from "./recover/preview";
 import { DerivedSecrets } from "./secrets/derive";
-import { readReleases } from "./tiers/app/readReleases";
+import { readReleases } from "./operate/readReleases";
 import { changedReleases, withReleases } from "./tiers/app/release";
-import { cloudAccess, CloudSession } from "./verify/gather/cloud";
+import { cloudAccess, CloudSession } from "./operate/openstack/session";
 
 // @pulumi/pulumi has an error made for every promise, see startup/traces.js. Three frames still say where a mistake is.
 Error.stackTraceLimit = 3;

@@ -1,9 +1,9 @@
 import { byAnyWay } from "../operate/anyWay";
 import type { Result } from "../operate/exec";
 import { type Fleet, SSH_FAILED } from "../operate/fleet";
-import { SCRIPTS } from "../plan/vrrp";
+import { SCRIPTS } from "../base/file";
 import { BACKUP_FACTS } from "../tiers/database/backup/files";
-import type { DeployedMachine } from "../verify/gather/deployed";
+import type { DeployedMachine } from "../operate/state/deployed";
 
 /** A database server, as backup.sh speaks there. */
 export interface Node {

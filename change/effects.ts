@@ -1,5 +1,5 @@
 import { APP_EFFECTS } from "../tiers/app/effects";
-import { existing, IMAGE, type KeyEffect, wayTo } from "./effect";
+import { existing, IMAGE, type KeyEffect, wayTo } from "../base/effect";
 import { BACKUP_EFFECTS } from "../tiers/database/backup/shape";
 import { ENGINE_EFFECTS } from "../tiers/database/shape";
 import { STORE_EFFECTS } from "../tiers/store/shape";

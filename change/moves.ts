@@ -10,7 +10,7 @@ import { fileIn } from "./files";
 import { isOpen, textsOf } from "./texts";
 import type { Pair } from "./matched";
 import type { Samples } from "../tiers/app/samples";
-import type { ConfigFile } from "../render/bundle";
+import type { ConfigFile } from "../base/file";
 import { appServerFiles, filesOf } from "../render/files";
 
 /**

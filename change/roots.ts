@@ -1,5 +1,5 @@
 import { createHash } from "node:crypto";
-import { UNREADABLE } from "../config/encrypted";
+import { UNREADABLE } from "../base/encrypted";
 import type { Problem } from "../config/problems";
 import { FIRST_VERSIONS, type Secrets } from "../config/spec";
 import type { Plan } from "../plan/plan";

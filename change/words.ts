@@ -10,7 +10,7 @@ import { RELEASE_FILE } from "../tiers/app/release";
 import { RUNTIMES } from "../tiers/app/runtimes";
 import { ENGINES } from "../tiers/database/engines";
 import { restartsForSample } from "../tiers/app/samples";
-import { ownFiles } from "../tiers/store/files";
+import { ownFiles } from "../render/stores";
 import { storeOf, withoutMajority } from "../tiers/store/stores";
 
 const APP_RESTARTS = [

@@ -1,8 +1,7 @@
 import { type Nodes, nodesOf } from "../backup/nodes";
 import { unlessInterrupted } from "../operate/interruption";
 import { deployedEngine } from "../tiers/database/engines";
-import { readDeployed } from "../verify/gather/deployed";
-import { fleetOf } from "../verify/verify";
+import { readDeployed, fleetOf } from "../operate/state/deployed";
 import { stackOf } from "./which";
 
 interface Databases {

@@ -25,7 +25,7 @@ import { describe } from "../plan/describe";
 import { checkTenants, NOTHING_HELD } from "../plan/lint/tenants";
 import { type Loaded, load } from "../plan/load";
 import { tenantsOf } from "../plan/tenants";
-import { readReleases } from "../tiers/app/readReleases";
+import { readReleases } from "../operate/readReleases";
 import { changedReleases, withReleases } from "../tiers/app/release";
 import { verb } from "./verb";
 

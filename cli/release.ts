@@ -1,10 +1,9 @@
 import { parseArgs } from "node:util";
 import type { Fleet } from "../operate/fleet";
 import { interruption, unlessInterrupted } from "../operate/interruption";
-import { SCRIPTS } from "../plan/vrrp";
+import { SCRIPTS } from "../base/file";
 import { groupOf, type Running, runningOf, switchTo } from "../tiers/app/running";
-import { type DeployedMachine, readDeployed } from "../verify/gather/deployed";
-import { fleetOf } from "../verify/verify";
+import { type DeployedMachine, readDeployed, fleetOf } from "../operate/state/deployed";
 import { say, verb } from "./verb";
 import { stackOf, WHICH, WHICH_USAGE } from "./which";
 

@@ -6,8 +6,7 @@ import { handsOf } from "../rotation/hands";
 import { drain, look, ready } from "../rotation/turn";
 import { serverOf } from "../rotation/whose";
 import { answered, command, serversIn, silent, table } from "../rotation/words";
-import { readDeployed } from "../verify/gather/deployed";
-import { fleetOf } from "../verify/verify";
+import { readDeployed, fleetOf } from "../operate/state/deployed";
 import { say, verb } from "./verb";
 import { stackOf, WHICH, WHICH_USAGE } from "./which";
 

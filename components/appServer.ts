@@ -3,7 +3,7 @@ import type { PlannedAppServer } from "../plan/plan";
 import { appServerFiles, appServerSecretFiles } from "../render/files";
 import { internalServer, type InternalServerArgs } from "./internalServer";
 import { accountOf } from "../tiers/database/engines";
-import { passwordsOf } from "../tiers/store/files";
+import { passwordsOf } from "../render/stores";
 
 /** One application server. */
 export class AppServer extends pulumi.ComponentResource {

@@ -3,7 +3,7 @@ import type { Author, Deployed } from "../change/deployed";
 import { MAY_TAKE_BACK, takesBack } from "../change/takesBack";
 import type { Problem } from "../config/problems";
 import { authorOf, lackingOf } from "../operate/checkout";
-import type { CloudSession } from "../verify/gather/cloud";
+import type { CloudSession } from "../operate/openstack/session";
 import { Notes } from "./machines/notes";
 import { isOfDatacenter } from "../plan/servers";
 

@@ -6,7 +6,7 @@ import { type Begun, mapTexts } from "../change/rollout";
 import type { NodeFiles } from "../node/files";
 import type { Plan } from "../plan/plan";
 import { byRole } from "../plan/servers";
-import { SCRIPTS } from "../plan/vrrp";
+import { SCRIPTS } from "../base/file";
 import { abridged, besideScripts } from "../render/bundle";
 import { shown } from "../render/scripts";
 import { DerivedSecrets } from "../secrets/derive";

@@ -10,7 +10,7 @@ import type { OpenStackMachines } from "./machines/openstack";
 import type { Door } from "./machines/machine";
 import { setPasswords } from "./told";
 import { limited, once } from "./remote";
-import { renderAccepted } from "../tiers/store/files";
+import { renderAccepted } from "../render/stores";
 import { storeOf } from "../tiers/store/stores";
 import type { PasswordStep } from "../change/deployed";
 import type { Pair } from "../change/matched";

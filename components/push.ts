@@ -1,7 +1,8 @@
 import * as pulumi from "@pulumi/pulumi";
 import type { Change } from "../change/change";
 import type { Role } from "../plan/servers";
-import { type ConfigFile, bundle } from "../render/bundle";
+import type { ConfigFile } from "../base/file";
+import { bundle } from "../render/bundle";
 import type { Machine } from "./machines/machine";
 import { bring, type Delivery } from "./release";
 import { asRoot, ATTEMPTS, copy, limited, onceForAll, remote } from "./remote";

@@ -4,7 +4,7 @@ import { join } from "node:path";
 import * as pulumi from "@pulumi/pulumi";
 import { ownFolder } from "../operate/folder";
 import type { Role } from "../plan/servers";
-import { SCRIPTS } from "../plan/vrrp";
+import { SCRIPTS } from "../base/file";
 import { abridged, besideScripts } from "../render/bundle";
 import { type AllScripts, scriptsOf, selfExtracting, shown, versionOf } from "../render/scripts";
 

@@ -1,7 +1,7 @@
 import * as pulumi from "@pulumi/pulumi";
 import type { PlannedStoreServer } from "../plan/plan";
 import { filesOf } from "../render/files";
-import { storeSecretFiles } from "../tiers/store/files";
+import { storeSecretFiles } from "../render/stores";
 import { internalServer, type InternalServerArgs } from "./internalServer";
 
 /** One server of a store. */

@@ -1,7 +1,8 @@
 import type * as pulumi from "@pulumi/pulumi";
 import type { Role } from "../plan/servers";
 import type { KeyKind, KeyPair } from "../secrets/openssh";
-import { type ConfigFile, bundle } from "../render/bundle";
+import type { ConfigFile } from "../base/file";
+import { bundle } from "../render/bundle";
 import { pushCommand } from "./push";
 import { ATTEMPTS, type Once, once } from "./remote";
 

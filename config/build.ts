@@ -8,7 +8,7 @@ import { keyOf } from "./checks/authorizedKeys";
 import { tidyPath } from "./checks/routing";
 import { readDate } from "./checks/quorum";
 import { routerIdsOf } from "./checks/vrrp";
-import { Encrypted, UNREADABLE } from "./encrypted";
+import { Encrypted, UNREADABLE } from "../base/encrypted";
 import { canonicalIp, containsNetwork, formatIp, formatNetwork, parseIp, parseNetwork, parseSpan } from "./ip";
 import { tidyPem } from "./pem";
 import { NOTHING_STANDS, placesOf, type Standing } from "./places";

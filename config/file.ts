@@ -1,6 +1,6 @@
 import { readFileSync } from "node:fs";
 import { type Document, isMap, isScalar, LineCounter, parseDocument, type ErrorCode } from "yaml";
-import { Encrypted } from "./encrypted";
+import { Encrypted } from "../base/encrypted";
 import { NAMESPACE, structured } from "./engine";
 import type { Problem } from "./problems";
 import { type TwoReadings, twoReadings } from "./readings";

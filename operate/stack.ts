@@ -3,7 +3,7 @@ import { join } from "node:path";
 
 import type { Deployed } from "../change/deployed";
 import { NAMESPACE, structured } from "../config/engine";
-import { readState } from "../change/state";
+import { readState } from "./state/read";
 import { type ExecOptions, exec, type Result, run } from "./exec";
 
 export interface StackOptions {

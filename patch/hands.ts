@@ -1,8 +1,8 @@
 import { dirname } from "node:path";
 import type { Fleet } from "../operate/fleet";
-import { SCRIPTS } from "../plan/vrrp";
+import { SCRIPTS } from "../base/file";
 import { type Check, SERVING } from "../verify/finding";
-import type { Deployed } from "../verify/gather/deployed";
+import type { Deployed } from "../operate/state/deployed";
 import { lookAtAll } from "../verify/gather/machine";
 import { judge } from "../verify/verify";
 import { type Facts, parseFacts } from "./facts";

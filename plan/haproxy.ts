@@ -3,6 +3,7 @@ import type { HttpCheck } from "./health";
 import type { HaproxyRelease } from "./releases";
 import { isMet, type Match } from "./routing";
 import type { HaproxyTimers } from "./timers";
+import type { DialogueStep } from "../tiers/store/store";
 
 export interface Haproxy {
   frontends: Frontend[];
@@ -115,8 +116,7 @@ export interface StatusCheck {
 /** In a server's own protocol. It is up with its first good answer. */
 export interface DialogueCheck {
   kind: "dialogue";
-  /** A line, and regular expressions without blanks that its answer has to meet; or bytes, and some that are among its answer's, as hex. */
-  steps: { send: string; expect: string[]; binary?: true }[];
+  steps: DialogueStep[];
   /** Seconds. */
   inter: number;
 }

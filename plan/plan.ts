@@ -14,7 +14,7 @@ import type { AppServer, DatabaseServer, LoadBalancer, Role, Server, StoreServer
 import type { WantedVersions } from "./versions";
 import { basePriority, planVrrp, type SyncGroup } from "./vrrp";
 import { storeOf } from "../tiers/store/stores";
-import { planDatabase } from "../tiers/database/plan";
+import { planDatabase } from "./database/cluster";
 
 /** Everything decided before a resource exists: same spec, same plan, byte for byte. It holds no secret. */
 export interface Plan {

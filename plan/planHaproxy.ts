@@ -2,7 +2,7 @@ import { parseNetwork } from "../config/ip";
 import type { HttpService, Service, Spec } from "../config/spec";
 import { requestsOf, share } from "../tiers/app/capacity";
 import type { DatabaseCluster } from "../tiers/database/cluster";
-import { databaseBackends, databaseFrontends } from "../tiers/database/haproxy";
+import { databaseBackends, databaseFrontends } from "./database/haproxy";
 import {
   type Backend,
   type Bind,

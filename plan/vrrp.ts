@@ -1,3 +1,4 @@
+import { SCRIPTS } from "../base/file";
 import type { Spec } from "../config/spec";
 import { type KeepalivedRelease, ROWS } from "./releases";
 import type { LoadBalancer } from "./servers";
@@ -59,8 +60,6 @@ export interface TrackScript {
   fall: number;
   rise: number;
 }
-
-export const SCRIPTS = "/opt/ha-cluster";
 
 /**
  * Mastership is sticky: the master's own priority is raised by `sticky`, so that a load balancer that comes back does not

@@ -3,7 +3,7 @@ import type { Secrets } from "../config/spec";
 import { readToRun } from "../node/files";
 import type { Fleet } from "../operate/fleet";
 import type { Plan, PlannedServer } from "../plan/plan";
-import type { ConfigFile } from "../render/bundle";
+import type { ConfigFile } from "../base/file";
 import { filesOf, secretFilesOf } from "../render/files";
 import type { Samples } from "../tiers/app/samples";
 

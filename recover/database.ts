@@ -1,9 +1,9 @@
 import { byAnyWay } from "../operate/anyWay";
 import { type Fleet, SSH_FAILED } from "../operate/fleet";
-import { SCRIPTS } from "../plan/vrrp";
+import { SCRIPTS } from "../base/file";
 import type { Engine } from "../tiers/database/engine";
 import { deployedEngine } from "../tiers/database/engines";
-import type { DeployedMachine } from "../verify/gather/deployed";
+import type { DeployedMachine } from "../operate/state/deployed";
 
 type Machine = Pick<DeployedMachine, "id" | "name" | "role" | "files" | "server">;
 

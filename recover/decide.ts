@@ -1,5 +1,5 @@
 import { CUSTOMER } from "../plan/mark";
-import { nameOf } from "../verify/gather/state";
+import { nameOf } from "../operate/state/resources";
 import type { Inventory, Server } from "./inventory";
 import { KINDS } from "./match";
 import type { Adopted, Deployment, Resource } from "./state";

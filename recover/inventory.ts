@@ -1,5 +1,5 @@
-import type { CloudSession } from "../verify/gather/cloud";
-import type { Rule } from "../verify/gather/neutron";
+import type { CloudSession } from "../operate/openstack/session";
+import type { Rule } from "../operate/openstack/neutron";
 
 /** What a project has in its cloud, by kinds, as the APIs answer. */
 export interface Inventory {

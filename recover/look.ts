@@ -1,4 +1,4 @@
-import type { CloudSession } from "../verify/gather/cloud";
+import type { CloudSession } from "../operate/openstack/session";
 import { assertSame, decide, saidOfAll } from "./decide";
 import { readInventory } from "./inventory";
 import type { Deployment } from "./state";

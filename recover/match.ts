@@ -1,6 +1,6 @@
 import { parseIp } from "../config/ip";
 import { CUSTOMER } from "../plan/mark";
-import type { Rule } from "../verify/gather/neutron";
+import type { Rule } from "../operate/openstack/neutron";
 import type { Inventory, Named } from "./inventory";
 
 export type Inputs = Readonly<Record<string, unknown>>;

@@ -1,10 +1,10 @@
 import { interruption } from "../operate/interruption";
 import type { Stack } from "../operate/stack";
 import { ADOPTED, HALF_RECOVERED } from "../plan/mark";
-import { type CloudSession, openCloud } from "../verify/gather/cloud";
-import { deployed } from "../verify/gather/deployed";
-import { readPlanned } from "../verify/gather/engine";
-import { COMMAND, exported, INSTANCE, nameOf } from "../verify/gather/state";
+import { type CloudSession, openCloud } from "../operate/openstack/session";
+import { deployed } from "../operate/state/deployed";
+import { readPlanned } from "../operate/state/engine";
+import { COMMAND, exported, INSTANCE, nameOf } from "../operate/state/resources";
 import { alone } from "./alone";
 import { mendAttributes } from "./backend";
 import { assertSame, decide, neverRan, saidOfAll, strangers } from "./decide";

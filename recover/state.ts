@@ -1,6 +1,6 @@
 import { createHash } from "node:crypto";
 import { HALF_RECOVERED } from "../plan/mark";
-import { clear, COMMAND, INSTANCE, secret } from "../verify/gather/state";
+import { clear, COMMAND, INSTANCE, secret } from "../operate/state/resources";
 
 /** One resource of a deployment, as `pulumi stack export` has it: secrets stay encrypted, and all else is carried along. */
 export interface Resource {

@@ -12,9 +12,8 @@ import { markOf, type Version, versionOf } from "../plan/versions";
 import { appServerSecretFiles } from "../render/files";
 import { PASSWORD_FILE, renderVrrpPassword } from "../render/keepalived";
 import { DerivedSecrets } from "../secrets/derive";
-import { deployed as machinesOf, type DeployedMachine } from "../verify/gather/deployed";
-import { COMMAND, nameOf } from "../verify/gather/state";
-import { fleetOf } from "../verify/verify";
+import { deployed as machinesOf, type DeployedMachine, fleetOf } from "../operate/state/deployed";
+import { COMMAND, nameOf } from "../operate/state/resources";
 import type { Deployment, Resource } from "./state";
 import { deployed } from "../change/read";
 

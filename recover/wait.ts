@@ -1,6 +1,6 @@
 import { setTimeout as sleep } from "node:timers/promises";
 import { interruption } from "../operate/interruption";
-import type { CloudSession } from "../verify/gather/cloud";
+import type { CloudSession } from "../operate/openstack/session";
 import { type Inventory, readInventory, type Server } from "./inventory";
 import type { Deployment } from "./state";
 

@@ -1,25 +1,4 @@
-/** One file as it shall stand on a machine. */
-export interface ConfigFile {
-  path: string;
-  /** Octal, as chmod takes it; 0644 unless it holds a secret, or is a script. */
-  mode: "0644" | "0640" | "0600" | "0755";
-  /** root unless given; its owner is root. */
-  group?: string;
-  text: string;
-}
-
-/** Lines "PACKAGE VERSION"; see node/push/packages.sh. */
-export const VERSIONS_FILE = "/etc/ha-cluster/packages";
-
-/** One that anybody may read. */
-export function file(path: string, text: string): ConfigFile {
-  return { path, mode: "0644", text };
-}
-
-/** One that is root's alone. */
-export function secretFile(path: string, text: string): ConfigFile {
-  return { path, mode: "0600", text };
-}
+import type { ConfigFile } from "../base/file";
 
 /** Starts the line before each file of a bundle. */
 export const HEADER = "==> ";

@@ -1,13 +1,12 @@
 import { createHash } from "node:crypto";
 import { basename } from "node:path";
 import { type Role, ROLES } from "../plan/servers";
-import { SCRIPTS } from "../plan/vrrp";
-import { type ConfigFile, file } from "./bundle";
+import { SCRIPTS, type ConfigFile, file } from "../base/file";
 import { RECOVER_SERVICE } from "./recover";
 import { DRAIN_SERVICE, RELAY_SERVICE } from "./relay";
 import type { AllScripts } from "./scripts";
 import { updatesFiles } from "./updates";
-import { renderReleaseService } from "../tiers/app/files";
+import { renderReleaseService } from "./app/files";
 import { sampleFiles, type Samples } from "../tiers/app/samples";
 import { RUNTIMES } from "../tiers/app/runtimes";
 import { BACKUP_UNITS } from "../tiers/database/backup/files";

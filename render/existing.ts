@@ -3,9 +3,9 @@ import { unsaidTimeouts } from "../plan/existing";
 import { RELEASE_PORT } from "../config/spec";
 import type { Plan, PlannedAppServer, PlannedLoadBalancer } from "../plan/plan";
 import { ROWS } from "../plan/releases";
-import type { ConfigFile } from "./bundle";
+import type { ConfigFile } from "../base/file";
 import { PASSWORD_FILE } from "./keepalived";
-import { SECRET_ENVIRONMENT, SECRET_SETTINGS } from "../tiers/app/environment";
+import { SECRET_ENVIRONMENT, SECRET_SETTINGS } from "./app/environment";
 import { loadBalancerStanzas, renderAddresses, renderStanzas } from "./network";
 
 /** What is ours on a host that somebody else built: no firewall, no kernel settings, none of the interfaces that are there. */

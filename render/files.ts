@@ -7,9 +7,8 @@ import type {
   PlannedLoadBalancer,
   PlannedServer,
 } from "../plan/plan";
-import { SCRIPTS } from "../plan/vrrp";
-import { type ConfigFile, file, secretFile, VERSIONS_FILE } from "./bundle";
-import { confinedDaemon, HAPROXY_OTHERWISE, KEEPALIVED_OTHERWISE } from "./confinement";
+import { SCRIPTS, type ConfigFile, file, secretFile, VERSIONS_FILE } from "../base/file";
+import { confinedDaemon, HAPROXY_OTHERWISE, KEEPALIVED_OTHERWISE } from "../base/confinement";
 import { existingFiles } from "./existing";
 import { renderHaproxy } from "./haproxy";
 import { loginFiles, SSHD_LIMITS } from "./logins";
@@ -38,7 +37,7 @@ import {
   renderVariables,
   SECRET_ENVIRONMENT,
   SECRET_SETTINGS,
-} from "../tiers/app/environment";
+} from "./app/environment";
 import {
   APP_SUPERVISION,
   renderAppEnvironment,
@@ -47,15 +46,15 @@ import {
   releaseFiles,
   renderReleaseService,
   renderReleaseSocket,
-} from "../tiers/app/files";
+} from "./app/files";
 import { sampleFiles, type Samples } from "../tiers/app/samples";
-import { workerFiles } from "../tiers/app/workers";
+import { workerFiles } from "./app/workers";
 import { runtimeFiles, runtimeOf } from "../tiers/app/runtimes";
 import type { BackupSecrets } from "../tiers/database/backup/backup";
 import { backupFiles, backupSecretFiles } from "../tiers/database/backup/files";
 import { type DatabaseCluster, databaseOf, nodeOf } from "../tiers/database/cluster";
 import { engineOf, type Account, accountOf } from "../tiers/database/engines";
-import { passwordsOf, storeFiles, type StorePasswords, storeSecretFiles } from "../tiers/store/files";
+import { passwordsOf, storeFiles, type StorePasswords, storeSecretFiles } from "./stores";
 import { storeOf } from "../tiers/store/stores";
 import { zoneOf } from "../plan/firewall";
 

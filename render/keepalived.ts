@@ -1,4 +1,5 @@
-import { SCRIPTS, type SyncGroup, type TrackScript, type VirtualAddress, type VrrpInstance } from "../plan/vrrp";
+import { SCRIPTS } from "../base/file";
+import type { SyncGroup, TrackScript, VirtualAddress, VrrpInstance } from "../plan/vrrp";
 
 /** Holds the `authentication` block, apart from keepalived.conf so that a preview can show the latter. */
 export const PASSWORD_FILE = "/etc/keepalived/password.conf";

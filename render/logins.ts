@@ -1,5 +1,5 @@
 import type { Plan } from "../plan/plan";
-import { type ConfigFile, file } from "./bundle";
+import { type ConfigFile, file } from "../base/file";
 
 /** The first setting that sshd reads is in force, and providers' images bring some of their own (`50-cloud-init.conf`). */
 const SETTING = "/etc/ssh/sshd_config.d/10-ha-cluster.conf";

@@ -1,4 +1,4 @@
-import { SCRIPTS } from "../plan/vrrp";
+import { SCRIPTS } from "../base/file";
 
 /** systemd.service(5): before anything reads the files that a push may have left half done. */
 export const RECOVER_SERVICE = `[Unit]

@@ -1,8 +1,7 @@
 import type { Bind } from "../plan/haproxy";
 import { DRAIN_PORT, RELAY_PORT, type Relay } from "../plan/relay";
-import { SCRIPTS } from "../plan/vrrp";
-import { type ConfigFile, file } from "./bundle";
-import { confined } from "./confinement";
+import { SCRIPTS, type ConfigFile, file } from "../base/file";
+import { confined } from "../base/confinement";
 
 /** The VXLAN device of node/keepalived/relay.sh. */
 const RELAY_DEVICE = "ha-relay";

@@ -1,4 +1,4 @@
-import { type ConfigFile, file } from "./bundle";
+import { type ConfigFile, file } from "../base/file";
 
 /**
  * Keeps what updates a machine by itself from what serves: a daemon that restarts on two machines at once is an outage, and

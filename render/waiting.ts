@@ -1,5 +1,5 @@
 import type { Frontend, Haproxy } from "../plan/haproxy";
-import { type ConfigFile, file } from "./bundle";
+import { type ConfigFile, file } from "../base/file";
 
 /* Clients that come while a backend has no server are kept until it has one. */
 

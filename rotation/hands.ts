@@ -1,7 +1,7 @@
 import type { Fleet } from "../operate/fleet";
 import { interruption } from "../operate/interruption";
-import { SCRIPTS } from "../plan/vrrp";
-import type { Deployed } from "../verify/gather/deployed";
+import { SCRIPTS } from "../base/file";
+import type { Deployed } from "../operate/state/deployed";
 import type { Hands } from "./turn";
 
 /** Longer than `rotation.sh` waits for a push that runs. */

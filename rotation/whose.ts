@@ -1,6 +1,6 @@
 import { nearest } from "../config/shape/words";
 import { deployedEngine } from "../tiers/database/engines";
-import type { Deployed } from "../verify/gather/deployed";
+import type { Deployed } from "../operate/state/deployed";
 
 export interface Named {
   server: string;

@@ -3,9 +3,9 @@ import { ENGINES } from "../tiers/database/engines";
 import { SILENT } from "./checks/services";
 import type { Copy } from "./data";
 import { type Finding, LOST_DATABASE, LOST_DATABASES, REPAIR } from "./finding";
-import type { Deployed } from "./gather/deployed";
-import type { Step } from "./gather/engine";
-import { COMMAND, INSTANCE, machineOf, roleOf, typeOf } from "./gather/state";
+import type { Deployed } from "../operate/state/deployed";
+import type { Step } from "../operate/state/engine";
+import { COMMAND, INSTANCE, machineOf, roleOf, typeOf } from "../operate/state/resources";
 
 /** What a run of Pulumi does to one server. */
 export interface Consequence {

@@ -1,5 +1,5 @@
 import { deployedEngine } from "../tiers/database/engines";
-import type { Deployed } from "./gather/deployed";
+import type { Deployed } from "../operate/state/deployed";
 import type { Look } from "./checks/vrrp";
 
 /** What is known of the data on one database server. */

@@ -1,5 +1,4 @@
-/** Which of a machine's three pushes brings it back; see components/remote.ts. */
-export type Part = "scripts" | "secrets" | "config";
+import type { Part } from "../operate/state/pushed";
 
 /** How `--repair` mends a finding; without one, a person has to. */
 export type Repair =

@@ -2,10 +2,9 @@ import type { Fleet } from "../operate/fleet";
 import { interruption } from "../operate/interruption";
 import { until } from "../operate/poll";
 import type { Stack } from "../operate/stack";
-import { type Deployed, type DeployedMachine, readDeployed } from "./gather/deployed";
-import { openCloud } from "./gather/cloud";
-import { Nova } from "./gather/nova";
-import { fleetOf } from "./verify";
+import { type Deployed, type DeployedMachine, readDeployed, fleetOf } from "../operate/state/deployed";
+import { openCloud } from "../operate/openstack/session";
+import { Nova } from "../operate/openstack/nova";
 
 /** A server, and the ports that it should have, in the order of its interfaces. */
 export interface Reattached {

@@ -7,13 +7,13 @@ import { ACTIVE } from "./checks/daemons";
 import { announced, consequences, objection } from "./consequences";
 import { copiesOf, doubt } from "./data";
 import { type Finding, LAST_RUN, LOST_DATABASES, STATE } from "./finding";
-import { openCloud } from "./gather/cloud";
-import type { Deployed, DeployedMachine } from "./gather/deployed";
-import { readPlanned } from "./gather/engine";
-import { Neutron } from "./gather/neutron";
-import { INSTANCE, PORT } from "./gather/state";
+import { openCloud } from "../operate/openstack/session";
+import { type Deployed, type DeployedMachine, fleetOf } from "../operate/state/deployed";
+import { readPlanned } from "../operate/state/engine";
+import { Neutron } from "../operate/openstack/neutron";
+import { INSTANCE, PORT } from "../operate/state/resources";
 import { giveBack } from "./reattach";
-import { fleetOf, type Verdict } from "./verify";
+import type { Verdict } from "./verify";
 import { ROLES } from "../plan/servers";
 
 /** What has to be done, without a run of Pulumi where there is nothing for it. */

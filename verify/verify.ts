@@ -1,4 +1,4 @@
-import { Fleet, type FleetOptions } from "../operate/fleet";
+import type { Fleet } from "../operate/fleet";
 import { interruption } from "../operate/interruption";
 import type { Stack } from "../operate/stack";
 import { OtherCloud } from "../recover/decide";
@@ -18,13 +18,13 @@ import { checkClock, checkDisk, checkScripts, checkUnits, checkUpdates, checkVer
 import { checkVrrp, isMaster, type Look } from "./checks/vrrp";
 import { copiesOf, doubt } from "./data";
 import { CHECKS, type Check, type Finding, LOST_DATABASES, STATE } from "./finding";
-import { openCloud } from "./gather/cloud";
-import { type Deployed, readDeployed } from "./gather/deployed";
-import { readAhead, readDrift, type Step } from "./gather/engine";
-import { exported } from "./gather/state";
+import { openCloud } from "../operate/openstack/session";
+import { type Deployed, readDeployed, fleetOf } from "../operate/state/deployed";
+import { readAhead, readDrift, type Step } from "../operate/state/engine";
+import { exported } from "../operate/state/resources";
 import { lookAtAll, type Unreached } from "./gather/machine";
-import { Neutron, type Port, type Rule } from "./gather/neutron";
-import { Nova, type Server } from "./gather/nova";
+import { Neutron, type Port, type Rule } from "../operate/openstack/neutron";
+import { Nova, type Server } from "../operate/openstack/nova";
 import { type Answer, ask, askFrom, hasNoWay } from "./gather/outside";
 
 /** Everything that was seen; what could not be is an error in its place. */
@@ -63,11 +63,6 @@ export async function verify(stack: Stack): Promise<Verdict> {
   } finally {
     await fleet.close();
   }
-}
-
-/** By the ways that the state knows. */
-export function fleetOf({ reach, urls = [] }: Deployed, options?: FleetOptions): Fleet {
-  return Fleet.of({ ...reach, urls, vips: {}, servers: {}, listeners: {} }, options);
 }
 
 async function gather(stack: Stack, fleet: Fleet, deployed: Deployed): Promise<Seen> {

@@ -7,7 +7,7 @@ import type { Stack } from "../../operate/stack";
 import { load } from "../../plan/load";
 import { serversOf } from "../../plan/plan";
 import type { Role } from "../../plan/servers";
-import type { ConfigFile } from "../../render/bundle";
+import type { ConfigFile } from "../../base/file";
 import { filesOf, secretFilesOf } from "../../render/files";
 import { DerivedSecrets } from "../../secrets/derive";
 

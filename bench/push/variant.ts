@@ -1,4 +1,5 @@
-import { bundle, type ConfigFile, HEADER } from "../../render/bundle";
+import type { ConfigFile } from "../../base/file";
+import { bundle, HEADER } from "../../render/bundle";
 
 /** `base` is what the stack says, the others are changes of it that both sides push, there and back. */
 export type Variant = "base" | "full" | "line";

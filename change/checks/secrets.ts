@@ -1,6 +1,6 @@
 import { createHash } from "node:crypto";
 import { NEW_ROOT } from "../../config/checks/secrets";
-import { UNREADABLE } from "../../config/encrypted";
+import { UNREADABLE } from "../../base/encrypted";
 import { containsNetwork, parseNetwork } from "../../config/ip";
 import type { Problem } from "../../config/problems";
 import type { Secrets } from "../../config/spec";

@@ -7,8 +7,9 @@ import type { Deployed } from "../deployed";
 import { textsOf } from "../texts";
 import type { VendorSettings } from "../../tiers/store/vendor";
 import { changedFiles } from "../files";
-import { bundle, VERSIONS_FILE } from "../../render/bundle";
-import { ownFiles } from "../../tiers/store/files";
+import { VERSIONS_FILE } from "../../base/file";
+import { bundle } from "../../render/bundle";
+import { ownFiles } from "../../render/stores";
 
 /** Stores that leave as a whole: not unasked, and not under applications that use them, as load balancers forget them first. */
 export function leavingStores(

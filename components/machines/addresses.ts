@@ -7,8 +7,8 @@ import type { Problem } from "../../config/problems";
 import { network } from "../../plan/addresses";
 import { isIn } from "../../plan/pairs";
 import type { Plan, PlannedLoadBalancer } from "../../plan/plan";
-import type { CloudSession } from "../../verify/gather/cloud";
-import { Neutron, type Subnet } from "../../verify/gather/neutron";
+import type { CloudSession } from "../../operate/openstack/session";
+import { Neutron, type Subnet } from "../../operate/openstack/neutron";
 import { whyOf } from "./why";
 
 interface Moving {

@@ -1,5 +1,5 @@
-import type { CloudSession } from "../../verify/gather/cloud";
-import type { Server } from "../../verify/gather/nova";
+import type { CloudSession } from "../../operate/openstack/session";
+import type { Server } from "../../operate/openstack/nova";
 
 /** From here on a server has a description; what an older client makes has its own name there. */
 const DESCRIBED = "2.19";

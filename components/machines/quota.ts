@@ -7,7 +7,7 @@ import { firstOfEach, type Problem } from "../../config/problems";
 import { internalSubnets } from "../../plan/addresses";
 import { sendersOf, zoneOf } from "../../plan/firewall";
 import type { Plan, PlannedServer } from "../../plan/plan";
-import type { CloudSession } from "../../verify/gather/cloud";
+import type { CloudSession } from "../../operate/openstack/session";
 import { whyOf } from "./why";
 
 /** Of one kind of thing, how many more the project may have, and what it is of; `Infinity` where there is no end. */

@@ -6,8 +6,8 @@ import type { Deployed } from "../../change/deployed";
 import { roomOf, type Rooms, type Step } from "../../change/route";
 import type { Problem } from "../../config/problems";
 import { listNames } from "../../config/shape/words";
-import type { CloudSession } from "../../verify/gather/cloud";
-import { probesOf, type Server } from "../../verify/gather/nova";
+import type { CloudSession } from "../../operate/openstack/session";
+import { probesOf, type Server } from "../../operate/openstack/nova";
 
 /** From here on Nova makes servers without a port, and says so in `networks`. */
 const PORTLESS = "2.37";

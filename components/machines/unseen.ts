@@ -2,7 +2,7 @@ import * as openstack from "@pulumi/openstack";
 import * as pulumi from "@pulumi/pulumi";
 import type { Problem } from "../../config/problems";
 import type { Plan } from "../../plan/plan";
-import type { CloudSession } from "../../verify/gather/cloud";
+import type { CloudSession } from "../../operate/openstack/session";
 import { ASKS, type Wanted } from "./taken";
 import { whyOf } from "./why";
 

@@ -1,5 +1,5 @@
 import { createPrivateKey } from "node:crypto";
-import { Encrypted } from "../encrypted";
+import { Encrypted } from "../../base/encrypted";
 import type { Problem } from "../problems";
 import type { Draft } from "../shape/draft";
 import { setSecret } from "../shape/issues";

@@ -65,7 +65,7 @@ export function* checkMachines(draft: Draft): Generator<Problem> {
   }
 }
 
-/** What the program itself tells applications; see tiers/app/files.ts. */
+/** What the program itself tells applications; see render/app/files.ts. */
 const TOLD = /^(LISTEN_(ADDRESS|PORT)|SERVER_NAME|DATACENTER|RELEASE)$/;
 /** Only where the database is the program's as well. */
 const TOLD_OF_DATABASE = /^DATABASE_/;

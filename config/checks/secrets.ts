@@ -1,5 +1,5 @@
 import { createPrivateKey, X509Certificate, type KeyObject } from "node:crypto";
-import { Encrypted } from "../encrypted";
+import { Encrypted } from "../../base/encrypted";
 import { type Block, blocksOf, tidyPem } from "../pem";
 import type { Problem } from "../problems";
 import { sortedEntries, type Draft } from "../shape/draft";

@@ -1,4 +1,4 @@
-import { Encrypted } from "../encrypted";
+import { Encrypted } from "../../base/encrypted";
 import type { Problem } from "../problems";
 import { isGiven, type Draft } from "../shape/draft";
 import { setSecret } from "../shape/issues";

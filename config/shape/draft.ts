@@ -1,5 +1,5 @@
 import type { Problem } from "../problems";
-import { Encrypted } from "../encrypted";
+import { Encrypted } from "../../base/encrypted";
 import { fillDefaults } from "./introspect";
 import { explain, unknownKey, type ShapeFinding } from "./issues";
 import { stackFile, type StackFile } from "./schema";

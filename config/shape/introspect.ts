@@ -1,5 +1,5 @@
 import { z } from "zod";
-import { fields, type Field } from "./fields";
+import { fields, type Field } from "../../base/fields";
 import type { PathPart } from "./words";
 
 /*

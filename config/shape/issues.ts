@@ -1,7 +1,7 @@
 import type { z } from "zod";
 import type { Problem } from "../problems";
-import { Encrypted } from "../encrypted";
-import type { Fault } from "./fields";
+import { Encrypted } from "../../base/encrypted";
+import type { Fault } from "../../base/fields";
 import { fieldAt, isHidden, knownKeys } from "./introspect";
 import { stackFile } from "./schema";
 import { describe, listNames, nearest, pathText, type PathPart } from "./words";

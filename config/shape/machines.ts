@@ -1,28 +1,6 @@
 import { z } from "zod";
-import { fields, port, secret, text, yesNo } from "./fields";
-
-/** How SSH gets in: the same for a host and for the jump host on the way to it. */
-const login = {
-  user: text("the name of a user with sudo", "ubuntu"),
-  port: port(22).default(22),
-  hostKey: text("the public host key, one line", '"ssh-ed25519 AAAA…"'),
-};
-
-const jump = z
-  .strictObject({ host: text("the jump host's address or name", "203.0.113.9"), ...login })
-  .register(fields, {
-    what: "a map that describes the jump host",
-    example: '{ host: 203.0.113.9, user: ops, hostKey: "ssh-ed25519 AAAA…" }',
-  });
-
-/** What is said of every host that somebody else built, whatever it does. */
-export const host = {
-  release: text("the name of an operating system's release", "debian-12").default("debian-12"),
-  internal: text("the host's own address on the internal network", "198.51.100.11"),
-  address: text("the address that SSH reaches the host at", "198.51.100.11").optional(),
-  ...login,
-  jump: jump.optional(),
-};
+import { fields, secret, text, yesNo } from "../../base/fields";
+import { host } from "../../base/host";
 
 const balancer = z
   .strictObject({

@@ -3,7 +3,7 @@ import { MOST_DATACENTERS } from "../spec";
 import { appServers } from "../../tiers/app/shape";
 import { backup } from "../../tiers/database/backup/shape";
 import { database } from "../../tiers/database/shape";
-import { block, fields, flavor, image, secret, text, wholeNumber, yesNo } from "./fields";
+import { block, fields, flavor, image, secret, text, wholeNumber, yesNo } from "../../base/fields";
 import { machines } from "./machines";
 import { services } from "./services";
 import { stores } from "../../tiers/store/shape";

@@ -1,5 +1,5 @@
 import { z } from "zod";
-import { fields, port, text, wholeNumber, yesNo } from "./fields";
+import { fields, port, text, wholeNumber, yesNo } from "../../base/fields";
 
 const seconds = (example: number) => wholeNumber("a number of seconds", 1, 86_400, example);
 

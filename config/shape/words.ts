@@ -1,5 +1,5 @@
 import { distance } from "fastest-levenshtein";
-import { Encrypted } from "../encrypted";
+import { Encrypted } from "../../base/encrypted";
 
 export type PathPart = string | number;
 

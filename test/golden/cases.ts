@@ -1,6 +1,6 @@
 import { join } from "node:path";
 import { plan, type Plan } from "../../plan/plan";
-import type { ConfigFile } from "../../render/bundle";
+import type { ConfigFile } from "../../base/file";
 import { appServerFiles, databaseFiles, loadBalancerFiles } from "../../render/files";
 import {
   dualStack,

@@ -1,7 +1,7 @@
 import { execFileSync, type ExecFileSyncOptionsWithStringEncoding } from "node:child_process";
 import { basename } from "node:path";
 import { renderVrrpPassword } from "../../render/keepalived";
-import type { ConfigFile } from "../../render/bundle";
+import type { ConfigFile } from "../../base/file";
 import { readScripts } from "../node/harness/bundles";
 import { Tree } from "./releases/tree";
 

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import type { Stack } from "../../operate/stack";
-import { cloudAccess, CloudSession } from "../../verify/gather/cloud";
+import { cloudAccess, CloudSession } from "../../operate/openstack/session";
 import { lab } from "./support";
 
 export interface Row {

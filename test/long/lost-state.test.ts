@@ -4,7 +4,7 @@ import { after, describe, test } from "node:test";
 import { stackState } from "../../operate/lab/places";
 import type { Stack } from "../../operate/stack";
 import { KINDS } from "../../recover/match";
-import { typeOf } from "../../verify/gather/state";
+import { typeOf } from "../../operate/state/resources";
 import { everythingIsKnown, recovered } from "../lab/cut";
 import { resources } from "../lab/standing";
 import { NAME, open, stackFile, verb } from "../lab/support";

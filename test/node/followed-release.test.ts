@@ -6,7 +6,7 @@ import { join } from "node:path";
 import { after, before, test } from "node:test";
 import { until } from "../../operate/poll";
 import { bundle } from "../../render/bundle";
-import { readReleases } from "../../tiers/app/readReleases";
+import { readReleases } from "../../operate/readReleases";
 import type { Release } from "../../tiers/app/release";
 import { runningOf, target } from "../../tiers/app/running";
 import { appFiles, bootApp, GROUP, letServeSample, pushApp } from "./harness/apps";

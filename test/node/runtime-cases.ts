@@ -6,7 +6,7 @@ import { until } from "../../operate/poll";
 import { plan, type PlannedAppServer } from "../../plan/plan";
 import { bundle } from "../../render/bundle";
 import { appServerFiles, appServerSecretFiles } from "../../render/files";
-import { DATABASE_PASSWORD_FILE } from "../../tiers/app/environment";
+import { DATABASE_PASSWORD_FILE } from "../../render/app/environment";
 import { RUNTIMES } from "../../tiers/app/runtimes";
 import { RELEASES } from "../support/releases";
 import { dualStack, specOf } from "../support/specs";

@@ -4,7 +4,7 @@ import { changeOf, matched } from "../../change/change";
 import { type Resource, vipPort } from "../../change/deployed";
 import type { Problem } from "../../config/problems";
 import { plan } from "../../plan/plan";
-import type { CloudSession } from "../../verify/gather/cloud";
+import type { CloudSession } from "../../operate/openstack/session";
 import { dualStack, specOf } from "./specs";
 import { stateOf } from "./state";
 import { deployed } from "../../change/read";

@@ -1,7 +1,7 @@
 import { validate } from "../../config/validate";
 import { formatProblems } from "../../config/problems";
 import type { Spec } from "../../config/spec";
-import { Encrypted } from "../../config/encrypted";
+import { Encrypted } from "../../base/encrypted";
 
 /** What a stack file says, as plain data. */
 export type Raw = Record<string, unknown>;

@@ -9,7 +9,8 @@ import { ROOT } from "../../operate/lab/places";
 import { StackFile } from "../../harness/stackFile";
 import { load } from "../../plan/load";
 import type { Plan } from "../../plan/plan";
-import { bundle, type ConfigFile } from "../../render/bundle";
+import type { ConfigFile } from "../../base/file";
+import { bundle } from "../../render/bundle";
 import { loadBalancerFiles } from "../../render/files";
 import { temporaryFolder } from "../support/folder";
 

@@ -1,4 +1,4 @@
-import { existing, IMAGE, type KeyEffect, wayTo } from "../../change/effect";
+import { existing, IMAGE, type KeyEffect, wayTo } from "../../base/effect";
 
 /** What changing a key of a group does to a cluster that runs. */
 export const APP_EFFECTS: Record<string, KeyEffect> = {

@@ -1,4 +1,4 @@
-import type { ConfigFile } from "../../render/bundle";
+import type { ConfigFile } from "../../base/file";
 import type { Capacity } from "./capacity";
 
 /** Where the running release is linked; a deployment switches the link and reloads app.service. */

@@ -1,4 +1,4 @@
-import type { ConfigFile } from "../../render/bundle";
+import type { ConfigFile } from "../../base/file";
 import type { Capacity } from "./capacity";
 import { java } from "./java/java";
 import { php } from "./php/php";

@@ -1,4 +1,4 @@
-import { type ConfigFile, file } from "../../render/bundle";
+import { type ConfigFile, file } from "../../base/file";
 import { RUNTIMES, runtimeOf } from "./runtimes";
 
 /** The texts of the applications that answer until a release of the customer's is deployed, by {@link samplePaths}. */

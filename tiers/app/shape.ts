@@ -1,16 +1,6 @@
 import { z } from "zod";
-import {
-  fields,
-  flavor,
-  image,
-  perDatacenter,
-  port,
-  secret,
-  text,
-  wholeNumber,
-  yesNo,
-} from "../../config/shape/fields";
-import { host } from "../../config/shape/machines";
+import { fields, flavor, image, perDatacenter, port, secret, text, wholeNumber, yesNo } from "../../base/fields";
+import { host } from "../../base/host";
 
 /** More than the largest internal network has room for. */
 const MOST_SLOTS = 2200;

@@ -1,6 +1,6 @@
 import type { z } from "zod";
-import type { KeyEffect } from "../../change/effect";
-import type { ConfigFile } from "../../render/bundle";
+import type { KeyEffect } from "../../base/effect";
+import type { ConfigFile } from "../../base/file";
 import type { Daemon } from "../daemon";
 import type { DatabaseCluster, DatabaseNode } from "./cluster";
 

@@ -1,6 +1,6 @@
 import { z } from "zod";
-import type { KeyEffect } from "../../change/effect";
-import { fields, flavor, image, port, text } from "../../config/shape/fields";
+import type { KeyEffect } from "../../base/effect";
+import { fields, flavor, image, port, text } from "../../base/fields";
 import { ENGINES } from "./engines";
 
 const KEYS = Object.values(ENGINES).flatMap(({ keys }) => Object.entries(keys));

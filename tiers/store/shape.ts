@@ -1,6 +1,6 @@
 import { z } from "zod";
-import { IMAGE, type KeyEffect } from "../../change/effect";
-import { fields, flavor, image } from "../../config/shape/fields";
+import { IMAGE, type KeyEffect } from "../../base/effect";
+import { fields, flavor, image } from "../../base/fields";
 import type { Store } from "./store";
 import { STORES } from "./stores";
 

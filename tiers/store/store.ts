@@ -1,8 +1,7 @@
 import { createHash } from "node:crypto";
 import type { z } from "zod";
-import type { KeyEffect } from "../../change/effect";
-import type { DialogueCheck } from "../../plan/haproxy";
-import type { ConfigFile } from "../../render/bundle";
+import type { KeyEffect } from "../../base/effect";
+import type { ConfigFile } from "../../base/file";
 import type { Daemon } from "../daemon";
 import type { Vendor } from "./vendor";
 
@@ -25,7 +24,7 @@ export interface Store<Keys extends z.ZodRawShape = z.ZodRawShape> {
   /** TCP, on which its servers reach each other. */
   peerPorts: { port: number; why: string }[];
   /** By which load balancers choose the one server that gets all clients. */
-  check: DialogueCheck["steps"];
+  check: DialogueStep[];
   /** Who passes that while all are well. Of `all` the first one gets the clients, and the others stand by. */
   passes: "writer" | "all";
   /** Whether it can't be relied on with one server of two. */
@@ -47,6 +46,13 @@ export interface Store<Keys extends z.ZodRawShape = z.ZodRawShape> {
   daemons: Daemon[];
   /** The first push installs them, `npm run patch` alone updates them (but the vendor's), and `verify` compares their versions. */
   packages: string[];
+}
+
+/** A line, and regular expressions without blanks that its answer has to meet; or bytes, and some that are among its answer's, as hex. */
+export interface DialogueStep {
+  send: string;
+  expect: string[];
+  binary?: true;
 }
 
 /** The same in the scripts of those that have `userPerPassword`. */

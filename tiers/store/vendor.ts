@@ -1,7 +1,7 @@
 import type { z } from "zod";
-import type { KeyEffect } from "../../change/effect";
-import { matching } from "../../config/shape/fields";
-import { type ConfigFile, file, VERSIONS_FILE } from "../../render/bundle";
+import type { KeyEffect } from "../../base/effect";
+import { matching } from "../../base/fields";
+import { type ConfigFile, file, VERSIONS_FILE } from "../../base/file";
 
 /** Where a store's package comes from that Debian does not have. */
 export interface Vendor {

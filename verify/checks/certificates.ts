@@ -2,8 +2,8 @@ import { createPrivateKey, type X509Certificate } from "node:crypto";
 import { RENEW_BEFORE } from "../../plan/lint/certificates";
 import { certificatesOf, day, endOf, faultsOf, missingIssuer } from "../../plan/lint/chain";
 import type { Finding } from "../finding";
-import type { DeployedMachine } from "../gather/deployed";
-import type { PushedFile } from "../gather/pushed";
+import type { DeployedMachine } from "../../operate/state/deployed";
+import type { PushedFile } from "../../operate/state/pushed";
 
 /** Days before the end from which a certificate is a drift: {@link RENEW_BEFORE} leaves two weeks to act, this one to hurry. */
 const FAIL_DAYS = 7;

@@ -1,9 +1,9 @@
 import { type Finding, LAST_RUN, REPAIR, STATE } from "../finding";
-import type { Deployed } from "../gather/deployed";
-import type { Step } from "../gather/engine";
-import type { Rule } from "../gather/neutron";
-import { PROBE, type Server } from "../gather/nova";
-import { COMMAND, COPY, nameOf, typeOf } from "../gather/state";
+import type { Deployed } from "../../operate/state/deployed";
+import type { Step } from "../../operate/state/engine";
+import type { Rule } from "../../operate/openstack/neutron";
+import { PROBE, type Server } from "../../operate/openstack/nova";
+import { COMMAND, COPY, nameOf, typeOf } from "../../operate/state/resources";
 
 /** Earlier releases made one. It belongs to the operator whose `up` that was: to all others it looks gone, and no server misses it. */
 const KEY_PAIR = "openstack:compute/keypair:Keypair";

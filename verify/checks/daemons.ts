@@ -1,9 +1,9 @@
 import type { Role } from "../../plan/servers";
-import { DATABASE_PASSWORD_FILE } from "../../tiers/app/environment";
+import { DATABASE_PASSWORD_FILE } from "../../render/app/environment";
 import { type Daemon, NOTHING } from "../../tiers/daemon";
 import { deployedEngine } from "../../tiers/database/engines";
 import { type Finding, pushable } from "../finding";
-import type { DeployedMachine } from "../gather/deployed";
+import type { DeployedMachine } from "../../operate/state/deployed";
 import type { MachineFacts, UnitFacts } from "../gather/facts";
 import { FIREWALL, owns } from "./network";
 import { deployedStore } from "../../tiers/store/stores";

@@ -1,7 +1,7 @@
 import type { Drained } from "../../rotation/seen";
 import { command, drainedBy } from "../../rotation/words";
 import type { Finding } from "../finding";
-import type { DeployedMachine } from "../gather/deployed";
+import type { DeployedMachine } from "../../operate/state/deployed";
 import type { Look } from "./vrrp";
 
 /** Servers that an operator took out of rotation: to be known, and drift only where load balancers differ, or it is another server by now. */

@@ -1,9 +1,9 @@
 import { dirname } from "node:path";
-import { SCRIPTS } from "../../plan/vrrp";
+import { SCRIPTS } from "../../base/file";
 import { type Finding, pushable } from "../finding";
-import type { DeployedMachine } from "../gather/deployed";
+import type { DeployedMachine } from "../../operate/state/deployed";
 import type { FileFacts, MachineFacts } from "../gather/facts";
-import type { PushedFile } from "../gather/pushed";
+import type { PushedFile } from "../../operate/state/pushed";
 
 /** Every file is there as it was pushed, and nothing else where only pushed files belong. */
 export function checkFiles(machine: DeployedMachine, facts: MachineFacts): Finding[] {

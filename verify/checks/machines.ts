@@ -1,9 +1,9 @@
 import { FIRST_HOST_KEY } from "../../plan/mark";
 import { type Finding, LOST_DATABASE, REPAIR } from "../finding";
-import type { DeployedMachine } from "../gather/deployed";
+import type { DeployedMachine } from "../../operate/state/deployed";
 import type { MachineFacts } from "../gather/facts";
 import type { Unreached } from "../gather/machine";
-import type { Server } from "../gather/nova";
+import type { Server } from "../../operate/openstack/nova";
 
 /** A machine of which there is one thing to say. */
 export interface Broken {

@@ -1,6 +1,6 @@
 import { endpoint } from "../../config/ip";
 import { type Finding, pushable } from "../finding";
-import type { DeployedMachine } from "../gather/deployed";
+import type { DeployedMachine } from "../../operate/state/deployed";
 import type { MachineFacts } from "../gather/facts";
 
 const ADDRESSES = "/etc/ha-cluster/addresses";

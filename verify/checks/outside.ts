@@ -1,7 +1,7 @@
 import type { X509Certificate } from "node:crypto";
 import { certificatesOf } from "../../plan/lint/chain";
 import type { Finding } from "../finding";
-import type { DeployedMachine } from "../gather/deployed";
+import type { DeployedMachine } from "../../operate/state/deployed";
 import { type Answer, hasNoWay } from "../gather/outside";
 import { certificateFiles } from "./certificates";
 

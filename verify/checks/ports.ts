@@ -1,8 +1,8 @@
 import { type Finding, REPAIR } from "../finding";
-import type { DeployedMachine, DeployedPort } from "../gather/deployed";
-import { type Step } from "../gather/engine";
-import type { Port } from "../gather/neutron";
-import { machineOf, PORT, typeOf } from "../gather/state";
+import type { DeployedMachine, DeployedPort } from "../../operate/state/deployed";
+import { type Step } from "../../operate/state/engine";
+import type { Port } from "../../operate/openstack/neutron";
+import { machineOf, PORT, typeOf } from "../../operate/state/resources";
 
 /** What a port that is gone has in its place, and whether its server can have it back. */
 export function checkPorts(machines: readonly DeployedMachine[], ports: readonly Port[]): Finding[] {

@@ -2,7 +2,7 @@ import { command } from "../../rotation/words";
 import type { Engine } from "../../tiers/database/engine";
 import { deployedEngine } from "../../tiers/database/engines";
 import { type Finding, pushable } from "../finding";
-import type { DeployedMachine } from "../gather/deployed";
+import type { DeployedMachine } from "../../operate/state/deployed";
 import type { MachineFacts } from "../gather/facts";
 import type { Look } from "./vrrp";
 import { hasOneUp } from "../../tiers/store/stores";

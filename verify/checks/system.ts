@@ -1,7 +1,7 @@
 import type { Role } from "../../plan/servers";
 import { deployedEngine } from "../../tiers/database/engines";
 import type { Finding } from "../finding";
-import type { DeployedMachine } from "../gather/deployed";
+import type { DeployedMachine } from "../../operate/state/deployed";
 import type { MachineFacts, SpaceFacts } from "../gather/facts";
 import type { Look } from "./vrrp";
 import { deployedStore } from "../../tiers/store/stores";

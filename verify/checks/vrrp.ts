@@ -1,5 +1,5 @@
 import { type Finding, pushable, REPAIR } from "../finding";
-import type { DeployedMachine } from "../gather/deployed";
+import type { DeployedMachine } from "../../operate/state/deployed";
 import type { MachineFacts } from "../gather/facts";
 import { pushedLines } from "./network";
 

@@ -8,7 +8,7 @@ import type { Look } from "../checks/vrrp";
 import { daemonsOf } from "../checks/daemons";
 import { pushedSysctls } from "../checks/network";
 import { comparedPackages } from "../checks/system";
-import type { DeployedMachine } from "./deployed";
+import type { DeployedMachine } from "../../operate/state/deployed";
 import { type MachineFacts, parseFacts } from "./facts";
 
 /** Long enough for a machine under load; one that hangs is a finding, not a reason to wait. */

@@ -1,5 +1,6 @@
 import { plan, type PlannedAppServer } from "../../../plan/plan";
-import { bundle, type ConfigFile } from "../../../render/bundle";
+import type { ConfigFile } from "../../../base/file";
+import { bundle } from "../../../render/bundle";
 import { appServerFiles, appServerSecretFiles } from "../../../render/files";
 import { dualStack, specOf } from "../../support/specs";
 import { readNodeFiles } from "../../../node/files";

@@ -1,6 +1,7 @@
 import assert from "node:assert/strict";
 import { type Relay, relayEnd } from "../../../plan/relay";
-import { bundle, file } from "../../../render/bundle";
+import { file } from "../../../base/file";
+import { bundle } from "../../../render/bundle";
 import { RECOVER_SERVICE } from "../../../render/recover";
 import { relayFiles } from "../../../render/relay";
 import { edit, fixture } from "./bundles";

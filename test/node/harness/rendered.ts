@@ -1,7 +1,8 @@
 import type { Spec } from "../../../config/spec";
 import { changeOf } from "../../../change/change";
 import { plan, type Plan, type PlannedLoadBalancer } from "../../../plan/plan";
-import { bundle, type ConfigFile } from "../../../render/bundle";
+import type { ConfigFile } from "../../../base/file";
+import { bundle } from "../../../render/bundle";
 import { loadBalancerFiles } from "../../../render/files";
 import { dualStack, type Raw, specOf } from "../../support/specs";
 import { stateOf } from "../../support/state";

@@ -3,7 +3,7 @@ import { plan, type Plan } from "../../../plan/plan";
 import { bundle } from "../../../render/bundle";
 import { filesOf } from "../../../render/files";
 import { DerivedSecrets } from "../../../secrets/derive";
-import { passwordsOf, renderAccepted, type StorePasswords, storeSecretFiles } from "../../../tiers/store/files";
+import { passwordsOf, renderAccepted, type StorePasswords, storeSecretFiles } from "../../../render/stores";
 import { storeOf, variableOf } from "../../../tiers/store/stores";
 import { SAMPLES } from "../../support/samples";
 import { assertDone } from "./databases";

@@ -4,7 +4,7 @@ import { changeOf } from "../../../change/change";
 import type { Deployed, Resource } from "../../../change/deployed";
 import { begin } from "../../../change/rollout";
 import { standingOf } from "../../../change/standing";
-import { Encrypted } from "../../../config/encrypted";
+import { Encrypted } from "../../../base/encrypted";
 import { plan } from "../../../plan/plan";
 import { load } from "../../../plan/load";
 import { dualStack, existing, type Raw, specOf } from "../../support/specs";

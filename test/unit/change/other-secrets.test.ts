@@ -4,7 +4,7 @@ import { changeOf } from "../../../change/change";
 import type { Deployed } from "../../../change/deployed";
 import { marksOf, otherCertificates, otherSecrets } from "../../../change/otherSecrets";
 import { begin, type Begun } from "../../../change/rollout";
-import { Encrypted } from "../../../config/encrypted";
+import { Encrypted } from "../../../base/encrypted";
 import type { Secrets } from "../../../config/spec";
 import { plan } from "../../../plan/plan";
 import { DerivedSecrets } from "../../../secrets/derive";

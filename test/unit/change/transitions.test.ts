@@ -3,7 +3,7 @@ import { describe, test } from "node:test";
 import { changeOf, NOTHING_MEANT } from "../../../change/change";
 import { bundlesOf } from "../../../change/files";
 import { refusals } from "../../../change/refuse";
-import { Encrypted } from "../../../config/encrypted";
+import { Encrypted } from "../../../base/encrypted";
 import { plan } from "../../../plan/plan";
 import { refuses, SECRETS } from "../../support/changes";
 import { CERTIFICATE, dualStack, existing, ipv4Only, specOf } from "../../support/specs";

@@ -7,7 +7,7 @@ import type { Resource } from "../../../change/deployed";
 import { addAddresses } from "../../../components/machines/addresses";
 import type { Problem } from "../../../config/problems";
 import { plan } from "../../../plan/plan";
-import { CloudSession } from "../../../verify/gather/cloud";
+import { CloudSession } from "../../../operate/openstack/session";
 import { dualStack, type Raw, specOf } from "../../support/specs";
 import { stateOf } from "../../support/state";
 import { deployed } from "../../../change/read";

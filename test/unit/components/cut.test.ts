@@ -8,7 +8,7 @@ import type { Resource } from "../../../change/deployed";
 import { begin, type Begun } from "../../../change/rollout";
 import { readNodeFiles } from "../../../node/files";
 import { plan, type Plan } from "../../../plan/plan";
-import { SCRIPTS } from "../../../plan/vrrp";
+import { SCRIPTS } from "../../../base/file";
 import { shown } from "../../../render/scripts";
 import { ALL_SECRETS } from "../../support/changes";
 import { dualStack, existing, specOf } from "../../support/specs";

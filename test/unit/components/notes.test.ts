@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { describe, test } from "node:test";
 import { Notes } from "../../../components/machines/notes";
-import type { CloudSession } from "../../../verify/gather/cloud";
+import type { CloudSession } from "../../../operate/openstack/session";
 
 /** Nova with servers by id, of which some can't be changed. */
 function nova(descriptions: Record<string, string | null>, locked: readonly string[] = []) {

@@ -7,7 +7,7 @@ import { changeOf, type Change } from "../../../change/change";
 import type { Rooms } from "../../../change/route";
 import { askRooms } from "../../../components/machines/room";
 import { plan } from "../../../plan/plan";
-import { CloudSession } from "../../../verify/gather/cloud";
+import { CloudSession } from "../../../operate/openstack/session";
 import { dualStack, specOf } from "../../support/specs";
 import { stateOf } from "../../support/state";
 import { deployed } from "../../../change/read";

@@ -7,7 +7,7 @@ import { ASKS } from "../../../components/machines/taken";
 import { unseen } from "../../../components/machines/unseen";
 import type { Problem } from "../../../config/problems";
 import { plan } from "../../../plan/plan";
-import type { CloudSession } from "../../../verify/gather/cloud";
+import type { CloudSession } from "../../../operate/openstack/session";
 import { dualStack, specOf } from "../../support/specs";
 import { stateOf } from "../../support/state";
 import { deployed } from "../../../change/read";

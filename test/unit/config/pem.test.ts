@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { execFileSync } from "node:child_process";
 import { describe, test } from "node:test";
-import { Encrypted } from "../../../config/encrypted";
+import { Encrypted } from "../../../base/encrypted";
 import { blocksOf, tidyPem } from "../../../config/pem";
 import { validate } from "../../../config/validate";
 import { goodStack } from "./fixtures/bad-stacks";

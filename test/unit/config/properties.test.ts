@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { Encrypted } from "../../../config/encrypted";
+import { Encrypted } from "../../../base/encrypted";
 import { formatProblems } from "../../../config/problems";
 import { validate } from "../../../config/validate";
 import { goodStack } from "./fixtures/bad-stacks";

@@ -5,7 +5,7 @@ import { mkdtempSync, readFileSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { describe, test } from "node:test";
-import { Encrypted, UNREADABLE } from "../../../config/encrypted";
+import { Encrypted, UNREADABLE } from "../../../base/encrypted";
 import type { Problem } from "../../../config/problems";
 import { validate } from "../../../config/validate";
 import { keyPairFromSeed } from "../../../secrets/openssh";

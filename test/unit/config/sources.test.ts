@@ -4,7 +4,7 @@ import { tmpdir } from "node:os";
 import path from "node:path";
 import { afterEach, beforeEach, describe, test } from "node:test";
 import * as pulumi from "@pulumi/pulumi";
-import { Encrypted } from "../../../config/encrypted";
+import { Encrypted } from "../../../base/encrypted";
 import { parseStackFile, readStackFile } from "../../../config/file";
 import { readOtherwise } from "../../../config/folder";
 import { formatProblems } from "../../../config/problems";

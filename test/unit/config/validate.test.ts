@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { describe, test } from "node:test";
-import { Encrypted } from "../../../config/encrypted";
+import { Encrypted } from "../../../base/encrypted";
 import { validate } from "../../../config/validate";
 import { goodStack } from "./fixtures/bad-stacks";
 import { existing } from "../../support/specs";

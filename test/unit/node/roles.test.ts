@@ -4,7 +4,7 @@ import { bundlesOf } from "../../../change/files";
 import { readNodeFiles } from "../../../node/files";
 import { plan, serversOf } from "../../../plan/plan";
 import { ROLES } from "../../../plan/servers";
-import { SCRIPTS } from "../../../plan/vrrp";
+import { SCRIPTS } from "../../../base/file";
 import { readShown, type Scripts, scriptsOf, shown } from "../../../render/scripts";
 import { dualStack, specOf } from "../../support/specs";
 

@@ -6,7 +6,7 @@ import { exec, type Result } from "../../../operate/exec";
 import type { Fleet } from "../../../operate/fleet";
 import { handsOf } from "../../../patch/hands";
 import { LIMITS, type Outcome, rollout } from "../../../patch/rollout";
-import type { Deployed } from "../../../verify/gather/deployed";
+import type { Deployed } from "../../../operate/state/deployed";
 import { temporaryFolder } from "../../support/folder";
 
 const folder = temporaryFolder();

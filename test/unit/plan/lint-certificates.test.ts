@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { describe, test } from "node:test";
-import { Encrypted } from "../../../config/encrypted";
+import { Encrypted } from "../../../base/encrypted";
 import { NOTHING_STANDS } from "../../../config/places";
 import { certificatesOf, missingIssuer } from "../../../plan/lint/chain";
 import { load } from "../../../plan/load";

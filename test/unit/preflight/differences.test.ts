@@ -4,7 +4,7 @@ import { join } from "node:path";
 import { after, test } from "node:test";
 import { run } from "../../../operate/exec";
 import { type Ask, textOf } from "../../../preflight/differences";
-import { file } from "../../../render/bundle";
+import { file } from "../../../base/file";
 import { temporaryFolder } from "../../support/folder";
 
 const folder = temporaryFolder();

@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
 import { describe, test } from "node:test";
 import { recoverDatabase } from "../../../recover/database";
-import type { CloudSession } from "../../../verify/gather/cloud";
-import { Nova } from "../../../verify/gather/nova";
+import type { CloudSession } from "../../../operate/openstack/session";
+import { Nova } from "../../../operate/openstack/nova";
 import { draws, fc } from "../../support/draws";
 
 interface World {

@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { describe, test } from "node:test";
 import { validate } from "../../../config/validate";
 import { plan } from "../../../plan/plan";
-import { environmentFiles, renderVariables } from "../../../tiers/app/environment";
+import { environmentFiles, renderVariables } from "../../../render/app/environment";
 import { fc } from "../../support/draws";
 import { dualStack, specOf } from "../../support/specs";
 

@@ -5,7 +5,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, before, test } from "node:test";
 import { plan } from "../../../plan/plan";
-import { type Read, readReleases, type Standing } from "../../../tiers/app/readReleases";
+import { type Read, readReleases, type Standing } from "../../../operate/readReleases";
 import { changedReleases, known } from "../../../tiers/app/release";
 import { dualStack, specOf } from "../../support/specs";
 

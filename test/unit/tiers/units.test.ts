@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { plan } from "../../../plan/plan";
-import { APP_SUPERVISION, renderAppUnit } from "../../../tiers/app/files";
+import { APP_SUPERVISION, renderAppUnit } from "../../../render/app/files";
 import { runtimeFiles, RUNTIMES } from "../../../tiers/app/runtimes";
 import { dualStack, specOf } from "../../support/specs";
 

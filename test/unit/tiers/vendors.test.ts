@@ -7,7 +7,7 @@ import { words } from "../../../change/words";
 import { formatProblems } from "../../../config/problems";
 import { load } from "../../../plan/load";
 import { plan } from "../../../plan/plan";
-import { passwordsOf } from "../../../tiers/store/files";
+import { passwordsOf } from "../../../render/stores";
 import { mongodb } from "../../../tiers/store/mongodb/mongodb";
 import { type Case, found, refuses, RISK } from "../../support/changes";
 import { draws, fc } from "../../support/draws";

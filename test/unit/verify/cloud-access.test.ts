@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
-import { cloudAccess } from "../../../verify/gather/cloud";
+import { cloudAccess } from "../../../operate/openstack/session";
 import { temporaryFolder } from "../../support/folder";
 
 test("the region is the stack file's, else the environment's, else that of clouds.yaml, as the provider has it", () => {

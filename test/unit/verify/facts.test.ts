@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { bundle } from "../../../render/bundle";
 import { parseFacts } from "../../../verify/gather/facts";
-import { filesOfBundle, filesOfOldScripts } from "../../../verify/gather/pushed";
+import { filesOfBundle, filesOfOldScripts } from "../../../operate/state/pushed";
 import { ANSWER } from "./fixtures/answer";
 
 const ASKED = { before: 100, after: 101 };

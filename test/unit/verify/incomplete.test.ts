@@ -1,9 +1,9 @@
 import assert from "node:assert/strict";
 import { describe, test } from "node:test";
 import type { Finding } from "../../../verify/finding";
-import type { Deployed } from "../../../verify/gather/deployed";
+import type { Deployed } from "../../../operate/state/deployed";
 import type { FileFacts } from "../../../verify/gather/facts";
-import { COMMAND, INSTANCE, machineOf, nameOf, PORT, type Resource } from "../../../verify/gather/state";
+import { COMMAND, INSTANCE, machineOf, nameOf, PORT, type Resource } from "../../../operate/state/resources";
 import { judge, type Seen } from "../../../verify/verify";
 import { asJson, asTable } from "../../../verify/report";
 import { deployed, healthy, NOW, state } from "./fixtures/cluster";

@@ -1,9 +1,9 @@
 import assert from "node:assert/strict";
 import { describe, test } from "node:test";
 import { type Finding, LAST_RUN } from "../../../verify/finding";
-import type { Port } from "../../../verify/gather/neutron";
-import { type Deployed } from "../../../verify/gather/deployed";
-import { PORT, type Resource } from "../../../verify/gather/state";
+import type { Port } from "../../../operate/openstack/neutron";
+import type { Deployed } from "../../../operate/state/deployed";
+import { PORT, type Resource } from "../../../operate/state/resources";
 import { planRepairs, refusal } from "../../../verify/repair";
 import { judge, type Seen } from "../../../verify/verify";
 import { deployed, healthy, NOW, state } from "./fixtures/cluster";

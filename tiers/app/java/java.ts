@@ -1,4 +1,4 @@
-import { file } from "../../../render/bundle";
+import { file } from "../../../base/file";
 import type { Capacity } from "../capacity";
 import { CURRENT_RELEASE, type Runtime } from "../runtime";
 

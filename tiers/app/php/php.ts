@@ -1,5 +1,5 @@
-import { type ConfigFile, file } from "../../../render/bundle";
-import { confined } from "../../../render/confinement";
+import { type ConfigFile, file } from "../../../base/file";
+import { confined } from "../../../base/confinement";
 import type { Capacity } from "../capacity";
 import { CURRENT_RELEASE, type Runtime } from "../runtime";
 

@@ -1,7 +1,6 @@
 import { createHash } from "node:crypto";
-import { SCRIPTS } from "../../../plan/vrrp";
-import { type ConfigFile, file, secretFile } from "../../../render/bundle";
-import { confined } from "../../../render/confinement";
+import { SCRIPTS, type ConfigFile, file, secretFile } from "../../../base/file";
+import { confined } from "../../../base/confinement";
 import type { DatabaseCluster } from "../cluster";
 import type { Backup, BackupSecrets } from "./backup";
 

@@ -1,6 +1,5 @@
-import { SCRIPTS } from "../../../plan/vrrp";
-import { type ConfigFile, file } from "../../../render/bundle";
-import { confined, confinedDaemon } from "../../../render/confinement";
+import { SCRIPTS, type ConfigFile, file } from "../../../base/file";
+import { confined, confinedDaemon } from "../../../base/confinement";
 import type { DatabaseCluster, DatabaseNode } from "../cluster";
 
 /** What MariaDB reads when it starts, and never again. */

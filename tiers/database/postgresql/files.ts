@@ -1,6 +1,5 @@
-import { SCRIPTS } from "../../../plan/vrrp";
-import { type ConfigFile, file } from "../../../render/bundle";
-import { confined } from "../../../render/confinement";
+import { SCRIPTS, type ConfigFile, file } from "../../../base/file";
+import { confined } from "../../../base/confinement";
 import type { DatabaseCluster, DatabaseNode } from "../cluster";
 
 export const PORTS = { clients: 5432, patroni: 8008, etcd: 2379, raft: 2380 };

@@ -1,5 +1,5 @@
 import { createHash } from "node:crypto";
-import { wholeNumber, yesNo } from "../../../config/shape/fields";
+import { wholeNumber, yesNo } from "../../../base/fields";
 import type { Engine } from "../engine";
 import { ETCD_UNIT, PATRONI_CONFIG, PATRONI_UNIT, PORTS, postgresqlFiles, type Settings } from "./files";
 

@@ -1,7 +1,6 @@
-import { wholeNumber } from "../../../config/shape/fields";
-import { SCRIPTS } from "../../../plan/vrrp";
-import { file } from "../../../render/bundle";
-import { confined } from "../../../render/confinement";
+import { wholeNumber } from "../../../base/fields";
+import { SCRIPTS, file } from "../../../base/file";
+import { confined } from "../../../base/confinement";
 import { type Store, STORE_ACCEPTED, STORE_FACTS, STORE_SECRETS } from "../store";
 import { type Vendor, vendorEffects, vendorKeys } from "../vendor";
 

@@ -1,6 +1,6 @@
-import { wholeNumber } from "../../../config/shape/fields";
-import { file } from "../../../render/bundle";
-import { confined } from "../../../render/confinement";
+import { wholeNumber } from "../../../base/fields";
+import { file } from "../../../base/file";
+import { confined } from "../../../base/confinement";
 import type { Store } from "../store";
 import { type Vendor, vendorEffects, vendorKeys } from "../vendor";
 

@@ -15,7 +15,7 @@
 #   NAME_passwords      brings STORE_SECRETS and STORE_ACCEPTED into force; "only": all others are refused from now on
 set -eu
 
-STORE_FACTS=/etc/ha-cluster/store           # see tiers/store/files.ts
+STORE_FACTS=/etc/ha-cluster/store           # see render/stores.ts
 STORE_SECRETS=/etc/ha-cluster/secrets/store # CLIENT_PASSWORD, PEER_PASSWORD
 # shellcheck disable=SC2034 # for the kinds
 STORE_ACCEPTED=$STATE/store-accepted # OTHER_CLIENT_PASSWORDS, OTHER_PEER_PASSWORDS, while passwords are turned over

@@ -1,5 +1,5 @@
 #!/bin/sh
-# store-passwords.sh <accepted: has this server accept these passwords beside those that were pushed, and no others; see tiers/store/files.ts.
+# store-passwords.sh <accepted: has this server accept these passwords beside those that were pushed, and no others; see render/stores.ts.
 set -eu
 umask 077
 trap '' HUP PIPE

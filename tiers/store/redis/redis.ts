@@ -1,7 +1,6 @@
-import { wholeNumber, yesNo } from "../../../config/shape/fields";
-import { SCRIPTS } from "../../../plan/vrrp";
-import { file } from "../../../render/bundle";
-import { confined } from "../../../render/confinement";
+import { wholeNumber, yesNo } from "../../../base/fields";
+import { SCRIPTS, file } from "../../../base/file";
+import { confined } from "../../../base/confinement";
 import { type Store, STORE_ACCEPTED, STORE_FACTS, STORE_SECRETS } from "../store";
 
 const PORT = 6379;

@@ -2,12 +2,12 @@ import { createHash, type Hash } from "node:crypto";
 import { createReadStream, lstatSync, readdirSync, readlinkSync, type Stats, statSync } from "node:fs";
 import { basename, join, resolve } from "node:path";
 import { create, list } from "tar";
-import { pathText, quote } from "../../config/shape/words";
-import type { Problem } from "../../config/problems";
-import type { Spec } from "../../config/spec";
-import { ownFolder } from "../../operate/folder";
-import type { Plan } from "../../plan/plan";
-import type { Archive, Known, Packed, Release } from "./release";
+import { pathText, quote } from "../config/shape/words";
+import type { Problem } from "../config/problems";
+import type { Spec } from "../config/spec";
+import { ownFolder } from "./folder";
+import type { Plan } from "../plan/plan";
+import type { Archive, Known, Packed, Release } from "../tiers/app/release";
 
 /** What the state knows of releases. */
 export interface Standing {

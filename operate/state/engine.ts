@@ -1,5 +1,5 @@
 import { REFUSED } from "../../change/takesBack";
-import type { Stack } from "../../operate/stack";
+import type { Stack } from "../stack";
 
 /** One resource of `pulumi preview --json` or `pulumi refresh --preview-only --json`. */
 export interface Step {

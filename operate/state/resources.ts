@@ -1,4 +1,4 @@
-import type { Stack } from "../../operate/stack";
+import type { Stack } from "../stack";
 import { COMPONENTS, type Role } from "../../plan/servers";
 
 /** A resource of Pulumi's state, as `pulumi stack export --show-secrets` has it. */

@@ -1,4 +1,4 @@
-import type { CloudSession } from "./cloud";
+import type { CloudSession } from "./session";
 
 export interface Server {
   id: string;

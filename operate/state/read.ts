@@ -1,6 +1,6 @@
-import { exec, type ExecOptions } from "../operate/exec";
-import type { Deployed, Pending, Resource } from "./deployed";
-import { deployed } from "./read";
+import { exec, type ExecOptions } from "../exec";
+import type { Deployed, Pending, Resource } from "../../change/deployed";
+import { deployed } from "../../change/read";
 
 /**
  * What the state has of a stack, as `pulumi stack export` reads it: also inside a running `up` or `preview`, and without

@@ -1,4 +1,4 @@
-import type { Outputs } from "../../operate/fleet";
+import type { Outputs } from "../fleet";
 import { forOpenSsh } from "../../secrets/openssh";
 
 /** How machines are logged in to. */

@@ -1,8 +1,8 @@
 import { MOST_DATACENTERS, type Spec } from "../../config/spec";
-import { internalAddress } from "../../plan/addresses";
-import type { DatabaseServer } from "../../plan/servers";
-import { engineOf } from "./engines";
-import type { DatabaseCluster } from "./cluster";
+import { internalAddress } from "../addresses";
+import type { DatabaseServer } from "../servers";
+import { engineOf } from "../../tiers/database/engines";
+import type { DatabaseCluster } from "../../tiers/database/cluster";
 
 export function planDatabase(spec: Spec, servers: DatabaseServer[]): DatabaseCluster {
   return {

@@ -1,7 +1,7 @@
-import { type Backend, DATABASE_FRONTEND, type Frontend, type StatusCheck } from "../../plan/haproxy";
-import { DATABASE_CHECK, DATABASE_IDLE, ELECTED_CHECK, STORE_TIMERS } from "../../plan/timers";
-import type { DatabaseCluster } from "./cluster";
-import { databaseBackendOf, engineOf, READERS_BACKEND } from "./engines";
+import { type Backend, DATABASE_FRONTEND, type Frontend, type StatusCheck } from "../haproxy";
+import { DATABASE_CHECK, DATABASE_IDLE, ELECTED_CHECK, STORE_TIMERS } from "../timers";
+import type { DatabaseCluster } from "../../tiers/database/cluster";
+import { databaseBackendOf, engineOf, READERS_BACKEND } from "../../tiers/database/engines";
 
 /** No service has a colon in its name. */
 const READERS_FRONTEND = "database:readers-in";

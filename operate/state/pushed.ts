@@ -1,6 +1,8 @@
-import { SCRIPTS } from "../../plan/vrrp";
+import { SCRIPTS } from "../../base/file";
 import { unabridged } from "../../render/bundle";
-import type { Part } from "../finding";
+
+/** Which of a machine's three pushes brings it back; see components/remote.ts. */
+export type Part = "scripts" | "secrets" | "config";
 
 /** One file that the last deployment put on a machine. */
 export interface PushedFile {

@@ -1,7 +1,7 @@
 import type { PlannedAppServer } from "../../plan/plan";
-import { type ConfigFile, file } from "../../render/bundle";
-import { confined } from "../../render/confinement";
-import { CURRENT_RELEASE } from "./runtime";
+import { type ConfigFile, file } from "../../base/file";
+import { confined } from "../../base/confinement";
+import { CURRENT_RELEASE } from "../../tiers/app/runtime";
 
 /** Beside the application, in its release's folder: what works through a queue, say. node/workers.sh starts them. */
 export function workerFiles({ workers }: PlannedAppServer): ConfigFile[] {

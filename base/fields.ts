@@ -1,5 +1,5 @@
 import { z } from "zod";
-import { Encrypted } from "../encrypted";
+import { Encrypted } from "./encrypted";
 
 /** What a message says of a field: what belongs there, and an example as it stands in YAML. */
 export interface Field {

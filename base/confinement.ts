@@ -1,4 +1,4 @@
-import { type ConfigFile, file } from "./bundle";
+import { type ConfigFile, file } from "./file";
 
 /* What a service may do, so that whoever breaks into it gets no further: systemd.exec(5), as of Debian 11's systemd 247. */
 

@@ -1,12 +1,12 @@
 import { RELEASE_PORT } from "../../config/spec";
-import type { DatabaseCluster } from "../database/cluster";
-import { engineOf } from "../database/engines";
+import type { DatabaseCluster } from "../../tiers/database/cluster";
+import { engineOf } from "../../tiers/database/engines";
 import type { PlannedAppServer } from "../../plan/plan";
-import { type ConfigFile, file } from "../../render/bundle";
-import { confined } from "../../render/confinement";
+import { type ConfigFile, file } from "../../base/file";
+import { confined } from "../../base/confinement";
 import { DATABASE_PASSWORD_FILE } from "./environment";
-import { MIGRATE_FILE, RELEASE_FILE } from "./release";
-import { runtimeOf } from "./runtimes";
+import { MIGRATE_FILE, RELEASE_FILE } from "../../tiers/app/release";
+import { runtimeOf } from "../../tiers/app/runtimes";
 
 /** systemd unit of the application. Its description tells the machine's scripts the runtime; see node/role-app-server.sh. */
 export function renderAppUnit(app: PlannedAppServer, database?: DatabaseCluster): string {

@@ -2,7 +2,7 @@ import { readFileSync } from "node:fs";
 import { homedir } from "node:os";
 import { join } from "node:path";
 import { parse } from "yaml";
-import type { Stack } from "../../operate/stack";
+import type { Stack } from "../stack";
 
 /** How the user's environment says to log in to the cloud; see the OpenStack client's documentation of clouds.yaml. */
 export interface CloudAccess {

@@ -1,15 +1,14 @@
 import { versionIn } from "../../change/commands";
 import type { Begun } from "../../change/rollout";
-import type { Outputs } from "../../operate/fleet";
-import type { Stack } from "../../operate/stack";
+import { type Outputs, Fleet, type FleetOptions } from "../fleet";
+import type { Stack } from "../stack";
 import { byRole, type Role } from "../../plan/servers";
-import { SCRIPTS } from "../../plan/vrrp";
+import { SCRIPTS } from "../../base/file";
 import { besideScripts } from "../../render/bundle";
 import { readShown, scriptsOf, shown, versionOf } from "../../render/scripts";
-import type { Part } from "../finding";
-import { filesOfBundle, filesOfOldScripts, type PushedFile } from "./pushed";
+import { type Part, filesOfBundle, filesOfOldScripts, type PushedFile } from "./pushed";
 import { type Connection, type Reach, reach } from "./reach";
-import { clear, COMMAND, COPY, INSTANCE, machineOf, nameOf, PORT, readState, type Resource, roleOf } from "./state";
+import { clear, COMMAND, COPY, INSTANCE, machineOf, nameOf, PORT, readState, type Resource, roleOf } from "./resources";
 import type { Author } from "../../change/deployed";
 
 export interface DeployedPort {
@@ -258,4 +257,9 @@ function connectionOf({ commands }: Pieces): Connection | undefined {
 
 function stdin(command: Resource | undefined): string {
   return text(clear(command?.inputs?.stdin)) ?? "";
+}
+
+/** By the ways that the state knows. */
+export function fleetOf({ reach, urls = [] }: Deployed, options?: FleetOptions): Fleet {
+  return Fleet.of({ ...reach, urls, vips: {}, servers: {}, listeners: {} }, options);
 }

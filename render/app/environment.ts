@@ -1,6 +1,6 @@
 import type { PlannedAppServer } from "../../plan/plan";
-import { type ConfigFile, file } from "../../render/bundle";
-import { runtimeFiles } from "./runtimes";
+import { type ConfigFile, file } from "../../base/file";
+import { runtimeFiles } from "../../tiers/app/runtimes";
 import { workerFiles } from "./workers";
 
 const ENVIRONMENT = "/etc/ha-cluster/environment";

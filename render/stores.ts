@@ -1,10 +1,10 @@
-import type { PlannedStoreServer } from "../../plan/plan";
-import type { Version } from "../../plan/versions";
-import { type ConfigFile, file, secretFile } from "../../render/bundle";
-import type { DerivedSecrets } from "../../secrets/derive";
-import { STORE_FACTS, STORE_SECRETS, userOf } from "./store";
-import { storeOf, variableOf } from "./stores";
-import { sourcesFile, type VendorSettings, versionFile } from "./vendor";
+import type { PlannedStoreServer } from "../plan/plan";
+import type { Version } from "../plan/versions";
+import { type ConfigFile, file, secretFile } from "../base/file";
+import type { DerivedSecrets } from "../secrets/derive";
+import { STORE_FACTS, STORE_SECRETS, userOf } from "../tiers/store/store";
+import { storeOf, variableOf } from "../tiers/store/stores";
+import { sourcesFile, type VendorSettings, versionFile } from "../tiers/store/vendor";
 
 export function storeFiles(node: PlannedStoreServer): ConfigFile[] {
   const store = storeOf(node.store);
