@@ -29,7 +29,7 @@ async function main(): Promise<void> {
     options: {
       runs: { type: "string", default: "3" },
       advert: { type: "string" },
-      fault: { type: "string", default: faults.map(({ name }) => name).join() },
+      fault: { type: "string", default: faults.flatMap(({ name, kind }) => (kind === "writer" ? [] : name)).join() },
       hold: { type: "string", default: "10" },
       rate: { type: "string", default: "50" },
       records: { type: "string" },

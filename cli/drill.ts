@@ -16,11 +16,11 @@ import { type Cloud, OpenStack } from "../operate/faults/cloud";
 import { Fleet } from "../operate/fleet";
 import { ownFolder } from "../operate/folder";
 import { answerWith, interruption, unlessInterrupted } from "../operate/interruption";
-import { conduct, Sick } from "../operate/measure/conduct";
-import { healthOf } from "../operate/measure/health";
+import { conduct, fieldOf, holdOf } from "../operate/measure/conduct";
 import { figuresOf } from "../operate/measure/figures";
 import { promises } from "../operate/measure/promises";
 import { targetsOf, vipsOf } from "../operate/measure/targets";
+import { drilledTier } from "../operate/measure/writes";
 import { Stack } from "../operate/stack";
 import type { TrafficOptions } from "../operate/traffic/traffic";
 import { load } from "../plan/load";
@@ -28,14 +28,16 @@ import type { Plan } from "../plan/plan";
 import { agreed } from "./agreed";
 import { say, verb } from "./verb";
 
-const USAGE = `npm run drill -- [--stack NAME] [--fault NAME] [--from COMMAND] [--out DIR] [--hold SECONDS] [--yes]
+const USAGE = `npm run drill -- [--stack NAME] [--config-file FILE] [--fault NAME] [--of TIER] [--from COMMAND] [--out DIR] [--hold SECONDS] [--yes]
 Fails over on purpose, measures what it costs, puts everything back, and draws it.
   --stack NAME     the stack; the selected one unless given
+  --config-file F  its stack file, where that is not Pulumi.NAME.yaml
   --fault NAME     what to do; planned (a planned handover) unless given
+  --of TIER        whose writer the faults writer-… meet: a store's name; database unless given
   --from COMMAND   words put before the command that plays the clients, to run it elsewhere, e.g. "ip netns exec outside";
                    unless given it runs here, or for a stack in the embedded cloud where that has its clients
   --out DIR        where the pictures go; here unless given
-  --hold SECONDS   for how long the fault lasts; 10 unless given
+  --hold SECONDS   for how long the fault lasts; 10 unless given, and of a writer longer than its failover may take
   --rate NUMBER    new connections a second to each address; 50 unless given
   --yes            does not ask
   --list           says which faults there are
@@ -44,6 +46,8 @@ Exit code 0: what was promised held. 1: it did not, or the cluster was not healt
 const OPTIONS = {
   stack: { type: "string" },
   fault: { type: "string", default: "planned" },
+  "config-file": { type: "string" },
+  of: { type: "string" },
   from: { type: "string" },
   out: { type: "string", default: "." },
   hold: { type: "string", default: "10" },
@@ -67,9 +71,11 @@ async function main(): Promise<number> {
   if (values.help) return say(USAGE, 0);
   if (values.list) return say(faults.map(({ name, does }) => `${name.padEnd(20)}${does}`).join("\n"), 0);
   if (!faults.some(({ name }) => name === values.fault) || !(hold >= 1) || !(rate >= 1)) return say(USAGE, 2);
+  if (values.of !== undefined && faultByName(values.fault).kind !== "writer")
+    return say(`--of says whose writer fails, and ${values.fault} meets none: write --fault writer-killed, say`, 2);
 
   const name = values.stack ?? selectedStack();
-  const { plan, cloudName } = readStack(name);
+  const { plan, cloudName } = readStack(name, values["config-file"]);
   const lab = inLab(cloudName);
   const folder = ownFolder("drill");
   const stack = await openStack(name, lab);
@@ -107,12 +113,15 @@ async function drill({
 }: Circumstances): Promise<number> {
   const fault = faultByName(values.fault);
   const vips = vipsOf(plan);
-  const { active, problems } = await unlessInterrupted(healthOf(fleet, vips));
-  if (active === undefined || problems.length > 0) throw new Sick(problems);
-  const hit = fault.hits({ fleet, active });
-  console.log(`Stack ${name} is healthy; ${active} is active.
-For ${hold} s, ${fault.does}.
+  const tier = fault.kind === "writer" ? drilledTier(plan, values.of ?? "database") : undefined;
+  const field = await unlessInterrupted(fieldOf({ fleet, vips, tier }));
+  const hit = fault.hits(field);
+  console.log(`Stack ${name} is healthy; ${field.active} is active.
+For ${holdOf({ hold, tier })} s, ${fault.does}.
 It meets ${hit.join(", ")}; afterwards everything is put back, also after Ctrl-C.`);
+  if (tier)
+    console.log(`Applications lose their connections to ${tier.name}, and can't write for up to ${tier.promised.seconds} s.
+Beside their data the drill writes to ha_cluster_drill, and removes that.`);
   for (const server of hit.filter((each) => fleet.names("store").includes(each)))
     console.log(`If ${server} is the writer of its store, the last seconds of what it acknowledges may be LOST.`);
   if (!values.yes && !(await agreed("Go on? [y/N] "))) return say("Nothing was done.", 1);
@@ -122,7 +131,7 @@ It meets ${hit.join(", ")}; afterwards everything is put back, also after Ctrl-C
   answerWith({ first: wait, later: wait });
   const trial = await conduct(
     {
-      ...{ fleet, vips, hold, perSecond: rate, signal: interruption },
+      ...{ fleet, vips, tier, hold, perSecond: rate, signal: interruption },
       targets: targetsOf(plan, folder),
       pings: [plan.external.ipv4.gateway, plan.internal.vip],
       say: (text) => console.log(text),
@@ -150,8 +159,10 @@ It meets ${hit.join(", ")}; afterwards everything is put back, also after Ctrl-C
 }
 
 /** The stack's plan, and the name of its cloud in clouds.yaml. */
-function readStack(name: string): { plan: Plan; cloudName: string | undefined } {
-  const file = join(ROOT, `Pulumi.${name}.yaml`);
+function readStack(
+  name: string,
+  file = join(ROOT, `Pulumi.${name}.yaml`),
+): { plan: Plan; cloudName: string | undefined } {
   const { raw, problems: unreadable } = readStackFile(file);
   const { plan, problems } = unreadable.length > 0 ? { problems: unreadable } : load(raw, name, new Date());
   if (!plan) throw new Error(formatProblems(problems, file));

@@ -84,12 +84,13 @@ function sentence(text: string): string {
   return `${text.charAt(0).toUpperCase()}${text.slice(1)}.`;
 }
 
-function cards({ ipv4, ipv6, heal }: Figures): string {
+function cards({ ipv4, ipv6, writes, heal }: Figures): string {
   const families = [
     { name: "IPv4", figures: ipv4 },
     { name: "IPv6", figures: ipv6 },
   ].flatMap(({ name, figures }) => (figures ? [{ name, figures }] : []));
   return [
+    ...(writes ? [card(duration(writes.longest), "without a write")] : []),
     ...families.map(({ name, figures }) => card(duration(figures.longest), `longest gap ${name}`)),
     ...families.map(({ name, figures }) => card(String(figures.failed), `of ${figures.sent} failed, ${name}`)),
     card(duration(heal), "until all was as before"),

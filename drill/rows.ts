@@ -10,10 +10,21 @@ export interface Row {
 
 /** The figures of one fault as a table's rows; `–` where there was nothing to measure. */
 export function rows(figures: Figures): Row[] {
-  const { ipv4, ipv6 } = figures;
+  const { ipv4, ipv6, writes } = figures;
   const time = (value: number | undefined): string => (value === undefined ? "–" : duration(value));
   const requests = (family: Figures["ipv4"]): string => (family ? `${family.failed} of ${family.sent}` : "–");
   return [
+    ...(writes
+      ? [
+          { what: "Gap writes", value: time(writes.longest), meaning: "longest time without an acknowledged write" },
+          {
+            what: "Lost writes",
+            value: `${writes.lost ?? "?"} of ${writes.acknowledged}`,
+            meaning:
+              writes.lost === undefined ? "they could not be read back" : "acknowledged, and not there afterwards",
+          },
+        ]
+      : []),
     { what: "Gap IPv4", value: time(ipv4?.longest), meaning: "longest time between two answered requests" },
     { what: "Gap IPv6", value: time(ipv6?.longest), meaning: "longest time between two answered requests" },
     { what: "Failed IPv4", value: requests(ipv4), meaning: "new connections, HTTP and HTTPS" },

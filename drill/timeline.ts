@@ -60,7 +60,9 @@ function scaleOf(from: number, to: number): Scale {
 function strips(record: Record): { name: string; unit: string; attempts: Attempt[]; height: number }[] {
   const internal = record.vips.find(({ kind }) => kind === "internal")?.address;
   const family = (which: "ipv4" | "ipv6"): Attempt[] => record.attempts.filter(({ url }) => familyOf(url) === which);
+  const { writes } = record;
   return [
+    ...(writes ? [{ name: "Writes", unit: `to ${writes.tier}`, attempts: writes.attempts, height: 54 }] : []),
     { name: "IPv4 requests", unit: "from outside", attempts: family("ipv4"), height: 54 },
     { name: "IPv6 requests", unit: "from outside", attempts: family("ipv6"), height: 54 },
     {
@@ -81,7 +83,8 @@ function strip(
   height: number,
   scale: Scale,
 ): string {
-  const columns = Array.from({ length: 200 }, () => ({ ok: 0, failed: 0 }));
+  // Where few are made, a column without any would look like a gap.
+  const columns = Array.from({ length: Math.min(200, Math.ceil(attempts.length / 2)) }, () => ({ ok: 0, failed: 0 }));
   const width = (scale.to - scale.from) / columns.length;
   for (const { at, ok } of attempts) {
     const column = columns[Math.floor((at - scale.from) / width)];

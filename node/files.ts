@@ -70,9 +70,9 @@ export function readNodeFiles(): NodeFiles {
   return { ...withScripts(commonTexts(samples)), login, forget, hostKey, passwords, samples };
 }
 
-/** Path of a script that comes to databases when it is wanted. */
-export function visitor(engine: string, name: string): string {
-  return join(ROOT, "tiers", "database", engine, "visitors", name);
+/** Path of a script that comes to the servers of an engine or a store when it is wanted. */
+export function visitor(tier: string, name: string): string {
+  return join(ROOT, "tiers", tier in ENGINES ? "database" : "store", tier, "visitors", name);
 }
 
 function withScripts(texts: AllScripts): AllScripts {

@@ -8,6 +8,14 @@ export interface Field {
   cloud?: Cloud;
   /** The load balancer that holds the VIPs. */
   active: string;
+  /** For faults of the kind `writer`. */
+  writer?: Writer;
+}
+
+/** The server that takes the writes of the database or of a store, and its services. */
+export interface Writer {
+  machine: string;
+  units: string[];
 }
 
 export interface Fault {
@@ -15,8 +23,8 @@ export interface Fault {
   name: string;
   /** What it does, in words, as a sentence's end: "the active load balancer …". */
   does: string;
-  /** `planned`: no request may fail. `crash`: VRRP has to notice by itself. `other`: what it costs is not VRRP's to say. */
-  kind: "planned" | "crash" | "other";
+  /** `planned`: no request may fail. `crash`: VRRP has to notice by itself. `writer`: its tier has to. `other`: nobody promises what it costs. */
+  kind: "planned" | "crash" | "writer" | "other";
   /** What it needs beside SSH to the machines. */
   needs?: "cloud";
   /** The machines that it meets. */

@@ -2,9 +2,10 @@ import type { Fault } from "./fault";
 import { networkFaults } from "./network";
 import { powerFaults } from "./power";
 import { processFaults } from "./processes";
+import { writerFaults } from "./writer";
 
 /** All faults, mild ones first. */
-export const faults: readonly Fault[] = [...processFaults, ...powerFaults, ...networkFaults];
+export const faults: readonly Fault[] = [...processFaults, ...powerFaults, ...networkFaults, ...writerFaults];
 
 export function faultByName(name: string): Fault {
   const found = faults.find((fault) => fault.name === name);

@@ -1,5 +1,6 @@
 import type { Fault } from "./fault";
 import { onMachines, same } from "./onMachines";
+import { kill } from "./unit";
 
 /** What happens to daemons, while the machine and its network are fine. */
 export const processFaults: Fault[] = [
@@ -43,8 +44,3 @@ export const processFaults: Fault[] = [
     scripts: ({ active }) => same([active], { begin: kill("STOP", "haproxy"), end: kill("CONT", "haproxy") }),
   }),
 ];
-
-/** To every process of the unit; the default of KillMode does not matter here. */
-function kill(signal: string, unit: string): string {
-  return `systemctl kill --kill-who=all --signal=SIG${signal} ${unit}.service`;
-}

@@ -60,6 +60,11 @@ if [ -e /run/systemd/system/${UNIT} ]; then
 fi`;
 }
 
+/** Shell that signals every process of these units; the default of KillMode does not matter here. */
+export function kill(signal: string, units: string): string {
+  return `systemctl kill --kill-who=all --signal=SIG${signal} ${units}`;
+}
+
 function file(path: string, text: string): string {
   return `cat >${path} <<'END_OF_FILE'
 ${text}

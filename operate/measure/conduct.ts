@@ -1,11 +1,12 @@
 import type { Cloud } from "../faults/cloud";
-import { datacenterOf, type Fault, type Heal, type Moments } from "../faults/fault";
+import { datacenterOf, type Fault, type Field, type Heal, type Moments } from "../faults/fault";
 import type { Fleet } from "../fleet";
 import { until } from "../poll";
 import { type Target, Traffic, type TrafficOptions } from "../traffic/traffic";
 import { type Health, healthOf } from "./health";
 import { type Lane, type Record, SILENT, type Vip } from "./record";
 import { Watch } from "./watch";
+import { type DrilledTier, writerOf } from "./writes";
 
 /** A cluster, and where it is looked at from. */
 export interface Setting {
@@ -19,7 +20,9 @@ export interface Setting {
   perSecond?: number;
   /** Addresses that an internal server asks for an echo: one outside, one of the gateway. */
   pings: string[];
-  /** Seconds for which a fault lasts; 10 unless given. */
+  /** Whose writer is meant: given with faults of that kind, and with no others. */
+  tier?: DrilledTier;
+  /** Seconds for which a fault lasts; see {@link holdOf}. */
   hold?: number;
   /** Told what is being done, for people who wait. */
   say?: (text: string) => void;
@@ -44,15 +47,34 @@ export class Sick extends Error {
 const RECOVERY = 90;
 const AFTERWARDS = 5;
 
-/** Makes one fault, watches, puts it back, and looks whether the cluster is as it was. */
-export async function conduct(setting: Setting, fault: Fault): Promise<Trial> {
-  const { fleet, cloud, vips, targets, say = () => undefined, hold = 10 } = setting;
+/** Seconds; 10 unless given. A writer that was back before the others had to take over would prove nothing. */
+export function holdOf({ hold = 10, tier }: Pick<Setting, "hold" | "tier">): number {
+  return tier ? Math.max(hold, Math.ceil(tier.promised.seconds) + 4) : hold;
+}
+
+/** Who is active and who writes. @throws Sick */
+export async function fieldOf({
+  fleet,
+  cloud,
+  vips,
+  tier,
+}: Pick<Setting, "fleet" | "cloud" | "vips" | "tier">): Promise<Field> {
   const { active, problems } = await healthOf(fleet, vips);
   if (active === undefined || problems.length > 0) throw new Sick(problems);
-  const field = { fleet, active, ...(cloud === undefined ? {} : { cloud }) };
+  return { fleet, active, cloud, writer: tier && (await writerOf(fleet, active, tier)) };
+}
+
+/** Makes one fault, watches, puts it back, and looks whether the cluster is as it was. */
+export async function conduct(setting: Setting, fault: Fault): Promise<Trial> {
+  const { fleet, vips, targets, tier, say = () => undefined } = setting;
+  const hold = holdOf(setting);
+  const field = await fieldOf(setting);
+  const { active } = field;
   const hit = fault.hits(field);
   const seconds = hold + RECOVERY + 120;
-  const watch = await Watch.start(fleet, { inside: insideOf(fleet, hit), pings: setting.pings, seconds });
+  const inside = insideOf(fleet, hit);
+  const writing = tier && { tier, from: tier.servers.find((name) => ![...hit, inside].includes(name))! };
+  const watch = await Watch.start(fleet, { inside, pings: setting.pings, writing, seconds });
   const traffic = Traffic.start(targets, {
     perSecond: setting.perSecond ?? 50,
     ...(setting.via ? { via: setting.via } : {}),
@@ -64,16 +86,16 @@ export async function conduct(setting: Setting, fault: Fault): Promise<Trial> {
       () => traffic.steady(setting.perSecond ?? 50),
       { seconds: 30 },
     );
-    say(`${fault.name}: ${fault.does} (${active})`);
+    say(`${fault.name}: ${fault.does} (${field.writer?.machine ?? active})`);
     const moments = await during(fault, field, hold, setting.signal, say);
     const after = await recovery(setting, watch, active, seconds);
     const attempts = await traffic.stop();
-    const { lanes, pings } = await watch.stop();
+    const watched = await watch.stop();
     const { name, does, kind } = fault;
     const ended = Date.now();
-    const record = { fault: { name, does, kind }, active, hit, vips, attempts, pings, lanes, ended, lag: traffic.lag };
+    const record = { fault: { name, does, kind }, active, hit, vips, attempts, ...watched, ended, lag: traffic.lag };
     // What the cloud was asked for happens a while later: when, the machine's last word tells.
-    const began = (fault.needs === "cloud" && lastWord(lanes, active, moments)) || moments.began;
+    const began = (fault.needs === "cloud" && lastWord(watched.lanes, active, moments)) || moments.began;
     return { record: { ...record, began, healed: moments.healed }, after };
   } catch (error) {
     await traffic.stop().catch(() => undefined);
@@ -95,7 +117,7 @@ function lastWord(lanes: readonly Lane[], machine: string, { began, healed }: Mo
 /** Holds the fault for its time, or until interrupted; it is put back in any case. */
 async function during(
   fault: Fault,
-  field: Parameters<Fault["inject"]>[0],
+  field: Field,
   hold: number,
   signal: AbortSignal | undefined,
   say: (text: string) => void,

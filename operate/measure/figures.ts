@@ -1,5 +1,5 @@
 import { type Gap, gapOf } from "../traffic/gap";
-import { familyOf, type Record, type Vip } from "./record";
+import { familyOf, type Record, type Vip, type Writes } from "./record";
 import { sideBySide, type Span } from "./spans";
 
 /** What a fault cost. Times are milliseconds. */
@@ -10,6 +10,7 @@ export interface Figures {
   /** Longest time without an echo from outside, for an internal server behind the internal VIP; then the VIP's own. */
   gateway?: number;
   internalVip?: number;
+  writes?: WriteFigures;
   /** For how long more than one load balancer had a VIP. */
   twoMasters: number;
   /** For how long the IPv4 and the IPv6 VIPs were not on the same load balancers, each being somewhere. */
@@ -23,6 +24,14 @@ export interface Figures {
 export interface FamilyFigures extends Gap {
   /** By scheme: http, https. */
   bySchemes: { [scheme: string]: Gap };
+}
+
+export interface WriteFigures {
+  acknowledged: number;
+  /** Of those, not there in the end; absent where that could not be read. */
+  lost?: number;
+  /** Longest time without an acknowledgement. */
+  longest: number;
 }
 
 export function figuresOf(record: Record): Figures {
@@ -53,10 +62,25 @@ export function figuresOf(record: Record): Figures {
     ...family(record, "ipv6"),
     ...(outside.length === 0 ? {} : { gateway: gapOf(outside).longest }),
     ...(inside.length === 0 ? {} : { internalVip: gapOf(inside).longest }),
+    ...(record.writes && { writes: writeFigures(record.writes, record.healed) }),
     twoMasters: total(twoMasters),
     apart: total(apart),
     moves: masters.filter((master, index) => index > 0 && master !== masters[index - 1]).length,
     heal: Math.round(Math.max(0, lastTrouble(record) - record.healed)),
+  };
+}
+
+/** By when they were acknowledged: a write may wait for the next writer, and succeed. A gap that never ends counts as far as it was seen. */
+export function writeFigures({ attempts, kept }: Pick<Writes, "attempts" | "kept">, healed: number): WriteFigures {
+  const acknowledged = attempts.filter(({ ok }) => ok);
+  const end = attempts.reduce((latest, { at }) => Math.max(latest, at), healed);
+  const times = acknowledged.map(({ at, milliseconds }) => at + milliseconds).sort((a, b) => a - b);
+  const longest = times.reduce((most, at, index) => Math.max(most, (times[index + 1] ?? end) - at), 0);
+  const there = new Set(kept);
+  return {
+    acknowledged: acknowledged.length,
+    ...(kept && { lost: acknowledged.filter(({ url }) => !there.has(url)).length }),
+    longest: Math.round(longest),
   };
 }
 
@@ -80,7 +104,7 @@ function family(record: Record, which: "ipv4" | "ipv6"): Partial<Figures> {
 
 /** The last moment at which something was not as it should be; -Infinity when all was well throughout. */
 function lastTrouble(record: Record): number {
-  const failures = [...record.attempts, ...record.pings]
+  const failures = [...record.attempts, ...record.pings, ...(record.writes?.attempts ?? [])]
     .filter(({ ok }) => !ok)
     .map(({ at, milliseconds }) => at + milliseconds);
   const wrong = sideBySide(record, record.began, record.ended)

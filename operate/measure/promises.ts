@@ -1,6 +1,7 @@
 import { basePriority } from "../../plan/vrrp";
 import type { Figures } from "./figures";
 import type { Trial } from "./conduct";
+import { WRITES_EVERY } from "./writes";
 
 export interface Pledge {
   text: string;
@@ -57,6 +58,16 @@ export function promises(
       held: longest <= limit * 1.1 + 2 * interval + record.lag,
       speed: true,
     });
+  }
+  if (record.writes && figures.writes) {
+    const { seconds, keepsAll } = record.writes.promised;
+    const { longest, lost } = figures.writes;
+    list.unshift({
+      text: `Writes go on within ${seconds} s`,
+      held: longest <= seconds * 1000 + 2 * WRITES_EVERY,
+      speed: true,
+    });
+    if (keepsAll) list.unshift({ text: "Every acknowledged write is there afterwards", held: lost === 0 });
   }
   return list;
 }

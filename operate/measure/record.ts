@@ -1,3 +1,4 @@
+import type { Failover } from "../../tiers/failover";
 import type { Attempt } from "../traffic/gap";
 import type { Fault, Moments } from "../faults/fault";
 
@@ -13,12 +14,24 @@ export interface Record extends Moments {
   attempts: Attempt[];
   /** Echo requests from an internal server; `url` is the address. */
   pings: Attempt[];
+  /** Where the fault met a writer. */
+  writes?: Writes;
   /** One for each load balancer, in the order of their names. */
   lanes: Lane[];
   /** Until when it was watched. */
   ended: number;
   /** The most that the client was behind its clock; a gap is known no better than this. */
   lag: number;
+}
+
+/** To the database or a store, through the internal VIP. */
+export interface Writes {
+  tier: string;
+  promised: Failover;
+  /** `url` is what was written. */
+  attempts: Attempt[];
+  /** What was there in the end; absent where that could not be read. */
+  kept?: string[];
 }
 
 export interface Vip {
@@ -59,7 +72,18 @@ export function readSamples(text: string, offset: number): Sample[] {
 
 /** Lines of pings.pl. */
 export function readPings(text: string, offset: number): Attempt[] {
-  return lines(text).flatMap(([at, url, took]) =>
+  return attemptsIn(lines(text), offset);
+}
+
+/** Lines of writes.sh. */
+export function readWrites(text: string, offset: number): Pick<Writes, "attempts" | "kept"> {
+  const all = lines(text);
+  const kept = all.at(-1)?.[0] === "kept" ? all.pop()!.slice(1) : undefined;
+  return { attempts: attemptsIn(all, offset), ...(kept && { kept }) };
+}
+
+function attemptsIn(rows: readonly string[][], offset: number): Attempt[] {
+  return rows.flatMap(([at, url, took]) =>
     took === undefined
       ? []
       : [

@@ -1,8 +1,9 @@
 import { join } from "node:path";
 import { readToRun } from "../../node/files";
 import type { Fleet } from "../fleet";
-import type { Attempt } from "../traffic/gap";
-import { type Lane, readPings, readSamples } from "./record";
+import { until } from "../poll";
+import { readPings, readSamples, readWrites, type Record } from "./record";
+import { type DrilledTier, writesProbe } from "./writes";
 
 /** Files survive a cut connection and a lost power; where everybody may write, somebody could be there first. */
 const HOME = "/var/lib/ha-cluster-watch";
@@ -17,8 +18,21 @@ export interface WatchOptions {
   inside: string | undefined;
   /** IPv4 addresses that it asks. */
   pings: readonly string[];
+  /** What is written to, and by which of its own servers: they have a client and the password. */
+  writing?: { tier: DrilledTier; from: string };
   /** After which the machines stop by themselves. */
   seconds: number;
+}
+
+interface Probe {
+  interpreter: "perl" | "sh";
+  text: string;
+  /** Its words after OUTPUT and SECONDS. */
+  args: readonly (string | number)[];
+}
+
+function perl(name: string, ...args: Probe["args"]): Probe {
+  return { interpreter: "perl", text: readToRun(join(__dirname, "probes", name)), args };
 }
 
 /**
@@ -31,15 +45,17 @@ export class Watch {
   private constructor(
     private readonly fleet: Fleet,
     private readonly inside: string | undefined,
+    private readonly writing: WatchOptions["writing"],
   ) {}
 
-  static async start(fleet: Fleet, { inside, pings, seconds }: WatchOptions): Promise<Watch> {
-    const watch = new Watch(fleet, inside);
+  static async start(fleet: Fleet, { inside, pings, writing, seconds }: WatchOptions): Promise<Watch> {
+    const watch = new Watch(fleet, inside, writing);
     try {
       await Promise.all([
-        ...fleet.names("load-balancer").map((name) => watch.startOn(name, "holders.pl", [SAMPLES_EVERY], seconds)),
-        inside === undefined || watch.startOn(inside, "pings.pl", [PINGS_EVERY, PING_TIMEOUT, ...pings], seconds),
+        ...fleet.names("load-balancer").map((name) => watch.startOn(name, perl("holders.pl", SAMPLES_EVERY), seconds)),
+        inside === undefined || watch.startOn(inside, perl("pings.pl", PINGS_EVERY, PING_TIMEOUT, ...pings), seconds),
       ]);
+      if (writing) await watch.write(writing.tier, writing.from, seconds);
     } catch (error) {
       await watch.stop().catch(() => undefined);
       throw error;
@@ -50,15 +66,17 @@ export class Watch {
   /** For a machine whose power was lost; does nothing where it still runs. */
   async again(name: string, seconds: number): Promise<void> {
     const { code } = await this.fleet.run(name, `systemctl is-active --quiet ${UNIT}`);
-    if (code !== 0) await this.startOn(name, "holders.pl", [SAMPLES_EVERY], seconds, true);
+    if (code !== 0) await this.startOn(name, perl("holders.pl", SAMPLES_EVERY), seconds, true);
   }
 
   /** Ends it everywhere, and gives what was seen. */
-  async stop(): Promise<{ lanes: Lane[]; pings: Attempt[] }> {
+  async stop(): Promise<Pick<Record, "lanes" | "pings" | "writes">> {
+    const { writing } = this;
     const balancers = this.fleet.names("load-balancer");
-    const [texts, pings] = await Promise.all([
+    const [texts, pings, writes] = await Promise.all([
       Promise.all(balancers.map((name) => this.fetch(name))),
       this.inside === undefined ? "" : this.fetch(this.inside),
+      writing ? this.fetch(writing.from) : "",
     ]);
     return {
       lanes: balancers.map((machine, index) => ({
@@ -66,13 +84,30 @@ export class Watch {
         samples: readSamples(texts[index]!, this.offsets.get(machine) ?? 0),
       })),
       pings: readPings(pings, this.offsets.get(this.inside ?? "") ?? 0),
+      ...(writing && {
+        writes: {
+          tier: writing.tier.name,
+          promised: writing.tier.promised,
+          ...readWrites(writes, this.offsets.get(writing.from) ?? 0),
+        },
+      }),
     };
+  }
+
+  /** Comes back when a write was acknowledged: without one there would be no gap to see. */
+  private async write(tier: DrilledTier, from: string, seconds: number): Promise<void> {
+    await this.startOn(from, { interpreter: "sh", ...writesProbe(tier) }, seconds);
+    await until(
+      `a write to ${tier.name} from ${from} (journalctl -u ${UNIT} there)`,
+      async () => readWrites((await this.fleet.run(from, `cat ${HOME}/seen`)).stdout, 0).attempts.some(({ ok }) => ok),
+      Boolean,
+      { seconds: 30 },
+    );
   }
 
   private async startOn(
     name: string,
-    probe: string,
-    args: readonly (string | number)[],
+    { interpreter, text, args }: Probe,
     seconds: number,
     keep = false,
   ): Promise<void> {
@@ -81,9 +116,9 @@ systemctl stop ${UNIT} 2>/dev/null || :
 systemctl reset-failed ${UNIT} 2>/dev/null || :
 ${keep ? "" : `rm -rf ${HOME}`}
 mkdir -p -m 0700 ${HOME}
-cat >${HOME}/probe.pl
-systemd-run --quiet --unit=${UNIT} perl ${HOME}/probe.pl ${HOME}/seen ${seconds} ${args.join(" ")}`;
-    await this.fleet.must(name, script, { input: readToRun(join(__dirname, "probes", probe)), seconds: 20 });
+cat >${HOME}/probe
+systemd-run --quiet --unit=${UNIT} ${interpreter} ${HOME}/probe ${HOME}/seen ${seconds} ${args.join(" ")}`;
+    await this.fleet.must(name, script, { input: text, seconds: 20 });
     this.offsets.set(name, await this.offset(name));
   }
 
@@ -91,7 +126,7 @@ systemd-run --quiet --unit=${UNIT} perl ${HOME}/probe.pl ${HOME}/seen ${seconds}
     const script = `systemctl stop ${UNIT} 2>/dev/null || :
 cat ${HOME}/seen
 rm -rf ${HOME}`;
-    return this.fleet.must(name, script, { seconds: 30 });
+    return this.fleet.must(name, script, { seconds: 90 });
   }
 
   /** How much a machine's clock is ahead of ours, in milliseconds; the quickest of three answers knows best. */

@@ -3,6 +3,7 @@ import { after, describe, test } from "node:test";
 import { healthOf } from "../../operate/measure/health";
 import { Fleet } from "../../operate/fleet";
 import { cutShort, recovered } from "../lab/cut";
+import { drillWriter } from "../lab/drilled";
 import { servers } from "../lab/standing";
 import { INTERNAL_VIP, lab, open, stackFile, verb } from "../lab/support";
 import { unnoticed } from "../lab/unnoticed";
@@ -40,6 +41,11 @@ describe("Redis in a cluster that runs", () => {
     const fleet = await Fleet.open(await opened());
     t.after(() => fleet.close());
     assert.deepEqual((await healthOf(fleet, [{ address: INTERNAL_VIP, kind: "internal" }])).problems, []);
+  });
+
+  test("its writer is drilled, and nothing of that is left", async (t) => {
+    await drillWriter(t, await opened(), "redis");
+    assert.equal(await ask("EXISTS first ha_cluster_drill"), "1");
   });
 
   test("gets other passwords with the databases", async (t) => {

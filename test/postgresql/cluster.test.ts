@@ -4,6 +4,7 @@ import { fromClient } from "../../harness/http";
 import { localRepository } from "../../harness/packages";
 import { Fleet } from "../../operate/fleet";
 import { healthOf } from "../../operate/measure/health";
+import { drillWriter } from "../lab/drilled";
 import { removeLeftovers } from "../lab/leftovers";
 import { servers } from "../lab/standing";
 import { cluster, INTERNAL_VIP, lab, open, stackFile, verb } from "../lab/support";
@@ -46,6 +47,8 @@ describe("a cluster with PostgreSQL", () => {
     assert.deepEqual((await healthOf(fleet, [{ address: INTERNAL_VIP, kind: "internal" }])).problems, []);
     await up("--expect-no-changes");
   });
+
+  test("its writer is drilled, and no write is lost", async (t) => drillWriter(t, await opened(), "database"));
 
   test("gets another password, and becomes strict, while every request writes", async (t) => {
     const [user, password] = (await asApplication("echo $DATABASE_USER $DATABASE_PASSWORD")).trim().split(" ");

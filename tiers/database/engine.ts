@@ -2,6 +2,7 @@ import type { z } from "zod";
 import type { KeyEffect } from "../../base/effect";
 import type { ConfigFile } from "../../base/file";
 import type { Daemon } from "../daemon";
+import type { Failover } from "../failover";
 import type { DatabaseCluster, DatabaseNode } from "./cluster";
 
 /**
@@ -41,6 +42,7 @@ export interface Engine {
   /** Names of its services without `.service`, which start when a push tells them to and not by an update. */
   services: string[];
   daemons: Daemon[];
+  failover: (settings: DatabaseCluster["settings"]) => Failover;
   /** Debian packages that are to have the same version on every node. */
   packages: string[];
   /** Regular expressions for packages that nothing updates but `npm run patch`; see apt.conf(5) of unattended-upgrades. */

@@ -3,6 +3,7 @@ import type { z } from "zod";
 import type { KeyEffect } from "../../base/effect";
 import type { ConfigFile } from "../../base/file";
 import type { Daemon } from "../daemon";
+import type { Failover } from "../failover";
 import type { Vendor } from "./vendor";
 
 /**
@@ -44,6 +45,8 @@ export interface Store<Keys extends z.ZodRawShape = z.ZodRawShape> {
   /** What a server has beside what every internal server has. It restarts for each. /etc/ha-cluster is root's alone. */
   files(settings: z.output<z.ZodObject<Keys>>, address: string): ConfigFile[];
   daemons: Daemon[];
+  /** Without it `npm run drill` has no faults of its writer. */
+  failover?(settings: z.output<z.ZodObject<Keys>>): Failover;
   /** The first push installs them, `npm run patch` alone updates them (but the vendor's), and `verify` compares their versions. */
   packages: string[];
 }

@@ -31,6 +31,8 @@ export const galera: Engine = {
     { unit: "galera-status.socket", runs: "always", reads: /\/galera-status\.socket$/, since: "unit" },
     { unit: "galera-boot.service", runs: "boot", reads: NOTHING, since: "unit" },
   ],
+  // evs.inactive_timeout: by then the others have given it up, even if they disagreed.
+  failover: () => ({ seconds: 4, keepsAll: true }),
   packages: ["mariadb-server", "galera-4"],
   held: ["^mariadb-", "^galera-"],
   replicates: "ALTER TABLE … ENGINE=InnoDB",

@@ -50,6 +50,7 @@ export const postgresql: Engine = {
     { unit: "patroni.service", runs: "always", reads: /\/patroni(\/config\.yml|\.service)$/, since: "main" },
     { unit: "etcd.service", runs: "always", reads: /\/etcd\.service$/, since: "main" },
   ],
+  failover: (settings) => ({ seconds: { ...DEFAULTS, ...settings }.leaderTtl + 4, keepsAll: true }),
   // The server's own is named after its major version; the library is built with it.
   packages: ["libpq5", "patroni", "etcd-server"],
   held: ["^postgresql", "^libpq5$", "^patroni$", "^etcd-"],

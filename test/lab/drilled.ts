@@ -1,0 +1,33 @@
+import assert from "node:assert/strict";
+import type { TestContext } from "node:test";
+import type { Result } from "../../operate/exec";
+import { writerFaults } from "../../operate/faults/writer";
+import type { Stack } from "../../operate/stack";
+import { temporaryFolder } from "../support/folder";
+import { watchedVerb } from "./support";
+
+/** `npm run drill` with few requests from outside. @param echo told everything as it is printed */
+export async function drill(
+  stack: Stack,
+  words: string[],
+  echo: (text: string) => void = () => undefined,
+): Promise<Result> {
+  const folder = temporaryFolder();
+  try {
+    return await watchedVerb("drill", stack, [...words, "--rate", "2", "--yes", "--out", folder.path], echo);
+  } finally {
+    folder.remove();
+  }
+}
+
+/** Each fault of a tier's writer is felt, and another one takes over while it lasts. How soon is told, and not judged. */
+export async function drillWriter(t: TestContext, stack: Stack, tier: string): Promise<void> {
+  for (const { name } of writerFaults) {
+    const { stdout, stderr } = await drill(stack, ["--fault", name, "--of", tier]);
+    const [, gap, lost] =
+      /^Gap writes +([\d.]+) s .*\nLost writes +(\d+ of [1-9]\d*)/m.exec(stdout) ?? assert.fail(stdout + stderr);
+    t.diagnostic(`${tier}, ${name}: gap ${gap!} s, ${lost!} lost`);
+    assert.ok(Number(gap) > 0.8 && Number(gap) < Number(/^For (\d+) s/m.exec(stdout)![1]), stdout);
+    assert.doesNotMatch(stdout, /^NOT HELD(?!.* within \d)/m);
+  }
+}

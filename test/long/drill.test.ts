@@ -1,0 +1,26 @@
+import assert from "node:assert/strict";
+import { after, afterEach, describe, test } from "node:test";
+import { drill, drillWriter } from "../lab/drilled";
+import { lab, open, stackFile } from "../lab/support";
+import { temporaryFolder } from "../support/folder";
+
+describe("a drill of the database's writer", () => {
+  const folder = temporaryFolder();
+  const opened = () => open(stackFile(), folder.path);
+  const sql = (statement: string): Promise<string> => lab.on("test-db-dc3", `mariadb -N app -e "${statement}"`);
+
+  afterEach(async () => assert.doesNotMatch(await sql("SET wsrep_sync_wait = 15; SHOW TABLES"), /drill/));
+  after(() => folder.remove());
+
+  test("loses no write by any fault", async (t) => drillWriter(t, await opened(), "database"));
+
+  test("fails when a write is gone", async () => {
+    let deleted: Promise<string> | undefined;
+    const { code, stdout } = await drill(await opened(), ["--fault", "writer-killed"], (text) => {
+      if (text.includes("writer-killed: ")) deleted = sql("DELETE FROM ha_cluster_drill ORDER BY number LIMIT 1");
+    });
+    await deleted;
+    assert.match(stdout, /^Lost writes +1 of [^]*^NOT HELD {2}Every acknowledged write/m);
+    assert.equal(code, 1);
+  });
+});

@@ -1,0 +1,17 @@
+#!/bin/sh
+# How a drill writes to MariaDB; set in front of operate/measure/probes/writes.sh.
+# shellcheck source=/dev/null
+. /etc/ha-cluster/galera && . /etc/ha-cluster/secrets/database
+
+writes_sql() {
+    MYSQL_PWD=$DATABASE_PASSWORD timeout "$PATIENCE" mariadb --no-defaults --host="$VIP" --port="$VIP_PORT" --user="$DATABASE_USER" \
+        --batch --skip-column-names --execute "$1" "$DATABASE"
+}
+
+writes_begin() { writes_sql 'CREATE OR REPLACE TABLE ha_cluster_drill (number INT PRIMARY KEY) ENGINE = InnoDB'; }
+
+writes_one() { writes_sql "INSERT INTO ha_cluster_drill VALUES ($1)"; }
+
+writes_kept() { writes_sql 'SET wsrep_sync_wait = 1; SELECT number FROM ha_cluster_drill'; }
+
+writes_end() { writes_sql 'DROP TABLE IF EXISTS ha_cluster_drill'; }

@@ -1,0 +1,10 @@
+/**
+ * What a tier promises when its writer fails, and `npm run drill` holds it to. Its `visitors/writes.sh` has the functions that
+ * operate/measure/probes/writes.sh lists.
+ */
+export interface Failover {
+  /** For which at most no write is acknowledged. */
+  seconds: number;
+  /** Whether all that was acknowledged is there afterwards. */
+  keepsAll: boolean;
+}
