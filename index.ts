@@ -3,6 +3,7 @@ import { signatures } from "./change/author";
 import { type Change, changeOf, matched } from "./change/change";
 import { neverBuilt, openToAll } from "./change/checks/access";
 import { untold } from "./change/checks/secrets";
+import { otherTls } from "./change/checks/tls";
 import { room } from "./change/checks/zones";
 import { type Deployed } from "./change/deployed";
 import { standingOf } from "./change/standing";
@@ -112,6 +113,7 @@ export = async () => {
   const derived = DerivedSecrets.of(secrets, plan);
   const summary = [
     ...words(change, deployed, texts),
+    ...otherTls(plan, deployed),
     ...otherCertificates(plan, deployed),
     ...otherSecrets(secrets, derived, deployed),
     ...changedReleases(read.releases, deployed.releases),

@@ -10,6 +10,7 @@ import { engine, internalNetwork, moves, names, runtimes, source, user } from ".
 import { atOnce, unfinished, unprepared } from "./checks/machines";
 import { databasePassword, hostKeys, newRoot, vrrpPassword } from "./checks/secrets";
 import { incompleteStores, leavingStores, storeDowngrades, storePasswords, storeRestarts } from "./checks/stores";
+import { tlsSteps } from "./checks/tls";
 import { ownSettings, readersInPlaceOfWriter, transitions, unheard, unheardHosts } from "./checks/transitions";
 import { room, strangers } from "./checks/zones";
 import type { Deployed } from "./deployed";
@@ -56,6 +57,7 @@ export function refusals(
       : [...databasePassword(change), ...hostKeys(change, plan), ...vrrpPassword(plan, secrets, deployed, change)]),
     ...departures(deployed, change, mayDelete),
     ...leavingStores(plan, deployed, change, mayDelete),
+    ...tlsSteps(plan, deployed, change),
     ...storePasswords(change),
     ...incompleteStores(plan, change, deployed),
     ...firstOfEach(storeDowngrades(plan, deployed)),

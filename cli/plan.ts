@@ -10,6 +10,7 @@ import { bundlesOf } from "../change/files";
 import { heldBy } from "../change/held";
 import { pin } from "../change/pin";
 import { refusals } from "../change/refuse";
+import { otherTls } from "../change/checks/tls";
 import { otherCertificates } from "../change/otherSecrets";
 import { migratedByStanding } from "../change/releases";
 import { upgrade } from "../change/versions";
@@ -99,6 +100,7 @@ async function main(): Promise<number> {
     const nodeFiles = readNodeFiles();
     const lines = [
       ...words(change, deployed, bundlesOf(plan, nodeFiles.samples)),
+      ...otherTls(plan, deployed),
       ...otherCertificates(plan, deployed),
       ...changedReleases(read.releases, deployed.releases),
       ...upgrade(nodeFiles, plan, deployed),

@@ -1,5 +1,6 @@
 import type * as pulumi from "@pulumi/pulumi";
 import type { InternalServer } from "../plan/plan";
+import { databaseTlsFiles } from "../render/databaseTls";
 import type { Context, Gate } from "./context";
 import type { LoadBalancer } from "./loadBalancer";
 import type { Machine } from "./machines/machine";
@@ -36,6 +37,7 @@ export function internalServer(
       change: context.change,
       signature: context.signatures[node.id],
       ...content,
+      secrets: [...content.secrets, ...databaseTlsFiles(context.plan, node.role, context.secrets)],
     },
     { parent },
     recognised(node.id, machine, context, turn),

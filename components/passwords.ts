@@ -14,6 +14,9 @@ import { renderAccepted } from "../render/stores";
 import { storeOf } from "../tiers/store/stores";
 import type { PasswordStep } from "../change/deployed";
 import type { Pair } from "../change/matched";
+import { SCRIPTS } from "../base/file";
+import type { PlannedServer } from "../plan/plan";
+import { hasTls } from "../tiers/database/tls";
 
 /**
  * Before applications are told another password of the databases, these accept it beside the one that applications have.
@@ -29,11 +32,11 @@ export function acceptAll(context: Context, door: StandingDoor, opts: { parent: 
   const host = { host: database.addresses.internal![0]!, jump: door(way, { host: way.way! }) };
   const done = tell("database-passwords", password.versions, context, door(database, host), opts, gate);
   const jumps = jumpsOf(context.change);
-  const stores = tellStores("passwords", context, opts, gate, ({ planned, standing }) => {
+  const each = tellEach("passwords", context, opts, gate, ({ planned, standing }) => {
     const by = jumps(planned.datacenter)!;
     return door(standing, { host: planned.internal, jump: door(by, { host: by.way! }) });
   });
-  return password.due ? [done, ...stores] : gate;
+  return password.due ? [done, ...each] : gate;
 }
 
 /** When all of them have it, the others are refused. */
@@ -49,36 +52,55 @@ export function acceptOne(
   const jump = balancers.find(({ datacenter }) => datacenter === database?.datacenter)?.door;
   if (!password || !database || !jump) return [];
   const door = machines.door(database.id, { host: database.internal, jump });
-  const stores = tellStores("password", context, opts, gate, ({ planned }) =>
+  const each = tellEach("password", context, opts, gate, ({ planned }) =>
     machines.door(planned.id, { host: planned.internal, jump }),
   );
-  return [tell("database-password", password.versions.slice(-1), context, door, opts, gate), ...stores];
+  return [tell("database-password", password.versions.slice(-1), context, door, opts, gate), ...each];
 }
 
-/** Each server of a store is told by itself: they don't pass passwords on as databases do. In turn, as it may restart for them. */
-function tellStores(
-  step: "passwords" | "password",
-  { change, secrets }: Context,
+type Step = "passwords" | "password";
+
+/** What servers don't pass on, each is told by itself. Those of a tier in turn, as they may restart for it. */
+function tellEach(
+  step: Step,
+  context: Context,
   opts: { parent: pulumi.Resource },
   gate: Gate,
   doorOf: (server: Pair) => Door,
 ): pulumi.Resource[] {
+  const { change } = context;
   const { versions } = change.password!;
   const last = new Map<string, pulumi.Resource[]>();
   return change.kept.flatMap((server) => {
     const { planned, standing } = server;
-    if (planned.role !== "store" || !storeOf(planned.store).passwords) return [];
-    const [said, others] = step === "passwords" ? [standing.acceptsAll, versions] : [standing.acceptsOne, []];
+    const said = step === "passwords" ? standing.acceptsAll : standing.acceptsOne;
     const due = change.password!.due && (step === "password" || !change.away.includes(planned.id));
     const words = due ? another(`versions ${versions.join(" and ")}`, said) : said;
-    if (words === undefined) return [];
-    const stdin = pulumi.secret(renderAccepted(planned.store, secrets, others));
-    const script = limited("/opt/ha-cluster/store-passwords.sh");
-    const turn = [...gate, ...(last.get(planned.store) ?? [])];
+    const own = ownPart(step, context, planned);
+    if (!own || words === undefined) return [];
+    const [script, stdin] = [limited(`${SCRIPTS}/${own.script}`), pulumi.secret(own.text)];
+    const turn = [...gate, ...(last.get(own.tier) ?? [])];
     const told = [once(`${planned.id}-${step}`, { door: doorOf(server), script, stdin, words, due }, opts, turn)];
-    last.set(planned.store, told);
+    last.set(own.tier, told);
     return told;
   });
+}
+
+/** Of a store's server its passwords, of a database its certificates. */
+function ownPart(
+  step: Step,
+  { plan, change, secrets }: Context,
+  node: PlannedServer,
+): { tier: string; script: string; text: string } | undefined {
+  const { versions } = change.password!;
+  if (node.role === "store" && storeOf(node.store).passwords) {
+    const text = renderAccepted(node.store, secrets, step === "passwords" ? versions : []);
+    return { tier: node.store, script: "store-passwords.sh", text };
+  }
+  const cluster = databaseOf(plan);
+  if (node.role !== "database" || !hasTls(cluster, "offered")) return undefined;
+  const text = secrets.databaseCertificates(cluster.address, step === "passwords" ? versions : versions.slice(-1));
+  return { tier: cluster.engine, script: `${cluster.engine}-certificates.sh`, text: `${text}end\n` };
 }
 
 function tell(

@@ -81,7 +81,7 @@ export function filesOf(plan: Plan, node: PlannedServer, samples: Samples): Conf
   }
 }
 
-/** @param passwords in the clear, as the keys of certificates are, by name */
+/** But for those of databaseTls.ts. @param passwords in the clear, as the keys of certificates are, by name */
 export function secretFilesOf(
   plan: Plan,
   node: PlannedServer,

@@ -1,7 +1,8 @@
-import { createHmac, hkdfSync, scryptSync } from "node:crypto";
+import { createHmac, createPrivateKey, hkdfSync, type KeyObject, scryptSync } from "node:crypto";
 import { FIRST_VERSIONS, type Secrets } from "../config/spec";
 import { markOf, numberOf, type Version, type WantedVersions } from "../plan/versions";
 import { type KeyKind, type KeyPair, keyPairFromSeed, SEED_BYTES } from "./openssh";
+import { authorityCertificate, serverCertificate } from "./x509";
 
 /** Starts root secrets of which each guess costs, and that make other secrets in each cluster. Others stay as they ever were. */
 const SECOND = "v2.";
@@ -81,6 +82,26 @@ export class DerivedSecrets {
     return this.text(`database-password/${user}`, version, 32);
   }
 
+  /** PEM of whom applications trust to name their databases. It is turned over with their password, and its key is on no server. */
+  databaseAuthority(version = this.versions.databasePassword): string {
+    return authorityCertificate(this.tlsKey("authority", version));
+  }
+
+  /**
+   * PEM for databases at this address: whom they trust, their key, and their chain.
+   *
+   * @param versions that others may have, the new one last: its authority is signed by those before, so that whoever trusts any of them agrees
+   */
+  databaseCertificates(address: string, versions: readonly Version[] = [this.versions.databasePassword]): string {
+    const [key, authority] = [this.tlsKey("node", versions.at(-1)!), this.tlsKey("authority", versions.at(-1)!)];
+    return [
+      ...versions.map((version) => this.databaseAuthority(version)),
+      key.export({ format: "pem", type: "pkcs8" }).toString(),
+      serverCertificate(key, authority, address),
+      ...versions.slice(0, -1).map((version) => authorityCertificate(authority, this.tlsKey("authority", version))),
+    ].join("");
+  }
+
   /** By which applications log in to a store, or its servers to each other. */
   storePassword(store: string, whose: "clients" | "peers", version = this.versions.databasePassword): string {
     return this.text(`store-password/${store}/${whose}`, version, 32);
@@ -94,6 +115,10 @@ export class DerivedSecrets {
     return [this.root, this.former].flatMap((root) =>
       root ? [createHmac("sha256", root.bytes("marks", 32)).update(text).digest("hex").slice(0, 16)] : [],
     );
+  }
+
+  private tlsKey(whose: "authority" | "node", version: Version): KeyObject {
+    return createPrivateKey(this.keyPair(`database-tls/${whose}`, version, "").pkcs8);
   }
 
   private keyPair(label: string, version: Version, comment: string, kind: KeyKind = "ed25519"): KeyPair {

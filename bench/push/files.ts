@@ -10,6 +10,7 @@ import type { Role } from "../../plan/servers";
 import type { ConfigFile } from "../../base/file";
 import { filesOf, secretFilesOf } from "../../render/files";
 import { DerivedSecrets } from "../../secrets/derive";
+import { databaseTlsFiles } from "../../render/databaseTls";
 
 /** One machine and everything that is pushed to it, secrets included. */
 export interface Target {
@@ -50,7 +51,11 @@ export async function targets(stack: Stack): Promise<Targets> {
     return {
       ...{ hostname, role, datacenter },
       address: node.role === "load-balancer" ? node.external.ipv4 : internal,
-      files: [...filesOf(plan, node, samples), ...secretFilesOf(plan, node, passwords)],
+      files: [
+        ...filesOf(plan, node, samples),
+        ...secretFilesOf(plan, node, passwords),
+        ...databaseTlsFiles(plan, role, derived),
+      ],
     };
   });
   return {

@@ -9,6 +9,7 @@ export const SECRET_SETTINGS = "/etc/ha-cluster/secrets/app.env";
 export const SECRET_ENVIRONMENT = "/etc/ha-cluster/secrets/environment";
 /** Not in /etc/ha-cluster, which is root's alone. */
 export const DATABASE_PASSWORD_FILE = "/etc/app-database-password";
+export const DATABASE_CA_FILE = "/etc/app-database-ca.pem";
 
 /** The customer's own variables, and what has all services of the application read them; nothing where there are none. */
 export function environmentFiles(node: PlannedAppServer): ConfigFile[] {

@@ -4,9 +4,10 @@ import { engineOf } from "../../tiers/database/engines";
 import type { PlannedAppServer } from "../../plan/plan";
 import { type ConfigFile, file } from "../../base/file";
 import { confined } from "../../base/confinement";
-import { DATABASE_PASSWORD_FILE } from "./environment";
+import { DATABASE_CA_FILE, DATABASE_PASSWORD_FILE } from "./environment";
 import { MIGRATE_FILE, RELEASE_FILE } from "../../tiers/app/release";
 import { runtimeOf } from "../../tiers/app/runtimes";
+import { hasTls } from "../../tiers/database/tls";
 
 /** systemd unit of the application. Its description tells the machine's scripts the runtime; see node/role-app-server.sh. */
 export function renderAppUnit(app: PlannedAppServer, database?: DatabaseCluster): string {
@@ -61,6 +62,7 @@ function renderDatabase(cluster: DatabaseCluster): string {
     DATABASE_NAME: cluster.database,
     // Else it comes with the password.
     ...(!loginOf && { DATABASE_USER: cluster.user }),
+    ...(hasTls(cluster, "used") && { DATABASE_CA_FILE }),
     ...variables,
   };
   return Object.entries(all)

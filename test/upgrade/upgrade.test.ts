@@ -40,7 +40,7 @@ const RELEASES: Record<string, RegExp> = {
   e1f59c9: UNFELT,
   "61127cd": UNFELT,
   "441ab30": /db-dc1: .*; nothing stops\n[^]*customers: nothing\n/,
-  ef4351f: /\n +\d+ unchanged\n/,
+  ef4351f: UNFELT,
 };
 
 /** Key pairs, which servers need no more, and the rules that named that group. */

@@ -136,7 +136,8 @@ class Galera(Database):
     def connect(self, **told):
         import pymysql
 
-        return pymysql.connect(**told)
+        trusted = os.environ.get("DATABASE_CA_FILE")
+        return pymysql.connect(**told, ssl=trusted and {"ca": trusted})
 
     def members(self):
         self.ask("SET SESSION wsrep_sync_wait = 1")

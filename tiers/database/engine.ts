@@ -64,7 +64,7 @@ export interface Engine {
   read: (said: ReadonlyMap<string, string>) => NodeState | undefined;
 }
 
-interface EngineKey extends KeyEffect {
+export interface EngineKey extends KeyEffect {
   shape: z.ZodType;
   /** Why it can't be `true` with two datacenters. */
   needsThree?: string;

@@ -3,6 +3,8 @@ import { until } from "../../../operate/poll";
 import { plan, type Plan, type PlannedDatabase, type PlannedLoadBalancer } from "../../../plan/plan";
 import { recoverDatabase } from "../../../recover/database";
 import { bundle } from "../../../render/bundle";
+import { databaseTlsFiles } from "../../../render/databaseTls";
+import { DerivedSecrets } from "../../../secrets/derive";
 import { databaseSecretFiles, filesOf } from "../../../render/files";
 import type { BackupSecrets } from "../../../tiers/database/backup/backup";
 import { accountOf, engineOf, READERS_BACKEND } from "../../../tiers/database/engines";
@@ -23,6 +25,8 @@ export class RenderedDatabases {
   /** What the stack file has beside `database`. */
   rest: Raw = {};
   password = PASSWORD;
+  /** Of which certificates are made. */
+  derived = new DerivedSecrets("of the tests");
   backup?: BackupSecrets;
   balancer!: Machine;
   protected readonly nodes: PlannedDatabase[];
@@ -82,7 +86,11 @@ export class RenderedDatabases {
 
   pushSecrets(at: number): Promise<Result> {
     const files = databaseSecretFiles(this.plan.database!, this.password, this.backup);
-    return this.servers[at]!.push("database", "secrets", bundle(files));
+    return this.servers[at]!.push(
+      "database",
+      "secrets",
+      bundle([...files, ...databaseTlsFiles(this.plan, "database", this.derived)]),
+    );
   }
 
   /** `npm run recover -- database`, with a cloud that says of these that they are gone. */

@@ -1,9 +1,29 @@
 import { SCRIPTS, type ConfigFile, file } from "../../../base/file";
 import { confined, confinedDaemon } from "../../../base/confinement";
 import type { DatabaseCluster, DatabaseNode } from "../cluster";
+import { CERTIFICATES_FILE, hasTls, tlsOf } from "../tls";
 
 /** What MariaDB reads when it starts, and never again. */
 export const CONFIG = "/etc/mysql/mariadb.conf.d/60-ha-cluster.cnf";
+
+/** See node/galera-tls.sh. */
+const TLS = { ca: "/etc/mysql/ha-cluster-tls/ca.pem", node: "/etc/mysql/ha-cluster-tls/node.pem" };
+
+/**
+ * Who joins chooses the method. From `used` on that is mariabackup, which `encrypt` has go by TLS; `ssl-mode` keeps rsync as nodes of the steps
+ * before have it (wsrep_sst_rsync would want stunnel). mariabackup logs in by the socket, as the user that it runs as.
+ */
+const TLS_SECTIONS = `wsrep_sst_auth = mysql:
+
+[mysqld]
+ssl-ca = ${TLS.ca}
+ssl-cert = ${TLS.node}
+ssl-key = ${TLS.node}
+
+[sst]
+encrypt = 4
+ssl-mode = DISABLED
+`;
 
 export const COMMON_FILES = [
   file("/etc/systemd/system/galera-status@.service", renderStatusService(`${SCRIPTS}/galera-status.sh`)),
@@ -35,6 +55,10 @@ function renderGalera(cluster: DatabaseCluster, { name, segment, address }: Data
     "evs.suspect_timeout=PT1.5S",
     "evs.inactive_timeout=PT4S",
     "evs.install_timeout=PT4S",
+    ...(hasTls(cluster, "offered")
+      ? ["socket.ssl=yes", `socket.ssl_ca=${TLS.ca}`, `socket.ssl_cert=${TLS.node}`, `socket.ssl_key=${TLS.node}`]
+      : []),
+    ...(tlsOf(cluster) === "offered" ? ["socket.dynamic=true"] : []),
   ];
   return `[mysqld]
 bind-address = ${address}
@@ -50,9 +74,9 @@ wsrep_cluster_name = ${cluster.name}
 wsrep_cluster_address = gcomm://${cluster.places.join(",")}
 wsrep_node_address = ${address}
 wsrep_node_name = ${name}
-wsrep_sst_method = rsync
+wsrep_sst_method = ${hasTls(cluster, "used") ? "mariabackup" : "rsync"}
 wsrep_provider_options = "${options.join(";")}"
-`;
+${hasTls(cluster, "offered") ? TLS_SECTIONS : ""}`;
 }
 
 /**
@@ -62,12 +86,12 @@ wsrep_provider_options = "${options.join(";")}"
  * so nothing speaks against them. A donor takes no clients: the last node is asked first, and the writer only where nobody else can (the
  * comma at the end).
  */
-function renderSettings({ nodes }: DatabaseCluster, node: DatabaseNode): string {
-  const donors = nodes.filter(({ id }) => id !== node.id).toReversed();
+function renderSettings(cluster: DatabaseCluster, node: DatabaseNode): string {
+  const donors = cluster.nodes.filter(({ id }) => id !== node.id).toReversed();
   return `[mysqld]
 log_bin_trust_function_creators = 1
 wsrep_sst_donor = "${donors.map(({ name }) => `${name},`).join("")}"
-`;
+${hasTls(cluster, "used") ? `require_secure_transport = ${Number(hasTls(cluster, "required"))}\n` : ""}`;
 }
 
 /** What the node's scripts must know; nothing here says who founds the cluster, as a machine made anew gets the same. */
@@ -76,7 +100,7 @@ function renderFacts(cluster: DatabaseCluster, { address }: DatabaseNode): strin
 NODES="${cluster.nodes.map((node) => node.address).join(" ")}"
 DATABASE=${cluster.database}
 DATABASE_USER=${cluster.user}
-`;
+${hasTls(cluster, "offered") ? `TLS=${tlsOf(cluster)}\nCERTIFICATES=${CERTIFICATES_FILE}\n` : ""}`;
 }
 
 /** haproxy asks this socket whether the node is synced: a node that is not takes connections and then errors (1047). */

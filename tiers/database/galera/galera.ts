@@ -1,5 +1,6 @@
 import type { Engine } from "../engine";
 import { NOTHING } from "../../daemon";
+import { TLS_KEY } from "../tls";
 import { COMMON_FILES, CONFIG, galeraFiles } from "./files";
 
 /** Whoever has none is told so by a number of zeros and hyphens. */
@@ -9,7 +10,7 @@ const NO_CLUSTER = /^[0-]*$/;
 export const galera: Engine = {
   title: "MariaDB",
   connections: 151,
-  keys: {},
+  keys: { tls: TLS_KEY },
   writer: "first",
   variables: {},
   ports: {
@@ -50,9 +51,10 @@ export const galera: Engine = {
       { what: "state", expected: "Synced", found: value("local_state_comment") },
       { what: "component", expected: "Primary", found: value("cluster_status") },
     ];
-    const [cluster, account] = [value("cluster_state_uuid"), said.get("account")];
+    const [cluster, account, tls] = [value("cluster_state_uuid"), said.get("account"), said.get("tls")];
     return {
       lacks: wanted.filter(({ expected, found }) => found !== expected),
+      ...(tls && { astray: { what: "TLS", expected: "as pushed", found: tls } }),
       ...(account && { astray: { what: "the application's account", expected: "as pushed", found: account } }),
       ...(!NO_CLUSTER.test(cluster) && { cluster }),
       size: Number(value("cluster_size")),

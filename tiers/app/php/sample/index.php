@@ -10,7 +10,7 @@
  * /healthz leaves the database out on purpose: a load balancer that asks it would take every application server away at once when
  * the database stutters.
  *
- * Environment, of which a web server's own SERVER_NAME hides ours unless getenv() is told to look there alone: SERVER_NAME, DATACENTER, DATABASE_HOST, DATABASE_PORT, DATABASE_NAME, DATABASE_USER, DATABASE_PASSWORD or DATABASE_PASSWORD_FILE; DATABASE_ENGINE where it is not MariaDB.
+ * Environment, of which a web server's own SERVER_NAME hides ours unless getenv() is told to look there alone: SERVER_NAME, DATACENTER, DATABASE_HOST, DATABASE_PORT, DATABASE_NAME, DATABASE_USER, DATABASE_PASSWORD or DATABASE_PASSWORD_FILE; DATABASE_ENGINE where it is not MariaDB, DATABASE_CA_FILE for TLS.
  */
 declare(strict_types=1);
 
@@ -25,7 +25,7 @@ function connect(): PDO
         POSTGRESQL ? "pgsql:$where;tcp_user_timeout=4000" : "mysql:$where",
         getenv('DATABASE_USER'),
         getenv('DATABASE_PASSWORD') ?: trim(file_get_contents(getenv('DATABASE_PASSWORD_FILE'))),
-        [PDO::ATTR_TIMEOUT => 2],
+        [PDO::ATTR_TIMEOUT => 2] + (getenv('DATABASE_CA_FILE') ? [PDO::MYSQL_ATTR_SSL_CA => getenv('DATABASE_CA_FILE')] : []),
     );
     if (!POSTGRESQL) {
         /* A read sees every write that was confirmed before, through whichever node (Galera: causality check). */

@@ -9,7 +9,7 @@
 server away at once when the database stutters, and nobody could even say so to the client.
 
 Environment: SERVER_NAME, DATACENTER, DATABASE_HOST, DATABASE_PORT, DATABASE_NAME, DATABASE_USER,
-DATABASE_PASSWORD or DATABASE_PASSWORD_FILE; DATABASE_ENGINE where it is not MariaDB.
+DATABASE_PASSWORD or DATABASE_PASSWORD_FILE; DATABASE_ENGINE where it is not MariaDB, DATABASE_CA_FILE for TLS.
 Served by gunicorn as wsgi:application; Flask 2.2, and PyMySQL 1.0 or psycopg 2.9 (Debian 12).
 """
 
@@ -53,6 +53,8 @@ else:
         # A read sees every write that was confirmed before, through whichever node (Galera: causality check).
         "init_command": "SET SESSION wsrep_sync_wait = 1",
     }
+    if "DATABASE_CA_FILE" in os.environ:
+        OPTIONS["ssl"] = {"ca": os.environ["DATABASE_CA_FILE"]}
     TOKEN_TYPE, INDEX, CHARSET = "VARCHAR(64) CHARACTER SET ascii COLLATE ascii_bin", "KEY (written)", "CHARACTER SET utf8mb4"
     AGAIN = "ON DUPLICATE KEY UPDATE server = VALUES(server), datacenter = VALUES(datacenter)"
     HOST = "@@hostname"

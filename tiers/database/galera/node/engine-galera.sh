@@ -6,14 +6,18 @@ set -eu
 . "$HERE/galera-sync.sh"
 . "$HERE/galera.sh"
 . "$HERE/galera-account.sh"
+. "$HERE/galera-tls.sh"
 
 GALERA_SETTINGS=/etc/mysql/mariadb.conf.d/61-ha-cluster-at-once.cnf # what MariaDB takes while it runs
 STATUS_SOCKET=/etc/systemd/system/galera-status.socket
 BOOT_SERVICE=/etc/systemd/system/galera-boot.service
 NOTICED_SECONDS=10 # until the load balancers have seen that this machine is not to be asked
 
-# rsync and socat carry the state to a node that joins.
-galera_packages() { printf '%s\n' mariadb-server galera-4 rsync socat; }
+# rsync carries the state to a node that joins; with TLS mariadb-backup and socat do.
+galera_packages() {
+    printf '%s\n' mariadb-server galera-4 rsync socat
+    ! grep -qs ^TLS= "$INCOMING/files$GALERA" "$GALERA" || printf '%s\n' mariadb-backup openssl
+}
 
 galera_daemons() { printf '%s\n' mariadb mysql; }
 
@@ -31,7 +35,9 @@ galera_validate() {
 galera_take() { galera_refuses_change "$INCOMING/changes"; }
 
 galera_apply() {
+    tls_apply
     mariadb_apply
+    tls_forget
     settings_apply
     status_apply
     boot_apply
@@ -78,7 +84,7 @@ galera_unapplied() {
     elif changed_since "$(started "$(unit_property mariadb MainPID)")" "$GALERA_CONFIG"; then
         echo "$GALERA_CONFIG"
     fi
-    [ -z "$(account_lacks)" ] || echo "$GALERA"
+    [ -z "$(account_lacks)" ] && tls_holds || echo "$GALERA"
     ! owned $GALERA_SETTINGS || settings_hold || echo $GALERA_SETTINGS
     ! owned "$STATUS_SOCKET" || runs galera-status.socket || echo "$STATUS_SOCKET"
     ! owned "$BOOT_SERVICE" || systemctl -q is-enabled galera-boot.service || echo "$BOOT_SERVICE"

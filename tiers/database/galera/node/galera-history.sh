@@ -5,7 +5,7 @@
 # shellcheck disable=SC2034 # variables for those who source it
 set -eu
 
-GALERA=/etc/ha-cluster/galera # NODES, NODE, DATABASE, DATABASE_USER
+GALERA=/etc/ha-cluster/galera # NODES, NODE, DATABASE, DATABASE_USER; maybe TLS, CERTIFICATES
 GRASTATE=/var/lib/mysql/grastate.dat
 JOINED=$STATE/galera-joined # this machine was once synced: its cluster exists
 MAY_FOUND=$STATE/may-found  # this machine may found the cluster, once; see galera-founding.sh

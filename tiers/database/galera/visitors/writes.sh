@@ -5,7 +5,7 @@
 
 writes_sql() {
     MYSQL_PWD=$DATABASE_PASSWORD timeout "$PATIENCE" mariadb --no-defaults --host="$VIP" --port="$VIP_PORT" --user="$DATABASE_USER" \
-        --batch --skip-column-names --execute "$1" "$DATABASE"
+        ${TLS:+--ssl-ca=/etc/mysql/ha-cluster-tls/ca.pem --ssl-verify-server-cert} --batch --skip-column-names --execute "$1" "$DATABASE"
 }
 
 writes_begin() { writes_sql 'CREATE OR REPLACE TABLE ha_cluster_drill (number INT PRIMARY KEY) ENGINE = InnoDB'; }

@@ -1,0 +1,15 @@
+import { type ConfigFile, file, secretFile } from "../base/file";
+import type { Plan } from "../plan/plan";
+import type { Role } from "../plan/servers";
+import type { DerivedSecrets } from "../secrets/derive";
+import { CERTIFICATES_FILE, hasTls } from "../tiers/database/tls";
+import { DATABASE_CA_FILE } from "./app/environment";
+
+type DatabaseCertificates = Pick<DerivedSecrets, "databaseAuthority" | "databaseCertificates">;
+
+/** What `database.tls` adds to the secrets of a server. The authority is none, but follows from the root secret, which a plan does not know. */
+export function databaseTlsFiles({ database }: Plan, role: Role, secrets: DatabaseCertificates): ConfigFile[] {
+  if (!database || !hasTls(database, "offered")) return [];
+  if (role === "database") return [secretFile(CERTIFICATES_FILE, secrets.databaseCertificates(database.address))];
+  return role === "app-server" ? [file(DATABASE_CA_FILE, secrets.databaseAuthority())] : [];
+}

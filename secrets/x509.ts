@@ -1,0 +1,76 @@
+import { createHash, createPublicKey, type KeyObject, sign, X509Certificate } from "node:crypto";
+import { AsnConvert, OctetString } from "@peculiar/asn1-schema";
+import * as x509 from "@peculiar/asn1-x509";
+
+/*
+ * Ed25519 (RFC 8410), as its signatures have nothing at random: the same keys make the same text in every run. For that reason too they have no
+ * end (RFC 5280, 4.1.2.5), and are turned over instead.
+ */
+
+const ED25519 = new x509.AlgorithmIdentifier({ algorithm: "1.3.101.112" });
+const COMMON_NAME = "2.5.4.3";
+const VALIDITY = { notBefore: new Date("2020-01-01T00:00:00Z"), notAfter: new Date("9999-12-31T23:59:59Z") };
+
+/** PEM of a certificate authority; self-signed, or cross-signed by `issuer`. */
+export function authorityCertificate(key: KeyObject, issuer = key): string {
+  return certificate(key, issuer, [
+    extension(x509.id_ce_basicConstraints, new x509.BasicConstraints({ cA: true }), true),
+    extension(x509.id_ce_keyUsage, new x509.KeyUsage(x509.KeyUsageFlags.keyCertSign), true),
+  ]);
+}
+
+/** PEM for servers that clients reach at this IP address, and that are each other's clients too. */
+export function serverCertificate(key: KeyObject, issuer: KeyObject, address: string): string {
+  return certificate(key, issuer, [
+    extension(
+      x509.id_ce_subjectAltName,
+      new x509.SubjectAlternativeName([new x509.GeneralName({ iPAddress: address })]),
+    ),
+    extension(x509.id_ce_extKeyUsage, new x509.ExtendedKeyUsage([x509.id_kp_serverAuth, x509.id_kp_clientAuth])),
+  ]);
+}
+
+function certificate(key: KeyObject, issuer: KeyObject, extensions: x509.Extension[]): string {
+  const serial = digest(publicOf(key), ...extensions.map((each) => Buffer.from(AsnConvert.serialize(each))));
+  const tbsCertificate = new x509.TBSCertificate({
+    version: x509.Version.v3,
+    // Positive, and without a leading zero.
+    serialNumber: Uint8Array.of(1, ...serial).buffer,
+    signature: ED25519,
+    issuer: nameOf(issuer),
+    subject: nameOf(key),
+    validity: new x509.Validity(VALIDITY),
+    subjectPublicKeyInfo: AsnConvert.parse(publicOf(key), x509.SubjectPublicKeyInfo),
+    extensions: new x509.Extensions([
+      ...extensions,
+      extension(x509.id_ce_subjectKeyIdentifier, new x509.SubjectKeyIdentifier(digest(publicOf(key)))),
+      extension(
+        x509.id_ce_authorityKeyIdentifier,
+        new x509.AuthorityKeyIdentifier({ keyIdentifier: new x509.KeyIdentifier(digest(publicOf(issuer))) }),
+      ),
+    ]),
+  });
+  const signatureValue = Uint8Array.from(sign(null, Buffer.from(AsnConvert.serialize(tbsCertificate)), issuer)).buffer;
+  const whole = new x509.Certificate({ tbsCertificate, signatureAlgorithm: ED25519, signatureValue });
+  return new X509Certificate(Buffer.from(AsnConvert.serialize(whole))).toString();
+}
+
+function extension(extnID: string, value: object, critical = false): x509.Extension {
+  return new x509.Extension({ extnID, critical, extnValue: new OctetString(AsnConvert.serialize(value)) });
+}
+
+/** After its key: chains are built by names, and two authorities stand side by side. */
+function nameOf(key: KeyObject): x509.Name {
+  const value = new x509.AttributeValue({ utf8String: `ha-cluster-${digest(publicOf(key)).toString("hex")}` });
+  return new x509.Name([
+    new x509.RelativeDistinguishedName([new x509.AttributeTypeAndValue({ type: COMMON_NAME, value })]),
+  ]);
+}
+
+function publicOf(key: KeyObject): Buffer {
+  return createPublicKey(key).export({ format: "der", type: "spki" });
+}
+
+function digest(...parts: Buffer[]): Buffer {
+  return createHash("sha256").update(Buffer.concat(parts)).digest().subarray(0, 16);
+}

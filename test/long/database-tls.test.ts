@@ -1,0 +1,61 @@
+import assert from "node:assert/strict";
+import { after, describe, test } from "node:test";
+import { cutShort, recovered } from "../lab/cut";
+import { drill } from "../lab/drilled";
+import { INTERNAL_VIP, lab, NAME, open, stackFile } from "../lab/support";
+import { unnoticed } from "../lab/unnoticed";
+import { Verifier } from "../lab/verifier";
+import { temporaryFolder } from "../support/folder";
+
+describe("TLS for the databases of a cluster that runs", () => {
+  const folder = temporaryFolder();
+  const file = stackFile();
+  const at = (tls: string) => open(file.set("database.tls", tls), folder.path);
+  const WRITING = { path: "/", perSecond: 5 };
+  const ask = (how: string): Promise<string> =>
+    lab.on(
+      "test-app-dc1-1",
+      `. /etc/ha-cluster/secrets/app.env; MYSQL_PWD=$DATABASE_PASSWORD mariadb ${how} -h ${INTERNAL_VIP} -u app -Ne 'SELECT 1' 2>&1 || :`,
+    );
+  after(() => folder.remove());
+
+  test("can't skip a step", async () => assert.rejects((await at("required")).up(), /first `pulumi up` with `tls: offered`/));
+
+  for (const step of ["offered", "used", "required"])
+    test(`is ${step} while every request writes`, async (t) => {
+      const stack = await at(step);
+      const { output } = await unnoticed(t, () => stack.up(), WRITING);
+      assert.match(output, new RegExp(`database.tls: ${step}: `));
+      assert.match(await ask("--skip-ssl"), step === "required" ? /^ERROR/ : /^1/);
+    });
+
+  test("is turned over with the password, by a run that is killed and the next one", async (t) => {
+    await lab.on("test-app-dc1-1", "cp /etc/app-database-ca.pem /run/old.pem");
+    file.set("secretVersions", { databasePassword: 2 });
+    const stack = await at("required");
+    const turn = async (): Promise<string> => {
+      const cut = { at: /app-dc\d-1-secrets updated/, nth: 1, signal: "SIGKILL", whom: "engine" } as const;
+      assert.notEqual((await cutShort(stack, "up", cut)) ?? 0, 0);
+      await recovered(stack);
+      return stack.up();
+    };
+    await unnoticed(t, turn, WRITING);
+    assert.match(await ask("--ssl-verify-server-cert --ssl-ca=/run/old.pem"), /TLS\/SSL error/);
+    assert.match(await ask("--ssl-verify-server-cert --ssl-ca=/etc/app-database-ca.pem"), /^1/);
+    const key = await lab.on("test-db-dc1", "sed -n 2p /etc/mysql/ha-cluster-tls/node.pem");
+    assert.ok(!(await stack.must(["stack", "export", "--stack", NAME])).includes(key.trim()));
+    await stack.up(["--expect-no-changes"]);
+    await new Verifier(stack).clean();
+  });
+
+  test("loses no write when the writer is killed", async (t) => {
+    const { stdout, stderr } = await drill(await at("required"), ["--fault", "writer-killed"]);
+    assert.match(stdout + stderr, /^held +Every acknowledged write[^]*^held +In the end/m);
+    t.diagnostic(/^Gap writes.*/m.exec(stdout)![0]);
+  });
+
+  test("goes again", async (t) => {
+    for (const step of ["used", "offered", "none"]) await unnoticed(t, async () => (await at(step)).up(), WRITING);
+    await (await open(stackFile(), folder.path)).up();
+  });
+});

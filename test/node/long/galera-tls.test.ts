@@ -1,0 +1,202 @@
+import assert from "node:assert/strict";
+import { randomUUID } from "node:crypto";
+import { after, before, test, type TestContext } from "node:test";
+import { FIRST_VERSIONS } from "../../../config/spec";
+import { readNodeFiles, readToRun, visitor } from "../../../node/files";
+import { until } from "../../../operate/poll";
+import { bundle } from "../../../render/bundle";
+import { databaseTlsFiles } from "../../../render/databaseTls";
+import { appServerFiles, appServerSecretFiles } from "../../../render/files";
+import { DerivedSecrets } from "../../../secrets/derive";
+import { RUNTIMES } from "../../../tiers/app/runtimes";
+import type { TlsStep } from "../../../tiers/database/tls";
+import { lostWrites } from "../../witnesses/writes";
+import { bootApp, letServeSample } from "../harness/apps";
+import { ALL, faultsOf } from "../harness/database-faults";
+import { assertDone } from "../harness/databases";
+import { PASSWORD, RenderedDatabases } from "../harness/rendered-databases";
+import { Site } from "../harness/site";
+
+let site: Site;
+let cluster: RenderedDatabases;
+
+const derived = (databasePassword: number) =>
+  new DerivedSecrets("of the tests", { ...FIRST_VERSIONS, databasePassword });
+const { on, powerOff, powerOn } = faultsOf(() => cluster, "mariadb");
+
+before(async () => {
+  site = Site.open();
+  cluster = await new RenderedDatabases(site, "galera").found();
+  await cluster.writer();
+  for (const version of [1, 2]) await cluster.client(`echo '${derived(version).databaseAuthority()}' >/ca-${version}`);
+  await ask("CREATE TABLE words (word VARCHAR(64) PRIMARY KEY)");
+});
+after(() => site.close());
+
+/** @param trusts the version of the authority; in the clear unless given */
+function ask(statement: string, trusts?: number): Promise<string> {
+  const how = trusts === undefined ? "--skip-ssl" : `--ssl-ca=/ca-${trusts} --ssl-verify-server-cert`;
+  return cluster.client(
+    `MYSQL_PWD=$DATABASE_PASSWORD mariadb ${how} -h $DATABASE_HOST -u app -N app -e "${statement}" 2>&1 || :`,
+  );
+}
+
+async function keepsWrites(t: TestContext, trusts: number | undefined, happens: () => Promise<unknown>): Promise<void> {
+  const told = trusts === undefined ? "" : `export DATABASE_CA_FILE=/ca-${trusts}\n`;
+  assert.equal(await lostWrites(t, "galera", (script) => cluster.client(told + script), happens), 0);
+}
+
+async function step(tls: TlsStep): Promise<string> {
+  cluster.keys = { tls };
+  let said = "";
+  for (const at of ALL)
+    said += assertDone(await cluster.pushSecrets(at)).stdout + assertDone(await cluster.push(at)).stdout;
+  await cluster.writer();
+  return said;
+}
+
+/** How often a word is seen on a node's wire while something happens. */
+async function overheard(at: number, word: string, happens: () => Promise<unknown>): Promise<number> {
+  await on(
+    at,
+    "rm -f /wire; systemd-run -q --collect -u listens tcpdump -Z root -B 200000 --immediate-mode -Ui eth0 -w /wire",
+  );
+  await until("tcpdump", () => on(at, "find /wire -size +1 || :"), Boolean, { seconds: 30 });
+  await happens();
+  const count = async (text: string) => Number(await on(at, `grep -aoF ${text} /wire | wc -l`));
+  await cluster.client(`curl -s http://${cluster.address(at)}:9200/the-last-word`);
+  await until("the last word", () => count("the-last-word"), Boolean, { seconds: 30 });
+  await on(at, "systemctl stop listens");
+  return count(word);
+}
+
+/** At the writer, from the client and to the other nodes. */
+async function rowOverheard(trusts?: number): Promise<number> {
+  const word = randomUUID();
+  const writes = async () => assert.equal(await ask(`INSERT INTO words VALUES ('${word}')`, trusts), "");
+  return overheard(await cluster.writer(), word, writes);
+}
+
+/** While a fresh machine gets all data. */
+async function transferOverheard(): Promise<number> {
+  const first = "mariadb -N app -e 'SELECT MIN(word) FROM words'";
+  const word = await on(0, first);
+  powerOff(0);
+  await cluster.make(0);
+  await cluster.writer([1, 2]);
+  const count = await overheard(1, word, async () => assertDone(await cluster.push(0)));
+  assert.equal(await on(0, first), word);
+  await cluster.writer();
+  return count;
+}
+
+async function accept(...versions: number[]): Promise<void> {
+  const text = derived(1).databaseCertificates(cluster.plan.internal.vip, versions);
+  for (const at of ALL) await on(at, `echo '${text}end' | /opt/ha-cluster/galera-certificates.sh`);
+}
+
+test("without TLS a row can be read on the wire", async () => assert.ok((await rowOverheard()) >= 3));
+
+test("offered: comes while it is written to; clients may choose, and a state transfer can still be read", async (t) => {
+  await keepsWrites(t, undefined, () => step("offered"));
+  assert.deepEqual([await ask("SELECT 1"), await ask("SELECT 1", 1)], ["1", "1"]);
+  assert.ok((await transferOverheard()) > 0);
+});
+
+test("used: nothing can be read but what a client sends in the clear", async (t) => {
+  await keepsWrites(t, undefined, () => step("used"));
+  assert.deepEqual([await rowOverheard(), await rowOverheard(1)], [1, 0]);
+});
+
+test("required: restarts nobody, and refuses such clients; a state transfer can't be read", async (t) => {
+  await keepsWrites(t, 1, async () => assert.doesNotMatch(await step("required"), /restarted/));
+  assert.match(await ask("SELECT 1"), /^ERROR/);
+  assert.match(await ask("SELECT 1", 2), /TLS\/SSL error/);
+  assert.equal(await transferOverheard(), 0);
+  assert.equal(
+    await on(0, "runuser -u nobody -- grep -rls 'PRIVATE KEY' /etc/mysql /etc/ha-cluster /var/lib/ha-cluster || :"),
+    "",
+  );
+});
+
+test("what was changed by hand is found, and mended by a push", async () => {
+  const look = () => on(1, readToRun(visitor("galera", "look.sh")));
+  for (const hand of ["mariadb -e 'SET GLOBAL require_secure_transport = 0'", "rm /etc/mysql/ha-cluster-tls/ca.pem"]) {
+    await on(1, hand);
+    assert.match(await look(), /^tls \w/m);
+    assertDone(await cluster.push(1));
+    assert.doesNotMatch(await look(), /^tls \w/m);
+  }
+});
+
+test("while certificates are turned over either authority is good, and a node can restart", async (t) => {
+  await keepsWrites(t, 1, async () => {
+    await accept(1, 2);
+    cluster.derived = derived(2);
+    for (const at of ALL) assertDone(await cluster.pushSecrets(at));
+    await on(0, "systemctl restart mariadb");
+  });
+  assert.deepEqual([await ask("SELECT 1", 1), await ask("SELECT 1", 2)], ["1", "1"]);
+});
+
+for (const runtime of Object.keys(RUNTIMES))
+  test(`meanwhile the sample in ${runtime} writes by either authority, and by no other`, async (t) => {
+    cluster.rest = { appServers: { app: { runtime } } };
+    const { plan } = cluster;
+    const node = { ...plan.appServers[0]!, neighbours: [] };
+    const app = await bootApp(site, `app-${runtime}`, node);
+    t.after(async () => {
+      app.powerOff();
+      await cluster.balancer.output("ip neigh flush all");
+    });
+    const trusts = async (version: number) => {
+      const files = [
+        ...appServerSecretFiles({ password: PASSWORD }),
+        ...databaseTlsFiles(plan, "app-server", derived(version)),
+      ];
+      assertDone(await app.push("app-server", "secrets", bundle(files)));
+    };
+    const answer = async () => {
+      await on(2, "mariadb -e 'KILL USER app'");
+      return cluster.client(`curl -s --max-time 30 -w ' %{http_code}' http://${node.internal}:${node.port}/`);
+    };
+    await trusts(3);
+    await letServeSample(app);
+    assertDone(await app.push("app-server", "files", bundle(appServerFiles(plan, node, readNodeFiles().samples))));
+    assert.match(await answer(), / 50\d$/);
+    for (const version of [1, 2]) {
+      await trusts(version);
+      assert.match(await answer(), /"read":"visit-.* 200$/s);
+    }
+  });
+
+test("afterwards the old ones are good for nothing, also among the nodes", async (t) => {
+  await keepsWrites(t, 2, () => accept(2));
+  await cluster.writer();
+  assert.match(await ask("SELECT 1", 1), /TLS\/SSL error/);
+  const asNode = (version: number): Promise<string> =>
+    on(
+      0,
+      `echo '${derived(version).databaseCertificates(cluster.plan.internal.vip)}' | sed -n '/BEGIN PRIVATE/,$p' >/node.pem
+timeout 20 openssl s_client -tls1_2 -brief -connect ${cluster.address(1)}:4567 -cert /node.pem </dev/null 2>&1 || :`,
+    );
+  assert.match(await asNode(2), /CONNECTION ESTABLISHED/);
+  assert.doesNotMatch(await asNode(1), /CONNECTION ESTABLISHED/);
+});
+
+test("all lose their power, and come back", async (t) => {
+  await keepsWrites(t, 2, async () => {
+    powerOff(...ALL);
+    await powerOn(...ALL);
+    await cluster.writer();
+  });
+});
+
+test("it goes step by step, and leaves no key", async (t) => {
+  await step("used");
+  await keepsWrites(t, undefined, async () => {
+    await step("offered");
+    await step("none");
+  });
+  assert.equal(await on(1, "grep -rls 'PRIVATE KEY' /etc/mysql /etc/ha-cluster || :"), "");
+});

@@ -1,0 +1,23 @@
+#!/bin/sh
+# galera-certificates.sh <certificates: has this node go by these, whatever is pushed, until it is given those that were pushed. While they are
+# turned over they are good for those who have the old ones, and for those who have the new. The last line is "end".
+set -eu
+umask 077
+trap '' HUP PIPE
+
+HERE=$(cd "$(dirname "$0")" && pwd)
+. "$HERE/common.sh"
+. "$HERE/galera-history.sh"
+. "$HERE/galera.sh"
+. "$HERE/galera-tls.sh"
+
+exec 9>"$STATE/lock"
+flock -w 120 9 || fail "a push has been running on this machine for two minutes: wait for it, then try again"
+cat >"$TLS_MEANWHILE.new"
+[ "$(tail -n 1 "$TLS_MEANWHILE.new")" = end ] || fail "the certificates were cut on their way: pulumi up again"
+sed -i '$d' "$TLS_MEANWHILE.new"
+sync "$TLS_MEANWHILE.new"
+mv "$TLS_MEANWHILE.new" "$TLS_MEANWHILE"
+! cmp -s "$TLS_MEANWHILE" "$(tls_pushed)" || rm "$TLS_MEANWHILE"
+tls_apply
+tls_holds || fail "MariaDB is $(mariadb_state), and takes no certificates yet: when it runs (journalctl -u mariadb), pulumi up again"
