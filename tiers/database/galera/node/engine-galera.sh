@@ -11,7 +11,6 @@ set -eu
 GALERA_SETTINGS=/etc/mysql/mariadb.conf.d/61-ha-cluster-at-once.cnf # what MariaDB takes while it runs
 STATUS_SOCKET=/etc/systemd/system/galera-status.socket
 BOOT_SERVICE=/etc/systemd/system/galera-boot.service
-NOTICED_SECONDS=10 # until the load balancers have seen that this machine is not to be asked
 
 # rsync carries the state to a node that joins; with TLS mariadb-backup and socat do.
 galera_packages() {
@@ -96,9 +95,7 @@ galera_leaves() {
     # Also where MariaDB is stopped: what this machine has may be the newest, and its disk may be about to go.
     need_peers "this database is about to go"
     [ "$(mariadb_state)" = active ] || return 0
-    : >"$LEAVING_MARK"
-    # Load balancers send new sessions to the next database, and end those that are here.
-    wait_for $NOTICED_SECONDS nobody_on 3306 || :
+    send_clients_away
     : >"$STOPPED"
     systemctl stop mariadb
 }

@@ -4,6 +4,7 @@ set -eu
 
 GALERA_CONFIG=/etc/mysql/mariadb.conf.d/60-ha-cluster.cnf
 PEER_SECONDS=10
+NOTICED_SECONDS=2 # until the load balancers have seen that this machine is not to be asked (DATABASE_CHECK in plan/timers.ts)
 SETTLE_SECONDS=20 # after a reboot it recovers and joins by itself, in 5 s as a rule
 
 # sql: runs its standard input as root; never hangs on a node that does.
@@ -163,10 +164,23 @@ mariadb_settled() { [ "$(mariadb_state)" = active ] || mariadb_stopped; }
 
 mariadb_stopped() { case $(mariadb_state) in inactive | failed) ;; *) return 1 ;; esac }
 
+# Load balancers send new sessions to the next database, and end those that are here. A MariaDB that is shutting down takes them, and answers
+# with errors. That nobody is connected proves nothing, where each request connects anew.
+send_clients_away() {
+    (umask 022 && mkdir -p "$RUN" && : >"$LEAVING_MARK")
+    sleep $NOTICED_SECONDS
+    wait_for 8 nobody_on 3306 || :
+}
+
+not_synced() { ! synced; }
+
 restart_mariadb() {
     started=$(clock)
     before=$(systemctl show -p MainPID --value mariadb)
+    send_clients_away
     systemctl restart --no-block mariadb
+    wait_for $SETTLE_SECONDS not_synced || :
+    rm -f "$LEAVING_MARK"
     wait_for_sync "$before"
     say "mariadb: restarted and synced after $(since "$started") s, $(wsrep cluster_size) nodes"
 }
