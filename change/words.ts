@@ -12,6 +12,7 @@ import { ENGINES } from "../tiers/database/engines";
 import { restartsForSample } from "../tiers/app/samples";
 import { ownFiles } from "../render/stores";
 import { storeOf, withoutMajority } from "../tiers/store/stores";
+import { tlsIn } from "../tiers/database/tls";
 
 const APP_RESTARTS = [
   "/etc/systemd/system/app.service",
@@ -110,7 +111,7 @@ export function words(change: Change, deployed: Deployed, bundles: Record<string
     ...change.kept
       .filter(({ planned: { id } }) => !replaced.has(id))
       .flatMap(({ planned }): [string, string][] => {
-        const told = otherPassword(change, planned);
+        const told = otherPassword(change, planned, bundles[planned.id]);
         return told === undefined ? [] : [[planned.datacenter, `${planned.id}: ${told}`]];
       }),
     ...change.leaving.map(({ id, role }): [string, string] => [
@@ -133,7 +134,7 @@ export function words(change: Change, deployed: Deployed, bundles: Record<string
   const width = Math.max(...sorted.map(([datacenter]) => datacenter.length));
   const restarted = pushed.filter(({ planned, files }) => restartOf(planned, files) !== undefined);
   const forPassword = change.kept.filter(
-    ({ planned }) => change.password?.due === true && restartsForPassword(planned),
+    ({ planned }) => change.password?.due === true && restartsForPassword(planned, bundles[planned.id]),
   );
   const stopped = [...restarted, ...forPassword, ...change.resized, ...change.replaced].map(({ planned }) => planned);
   return [
@@ -172,7 +173,9 @@ function needless({ needless: ids }: Change): string[] {
   ];
 }
 
-function otherPassword({ password, versions }: Change, node: PlannedServer): string | undefined {
+function otherPassword({ password, versions }: Change, node: PlannedServer, files?: string): string | undefined {
+  if (node.role === "database" && password?.due === true && restartsForPassword(node, files))
+    return `gets other certificates together with the password; at the end ${RESTARTS.database!.words}`;
   if (node.role === "app-server" && password?.due === true)
     return `is told another password of the databases; the application ${restartsForPassword(node) ? "restarts" : "reads it from its file"}`;
   if (node.role === "store" && password?.due === true && storeOf(node.store).passwords)
@@ -182,7 +185,8 @@ function otherPassword({ password, versions }: Change, node: PlannedServer): str
   return undefined;
 }
 
-function restartsForPassword(node: PlannedServer): boolean {
+function restartsForPassword(node: PlannedServer, files = ""): boolean {
+  if (node.role === "database") return tlsIn(files) !== "none";
   if (node.role === "store") return storeOf(node.store).restartsForPasswords === true;
   return node.role === "app-server" && (!node.readsPasswordFile || node.uses.some((name) => storeOf(name).passwords));
 }

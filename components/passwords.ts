@@ -52,10 +52,12 @@ export function acceptOne(
   const jump = balancers.find(({ datacenter }) => datacenter === database?.datacenter)?.door;
   if (!password || !database || !jump) return [];
   const door = machines.door(database.id, { host: database.internal, jump });
-  const each = tellEach("password", context, opts, gate, ({ planned }) =>
+  const done = tell("database-password", password.versions.slice(-1), context, door, opts, gate);
+  // After that, as the one that is told may restart now.
+  const each = tellEach("password", context, opts, [...gate, done], ({ planned }) =>
     machines.door(planned.id, { host: planned.internal, jump }),
   );
-  return [tell("database-password", password.versions.slice(-1), context, door, opts, gate), ...each];
+  return [done, ...each];
 }
 
 type Step = "passwords" | "password";

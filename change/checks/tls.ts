@@ -1,6 +1,6 @@
 import type { Problem } from "../../config/problems";
 import type { Plan } from "../../plan/plan";
-import { hasTls, TLS_STEPS, tlsOf, type TlsStep } from "../../tiers/database/tls";
+import { hasTls, TLS_STEPS, tlsIn, tlsOf, type TlsStep } from "../../tiers/database/tls";
 import type { Change } from "../change";
 import type { Deployed } from "../deployed";
 import { fileIn } from "../files";
@@ -74,9 +74,7 @@ function otherSteps({ database }: Plan, deployed: Deployed): TlsStep[] {
       .filter((server) => server.role === role)
       .flatMap((server) => textsOf(server, deployed).map((text) => fileIn(text, path)))
       .filter((text) => text !== "");
-  const ofNodes = filesOf("database", `/etc/ha-cluster/${cluster.engine}`).map(
-    (text) => (/^TLS=(\w+)$/m.exec(text)?.[1] ?? "none") as TlsStep,
-  );
+  const ofNodes = filesOf("database", `/etc/ha-cluster/${cluster.engine}`).map(tlsIn);
   // Applications know only on which side of `used` they are.
   const told = hasTls(cluster, "used");
   const behind = filesOf("app-server", "/etc/ha-cluster/app.env").some(

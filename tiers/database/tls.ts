@@ -34,3 +34,8 @@ export function tlsOf({ settings }: Pick<DatabaseCluster, "settings">): TlsStep 
 export function hasTls(cluster: Pick<DatabaseCluster, "settings">, step: TlsStep): boolean {
   return TLS_STEPS.indexOf(tlsOf(cluster)) >= TLS_STEPS.indexOf(step);
 }
+
+/** Of a node, by its files. */
+export function tlsIn(text: string): TlsStep {
+  return (/^TLS=(\w+)$/m.exec(text)?.[1] ?? "none") as TlsStep;
+}

@@ -184,6 +184,21 @@ timeout 20 openssl s_client -tls1_2 -brief -connect ${cluster.address(1)}:4567 -
   assert.doesNotMatch(await asNode(1), /CONNECTION ESTABLISHED/);
 });
 
+test("a node that has data, and loses its power while it is given all anew, comes back", async (t) => {
+  await keepsWrites(t, 2, async () => {
+    await on(0, "systemctl stop mariadb; rm /var/lib/mysql/grastate.dat; systemctl start --no-block mariadb");
+    await until("data to come", () => on(0, "ls /var/lib/mysql/.sst/ibdata1 2>/dev/null || :"), Boolean, {
+      seconds: 90,
+      every: 50,
+    });
+    powerOff(0);
+    await powerOn(0);
+    await cluster.writer();
+  });
+  const all = await Promise.all(ALL.map((at) => on(at, "mariadb -N app -e 'SELECT COUNT(*) FROM words'")));
+  assert.deepEqual(all, ["3", "3", "3"]);
+});
+
 test("all lose their power, and come back", async (t) => {
   await keepsWrites(t, 2, async () => {
     powerOff(...ALL);
@@ -199,4 +214,11 @@ test("it goes step by step, and leaves no key", async (t) => {
     await step("none");
   });
   assert.equal(await on(1, "grep -rls 'PRIVATE KEY' /etc/mysql /etc/ha-cluster || :"), "");
+});
+
+test("a new cluster is founded at the last step", async () => {
+  cluster.keys = { tls: "required" };
+  await cluster.foundAnew();
+  await cluster.writer();
+  assert.equal(await ask("SELECT 1", 2), "1");
 });

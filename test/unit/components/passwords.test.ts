@@ -20,8 +20,10 @@ describe("another password of the databases, another key of the program, and oth
     assert.ok(found >= 0, name);
     return found;
   };
-  const stores = { redis: {} };
-  const planned = plan(specOf(dualStack({ stores, secretVersions: { databasePassword: 2, sshKey: 2, hostKeys: 2 } })));
+  const tiers = { stores: { redis: {} }, database: { tls: "required" } };
+  const planned = plan(
+    specOf(dualStack({ ...tiers, secretVersions: { databasePassword: 2, sshKey: 2, hostKeys: 2 } })),
+  );
   const derived = new DerivedSecrets(ALL_SECRETS.root, planned.secretVersions);
   const [old, other] = [1, 2].map((version) => derived.databasePassword("app", version)) as [string, string];
 
@@ -34,7 +36,7 @@ describe("another password of the databases, another key of the program, and oth
           await setTimeout(500);
           seen.push({ name: "databases accept both", inputs: {} });
         }
-        if (/^redis-dc.-passwords?$/.test(name)) {
+        if (/^(redis|db)-dc.-passwords?$/.test(name)) {
           await setTimeout(100);
           seen.push({ name: `${name} has ended`, inputs: {} });
         }
@@ -48,7 +50,7 @@ describe("another password of the databases, another key of the program, and oth
         plan: planned,
         secrets: ALL_SECRETS,
         nodeFiles: readNodeFiles(),
-        change: changeOf(planned, deployed(stateOf(plan(specOf(dualStack({ stores })))))),
+        change: changeOf(planned, deployed(stateOf(plan(specOf(dualStack(tiers)))))),
         begun: { number: 1, left: {}, steps: [], made: [] },
         mayDestroy: false,
       });
@@ -74,6 +76,20 @@ describe("another password of the databases, another key of the program, and oth
         told.map((name) => name.endsWith("has ended")),
         [false, true, false, true, false, true],
       );
+    }
+  });
+
+  test("each database has certificates for both before an application trusts the new ones, and in the end those that were pushed", () => {
+    const secret = (name: string): string => (seen[at(name)]!.inputs["stdin"] as { value: string }).value;
+    const of = (...versions: number[]): string => derived.databaseCertificates(planned.internal.vip, versions);
+    for (const { id } of planned.databases) {
+      assert.deepEqual([secret(`${id}-passwords`), secret(`${id}-password`)], [`${of(1, 2)}end\n`, `${of(2)}end\n`]);
+      assert.ok(secret(`${id}-secrets`).includes(of(2)));
+      for (const app of planned.appServers) {
+        assert.ok(secret(`${app.id}-secrets`).includes(derived.databaseAuthority(2)));
+        assert.ok(at(`${id}-passwords has ended`) < at(`${app.id}-secrets`));
+        assert.ok(at(`${app.id}-config`) < at(`${id}-password`));
+      }
     }
   });
 

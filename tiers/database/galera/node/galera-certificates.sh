@@ -7,9 +7,8 @@ trap '' HUP PIPE
 
 HERE=$(cd "$(dirname "$0")" && pwd)
 . "$HERE/common.sh"
-. "$HERE/galera-history.sh"
-. "$HERE/galera.sh"
-. "$HERE/galera-tls.sh"
+. "$HERE/roles.sh"
+BEGAN=$(clock)
 
 exec 9>"$STATE/lock"
 flock -w 120 9 || fail "a push has been running on this machine for two minutes: wait for it, then try again"
@@ -21,3 +20,12 @@ mv "$TLS_MEANWHILE.new" "$TLS_MEANWHILE"
 ! cmp -s "$TLS_MEANWHILE" "$(tls_pushed)" || rm "$TLS_MEANWHILE"
 tls_apply
 tls_holds || fail "MariaDB is $(mariadb_state), and takes no certificates yet: when it runs (journalctl -u mariadb), pulumi up again"
+
+# Galera adds the authorities that it reads to those that it has (26.4.23): whoever has the old key would be a node until the next start.
+if [ ! -e "$TLS_MEANWHILE" ] && runs mariadb && changed_since "$(started "$(unit_property mariadb MainPID)")" "$TLS_TAKEN"; then
+    galera_refuses_restart "MariaDB has to restart here to forget its former certificates"
+    trap stay EXIT
+    trap 'exit 130' INT
+    trap 'exit 143' TERM
+    restart_mariadb
+fi
