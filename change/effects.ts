@@ -208,7 +208,7 @@ export const EFFECTS: Record<string, KeyEffect> = {
   "secretVersions.databasePassword": {
     effect: "restart",
     words:
-      "databases and stores accept both passwords; applications are told the new one, one after the other; then those refuse the old one. [In one run](#another-password)",
+      "databases and stores accept both passwords; applications are told the new one, one after the other; then those refuse the old one. With `database.tls` certificates go with it, and databases restart. [In one run](#another-password)",
   },
   "secretVersions.sshKey": {
     effect: "reload",
