@@ -3,7 +3,7 @@ import { signatures } from "./change/author";
 import { type Change, changeOf, matched } from "./change/change";
 import { neverBuilt, openToAll } from "./change/checks/access";
 import { untold } from "./change/checks/secrets";
-import { otherTls } from "./change/checks/tls";
+import { otherTls, TLS_STANDS } from "./change/checks/tls";
 import { room } from "./change/checks/zones";
 import { type Deployed } from "./change/deployed";
 import { standingOf } from "./change/standing";
@@ -79,6 +79,7 @@ export = async () => {
     unheard: named(UNHEARD),
     rebuilt: named(REBUILT),
     unwell: named(UNWELL),
+    tlsStands: process.env[TLS_STANDS],
   };
   const asked = await askCloud(plan, matched(plan, deployed), intent);
   const told = !pulumi.runtime.isDryRun() && versionsWith(plan.secretVersions, deployed).databasePassword.length > 1;

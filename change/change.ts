@@ -18,6 +18,8 @@ export interface Replacement extends Pair {
 
 /** What an operator has said is meant. */
 export interface Intent {
+  /** See checks/tls.ts. */
+  tlsStands?: string;
   /** Ids of databases that may be deleted; the stack file's. */
   mayDelete: readonly string[];
   /** Ids of servers that may be made anew for another image or zone; the stack file's. */

@@ -28,7 +28,7 @@ export const UNHEARD = "HA_CLUSTER_UNHEARD";
  */
 export function refusals(
   plan: Plan,
-  { mayDelete }: Pick<Intent, "mayDelete">,
+  { mayDelete, tlsStands }: Pick<Intent, "mayDelete" | "tlsStands">,
   secrets: Secrets,
   deployed: Deployed,
   change: Change,
@@ -57,7 +57,7 @@ export function refusals(
       : [...databasePassword(change), ...hostKeys(change, plan), ...vrrpPassword(plan, secrets, deployed, change)]),
     ...departures(deployed, change, mayDelete),
     ...leavingStores(plan, deployed, change, mayDelete),
-    ...tlsSteps(plan, deployed, change),
+    ...tlsSteps(plan, deployed, change, tlsStands),
     ...storePasswords(change),
     ...incompleteStores(plan, change, deployed),
     ...firstOfEach(storeDowngrades(plan, deployed)),

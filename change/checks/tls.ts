@@ -1,17 +1,27 @@
 import type { Problem } from "../../config/problems";
+import { listNames } from "../../config/shape/words";
 import type { Plan } from "../../plan/plan";
 import { hasTls, TLS_STEPS, tlsIn, tlsOf, type TlsStep } from "../../tiers/database/tls";
 import type { Change } from "../change";
 import type { Deployed } from "../deployed";
 import { fileIn } from "../files";
 import { textsOf } from "../texts";
+import type { Pair } from "../matched";
 
-/** At each moment of a run, also after one that was cut, all databases and applications have to understand each other. */
-export function tlsSteps(plan: Plan, deployed: Deployed, change: Change): Problem[] {
+/** Environment variable with the step at which all servers are, whatever a state says that is older than they. */
+export const TLS_STANDS = "HA_CLUSTER_TLS";
+
+/**
+ * At each moment of a run, also after one that was cut, all databases and applications have to understand each other.
+ *
+ * @param stands see {@link TLS_STANDS}
+ */
+export function tlsSteps(plan: Plan, deployed: Deployed, change: Change, stands?: string): Problem[] {
   const { database } = plan;
   if (!database) return [];
   const wanted = tlsOf(database);
-  const others = otherSteps(plan, deployed);
+  const others = stands === wanted ? [] : otherSteps(plan, deployed);
+  const restored = `Only if the state was restored, and servers are at ${wanted} already: ${TLS_STANDS}=${wanted} pulumi up`;
   const distance = (step: TlsStep): number => TLS_STEPS.indexOf(wanted) - TLS_STEPS.indexOf(step);
   const [furthest] = others.toSorted((a, b) => Math.abs(distance(b)) - Math.abs(distance(a)));
   if (furthest !== undefined && Math.abs(distance(furthest)) > 1)
@@ -19,7 +29,7 @@ export function tlsSteps(plan: Plan, deployed: Deployed, change: Change): Proble
       {
         path: "database.tls",
         cause: `is ${wanted}, and servers may be at ${furthest}: half-way through they would not understand each other`,
-        mend: `one step in each run (${TLS_STEPS.join(", ")}): first \`pulumi up\` with \`tls: ${TLS_STEPS[TLS_STEPS.indexOf(furthest) + Math.sign(distance(furthest))]!}\``,
+        mend: `one step in each run (${TLS_STEPS.join(", ")}): first \`pulumi up\` with \`tls: ${TLS_STEPS[TLS_STEPS.indexOf(furthest) + Math.sign(distance(furthest))]!}\`. ${restored}`,
       },
     ];
   const moves = Object.values(change.moves).filter(({ due }) => due);
@@ -29,7 +39,7 @@ export function tlsSteps(plan: Plan, deployed: Deployed, change: Change): Proble
       {
         path: "database.tls",
         cause: `can't be changed in the run ${turns ? "that turns the databases' password over, and their certificates with it" : `of "${moves[0]!.words}", which comes before secrets do`}`,
-        mend: "in two runs: first the one, then the other",
+        mend: `in two runs: first the one, then the other. ${restored}`,
       },
     ];
   if (!hasTls(database, "used")) return [];
@@ -41,16 +51,22 @@ export function tlsSteps(plan: Plan, deployed: Deployed, change: Change): Proble
         mend: "put it back, and go to `database.tls: offered` first; then change it, and go on again",
       },
     ];
-  if (turns && change.replaced.some(({ planned }) => planned.role === "database"))
-    return [
-      {
-        path: "mayReplace",
-        cause:
-          "would make a database anew in the run that turns certificates over: applications would not trust it yet",
-        mend: "in two runs: first the password, then this",
-      },
-    ];
-  return [];
+  // One that was begun is not refused: it can't end without all databases.
+  if (!turns || (deployed.rollout.versions?.databasePassword?.length ?? 1) > 1) return [];
+  const untold = plan.databases
+    .map(({ id }) => id)
+    .filter((id) => {
+      const is = ({ planned }: Pair): boolean => planned.id === id;
+      return !change.kept.some(is) || change.replaced.some(is) || change.away.includes(id);
+    });
+  if (untold.length === 0) return [];
+  return [
+    {
+      path: "secretVersions.databasePassword",
+      cause: `turns certificates over, and ${listNames(untold)} would come with the new ones before applications trust them`,
+      mend: "in two runs: first have all databases as the file says, then change this",
+    },
+  ];
 }
 
 const MEANS: Record<TlsStep, string> = {

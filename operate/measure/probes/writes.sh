@@ -20,13 +20,20 @@ attempt() {
     echo "$sent $1 $took" >>"$OUTPUT"
 }
 
+# A drill that is interrupted ends while there may be no writer yet.
+patiently() {
+    last=$(($(date +%s) + 25))
+    until "$1"; do
+        [ "$(date +%s)" -lt $last ] || return 1
+        sleep 1
+    done
+}
+
 finish() {
     trap '' TERM
     wait
-    if kept=$(writes_kept); then echo "kept $kept" | paste -s -d ' ' >>"$OUTPUT"; fi
-    # A drill that is interrupted ends while there may be no writer yet.
-    last=$(($(date +%s) + 40))
-    until writes_end || [ "$(date +%s)" -ge $last ]; do sleep 1; done
+    if kept=$(patiently writes_kept); then echo "kept $kept" | paste -s -d ' ' >>"$OUTPUT"; fi
+    patiently writes_end
 }
 
 : >>"$OUTPUT"

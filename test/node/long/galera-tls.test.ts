@@ -97,6 +97,11 @@ async function accept(...versions: number[]): Promise<void> {
 
 test("without TLS a row can be read on the wire", async () => assert.ok((await rowOverheard()) >= 3));
 
+test("a node refuses to skip a step", async () => {
+  cluster.keys = { tls: "used" };
+  assert.match((await cluster.push(0)).stderr, /is at `database.tls: none`, and takes one step/);
+});
+
 test("offered: comes while it is written to; clients may choose, and a state transfer can still be read", async (t) => {
   await keepsWrites(t, undefined, () => step("offered"));
   assert.deepEqual([await ask("SELECT 1"), await ask("SELECT 1", 1)], ["1", "1"]);

@@ -96,7 +96,7 @@ describe("the writes of a drill", () => {
       script,
       `writes_begin() { : >data; }
 writes_one() { case $1 in 2) false ;; 3) true ;; *) echo "$1" >>data ;; esac; }
-writes_kept() { cat data; }
+writes_kept() { if [ -e asked ]; then cat data; else : >asked && false; fi; }
 writes_end() { rm data; }\n`,
     );
     writeFileSync(seen, "");

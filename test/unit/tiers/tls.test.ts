@@ -5,7 +5,7 @@ import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { describe, test } from "node:test";
 import { changeOf } from "../../../change/change";
-import { otherTls } from "../../../change/checks/tls";
+import { otherTls, tlsSteps } from "../../../change/checks/tls";
 import type { Resource } from "../../../change/deployed";
 import { bundlesOf, changedFiles } from "../../../change/files";
 import { deployed } from "../../../change/read";
@@ -31,7 +31,7 @@ describe("database.tls", () => {
   test("takes one step in each run, and names the next", () => {
     for (const [from, before] of TLS_STEPS.entries())
       for (const [to, now] of TLS_STEPS.entries()) {
-        const next = found({ before: at(before), now: at(now) }).map(({ mend }) => /`tls: (\w+)`$/.exec(mend)?.[1]);
+        const next = found({ before: at(before), now: at(now) }).map(({ mend }) => /`tls: (\w+)`/.exec(mend)?.[1]);
         assert.deepEqual(next, Math.abs(to - from) > 1 ? [TLS_STEPS[to > from ? from + 1 : from - 1]] : []);
         assert.equal(otherTls(PLANS[to]!, deployed(stateOf(PLANS[from]!))).length, from === to ? 0 : 1);
       }
@@ -58,7 +58,13 @@ describe("database.tls", () => {
   refuses("not with another password", { now: at("offered", password) }, "database.tls", /password/, /two runs/);
   refuses("not with a move", { now: at("offered", vip) }, "database.tls", /before secrets/, /two runs/);
   refuses("keeps the VIP", { before: at("used"), now: at("used", vip) }, "internal.vip", /certificate/, /offered/);
-  refuses("keeps its servers", { before: at("used"), now: at("used", anew) }, "mayReplace", /trust/, /two runs/);
+  refuses(
+    "keeps its servers",
+    { before: at("used"), now: at("used", anew) },
+    "secretVersions.databasePassword",
+    /db-dc1.*trust/,
+    /two runs/,
+  );
 
   test("has a preview say that databases restart for another password", () => {
     for (const [index, step] of TLS_STEPS.entries()) {
@@ -66,6 +72,19 @@ describe("database.tls", () => {
       const told = words(changeOf(planned, standing), standing, bundlesOf(planned, SAMPLES));
       assert.equal(told.filter((line) => /other certificates.*restarts/.test(line)).length, step === "none" ? 0 : 3);
     }
+  });
+
+  test("lets a database be made anew in a turning over that was cut, which could not end otherwise", () => {
+    const [standing, planned] = [deployed(stateOf(PLANS[2]!)), plan(specOf(at("used", anew)))];
+    standing.rollout.versions = { sshKey: [1], hostKeys: [1], vrrpPassword: [1], databasePassword: [1, 2] };
+    const change = changeOf(planned, standing, { mayDelete: [], mayReplace: ["db-dc1"], mayRepair: [] });
+    assert.deepEqual([change.replaced.length, tlsSteps(planned, standing, change)], [1, []]);
+  });
+
+  test("believes an operator who says that servers have what the file says, and the state is older", () => {
+    const [standing, planned] = [deployed(stateOf(PLANS[0]!)), PLANS[3]!];
+    const refused = (stands: string) => tlsSteps(planned, standing, changeOf(planned, standing), stands).length;
+    assert.deepEqual(TLS_STEPS.map(refused), [1, 1, 1, 0]);
   });
 
   test("lets those be, where they do no harm", () => {

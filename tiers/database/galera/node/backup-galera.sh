@@ -41,9 +41,9 @@ galera_dump() {
     galera_do "SELECT CONCAT('ALTER DATABASE CHARACTER SET ', default_character_set_name, ' COLLATE ', default_collation_name, ';')
         FROM information_schema.schemata WHERE schema_name = '$1'" &&
         as_root mariadb-dump --single-transaction --routines --skip-triggers --hex-blob --skip-add-locks --skip-disable-keys \
-            --no-autocommit=0 --skip-dump-date "$1" </dev/null &&
+            --no-autocommit=0 --skip-dump-date --ignore-table="$1.ha_cluster_drill" "$1" </dev/null &&
         echo "$ACTING" &&
-        as_root mariadb-dump --single-transaction --no-data --no-create-info --triggers --events --skip-dump-date "$1" </dev/null
+        as_root mariadb-dump --single-transaction --no-data --no-create-info --triggers --events --skip-dump-date --ignore-table="$1.ha_cluster_drill" "$1" </dev/null
 }
 
 galera_omits() {

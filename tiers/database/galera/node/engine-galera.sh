@@ -31,11 +31,15 @@ galera_validate() {
     done
 }
 
-galera_take() { galera_refuses_change "$INCOMING/changes"; }
+galera_take() {
+    tls_refuses_leap
+    galera_refuses_change "$INCOMING/changes"
+}
 
 galera_apply() {
     tls_apply
     mariadb_apply
+    tls_apply # of one that was starting
     tls_forget
     settings_apply
     status_apply

@@ -24,8 +24,5 @@ tls_holds || fail "MariaDB is $(mariadb_state), and takes no certificates yet: w
 # Galera adds the authorities that it reads to those that it has (26.4.23): whoever has the old key would be a node until the next start.
 if [ ! -e "$TLS_MEANWHILE" ] && runs mariadb && changed_since "$(started "$(unit_property mariadb MainPID)")" "$TLS_TAKEN"; then
     galera_refuses_restart "MariaDB has to restart here to forget its former certificates"
-    trap stay EXIT
-    trap 'exit 130' INT
-    trap 'exit 143' TERM
     restart_mariadb
 fi

@@ -24,6 +24,16 @@ tls_holds() {
     cmp -s "$(tls_source)" $TLS_TAKEN
 }
 
+tls_step() { case $(setting "$1" TLS) in offered) echo 1 ;; used) echo 2 ;; required) echo 3 ;; *) echo 0 ;; esac }
+
+# As change/checks/tls.ts does, which goes by a state that may be older than this machine.
+tls_refuses_leap() {
+    [ -e "$INCOMING/files$GALERA" ] && [ -e "$GALERA" ] && synced || return 0
+    case $(($(tls_step "$INCOMING/files$GALERA") - $(tls_step "$GALERA"))) in -1 | 0 | 1) return ;; esac
+    stands=$(setting "$GALERA" TLS)
+    fail "this database is at \`database.tls: ${stands:-none}\`, and takes one step in each run: see docs/database-tls.md"
+}
+
 tls_apply() {
     ! tls_holds || return 0
     [ -s "$(tls_source)" ] || fail "want the database's certificates in $(tls_source): they come with the secrets"

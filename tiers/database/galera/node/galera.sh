@@ -177,10 +177,13 @@ not_synced() { ! synced; }
 restart_mariadb() {
     started=$(clock)
     before=$(systemctl show -p MainPID --value mariadb)
-    send_clients_away
-    systemctl restart --no-block mariadb
-    wait_for $SETTLE_SECONDS not_synced || :
-    rm -f "$LEAVING_MARK"
+    (
+        trap 'rm -f "$LEAVING_MARK"' EXIT
+        trap 'exit 1' INT TERM
+        send_clients_away
+        systemctl restart --no-block mariadb
+        wait_for $SETTLE_SECONDS not_synced || :
+    )
     wait_for_sync "$before"
     say "mariadb: restarted and synced after $(since "$started") s, $(wsrep cluster_size) nodes"
 }

@@ -32,7 +32,7 @@ postgresql_dump() (
         postgresql_catch_up || exit 1
     fi
     postgresql_roles "$1" || exit 1
-    if ! as_postgres pg_dump "$1" </dev/null 2>"$WORK/pg_dump"; then
+    if ! as_postgres pg_dump --exclude-table=ha_cluster_drill "$1" </dev/null 2>"$WORK/pg_dump"; then
         if grep -q 'conflict with recovery' "$WORK/pg_dump"; then
             : >"$FROM_WRITER"
             echo "the writer has changed a table's definition meanwhile; the next tries read from the writer" >&2
