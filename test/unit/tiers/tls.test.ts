@@ -74,6 +74,13 @@ describe("database.tls", () => {
     }
   });
 
+  test("is not turned over while a database is off, or yet to come", () => {
+    const [standing, planned] = [deployed(stateOf(PLANS[2]!)), plan(specOf(at("used", password)))];
+    const change = changeOf(planned, standing);
+    for (const how of [{ away: ["db-dc2"] }, { kept: change.kept.filter(({ planned }) => planned.id !== "db-dc2") }])
+      assert.match(tlsSteps(planned, standing, { ...change, ...how })[0]!.cause, /and `db-dc2` would come/);
+  });
+
   test("lets a database be made anew in a turning over that was cut, which could not end otherwise", () => {
     const [standing, planned] = [deployed(stateOf(PLANS[2]!)), plan(specOf(at("used", anew)))];
     standing.rollout.versions = { sshKey: [1], hostKeys: [1], vrrpPassword: [1], databasePassword: [1, 2] };
