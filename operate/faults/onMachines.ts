@@ -1,6 +1,6 @@
-import type { Fleet } from "../fleet";
+import { type Fleet, SSH_FAILED } from "../fleet";
 import type { Fault, Field, Heal, Moments } from "./fault";
-import { HOME, startScript, stopScript, type Scripts } from "./unit";
+import { HOME, prepareScript, startScript, stopScript, type Scripts } from "./unit";
 
 /** Seconds from asking until the fault begins, on all machines at once. */
 const LEAD = 2.5;
@@ -20,14 +20,14 @@ export function onMachines({ scripts, ...fault }: Definition): Fault {
     ...fault,
     async inject(field: Field, seconds: number): Promise<Heal> {
       const plan = await scripts(field);
-      const at = Date.now() / 1000 + LEAD;
-      const heal = once(() => undo(field.fleet, [...plan.keys()], at + seconds + 60));
+      const { fleet } = field;
+      const machines = [...plan.keys()];
+      const heal = once(() => undo(fleet, machines, Date.now() / 1000 + seconds + 60));
       try {
-        await Promise.all(
-          [...plan].map(([machine, each]) =>
-            field.fleet.must(machine, startScript(each, at, seconds), { seconds: 20 }),
-          ),
-        );
+        // It takes a busy machine seconds, so the moment is chosen afterwards: one machine's fault cuts the way to the next.
+        await allEnded([...plan].map(([machine, each]) => fleet.must(machine, prepareScript(each, seconds))));
+        const at = Date.now() / 1000 + LEAD;
+        await allEnded(machines.map((machine) => start(fleet, machine, at)));
       } catch (error) {
         await heal().catch(() => undefined);
         throw error;
@@ -35,6 +35,19 @@ export function onMachines({ scripts, ...fault }: Definition): Fault {
       return heal;
     },
   };
+}
+
+async function start(fleet: Fleet, machine: string, at: number): Promise<void> {
+  const { code, stderr } = await fleet.run(machine, startScript(at), { seconds: 20 });
+  // The fault itself may have swallowed the answer. Whether it began is read on the machine in the end.
+  if (code === 0 || (code === SSH_FAILED && Date.now() / 1000 >= at)) return;
+  throw new Error(`the fault could not be started on ${machine}: ${stderr.trim()}`);
+}
+
+/** Fails only when all have ended: what is still on its way would begin after it was put back. */
+async function allEnded(steps: Promise<unknown>[]): Promise<void> {
+  await Promise.allSettled(steps);
+  await Promise.all(steps);
 }
 
 /** The same for every machine that is hit. */

@@ -10,12 +10,10 @@ export const HOME = "/run/ha-cluster-fault";
 const UNIT = "ha-cluster-fault.service";
 
 /**
- * Shell that has systemd make a fault at a moment, and undo it `seconds` later, or when it is stopped before: also on a
- * machine that nobody can reach any more.
- *
- * @param at seconds since the epoch, by the machine's clock
+ * Shell that tells systemd how to make a fault, and to undo it `seconds` later, or when it is stopped before: also on a
+ * machine that nobody can reach any more. Nothing happens until {@link startScript}.
  */
-export function startScript({ begin, end }: Scripts, at: number, seconds: number): string {
+export function prepareScript({ begin, end }: Scripts, seconds: number): string {
   const patience = 15;
   return `set -eu
 systemctl stop ${UNIT} 2>/dev/null || :
@@ -23,7 +21,7 @@ rm -rf ${HOME}
 mkdir -m 0700 ${HOME}
 ${file(
   `${HOME}/run`,
-  `wait=$(date +%s.%N | awk '{ wait = ${at.toFixed(3)} - $1; if (wait > ${patience}) exit 1; print (wait > 0 ? wait : 0) }')
+  `wait=$(date +%s.%N | awk -v at="$(cat ${HOME}/at)" '{ wait = at - $1; if (wait > ${patience}) exit 1; print (wait > 0 ? wait : 0) }')
 sleep "$wait"
 date +%s%3N >${HOME}/began.new
 ${begin}
@@ -45,8 +43,12 @@ ExecStart=/bin/sh -eu ${HOME}/run
 ExecStopPost=/bin/sh ${HOME}/end
 RuntimeMaxSec=${seconds + patience}`,
 )}
-systemctl daemon-reload
-systemctl start --no-block ${UNIT}`;
+systemctl daemon-reload`;
+}
+
+/** @param at when the fault that was prepared begins: seconds since the epoch, by the machine's clock */
+export function startScript(at: number): string {
+  return `echo ${at.toFixed(3)} >${HOME}/at && systemctl start --no-block ${UNIT}`;
 }
 
 /** Shell that ends the fault, waits until that is done, and prints when it had begun and ended, in milliseconds. */
