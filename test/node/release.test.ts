@@ -1,4 +1,5 @@
 import assert from "node:assert/strict";
+import { readFileSync } from "node:fs";
 import { after, before, test } from "node:test";
 import { join } from "node:path";
 import { ROOT } from "../../operate/lab/places";
@@ -241,4 +242,10 @@ test("a machine as the version before pushed to it gets what is new, and its app
   await third.output("systemctl stop app-release.socket");
   assert.match(assertDone(await pushApp(third, THIRD)).stdout, /app-release\.socket\n(.*\n)*.*in force again/);
   assert.equal(await mainPid(third), pid);
+});
+
+test("the release that the long tests deploy loads with the sample as it is", async () => {
+  for (const [name, folder] of Object.entries({ sample: "tiers/app/python/sample", wsgi: "test/witnesses/release" }))
+    assertDone(await second.run(`cat >/run/${name}.py`, readFileSync(join(ROOT, folder, "wsgi.py"), "utf8")));
+  assertDone(await second.run("SERVER_NAME=a DATACENTER=b python3 -B /run/wsgi.py"));
 });

@@ -12,7 +12,7 @@ import hashlib
 import os
 import time
 
-from sample import application as sample, pymysql, read, with_database
+from sample import application as sample, driver, read, with_database
 
 RELEASE = os.path.basename(os.path.dirname(os.path.realpath(__file__)))
 PLAIN = [("Content-Type", "text/plain"), ("Cache-Control", "no-store")]
@@ -36,7 +36,7 @@ def application(environ, start_response):
 def content(environ, start_response, token):
     try:
         row = with_database(lambda cursor: read(cursor, token))
-    except pymysql.err.Error as error:
+    except driver.Error as error:
         start_response("503 Service Unavailable", PLAIN)
         return [f"database: {error}\n".encode()]
     client = environ.get("HTTP_X_REAL_IP")
