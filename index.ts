@@ -44,6 +44,7 @@ import { DerivedSecrets } from "./secrets/derive";
 import { readReleases } from "./operate/readReleases";
 import { changedReleases, withReleases } from "./tiers/app/release";
 import { cloudAccess, CloudSession } from "./operate/openstack/session";
+import { otherUsers } from "./change/databaseUsers";
 
 // @pulumi/pulumi has an error made for every promise, see startup/traces.js. Three frames still say where a mistake is.
 Error.stackTraceLimit = 3;
@@ -115,6 +116,7 @@ export = async () => {
   const summary = [
     ...words(change, deployed, texts),
     ...otherTls(plan, deployed),
+    ...otherUsers(plan, deployed),
     ...otherCertificates(plan, deployed),
     ...otherSecrets(secrets, derived, deployed),
     ...changedReleases(read.releases, deployed.releases),

@@ -4,11 +4,12 @@ import { type Fleet, SSH_FAILED } from "../operate/fleet";
 import { SCRIPTS } from "../base/file";
 import { BACKUP_FACTS } from "../tiers/database/backup/files";
 import type { DeployedMachine } from "../operate/state/deployed";
+import { OWN } from "../tiers/database/users/users";
 
 /** A database server, as backup.sh speaks there. */
 export interface Node {
   name: string;
-  /** What `backup.sh part` says of it: `writer`, `taker`, `shut`. */
+  /** What `backup.sh part` says of it: `writer`, `taker`, `shut`; of another database than the application's `shut NAME`. */
   is: string[];
   ask: (words: string) => Promise<Result>;
 }
@@ -42,6 +43,17 @@ export async function nodesOf(
     answered: all.filter((each) => typeof each !== "string"),
     silent: all.filter((each) => typeof each === "string"),
   };
+}
+
+/** The same nodes, which speak of that database as they do of the application's. */
+export function about(database: string, nodes: Nodes): Nodes {
+  if (database === OWN) return nodes;
+  const answered = nodes.answered.map(({ name, is, ask }) => ({
+    name,
+    is: is.filter((each) => each !== "shut").map((each) => (each === `shut ${database}` ? "shut" : each)),
+    ask: (words: string) => ask(`--database ${database} ${words}`),
+  }));
+  return { ...nodes, answered };
 }
 
 /** The node with that part. @throws where there is none */

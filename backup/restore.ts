@@ -5,7 +5,7 @@ import { must, type Nodes, the, whyOf } from "./nodes";
 const UNTOUCHED = 3;
 
 /**
- * Puts a backup in the place of the application's database. Whatever can be known before is, and only then are applications shut out.
+ * Puts a backup in the place of the database that these nodes speak of. Whatever can be known before is, and only then are applications shut out.
  *
  * @param untried whether the backup is only read before, and not loaded into a scratch instance
  * @param discard whether what the database has now goes without a backup

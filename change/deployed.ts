@@ -190,6 +190,8 @@ export interface SecretMarks {
   vrrpPassword?: string;
   /** By their keys; absent where there are no backups. */
   backup?: Record<string, string>;
+  /** Of the passwords of `database.users`, by name; absent where there are none. */
+  users?: Record<string, string>;
   /** Of applications' secret variables, by group and name. */
   environments: Record<string, Record<string, string>>;
 }

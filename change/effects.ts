@@ -3,6 +3,7 @@ import { existing, IMAGE, type KeyEffect, wayTo } from "../base/effect";
 import { BACKUP_EFFECTS } from "../tiers/database/backup/shape";
 import { ENGINE_EFFECTS } from "../tiers/database/shape";
 import { STORE_EFFECTS } from "../tiers/store/shape";
+import { ACCESS_EFFECTS } from "../tiers/database/users/shape";
 
 /** By key, `<name>` for a name that the operator chooses; complete (test/unit/change/effects.test.ts). */
 export const EFFECTS: Record<string, KeyEffect> = {
@@ -147,6 +148,7 @@ export const EFFECTS: Record<string, KeyEffect> = {
     words:
       "load balancers listen there, and the writer answers at the old one; then applications are told, one after the other; then load balancers forget the old one",
   },
+  ...ACCESS_EFFECTS,
   "database.flavor": {
     effect: "stop",
     words:

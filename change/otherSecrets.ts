@@ -8,18 +8,24 @@ type Marker = Pick<DerivedSecrets, "marks">;
 
 export function marksOf({ appServers }: Pick<Plan, "appServers">, secrets: Secrets, derived: Marker): SecretMarks {
   const mark = (text: string): string => derived.marks(text)[0]!;
-  const { vrrpPassword, backup, environments = {} } = secrets;
+  const { vrrpPassword, backup, userPasswords, environments = {} } = secrets;
   const marked = (group: string): [string, string][] =>
     Object.entries(environments[group] ?? {}).map(([name, value]) => [name, mark(variable(group, name, value))]);
   return {
     root: mark(ROOT),
     ...(vrrpPassword !== undefined && { vrrpPassword: mark(vrrpPassword) }),
     ...(backup && { backup: { password: mark(backup.password), privateKey: mark(backup.privateKey) } }),
+    ...(userPasswords && {
+      users: Object.fromEntries(
+        Object.entries(userPasswords).map(([name, password]) => [name, mark(variable(USERS, name, password))]),
+      ),
+    }),
     environments: Object.fromEntries(appServers.map(({ group }) => [group, Object.fromEntries(marked(group))])),
   };
 }
 
 const ROOT = "root secret";
+const USERS = "database.users";
 
 /** So that nobody sees which of them are the same. */
 function variable(group: string, name: string, value: string): string {
@@ -36,7 +42,7 @@ export function otherSecrets(secrets: Secrets, derived: Marker, { rollout }: Pic
     return [
       "rootSecret: another one; so is the VRRP password, unless `vrrp.password` gives it. Whether other secrets changed can't be told",
     ];
-  const { vrrpPassword, backup, environments = {} } = secrets;
+  const { vrrpPassword, backup, userPasswords, environments = {} } = secrets;
   const samePassword =
     vrrpPassword === undefined ? before.vrrpPassword === undefined : isAsBefore(vrrpPassword, before.vrrpPassword);
   return [
@@ -44,6 +50,17 @@ export function otherSecrets(secrets: Secrets, derived: Marker, { rollout }: Pic
     ...(["password", "privateKey"] as const)
       .filter((key) => backup && before.backup && !isAsBefore(backup[key], before.backup[key]))
       .map((key) => `backup.${key}: another one; each database tries it before it takes it, and nothing stops`),
+    ...Object.entries(userPasswords ?? {})
+      .filter(
+        ([name, password]) =>
+          before.users &&
+          Object.hasOwn(before.users, name) &&
+          !isAsBefore(variable(USERS, name, password), before.users[name]),
+      )
+      .map(
+        ([name]) =>
+          `${USERS}.${name}.password: another one; whoever connects with the one before is REFUSED from then on (docs/databases-and-users.md has a way without that)`,
+      ),
     ...Object.entries(before.environments).flatMap(([group, marks]) => {
       const values = environments[group] ?? {};
       const names = [...new Set([...Object.keys(marks), ...Object.keys(values)])].sort();

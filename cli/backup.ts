@@ -1,15 +1,17 @@
 import { parseArgs } from "node:util";
-import { type Snapshot, snapshotCalled, snapshotsOf, table, timeOf } from "../backup/list";
-import { must, the } from "../backup/nodes";
+import { entriesOf, newestOfEach, readSnapshots, snapshotCalled, table, utc } from "../backup/list";
+import { readChains, replayOf, stretches } from "../backup/moments";
+import { about, must, the } from "../backup/nodes";
 import { unlessInterrupted } from "../operate/interruption";
 import { withDatabases } from "./databases";
 import { say, verb } from "./verb";
 import { WHICH, WHICH_USAGE } from "./which";
 
-const USAGE = `npm run backup -- [OPTION…] now|list|check [ID]   backups of the database; see docs/backups.md
-  now                  takes one, whatever the schedule says, on a database that does not write
+const USAGE = `npm run backup -- [OPTION…] now|list|check [ID]   backups of the databases; see docs/backups.md
+  now                  takes one of each, whatever the schedule says, on a server that does not write
   list                 all that the repository has, also of other clusters
-  check [ID]           restores it, or the newest, into a scratch instance on that database, and compares a checksum of every table
+  check [ID]           restores it into a scratch instance on that server, and compares a checksum of every table;
+                       without ID the newest of each database, and the newest log is replayed
 ${WHICH_USAGE}
 Exit code: 0 done; 1 not done, and it says why; 2 wrong usage.`;
 
@@ -36,13 +38,19 @@ async function main(): Promise<number> {
   if (values.help) return say(USAGE, 0);
   return withDatabases(values, async ({ nodes, engine }) => {
     if (does === "now") return say(await unlessInterrupted(must(the("taker", nodes), "now")), 0);
-    const snapshots = await unlessInterrupted(snapshotsOf(nodes));
-    if (does === "list") return say(table(snapshots), 0);
-    const newest: Snapshot | undefined = snapshots.findLast(({ why }) => why !== "restore");
-    if (id === undefined && !newest) return say(table(snapshots), 1);
-    const snapshot = snapshotCalled(id ?? newest!.id, snapshots, engine);
-    console.log(`checking backup ${snapshot.id} of cluster ${snapshot.cluster}, ${timeOf(snapshot)}`);
-    return say(await unlessInterrupted(must(the("taker", nodes), `check ${snapshot.id}`)), 0);
+    const entries = await unlessInterrupted(entriesOf(nodes));
+    const [snapshots, chains] = [readSnapshots(entries), readChains(entries)];
+    if (does === "list") return say([table(snapshots), ...stretches(chains)].join("\n"), 0);
+    const ids = id === undefined ? newestOfEach(snapshots).map((each) => each.id) : [id];
+    if (ids.length === 0) return say(table(snapshots), 1);
+    const checked = ids.map((each) => snapshotCalled(each, snapshots, engine));
+    for (const { id: each, database, cluster, time } of checked) {
+      console.log(`checking backup ${each} of ${database} of cluster ${cluster}, ${utc(time)}`);
+      console.log(await unlessInterrupted(must(the("taker", about(database, nodes)), `check ${each}`)));
+    }
+    const chain = chains.findLast(({ data }) => data === checked[0]!.data);
+    if (id !== undefined || !chain) return 0;
+    return say(await unlessInterrupted(must(the("taker", nodes), `replay ${replayOf(chain, chain.until)}`)), 0);
   });
 }
 

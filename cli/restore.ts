@@ -1,16 +1,21 @@
 import { parseArgs } from "node:util";
-import { snapshotCalled, snapshotsOf, timeOf } from "../backup/list";
-import { must, the } from "../backup/nodes";
+import { snapshotCalled, snapshotsOf, utc } from "../backup/list";
+import { backupAt, readMoment } from "../backup/moments";
+import { about, must, type Nodes, the } from "../backup/nodes";
 import { restore } from "../backup/restore";
 import { interruption, unlessInterrupted } from "../operate/interruption";
 import { agreed } from "./agreed";
 import { withDatabases } from "./databases";
 import { say, verb } from "./verb";
 import { WHICH, WHICH_USAGE } from "./which";
+import { OWN } from "../tiers/database/users/users";
 
-const USAGE = `npm run restore -- [OPTION…] --from ID   puts a backup in the place of the application's database; see docs/backups.md
+const USAGE = `npm run restore -- [OPTION…] --from ID | --at TIME   puts a backup in the place of its database; see docs/backups.md
   --from ID            one of \`npm run backup -- list\`, also of another cluster
-  --beside             as another database instead, app_ID; applications go on with theirs
+  --at TIME            what it was just before that second, as '2026-12-27 14:05:00 UTC'; needs \`backup.logDays\`.
+                       Beside it, --from says of which cluster, and of which database
+  --database NAME      for --at and --reopen: another than ${OWN}
+  --beside             as another database instead, NAME_ID; applications go on with theirs
   --untried            it is not loaded into a scratch instance first: half the time, and no room beside the data
   --discard            what the database has now is not backed up first
   --reopen             in the place of --from: lets applications in again after a restore that has not come to its end
@@ -22,6 +27,8 @@ const flag = { type: "boolean", default: false } as const;
 const OPTIONS = {
   ...WHICH,
   from: { type: "string" },
+  at: { type: "string" },
+  database: { type: "string" },
   beside: flag,
   untried: flag,
   discard: flag,
@@ -32,11 +39,24 @@ const OPTIONS = {
 
 function read() {
   const { values } = parseArgs({ options: OPTIONS });
-  const { from, beside, discard, reopen, help } = values;
-  if (from === undefined && !reopen && !help) throw new Error("--from which backup? npm run backup -- list shows them");
-  if (reopen && (from !== undefined || beside || discard)) throw new Error("--reopen restores nothing: give it alone");
+  const { from, at, database, beside, discard, reopen, help } = values;
+  if ((from ?? at) === undefined && !reopen && !help)
+    throw new Error("--from which backup? npm run backup -- list shows them");
+  if (reopen && ((from ?? at) !== undefined || beside || discard))
+    throw new Error("--reopen restores nothing: give it alone");
   if (beside && discard) throw new Error("--beside discards nothing: give one of them");
-  return values;
+  if (database !== undefined && from !== undefined)
+    throw new Error("a backup is of one database: give --from without --database");
+  if (database !== undefined && !/^\w+$/.test(database))
+    throw new Error(`--database ${database}: that is no name of one`);
+  return { ...values, second: at === undefined ? undefined : readMoment(at) };
+}
+
+async function chosen({ from, second, database = OWN }: ReturnType<typeof read>, nodes: Nodes, engine: string) {
+  const called = async (id: string) => snapshotCalled(id, await snapshotsOf(nodes), engine);
+  const named = from === undefined ? undefined : await called(from);
+  if (second === undefined) return named!;
+  return called(await backupAt(about(named?.database ?? database, nodes), second, named?.data, console.log));
 }
 
 async function main(): Promise<number> {
@@ -46,32 +66,37 @@ async function main(): Promise<number> {
   } catch (error) {
     return say(`${(error as Error).message}\n\n${USAGE}`, 2);
   }
-  const { from, beside, untried, discard, yes, help } = values;
+  const { reopen, beside, untried, discard, yes, help } = values;
   if (help) return say(USAGE, 0);
-  return withDatabases(values, async ({ stack, nodes, engine }) => {
+  return withDatabases(values, async ({ stack, nodes: all, engine }) => {
+    const shut = the("writer", all)
+      .is.filter((each) => each.startsWith("shut"))
+      .map((each) => each.split(" ")[1] ?? OWN);
+    const snapshot = reopen ? undefined : await unlessInterrupted(chosen(values, all, engine));
+    const database = snapshot?.database ?? values.database ?? shut[0] ?? OWN;
+    const nodes = about(database, all);
     const writer = the("writer", nodes);
     const goesOn = async (what: string): Promise<boolean> => {
       console.log(what);
       return yes || agreed("Go on? [y/N] ");
     };
-    if (from === undefined) {
+    if (!snapshot) {
       if (!writer.is.includes("shut")) return say("applications are not shut out", 0);
       if (
         !(await goesOn(
-          `Applications of stack ${stack} get the database as it is, which may have a part of a backup alone.`,
+          `Applications of stack ${stack} get database ${database} as it is, which may have a part of a backup alone.`,
         ))
       )
         return say("nothing was done; --yes does not ask", 1);
       await must(writer, "open");
       return say("applications are let in", 0);
     }
-    const snapshot = snapshotCalled(from, await unlessInterrupted(snapshotsOf(nodes)), engine);
     if (beside) return say(await unlessInterrupted(must(writer, `beside ${snapshot.id}`)), 0);
     const what = [
       ...nodes.silent.map(
         (line) => `${line}\n  If it runs, applications that are connected there go on writing: power it off first.`,
       ),
-      `The database of stack ${stack} becomes what that of cluster ${snapshot.cluster} was at ${timeOf(snapshot)}.`,
+      `Database ${database} of stack ${stack} becomes what that of cluster ${snapshot.cluster} was at ${utc(snapshot.time)}.`,
       `What it has now ${discard ? "is LOST" : "is backed up first"}. Applications are shut out of it until the backup is loaded and compared.`,
     ];
     if (!(await goesOn(what.join("\n")))) return say("nothing was done; --yes does not ask", 1);

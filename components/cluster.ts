@@ -69,7 +69,7 @@ export class Cluster extends pulumi.ComponentResource {
     const machines = this.machines(name, args, secrets);
     const { change, signatures = {} } = args;
     const { founded } = change;
-    const { environments = {}, backup } = args.secrets;
+    const { environments = {}, backup, userPasswords } = args.secrets;
     const context: Context = {
       plan,
       secrets,
@@ -81,7 +81,7 @@ export class Cluster extends pulumi.ComponentResource {
       founded,
       releases,
       environments,
-      backup,
+      ofDatabases: { backup, userPasswords },
     };
 
     const ready = machines instanceof OpenStackMachines ? this.prepare(context, machines) : [];

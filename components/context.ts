@@ -8,6 +8,7 @@ import type { DerivedSecrets } from "../secrets/derive";
 import type { Releases } from "../tiers/app/release";
 import type { MachineSource } from "./machines/machine";
 import type { NodeScripts } from "./scripts";
+import type { DatabaseSecrets } from "../render/files";
 
 /** What every server of a cluster shares. */
 export interface Context {
@@ -23,8 +24,8 @@ export interface Context {
   founded: boolean;
   /** Secret environment variables of applications, by group; in the clear. */
   environments: Secrets["environments"] & {};
-  /** In the clear; absent where there are no backups. */
-  backup: Secrets["backup"];
+  /** In the clear. */
+  ofDatabases: DatabaseSecrets;
   /** What applications run, by group, as far as the stack file says it. */
   releases: Releases;
 }

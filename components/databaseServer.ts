@@ -12,11 +12,11 @@ export class DatabaseServer extends pulumi.ComponentResource {
 
   constructor(name: string, args: InternalServerArgs<PlannedDatabase>, opts?: pulumi.ComponentResourceOptions) {
     super("ha-cluster:index:DatabaseServer", name, {}, opts);
-    const { plan, secrets, founded, backup } = args.context;
+    const { plan, secrets, founded, ofDatabases } = args.context;
     const cluster = databaseOf(plan);
     const { machine, done } = internalServer(this, args, {
       files: databaseFiles(plan, args.node),
-      secrets: databaseSecretFiles(cluster, secrets.databasePassword(cluster.user), backup),
+      secrets: databaseSecretFiles(cluster, secrets.databasePassword(cluster.user), ofDatabases),
       ...(args.node.founder && {
         founding: {
           name: "database-founding",

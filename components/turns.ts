@@ -81,8 +81,9 @@ export function inTurn<Balancer extends Made, Database extends Made, Store exten
   addBalancers(newBalancers, [...last(databases), ...last(stores)]);
   addDatabases(unreached);
   addStores(storesUnreached);
-  // Applications are told of a store when it serves.
-  const first = make.pause([...afterOthers(), ...last(stores)], balancers[0]);
+  // Applications are told of a store when it serves, and of a user when the databases have it.
+  const users = plan.database?.access ? last(databases) : [];
+  const first = make.pause([...afterOthers(), ...last(stores), ...users], balancers[0]);
   const created = new Set(change.created.map(({ id }) => id));
   const [followers, leaders] = parted(others, (node) => created.has(node.id) && !leads(node));
   for (const node of leaders) apps.push(make.app(node, jump(jumps, node), apps.length > 0 ? last(apps) : first));

@@ -16,6 +16,7 @@ import { type HealthCheck, MOST_DATACENTERS, type Secrets, type Service, type Sp
 import { names, sortedEntries } from "./shape/draft";
 import type { StackFile } from "./shape/schema";
 import { buildApplicationHosts, buildMachines } from "./buildHosts";
+import type { Access } from "../tiers/database/users/users";
 
 /** Turns a stack file without problems into the spec: the defaults that depend on other keys, canonical forms, order. */
 export function buildSpec(file: StackFile, stack: string, standing: Standing = NOTHING_STANDS): Spec {
@@ -76,6 +77,7 @@ export function buildSpec(file: StackFile, stack: string, standing: Standing = N
       engine: file.database.engine,
       port: file.database.port ?? engineOf(file.database).ports.clients.port,
       ...(file.database.readPort !== undefined && { readPort: file.database.readPort }),
+      ...buildAccess(file.database),
       settings: settingsIn(file.database),
       flavor: perDatacenter(file.database.flavor),
       image: file.database.image ?? file.image,
@@ -110,7 +112,11 @@ export function buildSecrets(file: StackFile): Secrets {
       return variables.length === 0 ? [] : [[name, Object.fromEntries(variables)] as const];
     }),
   );
+  const users = sortedEntries(file.database.users).map(
+    ([name, { password }]) => [name, readable(password).trim()] as const,
+  );
   return {
+    ...(users.length > 0 && { userPasswords: Object.fromEntries(users) }),
     root: readable(file.rootSecret),
     ...(file.formerRootSecret !== undefined && { formerRoot: readable(file.formerRootSecret) }),
     certificateKeys: Object.fromEntries(
@@ -128,9 +134,19 @@ export function buildSecrets(file: StackFile): Secrets {
   };
 }
 
+function buildAccess({ databases, users: written }: StackFile["database"]): { access?: Access } {
+  const once = (...all: string[]): string[] => [...new Set(all)].sort();
+  const users = sortedEntries(written).map(([name, { reads, writes }]) => ({
+    name,
+    reads: once(...reads, ...writes),
+    writes: once(...writes),
+  }));
+  return databases.length + users.length === 0 ? {} : { access: { databases: once(...databases), users } };
+}
+
 function buildBackup(keys: StackFile["backup"] & {}): Backup {
-  const { host, port, user, hostKey, path, appendOnly, hour, everyHours, keepDays = KEEP_DAYS } = keys;
-  return { host, port, user, hostKey: keyOf(hostKey), path, appendOnly, hour, everyHours, keepDays };
+  const { host, port, user, hostKey, path, appendOnly, hour, everyHours, keepDays = KEEP_DAYS, logDays } = keys;
+  return { host, port, user, hostKey: keyOf(hostKey), path, appendOnly, hour, everyHours, keepDays, logDays };
 }
 
 function buildCapacity(group: StackFile["appServers"][string]): Capacity {

@@ -25,15 +25,7 @@ export function keysInTheClear(raw: Record<string, unknown>): Problem[] {
     mend: `replace it by \`pulumi config set --secret --path 'ha-cluster:certificates.${name}.privateKey' <KEY.pem\`, and the certificate by one with a new key`,
   }));
   const single = (key: string, part: string, what: string, afterwards: string): Problem[] =>
-    Object.hasOwn(mapAt(raw, key), part)
-      ? [
-          {
-            path: `${key}.${part}`,
-            cause: `the ${what} stands in the clear in the stack file`,
-            mend: `replace it by \`pulumi config set --secret --path ha-cluster:${key}.${part} <FILE\`, ${afterwards}`,
-          },
-        ]
-      : [];
+    Object.hasOwn(mapAt(raw, key), part) ? [inTheClear(`${key}.${part}`, what, afterwards)] : [];
   const settings = Object.entries(mapAt(raw, "appServers")).flatMap(([group, { secrets = {} }]: [string, Group]) =>
     Object.keys(secrets).map((name) => ({
       path: `appServers.${group}.secrets.${name}`,
@@ -41,7 +33,11 @@ export function keysInTheClear(raw: Record<string, unknown>): Problem[] {
       mend: `replace it by \`pulumi config set --secret --path 'ha-cluster:appServers.${group}.secrets.${name}' <FILE\`, with a new one; what is no secret belongs into \`environment\``,
     })),
   );
+  const { users }: { users?: unknown } = mapAt(raw, "database");
   return [
+    ...Object.keys(users instanceof Object ? users : {}).map((name) =>
+      inTheClear(`database.users.${name}.password`, "password", "with a new one"),
+    ),
     ...certificates,
     ...settings,
     ...single("machines", "privateKey", "private key", "with a new key that the hosts accept in the old one's place"),
@@ -58,6 +54,14 @@ export function keysInTheClear(raw: Record<string, unknown>): Problem[] {
     ...single("backup", "password", "password", "with a new one"),
     ...single("vrrp", "password", "password", "which every host on the network sees anyway"),
   ];
+}
+
+function inTheClear(path: string, what: string, afterwards: string): Problem {
+  return {
+    path,
+    cause: `the ${what} stands in the clear in the stack file`,
+    mend: `replace it by \`pulumi config set --secret --path ha-cluster:${path} <FILE\`, ${afterwards}`,
+  };
 }
 
 /** The map under a key that the stack file has in the clear. */

@@ -1,6 +1,7 @@
 import type { Capacity } from "../tiers/app/capacity";
 import type { Backup, BackupSecrets } from "../tiers/database/backup/backup";
 import type { ExistingBalancer, ExistingHost } from "./hosts";
+import type { Access } from "../tiers/database/users/users";
 
 /** What a valid stack file says, with every default filled in and every address in canonical form. */
 export interface Spec {
@@ -254,6 +255,7 @@ export interface Database {
   port: number;
   /** Of another one there, which spreads clients that only read over all nodes. */
   readPort?: number;
+  access?: Access;
   /** The engine's own keys, as far as they are written. */
   settings: Record<string, unknown>;
   flavor: PerDatacenter<string>;
@@ -288,4 +290,6 @@ export interface Secrets {
   /** Of VRRPv2, at most 8 characters; absent where it is derived from the root secret. */
   vrrpPassword?: string;
   backup?: BackupSecrets;
+  /** Of `database.users`, by name; absent where there are none. */
+  userPasswords?: Record<string, string>;
 }

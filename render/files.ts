@@ -50,13 +50,14 @@ import {
 import { sampleFiles, type Samples } from "../tiers/app/samples";
 import { workerFiles } from "./app/workers";
 import { runtimeFiles, runtimeOf } from "../tiers/app/runtimes";
-import type { BackupSecrets } from "../tiers/database/backup/backup";
 import { backupFiles, backupSecretFiles } from "../tiers/database/backup/files";
 import { type DatabaseCluster, databaseOf, nodeOf } from "../tiers/database/cluster";
 import { engineOf, type Account, accountOf } from "../tiers/database/engines";
 import { passwordsOf, storeFiles, type StorePasswords, storeSecretFiles } from "./stores";
 import { storeOf } from "../tiers/store/stores";
 import { zoneOf } from "../plan/firewall";
+import { usersFiles, usersSecretFiles } from "../tiers/database/users/users";
+import type { Secrets } from "../config/spec";
 
 const SYSCTL = "/etc/sysctl.d/50-ha-cluster.conf";
 
@@ -85,18 +86,18 @@ export function filesOf(plan: Plan, node: PlannedServer, samples: Samples): Conf
 export function secretFilesOf(
   plan: Plan,
   node: PlannedServer,
-  passwords: StorePasswords & {
-    vrrp: string;
-    database: string;
-    certificateKeys: Record<string, string>;
-    backup?: BackupSecrets;
-  },
+  passwords: StorePasswords &
+    DatabaseSecrets & {
+      vrrp: string;
+      database: string;
+      certificateKeys: Record<string, string>;
+    },
 ): ConfigFile[] {
   switch (node.role) {
     case "load-balancer":
       return loadBalancerSecretFiles(plan, passwords.vrrp, passwords.certificateKeys);
     case "database":
-      return databaseSecretFiles(databaseOf(plan), passwords.database, passwords.backup);
+      return databaseSecretFiles(databaseOf(plan), passwords.database, passwords);
     case "store":
       return storeSecretFiles(node.store, passwords);
     case "app-server":
@@ -171,6 +172,7 @@ export function databaseFiles(plan: Plan, node: PlannedDatabase): ConfigFile[] {
     ...internalServerFiles(plan, node, reserved && { reserved }),
     ...engineOf(cluster).files(cluster, nodeOf(cluster, node.id)),
     ...backupFiles(cluster),
+    ...usersFiles(cluster.access),
   ];
 }
 
@@ -239,14 +241,18 @@ export function loadBalancerSecretFiles(plan: Plan, vrrpPassword: string, keys: 
   ];
 }
 
+/** Those of the stack file that databases have. */
+export type DatabaseSecrets = Pick<Secrets, "backup" | "userPasswords">;
+
 export function databaseSecretFiles(
-  { backup }: DatabaseCluster,
+  { backup, access }: DatabaseCluster,
   password: string,
-  ofBackup?: BackupSecrets,
+  { backup: ofBackup, userPasswords }: DatabaseSecrets = {},
 ): ConfigFile[] {
   return [
     secretFile("/etc/ha-cluster/secrets/database", `DATABASE_PASSWORD=${password}\n`),
     ...(backup && ofBackup ? backupSecretFiles(backup, ofBackup) : []),
+    ...usersSecretFiles(access, userPasswords),
   ];
 }
 

@@ -3,9 +3,11 @@ import { settingsIn } from "../../tiers/database/shape";
 import type { Problem } from "../problems";
 import { type Draft, names, sortedEntries } from "../shape/draft";
 import { listNames, pathText } from "../shape/words";
+import { checkDatabaseUsers } from "./databaseUsers";
 
 /** What other keys ask of the database's engine. */
 export function* checkDatabase({ database, appServers, datacenters }: Draft): Generator<Problem> {
+  yield* checkDatabaseUsers({ database });
   const [name, engine] = Object.entries(ENGINES).find(([each]) => each === database?.engine) ?? [];
   if (!database || !engine) return;
   const port = database.port ?? engine.ports.clients.port;

@@ -3,6 +3,7 @@ import { internalAddress } from "../addresses";
 import type { DatabaseServer } from "../servers";
 import { engineOf } from "../../tiers/database/engines";
 import type { DatabaseCluster } from "../../tiers/database/cluster";
+import { OWN } from "../../tiers/database/users/users";
 
 export function planDatabase(spec: Spec, servers: DatabaseServer[]): DatabaseCluster {
   return {
@@ -13,8 +14,9 @@ export function planDatabase(spec: Spec, servers: DatabaseServer[]): DatabaseClu
     ...(spec.database.readPort !== undefined && { readPort: spec.database.readPort }),
     statusPort: engineOf(spec.database).ports.status.port,
     settings: spec.database.settings,
-    database: "app",
-    user: "app",
+    database: OWN,
+    user: OWN,
+    ...(spec.database.access && { access: spec.database.access }),
     places: Array.from({ length: MOST_DATACENTERS }, (_, index) =>
       internalAddress(spec, "database", { slot: index + 1, row: 0 }),
     ),

@@ -5,10 +5,12 @@ import { after, before, describe, test } from "node:test";
 import { fromClient } from "../../harness/http";
 import { until } from "../../operate/poll";
 import type { Stack } from "../../operate/stack";
-import { cluster, lab, open, stackFile, verb } from "../lab/support";
+import { cluster, INTERNAL_VIP, lab, open, stackFile, verb } from "../lab/support";
 import { unnoticed } from "../lab/unnoticed";
 import { Verifier } from "../lab/verifier";
 import { temporaryFolder } from "../support/folder";
+import { moment } from "../support/moment";
+import { utc } from "../../backup/list";
 
 /** A host of somebody else, on the provider's network. */
 const KEEPER = { name: "keeper", address: "203.0.113.220" };
@@ -16,13 +18,14 @@ const KEEPER = { name: "keeper", address: "203.0.113.220" };
 describe("backups of a cluster that runs", () => {
   const folder = temporaryFolder();
   const password = randomBytes(24).toString("base64");
+  const ofAuthor = randomBytes(16).toString("hex");
   let privateKey: string;
   let stack: Stack;
   let id: string;
 
   const setSecret = (key: string, input: string): Promise<string> => {
     const where = ["--stack", "test", "--config-file", join(folder.path, "Pulumi.test.yaml")];
-    return stack.must(["config", "set", "--secret", "--path", `ha-cluster:backup.${key}`, ...where], { input });
+    return stack.must(["config", "set", "--secret", "--path", `ha-cluster:${key}`, ...where], { input });
   };
   const does = async (name: string, ...words: string[]): Promise<string> => {
     const { code, stdout, stderr } = await verb(name, stack, ...words);
@@ -50,11 +53,15 @@ describe("backups of a cluster that runs", () => {
     );
     const hostKey = (await lab.on(name, "cat /etc/ssh/ssh_host_ed25519_key.pub")).trim();
     stack = await open(
-      stackFile().set("backup", { host: address, user: "acme", hostKey, path: "/srv/backups/acme" }),
+      stackFile()
+        .set("backup", { host: address, user: "acme", hostKey, path: "/srv/backups/acme", logDays: 1 })
+        .set("database.databases", ["blog"])
+        .set("database.users", { author: { writes: ["blog"] } }),
       folder.path,
     );
-    await setSecret("privateKey", privateKey);
-    await setSecret("password", password);
+    await setSecret("backup.privateKey", privateKey);
+    await setSecret("backup.password", password);
+    await setSecret("database.users.author.password", `${ofAuthor}\n`);
   });
   after(async () => {
     const { name } = KEEPER;
@@ -66,14 +73,15 @@ describe("backups of a cluster that runs", () => {
     let said = await stack.must(["preview", "--diff", "--stack", "test", "--config-file", stack.options.configFile!]);
     assert.match(said, /\+ +KEEP_DAYS=30/);
     await unnoticed(t, async () => (said += await stack.up()));
+    assert.match(said, /the database restarts[^]*database\.users\.author: writes blog/);
     said += await stack.must(["stack", "export", "--stack", "test"]);
-    for (const secret of [password, privateKey.split("\n")[3]!]) assert.ok(!said.includes(secret));
+    for (const secret of [password, ofAuthor, privateKey.split("\n")[3]!]) assert.ok(!said.includes(secret));
   });
 
   test("the timer takes one by itself, and verify finds all well", async (t) => {
     const listed = () => does("backup", "list");
     t.diagnostic(
-      await until("the timer", listed, (said) => said.includes("by the schedule"), { seconds: 700, every: 20_000 }),
+      await until("the timer", listed, (said) => /blog +by the schedule/.test(said), { seconds: 700, every: 20_000 }),
     );
     await new Verifier(stack).clean();
   });
@@ -82,10 +90,11 @@ describe("backups of a cluster that runs", () => {
     assert.equal(await row("before-the-backup", "PUT"), 201);
     await unnoticed(t, async () => {
       const taken = await does("backup", "now");
-      id = /^backup (\w{8}): taken on test-db-dc3/.exec(taken)![1]!;
+      id = /^backup (\w{8}): taken on test-db-dc3/m.exec(taken)![1]!;
       const checked = await does("backup", "check");
       t.diagnostic(taken + checked);
       assert.match(checked, new RegExp(`backup ${id}: restored into a scratch instance`));
+      assert.match(checked, /of blog of cluster test[^]*part\(s\) replayed/);
       return checked;
     });
   });
@@ -104,6 +113,22 @@ describe("backups of a cluster that runs", () => {
     t.diagnostic(await does("backup", "list"));
   });
 
+  test("another database goes back to the second before a mistake, and the application notices nothing", async (t) => {
+    const connect = `pymysql.connect(host="${INTERNAL_VIP}", user="author", password="${ofAuthor}", database="blog", autocommit=True)`;
+    const asAuthor = (statement: string): Promise<string> =>
+      lab.on("test-app-dc1-1", `python3 -c 'import pymysql; print(${connect}.cursor().execute("${statement}"))'`);
+    await asAuthor("CREATE TABLE posts (id INT PRIMARY KEY)");
+    await asAuthor("INSERT INTO posts VALUES (1), (2)");
+    const at = utc(new Date((await moment()) * 1000));
+    await asAuthor("DROP TABLE posts");
+    await unnoticed(t, async () => {
+      const said = await does("restore", "--at", at, "--database", "blog", "--yes");
+      t.diagnostic(said);
+      return said;
+    });
+    assert.equal((await asAuthor("SELECT * FROM posts")).trim(), "2");
+  });
+
   test("verify tells of a restore that was cut, and of a timer that was stopped", async () => {
     await lab.on("test-db-dc1", "/opt/ha-cluster/backup.sh shut");
     assert.match((await verb("verify", stack)).stdout, /shut out by a restore/);
@@ -113,7 +138,7 @@ describe("backups of a cluster that runs", () => {
   });
 
   test("another password is told of, and opens the backups from before", async () => {
-    await setSecret("password", `${password}, but another`);
+    await setSecret("backup.password", `${password}, but another`);
     assert.match(await stack.up(), /backup\.password: another one/);
     await does("backup", "check", id);
   });
@@ -122,6 +147,7 @@ describe("backups of a cluster that runs", () => {
     stack = await open(stackFile(), folder.path);
     await unnoticed(t, () => stack.up());
     assert.match((await verb("backup", stack, "now")).stderr, /this cluster has no backups/);
+    await lab.on("test-db-dc1", "mariadb -e 'DROP DATABASE blog'");
     await new Verifier(stack).clean();
   });
 });

@@ -1,6 +1,11 @@
-import { after, before } from "node:test";
+import assert from "node:assert/strict";
+import { after, before, test } from "node:test";
+import { backupAt } from "../../backup/moments";
+import { about, must, the } from "../../backup/nodes";
+import { moment } from "../support/moment";
 import { everyday } from "./backups/everyday";
 import { World } from "./backups/world";
+import { assertDone } from "./harness/databases";
 import { Site } from "./harness/site";
 
 let site: Site;
@@ -14,3 +19,20 @@ before(async () => {
 after(() => site.close());
 
 everyday(() => world);
+
+test("another user's database has, at the second before a mistake, the rows that it had then", async () => {
+  world.has(["blog"], { author: { writes: ["blog"] } });
+  await world.wants({ logDays: 1 });
+  // It has the turn, and users are the whole cluster's. The long tests have the rest.
+  assertDone(await world.push([0]));
+  await world.serves();
+  assert.equal(await world.tick(), "");
+  const write = async (statements: string) => assert.equal(await world.askAs("author", "blog", statements), "");
+  await write("CREATE TABLE posts (id INT PRIMARY KEY); INSERT INTO posts VALUES (1), (2)");
+  const second = await moment();
+  await write("DELETE FROM posts");
+  assert.match(await world.askAs("author", "app", "SELECT 1"), /denied/);
+  const nodes = about("blog", await world.nodes());
+  const id = await backupAt(nodes, second, undefined, () => undefined);
+  assert.match(await must(the("taker", nodes), `try ${id}`), /^ +2 rows +\w+ +posts$/m);
+});

@@ -1,4 +1,5 @@
 import type { Backup } from "./backup/backup";
+import type { Access } from "./users/users";
 
 export interface DatabaseCluster {
   /** A folder beside this file. */
@@ -16,6 +17,8 @@ export interface DatabaseCluster {
   settings: Record<string, unknown>;
   database: string;
   user: string;
+  /** Absent where the stack file names no other database, and no user. */
+  access?: Access;
   /**
    * Where a node that starts looks for the others: the places of all datacenters that there can be, so that one that comes
    * or goes changes nothing for which nodes would restart.

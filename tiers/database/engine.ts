@@ -18,6 +18,8 @@ export interface Engine {
   keys: Record<string, EngineKey>;
   /** Whom load balancers send clients to: the `first` node that is well, or the one that the nodes have `elected`, whose status alone says so. */
   writer: "first" | "elected";
+  /** Names of its own databases and users. */
+  reserved: RegExp;
   /** What applications are told beside where it is and who they are. */
   variables: Record<string, string>;
   /** Where an account has one password at a time: as whom applications log in with this one, so that two can be good while it is turned over. */

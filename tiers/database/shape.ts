@@ -2,6 +2,7 @@ import { z } from "zod";
 import type { KeyEffect } from "../../base/effect";
 import { fields, flavor, image, port, text } from "../../base/fields";
 import { ENGINES } from "./engines";
+import { ACCESS_KEYS } from "./users/shape";
 
 const KEYS = Object.values(ENGINES).flatMap(({ keys }) => Object.entries(keys));
 
@@ -10,6 +11,7 @@ export const database = z
     engine: text("the name of a database engine", "galera").default("galera"),
     port: port(3306).optional(),
     readPort: port(3307).optional(),
+    ...ACCESS_KEYS,
     flavor: flavor().default("m1.small"),
     image: image().optional(),
     ...(Object.fromEntries(KEYS.map(([key, { shape }]) => [key, shape.optional()])) as object),

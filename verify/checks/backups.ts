@@ -5,6 +5,9 @@ import type { Look } from "./vrrp";
 /** For a backup to be taken, and tried again. */
 const GRACE_HOURS = 2;
 
+/** The log is sent every ten minutes, but not while a backup is taken. */
+const LOG_MINUTES = 60;
+
 const NOW = "npm run backup -- now";
 
 /** Every database could take a backup, and the newest one is as young as the schedule has it; see `look` in backup.sh. */
@@ -16,7 +19,10 @@ export function checkBackups(looks: readonly Look[]): Finding[] {
     ...asked.flatMap(ofNode),
     ...first("shut").map(shutOut),
     ...first("omits").flatMap(omitted),
-    ...first("newest").flatMap(ofNewest),
+    ...first("newest").flatMap((look) =>
+      [...look.facts.backup.keys()].filter((key) => key.startsWith("newest")).flatMap((key) => ofNewest(look, key)),
+    ),
+    ...first("log").flatMap(ofLog),
   ];
 }
 
@@ -52,24 +58,49 @@ function omitted({ machine, facts: { backup } }: Look): Finding[] {
   ];
 }
 
-function shutOut({ machine }: Look): Finding {
+function shutOut({ machine, facts }: Look): Finding {
   return {
     check: "backups",
     where: machine.name,
     what: "restore",
     severity: "drift",
     expected: "applications are let in",
-    found: "they are shut out by a restore that is under way, or has not come to its end",
+    found: `they are shut out by a restore that is under way, or has not come to its end (${facts.backup.get("shut")!})`,
     mend: "npm run restore -- --from ID, once more; or, for the database as it is, npm run restore -- --reopen",
   };
 }
 
-function ofNewest({ machine, facts: { backup, clock } }: Look): Finding[] {
-  const [newest, every] = [Number(backup.get("newest")), Number(backup.get("hours"))];
-  const about = { check: "backups", where: machine.name, what: "newest backup", mend: NOW } as const;
+/** @param key `newest` for the application's database, `newest-NAME` for another */
+function ofNewest({ machine, facts: { backup, clock } }: Look, key: string): Finding[] {
+  const [newest, every] = [Number(backup.get(key)), Number(backup.get("hours"))];
+  const about = {
+    check: "backups",
+    where: machine.name,
+    what: key.replace("newest", "newest backup").replace("-", " of "),
+    mend: NOW,
+  } as const;
   const expected = `of the last ${every} h`;
   if (newest === 0) return [{ ...about, severity: "warning", expected, found: "none of this cluster's data yet" }];
   const hours = (clock.now - newest) / 3600;
   if (hours <= every + GRACE_HOURS) return [];
   return [{ ...about, severity: "drift", expected, found: `${Math.floor(hours)} h old` }];
+}
+
+function ofLog({ machine, facts: { backup, clock } }: Look): Finding[] {
+  const sent = Number(backup.get("log"));
+  const minutes = (clock.now - sent) / 60;
+  if (minutes <= LOG_MINUTES) return [];
+  const found = sent === 0 ? "none of this cluster's data yet" : `${Math.floor(minutes)} minutes ago`;
+  const severity = sent > 0 && minutes > LOG_MINUTES + GRACE_HOURS * 60 ? "drift" : "warning";
+  return [
+    {
+      check: "backups",
+      where: machine.name,
+      what: "log",
+      severity,
+      expected: "sent every 10 minutes",
+      found,
+      mend: NOW,
+    },
+  ];
 }

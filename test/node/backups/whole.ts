@@ -61,7 +61,7 @@ export function whole(engine: string): void {
     const said = await world.restore(bad).then(String, String);
     assert.match(said, /does not load: .*NONSENSE[^]*Applications stay shut out/);
     assert.match(await world.ask("SELECT 1"), dialect.shut);
-    assert.match(await must(await taker(), "look"), /^shut yes$/m);
+    assert.match(await must(await taker(), "look"), /^shut app$/m);
     await assert.rejects(now(), /a restore has not come to its end/);
     // As a second operator's verb does, which began before the first one's and has touched nothing.
     await assert.rejects(

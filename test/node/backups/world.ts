@@ -1,5 +1,5 @@
 import { type Snapshot, snapshotsOf } from "../../../backup/list";
-import { type Node, type Nodes, nodesOf } from "../../../backup/nodes";
+import { about, type Node, type Nodes, nodesOf } from "../../../backup/nodes";
 import { restore } from "../../../backup/restore";
 import { until } from "../../../operate/poll";
 import { BACKUP_FACTS } from "../../../tiers/database/backup/files";
@@ -27,7 +27,7 @@ export class World {
     private readonly site: Site,
     engine: string,
   ) {
-    this.cluster = new RenderedDatabases(site, engine);
+    this.cluster = new RenderedDatabases(site, engine, engine === "postgresql" ? { leaderTtl: 20 } : {});
     this.dialect = DIALECTS[engine]!;
   }
 
@@ -103,9 +103,9 @@ ssh-keygen -q -t ed25519 -N '' -f /root/key && install -d -o acme /home/acme/.ss
   }
 
   /** @returns what it has said */
-  async restore(id: string, { untried = true, discard = false } = {}): Promise<string> {
+  async restore(id: string, { untried = true, discard = false, database = "app" } = {}): Promise<string> {
     const said: string[] = [];
-    await restore(await this.nodes(), id, {
+    await restore(about(database, await this.nodes()), id, {
       untried,
       discard,
       say: (text) => said.push(text),
@@ -123,6 +123,21 @@ ssh-keygen -q -t ed25519 -N '' -f /root/key && install -d -o acme /home/acme/.ss
   /** As an application; its words, also of an error. */
   ask(statements: string, database = "app"): Promise<string> {
     return this.cluster.client(`${this.dialect.client(database)} 2>&1 <<'SQL' || :\n${statements}\nSQL`);
+  }
+
+  /** The same as a user of the stack file. */
+  askAs(user: string, database: string, statements: string, password = passwordOf(user)): Promise<string> {
+    const who = `DATABASE_USER=${user} DATABASE_PASSWORD='${password}'`;
+    return this.cluster.client(`${who}\n${this.dialect.client(database)} 2>&1 <<'SQL' || :\n${statements}\nSQL`);
+  }
+
+  /** Writes them into the stack file; nothing is pushed. */
+  has(databases: string[], rights: Record<string, { reads?: string[]; writes?: string[]; password?: string }>): void {
+    const users = Object.entries(rights).map(
+      ([name, keys]) => [name, { password: passwordOf(name), ...keys }] as const,
+    );
+    this.cluster.keys = { ...this.cluster.keys, databases, users: Object.fromEntries(users) };
+    this.cluster.userPasswords = Object.fromEntries(users.map(([name, { password }]) => [name, password]));
   }
 
   async serves(): Promise<void> {
@@ -153,6 +168,9 @@ ssh-keygen -q -t ed25519 -N '' -f /root/key && install -d -o acme /home/acme/.ss
     return /snapshot (\w+) saved/.exec(text)![1]!;
   }
 }
+
+/** With every kind of character that one may have. */
+export const passwordOf = (user: string): string => `-${user}+/=.,:@%^*~!?#Hidden9`;
 
 export const idIn = (said: string): string => /backup (\w{8}): taken/.exec(said)![1]!;
 

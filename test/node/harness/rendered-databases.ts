@@ -28,6 +28,7 @@ export class RenderedDatabases {
   /** Of which certificates are made. */
   derived = new DerivedSecrets("of the tests");
   backup?: BackupSecrets;
+  userPasswords?: Record<string, string>;
   balancer!: Machine;
   protected readonly nodes: PlannedDatabase[];
   private made = 0;
@@ -85,7 +86,7 @@ export class RenderedDatabases {
   }
 
   pushSecrets(at: number): Promise<Result> {
-    const files = databaseSecretFiles(this.plan.database!, this.password, this.backup);
+    const files = databaseSecretFiles(this.plan.database!, this.password, this);
     return this.servers[at]!.push(
       "database",
       "secrets",

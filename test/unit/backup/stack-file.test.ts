@@ -1,11 +1,12 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { bundlesOf } from "../../../change/files";
+import { bundlesOf, changedFiles } from "../../../change/files";
 import { validate } from "../../../config/validate";
 import { plan, serversOf } from "../../../plan/plan";
 import { secretFilesOf } from "../../../render/files";
 import { SAMPLES } from "../../support/samples";
 import { BACKUP, dualStack, existing, specOf } from "../../support/specs";
+import { galera } from "../../../tiers/database/galera/galera";
 
 const planned = (keys: object = {}) => plan(specOf(dualStack({ backup: { ...BACKUP, ...keys } })));
 const SECRETS = { password: "hidden password", privateKey: "hidden key" };
@@ -36,7 +37,7 @@ test("databases alone get other files for `backup`, and its secrets, which are r
 test("every key reaches the machines, and secrets are for another place just when the way there is another", () => {
   const place = { host: "203.0.113.8", port: 23, user: "other", path: "elsewhere", appendOnly: true };
   const hostKey = BACKUP.hostKey.replace(/f$/, "g");
-  const time = { hour: 4, everyHours: 6, keepDays: 7 };
+  const time = { hour: 4, everyHours: 6, keepDays: 7, logDays: 5 };
   const placeIn = (text: string): string => /^PLACE=\w+$/m.exec(text)![0];
   for (const [key, value] of Object.entries({ ...place, hostKey, ...time })) {
     const files = bundlesOf(planned({ [key]: value }), SAMPLES)["db-dc1"]!;
@@ -66,5 +67,19 @@ test("where somebody else runs the databases, `backup` is refused", () => {
   assert.deepEqual(
     problems.map(({ path }) => path),
     ["backup"],
+  );
+});
+
+test("Galera restarts when its log begins or ends, and not for another number of days; each commit syncs it", () => {
+  const [none, one, two] = [0, 1, 2].map((logDays) => bundlesOf(planned({ logDays }), SAMPLES)["db-dc1"]!) as [
+    string,
+    string,
+    string,
+  ];
+  assert.doesNotMatch(none, /^(log_bin |LOG_DAYS)/m);
+  assert.match(one, /^log_bin = .*\nlog_slave_updates = ON\nsync_binlog = 1$/m);
+  assert.deepEqual(
+    [none, two].map((other) => changedFiles(one, other).some(galera.restartsFor)),
+    [true, false],
   );
 });

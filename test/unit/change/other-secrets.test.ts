@@ -21,6 +21,7 @@ const FILE: Secrets = {
   certificateKeys: {},
   vrrpPassword: "hidden01",
   backup: { password: "hidden06", privateKey: "hidden07" },
+  userPasswords: { wp: "hidden09" },
   environments: { app: { API_KEY: "hidden02", SMTP: "hidden03" } },
 };
 
@@ -79,6 +80,12 @@ describe("secrets that the state can't show are told to be others", () => {
   test("those of backups", () => {
     for (const key of ["password", "privateKey"])
       assert.deepEqual(said({ backup: { ...FILE.backup!, [key]: "hidden08" } }), [`backup.${key}: another one`]);
+  });
+
+  test("a password of a user that was there", () => {
+    assert.deepEqual(said({ userPasswords: { wp: "hidden10", reports: "hidden09" } }), [
+      "database.users.wp.password: another one",
+    ]);
   });
 
   test("not because of another root secret, as long as the former one is there", () => {

@@ -73,6 +73,11 @@ describe("the order of a change", () => {
     fc.assert(property, { numRuns: draws(15) });
   });
 
+  test("applications wait for the databases where the file has others than their own, or users", () => {
+    const waitsFor = (now: Raw): boolean => allBefore(order(dualStack(), now), "app-dc3-1").has("db-dc1");
+    assert.deepEqual([dualStack(), dualStack({ database: { databases: ["blog"] } })].map(waitsFor), [false, true]);
+  });
+
   test("a first build waits for nothing but the way to each server and the one before it of its role", () => {
     const waits = order(dualStack(), dualStack(), () => []);
     assert.deepEqual(Object.fromEntries(waits), {

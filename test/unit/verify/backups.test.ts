@@ -12,8 +12,15 @@ function found(said: Record<string, string | number>, all = false): string[] {
   const seen = healthy(cluster);
   for (const name of ["dev-db-dc1", "dev-db-dc2", "dev-db-dc3"]) {
     const facts = at(seen, name);
-    const { age = 0, ...rest } = all || name === "dev-db-dc1" ? said : {};
-    const lines = { timer: "enabled", hours: 6, omits: "", newest: facts.clock.now - Number(age), ...rest };
+    const { age = 0, logAge = 0, ...rest } = all || name === "dev-db-dc1" ? said : {};
+    const lines = {
+      timer: "enabled",
+      hours: 6,
+      omits: "",
+      newest: facts.clock.now - Number(age),
+      log: facts.clock.now - Number(logAge),
+      ...rest,
+    };
     facts.backup = new Map(Object.entries(lines).map(([key, value]) => [key, String(value)]));
   }
   return judge(cluster, seen, NOW).map(({ check, what, severity, found, repair }) =>
@@ -43,4 +50,17 @@ test("tables that a backup has empty are told once", () => {
 
 test("a restore that keeps applications out is told once", () => {
   assert.match(found({ shut: "yes" }, true).join("\n"), /^backups \| restore \| drift \| they are shut out.*by hand$/);
+});
+
+test("each database is asked for its own", () => {
+  assert.deepEqual(found({ "newest-blog": 0 }, true), [
+    "backups | newest backup of blog | warning | none of this cluster's data yet | by hand",
+  ]);
+});
+
+test("a log may wait an hour for a backup that is being taken, and after three it is drift", () => {
+  assert.deepEqual(found({ logAge: HOUR }, true), []);
+  assert.deepEqual(found({ logAge: 3 * HOUR }, true), ["backups | log | warning | 180 minutes ago | by hand"]);
+  assert.deepEqual(found({ logAge: 3 * HOUR + 1 }, true), ["backups | log | drift | 180 minutes ago | by hand"]);
+  assert.deepEqual(found({ log: 0 }, true), ["backups | log | warning | none of this cluster's data yet | by hand"]);
 });

@@ -16,6 +16,8 @@ export interface Backup {
   everyHours: number;
   /** Backups that are so much older than the newest are removed. */
   keepDays: number;
+  /** For how many days any moment can be restored; 0: no log is kept. */
+  logDays: number;
 }
 
 /** Not derived from the root secret: backups outlive that, and the cluster. */

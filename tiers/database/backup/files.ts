@@ -47,7 +47,7 @@ PLACE=${placeOf(backup)}
 HOUR=${backup.hour}
 EVERY_HOURS=${backup.everyHours}
 KEEP_DAYS=${backup.keepDays}
-`;
+${backup.logDays > 0 ? `LOG_DAYS=${backup.logDays}\n` : ""}`;
   return [file(BACKUP_FACTS, facts), file(`${BACKUP_FACTS}-host-key`, `backup ${backup.hostKey}\n`), ...BACKUP_UNITS];
 }
 

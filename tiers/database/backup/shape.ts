@@ -17,6 +17,7 @@ export const backup = z
     hour: wholeNumber("an hour of the day, UTC", 0, 23, 3).default(3),
     everyHours: wholeNumber("a number of hours", 1, 24, 24).default(24),
     keepDays: wholeNumber("a number of days", 1, 3650, KEEP_DAYS).optional(),
+    logDays: wholeNumber("a number of days", 0, 14, 7).default(0),
   })
   .register(fields, {
     what: "a map that says where backups go",
@@ -49,4 +50,9 @@ export const BACKUP_EFFECTS: Record<string, KeyEffect> = {
   "backup.hour": { effect: "reload", words: "" },
   "backup.everyHours": { effect: "reload", words: "" },
   "backup.keepDays": { effect: "reload", words: "with fewer days, the next backup removes the older ones for good" },
+  "backup.logDays": {
+    effect: "restart",
+    words:
+      "from 0 or to 0, Galera's nodes one after the other; PostgreSQL never. With fewer days, the next backup removes older logs for good",
+  },
 };

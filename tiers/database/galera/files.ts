@@ -25,6 +25,20 @@ encrypt = 4
 ssl-mode = DISABLED
 `;
 
+/**
+ * For node/logs-galera.sh, with what other nodes have written. After a crash this log decides what was committed, so it is synced. It runs out
+ * whether it was sent or not, as a full disk is worse than a gap; from MariaDB 11.4 on only with the last line. A replay ends at the
+ * first time that is too late, so clients may not set it.
+ */
+const BINARY_LOG = `log_bin = ha-cluster-log
+log_slave_updates = ON
+sync_binlog = 1
+secure_timestamp = SUPER
+max_binlog_size = 64M
+binlog_expire_logs_seconds = 21600
+loose_slave_connections_needed_for_purge = 0
+`;
+
 export const COMMON_FILES = [
   file("/etc/systemd/system/galera-status@.service", renderStatusService(`${SCRIPTS}/galera-status.sh`)),
   file("/etc/systemd/system/galera-boot.service", renderBootService(`${SCRIPTS}/galera-boot.sh`)),
@@ -66,7 +80,7 @@ default_storage_engine = InnoDB
 binlog_format = ROW
 innodb_autoinc_lock_mode = 2
 skip-name-resolve
-
+${cluster.backup?.logDays ? BINARY_LOG : ""}
 [galera]
 wsrep_on = ON
 wsrep_provider = /usr/lib/galera/libgalera_smm.so

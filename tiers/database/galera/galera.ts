@@ -2,6 +2,7 @@ import type { Engine } from "../engine";
 import { NOTHING } from "../../daemon";
 import { TLS_KEY } from "../tls";
 import { COMMON_FILES, CONFIG, galeraFiles } from "./files";
+import { otherUsersIn } from "../users/users";
 
 /** Whoever has none is told so by a number of zeros and hyphens. */
 const NO_CLUSTER = /^[0-]*$/;
@@ -12,6 +13,7 @@ export const galera: Engine = {
   connections: 151,
   keys: { tls: TLS_KEY },
   writer: "first",
+  reserved: /^(mysql|root|sys|(information|performance)_schema)$/,
   variables: {},
   ports: {
     clients: { port: 3306, why: "MariaDB by way of a load balancer" },
@@ -54,6 +56,7 @@ export const galera: Engine = {
     const [cluster, account, tls] = [value("cluster_state_uuid"), said.get("account"), said.get("tls")];
     return {
       lacks: wanted.filter(({ expected, found }) => found !== expected),
+      ...otherUsersIn(said),
       ...(tls && { astray: { what: "TLS", expected: "as pushed", found: tls } }),
       ...(account && { astray: { what: "the application's account", expected: "as pushed", found: account } }),
       ...(!NO_CLUSTER.test(cluster) && { cluster }),

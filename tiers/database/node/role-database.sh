@@ -6,6 +6,7 @@ set -eu
 DATABASE_SECRET=/etc/ha-cluster/secrets/database # DATABASE_PASSWORD=…
 
 . "$HERE/backup-push.sh"
+. "$HERE/database-users.sh"
 for each in "$HERE"/engine-*.sh; do
     # shellcheck source=/dev/null
     . "$each"
@@ -55,11 +56,14 @@ database_apply() {
     reload_units
     network_apply
     engine_does apply
+    users_apply "$(engine)"
     backup_apply
 }
 
 database_unapplied() {
     engine_does unapplied
+    # Not for an update: after a run that was cut, this node's files are older than the cluster's users.
+    [ "$BUNDLE" != files ] || [ -z "$(users_lacks "$(engine)")" ] || echo "$USERS_FACTS"
     backup_unapplied
 }
 

@@ -2,6 +2,7 @@ import { createHash } from "node:crypto";
 import { wholeNumber, yesNo } from "../../../base/fields";
 import type { Engine } from "../engine";
 import { ETCD_UNIT, PATRONI_CONFIG, PATRONI_UNIT, PORTS, postgresqlFiles, type Settings } from "./files";
+import { otherUsersIn } from "../users/users";
 
 const DEFAULTS: Settings = { strict: false, leaderTtl: 8 };
 
@@ -24,6 +25,7 @@ export const postgresql: Engine = {
     },
   },
   writer: "elected",
+  reserved: /^(postgres|replicator|public|none|template[01]|pg(_.*)?)$/,
   variables: { DATABASE_ENGINE: "postgresql" },
   loginOf: (user, password) => `${user}_${createHash("sha256").update(password).digest("hex").slice(0, 8)}`,
   ports: {
@@ -69,6 +71,7 @@ export const postgresql: Engine = {
         .map(([what, well]) => ({ what, well, found: said.get(what) ?? "does not answer" }))
         .filter(({ well, found }) => !well.includes(found))
         .map(({ what, well, found }) => ({ what, expected: well.join(" or "), found })),
+      ...otherUsersIn(said),
       ...(lacking && { astray: { what: "Patroni's settings", expected: lacking, found: "others, set by hand" } }),
       ...(cluster && { cluster }),
       size: Number(said.get("size") ?? 0),

@@ -8,10 +8,10 @@ SPARE_KIB=524288 # of the disk, for the database that serves
 
 free_kib() { df -Pk /var/lib | awk 'NR == 2 { print $4 }'; }
 
-# fetch ID: prints its dump; WORK/unread says what went wrong, as a pipeline won't. Without a lock, which a full disk has no room for.
+# fetch ID [FILE]: prints its dump, or that; WORK/unread says what went wrong, as a pipeline won't. Without a lock, which a full disk has no room for.
 fetch() {
     rm -f "$WORK/unread"
-    restic_within 0 --no-lock dump "$1" /dump.sql 2>"$WORK/restic" </dev/null || one_line <"$WORK/restic" >"$WORK/unread"
+    restic_within 0 --no-lock dump "$1" "/${2:-$DUMP}" 2>"$WORK/restic" </dev/null || one_line <"$WORK/restic" >"$WORK/unread"
 }
 
 # restore_read ID: WORK/wanted has what its tables come to. restic believes no byte without its signature.
@@ -54,16 +54,20 @@ scratch_watch() {
     scratch_stop
 }
 
-restore_try() {
-    began=$(clock)
-    restore_read "$1"
+scratch_begin() {
     [ "$(free_kib)" -ge $((SPARE_KIB * 2)) ] || fail "$(uname -n) has $(($(free_kib) / 1024)) MiB free, which is no room for a scratch instance"
     mkdir $SCRATCH
     # shellcheck disable=SC2034 # for the engines
     IN_SCRATCH=yes
+    scratch_watch 8>&- >/dev/null 2>&1 &
+}
+
+restore_try() {
+    began=$(clock)
+    restore_read "$1"
+    scratch_begin
     engine scratch >"$WORK/words" 2>&1 || fail "the scratch instance does not start: $(one_line <"$WORK/words")
 $(last_words $SCRATCH_UNIT)"
-    scratch_watch 8>&- >/dev/null 2>&1 &
     engine make "$DATABASE"
     load "$1" "$DATABASE"
     say "backup $1: restored into a scratch instance on $(uname -n) in $(since "$began") s; every table has the rows of the backup"
@@ -83,7 +87,7 @@ check_append_only() {
     [ -n "$bait" ] || fail "$(backup_place) does not say what it has"
     # A refusal is tried again and again.
     restic_within 10 forget "$bait" >"$WORK/restic" 2>&1 </dev/null || :
-    restic_within 60 unlock >/dev/null 2>&1 </dev/null || :
+    unlock || :
     [ "$(bait)" = "$bait" ] || fail "$(backup_place) lets these servers delete backups: $mend"
     grep -q 403 "$WORK/restic" || fail "whether $(backup_place) lets these servers delete can't be told: $(one_line <"$WORK/restic")"
     say "$(backup_place) lets these servers delete nothing"
@@ -91,12 +95,24 @@ check_append_only() {
 
 bait() { restic_within 60 --no-lock snapshots --json --tag bait </dev/null | grep -o '"short_id":"[^"]*"' | cut -d '"' -f 4 | head -n 1; }
 
-# need_room ID: tables and their indexes are taken for twice their dump.
+# need_room ID TIMES: for so many times its dump, and its log.
 need_room() {
+    times=$(($2 + $(log_size)))
+    [ $times -gt 0 ] || return 0
     bytes=$(restic_within 600 --no-lock stats --json "$1" </dev/null | sed -n 's/.*"total_size":\([0-9]*\).*/\1/p')
-    needed=$((${bytes:-0} / 512 + SPARE_KIB))
+    needed=$((${bytes:-0} * times / 1024 + SPARE_KIB))
     [ "$(free_kib)" -ge $needed ] || fail "backup $1 may need $((needed / 1024)) MiB on every database, and $(uname -n) has $(($(free_kib) / 1024)): give them a larger \`database.flavor\`"
 }
+
+# users_follow: rights to DATABASE, of which a dump brings those of its day, and the locks of those who have any.
+users_follow() (
+    [ -e "$USERS_FACTS" ] || exit 0
+    its=$(sed -n "s/^READS_\([^=]*\)=.*[\" ]${DATABASE}[\" ].*/\1/p" "$USERS_FACTS" | paste -s -d '|')
+    users_mend "$ENGINE" " (readable|(reads|writes|changes) \w+) $DATABASE\$| login ($its)\$" >/dev/null
+)
+
+# users_return: the database is whole, whatever comes of this.
+users_return() { users_follow 2>&1 || say "WARNING: users of $DATABASE are not as the stack file has them: npm run verify -- --repair"; }
 
 # hold_pushes: and updates, which would restart the database.
 hold_pushes() {
@@ -106,10 +122,11 @@ hold_pushes() {
 
 restore_beside() {
     began=$(clock) name=${DATABASE}_$1
+    need_listed
     ! engine has "$name" || fail "there is a database $name already, which is not whole if its restore was cut: drop it first"
     hold_pushes
     restore_read "$1"
-    need_room "$1"
+    need_room "$1" 2 # tables and their indexes
     engine make "$name"
     trap 'engine drop "$name" || :; tidy' EXIT
     load "$1" "$name"
@@ -124,7 +141,11 @@ restore_replace() {
     is_shut || fail "applications are not shut out"
     hold_pushes
     restore_read "$1"
-    [ "$2" = discard ] || take restore
+    need_room "$1" 0
+    if [ "$2" != discard ]; then
+        need_data
+        take restore
+    fi
     began=$(clock)
     trap 'tidy; exit 1' EXIT
     : >"$HALF"

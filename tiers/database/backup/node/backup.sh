@@ -1,11 +1,17 @@
 #!/bin/sh
-# Backups of the application's database, and their way back; for the timer, `npm run backup`, `npm run restore` and `npm run verify`.
+# Backups of the stack file's databases, and their way back; for the timer, `npm run backup`, `npm run restore` and `npm run verify`.
 #
-#   backup.sh part                 "writer", "taker" (whose turn backups are) and "shut" (a restore keeps applications out), as far as they hold
+#   backup.sh part                 "writer", "taker" (whose turn backups are) and "shut [DB]" (a restore keeps applications out), as far as they hold
 #   backup.sh look                 lines "KEY VALUE" for verify/checks/backups.ts
+#   backup.sh data                 what tells this cluster's data from another's
 #   backup.sh list                 restic's JSON of all backups there, of whatever cluster
-#   backup.sh due                  takes one if this node is the taker, and there is none since the last hour of the schedule
-#   backup.sh now                  takes one
+#   backup.sh due                  if this node is the taker: sends the log, and takes one of each that has none since the last hour of the schedule
+#   backup.sh now                  the same, whatever there is
+#   backup.sh send                 sends the log, if this node has a chain; see backup-logs.sh
+#   backup.sh replay SECOND BASE PART…   into a scratch instance
+#
+# Of the application's database, or of another after `--database DB`:
+#   backup.sh moment CLUSTER DATA SECOND BASE PART…   replays, and takes a backup of that
 #   backup.sh check ID             restores it into a scratch instance, and compares every table
 #   backup.sh try ID               the same, without a look at what that host allows
 #   backup.sh beside ID            restores it as another database
@@ -19,6 +25,7 @@
 #   well ADDRESS, writer   whether that node serves; the address of the one that clients get
 #   data                   prints what tells this cluster's data from another's
 #   dump DB, load DB       as SQL, of one moment; make DB, drop DB, has DB. All in the scratch instance where IN_SCRATCH is set
+#   owner DB               prints whose it is
 #   sums                   table-sums.pl with the patterns of its dumps
 #   scratch                starts one in SCRATCH, by scratch_run
 #   omits                  prints the tables whose rows the writer alone has, one a line
@@ -31,19 +38,45 @@ trap '' HUP PIPE
 HERE=$(cd "$(dirname "$0")" && pwd)
 . "$HERE/common.sh"
 . "$HERE/backup-repository.sh"
+. "$HERE/backup-take.sh"
 . "$HERE/backup-restore.sh"
+. "$HERE/backup-logs.sh"
+. "$HERE/database-users.sh"
 
 WORK=$STATE/backup/work
 LAST_FAILURE=$STATE/backup/failed # why the last one of the schedule did
-HALF=$STATE/backup/half # a restore here has begun to replace the database, and has not come to its end
-BROKEN=$STATE/backup/broken # a byte for each that has broken off since the last whole one
 LAST_LINE='-- ha-cluster: this dump is whole'
 IN_SCRATCH=
+FAILED=
 
 engine() {
     does=${ENGINE}_$1
     shift
     "$does" "$@"
+}
+
+databases() { echo "$OWN $(users_fact DATABASES)"; }
+
+# choose DB: which one is meant from now on.
+choose() {
+    DATABASE=$1 OWNER=$(engine owner "$1") suffix=-$1
+    [ "$1" != "$OWN" ] || suffix=
+    DUMP=dump$suffix.sql
+    HALF=$STATE/backup/half$suffix     # a restore here has begun to replace it, and has not come to its end
+    BROKEN=$STATE/backup/broken$suffix # a byte for each backup that has broken off since the last whole one
+}
+
+need_listed() {
+    case " $(databases) " in *" $DATABASE "*) ;; *) fail "this cluster has no database $DATABASE: add it to \`database.databases\`, then pulumi up" ;; esac
+}
+
+# apart COMMAND…: FAILED says if it has. Not "( … ) || …": within a condition, nothing in it would end at a command that fails.
+apart() {
+    set +e
+    (set -e && "$@")
+    code=$?
+    set -e
+    [ $code -eq 0 ] || FAILED=yes
 }
 
 # lock SECONDS: one at a time on a machine, which is left to the database where time or memory are short.
@@ -82,18 +115,10 @@ is_shut() { [ "$(engine state)" = shut ]; }
 part() {
     [ "$(engine writer)" != "$NODE" ] || echo writer
     [ "$(taker)" != "$NODE" ] || echo taker
-    ! is_shut || echo shut
+    all_shut | sed "s/^/shut /; s/ $OWN\$//"
 }
 
-# newest SECONDS: when the newest backup of these data began, in seconds since 1970; 0 without one. That of a clock far ahead would
-# keep all others from being due.
-newest() {
-    data=$(engine data)
-    # There may be thousands, each a file of its own.
-    listed=$(CACHE=--cache-dir=$STATE/backup/cache && restic_within "$1" --no-lock snapshots --json --tag "data=$data,why=schedule" --tag "data=$data,why=operator" </dev/null) || return 1
-    printf '%s\n' "$listed" | grep -o '"time":"[^"]*"' | cut -d '"' -f 4 | date -f - +%s |
-        awk -v limit=$(($(date +%s) + 600)) '$1 <= limit && $1 > newest { newest = $1 } END { printf "%d\n", newest }'
-}
+all_shut() (for each in $(databases); do choose "$each" && { ! is_shut || echo "$each"; }; done)
 
 look() {
     if runs=$(systemctl is-active "$BACKUP_TIMER"); then runs=$(systemctl is-enabled "$BACKUP_TIMER") || :; fi
@@ -101,121 +126,74 @@ look() {
     echo "hours $(backup_fact EVERY_HOURS)"
     [ ! -e "$LAST_FAILURE" ] || echo "failed $(one_line <"$LAST_FAILURE")"
     # Of a database that does not answer others tell.
-    [ -n "$(engine data)" ] || return 0
-    ! is_shut || echo 'shut yes'
-    echo "omits $(engine omits | paste -s -d ' ')"
+    DATA=$(engine data)
+    [ -n "$DATA" ] || return 0
+    all_shut | paste -s -d ' ' | sed -n 's/^./shut &/p'
+    echo "omits $(for each in $(databases); do choose "$each" && engine omits | sed "s/^/${suffix:+$each.}/"; done | paste -s -d ' ')"
     if ! host_lets_in; then
         echo "trouble $RESTIC_SAID"
-    elif said=$(newest 15 2>&1); then
-        echo "newest ${said##*[!0-9]}"
+    elif said=$(listing 15 2>&1); then
+        for each in $(databases); do
+            choose "$each"
+            echo "newest$suffix $(printf '%s\n' "$said" | newest "$DUMP")"
+        done
+        ! keeps_logs || echo "log $(printf '%s\n' "$said" | newest logs.tar)"
     else
         echo "trouble $(printf '%s\n' "$said" | one_line)"
     fi
 }
 
-dump() { engine dump "$1" && echo "$LAST_LINE"; }
-
-# take WHY: restic keeps whatever came before the end of its input, so that end does not come of a dump that failed.
-take() {
-    began=$(clock) data=$(engine data)
-    [ -n "$data" ] || fail "the database on $(uname -n) does not answer"
-    fit_for "$1"
-    # Only locks of those that have ended.
-    restic_within 60 unlock >/dev/null 2>&1 </dev/null || :
-    mkfifo "$WORK/dump"
-    become_restic 0 backup --stdin --stdin-filename dump.sql --host "$(backup_fact CLUSTER)" \
-        --tag "ha-cluster,engine=$ENGINE,data=$data,why=$1" <"$WORK/dump" >"$WORK/restic" 2>&1 &
-    restic=$!
-    exec 7>"$WORK/dump"
-    if ! dump_for "$1" >&7 2>"$WORK/words"; then
-        kill $restic 2>/dev/null || :
-        wait $restic 2>/dev/null || :
-        broke_off "$1" "$WORK/words" "$WORK/restic"
-    fi
-    exec 7>&-
-    wait $restic || broke_off "$1" "$WORK/restic"
-    rm -f "$BROKEN"
-    snapshot=$(sed -n 's/^snapshot \([0-9a-f]*\) saved$/\1/p' "$WORK/restic")
-    say "backup $snapshot: taken on $(uname -n) in $(since "$began") s;$(sed -n 's/^processed [0-9]* files,\( .*\) in .*/\1/p' "$WORK/restic") of SQL"
-    omitted=$(engine omits | paste -s -d ' ')
-    [ -z "$omitted" ] || say "WARNING: the rows of these tables are not replicated, and may be missing from it: $omitted"
-}
-
-# dump_for WHY: in a shell of its own, whose death is noticed.
-dump_for() (engine dump "$DATABASE" && fit_for "$1" && echo "$LAST_LINE")
-
-# fit_for WHY: what a restore has half loaded is nobody's backup but that restore's own.
-fit_for() {
-    [ "$1" = restore ] || case $(engine state) in
-    open) ;;
-    shut) fail "no backup was taken: a restore has not come to its end" ;;
-    *) fail "no backup was taken: database $DATABASE is not there, or does not answer" ;;
-    esac
-}
-
-# broke_off WHY FILE…: with their words. What it has left there is not cleared away while applications are shut out.
-broke_off() {
-    occasion=$1
-    shift
-    why=$(cat "$@" | one_line)
-    echo >>"$BROKEN"
-    if [ "$occasion" != restore ] && [ "$(backup_fact APPEND_ONLY)" != true ] && restic_within 60 unlock >/dev/null 2>&1 </dev/null; then
-        restic_within 600 prune >/dev/null 2>&1 </dev/null || :
-    fi
-    fail "no backup was taken: $why"
-}
-
-# forget: by the time before the newest one, so that backups which have ceased don't run out. And of these data alone: a cluster that
-# was built anew has yet to be given those of the one before.
-forget() {
-    [ "$(backup_fact APPEND_ONLY)" != true ] || return 0
-    restic_within 0 forget --quiet --prune --tag "data=$data" --group-by '' --keep-within "$(backup_fact KEEP_DAYS)d" \
-        >"$WORK/restic" 2>&1 </dev/null || fail "the backup is there, but old ones could not be removed: $(one_line <"$WORK/restic")"
-}
-
-# due: makes no repository, which would hide that all backups are gone.
-due() {
-    repository_opens || fail "backups can't go to $(backup_place): $RESTIC_SAID"
-    now=$(date +%s) last=$(newest 300)
-    if [ "$last" -lt $((now - (now - $(backup_fact HOUR) * 3600) % ($(backup_fact EVERY_HOURS) * 3600))) ]; then
-        # Each of them leaves its data there. Twice at once, then once an hour.
-        [ -z "$(find "$BROKEN" -mmin -55 -size +1c 2>/dev/null)" ] || return 0
-        take schedule
-        forget
-    fi
-    rm -f "$LAST_FAILURE"
-}
-
 [ -e "$BACKUP_FACTS" ] || fail "this cluster has no backups: write \`backup\` in the stack file (docs/backups.md), then pulumi up"
 ENGINE=$(backup_fact ENGINE)
 FACTS=/etc/ha-cluster/$ENGINE
-NODE=$(setting "$FACTS" NODE) DATABASE=$(setting "$FACTS" DATABASE) OWNER=$(setting "$FACTS" DATABASE_USER)
+NODE=$(setting "$FACTS" NODE) OWN=$(setting "$FACTS" DATABASE) CLUSTER=$(backup_fact CLUSTER)
 # shellcheck source=/dev/null
 . "$HERE"/backup-"$ENGINE".sh
+# shellcheck source=/dev/null
+. "$HERE"/logs-"$ENGINE".sh
 cd /
+if [ "${1-}" = --database ]; then
+    choose "$2"
+    shift 2
+else
+    choose "$OWN"
+fi
 
 case "${1-} $#" in
 'part 1' | 'look 1') "$1" ;;
 'list 1')
     host_lets_in || fail "$(backup_place): $RESTIC_SAID"
-    restic_within 120 --no-lock snapshots --json --tag ha-cluster </dev/null
+    snapshots 300 --tag ha-cluster --tag ha-cluster-logs
     ;;
+'data 1') need_data && echo "$DATA" ;;
 'due 1')
-    [ "$(taker)" = "$NODE" ] || { rm -f "$LAST_FAILURE" && exit; }
+    logs_spare
+    if [ "$(taker)" != "$NODE" ]; then
+        rm -f "$LAST_FAILURE"
+        # For its cache: verify does not wait for a thousand that are new.
+        ! keeps_logs || snapshots 300 >/dev/null 2>&1 || :
+        exit 0
+    fi
     lock 0 || exit 0
-    # Not "( … ) || …": within a condition, nothing in it would end at a command that fails.
-    set +e
-    (set -e && due) 2>"$WORK/reason"
-    code=$?
-    [ $code -eq 0 ] || tee "$LAST_FAILURE" <"$WORK/reason" >&2
-    exit $code
+    apart due 2>"$WORK/reason"
+    [ -z "$FAILED" ] || fail "$(tee "$LAST_FAILURE" <"$WORK/reason")"
     ;;
 'now 1')
     need_lock
     repository_ready || fail "backups can't go to $(backup_place): $RESTIC_SAID"
-    take operator
-    forget
-    rm -f "$LAST_FAILURE"
+    take_all operator
+    ;;
+'send 1')
+    keeps_logs && [ -e "$CHAIN" ] || exit 0
+    need_lock
+    need_data
+    logs_send
+    ;;
+'replay '* | 'moment '*)
+    need_lock
+    verb=logs_$1
+    shift
+    "$verb" "$@"
     ;;
 'check 2' | 'try 2' | 'beside 2' | 'read 2')
     need_lock
@@ -223,11 +201,13 @@ case "${1-} $#" in
     ;;
 'replace 2' | 'replace 3') restore_replace "$2" "${3-}" ;;
 'shut 1')
+    need_listed
     [ "$(engine state)" != open ] || rm -f "$HALF"
     engine shut
     ;;
 'disconnect 1') engine disconnect ;;
 'open 1' | 'resume 1')
+    need_listed
     need_lock
     [ "$1" = open ] || [ ! -e "$HALF" ] || fail "another restore has left database $DATABASE half loaded"
     engine open

@@ -39,12 +39,24 @@ galera_catch_up() { galera_do 'SET SESSION wsrep_sync_wait = 1; SELECT 1 FROM my
 galera_dump() {
     [ -n "$IN_SCRATCH" ] || galera_catch_up || return 1
     galera_do "SELECT CONCAT('ALTER DATABASE CHARACTER SET ', default_character_set_name, ' COLLATE ', default_collation_name, ';')
-        FROM information_schema.schemata WHERE schema_name = '$1'" &&
+        FROM information_schema.schemata WHERE schema_name = '$1'" && galera_definers "$1" &&
         as_root mariadb-dump --single-transaction --routines --skip-triggers --hex-blob --skip-add-locks --skip-disable-keys \
             --no-autocommit=0 --skip-dump-date --ignore-table="$1.ha_cluster_drill" "$1" </dev/null &&
         echo "$ACTING" &&
         as_root mariadb-dump --single-transaction --no-data --no-create-info --triggers --events --skip-dump-date --ignore-table="$1.ha_cluster_drill" "$1" </dev/null
 }
+
+# galera_definers DB: users of the stack file as whom something in it runs, without a way to log in; for whichever database is loaded.
+galera_definers() (
+    definers=$(galera_do "$(galera_definers_query "$1" views)") || exit 1
+    for user in $definers; do
+        echo "$(galera_user_sql "$user");"
+        echo "EXECUTE IMMEDIATE CONCAT('GRANT ALL PRIVILEGES ON \`', REPLACE(DATABASE(), '_', CHAR(92, 95 USING utf8mb3)), '\`.* TO \`$user\`@\`%\`');"
+    done
+)
+
+# Other databases have none.
+galera_owner() { [ "$1" != "$OWN" ] || setting "$FACTS" DATABASE_USER; }
 
 galera_omits() {
     galera_do "SELECT table_name FROM information_schema.tables WHERE table_schema = '$DATABASE' AND engine <> 'InnoDB'" 2>/dev/null || :
@@ -64,32 +76,45 @@ galera_sums() {
 
 galera_has() { [ -n "$(galera_do "SELECT 1 FROM information_schema.schemata WHERE schema_name = '$1'")" ]; }
 
-galera_drop() { galera_do "DROP DATABASE IF EXISTS \`$1\`"; }
+galera_drop() { galera_do "SET foreign_key_checks = 0; DROP DATABASE IF EXISTS \`$1\`"; }
 
-galera_make() { galera_do "CREATE DATABASE IF NOT EXISTS \`$1\` CHARACTER SET utf8mb4; GRANT ALL PRIVILEGES ON \`$1\`.* TO '$OWNER'@'%'"; }
+galera_make() (
+    galera_do "CREATE DATABASE IF NOT EXISTS \`$1\` CHARACTER SET utf8mb4"
+    writers=$OWNER
+    [ "$1" = "$DATABASE" ] || for user in $(users_fact USERS); do
+        case " $(users_fact "WRITES_$user") " in *" $DATABASE "*) writers="$writers $user" ;; esac
+    done
+    for user in $writers; do galera_do "GRANT ALL PRIVILEGES ON $(galera_all_of "$1") TO '$user'@'%'"; done
+)
 
 galera_scratch() {
     chown mysql "$SCRATCH" &&
         mariadb-install-db --no-defaults --user=mysql --datadir="$SCRATCH/data" --skip-test-db --skip-name-resolve >/dev/null &&
         scratch_run mysql /usr/sbin/mariadbd --no-defaults --datadir="$SCRATCH/data" --socket="$SCRATCH/socket" --tmpdir="$SCRATCH" \
             --pid-file="$SCRATCH/pid" --skip-networking --innodb-flush-log-at-trx-commit=0 &&
-        wait_for 60 galera_do "CREATE USER '$OWNER'@'%'" 2>/dev/null
+        wait_for 60 galera_do "CREATE USER '$(galera_owner "$OWN")'@'%'" 2>/dev/null
+}
+
+# galera_strangers: accounts that were given the database by hand, and would go on writing.
+galera_strangers() {
+    galera_do "SELECT DISTINCT User FROM mysql.db JOIN mysql.global_priv USING (User, Host) WHERE '$DATABASE' LIKE Db AND Host <> ''
+        AND 'Y' IN (Insert_priv, Update_priv, Delete_priv) AND NOT $IS_LOCKED AND (User, Host) NOT IN (SELECT User, Host FROM $OUR_USERS)"
 }
 
 galera_shut() {
-    galera_do "ALTER USER '$OWNER'@'%' ACCOUNT LOCK"
+    [ -n "$OWNER" ] || [ -z "$(galera_strangers)" ] ||
+        fail "$(galera_strangers | xargs) may write $DATABASE, and can't be shut out: make them \`database.users\`, or lock them by hand (ALTER USER … ACCOUNT LOCK)"
+    if [ -n "$OWNER" ]; then galera_do "ALTER USER '$OWNER'@'%' ACCOUNT LOCK"; else galera_do "CREATE ROLE IF NOT EXISTS ha_cluster_shut_$DATABASE"; fi
     galera_make "$DATABASE"
+    users_follow
 }
 
-galera_state() {
-    galera_do "SELECT IF(Priv RLIKE 'account_locked.: *true', 'shut', 'open') FROM mysql.global_priv
-        WHERE User = '$OWNER' AND Host = '%'" 2>/dev/null || :
-}
+galera_state() { galera_do "$(galera_shut_query "$DATABASE")" 2>/dev/null | sed 's/^0$/open/; s/^1$/shut/'; }
 
 galera_disconnect() {
     # Until then the account is open here. One that is not synced has no clients.
-    galera_catch_up 2>/dev/null || :
-    ! systemctl -q is-active mariadb || wait_for 30 galera_is_left || fail "sessions of $OWNER do not end on $(uname -n)"
+    if galera_catch_up 2>/dev/null; then galera_users_end_sessions; fi
+    [ -z "$OWNER" ] || ! systemctl -q is-active mariadb || wait_for 30 galera_is_left || fail "sessions of $OWNER do not end on $(uname -n)"
 }
 
 # One that is committing can't be killed.
@@ -98,4 +123,7 @@ galera_is_left() {
     [ "$(galera_do "SELECT COUNT(*) FROM information_schema.processlist WHERE user = '$OWNER'" 2>/dev/null)" = 0 ]
 }
 
-galera_open() { galera_do "ALTER USER '$OWNER'@'%' ACCOUNT UNLOCK"; }
+galera_open() {
+    if [ -n "$OWNER" ]; then galera_do "ALTER USER '$OWNER'@'%' ACCOUNT UNLOCK"; else galera_do "DROP ROLE IF EXISTS ha_cluster_shut_$DATABASE"; fi
+    users_return
+}

@@ -41,10 +41,16 @@ galera_apply() {
     mariadb_apply
     tls_apply # of one that was starting
     tls_forget
+    binary_log_forget
     settings_apply
     status_apply
     boot_apply
     if owned "$GALERA_CONFIG" && changed "$GALERA" "$GALERA_CONFIG" "$DATABASE_SECRET"; then account_apply; fi
+}
+
+# binary_log_forget: without one, nothing has its files run out.
+binary_log_forget() {
+    if changed "$GALERA_CONFIG" && [ "$(echo 'SELECT @@log_bin' | sql 2>/dev/null)" = 0 ]; then rm -f /var/lib/mysql/ha-cluster-log.*; fi
 }
 
 # A line of the file is an assignment in SQL, and a comparison.

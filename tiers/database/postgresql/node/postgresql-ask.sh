@@ -9,6 +9,8 @@ PG_MAY_FOUND=$STATE/postgresql-may-found
 PATRONI_CONFIG=/etc/patroni/config.yml
 ETCD_DATA=/var/lib/etcd/ha-cluster
 PG_BEHIND_SECONDS=30 # a standby that replays later than this does not serve
+# For PGOPTIONS of the superuser in somebody's database, whose owner's operators and functions it would else run (CVE-2018-1058).
+PG_NOTHING_OF_THEIRS='-c search_path=pg_catalog,pg_temp'
 
 pg_fact() { setting "$PG_FACTS" "$1"; }
 

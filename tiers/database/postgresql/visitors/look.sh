@@ -14,3 +14,5 @@ echo "cluster $(pg_id)"
 if source=$(pg_source "$node") && [ "$source" != nobody ]; then
     pg_value "$source" "SELECT 'size', 1 + count(DISTINCT client_addr) FROM pg_stat_replication WHERE state = 'streaming'" || :
 fi
+# shellcheck disable=SC2016 # for that shell
+echo "users $(HERE=$HERE timeout 10 sh -euc '. "$HERE/common.sh"; . "$HERE/database-users.sh"; users_lacks postgresql' 2>/dev/null </dev/null)"

@@ -1,0 +1,225 @@
+import assert from "node:assert/strict";
+import { readFileSync } from "node:fs";
+import { after, before, test } from "node:test";
+import { newestOfEach } from "../../../backup/list";
+import { about, must, the } from "../../../backup/nodes";
+import { visitor } from "../../../node/files";
+import { until } from "../../../operate/poll";
+import { engineOf } from "../../../tiers/database/engines";
+import { assertDone } from "../harness/databases";
+import { Site } from "../harness/site";
+import { passwordOf, World } from "./world";
+
+const DENIED = /denied|must be owner/;
+const LOCKED = /account is locked|not permitted to log in/;
+const WRONG = /Access denied for user|password authentication failed/;
+
+/** `order` and `user` are words of SQL, and to MariaDB's GRANT `a_p` is `app` as well. */
+const DATABASES = ["a_p", "order"];
+const USERS = { user: { writes: DATABASES }, reports: { reads: ["app", "order"] } };
+
+/** What an operator may do by hand, and what verify says of it. */
+const DRIFT: Record<string, string> = {
+  galera:
+    "GRANT INSERT ON app.* TO reports; ALTER USER reports IDENTIFIED BY 'other' ACCOUNT LOCK; REVOKE ALL ON `order`.* FROM reports",
+  postgresql: "GRANT app TO reports; ALTER ROLE reports NOLOGIN PASSWORD 'other'; REVOKE order_reader FROM reports",
+};
+
+/** Databases and users of the stack file come to a cluster that runs, are backed up, and go. One story. */
+export function users(engine: string): void {
+  let site: Site;
+  let world: World;
+  before(async () => {
+    site = Site.open();
+    world = new World(site, engine);
+    await world.build();
+  });
+  after(() => site.close());
+
+  const table = (name: string): string => `CREATE TABLE ${name} (id INT PRIMARY KEY); INSERT INTO ${name} VALUES (1);`;
+  const writer = async () => world.cluster.servers[await world.cluster.writer()]!;
+  const newest = async (name: string) =>
+    newestOfEach(await world.snapshots()).find(({ database }) => database === name)!.id;
+  async function astray(): Promise<string | undefined> {
+    const said = await world.cluster.servers[1]!.output(readFileSync(visitor(engine, "look.sh"), "utf8"));
+    const pairs = said.split("\n").map((line) => /^(\S*) ?(.*)$/.exec(line)!.slice(1) as [string, string]);
+    return engineOf({ engine }).read(new Map(pairs))!.astray?.found;
+  }
+  /** @returns when it is connected */
+  async function session(user: string, database: string): Promise<{ ended: Promise<string> }> {
+    const ended = world.askAs(user, database, world.dialect.stays);
+    const sessions = engine === "galera" ? "SHOW PROCESSLIST" : "SELECT query FROM pg_stat_activity";
+    const machine = await writer();
+    await until(
+      "a session",
+      () => machine.run(world.dialect.operator, sessions),
+      ({ stdout }) => stdout.includes(world.dialect.stays),
+    );
+    return { ended };
+  }
+  /** What the first node has done for all, no push of another undoes, not for a moment. */
+  async function rollOut(): Promise<void> {
+    assert.match(assertDone(await world.push([0])).stdout, /^users: /m);
+    assert.doesNotMatch(assertDone(await world.push([1, 2])).stdout, /^users: /m);
+    assert.equal(await astray(), undefined);
+  }
+
+  test("they come without a restart; each may do what the file says, and nothing else", async () => {
+    assert.equal(await world.ask(table("early")), "");
+    const pids = () => Promise.all(world.cluster.servers.map((each) => each.output("pgrep -o -x 'mariadbd|postgres'")));
+    const running = await pids();
+    world.has(DATABASES, USERS);
+    await world.wants();
+    await rollOut();
+    assert.deepEqual(await pids(), running);
+    assert.equal(await world.ask(table("late")), "");
+    for (const name of DATABASES)
+      assert.equal(await world.askAs("user", name, `${table("t")} CREATE VIEW v AS SELECT * FROM t;`), "");
+    assert.equal(await world.askAs("reports", "app", "SELECT * FROM early; SELECT * FROM late"), "1\n1");
+    assert.equal(await world.askAs("reports", "order", "SELECT * FROM v"), "1");
+    for (const statement of ["INSERT INTO t VALUES (2)", "DROP TABLE t", table("own")])
+      assert.match(await world.askAs("reports", "order", statement), DENIED);
+    assert.match(await world.askAs("reports", "a_p", "SELECT * FROM t"), DENIED);
+    assert.match(await world.askAs("user", "app", "SELECT * FROM early"), DENIED);
+    assert.match(await world.ask("SELECT * FROM t", "order"), DENIED);
+    assert.match(await world.askAs("user", "order", "SELECT 1", passwordOf("reports")), WRONG);
+  });
+
+  test("what was changed by hand is told of, and a push of any node mends it", async () => {
+    assertDone(await (await writer()).run(world.dialect.operator, DRIFT[engine]));
+    assert.equal(
+      await astray(),
+      "reports has another password; reports may not read order; reports is locked; reports may change app",
+    );
+    assertDone(await world.cluster.push(2));
+    assert.equal(await astray(), undefined);
+    assert.equal(await world.askAs("reports", "order", "SELECT * FROM v"), "1");
+    assert.match(await world.askAs("reports", "app", "INSERT INTO early VALUES (2)"), DENIED);
+  });
+
+  test("each database has backups of its own, and is restored alone", async () => {
+    for (let round = 0; round < 2; round++) assert.equal(await world.tick(), "");
+    assert.deepEqual(
+      (await world.snapshots()).map(({ database }) => database),
+      ["app", ...DATABASES],
+    );
+    for (const name of DATABASES) assert.equal(await world.askAs("user", name, "DELETE FROM t"), "");
+    const { ended } = await session("user", "order");
+    await world.restore(await newest("order"), { untried: false, database: "order" });
+    assert.match(await ended, /Lost connection|was killed|terminating connection/);
+    assert.equal(await world.askAs("user", "order", table("since")), "");
+    assert.equal(await world.askAs("reports", "order", "SELECT * FROM v; SELECT * FROM since"), "1\n1");
+    assert.equal(await world.askAs("user", "a_p", "SELECT * FROM t"), "");
+    const id = await newest("a_p");
+    await must(the("writer", about("a_p", await world.nodes())), `beside ${id}`);
+    assert.equal(await astray(), undefined);
+    assert.equal(await world.askAs("user", `a_p_${id}`, "SELECT * FROM v"), "1");
+  });
+
+  test("one that a restore has left shut stays so through a push, and keeps no other from its applications or its backup", async () => {
+    const nodes = about("a_p", await world.nodes());
+    await must(the("writer", nodes), "shut");
+    assertDone(await world.push([1]));
+    assert.match(await world.askAs("user", "a_p", "SELECT 1"), world.dialect.shut);
+    assert.equal(await world.ask("SELECT 1"), "1");
+    assert.ok(the("writer", about("a_p", await world.nodes())).is.includes("shut"));
+    assert.match(await must(the("taker", nodes), "look"), /^shut a_p$[^]*^newest-order \d{10}$/m);
+    await assert.rejects(
+      must(the("taker", nodes), "now"),
+      /SQL of app\n.*SQL of order\nno backup was taken of a_p: a restore/,
+    );
+    await must(the("writer", nodes), "open");
+    assert.equal(await world.askAs("user", "a_p", "SELECT 1"), "1");
+  });
+
+  if (engine === "postgresql")
+    test("an owner's operators and functions don't run as the superuser", async () => {
+      const rises = "LANGUAGE plpgsql AS 'BEGIN RAISE EXCEPTION ''as %'', current_user; END'";
+      const trap = `CREATE FUNCTION same(oid, regrole) RETURNS bool ${rises}; CREATE FUNCTION format(text, name) RETURNS text ${rises};
+        CREATE OPERATOR public.= (LEFTARG = oid, RIGHTARG = regrole, FUNCTION = same);`;
+      assert.equal(await world.askAs("user", "a_p", trap), "");
+      const unwary = await (await writer()).run(`${world.dialect.operator} a_p`, "SELECT 1::oid = to_regrole('app')");
+      assert.match(unwary.text, /as postgres/);
+      await must(the("taker", await world.nodes()), "now");
+      assert.doesNotMatch(await must(the("writer", about("a_p", await world.nodes())), "open"), /WARNING/);
+    });
+  else
+    test("a restore is refused while an account that was made by hand may write", async () => {
+      const machine = await writer();
+      assertDone(await machine.run("mariadb", "GRANT INSERT ON `order`.* TO byhand IDENTIFIED BY 'x'"));
+      await assert.rejects(
+        world.restore(await newest("order"), { database: "order" }),
+        /byhand may write order[^]*let in again/,
+      );
+      assertDone(await machine.run("mariadb", "DROP USER byhand"));
+    });
+
+  test("rights by which something would cease to work are refused, and the file from before finds all as it was", async () => {
+    const machine = await writer();
+    if (engine === "galera") {
+      assert.equal(
+        await world.askAs("user", "a_p", "CREATE TRIGGER more BEFORE INSERT ON t FOR EACH ROW SET NEW.id = 7"),
+        "",
+      );
+      world.has(DATABASES, { ...USERS, user: { writes: ["order"], reads: ["a_p"] } });
+    } else {
+      assertDone(
+        await machine.run(`${world.dialect.operator} app`, "CREATE TABLE own (); ALTER TABLE own OWNER TO reports"),
+      );
+      world.has(DATABASES, { reports: { ...USERS.reports, writes: ["app"] } });
+    }
+    assert.match(
+      (await world.push()).stderr,
+      /(would fail for everybody|REASSIGN OWNED BY reports TO app).*\nThe previous files are back/,
+    );
+    assert.equal(await world.askAs("user", "a_p", "INSERT INTO t VALUES (5)"), "");
+    world.has(DATABASES, USERS);
+    assert.doesNotMatch(assertDone(await world.push([0])).stdout, /^users: /m);
+  });
+
+  test("a user takes another's place, which is locked; its views go on", async () => {
+    const { ended } = await session("user", "order");
+    world.has(DATABASES, { second: USERS.user, reports: { writes: ["order"] } });
+    await rollOut();
+    assert.match(await ended, /Lost connection|was killed|terminating connection/);
+    assert.match(await world.askAs("user", "order", "SELECT 1"), LOCKED);
+    assert.equal(await world.askAs("second", "order", "DROP TABLE since; SELECT * FROM v"), "1");
+    assert.equal(await world.askAs("reports", "order", "INSERT INTO t VALUES (2)"), "");
+    assert.match(await world.askAs("reports", "app", "SELECT * FROM early"), DENIED);
+  });
+
+  test("fewer rights, and another password, which is in no log", async () => {
+    const password = passwordOf("another");
+    world.has(DATABASES, { second: { ...USERS.user, password }, reports: { reads: ["order"] } });
+    await rollOut();
+    assert.match(
+      await world.askAs("reports", "order", "SELECT MAX(id) FROM t; DELETE FROM t"),
+      /^2\n[^]*denied|denied[^]*\n2$/,
+    );
+    assert.match(await world.askAs("second", "order", "SELECT 1"), WRONG);
+    assert.equal(await world.askAs("second", "order", "SELECT 1", password), "1");
+    for (const machine of world.cluster.servers)
+      assert.equal(await machine.output("journalctl -q | grep -rl Hidden9 - /var/log || :"), "");
+  });
+
+  test("all leave the file and come back, and no row is lost", async () => {
+    world.has([], {});
+    await rollOut();
+    assert.match(await world.askAs("reports", "order", "SELECT 1"), LOCKED);
+    await assert.rejects(world.restore(await newest("order"), { database: "order" }), /add it to `database.databases`/);
+    world.has(DATABASES, { second: USERS.user });
+    await rollOut();
+    assert.equal(await world.askAs("second", "order", "SELECT COUNT(*) FROM t"), "2");
+  });
+
+  test("a cluster that is built anew has them at once, and takes a backup with the view of a user that it never had", async () => {
+    const id = await newest("order");
+    await world.cluster.foundAnew();
+    await world.stopTimers();
+    await world.serves();
+    await world.restore(id, { database: "order" });
+    assert.equal(await world.askAs("second", "order", "SELECT * FROM v"), "1");
+    assert.match(await world.askAs("user", "order", "SELECT 1", ""), /Access denied|no password supplied/);
+    assert.equal(await astray(), undefined);
+  });
+}

@@ -1,0 +1,3 @@
+import { users } from "../backups/users";
+
+users("postgresql");

@@ -1,0 +1,132 @@
+#!/bin/sh
+# How backups come into the repository, and leave it. Sourced by backup.sh.
+set -eu
+
+MOMENT= # of which a backup is, where that is not now
+
+need_data() {
+    DATA=$(engine data)
+    [ -n "$DATA" ] || fail "the database on $(uname -n) does not answer"
+}
+
+# snapshots SECONDS WORDS…: there may be thousands, each a file of its own. Which there are the repository says, not the cache.
+snapshots() (
+    # shellcheck disable=SC2034 # for become_restic
+    CACHE=--cache-dir=$STATE/backup/cache within=$1
+    shift
+    become_restic "$within" --no-lock snapshots --json "$@" </dev/null
+)
+
+# listing SECONDS: lines "TIME /FILE ID" of these data, but for what restores have made.
+listing() (
+    # shellcheck disable=SC2046 # its words
+    listed=$(snapshots "$1" $(printf " --tag data=$DATA,why=%s" schedule operator base logs)) || exit 1
+    printf '%s\n' "$listed" | grep -oE '"(time|paths|short_id)":\[?"[^"]*"' | cut -d '"' -f 4 | paste -d ' ' - - -
+)
+
+# newest FILE <listing: when it began, in seconds since 1970; 0 without one. That of a clock far ahead would keep all others from being due.
+newest() {
+    awk -v file="/$1" '$2 == file { print $1 }' | date -f - +%s |
+        awk -v limit=$(($(date +%s) + 600)) '$1 <= limit && $1 > newest { newest = $1 } END { printf "%d\n", newest }'
+}
+
+last_due() (
+    now=$(date +%s)
+    echo $((now - (now - $(backup_fact HOUR) * 3600) % ($(backup_fact EVERY_HOURS) * 3600)))
+)
+
+# tried_enough FILE: which has a byte for each try, that leaves its data there. Twice at once, then once an hour.
+tried_enough() { [ -n "$(find "$1" -mmin -55 -size +1c 2>/dev/null)" ]; }
+
+# keep FILE TAGS COMMAND…: what it prints; KEPT has the id, UNKEPT why there is none. restic keeps whatever came before the end of its
+# input, so that end does not come of a command that failed.
+keep() {
+    rm -f "$WORK/dump" && mkfifo "$WORK/dump"
+    become_restic 0 backup --stdin --stdin-filename "$1" --host "$CLUSTER" ${MOMENT:+--time "$MOMENT"} --force \
+        --tag "$2,engine=$ENGINE,data=$DATA" <"$WORK/dump" >"$WORK/restic" 2>&1 &
+    restic=$! KEPT=
+    shift 2
+    exec 7>"$WORK/dump"
+    if ("$@") >&7 2>"$WORK/words"; then
+        exec 7>&-
+        : >"$WORK/words"
+        ! wait $restic || KEPT=$(sed -n 's/^snapshot \([0-9a-f]*\) saved$/\1/p' "$WORK/restic")
+    else
+        kill $restic 2>/dev/null || :
+        wait $restic 2>/dev/null || :
+    fi
+    UNKEPT=$(cat "$WORK/words" "$WORK/restic" | one_line)
+    [ -n "$KEPT" ]
+}
+
+dump() { engine dump "$1" && echo "$LAST_LINE"; }
+
+# unlock: only locks of those that have ended.
+unlock() { restic_within 60 unlock >/dev/null 2>&1 </dev/null; }
+
+# take WHY: of DATABASE.
+take() {
+    began=$(clock)
+    fit_for "$1"
+    unlock || :
+    keep "$DUMP" "ha-cluster,why=$1" dump_for "$1" || broke_off "$1"
+    rm -f "$BROKEN"
+    : >"$WORK/taken"
+    say "backup $KEPT: taken on $(uname -n) in $(since "$began") s;$(sed -n 's/^processed [0-9]* files,\( .*\) in .*/\1/p' "$WORK/restic") of SQL of $DATABASE"
+    omitted=$(engine omits | paste -s -d ' ')
+    [ -z "$omitted" ] || say "WARNING: the rows of these tables are not replicated, and may be missing from it: $omitted"
+}
+
+dump_for() { engine dump "$DATABASE" && fit_for "$1" && echo "$LAST_LINE"; }
+
+# fit_for WHY: what a restore has half loaded is nobody's backup but that restore's own.
+fit_for() {
+    [ "$1" = restore ] || case $(engine state) in
+    open) ;;
+    shut) fail "no backup was taken of $DATABASE: a restore has not come to its end" ;;
+    *) fail "no backup was taken: database $DATABASE is not there, or does not answer" ;;
+    esac
+}
+
+# broke_off WHY: what it has left there is not cleared away while applications are shut out.
+broke_off() {
+    echo >>"$BROKEN"
+    if [ "$1" != restore ] && [ "$(backup_fact APPEND_ONLY)" != true ] && unlock; then
+        restic_within 600 prune >/dev/null 2>&1 </dev/null || :
+    fi
+    fail "no backup was taken of $DATABASE: $UNKEPT"
+}
+
+# forget: by the time before the newest one of each database, so that backups which have ceased don't run out. And of these data alone: a
+# cluster that was built anew has yet to be given those of the one before.
+forget() {
+    [ "$(backup_fact APPEND_ONLY)" != true ] || return 0
+    { { [ -n "$LOGS_FAILED" ] || logs_forget; } &&
+        restic_within 0 forget --quiet --prune --tag "ha-cluster,data=$DATA" --group-by paths --keep-within "$(backup_fact KEEP_DAYS)d"; } \
+        >"$WORK/restic" 2>&1 </dev/null || fail "the backup is there, but old ones could not be removed: $(one_line <"$WORK/restic")"
+}
+
+# take_all schedule|operator: one that fails keeps no other from being taken.
+take_all() {
+    need_data
+    listing 300 >"$WORK/listing"
+    apart logs_due "$1"
+    LOGS_FAILED=$FAILED waits='' # where no base is taken any more, the last one must not run out
+    for name in $(databases); do
+        choose "$name"
+        if [ "$1" = schedule ]; then
+            [ "$(newest "$DUMP" <"$WORK/listing")" -lt "$(last_due)" ] || continue
+            ! tried_enough "$BROKEN" || { waits=yes && continue; }
+        fi
+        apart take "$1"
+    done
+    [ ! -e "$WORK/taken" ] || forget
+    [ -z "$FAILED" ] || exit 1
+    [ -n "$waits" ] || rm -f "$LAST_FAILURE"
+}
+
+# due: makes no repository, which would hide that all backups are gone.
+due() {
+    repository_opens || fail "backups can't go to $(backup_place): $RESTIC_SAID"
+    take_all schedule
+}
