@@ -56,8 +56,8 @@ logs_due() {
     new_run=$(this_run)
     begins=$(engine position)
     keep base "ha-cluster-logs,why=base" engine base || fail "no base for the log was taken: $UNKEPT"
-    set -- "$new_run" "$KEPT" $(($(date +%s) + 1)) 1 "$begins"
-    say "log: base $KEPT taken on $(uname -n)"
+    set -- "$new_run" "$SNAPSHOT" $(($(date +%s) + 1)) 1 "$begins"
+    say "log: base $SNAPSHOT taken on $(uname -n)"
     # Until that second has begun; the chain before goes up to there.
     sleep 1
     logs_send

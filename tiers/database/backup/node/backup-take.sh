@@ -38,25 +38,25 @@ last_due() (
 # tried_enough FILE: which has a byte for each try, that leaves its data there. Twice at once, then once an hour.
 tried_enough() { [ -n "$(find "$1" -mmin -55 -size +1c 2>/dev/null)" ]; }
 
-# keep FILE TAGS COMMAND…: what it prints; KEPT has the id, UNKEPT why there is none. restic keeps whatever came before the end of its
+# keep FILE TAGS COMMAND…: what it prints; SNAPSHOT has the id, UNKEPT why there is none. restic keeps whatever came before the end of its
 # input, so that end does not come of a command that failed.
 keep() {
     rm -f "$WORK/dump" && mkfifo "$WORK/dump"
     become_restic 0 backup --stdin --stdin-filename "$1" --host "$CLUSTER" ${MOMENT:+--time "$MOMENT"} --force \
         --tag "$2,engine=$ENGINE,data=$DATA" <"$WORK/dump" >"$WORK/restic" 2>&1 &
-    restic=$! KEPT=
+    restic=$! SNAPSHOT=
     shift 2
     exec 7>"$WORK/dump"
     if ("$@") >&7 2>"$WORK/words"; then
         exec 7>&-
         : >"$WORK/words"
-        ! wait $restic || KEPT=$(sed -n 's/^snapshot \([0-9a-f]*\) saved$/\1/p' "$WORK/restic")
+        ! wait $restic || SNAPSHOT=$(sed -n 's/^snapshot \([0-9a-f]*\) saved$/\1/p' "$WORK/restic")
     else
         kill $restic 2>/dev/null || :
         wait $restic 2>/dev/null || :
     fi
     UNKEPT=$(cat "$WORK/words" "$WORK/restic" | one_line)
-    [ -n "$KEPT" ]
+    [ -n "$SNAPSHOT" ]
 }
 
 dump() { engine dump "$1" && echo "$LAST_LINE"; }
@@ -72,7 +72,7 @@ take() {
     keep "$DUMP" "ha-cluster,why=$1" dump_for "$1" || broke_off "$1"
     rm -f "$BROKEN"
     : >"$WORK/taken"
-    say "backup $KEPT: taken on $(uname -n) in $(since "$began") s;$(sed -n 's/^processed [0-9]* files,\( .*\) in .*/\1/p' "$WORK/restic") of SQL of $DATABASE"
+    say "backup $SNAPSHOT: taken on $(uname -n) in $(since "$began") s;$(sed -n 's/^processed [0-9]* files,\( .*\) in .*/\1/p' "$WORK/restic") of SQL of $DATABASE"
     omitted=$(engine omits | paste -s -d ' ')
     [ -z "$omitted" ] || say "WARNING: the rows of these tables are not replicated, and may be missing from it: $omitted"
 }
@@ -111,7 +111,7 @@ take_all() {
     need_data
     listing 300 >"$WORK/listing"
     apart logs_due "$1"
-    LOGS_FAILED=$FAILED waits='' # where no base is taken any more, the last one must not run out
+    LOGS_FAILED=$ONE_FAILED waits='' # where no base is taken any more, the last one must not run out
     for name in $(databases); do
         choose "$name"
         if [ "$1" = schedule ]; then
@@ -121,7 +121,7 @@ take_all() {
         apart take "$1"
     done
     [ ! -e "$WORK/taken" ] || forget
-    [ -z "$FAILED" ] || exit 1
+    [ -z "$ONE_FAILED" ] || exit 1
     [ -n "$waits" ] || rm -f "$LAST_FAILURE"
 }
 

@@ -47,7 +47,7 @@ WORK=$STATE/backup/work
 LAST_FAILURE=$STATE/backup/failed # why the last one of the schedule did
 LAST_LINE='-- ha-cluster: this dump is whole'
 IN_SCRATCH=
-FAILED=
+ONE_FAILED=
 
 engine() {
     does=${ENGINE}_$1
@@ -70,13 +70,13 @@ need_listed() {
     case " $(databases) " in *" $DATABASE "*) ;; *) fail "this cluster has no database $DATABASE: add it to \`database.databases\`, then pulumi up" ;; esac
 }
 
-# apart COMMAND…: FAILED says if it has. Not "( … ) || …": within a condition, nothing in it would end at a command that fails.
+# apart COMMAND…: ONE_FAILED says if it has. Not "( … ) || …": within a condition, nothing in it would end at a command that fails.
 apart() {
     set +e
     (set -e && "$@")
     code=$?
     set -e
-    [ $code -eq 0 ] || FAILED=yes
+    [ $code -eq 0 ] || ONE_FAILED=yes
 }
 
 # lock SECONDS: one at a time on a machine, which is left to the database where time or memory are short.
@@ -176,7 +176,7 @@ case "${1-} $#" in
     fi
     lock 0 || exit 0
     apart due 2>"$WORK/reason"
-    [ -z "$FAILED" ] || fail "$(tee "$LAST_FAILURE" <"$WORK/reason")"
+    [ -z "$ONE_FAILED" ] || fail "$(tee "$LAST_FAILURE" <"$WORK/reason")"
     ;;
 'now 1')
     need_lock
