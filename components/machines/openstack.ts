@@ -23,6 +23,7 @@ export class OpenStackMachines implements MachineSource {
   private readonly networks: Networks;
   private readonly securityGroups: SecurityGroups;
   private readonly serverGroups: Partial<Record<Role, pulumi.Output<string>>>;
+  private readonly externalPorts: pulumi.Resource[] = [];
 
   constructor(
     name: string,
@@ -33,11 +34,15 @@ export class OpenStackMachines implements MachineSource {
     private readonly secrets: DerivedSecrets,
     parent: pulumi.Resource,
   ) {
-    this.networks = new Networks(`${name}-networks`, { plan }, { parent });
+    // An address that is somebody's ends a first run before the rest is made. By way of a promise, as those ports are declared later, and
+    // so that the state gets no dependency: in other runs a port may wait for its load balancer's turn.
+    const addressed = pulumi.output(
+      Promise.resolve().then(() => (change.first ? this.externalPorts.map(({ urn }) => urn) : [])),
+    );
+    this.networks = new Networks(`${name}-networks`, { plan, addressed }, { parent });
     const after = this.networks.reserved;
-    this.securityGroups = new SecurityGroups(`${name}-security-groups`, { plan, after }, { parent });
-    const reserved = { parent, dependsOn: after };
-    this.serverGroups = serverGroups(plan, reserved);
+    this.securityGroups = new SecurityGroups(`${name}-security-groups`, { plan, after, addressed }, { parent });
+    this.serverGroups = serverGroups(plan, { parent, dependsOn: addressed.apply(() => after) });
     this.shared = [this.networks, this.securityGroups];
     this.clientKey = pulumi.secret(secrets.clientKey().privateKey);
     this.knownHosts = knownHosts(plan, secrets);
@@ -94,7 +99,7 @@ export class OpenStackMachines implements MachineSource {
     const held = this.change.held.includes(node.id);
     const { image } = node;
     if (image === undefined) throw new Error(`${node.id} has no image`);
-    const { serverId, metadata } = new NovaServer(
+    const server = new NovaServer(
       node.id,
       {
         plan: this.plan,
@@ -114,6 +119,8 @@ export class OpenStackMachines implements MachineSource {
       },
       { parent },
     );
+    const { serverId, metadata } = server;
+    if (node.role === "load-balancer") this.externalPorts.push(server.ports[0]!);
     if (this.run.inPart || pulumi.runtime.isDryRun()) return { id: serverId, door };
     // By Nova's id: --replace and --refresh make servers of which no Change knows.
     const standing = [...kept, ...this.change.unfinished].find(is)?.standing.machine;

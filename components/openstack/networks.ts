@@ -9,6 +9,8 @@ import { SOON } from "./timeouts";
 
 export interface NetworksArgs {
   plan: Plan;
+  /** There when the load balancers have their own addresses. */
+  addressed: pulumi.Output<unknown>;
 }
 
 /**
@@ -28,7 +30,7 @@ export class Networks extends pulumi.ComponentResource {
 
   private readonly internal: Plan["internal"];
 
-  constructor(name: string, { plan }: NetworksArgs, opts?: pulumi.ComponentResourceOptions) {
+  constructor(name: string, { plan, addressed }: NetworksArgs, opts?: pulumi.ComponentResourceOptions) {
     super("ha-cluster:openstack:Networks", name, {}, opts);
     const parent = { parent: this };
     const { external, internal } = plan;
@@ -54,7 +56,7 @@ export class Networks extends pulumi.ComponentResource {
     const internalNetwork = new openstack.networking.Network(
       "internal",
       { name: `${plan.customer}-internal`, description: markOf(plan), adminStateUp: true },
-      { ...parent, dependsOn: this.reserved, customTimeouts: SOON },
+      { ...parent, dependsOn: addressed.apply(() => this.reserved), customTimeouts: SOON },
     );
     for (const [index, cidr] of internalSubnets(internal).entries()) {
       const subnetName = index === 0 ? "internal-ipv4" : `internal-ipv4-${index + 1}`;

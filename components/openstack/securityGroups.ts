@@ -9,19 +9,27 @@ export interface SecurityGroupsArgs {
   plan: Plan;
   /** What comes before them. */
   after: pulumi.Resource[];
+  /** There when the load balancers have their own addresses: all waits for that but the group of those ports. */
+  addressed: pulumi.Output<unknown>;
 }
 
 /** One security group per zone of the plan, and one rule per flow and sender. */
 export class SecurityGroups extends pulumi.ComponentResource {
   readonly ids: Record<Zone, pulumi.Output<string>>;
+  private readonly addressed: pulumi.Output<pulumi.Resource[]>;
 
-  constructor(name: string, { plan, after }: SecurityGroupsArgs, opts?: pulumi.ComponentResourceOptions) {
+  constructor(name: string, { plan, after, addressed }: SecurityGroupsArgs, opts?: pulumi.ComponentResourceOptions) {
     super("ha-cluster:openstack:SecurityGroups", name, {}, opts);
+    this.addressed = addressed.apply((): pulumi.Resource[] => []);
     const group = (zone: Zone): pulumi.Output<string> =>
       new openstack.networking.SecGroup(
         zone,
         { name: `${plan.customer}-${zone}`, description: `${markOf(plan)}: ${zone}` },
-        { parent: this, dependsOn: after, customTimeouts: GONE_SOON },
+        {
+          parent: this,
+          dependsOn: zone === "lb-external" ? after : addressed.apply(() => after),
+          customTimeouts: GONE_SOON,
+        },
       ).id;
     const zones = zonesOf(plan.firewall);
     this.ids = Object.fromEntries(zones.map((zone) => [zone, group(zone)])) as typeof this.ids;
@@ -51,7 +59,7 @@ export class SecurityGroups extends pulumi.ComponentResource {
         ...(sender.zone !== undefined && { remoteGroupId: this.ids[sender.zone] }),
         ...(sender.cidr !== undefined && { remoteIpPrefix: sender.cidr }),
       },
-      { parent: this, customTimeouts: GONE_SOON },
+      { parent: this, dependsOn: this.addressed, customTimeouts: GONE_SOON },
     );
   }
 }

@@ -55,6 +55,8 @@ export class NovaServer extends pulumi.ComponentResource {
   readonly serverId: pulumi.Output<string>;
   /** As Nova has it; undefined where a run for other targets has not made the server. */
   readonly metadata: pulumi.Output<Record<string, unknown> | undefined>;
+  /** In the order in which they were asked for. */
+  readonly ports: pulumi.Resource[];
 
   constructor(name: string, args: NovaServerArgs, opts?: pulumi.ComponentResourceOptions) {
     super("ha-cluster:openstack:Machine", name, {}, opts);
@@ -111,6 +113,7 @@ export class NovaServer extends pulumi.ComponentResource {
         dependsOn: args.before,
       },
     );
+    this.ports = ports;
     this.serverId = instance.id;
     this.metadata = instance.allMetadata;
     this.registerOutputs({ serverId: this.serverId });

@@ -6,6 +6,7 @@ import { secured } from "../../harness/cluster";
 import { fromClient, fromHost } from "../../harness/http";
 import type { Stack } from "../../operate/stack";
 import { CERTIFICATE } from "../support/specs";
+import { resources } from "./standing";
 import { CLIENT, cluster, INTERNAL_VIP, lab, open, stackFile, VIPS } from "./support";
 import { temporaryFolder } from "../support/folder";
 
@@ -22,6 +23,29 @@ describe("`pulumi up` builds the cluster on IPv4", () => {
 
   test("up, without a warning", async () => {
     assert.doesNotMatch(await stack.up(), /warning:/);
+  });
+
+  test("the provider's addresses were taken before all else but their security group, and the state has no dependency for that", async () => {
+    const made = [...(await resources(stack))]
+      .filter(([name]) => name.startsWith("openstack:"))
+      .sort(([, a], [, b]) => Date.parse(a.created!) - Date.parse(b.created!));
+    assert.deepEqual(
+      made
+        .slice(0, 6)
+        .map(([name]) => name.split("::")[1])
+        .sort(),
+      [
+        "lb-dc1-external",
+        "lb-dc2-external",
+        "lb-dc3-external",
+        "lb-external",
+        ...Object.values(VIPS)
+          .map(({ ipv4 }) => `vip-${ipv4}`)
+          .sort(),
+      ],
+    );
+    for (const [name, { dependencies = [] }] of made)
+      if (!name.includes("Instance")) assert.doesNotMatch(dependencies.join(), /::lb-dc\d-external/, name);
   });
 
   test("one load balancer, one database and one application server in each zone", async () => {

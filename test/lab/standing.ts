@@ -6,6 +6,8 @@ import { lab } from "./support";
 export interface Row {
   urn: string;
   id?: string;
+  created?: string;
+  dependencies?: string[];
   modified?: string;
   pendingReplacement?: boolean;
 }
