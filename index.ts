@@ -41,7 +41,6 @@ import { describe } from "./plan/describe";
 import { checkTenants } from "./plan/lint/tenants";
 import { load } from "./plan/load";
 import { tenantsOf } from "./plan/tenants";
-import { PREFLIGHT } from "./preflight/cloud";
 import { RECOVERS } from "./recover/preview";
 import { DerivedSecrets } from "./secrets/derive";
 import { readReleases } from "./operate/readReleases";
@@ -101,8 +100,8 @@ export = async () => {
     refuse(objectionsOf(await askHosts(plan, secrets), plan, secrets, deployed));
   if (!looks) refuse(await unreached(unasked));
   const turn = await turnOf(deployed, stack, session);
-  if (!looks) refuse(turn.problems);
-  for (const problem of turn.problems) void pulumi.log.warn(`${REFUSED}\n${formatProblem(problem)}`);
+  const newAddresses = wanted(plan, deployed, unasked);
+  if (!recovers) refuseUp([...turn.problems, ...(await unseen(plan, newAddresses, session))]);
   // Only when nothing else speaks against it: a server is made to find out, which a preview never does.
   const { rooms, problems: notAsked } = looks
     ? { rooms: {}, problems: [] }
@@ -110,9 +109,7 @@ export = async () => {
   const change = changeWith(rooms);
   refuse([...notAsked, ...firstOfEach(room(change, { ...cloud, rooms }))]);
   warn(await oneWay(plan, change));
-  const newAddresses = wanted(plan, deployed, change);
   if (newAddresses.length > 0) warn(await inAllocationPools(plan));
-  if (!looks || process.env[PREFLIGHT] !== undefined) refuse(await unseen(plan, newAddresses, session));
   if (!looks) refuse(await addAddresses(plan, change, session));
   if (!looks && plan.source === "openstack") void watchFailures(change, session, warn);
   const texts = bundlesOf(plan, nodeFiles.samples);
@@ -166,6 +163,12 @@ export = async () => {
 
   function refuse(found: readonly Problem[]): void {
     if (found.length > 0) throw new pulumi.RunError(formatProblems(found, `stack ${stack}`));
+  }
+
+  /** Who may not push, or not yet, may still see what a push would do. */
+  function refuseUp(found: readonly Problem[]): void {
+    if (!looks) refuse(found);
+    for (const problem of found) void pulumi.log.warn(`${REFUSED}\n${formatProblem(problem)}`);
   }
 };
 

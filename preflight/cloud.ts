@@ -1,17 +1,16 @@
+import { REFUSED } from "../change/takesBack";
 import type { Stack } from "../operate/stack";
-
-/** Environment variable of a preview that asks Neutron for new addresses, as otherwise `up` alone does (components/machines/unseen.ts). */
-export const PREFLIGHT = "HA_CLUSTER_PREFLIGHT";
 
 /** What the program says of a stack whose machines it makes. @returns with the exit code of `npm run preflight` */
 export async function askTheCloud(stack: Stack): Promise<{ text: string; code: number }> {
-  const { code, stdout, stderr } = await stack.preview(["--json"], { env: { ...stack.env, [PREFLIGHT]: "yes" } });
+  const { code, stdout, stderr } = await stack.preview(["--json"]);
   const { diagnostics = [] } = JSON.parse(stdout.startsWith("{") ? stdout : "{}") as {
     diagnostics?: { severity: string; message: string }[];
   };
   const said = diagnostics
     .filter(({ severity }) => ["warning", "error"].includes(severity))
     .map(({ message }) => message.trimEnd());
+  if (said.some((each) => each.includes(REFUSED))) return { text: said.join("\n"), code: 1 };
   if (code === 0) return { text: [...said, "Asked the cloud. `pulumi up` can begin."].join("\n"), code };
   const text = said.join("\n") || stdout + stderr;
   return { text, code: / problems?, nothing was changed$/m.test(text) ? 1 : 2 };

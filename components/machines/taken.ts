@@ -6,9 +6,6 @@ import type { Plan } from "../../plan/plan";
 import { whyOf } from "./why";
 import type { Matched } from "../../change/matched";
 
-/** What a port's name begins with that is only there to find out whether its address may be had; then comes the cluster's. */
-export const ASKS = "ha-cluster-asks";
-
 export interface Wanted {
   path: string;
   address: string;
@@ -77,7 +74,6 @@ async function holder({ path, address, machine }: Wanted, networkId: string): Pr
   const { ids } = await openstack.networking.getPortIds({ networkId, fixedIp: address });
   if (ids[0] === undefined) return undefined;
   const { id, name, deviceId } = await openstack.networking.getPort({ portId: ids[0], networkId });
-  if (name?.startsWith(ASKS) === true) return undefined;
   const port = `port ${name === undefined || name === "" ? id : `${name} (${id})`}`;
   if (deviceId !== undefined && deviceId === machine) return undefined;
   if (deviceId !== undefined && deviceId !== "")

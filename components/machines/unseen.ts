@@ -3,19 +3,19 @@ import * as pulumi from "@pulumi/pulumi";
 import type { Problem } from "../../config/problems";
 import type { Plan } from "../../plan/plan";
 import type { CloudSession } from "../../operate/openstack/session";
-import { ASKS, type Wanted } from "./taken";
+import type { Wanted } from "./taken";
 import { whyOf } from "./why";
 
 /** Neutron's words for an address that somebody has; which project that is it tells nobody. */
 const ALLOCATED = /already allocated/i;
 const ANOTHER = "write an address that the provider has given to this customer";
 
+/** The id of no security group. */
+const NO_GROUP = "00000000-0000-4000-8000-000000000000";
+
 /**
- * Asks Neutron for every address that is new, and gives them all back, before anything is made. No tenant sees another's ports:
- * else the first address that is somebody's would end the run half-built, and the next one the run after that. Neutron also tells
- * here whether this user may choose addresses, and let a load balancer send from VIPs.
- *
- * What a run left that was killed goes first.
+ * Asks Neutron whether it would give the addresses that are new, and makes nothing, so that a preview may ask too. No tenant sees another's
+ * ports. Neutron also tells here whether this user may choose addresses, and let a load balancer send from VIPs.
  *
  * @param open logs in to the cloud, if an address is new
  */
@@ -24,70 +24,62 @@ export async function unseen(
   addresses: readonly Wanted[],
   open: () => Promise<CloudSession>,
 ): Promise<Problem[]> {
-  const comes = addresses.filter(({ machine }) => machine === undefined);
-  if (plan.source === "existing" || comes.length === 0) return [];
+  if (plan.source === "existing" || addresses.length === 0) return [];
   const { id: network } = await openstack.networking.getNetwork({ name: plan.external.network });
-  let session: CloudSession;
   try {
-    session = await open();
+    const session = await open();
+    const against = (some: readonly Wanted[]) => objection(session, network, plan, some);
+    if ((await against(addresses)) === undefined) return [];
+    const problems = addresses.map(async (each): Promise<Problem[]> => {
+      const [{ path, address }, why] = [each, await against([each])];
+      if (why === undefined) return [];
+      if (!ALLOCATED.test(why)) return [{ path, cause: `Neutron does not give ${address}: ${why}`, mend: mendOf(why) }];
+      if (await isSeen(session, network, address)) return [];
+      return [{ path, cause: `${address} is taken, by somebody whom this project can't see`, mend: ANOTHER }];
+    });
+    const found = (await Promise.all(problems)).flat();
+    // Rights, or a cloud that fails, are the same matter at every address.
+    return found.filter((each) => each.mend === ANOTHER || each === found.find(({ mend }) => mend === each.mend));
   } catch (error) {
     await pulumi.log.warn(
       `nobody knows whether addresses that are new belong to somebody whom this project can't see: ${whyOf(error)}`,
     );
     return [];
   }
-  const name = `${ASKS}-${plan.clusterName}`;
-  const giveBack = async (): Promise<void> => {
-    const query = `v2.0/ports?network_id=${encodeURIComponent(network)}&name=${encodeURIComponent(name)}`;
-    const { ports } = await session.read<{ ports: { id: string }[] }>("network", query);
-    await Promise.all(ports.map(({ id }) => session.call("network", `v2.0/ports/${id}`, "DELETE")));
-  };
-  try {
-    await giveBack();
-    const problems = await Promise.all(
-      comes.map((each) => ask(session, { name, network_id: network }, plan, each)),
-    ).finally(giveBack);
-    const found = problems.flatMap((each) => each ?? []);
-    // Rights, or a cloud that fails, are the same matter at every address.
-    return found.filter((each) => each.mend === ANOTHER || each === found.find(({ mend }) => mend === each.mend));
-  } catch (error) {
-    // On a shared network Neutron lets a mere reader make ports, and not delete them.
-    const why = whyOf(error);
-    const cause = `ports ${name}, which ask for addresses, may stay until the next run: ${why}`;
-    return [{ path: "external.network", cause, mend: mendOf(why) }];
-  }
 }
 
-async function ask(
+/**
+ * Neutron has no dry run. But it looks at a port's rights, then takes its addresses, then looks for its security groups, the last two in one
+ * transaction (`_create_port_db` of ML2): a port that fails for its group alone would have got the addresses. Where another plugin goes
+ * in another order, nothing is found here, and the cluster's own ports, which come before all else, end the run.
+ */
+async function objection(
   session: CloudSession,
-  about: { name: string; network_id: string },
-  { loadBalancers: [balancer] }: Plan,
-  { path, address }: Wanted,
-): Promise<Problem | undefined> {
-  const pairs = balancer?.externalPairs ?? [];
+  network: string,
+  { clusterName, loadBalancers: [balancer] }: Plan,
+  addresses: readonly Wanted[],
+): Promise<string | undefined> {
+  const pairs = addresses.every(({ path }) => path.startsWith("vips.")) ? undefined : balancer?.externalPairs;
   const port = {
-    ...about,
+    name: `ha-cluster-asks-${clusterName}`,
+    network_id: network,
     admin_state_up: false,
-    fixed_ips: [{ ip_address: address }],
-    ...(path.startsWith("vips.") ? {} : { allowed_address_pairs: pairs.map((each) => ({ ip_address: each })) }),
+    security_groups: [NO_GROUP],
+    fixed_ips: addresses.map(({ address }) => ({ ip_address: address })),
+    ...(pairs && { allowed_address_pairs: pairs.map((each) => ({ ip_address: each })) }),
   };
-  try {
-    await session.call("network", "v2.0/ports", "POST", { body: { port } });
-    return undefined;
-  } catch (error) {
-    const why = whyOf(error);
-    if (ALLOCATED.test(why))
-      return {
-        path,
-        cause: `${address} is taken, by somebody whom this project can't see`,
-        mend: ANOTHER,
-      };
-    return {
-      path,
-      cause: `Neutron does not give ${address}: ${why}`,
-      mend: mendOf(why),
-    };
-  }
+  const answer = await session.call("network", "v2.0/ports", "POST", { body: { port } }).catch(whyOf);
+  if (typeof answer === "string") return answer.includes(NO_GROUP) ? undefined : answer;
+  // A cloud that takes any group has made it.
+  const made = (await answer.json()) as { port: { id: string } };
+  await session.call("network", `v2.0/ports/${made.port.id}`, "DELETE");
+  return undefined;
+}
+
+/** Then taken.ts has judged it: it may be the cluster's own, from a run that was cut. */
+async function isSeen(session: CloudSession, network: string, address: string): Promise<boolean> {
+  const query = new URLSearchParams({ network_id: network, fixed_ips: `ip_address=${address}` });
+  return (await session.read<{ ports: unknown[] }>("network", `v2.0/ports?${query.toString()}`)).ports.length > 0;
 }
 
 function mendOf(why: string): string {

@@ -1,7 +1,6 @@
 import { randomBytes } from "node:crypto";
 import { mkdirSync, rmSync } from "node:fs";
 import { join } from "node:path";
-import { ASKS } from "../../components/machines/taken";
 import type { StackFile } from "../../harness/stackFile";
 import { Lab } from "../../operate/lab/lab";
 import { LAB_PASSPHRASE, stackState } from "../../operate/lab/places";
@@ -41,8 +40,7 @@ export class Guest {
 
   /** With all that a run left that was killed. */
   async leave(): Promise<void> {
-    // A user who may only read leaves the ports that ask for addresses.
-    for (const named of [`${this.name}-`, `${ASKS}-${this.name}`]) await new Lab("admin").empty(named);
+    await new Lab("admin").empty(`${this.name}-`);
     await lab.admin("user", "delete", this.name).catch(() => undefined);
     await lab.admin("project", "delete", this.name).catch(() => undefined);
     rmSync(stackState(this.name), { recursive: true, force: true });

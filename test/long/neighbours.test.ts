@@ -50,7 +50,7 @@ describe("two customers on one network, neither of whom sees the other", () => {
     );
   }
 
-  test("addresses of the other are refused all at once, by their keys, with nothing made, and by preflight", async () => {
+  test("addresses of the other are refused all at once, by their keys, with nothing made, and said by preview and preflight", async () => {
     const file = guestFile()
       .set("external.vipRanges", ["203.0.113.240/29", "2001:db8:46:1ff::/64"])
       .set("vips.www.ipv4", VIPS.www.ipv4)
@@ -63,6 +63,8 @@ describe("two customers on one network, neither of whom sees the other", () => {
     const { code, stdout, stderr } = await verb("preflight", await open(file));
     assert.equal(code, 1, stdout + stderr);
     for (const each of words) assert.match(stdout, each);
+    const previewed = await (await open(file)).preview();
+    for (const each of words) assert.match(previewed.stdout, each);
     const free = await open(guestFile());
     assert.match((await verb("preflight", free)).stdout, /`pulumi up` can begin/);
     await everythingIsKnown(free);
@@ -90,6 +92,9 @@ describe("two customers on one network, neither of whom sees the other", () => {
     await role("add", "reader");
     await role("remove", "member");
     await refused(guestFile(), [/: 1 problem, nothing was changed\n[^]*disallowed by policy.*\n.*role member/]);
+    const stack = await open(guestFile());
+    assert.equal((await stack.preview()).code, 0, "they may look");
+    await everythingIsKnown(stack);
   });
 
   test("what the project's quota has no room for is refused", async () => {

@@ -3,7 +3,6 @@ import { before, beforeEach, test } from "node:test";
 import * as pulumi from "@pulumi/pulumi";
 import { matched } from "../../../change/change";
 import { wanted } from "../../../components/machines/taken";
-import { ASKS } from "../../../components/machines/taken";
 import { unseen } from "../../../components/machines/unseen";
 import type { Problem } from "../../../config/problems";
 import { plan } from "../../../plan/plan";
@@ -17,15 +16,10 @@ import { deployed } from "../../../change/read";
  * test/long/neighbours.test.ts.
  */
 
-interface Port {
-  id: string;
-  address: string;
-  pairs: string[];
-}
-
-let ports: Port[];
-/** Every port that was ever there. */
-let asked: Port[];
+/** The addresses of each port that this project sees, by its id. */
+let ports: Record<string, string[]>;
+let asked: { addresses: string[]; pairs: string[] }[];
+let takesAnyGroup: boolean;
 /** By address, what Neutron says against it. */
 let against: Record<string, string>;
 
@@ -38,40 +32,42 @@ before(() =>
   }),
 );
 beforeEach(() => {
-  ports = [];
+  ports = {};
+  takesAnyGroup = false;
   asked = [];
   against = {};
 });
 
 interface Body {
   port: {
-    name: string;
+    security_groups: string[];
     network_id: string;
     fixed_ips: { ip_address: string }[];
     allowed_address_pairs?: { ip_address: string }[];
   };
 }
 
+const holders = (address: string): string[][] => Object.values(ports).filter((each) => each.includes(address));
+
 const session = {
   read: (_: string, path: string) => {
-    assert.equal(path, `v2.0/ports?network_id=id-of-external&name=${ASKS}-dev`);
-    return Promise.resolve({ ports });
+    const [, address] = /\?network_id=id-of-external&fixed_ips=ip_address=(.+)$/.exec(decodeURIComponent(path))!;
+    return Promise.resolve({ ports: holders(address!) });
   },
-  call: (_: string, path: string, method: string, { body }: { body?: Body } = {}): Promise<void> => {
-    if (method === "DELETE") {
-      ports = ports.filter(({ id }) => path !== `v2.0/ports/${id}`);
-      return Promise.resolve();
-    }
+  call: (_: string, path: string, method: string, { body }: { body?: Body } = {}): Promise<unknown> => {
+    if (method === "DELETE") return Promise.resolve(Reflect.deleteProperty(ports, path.replace("v2.0/ports/", "")));
     const { port } = body!;
-    assert.deepEqual([method, port.name, port.network_id], ["POST", `${ASKS}-dev`, "id-of-external"]);
-    const address = port.fixed_ips[0]!.ip_address;
-    const why = against[address] ?? (ports.some((each) => each.address === address) ? "already allocated" : undefined);
+    assert.deepEqual([method, port.network_id], ["POST", "id-of-external"]);
+    const addresses = port.fixed_ips.map(({ ip_address }) => ip_address);
+    asked.push({ addresses, pairs: (port.allowed_address_pairs ?? []).map(({ ip_address }) => ip_address) });
+    const [why] = [
+      ...addresses.flatMap((each) => against[each] ?? holders(each).map(() => "already allocated")),
+      ...(takesAnyGroup ? [] : port.security_groups.map((id) => `answers 404: Security group ${id} does not exist`)),
+    ];
     if (why !== undefined) return Promise.reject(new Error(why));
-    const pairs = (port.allowed_address_pairs ?? []).map(({ ip_address }) => ip_address);
-    const made = { id: `p${asked.length}`, address, pairs };
-    ports.push(made);
-    asked.push(made);
-    return Promise.resolve();
+    const id = `p${asked.length}`;
+    ports[id] = addresses;
+    return Promise.resolve(Response.json({ port: { id } }));
   },
 } as unknown as CloudSession;
 
@@ -88,11 +84,16 @@ async function said(
 const VIPS = ["203.0.113.100", "2001:db8:45:67bb::1"];
 const OWN = [11, 12, 13].flatMap((host) => [`203.0.113.${host}`, `2001:db8:45:${host.toString(16)}::1`]);
 
-test("a first build asks for each of its addresses, as the ports will have them, and gives all back", async () => {
-  assert.deepEqual(await said({}, []), []);
-  assert.deepEqual(asked.map(({ address }) => address).sort(), [...VIPS, ...OWN].sort());
-  for (const { address, pairs } of asked) assert.deepEqual(pairs, VIPS.includes(address) ? [] : VIPS, address);
-  assert.deepEqual(ports, []);
+test("a first build asks once for all its addresses, as the ports will have them, and nothing stays", async () => {
+  for (takesAnyGroup of [false, true]) {
+    asked = [];
+    assert.deepEqual(await said({}, []), []);
+    assert.deepEqual(
+      asked.map(({ addresses, pairs }) => [addresses.sort(), pairs]),
+      [[[...VIPS, ...OWN].sort(), VIPS]],
+    );
+    assert.deepEqual(ports, {});
+  }
 });
 
 test("every address that somebody has is told at once, by its key, and so is what the provider doesn't allow", async () => {
@@ -111,7 +112,8 @@ test("every address that somebody has is told at once, by its key, and so is wha
       ],
     ],
   );
-  assert.deepEqual(ports, []);
+  for (const { addresses, pairs } of asked.slice(1)) assert.deepEqual(pairs, VIPS.includes(addresses[0]!) ? [] : VIPS);
+  assert.deepEqual(ports, {});
 });
 
 test("what is the same at every address is said once, with its own mend; addresses that are taken are all named", async () => {
@@ -127,10 +129,10 @@ test("what is the same at every address is said once, with its own mend; address
   assert.equal((await mends("already allocated")).length, 8);
 });
 
-test("what a run left that was killed is in nobody's way", async () => {
-  ports = [{ id: "left", address: "203.0.113.100", pairs: [] }];
+test("an address of a port that this project sees is no stranger's", async () => {
+  ports = { own: ["203.0.113.100"] };
   assert.deepEqual(await said({}, []), []);
-  assert.deepEqual(ports, []);
+  assert.deepEqual(Object.keys(ports), ["own"]);
 });
 
 test("nobody asks for what the cluster has, nor where the cloud can't be asked", async () => {
