@@ -4,7 +4,7 @@ import { flavorOf, pathOf } from "../../change/checks/machines";
 import { zoneOf } from "../../change/checks/zones";
 import type { Problem } from "../../config/problems";
 import { Nova, type Server } from "../../operate/openstack/nova";
-import type { CloudSession } from "../../operate/openstack/session";
+import { type CloudSession, isShutOut } from "../../operate/openstack/session";
 import type { PlannedServer } from "../../plan/plan";
 
 /** Of a server that Nova gives up on the provider says "unexpected state 'ERROR' … %!s(<nil>)". Why, Nova has to be asked. */
@@ -44,7 +44,9 @@ export async function watchFailures(
   const known = new Set(anew.map(({ standing }) => standing.machine));
   for (;;) {
     await pause(2000, undefined, { ref: false });
-    const all = await new Nova(session).failed().catch(() => []);
+    const all = await new Nova(session).failed().catch((error: unknown) => (isShutOut(error) ? undefined : []));
+    // Keystone may lock a user whose logins fail again and again.
+    if (!all) return;
     // Its status comes before its fault.
     const news = all.filter(({ id, fault }) => fault !== undefined && !known.has(id));
     for (const { id } of news) known.add(id);

@@ -43,7 +43,7 @@ export class CloudSession {
   call(type: string, path: string, method = "GET", more: More = {}): Promise<Response> {
     return this.send(type, path, method, more).catch(async (error: unknown) => {
       // A token lasts an hour in most clouds, and a rollout may last longer. What was answered so was not done.
-      if (!/ of the cloud answers 401\b/.test(String(error))) throw error;
+      if (!isShutOut(error)) throw error;
       this.token = (await CloudSession.open(this.access)).token;
       return this.send(type, path, method, more);
     });
@@ -76,6 +76,11 @@ export class CloudSession {
     if (!endpoint) throw new Error(`the cloud's catalog has no ${wanted} endpoint of the ${type} service`);
     return endpoint.url.replace(/\/+$/, "");
   }
+}
+
+/** Whether the cloud did not take a token, or a login. */
+export function isShutOut(error: unknown): boolean {
+  return / of the cloud answers 401\b/.test(String(error));
 }
 
 interface More {
