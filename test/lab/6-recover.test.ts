@@ -2,6 +2,7 @@ import assert from "node:assert/strict";
 import { after, before, describe, test } from "node:test";
 import { temporaryFolder } from "../support/folder";
 import { cutAndRecovered, everythingIsKnown, isBegun } from "./cut";
+import { DrawnCuts } from "./drawnCuts";
 import { servers } from "./standing";
 import { cluster, NAME, open, stackFile } from "./support";
 import { unnoticed } from "./unnoticed";
@@ -10,6 +11,7 @@ const GROUPS = { api: { perDatacenter: 1 }, app: { runtime: "python", perDatacen
 
 describe("a second group, which sorts first, comes by a run that is cut, and goes", () => {
   const folder = temporaryFolder();
+  const cuts = new DrawnCuts(2017);
   let standing: Map<string, string>;
 
   before(async () => {
@@ -29,6 +31,7 @@ describe("a second group, which sorts first, comes by a run that is cut, and goe
         signal: "SIGKILL",
         whom: "engine",
       });
+      assert.ok(await cuts.cut(t, stack, "up", { at: /Command api-\S+-config creating/, lines: 1 }));
       await stack.up();
       return said;
     });
@@ -47,9 +50,12 @@ describe("a second group, which sorts first, comes by a run that is cut, and goe
     for (const [name, is] of standing) assert.equal(during.get(name), is);
   });
 
-  test("it goes, by a run that comes to its end: all others are who they were", async (t) => {
+  test("it goes, by a run that is cut as well: all others are who they were", async (t) => {
     const stack = await open(stackFile(), folder.path);
-    await unnoticed(t, () => stack.up());
+    await unnoticed(t, async () => {
+      assert.ok(await cuts.cut(t, stack, "up", { at: /Command lb-\S+-config updating/, lines: 1 }));
+      return stack.up();
+    });
     assert.deepEqual(await servers(), standing);
     await stack.up(["--expect-no-changes"]);
     await cluster.master(cluster.addresses(["ipv4", "ipv6"]));

@@ -1,6 +1,7 @@
 import assert from "node:assert/strict";
 import { after, before, describe, test } from "node:test";
 import type { Stack } from "../../operate/stack";
+import { DrawnCuts } from "./drawnCuts";
 import { lab, NAME, open, stackFile } from "./support";
 import { temporaryFolder } from "../support/folder";
 
@@ -13,8 +14,9 @@ describe("`pulumi destroy`", () => {
   });
   after(() => folder.remove());
 
-  test("leaves nothing in the cloud but what the provider gave, once the file says so", async () => {
+  test("leaves nothing in the cloud but what the provider gave, once the file says so, also where it is cut", async (t) => {
     await stack.up();
+    assert.ok(await new DrawnCuts(2018).cut(t, stack, "destroy", { at: /Instance \S+ deleting/ }));
     await stack.destroy();
     assert.deepEqual(await lab.openstack("server", "list"), []);
     assert.deepEqual(await lab.openstack("port", "list"), []);
