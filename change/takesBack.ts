@@ -2,7 +2,7 @@ import type { Problem } from "../config/problems";
 import { saidOf } from "./author";
 import type { Author, Rollout } from "./deployed";
 
-/** What of somebody else's last run this checkout's history does not have, as far as git can tell. */
+/** What of the last run this checkout's history does not have, as far as git can tell. */
 export interface Lacking {
   commit: boolean;
   file: boolean;
@@ -21,15 +21,14 @@ interface Note {
 }
 
 /**
- * Why this run would take back what somebody else has pushed since: nobody's own, as going back to an older file or checkout is
- * how a change is undone.
+ * Why this run would take back what was pushed since. One's own older stack file is no reason: that is how a change is undone.
  *
  * @param notes what runs have written into the cloud, of which the state should know; see {@link noteOf}
  * @param allowed the value of {@link MAY_TAKE_BACK}
  */
 export function takesBack(
   rollout: Pick<Rollout, "number" | "by" | "note">,
-  me: Pick<Author, "who">,
+  me: Pick<Author, "who" | "committed">,
   lacking: Lacking,
   notes: readonly string[],
   allowed: string | undefined,
@@ -39,20 +38,24 @@ export function takesBack(
   if (by === undefined) return [];
   const unless = (which: number): string => `or, if what that brought may go: \`${MAY_TAKE_BACK}=${which} pulumi up\``;
   const other = unknownOf(rollout, notes);
-  if (other && other.who !== me.who) {
+  // One's own next run may have been cut when the cloud had its note, and the state not yet.
+  if (other && (other.who !== me.who || other.number > number + 1)) {
     if (allowed === String(other.number)) return [];
     return [
       {
         path: "(state)",
         cause: `knows nothing of what was pushed last: ${other.text}`,
-        mend: `use the state that they use (\`pulumi login\`); of one that was put back from a backup: docs/recover.md, "The state is older than the cloud"; ${unless(other.number)}`,
+        mend: `use the state of that run (\`pulumi login\`); of one that was put back from a backup: docs/recover.md, "The state is older than the cloud"; ${unless(other.number)}`,
       },
     ];
   }
-  if (by.who === me.who || allowed === String(number)) return [];
+  if (allowed === String(number)) return [];
+  const own = by.who === me.who;
+  // Who amends or rebases what they pushed lacks that commit, and has a newer one.
+  const rewritten = own && (me.committed ?? 0) > (by.committed ?? 0);
   const parts: [path: string, lacks: boolean, mend: string][] = [
-    ["(checkout)", lacking.commit, "`git pull`, or merge that commit"],
-    ["(stack file)", lacking.file, "have them commit theirs, and `git pull`"],
+    ["(checkout)", lacking.commit && !rewritten, "`git pull`, or merge that commit"],
+    ["(stack file)", lacking.file && !own, "have them commit theirs, and `git pull`"],
   ];
   return parts.flatMap(([path, lacks, mend]) =>
     lacks

@@ -7,7 +7,7 @@ import type { CloudSession } from "../operate/openstack/session";
 import { Notes } from "./machines/notes";
 import { isOfDatacenter } from "../plan/servers";
 
-/** Who runs this, and what speaks against it as somebody else has pushed since. */
+/** Who runs this, and what speaks against it as something newer was pushed. */
 export interface Turn {
   by: Author;
   problems: Problem[];
@@ -25,9 +25,7 @@ export async function turnOf(
   const ids = servers.filter(isOfDatacenter).map(({ machine }) => machine);
   const [by, notes] = await Promise.all([authorOf(folder, file), ids.length === 0 ? undefined : read(ids, open)]);
   const lacking =
-    rollout.by === undefined || rollout.by.who === by.who
-      ? { commit: false, file: false }
-      : await lackingOf(folder, file, by, rollout.by);
+    rollout.by === undefined ? { commit: false, file: false } : await lackingOf(folder, file, by, rollout.by);
   return {
     by,
     problems: takesBack(rollout, by, lacking, notes?.texts ?? [], process.env[MAY_TAKE_BACK]),

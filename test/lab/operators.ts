@@ -1,8 +1,10 @@
+import assert from "node:assert/strict";
 import { mkdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { parse, stringify } from "yaml";
 import { run } from "../../operate/exec";
 import { LAB } from "../../operate/lab/lab";
+import type { Stack } from "../../operate/stack";
 import { lab } from "./support";
 
 const PASSWORD = "only-ever-in-the-lab";
@@ -47,4 +49,14 @@ export async function anotherOperator(
 /** The application credential goes with its user. */
 export function operatorLeaves(name: string): Promise<void> {
   return lab.admin("user", "delete", `test-${name}`);
+}
+
+/** An `up` is refused, as it would take back what was pushed last; then it is run as the refusal says. */
+export async function upWhenTold(stack: Stack, older: "state" | "checkout", args: string[]): Promise<void> {
+  const file = ["--stack", stack.options.name, "--config-file", stack.options.configFile!];
+  const { code, stdout, stderr } = await stack.pulumi(["up", "--yes", "--skip-preview", ...file]);
+  assert.notEqual(code, 0);
+  const said = /\((\w+)\)\n +.* what was pushed last: pulumi up (\d+), \S+@\S+ .*at /.exec(stdout);
+  assert.ok(said?.[1] === older, stdout + stderr);
+  await stack.up(args, { env: { ...stack.env, HA_CLUSTER_MAY_TAKE_BACK: said[2] } });
 }

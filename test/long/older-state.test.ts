@@ -2,6 +2,7 @@ import assert from "node:assert/strict";
 import { after, before, describe, test } from "node:test";
 import type { Stack } from "../../operate/stack";
 import { cutAndRecovered, everythingIsKnown, isLeaving, recovered } from "../lab/cut";
+import { upWhenTold } from "../lab/operators";
 import { servers } from "../lab/standing";
 import { lab, NAME, open, stackFile, verb } from "../lab/support";
 import { unnoticed } from "../lab/unnoticed";
@@ -32,7 +33,7 @@ describe("a state of before three servers came, and of before another was made a
       const { code, stdout, stderr } = await verb("verify", stack, "--repair");
       assert.equal(code, 1, stdout + stderr);
       const said = await recovered(stack);
-      await stack.up(["--refresh"]);
+      await upWhenTold(stack, "state", ["--refresh"]);
       return stdout + stderr + said;
     });
     assert.match(

@@ -1,11 +1,13 @@
 import assert from "node:assert/strict";
-import { cpSync } from "node:fs";
+import { cpSync, symlinkSync } from "node:fs";
 import { join } from "node:path";
 import { after, before, describe, test } from "node:test";
-import { stackState } from "../../operate/lab/places";
+import { run } from "../../operate/exec";
+import { ROOT, stackState } from "../../operate/lab/places";
 import { Stack } from "../../operate/stack";
 import { temporaryFolder } from "../support/folder";
-import { anotherOperator, operatorLeaves } from "../lab/operators";
+import { recovered } from "../lab/cut";
+import { anotherOperator, operatorLeaves, upWhenTold } from "../lab/operators";
 import { NAME, open, stackFile, verb } from "../lab/support";
 
 describe("another operator, by an application credential of the role member", () => {
@@ -45,16 +47,18 @@ describe("another operator, by an application credential of the role member", ()
     cpSync(stackState(NAME), state, { recursive: true });
     const other = await bob(state);
     await first.up(["--expect-no-changes"]);
-    await takesBack(other);
-    await takesBack(first);
+    assert.match(await recovered(other), /^Go on: /m);
+    await upWhenTold(other, "state", ["--expect-no-changes"]);
+    await upWhenTold(first, "state", ["--expect-no-changes"]);
   });
 
-  async function takesBack(stack: Stack): Promise<void> {
-    const file = ["--stack", NAME, "--config-file", stack.options.configFile!];
-    const { code, stdout, stderr } = await stack.pulumi(["up", "--yes", "--skip-preview", ...file]);
-    assert.notEqual(code, 0);
-    const said = /\(state\)\n +knows nothing of what was pushed last: pulumi up (\d+), \S+@\S+ at /.exec(stdout);
-    assert.ok(said, stdout + stderr);
-    await stack.up(["--expect-no-changes"], { env: { ...stack.env, HA_CLUSTER_MAY_TAKE_BACK: said[1] } });
-  }
+  test("nor may anybody's checkout that is older than their own last one", async () => {
+    const checkout = join(folder.path, "newer");
+    await run("git", ["clone", "--quiet", ROOT, checkout]);
+    symlinkSync(join(ROOT, "node_modules"), join(checkout, "node_modules"));
+    const ann = ["-c", "user.name=Ann", "-c", "user.email=ann@acme.example"];
+    await run("git", [...ann, "commit", "--quiet", "--allow-empty", "--message=newer"], { cwd: checkout });
+    await (await open(stackFile(), folder.path, checkout)).up();
+    await upWhenTold(first, "checkout", []);
+  });
 });

@@ -10,6 +10,7 @@ import { DerivedSecrets } from "../../secrets/derive";
 import { temporaryFolder } from "../support/folder";
 import { recovered } from "../lab/cut";
 import { killEngine } from "../lab/engine";
+import { upWhenTold } from "../lab/operators";
 import { cluster, INTERNAL_VIP, lab, NAME, open, stackFile, verb } from "../lab/support";
 import { LOAD, throughout } from "../lab/throughout";
 import { unnoticed } from "../lab/unnoticed";
@@ -159,7 +160,7 @@ describe("another secret", () => {
 
     await stack.must(["stack", "import", "--stack", NAME], { input: backup });
     assert.match(await recovered(stack), /^secrets were turned over since: servers have the program's key 2, /m);
-    await stack.up(["--refresh"]);
+    await upWhenTold(stack, "state", ["--refresh"]);
     assert.deepEqual(await holders(stack), [], "the state of before lets nobody in again");
     await stack.up(["--expect-no-changes"]);
     await (await plain()).up();

@@ -17,7 +17,7 @@ const LAST = { number: 14, by: ANN, note: noteOf(14, ANN) };
 
 const paths = (...args: Parameters<typeof takesBack>): string[] => takesBack(...args).map(({ path }) => path);
 
-describe("a run that would take back what somebody else has pushed", () => {
+describe("a run that would take back what was pushed", () => {
   test("is refused, with who, when, which commit, and how to go on", () => {
     const [checkout, file] = takesBack(LAST, BOB, { commit: true, file: true }, [], undefined);
     assert.deepEqual([checkout?.path, file?.path], ["(checkout)", "(stack file)"]);
@@ -34,8 +34,21 @@ describe("a run that would take back what somebody else has pushed", () => {
     assert.equal(paths({ ...LAST, number: 15 }, BOB, lacking, [], "14").length, 2);
   });
 
-  test("nobody's own is in the way, nor what an earlier release did", () => {
-    assert.deepEqual(paths(LAST, ANN, { commit: true, file: true }, [noteOf(17, ANN)], undefined), []);
+  test("one's own older checkout is too; not one that was amended, nor one's own older stack file", () => {
+    const [last, lacking] = [
+      { ...LAST, by: { ...ANN, committed: 100 } },
+      { commit: true, file: true },
+    ];
+    const from = (me: Pick<Author, "who">, committed: number, allowed?: string) =>
+      paths(last, { ...me, committed }, lacking, [], allowed);
+    assert.deepEqual(
+      [from(ANN, 99), from(ANN, 100), from(ANN, 101), from(ANN, 99, "14")],
+      [["(checkout)"], ["(checkout)"], [], []],
+    );
+    assert.deepEqual(from(BOB, 101), ["(checkout)", "(stack file)"]);
+  });
+
+  test("what an earlier release did is not in the way", () => {
     assert.deepEqual(paths({ number: 14 }, BOB, { commit: true, file: true }, [LAST.note], undefined), []);
   });
 
@@ -52,6 +65,12 @@ describe("a state that knows nothing of what was pushed last", () => {
       "(state)",
     ]);
     assert.deepEqual(paths(LAST, BOB, { commit: true, file: true }, [other], "15"), []);
+  });
+
+  test("also of one's own runs, but for one that may have been cut as it began", () => {
+    assert.deepEqual(paths(LAST, ANN, NOTHING, [noteOf(16, ANN)], undefined), ["(state)"]);
+    assert.deepEqual(paths(LAST, ANN, NOTHING, [noteOf(16, ANN)], "16"), []);
+    assert.deepEqual(paths(LAST, ANN, NOTHING, [other], undefined), []);
   });
 
   test("one that never noted anything there, as there was no server yet, goes by the number", () => {
