@@ -18,7 +18,7 @@ export interface Part {
    * counts nothing, counts as a failure.
    */
   count: "exit" | "node" | "pytest" | "go";
-  env?: Record<string, string>;
+  env?: NodeJS.ProcessEnv;
   cwd?: string;
   /** Another part without whose success this one can't run; then it counts as one failure. */
   needs?: string;
@@ -41,11 +41,15 @@ const FAILURE: Counts = { passed: 0, failed: 1, skipped: 0 };
  * What a runner says is printed as it comes, or, of what runs beside others, at its end. A part that can't be run, or of which
  * nothing can be read, is one failure.
  */
-export async function runPart(part: Part, blocked: boolean): Promise<Outcome> {
+export async function runPart(
+  part: Part,
+  blocked: boolean,
+  write = (text: string): unknown => process.stdout.write(text),
+): Promise<Outcome> {
   let printed = "";
   const print = (text: string): void => {
     if (part.beside) printed += text;
-    else process.stdout.write(text);
+    else write(text);
   };
   try {
     print(`\n--- ${part.name}\n`);
@@ -53,7 +57,7 @@ export async function runPart(part: Part, blocked: boolean): Promise<Outcome> {
   } catch (error) {
     return { counts: FAILURE, failures: error instanceof Error ? (error.stack ?? error.message) : String(error) };
   } finally {
-    process.stdout.write(printed);
+    write(printed);
   }
 }
 
@@ -94,7 +98,7 @@ function reporting(part: Part, report: string): string[] {
       return [
         ...["--require", join(__dirname, "..", "startup", "deferred.js"), "--import", "tsx", "--test"],
         ...["--test-reporter=spec", "--test-reporter-destination=stdout"],
-        ...["--test-reporter=tap", `--test-reporter-destination=${report}`],
+        ...[`--test-reporter=${join(__dirname, "counts.mjs")}`, `--test-reporter-destination=${report}`],
       ];
     case "exit":
     case "pytest":
@@ -143,7 +147,7 @@ function count(part: Part, code: number, stdout: string, report: string): Counts
     case "exit":
       return code === 0 ? { passed: 1, failed: 0, skipped: 0 } : FAILURE;
     case "node":
-      return nodeCounts(readFileSync(report, "utf8"));
+      return JSON.parse(readFileSync(report, "utf8")) as Counts;
     case "pytest":
       return pytestCounts(stdout);
     case "go":
@@ -151,16 +155,6 @@ function count(part: Part, code: number, stdout: string, report: string): Counts
     default:
       return part.count satisfies never;
   }
-}
-
-/** The closing lines of TAP as node:test writes it, e.g. `# pass 12`. */
-function nodeCounts(tap: string): Counts {
-  const closing = (word: string): number => Number(new RegExp(`^# ${word} (\\d+)$`, "m").exec(tap)?.[1] ?? 0);
-  return {
-    passed: closing("pass"),
-    failed: closing("fail") + closing("cancelled"),
-    skipped: closing("skipped") + closing("todo"),
-  };
 }
 
 /** pytest's last line, e.g. `3 failed, 10 passed in 0.1s`. */

@@ -1,6 +1,9 @@
 import assert from "node:assert/strict";
+import { writeFileSync } from "node:fs";
+import { join } from "node:path";
 import { test } from "node:test";
 import { type Part, runPart } from "../../parts";
+import { temporaryFolder } from "../../support/folder";
 
 const part = (command: Part["command"], more: Partial<Part> = {}): Part => ({
   ...{ name: "a part", command, count: "exit" as const },
@@ -24,4 +27,20 @@ test("a part that can't be run, or has no report, is one failure, and the others
     assert.match(failures, /ENOENT/);
   }
   assert.deepEqual((await runPart(part(["true"], { needs: "another" }), true)).counts, FAILED);
+});
+
+test("of node's tests none counts as passed that was skipped, or never ran, nor does a suite", async (t) => {
+  const folder = temporaryFolder();
+  t.after(() => folder.remove());
+  const file = join(folder.path, "some.test.js");
+  writeFileSync(
+    file,
+    `const { before, describe, test } = require("node:test");
+    const fails = () => { throw new Error("meant"); };
+    describe("good", () => { test("a", () => {}); test.skip("b", () => {}); test.todo("c", () => {}); test("d", (t) => t.skip()); });
+    describe("bad", () => { before(fails); test("e", () => {}); });
+    test("f", fails);`,
+  );
+  const inner = part([process.execPath, file], { count: "node", env: { NODE_TEST_CONTEXT: undefined } });
+  assert.deepEqual((await runPart(inner, false, () => undefined)).counts, { passed: 1, failed: 2, skipped: 3 });
 });
