@@ -1,5 +1,6 @@
 import type { Bind } from "../plan/haproxy";
 import type { Plan } from "../plan/plan";
+import { databaseOf } from "../tiers/database/cluster";
 import { fileIn } from "./files";
 
 export const placeText = ({ address, port }: Bind): string => `${address}:${port}`;
@@ -26,7 +27,7 @@ export function readersIn(bundles: readonly string[], plan: Plan): Bind[] | unde
   const said = (places: Bind[]): string => places.map(placeText).join();
   if (told.every((text) => said(placesIn([text], "DATABASE_READ_PORT")) === said(planned ? [planned] : [])))
     return undefined;
-  const answered = [plan.database!, ...(planned ? [planned] : []), ...endpointsIn(told, plan)].map(placeText);
+  const answered = [databaseOf(plan), ...(planned ? [planned] : []), ...endpointsIn(told, plan)].map(placeText);
   return placesIn(told, "DATABASE_READ_PORT").filter((each) => !answered.includes(placeText(each)));
 }
 

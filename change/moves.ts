@@ -3,6 +3,7 @@ import { inTransition, type Transition } from "../plan/transition";
 import type { Bind } from "../plan/haproxy";
 import { requestsIn, toAnswerFewer, toAnswerMore } from "./capacity";
 import { share } from "../tiers/app/capacity";
+import { databaseOf } from "../tiers/database/cluster";
 import { advertOf, type Adverts, advertsIn, advertsOf, meanwhile } from "./adverts";
 import { endpointsIn, placeText, readersIn, readersOf } from "./database";
 import type { Deployed } from "./deployed";
@@ -139,7 +140,7 @@ function moveOf(
       ...endpoints.map(({ address, port }) => `the database also at ${address}:${port}`),
       ...(readers
         ? [
-            `readers at ${[...(planned ? [planned] : []), ...readers].map(placeText).join(" and ") || placeText(plan.database!)}`,
+            `readers at ${[...(planned ? [planned] : []), ...readers].map(placeText).join(" and ") || placeText(databaseOf(plan))}`,
           ]
         : []),
       ...gateways.map((each) => `${each} also a gateway`),
@@ -156,7 +157,7 @@ function moveOf(
     ...gateway,
     ...(former.length > 0 ? [`port ${former.join(" and ")} to ${node.port}`] : []),
     ...endpointsIn(texts, plan).map(
-      ({ address, port }) => `database ${address}:${port} to ${plan.database!.address}:${plan.database!.port}`,
+      ({ address, port }) => `database ${address}:${port} to ${databaseOf(plan).address}:${databaseOf(plan).port}`,
     ),
     ...(readersIn(texts, plan) ? [planned ? `readers at ${placeText(planned)}` : "no port for readers"] : []),
     ...toAnswerMore(node, texts),

@@ -143,7 +143,7 @@ export class Cluster extends pulumi.ComponentResource {
         if (given.sshPrivateKey === undefined) throw new Error("machines that exist need a private key");
         return new ExistingMachines(plan, given.sshPrivateKey, nodeFiles.samples);
       default:
-        return plan.source satisfies never;
+        return plan satisfies never;
     }
   }
 }

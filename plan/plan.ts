@@ -18,12 +18,24 @@ import { planDatabase } from "./database/cluster";
 import { allDatacenters } from "../config/places";
 
 /** Everything decided before a resource exists: same spec, same plan, byte for byte. It holds no secret. */
-export interface Plan {
+export type Plan = CloudPlan | HostsPlan;
+
+/** Of machines that OpenStack makes. */
+export interface CloudPlan extends AnyPlan {
+  source: "openstack";
+  database: DatabaseCluster;
+}
+
+/** Of hosts that exist, behind which somebody else runs the database. */
+interface HostsPlan extends AnyPlan {
+  source: "existing";
+  database?: never;
+}
+
+interface AnyPlan {
   customer: string;
   /** What can't be renamed is called after it for life. */
   clusterName: string;
-  /** Where the machines come from. */
-  source: Spec["machines"]["source"];
   quorumRisk?: NonNullable<Spec["quorumRisk"]>;
   sshUser: string;
   /** Of operators, who log in as that user. */
@@ -46,8 +58,6 @@ export interface Plan {
   stores: PlannedStoreServer[];
   /** In the order of a rollout; the first of each group founds it. */
   appServers: PlannedAppServer[];
-  /** Absent where somebody else runs the machines behind the load balancers. */
-  database?: DatabaseCluster;
   /** What may come in where; both the cloud's security groups and each server's nftables are made of it. */
   firewall: Firewall;
 }
@@ -122,7 +132,7 @@ export function plan(spec: Spec): Plan {
   return {
     customer: spec.customer,
     clusterName: spec.clusterName,
-    source: machines.source,
+    ...(database ? { source: "openstack", database } : { source: "existing" }),
     ...(spec.quorumRisk && { quorumRisk: spec.quorumRisk }),
     sshUser: spec.ssh.user,
     authorizedKeys: spec.ssh.authorizedKeys,
@@ -155,7 +165,6 @@ export function plan(spec: Spec): Plan {
       stores.toReversed().sort((a, b) => Number("jump" in a) - Number("jump" in b)),
     ),
     appServers: planAppServers(apps.toReversed()),
-    ...(database && { database }),
     firewall: planFirewall(spec, servers, database),
   };
 }

@@ -4,7 +4,7 @@ import type { Change } from "../../change/change";
 import { loginOf, userAndKeys } from "../../change/logins";
 import { changesAddresses } from "../../change/moves";
 import { network, subnetOf } from "../../plan/addresses";
-import { type InternalServer, internalServersOf, type Plan, type PlannedLoadBalancer } from "../../plan/plan";
+import { type InternalServer, internalServersOf, type CloudPlan, type PlannedLoadBalancer } from "../../plan/plan";
 import type { Role, Server } from "../../plan/servers";
 import type { DerivedSecrets } from "../../secrets/derive";
 import { FIRST_HOST_KEY } from "../../plan/mark";
@@ -27,7 +27,7 @@ export class OpenStackMachines implements MachineSource {
 
   constructor(
     name: string,
-    private readonly plan: Plan,
+    private readonly plan: CloudPlan,
     private readonly change: Change,
     /** This `pulumi up`: its number, and whether it is for a few targets alone, and pushes to nobody. */
     private readonly run: { number: number; inPart: boolean },
@@ -134,7 +134,10 @@ export class OpenStackMachines implements MachineSource {
 }
 
 /** No two servers that stand in for each other share a hypervisor; stores and application servers only where it can be had. */
-function serverGroups(plan: Plan, options: pulumi.CustomResourceOptions): Partial<Record<Role, pulumi.Output<string>>> {
+function serverGroups(
+  plan: CloudPlan,
+  options: pulumi.CustomResourceOptions,
+): Partial<Record<Role, pulumi.Output<string>>> {
   const group = (role: Role, policy: string): pulumi.Output<string> =>
     new openstack.compute.ServerGroup(
       `group-${role}`,
@@ -149,7 +152,7 @@ function serverGroups(plan: Plan, options: pulumi.CustomResourceOptions): Partia
   };
 }
 
-function knownHosts(plan: Plan, secrets: DerivedSecrets): string[] {
+function knownHosts(plan: CloudPlan, secrets: DerivedSecrets): string[] {
   const names = [
     ...plan.loadBalancers.map(({ id, external }) => ({ id, addresses: [external.ipv4, external.ipv6] })),
     ...internalServersOf(plan).map(({ id, internal }) => ({ id, addresses: [internal] })),
@@ -164,7 +167,7 @@ function knownHosts(plan: Plan, secrets: DerivedSecrets): string[] {
  * Nova knows the subnet that a server is in, and not the network that subnets make together: until the first push, nobody in
  * another one would get an answer, nor would the server find its gateway.
  */
-function firstNetwork(plan: Plan, node: Server): string | undefined {
+function firstNetwork(plan: CloudPlan, node: Server): string | undefined {
   const { cidr, vip } = plan.internal;
   const subnet = subnetOf(plan.internal, node.internal);
   const device = node.internalInterface;

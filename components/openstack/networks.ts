@@ -3,12 +3,12 @@ import * as pulumi from "@pulumi/pulumi";
 import { vipPort } from "../../change/deployed";
 import { contains, parseIp } from "../../config/ip";
 import { internalSubnets, network, subnetOf } from "../../plan/addresses";
-import type { Plan } from "../../plan/plan";
+import type { CloudPlan } from "../../plan/plan";
 import { markOf } from "../../plan/mark";
 import { SOON } from "./timeouts";
 
 export interface NetworksArgs {
-  plan: Plan;
+  plan: CloudPlan;
   /** There when the load balancers have their own addresses. */
   addressed: pulumi.Output<unknown>;
 }
@@ -28,7 +28,7 @@ export class Networks extends pulumi.ComponentResource {
   readonly reserved: pulumi.Resource[];
   private readonly internalSubnets: [cidr: string, id: pulumi.Output<string>][] = [];
 
-  private readonly internal: Plan["internal"];
+  private readonly internal: CloudPlan["internal"];
 
   constructor(name: string, { plan, addressed }: NetworksArgs, opts?: pulumi.ComponentResourceOptions) {
     super("ha-cluster:openstack:Networks", name, {}, opts);
@@ -83,7 +83,7 @@ export class Networks extends pulumi.ComponentResource {
     this.registerOutputs({ externalId: this.externalId, internalId: this.internalId });
   }
 
-  private reserve(address: string, plan: Plan): pulumi.Resource {
+  private reserve(address: string, plan: CloudPlan): pulumi.Resource {
     return new openstack.networking.Port(
       vipPort(address),
       {
@@ -98,7 +98,7 @@ export class Networks extends pulumi.ComponentResource {
     );
   }
 
-  private externalSubnetId(address: string, { ipv4, ipv6 }: Plan["external"]): pulumi.Output<string> {
+  private externalSubnetId(address: string, { ipv4, ipv6 }: CloudPlan["external"]): pulumi.Output<string> {
     const former = [ipv4.former, ipv6?.former].find((cidr) => cidr !== undefined && isIn(address, cidr));
     if (former === undefined) return address.includes(":") ? this.externalSubnet6Id! : this.externalSubnet4Id;
     const { id } = openstack.networking.getSubnetOutput({ networkId: this.externalId, cidr: former }, { parent: this });

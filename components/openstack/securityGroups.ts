@@ -1,12 +1,12 @@
 import * as openstack from "@pulumi/openstack";
 import * as pulumi from "@pulumi/pulumi";
 import { type Flow, type Sender, sendersOf, type Zone, zonesOf } from "../../plan/firewall";
-import type { Plan } from "../../plan/plan";
+import type { CloudPlan } from "../../plan/plan";
 import { markOf } from "../../plan/mark";
 import { GONE_SOON } from "./timeouts";
 
 export interface SecurityGroupsArgs {
-  plan: Plan;
+  plan: CloudPlan;
   /** What comes before them. */
   after: pulumi.Resource[];
   /** There when the load balancers have their own addresses: all waits for that but the group of those ports. */

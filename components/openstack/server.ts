@@ -2,13 +2,13 @@ import * as openstack from "@pulumi/openstack";
 import * as pulumi from "@pulumi/pulumi";
 import { loginOf } from "../../change/logins";
 import { CUSTOMER, FIRST_HOST_KEY, markOf, whose } from "../../plan/mark";
-import type { Plan } from "../../plan/plan";
+import type { CloudPlan } from "../../plan/plan";
 import type { Server } from "../../plan/servers";
 import { fingerprint, type KeyPair } from "../../secrets/openssh";
 import { SOON } from "./timeouts";
 
 interface NovaServerArgs {
-  plan: Plan;
+  plan: CloudPlan;
   server: Server;
   image: { imageName: string } | { imageId: string };
   /** Its identity until it is given its own, so that no connection to it ever has to trust blindly. */

@@ -6,7 +6,7 @@ import { refusals } from "../../../change/refuse";
 import { plan } from "../../../plan/plan";
 import { DerivedSecrets } from "../../../secrets/derive";
 import { found, refuses, RISK, SECRETS } from "../../support/changes";
-import { dualStack, specOf } from "../../support/specs";
+import { dualStack, existing, specOf } from "../../support/specs";
 import { stateOf } from "../../support/state";
 import { deployed } from "../../../change/read";
 
@@ -186,7 +186,7 @@ describe("what it may not", () => {
   });
   test("machines that exist, where OpenStack made them", () => {
     const standing = deployed(stateOf(plan(specOf(dualStack()))));
-    const planned = { ...plan(specOf(dualStack())), source: "existing" as const };
+    const planned = plan(specOf(existing()));
     const problems = refusals(planned, { mayDelete: [] }, SECRETS, standing, changeOf(planned, standing));
     assert.deepEqual(
       problems.map(({ path }) => path),
