@@ -9,16 +9,11 @@ for procs in $LAB_CGROUPS; do
   echo $$ >"$procs" || exit 1
 done
 
-# Without it /proc/sys/net is read-only in the machine and ip_forward can't be set.
-export SYSTEMD_NSPAWN_API_VFS_WRITABLE=network
-
 status=133
 while [ "$status" = 133 ]; do # what nspawn says when the machine reboots
   $LAB_WIRE "$uuid" || exit 1
-  systemd-nspawn --quiet --register=no --keep-unit --boot --directory="$root" --machine="lab-${uuid%%-*}" \
-    --hostname="$hostname" --uuid="$uuid" --network-namespace-path="/run/netns/$netns" \
-    --capability=CAP_NET_ADMIN,CAP_SYS_NICE,CAP_IPC_LOCK \
-    --resolv-conf=off --timezone=off --link-journal=no --console=read-only systemd.show_status=1 </dev/null
+  "${0%/*}/nspawn.sh" "$root" "$netns" "$hostname" --machine="lab-${uuid%%-*}" --uuid="$uuid" \
+    --console=read-only systemd.show_status=1 </dev/null
   status=$?
 done
 

@@ -4,9 +4,12 @@ import { dirname, join } from "node:path";
 import { readScripts } from "./bundles";
 import { makeCgroup, removeCgroup, weighCgroup } from "./cgroup";
 import { findImage } from "./image";
+import { ROOT } from "../../../operate/lab/places";
 import { until } from "../../../operate/poll";
 import type { Role } from "../../../plan/servers";
 import { type Result, may, must, run } from "./shell";
+
+const NSPAWN = join(ROOT, "lab", "cloudlab", "hypervisor", "nspawn.sh");
 
 /** What the tests start by pushes alone; a machine starts with them off unless it says otherwise. */
 const DAEMONS = ["keepalived", "haproxy", "mariadb", "nftables", "garb", "cloud-init"];
@@ -54,15 +57,13 @@ export class Machine {
     this.process = spawn(
       "sh",
       [
-        ...["-ec", `${joins.join("\n")}\nexec systemd-nspawn "$@"`, "sh"],
-        ...["-q", "--register=no", "--keep-unit", "--capability=CAP_NET_ADMIN,CAP_SYS_NICE,CAP_IPC_LOCK"],
-        ...[`--network-namespace-path=/run/netns/${this.namespace}`, "-M", this.namespace, `--hostname=${this.name}`],
-        ...["--resolv-conf=off", "--timezone=off", "--link-journal=no", "-b", "-D", this.root, "--console=pipe"],
+        ...["-ec", `${joins.join("\n")}\nexec "$@"`, "sh"],
+        ...[NSPAWN, this.root, this.namespace, this.name, `--machine=${this.namespace}`, "--console=pipe"],
       ],
       {
         stdio: ["ignore", console, console],
         detached: true, // a Ctrl-C is for the tests, which then clear away
-        env: { PATH: process.env["PATH"], SYSTEMD_NSPAWN_API_VFS_WRITABLE: "network" },
+        env: { PATH: process.env["PATH"] },
       },
     );
     writeFileSync(join(this.directory, "pid"), `${this.process.pid}`);

@@ -1,0 +1,13 @@
+#!/bin/sh
+# nspawn.sh ROOT NETNS HOSTNAME [ARGUMENT…]: boots a machine, of the cloud or of test/node, and becomes its systemd-nspawn.
+set -eu
+
+root=$1 netns=$2 hostname=$3
+shift 3
+
+# Without it /proc/sys/net is read-only in the machine and ip_forward can't be set.
+export SYSTEMD_NSPAWN_API_VFS_WRITABLE=network
+
+exec systemd-nspawn --quiet --register=no --keep-unit --boot --directory="$root" --hostname="$hostname" \
+  --network-namespace-path="/run/netns/$netns" --capability=CAP_NET_ADMIN,CAP_SYS_NICE,CAP_IPC_LOCK \
+  --resolv-conf=off --timezone=off --link-journal=no "$@"
