@@ -1,4 +1,5 @@
 import assert from "node:assert/strict";
+import { holds, SHOW_ADDRESSES } from "../operate/holders";
 import type { AppAnswer, HttpOptions } from "./http";
 import { fromClient } from "./http";
 import { Lab } from "../operate/lab/lab";
@@ -111,11 +112,11 @@ export class Cluster {
   /** Per address, the load balancers that have it on an interface now. */
   async holders(addresses: readonly string[]): Promise<string[][]> {
     const shown = await Promise.all(
-      this.loadBalancers.map(async (name) => ({ name, ...(await this.lab.ssh(name, "ip -oneline address show")) })),
+      this.loadBalancers.map(async (name) => ({ name, ...(await this.lab.ssh(name, SHOW_ADDRESSES)) })),
     );
     // A machine that is off answers with an error, and has no address.
     return addresses.map((address) =>
-      shown.filter(({ code, stdout }) => code === 0 && stdout.includes(` ${address}/`)).map(({ name }) => name),
+      shown.filter(({ code, stdout }) => code === 0 && holds(stdout.split("\n"), address)).map(({ name }) => name),
     );
   }
 

@@ -1,3 +1,4 @@
+import { holds, SHOW_ADDRESSES } from "../holders";
 import { ELECTED_BACKEND } from "../../tiers/database/engines";
 import type { Fleet } from "../fleet";
 import type { Vip } from "./record";
@@ -13,9 +14,7 @@ export interface Health {
 
 /** Of a store with one writer the backend is to be up, of all others each server. */
 const LOOK = `for file in /run/ha-cluster/group-*; do [ -e "$file" ] && echo "state $(cat "$file")"; done
-while read -r interface address; do
-    ip -oneline address show dev "$interface" | grep -qF " $address " && echo "holds \${address%/*}"
-done </etc/ha-cluster/vips
+${SHOW_ADDRESSES} | grep -xF -f /etc/ha-cluster/vips
 /opt/ha-cluster/check-haproxy.sh && echo haproxy
 [ ! -e /run/ha-cluster/maintenance ] || echo maintenance
 [ ! -e /run/systemd/system/ha-cluster-fault.service ] || echo fault
@@ -31,7 +30,7 @@ export async function healthOf(fleet: Fleet, vips: readonly Vip[]): Promise<Heal
   const problems = names.flatMap((name, index) =>
     told[index] ? problemsOf(name, told[index]) : [`${name} can't be reached: ${looks[index]!.stderr.trim()}`],
   );
-  const holders = vips.map(({ address }) => names.filter((_, index) => told[index]?.includes(`holds ${address}`)));
+  const holders = vips.map(({ address }) => names.filter((_, index) => holds(told[index] ?? [], address)));
   for (const [index, { address }] of vips.entries()) {
     const on = holders[index]!;
     if (on.length !== 1) problems.push(`${address} is on ${on.length === 0 ? "no load balancer" : on.join(" and ")}`);

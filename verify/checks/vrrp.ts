@@ -1,3 +1,4 @@
+import { holds } from "../../operate/holders";
 import { type Finding, pushable, REPAIR } from "../finding";
 import type { DeployedMachine } from "../../operate/state/deployed";
 import type { MachineFacts } from "../gather/facts";
@@ -50,7 +51,7 @@ function checkMasters(balancers: readonly Look[], group: string, complete: boole
 function checkVips(balancers: readonly Look[], complete: boolean): Finding[] {
   const vips = new Set(balancers.flatMap(({ machine }) => vipsOf(machine)));
   return [...vips].flatMap((vip) => {
-    const holders = balancers.filter(({ facts }) => facts.addresses.has(vip));
+    const holders = balancers.filter(({ facts }) => holds(facts.addresses, vip));
     const [device, address] = vip.split(" ");
     const strays = holders.filter((look) => !isMaster(look));
     const findings = strays.map(({ machine }) =>

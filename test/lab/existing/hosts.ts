@@ -1,4 +1,5 @@
 import assert from "node:assert/strict";
+import { holds, SHOW_ADDRESSES } from "../../../operate/holders";
 import { until } from "../../../operate/poll";
 import { footprint, type HandMade, theirHaproxy, theirKeepalived } from "../../support/handmade";
 import { MASTERS, movesIn } from "../../support/moves";
@@ -137,10 +138,10 @@ export function cloudPrint(): Promise<string> {
 export async function oneHolder(...addresses: string[]): Promise<string> {
   const holders = async (): Promise<string[][]> => {
     const shown = await Promise.all(
-      HOSTS.map(async ({ name }) => ({ name, text: await lab.on(name, "ip -o addr show") })),
+      HOSTS.map(async ({ name }) => ({ name, text: await lab.on(name, SHOW_ADDRESSES) })),
     );
     return addresses.map((address) =>
-      shown.filter(({ text }) => text.includes(` ${address}/`)).map(({ name }) => name),
+      shown.filter(({ text }) => holds(text.split("\n"), address)).map(({ name }) => name),
     );
   };
   const seen = await until(

@@ -1,3 +1,4 @@
+import { holds, SHOW_ADDRESSES } from "../../../operate/holders";
 import { until } from "../../../operate/poll";
 import { type Plan, plan, type PlannedLoadBalancer } from "../../../plan/plan";
 import { bundle } from "../../../render/bundle";
@@ -107,8 +108,8 @@ export class Hosts {
 
   private async holders(address: string): Promise<string[]> {
     const shown = await Promise.all(
-      this.all.map(async (each) => [each.name, (await each.run("ip -o addr show")).stdout] as const),
+      this.all.map(async (each) => [each.name, (await each.run(SHOW_ADDRESSES)).stdout] as const),
     );
-    return shown.filter(([, text]) => text.includes(` ${address}/`)).map(([name]) => name);
+    return shown.filter(([, text]) => holds(text.split("\n"), address)).map(([name]) => name);
   }
 }

@@ -1,4 +1,5 @@
 import assert from "node:assert/strict";
+import { holds, SHOW_ADDRESSES } from "../../../operate/holders";
 import { type Relay, relayEnd } from "../../../plan/relay";
 import { file } from "../../../base/file";
 import { bundle } from "../../../render/bundle";
@@ -87,8 +88,8 @@ export async function certificate(machine: Machine, name: string): Promise<strin
 
 /** Those that the machine holds. */
 export async function vips(machine: Machine, of: readonly string[] = VIPS): Promise<string[]> {
-  const addresses = (await machine.output("ip -o addr show | awk '{ print $4 }'")).split("\n");
-  return of.filter((vip) => addresses.some((address) => address.split("/")[0] === vip));
+  const addresses = (await machine.output(SHOW_ADDRESSES)).split("\n");
+  return of.filter((vip) => holds(addresses, vip));
 }
 
 export async function untilMaster(machine: Machine, all: readonly string[] = VIPS): Promise<void> {
