@@ -11,6 +11,7 @@ HERE=$(cd "$(dirname "$0")" && pwd)
 . "$HERE/roles.sh"
 
 check_release() {
+    local found stated
     found=$(setting /etc/os-release ID)-$(setting /etc/os-release VERSION_ID)
     stated=$(setting "$1" RELEASE)
     [ "$found" = "$stated" ] || fail "this host runs $found, but its \`release\` in the stack file is $stated:

@@ -10,6 +10,7 @@ hide_passwords() {
 
 # difference PATH <TEXT: from the file found at PATH, if there is one, to TEXT.
 difference() {
+    local found label shown
     found=$1 label="$1 (found)"
     if [ ! -e "$1" ]; then found=/dev/null label=/dev/null; fi
     shown=$(diff -u --label "$label" --label "$1" "$found" -) || [ $? -eq 1 ] || return 1
@@ -18,6 +19,7 @@ difference() {
 
 # rights PATH MODE: what becomes of kind, mode and owner of a file found.
 rights() {
+    local was
     if [ -L "$1" ]; then
         echo "$1 (found): a link to $(readlink "$1"), becomes a file"
     elif [ -e "$1" ]; then

@@ -12,7 +12,7 @@ HERE=$(cd "$(dirname "$0")" && pwd)
 . "$HERE/roles.sh"
 
 finish() {
-    code=$?
+    local code=$?
     role_does ended
     rm -rf "$INCOMING"
     exit $code

@@ -18,6 +18,7 @@ adopted() { [ -e "$ORIGINAL/complete" ]; }
 
 # role_in FACTS: the role that the stack has for this host.
 role_in() {
+    local stated
     stated=$(setting "$1" ROLE)
     echo "${stated:-load-balancer}"
 }
@@ -45,6 +46,7 @@ note_directories() {
 
 # restore_originals: the files byte for byte, with mode and owner. May run twice.
 restore_originals() {
+    local path directory
     while read -r path; do
         if [ -e "$ORIGINAL/root$path" ] || [ -L "$ORIGINAL/root$path" ]; then
             place "$ORIGINAL/root$path" "$path"
@@ -70,6 +72,7 @@ was_there() { adopted && ! grep -qsxF "$1" "$ORIGINAL/installed"; }
 
 # remove_installed: with their settings. What another package needs by now dpkg leaves, and all that this one needs.
 remove_installed() {
+    local left
     [ -s "$ORIGINAL/installed" ] || return 0
     : >"$APT_WORDS"
     forbid_starts

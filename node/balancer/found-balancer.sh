@@ -11,6 +11,7 @@ set -eu
 READS_INTERFACES_D='^[[:space:]]*source(-directory)?[[:space:]]+(/etc/network/)?interfaces\.d(/\*)?[[:space:]]*$'
 
 load_balancer_suits() {
+    local daemon
     for daemon in keepalived haproxy; do
         ! systemctl -q is-active $daemon || command -v $daemon >/dev/null ||
             fail "this host runs a $daemon that is not on PATH ($PATH): link it there, or stop it, and Debian's is installed"
@@ -30,6 +31,7 @@ IPv6 address there, and write \`configureIpv6: false\` under machines"
 
 # check_timeouts FACTS: nobody wants to learn from clients that their connections end sooner than they did.
 check_timeouts() {
+    local name seconds ours
     if [ -e "$TAKEN_OVER" ] || [ ! -e /etc/haproxy/haproxy.cfg ]; then return 0; fi
     longest_timeouts </etc/haproxy/haproxy.cfg >"$ORIGINAL/timeouts"
     while read -r name seconds; do
@@ -40,6 +42,7 @@ write \`timeouts: { $name: $seconds }\` under each service that needs it, and $o
 }
 
 load_balancer_found() {
+    local unit
     for unit in haproxy keepalived; do
         echo "$unit $(systemctl is-enabled $unit 2>/dev/null || :) $(systemctl is-active $unit || :)"
     done >"$ORIGINAL/units"
@@ -69,6 +72,7 @@ load_balancer_returns() {
 
 # restore_units: with a restart, so that the daemons run on the files that are there again.
 restore_units() {
+    local unit enabled active
     while read -r unit enabled active; do
         case $enabled in
         enabled) systemctl -q enable "$unit" ;;
@@ -96,6 +100,7 @@ keep_theirs() {
 }
 
 runs_as_found() {
+    local unit active
     while read -r unit _ active; do
         [ "$active" != active ] || systemctl -q is-active "$unit" || return 1
     done <"$ORIGINAL/units"
@@ -105,6 +110,7 @@ runs_as_found() {
 
 # An address or a gateway that was there before is not ours to take away.
 drop_our_addresses() {
+    local interface address gateway
     [ -e "$ORIGINAL/ours" ] || return 0
     while read -r interface address gateway; do
         grep -qxF "$interface $address" "$ORIGINAL/addresses" || ip addr del "$address" dev "$interface" 2>/dev/null || :

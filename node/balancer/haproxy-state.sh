@@ -19,6 +19,7 @@ remember_servers() {
 
 # tell_haproxy STATE
 tell_haproxy() {
+    local config
     config=$HAPROXY_CONFIG
     [ -e "$config" ] || config=/dev/null
     known_servers "$1" "$config" >"$HAPROXY_SERVERS.new"
@@ -35,6 +36,7 @@ forget_gone() {
 
 # drain_again: haproxy 1.6.3 (Ubuntu 16.04) reads of its servers everything but that.
 drain_again() {
+    local server since who
     [ -s "$DRAINED" ] || return 0
     while read -r server since who _; do
         [ -n "$(backends_with "$server")" ] || continue
@@ -60,6 +62,7 @@ backends_with() { server_statistics | awk -F , -v server="$1" '$2 == server { pr
 
 # set_server SERVER drain|ready: in every backend.
 set_server() {
+    local backend answer
     for backend in $(backends_with "$1"); do
         answer=$("$HERE/ask.sh" unix "$HAPROXY_STATS" "set server $backend/$1 state $2") || answer="no answer"
         [ -z "$answer" ] || fail "haproxy does not set $backend/$1 to $2: $answer"

@@ -34,6 +34,7 @@ $(last_words haproxy)"
 
 # asks_otherwise: whether the new file asks servers for something else, or other servers.
 asks_otherwise() {
+    local tree
     while read -r tree; do
         if [ -e "$tree$HAPROXY_CONFIG" ] && [ "$(asked_in "$tree$HAPROXY_CONFIG")" != "$(asked_in $HAPROXY_CONFIG)" ]; then return 0; fi
     done <"$INCOMING/old-trees"
@@ -44,6 +45,7 @@ asked_in() { grep -E '^backend |^ +(option httpchk|http-check|server) ' "$1" | s
 
 # still_served: the checks of before count until the new ones have failed, and by then every load balancer would ask like this one.
 still_served() {
+    local lost
     sleep "$FAILED_SECONDS"
     lost=$(unserved | paste -s -d ' ')
     [ -z "$lost" ] || fail "no server of $lost answers the health check as it is now: see its path, host and status in the stack file"
@@ -59,6 +61,7 @@ forgotten_finish() {
 }
 
 forgotten_servers() {
+    local tree
     while read -r tree; do
         [ ! -e "$tree$HAPROXY_CONFIG" ] || servers_in "$tree$HAPROXY_CONFIG"
     done <"$INCOMING/old-trees" | sort -u >"$INCOMING/asked"
@@ -75,6 +78,7 @@ forgotten_connections() { earlier_peers | sed 's/:[0-9]*$//' | grep -cxF -f "$IN
 
 # earlier_peers: "ADDRESS:PORT" of the client or server at the other end of each connection that workers from before a reload still have.
 earlier_peers() {
+    local worker
     worker=$(haproxy_worker)
     ss -tnp state established | awk -v worker="pid=$worker," '/"haproxy"/ && !index($0, worker) { print $4 }'
 }
@@ -141,6 +145,7 @@ newest_worker() { awk '/^#/ { current = $0 == "# workers" } current && $2 == "wo
 # haproxy_reloaded BEFORE: the master has reloaded more than BEFORE times and the newest worker answers on the
 # statistics socket; 2 when the reload failed.
 haproxy_reloaded() {
+    local count worker
     haproxy_master >"$INCOMING/haproxy-master" || return 1
     count=$(master_reloads <"$INCOMING/haproxy-master")
     [ "${count:-0}" -gt "$1" ] || return 1
@@ -156,6 +161,7 @@ haproxy_listens() {
 }
 
 missing_listeners() {
+    local places any listening place
     [ -s $LISTENERS ] || return 0
     places=$(awk '{ print ($1 ~ /:/ ? "[" $1 "]" : $1) ":" $2 }' $LISTENERS | sort -u)
     # One question for all of them, as a rule: each matches one local address.

@@ -27,6 +27,7 @@ handover() {
 
 # await_successor WHY: why nobody may come.
 await_successor() {
+    local started
     started=$(clock)
     if wait_for 12 lacks_vips; then
         # shellcheck disable=SC2034 # for haproxy.sh and successor.sh
@@ -110,6 +111,7 @@ keepalived_must_restart() {
 
 # keepalived says so in the journal when it has read its files again; its process stays the same.
 keepalived_reload() {
+    local cursor
     cursor=$(journal_cursor)
     systemctl reload keepalived
     wait_for 20 keepalived_reloaded "$cursor" || fail "keepalived does not reload:
@@ -122,6 +124,7 @@ keepalived_reloaded() { journal_after "$1" keepalived | grep -q 'Reload complete
 
 # keepalived itself removes a VIP that its file no longer names, but only if it knew of it.
 drop_gone_vips() {
+    local interface address
     gone "$VIPS" | while read -r interface address; do
         ip addr del "$address" dev "$interface" 2>/dev/null || :
     done
@@ -131,12 +134,14 @@ keepalived_groups() { awk '$1 == "vrrp_sync_group" { print $2 }' $KEEPALIVED_CON
 
 # notify.sh writes down what keepalived tells it of a group.
 group_states() {
+    local group
     for group in $(keepalived_groups); do
         echo "$group: $(cat "$RUN/group-$group" 2>/dev/null || echo unknown)"
     done | paste -s -d ' '
 }
 
 keepalived_settled() {
+    local group
     systemctl -q is-active keepalived || return 1
     for group in $(keepalived_groups); do
         grep -qsx -e MASTER -e BACKUP "$RUN/group-$group" || return 1

@@ -15,6 +15,7 @@ OPENSSL=$(command -v openssl || :)
 #   https   ok after a handshake in which haproxy proved that it has the certificate's key; else "none: WHY"
 #   tcp     ok when the connection is accepted; else "none: WHY"
 probe_all() {
+    local number address port kind certificate
     [ -s $PROBES ] || return 0
     probe_rules add
     rm -rf "$INCOMING/answers"
@@ -31,6 +32,7 @@ probe_all() {
 }
 
 probe() {
+    local answer
     if ! is_listened_to "$1" "$2"; then
         answer="none: nothing listens there"
     else
@@ -46,12 +48,14 @@ probe() {
 # is_listened_to ADDRESS PORT: by whomever. An IPv4 address that is elsewhere can't even refuse a connection: the kernel
 # answers only in the name of an address that it has, so that one would wait in vain.
 is_listened_to() {
+    local place
     case $1 in *:*) place="[$1]:$2" ;; *) place=$1:$2 ;; esac
     [ -n "$(tcp_listeners "src $place or src 0.0.0.0:$2 or src [::]:$2")" ]
 }
 
 # probe_rules add|del: nobody else sends from a loopback address to one that is not local.
 probe_rules() {
+    local family source
     for family in 4 6; do
         case $family in 4) source=127.0.0.1 ;; 6) source=::1 ;; esac
         while ip "-$family" rule del pref $PROBE_TABLE 2>/dev/null; do :; done
@@ -78,6 +82,7 @@ probe_tcp() {
 
 # probe_tls ADDRESS PORT CERTIFICATE: without openssl, whether the port is open.
 probe_tls() {
+    local place source shown
     if [ -z "$OPENSSL" ]; then
         probe_tcp "$1" "$2"
         return
@@ -108,6 +113,7 @@ first_certificate() {
 probe_before() { probe_all >"$INCOMING/probe-before"; }
 
 probe_after() {
+    local started address port kind answer family failures
     [ -e $PROBES ] || return 0
     started=$(clock)
     probe_all >"$INCOMING/probe-after"
@@ -139,6 +145,7 @@ answered_before() {
 }
 
 before_was() {
+    local was
     was=$(earlier "$1" "$2")
     case $was in '' | none:*) ;; *) echo "; before the push: $was" ;; esac
 }

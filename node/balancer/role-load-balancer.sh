@@ -25,6 +25,7 @@ recover_at_boot() {
 
 # On a host that somebody else built, what it lacks, and what has come for that: theirs need not be a package.
 load_balancer_packages() {
+    local daemon
     if ! adopted; then
         printf '%s\n' keepalived haproxy nftables
         return
@@ -46,6 +47,7 @@ load_balancer_validate() {
 # keepalived -t says 0 and complains when an include is missing, and other than 0 for mere warnings:
 # only silence is consent. haproxy -dW makes its warnings errors.
 validate_haproxy() {
+    local strictly
     in_view /etc/haproxy/haproxy.cfg || return 0
     # haproxy warns of each server that is down or drained there, also with -c.
     echo 1 >"$VIEW/servers"
@@ -74,6 +76,7 @@ load_balancer_apply() {
 }
 
 balancer_apply() {
+    local probing
     install -d -m 0755 "$RUN"
     if theirs_concerned; then
         theirs_apply
@@ -122,6 +125,7 @@ haproxy_runs() {
 
 # A reload leaves its processes as they are; systemd notes when it was.
 keepalived_runs() {
+    local reloaded
     runs keepalived || return 1
     reloaded=$(unit_property keepalived StateChangeTimestampMonotonic)
     ! changed_since "${reloaded%??????}.${reloaded#"${reloaded%??????}"}" /etc/keepalived/* || return 1
@@ -130,19 +134,13 @@ keepalived_runs() {
 
 is_master() { grep -qsx MASTER "$RUN"/group-*; }
 
-holds_all_vips() {
-    [ -e "$VIPS" ] || return 0
-    while read -r interface address; do
-        [ -n "$(ip -o addr show dev "$interface" to "${address%/*}" 2>/dev/null)" ] || return 1
-    done <"$VIPS"
-}
-
 stray_vips() { ! is_master && holds_vip; }
 
 no_stray_vips() { ! stray_vips; }
 
 # keepalived leaves alone what it did not set. It may also be about to become master: only what stays is stray.
 drop_stray_vips() {
+    local interface address
     ! wait_for 3 no_stray_vips || return 0
     while read -r interface address; do
         if ip addr del "$address" dev "$interface" 2>/dev/null; then say "keepalived: took ${address%/*} from this backup"; fi

@@ -70,6 +70,7 @@ note() {
 
 # end_sessions: where they end when the server is down, as a database's do: they would go on writing beside those on the next one.
 end_sessions() {
+    local backend
     awk -v server="$server" '
         $1 == "backend" { backend = $2 }
         $1 == "server" && $2 == server && /on-marked-down shutdown-sessions/ { print backend }
@@ -79,6 +80,7 @@ end_sessions() {
 }
 
 drain() {
+    local last
     [ -n "$(backends_with "$server")" ] || fail "haproxy has no server $server"
     last=$(last_of "$server")
     if [ -n "$last" ] && [ "${4-}" != force ]; then

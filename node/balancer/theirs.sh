@@ -32,6 +32,7 @@ $(last_words keepalived)"
 # lower_theirs: their keepalived holds the VIPs, and knows no mark of ours. With the least priority it hands them over
 # while it lives, which leaves no gap; stopping it would leave one of more than half a second.
 lower_theirs() {
+    local theirs
     theirs=$ORIGINAL/root$KEEPALIVED_CONFIG
     if [ ! -e "$theirs" ] || ! systemctl -q is-active keepalived || ! holds_vip; then return 0; fi
     expect_successor
@@ -62,6 +63,7 @@ give_back() {
 
 # haproxy_reload_plainly: before 2.0 there is no master to ask. The newest worker answers on the statistics socket.
 haproxy_reload_plainly() {
+    local before
     before=$(haproxy_worker)
     systemctl reload haproxy || fail "haproxy does not reload:
 $(last_words haproxy)"
@@ -71,6 +73,7 @@ $(last_words haproxy)"
 }
 
 another_worker() {
+    local worker
     worker=$(haproxy_worker)
     [ -n "$worker" ] && [ "$worker" != "$1" ]
 }

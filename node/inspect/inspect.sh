@@ -15,6 +15,7 @@ ask() { perl -e "$ASK" -- "$@" 2>/dev/null; }
 
 # Seconds since 1970 and since boot, read together: what the kernel counts from boot is compared with the times of files.
 clock() {
+    local uptime
     read -r uptime _ </proc/uptime
     echo "$(date +%s.%N) $uptime"
 }
@@ -25,6 +26,7 @@ dropped_adverts() {
 }
 
 sections() {
+    local path mark pid name values
     echo @clock
     clock
     [ "$ROLE" != load-balancer ] || dropped_adverts >"$WORK/dropped"
@@ -99,6 +101,7 @@ sections() {
 # "PATH MODE OWNER:GROUP CHANGED same|differs", or "PATH absent|other"; the text of one that differs follows, unless it is
 # secret. All files at once: a process for each would cost seconds on a busy machine.
 files() {
+    local path facts
     printf '%s\n' "$WANTED" >"$WORK/wanted-files"
     cut -d ' ' -f 3 "$WORK/wanted-files" | xargs stat -c 'stat %n %a %U:%G %.9Z %F' >"$WORK/seen" 2>/dev/null || :
     awk '$6 == "regular" { print $2 }' "$WORK/seen" | xargs -r sha256sum 2>/dev/null | sed 's/^/sum /' >"$WORK/sums" || :
@@ -124,6 +127,7 @@ haproxy_worker() {
 # Lines "NAME VERSION", by the lists that apt has, for what unattended-upgrades leaves to `npm run patch`. Versions that the
 # stack file names, or an operator holds, are meant.
 due_updates() {
+    local names name installed candidate
     cut -d ' ' -f 1 /etc/ha-cluster/packages >"$WORK/named" 2>/dev/null || :
     sed -n 's/^ *"\(.*\)";$/\1/p' /etc/apt/apt.conf.d/52ha-cluster >"$WORK/left" 2>/dev/null || :
     # shellcheck disable=SC2016 # dpkg's own
@@ -141,6 +145,7 @@ due_updates() {
 
 # "<" and ">" lines where the loaded rules differ from what the file makes of an empty machine.
 firewall() {
+    local family table
     if [ -e /etc/ha-cluster/relay.nft ] && ! nft list table inet ha_cluster_relay >/dev/null 2>&1; then
         echo '< table inet ha_cluster_relay'
     fi
@@ -153,6 +158,7 @@ firewall() {
 }
 
 load_balancer() {
+    local others
     echo @dropped
     echo "$(cat "$WORK/dropped") $(dropped_adverts)"
     echo @worker

@@ -28,6 +28,7 @@ mark() {
 # One that boots answers on one network after the other. Taken for a fault here, that would count until three runs have passed, while
 # its own keepalived believes the first: it would take the VIPs, without a drain.
 others_are_coming() {
+    local age
     [ -e $LAST_ONE ] || return 1
     age=$(($(date +%s) - $(stat -c %Y $LAST_ONE)))
     [ $age -ge 0 ] && [ $age -lt $COMING_SECONDS ]

@@ -19,14 +19,15 @@ LIMIT=600                         # seconds; as hard-stop-after in haproxy.cfg
 QUIET=3                           # seconds that neighbours may need to learn where a VIP is now
 
 run() {
+    local began gone
     mkdir -p "$RUN"
     # shellcheck disable=SC2046 # one word per peer
     "$HERE/announce-drain.pl" "$(setting $SETTINGS INTERNAL)" "$(setting $SETTINGS DRAIN_PORT)" $(cut -d ' ' -f 1 $PEERS) &
-    announcer=$!
-    trap 'rm -f $DRAINING; kill $announcer' EXIT
+    ANNOUNCER=$!
+    trap 'rm -f $DRAINING; kill $ANNOUNCER' EXIT
     trap 'exit 0' INT TERM
     sleep 0.5 # two or three datagrams
-    kill -0 $announcer # it says itself why not
+    kill -0 $ANNOUNCER # it says itself why not
     : >$DRAINING
     began=$(clock) gone=
     while [ $(($(clock) - began)) -lt $((LIMIT * 100)) ]; do
@@ -51,6 +52,7 @@ finish_unless_pushed() { grep -qsxF "$PUSH_MARK" "$MAINTENANCE" || finish_kept; 
 # reset_unheard: the VIPs are back, and this machine's port in the cloud has not seen what was relayed meanwhile. It drops all that goes on
 # from there, and clients would wait in vain. relay.nft has marked their connections until one of their packets arrives here.
 reset_unheard() {
+    local client port reset
     sleep $QUIET
     reset=$(relayed | while read -r client port; do ss -HK state connected dst "$client" dport = ":$port"; done | wc -l)
     say "the VIPs are back; connections reset, of whose clients nothing has arrived since: $reset"
@@ -67,6 +69,7 @@ relayed() {
 # FIN-WAIT-2 that no process has any more: its client has had everything, and has not closed its own end, as an application
 # does that keeps connections to its database.
 connections() {
+    local address
     while read -r _ address; do
         case $address in
         *:*) ss -Htne state connected exclude time-wait src "[${address%/*}]" not dst '[::1]' ;;

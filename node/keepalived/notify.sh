@@ -21,6 +21,7 @@ fits() { if [ "$1" = MASTER ]; then holds_vip; else lacks_vips; fi; }
 
 # overtaken: whether a later notify was kept, and still holds.
 overtaken() {
+    local ticks pid
     [ -e "$last" ] && read -r ticks pid <"$last" &&
         { [ "$ticks" -gt "$started" ] || { [ "$ticks" -eq "$started" ] && [ "$pid" -gt $$ ]; }; } &&
         fits "$(cat "$group")"

@@ -21,6 +21,7 @@ DELIVER=6801 RELAY=6802 # routing tables, and the preferences of the rules that 
 ANSWERS=6811            # preference of the rule for what goes back to the first peer; the next one has the next
 
 up() {
+    local families family preference internal mac link_local
     families=$(setting $SETTINGS FAMILIES)
     make_device "$(setting $SETTINGS INTERNAL)" "$(setting $SETTINGS MAC)" "$(setting $SETTINGS PORT)"
     for family in $families; do
@@ -48,6 +49,7 @@ up() {
 # No lower device is named: the kernel would then keep the MTU below that one's. What doesn't fit goes in
 # fragments, rather than making clients learn a smaller MTU for the sake of a handover.
 make_device() {
+    local shown
     shown=$(ip -d -o link show $DEVICE 2>/dev/null) || shown=
     case $shown in
     *"link/ether $2 "*"vxlan id $VNI local $1 "*"dstport $3 "*) ;;
@@ -63,6 +65,7 @@ make_device() {
 # Clients' packets come from where no route leads back: no reverse path filter on this device. The kernel
 # takes the stricter of the device's own and of "all", so the latter moves to the other devices.
 accept_any_sender() {
+    local conf all filter
     conf=/proc/sys/net/ipv4/conf
     all=$(cat $conf/all/rp_filter)
     if [ "$all" != 0 ]; then
@@ -86,6 +89,7 @@ make_routes() {
 # make_way FAMILY PEER MAC PREFERENCE: for answers to what this peer has relayed; relay.nft marks them with the end of its MAC, which is the
 # number of its table, too.
 make_way() {
+    local mark table
     mark=0x$(echo "$3" | cut -c 7- | tr -d :)
     table=$(printf %d "$mark")
     ip "-$1" route replace default via "$2" dev $DEVICE onlink table "$table" mtu "$(room)"
@@ -94,6 +98,7 @@ make_way() {
 
 # room: the largest packet that the tunnel takes without fragments. What this machine sends itself it can make smaller.
 room() {
+    local device room outside
     device=$(ip -o addr show to "$(setting $SETTINGS INTERNAL)" | awk '{ print $2; exit }')
     room=$(($(cat "/sys/class/net/$device/mtu") - HEADERS))
     outside=$(cat /sys/class/net/$DEVICE/mtu)
@@ -102,7 +107,7 @@ room() {
 
 # make_rule FAMILY PREFERENCE TABLE SELECTOR…
 make_rule() {
-    family=$1 pref=$2 to=$3
+    local family="$1" pref="$2" to="$3"
     shift 3
     case "$(ip "-$family" rule show pref "$pref")" in
     *" $* lookup $to"*) ;;
@@ -118,6 +123,7 @@ remove_rule() {
 }
 
 down() {
+    local family pref table
     for family in inet ip ip6; do nft delete table "$family" ha_cluster_relay 2>/dev/null || :; done
     for family in 4 6; do
         ip "-$family" rule show | sed -n 's/^\(68[0-9][0-9]\):.* lookup \([0-9]*\).*/\1 \2/p' | while read -r pref table; do

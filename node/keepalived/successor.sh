@@ -16,6 +16,7 @@ expect_successor() {
 
 # Load balancers that we made have a priority each, and repeat their gratuitous ARP every second.
 break_ties() {
+    local interface
     adopted || return 0
     : >"$INCOMING/ties"
     for interface in $(cut -d ' ' -f 1 "$VIPS" | sort -u | xargs); do
@@ -25,6 +26,7 @@ break_ties() {
 }
 
 say_ties() {
+    local both
     [ -n "$TIE_BREAKERS" ] || return 0
     # shellcheck disable=SC2086 # one word per process
     wait $TIE_BREAKERS || :
@@ -35,13 +37,14 @@ say_ties() {
 # linger: keepalived before 2.0 has the master give the VIPs up, and sets them up to three adverts later. Neighbours
 # send here until then: so what comes for them is delivered here, to a haproxy that listens anyway.
 linger() {
+    local interface address family
     adopted && understands LATE_SUCCESSOR || return 0
     setsid sh -c "sleep $LINGER_SECONDS; ip -4 route flush table $LINGER_TABLE; ip -6 route flush table $LINGER_TABLE" \
         </dev/null >/dev/null 2>&1 9>&- &
     LINGER_GUARD=$!
     while read -r interface address; do
         case $address in fe80:*) continue ;; *:*) family=-6 ;; *) family=-4 ;; esac
-        [ -n "$(ip -o addr show dev "$interface" to "${address%/*}")" ] || continue
+        has_vip "$interface" "$address" || continue
         ip "$family" route replace local "$address" dev lo table $LINGER_TABLE
         # Not what this machine sends itself, which has to find the successor.
         ip "$family" rule add iif "$interface" to "$address" lookup $LINGER_TABLE pref $LINGER_TABLE 2>/dev/null || :
@@ -59,6 +62,7 @@ end_linger() {
 }
 
 drop_linger() {
+    local family
     for family in -4 -6; do
         while ip $family rule del pref $LINGER_TABLE 2>/dev/null; do :; done
         ip $family route flush table $LINGER_TABLE 2>/dev/null || :
@@ -67,6 +71,7 @@ drop_linger() {
 
 # Any port does, to learn whether somebody is there.
 successor_has_all() {
+    local interface vip
     ! while read -r interface vip; do probe_vip "$interface" "$vip" 9 & done <"$INCOMING/lingering" | grep absent >/dev/null
 }
 
@@ -76,6 +81,7 @@ successor_has_all() {
 #
 # It ends only a push that has handed over, so that a load balancer with the files of before is left; the next one goes through.
 probe_active() {
+    local words
     if [ -n "$WAY_BACK" ] || [ ! -s "$VIPS" ] || [ ! -s "$LISTENERS" ] || holds_vip; then return 0; fi
     if wait_for 10 none_is_mute; then
         say "probe: over the network, $(grep -c ' serves$' "$INCOMING/active") of $(wc -l <"$INCOMING/active") VIPs serve"
@@ -89,6 +95,7 @@ Look at its firewall (iptables-save, ip6tables-save, nft list ruleset); \`touch 
 
 # The external VIPs stand first.
 none_is_mute() {
+    local external vip port
     read -r external _ <"$VIPS"
     sed -n "/ fe80:/d; s|^$external \(.*\)/.*|\1|p" "$VIPS" | while read -r vip; do
         port=$(awk -v vip="$vip" '$1 == vip { print $2; exit }' "$LISTENERS")
@@ -99,6 +106,7 @@ none_is_mute() {
 
 # probe_vip INTERFACE ADDRESS PORT: serves, answers (but not on that port), mute, or absent.
 probe_vip() {
+    local ping answer
     case $2 in *:*) ping=$(command -v ping6 || echo ping) ;; *) ping=ping ;; esac
     # Whom this machine remembers there may have had it long ago.
     ip neigh del "$2" dev "$1" 2>/dev/null || :

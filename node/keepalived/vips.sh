@@ -4,11 +4,23 @@ set -eu
 
 VIPS=/etc/ha-cluster/vips # lines "INTERFACE ADDRESS/LENGTH"
 
+# has_vip INTERFACE ADDRESS/LENGTH
+has_vip() { [ -n "$(ip -o addr show dev "$1" to "${2%/*}" 2>/dev/null)" ]; }
+
+holds_all_vips() {
+    local interface address
+    [ -e $VIPS ] || return 0
+    while read -r interface address; do
+        has_vip "$interface" "$address" || return 1
+    done <$VIPS
+}
+
 # Any of them.
 holds_vip() {
+    local interface address
     [ -e $VIPS ] || return 1
     while read -r interface address; do
-        [ -z "$(ip -o addr show dev "$interface" to "${address%/*}" 2>/dev/null)" ] || return 0
+        ! has_vip "$interface" "$address" || return 0
     done <$VIPS
     return 1
 }

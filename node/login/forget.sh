@@ -5,7 +5,7 @@ set -eu
 
 # forget USER HOME KEY…: as the user itself, whose home it is.
 forget() {
-    user=$1
+    local user="$1"
     shift
     # shellcheck disable=SC2016 # expanded by the other shell
     runuser -u "$user" -- sh -c '
@@ -25,7 +25,7 @@ forget() {
 
 # holds HOME KEY…: whether one of them is let in there.
 holds() {
-    home=$1
+    local home="$1" key material
     shift
     for key; do
         material=${key#* }

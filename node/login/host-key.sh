@@ -26,6 +26,7 @@ shows_nothing_else() {
 
 # For 10 s: sshd begins anew by itself.
 wait_until() {
+    local end
     end=$(($(date +%s) + 10))
     until "$@"; do
         [ "$(date +%s)" -lt "$end" ] || return 1
@@ -35,12 +36,14 @@ wait_until() {
 
 # From OpenSSH 9.8 on sshd keeps the keys that it began with; before, it reads them for each newcomer.
 reload() {
+    local said
     said=$(/usr/sbin/sshd -t 2>&1) || fail "sshd does not take its settings: $said"
     systemctl reload ssh
 }
 
 # Debian's package makes keys of the kinds that there are none of, which nobody knows: ours takes the place of such a one.
 beside() {
+    local public
     printf '%s\n' "${key:?}" >"$FILE.new"
     cmp -s "$FILE.new" "$FILE" || echo "another host key, $kind"
     public=$(ssh-keygen -y -f "$FILE.new" | cut -d ' ' -f 1,2)
@@ -53,6 +56,7 @@ beside() {
 }
 
 alone() {
+    local each
     [ -e "$FILE" ] || fail "there is no $FILE: sshd would not start again without the others"
     for each in /etc/ssh/ssh_host_*_key; do
         [ "$each" != "$FILE" ] || continue

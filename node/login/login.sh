@@ -33,6 +33,7 @@ look_at_user() {
 
 # A name without a dot: sudo ignores others.
 let_be_root() {
+    local new
     [ "$user" != root ] || return 0
     new=/etc/sudoers.d/.ha-cluster-$user.new
     echo "$user ALL=(ALL:ALL) NOPASSWD:ALL" >"$new"
@@ -50,6 +51,7 @@ let_be_root() {
 # As the user itself, whose home it is. A line of the same key goes: sshd takes the first one, and cloud-init gives root one that
 # only says "Please login as".
 let_in() {
+    local home
     home=$(entry 6)
     [ -d "$home" ] || install -d -o "$user" -g "$(id -gn "$user")" "$home"
     # shellcheck disable=SC2016 # expanded by the other shell

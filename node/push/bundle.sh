@@ -42,6 +42,7 @@ list_bundle() {
 
 # unpack_bundle BUNDLE LIST TREE: writes each file's text below TREE, root's alone for now.
 unpack_bundle() {
+    local path name
     awk -v tree="$3" '{ sub(/\/[^\/]*$/, "", $3); print tree $3 }' "$2" | sort -u | xargs mkdir -p "$3"
     while read -r _ _ path; do : >"$3$path"; done <"$2"
     awk -v tree="$3" '
@@ -59,6 +60,7 @@ unpack_bundle() {
 # dress_files LIST TREE: gives the unpacked files their modes and owners. After packages are
 # installed, which may bring the owner.
 dress_files() {
+    local mode owner alike
     cut -d ' ' -f 1,2 "$1" | sort -u >"$INCOMING/dresses"
     while read -r mode owner; do
         alike=$(awk -v mode="$mode" -v owner="$owner" -v tree="$2" '$1 == mode && $2 == owner { print tree $3 }' "$1")

@@ -20,12 +20,14 @@ fail() {
 # clock: hundredths of a second since boot. Not the wall clock, which jumps when a fresh machine
 # first hears of NTP.
 clock() {
+    local uptime
     read -r uptime _ </proc/uptime
     echo $((${uptime%.*} * 100 + 1${uptime#*.} - 100))
 }
 
 # since CLOCK: seconds since then, "1.2".
 since() {
+    local tenths
     tenths=$((($(clock) - $1) / 10))
     echo "$((tenths / 10)).$((tenths % 10))"
 }
@@ -33,6 +35,7 @@ since() {
 # wait_for SECONDS COMMAND…: polls until COMMAND succeeds. 1 when the time is up first, 2 as soon as
 # COMMAND itself says 2: it will never succeed.
 wait_for() {
+    local limit answer
     limit=$(($(clock) + $1 * 100))
     shift
     while :; do
@@ -64,6 +67,7 @@ tcp_listeners() { ss -ltnp "$@" | sed 1d; }
 # last_words UNIT: what it last said, for a reason. A busy journald may be seconds behind, and before systemd 254 `--sync` writes down
 # only what it has read: it has read all when it has this.
 last_words() {
+    local mark
     mark="looking for the last words of $1, $(clock)"
     logger -t ha-cluster -p daemon.notice "$mark"
     wait_for 10 noted_in_journal "$mark" || :

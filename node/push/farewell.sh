@@ -13,7 +13,7 @@ HERE=$(cd "$(dirname "$0")" && pwd)
 
 # Whatever stops it on the way: nobody will stop this machine now, so it serves again.
 stays() {
-    code=$?
+    local code=$?
     [ $code -ne 0 ] || return 0
     role_does stays
     rm -f "$STOPPED"

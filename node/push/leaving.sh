@@ -39,6 +39,7 @@ accept_new() {
 }
 
 clients() {
+    local port
     for port in "$@"; do ss -tn state established "sport = :$port" not src 127.0.0.0/8 | sed 1d; done | wc -l
 }
 

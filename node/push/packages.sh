@@ -9,6 +9,7 @@ POLICY=/usr/sbin/policy-rc.d
 POLICY_MARK='# put here by ha-cluster while it installs packages'
 
 missing_packages() {
+    local needed installed package
     needed=$(role_does packages && boot_network_packages)
     [ -n "$needed" ] || return 0
     # shellcheck disable=SC2086 # one word per package
@@ -80,6 +81,7 @@ patiently() {
 
 # unless_locked COMMAND…: 1 when somebody else holds a lock, 2 when the command fails for another reason. needrestart only lists.
 unless_locked() {
+    local known holder
     known=$(wc -l <"$APT_WORDS")
     # LC_ALL: the words are looked for in English.
     ! LC_ALL=C DEBIAN_FRONTEND=noninteractive NEEDRESTART_MODE=l "$@" >>"$APT_WORDS" 2>&1 </dev/null || return 0
@@ -92,6 +94,7 @@ unless_locked() {
 
 # with_versions FILE: of its input, package names, those that FILE gives a version as NAME=VERSION. Apt would take its newest.
 with_versions() {
+    local package version
     while read -r package; do
         version=$(awk -v name="$package" '$1 == name { print $2 }' "$1" 2>/dev/null) || version=
         # The archive may have dropped it since; files that name another come only after these secrets.
@@ -103,6 +106,7 @@ with_versions() {
 # update_lists: one archive that is gone, as backports are when a release grows old, is in nobody's way who needs nothing of it. 1 when
 # somebody else holds the lock.
 update_lists() {
+    local updated
     updated=0
     apt update || updated=$?
     [ $updated -ne 2 ] || say "apt-get update failed: $(grep -m 1 '^E: ' "$APT_WORDS" || echo 'without a word')"
@@ -111,6 +115,7 @@ update_lists() {
 
 # install_packages: 1 when apt fails; the words are apt's. A package that a power cut left half installed is missing too.
 install_packages() {
+    local asked missing started
     asked=$VERSIONS
     [ "$BUNDLE" != files ] || asked=$INCOMING/files$VERSIONS
     missing=$(missing_packages)
@@ -127,16 +132,18 @@ install_packages() {
 
 # without_starts WORDS…: apt, while no package starts or restarts its daemon.
 without_starts() {
+    local went_well
     forbid_starts
-    done=yes
-    { make_whole && note_coming "$@" && apt "$@"; } || done=no
+    went_well=yes
+    { make_whole && note_coming "$@" && apt "$@"; } || went_well=no
     allow_starts
-    [ $done = yes ]
+    [ $went_well = yes ]
 }
 
 # make_whole: what a power cut left half-way; 1 when somebody else holds the lock. A package that dpkg wants to be reinstalled
 # (reinstreq) it doesn't configure, and apt gives up on that: unpacked anew it is like any other. What is still wrong then, apt says.
 make_whole() {
+    local configured package again
     configured=0
     patiently dpkg --configure -a || configured=$?
     [ $configured -ne 1 ] || return 1
@@ -166,6 +173,7 @@ installed_version() { dpkg-query -W -f='${Version}' "$1"; }
 
 # other_versions FILE: the lines "NAME VERSION" in it that are not what is installed.
 other_versions() {
+    local package version
     [ ! -e "$1" ] || while read -r package version; do
         [ "$(installed_version "$package")" = "$version" ] || echo "$package $version"
     done <"$1"
@@ -174,6 +182,7 @@ other_versions() {
 # fetch_packages FILE: what the lines in it need comes to this machine before anything live is touched, and, as far as the
 # archive still has it, what they replace.
 fetch_packages() {
+    local package version old
     other_versions "$1" >"$INCOMING/packages"
     [ -s "$INCOMING/packages" ] || return 0
     set --
@@ -193,6 +202,7 @@ fetch_packages() {
 # list_packages: what is not as this bundle says or, when a push is taken back, as it was before. Secrets say nothing of
 # versions: what the last files bundle said may be older than a security fix, and gone from the archive.
 list_packages() {
+    local package version
     : >"$INCOMING/versions"
     if [ "$BUNDLE" = files ] && [ -z "$WAY_BACK" ] && [ -e $VERSIONS ]; then cp $VERSIONS "$INCOMING/versions"; fi
     [ ! -e "$REPLACED" ] || while read -r package version; do
@@ -208,10 +218,12 @@ package_changed() { grep -q "^$1 " "$INCOMING/packages"; }
 
 # change_packages: their daemons go on as they are, and are for the caller to restart.
 change_packages() {
+    local package version
     while read -r package version; do change_package "$package" "$version"; done <"$INCOMING/packages"
 }
 
 change_package() {
+    local old kept
     old=$(installed_version "$1")
     grep -qs "^$1 " "$REPLACED" || echo "$1 $old" >>"$REPLACED"
     kept=$(kept_package "$1" "$2")
@@ -223,6 +235,7 @@ change_package() {
 
 # kept_package NAME VERSION: its file, if fetch_packages kept it.
 kept_package() {
+    local file
     find "$OLD_PACKAGES" -name "$1_*.deb" 2>/dev/null | while read -r file; do
         [ "$(dpkg-deb -f "$file" Version)" != "$2" ] || echo "$file"
     done

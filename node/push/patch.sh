@@ -24,6 +24,7 @@ usage() {
 }
 
 lock() {
+    local path
     mkdir -p "$RUN" "$STATE" "${REASON%/*}"
     exec 9>"$STATE/lock"
     flock -w 120 9 || fail "a push has been running on this machine for two minutes: wait for it, then try again"
@@ -44,6 +45,7 @@ serve() {
 }
 
 must_serve() {
+    local why_not
     why_not=$(role_does not_serving)
     [ -z "$why_not" ] || fail "$why_not"
 }
@@ -76,6 +78,7 @@ return_to_service() {
 }
 
 run() {
+    local begun why
     begun=$(clock)
     if ! { fetch_lists && list_pins && apt_with_pins upgrade --with-new-pkgs --download-only; }; then fail_with_apt upgrade; fi
     stop_daemons
@@ -101,7 +104,7 @@ run() {
 
 # finish: on every exit but SIGKILL.
 finish() {
-    code=$?
+    local code=$?
     set +e
     trap '' INT TERM
     if [ -n "$AWAY" ]; then

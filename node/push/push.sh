@@ -38,6 +38,7 @@ lock() {
 }
 
 recover() {
+    local interrupted
     interrupted=$(recover_interrupted)
     rm -rf "$INCOMING"
     mkdir -p "$INCOMING/files"
@@ -54,6 +55,7 @@ recover() {
 }
 
 receive() {
+    local path
     timeout 60 cat >"$INCOMING/bundle" || fail "the bundle did not come within 60 s"
     list_bundle "$INCOMING/bundle" >"$INCOMING/list"
     if [ -e "$STATE/owned/$OTHER_BUNDLE" ]; then
@@ -64,6 +66,7 @@ receive() {
 }
 
 note_all_secrets() {
+    local path
     if [ "$BUNDLE" = secrets ]; then note_secrets "$INCOMING/files"; fi
     cat "$STATE/owned/secrets" "$LEAVING" 2>/dev/null | while read -r path; do note_secrets "$path"; done
 }
@@ -81,6 +84,7 @@ nothing_serves_yet() { [ "$BUNDLE" = secrets ] && [ ! -s "$STATE/owned/files" ];
 
 # show_differences: what the first push changes in the files found here. Passwords stay out of it.
 show_differences() {
+    local kind path
     if ! adopted || [ -e "$TAKEN_OVER" ] || [ "$BUNDLE" != files ]; then return 0; fi
     while read -r kind path; do
         [ "$kind" = changed ] || continue

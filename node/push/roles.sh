@@ -24,6 +24,7 @@ set -eu
 #   lets_go      has others take over, before the files that were there return
 #   returns      the machine does again what it did
 role_does() {
+    local does
     does=$(role_function "$1")
     shift
     ! command -v "$does" >/dev/null || "$does" "$@"

@@ -19,6 +19,7 @@ network_unapplied() {
 
 # A file that is missing differs, and is no matter of this part.
 addresses_set() {
+    local interface address gateway family
     [ -e "$ADDRESSES" ] || return 0
     while read -r interface address gateway; do
         ip -o addr show dev "$interface" 2>/dev/null | grep -qF " $address " || return 1
@@ -30,6 +31,7 @@ addresses_set() {
 }
 
 sysctls_set() {
+    local name equals value place
     [ -z "$(nonlocal_binds)" ] || return 1
     [ -e "$SYSCTL" ] || return 0
     while read -r name equals value; do
@@ -44,6 +46,7 @@ sysctls_set() {
 # nonlocal_binds: of ip_nonlocal_bind what is set though no file asks for it: haproxy binds "transparent", and with it
 # everything else would bind what is elsewhere as well.
 nonlocal_binds() {
+    local name
     # The haproxy that somebody else's host returns to may need it.
     if [ "$ROLE" != load-balancer ] || adopted; then return 0; fi
     for name in net.ipv4.ip_nonlocal_bind net.ipv6.ip_nonlocal_bind; do
@@ -53,6 +56,7 @@ nonlocal_binds() {
 }
 
 forbid_nonlocal_bind() {
+    local name
     nonlocal_binds | while read -r name; do
         sysctl -q -w "$name=0"
         say "kernel settings: $name is 0 again"
@@ -61,6 +65,7 @@ forbid_nonlocal_bind() {
 
 # The loaded tables are what the file makes of an empty machine, a network namespace.
 firewall_loaded() {
+    local family table
     systemctl -q is-enabled nftables || return 1
     if [ ! -e "$FIREWALL" ] || ! unshare -n true 2>/dev/null; then return 0; fi
     unshare -n sh -c "nft -f $FIREWALL && nft -s list ruleset" >"$INCOMING/firewall-wanted" 2>/dev/null || return 0
@@ -71,6 +76,7 @@ firewall_loaded() {
 
 # Unit files that systemd has not read. Of a template (@) it only knows the instances that run.
 units_unapplied() {
+    local units path unit
     [ -e "$STATE/owned/files" ] || return 0
     # One question for all of them, as a rule.
     units=$(sed -n -e '/@/d' -e 's|^/etc/systemd/system/\([^/]*\)\.d/.*|\1|p; t' -e 's|^/etc/systemd/system/||p' "$STATE/owned/files")
@@ -104,6 +110,7 @@ start_at_boot() {
 
 # socket_apply UNIT: the service behind it starts afresh for every question; only the socket runs.
 socket_apply() {
+    local verb
     if ! owned "/etc/systemd/system/$1"; then
         systemctl -q disable --now "$1" 2>/dev/null || :
         return 0
@@ -121,6 +128,7 @@ started() { sed 's/^.*) //' "/proc/${1:-none}/stat" 2>/dev/null | awk '{ printf 
 # changed_since SECONDS FILE…: whether one of the files became what it is after that second from boot on. The time of
 # the inode's change, which renaming an older file into place renews too.
 changed_since() {
+    local uptime now since
     read -r uptime _ </proc/uptime
     now=$(date +%s.%N) since=$1
     shift
@@ -134,6 +142,7 @@ changed_since() {
 
 # mend_running: for a push whose files are all there.
 mend_running() {
+    local path
     step list_unapplied_into "$INCOMING/paths"
     [ -z "$STEP_FAILED" ] && [ -s "$INCOMING/paths" ] || return 0
     say "$ROLE $BUNDLE: as pushed, but not in force on this machine:"

@@ -30,6 +30,7 @@ say_reason() { redact <"$REASON" >&2 || :; }
 
 # note_push OUTCOME: when what was changed here. A disk that is full by now is no reason to fail.
 note_push() {
+    local files
     files=$(cut -d ' ' -f 2 "$INCOMING/changes" | sed 's|.*/||' | paste -s -d ' ')
     {
         tail -n 199 "$PUSHES" 2>/dev/null || :
@@ -120,7 +121,7 @@ let_go() {
 
 # finish_push: on every exit but SIGKILL, after which the journal tells the next push.
 finish_push() {
-    code=$?
+    local code=$?
     set +e # all of the following, whatever becomes of the way back
     trap '' INT TERM
     if [ -n "$CHANGING" ]; then

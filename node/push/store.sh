@@ -45,6 +45,7 @@ named() { [ -s "$STATE/owned/files" ] && xargs grep -qswF -e "$1" <"$STATE/owned
 
 # list_changes BUNDLE LIST TREE: prints "new|changed|removed PATH" for what differs from the disk.
 list_changes() {
+    local path
     while read -r _ _ path; do
         if ! exists "$path"; then
             echo "new $path"
@@ -62,6 +63,7 @@ list_changes() {
 
 # list_left LIST TREE: of the leaving secrets those that these files name no longer, in the form of list_changes.
 list_left() {
+    local path
     [ ! -e "$LEAVING" ] || while read -r path; do
         if ! exists "$path" || grep -qxF -e "$path" "$STATE/owned/secrets"; then continue; fi
         listed "$path" "$1" || grep -rqwF -e "$path" "$2" || echo "removed $path"
@@ -70,6 +72,7 @@ list_left() {
 
 # forget_left: of the leaving secrets those that are gone, or owned again.
 forget_left() {
+    local path
     [ -e "$LEAVING" ] || return 0
     while read -r path; do
         if exists "$path" && ! owned "$path"; then echo "$path"; fi
@@ -81,6 +84,7 @@ ROOM=4096 # KiB
 
 # need_room PATH…: a disk that fills up in mid-change would be in the way of the way back, too.
 need_room() {
+    local path full
     full=$(for path in "$@"; do
         while [ -n "$path" ] && [ ! -d "$path" ]; do path=${path%/*}; done
         df -Pk "${path:-/}" | awk -v room=$ROOM 'NR == 2 && $4 < room { print "    " $6 ": " $4 " KiB are left" }'
@@ -92,6 +96,7 @@ $full"
 
 # keep_current BUNDLE CHANGES: the way back, complete on the disk before anything live is touched.
 keep_current() {
+    local keep kind path
     keep=$STATE/previous/$1.new
     rm -rf "$keep"
     mkdir -p "$keep/root" "$STATE/owned"
@@ -126,6 +131,7 @@ close_journal() {
 # place FILE LIVE: by rename, so that no reader ever meets half a file. The temporary name starts
 # with a dot and ends in no suffix that a conf.d directory reads.
 place() {
+    local temporary
     make_directory "${2%/*}" "$1"
     temporary=${2%/*}/.${2##*/}.ha-cluster
     rm -f "$temporary"
@@ -146,6 +152,7 @@ make_directory() {
 
 # install_files BUNDLE LIST TREE CHANGES: everything that differs goes live.
 install_files() {
+    local kind path
     while read -r kind path; do
         case $kind in
         removed) rm -f "$path" ;;
@@ -156,6 +163,7 @@ install_files() {
 }
 
 record_owned() {
+    local path
     mkdir -p "$STATE/owned"
     if [ -e "$INCOMING/leaving" ]; then
         cat "$LEAVING" "$INCOMING/leaving" 2>/dev/null | sort -u >"$LEAVING.new"
@@ -170,6 +178,7 @@ record_owned() {
 
 # restore_previous BUNDLE: the disk as it was before the last push of BUNDLE. May run twice.
 restore_previous() {
+    local previous path
     previous=$STATE/previous/$1
     # The power was cut between two renames of keep_current, with the journal of an earlier push still open.
     [ -d "$previous" ] || mv "$previous.old" "$previous"
@@ -187,6 +196,7 @@ restore_previous() {
 # recover_interrupted: after a kill or a power cut in mid-push. The files go back; what daemons made
 # of the half-done push is settled by the apply that follows, for which the paths go to stdout.
 recover_interrupted() {
+    local bundle
     [ -e "$JOURNAL" ] || return 0
     bundle=$(head -n 1 "$JOURNAL")
     if [ -d "$INCOMING/files" ]; then
@@ -200,6 +210,7 @@ recover_interrupted() {
 # gone FILE: prints the lines that FILE had in the versions this step replaces and has no longer.
 # OLD_TREES, one a line, are those versions; set by push.sh.
 gone() {
+    local tree line
     while read -r tree; do
         [ ! -e "$tree$1" ] || cat "$tree$1"
     done <"$INCOMING/old-trees" | sort -u | while read -r line; do
@@ -209,6 +220,7 @@ gone() {
 
 # changed PATTERN…: whether this step changes a path that matches.
 changed() {
+    local path pattern
     while read -r path; do
         for pattern in "$@"; do
             # shellcheck disable=SC2254 # patterns on purpose

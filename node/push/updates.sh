@@ -10,6 +10,7 @@ PINS=$INCOMING/preferences # apt_preferences(5): versions that the stack file na
 fetch_lists() { apt -o APT::Update::Error-Mode=any update; }
 
 list_pins() {
+    local package
     : >"$PINS"
     [ ! -e "$VERSIONS" ] || while read -r package _; do
         printf 'Package: %s\nPin: version %s\nPin-Priority: 1001\n\n' "$package" "$(installed_version "$package")"
@@ -22,35 +23,36 @@ apt_with_pins() { apt -o "Dir::Etc::preferences=$PINS" "$@"; }
 
 # update: while none of this role's daemons is started. New packages may come, as a kernel's security update is one; none goes.
 update() {
+    local went_well
     forbid_own_starts
-    done=yes
-    { make_whole && apt_with_pins upgrade --with-new-pkgs; } || done=no
+    went_well=yes
+    { make_whole && apt_with_pins upgrade --with-new-pkgs; } || went_well=no
     allow_starts
-    [ $done = yes ] || fail_with_apt upgrade
+    [ $went_well = yes ] || fail_with_apt upgrade
     # By itself apt-get keeps all that it ever downloaded. This waits for nobody's lock: the daemons are stopped.
     apt-get clean 2>/dev/null || :
 }
 
 look() {
-    work=$(mktemp -d)
-    trap 'rm -rf "$work"' EXIT
-    APT_WORDS=$work/apt.log PINS=$work/preferences
+    UPDATES_WORK=$(mktemp -d)
+    trap 'rm -rf "$UPDATES_WORK"' EXIT
+    APT_WORDS=$UPDATES_WORK/apt.log PINS=$UPDATES_WORK/preferences
     : >"$APT_WORDS"
     fetch_lists || fail_with_apt upgrade
     list_pins
     echo "boot $(cat /proc/sys/kernel/random/boot_id)"
     dpkg-query -W -f='${db:Status-Status} ${Package}\n' |
         awk '$1 !~ /^(installed|config-files|not-installed)$/ { print "half", $2, $1 }'
-    LC_ALL=C apt-get -s -o "Dir::Etc::preferences=$PINS" upgrade --with-new-pkgs >"$work/simulated" 2>"$APT_WORDS" ||
+    LC_ALL=C apt-get -s -o "Dir::Etc::preferences=$PINS" upgrade --with-new-pkgs >"$UPDATES_WORK/simulated" 2>"$APT_WORDS" ||
         fail_with_apt upgrade
     # Inst NAME [OLD] (NEW ARCHIVE, … [ARCHITECTURE]); a new package has no [OLD].
-    sed -n 's/^Inst //p' "$work/simulated" | awk '
+    sed -n 's/^Inst //p' "$UPDATES_WORK/simulated" | awk '
         {
             old = "-"; at = 2
             if ($2 ~ /^\[/) { old = substr($2, 2, length($2) - 2); at = 3 }
             print "update", $1, old, substr($at, 2), ($0 ~ /-[Ss]ecurity/ ? "security" : "other")
         }'
-    held "$work/simulated"
+    held "$UPDATES_WORK/simulated"
     stale | sed 's/^/stale /'
     reboot_reasons | sed 's/^/reboot /'
     echo end
@@ -58,6 +60,7 @@ look() {
 
 # held SIMULATION: "held NAME INSTALLED CANDIDATE WHY" of what stays behind.
 held() {
+    local package why
     [ ! -e "$VERSIONS" ] || while read -r package _; do
         say_held "$package" "$(role_does version_key "$package")"
     done <"$VERSIONS"
@@ -71,6 +74,7 @@ held() {
 }
 
 say_held() {
+    local installed candidate
     installed=$(installed_version "$1")
     candidate=$(LC_ALL=C apt-cache policy "$1" | sed -n 's/^  Candidate: //p')
     ! dpkg --compare-versions "$candidate" gt "$installed" || echo "held $1 $installed $candidate $2"
@@ -79,6 +83,7 @@ say_held() {
 # stale: "own|other PROGRAM FILE" for what runs on a program or a library that was replaced since it started. Logins end by
 # themselves.
 stale() {
+    local own pid file group whose
     own="/($(role_does daemons | paste -s -d '|'))(-[a-z]+)?\\.service"
     grep -HsE '^[0-9a-f-]+ ..x. .* /(usr|lib|lib64|bin|sbin)/[^ ]+ \(deleted\)$' /proc/[0-9]*/maps |
         sed 's|^/proc/\([0-9]*\)/maps:.* \(/[^ ]*\) (deleted)$|\1 \2|' | sort -u | while read -r pid file; do
@@ -95,6 +100,7 @@ stale() {
 
 # reboot_reasons: one a line. The role's own daemons restart anyway.
 reboot_reasons() {
+    local others
     [ ! -e /run/reboot-required ] ||
         echo "asked for by $(sort -u /run/reboot-required.pkgs 2>/dev/null | paste -s -d ' ' | grep . || echo '/run/reboot-required')"
     kernel_reason
@@ -104,6 +110,7 @@ reboot_reasons() {
 
 # A container has its host's.
 kernel_reason() {
+    local running release newest version
     ! systemd-detect-virt -q --container || return 0
     running=$(uname -r)
     newest=$(dpkg-query -W -f='${Package} ${db:Status-Status}\n' 'linux-image-[0-9]*' 2>/dev/null |

@@ -32,6 +32,7 @@ exchange() { perl ./exchange.pl "$1" "$2" || exchange_each "$1" "$2"; }
 
 # The same where the kernel or the file system can't: script by script. What is cut in between is whole with the next upgrade.
 exchange_each() {
+    local name
     (ls -A "$1" && ls -A "$2") | sort -u | while read -r name; do
         [ ! -e "$2/$name" ] || ln "$2/$name" "$1/.aside"
         if [ -e "$1/$name" ]; then mv -f "$1/$name" "$2/$name"; else rm -f "$2/$name"; fi
@@ -41,19 +42,25 @@ exchange_each() {
 
 # judge SCRIPT: whether it is one at all.
 judge() {
+    local first words
     read -r first <"$1"
     [ "$first" = '#!/bin/sh' ] || refuse "$1 does not begin with #!/bin/sh"
     words=$(sh -n "$1" 2>&1) || refuse "$1 is no shell script: $words"
 }
 
-judge_perl() { words=$(perl -c "$1" 2>&1) || refuse "$1 is no script of this machine's Perl: $words"; }
+judge_perl() {
+    local words
+    words=$(perl -c "$1" 2>&1) || refuse "$1 is no script of this machine's Perl: $words"
+}
 
 judge_python() {
+    local words
     words=$(python3 -c 'import ast, sys; ast.parse(sys.stdin.read())' <"$1" 2>&1) || refuse "$1 is no script of this machine's python3: $words"
 }
 
 # load SCRIPT: of one that is run, the beginning, in which it takes its other parts in and does nothing yet.
 load() {
+    local last part
     grep -q '^HERE=' "$1" || return 0
     last=$(grep -n '^\. "[$]HERE/' "$1" | tail -n 1 | cut -d : -f 1)
     { head -n "$last" "$1" && echo 'echo loaded'; } >.loading
@@ -66,6 +73,7 @@ load() {
 
 # working DIRECTORY: prints which of the scripts there do what is asked of them all the time, by keepalived and load balancers.
 working() {
+    local check
     sed -n "s|.*$LIVE/\(check-[a-z]*\.sh\).*|\1|p" "$KEEPALIVED_CONFIG" 2>/dev/null | sort -u | while read -r check; do
         ! succeeds $CHECK_SECONDS "$1/$check" || echo "$check"
     done
@@ -78,7 +86,7 @@ working() {
 }
 
 succeeds() {
-    seconds=$1
+    local seconds="$1"
     shift
     if [ "$1" = apart ]; then
         shift
@@ -94,6 +102,7 @@ succeeds() {
 
 # fails DIRECTORY FORMER: whether one does not work there that does in FORMER; WORSE then has its name, and WORKING all that do.
 fails() {
+    local before name
     for _ in $(seq $TRIES); do
         before=$(working "$2")
         WORKING=$(working "$1" | paste -s -d ' ' -)

@@ -12,6 +12,7 @@ VIEW=$INCOMING/view
 
 # build_view LIST TREE: for the bundle in LIST and TREE; the other one's files are the live ones.
 build_view() {
+    local path
     rm -rf "$VIEW" "$INCOMING/raw"
     mkdir -p "$INCOMING/raw"
     [ ! -e "$STATE/owned/$OTHER_BUNDLE" ] || while read -r path; do
@@ -57,7 +58,7 @@ in_view() { [ -e "$VIEW$1" ]; }
 
 # judge NAME COMMAND…: refuses when COMMAND fails. Its words name the real paths again.
 judge() {
-    name=$1
+    local name="$1" answer
     shift
     answer=0
     "$@" >"$INCOMING/judgement" 2>&1 </dev/null || answer=$?
@@ -84,6 +85,7 @@ validate_nftables() {
 }
 
 validate_interfaces() {
+    local interface
     [ ! -e "$VIEW$ADDRESSES" ] || while read -r interface _; do
         [ -d "/sys/class/net/$interface" ] ||
             fail "this machine has no interface $interface; it has: $(ls /sys/class/net). Name its own in the stack file (interfaces)"
@@ -95,6 +97,7 @@ validate_interfaces() {
 
 # The exit code says whether the unit itself is sound; warnings about other units are left alone.
 validate_units() {
+    local units path unit
     units=
     while read -r path; do
         case $path in

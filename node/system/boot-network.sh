@@ -32,6 +32,7 @@ take_boot_over() {
 
 # name_servers: those that would be gone with networkd; 1 when there are none.
 name_servers() {
+    local from
     from=$RESOLV
     if ! owned $RESOLV; then
         case $(readlink $RESOLV) in */systemd/resolve/*) from=$RESOLVED ;; *) return 1 ;; esac
@@ -43,6 +44,7 @@ name_servers() {
 name_servers_in() { awk '/^nameserver / && !seen[$2]++ { print; any = 1 } END { exit !any }' "$1" 2>/dev/null; }
 
 knows_name_server() {
+    local from
     from=$RESOLV
     [ ! -e $RESOLVED ] || from=$RESOLVED
     grep -qs '^nameserver ' "$from"
@@ -73,6 +75,7 @@ $(sed 's/^/    /' "$VIEW$RESOLV")"
 
 # any_answers FILE CODES: whether a name server in FILE answers with such a code; 0 and 3 are of those that know (RFC 1035, 4.1.1).
 any_answers() {
+    local server code
     sed -n 's/^nameserver //p' "$1" >"$INCOMING/asked"
     while read -r server; do
         code=$("$HERE/ask.sh" dns "$server" 2) || continue
@@ -116,6 +119,7 @@ boot_as_before() {
 
 # give_network_back: and what others had set, which it drops.
 give_network_back() {
+    local interface address gateway
     # The one that was killed still says that all is configured.
     rm -f /run/systemd/netif/links/*
     return_networkd
@@ -130,6 +134,7 @@ give_network_back() {
 }
 
 networkd_settled() {
+    local links
     links=$(networkctl --no-legend 2>/dev/null) && echo "$links" | grep -qE ' configured *$' &&
         ! echo "$links" | grep -qE ' (pending|initialized|configuring) *$'
 }

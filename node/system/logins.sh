@@ -12,6 +12,7 @@ keys_looked_for() {
 
 # validate_logins: nobody may lose a login by our setting, which takes the place of any other.
 validate_logins() {
+    local setting lost
     for setting in $SSHD_SETTING $SSHD_LIMITS; do
         ! in_view "$setting" || judge sshd sshd_reads "$VIEW$setting"
     done
@@ -23,6 +24,7 @@ validate_logins() {
 
 # sshd_reads FILE: by a key and a folder that it wants, and may not have yet.
 sshd_reads() {
+    local said
     rm -f "$INCOMING/host-key"
     ssh-keygen -q -t ed25519 -N '' -f "$INCOMING/host-key"
     # systemd takes the folder away when an ssh.service ends, which may be between these lines.

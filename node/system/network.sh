@@ -28,6 +28,7 @@ network_apply() {
 
 # New ones first, so that the machine is reachable all the time.
 apply_addresses() {
+    local interface address gateway
     gone $ADDRESSES >"$INCOMING/gone-addresses"
     [ ! -e $ADDRESSES ] || set_addresses
     while read -r interface address gateway; do
@@ -47,6 +48,7 @@ apply_addresses() {
 
 # new_gateways_answer: those in the place of others. Or nobody outside gets an answer, and the next push may not get in.
 new_gateways_answer() {
+    local tree interface gateway
     while read -r tree; do
         [ ! -e "$tree$ADDRESSES" ] || cat "$tree$ADDRESSES"
     done <"$INCOMING/old-trees" >"$INCOMING/old-addresses"
@@ -77,6 +79,7 @@ set_by_us() {
 to_keep() { { set_by_us && cat "$FOUND"; } | grep -xF "$1" >/dev/null; }
 
 set_addresses() {
+    local interface address gateway
     while read -r interface address gateway; do
         ip link set "$interface" up
         ip addr replace "$address" dev "$interface"
@@ -93,6 +96,7 @@ drop_address() {
 # gateways_answer: before routers that advertise themselves are heard no more. Replies may have gone by one of them, and nobody
 # have noticed that the gateway of the stack file is wrong.
 gateways_answer() {
+    local interface gateway
     by_routers | while read -r interface gateway; do
         wait_for 5 gateway_answers "$interface" "$gateway" ||
             fail "the IPv6 gateway $gateway does not answer on $interface. Replies go by a router that advertises itself, which
@@ -109,6 +113,7 @@ gateway_answers() {
 
 # forget_routers: what they have said would hold until its lifetime ends, which they choose. Only where the file has a gateway.
 forget_routers() {
+    local interface via router
     by_routers | while read -r interface _; do
         advertised "$interface" | while read -r _ via router _; do
             ip -6 route del default "$via" "$router" dev "$interface" proto ra 2>/dev/null || :
@@ -118,6 +123,7 @@ forget_routers() {
 
 # by_routers: "INTERFACE GATEWAY" of the file, where routers have said that they are one as well.
 by_routers() {
+    local interface gateway
     [ ! -e $ADDRESSES ] || while read -r interface _ gateway; do
         case $gateway in *:*) [ -z "$(advertised "$interface")" ] || echo "$interface $gateway" ;; esac
     done <$ADDRESSES
@@ -128,6 +134,7 @@ advertised() { ip -6 route show default dev "$1" proto ra; }
 # A daemon can't bind an IPv6 address while the kernel still asks whether somebody else has it
 # (tentative).
 addresses_usable() {
+    local interface address shown
     while read -r interface address _; do
         case $address in
         *:*)
@@ -144,6 +151,7 @@ addresses_usable() {
 # The file holds our own tables only, deleted and made anew in one transaction. Tables that no file of
 # ours names any longer go by name. Debian's own file flushes everything: it is never loaded here.
 apply_firewall() {
+    local tree family table
     while read -r tree; do tables_in "$tree$FIREWALL"; done <"$INCOMING/old-trees" | sort -u >"$INCOMING/old-tables"
     if owned $FIREWALL; then
         nft -f $FIREWALL

@@ -42,6 +42,7 @@ const RELEASES: Record<string, RegExp> = {
   "441ab30": /db-dc1: .*; nothing stops\n[^]*customers: nothing\n/,
   ef4351f: UNFELT,
   "4a89fd0": /database scripts: 3 of 3 servers .* nothing restarts/,
+  "82941c1": /load-balancer scripts: 3 of 3 servers .* nothing restarts/,
 };
 
 /** Key pairs, which servers need no more, and the rules that named that group. */

@@ -26,3 +26,25 @@ test("no function takes the place of another one that is sourced beside it", () 
   assert.deepEqual(twice, []);
   assert.ok(sourced("push.sh").size > 20);
 });
+
+const FUNCTION = /^(\w+)\(\) \{( .*\}$|$[^]*?^\}$)/gm;
+const SETS =
+  /(?:^ *|(?:[;&|!{]|[^\\]\)|\b(?:if|then|else|do)) )(?:([a-z]\w*)=|for ([a-z]\w*) in )|\bread -r ([\w ]+)/gm;
+
+/** Variables in small letters that functions set for their callers too. */
+function leaks(script: string): string[] {
+  return [...script.replaceAll(/(^| )# .*/gm, "").matchAll(FUNCTION)].flatMap(([, called, body]) => {
+    const own = /^ +local (.*)/m.exec(body!)?.[1]!.split(/\W+/) ?? [];
+    const set = [...body!.matchAll(SETS)].flatMap(([, ...names]) => names.join(" ").match(/\b[a-z]\w*/g) ?? []);
+    return set.filter((name) => !own.includes(name)).map((name) => `${called!}: ${name}`);
+  });
+}
+
+test("what a function sets is local, or has a name in capitals", () => {
+  const bad = "f() {\n    local a\n    a=1; b=2; C=3\n    for d in 1; do read -r _ e; done\n}\ng() { a=1; }\n";
+  assert.deepEqual(leaks(bad), ["f: b", "f: d", "f: e", "g: a"]);
+  assert.deepEqual(
+    Object.entries(scripts).flatMap(([name, text]) => (name.endsWith(".sh") ? leaks(text) : [])),
+    [],
+  );
+});

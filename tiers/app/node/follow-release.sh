@@ -23,6 +23,7 @@ wanted_release() { cat "$INCOMING/files$RELEASE" 2>/dev/null || :; }
 
 # wanted_is_here: or ends the push.
 wanted_is_here() {
+    local wanted
     wanted=$(wanted_release)
     if [ -z "$wanted" ] || [ "$wanted" = "$(cat "$FOLLOWED" 2>/dev/null)" ] || [ -d "$APP/$wanted" ]; then return 0; fi
     fail "the stack file says $wanted, and $APP/$wanted is not here"
@@ -30,6 +31,7 @@ wanted_is_here() {
 
 # migrate PATH: what has to be done once for that release, before any server runs it. Of a group one server has such a command.
 migrate() {
+    local said
     [ -s $MIGRATION ] || return 0
     # In the first build it may still be founded. On a host that somebody else built it is theirs, and not named.
     [ -z "$(setting "$APP_ENV" DATABASE_HOST)" ] || wait_for 180 database_greets || fail "the database does not answer, and the new release needs: $(cat $MIGRATION)"
@@ -45,6 +47,7 @@ database_greets() { "$HERE/ask.sh" greets "$(setting "$APP_ENV" DATABASE_HOST)" 
 
 # release_follow: MOVED is yes when another one is linked now.
 release_follow() {
+    local wanted
     # shellcheck disable=SC2034 # for role-app-server.sh
     MOVED=
     if [ -s "$FORMER" ]; then
@@ -78,6 +81,7 @@ was_brought() { grep -qsxF -e "${1#releases/}" "$BROUGHT"; }
 
 # release_sweep: of what was brought the newest stay, what runs, and what ran before. What somebody has put there by hand is theirs.
 release_sweep() {
+    local running before name
     [ -e "$BROUGHT" ] || return 0
     running=$(readlink "$CURRENT")
     before=$(cat "$PREVIOUS" 2>/dev/null) || :

@@ -4,6 +4,7 @@ set -eu
 
 # app_server_suits FACTS: before anything is ours there.
 app_server_suits() {
+    local path address taken
     ! adopted || return 0
     command -v python3 >/dev/null || fail "this host has no python3, by which releases are unpacked: apt-get install python3"
     for path in "$APP" "$APP_UNIT"; do
@@ -31,6 +32,7 @@ listeners_on() {
 
 # Load balancers ask it no more by now; what they have begun is answered.
 app_server_lets_go() {
+    local unit
     if systemctl -q is-active app && [ -e "$APP_ENV" ]; then app_server_leaves; fi
     systemctl stop 'app-release@*' 2>/dev/null || :
     sed -n 's|^/etc/systemd/system/\([^/@]*\)$|\1|p' "$ORIGINAL/kept" | while read -r unit; do

@@ -16,6 +16,7 @@ APP=/srv/app
 
 # The whole request first: closing a socket with unread bytes resets it, and the answer may be lost.
 hear() {
+    local carriage_return line
     carriage_return=$(printf '\r')
     while read -r line && [ "${line%"$carriage_return"}" != "" ]; do :; done
 }

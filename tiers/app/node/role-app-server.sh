@@ -23,6 +23,7 @@ APP_HEALTH=/etc/ha-cluster/health # lines "http PATH HOST STATUS" or "tcp": what
 
 # runtime: what the application runs on, as its unit says: the one that comes, else the one that is here. Nothing on a fresh machine.
 runtime() {
+    local unit
     unit=$INCOMING/files$APP_UNIT
     [ -e "$unit" ] || unit=$APP_UNIT
     sed -n 's/^Description=Application (\([a-z]*\))$/\1/p' "$unit" 2>/dev/null || :
@@ -30,6 +31,7 @@ runtime() {
 
 # driver OF_MARIADB OF_POSTGRESQL: the package by which a runtime speaks to this cluster's databases.
 driver() {
+    local settings
     settings=$INCOMING/files$APP_ENV
     [ -e "$settings" ] || settings=$APP_ENV
     if grep -qsx DATABASE_ENGINE=postgresql "$settings"; then echo "$2"; else echo "$1"; fi
@@ -42,6 +44,7 @@ app_server_packages() {
 }
 
 app_server_daemons() {
+    local path
     echo app
     for path in "$WORKERS"*.service; do [ ! -e "$path" ] || basename "$path" .service; done
 }
@@ -53,6 +56,7 @@ app_server_take() { release_take; }
 app_server_ended() { release_drop; }
 
 app_server_apply() {
+    local unseen answers
     reload_units
     network_apply
     socket_apply app-release.socket
@@ -80,14 +84,14 @@ app_server_apply() {
     # Also where it does not: it may be well a moment later, and nobody could tell why load balancers get no answer. But a new release that
     # does not is shown to nobody: the one before comes first.
     if [ -n "$answers" ] || [ -z "$MOVED" ] || [ -n "$WAY_BACK" ]; then accept_new; fi
-    [ -n "$answers" ] || fail "the application does not answer as load balancers want it: $health
+    [ -n "$answers" ] || fail "the application does not answer as load balancers want it: $APP_SAID
 $(last_words app)"
     say "app: answers on $(app_address)"
     workers_apply
     # The next server stops only when load balancers send requests here again.
     [ -z "$unseen" ] || sleep "$SEEN_SECONDS"
     if owned $RELEASE_SOCKET; then
-        wait_for 20 gives_release || fail "the service that gives the release to others does not answer on port $RELEASE_PORT: $status
+        wait_for 20 gives_release || fail "the service that gives the release to others does not answer on port $RELEASE_PORT: $RELEASE_SAID
 $(last_words 'app-release*')"
     fi
     release_settled
@@ -95,6 +99,7 @@ $(last_words 'app-release*')"
 }
 
 app_server_unapplied() {
+    local path
     ! owned "$APP_UNIT" || app_runs || echo "$APP_UNIT"
     ! owned "$RELEASE_SOCKET" || runs app-release.socket || echo "$RELEASE_SOCKET"
     for path in "$WORKERS"*.service; do
@@ -108,9 +113,10 @@ app_runs() {
         ! changed_since "$(started "$(unit_property app MainPID)")" "$APP_UNIT" "$APP_ENV" $(settings_read)
 }
 
-app_server_not_serving() { app_answers || echo "the application does not answer as load balancers want it: $health"; }
+app_server_not_serving() { app_answers || echo "the application does not answer as load balancers want it: $APP_SAID"; }
 
 app_server_leaves() {
+    local port
     port=$(setting $APP_ENV LISTEN_PORT)
     refuse_new "$port"
     sleep 2 # both checks of the load balancers have failed
@@ -123,6 +129,7 @@ app_server_stays() { [ ! -e "$STOPPED" ] || systemctl start app || :; }
 
 # settings_read: of the password and the customer's variables the files that the service reads at its start. Secrets come before it does.
 settings_read() {
+    local path
     grep -qs ^DATABASE_PASSWORD_FILE= $APP_ENV || echo $APP_SECRET
     for path in $APP_SETTINGS $APP_SECRET_SETTINGS; do
         ! grep -qsxF "EnvironmentFile=$path" $APP_READS || echo "$path"
@@ -131,9 +138,10 @@ settings_read() {
 
 # It is no neighbour of its own, and is told so.
 gives_release() {
+    local self
     self=$(setting $APP_ENV LISTEN_ADDRESS)
-    status=$("$HERE/ask.sh" status "$self" "$RELEASE_PORT" / 3 "$self" 2>&1) || return 1
-    [ "$status" = 403 ]
+    RELEASE_SAID=$("$HERE/ask.sh" status "$self" "$RELEASE_PORT" / 3 "$self" 2>&1) || return 1
+    [ "$RELEASE_SAID" = 403 ]
 }
 
 release_loads() {
@@ -146,7 +154,7 @@ beside_app() { as_app "$CURRENT" 30 "$@"; }
 
 # as_app FOLDER SECONDS COMMAND…
 as_app() {
-    folder=$1 seconds=$2
+    local folder="$1" seconds="$2"
     shift 2
     systemd-run -q --pipe --wait --collect -p User="$(unit_property app User)" -p PrivateTmp=yes \
         -p UnsetEnvironment="$(unit_property app UnsetEnvironment)" \
@@ -197,6 +205,7 @@ old_workers_gone() {
 
 # Where it listens now or did before: it may run on the files of either.
 app_ports() {
+    local tree
     {
         setting $APP_ENV LISTEN_PORT
         while read -r tree; do
@@ -209,21 +218,22 @@ app_address() { echo "$(setting $APP_ENV LISTEN_ADDRESS):$(setting $APP_ENV LIST
 
 # app_starts: waits until it answers as it should.
 app_starts() {
-    wrong_since=
+    WRONG_SINCE=
     wait_for "$START_SECONDS" app_answers_yet
 }
 
 # app_answers_yet: 2 when there is nothing to wait for.
 app_answers_yet() {
     ! app_answers || return 0
-    case $heard in [1-5]??) ;; *) return 1 ;; esac
-    wrong_since=${wrong_since:-$(clock)}
-    [ $(($(clock) - wrong_since)) -lt $((WRONG_SECONDS * 100)) ] || return 2
+    case $APP_HEARD in [1-5]??) ;; *) return 1 ;; esac
+    WRONG_SINCE=${WRONG_SINCE:-$(clock)}
+    [ $(($(clock) - WRONG_SINCE)) -lt $((WRONG_SECONDS * 100)) ] || return 2
     return 1
 }
 
 # app_answers: whether load balancers would send it requests; otherwise "health" says why not.
 app_answers() {
+    local address port checks kind path host wanted
     address=$(setting $APP_ENV LISTEN_ADDRESS)
     [ "$address" != 0.0.0.0 ] || address=127.0.0.1
     port=$(setting $APP_ENV LISTEN_PORT)
@@ -231,13 +241,13 @@ app_answers() {
     checks=$(cat $APP_HEALTH 2>/dev/null || echo "http /healthz $address:$port any")
     while read -r kind path host wanted; do
         if [ "$kind" = http ]; then
-            heard=$("$HERE/ask.sh" status "$address" "$port" "$path" 3 '' "$host") || :
+            APP_HEARD=$("$HERE/ask.sh" status "$address" "$port" "$path" 3 '' "$host") || :
         else
-            heard=$("$HERE/ask.sh" tcp "$address" "$port" 3)
+            APP_HEARD=$("$HERE/ask.sh" tcp "$address" "$port" 3)
         fi
-        health="$heard on http://$address:$port${path:-}${host:+ (Host: $host)}"
-        case $wanted/$heard in
-        any/[23]?? | /open | "$heard/$heard") ;;
+        APP_SAID="$APP_HEARD on http://$address:$port${path:-}${host:+ (Host: $host)}"
+        case $wanted/$APP_HEARD in
+        any/[23]?? | /open | "$APP_HEARD/$APP_HEARD") ;;
         *) return 1 ;;
         esac
     done <<END

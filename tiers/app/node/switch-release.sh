@@ -14,17 +14,19 @@ HERE=$(cd "$(dirname "$0")" && pwd)
 # run_it BACK: what does not answer is shown to nobody, unless it is all that there is.
 # shellcheck disable=SC2317 # step calls it
 run_it() {
+    local answers
     release_loads
     app_restart
     answers=yes
     app_starts || answers=
     if [ -n "$answers$1" ]; then accept_new; fi
-    [ -n "$answers" ] || fail "the application does not answer as load balancers want it: $health
+    [ -n "$answers" ] || fail "the application does not answer as load balancers want it: $APP_SAID
 $(last_words app)"
 }
 
 # workers_follow: the release serves, whatever becomes of those: one of the stack file's may be of a later release.
 workers_follow() {
+    local path
     for path in "$WORKERS"*.service; do
         [ -e "$path" ] || continue
         step worker_restart "${path##*/}"
@@ -38,7 +40,7 @@ workers_follow() {
 # finish: on every exit but SIGKILL.
 # shellcheck disable=SC2317 # trap calls it
 finish() {
-    code=$?
+    local code=$?
     set +e
     trap '' INT TERM
     if [ -n "$UNDER_WAY" ]; then

@@ -24,6 +24,7 @@ taken_linked() { [ -s "$TAKEN" ] && [ "$(readlink $CURRENT)" = "$(cat "$TAKEN")"
 
 # release_take: before anything is touched.
 release_take() {
+    local brought neighbours
     release_drop
     if [ "$BUNDLE" = files ] && [ ! -e "$INCOMING/files$APP_UNIT" ]; then return 0; fi
     if release_linked; then
@@ -55,6 +56,7 @@ $NONE_COMES."
 
 # ask_neighbours: 2 when there are none. A release goes before the sample, which nobody but a group that is being built runs.
 ask_neighbours() {
+    local sample other neighbour code path
     : >"$INCOMING/answers"
     if ! grep -qs . "$neighbours"; then
         echo "    it is the only server of its group" >"$INCOMING/answers"
@@ -97,6 +99,7 @@ fetch_release() {
 
 # unpack_release PATH: to $UNPACKED. tar itself lets no member and no link lead out of the folder.
 unpack_release() {
+    local odd
     case /$1/ in
     */.* | *//* | /releases/ | /current/ | *[!A-Za-z0-9._@+/-]*)
         echo "its release is called $1"
@@ -121,6 +124,7 @@ unpack_release() {
 
 # release_apply: links what came, unless somebody has linked a release meanwhile.
 release_apply() {
+    local path
     if release_linked; then return 0; fi
     # On the way back it is all that there is.
     if [ -n "$WAY_BACK" ] && exists $CURRENT; then return 0; fi
@@ -141,6 +145,7 @@ release_apply() {
 
 # release_forget: what a push linked that did not come to its end, so that the next one asks anew.
 release_forget() {
+    local path
     [ -s "$TAKEN" ] || return 0
     path=$(cat "$TAKEN")
     if taken_linked; then rm -f $CURRENT; fi

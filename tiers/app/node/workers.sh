@@ -6,6 +6,7 @@ WORKERS=/etc/systemd/system/app-worker- # and a name, and .service
 
 # workers_gone: stops those whose files this push has removed. Of a unit without a file systemd disables nothing.
 workers_gone() {
+    local path unit
     grep -s "^$WORKERS" "$INCOMING/paths" | while read -r path; do
         unit=${path##*/}
         if [ -e "$path" ] || [ "$unit" = environment.conf ]; then continue; fi
@@ -18,6 +19,7 @@ workers_gone() {
 
 # workers_apply: after the application, which has shown that the release is sound.
 workers_apply() {
+    local path unit
     workers_gone
     for path in "$WORKERS"*.service; do
         [ -e "$path" ] || continue
@@ -32,6 +34,7 @@ workers_apply() {
 
 # worker_restart UNIT: one that ends at once would be started again and again.
 worker_restart() {
+    local started
     systemctl restart "$1"
     started=$(unit_property "$1" MainPID)
     if wait_for 3 another_one "$1" "$started"; then

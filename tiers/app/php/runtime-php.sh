@@ -19,6 +19,7 @@ php_prepare() { rest_service "$(basename "$(php_fpm)" | sed 's/^php-fpm\(.*\)/ph
 
 # php_loads: prints what is wrong.
 php_loads() {
+    local entry
     for entry in public/index.php index.php; do
         [ -e "$CURRENT/$entry" ] || continue
         beside_app /usr/bin/php -l "$entry"

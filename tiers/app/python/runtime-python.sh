@@ -10,6 +10,7 @@ python_settings() { echo $PYTHON_SETTINGS; }
 
 # Whether a release also loads shows beside the running one, see python_loads.
 python_validate() {
+    local path
     while read -r path; do
         case $path in
         *.py) judge python3 python3 -c 'import sys; compile(open(sys.argv[1]).read(), sys.argv[1], "exec")' "$VIEW$path" ;;

@@ -27,6 +27,7 @@ note_chain() { echo "$*" >"$CHAIN.new" && mv "$CHAIN.new" "$CHAIN"; }
 
 # logs_send: the next part of this node's chain; CHAIN is gone where that has come to its end.
 logs_send() {
+    local run base from part position marked
     [ -s "$CHAIN" ] || return 0
     read -r run base from part position <"$CHAIN"
     marked=$(engine mark 2>"$WORK/words") || fail "the log was not kept: $(one_line <"$WORK/words")"
@@ -45,6 +46,7 @@ this_run() { echo "$(engine run)@$(backup_fact PLACE)"; }
 
 # end_broken_chain: where the repository has lost its base or a part, nothing that is sent after that can be replayed.
 end_broken_chain() {
+    local base part kept
     read -r _ base _ part _ <"$CHAIN"
     snapshots 300 --tag "base=$base" >"$WORK/parts"
     kept=$(grep -o '"part=[0-9]*"' "$WORK/parts" | tr -cd '0-9\n' | sort -u | awk -v next_part="$part" '$1 < next_part + 0' | wc -l)
@@ -55,6 +57,7 @@ end_broken_chain() {
 
 # logs_due WHY: after `listing`. A new base with each backup of the schedule, so that no replay is longer than that.
 logs_due() {
+    local new_run begins
     keeps_logs || return 0
     unlock || :
     [ ! -s "$CHAIN" ] || end_broken_chain
@@ -88,6 +91,7 @@ utc() { date -u -d "@$1" '+%F %T'; }
 
 # logs_replay SECOND BASE PART…: into a scratch instance.
 logs_replay() {
+    local began second base part
     began=$(clock) second=$1 base=$2
     shift 2
     scratch_begin
@@ -100,6 +104,7 @@ logs_replay() {
 
 # unpack ID FILE COMMAND…
 unpack() {
+    local id file code
     id=$1 file=$2 code=0
     shift 2
     fetch "$id" "$file" | { "$@" || code=$?; cat >/dev/null; exit $code; } >"$WORK/words" 2>&1 || code=$?

@@ -23,7 +23,7 @@ backup_ssh() {
 
 # become_restic SECONDS WORDS…: in the place of this shell; 0 seconds are no limit.
 become_restic() {
-    seconds=$1
+    local seconds="$1"
     shift
     if [ "$(backup_fact APPEND_ONLY)" = true ]; then
         set -- --repo "rclone:$(backup_fact FOLDER)" --option "rclone.program=$(backup_ssh) rclone" \
@@ -38,6 +38,7 @@ restic_within() { (become_restic "$@"); }
 
 # host_lets_in: RESTIC_SAID has why not. restic loses the words of its ssh.
 host_lets_in() {
+    local code
     code=0
     # shellcheck disable=SC2046 # its words
     RESTIC_SAID=$(timeout 9 $(backup_ssh) true 2>&1 </dev/null) || code=$?
@@ -55,6 +56,7 @@ repository_opens() {
 
 # repository_ready: makes it where there is none; restic makes none over another.
 repository_ready() {
+    local made
     ! repository_opens || return 0
     case $RESTIC_SAID in *'unable to open config file'*) ;; *) return 1 ;; esac
     # Two that make it at once leave one that opens by chance. Databases get their push beside a store's.

@@ -16,7 +16,7 @@ fetch() {
 
 # scratch_run USER COMMAND…: a database that nobody can reach but root, by its socket.
 scratch_run() {
-    user=$1
+    local user="$1"
     shift
     systemd-run -q --collect --unit $SCRATCH_UNIT --uid "$user" --nice 10 -p OOMScoreAdjust=1000 -p PrivateNetwork=yes \
         -p ProtectSystem=strict -p ReadWritePaths=$SCRATCH -p NoNewPrivileges=yes -p KillSignal=KILL "$@"
@@ -50,6 +50,7 @@ scratch_begin() {
 }
 
 restore_try() {
+    local began
     began=$(clock)
     restore_read "$1"
     scratch_begin
@@ -67,6 +68,7 @@ restore_check() {
 
 # check_append_only: tries what an intruder would, on a snapshot that is there for nothing else.
 check_append_only() {
+    local mend bait
     mend='allow this key nothing but the command in docs/backups.md, "Backups that an intruder cannot delete"'
     [ "$($(backup_ssh) echo a shell </dev/null 2>/dev/null)" != 'a shell' ] || fail "$(backup_place) runs whatever these servers ask: $mend"
     [ -n "$(bait)" ] || echo bait | restic_within 120 backup --quiet --stdin --tag bait
@@ -84,6 +86,7 @@ bait() { restic_within 60 --no-lock snapshots --json --tag bait </dev/null | gre
 
 # need_room ID TIMES: for so many times its dump, and its log.
 need_room() {
+    local times bytes needed
     times=$(($2 + $(log_size)))
     [ $times -gt 0 ] || return 0
     bytes=$(restic_within 600 --no-lock stats --json "$1" </dev/null | sed -n 's/.*"total_size":\([0-9]*\).*/\1/p')
@@ -104,6 +107,7 @@ load_anew() {
 }
 
 restore_replace() {
+    local began
     trap 'exit 3' EXIT
     need_lock
     trap 'tidy; exit 3' EXIT

@@ -56,6 +56,7 @@ keep() {
 
 # restic keeps whatever came before the end of its input, so that end does not come of a command that failed.
 keep_once() {
+    local restic
     rm -f "$WORK/dump" && mkfifo "$WORK/dump"
     become_restic 0 backup --stdin --stdin-filename "$1" --host "$CLUSTER" ${MOMENT:+--time "$MOMENT"} --force \
         --tag "$2,engine=$ENGINE,data=$DATA" <"$WORK/dump" >"$WORK/restic" 2>&1 &
@@ -79,6 +80,7 @@ unlock() { restic_within 60 unlock >/dev/null 2>&1 </dev/null; }
 
 # take WHY: of DATABASE.
 take() {
+    local began lacking
     began=$(clock)
     fit_for "$1"
     unlock || :
@@ -129,6 +131,7 @@ forget() {
 
 # take_all schedule|operator: one that fails keeps no other from being taken.
 take_all() {
+    local waits name
     need_data
     listing 300 >"$WORK/listing"
     apart logs_due "$1"

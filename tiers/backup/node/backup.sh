@@ -55,11 +55,11 @@ ONE_FAILED=
 
 # choose DB: which one is meant from now on.
 choose() {
-    DATABASE=$1 OWNER=$(engine owner "$1") suffix=-$1
-    [ "$1" != "$OWN" ] || suffix=
+    DATABASE=$1 OWNER=$(engine owner "$1") DATABASE_SUFFIX=-$1
+    [ "$1" != "$OWN" ] || DATABASE_SUFFIX=
     DUMP=$(dump_name)
-    HALF=$STATE/backup/half$suffix     # a restore here has begun to replace it, and has not come to its end
-    BROKEN=$STATE/backup/broken$suffix # a byte for each backup that has broken off since the last whole one
+    HALF=$STATE/backup/half$DATABASE_SUFFIX     # a restore here has begun to replace it, and has not come to its end
+    BROKEN=$STATE/backup/broken$DATABASE_SUFFIX # a byte for each backup that has broken off since the last whole one
 }
 
 need_listed() {
@@ -68,6 +68,7 @@ need_listed() {
 
 # apart COMMAND…: ONE_FAILED says if it has. Not "( … ) || …": within a condition, nothing in it would end at a command that fails.
 apart() {
+    local code
     set +e
     (set -e && "$@")
     code=$?
@@ -97,6 +98,7 @@ tidy() {
 
 # taker: the last node that serves and does not write; else the one that writes.
 taker() {
+    local taker other
     taker=$(engine writer) || return 1
     for other in $(echo "$NODES" | tr ' ' '\n' | grep -vxF "$taker" | tac); do
         engine well "$other" || continue
@@ -119,6 +121,7 @@ part() {
 all_shut() (for each in $(databases); do choose "$each" && { ! is_shut || echo "$each"; }; done)
 
 look() {
+    local runs each said
     if runs=$(systemctl is-active "$BACKUP_TIMER"); then runs=$(systemctl is-enabled "$BACKUP_TIMER") || :; fi
     echo "timer $runs"
     echo "hours $(backup_fact EVERY_HOURS)"
@@ -127,13 +130,13 @@ look() {
     # Of a database that does not answer others tell.
     DATA=$(engine data)
     [ -n "$DATA" ] || return 0
-    echo "omits $(for each in $(databases); do choose "$each" && engine omits | sed "s/^/${suffix:+$each.}/"; done | paste -s -d ' ')"
+    echo "omits $(for each in $(databases); do choose "$each" && engine omits | sed "s/^/${DATABASE_SUFFIX:+$each.}/"; done | paste -s -d ' ')"
     if ! host_lets_in; then
         echo "trouble $RESTIC_SAID"
     elif said=$(listing 15 2>&1); then
         for each in $(databases); do
             choose "$each"
-            echo "newest$suffix $(printf '%s\n' "$said" | newest "$DUMP")"
+            echo "newest$DATABASE_SUFFIX $(printf '%s\n' "$said" | newest "$DUMP")"
         done
         ! keeps_logs || echo "log $(printf '%s\n' "$said" | newest logs.tar)"
     else

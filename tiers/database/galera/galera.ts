@@ -55,10 +55,13 @@ export const galera: Engine = {
       { what: "state", expected: "Synced", found: value("local_state_comment") },
       { what: "component", expected: "Primary", found: value("cluster_status") },
     ];
+    const lacks = wanted.filter(({ expected, found }) => found !== expected);
+    if (lacks.length === 0 && value("ready") !== "ON")
+      lacks.push({ what: "ready", expected: "ON", found: value("ready") });
     const cluster = value("cluster_state_uuid");
     const [account, tls, version] = ["account", "tls", "version"].map((each) => said.get(each));
     return {
-      lacks: wanted.filter(({ expected, found }) => found !== expected),
+      lacks,
       ...otherUsersIn(said),
       ...(tls && { astray: { what: "TLS", expected: "as pushed", found: tls } }),
       ...(account && { astray: { what: "the application's account", expected: "as pushed", found: account } }),

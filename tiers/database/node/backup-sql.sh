@@ -20,6 +20,7 @@ COMPARED='every table has the rows of the backup'
 . "$HERE"/logs-"$ENGINE".sh
 
 engine() {
+    local does
     does=${ENGINE}_$1
     shift
     "$does" "$@"
@@ -36,6 +37,7 @@ dump() { engine dump "$1" && echo "$LAST_LINE"; }
 
 # restore_read ID: WORK/wanted has what its tables come to. restic believes no byte without its signature.
 restore_read() {
+    local whole
     whole=yes
     fetch "$1" | engine sums >"$WORK/wanted" || whole=
     [ ! -e "$WORK/unread" ] || fail "backup $1 can't be read: $(cat "$WORK/unread")"
@@ -63,15 +65,16 @@ users_follow() (
 users_return() { users_follow 2>&1 || say "WARNING: users of $DATABASE are not as the stack file has them: npm run verify -- --repair"; }
 
 restore_beside() {
-    began=$(clock) name=${DATABASE}_$1
+    local began
+    began=$(clock) BESIDE_NAME=${DATABASE}_$1
     need_listed
-    ! engine has "$name" || fail "there is a database $name already, which is not whole if its restore was cut: drop it first"
+    ! engine has "$BESIDE_NAME" || fail "there is a database $BESIDE_NAME already, which is not whole if its restore was cut: drop it first"
     hold_pushes
     restore_read "$1"
     need_room "$1" 2 # tables and their indexes
-    engine make "$name"
-    trap 'engine drop "$name" || :; tidy' EXIT
-    load "$1" "$name"
+    engine make "$BESIDE_NAME"
+    trap 'engine drop "$BESIDE_NAME" || :; tidy' EXIT
+    load "$1" "$BESIDE_NAME"
     trap tidy EXIT
-    say "backup $1: restored as database $name in $(since "$began") s; $DATABASE is as it was"
+    say "backup $1: restored as database $BESIDE_NAME in $(since "$began") s; $DATABASE is as it was"
 }

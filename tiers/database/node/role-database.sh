@@ -15,6 +15,7 @@ done
 # engine: what this database is, by the file of its own that every engine has: the one that comes, else the one that is here, or was
 # before this push. Nothing on a fresh machine.
 engine() {
+    local tree each
     for tree in "$INCOMING/files" '' $(cat "$INCOMING/old-trees" 2>/dev/null); do
         for each in "$HERE"/engine-*.sh; do
             each=${each##*/engine-} && each=${each%.sh}
@@ -28,6 +29,7 @@ engine() {
 
 # engine_does NAME: nothing where there is none yet, as secrets come first.
 engine_does() {
+    local engine
     engine=$(engine)
     [ -z "$engine" ] || "${engine}_$1"
 }
@@ -43,6 +45,7 @@ database_daemons() { engine_does daemons; }
 database_validate() { engine_does validate; }
 
 database_take() {
+    local each other
     for each in "$HERE"/engine-*.sh; do
         other=${each##*/engine-} && other=${other%.sh}
         [ ! -e "/etc/ha-cluster/$other" ] || [ "$other" = "$(engine)" ] ||

@@ -16,6 +16,7 @@ done
 
 # witness_facts: the file that is here, else the one that comes, or was before this push. None on a fresh machine, as secrets come first.
 witness_facts() {
+    local tree
     for tree in '' "$INCOMING/files" $(cat "$INCOMING/old-trees" 2>/dev/null); do
         [ ! -e "$tree$WITNESS_FACTS" ] || { echo "$tree$WITNESS_FACTS" && return; }
     done
@@ -24,6 +25,7 @@ witness_facts() {
 
 # witness_does NAME: the function gets the path of the facts.
 witness_does() {
+    local engine
     engine=$(setting "$(witness_facts)" ENGINE)
     [ -z "$engine" ] || "${engine}_witness_$1" "$(witness_facts)"
 }
@@ -37,6 +39,7 @@ witness_daemons() { setting "$(witness_facts)" SERVICE; }
 
 # witness_reads: the files that it restarts for.
 witness_reads() {
+    local certificates
     echo "/etc/systemd/system/$(witness_daemons).service"
     # They go with the secrets, before the unit does without.
     certificates=$(setting "$(witness_facts)" CERTIFICATES)
@@ -83,6 +86,7 @@ witness_apply() {
 }
 
 witness_unapplied() {
+    local path
     owned $WITNESS_FACTS || return 0
     if ! wait_for 5 witness_votes; then
         witness_reads

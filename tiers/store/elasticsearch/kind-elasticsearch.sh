@@ -6,6 +6,7 @@ ELASTICSEARCH_FOUNDS=$STATE/elasticsearch-founds # its unit reads it
 
 # elasticsearch_ask ADDRESS PATH [CURL'S WORDS…]: fails without a good answer. The password is on no command line.
 elasticsearch_ask() {
+    local asked password
     asked=http://$1:$(store_fact PORT)/$2
     shift 2
     password=$(setting "$STORE_SECRETS" PEER_PASSWORD)
@@ -69,6 +70,7 @@ elasticsearch_all_vote() {
 # Not by the cluster's colour: it is yellow for as long as a shard on a newer version can't have its replica on an older one.
 # A server that is not in the cluster may have whatever nobody else has.
 elasticsearch_is_needed() {
+    local peer shards
     peer=$(store_fact PEERS | cut -d ' ' -f 1)
     shards=$(elasticsearch_shards "$peer") || {
         echo "    $peer does not say where the shards are"

@@ -50,6 +50,7 @@ stored_omits() { [ -z "$OMITTED" ] || by_python omits; }
 
 # with_dump ID WHAT WORDS: has the engine do that with it.
 with_dump() {
+    local code
     code=0
     fetch "$1" | { engine "$2" || code=$?; cat >/dev/null; exit $code; } >"$WORK/found" 2>"$WORK/words" || code=$?
     [ ! -e "$WORK/unread" ] || fail "backup $1 can't be read: $(cat "$WORK/unread")"

@@ -34,6 +34,7 @@ done
 
 # store_fact KEY: of a fresh machine as the push says it that is under way. Nothing before, as secrets come first.
 store_fact() {
+    local tree
     for tree in '' "$INCOMING/files"; do
         if [ -e "$tree$STORE_FACTS" ]; then
             setting "$tree$STORE_FACTS" "$1"
@@ -43,6 +44,7 @@ store_fact() {
 }
 
 store_does() {
+    local of_kind
     of_kind=$(store_fact STORE)_$1
     shift
     ! command -v "$of_kind" >/dev/null || "$of_kind" "$@"
@@ -66,6 +68,7 @@ Mend stores.$(store_fact STORE).repository or .repositoryKey, or this machine's 
 }
 
 store_stands() {
+    local peer
     for peer in $(store_fact PEERS); do
         ! store_does is_member "$peer" || return 0
     done
@@ -93,32 +96,33 @@ store_serves() { [ -z "$(store_not_serving)" ]; }
 
 # store_peers_serve: otherwise "lacking" says why not.
 store_peers_serve() {
-    lacking=$(for peer in $(store_fact PEERS); do store_does lacks "$peer" | sed "s/^/    $peer: /"; done)
-    [ -z "$lacking" ]
+    local peer
+    PEERS_LACK=$(for peer in $(store_fact PEERS); do store_does lacks "$peer" | sed "s/^/    $peer: /"; done)
+    [ -z "$PEERS_LACK" ]
 }
 
 store_peers_will_serve() {
     ! store_peers_serve || return 0
-    if echo "$lacking" | grep -qv 'yet$'; then return 2; fi
+    if echo "$PEERS_LACK" | grep -qv 'yet$'; then return 2; fi
     return 1
 }
 
-store_time_left() { echo $((store_deadline - $(clock) / 100)); }
+store_time_left() { echo $((STORE_DEADLINE - $(clock) / 100)); }
 
 # One deadline for all of it: a farewell that takes 300 s is ended without a word (components/told.ts).
 store_needs_peers() {
-    store_deadline=$(($(clock) / 100 + STORE_SYNC_SECONDS))
+    STORE_DEADLINE=$(($(clock) / 100 + STORE_SYNC_SECONDS))
     wait_for $STORE_PEERS_SECONDS store_peers_serve || wait_for "$(store_time_left)" store_peers_will_serve || fail "this server is to stop, and the others can't do without it:
-$lacking
+$PEERS_LACK
 Heal them first, with the stack file as it was: npm run verify -- --repair"
     wait_for "$(store_time_left)" store_can_be_spared || fail "this server is to stop, and the others lack what it has:
-$needed"
+$PEERS_NEED"
 }
 
 # store_can_be_spared: otherwise "needed" says why not.
 store_can_be_spared() {
-    needed=$(store_does is_needed) || return $?
-    [ -z "$needed" ]
+    PEERS_NEED=$(store_does is_needed) || return $?
+    [ -z "$PEERS_NEED" ]
 }
 
 store_is_missed() {
@@ -127,6 +131,7 @@ store_is_missed() {
 }
 
 store_take() {
+    local package version path
     [ ! -e $STORE_SHUT ] || ! grep -qE '^removed /etc/ha-cluster/(secrets/)?backup' "$INCOMING/changes" ||
         fail "a restore keeps applications out of this server, which nothing could end without its backups: npm run restore -- --reopen"
     backup_take
@@ -153,6 +158,7 @@ store_stop() {
 }
 
 store_apply() {
+    local daemon
     reload_units
     network_apply
     if ! owned $STORE_FACTS; then
@@ -183,6 +189,7 @@ store_apply() {
 }
 
 store_await() {
+    local daemon
     ! wait_for $STORE_SYNC_SECONDS store_serves_yet || return 0
     ! store_goes_on | grep . >&2 || exit "$GOES_ON"
     fail "$(store_fact STORE) does not serve: $(store_not_serving)
@@ -202,6 +209,7 @@ store_serves_yet() {
 }
 
 store_unapplied() {
+    local daemon path
     owned $STORE_FACTS || return 0
     backup_unapplied
     for daemon in $(store_daemons); do

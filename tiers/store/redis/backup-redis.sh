@@ -8,6 +8,7 @@ dump_name() { echo redis.rdb; }
 
 # From a replica, wherever this runs: Sentinels would take redis-cli for one of the writer's, and forget none.
 stored_dump() {
+    local source
     source=$(taker) && by_python catch_up "$source" || return 1
     REDISCLI_AUTH=$(setting "$STORE_SECRETS" PEER_PASSWORD) redis-cli -h "$source" --user peer --rdb - 2>"$WORK/redis-cli" && return
     tail -n 1 "$WORK/redis-cli" >&2

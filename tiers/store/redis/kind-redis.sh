@@ -16,34 +16,38 @@ redis_info() { REDISCLI_AUTH=none timeout 3 redis-cli -h "$1" --user check INFO 
 
 # redis_sentinel ADDRESS WORDS…
 redis_sentinel() {
-    asked=$1
+    local asked="$1"
     shift
     timeout 3 redis-cli -h "$asked" -p 26379 SENTINEL "$@" 2>/dev/null || :
 }
 
 # redis_writers ADDRESS…: whom the Sentinels there name, each once.
-redis_writers() { for place; do redis_sentinel "$place" get-master-addr-by-name writer | sed -n 1p; done | sort -u; }
+redis_writers() {
+    local place
+    for place; do redis_sentinel "$place" get-master-addr-by-name writer | sed -n 1p; done | sort -u
+}
 
 # redis_another_writes: all Sentinels elsewhere that answer name the same one, which is not this machine: "writer".
 redis_another_writes() {
     # shellcheck disable=SC2046 # one word per address
-    writer=$(redis_writers $(store_fact PEERS))
-    [ "$(echo "$writer" | wc -w)" = 1 ] && [ "$writer" != "$(store_fact NODE)" ] && redis_info "$writer" | grep -qx role:master
+    REDIS_WRITER=$(redis_writers $(store_fact PEERS))
+    [ "$(echo "$REDIS_WRITER" | wc -w)" = 1 ] && [ "$REDIS_WRITER" != "$(store_fact NODE)" ] && redis_info "$REDIS_WRITER" | grep -qx role:master
 }
 
 redis_prepare() {
     [ ! -e $REDIS_JOINED ] || return 0
     # shellcheck disable=SC2046 # one word per address
     if [ -e "$STORE_MAY_FOUND" ] && [ -z "$(redis_writers $(store_fact PEERS))" ]; then
-        writer=$(store_fact NODE)
+        REDIS_WRITER=$(store_fact NODE)
     elif ! wait_for $REDIS_FAILOVER_SECONDS redis_another_writes; then
         fail "this machine has no data of Redis, and finds no writer to take them from: bring the other servers back.
 If they are lost for good, see docs/redis.md: \"No writer is left\""
     fi
-    redis_configure join "$writer"
+    redis_configure join "$REDIS_WRITER"
 }
 
 redis_lacks() {
+    local info named
     info=$(redis_info "$1") named=$(redis_writers "$1")
     if [ -z "$info" ]; then
         echo "Redis does not answer"
@@ -88,8 +92,8 @@ redis_hands_over() {
     systemctl stop redis-server
     wait_for $REDIS_FAILOVER_SECONDS redis_another_writes || fail "Sentinels have chosen no other writer:
 $(last_words redis-sentinel)"
-    redis_configure follow "$writer"
+    redis_configure follow "$REDIS_WRITER"
     # The Sentinel that leads the failover may be this one, and has yet to tell the other replica.
     wait_for $REDIS_FAILOVER_SECONDS store_peers_serve || :
-    say "redis: $writer is the writer now"
+    say "redis: $REDIS_WRITER is the writer now"
 }

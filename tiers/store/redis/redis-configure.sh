@@ -21,7 +21,10 @@ replace() {
     sync .
 }
 
-hashes() { for password; do printf ' #%s' "$(printf %s "$password" | sha256sum | cut -c 1-64)"; done; }
+hashes() {
+    local password
+    for password; do printf ' #%s' "$(printf %s "$password" | sha256sum | cut -c 1-64)"; done
+}
 
 # Applications can't change who writes: not by publishing to __sentinel__:hello either, which Sentinels believe. A pattern that is
 # subscribed to has to be allowed letter by letter, hence the selector. "local" is this script, whatever becomes of the other passwords.
@@ -49,6 +52,7 @@ last_write() {
 
 # It starts as a replica that nobody may choose, a former writer as one of nobody; see redis-return.sh.
 server() {
+    local pushed learnt
     pushed=$(cat $PUSHED/redis.conf)
     learnt=$(grep '^replicaof ' redis.conf) || [ -e alone ] || learnt="replicaof $NODE 1"
     users | replace users.acl
@@ -69,6 +73,7 @@ identity() { printf %s "$1" | sha1sum | cut -c 1-40; }
 
 # It knows all from its start: by itself it learns of replicas every 10 s, and only from a writer that lives.
 sentinel() {
+    local pushed learnt writer place
     pushed=$(cat $PUSHED/sentinel.conf)
     learnt=$(grep -E '^sentinel (monitor|[a-z]+-epoch) ' sentinel.conf)
     writer=$(echo "$learnt" | awk '$2 == "monitor" { print $4 }')
@@ -101,6 +106,7 @@ follow() { echo "replicaof $1 $PORT" | replace redis.conf; }
 
 # tell PORT <commands: not on a command line, which everybody can read. redis-cli ends with 0 whatever the answer is.
 tell() {
+    local answers
     answers=$(timeout 10 redis-cli -h "$NODE" -p "$1" 2>&1 | sort -u)
     [ "$answers" = OK ] || {
         echo "port $1 of Redis does not do what it is told: ${answers:-no answer}" >&2

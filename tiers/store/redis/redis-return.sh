@@ -16,6 +16,7 @@ tell() { printf '%s\nCONFIG REWRITE\n' "$1" | "${0%/*}/redis-configure.sh" tell_
 
 # Whom two Sentinels name.
 writer() {
+    local place
     for place in $PLACES; do
         timeout 1 redis-cli -h "$place" -p 26379 SENTINEL get-master-addr-by-name writer 2>/dev/null | sed -n 1p
     done | sort | uniq -d
@@ -27,6 +28,7 @@ last_write() {
 }
 
 is_newer() {
+    local own peer other
     own=$(last_write "$NODE") || return 1
     for peer in $PEERS; do
         if other=$(last_write "$peer") && [ "$own" -ge "$other" ]; then return 0; fi
@@ -35,6 +37,7 @@ is_newer() {
 }
 
 has_place() {
+    local named
     case $(replication "$NODE" | paste -s -d ' ') in
     *role:master*state=online* | *master_link_status:up*) return 0 ;;
     *'master_port:1 '*)

@@ -9,6 +9,7 @@ ACTING='-- ha-cluster: triggers and events' # not for a copy beside the database
 
 # as_root PROGRAM WORDS…
 as_root() {
+    local program socket
     program=$1 socket=/run/mysqld/mysqld.sock
     shift
     [ -z "$IN_SCRATCH" ] || socket=$SCRATCH/socket
@@ -20,6 +21,7 @@ galera_do() { as_root mariadb --connect-timeout=3 --batch --skip-column-names --
 galera_well() { "$HERE/ask.sh" http "$1" "$STATUS_PORT" / 3 >/dev/null 2>&1; }
 
 galera_writer() {
+    local each
     for each in $(setting "$FACTS" NODES); do
         galera_well "$each" || continue
         echo "$each"
@@ -64,6 +66,7 @@ galera_omits() {
 
 # A row is twice as long in a dump as the server may have taken it. A session keeps the limit that it has begun with.
 galera_load() {
+    local limit
     limit=$(galera_do 'SELECT @@GLOBAL.max_allowed_packet; SET GLOBAL max_allowed_packet = 1073741824') || return 1
     if [ "$1" = "$DATABASE" ]; then cat; else LC_ALL=C sed "/^$ACTING\$/,\$d"; fi |
         as_root mariadb --binary-mode --skip-reconnect --init-command="SET GLOBAL max_allowed_packet = $limit" --skip-print-query-on-error "$1"

@@ -23,6 +23,7 @@ galera_daemons() { printf '%s\n' mariadb mysql; }
 # mariadbd --help reads and checks its options and starts nothing. A bad value may leave the exit
 # code at 0 and only say [ERROR].
 galera_validate() {
+    local options
     for options in "$GALERA_CONFIG" "$GALERA_SETTINGS"; do
         in_view "$options" || continue
         judge mariadbd mariadbd --defaults-file="$VIEW$options" --user=mysql --help --verbose
@@ -56,6 +57,7 @@ binary_log_forget() {
 
 # A line of the file is an assignment in SQL, and a comparison.
 settings_apply() {
+    local words
     if ! owned "$GALERA_SETTINGS" || settings_hold; then return 0; fi
     words=$(sed -n 's/.* = .*/SET GLOBAL &;/p' "$GALERA_SETTINGS" | sql 2>&1) || fail "MariaDB does not take $GALERA_SETTINGS: $words"
     say "mariadb: has taken its settings, without a restart"
@@ -66,7 +68,7 @@ settings_hold() { [ "$(sed -n 's/.* = .*/SELECT @@GLOBAL.&;/p' "$GALERA_SETTINGS
 status_apply() {
     socket_apply galera-status.socket
     owned $STATUS_SOCKET || return 0
-    wait_for 20 status_answers || fail "the status service on port $STATUS_PORT does not say that this node is synced: $status
+    wait_for 20 status_answers || fail "the status service on port $STATUS_PORT does not say that this node is synced: $STATUS_SAID
 $(last_words 'galera-status*')"
     say "galera-status: answers on port $STATUS_PORT"
 }
@@ -82,8 +84,9 @@ boot_apply() {
 
 # status_answers: what other nodes ask, and what load balancers do.
 status_answers() {
+    local question
     for question in / /synced; do
-        status=$("$HERE/ask.sh" http "$(setting "$GALERA" NODE)" "$STATUS_PORT" $question 3 2>&1) || return 1
+        STATUS_SAID=$("$HERE/ask.sh" http "$(setting "$GALERA" NODE)" "$STATUS_PORT" $question 3 2>&1) || return 1
     done
 }
 
@@ -100,7 +103,7 @@ galera_unapplied() {
     ! owned "$BOOT_SERVICE" || systemctl -q is-enabled galera-boot.service || echo "$BOOT_SERVICE"
 }
 
-galera_not_serving() { status_answers || echo "MariaDB is $(mariadb_state), and not synced: $status"; }
+galera_not_serving() { status_answers || echo "MariaDB is $(mariadb_state), and not synced: $STATUS_SAID"; }
 
 galera_leaves() {
     # Also where MariaDB is stopped: what this machine has may be the newest, and its disk may be about to go.

@@ -23,8 +23,8 @@ a_database_runs() {
 # is_left_out: garbd may go on calling the last database that it saw alone, and one that starts a cluster calls nobody.
 is_left_out() {
     TABLE=$(ask_peers)
-    writing=$(of_table 'mode == "primary"')
-    [ -n "$writing" ] && [ -z "$(told_by "${writing%% *}" witness)" ]
+    WRITING=$(of_table 'mode == "primary"')
+    [ -n "$WRITING" ] && [ -z "$(told_by "${WRITING%% *}" witness)" ]
 }
 
 install -d -m 0700 -o nobody ${GVWSTATE%/*}
@@ -36,6 +36,6 @@ setpriv --reuid nobody --regid nogroup --clear-groups garbd "$@" &
 garbd=$!
 {
     until sleep 10 && is_left_out && sleep 10 && is_left_out; do :; done
-    echo "$writing writes, and does not count this witness: starting anew"
+    echo "$WRITING writes, and does not count this witness: starting anew"
 } &
 while kill -0 $garbd 2>/dev/null && kill -0 $! 2>/dev/null && ! is_alone; do sleep 0.5; done

@@ -17,6 +17,7 @@ UP_SECONDS=60 # a machine that is up for so long without a status service has no
 # tell TEXT [GIST]: once, until the gist is another: TEXT but for what each node has, since the seqno of nodes that run moves
 # all the time.
 tell() {
+    local gist
     gist=${2-$(printf '%s\n' "$1" | sed '/^    /d')}
     [ "$gist" != "$TOLD" ] || return 0
     TOLD=$gist
@@ -30,6 +31,7 @@ restart() {
 }
 
 return_to_cluster() {
+    local without why
     recover_position
     without=silent
     [ $(($(clock) - BEGAN)) -lt $((UP_SECONDS * 100)) ] || without=nothing

@@ -24,6 +24,7 @@ See $REFUSES."
 committed() { printf '%s\n' "$TABLE" | awk '$2 == "primary" { split($3, part, ":"); print part[2] }' | sort -n | tail -n 1; }
 
 caught_up() {
+    local seen
     TABLE=$(ask_peers)
     seen=$(committed)
     case $seen in '' | *[!0-9]*) return 0 ;; esac
@@ -32,12 +33,14 @@ caught_up() {
 
 # find_seqno: of a MariaDB that does not run.
 find_seqno() {
+    local found
     case $MINE in *:unknown) ;; *) return 0 ;; esac
     found=$(recovered)
     case $found in "${MINE%:*}":*) MINE=$found ;; esac
 }
 
 may_found() {
+    local runs peer
     runs=$(of_table 'mode == "primary"')
     [ -z "$runs" ] || refuse "a cluster runs already, on $runs: join it (systemctl start mariadb)"
     find_seqno
@@ -62,15 +65,20 @@ may_found() {
 # apart SEQNO: from where on, if below SEQNO, this node and the cluster that runs have other transactions under the same numbers: one of
 # them has gone through a founding there without the other.
 apart() {
+    local theirs
     theirs=$(foundings_of 'mode == "primary"')
     [ -z "$theirs" ] || { foundings && echo "$theirs"; } | once_below "$1"
 }
 
 # founding_noted: a cluster runs a moment before it says that it was founded anew; see galera-started.sh.
-founding_noted() { for each in $(of_table 'mode == "primary"'); do [ -z "$(told_by "$each" founding)" ] || return 1; done; }
+founding_noted() {
+    local each
+    for each in $(of_table 'mode == "primary"'); do [ -z "$(told_by "$each" founding)" ] || return 1; done
+}
 
 # newer_peers: prints those whose data a newer MariaDB than this one has upgraded.
 newer_peers() {
+    local peer theirs
     for peer in $(of_table "!($UNHEARD)"); do
         theirs=$(told_by "$peer" 'upgraded to')
         [ -z "$theirs" ] || ! is_older "$(server_version)" "$theirs" || echo "$peer"
@@ -79,6 +87,7 @@ newer_peers() {
 
 # choose_donors start|ask: none that is newer. By mariadb-backup such a one can't even give what this node lacks, and the try costs it its data.
 choose_donors() {
+    local newer places
     newer=$(newer_peers)
     [ -n "$newer" ] || return 0
     if ! peers | grep -qvxF "$newer"; then
@@ -93,6 +102,7 @@ choose_donors() {
 }
 
 may_join() {
+    local clusters own seqno since
     clusters=$(printf '%s\n' "$TABLE" | awk '$2 == "primary" && $3 != "unknown" { sub(/:.*/, "", $3); print $3 }' | sort -u)
     [ "$(printf '%s\n' "$clusters" | wc -l)" -eq 1 ] || refuse "two clusters run, $(printf '%s\n' "$clusters" | paste -s -d ' ')"
     if [ "$MINE" = nothing ] || [ -z "$clusters" ]; then return 0; fi
@@ -130,6 +140,7 @@ left_behind() {
 
 # may_take_up: whether a cluster runs, or this node is one of those with which Galera takes one up after a power cut. It needs all of them.
 may_take_up() {
+    local heard
     TABLE=$(ask_peers)
     # Else this node and one that is away might go on as well, on what they know from before.
     [ -z "$(of_table 'mode == "primary" || mode == "founding"')" ] || forget_writes

@@ -25,7 +25,12 @@ NONE_RUNS='docs/recover.md of ha-cluster, "No database runs"'
 REFUSES='docs/recover.md of ha-cluster, "A database refuses to start"'
 ONE_WAY='Make it of the image that the newer nodes have: docs/change-a-cluster.md of ha-cluster, "Debian 13 under Galera"'
 
+# is_synced LOCAL_STATE READY CLUSTER_STATUS: by these of wsrep's status variables. galera-watch.pl, which has no time to start a shell, and verify, which
+# trusts no script here, ask the same.
+is_synced() { [ "$*" = '4 ON Primary' ]; }
+
 peers() {
+    local self node
     self=$(setting "$GALERA" NODE)
     for node in $(setting "$GALERA" NODES); do [ "$node" = "$self" ] || echo "$node"; done
 }
@@ -37,6 +42,7 @@ no_uuid() { grep -qs '^uuid: *[0-]*$' $GRASTATE; }
 # position_on_disk: "UUID:SEQNO" of the data here, or "nothing". The file has no seqno while MariaDB runs, nor after a crash or a
 # start that found no cluster.
 position_on_disk() {
+    local uuid seqno
     if no_uuid && [ -s $POSITION ]; then
         cat $POSITION
         return
@@ -56,6 +62,7 @@ recovered() { galera_recovery 2>/dev/null | sed -n 's/^--wsrep_start_position=\(
 
 # recover_position: for this node's status service as well. The next start of MariaDB forgets it; see galera-guard.sh.
 recover_position() {
+    local found
     case $(position_on_disk) in
     *:unknown) ;;
     nothing) { no_uuid && [ -e "$WHOLE" ]; } || return 0 ;;
@@ -69,6 +76,7 @@ recover_position() {
 # foundings: "SEQNO_TIME" of each time that the cluster was founded anew on data that there was; 0 is the first. Each is an empty table
 # (galera-started.sh), so that whoever has the data knows of it, however it came there, also while MariaDB is stopped.
 foundings() {
+    local table
     echo 0
     for table in "$FOUNDINGS"/founded_*.frm; do
         table=${table##*/founded_}
@@ -92,6 +100,7 @@ is_older() { ! printf '%s\n' "$2" "$1" | sort -CV; }
 
 # foundings_of CONDITION: those of other nodes, see of_table; nothing where they have scripts that don't tell.
 foundings_of() {
+    local peer
     for peer in $(of_table "$1"); do told_by "$peer" 'founded at'; done | tr ' ' '\n' | sort -u
 }
 
@@ -111,7 +120,10 @@ last_view() {
 }
 
 # views_of CONDITION: the same of other nodes, see of_table; nothing where they have scripts that don't tell.
-views_of() { for peer in $(of_table "$1"); do told_by "$peer" view; done; }
+views_of() {
+    local peer
+    for peer in $(of_table "$1"); do told_by "$peer" view; done
+}
 
 # told_by ADDRESS WORDS: the rest of the line of its status that begins so.
 told_by() { "$HERE/ask.sh" http "$1" $STATUS_PORT / 5 2>&1 | sed -n "s/^$2 \(.\)/\1/p"; }
@@ -127,6 +139,7 @@ mark_as_founder() { sed -i 's/^safe_to_bootstrap:.*/safe_to_bootstrap: 1/' $GRAS
 # last to leave), founding (is about to start one), outvoted (runs, and has no majority) or waiting (none of these). The service of an older
 # version does not tell: primary or old, and unknown. Where there is none, closed; no answer, silent.
 ask_peer() {
+    local synced answer has
     synced=yes
     answer=$("$HERE/ask.sh" http "$1" $STATUS_PORT / 5 2>&1) || synced=
     has=$(printf '%s\n' "$answer" | sed -n 's/^has \([^ ]*\), \([a-z]*\)$/\2 \1/p')
@@ -145,6 +158,7 @@ ask_peer() {
 
 # ask_peers: a line "ADDRESS MODE UUID:SEQNO" of each; all at once, as each may be silent for seconds.
 ask_peers() {
+    local peer
     {
         for peer in $(peers); do (echo "$peer $(ask_peer "$peer")") & done
         wait
@@ -166,6 +180,7 @@ of_table() {
 
 # nodes_say: TABLE and this node's own line, for people.
 nodes_say() {
+    local own_mode
     if no_uuid; then own_mode=unsure; else own_mode=here; fi
     printf '%s (this node) %s %s\n%s\n' "$(setting "$GALERA" NODE)" $own_mode "$MINE" "$TABLE" | awk '
         NF {
@@ -203,6 +218,7 @@ See $NONE_RUNS."
 }
 
 why_not_found() {
+    local have
     have=$(of_table 'data')
     if [ -n "$have" ]; then
         WHY="it has no data, and $have has"
@@ -217,6 +233,7 @@ why_not_found() {
 
 # For a node that has data, of a cluster that it would take up again.
 why_not_go_on() {
+    local other more untold last
     set -- "${MINE%:*}" "${MINE#*:}"
     other=$(of_table "$OTHER_DATA" "$@")
     more=$(of_table "$MORE_DATA" "$@")
@@ -249,6 +266,7 @@ has_witness() { [ -n "$(setting "$GALERA" WITNESS)" ]; }
 
 # why_not_newest UUID SEQNO: beside a witness none is ever the last to leave. Nothing is missing where the other one says that it has no more.
 why_not_newest() {
+    local untold equal
     untold=$(of_table 'seqno !~ /^[0-9]+$/')
     equal=$(of_table 'seqno == least' "$@")
     if [ "$2" = unknown ] || [ -n "$untold" ]; then
@@ -259,6 +277,7 @@ why_not_newest() {
 }
 
 why_silent() {
+    local quiet
     quiet=$(of_table "mode == \"silent\" || mode == \"closed\" && \"$CLOSED\" == \"silent\"")
     [ -z "$quiet" ] || WHY="$quiet does not answer, and may have data"
 }

@@ -10,6 +10,7 @@ FORGET_SECONDS=30
 
 # alike: "ADDRESS" of each of the others that wait, and lost their power in the same view as this one.
 alike() {
+    local view each
     view=$(last_view | cut -d ' ' -f 1,2)
     for each in $(of_table 'mode == "waiting"'); do
         [ "$(told_by "$each" view | cut -d ' ' -f 1,2)" != "$view" ] || echo "$each"
@@ -17,6 +18,7 @@ alike() {
 }
 
 has_writer() {
+    local each
     [ ! -e "$WRITES" ] || return 0
     for each in $BACK; do [ -z "$(told_by "$each" wrote)" ] || return 0; done
     return 1
@@ -35,6 +37,7 @@ newest() {
 
 # why_not_without: nothing where this node is to found the cluster anew, by TABLE.
 why_not_without() {
+    local members first
     BACK=$(alike)
     members=$(($(last_view | wc -w) - 3))
     if [ $((2 * ($(echo "$BACK" | wc -w) + 1))) -le $members ]; then
@@ -52,6 +55,7 @@ why_not_without() {
 
 # others_forgot: each of BACK says that it is not the writer any more, and so can't go on with the one that is away.
 others_forgot() {
+    local each
     for each in $BACK; do
         case $("$HERE/ask.sh" http "$each" "$STATUS_PORT" / 5 2>&1) in *'wrote last'*) return 1 ;; *view*) ;; *) return 1 ;; esac
     done
@@ -60,13 +64,14 @@ others_forgot() {
 
 # goes_on_without: whether this start of MariaDB founds the cluster anew, without those that stay away.
 goes_on_without() {
+    local why away forgotten
     [ $(($(clock) - WAITS_SINCE)) -ge $((AWAY_SECONDS * 100)) ] || return 1
     recover_position
     MINE=$(position_on_disk)
     why=$(why_not_without)
     if [ -n "$why" ]; then
-        [ "$why" = "${said_why-}" ] || echo "MariaDB waits for its cluster: $why. See $NONE_RUNS."
-        said_why=$why
+        [ "$why" = "${SAID_WHY-}" ] || echo "MariaDB waits for its cluster: $why. See $NONE_RUNS."
+        SAID_WHY=$why
         return 1
     fi
     # One that comes back just now would join unasked, with whatever it has. It looks for this file, and is looked for after it is there.
@@ -101,8 +106,8 @@ beside_witness() {
     case $DECISION in
     found) (umask 022 && echo _WSREP_NEW_CLUSTER=--wsrep-new-cluster >"$FOUNDS") && _WSREP_NEW_CLUSTER=yes ;;
     wait)
-        [ "$WHY" = "${said_why-}" ] || echo "$WHY If it stays so: npm run recover -- database"
-        said_why=$WHY
+        [ "$WHY" = "${SAID_WHY-}" ] || echo "$WHY If it stays so: npm run recover -- database"
+        SAID_WHY=$WHY
         return 1
         ;;
     esac

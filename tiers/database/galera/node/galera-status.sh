@@ -47,7 +47,7 @@ if [ -z "$values" ]; then
     status='503 Service Unavailable' text='MariaDB does not answer'
 elif [ -e /run/ha-cluster/leaving ]; then
     status='503 Service Unavailable' text='about to stop (farewell.sh)'
-elif [ "$state" = 4 ] && [ "$ready" = ON ]; then
+elif is_synced "$state" "$ready" "$component"; then
     status='200 OK' text='synced'
 else
     status='503 Service Unavailable'

@@ -10,12 +10,12 @@ JOINER='wsrep_sst_[a-z_]* --role joiner'
 # The shell around them reads and writes while nothing moves.
 MOVERS='rsync_sst|mbstream|mariadb-backup|mariabackup|socat'
 
-synced() {
-    [ "$(wsrep local_state)" = 4 ] && [ "$(wsrep ready)" = ON ] && [ "$(wsrep cluster_status)" = Primary ]
-}
+# shellcheck disable=SC2046 # one word each
+synced() { is_synced $(wsrep local_state ready cluster_status); }
 
 # started_and_synced OLD_PID: 2 when systemd has given up.
 started_and_synced() {
+    local job pid
     # Between the stop and the start of a restart it is inactive, too, and the start waits as a job. Asked first, as that one may end.
     job=$(systemctl show -p Job --value mariadb)
     case "$(mariadb_state) ${job:-0}" in
@@ -35,6 +35,7 @@ joining() {
 
 # moved: changes as long as data comes in.
 moved() {
+    local pid
     du -sk $DATA 2>/dev/null | cut -f 1
     for pid in $(pgrep -f -- "$MOVERS"); do cat "/proc/$pid/io" 2>/dev/null || :; done
     wsrep last_committed
@@ -42,6 +43,7 @@ moved() {
 
 # wait_for_sync OLD_PID
 wait_for_sync() {
+    local last still answer now
     last='' still=$(clock)
     while :; do
         answer=0
@@ -69,6 +71,7 @@ stop_transfer() {
 }
 
 give_up() {
+    local stuck
     stuck="MariaDB is not synced, and nothing has moved for $SYNC_SECONDS s (wsrep_local_state: $(wsrep local_state_comment))."
     if transferring; then
         stop_transfer

@@ -19,6 +19,7 @@ tls_part() {
 }
 
 tls_holds() {
+    local part
     [ -n "$(tls_pushed)" ] || return 0
     for part in ca.pem node.pem; do tls_part $part | cmp -s - $TLS_FOLDER/$part || return 1; done
     cmp -s "$(tls_source)" $TLS_TAKEN
@@ -28,6 +29,7 @@ tls_step() { case $(setting "$1" TLS) in offered) echo 1 ;; used) echo 2 ;; requ
 
 # As change/checks/tls.ts does, which goes by a state that may be older than this machine.
 tls_refuses_leap() {
+    local stands
     [ -e "$INCOMING/files$GALERA" ] && [ -e "$GALERA" ] && synced || return 0
     case $(($(tls_step "$INCOMING/files$GALERA") - $(tls_step "$GALERA"))) in -1 | 0 | 1) return ;; esac
     stands=$(setting "$GALERA" TLS)
@@ -35,6 +37,7 @@ tls_refuses_leap() {
 }
 
 tls_apply() {
+    local part
     ! tls_holds || return 0
     [ -s "$(tls_source)" ] || fail "want the database's certificates in $(tls_source): they come with the secrets"
     install -d -m 0750 -g mysql $TLS_FOLDER
@@ -52,6 +55,7 @@ tls_apply() {
 }
 
 tls_reload() {
+    local words
     ask_membership
     [ "$(echo "SHOW VARIABLES LIKE 'ssl_key'" | sql | cut -f 2)" = $TLS_FOLDER/node.pem ] || return 0
     words=$(echo "SET wsrep_on = OFF; FLUSH LOCAL SSL; SET GLOBAL wsrep_provider_options = 'socket.ssl_reload=1'" | sql 2>&1) ||

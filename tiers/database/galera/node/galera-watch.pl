@@ -92,7 +92,7 @@ sub hangs { defined($asked) && now() - $asked >= $HANGS }
 sub lacks {
     return "MariaDB does not answer" if hangs() || !%$said;
     return "about to stop (farewell.sh)" if -e $LEAVING;
-    return "" if $said->{local_state} eq "4" && $said->{ready} eq "ON";
+    return "" if "@$said{qw(local_state ready cluster_status)}" eq "4 ON Primary";
     return "not synced: $said->{local_state_comment}, $said->{cluster_status}, ready $said->{ready}";
 }
 

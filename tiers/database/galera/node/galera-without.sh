@@ -15,6 +15,7 @@ HERE=$(cd "$(dirname "$0")" && pwd)
 is_outvoted() { [ "$(mariadb_state)" = active ] && [ "$(wsrep cluster_status)" = non-Primary ]; }
 
 look() {
+    local has
     if [ "$(wsrep cluster_status)" = Primary ]; then echo serves && return; fi
     if is_outvoted; then
         has=$(wsrep local_state_uuid):$(wsrep last_committed)

@@ -13,8 +13,8 @@ sql() {
         --connect-timeout=3 --batch --skip-column-names
 }
 
-# A client that can't connect may be gone before it is asked, of which echo would tell.
-wsrep() { { echo "SHOW GLOBAL STATUS LIKE 'wsrep_$1'" | sql | cut -f 2; } 2>/dev/null; }
+# wsrep NAME…: a line each. A client that can't connect may be gone before it is asked, of which printf would tell.
+wsrep() { { printf "SHOW GLOBAL STATUS LIKE 'wsrep_%s';\n" "$@" | sql | cut -f 2; } 2>/dev/null; }
 
 mariadb_state() { systemctl show -p ActiveState --value mariadb; }
 
@@ -45,17 +45,19 @@ galera_refuses_restart() {
 
 # need_peers WHY: all the others are synced. One that has just given data away, or is busy, says so a moment later.
 need_peers() {
+    local peer
     for peer in $(peers); do
         wait_for $PEER_SECONDS peer_synced "$peer" ||
-            fail "$1, and $peer is not synced: ${answer_of_peer:-no answer on port $STATUS_PORT}.
+            fail "$1, and $peer is not synced: ${PEER_SAID:-no answer on port $STATUS_PORT}.
 Heal $peer first (systemctl status mariadb there), then try again."
     done
 }
 
-peer_synced() { answer_of_peer=$("$HERE/ask.sh" http "$1" "$STATUS_PORT" / 3 2>&1); }
+peer_synced() { PEER_SAID=$("$HERE/ask.sh" http "$1" "$STATUS_PORT" / 3 2>&1); }
 
 # galera_refuses_start: in a subshell; what this push brings counts, as far as it brings it.
 galera_refuses_start() {
+    local facts
     facts=$INCOMING/files$GALERA
     [ -e "$facts" ] || facts=$GALERA
     [ -e "$facts" ] || return 0
@@ -67,11 +69,15 @@ galera_refuses_start() {
     esac
 }
 
-may_start() { why=$("$HERE/galera-guard.sh" ask "$1" 2>&1) || fail "$why"; }
+may_start() {
+    local why
+    why=$("$HERE/galera-guard.sh" ask "$1" 2>&1) || fail "$why"
+}
 
 # decide_patiently: like decide. On a first build the others may still be booting, and nodes that look for each other
 # after a power cut are joined by one that has data; the guard sees to it that it keeps them.
 decide_patiently() {
+    local peer
     recover_position
     decide nothing
     [ "$DECISION" != join ] || return 0 # a cluster runs, whoever else is silent
@@ -175,6 +181,7 @@ send_clients_away() {
 not_synced() { ! synced; }
 
 restart_mariadb() {
+    local started before
     started=$(clock)
     before=$(systemctl show -p MainPID --value mariadb)
     (
@@ -189,6 +196,7 @@ restart_mariadb() {
 }
 
 found_or_join() {
+    local started
     started=$(clock)
     decide_patiently
     case $DECISION in

@@ -6,6 +6,7 @@ set -eu
 galera_witness_packages() { echo galera-arbitrator-4; }
 
 galera_witness_lacks() {
+    local each
     GALERA=$1
     pgrep -x garbd >/dev/null || { echo "it waits for a database that runs" && return; }
     for each in $(peers); do [ -z "$(told_by "$each" witness)" ] || return 0; done

@@ -18,6 +18,7 @@ sql() {
 
 # methods: each password is a way of its own to log in. Letters and digits only, which need no quoting.
 methods() {
+    local password or
     printf '%s\n' "$passwords" | while read -r password; do
         case $password in '' | *[!A-Za-z0-9]*) fail "a password has characters that it can't have" ;; esac
         printf "%smysql_native_password USING PASSWORD('%s')" "${or:-}" "$password"

@@ -10,6 +10,7 @@ SOURCE=$NODE
 
 # as_postgres PROGRAM WORDS…
 as_postgres() {
+    local program host
     program=$1 host=$SOURCE
     shift
     [ -z "$IN_SCRATCH" ] || host=$SCRATCH
@@ -70,6 +71,7 @@ SQL
 
 # postgresql_catch_up: with all that the writer has acknowledged.
 postgresql_catch_up() {
+    local written
     written=$(pg_value "$(postgresql_writer || echo "$NODE")" 'SELECT pg_current_wal_flush_lsn()') && wait_for 60 postgresql_has_replayed "$written" && return
     echo "this database does not have all that the writer has" >&2
     return 1
@@ -90,6 +92,7 @@ postgresql_owner() { pg_owner_of "$1"; }
 
 # The one that is restored is made shut: that goes with the database, and holds for all but superusers.
 postgresql_make() {
+    local limit
     limit=-1
     [ "$1" != "$DATABASE" ] || limit=0
     postgresql_ask "CREATE DATABASE \"$1\" OWNER $OWNER TEMPLATE template0 CONNECTION LIMIT $limit"

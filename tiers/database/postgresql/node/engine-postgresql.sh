@@ -60,6 +60,7 @@ postgresql_apply() {
 
 # pg_withdraw: a first push is taken back, after which the cluster must not count on this member. The data stay.
 pg_withdraw() {
+    local facts tree
     facts=$PG_FACTS
     while read -r tree; do
         PG_FACTS=$tree$facts
@@ -71,26 +72,28 @@ pg_withdraw() {
 
 # pg_may_found: a state that was lost gives leave anew. It holds only where no other machine has anything running.
 pg_may_found() {
+    local peer
     [ -e "$PG_MAY_FOUND" ] && [ ! -d "$ETCD_DATA" ] || return 0
     for peer in $(pg_peers); do
-        wait_for 60 pg_hears "$peer" || fail "cannot tell whether a cluster exists: $peer does not answer (port $port: neither open nor closed).
+        wait_for 60 pg_hears "$peer" || fail "cannot tell whether a cluster exists: $peer does not answer (port $PG_HEARD_AT: neither open nor closed).
 Start that machine and let the database servers reach each other, then push again."
-        [ "$heard" = closed ] || rm -f "$PG_MAY_FOUND"
+        [ "$PG_HEARD" = closed ] || rm -f "$PG_MAY_FOUND"
     done
     [ ! -e "$PG_MAY_FOUND" ] || etcd_may_begin
 }
 
 pg_hears() {
     # etcd listens without a majority too, Patroni only with one.
-    for port in 2379 2380 8008 5432; do
-        heard=$("$HERE/ask.sh" tcp "$1" $port 2)
-        [ "$heard" = closed ] || break
+    for PG_HEARD_AT in 2379 2380 8008 5432; do
+        PG_HEARD=$("$HERE/ask.sh" tcp "$1" $PG_HEARD_AT 2)
+        [ "$PG_HEARD" = closed ] || break
     done
-    [ "$heard" != silent ]
+    [ "$PG_HEARD" != silent ]
 }
 
 # pg_wait: until this node serves, however long it takes to get data that keep coming.
 pg_wait() {
+    local node started moved seen now
     node=$(pg_fact NODE) started=$(clock) moved=$(clock) seen=
     until wait_for 3 pg_serves "$node"; do
         case $PG_LACKS in *'no vote'*) "$HERE/postgresql-etcd.sh" vote || : ;; esac
@@ -120,6 +123,7 @@ pg_join_words() { echo "this database is still taking the data of the others, an
 
 # A datacenter that has left would count as a member that is down.
 pg_forget_departed() {
+    local id address
     pg_departed | while read -r id address; do
         wait_for 20 etcd_forgets "$(pg_fact NODE)" "$id" || fail "etcd does not forget its member $address, which has left"
         say "etcd: has forgotten $address"
@@ -139,7 +143,10 @@ pg_settings_apply() {
     }
 }
 
-pg_settings_hold() { lacking=$(pg_settings_lacking) && [ -z "$lacking" ]; }
+pg_settings_hold() {
+    local lacking
+    lacking=$(pg_settings_lacking) && [ -z "$lacking" ]
+}
 
 postgresql_unapplied() {
     owned "$PATRONI_CONFIG" || return 0
@@ -153,6 +160,7 @@ postgresql_unapplied() {
 
 # pg_unread UNIT FILE: prints FILE where it is newer than the daemon that runs.
 pg_unread() {
+    local second
     second=$(started "$(unit_property "$1" MainPID)")
     [ -z "$second" ] || ! changed_since "$second" "$2" || echo "$2"
 }

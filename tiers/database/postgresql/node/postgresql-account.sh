@@ -9,6 +9,7 @@ pg_login() { echo "$(pg_fact DATABASE_USER)_$(printf '%s' "$1" | sha256sum | cut
 
 # pg_accept also|alone: the passwords on its standard input, one a line. They go past every command line and log.
 pg_accept() {
+    local owner database statements primary answer
     owner=$(pg_fact DATABASE_USER) database=$(pg_fact DATABASE)
     statements=$(pg_account_sql "$1")
     primary=$(wait_for 30 patroni_find primary) || fail "no database is the writer, which alone takes passwords"
@@ -18,6 +19,7 @@ pg_accept() {
 }
 
 pg_account_sql() {
+    local logins password login
     cat <<SQL
 \\set VERBOSITY sqlstate
 SET log_statement = none; SET log_min_error_statement = panic; SET log_min_duration_statement = -1;

@@ -15,6 +15,7 @@ PG_NOTHING_OF_THEIRS='-c search_path=pg_catalog,pg_temp'
 pg_fact() { setting "$PG_FACTS" "$1"; }
 
 pg_peers() {
+    local each
     for each in $(pg_fact NODES); do [ "$each" = "$(pg_fact NODE)" ] || echo "$each"; done
 }
 
@@ -41,6 +42,7 @@ patroni_is() { "$HERE/ask.sh" http "$1" 8008 "/$2" 2 >/dev/null 2>&1; }
 
 # patroni_find primary|sync: the address of the one that is.
 patroni_find() {
+    local each
     for each in $(pg_fact NODE) $(pg_peers); do
         patroni_is "$each" "$1" || continue
         echo "$each"
@@ -53,6 +55,7 @@ patroni_do() { timeout -k 2 60 patronictl --config-file $PATRONI_CONFIG "$@" </d
 
 # etcd_do ADDRESS WORDS…
 etcd_do() {
+    local endpoint
     endpoint=http://$1:2379
     shift
     ETCDCTL_API=3 etcdctl --endpoints "$endpoint" --dial-timeout 2s --command-timeout 3s "$@"
@@ -69,6 +72,7 @@ etcd_value() {
 
 # pg_settings_lacking: those of the stack file that Patroni does not have, one a line; 1 where etcd does not say.
 pg_settings_lacking() {
+    local held each key
     held=$(etcd_value "$(pg_fact NODE)" config | tr -d '\\ ')
     [ -n "$held" ] || return 1
     for each in $(pg_fact SETTINGS); do
@@ -79,6 +83,7 @@ pg_settings_lacking() {
 
 # etcd_members ADDRESS: lines "ID ADDRESS LEARNER", the last true or false; 1 where it does not say, as a learner doesn't.
 etcd_members() {
+    local listed
     listed=$(etcd_do "$1" member list 2>/dev/null) || return 1
     printf '%s\n' "$listed" | awk -F ', ' '{ gsub(/^http:\/\/|:2380$/, "", $4); print $1, $4, $6 }'
 }
@@ -103,6 +108,7 @@ etcd_part() {
 
 # etcd_may_begin: one that is founded anew may get the id of the former, and a witness of that would win its first election.
 etcd_may_begin() {
+    local witness
     witness=$(pg_fact WITNESS)
     [ -z "$witness" ] || [ "$("$HERE/ask.sh" tcp "$witness" 2380 2)" != open ] ||
         fail "no etcd is founded anew while the witness runs with the former one: on $witness, systemctl stop etcd"
@@ -115,6 +121,7 @@ pg_source() {
 
 # pg_part ADDRESS: "primary", "standby", or what it does instead.
 pg_part() {
+    local source sent
     source=$(pg_source "$1") || source=
     case $source in
     '') echo 'does not answer' ;;
@@ -137,6 +144,7 @@ pg_part() {
 
 # pg_lacks ADDRESS: why that node does not do its part; nothing when it does.
 pg_lacks() {
+    local part
     part=$(pg_part "$1")
     case $part in primary | standby) ;; *) echo "PostgreSQL $part" ;; esac
     part=$(etcd_part "$1")

@@ -13,6 +13,7 @@ JOINING=/run/etcd-joining # the unit's EnvironmentFile
 
 # find_cluster: sets MEMBER, another node that has a majority, and OWN, this node's "ID LEARNER" there.
 find_cluster() {
+    local members
     for MEMBER in $(pg_peers); do
         etcd_agrees "$MEMBER" || continue
         members=$(etcd_members "$MEMBER") || continue
@@ -36,6 +37,7 @@ join() {
 # is_missed: a database counts it among its members. One that is not heard may have begun anew; see etcd_may_begin.
 # By the port of peers: after a start that of clients says nothing before there is a majority.
 is_missed() {
+    local peer
     for peer in $(pg_peers); do
         ! "$HERE/ask.sh" http "$peer" 2380 /members 2 2>/dev/null | grep -qF "//$NODE:" || return 0
     done
@@ -43,6 +45,7 @@ is_missed() {
 }
 
 join_anew() {
+    local ours theirs added
     ours=$(pg_id) theirs=$(etcd_value "$MEMBER" initialize)
     [ -z "$ours" ] || [ "$ours" = "$theirs" ] ||
         fail "the data here ($ours) is of another cluster than that of $MEMBER (${theirs:-which does not say}); it stays as it is (docs/postgresql.md)"

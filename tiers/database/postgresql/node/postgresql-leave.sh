@@ -4,6 +4,7 @@ set -eu
 
 # pg_need_peers WHY
 pg_need_peers() {
+    local peer witness
     for peer in $(pg_peers); do
         wait_for 15 pg_serves "$peer" || fail "$1, and the others can't do without it: on $peer $PG_LACKS.
 Heal $peer first (systemctl status patroni etcd there), then try again."
@@ -27,6 +28,7 @@ pg_serves() {
 }
 
 pg_hand_over() {
+    local node next name words
     node=$(pg_fact NODE)
     patroni_is "$node" primary || return 0
     # What is written now is not while nobody can write.
@@ -41,10 +43,14 @@ $words"
     say "postgresql: $(patroni_find primary) is the writer now"
 }
 
-pg_another_leads() { leader=$(patroni_find primary) && [ "$leader" != "$node" ]; }
+pg_another_leads() {
+    local leader
+    leader=$(patroni_find primary) && [ "$leader" != "$node" ]
+}
 
 # pg_stop: of two members one alone is no majority, so this one leaves; its next start joins anew.
 pg_stop() {
+    local node
     node=$(pg_fact NODE)
     # A writer whose last standby goes while it is being made the synchronous one waits for it for ever (Patroni 3.0.2).
     if [ -n "$(pg_id)" ] && systemctl -q is-active patroni && pg_another_leads; then wait_for 20 patroni_find sync >/dev/null || :; fi
@@ -55,6 +61,7 @@ pg_stop() {
 
 # etcd_steps_back VOTERS: this member leads no more; where they are that many, it leaves.
 etcd_steps_back() {
+    local node members own other
     node=$(pg_fact NODE)
     members=$(etcd_members "$node") || members=
     own=$(printf '%s\n' "$members" | awk -v node="$node" '$2 == node { print $1 }')
@@ -70,6 +77,7 @@ etcd_steps_back() {
 
 # etcd_forgets ADDRESS ID: etcd refuses it within seconds of another member's start.
 etcd_forgets() {
+    local left
     etcd_do "$1" member remove "$2" >/dev/null 2>&1 || :
     left=$(etcd_members "$1") || return 1
     ! printf '%s\n' "$left" | grep -q "^$2 "
