@@ -9,6 +9,8 @@ import { whyOf } from "./why";
 /** Neutron's words for an address that somebody has; which project that is it tells nobody. */
 const ALLOCATED = /already allocated/i;
 const ANOTHER = "write an address that the provider has given to this customer";
+const MEMBER =
+  "whoever logs in (openstack:cloud) needs the role member; docs/build-a-cluster.md says what the provider has to allow: addresses of your choice, and allowed address pairs";
 
 /** The id of no security group. */
 const NO_GROUP = "00000000-0000-4000-8000-000000000000";
@@ -28,6 +30,9 @@ export async function unseen(
   const { id: network } = await openstack.networking.getNetwork({ name: plan.external.network });
   try {
     const session = await open();
+    // On a shared network Neutron lets a mere reader make ports, and not delete them.
+    if (session.roles.join() === "reader")
+      return [{ path: "external.network", cause: "Keystone gives this login the role reader alone", mend: MEMBER }];
     const against = (some: readonly Wanted[]) => objection(session, network, plan, some);
     if ((await against(addresses)) === undefined) return [];
     const problems = addresses.map(async (each): Promise<Problem[]> => {
@@ -83,7 +88,5 @@ async function isSeen(session: CloudSession, network: string, address: string): 
 }
 
 function mendOf(why: string): string {
-  return / answers 4\d\d/.test(why)
-    ? "whoever logs in (openstack:cloud) needs the role member; docs/build-a-cluster.md says what the provider has to allow: addresses of your choice, and allowed address pairs"
-    : "`openstack port list` shows whether Neutron works; then once more";
+  return / answers 4\d\d/.test(why) ? MEMBER : "`openstack port list` shows whether Neutron works; then once more";
 }

@@ -19,6 +19,8 @@ export class CloudSession {
     private token: string,
     /** The project that it is logged in to. */
     readonly projectId: string | undefined,
+    /** The names of its roles there. */
+    readonly roles: readonly string[],
   ) {}
 
   static async open(access: CloudAccess): Promise<CloudSession> {
@@ -28,8 +30,16 @@ export class CloudSession {
       headers: { "Content-Type": "application/json" },
       body: JSON.stringify(authentication(access.auth)),
     });
-    const { token } = (await response.json()) as { token: { catalog?: Service[]; project?: { id: string } } };
-    return new CloudSession(access, token.catalog ?? [], response.headers.get("X-Subject-Token")!, token.project?.id);
+    const { token } = (await response.json()) as {
+      token: { catalog?: Service[]; project?: { id: string }; roles?: { name: string }[] };
+    };
+    return new CloudSession(
+      access,
+      token.catalog ?? [],
+      response.headers.get("X-Subject-Token")!,
+      token.project?.id,
+      (token.roles ?? []).map(({ name }) => name),
+    );
   }
 
   async read<T>(type: string, path: string): Promise<T> {

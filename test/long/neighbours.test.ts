@@ -91,7 +91,7 @@ describe("two customers on one network, neither of whom sees the other", () => {
     t.after(() => role("add", "member"));
     await role("add", "reader");
     await role("remove", "member");
-    await refused(guestFile(), [/: 1 problem, nothing was changed\n[^]*disallowed by policy.*\n.*role member/]);
+    await refused(guestFile(), [/: 1 problem, nothing was changed\n[^]*the role reader alone\n.*role member/]);
     const stack = await open(guestFile());
     assert.equal((await stack.preview()).code, 0, "they may look");
     await everythingIsKnown(stack);

@@ -50,6 +50,7 @@ interface Body {
 const holders = (address: string): string[][] => Object.values(ports).filter((each) => each.includes(address));
 
 const session = {
+  roles: ["reader", "member"],
   read: (_: string, path: string) => {
     const [, address] = /\?network_id=id-of-external&fixed_ips=ip_address=(.+)$/.exec(decodeURIComponent(path))!;
     return Promise.resolve({ ports: holders(address!) });
@@ -140,4 +141,10 @@ test("nobody asks for what the cluster has, nor where the cloud can't be asked",
   assert.deepEqual(await said({ external: { ...(dualStack()["external"] as object), reserveVips: false } }), []);
   assert.deepEqual(asked, []);
   assert.deepEqual(await said({}, [], none), []);
+});
+
+test("who may only read is told so, though Neutron would give them ports", async () => {
+  const reader = Object.create(session, { roles: { value: ["reader"] } }) as CloudSession;
+  const [problem] = await said({}, [], () => Promise.resolve(reader));
+  assert.match(`${problem!.cause}; ${problem!.mend}`, /role reader alone; .*role member/);
 });
