@@ -36,7 +36,8 @@ export function takesBack(
   const { number, by } = rollout;
   // An earlier release, which notes nothing, may have pushed since.
   if (by === undefined) return [];
-  const unless = (which: number): string => `or, if what that brought may go: \`${MAY_TAKE_BACK}=${which} pulumi up\``;
+  const unless = (which: number, command = "pulumi up"): string =>
+    `if what that brought may go: \`${MAY_TAKE_BACK}=${which} ${command}\``;
   const other = unknownOf(rollout, notes);
   // One's own next run may have been cut when the cloud had its note, and the state not yet.
   if (other && (other.who !== me.who || other.number > number + 1)) {
@@ -45,7 +46,7 @@ export function takesBack(
       {
         path: "(state)",
         cause: `knows nothing of what was pushed last: ${other.text}`,
-        mend: `use the state of that run (\`pulumi login\`); of one that was put back from a backup: docs/recover.md, "The state is older than the cloud"; ${unless(other.number)}`,
+        mend: `use the state of that run (\`pulumi login\`); of one that was put back from a backup: docs/recover.md, "The state is older than the cloud"; after that, or ${unless(other.number, "pulumi up --refresh")}`,
       },
     ];
   }
@@ -63,7 +64,7 @@ export function takesBack(
           {
             path,
             cause: `lacks what was pushed last: pulumi up ${number}, ${saidOf(by)}`,
-            mend: `${mend}; ${unless(number)}`,
+            mend: `${mend}; or, ${unless(number)}`,
           },
         ]
       : [],

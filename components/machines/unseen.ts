@@ -36,8 +36,9 @@ export async function unseen(
     const against = (some: readonly Wanted[]) => objection(session, network, plan, some);
     if ((await against(addresses)) === undefined) return [];
     const problems = addresses.map(async (each): Promise<Problem[]> => {
-      const [{ path, address }, why] = [each, await against([each])];
-      if (why === undefined) return [];
+      const [{ path, address, machine }, why] = [each, await against([each])];
+      // A server that stands needs no new port: what else speaks against one, a full quota say, is not its matter.
+      if (why === undefined || (machine !== undefined && !ALLOCATED.test(why))) return [];
       if (!ALLOCATED.test(why)) return [{ path, cause: `Neutron does not give ${address}: ${why}`, mend: mendOf(why) }];
       if (await isSeen(session, network, address)) return [];
       return [{ path, cause: `${address} is taken, by somebody whom this project can't see`, mend: ANOTHER }];
@@ -46,6 +47,7 @@ export async function unseen(
     // Rights, or a cloud that fails, are the same matter at every address.
     return found.filter((each) => each.mend === ANOTHER || each === found.find(({ mend }) => mend === each.mend));
   } catch (error) {
+    if (error instanceof pulumi.RunError) throw error;
     await pulumi.log.warn(
       `nobody knows whether addresses that are new belong to somebody whom this project can't see: ${whyOf(error)}`,
     );
@@ -77,7 +79,11 @@ async function objection(
   if (typeof answer === "string") return answer.includes(NO_GROUP) ? undefined : answer;
   // A cloud that takes any group has made it.
   const made = (await answer.json()) as { port: { id: string } };
-  await session.call("network", `v2.0/ports/${made.port.id}`, "DELETE");
+  await session.call("network", `v2.0/ports/${made.port.id}`, "DELETE").catch((error: unknown) => {
+    throw new pulumi.RunError(
+      `a port that only asked for addresses holds them now (${whyOf(error)}): openstack port delete ${made.port.id}`,
+    );
+  });
   return undefined;
 }
 

@@ -148,3 +148,22 @@ test("who may only read is told so, though Neutron would give them ports", async
   const [problem] = await said({}, [], () => Promise.resolve(reader));
   assert.match(`${problem!.cause}; ${problem!.mend}`, /role reader alone; .*role member/);
 });
+
+test("another address of a server that stands may be taken, but needs no room for a port", async () => {
+  const moves = [{ path: "external.ipv4.loadBalancers", address: "203.0.113.50", machine: "stands" }];
+  for (const [why, problems] of Object.entries({ "answers 409: Quota exceeded": 0, "already allocated": 1 })) {
+    against = { "203.0.113.50": why };
+    assert.equal((await unseen(plan(specOf(dualStack())), moves, () => Promise.resolve(session))).length, problems);
+  }
+});
+
+test("a port that was made after all, and stays, ends the run and is named", async () => {
+  takesAnyGroup = true;
+  const call: CloudSession["call"] = (...args) =>
+    args[2] === "DELETE" ? Promise.reject(new Error("answers 503")) : session.call(...args);
+  const failing = Object.create(session, { call: { value: call } }) as CloudSession;
+  await assert.rejects(
+    said({}, [], () => Promise.resolve(failing)),
+    /503\): openstack port delete p1$/,
+  );
+});
