@@ -34,11 +34,8 @@ export class OpenStackMachines implements MachineSource {
     private readonly secrets: DerivedSecrets,
     parent: pulumi.Resource,
   ) {
-    // An address that is somebody's ends a first run before the rest is made. By way of a promise, as those ports are declared later, and
-    // so that the state gets no dependency: in other runs a port may wait for its load balancer's turn.
-    const addressed = pulumi.output(
-      Promise.resolve().then(() => (change.first ? this.externalPorts.map(({ urn }) => urn) : [])),
-    );
+    // An address that is somebody's ends a first run before the rest is made.
+    const addressed = pulumi.output(change.first ? onceMade(this.externalPorts) : undefined);
     this.networks = new Networks(`${name}-networks`, { plan, addressed }, { parent });
     const after = this.networks.reserved;
     this.securityGroups = new SecurityGroups(`${name}-security-groups`, { plan, after, addressed }, { parent });
@@ -131,6 +128,17 @@ export class OpenStackMachines implements MachineSource {
       );
     return { id: serverId, door, firstHostKey };
   }
+}
+
+/**
+ * A promise, as an output would have the state note a dependency: in later runs a port may wait for its load balancer's turn.
+ *
+ * @param resources is filled while the cluster is declared, and read after that
+ */
+function onceMade(resources: readonly pulumi.Resource[]): Promise<void> {
+  return new Promise((resolve) => {
+    queueMicrotask(() => pulumi.all(resources.map(({ urn }) => urn)).apply(() => resolve()));
+  });
 }
 
 /** No two servers that stand in for each other share a hypervisor; stores and application servers only where it can be had. */
