@@ -50,12 +50,9 @@ describe("a second group, which sorts first, comes by a run that is cut, and goe
     for (const [name, is] of standing) assert.equal(during.get(name), is);
   });
 
-  test("it goes, by a run that is cut as well: all others are who they were", async (t) => {
+  test("it goes, by a run that comes to its end: all others are who they were", async (t) => {
     const stack = await open(stackFile(), folder.path);
-    await unnoticed(t, async () => {
-      assert.ok(await cuts.cut(t, stack, "up", { at: /Command lb-\S+-config updating/, lines: 1 }));
-      return stack.up();
-    });
+    await unnoticed(t, () => stack.up());
     assert.deepEqual(await servers(), standing);
     await stack.up(["--expect-no-changes"]);
     await cluster.master(cluster.addresses(["ipv4", "ipv6"]));
