@@ -70,11 +70,12 @@ describe("an application behind haproxy", () => {
     for (const scheme of ["http", "https"])
       assert.match(passage.curl(`${scheme}://${VIP}/healthz`, `--interface ${OTHER}`), /^HTTP\/\S+ 200 /);
     assert.match(passage.curl(`https://${VIP}/`), /^HTTP\/\S+ 200 /, "it may ask for what needs no upload");
+    // The head alone: a body that haproxy leaves unread resets the connection, at times before curl has read the answer (RFC 9112, 9.6).
+    assert.match(passage.curl(`http://${VIP}/healthz`, "-X POST -H Content-Length:100000"), /^HTTP\/\S+ 429 /);
     const upload = "-H Expect: --data-binary @/usr/bin/perl";
-    assert.match(passage.curl(`http://${VIP}/healthz`, upload), /^HTTP\/\S+ 429 /);
-    // haproxy ends such a stream of HTTP/2 before curl has read its answer.
+    // The same race with a stream of HTTP/2, which curl mostly loses.
     for (const length of ["", "-H Content-Length:", "-X GET", "-X GET -H Content-Length:"])
-      assert.equal(passage.curl(`https://${VIP}/`, `${upload} ${length}`), "");
+      assert.match(passage.curl(`https://${VIP}/`, `${upload} ${length}`), /^$|^HTTP\/2 429 /);
     assert.match(passage.curl(`https://${VIP}/`, `--interface ${OTHER} ${upload}`), /^HTTP\/\S+ 200 /);
     passage.inside(`kill ${uploads}`);
     assert.match(passage.curl(`https://${VIP}/`), /^HTTP\/\S+ 200 /);
