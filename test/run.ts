@@ -1,6 +1,6 @@
 import { parseArgs } from "node:util";
 import { firstCauses, type Outcome, type Part, runPart, sum } from "./parts";
-import { cloud, long, tools, unit } from "./suites";
+import { cloud, long, pure, tools, unit } from "./suites";
 
 const USAGE = `test/run.ts [--unit | --long] [NAME...]
   --unit   only what needs neither root nor the embedded cloud
@@ -17,7 +17,11 @@ async function main(): Promise<number> {
     console.log(USAGE);
     return 0;
   }
-  const all: Part[] = values.unit ? unit() : values.long ? long() : [...unit(), ...tools(), ...cloud()];
+  const all: Part[] = values.unit
+    ? [...unit(), ...pure()]
+    : values.long
+      ? long()
+      : [...unit(), ...tools(), ...pure(), ...cloud()];
   const parts = all.filter((part) => positionals.length === 0 || positionals.some((name) => part.name.includes(name)));
   if (parts.length === 0) {
     console.error(

@@ -1,5 +1,5 @@
 import { readdirSync, readFileSync } from "node:fs";
-import { join } from "node:path";
+import { dirname, join } from "node:path";
 import { ROOT } from "../operate/lab/places";
 import { removeLeftovers } from "./lab/leftovers";
 import type { Part } from "./parts";
@@ -19,8 +19,25 @@ function beside(part: Part): Part {
   return { ...part, beside: true };
 }
 
-/** What needs neither root nor the embedded cloud. */
+/** Folders of test/unit whose tests wait for nothing, and so mind no load. */
+const PURE = ["change", "config", "plan", "render", "rotation"];
+
+function isPure(path: string): boolean {
+  return PURE.some((folder) => dirname(path) === join(__dirname, "unit", folder));
+}
+
+/** What needs neither root nor the embedded cloud, and has deadlines. */
 export function unit(): Part[] {
+  return [
+    node(
+      "unit",
+      files("unit").filter((path) => !isPure(path)),
+    ),
+  ];
+}
+
+/** What needs neither, and only computes: it takes what the others leave of the processors. */
+export function pure(): Part[] {
   const bin = (name: string): string => join(ROOT, "node_modules", ".bin", name);
   return [
     beside({ name: "types", command: [bin("tsc"), "--project", ROOT], count: "exit" }),
@@ -30,7 +47,7 @@ export function unit(): Part[] {
       command: [bin("prettier"), "--check", "--log-level=warn", join(ROOT, "**/*.ts")],
       count: "exit",
     }),
-    node("unit", files("unit")),
+    beside(node("unit: pure", files("unit").filter(isPure))),
   ];
 }
 
@@ -45,12 +62,13 @@ function machines(name: string, which: (path: string) => boolean): Part {
 export function tools(): Part[] {
   const lab = join(ROOT, "lab", "test.sh");
   return [
-    beside({ name: "shell lint", command: [join(ROOT, "test", "shellcheck.sh")], count: "exit" }),
-    beside({ name: "lab: lint", command: [lab, "lint", join(ROOT, "tiers")], count: "exit" }),
-    beside({ name: "lab: unit", command: [lab, "unit"], count: "pytest" }),
-    beside({ name: "toolchain: plugins", command: [join(ROOT, "toolchain", "test.sh"), "-json"], count: "go" }),
-    beside(node("engine: bad stacks", files("engine"))),
+    // Those with deadlines first: later, machines leave them little.
     beside(node("golden files by daemons", files("golden"))),
+    beside({ name: "toolchain: plugins", command: [join(ROOT, "toolchain", "test.sh"), "-json"], count: "go" }),
+    beside({ name: "lab: unit", command: [lab, "unit"], count: "pytest" }),
+    beside(node("engine: bad stacks", files("engine"))),
+    beside({ name: "lab: lint", command: [lab, "lint", join(ROOT, "tiers")], count: "exit" }),
+    beside({ name: "shell lint", command: [join(ROOT, "test", "shellcheck.sh")], count: "exit" }),
     machines("machines: pushes", (path) => !path.startsWith(LONG_MACHINES)),
   ];
 }

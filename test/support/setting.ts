@@ -1,4 +1,6 @@
+import { bundlesOf } from "../../change/files";
 import { plan, type Plan } from "../../plan/plan";
+import { SAMPLES } from "./samples";
 import { dualStack, specOf } from "./specs";
 
 /** What both sides have to change for, and whose scripts are brought. */
@@ -75,4 +77,16 @@ export function planned(setting: Setting): Plan {
       }),
     ),
   );
+}
+
+const rendered = new Map<string, { plan: Plan; texts: Record<string, string> }>();
+
+/** Its plan and each server's bundle; made once, so nobody may change them. */
+export function renderedFor(setting: Setting): { plan: Plan; texts: Record<string, string> } {
+  const key = JSON.stringify(setting);
+  if (!rendered.has(key)) {
+    const made = planned(setting);
+    rendered.set(key, { plan: made, texts: bundlesOf(made, SAMPLES) });
+  }
+  return rendered.get(key)!;
 }

@@ -1,4 +1,5 @@
 import assert from "node:assert/strict";
+import { hash } from "node:crypto";
 import { type Change, changeOf, NOTHING_MEANT } from "../../change/change";
 import type { Deployed, Resource } from "../../change/deployed";
 import { requestsIn } from "../../change/capacity";
@@ -11,7 +12,7 @@ import type { Plan, PlannedLoadBalancer } from "../../plan/plan";
 import { bundle } from "../../render/bundle";
 import { FREE, SENDERS } from "../../tiers/app/capacity";
 import { SECRETS } from "./changes";
-import { BUILT, planned, scriptsOf, type Setting } from "./setting";
+import { BUILT, renderedFor, scriptsOf, type Setting } from "./setting";
 import { stateOf } from "./state";
 import { SAMPLES } from "./samples";
 import { deployed } from "../../change/read";
@@ -40,6 +41,9 @@ interface Step {
 
 /** Whether the machine has what was sent when a run is cut: it was killed, or lost its connection. */
 export type Cut = "late" | "early";
+
+/** Thousands of runs come by the same few states. */
+const judged = new Set<string>();
 
 /** The state of the stack, and what is on the machines: the scripts and files that were last pushed to each. */
 export class World {
@@ -93,12 +97,11 @@ export class World {
    * @returns how many steps there were, or nothing where it was refused
    */
   up(setting: Setting, { steps: most = Infinity, cut }: { steps?: number; cut?: Cut } = {}): number | undefined {
-    const now = planned(setting);
+    const { plan: now, texts } = renderedFor(setting);
     const standing = this.standing();
     const change = changeOf(now, standing);
     if (refusals(now, NOTHING_MEANT, SECRETS, standing, change).length > 0) return undefined;
     this.begun = begin(now, change, standing, SAMPLES);
-    const texts = bundlesOf(now, SAMPLES);
     const steps: Step[] = [];
     for (const { planned: node, standing: server } of change.kept) {
       const move = change.moves[node.id];
@@ -169,6 +172,9 @@ export class World {
   }
 
   private everybodyIsAnswered(when: string): void {
+    const allows = [...this.ports.values()].map((port) => [...port.allows].join());
+    const state = hash("sha1", [...this.machines.values(), ...allows].join("\0"));
+    if (judged.has(state)) return;
     const balancers = this.built.loadBalancers.map(({ id }) => ({ id, text: this.machines.get(id)! }));
     for (const { id, text } of balancers) {
       this.applicationsAnswer(id, text, when);
@@ -201,6 +207,7 @@ export class World {
       for (const b of balancers) assert.ok(a === b || this.hears(a.id, b.id), `${when}: ${a.id} hears ${b.id}`);
       this.seesItsNeighbours(a.id, when);
     }
+    judged.add(state);
   }
 
   /** Some instance of both has the same id and the same addresses in its adverts, and these get through. */
@@ -252,7 +259,7 @@ export class World {
   }
 
   settledOn(setting: Setting): void {
-    const texts = bundlesOf(planned(setting), SAMPLES);
+    const { texts } = renderedFor(setting);
     for (const [id, text] of this.machines) assert.equal(text, texts[id], id);
     for (const [id, text] of this.scripts) assert.equal(text, scriptsOf(setting), id);
   }
