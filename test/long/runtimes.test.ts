@@ -49,6 +49,9 @@ describe("a group of application servers for each runtime, in one cluster", () =
     for (const runtime of NAMES) {
       const release = releases[runtime];
       found.set(`appServers.${group(runtime)}`, { runtime, ...(release !== undefined && { release }) });
+      // Three JVMs that optimize what they have just started take a sixth of the two cores that all 18 machines have.
+      if (runtime === "java")
+        found.set(`appServers.${group(runtime)}.environment`, { JAVA_TOOL_OPTIONS: "-XX:TieredStopAtLevel=1" });
       if (runtime !== "python")
         found.set(`services.${runtime}`, { http: port(runtime), servers: group(runtime), vips: "www" });
     }

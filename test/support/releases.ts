@@ -46,7 +46,7 @@ echo "${word}";
   },
   java: {
     says: ({ word, status = 200, seconds = 0, slow = 0 }) => ({
-      "index.jsp": `<%@ page trimDirectiveWhitespaces="true" %><%
+      "index.jsp": `<%@ page session="false" trimDirectiveWhitespaces="true" %><%
 Thread.sleep(request.getRequestURI().equals("/slow") ? ${slow}000 : ${seconds}000);
 response.setStatus(${status});
 %><%= "${word}" %>
