@@ -26,9 +26,9 @@ flock -w 120 9 || fail "a push has been running on this host for two minutes: wa
 mkdir -p "$ORIGINAL/root"
 cat >"$ORIGINAL/facts.new"
 check_release "$ORIGINAL/facts.new"
-ROLE=$(role_in "$ORIGINAL/facts.new")
+ROLE=$(originals_role_in "$ORIGINAL/facts.new")
 role_does suits "$ORIGINAL/facts.new"
-if ! adopted; then role_does found; fi
+if ! has_originals; then role_does found; fi
 touch "$ORIGINAL/kept" "$ORIGINAL/absent" "$ORIGINAL/directories"
 before=$(wc -l <"$ORIGINAL/kept")
 sed -n 's/^OURS=//p' "$ORIGINAL/facts.new" >"$ORIGINAL/paths"

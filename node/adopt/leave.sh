@@ -22,8 +22,8 @@ mkdir -p "$STATE"
 exec 9>"$STATE/lock"
 flock -w 120 9 || fail "a push has been running on this host for two minutes: wait for it, then destroy again"
 mkdir -p "$INCOMING"
-if adopted; then
-    ROLE=$(role_in "$ORIGINAL/facts")
+if has_originals; then
+    ROLE=$(originals_role_in "$ORIGINAL/facts")
     trap finish EXIT
     role_does lets_go
     restore_originals

@@ -14,22 +14,22 @@ ORIGINAL=$STATE/original
 # shellcheck disable=SC2034 # for theirs.sh
 TAKEN_OVER=$ORIGINAL/taken-over
 
-adopted() { [ -e "$ORIGINAL/complete" ]; }
+has_originals() { [ -e "$ORIGINAL/complete" ]; }
 
-# role_in FACTS: the role that the stack has for this host.
-role_in() {
+# originals_role_in FACTS: the role that the stack has for this host.
+originals_role_in() {
     local stated
     stated=$(setting "$1" ROLE)
     echo "${stated:-load-balancer}"
 }
 
-# understands FACT: whether this host's daemons do; those of a machine that we made do.
-understands() { ! adopted || [ "$(setting "$ORIGINAL/facts" "$1")" = yes ]; }
+# original_understands FACT: whether this host's daemons do; those of a machine that we made do.
+original_understands() { ! has_originals || [ "$(setting "$ORIGINAL/facts" "$1")" = yes ]; }
 
 # keep_original PATH: the first time only, so that what is kept is never ours.
 keep_original() {
     ! grep -qsxF "$1" "$ORIGINAL/kept" || return 0
-    if exists "$1"; then
+    if file_exists "$1"; then
         (cd / && cp -a --parents ".$1" "$ORIGINAL/root")
     else
         echo "$1" >>"$ORIGINAL/absent"
@@ -49,7 +49,7 @@ restore_originals() {
     local path directory
     while read -r path; do
         if [ -e "$ORIGINAL/root$path" ] || [ -L "$ORIGINAL/root$path" ]; then
-            place "$ORIGINAL/root$path" "$path"
+            place_file "$ORIGINAL/root$path" "$path"
         else
             rm -f "$path"
         fi
@@ -59,26 +59,26 @@ restore_originals() {
     done
 }
 
-# note_coming WORDS…: what that apt command would install and is not here yet, so that it can go again. Apt names what it
+# originals_note_coming WORDS…: what that apt command would install and is not here yet, so that it can go again. Apt names what it
 # replaces in brackets: "Inst NAME [OLD] (NEW …)".
-note_coming() {
-    adopted || return 0
+originals_note_coming() {
+    has_originals || return 0
     LC_ALL=C apt-get -s "$@" | sed -n 's/^Inst \([^ ]*\) (.*/\1/p' >>"$ORIGINAL/installed"
     sync "$ORIGINAL/installed"
 }
 
-# was_there PACKAGE: before us.
-was_there() { adopted && ! grep -qsxF "$1" "$ORIGINAL/installed"; }
+# is_original PACKAGE: before us.
+is_original() { has_originals && ! grep -qsxF "$1" "$ORIGINAL/installed"; }
 
-# remove_installed: with their settings. What another package needs by now dpkg leaves, and all that this one needs.
-remove_installed() {
+# originals_remove_installed: with their settings. What another package needs by now dpkg leaves, and all that this one needs.
+originals_remove_installed() {
     local left
     [ -s "$ORIGINAL/installed" ] || return 0
     : >"$APT_WORDS"
-    forbid_starts
+    packages_forbid_starts
     # shellcheck disable=SC2046 # one word per package
-    patiently dpkg --purge $(sort -u "$ORIGINAL/installed") || :
-    allow_starts
+    packages_patiently dpkg --purge $(sort -u "$ORIGINAL/installed") || :
+    packages_allow_starts
     # Some were there without their package, which has taken them along.
     restore_originals
     # shellcheck disable=SC2046 # likewise

@@ -56,22 +56,22 @@ load_balancer_found() {
 haproxy_endpoints() { tcp_listeners | awk '/"haproxy"/ { print $4 }' | sort -u; }
 
 load_balancer_lets_go() {
-    handover
+    keepalived_hand_over
     if [ -e "$ADDRESSES" ]; then cp "$ADDRESSES" "$ORIGINAL/ours"; fi
 }
 
 load_balancer_returns() {
     validate_haproxy_found
     systemctl daemon-reload
-    restore_units
+    restore_found_units
     drop_our_addresses
     keep_theirs
-    remove_installed
+    originals_remove_installed
     say "as they were: $(paste -s -d ';' "$ORIGINAL/units")"
 }
 
-# restore_units: with a restart, so that the daemons run on the files that are there again.
-restore_units() {
+# restore_found_units: with a restart, so that the daemons run on the files that are there again.
+restore_found_units() {
     local unit enabled active
     while read -r unit enabled active; do
         case $enabled in

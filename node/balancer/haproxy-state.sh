@@ -7,11 +7,11 @@ set -eu
 HAPROXY_SERVERS=$STATE/haproxy-servers # "server-state-file" in haproxy.cfg
 DRAINED=$STATE/drained                 # lines "SERVER SINCE WHO MACHINE"; see rotation.sh
 
-# forget_servers: for every start but a push's reload. Who is drained stays so.
-forget_servers() { tell_haproxy /dev/null; }
+# haproxy_forget_servers: for every start but a push's reload. Who is drained stays so.
+haproxy_forget_servers() { tell_haproxy /dev/null; }
 
-# remember_servers: from the one that runs to the one that comes.
-remember_servers() {
+# haproxy_remember_servers: from the one that runs to the one that comes.
+haproxy_remember_servers() {
     # One that starts without, or has none to show, leaves it empty.
     if "$HERE/ask.sh" unix "$HAPROXY_STATS" 'show servers state' >"$INCOMING/servers" 2>/dev/null; then forget_gone; fi
     tell_haproxy "$INCOMING/servers"
@@ -34,36 +34,36 @@ forget_gone() {
     mv "$DRAINED.new" "$DRAINED"
 }
 
-# drain_again: haproxy 1.6.3 (Ubuntu 16.04) reads of its servers everything but that.
-drain_again() {
+# haproxy_drain_again: haproxy 1.6.3 (Ubuntu 16.04) reads of its servers everything but that.
+haproxy_drain_again() {
     local server since who
     [ -s "$DRAINED" ] || return 0
     while read -r server since who _; do
-        [ -n "$(backends_with "$server")" ] || continue
-        set_server "$server" drain
+        [ -n "$(haproxy_backends_with "$server")" ] || continue
+        haproxy_set_server "$server" drain
         say "haproxy: $server stays drained (since $since, by $who)"
     done <"$DRAINED"
 }
 
-# server_statistics: lines of CSV, one for each server of each backend; the first one names the columns.
-server_statistics() { "$HERE/ask.sh" unix "$HAPROXY_STATS" 'show stat -1 4 -1'; }
+# haproxy_statistics: lines of CSV, one for each server of each backend; the first one names the columns.
+haproxy_statistics() { "$HERE/ask.sh" unix "$HAPROXY_STATS" 'show stat -1 4 -1'; }
 
-# served: backends with a server that gets requests.
+# haproxy_served: backends with a server that gets requests.
 # Not a store's writer, which may be handing over in the same run.
-served() { server_statistics | awk -F , '$1 !~ /[.]writer$/ && $18 ~ /^(UP|no check)/ { print $1 }' | sort -u; }
+haproxy_served() { haproxy_statistics | awk -F , '$1 !~ /[.]writer$/ && $18 ~ /^(UP|no check)/ { print $1 }' | sort -u; }
 
-# unserved: those of $INCOMING/served that the file still has, and that have none by now.
-unserved() {
-    served >"$INCOMING/serves"
+# haproxy_unserved: those of $INCOMING/served that the file still has, and that have none by now.
+haproxy_unserved() {
+    haproxy_served >"$INCOMING/serves"
     awk '$1 == "backend" { print $2 }' "$HAPROXY_CONFIG" | grep -xF -f "$INCOMING/served" | grep -vxF -f "$INCOMING/serves" || :
 }
 
-backends_with() { server_statistics | awk -F , -v server="$1" '$2 == server { print $1 }'; }
+haproxy_backends_with() { haproxy_statistics | awk -F , -v server="$1" '$2 == server { print $1 }'; }
 
-# set_server SERVER drain|ready: in every backend.
-set_server() {
+# haproxy_set_server SERVER drain|ready: in every backend.
+haproxy_set_server() {
     local backend answer
-    for backend in $(backends_with "$1"); do
+    for backend in $(haproxy_backends_with "$1"); do
         answer=$("$HERE/ask.sh" unix "$HAPROXY_STATS" "set server $backend/$1 state $2") || answer="no answer"
         [ -z "$answer" ] || fail "haproxy does not set $backend/$1 to $2: $answer"
     done

@@ -10,26 +10,26 @@ KEPT_SECONDS=10                       # for connections on which clients may ask
 LISTENERS=/etc/ha-cluster/listeners   # lines "ADDRESS PORT"
 
 haproxy_apply() {
-    if ! owned $HAPROXY_CONFIG; then
+    if ! file_owned $HAPROXY_CONFIG; then
         systemctl -q disable --now haproxy
         return
     fi
     if ! systemctl -q is-active haproxy; then
         haproxy_start
-    elif package_changed haproxy || changed '/etc/haproxy/*'; then # the master starts its program anew
-        served >"$INCOMING/served"
-        remember_servers
+    elif package_changed haproxy || file_changed '/etc/haproxy/*'; then # the master starts its program anew
+        haproxy_served >"$INCOMING/served"
+        haproxy_remember_servers
         haproxy_reload
-        forget_servers
+        haproxy_forget_servers
         if [ -z "$WAY_BACK" ] && asks_otherwise; then still_served; fi
-    elif [ -n "$HANDED_OVER" ] && owned "$RELAY_UNIT"; then # without a relay the handover has ended them
-        remember_servers
-        finish_kept
-        forget_servers
+    elif [ -n "$HANDED_OVER" ] && file_owned "$RELAY_UNIT"; then # without a relay the handover has ended them
+        haproxy_remember_servers
+        haproxy_finish_kept
+        haproxy_forget_servers
     fi
-    wait_for 15 haproxy_listens || fail "haproxy does not listen on: $(missing_listeners)
+    wait_for 15 haproxy_listens || fail "haproxy does not listen on: $(haproxy_missing_listeners)
 $(last_words haproxy)"
-    drain_again
+    haproxy_drain_again
 }
 
 # asks_otherwise: whether the new file asks servers for something else, or other servers.
@@ -47,13 +47,13 @@ asked_in() { grep -E '^backend |^ +(option httpchk|http-check|server) ' "$1" | s
 still_served() {
     local lost
     sleep "$FAILED_SECONDS"
-    lost=$(unserved | paste -s -d ' ')
+    lost=$(haproxy_unserved | paste -s -d ' ')
     [ -z "$lost" ] || fail "no server of $lost answers the health check as it is now: see its path, host and status in the stack file"
 }
 
-# forgotten_finish: servers that are asked no more may be deleted as soon as all load balancers have been pushed to, but workers from before
+# haproxy_finish_forgotten: servers that are asked no more may be deleted as soon as all load balancers have been pushed to, but workers from before
 # the reload still ask them for the clients that they have.
-forgotten_finish() {
+haproxy_finish_forgotten() {
     forgotten_servers >"$INCOMING/forgotten"
     if [ -n "$WAY_BACK" ] || [ ! -s "$INCOMING/forgotten" ]; then return 0; fi
     wait_for "$KEPT_SECONDS" nobody_earlier || wait_for "$DRAIN_SECONDS" nobody_on_forgotten ||
@@ -70,24 +70,24 @@ forgotten_servers() {
 
 servers_in() { sed -n 's/^ *server [^ ]* \([0-9.]*\):.*/\1/p' "$1"; }
 
-nobody_earlier() { [ -z "$(earlier_peers)" ]; }
+nobody_earlier() { [ -z "$(haproxy_earlier_peers)" ]; }
 
 nobody_on_forgotten() { [ "$(forgotten_connections)" -eq 0 ]; }
 
-forgotten_connections() { earlier_peers | sed 's/:[0-9]*$//' | grep -cxF -f "$INCOMING/forgotten" || :; }
+forgotten_connections() { haproxy_earlier_peers | sed 's/:[0-9]*$//' | grep -cxF -f "$INCOMING/forgotten" || :; }
 
-# earlier_peers: "ADDRESS:PORT" of the client or server at the other end of each connection that workers from before a reload still have.
-earlier_peers() {
+# haproxy_earlier_peers: "ADDRESS:PORT" of the client or server at the other end of each connection that workers from before a reload still have.
+haproxy_earlier_peers() {
     local worker
     worker=$(haproxy_worker)
     ss -tnp state established | awk -v worker="pid=$worker," '/"haproxy"/ && !index($0, worker) { print $4 }'
 }
 
 haproxy_start() {
-    start_at_boot haproxy
+    keep_running_at_boot haproxy
     # A unit that failed too often in a row is not started any more.
     systemctl reset-failed haproxy 2>/dev/null || :
-    forget_servers
+    haproxy_forget_servers
     systemctl restart haproxy || fail "haproxy does not start:
 $(last_words haproxy)"
     say "haproxy: started"
@@ -96,8 +96,8 @@ $(last_words haproxy)"
 # "systemctl reload" is content once the signal is sent: a worker that can't bind a port dies, the old
 # one goes on, and nobody hears of it. The master counts both.
 haproxy_reload() {
-    if ! understands HAPROXY_MASTER; then
-        haproxy_reload_plainly
+    if ! original_understands HAPROXY_MASTER; then
+        reload_their_haproxy
         return
     fi
     wait_for 10 count_reloads || fail "haproxy's master does not answer on $HAPROXY_MASTER: systemctl restart haproxy"
@@ -105,14 +105,14 @@ haproxy_reload() {
 $(last_words haproxy)"
     wait_for 20 haproxy_reloaded "$RELOADS" || fail "haproxy goes on with its old files, the new ones do not work:
 $(last_words haproxy)"
-    start_at_boot haproxy
+    keep_running_at_boot haproxy
     say "haproxy: reloaded"
 }
 
-# finish_kept: on a machine whose VIPs have gone. By itself haproxy goes on with connections that clients keep until they break; after
+# haproxy_finish_kept: on a machine whose VIPs have gone. By itself haproxy goes on with connections that clients keep until they break; after
 # a reload each ends with its next answer, and the client opens the next one where the VIPs are now. Whoever is down is taken for well
 # for a second or two, unless it is remembered: nobody asks a machine without VIPs.
-finish_kept() {
+haproxy_finish_kept() {
     systemctl -q is-active haproxy || return 0
     if ! systemctl --job-mode=fail reload haproxy; then # not in the place of a stop that waits for the drain
         say "haproxy does not reload: connections that clients keep will break with the drain"
@@ -157,10 +157,10 @@ haproxy_reloaded() {
 haproxy_worker() { "$HERE/ask.sh" unix $HAPROXY_STATS 'show info' 2>/dev/null | sed -n 's/^Pid: //p'; }
 
 haproxy_listens() {
-    systemctl -q is-active haproxy && [ -n "$(haproxy_worker)" ] && [ -z "$(missing_listeners)" ]
+    systemctl -q is-active haproxy && [ -n "$(haproxy_worker)" ] && [ -z "$(haproxy_missing_listeners)" ]
 }
 
-missing_listeners() {
+haproxy_missing_listeners() {
     local places any listening place
     [ -s $LISTENERS ] || return 0
     places=$(awk '{ print ($1 ~ /:/ ? "[" $1 "]" : $1) ":" $2 }' $LISTENERS | sort -u)

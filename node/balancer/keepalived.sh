@@ -14,7 +14,7 @@ RELAY_UNIT=/etc/systemd/system/ha-cluster-relay.service
 # Before the active load balancer is touched, another one takes over, because keepalived's tracked weight
 # moves VIPs without a gap and a fault does not. Connections that are open here go on, see drain.sh.
 # Nobody there to take them: go on, the reload itself is short.
-handover() {
+keepalived_hand_over() {
     if [ -e "$MAINTENANCE" ] || [ ! -e "$RUN/master" ] || ! holds_vip; then return 0; fi
     expect_successor
     echo "$PUSH_MARK" >"$MAINTENANCE"
@@ -22,11 +22,11 @@ handover() {
     # The others must know before the VIPs move; check-maintenance.sh waits for that.
     ! systemctl cat ha-cluster-drain >/dev/null 2>&1 || systemctl restart ha-cluster-drain ||
         say "handover: connections that are open will break, the drain does not start: systemctl status ha-cluster-drain"
-    await_successor 'the other load balancers are away'
+    keepalived_await_successor 'the other load balancers are away'
 }
 
-# await_successor WHY: why nobody may come.
-await_successor() {
+# keepalived_await_successor WHY: why nobody may come.
+keepalived_await_successor() {
     local started
     started=$(clock)
     if wait_for 12 lacks_vips; then
@@ -36,12 +36,12 @@ await_successor() {
     else
         say "handover: nobody took the VIPs within 12 s ($1); going on with them here"
     fi
-    end_linger
-    say_ties
+    successor_end_linger
+    successor_say_ties
 }
 
 # The mark of the planned handover; without it the machine has its full priority again.
-end_handover() {
+keepalived_end_handover() {
     grep -qsxF "$PUSH_MARK" "$MAINTENANCE" || return 0
     if [ ! -e "$MARKED" ] || [ "$(cat "$MARKED")" = "$(stat -c %y "$MAINTENANCE")" ]; then
         rm -f "$MAINTENANCE"
@@ -53,24 +53,24 @@ end_handover() {
 }
 
 # Until a push succeeds, this machine is only to have the VIPs when nobody else can.
-keep_handover() {
+keepalived_keep_handover() {
     [ -d "$RUN" ] || return 0
     [ -e "$MAINTENANCE" ] || echo "$PUSH_MARK" >"$MAINTENANCE"
-    complain "It keeps the maintenance mark $MAINTENANCE, and so has VIPs only while no other load balancer is well."
+    settle_complain "It keeps the maintenance mark $MAINTENANCE, and so has VIPs only while no other load balancer is well."
 }
 
-# relay_apply: the device, its routes and rules.
-relay_apply() {
-    if ! owned $RELAY_UNIT; then
+# keepalived_relay_apply: the device, its routes and rules.
+keepalived_relay_apply() {
+    if ! file_owned $RELAY_UNIT; then
         systemctl -q disable --now ha-cluster-relay 2>/dev/null || :
         "$HERE/relay.sh" down
         return
     fi
-    start_at_boot ha-cluster-relay
+    keep_running_at_boot ha-cluster-relay
     if ! systemctl -q is-active ha-cluster-relay; then
         systemctl start ha-cluster-relay || fail "the relay to the other load balancers cannot be set up:
 $(last_words ha-cluster-relay)"
-    elif changed "$RELAY_SETTINGS*"; then
+    elif file_changed "$RELAY_SETTINGS*"; then
         "$HERE/relay.sh" up
     else
         return 0
@@ -79,34 +79,34 @@ $(last_words ha-cluster-relay)"
 }
 
 keepalived_apply() {
-    if ! owned $KEEPALIVED_CONFIG; then
+    if ! file_owned $KEEPALIVED_CONFIG; then
         systemctl -q disable --now keepalived
         rm -f "$RUN"/group-*
         return
     fi
     if keepalived_must_restart; then
         rm -f "$RUN"/group-*
-        start_at_boot keepalived
+        keep_running_at_boot keepalived
         systemctl reset-failed keepalived 2>/dev/null || :
         systemctl restart keepalived || fail "keepalived does not start:
 $(last_words keepalived)"
         say "keepalived: started"
-    elif changed '/etc/keepalived/*'; then
+    elif file_changed '/etc/keepalived/*'; then
         keepalived_reload
-    elif ! changed "$KEEPALIVED_DROPIN" "$VIPS"; then
+    elif ! file_changed "$KEEPALIVED_DROPIN" "$VIPS"; then
         return 0
     fi
     drop_gone_vips
-    wait_for 20 keepalived_settled || fail "keepalived is not ready to serve ($(group_states)):
+    wait_for 20 keepalived_settled || fail "keepalived is not ready to serve ($(keepalived_group_states)):
 $(last_words keepalived)"
-    say "keepalived: $(group_states)"
+    say "keepalived: $(keepalived_group_states)"
 }
 
 # Before 2.2 keepalived does not say when it has read its files again, nor whether it could ("Reload finished" is its BFD
 # process's, which runs only where BFD is configured).
 keepalived_must_restart() {
     package_changed keepalived || ! systemctl -q is-active keepalived ||
-        { changed '/etc/keepalived/*' && ! understands KEEPALIVED_RELOAD; }
+        { file_changed '/etc/keepalived/*' && ! original_understands KEEPALIVED_RELOAD; }
 }
 
 # keepalived says so in the journal when it has read its files again; its process stays the same.
@@ -116,7 +116,7 @@ keepalived_reload() {
     systemctl reload keepalived
     wait_for 20 keepalived_reloaded "$cursor" || fail "keepalived does not reload:
 $(last_words keepalived)"
-    start_at_boot keepalived
+    keep_running_at_boot keepalived
     say "keepalived: reloaded"
 }
 
@@ -125,7 +125,7 @@ keepalived_reloaded() { journal_after "$1" keepalived | grep -q 'Reload complete
 # keepalived itself removes a VIP that its file no longer names, but only if it knew of it.
 drop_gone_vips() {
     local interface address
-    gone "$VIPS" | while read -r interface address; do
+    files_gone "$VIPS" | while read -r interface address; do
         ip addr del "$address" dev "$interface" 2>/dev/null || :
     done
 }
@@ -133,7 +133,7 @@ drop_gone_vips() {
 keepalived_groups() { awk '$1 == "vrrp_sync_group" { print $2 }' $KEEPALIVED_CONFIG; }
 
 # notify.sh writes down what keepalived tells it of a group.
-group_states() {
+keepalived_group_states() {
     local group
     for group in $(keepalived_groups); do
         echo "$group: $(cat "$RUN/group-$group" 2>/dev/null || echo unknown)"

@@ -16,8 +16,8 @@ set -eu
 RECOVER_UNIT=/etc/systemd/system/ha-cluster-recover.service
 
 recover_at_boot() {
-    if owned $RECOVER_UNIT; then
-        start_at_boot ha-cluster-recover
+    if file_owned $RECOVER_UNIT; then
+        keep_running_at_boot ha-cluster-recover
     else
         systemctl -q disable ha-cluster-recover 2>/dev/null || :
     fi
@@ -26,12 +26,12 @@ recover_at_boot() {
 # On a host that somebody else built, what it lacks, and what has come for that: theirs need not be a package.
 load_balancer_packages() {
     local daemon
-    if ! adopted; then
+    if ! has_originals; then
         printf '%s\n' keepalived haproxy nftables
         return
     fi
     for daemon in keepalived haproxy; do
-        if ! was_there "$daemon" || ! command -v "$daemon" >/dev/null; then echo "$daemon"; fi
+        if ! is_original "$daemon" || ! command -v "$daemon" >/dev/null; then echo "$daemon"; fi
     done
 }
 
@@ -48,22 +48,22 @@ load_balancer_validate() {
 # only silence is consent. haproxy -dW makes its warnings errors.
 validate_haproxy() {
     local strictly
-    in_view /etc/haproxy/haproxy.cfg || return 0
+    validate_in_view /etc/haproxy/haproxy.cfg || return 0
     # haproxy warns of each server that is down or drained there, also with -c.
     echo 1 >"$VIEW/servers"
     sed -i "s|^\( *server-state-file\) .*|\1 $VIEW/servers|" "$VIEW/etc/haproxy/haproxy.cfg"
     strictly=
-    ! understands HAPROXY_STRICT || strictly=-dW
+    ! original_understands HAPROXY_STRICT || strictly=-dW
     # shellcheck disable=SC2086 # one word or none
-    judge haproxy haproxy -c $strictly -f "$VIEW/etc/haproxy/haproxy.cfg"
+    validate_by haproxy haproxy -c $strictly -f "$VIEW/etc/haproxy/haproxy.cfg"
 }
 
 validate_keepalived() {
-    in_view /etc/keepalived/keepalived.conf || return 0
-    if understands KEEPALIVED_TEST; then
-        judge_strictly keepalived keepalived -t -f "$VIEW/etc/keepalived/keepalived.conf"
+    validate_in_view /etc/keepalived/keepalived.conf || return 0
+    if original_understands KEEPALIVED_TEST; then
+        validate_strictly_by keepalived keepalived -t -f "$VIEW/etc/keepalived/keepalived.conf"
     else
-        judge keepalived read_keepalived "$VIEW/etc/keepalived/keepalived.conf"
+        validate_by keepalived read_their_keepalived "$VIEW/etc/keepalived/keepalived.conf"
     fi
 }
 
@@ -72,7 +72,7 @@ load_balancer_take() { fetch_packages "$INCOMING/files$VERSIONS"; }
 load_balancer_apply() {
     balancer_apply
     drop_stray_vips
-    forbid_nonlocal_bind
+    running_forbid_nonlocal_bind
 }
 
 balancer_apply() {
@@ -86,49 +86,49 @@ balancer_apply() {
     probe_before &
     probing=$!
     list_packages
-    if packages_differ || changed '/etc/haproxy/*' '/etc/keepalived/*' "$KEEPALIVED_DROPIN" "$ADDRESSES" "$SYSCTL"; then
-        handover
+    if packages_differ || file_changed '/etc/haproxy/*' '/etc/keepalived/*' "$KEEPALIVED_DROPIN" "$ADDRESSES" "$SYSCTL"; then
+        keepalived_hand_over
     fi
     wait $probing
-    reload_units
+    reload_unit_files
     recover_at_boot
     network_apply
-    relay_apply
+    keepalived_relay_apply
     change_packages
     haproxy_apply
     keepalived_apply
     # keepalived must not have taken haproxy's listeners, nor a late worker have died.
-    ! owned "$HAPROXY_CONFIG" || haproxy_listens || fail "haproxy stopped serving: $(missing_listeners)
+    ! file_owned "$HAPROXY_CONFIG" || haproxy_listens || fail "haproxy stopped serving: $(haproxy_missing_listeners)
 $(last_words haproxy)"
-    if owned "$HAPROXY_CONFIG"; then
+    if file_owned "$HAPROXY_CONFIG"; then
         probe_after
-        probe_active
-        forgotten_finish
+        probe_successor
+        haproxy_finish_forgotten
     fi
 }
 
 load_balancer_unapplied() {
-    ! owned "$HAPROXY_CONFIG" || haproxy_runs || echo "$HAPROXY_CONFIG"
-    ! owned "$KEEPALIVED_CONFIG" || keepalived_runs || echo "$KEEPALIVED_CONFIG"
-    ! owned "$RELAY_UNIT" || relay_runs || echo "$RELAY_SETTINGS"
+    ! file_owned "$HAPROXY_CONFIG" || haproxy_runs || echo "$HAPROXY_CONFIG"
+    ! file_owned "$KEEPALIVED_CONFIG" || keepalived_runs || echo "$KEEPALIVED_CONFIG"
+    ! file_owned "$RELAY_UNIT" || relay_runs || echo "$RELAY_SETTINGS"
     ! stray_vips || echo "$VIPS"
 }
 
 # The unit is active as long as nobody stops it, whatever became of what it set up.
 relay_runs() {
-    runs ha-cluster-relay && [ -e /sys/class/net/ha-relay ] && nft list table inet ha_cluster_relay >/dev/null 2>&1
+    is_running ha-cluster-relay && [ -e /sys/class/net/ha-relay ] && nft list table inet ha_cluster_relay >/dev/null 2>&1
 }
 
 haproxy_runs() {
-    runs haproxy && haproxy_listens && ! changed_since "$(started "$(haproxy_worker)")" /etc/haproxy/*.cfg /etc/haproxy/certs/*
+    is_running haproxy && haproxy_listens && ! changed_while_running "$(running_since "$(haproxy_worker)")" /etc/haproxy/*.cfg /etc/haproxy/certs/*
 }
 
 # A reload leaves its processes as they are; systemd notes when it was.
 keepalived_runs() {
     local reloaded
-    runs keepalived || return 1
+    is_running keepalived || return 1
     reloaded=$(unit_property keepalived StateChangeTimestampMonotonic)
-    ! changed_since "${reloaded%??????}.${reloaded#"${reloaded%??????}"}" /etc/keepalived/* || return 1
+    ! changed_while_running "${reloaded%??????}.${reloaded#"${reloaded%??????}"}" /etc/keepalived/* || return 1
     ! is_master || wait_for 3 holds_all_vips
 }
 
@@ -148,18 +148,18 @@ drop_stray_vips() {
 }
 
 load_balancer_not_serving() {
-    haproxy_listens || echo "haproxy does not listen on: $(missing_listeners)"
-    keepalived_settled || echo "keepalived is not ready to serve ($(group_states))"
+    haproxy_listens || echo "haproxy does not listen on: $(haproxy_missing_listeners)"
+    keepalived_settled || echo "keepalived is not ready to serve ($(keepalived_group_states))"
     [ ! -e "$MAINTENANCE" ] || grep -qsxF "$PUSH_MARK" "$MAINTENANCE" || echo "it is marked for maintenance ($MAINTENANCE)"
 }
 
 load_balancer_leaves() {
-    handover
+    keepalived_hand_over
     if holds_vip; then
-        end_handover
+        keepalived_end_handover
         fail "no other load balancer took the VIPs, so this one stays: are keepalived and haproxy well there (npm run verify)?"
     fi
-    finish_kept
+    haproxy_finish_kept
     "$HERE/drain.sh" wait "$DRAIN_SECONDS"
     : >"$STOPPED"
     systemctl stop keepalived
@@ -167,10 +167,10 @@ load_balancer_leaves() {
 
 load_balancer_stays() {
     [ ! -e "$STOPPED" ] || systemctl start keepalived || :
-    end_handover
+    keepalived_end_handover
 }
 
 load_balancer_ended() {
-    ! adopted || drop_linger
-    if [ -z "$UNFIT" ]; then end_handover; else keep_handover; fi
+    ! has_originals || successor_drop_linger
+    if [ -z "$UNFIT" ]; then keepalived_end_handover; else keepalived_keep_handover; fi
 }

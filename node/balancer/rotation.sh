@@ -32,7 +32,7 @@ lock() {
 
 show() {
     echo @servers
-    server_statistics
+    haproxy_statistics
     echo @drained
     cat "$DRAINED" 2>/dev/null || :
     echo @earlier
@@ -42,7 +42,7 @@ show() {
 
 # earlier_connections: "SERVER NUMBER" of workers from before a reload, which the statistics leave out.
 earlier_connections() {
-    earlier_peers | awk '
+    haproxy_earlier_peers | awk '
         files == 1 { if ($1 == "server") server[$3] = $2; next }
         $1 in server { count[server[$1]]++ }
         END { for (name in count) print name, count[name] }
@@ -51,7 +51,7 @@ earlier_connections() {
 
 # last_of SERVER: backends in which it is up, and no other one is.
 last_of() {
-    server_statistics | awk -F , -v server="$1" '
+    haproxy_statistics | awk -F , -v server="$1" '
         $18 ~ /^(UP|no check)/ { if ($2 == server) its[$1]; else others[$1] }
         END { for (backend in its) if (!(backend in others)) print backend }
     ' | paste -s -d ' '
@@ -63,7 +63,7 @@ note() {
     [ $# -eq 0 ] || echo "$*" >>"$DRAINED.new"
     sync "$DRAINED.new"
     mv "$DRAINED.new" "$DRAINED"
-    forget_servers
+    haproxy_forget_servers
     # A reload that has begun, as after a handover, may have read what was there before.
     wait_for 20 haproxy_has_reloaded || fail "haproxy's reload does not end: systemctl status haproxy"
 }
@@ -81,14 +81,14 @@ end_sessions() {
 
 drain() {
     local last
-    [ -n "$(backends_with "$server")" ] || fail "haproxy has no server $server"
+    [ -n "$(haproxy_backends_with "$server")" ] || fail "haproxy has no server $server"
     last=$(last_of "$server")
     if [ -n "$last" ] && [ "${4-}" != force ]; then
         echo "no other server is up for $last" >&2
         exit 3
     fi
     note "$server" "$1" "$2" "$3"
-    set_server "$server" drain
+    haproxy_set_server "$server" drain
     end_sessions
 }
 
@@ -103,7 +103,7 @@ case "${1-} $#" in
 'ready 2')
     lock
     note
-    set_server "$server" ready
+    haproxy_set_server "$server" ready
     ;;
 *) usage ;;
 esac

@@ -3,11 +3,11 @@
 set -eu
 
 # theirs_concerned: whether the daemons run on somebody else's files, or are to do so again.
-theirs_concerned() { adopted && { [ ! -e "$TAKEN_OVER" ] || ! owned "$KEEPALIVED_CONFIG"; }; }
+theirs_concerned() { has_originals && { [ ! -e "$TAKEN_OVER" ] || ! file_owned "$KEEPALIVED_CONFIG"; }; }
 
 theirs_apply() {
-    reload_units
-    if owned "$KEEPALIVED_CONFIG"; then take_over; else give_back; fi
+    reload_unit_files
+    if file_owned "$KEEPALIVED_CONFIG"; then take_over; else give_back; fi
 }
 
 # Restarts, no reloads: their master processes and instances are not ours, and nobody comes by this host any more.
@@ -15,18 +15,18 @@ take_over() {
     lower_theirs
     network_apply
     haproxy_start
-    wait_for 15 haproxy_listens || fail "haproxy does not listen on: $(missing_listeners)
+    wait_for 15 haproxy_listens || fail "haproxy does not listen on: $(haproxy_missing_listeners)
 $(last_words haproxy)"
     rm -f "$RUN"/group-*
     systemctl -q enable keepalived
     systemctl reset-failed keepalived 2>/dev/null || :
     systemctl restart keepalived || fail "keepalived does not start:
 $(last_words keepalived)"
-    wait_for 20 keepalived_settled || fail "keepalived is not ready to serve ($(group_states)):
+    wait_for 20 keepalived_settled || fail "keepalived is not ready to serve ($(keepalived_group_states)):
 $(last_words keepalived)"
-    probe_active
+    probe_successor
     : >"$TAKEN_OVER"
-    say "taken over: $(group_states)"
+    say "taken over: $(keepalived_group_states)"
 }
 
 # lower_theirs: their keepalived holds the VIPs, and knows no mark of ours. With the least priority it hands them over
@@ -38,10 +38,10 @@ lower_theirs() {
     expect_successor
     cp -a "$theirs" "$INCOMING/lowered"
     lower_priorities <"$theirs" >"$INCOMING/lowered"
-    place "$INCOMING/lowered" "$KEEPALIVED_CONFIG"
+    place_file "$INCOMING/lowered" "$KEEPALIVED_CONFIG"
     systemctl reload keepalived
-    await_successor "the others are away, or don't preempt"
-    place "$INCOMING/files$KEEPALIVED_CONFIG" "$KEEPALIVED_CONFIG"
+    keepalived_await_successor "the others are away, or don't preempt"
+    place_file "$INCOMING/files$KEEPALIVED_CONFIG" "$KEEPALIVED_CONFIG"
 }
 
 # Each vrrp_instance says "priority 1", in place of its own line or in addition.
@@ -55,14 +55,14 @@ lower_priorities() {
 }
 
 give_back() {
-    handover
+    keepalived_hand_over
     network_apply
     rm -f "$TAKEN_OVER" "$RUN/master" "$RUN"/group-*
-    restore_units
+    restore_found_units
 }
 
-# haproxy_reload_plainly: before 2.0 there is no master to ask. The newest worker answers on the statistics socket.
-haproxy_reload_plainly() {
+# reload_their_haproxy: before 2.0 there is no master to ask. The newest worker answers on the statistics socket.
+reload_their_haproxy() {
     local before
     before=$(haproxy_worker)
     systemctl reload haproxy || fail "haproxy does not reload:
@@ -78,8 +78,8 @@ another_worker() {
     [ -n "$worker" ] && [ "$worker" != "$1" ]
 }
 
-# read_keepalived: what can be judged without "keepalived -t": braces, and files that are included.
-read_keepalived() {
+# read_their_keepalived: what can be judged without "keepalived -t": braces, and files that are included.
+read_their_keepalived() {
     awk '
         { sub(/[#!].*/, "") }
         { depth += gsub(/{/, "{") - gsub(/}/, "}") }

@@ -47,7 +47,7 @@ run() {
 }
 
 # A push, and a farewell, does it itself, when it has placed its files.
-finish_unless_pushed() { grep -qsxF "$PUSH_MARK" "$MAINTENANCE" || finish_kept; }
+finish_unless_pushed() { grep -qsxF "$PUSH_MARK" "$MAINTENANCE" || haproxy_finish_kept; }
 
 # reset_unheard: the VIPs are back, and this machine's port in the cloud has not seen what was relayed meanwhile. It drops all that goes on
 # from there, and clients would wait in vain. relay.nft has marked their connections until one of their packets arrives here.

@@ -17,7 +17,7 @@ expect_successor() {
 # Load balancers that we made have a priority each, and repeat their gratuitous ARP every second.
 break_ties() {
     local interface
-    adopted || return 0
+    has_originals || return 0
     : >"$INCOMING/ties"
     for interface in $(cut -d ' ' -f 1 "$VIPS" | sort -u | xargs); do
         "$HERE/break-tie.pl" "$interface" 13 </dev/null >>"$INCOMING/ties" 9>&- &
@@ -25,7 +25,7 @@ break_ties() {
     done
 }
 
-say_ties() {
+successor_say_ties() {
     local both
     [ -n "$TIE_BREAKERS" ] || return 0
     # shellcheck disable=SC2086 # one word per process
@@ -38,7 +38,7 @@ say_ties() {
 # send here until then: so what comes for them is delivered here, to a haproxy that listens anyway.
 linger() {
     local interface address family
-    adopted && understands LATE_SUCCESSOR || return 0
+    has_originals && original_understands LATE_SUCCESSOR || return 0
     setsid sh -c "sleep $LINGER_SECONDS; ip -4 route flush table $LINGER_TABLE; ip -6 route flush table $LINGER_TABLE" \
         </dev/null >/dev/null 2>&1 9>&- &
     LINGER_GUARD=$!
@@ -52,16 +52,16 @@ linger() {
     done <"$VIPS" >"$INCOMING/lingering"
 }
 
-# end_linger: as soon as the successor has them all, as both answer ARP for them from then on.
-end_linger() {
+# successor_end_linger: as soon as the successor has them all, as both answer ARP for them from then on.
+successor_end_linger() {
     [ -n "$LINGER_GUARD" ] || return 0
     holds_vip || wait_for 10 successor_has_all || :
-    drop_linger
+    successor_drop_linger
     kill -s TERM -- "-$LINGER_GUARD" 2>/dev/null || :
     LINGER_GUARD=
 }
 
-drop_linger() {
+successor_drop_linger() {
     local family
     for family in -4 -6; do
         while ip $family rule del pref $LINGER_TABLE 2>/dev/null; do :; done
@@ -75,12 +75,12 @@ successor_has_all() {
     ! while read -r interface vip; do probe_vip "$interface" "$vip" 9 & done <"$INCOMING/lingering" | grep absent >/dev/null
 }
 
-# probe_active: what a machine can't see of itself, such as a filter before its VIPs, another one can: who has none of them asks for
+# probe_successor: what a machine can't see of itself, such as a filter before its VIPs, another one can: who has none of them asks for
 # the external ones over the network, as a client would. The active one may not have been pushed to yet: so a port or a VIP that is not
 # there is no failure, but a VIP is which somebody has, and at which nothing answers at all.
 #
 # It ends only a push that has handed over, so that a load balancer with the files of before is left; the next one goes through.
-probe_active() {
+probe_successor() {
     local words
     if [ -n "$WAY_BACK" ] || [ ! -s "$VIPS" ] || [ ! -s "$LISTENERS" ] || holds_vip; then return 0; fi
     if wait_for 10 none_is_mute; then

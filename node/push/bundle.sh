@@ -57,9 +57,9 @@ unpack_bundle() {
     done <"$INCOMING/named"
 }
 
-# dress_files LIST TREE: gives the unpacked files their modes and owners. After packages are
+# dress_bundle LIST TREE: gives the unpacked files their modes and owners. After packages are
 # installed, which may bring the owner.
-dress_files() {
+dress_bundle() {
     local mode owner alike
     cut -d ' ' -f 1,2 "$1" | sort -u >"$INCOMING/dresses"
     while read -r mode owner; do

@@ -17,7 +17,7 @@ stays() {
     [ $code -ne 0 ] || return 0
     role_does stays
     rm -f "$STOPPED"
-    stay
+    cancel_leaving
 }
 
 mkdir -p "$RUN" "$STATE"

@@ -17,8 +17,8 @@ LEAVING_MARK=/run/ha-cluster/leaving # a database's status service says no while
 STOPPED=/run/ha-cluster/stopped      # its daemon was, by the farewell that runs
 LEAVING_TABLE=ha_cluster_leaving     # of nftables: refuses new connections to the application
 
-# refuse_new PORT…: new connections are refused, which haproxy takes to another server; those that are there go on.
-refuse_new() {
+# leaving_refuse_new PORT…: new connections are refused, which haproxy takes to another server; those that are there go on.
+leaving_refuse_new() {
     mkdir -p "${LEAVING_MARK%/*}"
     : >"$LEAVING_MARK"
     nft -f - <<NFT
@@ -33,21 +33,21 @@ table inet $LEAVING_TABLE {
 NFT
 }
 
-accept_new() {
+leaving_accept_new() {
     rm -f "$LEAVING_MARK"
     nft delete table inet $LEAVING_TABLE 2>/dev/null || :
 }
 
-clients() {
+leaving_clients() {
     local port
     for port in "$@"; do ss -tn state established "sport = :$port" not src 127.0.0.0/8 | sed 1d; done | wc -l
 }
 
-nobody_on() { [ "$(clients "$@")" -eq 0 ]; }
+leaving_nobody_on() { [ "$(leaving_clients "$@")" -eq 0 ]; }
 
 # It stayed after all.
-stay() {
+cancel_leaving() {
     [ -e "$LEAVING_MARK" ] || return 0
-    accept_new
+    leaving_accept_new
     say "this machine was about to be stopped, and serves again"
 }

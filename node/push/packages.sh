@@ -22,15 +22,15 @@ missing_packages() {
 # A daemon must not start with the package's own configuration: haproxy would serve an empty page,
 # a database would found a cluster of its own. Debian asks policy-rc.d; one that is already there is
 # somebody else's decision and stays.
-forbid_starts() {
+packages_forbid_starts() {
     [ ! -e $POLICY ] || return 0
     printf '#!/bin/sh\n%s\nexit 101\n' "$POLICY_MARK" >$POLICY
     chmod 0755 $POLICY
 }
 
-# forbid_own_starts: the same for the daemons of this role alone; all others restart when they are updated. nftables is no
+# packages_forbid_own_starts: the same for the daemons of this role alone; all others restart when they are updated. nftables is no
 # daemon: to restart it takes the relay's rules away.
-forbid_own_starts() {
+packages_forbid_own_starts() {
     [ ! -e $POLICY ] || return 0
     cat >$POLICY <<POLICY_END
 #!/bin/sh
@@ -44,7 +44,7 @@ POLICY_END
 }
 
 # Also removes ours when a push was killed while it installed.
-allow_starts() {
+packages_allow_starts() {
     if [ -f $POLICY ] && grep -qxF "$POLICY_MARK" $POLICY; then rm -f $POLICY; fi
 }
 
@@ -52,8 +52,8 @@ APT_WORDS=$STATE/apt.log
 LOCK_HELD='Could not get lock|locked by another process' # apt's words, and dpkg's
 LOCK_SECONDS=240
 
-# apt WORDS…
-apt() {
+# packages_apt WORDS…
+packages_apt() {
     if [ -e "$INCOMING/files$SOURCES" ] && [ -z "$WAY_BACK" ]; then
         # Packages come before the bundle's files are in their places.
         mkdir -p "$INCOMING/sources"
@@ -61,20 +61,20 @@ apt() {
         cp "$INCOMING/files$SOURCES" "$INCOMING/sources"
         set -- -o "Dir::Etc::sourceparts=$INCOMING/sources" "$@"
     fi
-    patiently apt-get -q -y -o Dpkg::Options::=--force-confold "$@"
+    packages_patiently apt-get -q -y -o Dpkg::Options::=--force-confold "$@"
 }
 
-# sources_answer: whether the repository that the bundle names is there, and signed by its key.
-sources_answer() {
+# package_sources_answer: whether the repository that the bundle names is there, and signed by its key.
+package_sources_answer() {
     [ -e "$INCOMING/files$SOURCES" ] || return 0
     : >"$APT_WORDS"
-    apt -o "Dir::Etc::sourceparts=$INCOMING/files${SOURCES%/*}" -o Dir::Etc::sourcelist=/dev/null -o APT::Get::List-Cleanup=0 \
+    packages_apt -o "Dir::Etc::sourceparts=$INCOMING/files${SOURCES%/*}" -o Dir::Etc::sourcelist=/dev/null -o APT::Get::List-Cleanup=0 \
         -o APT::Update::Error-Mode=any update
 }
 
-# patiently COMMAND…: while cloud-init or unattended-upgrades hold a lock, for minutes at times. apt-get's own
+# packages_patiently COMMAND…: while cloud-init or unattended-upgrades hold a lock, for minutes at times. apt-get's own
 # DPkg::Lock::Timeout does not help "apt-get update", nor "dpkg --configure".
-patiently() {
+packages_patiently() {
     WAITING=
     wait_for $LOCK_SECONDS unless_locked "$@"
 }
@@ -108,7 +108,7 @@ with_versions() {
 update_lists() {
     local updated
     updated=0
-    apt update || updated=$?
+    packages_apt update || updated=$?
     [ $updated -ne 2 ] || say "apt-get update failed: $(grep -m 1 '^E: ' "$APT_WORDS" || echo 'without a word')"
     [ $updated -ne 1 ]
 }
@@ -123,29 +123,29 @@ install_packages() {
     started=$(clock)
     role_does has_sources
     : >"$APT_WORDS"
-    update_lists || fail_with_apt "install $(echo "$missing" | paste -s -d ' ')"
+    update_lists || packages_fail "install $(echo "$missing" | paste -s -d ' ')"
     # shellcheck disable=SC2046 # one word per package
     set -- $(echo "$missing" | with_versions "$asked")
-    without_starts install --allow-downgrades --no-install-recommends "$@" || fail_with_apt "install $*"
+    without_starts install --allow-downgrades --no-install-recommends "$@" || packages_fail "install $*"
     say "installed $* ($(since "$started") s)"
 }
 
 # without_starts WORDS…: apt, while no package starts or restarts its daemon.
 without_starts() {
     local went_well
-    forbid_starts
+    packages_forbid_starts
     went_well=yes
-    { make_whole && note_coming "$@" && apt "$@"; } || went_well=no
-    allow_starts
+    { make_packages_whole && originals_note_coming "$@" && packages_apt "$@"; } || went_well=no
+    packages_allow_starts
     [ $went_well = yes ]
 }
 
-# make_whole: what a power cut left half-way; 1 when somebody else holds the lock. A package that dpkg wants to be reinstalled
+# make_packages_whole: what a power cut left half-way; 1 when somebody else holds the lock. A package that dpkg wants to be reinstalled
 # (reinstreq) it doesn't configure, and apt gives up on that: unpacked anew it is like any other. What is still wrong then, apt says.
-make_whole() {
+make_packages_whole() {
     local configured package again
     configured=0
-    patiently dpkg --configure -a || configured=$?
+    packages_patiently dpkg --configure -a || configured=$?
     [ $configured -ne 1 ] || return 1
     dpkg-query -W -f='${db:Status-Eflag} ${binary:Package}\n' | sed -n 's/^reinstreq //p' >"$INCOMING/reinstall"
     [ -s "$INCOMING/reinstall" ] || return 0
@@ -154,28 +154,28 @@ make_whole() {
         rm -rf "$again"
         mkdir "$again"
         # The version that it had, which may be gone from the archive.
-        if (cd "$again" && { apt download "$package=$(installed_version "$package")" || apt download "$package"; }); then
-            patiently dpkg --force-confold --unpack "$again"/*.deb || :
+        if (cd "$again" && { packages_apt download "$package=$(package_version "$package")" || packages_apt download "$package"; }); then
+            packages_patiently dpkg --force-confold --unpack "$again"/*.deb || :
         fi
     done <"$INCOMING/reinstall"
-    patiently dpkg --configure -a || :
+    packages_patiently dpkg --configure -a || :
 }
 
-fail_with_apt() {
+packages_fail() {
     tail -n 12 "$APT_WORDS" | sed 's/^/    /' >&2
     fail "cannot $1: mend apt on this machine (apt-get update; apt-get $1), then ${AGAIN:-push again}$(
-        knows_name_server || echo "
+        network_knows_name_server || echo "
 This machine has no name server: \`nameservers\` in the stack file gives it some"
     )"
 }
 
-installed_version() { dpkg-query -W -f='${Version}' "$1"; }
+package_version() { dpkg-query -W -f='${Version}' "$1"; }
 
-# other_versions FILE: the lines "NAME VERSION" in it that are not what is installed.
-other_versions() {
+# packages_of_other_versions FILE: the lines "NAME VERSION" in it that are not what is installed.
+packages_of_other_versions() {
     local package version
     [ ! -e "$1" ] || while read -r package version; do
-        [ "$(installed_version "$package")" = "$version" ] || echo "$package $version"
+        [ "$(package_version "$package")" = "$version" ] || echo "$package $version"
     done <"$1"
 }
 
@@ -183,18 +183,18 @@ other_versions() {
 # archive still has it, what they replace.
 fetch_packages() {
     local package version old
-    other_versions "$1" >"$INCOMING/packages"
+    packages_of_other_versions "$1" >"$INCOMING/packages"
     [ -s "$INCOMING/packages" ] || return 0
     set --
     while read -r package version; do set -- "$@" "$package=$version"; done <"$INCOMING/packages"
     : >"$APT_WORDS"
-    if ! { update_lists && apt install --download-only --allow-downgrades --no-install-recommends "$@"; }; then
-        fail_with_apt "install $*"
+    if ! { update_lists && packages_apt install --download-only --allow-downgrades --no-install-recommends "$@"; }; then
+        packages_fail "install $*"
     fi
     mkdir -p "$OLD_PACKAGES"
     while read -r package _; do
-        old=$package=$(installed_version "$package")
-        (cd "$OLD_PACKAGES" && apt download "$old") ||
+        old=$package=$(package_version "$package")
+        (cd "$OLD_PACKAGES" && packages_apt download "$old") ||
             say "the archive has $old no more: should the other version fail, there is no way back to it"
     done <"$INCOMING/packages"
 }
@@ -208,7 +208,7 @@ list_packages() {
     [ ! -e "$REPLACED" ] || while read -r package version; do
         grep -q "^$package " "$INCOMING/versions" || echo "$package $version" >>"$INCOMING/versions"
     done <"$REPLACED"
-    other_versions "$INCOMING/versions" >"$INCOMING/packages"
+    packages_of_other_versions "$INCOMING/versions" >"$INCOMING/packages"
 }
 
 packages_differ() { [ -s "$INCOMING/packages" ]; }
@@ -224,11 +224,11 @@ change_packages() {
 
 change_package() {
     local old kept
-    old=$(installed_version "$1")
+    old=$(package_version "$1")
     grep -qs "^$1 " "$REPLACED" || echo "$1 $old" >>"$REPLACED"
     kept=$(kept_package "$1" "$2")
     : >"$APT_WORDS"
-    without_starts install --allow-downgrades --no-install-recommends "${kept:-$1=$2}" || fail_with_apt "install $1=$2"
+    without_starts install --allow-downgrades --no-install-recommends "${kept:-$1=$2}" || packages_fail "install $1=$2"
     systemctl daemon-reload # Debian's own packages see to that; a vendor's may not
     say "$1: $old replaced by $2"
 }

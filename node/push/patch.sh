@@ -37,10 +37,10 @@ lock() {
 
 # serve: what a push does for files that are as they were, but not in force.
 serve() {
-    stay
-    list_unapplied_into "$INCOMING/paths"
-    list_old_trees
-    apply
+    cancel_leaving
+    running_unapplied_into "$INCOMING/paths"
+    settle_list_old_trees
+    running_apply
     must_serve
 }
 
@@ -63,14 +63,14 @@ stop_daemons() {
 }
 
 return_to_service() {
-    step serve
+    settle_step serve
     case $STEP_FAILED in
     '') say "$ROLE: serves again" ;;
-    "$GOES_ON") say_reason ;;
+    "$GOES_ON") settle_say_reason ;;
     *)
         UNFIT=yes
-        complain "$ROLE: does not serve again:"
-        say_reason
+        settle_complain "$ROLE: does not serve again:"
+        settle_say_reason
         ;;
     esac
     AWAY=
@@ -80,18 +80,18 @@ return_to_service() {
 run() {
     local begun why
     begun=$(clock)
-    if ! { fetch_lists && list_pins && apt_with_pins upgrade --with-new-pkgs --download-only; }; then fail_with_apt upgrade; fi
+    if ! { updates_fetch_lists && updates_list_pins && updates_with_pins upgrade --with-new-pkgs --download-only; }; then packages_fail upgrade; fi
     stop_daemons
     FAILED=
-    step update
+    settle_step update
     if [ -n "$STEP_FAILED" ]; then
         FAILED=yes
-        complain "$ROLE: the updates failed:"
-        say_reason
+        settle_complain "$ROLE: the updates failed:"
+        settle_say_reason
     else
         say "$ROLE: updated ($(since "$begun") s)"
     fi
-    why=$(reboot_reasons | paste -s -d ';')
+    why=$(updates_reboot_reasons | paste -s -d ';')
     if [ -z "$FAILED" ] && { [ "$1" = always ] || { [ "$1" = needed ] && [ -n "$why" ]; }; }; then
         say "reboots now: ${why:-asked for}"
         AWAY=
@@ -111,7 +111,7 @@ finish() {
         return_to_service || code=1
     fi
     role_does ended
-    allow_starts
+    packages_allow_starts
     rm -rf "$INCOMING" "$REASON"
     echo $code >"$ENDED"
     exit $code
@@ -123,7 +123,7 @@ ROLE=$1 BUNDLE=secrets WAY_BACK='' AWAY='' BEGAN=$(clock)
 is_role || usage
 case $2 in
 look)
-    look
+    updates_look
     exit 0
     ;;
 serves)
@@ -139,5 +139,5 @@ rm -f "$ENDED"
 trap finish EXIT
 trap 'exit 130' INT
 trap 'exit 143' TERM
-allow_starts
+packages_allow_starts
 run "$3"

@@ -34,12 +34,12 @@ lock() {
     exec 9>"$STATE/lock"
     flock -w 120 9 ||
         fail "another push has been running on this machine for two minutes: wait for it, then push again"
-    need_room "$STATE"
+    files_need_room "$STATE"
 }
 
 recover() {
     local interrupted
-    interrupted=$(recover_interrupted)
+    interrupted=$(files_recover_interrupted)
     rm -rf "$INCOMING"
     mkdir -p "$INCOMING/files"
     if [ -n "$interrupted" ]; then
@@ -73,10 +73,10 @@ note_all_secrets() {
 
 compare() {
     take_boot_over "$INCOMING/list" "$INCOMING/files"
-    dress_files "$INCOMING/list" "$INCOMING/files"
-    list_changes "$BUNDLE" "$INCOMING/list" "$INCOMING/files" >"$INCOMING/changes"
+    dress_bundle "$INCOMING/list" "$INCOMING/files"
+    files_list_changes "$BUNDLE" "$INCOMING/list" "$INCOMING/files" >"$INCOMING/changes"
     list_boot_changes "$INCOMING/list" >>"$INCOMING/changes"
-    [ "$BUNDLE" = secrets ] || list_left "$INCOMING/list" "$INCOMING/files" >>"$INCOMING/changes"
+    [ "$BUNDLE" = secrets ] || files_list_left "$INCOMING/list" "$INCOMING/files" >>"$INCOMING/changes"
 }
 
 # Secrets come first to a fresh machine and have nobody to serve yet.
@@ -85,7 +85,7 @@ nothing_serves_yet() { [ "$BUNDLE" = secrets ] && [ ! -s "$STATE/owned/files" ];
 # show_differences: what the first push changes in the files found here. Passwords stay out of it.
 show_differences() {
     local kind path
-    if ! adopted || [ -e "$TAKEN_OVER" ] || [ "$BUNDLE" != files ]; then return 0; fi
+    if ! has_originals || [ -e "$TAKEN_OVER" ] || [ "$BUNDLE" != files ]; then return 0; fi
     while read -r kind path; do
         [ "$kind" = changed ] || continue
         difference "$path" <"$INCOMING/files$path" || :
@@ -100,12 +100,12 @@ judge_all() {
 # apply_as_before: for files that were there before; packages return with them, see list_packages.
 apply_as_before() {
     WAY_BACK=yes
-    apply
+    running_apply
 }
 
 change() {
     install_files "$BUNDLE" "$INCOMING/list" "$INCOMING/files" "$INCOMING/changes"
-    nothing_serves_yet || apply
+    nothing_serves_yet || running_apply
 }
 
 [ $# -eq 2 ] || [ $# -eq 3 ] || usage
@@ -115,27 +115,27 @@ case $BUNDLE in files) OTHER_BUNDLE=secrets ;; secrets) OTHER_BUNDLE=files ;; *)
 BEGAN=$(clock)
 
 lock
-trap finish_push EXIT
+trap settle_push EXIT
 trap 'exit 130' INT
 trap 'exit 143' TERM
-allow_starts
-stay
+packages_allow_starts
+cancel_leaving
 recover
 
-step receive
+settle_step receive
 note_all_secrets
-[ -z "$STEP_FAILED" ] || refuse "the bundle is not sound"
-step install_packages
-[ -z "$STEP_FAILED" ] || refuse "packages are missing"
-step compare
-[ -z "$STEP_FAILED" ] || refuse "the bundle does not suit this machine"
+[ -z "$STEP_FAILED" ] || settle_refuse "the bundle is not sound"
+settle_step install_packages
+[ -z "$STEP_FAILED" ] || settle_refuse "packages are missing"
+settle_step compare
+[ -z "$STEP_FAILED" ] || settle_refuse "the bundle does not suit this machine"
 
 if [ ! -s "$INCOMING/changes" ]; then
     ENDED='nothing to change'
     settle_interrupted
     if [ -z "$STEP_FAILED" ]; then
-        record_owned "$BUNDLE" "$INCOMING/list"
-        forget_left
+        files_record_owned "$BUNDLE" "$INCOMING/list"
+        files_forget_left
     fi
     if [ -z "$STEP_FAILED" ] && [ "$BUNDLE" = files ]; then mend_running; fi
     [ -n "$STEP_FAILED" ] || say "$ROLE $BUNDLE: $ENDED ($(since "$BEGAN") s)"
@@ -143,15 +143,15 @@ if [ ! -s "$INCOMING/changes" ]; then
     exit 0
 fi
 # shellcheck disable=SC2046 # one word per path; none has a blank
-step need_room $(cut -d ' ' -f 2 "$INCOMING/changes")
-[ -z "$STEP_FAILED" ] || refuse "a disk is full"
+settle_step files_need_room $(cut -d ' ' -f 2 "$INCOMING/changes")
+[ -z "$STEP_FAILED" ] || settle_refuse "a disk is full"
 if [ "$BUNDLE" = files ]; then
-    step list_unapplied_into "$INCOMING/unapplied"
-    [ -z "$STEP_FAILED" ] || refuse "this machine's state can't be told"
+    settle_step running_unapplied_into "$INCOMING/unapplied"
+    [ -z "$STEP_FAILED" ] || settle_refuse "this machine's state can't be told"
 fi
 if ! nothing_serves_yet; then
-    step judge_all
-    [ -z "$STEP_FAILED" ] || refuse "the new files are not fit to serve"
+    settle_step judge_all
+    [ -z "$STEP_FAILED" ] || settle_refuse "the new files are not fit to serve"
 fi
 
 say "$ROLE $BUNDLE: $(wc -l <"$INCOMING/changes") of $(grep '^removed ' "$INCOMING/changes" | cat "$INCOMING/list" - | wc -l) files differ"
@@ -162,23 +162,23 @@ show_differences
     [ -z "$CARRIED" ] || cat "$INCOMING/carried"
     [ "$BUNDLE" = secrets ] || cat "$INCOMING/unapplied"
 } | sort -u >"$INCOMING/paths"
-keep_current "$BUNDLE" "$INCOMING/changes"
-list_old_trees "$STATE/previous/$BUNDLE/root"
-note_found
-open_journal "$BUNDLE" "$INCOMING/paths"
+files_keep_current "$BUNDLE" "$INCOMING/changes"
+settle_list_old_trees "$STATE/previous/$BUNDLE/root"
+network_note_found
+files_open_journal "$BUNDLE" "$INCOMING/paths"
 CHANGING=yes
-step change
+settle_step change
 if [ "$STEP_FAILED" = "$GOES_ON" ]; then
-    let_go
+    settle_let_go
     exit 1
 fi
 if [ -n "$STEP_FAILED" ]; then
-    take_back
+    settle_take_back
     exit 1
 fi
 CHANGING=
-close_journal
-forget_left
+files_close_journal
+files_forget_left
 rm -rf "$STATE/refused/$BUNDLE"
-note_push changed
+settle_note_push changed
 say "$ROLE $BUNDLE: done in $(since "$BEGAN") s"

@@ -34,7 +34,7 @@ role_function() { echo "$ROLE" | sed "s/-/_/g; s/\$/_$1/"; }
 
 is_role() { command -v "$(role_function apply)" >/dev/null; }
 
-. "$HERE/store.sh"
+. "$HERE/files.sh"
 . "$HERE/packages.sh"
 . "$HERE/settle.sh"
 . "$HERE/boot-network.sh"

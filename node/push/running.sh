@@ -12,9 +12,9 @@ list_unapplied() {
 }
 
 network_unapplied() {
-    ! owned "$ADDRESSES" || { addresses_set && ! others_set_up; } || echo "$ADDRESSES"
-    ! owned "$SYSCTL" || sysctls_set || echo "$SYSCTL"
-    ! owned "$FIREWALL" || firewall_loaded || echo "$FIREWALL"
+    ! file_owned "$ADDRESSES" || { addresses_set && ! others_set_network_up; } || echo "$ADDRESSES"
+    ! file_owned "$SYSCTL" || sysctls_set || echo "$SYSCTL"
+    ! file_owned "$FIREWALL" || firewall_loaded || echo "$FIREWALL"
 }
 
 # A file that is missing differs, and is no matter of this part.
@@ -48,14 +48,14 @@ sysctls_set() {
 nonlocal_binds() {
     local name
     # The haproxy that somebody else's host returns to may need it.
-    if [ "$ROLE" != load-balancer ] || adopted; then return 0; fi
+    if [ "$ROLE" != load-balancer ] || has_originals; then return 0; fi
     for name in net.ipv4.ip_nonlocal_bind net.ipv6.ip_nonlocal_bind; do
         [ "$(sysctl -n $name 2>/dev/null)" = 1 ] || continue
         cat /etc/sysctl.conf /etc/sysctl.d/* 2>/dev/null | grep "^ *$name *= *1" >/dev/null || echo $name
     done
 }
 
-forbid_nonlocal_bind() {
+running_forbid_nonlocal_bind() {
     local name
     nonlocal_binds | while read -r name; do
         sysctl -q -w "$name=0"
@@ -69,7 +69,7 @@ firewall_loaded() {
     systemctl -q is-enabled nftables || return 1
     if [ ! -e "$FIREWALL" ] || ! unshare -n true 2>/dev/null; then return 0; fi
     unshare -n sh -c "nft -f $FIREWALL && nft -s list ruleset" >"$INCOMING/firewall-wanted" 2>/dev/null || return 0
-    tables_in "$FIREWALL" | sort -u | while read -r family table; do
+    network_tables_in "$FIREWALL" | sort -u | while read -r family table; do
         nft -s list table "$family" "$table" 2>/dev/null || :
     done | cmp -s "$INCOMING/firewall-wanted"
 }
@@ -93,41 +93,41 @@ units_unapplied() {
     done <"$STATE/owned/files"
 }
 
-apply() {
+running_apply() {
     logins_apply
     role_does apply
 }
 
-runs() { systemctl -q is-active "$1" && systemctl -q is-enabled "$1"; }
+is_running() { systemctl -q is-active "$1" && systemctl -q is-enabled "$1"; }
 
-# start_at_boot UNIT: enables it. Only where it may not be: systemctl looks for SysV scripts and has systemd read all its
+# keep_running_at_boot UNIT: enables it. Only where it may not be: systemctl looks for SysV scripts and has systemd read all its
 # units anew, which takes half a second.
-start_at_boot() {
-    if changed "/etc/systemd/system/$1*" || [ "$(systemctl is-enabled "$1" 2>/dev/null)" != enabled ]; then
+keep_running_at_boot() {
+    if file_changed "/etc/systemd/system/$1*" || [ "$(systemctl is-enabled "$1" 2>/dev/null)" != enabled ]; then
         systemctl -q enable "$1"
     fi
 }
 
-# socket_apply UNIT: the service behind it starts afresh for every question; only the socket runs.
-socket_apply() {
+# running_socket_apply UNIT: the service behind it starts afresh for every question; only the socket runs.
+running_socket_apply() {
     local verb
-    if ! owned "/etc/systemd/system/$1"; then
+    if ! file_owned "/etc/systemd/system/$1"; then
         systemctl -q disable --now "$1" 2>/dev/null || :
         return 0
     fi
-    start_at_boot "$1"
+    keep_running_at_boot "$1"
     verb=start
-    if changed "/etc/systemd/system/$1"; then verb=restart; fi
+    if file_changed "/etc/systemd/system/$1"; then verb=restart; fi
     systemctl $verb "$1" || fail "$1 does not start:
 $(last_words "$1")"
 }
 
-# started PID: seconds after boot (proc(5), field 22, behind a name that may hold anything).
-started() { sed 's/^.*) //' "/proc/${1:-none}/stat" 2>/dev/null | awk '{ printf "%.2f\n", $20 / 100 }'; }
+# running_since PID: seconds after boot (proc(5), field 22, behind a name that may hold anything).
+running_since() { sed 's/^.*) //' "/proc/${1:-none}/stat" 2>/dev/null | awk '{ printf "%.2f\n", $20 / 100 }'; }
 
-# changed_since SECONDS FILE…: whether one of the files became what it is after that second from boot on. The time of
+# changed_while_running SECONDS FILE…: whether one of the files became what it is after that second from boot on. The time of
 # the inode's change, which renaming an older file into place renews too.
-changed_since() {
+changed_while_running() {
     local uptime now since
     read -r uptime _ </proc/uptime
     now=$(date +%s.%N) since=$1
@@ -143,23 +143,23 @@ changed_since() {
 # mend_running: for a push whose files are all there.
 mend_running() {
     local path
-    step list_unapplied_into "$INCOMING/paths"
+    settle_step running_unapplied_into "$INCOMING/paths"
     [ -z "$STEP_FAILED" ] && [ -s "$INCOMING/paths" ] || return 0
     say "$ROLE $BUNDLE: as pushed, but not in force on this machine:"
     while read -r path; do say "  $path"; done <"$INCOMING/paths"
-    list_old_trees
+    settle_list_old_trees
     sed 's/^/unapplied /' "$INCOMING/paths" >"$INCOMING/changes"
-    step judge_all
-    [ -n "$STEP_FAILED" ] || step apply
+    settle_step judge_all
+    [ -n "$STEP_FAILED" ] || settle_step running_apply
     # shellcheck disable=SC2034 # for push.sh
     ENDED='in force again'
     if [ "$STEP_FAILED" = "$GOES_ON" ]; then
-        complain "$ROLE $BUNDLE: the files are as pushed, but not in force yet:"
-        say_reason
+        settle_complain "$ROLE $BUNDLE: the files are as pushed, but not in force yet:"
+        settle_say_reason
     elif [ -n "$STEP_FAILED" ]; then
-        complain "$ROLE $BUNDLE: the files are as pushed, but this machine does not serve with them:"
-        say_reason
+        settle_complain "$ROLE $BUNDLE: the files are as pushed, but this machine does not serve with them:"
+        settle_say_reason
     fi
 }
 
-list_unapplied_into() { list_unapplied | sort -u >"$1"; }
+running_unapplied_into() { list_unapplied | sort -u >"$1"; }

@@ -10,9 +10,9 @@ CHANGING=            # yes from the first rename until the push has settled
 GOES_ON=75           # exit code of a step: what it has started goes on by itself, and is not taken back
 UNFIT=               # yes unless the machine serves with the files from before
 
-# step FUNCTION ARGUMENTS…: in a subshell that ends at the first command that fails, which a condition
+# settle_step FUNCTION ARGUMENTS…: in a subshell that ends at the first command that fails, which a condition
 # ("if step …") would switch off: ask STEP_FAILED afterwards.
-step() {
+settle_step() {
     set +e
     (
         set -e
@@ -23,13 +23,13 @@ step() {
     [ $STEP_FAILED -ne 0 ] || STEP_FAILED=
 }
 
-# complain TEXT…: for the operator, like say.
-complain() { printf '%s\n' "$*" >&2 2>/dev/null || :; }
+# settle_complain TEXT…: for the operator, like say.
+settle_complain() { printf '%s\n' "$*" >&2 2>/dev/null || :; }
 
-say_reason() { redact <"$REASON" >&2 || :; }
+settle_say_reason() { redact <"$REASON" >&2 || :; }
 
-# note_push OUTCOME: when what was changed here. A disk that is full by now is no reason to fail.
-note_push() {
+# settle_note_push OUTCOME: when what was changed here. A disk that is full by now is no reason to fail.
+settle_note_push() {
     local files
     files=$(cut -d ' ' -f 2 "$INCOMING/changes" | sed 's|.*/||' | paste -s -d ' ')
     {
@@ -39,14 +39,14 @@ note_push() {
     mv "$PUSHES.new" "$PUSHES" || :
 }
 
-# refuse WHY: the end of a push that has touched nothing.
-refuse() {
+# settle_refuse WHY: the end of a push that has touched nothing.
+settle_refuse() {
     cp "$REASON" "$REASON.refused"
     settle_interrupted
     mv "$REASON.refused" "$REASON"
-    keep_refused || complain "the refused files could not be kept"
-    complain "$ROLE $BUNDLE: refused, nothing was touched: $1"
-    say_reason
+    keep_refused || settle_complain "the refused files could not be kept"
+    settle_complain "$ROLE $BUNDLE: refused, nothing was touched: $1"
+    settle_say_reason
     exit 1
 }
 
@@ -58,81 +58,81 @@ keep_refused() {
     redact <"$REASON" >"$STATE/refused/$BUNDLE/reason"
 }
 
-# settle_interrupted: daemons return to the files that recover_interrupted put back; when this push brings
+# settle_interrupted: daemons return to the files that files_recover_interrupted put back; when this push brings
 # others, its own apply does that.
 settle_interrupted() {
     [ -n "$CARRIED" ] || return 0
     CARRIED=
     cp "$INCOMING/carried" "$INCOMING/paths"
-    list_old_trees
-    step apply_as_before
+    settle_list_old_trees
+    settle_step apply_as_before
     if [ -z "$STEP_FAILED" ]; then
-        close_journal
+        files_close_journal
         return
     fi
     UNFIT=yes
-    complain "The files from before the interrupted push are back, but this machine does not serve with them:"
-    say_reason
+    settle_complain "The files from before the interrupted push are back, but this machine does not serve with them:"
+    settle_say_reason
 }
 
-# list_old_trees TREE…: the versions that daemons may be running on now; see gone.
-list_old_trees() {
+# settle_list_old_trees TREE…: the versions that daemons may be running on now; see files_gone.
+settle_list_old_trees() {
     {
         [ $# -eq 0 ] || printf '%s\n' "$@"
         find "$STATE/interrupted" -mindepth 2 -maxdepth 2 -name files 2>/dev/null || :
     } >"$INCOMING/old-trees"
 }
 
-# take_back: the push has failed in mid-change. Its files are kept for a look, the previous ones return.
-take_back() {
+# settle_take_back: the push has failed in mid-change. Its files are kept for a look, the previous ones return.
+settle_take_back() {
     CHANGING=
     UNFIT=yes
-    note_push failed
-    complain "$ROLE $BUNDLE: failed after $(since "$BEGAN") s:"
-    say_reason
+    settle_note_push failed
+    settle_complain "$ROLE $BUNDLE: failed after $(since "$BEGAN") s:"
+    settle_say_reason
     cp "$REASON" "$REASON.refused"
-    restore_previous "$BUNDLE"
+    files_restore_previous "$BUNDLE"
     boot_as_before
     # Not before: there may be no more room than the way back needs.
     mv "$REASON.refused" "$REASON"
-    keep_refused || complain "the refused files could not be kept"
-    list_old_trees "$INCOMING/files"
-    step apply_as_before
+    keep_refused || settle_complain "the refused files could not be kept"
+    settle_list_old_trees "$INCOMING/files"
+    settle_step apply_as_before
     if [ -z "$STEP_FAILED" ]; then
         UNFIT=
-        close_journal
-        complain "The previous files are back and applied. Mend the cause and push again; the refused files" \
+        files_close_journal
+        settle_complain "The previous files are back and applied. Mend the cause and push again; the refused files" \
             "lie in $STATE/refused/$BUNDLE on this machine."
     else
-        complain "The previous files are back, but this machine does not serve with them either:"
-        say_reason
-        complain "Log in, mend that first (systemctl --failed), then push again."
+        settle_complain "The previous files are back, but this machine does not serve with them either:"
+        settle_say_reason
+        settle_complain "Log in, mend that first (systemctl --failed), then push again."
     fi
 }
 
-# let_go: the files are all in place, and what they started takes longer than a push may; the next one goes on from there.
-let_go() {
+# settle_let_go: the files are all in place, and what they started takes longer than a push may; the next one goes on from there.
+settle_let_go() {
     CHANGING=
-    close_journal
-    forget_left
-    complain "$ROLE $BUNDLE: not finished after $(since "$BEGAN") s:"
-    say_reason
+    files_close_journal
+    files_forget_left
+    settle_complain "$ROLE $BUNDLE: not finished after $(since "$BEGAN") s:"
+    settle_say_reason
 }
 
-# finish_push: on every exit but SIGKILL, after which the journal tells the next push.
-finish_push() {
+# settle_push: on every exit but SIGKILL, after which the journal tells the next push.
+settle_push() {
     local code=$?
     set +e # all of the following, whatever becomes of the way back
     trap '' INT TERM
     if [ -n "$CHANGING" ]; then
         role_does goes_on >"$REASON"
-        [ ! -s "$REASON" ] || let_go
+        [ ! -s "$REASON" ] || settle_let_go
     fi
     if [ -n "$CHANGING" ]; then
         echo "the push was stopped from outside (its time limit, or a signal)" >"$REASON"
         (
             set -e
-            take_back
+            settle_take_back
             [ -z "$UNFIT" ]
         )
         # Not "( … ) || …": within a condition, nothing in it would end at a command that fails.
@@ -140,7 +140,7 @@ finish_push() {
         [ $? -eq 0 ] || UNFIT=yes
     fi
     role_does ended
-    allow_starts
+    packages_allow_starts
     rm -rf "$INCOMING" "$REASON" "$REASON.refused"
     exit $code
 }

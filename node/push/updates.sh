@@ -2,49 +2,49 @@
 # What a machine lacks of updates, and whether it has to reboot for those that it has. Sourced by patch.sh.
 set -eu
 
-# shellcheck disable=SC2034 # for fail_with_apt
+# shellcheck disable=SC2034 # for packages_fail
 AGAIN='patch again'
 PINS=$INCOMING/preferences # apt_preferences(5): versions that the stack file names are not left
 
-# fetch_lists: an archive that does not answer is an error, not an update less.
-fetch_lists() { apt -o APT::Update::Error-Mode=any update; }
+# updates_fetch_lists: an archive that does not answer is an error, not an update less.
+updates_fetch_lists() { packages_apt -o APT::Update::Error-Mode=any update; }
 
-list_pins() {
+updates_list_pins() {
     local package
     : >"$PINS"
     [ ! -e "$VERSIONS" ] || while read -r package _; do
-        printf 'Package: %s\nPin: version %s\nPin-Priority: 1001\n\n' "$package" "$(installed_version "$package")"
+        printf 'Package: %s\nPin: version %s\nPin-Priority: 1001\n\n' "$package" "$(package_version "$package")"
     done <"$VERSIONS" >"$PINS"
     [ ! -e /etc/apt/preferences ] || cat /etc/apt/preferences >>"$PINS"
 }
 
-# apt_with_pins WORDS…: apt.
-apt_with_pins() { apt -o "Dir::Etc::preferences=$PINS" "$@"; }
+# updates_with_pins WORDS…: apt.
+updates_with_pins() { packages_apt -o "Dir::Etc::preferences=$PINS" "$@"; }
 
 # update: while none of this role's daemons is started. New packages may come, as a kernel's security update is one; none goes.
 update() {
     local went_well
-    forbid_own_starts
+    packages_forbid_own_starts
     went_well=yes
-    { make_whole && apt_with_pins upgrade --with-new-pkgs; } || went_well=no
-    allow_starts
-    [ $went_well = yes ] || fail_with_apt upgrade
+    { make_packages_whole && updates_with_pins upgrade --with-new-pkgs; } || went_well=no
+    packages_allow_starts
+    [ $went_well = yes ] || packages_fail upgrade
     # By itself apt-get keeps all that it ever downloaded. This waits for nobody's lock: the daemons are stopped.
     apt-get clean 2>/dev/null || :
 }
 
-look() {
+updates_look() {
     UPDATES_WORK=$(mktemp -d)
     trap 'rm -rf "$UPDATES_WORK"' EXIT
     APT_WORDS=$UPDATES_WORK/apt.log PINS=$UPDATES_WORK/preferences
     : >"$APT_WORDS"
-    fetch_lists || fail_with_apt upgrade
-    list_pins
+    updates_fetch_lists || packages_fail upgrade
+    updates_list_pins
     echo "boot $(cat /proc/sys/kernel/random/boot_id)"
     dpkg-query -W -f='${db:Status-Status} ${Package}\n' |
         awk '$1 !~ /^(installed|config-files|not-installed)$/ { print "half", $2, $1 }'
     LC_ALL=C apt-get -s -o "Dir::Etc::preferences=$PINS" upgrade --with-new-pkgs >"$UPDATES_WORK/simulated" 2>"$APT_WORDS" ||
-        fail_with_apt upgrade
+        packages_fail upgrade
     # Inst NAME [OLD] (NEW ARCHIVE, … [ARCHITECTURE]); a new package has no [OLD].
     sed -n 's/^Inst //p' "$UPDATES_WORK/simulated" | awk '
         {
@@ -54,7 +54,7 @@ look() {
         }'
     held "$UPDATES_WORK/simulated"
     stale | sed 's/^/stale /'
-    reboot_reasons | sed 's/^/reboot /'
+    updates_reboot_reasons | sed 's/^/reboot /'
     echo end
 }
 
@@ -75,7 +75,7 @@ held() {
 
 say_held() {
     local installed candidate
-    installed=$(installed_version "$1")
+    installed=$(package_version "$1")
     candidate=$(LC_ALL=C apt-cache policy "$1" | sed -n 's/^  Candidate: //p')
     ! dpkg --compare-versions "$candidate" gt "$installed" || echo "held $1 $installed $candidate $2"
 }
@@ -98,8 +98,8 @@ stale() {
     done | sort -u
 }
 
-# reboot_reasons: one a line. The role's own daemons restart anyway.
-reboot_reasons() {
+# updates_reboot_reasons: one a line. The role's own daemons restart anyway.
+updates_reboot_reasons() {
     local others
     [ ! -e /run/reboot-required ] ||
         echo "asked for by $(sort -u /run/reboot-required.pkgs 2>/dev/null | paste -s -d ' ' | grep . || echo '/run/reboot-required')"
@@ -122,7 +122,7 @@ kernel_reason() {
         echo "kernel $running runs, $newest is installed"
         return
     fi
-    version=$(installed_version "linux-image-$running")
+    version=$(package_version "linux-image-$running")
     case "$(uname -v) " in
     *" $version "*) ;;
     *) echo "kernel $running runs in an older build than $version" ;;

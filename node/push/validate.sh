@@ -53,25 +53,25 @@ rewrite_paths() {
     ' {} +
 }
 
-# in_view PATH: whether the view holds it.
-in_view() { [ -e "$VIEW$1" ]; }
+# validate_in_view PATH: whether the view holds it.
+validate_in_view() { [ -e "$VIEW$1" ]; }
 
-# judge NAME COMMAND…: refuses when COMMAND fails. Its words name the real paths again.
-judge() {
+# validate_by NAME COMMAND…: refuses when COMMAND fails. Its words name the real paths again.
+validate_by() {
     local name="$1" answer
     shift
     answer=0
     "$@" >"$INCOMING/judgement" 2>&1 </dev/null || answer=$?
-    [ $answer -eq 0 ] || refuse_with "$name refuses the new files (exit code $answer)"
+    [ $answer -eq 0 ] || validate_refuse "$name refuses the new files (exit code $answer)"
 }
 
-# judge_strictly NAME COMMAND…: refuses mere complaints as well.
-judge_strictly() {
-    judge "$@"
-    [ ! -s "$INCOMING/judgement" ] || refuse_with "$1 complains about the new files"
+# validate_strictly_by NAME COMMAND…: refuses mere complaints as well.
+validate_strictly_by() {
+    validate_by "$@"
+    [ ! -s "$INCOMING/judgement" ] || validate_refuse "$1 complains about the new files"
 }
 
-refuse_with() {
+validate_refuse() {
     echo "$1:" >&2
     sed "/^\[NOTICE\]/d; s|$VIEW||g; s/^/    /" "$INCOMING/judgement" >&2
     exit 1
@@ -80,8 +80,8 @@ refuse_with() {
 # "nft -c" also looks at the live ruleset: what it accepts here, it accepts a second later.
 # The relay's rules name a device, which a first push has yet to make.
 validate_nftables() {
-    ! in_view /etc/nftables.conf || judge nft nft -c -f "$VIEW/etc/nftables.conf"
-    if in_view "$RELAY_RULES" && [ -d /sys/class/net/ha-relay ]; then judge nft nft -c -f "$VIEW$RELAY_RULES"; fi
+    ! validate_in_view /etc/nftables.conf || validate_by nft nft -c -f "$VIEW/etc/nftables.conf"
+    if validate_in_view "$RELAY_RULES" && [ -d /sys/class/net/ha-relay ]; then validate_by nft nft -c -f "$VIEW$RELAY_RULES"; fi
 }
 
 validate_interfaces() {
@@ -90,8 +90,8 @@ validate_interfaces() {
         [ -d "/sys/class/net/$interface" ] ||
             fail "this machine has no interface $interface; it has: $(ls /sys/class/net). Name its own in the stack file (interfaces)"
     done <"$VIEW$ADDRESSES"
-    if in_view /etc/network/interfaces && command -v ifquery >/dev/null; then
-        judge ifquery ifquery -i "$VIEW/etc/network/interfaces" --list --all
+    if validate_in_view /etc/network/interfaces && command -v ifquery >/dev/null; then
+        validate_by ifquery ifquery -i "$VIEW/etc/network/interfaces" --list --all
     fi
 }
 
@@ -107,7 +107,7 @@ validate_units() {
         esac
     done <"$INCOMING/view-paths"
     # shellcheck disable=SC2086 # one word per unit
-    [ -z "$units" ] || SYSTEMD_UNIT_PATH="$VIEW/etc/systemd/system:" judge systemd-analyze \
+    [ -z "$units" ] || SYSTEMD_UNIT_PATH="$VIEW/etc/systemd/system:" validate_by systemd-analyze \
         systemd-analyze verify --man=no --recursive-errors=no $units
 }
 
@@ -115,7 +115,7 @@ validate_units() {
 validate() {
     build_view "$1" "$2"
     validate_interfaces
-    validate_name_servers
+    boot_validate_name_servers
     validate_nftables
     validate_logins
     role_does validate

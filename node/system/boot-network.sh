@@ -17,14 +17,14 @@ NETWORKD_DROPIN=/run/systemd/system/systemd-networkd.service.d/ha-cluster.conf
 
 # take_boot_over LIST TREE: adds to a bundle that brings /etc/network/interfaces what else that takes.
 take_boot_over() {
-    listed $INTERFACES "$1" || return 0
+    file_listed $INTERFACES "$1" || return 0
     # cloud-init's file for the same interfaces would make ifup fail, and cloud-init would write it anew.
     if [ -d "${CLOUD_INIT_SETTING%/*}" ]; then
         mkdir -p "$2${CLOUD_INIT_SETTING%/*}"
         printf '# ha-cluster renders %s\nnetwork: {config: disabled}\n' $INTERFACES >"$2$CLOUD_INIT_SETTING"
         echo "0644 root:root $CLOUD_INIT_SETTING" >>"$1"
     fi
-    if ! listed $RESOLV "$1" && name_servers >"$INCOMING/name-servers"; then
+    if ! file_listed $RESOLV "$1" && name_servers >"$INCOMING/name-servers"; then
         mv "$INCOMING/name-servers" "$2$RESOLV"
         echo "0644 root:root $RESOLV" >>"$1"
     fi
@@ -34,7 +34,7 @@ take_boot_over() {
 name_servers() {
     local from
     from=$RESOLV
-    if ! owned $RESOLV; then
+    if ! file_owned $RESOLV; then
         case $(readlink $RESOLV) in */systemd/resolve/*) from=$RESOLVED ;; *) return 1 ;; esac
     fi
     # After a push that was taken back nobody has told systemd-resolved of any since the last boot.
@@ -43,31 +43,31 @@ name_servers() {
 
 name_servers_in() { awk '/^nameserver / && !seen[$2]++ { print; any = 1 } END { exit !any }' "$1" 2>/dev/null; }
 
-knows_name_server() {
+network_knows_name_server() {
     local from
     from=$RESOLV
     [ ! -e $RESOLVED ] || from=$RESOLVED
     grep -qs '^nameserver ' "$from"
 }
 
-# list_boot_changes LIST: in the form of list_changes.
+# list_boot_changes LIST: in the form of files_list_changes.
 list_boot_changes() {
-    if listed $INTERFACES "$1" && exists $CLOUD_INIT_INTERFACES; then
+    if file_listed $INTERFACES "$1" && file_exists $CLOUD_INIT_INTERFACES; then
         echo "removed $CLOUD_INIT_INTERFACES"
     fi
 }
 
 networkd_in_charge() { systemctl -q is-active systemd-networkd || systemctl -q is-enabled systemd-networkd 2>/dev/null; }
 
-# others_set_up: whether the next boot would have the network from somebody else.
-others_set_up() { owned $INTERFACES && networkd_in_charge; }
+# others_set_network_up: whether the next boot would have the network from somebody else.
+others_set_network_up() { file_owned $INTERFACES && networkd_in_charge; }
 
 # On hosts that somebody else built the network is theirs. Secrets come also where an archive is away.
-boot_network_packages() { [ "${BUNDLE-}" = secrets ] || adopted || echo ifupdown; }
+boot_network_packages() { [ "${BUNDLE-}" = secrets ] || has_originals || echo ifupdown; }
 
-# validate_name_servers: what answered names before must not give way to what answers nothing.
-validate_name_servers() {
-    in_view $RESOLV || return 0
+# boot_validate_name_servers: what answered names before must not give way to what answers nothing.
+boot_validate_name_servers() {
+    validate_in_view $RESOLV || return 0
     ! wait_for 6 any_answers "$VIEW$RESOLV" '[0-9]*' || return 0
     ! any_answers $RESOLV '[03]' || fail "none of the name servers in the stack file answers this machine, and one that it has does:
 $(sed 's/^/    /' "$VIEW$RESOLV")"
@@ -87,10 +87,10 @@ any_answers() {
 
 # boot_network_apply: before addresses are set, which have an end where DHCP gave them. By files alone: a push of secrets sets none.
 boot_network_apply() {
-    if ! owned $INTERFACES; then
+    if ! file_owned $INTERFACES; then
         if [ -e "$NETWORKD_MARK" ]; then give_network_back; fi
     elif [ "$BUNDLE" = files ]; then
-        start_at_boot networking
+        keep_running_at_boot networking
         if networkd_in_charge; then retire_networkd; fi
     fi
 }
@@ -114,7 +114,7 @@ retire_networkd() {
 # boot_as_before: after files have returned. Without ours a reboot from now on would find nobody who sets the network up.
 boot_as_before() {
     # shellcheck disable=SC2086 # one word per unit
-    [ ! -e "$NETWORKD_MARK" ] || owned $INTERFACES || systemctl -q unmask $NETWORKD
+    [ ! -e "$NETWORKD_MARK" ] || file_owned $INTERFACES || systemctl -q unmask $NETWORKD
 }
 
 # give_network_back: and what others had set, which it drops.

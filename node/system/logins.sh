@@ -14,9 +14,9 @@ keys_looked_for() {
 validate_logins() {
     local setting lost
     for setting in $SSHD_SETTING $SSHD_LIMITS; do
-        ! in_view "$setting" || judge sshd sshd_reads "$VIEW$setting"
+        ! validate_in_view "$setting" || validate_by sshd sshd_reads "$VIEW$setting"
     done
-    in_view $SSHD_SETTING || return 0
+    validate_in_view $SSHD_SETTING || return 0
     sed -n 's/^AuthorizedKeysFile //p' "$VIEW$SSHD_SETTING" | tr ' ' '\n' >"$INCOMING/keys"
     lost=$(keys_looked_for | grep -vxF -e none -f "$INCOMING/keys") || return 0
     fail "sshd looks for keys in $(echo "$lost" | paste -s -d ' ') on this machine, and would no longer: take AuthorizedKeysFile out of its image's settings, or ssh.authorizedKeys out of the stack file"
@@ -39,7 +39,7 @@ sshd_reads() {
 
 # Whoever is logged in stays so.
 logins_apply() {
-    changed $SSHD_SETTING $SSHD_LIMITS || return 0
+    file_changed $SSHD_SETTING $SSHD_LIMITS || return 0
     systemctl try-reload-or-restart ssh || fail "sshd does not take its settings:
 $(last_words ssh)"
     if [ -e $SSHD_LIMITS ] && /usr/sbin/sshd -T 2>/dev/null | grep -qx 'passwordauthentication yes'; then

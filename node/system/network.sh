@@ -10,26 +10,23 @@ ADDRESSES=/etc/ha-cluster/addresses # lines "INTERFACE ADDRESS/LENGTH GATEWAY|-"
 FIREWALL=/etc/nftables.conf
 SYSCTL=/etc/sysctl.d/50-ha-cluster.conf
 
-# reload_units: systemd reads the unit files that changed.
-reload_units() { ! changed '/etc/systemd/system/*' || systemctl daemon-reload; }
-
 network_apply() {
     boot_network_apply
-    if changed $ADDRESSES; then apply_addresses; fi
-    if changed $SYSCTL && [ -e $SYSCTL ]; then
+    if file_changed $ADDRESSES; then apply_addresses; fi
+    if file_changed $SYSCTL && [ -e $SYSCTL ]; then
         gateways_answer
         # Names that only an older file set keep their value until the next boot.
         sysctl -q -p $SYSCTL
         forget_routers
         say "kernel settings: loaded"
     fi
-    if changed $FIREWALL; then apply_firewall; fi
+    if file_changed $FIREWALL; then apply_firewall; fi
 }
 
 # New ones first, so that the machine is reachable all the time.
 apply_addresses() {
     local interface address gateway
-    gone $ADDRESSES >"$INCOMING/gone-addresses"
+    files_gone $ADDRESSES >"$INCOMING/gone-addresses"
     [ ! -e $ADDRESSES ] || set_addresses
     while read -r interface address gateway; do
         # Another line may still have the address, or the gateway.
@@ -59,8 +56,8 @@ new_gateways_answer() {
     done <$ADDRESSES
 }
 
-# note_found: before anything changes. After an interrupted push the older note holds.
-note_found() {
+# network_note_found: before anything changes. After an interrupted push the older note holds.
+network_note_found() {
     [ ! -e "$FOUND" ] || return 0
     set_by_us >"$INCOMING/set-by-us"
     {
@@ -152,12 +149,12 @@ addresses_usable() {
 # ours names any longer go by name. Debian's own file flushes everything: it is never loaded here.
 apply_firewall() {
     local tree family table
-    while read -r tree; do tables_in "$tree$FIREWALL"; done <"$INCOMING/old-trees" | sort -u >"$INCOMING/old-tables"
-    if owned $FIREWALL; then
+    while read -r tree; do network_tables_in "$tree$FIREWALL"; done <"$INCOMING/old-trees" | sort -u >"$INCOMING/old-tables"
+    if file_owned $FIREWALL; then
         nft -f $FIREWALL
         "$HERE/connection-table.sh" 2>/dev/null || : # a container has its host's
-        start_at_boot nftables
-        tables_in $FIREWALL >"$INCOMING/tables"
+        keep_running_at_boot nftables
+        network_tables_in $FIREWALL >"$INCOMING/tables"
         say "firewall: loaded"
     else
         systemctl -q disable nftables
@@ -168,8 +165,8 @@ apply_firewall() {
     done <"$INCOMING/old-tables"
 }
 
-# tables_in FILE: "FAMILY NAME" of each, for files that are ours.
-tables_in() {
+# network_tables_in FILE: "FAMILY NAME" of each, for files that are ours.
+network_tables_in() {
     if [ -e "$1" ] && ! grep -q '^flush ruleset' "$1"; then
         sed -n 's/^\(add \)\{0,1\}table \([a-z0-9]*\) \([A-Za-z0-9_]*\).*/\2 \3/p' "$1"
     fi

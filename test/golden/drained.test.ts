@@ -56,12 +56,12 @@ describe("haproxy starts with the servers drained that an operator has drained, 
       const sh = (call: string): string =>
         spawnSync("sh", ["-ec", [...set, `. ${BALANCER}/haproxy-state.sh`, call].join("\n")], { encoding: "utf8" })
           .stdout;
-      sh("forget_servers");
+      sh("haproxy_forget_servers");
       const daemon = tree.start("haproxy -db -f /etc/haproxy/haproxy.cfg");
       try {
         const statistics = await until(
           "haproxy to answer",
-          () => Promise.resolve(sh("server_statistics")),
+          () => Promise.resolve(sh("haproxy_statistics")),
           (text) => text !== "",
           { seconds: 10 },
         );

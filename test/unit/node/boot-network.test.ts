@@ -12,7 +12,7 @@ after(() => folder.remove());
 test("after a first push that failed a reboot finds networkd, and after others what they have", () => {
   const unmasked = (ours: boolean): boolean => {
     const script = `STATE=${folder.path}; . ${join(ROOT, "node", "system", "boot-network.sh")}
-      owned() { ${ours}; }
+      file_owned() { ${ours}; }
       systemctl() { echo "$*"; }
       boot_as_before`;
     const { status, stdout, stderr } = spawnSync("sh", ["-euc", script], { encoding: "utf8" });

@@ -16,7 +16,7 @@ const [GONE, STAYS] = ["198.51.100.31:8080", "198.51.100.32:8080"];
 const SCRIPT = `. ${join(ROOT, "node/push/common.sh")}
 . ${join(ROOT, "node/balancer/haproxy.sh")}
 HERE=$PWD INCOMING=$PWD HAPROXY_CONFIG=config KEPT_SECONDS=0 DRAIN_SECONDS=1
-forgotten_finish`;
+haproxy_finish_forgotten`;
 
 /**
  * What a push says that has haproxy ask one server less, and how often it looked.

@@ -120,7 +120,7 @@ export class Node {
 
   /** As it does when it has waited long enough. */
   saysWhatItHas(): void {
-    this.run(". common.sh; . galera-history.sh; recover_position");
+    this.run(". common.sh; . galera-history.sh; history_recover_position");
   }
 
   /** Of the data that another one has. */
@@ -142,7 +142,9 @@ export class Node {
 
   /** What it does at a boot, and why. */
   decides(): string {
-    const { stdout, stderr } = this.run(". common.sh; . galera-history.sh; decide silent; echo $DECISION: $WHY");
+    const { stdout, stderr } = this.run(
+      ". common.sh; . galera-history.sh; history_decide silent; echo $DECISION: $WHY",
+    );
     return stdout + stderr;
   }
 

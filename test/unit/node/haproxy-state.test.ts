@@ -85,9 +85,9 @@ describe("who is drained by an operator", () => {
 
   test("is all that a start is told, and nothing where there is no file yet", () => {
     writeFileSync(notes, "app1 2026-12-22T03:00:00Z ann@admin1 -\n");
-    sh("forget_servers");
+    sh("haproxy_forget_servers");
     assert.deepEqual(servers(), ["1", app1]);
-    sh("HAPROXY_CONFIG=$STATE/none; forget_servers");
+    sh("HAPROXY_CONFIG=$STATE/none; haproxy_forget_servers");
     assert.deepEqual(servers(), ["1"]);
   });
 
@@ -99,7 +99,7 @@ describe("who is drained by an operator", () => {
       { running: "4 web 1 app2 x", set: "WAY_BACK=yes;", left: /^app1 / },
       { running: "4 web 1 app2 x", left: /^$/ },
     ]) {
-      sh(`${asks(running)}; ${set} remember_servers`);
+      sh(`${asks(running)}; ${set} haproxy_remember_servers`);
       assert.match(readFileSync(notes, "utf8"), left);
     }
   });
@@ -112,7 +112,7 @@ test("new files are judged without what haproxy knows of its servers, and that s
   writeFileSync(judged, "global\n    server-state-file /var/lib/ha-cluster/haproxy-servers\n");
   const known = `1\n# ${COLUMNS}\n${KNOWN.join("\n")}\n`;
   writeFileSync(remembered, known);
-  const stubs = "in_view() { :; }; understands() { :; }; judge() { :; }";
+  const stubs = "validate_in_view() { :; }; original_understands() { :; }; validate_by() { :; }";
   sh(`${sourcedRole("load-balancer", folder.path)}; . "$HERE/validate.sh"; ${stubs}; validate_haproxy`);
   const [, read] = /server-state-file (.*)/.exec(readFileSync(judged, "utf8"))!;
   assert.equal(readFileSync(read!, "utf8"), "1\n");
@@ -125,9 +125,9 @@ test("a backend whose last server is out by the new check is found, and one that
   const config = `printf 'backend web\\n server app1\\nbackend api\\n' >$STATE/asked; HAPROXY_CONFIG=$STATE/asked INCOMING=$STATE`;
   const seen = (web: string): string =>
     sh(
-      `${config}; server_statistics() { printf '${of("UP", "DOWN")}'; }; served >$INCOMING/served; server_statistics() { printf '${of(web, "DOWN")}'; }; unserved`,
+      `${config}; haproxy_statistics() { printf '${of("UP", "DOWN")}'; }; haproxy_served >$INCOMING/served; haproxy_statistics() { printf '${of(web, "DOWN")}'; }; haproxy_unserved`,
     );
   assert.equal(seen("DOWN"), "web\n");
   assert.equal(seen("UP 1/2"), "");
-  assert.equal(sh(`server_statistics() { echo redis.writer,a,${"0,".repeat(15)}UP; }; served`), "");
+  assert.equal(sh(`haproxy_statistics() { echo redis.writer,a,${"0,".repeat(15)}UP; }; haproxy_served`), "");
 });

@@ -48,3 +48,35 @@ test("what a function sets is local, or has a name in capitals", () => {
     [],
   );
 });
+
+/** What a file's name stands for, beside its own words. */
+const ALSO: Record<string, string[]> = { galera: ["mariadb"], postgresql: ["pg", "patroni", "etcd"] };
+const CALLS = /(?:^ *|[;&|(!{] *|\b(?:if|then|else|elif|do|while|until|settle_step|wait_for \S+) )(\w+)(?=[ ;)]|$)/gm;
+
+test("a function that another file calls has a word of its own file's name", () => {
+  const found = (name: string, pattern: RegExp): string[] =>
+    [...scripts[name]!.replaceAll(/(^| )# .*/gm, "").matchAll(pattern)].map(([, word]) => word!);
+  const names = Object.keys(scripts).filter((name) => name.endsWith(".sh"));
+  const defined = names.flatMap((file) => found(file, FUNCTION).map((called) => ({ file, called })));
+  const calls = new Map(names.map((name) => [name, new Set(found(name, CALLS))]));
+  const together = names.map((name) => [...sourced(name)]);
+  const shared = defined.filter(
+    ({ file, called }) =>
+      file !== "common.sh" &&
+      // One that several files have is a hook, and named by who calls it.
+      defined.filter((each) => each.called === called).length === 1 &&
+      together.some((all) => all.indexOf(file) > 0 && all.some((by) => by !== file && calls.get(by)!.has(called))),
+  );
+  assert.ok(shared.length > 200, `${shared.length}`);
+  const wordsOf = (file: string): string[] =>
+    file
+      .slice(0, -3)
+      .split("-")
+      .flatMap((word) => [word.replace(/s$/, ""), ...(ALSO[word] ?? [])]);
+  assert.deepEqual(
+    shared.filter(
+      ({ file, called }) => !called.split("_").some((part) => wordsOf(file).some((word) => part.startsWith(word))),
+    ),
+    [],
+  );
+});

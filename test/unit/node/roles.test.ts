@@ -29,7 +29,7 @@ for (const role of ROLES)
 
     test("use no function and no constant of another role's, which would fail on a machine in mid-change", () => {
       // Units give their scripts the lines of a file as variables.
-      const [anywhere, here] = [found(DEFINED, ALL.scripts), found(DEFINED, { ...own, "files.sh": files })];
+      const [anywhere, here] = [found(DEFINED, ALL.scripts), found(DEFINED, { ...own, "its bundle.sh": files })];
       assert.ok(anywhere.size > here.size + 50);
       assert.deepEqual(
         [...found(USED, own)].filter((name) => anywhere.has(name) && !here.has(name)),
@@ -38,7 +38,7 @@ for (const role of ROLES)
     });
 
     test("are all that they and the machine's files name", () => {
-      const named = found(/(?:\$HERE|\/opt\/ha-cluster)\/([\w-]+\.(?:sh|pl|py))/g, { ...own, "files.sh": files });
+      const named = found(/(?:\$HERE|\/opt\/ha-cluster)\/([\w-]+\.(?:sh|pl|py))/g, { ...own, "its bundle.sh": files });
       // The program and its verbs call these.
       for (const name of ["push.sh", "upgrade.sh", "patch.sh", "farewell.sh"]) named.add(name);
       assert.ok(named.size > 20);

@@ -13,6 +13,6 @@ test("the start of a process is told to the hundredth of a second, however long 
   const fields = ["S", ...Array<string>(18).fill("0"), "123456789", "0"]; // ticks since boot: two weeks
   writeFileSync(join(folder.path, "stat"), `700 (a) name) ${fields.join(" ")}\n`);
   const running = join(ROOT, "node", "push", "running.sh");
-  const { stdout } = spawnSync("sh", ["-ec", `. ${running}; started ..${folder.path}`], { encoding: "utf8" });
+  const { stdout } = spawnSync("sh", ["-ec", `. ${running}; running_since ..${folder.path}`], { encoding: "utf8" });
   assert.equal(stdout, "1234567.89\n");
 });

@@ -15,9 +15,9 @@ const PATH = `${folder.path}:${process.env.PATH}`;
 function update(upgraded: boolean): string[] {
   writeFileSync(join(folder.path, "apt-get"), '#!/bin/sh\necho "$*"\nexit 1\n', { mode: 0o755 });
   const script = `INCOMING=/nowhere; . ${join(ROOT, "node", "push", "updates.sh")}
-    for name in forbid_own_starts make_whole allow_starts; do eval "$name() { :; }"; done
-    apt() { echo "$*"; ${upgraded}; }
-    fail_with_apt() { echo failed; exit 1; }
+    for name in packages_forbid_own_starts make_packages_whole packages_allow_starts; do eval "$name() { :; }"; done
+    packages_apt() { echo "$*"; ${upgraded}; }
+    packages_fail() { echo failed; exit 1; }
     update`;
   const { status, stdout } = spawnSync("sh", ["-euc", script], { encoding: "utf8", env: { PATH } });
   assert.equal(status, upgraded ? 0 : 1);

@@ -37,7 +37,7 @@ const OTHERS = ["libssl3", "libc6", "openssh-server", "linux-image-amd64", "medi
 for (const [name, { held }] of Object.entries(RUNTIMES))
   test(`${name}: nothing but \`npm run patch\` updates what an application runs on, and that only where one does`, () => {
     const script = join(ROOT, "tiers", "app", name, `runtime-${name}.sh`);
-    const needed = sh(`driver() { printf '%s\\n' "$@"; }; . ${script}; ${name}_packages`).filter(
+    const needed = sh(`app_driver() { printf '%s\\n' "$@"; }; . ${script}; ${name}_packages`).filter(
       (each) => !OTHERS.includes(each),
     );
     for (const each of [...needed, ...BROUGHT[name]!])

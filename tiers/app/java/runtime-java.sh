@@ -2,14 +2,14 @@
 # Applications in Java, under Tomcat. Sourced by roles.sh.
 set -eu
 
-java_packages() { printf '%s\n' tomcat10 "$(driver libmariadb-java libpostgresql-jdbc-java)"; }
+java_packages() { printf '%s\n' tomcat10 "$(app_driver libmariadb-java libpostgresql-jdbc-java)"; }
 
 java_settings() { echo /etc/app/tomcat.xml; }
 
 # Tomcat goes on with the default of what it can't read.
-java_validate() { judge python3 python3 -c 'import sys, xml.dom.minidom; xml.dom.minidom.parse(sys.argv[1])' "$VIEW/etc/app/tomcat.xml"; }
+java_validate() { validate_by python3 python3 -c 'import sys, xml.dom.minidom; xml.dom.minidom.parse(sys.argv[1])' "$VIEW/etc/app/tomcat.xml"; }
 
-java_prepare() { rest_service tomcat10; }
+java_prepare() { app_rest_service tomcat10; }
 
 # Nothing but Tomcat itself can tell.
 java_loads() { :; }

@@ -6,7 +6,7 @@ umask 077
 
 HERE=$(cd "$(dirname "$0")" && pwd)
 . "$HERE/common.sh"
-. "$HERE/store.sh"
+. "$HERE/files.sh"
 . "$HERE/take-release.sh"
 
 if release_linked; then

@@ -11,7 +11,7 @@ trap '' HUP PIPE
 
 HERE=$(cd "$(dirname "$0")" && pwd)
 . "$HERE/common.sh"
-. "$HERE/store.sh"
+. "$HERE/files.sh"
 . "$HERE/take-release.sh"
 . "$HERE/follow-release.sh"
 
@@ -40,7 +40,7 @@ flock -w 120 9 || fail "a push has been running on this machine for two minutes:
 
 if [ -d "$release" ]; then
     rm -f "$file"
-    brought "$1"
+    release_brought "$1"
     say "$release is here"
     exit 0
 fi
@@ -58,7 +58,7 @@ odd=$(find "$BROUGHT_INTO" ! -type f ! -type d ! -type l | head -n 1)
 # Whatever its modes were on the operator's machine: the application reads it as another user, and writes nothing there.
 chmod -R u=rwX,go=rX "$BROUGHT_INTO"
 sync -f "$BROUGHT_INTO"
-brought "$1"
+release_brought "$1"
 mv -T "$BROUGHT_INTO" "$release"
 rm -f "$file"
 say "$release is here, and waits for the push"

@@ -4,7 +4,7 @@
 set -eu
 
 RELEASE=/etc/ha-cluster/release # its path below /srv/app; missing where the stack file says none
-MIGRATION=/etc/ha-cluster/migrate # a command, see migrate
+MIGRATION=/etc/ha-cluster/migrate # a command, see release_migrate
 FOLLOWED=$STATE/followed-release # what that said when this machine last did as it says
 FORMER=$STATE/former-release     # what ran before the push under way, until it has settled
 # shellcheck disable=SC2034 # for take-release.sh and switch-release.sh
@@ -12,8 +12,8 @@ PREVIOUS=$STATE/previous-release # what ran before the one that runs
 BROUGHT=$STATE/brought-releases  # names of those that bring-release.sh has unpacked, the newest last
 KEPT=5                           # of those
 
-# lead_to PATH: in one step.
-lead_to() {
+# lead_to_release PATH: in one step.
+lead_to_release() {
     ln -sfn "$1" "$APP/next"
     mv -T "$APP/next" "$CURRENT"
 }
@@ -21,16 +21,16 @@ lead_to() {
 # wanted_release: prints what the files of this push say; nothing when they don't.
 wanted_release() { cat "$INCOMING/files$RELEASE" 2>/dev/null || :; }
 
-# wanted_is_here: or ends the push.
-wanted_is_here() {
+# wanted_release_is_here: or ends the push.
+wanted_release_is_here() {
     local wanted
     wanted=$(wanted_release)
     if [ -z "$wanted" ] || [ "$wanted" = "$(cat "$FOLLOWED" 2>/dev/null)" ] || [ -d "$APP/$wanted" ]; then return 0; fi
     fail "the stack file says $wanted, and $APP/$wanted is not here"
 }
 
-# migrate PATH: what has to be done once for that release, before any server runs it. Of a group one server has such a command.
-migrate() {
+# release_migrate PATH: what has to be done once for that release, before any server runs it. Of a group one server has such a command.
+release_migrate() {
     local said
     [ -s $MIGRATION ] || return 0
     # In the first build it may still be founded. On a host that somebody else built it is theirs, and not named.
@@ -51,17 +51,17 @@ release_follow() {
     # shellcheck disable=SC2034 # for role-app-server.sh
     MOVED=
     if [ -s "$FORMER" ]; then
-        lead_to "$(cat "$FORMER")"
+        lead_to_release "$(cat "$FORMER")"
         rm -f "$FORMER"
         MOVED=yes
     fi
     [ -z "$WAY_BACK" ] || return 0
     wanted=$(cat $RELEASE 2>/dev/null) || return 0
     if [ "$wanted" = "$(cat "$FOLLOWED" 2>/dev/null)" ] || [ "$wanted" = "$(readlink "$CURRENT")" ]; then return 0; fi
-    migrate "$wanted"
+    release_migrate "$wanted"
     readlink "$CURRENT" >"$FORMER"
     sync "$FORMER"
-    lead_to "$wanted"
+    lead_to_release "$wanted"
     # shellcheck disable=SC2034 # likewise
     MOVED=yes
     say "release: $CURRENT leads to $wanted, and led to $(cat "$FORMER") before"
@@ -70,14 +70,14 @@ release_follow() {
 # release_followed: until the stack file says another one, nothing leads the link elsewhere.
 release_followed() { [ ! -e $RELEASE ] || cp $RELEASE "$FOLLOWED"; }
 
-# brought NAME: notes it as the newest.
-brought() {
+# release_brought NAME: notes it as the newest.
+release_brought() {
     { grep -vxF -e "$1" "$BROUGHT" 2>/dev/null || :; } >"$BROUGHT.new"
     echo "$1" >>"$BROUGHT.new"
     mv "$BROUGHT.new" "$BROUGHT"
 }
 
-was_brought() { grep -qsxF -e "${1#releases/}" "$BROUGHT"; }
+release_was_brought() { grep -qsxF -e "${1#releases/}" "$BROUGHT"; }
 
 # release_sweep: of what was brought the newest stay, what runs, and what ran before. What somebody has put there by hand is theirs.
 release_sweep() {

@@ -5,10 +5,10 @@ set -eu
 # app_server_suits FACTS: before anything is ours there.
 app_server_suits() {
     local path address taken
-    ! adopted || return 0
+    ! has_originals || return 0
     command -v python3 >/dev/null || fail "this host has no python3, by which releases are unpacked: apt-get install python3"
     for path in "$APP" "$APP_UNIT"; do
-        ! exists "$path" || fail "this host has $path, which is the name of what would come here: move it away, or take another host"
+        ! file_exists "$path" || fail "this host has $path, which is the name of what would come here: move it away, or take another host"
     done
     address=$(setting "$1" ADDRESS)
     [ -n "$(ip -o addr show to "$address")" ] || fail "this host does not have the address $address, which the stack file says (\`internal\`);
@@ -44,11 +44,11 @@ app_server_lets_go() {
 
 app_server_returns() {
     systemctl daemon-reload
-    accept_new
+    leaving_accept_new
     rm -rf "${APP:?}"
-    remove_installed
+    originals_remove_installed
 }
 
-# rest_service PACKAGE: Debian's own service of that name would serve beside the application, from the next boot on. One that was there before
+# app_rest_service PACKAGE: Debian's own service of that name would serve beside the application, from the next boot on. One that was there before
 # us serves somebody else.
-rest_service() { was_there "$1" || systemctl -q disable --now "$1" 2>/dev/null || :; }
+app_rest_service() { is_original "$1" || systemctl -q disable --now "$1" 2>/dev/null || :; }

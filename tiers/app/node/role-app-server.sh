@@ -29,8 +29,8 @@ runtime() {
     sed -n 's/^Description=Application (\([a-z]*\))$/\1/p' "$unit" 2>/dev/null || :
 }
 
-# driver OF_MARIADB OF_POSTGRESQL: the package by which a runtime speaks to this cluster's databases.
-driver() {
+# app_driver OF_MARIADB OF_POSTGRESQL: the package by which a runtime speaks to this cluster's databases.
+app_driver() {
     local settings
     settings=$INCOMING/files$APP_ENV
     [ -e "$settings" ] || settings=$APP_ENV
@@ -49,7 +49,7 @@ app_server_daemons() {
     for path in "$WORKERS"*.service; do [ ! -e "$path" ] || basename "$path" .service; done
 }
 
-app_server_validate() { ! in_view $APP_UNIT || "$(runtime)_validate"; }
+app_server_validate() { ! validate_in_view $APP_UNIT || "$(runtime)_validate"; }
 
 app_server_take() { release_take; }
 
@@ -57,10 +57,10 @@ app_server_ended() { release_drop; }
 
 app_server_apply() {
     local unseen answers
-    reload_units
+    reload_unit_files
     network_apply
-    socket_apply app-release.socket
-    if ! owned $APP_UNIT; then
+    running_socket_apply app-release.socket
+    if ! file_owned $APP_UNIT; then
         systemctl -q disable --now app 2>/dev/null || :
         workers_gone
         release_forget
@@ -69,12 +69,12 @@ app_server_apply() {
     release_apply
     release_follow
     "$(runtime)_prepare"
-    start_at_boot app
-    release_loads
+    keep_running_at_boot app
+    app_release_loads
     # shellcheck disable=SC2046 # one word per path
-    if [ -n "$MOVED" ] || changed $APP_UNIT $APP_ENV $APP_READS $(settings_read) $("$(runtime)_settings") || ! systemctl -q is-active app; then
+    if [ -n "$MOVED" ] || file_changed $APP_UNIT $APP_ENV $APP_READS $(app_settings_read) $("$(runtime)_settings") || ! systemctl -q is-active app; then
         app_restart
-    elif changed "$(readlink -f "$CURRENT")/*"; then
+    elif file_changed "$(readlink -f "$CURRENT")/*"; then
         app_reload
     fi
     unseen=$MOVED
@@ -83,34 +83,34 @@ app_server_apply() {
     app_starts || answers=
     # Also where it does not: it may be well a moment later, and nobody could tell why load balancers get no answer. But a new release that
     # does not is shown to nobody: the one before comes first.
-    if [ -n "$answers" ] || [ -z "$MOVED" ] || [ -n "$WAY_BACK" ]; then accept_new; fi
+    if [ -n "$answers" ] || [ -z "$MOVED" ] || [ -n "$WAY_BACK" ]; then leaving_accept_new; fi
     [ -n "$answers" ] || fail "the application does not answer as load balancers want it: $APP_SAID
 $(last_words app)"
     say "app: answers on $(app_address)"
     workers_apply
     # The next server stops only when load balancers send requests here again.
     [ -z "$unseen" ] || sleep "$SEEN_SECONDS"
-    if owned $RELEASE_SOCKET; then
+    if file_owned $RELEASE_SOCKET; then
         wait_for 20 gives_release || fail "the service that gives the release to others does not answer on port $RELEASE_PORT: $RELEASE_SAID
 $(last_words 'app-release*')"
     fi
     release_settled
-    ! adopted || : >"$TAKEN_OVER"
+    ! has_originals || : >"$TAKEN_OVER"
 }
 
 app_server_unapplied() {
     local path
-    ! owned "$APP_UNIT" || app_runs || echo "$APP_UNIT"
-    ! owned "$RELEASE_SOCKET" || runs app-release.socket || echo "$RELEASE_SOCKET"
+    ! file_owned "$APP_UNIT" || app_runs || echo "$APP_UNIT"
+    ! file_owned "$RELEASE_SOCKET" || is_running app-release.socket || echo "$RELEASE_SOCKET"
     for path in "$WORKERS"*.service; do
-        if [ -e "$path" ] && ! runs "${path##*/}"; then echo "$path"; fi
+        if [ -e "$path" ] && ! is_running "${path##*/}"; then echo "$path"; fi
     done
 }
 
 app_runs() {
     # shellcheck disable=SC2046 # one word per path
-    runs app && app_answers &&
-        ! changed_since "$(started "$(unit_property app MainPID)")" "$APP_UNIT" "$APP_ENV" $(settings_read)
+    is_running app && app_answers &&
+        ! changed_while_running "$(running_since "$(unit_property app MainPID)")" "$APP_UNIT" "$APP_ENV" $(app_settings_read)
 }
 
 app_server_not_serving() { app_answers || echo "the application does not answer as load balancers want it: $APP_SAID"; }
@@ -118,17 +118,17 @@ app_server_not_serving() { app_answers || echo "the application does not answer 
 app_server_leaves() {
     local port
     port=$(setting $APP_ENV LISTEN_PORT)
-    refuse_new "$port"
+    leaving_refuse_new "$port"
     sleep 2 # both checks of the load balancers have failed
-    wait_for "$DRAIN_SECONDS" nobody_on "$port" || say "connections that are left: $(clients "$port")"
+    wait_for "$DRAIN_SECONDS" leaving_nobody_on "$port" || say "connections that are left: $(leaving_clients "$port")"
     : >"$STOPPED"
     systemctl stop app
 }
 
 app_server_stays() { [ ! -e "$STOPPED" ] || systemctl start app || :; }
 
-# settings_read: of the password and the customer's variables the files that the service reads at its start. Secrets come before it does.
-settings_read() {
+# app_settings_read: of the password and the customer's variables the files that the service reads at its start. Secrets come before it does.
+app_settings_read() {
     local path
     grep -qs ^DATABASE_PASSWORD_FILE= $APP_ENV || echo $APP_SECRET
     for path in $APP_SETTINGS $APP_SECRET_SETTINGS; do
@@ -144,7 +144,7 @@ gives_release() {
     [ "$RELEASE_SAID" = 403 ]
 }
 
-release_loads() {
+app_release_loads() {
     "$(runtime)_loads" >"$INCOMING/loading" 2>&1 || fail "the release does not load:
 $(grep -v '^ ' "$INCOMING/loading" | sed 's/^/    /')"
 }
@@ -169,12 +169,12 @@ app_restart() {
     if systemctl -q is-active app; then
         # shellcheck disable=SC2046 # one word per port
         set -- $(app_ports)
-        refuse_new "$@"
-        wait_for "$DRAIN_SECONDS" nobody_on "$@" || say "connections that are cut: $(clients "$@")"
+        leaving_refuse_new "$@"
+        wait_for "$DRAIN_SECONDS" leaving_nobody_on "$@" || say "connections that are cut: $(leaving_clients "$@")"
     fi
     systemctl reset-failed app 2>/dev/null || :
     systemctl restart app || {
-        accept_new
+        leaving_accept_new
         fail "the application does not start:
 $(last_words app)"
     }

@@ -15,11 +15,11 @@ HERE=$(cd "$(dirname "$0")" && pwd)
 # shellcheck disable=SC2317 # step calls it
 run_it() {
     local answers
-    release_loads
+    app_release_loads
     app_restart
     answers=yes
     app_starts || answers=
-    if [ -n "$answers$1" ]; then accept_new; fi
+    if [ -n "$answers$1" ]; then leaving_accept_new; fi
     [ -n "$answers" ] || fail "the application does not answer as load balancers want it: $APP_SAID
 $(last_words app)"
 }
@@ -29,10 +29,10 @@ workers_follow() {
     local path
     for path in "$WORKERS"*.service; do
         [ -e "$path" ] || continue
-        step worker_restart "${path##*/}"
+        settle_step worker_restart "${path##*/}"
         if [ -n "$STEP_FAILED" ]; then
-            complain "with $(readlink "$CURRENT"):"
-            say_reason
+            settle_complain "with $(readlink "$CURRENT"):"
+            settle_say_reason
         fi
     done
 }
@@ -44,8 +44,8 @@ finish() {
     set +e
     trap '' INT TERM
     if [ -n "$UNDER_WAY" ]; then
-        lead_to "$former"
-        step run_it BACK
+        lead_to_release "$former"
+        settle_step run_it BACK
     fi
     rm -rf "$INCOMING"
     exit "$code"
@@ -82,8 +82,8 @@ mkdir -p "$INCOMING/files"
 
 former=$(readlink "$CURRENT")
 UNDER_WAY=yes
-lead_to "$release"
-step run_it ""
+lead_to_release "$release"
+settle_step run_it ""
 if [ -z "$STEP_FAILED" ]; then
     UNDER_WAY=
     workers_follow
@@ -93,15 +93,15 @@ if [ -z "$STEP_FAILED" ]; then
     say "this server runs $release, and ran $former before"
     exit 0
 fi
-complain "$release does not serve:"
-say_reason
+settle_complain "$release does not serve:"
+settle_say_reason
 UNDER_WAY=
-lead_to "$former"
-step run_it BACK
+lead_to_release "$former"
+settle_step run_it BACK
 if [ -n "$STEP_FAILED" ]; then
-    complain "$former, which ran before, does not serve any more either:"
-    say_reason
+    settle_complain "$former, which ran before, does not serve any more either:"
+    settle_say_reason
 else
-    complain "$former serves as before"
+    settle_complain "$former serves as before"
 fi
 exit 1

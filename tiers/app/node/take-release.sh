@@ -18,7 +18,7 @@ ASK_SECONDS=15
 NONE_COMES='docs/recover.md of ha-cluster, "No release comes"'
 
 # release_linked: by anybody but a push that did not come to its end.
-release_linked() { exists $CURRENT && ! taken_linked; }
+release_linked() { file_exists $CURRENT && ! taken_linked; }
 
 taken_linked() { [ -s "$TAKEN" ] && [ "$(readlink $CURRENT)" = "$(cat "$TAKEN")" ]; }
 
@@ -28,7 +28,7 @@ release_take() {
     release_drop
     if [ "$BUNDLE" = files ] && [ ! -e "$INCOMING/files$APP_UNIT" ]; then return 0; fi
     if release_linked; then
-        wanted_is_here
+        wanted_release_is_here
         return 0
     fi
     # What was brought here for this push.
@@ -106,7 +106,7 @@ unpack_release() {
         return 1
         ;;
     esac
-    if exists "$APP/$1" && [ "$1" != "$(cat "$TAKEN" 2>/dev/null)" ]; then
+    if file_exists "$APP/$1" && [ "$1" != "$(cat "$TAKEN" 2>/dev/null)" ]; then
         echo "its release is $APP/$1, and here is something of that name: remove it, or link it ($CURRENT)"
         return 1
     fi
@@ -127,7 +127,7 @@ release_apply() {
     local path
     if release_linked; then return 0; fi
     # On the way back it is all that there is.
-    if [ -n "$WAY_BACK" ] && exists $CURRENT; then return 0; fi
+    if [ -n "$WAY_BACK" ] && file_exists $CURRENT; then return 0; fi
     [ -s "$INCOMING/release" ] || fail "this server has no release: $CURRENT is missing"
     release_forget
     path=$(cat "$INCOMING/release")
@@ -137,7 +137,7 @@ release_apply() {
         (umask 022 && mkdir -p "$APP/${path%/*}")
         mv -T $UNPACKED "$APP/$path"
     fi
-    if [ "$path" = "$(cat "$RELEASE" 2>/dev/null)" ]; then migrate "$path"; fi
+    if [ "$path" = "$(cat "$RELEASE" 2>/dev/null)" ]; then release_migrate "$path"; fi
     ln -s "$path" $CURRENT
     release_followed
     say "release: $CURRENT leads to $path"
@@ -149,7 +149,7 @@ release_forget() {
     [ -s "$TAKEN" ] || return 0
     path=$(cat "$TAKEN")
     if taken_linked; then rm -f $CURRENT; fi
-    if [ "$path" != $SAMPLE ] && ! exists $CURRENT && ! was_brought "$path"; then rm -rf "${APP:?}/$path"; fi
+    if [ "$path" != $SAMPLE ] && ! file_exists $CURRENT && ! release_was_brought "$path"; then rm -rf "${APP:?}/$path"; fi
     rm -f "$TAKEN"
 }
 

@@ -24,9 +24,9 @@ workers_apply() {
     for path in "$WORKERS"*.service; do
         [ -e "$path" ] || continue
         unit=${path##*/}
-        start_at_boot "${unit%.service}"
+        keep_running_at_boot "${unit%.service}"
         # shellcheck disable=SC2046 # one word per path
-        if [ -n "$MOVED" ] || changed "$path*" "$APP_ENV" $(settings_read) || ! systemctl -q is-active "$unit"; then
+        if [ -n "$MOVED" ] || file_changed "$path*" "$APP_ENV" $(app_settings_read) || ! systemctl -q is-active "$unit"; then
             worker_restart "$unit"
         fi
     done

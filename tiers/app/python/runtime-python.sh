@@ -4,7 +4,7 @@ set -eu
 
 PYTHON_SETTINGS=/etc/gunicorn.conf.py
 
-python_packages() { printf '%s\n' gunicorn python3-flask "$(driver python3-pymysql python3-psycopg2)"; }
+python_packages() { printf '%s\n' gunicorn python3-flask "$(app_driver python3-pymysql python3-psycopg2)"; }
 
 python_settings() { echo $PYTHON_SETTINGS; }
 
@@ -13,7 +13,7 @@ python_validate() {
     local path
     while read -r path; do
         case $path in
-        *.py) judge python3 python3 -c 'import sys; compile(open(sys.argv[1]).read(), sys.argv[1], "exec")' "$VIEW$path" ;;
+        *.py) validate_by python3 python3 -c 'import sys; compile(open(sys.argv[1]).read(), sys.argv[1], "exec")' "$VIEW$path" ;;
         esac
     done <"$INCOMING/view-paths"
 }

@@ -2,11 +2,11 @@
 # Applications in Ruby, under puma. Sourced by roles.sh.
 set -eu
 
-rails_packages() { printf '%s\n' puma ruby-rails "$(driver ruby-mysql2 ruby-pg)" ruby-bundler; }
+rails_packages() { printf '%s\n' puma ruby-rails "$(app_driver ruby-mysql2 ruby-pg)" ruby-bundler; }
 
 rails_settings() { echo /etc/app/puma.rb; }
 
-rails_validate() { judge ruby ruby -c "$VIEW/etc/app/puma.rb"; }
+rails_validate() { validate_by ruby ruby -c "$VIEW/etc/app/puma.rb"; }
 
 rails_prepare() { :; }
 

@@ -21,7 +21,7 @@ keeps_logs() { [ -n "$(backup_fact LOG_DAYS)" ]; }
 log_size() { if keeps_logs; then engine log_size; else echo 0; fi; }
 
 # logs_spare: all nodes log the same, and would be full together.
-logs_spare() { ! keeps_logs || [ "$(free_kib)" -ge $((SPARE_KIB * 4)) ] || engine spare || :; }
+logs_spare() { ! keeps_logs || [ "$(restore_free_kib)" -ge $((SPARE_KIB * 4)) ] || engine spare || :; }
 
 note_chain() { echo "$*" >"$CHAIN.new" && mv "$CHAIN.new" "$CHAIN"; }
 
@@ -30,16 +30,16 @@ logs_send() {
     local run base from part position marked
     [ -s "$CHAIN" ] || return 0
     read -r run base from part position <"$CHAIN"
-    marked=$(engine mark 2>"$WORK/words") || fail "the log was not kept: $(one_line <"$WORK/words")"
+    marked=$(engine mark 2>"$WORK/words") || fail "the log was not kept: $(backup_one_line <"$WORK/words")"
     if [ "$run" != "$(this_run)" ] || ! engine has_logs "$position" "${marked#* }"; then
         rm "$CHAIN"
         return
     fi
-    keep logs.tar "ha-cluster-logs,why=logs,base=$base,part=$part,from=$from,until=${marked% *}" engine logs "$position" "${marked#* }" ||
+    backup_keep logs.tar "ha-cluster-logs,why=logs,base=$base,part=$part,from=$from,until=${marked% *}" engine logs "$position" "${marked#* }" ||
         fail "the log was not kept: $UNKEPT"
     note_chain "$run" "$base" "$from" $((part + 1)) "${marked#* }"
-    [ "$part" -eq 1 ] || [ "$from" -lt "$(last_due)" ] || rm -f "$BASES"
-    say "log: kept until $(utc "${marked% *}") UTC"
+    [ "$part" -eq 1 ] || [ "$from" -lt "$(backup_last_due)" ] || rm -f "$BASES"
+    say "log: kept until $(logs_utc "${marked% *}") UTC"
 }
 
 this_run() { echo "$(engine run)@$(backup_fact PLACE)"; }
@@ -48,27 +48,27 @@ this_run() { echo "$(engine run)@$(backup_fact PLACE)"; }
 end_broken_chain() {
     local base part kept
     read -r _ base _ part _ <"$CHAIN"
-    snapshots 300 --tag "base=$base" >"$WORK/parts"
+    backup_snapshots 300 --tag "base=$base" >"$WORK/parts"
     kept=$(grep -o '"part=[0-9]*"' "$WORK/parts" | tr -cd '0-9\n' | sort -u | awk -v next_part="$part" '$1 < next_part + 0' | wc -l)
     if [ "$kept" -eq $((part - 1)) ] && grep -q "$base\$" "$WORK/listing"; then return; fi
     say "log: the repository has lost base $base, or a part after it"
     rm "$CHAIN"
 }
 
-# logs_due WHY: after `listing`. A new base with each backup of the schedule, so that no replay is longer than that.
+# logs_due WHY: after backup_listing. A new base with each backup of the schedule, so that no replay is longer than that.
 logs_due() {
     local new_run begins
     keeps_logs || return 0
-    unlock || :
+    backup_unlock || :
     [ ! -s "$CHAIN" ] || end_broken_chain
     logs_send
-    [ ! -s "$CHAIN" ] || [ "$(cut -d ' ' -f 3 "$CHAIN")" -lt "$(last_due)" ] || return 0
-    [ "$1" = operator ] || ! tried_enough "$BASES" || fail "the log was not kept: two bases in a row came to nothing (docs/backups.md, \"To a moment\")"
+    [ ! -s "$CHAIN" ] || [ "$(cut -d ' ' -f 3 "$CHAIN")" -lt "$(backup_last_due)" ] || return 0
+    [ "$1" = operator ] || ! backup_tried_enough "$BASES" || fail "the log was not kept: two bases in a row came to nothing (docs/backups.md, \"To a moment\")"
     echo >>"$BASES"
     new_run=$(this_run)
     begins=$(engine position)
-    keep base "ha-cluster-logs,why=base" engine base || {
-        clear_leftovers
+    backup_keep base "ha-cluster-logs,why=base" engine base || {
+        backup_clear_leftovers
         fail "no base for the log was taken: $UNKEPT"
     }
     set -- "$new_run" "$SNAPSHOT" $(($(date +%s) + 1)) 1 "$begins"
@@ -83,23 +83,23 @@ logs_due() {
 
 # logs_forget: a base lasts until the next one is due.
 logs_forget() {
-    ! keeps_logs || restic_within 0 forget --quiet --prune --tag "ha-cluster-logs,data=$DATA" --group-by '' \
+    ! keeps_logs || repository_within 0 forget --quiet --prune --tag "ha-cluster-logs,data=$DATA" --group-by '' \
         --keep-within "$(backup_fact LOG_DAYS)d$(backup_fact EVERY_HOURS)h"
 }
 
-utc() { date -u -d "@$1" '+%F %T'; }
+logs_utc() { date -u -d "@$1" '+%F %T'; }
 
 # logs_replay SECOND BASE PART…: into a scratch instance.
 logs_replay() {
     local began second base part
     began=$(clock) second=$1 base=$2
     shift 2
-    scratch_begin
+    restore_scratch_begin
     mkdir "$SCRATCH/logs"
     for part in "$@"; do unpack "$part" logs.tar tar -x --no-same-owner -C "$SCRATCH/logs"; done
     unpack "$base" base engine replay_base
-    engine replay "$second" >"$WORK/words" 2>&1 || fail "the log does not replay: $(cat "$WORK/short" "$WORK/words" 2>/dev/null | one_line)"
-    say "log: base $base and $# part(s) replayed up to $(utc "$second") UTC, in a scratch instance on $(uname -n), in $(since "$began") s"
+    engine replay "$second" >"$WORK/words" 2>&1 || fail "the log does not replay: $(cat "$WORK/short" "$WORK/words" 2>/dev/null | backup_one_line)"
+    say "log: base $base and $# part(s) replayed up to $(logs_utc "$second") UTC, in a scratch instance on $(uname -n), in $(since "$began") s"
 }
 
 # unpack ID FILE COMMAND…
@@ -107,15 +107,15 @@ unpack() {
     local id file code
     id=$1 file=$2 code=0
     shift 2
-    fetch "$id" "$file" | { "$@" || code=$?; cat >/dev/null; exit $code; } >"$WORK/words" 2>&1 || code=$?
+    restore_fetch "$id" "$file" | { "$@" || code=$?; cat >/dev/null; exit $code; } >"$WORK/words" 2>&1 || code=$?
     [ ! -e "$WORK/unread" ] || fail "$file of $id can't be read: $(cat "$WORK/unread")"
-    [ $code -eq 0 ] || fail "$file of $id does not load: $(cat "$WORK/short" "$WORK/words" 2>/dev/null | one_line)"
+    [ $code -eq 0 ] || fail "$file of $id does not load: $(cat "$WORK/short" "$WORK/words" 2>/dev/null | backup_one_line)"
 }
 
 # logs_moment CLUSTER DATA SECOND BASE PART…: takes the backup that this cluster would have taken then.
 logs_moment() {
-    # shellcheck disable=SC2034 # for keep
-    CLUSTER=$1 DATA=$2 MOMENT=$(utc "$3")
+    # shellcheck disable=SC2034 # for backup_keep
+    CLUSTER=$1 DATA=$2 MOMENT=$(logs_utc "$3")
     shift 2
     logs_replay "$@"
     engine has "$DATABASE" || fail "there was no database $DATABASE at that moment"

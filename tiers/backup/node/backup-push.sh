@@ -34,23 +34,23 @@ Mend \`backup\` in the stack file, or that host (docs/backups.md), then run up a
 # repository_learns FILE: the new password, by the one in FILE.
 repository_learns() (
     new=$BACKUP_PASSWORD BACKUP_PASSWORD=$1
-    [ "$new" != "$1" ] && [ -e "$1" ] && cut -d = -f 2- "$new" | restic_within 60 key add --new-password-file /dev/stdin >/dev/null 2>&1 || exit 1
+    [ "$new" != "$1" ] && [ -e "$1" ] && cut -d = -f 2- "$new" | repository_within 60 key add --new-password-file /dev/stdin >/dev/null 2>&1 || exit 1
     say "backups: the repository opens by the new password, and still by the one before"
 )
 
 backup_apply() {
-    if ! owned "$BACKUP_FACTS"; then
-        changed "$BACKUP_FACTS" || return 0
+    if ! file_owned "$BACKUP_FACTS"; then
+        file_changed "$BACKUP_FACTS" || return 0
         systemctl stop 'ha-cluster-backup.*'
         rm -rf "/etc/systemd/system/timers.target.wants/$BACKUP_TIMER" "$BACKUP_FORMER" "$STATE/backup"
         systemctl daemon-reload
         systemctl reset-failed 'ha-cluster-backup.*'
         return
     fi
-    socket_apply "$BACKUP_TIMER"
-    if [ -z "$WAY_BACK" ] && changed "$BACKUP_FACTS" && ! repository_ready; then
+    running_socket_apply "$BACKUP_TIMER"
+    if [ -z "$WAY_BACK" ] && file_changed "$BACKUP_FACTS" && ! repository_ready; then
         say "backups: WARNING: they can't go to $(backup_place): $RESTIC_SAID"
     fi
 }
 
-backup_unapplied() { ! owned "$BACKUP_FACTS" || runs "$BACKUP_TIMER" || echo "/etc/systemd/system/$BACKUP_TIMER"; }
+backup_unapplied() { ! file_owned "$BACKUP_FACTS" || is_running "$BACKUP_TIMER" || echo "/etc/systemd/system/$BACKUP_TIMER"; }

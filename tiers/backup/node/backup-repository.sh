@@ -21,8 +21,8 @@ backup_ssh() {
         "-o ConnectTimeout=8 -o ServerAliveInterval=15 -p $(backup_fact PORT) -l $(backup_fact USER) $(backup_fact HOST)"
 }
 
-# become_restic SECONDS WORDS…: in the place of this shell; 0 seconds are no limit.
-become_restic() {
+# repository_become_restic SECONDS WORDS…: in the place of this shell; 0 seconds are no limit.
+repository_become_restic() {
     local seconds="$1"
     shift
     if [ "$(backup_fact APPEND_ONLY)" = true ]; then
@@ -34,23 +34,23 @@ become_restic() {
     TZ=UTC exec timeout -k 5 "$seconds" restic "$CACHE" --password-command "cut -d = -f 2- $BACKUP_PASSWORD" "$@" 7>&- 8>&- 9>&-
 }
 
-restic_within() { (become_restic "$@"); }
+repository_within() { (repository_become_restic "$@"); }
 
-# host_lets_in: RESTIC_SAID has why not. restic loses the words of its ssh.
-host_lets_in() {
+# repository_lets_in: RESTIC_SAID has why not. restic loses the words of its ssh.
+repository_lets_in() {
     local code
     code=0
     # shellcheck disable=SC2046 # its words
     RESTIC_SAID=$(timeout 9 $(backup_ssh) true 2>&1 </dev/null) || code=$?
-    RESTIC_SAID=$(printf '%s\n' "$RESTIC_SAID" | tail -n 1 | one_line)
+    RESTIC_SAID=$(printf '%s\n' "$RESTIC_SAID" | tail -n 1 | backup_one_line)
     [ $code -ne 255 ] && [ $code -ne 124 ]
 }
 
 # repository_opens: RESTIC_SAID has why not.
 repository_opens() {
-    host_lets_in || return 1
-    RESTIC_SAID=$(restic_within 40 --no-lock cat config 2>&1 </dev/null) && return
-    RESTIC_SAID=$(printf '%s\n' "$RESTIC_SAID" | one_line)
+    repository_lets_in || return 1
+    RESTIC_SAID=$(repository_within 40 --no-lock cat config 2>&1 </dev/null) && return
+    RESTIC_SAID=$(printf '%s\n' "$RESTIC_SAID" | backup_one_line)
     return 1
 }
 
@@ -61,12 +61,12 @@ repository_ready() {
     case $RESTIC_SAID in *'unable to open config file'*) ;; *) return 1 ;; esac
     # Two that make it at once leave one that opens by chance. Databases get their push beside a store's.
     [ "$(backup_fact MAKES)" != no ] || return 0
-    if ! made=$(restic_within 120 init 2>&1 </dev/null); then
-        RESTIC_SAID=$(printf '%s\n' "$made" | one_line)
+    if ! made=$(repository_within 120 init 2>&1 </dev/null); then
+        RESTIC_SAID=$(printf '%s\n' "$made" | backup_one_line)
         return 1
     fi
     say "backups: $(backup_place) had no repository, and has a new one"
 }
 
-# one_line: of restic's words, which repeat themselves as it tries again.
-one_line() { tr -d '\r' | awk 'NF && !seen[$0]++ && ++count <= 3' | cut -c 1-240 | paste -s -d ' ' | grep . || echo 'no answer in time'; }
+# backup_one_line: of restic's words, which repeat themselves as it tries again.
+backup_one_line() { tr -d '\r' | awk 'NF && !seen[$0]++ && ++count <= 3' | cut -c 1-240 | paste -s -d ' ' | grep . || echo 'no answer in time'; }

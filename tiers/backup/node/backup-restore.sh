@@ -6,23 +6,23 @@ SCRATCH=/var/lib/ha-cluster-scratch # not in STATE, which is root's alone
 SCRATCH_UNIT=ha-cluster-scratch.service
 SPARE_KIB=524288 # of the disk, for the database that serves
 
-free_kib() { df -Pk /var/lib | awk 'NR == 2 { print $4 }'; }
+restore_free_kib() { df -Pk /var/lib | awk 'NR == 2 { print $4 }'; }
 
-# fetch ID [FILE]: prints its dump, or that; WORK/unread says what went wrong, as a pipeline won't. Without a lock, which a full disk has no room for.
-fetch() {
+# restore_fetch ID [FILE]: prints its dump, or that; WORK/unread says what went wrong, as a pipeline won't. Without a lock, which a full disk has no room for.
+restore_fetch() {
     rm -f "$WORK/unread"
-    restic_within 0 --no-lock dump "$1" "/${2:-$DUMP}" 2>"$WORK/restic" </dev/null || one_line <"$WORK/restic" >"$WORK/unread"
+    repository_within 0 --no-lock dump "$1" "/${2:-$DUMP}" 2>"$WORK/restic" </dev/null || backup_one_line <"$WORK/restic" >"$WORK/unread"
 }
 
-# scratch_run USER COMMAND…: a database that nobody can reach but root, by its socket.
-scratch_run() {
+# restore_scratch_run USER COMMAND…: a database that nobody can reach but root, by its socket.
+restore_scratch_run() {
     local user="$1"
     shift
     systemd-run -q --collect --unit $SCRATCH_UNIT --uid "$user" --nice 10 -p OOMScoreAdjust=1000 -p PrivateNetwork=yes \
         -p ProtectSystem=strict -p ReadWritePaths=$SCRATCH -p NoNewPrivileges=yes -p KillSignal=KILL "$@"
 }
 
-scratch_stop() {
+restore_scratch_stop() {
     [ -e $SCRATCH ] || return 0
     systemctl stop $SCRATCH_UNIT 2>/dev/null || :
     rm -rf $SCRATCH
@@ -30,21 +30,21 @@ scratch_stop() {
 
 # scratch_watch: how much room a dump needs nobody knows before.
 scratch_watch() {
-    while [ -e $SCRATCH ] && [ -e /proc/$$ ] && [ "$(free_kib)" -ge $SPARE_KIB ]; do sleep 0.2; done
+    while [ -e $SCRATCH ] && [ -e /proc/$$ ] && [ "$(restore_free_kib)" -ge $SPARE_KIB ]; do sleep 0.2; done
     [ -e $SCRATCH ] || return 0
     echo "$(uname -n) has no room for it beside its own data, and $((SPARE_KIB / 1024)) MiB to spare." >"$WORK/short"
-    scratch_stop
+    restore_scratch_stop
 }
 
-scratch_room() {
+restore_scratch_room() {
     [ ! -e $SCRATCH ] || return 0
-    [ "$(free_kib)" -ge $((SPARE_KIB * 2)) ] || fail "$(uname -n) has $(($(free_kib) / 1024)) MiB free, which is no room for a scratch instance"
+    [ "$(restore_free_kib)" -ge $((SPARE_KIB * 2)) ] || fail "$(uname -n) has $(($(restore_free_kib) / 1024)) MiB free, which is no room for a scratch instance"
     mkdir $SCRATCH
     scratch_watch 8>&- 9>&- >/dev/null 2>&1 &
 }
 
-scratch_begin() {
-    scratch_room
+restore_scratch_begin() {
+    restore_scratch_room
     # shellcheck disable=SC2034 # for the engines
     IN_SCRATCH=yes
 }
@@ -53,8 +53,8 @@ restore_try() {
     local began
     began=$(clock)
     restore_read "$1"
-    scratch_begin
-    engine scratch >"$WORK/words" 2>&1 || fail "the scratch instance does not start: $(one_line <"$WORK/words")
+    restore_scratch_begin
+    engine scratch >"$WORK/words" 2>&1 || fail "the scratch instance does not start: $(backup_one_line <"$WORK/words")
 $(last_words $SCRATCH_UNIT)"
     engine make "$DATABASE"
     load "$1" "$DATABASE"
@@ -71,31 +71,31 @@ check_append_only() {
     local mend bait
     mend='allow this key nothing but the command in docs/backups.md, "Backups that an intruder cannot delete"'
     [ "$($(backup_ssh) echo a shell </dev/null 2>/dev/null)" != 'a shell' ] || fail "$(backup_place) runs whatever these servers ask: $mend"
-    [ -n "$(bait)" ] || echo bait | restic_within 120 backup --quiet --stdin --tag bait
+    [ -n "$(bait)" ] || echo bait | repository_within 120 backup --quiet --stdin --tag bait
     bait=$(bait)
     [ -n "$bait" ] || fail "$(backup_place) does not say what it has"
     # A refusal is tried again and again.
-    restic_within 10 forget "$bait" >"$WORK/restic" 2>&1 </dev/null || :
-    unlock || :
+    repository_within 10 forget "$bait" >"$WORK/restic" 2>&1 </dev/null || :
+    backup_unlock || :
     [ "$(bait)" = "$bait" ] || fail "$(backup_place) lets these servers delete backups: $mend"
-    grep -q 403 "$WORK/restic" || fail "whether $(backup_place) lets these servers delete can't be told: $(one_line <"$WORK/restic")"
+    grep -q 403 "$WORK/restic" || fail "whether $(backup_place) lets these servers delete can't be told: $(backup_one_line <"$WORK/restic")"
     say "$(backup_place) lets these servers delete nothing"
 }
 
-bait() { restic_within 60 --no-lock snapshots --json --tag bait </dev/null | grep -o '"short_id":"[^"]*"' | cut -d '"' -f 4 | head -n 1; }
+bait() { repository_within 60 --no-lock snapshots --json --tag bait </dev/null | grep -o '"short_id":"[^"]*"' | cut -d '"' -f 4 | head -n 1; }
 
-# need_room ID TIMES: for so many times its dump, and its log.
-need_room() {
+# restore_need_room ID TIMES: for so many times its dump, and its log.
+restore_need_room() {
     local times bytes needed
     times=$(($2 + $(log_size)))
     [ $times -gt 0 ] || return 0
-    bytes=$(restic_within 600 --no-lock stats --json "$1" </dev/null | sed -n 's/.*"total_size":\([0-9]*\).*/\1/p')
+    bytes=$(repository_within 600 --no-lock stats --json "$1" </dev/null | sed -n 's/.*"total_size":\([0-9]*\).*/\1/p')
     needed=$((${bytes:-0} * times / 1024 + SPARE_KIB))
-    [ "$(free_kib)" -ge $needed ] || fail "backup $1 may need $((needed / 1024)) MiB on every database, and $(uname -n) has $(($(free_kib) / 1024)): give them a larger \`database.flavor\`"
+    [ "$(restore_free_kib)" -ge $needed ] || fail "backup $1 may need $((needed / 1024)) MiB on every database, and $(uname -n) has $(($(restore_free_kib) / 1024)): give them a larger \`database.flavor\`"
 }
 
-# hold_pushes: and updates, which would restart the database.
-hold_pushes() {
+# restore_hold_pushes: and updates, which would restart the database.
+restore_hold_pushes() {
     exec 9>"$STATE/lock"
     flock -w 120 9 || fail "a push has been running on $(uname -n) for two minutes: wait for it, then try again"
 }
@@ -112,10 +112,10 @@ restore_replace() {
     need_lock
     trap 'tidy; exit 3' EXIT
     is_shut || fail "applications are not shut out"
-    hold_pushes
+    restore_hold_pushes
     restore_read "$1"
     if [ "$2" != discard ]; then
-        need_data
+        backup_need_data
         take restore
     fi
     wait_for 15 is_writer || fail "$(uname -n) is not the writer any more"

@@ -3,50 +3,50 @@
 set -eu
 
 MOMENT= # of which a backup is, where that is not now
-DATA=   # see need_data
+DATA=   # see backup_need_data
 FORGET_DUE=$STATE/backup/forget-due # since the first backup after which no old ones were removed
 
-need_data() {
+backup_need_data() {
     DATA=$(engine data lasting)
     [ -n "$DATA" ] || fail "the database on $(uname -n) does not answer"
 }
 
-# snapshots SECONDS WORDS…: there may be thousands, each a file of its own. Which there are the repository says, not the cache.
-snapshots() (
-    # shellcheck disable=SC2034 # for become_restic
+# backup_snapshots SECONDS WORDS…: there may be thousands, each a file of its own. Which there are the repository says, not the cache.
+backup_snapshots() (
+    # shellcheck disable=SC2034 # for repository_become_restic
     CACHE=--cache-dir=$STATE/backup/cache within=$1
     shift
-    become_restic "$within" --no-lock snapshots --json "$@" </dev/null
+    repository_become_restic "$within" --no-lock snapshots --json "$@" </dev/null
 )
 
-# listing SECONDS: lines "TIME /FILE ID" of these data, but for what restores have made.
-listing() (
+# backup_listing SECONDS: lines "TIME /FILE ID" of these data, but for what restores have made.
+backup_listing() (
     # shellcheck disable=SC2046 # its words
-    listed=$(snapshots "$1" $(printf " --tag data=$DATA,why=%s" schedule operator base logs)) || exit 1
+    listed=$(backup_snapshots "$1" $(printf " --tag data=$DATA,why=%s" schedule operator base logs)) || exit 1
     printf '%s\n' "$listed" | grep -oE '"(time|paths|short_id)":\[?"[^"]*"' | cut -d '"' -f 4 | paste -d ' ' - - -
 )
 
-# newest FILE <listing: when it began, in seconds since 1970; 0 without one. That of a clock far ahead would keep all others from being due.
-newest() {
+# backup_newest FILE <listing: when it began, in seconds since 1970; 0 without one. That of a clock far ahead would keep all others from being due.
+backup_newest() {
     awk -v file="/$1" '$2 == file { print $1 }' | date -f - +%s |
         awk -v limit=$(($(date +%s) + 600)) '$1 <= limit && $1 > newest { newest = $1 } END { printf "%d\n", newest }'
 }
 
-last_due() (
+backup_last_due() (
     now=$(date +%s)
     echo $((now - (now - $(backup_fact HOUR) * 3600) % ($(backup_fact EVERY_HOURS) * 3600)))
 )
 
-# tried_enough FILE: which has a byte for each try, that leaves its data there. Twice at once, then once an hour.
-tried_enough() { [ -n "$(find "$1" -mmin -55 -size +1c 2>/dev/null)" ]; }
+# backup_tried_enough FILE: which has a byte for each try, that leaves its data there. Twice at once, then once an hour.
+backup_tried_enough() { [ -n "$(find "$1" -mmin -55 -size +1c 2>/dev/null)" ]; }
 
 # Databases and stores share the repository, and whoever removes backups needs it alone. restic waits for no lock before 0.16.
 was_locked() { grep -q 'is already locked' "$WORK/restic"; }
 
-lets_add() { restic_within 60 cat config >"$WORK/restic" 2>&1 </dev/null || ! was_locked || { sleep 3 && false; }; }
+lets_add() { repository_within 60 cat config >"$WORK/restic" 2>&1 </dev/null || ! was_locked || { sleep 3 && false; }; }
 
-# keep FILE TAGS COMMAND…: what it prints; SNAPSHOT has the id, UNKEPT why there is none.
-keep() {
+# backup_keep FILE TAGS COMMAND…: what it prints; SNAPSHOT has the id, UNKEPT why there is none.
+backup_keep() {
     for _ in 1 2 3 4 5; do
         ! keep_once "$@" || return 0
         was_locked && wait_for 600 lets_add || return 1
@@ -58,7 +58,7 @@ keep() {
 keep_once() {
     local restic
     rm -f "$WORK/dump" && mkfifo "$WORK/dump"
-    become_restic 0 backup --stdin --stdin-filename "$1" --host "$CLUSTER" ${MOMENT:+--time "$MOMENT"} --force \
+    repository_become_restic 0 backup --stdin --stdin-filename "$1" --host "$CLUSTER" ${MOMENT:+--time "$MOMENT"} --force \
         --tag "$2,engine=$ENGINE,data=$DATA" <"$WORK/dump" >"$WORK/restic" 2>&1 &
     restic=$! SNAPSHOT=
     shift 2
@@ -71,20 +71,20 @@ keep_once() {
         kill $restic 2>/dev/null || :
         wait $restic 2>/dev/null || :
     fi
-    UNKEPT=$(cat "$WORK/words" "$WORK/restic" | one_line)
+    UNKEPT=$(cat "$WORK/words" "$WORK/restic" | backup_one_line)
     [ -n "$SNAPSHOT" ]
 }
 
-# unlock: only locks of those that have ended.
-unlock() { restic_within 60 unlock >/dev/null 2>&1 </dev/null; }
+# backup_unlock: only locks of those that have ended.
+backup_unlock() { repository_within 60 unlock >/dev/null 2>&1 </dev/null; }
 
 # take WHY: of DATABASE.
 take() {
     local began lacking
     began=$(clock)
     fit_for "$1"
-    unlock || :
-    keep "$DUMP" "ha-cluster,why=$1" dump_for "$1" || broke_off "$1"
+    backup_unlock || :
+    backup_keep "$DUMP" "ha-cluster,why=$1" dump_for "$1" || broke_off "$1"
     rm -f "$BROKEN"
     case $1 in schedule | operator) [ -e "$FORGET_DUE" ] || : >"$FORGET_DUE" ;; esac
     say "backup $SNAPSHOT: taken on $(uname -n) in $(since "$began") s;$(sed -n 's/^processed [0-9]* files,\( .*\) in .*/\1/p' "$WORK/restic") of $DUMPED$DATABASE"
@@ -103,44 +103,44 @@ fit_for() {
     esac
 }
 
-clear_leftovers() {
-    if [ "$(backup_fact APPEND_ONLY)" != true ] && unlock; then restic_within 600 prune >/dev/null 2>&1 </dev/null || :; fi
+backup_clear_leftovers() {
+    if [ "$(backup_fact APPEND_ONLY)" != true ] && backup_unlock; then repository_within 600 prune >/dev/null 2>&1 </dev/null || :; fi
 }
 
 # broke_off WHY: what it has left there is not cleared away while applications are shut out.
 broke_off() {
     echo >>"$BROKEN"
-    [ "$1" = restore ] || clear_leftovers
+    [ "$1" = restore ] || backup_clear_leftovers
     fail "no backup was taken of $DATABASE: $UNKEPT"
 }
 
 # forget: by the time before the newest one of each database, so that backups which have ceased don't run out. And of these data alone: a
 # cluster that was built anew has yet to be given those of the one before.
 forget() {
-    if [ "$(backup_fact APPEND_ONLY)" = true ] || { unlock || :; { [ -n "$LOGS_FAILED" ] || logs_forget; } &&
-        restic_within 0 forget --quiet --prune --tag "ha-cluster,data=$DATA" --group-by paths --keep-within "$(backup_fact KEEP_DAYS)d"; } \
+    if [ "$(backup_fact APPEND_ONLY)" = true ] || { backup_unlock || :; { [ -n "$LOGS_FAILED" ] || logs_forget; } &&
+        repository_within 0 forget --quiet --prune --tag "ha-cluster,data=$DATA" --group-by paths --keep-within "$(backup_fact KEEP_DAYS)d"; } \
         >"$WORK/restic" 2>&1 </dev/null; then
         rm "$FORGET_DUE"
     elif was_locked && [ -z "$(find "$FORGET_DUE" -mmin +1440)" ]; then
         say "the repository is in use, so old backups are removed later"
     else
         was_locked || rm "$FORGET_DUE"
-        fail "the backup is there, but old ones could not be removed: $(one_line <"$WORK/restic")"
+        fail "the backup is there, but old ones could not be removed: $(backup_one_line <"$WORK/restic")"
     fi
 }
 
 # take_all schedule|operator: one that fails keeps no other from being taken.
 take_all() {
     local waits name
-    need_data
-    listing 300 >"$WORK/listing"
+    backup_need_data
+    backup_listing 300 >"$WORK/listing"
     apart logs_due "$1"
     LOGS_FAILED=$ONE_FAILED waits='' # where no base is taken any more, the last one must not run out
     for name in $(databases); do
         choose "$name"
         if [ "$1" = schedule ]; then
-            [ "$(newest "$DUMP" <"$WORK/listing")" -lt "$(last_due)" ] || continue
-            ! tried_enough "$BROKEN" || { waits=yes && continue; }
+            [ "$(backup_newest "$DUMP" <"$WORK/listing")" -lt "$(backup_last_due)" ] || continue
+            ! backup_tried_enough "$BROKEN" || { waits=yes && continue; }
         fi
         apart take "$1"
     done
@@ -150,8 +150,8 @@ take_all() {
     [ -n "$waits" ] || rm -f "$LAST_FAILURE"
 }
 
-# due: makes no repository, which would hide that all backups are gone.
-due() {
+# backup_due: makes no repository, which would hide that all backups are gone.
+backup_due() {
     repository_opens || fail "backups can't go to $(backup_place): $RESTIC_SAID"
     take_all schedule
 }

@@ -31,7 +31,7 @@
 #   well ADDRESS, writer   whether that node serves; the address of the one that clients get
 #   data [lasting]         prints what tells this cluster's data from another's; with that word it may make it
 #   dump DB                of one moment; make DB, drop DB. All in the scratch instance where IN_SCRATCH is set
-#   scratch                starts one in SCRATCH, by scratch_run
+#   scratch                starts one in SCRATCH, by restore_scratch_run
 #   owner DB               prints whose it is
 #   omits                  prints what a dump lacks, one a line
 #   shut, disconnect, open; state prints "open" or "shut", and nothing where it can't tell
@@ -92,7 +92,7 @@ lock() {
 need_lock() { lock 60 || fail "a backup, a check or a restore is under way on $(uname -n): wait for it (pgrep -af backup.sh), then try again"; }
 
 tidy() {
-    scratch_stop
+    restore_scratch_stop
     rm -rf "$WORK"
 }
 
@@ -125,22 +125,22 @@ look() {
     if runs=$(systemctl is-active "$BACKUP_TIMER"); then runs=$(systemctl is-enabled "$BACKUP_TIMER") || :; fi
     echo "timer $runs"
     echo "hours $(backup_fact EVERY_HOURS)"
-    [ ! -e "$LAST_FAILURE" ] || echo "failed $(one_line <"$LAST_FAILURE")"
+    [ ! -e "$LAST_FAILURE" ] || echo "failed $(backup_one_line <"$LAST_FAILURE")"
     all_shut | paste -s -d ' ' | sed -n 's/^./shut &/p'
     # Of a database that does not answer others tell.
     DATA=$(engine data)
     [ -n "$DATA" ] || return 0
     echo "omits $(for each in $(databases); do choose "$each" && engine omits | sed "s/^/${DATABASE_SUFFIX:+$each.}/"; done | paste -s -d ' ')"
-    if ! host_lets_in; then
+    if ! repository_lets_in; then
         echo "trouble $RESTIC_SAID"
-    elif said=$(listing 15 2>&1); then
+    elif said=$(backup_listing 15 2>&1); then
         for each in $(databases); do
             choose "$each"
-            echo "newest$DATABASE_SUFFIX $(printf '%s\n' "$said" | newest "$DUMP")"
+            echo "newest$DATABASE_SUFFIX $(printf '%s\n' "$said" | backup_newest "$DUMP")"
         done
-        ! keeps_logs || echo "log $(printf '%s\n' "$said" | newest logs.tar)"
+        ! keeps_logs || echo "log $(printf '%s\n' "$said" | backup_newest logs.tar)"
     else
-        echo "trouble $(printf '%s\n' "$said" | one_line)"
+        echo "trouble $(printf '%s\n' "$said" | backup_one_line)"
     fi
 }
 
@@ -159,10 +159,10 @@ fi
 case "${1-} $#" in
 'part 1' | 'look 1') "$1" ;;
 'list 1')
-    host_lets_in || fail "$(backup_place): $RESTIC_SAID"
-    snapshots 300 --tag ha-cluster --tag ha-cluster-logs
+    repository_lets_in || fail "$(backup_place): $RESTIC_SAID"
+    backup_snapshots 300 --tag ha-cluster --tag ha-cluster-logs
     ;;
-'data 1') need_data && echo "$DATA" ;;
+'data 1') backup_need_data && echo "$DATA" ;;
 'due 1')
     apart follow
     ONE_FAILED=
@@ -170,11 +170,11 @@ case "${1-} $#" in
     if [ "$(taker)" != "$NODE" ]; then
         rm -f "$LAST_FAILURE"
         # For its cache: verify does not wait for a thousand that are new.
-        ! keeps_logs || snapshots 300 >/dev/null 2>&1 || :
+        ! keeps_logs || backup_snapshots 300 >/dev/null 2>&1 || :
         exit 0
     fi
     lock 0 || exit 0
-    apart due 2>"$WORK/reason"
+    apart backup_due 2>"$WORK/reason"
     [ -z "$ONE_FAILED" ] || fail "$(tee "$LAST_FAILURE" <"$WORK/reason")"
     ;;
 'now 1')
@@ -185,7 +185,7 @@ case "${1-} $#" in
 'send 1')
     keeps_logs && [ -e "$CHAIN" ] || exit 0
     need_lock
-    need_data
+    backup_need_data
     logs_send
     ;;
 'replay '* | 'moment '*)
@@ -197,7 +197,7 @@ case "${1-} $#" in
 'try 2' | 'read 2')
     need_listed
     need_lock
-    need_room "$2" 0
+    restore_need_room "$2" 0
     "restore_$1" "$2"
     ;;
 'check 2' | 'beside 2')

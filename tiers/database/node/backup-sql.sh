@@ -39,39 +39,39 @@ dump() { engine dump "$1" && echo "$LAST_LINE"; }
 restore_read() {
     local whole
     whole=yes
-    fetch "$1" | engine sums >"$WORK/wanted" || whole=
+    restore_fetch "$1" | engine sums >"$WORK/wanted" || whole=
     [ ! -e "$WORK/unread" ] || fail "backup $1 can't be read: $(cat "$WORK/unread")"
     [ -n "$whole" ] || fail "backup $1 is not whole: its dump ends before its end"
 }
 
 # load ID DB: into an empty database, which then has to come to the same.
 load() {
-    fetch "$1" | engine load "$2" >/dev/null 2>"$WORK/words" || fail "backup $1 does not load: $(cat "$WORK/short" "$WORK/words" 2>/dev/null | one_line)"
+    restore_fetch "$1" | engine load "$2" >/dev/null 2>"$WORK/words" || fail "backup $1 does not load: $(cat "$WORK/short" "$WORK/words" 2>/dev/null | backup_one_line)"
     [ ! -e "$WORK/unread" ] || fail "backup $1 can't be read: $(cat "$WORK/unread")"
-    dump "$2" 2>"$WORK/words" | engine sums >"$WORK/found" || fail "what backup $1 has brought can't be read: $(one_line <"$WORK/words")"
+    dump "$2" 2>"$WORK/words" | engine sums >"$WORK/found" || fail "what backup $1 has brought can't be read: $(backup_one_line <"$WORK/words")"
     diff "$WORK/wanted" "$WORK/found" >"$WORK/differences" || fail "backup $1 comes back with other rows than it has (rows, checksum, table):
 $(sed -n 's/^</    in the backup/p; s/^>/    restored     /p' "$WORK/differences")"
     awk '{ rows = $1; sum = $2; sub(/^[^ ]* [^ ]* /, ""); printf "%12s rows  %s  %s\n", rows, sum, $0 }' "$WORK/found" 2>/dev/null || :
 }
 
-# users_follow: rights to DATABASE, of which a dump brings those of its day, and the locks of those who have any.
-users_follow() (
+# sql_users_follow: rights to DATABASE, of which a dump brings those of its day, and the locks of those who have any.
+sql_users_follow() (
     [ -e "$USERS_FACTS" ] || exit 0
     its=$(sed -n "s/^READS_\([^=]*\)=.*[\" ]${DATABASE}[\" ].*/\1/p" "$USERS_FACTS" | paste -s -d '|')
     users_mend "$ENGINE" " (readable|(reads|writes|changes) \w+) $DATABASE\$| login ($its)\$" >/dev/null
 )
 
-# users_return: the database is whole, whatever comes of this.
-users_return() { users_follow 2>&1 || say "WARNING: users of $DATABASE are not as the stack file has them: npm run verify -- --repair"; }
+# sql_users_return: the database is whole, whatever comes of this.
+sql_users_return() { sql_users_follow 2>&1 || say "WARNING: users of $DATABASE are not as the stack file has them: npm run verify -- --repair"; }
 
 restore_beside() {
     local began
     began=$(clock) BESIDE_NAME=${DATABASE}_$1
     need_listed
     ! engine has "$BESIDE_NAME" || fail "there is a database $BESIDE_NAME already, which is not whole if its restore was cut: drop it first"
-    hold_pushes
+    restore_hold_pushes
     restore_read "$1"
-    need_room "$1" 2 # tables and their indexes
+    restore_need_room "$1" 2 # tables and their indexes
     engine make "$BESIDE_NAME"
     trap 'engine drop "$BESIDE_NAME" || :; tidy' EXIT
     load "$1" "$BESIDE_NAME"

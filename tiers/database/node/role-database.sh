@@ -56,7 +56,7 @@ database_take() {
 }
 
 database_apply() {
-    reload_units
+    reload_unit_files
     network_apply
     engine_does apply
     users_apply "$(engine)"

@@ -47,7 +47,7 @@ witness_reads() {
 }
 
 witness_not_serving() {
-    if runs "$(witness_daemons)"; then witness_does lacks; else echo "$(witness_daemons) does not run"; fi
+    if is_running "$(witness_daemons)"; then witness_does lacks; else echo "$(witness_daemons) does not run"; fi
 }
 
 witness_votes() { [ -e $WITNESS_FACTS ] && [ -z "$(witness_not_serving)" ]; }
@@ -62,7 +62,7 @@ witness_stop() {
 }
 
 witness_start() {
-    start_at_boot "$(witness_daemons)"
+    keep_running_at_boot "$(witness_daemons)"
     systemctl start --no-block "$(witness_daemons)"
     wait_for $WITNESS_SECONDS witness_votes || fail "this witness has no vote: $(witness_not_serving)
 $(last_words "$(witness_daemons)")"
@@ -70,30 +70,30 @@ $(last_words "$(witness_daemons)")"
 }
 
 witness_apply() {
-    if owned $WITNESS_FACTS; then
-        reload_units
+    if file_owned $WITNESS_FACTS; then
+        reload_unit_files
         network_apply
         # shellcheck disable=SC2046 # one word per path
-        if changed $(witness_reads); then witness_stop; fi
+        if file_changed $(witness_reads); then witness_stop; fi
         witness_start
     elif [ "$BUNDLE" = files ]; then
         # A first push is taken back.
         (witness_stop) || :
         systemctl -q disable --now "$(witness_daemons)" 2>/dev/null || :
-        reload_units
+        reload_unit_files
         network_apply
     fi
 }
 
 witness_unapplied() {
     local path
-    owned $WITNESS_FACTS || return 0
+    file_owned $WITNESS_FACTS || return 0
     if ! wait_for 5 witness_votes; then
         witness_reads
         return
     fi
     for path in $(witness_reads); do
-        ! changed_since "$(started "$(unit_property "$(witness_daemons)" MainPID)")" "$path" || echo "$path"
+        ! changed_while_running "$(running_since "$(unit_property "$(witness_daemons)" MainPID)")" "$path" || echo "$path"
     done
 }
 

@@ -28,6 +28,6 @@ xpack.ml.enabled: false
 xpack.security.enabled: false
 END
     chown -R elasticsearch "$SCRATCH"
-    scratch_run elasticsearch -p LimitNOFILE=65535 -p PrivateTmp=yes -p "BindReadOnlyPaths=/dev/null:/etc/default/elasticsearch $SCRATCH/hosts:/etc/hosts" \
+    restore_scratch_run elasticsearch -p LimitNOFILE=65535 -p PrivateTmp=yes -p "BindReadOnlyPaths=/dev/null:/etc/default/elasticsearch $SCRATCH/hosts:/etc/hosts" \
         -E "ES_PATH_CONF=$SCRATCH/config" -E "ES_TMPDIR=$SCRATCH/tmp" /usr/share/elasticsearch/bin/elasticsearch && wait_for 600 scratch_answers
 }

@@ -18,11 +18,11 @@ OMITTED=
 COMPARED='it has all that the backup has'
 
 engine() {
-    if command -v "stored_$1" >/dev/null; then "stored_$1" "${2-}"; else by_python "$@"; fi
+    if command -v "stored_$1" >/dev/null; then "stored_$1" "${2-}"; else stored_by_python "$@"; fi
 }
 
 # The scratch instance has a network of its own.
-by_python() {
+stored_by_python() {
     set -- env "LAST_LINE=$LAST_LINE" "SCRATCH=$SCRATCH" "IN_SCRATCH=$IN_SCRATCH" "$HERE"/backup-"$ENGINE".py "$@"
     [ -z "$IN_SCRATCH" ] || set -- nsenter --net --target "$(unit_property "$SCRATCH_UNIT" MainPID)" "$@"
     "$@"
@@ -31,30 +31,30 @@ by_python() {
 # scratch_answers: for wait_for.
 scratch_answers() {
     systemctl -q is-active "$SCRATCH_UNIT" || return 2
-    by_python scratch_answers 2>/dev/null || { sleep 0.5 && false; }
+    stored_by_python scratch_answers 2>/dev/null || { sleep 0.5 && false; }
 }
 
 databases() { echo "$OWN"; }
 
 stored_well() { [ -z "$(store_does lacks "$1")" ]; }
 
-stored_writer() { by_python writer 2>/dev/null; }
+stored_writer() { stored_by_python writer 2>/dev/null; }
 
-stored_data() { if [ -n "$1" ]; then by_python data "$1"; else by_python data 2>/dev/null || :; fi; }
+stored_data() { if [ -n "$1" ]; then stored_by_python data "$1"; else stored_by_python data 2>/dev/null || :; fi; }
 
 stored_owner() { :; }
 
 stored_make() { :; }
 
-stored_omits() { [ -z "$OMITTED" ] || by_python omits; }
+stored_omits() { [ -z "$OMITTED" ] || stored_by_python omits; }
 
 # with_dump ID WHAT WORDS: has the engine do that with it.
 with_dump() {
     local code
     code=0
-    fetch "$1" | { engine "$2" || code=$?; cat >/dev/null; exit $code; } >"$WORK/found" 2>"$WORK/words" || code=$?
+    restore_fetch "$1" | { engine "$2" || code=$?; cat >/dev/null; exit $code; } >"$WORK/found" 2>"$WORK/words" || code=$?
     [ ! -e "$WORK/unread" ] || fail "backup $1 can't be read: $(cat "$WORK/unread")"
-    [ $code -eq 0 ] || fail "backup $1 $3: $(cat "$WORK/short" "$WORK/words" 2>/dev/null | one_line)"
+    [ $code -eq 0 ] || fail "backup $1 $3: $(cat "$WORK/short" "$WORK/words" 2>/dev/null | backup_one_line)"
     cat "$WORK/found" 2>/dev/null || :
 }
 
@@ -64,7 +64,7 @@ load() { if command -v stored_load >/dev/null; then stored_load "$1"; else with_
 
 restore_beside() { fail "$ENGINE has no place beside its data: restore it into another stack (docs/backups.md)"; }
 
-stored_state() { if [ -e "$STORE_SHUT" ]; then echo shut; else by_python state 2>/dev/null || :; fi; }
+stored_state() { if [ -e "$STORE_SHUT" ]; then echo shut; else stored_by_python state 2>/dev/null || :; fi; }
 
 # A unit, so that it outlasts a boot. nftables.service flushes all tables when it stops.
 keep_out() {
@@ -101,21 +101,21 @@ let_in() {
 # Under a lock of its own: the timer must not act on what it has read before a restore began.
 follow() (
     flock 6
-    state=$(by_python state)
+    state=$(stored_by_python state)
     if [ "$state" = shut ]; then keep_out; else let_in; fi
 ) 6>"$STATE/shut-lock"
 
 stored_shut() {
-    by_python state shut
+    stored_by_python state shut
     follow
 }
 
 stored_disconnect() {
     (flock 6 && keep_out) 6>"$STATE/shut-lock"
-    ! store_serves || by_python dismiss
+    ! store_serves || stored_by_python dismiss
 }
 
 stored_open() {
-    by_python state open
+    stored_by_python state open
     follow
 }

@@ -62,9 +62,9 @@ store_daemons() { store_fact UNITS | xargs -n 1 | sed 's/\.service$//'; }
 store_version_key() { echo "stores.$(store_fact STORE).version"; }
 
 store_has_sources() {
-    sources_answer || fail "apt can't read the repository:
+    package_sources_answer || fail "apt can't read the repository:
 $(tail -n 6 "$APT_WORDS" | sed 's/^/    /')
-Mend stores.$(store_fact STORE).repository or .repositoryKey, or this machine's way there$(knows_name_server || echo ": it has no name server, see \`nameservers\`")"
+Mend stores.$(store_fact STORE).repository or .repositoryKey, or this machine's way there$(network_knows_name_server || echo ": it has no name server, see \`nameservers\`")"
 }
 
 store_stands() {
@@ -136,9 +136,9 @@ store_take() {
         fail "a restore keeps applications out of this server, which nothing could end without its backups: npm run restore -- --reopen"
     backup_take
     if grep -q " $SOURCES\$" "$INCOMING/changes"; then store_has_sources; fi
-    [ "$(store_fact ONE_WAY)" != yes ] || other_versions "$INCOMING/files$VERSIONS" | while read -r package version; do
-        dpkg --compare-versions "$version" gt "$(installed_version "$package")" ||
-            fail "this server has $package $(installed_version "$package"), and no older one opens its data: write that under $(store_version_key)"
+    [ "$(store_fact ONE_WAY)" != yes ] || packages_of_other_versions "$INCOMING/files$VERSIONS" | while read -r package version; do
+        dpkg --compare-versions "$version" gt "$(package_version "$package")" ||
+            fail "this server has $package $(package_version "$package"), and no older one opens its data: write that under $(store_version_key)"
     done
     fetch_packages "$INCOMING/files$VERSIONS"
     for path in $(store_fact RESTARTS_FOR); do
@@ -159,9 +159,9 @@ store_stop() {
 
 store_apply() {
     local daemon
-    reload_units
+    reload_unit_files
     network_apply
-    if ! owned $STORE_FACTS; then
+    if ! file_owned $STORE_FACTS; then
         store_units stop 2>/dev/null || :
         store_units -q disable 2>/dev/null || :
         backup_apply
@@ -169,15 +169,15 @@ store_apply() {
     fi
     list_packages
     # shellcheck disable=SC2046 # one word per path
-    if packages_differ || changed $(store_fact RESTARTS_FOR); then store_stop; fi
+    if packages_differ || file_changed $(store_fact RESTARTS_FOR); then store_stop; fi
     change_packages
     # From its first start on, a push that is taken back must leave it: the older one would never start again.
     [ "$(store_fact ONE_WAY)" != yes ] || rm -f "$REPLACED"
     store_does prepare
-    for daemon in $(store_daemons); do start_at_boot "$daemon"; done
+    for daemon in $(store_daemons); do keep_running_at_boot "$daemon"; done
     store_units start --no-block
     store_await
-    if changed $STORE_SECRETS; then store_does passwords; fi
+    if file_changed $STORE_SECRETS; then store_does passwords; fi
     store_does serving
     : >"$STORE_SERVED"
     rm -f "$STORE_MAY_FOUND"
@@ -185,7 +185,7 @@ store_apply() {
     backup_apply
     # One that is new, in the midst of a restore. The first ones of a store have no writer to ask.
     # shellcheck disable=SC2031 # the one that is here
-    ! owned "$BACKUP_FACTS" || "$HERE/backup.sh" follow 2>/dev/null || :
+    ! file_owned "$BACKUP_FACTS" || "$HERE/backup.sh" follow 2>/dev/null || :
 }
 
 store_await() {
@@ -210,15 +210,15 @@ store_serves_yet() {
 
 store_unapplied() {
     local daemon path
-    owned $STORE_FACTS || return 0
+    file_owned $STORE_FACTS || return 0
     backup_unapplied
     for daemon in $(store_daemons); do
-        if ! runs "$daemon"; then
+        if ! is_running "$daemon"; then
             echo $STORE_FACTS
             return
         fi
         for path in $(store_fact RESTARTS_FOR); do
-            ! changed_since "$(started "$(unit_property "$daemon" MainPID)")" "$path" || echo "$path"
+            ! changed_while_running "$(running_since "$(unit_property "$daemon" MainPID)")" "$path" || echo "$path"
         done
     done
     if ! store_takes_data && ! wait_for 5 store_serves; then

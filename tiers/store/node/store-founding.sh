@@ -7,7 +7,7 @@ HERE=$(cd "$(dirname "$0")" && pwd)
 . "$HERE/common.sh"
 . "$HERE/roles.sh"
 
-if owned "$STORE_FACTS"; then
+if file_owned "$STORE_FACTS"; then
     say "this machine has been in a store, and founds no other"
     exit 0
 fi

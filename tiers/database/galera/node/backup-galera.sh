@@ -93,7 +93,7 @@ galera_make() (
 galera_scratch() {
     chown mysql "$SCRATCH" &&
         mariadb-install-db --no-defaults --user=mysql --datadir="$SCRATCH/data" --skip-test-db --skip-name-resolve >/dev/null &&
-        scratch_run mysql /usr/sbin/mariadbd --no-defaults --datadir="$SCRATCH/data" --socket="$SCRATCH/socket" --tmpdir="$SCRATCH" \
+        restore_scratch_run mysql /usr/sbin/mariadbd --no-defaults --datadir="$SCRATCH/data" --socket="$SCRATCH/socket" --tmpdir="$SCRATCH" \
             --pid-file="$SCRATCH/pid" --skip-networking --innodb-flush-log-at-trx-commit=0 --loose-character-set-collations= &&
         wait_for 60 galera_do "CREATE USER '$(galera_owner "$OWN")'@'%'" 2>/dev/null
 }
@@ -109,7 +109,7 @@ galera_shut() {
         fail "$(galera_strangers | xargs) may write $DATABASE, and can't be shut out: make them \`database.users\`, or lock them by hand (ALTER USER … ACCOUNT LOCK)"
     if [ -n "$OWNER" ]; then galera_do "ALTER USER '$OWNER'@'%' ACCOUNT LOCK"; else galera_do "CREATE ROLE IF NOT EXISTS ha_cluster_shut_$DATABASE"; fi
     galera_make "$DATABASE"
-    users_follow
+    sql_users_follow
 }
 
 galera_state() { galera_do "$(galera_shut_query "$DATABASE")" 2>/dev/null | sed 's/^0$/open/; s/^1$/shut/'; }
@@ -128,5 +128,5 @@ galera_is_left() {
 
 galera_open() {
     if [ -n "$OWNER" ]; then galera_do "ALTER USER '$OWNER'@'%' ACCOUNT UNLOCK"; else galera_do "DROP ROLE IF EXISTS ha_cluster_shut_$DATABASE"; fi
-    users_return
+    sql_users_return
 }

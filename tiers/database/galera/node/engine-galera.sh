@@ -25,10 +25,10 @@ galera_daemons() { printf '%s\n' mariadb mysql; }
 galera_validate() {
     local options
     for options in "$GALERA_CONFIG" "$GALERA_SETTINGS"; do
-        in_view "$options" || continue
-        judge mariadbd mariadbd --defaults-file="$VIEW$options" --user=mysql --help --verbose
+        validate_in_view "$options" || continue
+        validate_by mariadbd mariadbd --defaults-file="$VIEW$options" --user=mysql --help --verbose
         sed -i '/\[ERROR\]/!d' "$INCOMING/judgement"
-        [ ! -s "$INCOMING/judgement" ] || refuse_with "mariadbd complains about the new files"
+        [ ! -s "$INCOMING/judgement" ] || validate_refuse "mariadbd complains about the new files"
     done
 }
 
@@ -47,27 +47,27 @@ galera_apply() {
     settings_apply
     status_apply
     boot_apply
-    if owned "$GALERA_CONFIG" && changed "$GALERA" "$GALERA_CONFIG" "$DATABASE_SECRET"; then account_apply; fi
+    if file_owned "$GALERA_CONFIG" && file_changed "$GALERA" "$GALERA_CONFIG" "$DATABASE_SECRET"; then account_apply; fi
 }
 
 # binary_log_forget: without one, nothing has its files run out.
 binary_log_forget() {
-    if changed "$GALERA_CONFIG" && [ "$(echo 'SELECT @@log_bin' | sql 2>/dev/null)" = 0 ]; then rm -f /var/lib/mysql/ha-cluster-log.*; fi
+    if file_changed "$GALERA_CONFIG" && [ "$(echo 'SELECT @@log_bin' | galera_sql 2>/dev/null)" = 0 ]; then rm -f /var/lib/mysql/ha-cluster-log.*; fi
 }
 
 # A line of the file is an assignment in SQL, and a comparison.
 settings_apply() {
     local words
-    if ! owned "$GALERA_SETTINGS" || settings_hold; then return 0; fi
-    words=$(sed -n 's/.* = .*/SET GLOBAL &;/p' "$GALERA_SETTINGS" | sql 2>&1) || fail "MariaDB does not take $GALERA_SETTINGS: $words"
+    if ! file_owned "$GALERA_SETTINGS" || settings_hold; then return 0; fi
+    words=$(sed -n 's/.* = .*/SET GLOBAL &;/p' "$GALERA_SETTINGS" | galera_sql 2>&1) || fail "MariaDB does not take $GALERA_SETTINGS: $words"
     say "mariadb: has taken its settings, without a restart"
 }
 
-settings_hold() { [ "$(sed -n 's/.* = .*/SELECT @@GLOBAL.&;/p' "$GALERA_SETTINGS" | sql 2>/dev/null | sort -u)" = 1 ]; }
+settings_hold() { [ "$(sed -n 's/.* = .*/SELECT @@GLOBAL.&;/p' "$GALERA_SETTINGS" | galera_sql 2>/dev/null | sort -u)" = 1 ]; }
 
 status_apply() {
-    socket_apply galera-status.socket
-    owned $STATUS_SOCKET || return 0
+    running_socket_apply galera-status.socket
+    file_owned $STATUS_SOCKET || return 0
     wait_for 20 status_answers || fail "the status service on port $STATUS_PORT does not say that this node is synced: $STATUS_SAID
 $(last_words 'galera-status*')"
     say "galera-status: answers on port $STATUS_PORT"
@@ -75,8 +75,8 @@ $(last_words 'galera-status*')"
 
 # Runs at boots only; here MariaDB is already where it shall be.
 boot_apply() {
-    if owned $BOOT_SERVICE; then
-        start_at_boot galera-boot.service
+    if file_owned $BOOT_SERVICE; then
+        keep_running_at_boot galera-boot.service
     else
         systemctl -q disable --now galera-boot.service 2>/dev/null || :
     fi
@@ -91,25 +91,25 @@ status_answers() {
 }
 
 galera_unapplied() {
-    owned "$GALERA_CONFIG" || return 0
-    if ! runs mariadb || ! in_cluster || stuck_as_donor; then
+    file_owned "$GALERA_CONFIG" || return 0
+    if ! is_running mariadb || ! galera_in_cluster || galera_stuck_as_donor; then
         echo "$GALERA"
-    elif changed_since "$(started "$(unit_property mariadb MainPID)")" "$GALERA_CONFIG"; then
+    elif changed_while_running "$(running_since "$(unit_property mariadb MainPID)")" "$GALERA_CONFIG"; then
         echo "$GALERA_CONFIG"
     fi
     [ -z "$(account_lacks)$(version_lacks)" ] && tls_holds || echo "$GALERA"
-    ! owned "$GALERA_SETTINGS" || settings_hold || echo "$GALERA_SETTINGS"
-    ! owned "$STATUS_SOCKET" || runs galera-status.socket || echo "$STATUS_SOCKET"
-    ! owned "$BOOT_SERVICE" || systemctl -q is-enabled galera-boot.service || echo "$BOOT_SERVICE"
+    ! file_owned "$GALERA_SETTINGS" || settings_hold || echo "$GALERA_SETTINGS"
+    ! file_owned "$STATUS_SOCKET" || is_running galera-status.socket || echo "$STATUS_SOCKET"
+    ! file_owned "$BOOT_SERVICE" || systemctl -q is-enabled galera-boot.service || echo "$BOOT_SERVICE"
 }
 
 galera_not_serving() { status_answers || echo "MariaDB is $(mariadb_state), and not synced: $STATUS_SAID"; }
 
 galera_leaves() {
     # Also where MariaDB is stopped: what this machine has may be the newest, and its disk may be about to go.
-    need_peers "this database is about to go"
+    galera_need_peers "this database is about to go"
     [ "$(mariadb_state)" = active ] || return 0
-    send_clients_away
+    galera_send_clients_away
     : >"$STOPPED"
     systemctl stop mariadb
 }
@@ -119,4 +119,4 @@ galera_stays() {
     if [ -e "$STOPPED" ] || [ -e "$LEAVING_MARK" ]; then systemctl start --no-block mariadb || :; fi
 }
 
-galera_goes_on() { ! joining || join_words; }
+galera_goes_on() { ! sync_joining || sync_join_words; }

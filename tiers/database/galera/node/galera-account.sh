@@ -16,7 +16,7 @@ account_apply() {
     fi
     accepts=$(account_accepts)
     [ -n "$accepts" ] || fail "cannot make the database's account: MariaDB does not say which passwords it has"
-    account_sql | sql >"$INCOMING/sql-words" 2>&1 ||
+    account_sql | galera_sql >"$INCOMING/sql-words" 2>&1 ||
         fail "cannot make the database's account: $(cat "$INCOMING/sql-words")"
     say "account: $ACCOUNT_USER may use database $ACCOUNT_DATABASE"
 }
@@ -30,9 +30,9 @@ account_read() {
 # account_lacks: what somebody has changed by hand; nothing where a node can't say. That it is locked is a restore's matter.
 account_lacks() {
     local grants
-    [ -e "$DATABASE_SECRET" ] && [ "$(wsrep ready)" = ON ] || return 0
+    [ -e "$DATABASE_SECRET" ] && [ "$(galera_wsrep ready)" = ON ] || return 0
     account_read
-    if ! grants=$(echo "SHOW GRANTS FOR $(quoted "$ACCOUNT_USER")@'%'" | sql 2>&1); then
+    if ! grants=$(echo "SHOW GRANTS FOR $(quoted "$ACCOUNT_USER")@'%'" | galera_sql 2>&1); then
         case $grants in *'ERROR 1141'*) echo "there is no user $ACCOUNT_USER" ;; esac
     elif ! printf '%s\n' "$grants" | grep -qF "GRANT ALL PRIVILEGES ON \`$ACCOUNT_DATABASE\`.* TO"; then
         echo "$ACCOUNT_USER lacks privileges on $ACCOUNT_DATABASE"
@@ -47,7 +47,7 @@ quoted() { printf '%s' "$1" | sed "s/'/''/g; s/^/'/; s/\$/'/"; }
 # account_accepts: prints 1 if it takes this password, 0 if not, nothing if that can't be told. Maybe among others: while applications are
 # told another one, it takes both (passwords.sh), and nobody may be locked out by the push of one node, or by its way back.
 account_accepts() {
-    sql 2>/dev/null <<SQL || :
+    galera_sql 2>/dev/null <<SQL || :
 SET SESSION sql_mode = 'NO_BACKSLASH_ESCAPES';
 SELECT COUNT(*) FROM mysql.global_priv WHERE User = $(quoted "$ACCOUNT_USER") AND Host = '%'
     AND INSTR(Priv, PASSWORD($(quoted "$ACCOUNT_PASSWORD"))) > 0;

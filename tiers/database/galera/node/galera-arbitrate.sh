@@ -16,15 +16,15 @@ GVWSTATE=/var/lib/garb/gvwstate.dat
 is_alone() { [ "$(grep -cs ^member: $GVWSTATE)" = 1 ]; }
 
 a_database_runs() {
-    TABLE=$(ask_peers)
-    [ -n "$(of_table 'mode == "primary"')" ] || { [ -s $GVWSTATE ] && [ -n "$(of_table 'mode == "outvoted"')" ]; }
+    TABLE=$(history_ask_peers)
+    [ -n "$(history_of_table 'mode == "primary"')" ] || { [ -s $GVWSTATE ] && [ -n "$(history_of_table 'mode == "outvoted"')" ]; }
 }
 
 # is_left_out: garbd may go on calling the last database that it saw alone, and one that starts a cluster calls nobody.
 is_left_out() {
-    TABLE=$(ask_peers)
-    WRITING=$(of_table 'mode == "primary"')
-    [ -n "$WRITING" ] && [ -z "$(told_by "${WRITING%% *}" witness)" ]
+    TABLE=$(history_ask_peers)
+    WRITING=$(history_of_table 'mode == "primary"')
+    [ -n "$WRITING" ] && [ -z "$(history_told_by "${WRITING%% *}" witness)" ]
 }
 
 install -d -m 0700 -o nobody ${GVWSTATE%/*}

@@ -32,10 +32,10 @@ restart() {
 
 return_to_cluster() {
     local without why
-    recover_position
+    history_recover_position
     without=silent
     [ $(($(clock) - BEGAN)) -lt $((UP_SECONDS * 100)) ] || without=nothing
-    decide $without
+    history_decide $without
     case $DECISION in
     join)
         if why=$("$HERE/galera-guard.sh" ask 2>&1); then
@@ -47,7 +47,7 @@ return_to_cluster() {
         fi
         ;;
     found)
-        tell "this node $(marked && echo was the last to leave || echo has the most), and all others wait: starting the cluster"
+        tell "this node $(history_marked && echo was the last to leave || echo has the most), and all others wait: starting the cluster"
         restart galera_new_cluster
         ;;
     # Nodes that have stopped find their position one by one.

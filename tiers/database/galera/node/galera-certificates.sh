@@ -29,7 +29,7 @@ tls_apply
 tls_holds || fail "MariaDB is $(mariadb_state), and takes no certificates yet: when it runs (journalctl -u mariadb), pulumi up again"
 
 # Galera adds the authorities that it reads to those that it has (26.4.23): whoever has the old key would be a node until the next start.
-if [ ! -e "$TLS_MEANWHILE" ] && runs mariadb && changed_since "$(started "$(unit_property mariadb MainPID)")" "$TLS_TAKEN"; then
+if [ ! -e "$TLS_MEANWHILE" ] && is_running mariadb && changed_while_running "$(running_since "$(unit_property mariadb MainPID)")" "$TLS_TAKEN"; then
     galera_refuses_restart "MariaDB has to restart here to forget its former certificates"
     restart_mariadb
 fi

@@ -8,7 +8,7 @@ HERE=$(cd "$(dirname "$0")" && pwd)
 . "$HERE/common.sh"
 . "$HERE/galera-history.sh"
 
-if [ -e "$JOINED" ] || [ "$(position_on_disk)" != nothing ]; then
+if [ -e "$JOINED" ] || [ "$(history_position_on_disk)" != nothing ]; then
     say "this machine has been in a cluster, and founds no other"
     exit 0
 fi

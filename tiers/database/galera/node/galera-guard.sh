@@ -16,7 +16,7 @@ CATCH_UP_SECONDS=20 # a node of the cluster applies what this one has applied be
 
 refuse() {
     fail "MariaDB is not started, so that no data is lost: $1.
-$(nodes_say)
+$(history_nodes_say)
 See $REFUSES."
 }
 
@@ -25,7 +25,7 @@ committed() { printf '%s\n' "$TABLE" | awk '$2 == "primary" { split($3, part, ":
 
 caught_up() {
     local seen
-    TABLE=$(ask_peers)
+    TABLE=$(history_ask_peers)
     seen=$(committed)
     case $seen in '' | *[!0-9]*) return 0 ;; esac
     [ "$seen" -ge "$1" ]
@@ -35,30 +35,30 @@ caught_up() {
 find_seqno() {
     local found
     case $MINE in *:unknown) ;; *) return 0 ;; esac
-    found=$(recovered)
+    found=$(history_recovered)
     case $found in "${MINE%:*}":*) MINE=$found ;; esac
 }
 
 may_found() {
     local runs peer
-    runs=$(of_table 'mode == "primary"')
+    runs=$(history_of_table 'mode == "primary"')
     [ -z "$runs" ] || refuse "a cluster runs already, on $runs: join it (systemctl start mariadb)"
     find_seqno
     if [ "$MINE" = nothing ]; then
-        decide nothing
+        history_decide nothing
         [ "$DECISION" = found ] || fail "$WHY"
     fi
     # Those that are stopped are asked when they start. One that waits for a cluster takes any.
-    for peer in $(of_table "$OTHER_DATA || $MORE_DATA" "${MINE%:*}" "${MINE#*:}"); do
+    for peer in $(history_of_table "$OTHER_DATA || $MORE_DATA" "${MINE%:*}" "${MINE#*:}"); do
         [ "$("$HERE/ask.sh" tcp "$peer" $GALERA_PORT 2)" = closed ] ||
             refuse "$peer waits for a cluster and would give its own data up for this one's: stop MariaDB there first"
     done
     [ "$MINE" != nothing ] || return 0
     echo "${MINE#*:}" >$FOUNDED_AT
-    if has_witness && ! marked; then
-        recover_position
-        [ "${DECISION-}" = found ] || decide silent
-        [ "$DECISION" != found ] || mark_as_founder
+    if galera_has_witness && ! history_marked; then
+        history_recover_position
+        [ "${DECISION-}" = found ] || history_decide silent
+        [ "$DECISION" != found ] || history_mark_as_founder
     fi
 }
 
@@ -66,22 +66,22 @@ may_found() {
 # them has gone through a founding there without the other.
 apart() {
     local theirs
-    theirs=$(foundings_of 'mode == "primary"')
-    [ -z "$theirs" ] || { foundings && echo "$theirs"; } | once_below "$1"
+    theirs=$(history_foundings_of 'mode == "primary"')
+    [ -z "$theirs" ] || { history_foundings && echo "$theirs"; } | history_once_below "$1"
 }
 
 # founding_noted: a cluster runs a moment before it says that it was founded anew; see galera-started.sh.
 founding_noted() {
     local each
-    for each in $(of_table 'mode == "primary"'); do [ -z "$(told_by "$each" founding)" ] || return 1; done
+    for each in $(history_of_table 'mode == "primary"'); do [ -z "$(history_told_by "$each" founding)" ] || return 1; done
 }
 
 # newer_peers: prints those whose data a newer MariaDB than this one has upgraded.
 newer_peers() {
     local peer theirs
-    for peer in $(of_table "!($UNHEARD)"); do
-        theirs=$(told_by "$peer" 'upgraded to')
-        [ -z "$theirs" ] || ! is_older "$(server_version)" "$theirs" || echo "$peer"
+    for peer in $(history_of_table "!($UNHEARD)"); do
+        theirs=$(history_told_by "$peer" 'upgraded to')
+        [ -z "$theirs" ] || ! history_is_older "$(history_server_version)" "$theirs" || echo "$peer"
     done
 }
 
@@ -90,14 +90,14 @@ choose_donors() {
     local newer places
     newer=$(newer_peers)
     [ -n "$newer" ] || return 0
-    if ! peers | grep -qvxF "$newer"; then
+    if ! galera_peers | grep -qvxF "$newer"; then
         # After a power cut they wait for it.
-        [ -n "$(of_table 'mode == "primary"')" ] || return 0
-        fail "MariaDB $(server_version) is not started: all other nodes have a newer one, whose data it can't take. $ONE_WAY"
+        [ -n "$(history_of_table 'mode == "primary"')" ] || return 0
+        fail "MariaDB $(history_server_version) is not started: all other nodes have a newer one, whose data it can't take. $ONE_WAY"
     fi
     [ "$1" = start ] || return 0
     # That file has their names, the last one first. Without a comma at the end nobody else gives all data.
-    places=$(peers | tac | grep -nvxF "$newer" | cut -d : -f 1 | paste -s -d ,)
+    places=$(galera_peers | tac | grep -nvxF "$newer" | cut -d : -f 1 | paste -s -d ,)
     echo "MYSQLD_OPTS=--wsrep-sst-donor=$(sed -n 's/^wsrep_sst_donor = "\(.*\)"/\1/p' $GALERA_SETTINGS | cut -d , -f "$places")" >$DONORS
 }
 
@@ -123,14 +123,14 @@ may_join() {
 
 # all_said: whether the silence of some does not matter. MariaDB looks for a cluster longer than they are asked.
 all_said() {
-    TABLE=$(ask_peers)
-    [ -n "$(of_table 'mode == "primary"')" ] || [ -z "$(of_table 'mode == "silent"')" ]
+    TABLE=$(history_ask_peers)
+    [ -n "$(history_of_table 'mode == "primary"')" ] || [ -z "$(history_of_table 'mode == "silent"')" ]
 }
 
 # left_behind: whether others went on without this node before they lost their power, too. Galera takes up the cluster that they were only
 # while nobody else is there, and MariaDB here would be in their way for ever.
 left_behind() {
-    { last_view && views_of 'mode == "waiting"'; } | awk '
+    { history_last_view && history_views_of 'mode == "waiting"'; } | awk '
         NR == 1 { founded = $1; number = $2; self = $3; next }
         { knows = 0; for (i = 4; i <= NF; i++) if ($i == self) knows = 1 }
         !knows && ($1 > founded || $1 == founded && $2 > number) { left = 1 }
@@ -141,32 +141,32 @@ left_behind() {
 # may_take_up: whether a cluster runs, or this node is one of those with which Galera takes one up after a power cut. It needs all of them.
 may_take_up() {
     local heard
-    TABLE=$(ask_peers)
+    TABLE=$(history_ask_peers)
     # Else this node and one that is away might go on as well, on what they know from before.
-    [ -z "$(of_table 'mode == "primary" || mode == "founding"')" ] || forget_writes
-    [ -z "$(of_table 'mode == "primary"')" ] || return 0
-    [ -z "$(of_table 'mode == "founding"')" ] || return 1
-    heard=$(of_table "!($UNHEARD)" | wc -w)
-    [ "$heard" -ge $(($(last_view | wc -w) - 4)) ] && ! left_behind
+    [ -z "$(history_of_table 'mode == "primary" || mode == "founding"')" ] || history_forget_writes
+    [ -z "$(history_of_table 'mode == "primary"')" ] || return 0
+    [ -z "$(history_of_table 'mode == "founding"')" ] || return 1
+    heard=$(history_of_table "!($UNHEARD)" | wc -w)
+    [ "$heard" -ge $(($(history_last_view | wc -w) - 4)) ] && ! left_behind
 }
 
 if [ "$1" = start ]; then
     rm -f $POSITION $FOUNDED_AT $FOUNDS $DONORS
-    ! no_uuid || recover_position
+    ! history_no_uuid || history_recover_position
 fi
-MINE=$(position_on_disk)
-if [ "$MINE" = nothing ]; then TABLE=$(ask_peers); else wait_for $SILENCE_SECONDS all_said || :; fi
-if [ "$1" = start ] && [ -z "${_WSREP_NEW_CLUSTER-}" ] && [ "$MINE" != nothing ] && has_witness; then
-    until beside_witness; do sleep 1; done
+MINE=$(history_position_on_disk)
+if [ "$MINE" = nothing ]; then TABLE=$(history_ask_peers); else wait_for $SILENCE_SECONDS all_said || :; fi
+if [ "$1" = start ] && [ -z "${_WSREP_NEW_CLUSTER-}" ] && [ "$MINE" != nothing ] && galera_has_witness; then
+    until majority_beside_witness; do sleep 1; done
 elif [ "$1" = start ] && [ -z "${_WSREP_NEW_CLUSTER-}" ] && [ -s $GVWSTATE ]; then
     WAITS_SINCE=$(clock)
     until may_take_up; do
-        if goes_on_without; then _WSREP_NEW_CLUSTER=yes && break; fi
+        if majority_goes_on_without; then _WSREP_NEW_CLUSTER=yes && break; fi
         sleep 1
     done
 fi
-if [ "$MINE" != nothing ] && no_uuid; then
-    decide silent
+if [ "$MINE" != nothing ] && history_no_uuid; then
+    history_decide silent
     [ "$DECISION" = 'join' ] || fail "$WHY"
 fi
 if [ "$1" = start ] && [ -n "${_WSREP_NEW_CLUSTER-}" ]; then
@@ -178,7 +178,7 @@ fi
 if [ "$1" = start ]; then
     # All of it may be replaced from now on; see galera-started.sh.
     rm -f $POSITION "$WHOLE"
-    forget_writes
+    history_forget_writes
     # Data has come to this machine: whatever becomes of it, no other cluster is founded here.
     [ "$MINE" = nothing ] || rm -f "$MAY_FOUND"
 fi

@@ -12,12 +12,12 @@ JOINED=$STATE/galera-joined # this machine was once synced: its cluster exists
 MAY_FOUND=$STATE/may-found  # this machine may found the cluster, once; see galera-founding.sh
 WHOLE=$STATE/galera-whole   # MariaDB ran on the data here, and none has come from another node since
 POSITION=/run/ha-cluster-position # UUID:SEQNO of a MariaDB that does not run, where its file does not say it
-FOUNDINGS=/var/lib/mysql/ha_cluster # see foundings
+FOUNDINGS=/var/lib/mysql/ha_cluster # see history_foundings
 FOUNDED_AT=/run/ha-cluster-founded-at # seqno of the data that a cluster is being founded on
 GVWSTATE=/var/lib/mysql/gvwstate.dat # of Galera: the nodes with which this one wrote when it lost its power; gone after a clean stop
 FOUNDS=/run/ha-cluster-founds # of mariadb.service, from its guard: this start founds the cluster anew; see galera-majority.sh
 WRITES=/var/lib/galera-status/writes # clients write to this node, and to no other; see galera-watch.pl
-UPGRADED=/var/lib/mysql/mysql/ha_cluster_version_ # see data_version
+UPGRADED=/var/lib/mysql/mysql/ha_cluster_version_ # see history_data_version
 FIRST_VERSION=10.11
 GALERA_PORT=4567
 STATUS_PORT=9200
@@ -25,25 +25,25 @@ NONE_RUNS='docs/recover.md of ha-cluster, "No database runs"'
 REFUSES='docs/recover.md of ha-cluster, "A database refuses to start"'
 ONE_WAY='Make it of the image that the newer nodes have: docs/change-a-cluster.md of ha-cluster, "Debian 13 under Galera"'
 
-# is_synced LOCAL_STATE READY CLUSTER_STATUS: by these of wsrep's status variables. galera-watch.pl, which has no time to start a shell, and verify, which
+# galera_is_synced LOCAL_STATE READY CLUSTER_STATUS: by these of wsrep's status variables. galera-watch.pl, which has no time to start a shell, and verify, which
 # trusts no script here, ask the same.
-is_synced() { [ "$*" = '4 ON Primary' ]; }
+galera_is_synced() { [ "$*" = '4 ON Primary' ]; }
 
-peers() {
+galera_peers() {
     local self node
     self=$(setting "$GALERA" NODE)
     for node in $(setting "$GALERA" NODES); do [ "$node" = "$self" ] || echo "$node"; done
 }
 
-# no_uuid: whether Galera has written zeros into its file: in the midst of an ALTER TABLE, while all data comes from another node, or since
+# history_no_uuid: whether Galera has written zeros into its file: in the midst of an ALTER TABLE, while all data comes from another node, or since
 # the data here was found to differ from the others'. Left alone with them, MariaDB founds another cluster, as if it had no data.
-no_uuid() { grep -qs '^uuid: *[0-]*$' $GRASTATE; }
+history_no_uuid() { grep -qs '^uuid: *[0-]*$' $GRASTATE; }
 
-# position_on_disk: "UUID:SEQNO" of the data here, or "nothing". The file has no seqno while MariaDB runs, nor after a crash or a
+# history_position_on_disk: "UUID:SEQNO" of the data here, or "nothing". The file has no seqno while MariaDB runs, nor after a crash or a
 # start that found no cluster.
-position_on_disk() {
+history_position_on_disk() {
     local uuid seqno
-    if no_uuid && [ -s $POSITION ]; then
+    if history_no_uuid && [ -s $POSITION ]; then
         cat $POSITION
         return
     fi
@@ -57,25 +57,25 @@ position_on_disk() {
     echo "$uuid:${seqno:-unknown}"
 }
 
-# recovered: "UUID:SEQNO" in the data of a MariaDB that does not run. mariadb.service looks for it in the same way.
-recovered() { galera_recovery 2>/dev/null | sed -n 's/^--wsrep_start_position=\([0-9a-f-]*:[0-9][0-9]*\).*/\1/p'; }
+# history_recovered: "UUID:SEQNO" in the data of a MariaDB that does not run. mariadb.service looks for it in the same way.
+history_recovered() { galera_recovery 2>/dev/null | sed -n 's/^--wsrep_start_position=\([0-9a-f-]*:[0-9][0-9]*\).*/\1/p'; }
 
-# recover_position: for this node's status service as well. The next start of MariaDB forgets it; see galera-guard.sh.
-recover_position() {
+# history_recover_position: for this node's status service as well. The next start of MariaDB forgets it; see galera-guard.sh.
+history_recover_position() {
     local found
-    case $(position_on_disk) in
+    case $(history_position_on_disk) in
     *:unknown) ;;
-    nothing) { no_uuid && [ -e "$WHOLE" ]; } || return 0 ;;
+    nothing) { history_no_uuid && [ -e "$WHOLE" ]; } || return 0 ;;
     *) return 0 ;;
     esac
     [ "$(systemctl show -p MainPID --value mariadb)" = 0 ] || return 0
-    found=$(recovered)
+    found=$(history_recovered)
     [ -z "$found" ] || (umask 022 && echo "$found" >$POSITION)
 }
 
-# foundings: "SEQNO_TIME" of each time that the cluster was founded anew on data that there was; 0 is the first. Each is an empty table
+# history_foundings: "SEQNO_TIME" of each time that the cluster was founded anew on data that there was; 0 is the first. Each is an empty table
 # (galera-started.sh), so that whoever has the data knows of it, however it came there, also while MariaDB is stopped.
-foundings() {
+history_foundings() {
     local table
     echo 0
     for table in "$FOUNDINGS"/founded_*.frm; do
@@ -84,33 +84,33 @@ foundings() {
     done
 }
 
-last_founding() { foundings | sed 's/.*_//' | sort -n | tail -n 1; }
+history_last_founding() { history_foundings | sed 's/.*_//' | sort -n | tail -n 1; }
 
-# data_version: the newest MariaDB that has upgraded the data here. A table says it (galera-version.sh), as of foundings.
-data_version() (
+# history_data_version: the newest MariaDB that has upgraded the data here. A table says it (galera-version.sh), as of foundings.
+history_data_version() (
     for table in "$UPGRADED"*.frm; do
         if [ -e "$table" ]; then basename "${table#"$UPGRADED"}" .frm; else echo $FIRST_VERSION; fi
     done | tr _ . | sort -V | tail -n 1
 )
 
-server_version() { mariadbd --no-defaults --version | sed 's/.* Ver \([0-9]*\.[0-9]*\).*/\1/'; }
+history_server_version() { mariadbd --no-defaults --version | sed 's/.* Ver \([0-9]*\.[0-9]*\).*/\1/'; }
 
-# is_older VERSION OTHER
-is_older() { ! printf '%s\n' "$2" "$1" | sort -CV; }
+# history_is_older VERSION OTHER
+history_is_older() { ! printf '%s\n' "$2" "$1" | sort -CV; }
 
-# foundings_of CONDITION: those of other nodes, see of_table; nothing where they have scripts that don't tell.
-foundings_of() {
+# history_foundings_of CONDITION: those of other nodes, see history_of_table; nothing where they have scripts that don't tell.
+history_foundings_of() {
     local peer
-    for peer in $(of_table "$1"); do told_by "$peer" 'founded at'; done | tr ' ' '\n' | sort -u
+    for peer in $(history_of_table "$1"); do history_told_by "$peer" 'founded at'; done | tr ' ' '\n' | sort -u
 }
 
-# once_below SEQNO: the lowest seqno of the foundings on standard input that are there only once, if it is below SEQNO.
-once_below() { sort | uniq -u | sort -n | awk -F _ -v "limit=$1" '$1 + 0 < limit + 0 { print $1; exit }'; }
+# history_once_below SEQNO: the lowest seqno of the foundings on standard input that are there only once, if it is below SEQNO.
+history_once_below() { sort | uniq -u | sort -n | awk -F _ -v "limit=$1" '$1 + 0 < limit + 0 { print $1; exit }'; }
 
-# last_view: "FOUNDED NUMBER NODE MEMBER…" of $GVWSTATE: when the cluster was last founded, which of its views that was, who this node is,
+# history_last_view: "FOUNDED NUMBER NODE MEMBER…" of $GVWSTATE: when the cluster was last founded, which of its views that was, who this node is,
 # and who was in it. The fourth part of a node's id counts its starts, and is left out.
-last_view() {
-    [ ! -s $GVWSTATE ] || awk -v "founded=$(last_founding)" '
+history_last_view() {
+    [ ! -s $GVWSTATE ] || awk -v "founded=$(history_last_founding)" '
         function id(uuid) { split(uuid, part, "-"); return part[1] "-" part[2] "-" part[3] "-" part[5] }
         $1 == "my_uuid:" { self = id($2) }
         $1 == "view_id:" { number = $4 }
@@ -119,21 +119,21 @@ last_view() {
     ' $GVWSTATE
 }
 
-# views_of CONDITION: the same of other nodes, see of_table; nothing where they have scripts that don't tell.
-views_of() {
+# history_views_of CONDITION: the same of other nodes, see history_of_table; nothing where they have scripts that don't tell.
+history_views_of() {
     local peer
-    for peer in $(of_table "$1"); do told_by "$peer" view; done
+    for peer in $(history_of_table "$1"); do history_told_by "$peer" view; done
 }
 
-# told_by ADDRESS WORDS: the rest of the line of its status that begins so.
-told_by() { "$HERE/ask.sh" http "$1" $STATUS_PORT / 5 2>&1 | sed -n "s/^$2 \(.\)/\1/p"; }
+# history_told_by ADDRESS WORDS: the rest of the line of its status that begins so.
+history_told_by() { "$HERE/ask.sh" http "$1" $STATUS_PORT / 5 2>&1 | sed -n "s/^$2 \(.\)/\1/p"; }
 
-# marked: Galera marks the last that leaves.
-marked() { ! no_uuid && grep -qs '^safe_to_bootstrap: *1' $GRASTATE; }
+# history_marked: Galera marks the last that leaves.
+history_marked() { ! history_no_uuid && grep -qs '^safe_to_bootstrap: *1' $GRASTATE; }
 
-forget_writes() { [ ! -e $WRITES ] || { rm $WRITES && sync "${WRITES%/*}"; }; }
+history_forget_writes() { [ ! -e $WRITES ] || { rm $WRITES && sync "${WRITES%/*}"; }; }
 
-mark_as_founder() { sed -i 's/^safe_to_bootstrap:.*/safe_to_bootstrap: 1/' $GRASTATE && rm -f $GVWSTATE; }
+history_mark_as_founder() { sed -i 's/^safe_to_bootstrap:.*/safe_to_bootstrap: 1/' $GRASTATE && rm -f $GVWSTATE; }
 
 # ask_peer ADDRESS: "MODE UUID:SEQNO", as its status service has it: primary (in a cluster that runs), marked (stopped, was the
 # last to leave), founding (is about to start one), outvoted (runs, and has no majority) or waiting (none of these). The service of an older
@@ -156,32 +156,32 @@ ask_peer() {
     fi
 }
 
-# ask_peers: a line "ADDRESS MODE UUID:SEQNO" of each; all at once, as each may be silent for seconds.
-ask_peers() {
+# history_ask_peers: a line "ADDRESS MODE UUID:SEQNO" of each; all at once, as each may be silent for seconds.
+history_ask_peers() {
     local peer
     {
-        for peer in $(peers); do (echo "$peer $(ask_peer "$peer")") & done
+        for peer in $(galera_peers); do (echo "$peer $(ask_peer "$peer")") & done
         wait
     } | sort
 }
 
-# Conditions for of_table.
+# Conditions for history_of_table.
 UNHEARD='mode == "silent" || mode == "closed"'
 OTHER_DATA='data && uuid != "unknown" && uuid != own'
 MORE_DATA='data && uuid == own && seqno != "unknown" && least != "unknown" && seqno + 0 > least + 0'
 
-# of_table CONDITION [UUID SEQNO]: the addresses in TABLE for which awk's CONDITION on mode, uuid and seqno holds.
-of_table() {
+# history_of_table CONDITION [UUID SEQNO]: the addresses in TABLE for which awk's CONDITION on mode, uuid and seqno holds.
+history_of_table() {
     printf '%s\n' "$TABLE" | awk -v "own=${2-}" -v "least=${3-}" '
         NF { mode = $2; split($3, part, ":"); uuid = part[1]; seqno = part[2]; data = uuid !~ /^(nothing|-)$/ }
         NF && ('"$1"') { printf "%s%s", between, $1; between = " " }
     '
 }
 
-# nodes_say: TABLE and this node's own line, for people.
-nodes_say() {
+# history_nodes_say: TABLE and this node's own line, for people.
+history_nodes_say() {
     local own_mode
-    if no_uuid; then own_mode=unsure; else own_mode=here; fi
+    if history_no_uuid; then own_mode=unsure; else own_mode=here; fi
     printf '%s (this node) %s %s\n%s\n' "$(setting "$GALERA" NODE)" $own_mode "$MINE" "$TABLE" | awk '
         NF {
             mode = $(NF - 1); data = $NF; sub(/ [^ ]+ [^ ]+$/, "")
@@ -198,13 +198,13 @@ nodes_say() {
     '
 }
 
-# decide CLOSED: DECISION is found, join or wait; WHY it waits is for people. A second cluster would split the data, so
+# history_decide CLOSED: DECISION is found, join or wait; WHY it waits is for people. A second cluster would split the data, so
 # silence is no proof that there is none. A machine without a status service has nothing only where a first build may be
 # under way (CLOSED is nothing): at a boot it is one that is not up yet (silent).
-decide() {
-    TABLE=$(ask_peers) MINE=$(position_on_disk) WHY=
+history_decide() {
+    TABLE=$(history_ask_peers) MINE=$(history_position_on_disk) WHY=
     CLOSED=$1
-    if [ -n "$(of_table 'mode == "primary"')" ]; then
+    if [ -n "$(history_of_table 'mode == "primary"')" ]; then
         DECISION='join'
         return
     fi
@@ -213,13 +213,13 @@ decide() {
     [ -n "$WHY" ] || return 0
     DECISION='wait'
     WHY="No cluster of databases runs, and this node does not found one: $WHY.
-$(nodes_say)
+$(history_nodes_say)
 See $NONE_RUNS."
 }
 
 why_not_found() {
     local have
-    have=$(of_table 'data')
+    have=$(history_of_table 'data')
     if [ -n "$have" ]; then
         WHY="it has no data, and $have has"
     elif [ -e "$JOINED" ]; then
@@ -235,25 +235,25 @@ why_not_found() {
 why_not_go_on() {
     local other more untold last
     set -- "${MINE%:*}" "${MINE#*:}"
-    other=$(of_table "$OTHER_DATA" "$@")
-    more=$(of_table "$MORE_DATA" "$@")
-    untold=$(of_table 'uuid == "unknown"')
-    last=$(of_table 'mode == "marked"')
+    other=$(history_of_table "$OTHER_DATA" "$@")
+    more=$(history_of_table "$MORE_DATA" "$@")
+    untold=$(history_of_table 'uuid == "unknown"')
+    last=$(history_of_table 'mode == "marked"')
     if [ -n "$other" ]; then
         WHY="$other has data of another cluster"
     elif [ -n "$more" ]; then
         WHY="$more has more of the same data"
-    elif [ -n "$({ foundings && foundings && foundings_of data; } | once_below "$2")" ]; then
+    elif [ -n "$({ history_foundings && history_foundings && history_foundings_of data; } | history_once_below "$2")" ]; then
         WHY="it has transactions without which the others were started anew"
-    elif foundings_of data | grep -qvxF "$(foundings)"; then
+    elif history_foundings_of data | grep -qvxF "$(history_foundings)"; then
         WHY="the others were started anew since it left"
-    elif ! marked && [ -n "$last" ]; then
+    elif ! history_marked && [ -n "$last" ]; then
         WHY="$last was the last to leave, and has to start it (systemctl status galera-boot there)"
-    elif no_uuid; then
+    elif history_no_uuid; then
         WHY="MariaDB ended here in the midst of an ALTER TABLE, or as its data differed from the others'"
-    elif ! marked && has_witness; then
+    elif ! history_marked && galera_has_witness; then
         why_not_newest "$@"
-    elif ! marked; then
+    elif ! history_marked; then
         WHY="it was not the last to leave, nor was any other that answers"
     elif [ -n "$untold" ]; then
         WHY="$untold has to get the scripts of this version first"
@@ -262,13 +262,13 @@ why_not_go_on() {
     fi
 }
 
-has_witness() { [ -n "$(setting "$GALERA" WITNESS)" ]; }
+galera_has_witness() { [ -n "$(setting "$GALERA" WITNESS)" ]; }
 
 # why_not_newest UUID SEQNO: beside a witness none is ever the last to leave. Nothing is missing where the other one says that it has no more.
 why_not_newest() {
     local untold equal
-    untold=$(of_table 'seqno !~ /^[0-9]+$/')
-    equal=$(of_table 'seqno == least' "$@")
+    untold=$(history_of_table 'seqno !~ /^[0-9]+$/')
+    equal=$(history_of_table 'seqno == least' "$@")
     if [ "$2" = unknown ] || [ -n "$untold" ]; then
         WHY="${untold:-this node} does not say how much data it has"
     elif [ -n "$equal" ] && [ "$equal" = "$(setting "$GALERA" NODES | cut -d ' ' -f 1)" ]; then
@@ -278,6 +278,6 @@ why_not_newest() {
 
 why_silent() {
     local quiet
-    quiet=$(of_table "mode == \"silent\" || mode == \"closed\" && \"$CLOSED\" == \"silent\"")
+    quiet=$(history_of_table "mode == \"silent\" || mode == \"closed\" && \"$CLOSED\" == \"silent\"")
     [ -z "$quiet" ] || WHY="$quiet does not answer, and may have data"
 }

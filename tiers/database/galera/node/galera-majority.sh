@@ -11,16 +11,16 @@ FORGET_SECONDS=30
 # alike: "ADDRESS" of each of the others that wait, and lost their power in the same view as this one.
 alike() {
     local view each
-    view=$(last_view | cut -d ' ' -f 1,2)
-    for each in $(of_table 'mode == "waiting"'); do
-        [ "$(told_by "$each" view | cut -d ' ' -f 1,2)" != "$view" ] || echo "$each"
+    view=$(history_last_view | cut -d ' ' -f 1,2)
+    for each in $(history_of_table 'mode == "waiting"'); do
+        [ "$(history_told_by "$each" view | cut -d ' ' -f 1,2)" != "$view" ] || echo "$each"
     done
 }
 
 has_writer() {
     local each
     [ ! -e "$WRITES" ] || return 0
-    for each in $BACK; do [ -z "$(told_by "$each" wrote)" ] || return 0; done
+    for each in $BACK; do [ -z "$(history_told_by "$each" wrote)" ] || return 0; done
     return 1
 }
 
@@ -39,10 +39,10 @@ newest() {
 why_not_without() {
     local members first
     BACK=$(alike)
-    members=$(($(last_view | wc -w) - 3))
+    members=$(($(history_last_view | wc -w) - 3))
     if [ $((2 * ($(echo "$BACK" | wc -w) + 1))) -le $members ]; then
         echo "no more than half of the $members that wrote together are back"
-    elif no_uuid; then
+    elif history_no_uuid; then
         echo "Galera does not vouch for the data here"
     elif ! has_writer; then
         echo "none of those that are back is known to have been the writer, and only the writer is sure to have the last transactions that were" \
@@ -62,12 +62,12 @@ others_forgot() {
     [ -n "$BACK" ]
 }
 
-# goes_on_without: whether this start of MariaDB founds the cluster anew, without those that stay away.
-goes_on_without() {
+# majority_goes_on_without: whether this start of MariaDB founds the cluster anew, without those that stay away.
+majority_goes_on_without() {
     local why away forgotten
     [ $(($(clock) - WAITS_SINCE)) -ge $((AWAY_SECONDS * 100)) ] || return 1
-    recover_position
-    MINE=$(position_on_disk)
+    history_recover_position
+    MINE=$(history_position_on_disk)
     why=$(why_not_without)
     if [ -n "$why" ]; then
         [ "$why" = "${SAID_WHY-}" ] || echo "MariaDB waits for its cluster: $why. See $NONE_RUNS."
@@ -75,18 +75,18 @@ goes_on_without() {
         return 1
     fi
     # One that comes back just now would join unasked, with whatever it has. It looks for this file, and is looked for after it is there.
-    away=$(of_table "$UNHEARD")
+    away=$(history_of_table "$UNHEARD")
     (umask 022 && echo _WSREP_NEW_CLUSTER=--wsrep-new-cluster >"$FOUNDS")
     BACK=$(alike)
     forgotten=yes
     wait_for $FORGET_SECONDS others_forgot || forgotten=
-    TABLE=$(ask_peers)
-    if [ -z "$forgotten" ] || [ "$(of_table "$UNHEARD")" != "$away" ] || [ -n "$(of_table 'mode == "primary" || mode == "founding"')" ]; then
+    TABLE=$(history_ask_peers)
+    if [ -z "$forgotten" ] || [ "$(history_of_table "$UNHEARD")" != "$away" ] || [ -n "$(history_of_table 'mode == "primary" || mode == "founding"')" ]; then
         rm "$FOUNDS"
         return 1
     fi
     echo "going on without $away: this node has the most of those that are back"
-    mark_as_founder
+    history_mark_as_founder
 }
 
 # view_is_whole: the witness runs, or was not in it. Else MariaDB would wait for ever, and could not even say what it has.
@@ -94,15 +94,15 @@ view_is_whole() {
     [ "$(grep -c ^member: "$GVWSTATE")" -lt 3 ] || [ "$("$HERE/ask.sh" tcp "$(setting "$GALERA" WITNESS)" "$GALERA_PORT" 2)" = open ]
 }
 
-# beside_witness: whether MariaDB may start now; DECISION says how. Left to Galera, a witness that kept its power would be the one that has
+# majority_beside_witness: whether MariaDB may start now; DECISION says how. Left to Galera, a witness that kept its power would be the one that has
 # the most, and nobody could give that. So it takes a cluster up only where the other database still runs, in the view that this one left.
-beside_witness() {
-    recover_position
-    decide silent
-    if [ -s "$GVWSTATE" ] && [ "$(views_of 'mode == "outvoted"' | cut -d ' ' -f 1,2)" = "$(last_view | cut -d ' ' -f 1,2)" ] && view_is_whole; then
+majority_beside_witness() {
+    history_recover_position
+    history_decide silent
+    if [ -s "$GVWSTATE" ] && [ "$(history_views_of 'mode == "outvoted"' | cut -d ' ' -f 1,2)" = "$(history_last_view | cut -d ' ' -f 1,2)" ] && view_is_whole; then
         DECISION='join'
     fi
-    [ -z "$(of_table 'mode == "founding"')" ] || return 1
+    [ -z "$(history_of_table 'mode == "founding"')" ] || return 1
     case $DECISION in
     found) (umask 022 && echo _WSREP_NEW_CLUSTER=--wsrep-new-cluster >"$FOUNDS") && _WSREP_NEW_CLUSTER=yes ;;
     wait)

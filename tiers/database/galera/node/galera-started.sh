@@ -9,7 +9,7 @@ HERE=$(cd "$(dirname "$0")" && pwd)
 . "$HERE/galera.sh"
 
 note_founding() {
-    sql 2>/dev/null <<SQL
+    galera_sql 2>/dev/null <<SQL
 CREATE DATABASE IF NOT EXISTS ha_cluster;
 CREATE TABLE IF NOT EXISTS ha_cluster.founded_$1 (i INT PRIMARY KEY);
 SQL

@@ -47,7 +47,7 @@ if [ -z "$values" ]; then
     status='503 Service Unavailable' text='MariaDB does not answer'
 elif [ -e /run/ha-cluster/leaving ]; then
     status='503 Service Unavailable' text='about to stop (farewell.sh)'
-elif is_synced "$state" "$ready" "$component"; then
+elif galera_is_synced "$state" "$ready" "$component"; then
     status='200 OK' text='synced'
 else
     status='503 Service Unavailable'
@@ -67,13 +67,13 @@ case $has in
     has=$has:$seqno
     ;;
 *)
-    has=$(position_on_disk)
-    if [ -n "$values" ]; then :; elif marked; then mode=marked; elif no_uuid; then mode=unsure; fi
+    has=$(history_position_on_disk)
+    if [ -n "$values" ]; then :; elif history_marked; then mode=marked; elif history_no_uuid; then mode=unsure; fi
     ;;
 esac
 if [ $mode != primary ] && [ -e $FOUNDS ]; then mode=founding; fi
 # shellcheck disable=SC2046 # one word per founding
-set -- $(foundings)
+set -- $(history_foundings)
 text="$text
 has $has, $mode
 founded at $*"
@@ -81,13 +81,13 @@ founded at $*"
 founding not noted yet"
 set -- "$UPGRADED"*.frm
 [ ! -e "$1" ] || text="$text
-upgraded to $(data_version)"
+upgraded to $(history_data_version)"
 # It alone has no address for clients.
 case $mode,$members, in primary*,,*) text="$text
 witness votes" ;; esac
 if { [ -z "$values" ] || [ $mode = outvoted ]; } && [ -s $GVWSTATE ]; then
     text="$text
-view $(last_view)"
+view $(history_last_view)"
     [ ! -e $WRITES ] || text="$text
 wrote last"
 fi

@@ -11,7 +11,7 @@ JOINER='wsrep_sst_[a-z_]* --role joiner'
 MOVERS='rsync_sst|mbstream|mariadb-backup|mariabackup|socat'
 
 # shellcheck disable=SC2046 # one word each
-synced() { is_synced $(wsrep local_state ready cluster_status); }
+synced() { galera_is_synced $(galera_wsrep local_state ready cluster_status); }
 
 # started_and_synced OLD_PID: 2 when systemd has given up.
 started_and_synced() {
@@ -25,12 +25,12 @@ started_and_synced() {
     [ "$pid" != 0 ] && [ "$pid" != "$1" ] && synced
 }
 
-# transferring: whether this node is getting all of the cluster's data. joining: that, or what it lacks of it.
-transferring() { [ "$(mariadb_state)" = activating ] && pgrep -f -- "$JOINER" >/dev/null; }
+# sync_transferring: whether this node is getting all of the cluster's data. joining: that, or what it lacks of it.
+sync_transferring() { [ "$(mariadb_state)" = activating ] && pgrep -f -- "$JOINER" >/dev/null; }
 
-joining() {
-    ! transferring || return 0
-    case $(wsrep local_state_comment) in Joining* | Joined) ;; *) return 1 ;; esac
+sync_joining() {
+    ! sync_transferring || return 0
+    case $(galera_wsrep local_state_comment) in Joining* | Joined) ;; *) return 1 ;; esac
 }
 
 # moved: changes as long as data comes in.
@@ -38,7 +38,7 @@ moved() {
     local pid
     du -sk $DATA 2>/dev/null | cut -f 1
     for pid in $(pgrep -f -- "$MOVERS"); do cat "/proc/$pid/io" 2>/dev/null || :; done
-    wsrep last_committed
+    galera_wsrep last_committed
 }
 
 # wait_for_sync OLD_PID
@@ -72,26 +72,26 @@ stop_transfer() {
 
 give_up() {
     local stuck
-    stuck="MariaDB is not synced, and nothing has moved for $SYNC_SECONDS s (wsrep_local_state: $(wsrep local_state_comment))."
-    if transferring; then
+    stuck="MariaDB is not synced, and nothing has moved for $SYNC_SECONDS s (wsrep_local_state: $(galera_wsrep local_state_comment))."
+    if sync_transferring; then
         stop_transfer
         fail "$stuck
 The state transfer was stopped; the next push starts another. What it last said:
 $(last_words mariadb)"
     fi
     fail "$stuck
-$(way_out)
+$(galera_way_out)
 $(last_words mariadb)"
 }
 
 # leave_join: before the push is stopped from outside.
 leave_join() {
-    joining || fail "MariaDB is not synced after $JOIN_SECONDS s:
+    sync_joining || fail "MariaDB is not synced after $JOIN_SECONDS s:
 $(last_words mariadb)"
-    join_words >&2
+    sync_join_words >&2
     exit "$GOES_ON"
 }
 
-join_words() {
+sync_join_words() {
     echo "this node is still getting the cluster's data ($(du -sh $DATA 2>/dev/null | cut -f 1) are here). The join goes on by itself; run up again."
 }

@@ -56,9 +56,9 @@ tls_apply() {
 
 tls_reload() {
     local words
-    ask_membership
-    [ "$(echo "SHOW VARIABLES LIKE 'ssl_key'" | sql | cut -f 2)" = $TLS_FOLDER/node.pem ] || return 0
-    words=$(echo "SET wsrep_on = OFF; FLUSH LOCAL SSL; SET GLOBAL wsrep_provider_options = 'socket.ssl_reload=1'" | sql 2>&1) ||
+    galera_ask_membership
+    [ "$(echo "SHOW VARIABLES LIKE 'ssl_key'" | galera_sql | cut -f 2)" = $TLS_FOLDER/node.pem ] || return 0
+    words=$(echo "SET wsrep_on = OFF; FLUSH LOCAL SSL; SET GLOBAL wsrep_provider_options = 'socket.ssl_reload=1'" | galera_sql 2>&1) ||
         fail "MariaDB does not take its certificates: $words"
     say "mariadb: has taken other certificates, without a restart"
 }
@@ -70,7 +70,7 @@ tls_forget() { [ -n "$(tls_pushed)" ] || rm -rf $TLS_FOLDER "$TLS_MEANWHILE"; }
 tls_lacks() {
     if ! tls_holds; then
         echo "MariaDB has other certificates in $TLS_FOLDER"
-    elif [ "$(setting "$GALERA" TLS)" = required ] && [ "$(echo 'SELECT @@require_secure_transport' | sql)" = 0 ]; then
+    elif [ "$(setting "$GALERA" TLS)" = required ] && [ "$(echo 'SELECT @@require_secure_transport' | galera_sql)" = 0 ]; then
         echo "clients are let in without"
     fi
 }

@@ -3,18 +3,18 @@
 set -eu
 
 version_lacks() (
-    [ "$(wsrep ready)" = ON ] || exit 0
-    ! is_older "$(server_version)" "$FIRST_VERSION" || exit 0
-    [ "$(data_version)" = "$(server_version)" ] || echo "of MariaDB $(data_version), and $(server_version) runs"
+    [ "$(galera_wsrep ready)" = ON ] || exit 0
+    ! history_is_older "$(history_server_version)" "$FIRST_VERSION" || exit 0
+    [ "$(history_data_version)" = "$(history_server_version)" ] || echo "of MariaDB $(history_data_version), and $(history_server_version) runs"
 )
 
 # Debian would do it, but goes by a file that the installation has written and a state transfer leaves. Nothing of it is replicated.
 version_apply() (
     [ -n "$(version_lacks)" ] || exit 0
-    from=$(data_version) to=$(server_version)
-    is_older "$from" "$to" || fail "this node has taken data of MariaDB $from, which $to is not made for. $ONE_WAY"
+    from=$(history_data_version) to=$(history_server_version)
+    history_is_older "$from" "$to" || fail "this node has taken data of MariaDB $from, which $to is not made for. $ONE_WAY"
     words=$(mariadb-upgrade --no-defaults --socket=/run/mysqld/mysqld.sock --user=root --force --skip-write-binlog --silent 2>&1) ||
         fail "mariadb-upgrade fails, and the next push tries it again: $words"
-    echo "SET wsrep_on = OFF, sql_log_bin = OFF; CREATE TABLE mysql.${UPGRADED##*/}$(echo "$to" | tr . _) (i INT) ENGINE = Aria" | sql
+    echo "SET wsrep_on = OFF, sql_log_bin = OFF; CREATE TABLE mysql.${UPGRADED##*/}$(echo "$to" | tr . _) (i INT) ENGINE = Aria" | galera_sql
     say "mariadb: has upgraded its tables from $from to $to"
 )

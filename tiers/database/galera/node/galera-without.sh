@@ -12,23 +12,23 @@ HERE=$(cd "$(dirname "$0")" && pwd)
 . "$HERE/galera-sync.sh"
 . "$HERE/galera.sh"
 
-is_outvoted() { [ "$(mariadb_state)" = active ] && [ "$(wsrep cluster_status)" = non-Primary ]; }
+is_outvoted() { [ "$(mariadb_state)" = active ] && [ "$(galera_wsrep cluster_status)" = non-Primary ]; }
 
 look() {
     local has
-    if [ "$(wsrep cluster_status)" = Primary ]; then echo serves && return; fi
+    if [ "$(galera_wsrep cluster_status)" = Primary ]; then echo serves && return; fi
     if is_outvoted; then
-        has=$(wsrep local_state_uuid):$(wsrep last_committed)
+        has=$(galera_wsrep local_state_uuid):$(galera_wsrep last_committed)
     else
         [ "$(systemctl show -p MainPID --value mariadb)" = 0 ] ||
             fail "MariaDB is $(mariadb_state), and does not say what it has. If it stays so, there: systemctl kill -s KILL mariadb; systemctl stop mariadb"
-        recover_position
-        ! no_uuid || fail "Galera does not vouch for the data here. See $NONE_RUNS."
-        has=$(position_on_disk)
+        history_recover_position
+        ! history_no_uuid || fail "Galera does not vouch for the data here. See $NONE_RUNS."
+        has=$(history_position_on_disk)
     fi
     case $has in
     nothing) echo nothing ;;
-    *:[0-9]*) echo "has ${has%:*} $(last_founding) ${has#*:}" ;;
+    *:[0-9]*) echo "has ${has%:*} $(history_last_founding) ${has#*:}" ;;
     *) fail "how much data there is can't be told ($has). See $NONE_RUNS." ;;
     esac
 }
@@ -37,27 +37,27 @@ if [ "${1-}" = look ]; then
     look
     exit
 fi
-TABLE=$(ask_peers)
-writes=$(of_table 'mode == "primary" || mode == "founding"')
+TABLE=$(history_ask_peers)
+writes=$(history_of_table 'mode == "primary" || mode == "founding"')
 [ -z "$writes" ] || fail "nothing was changed: a cluster runs on $writes"
-for each in $(of_table 'mode == "silent"'); do
+for each in $(history_of_table 'mode == "silent"'); do
     case " $* " in *" $each "*) continue ;; esac
     fail "nothing was changed: $each does not answer $(uname -n), and is not said to be off.
 Where only the link between them is cut, switch one side off (openstack server stop): else there would be two truths."
 done
-for each in $(of_table data); do
+for each in $(history_of_table data); do
     case " $* " in *" $each "*) fail "nothing was changed: $each is said to be lost, and answers $(uname -n) with data" ;; esac
 done
 said=$(look)
 case $said in has*) ;; *) fail "nothing was changed: this database says '$said'" ;; esac
 if is_outvoted; then
     echo "${said##* }" >$FOUNDED_AT
-    echo "SET GLOBAL wsrep_provider_options = 'pc.bootstrap=YES'" | sql || { rm $FOUNDED_AT && exit 1; }
+    echo "SET GLOBAL wsrep_provider_options = 'pc.bootstrap=YES'" | galera_sql || { rm $FOUNDED_AT && exit 1; }
     "$HERE/galera-started.sh"
 else
     systemctl stop galera-boot
     stop_mariadb
-    mark_as_founder
+    history_mark_as_founder
     timeout "$SYNC_SECONDS" galera_new_cluster || fail "MariaDB does not start:
 $(last_words mariadb)"
 fi

@@ -7,27 +7,27 @@ PEER_SECONDS=10
 NOTICED_SECONDS=2 # until the load balancers have seen that this machine is not to be asked (DATABASE_CHECK in plan/timers.ts)
 SETTLE_SECONDS=20 # after a reboot it recovers and joins by itself, in 5 s as a rule
 
-# sql: runs its standard input as root; never hangs on a node that does.
-sql() {
+# galera_sql: runs its standard input as root; never hangs on a node that does.
+galera_sql() {
     timeout -k 2 15 mariadb --no-defaults --socket=/run/mysqld/mysqld.sock --user=root \
         --connect-timeout=3 --batch --skip-column-names
 }
 
-# wsrep NAME…: a line each. A client that can't connect may be gone before it is asked, of which printf would tell.
-wsrep() { { printf "SHOW GLOBAL STATUS LIKE 'wsrep_%s';\n" "$@" | sql | cut -f 2; } 2>/dev/null; }
+# galera_wsrep NAME…: a line each. A client that can't connect may be gone before it is asked, of which printf would tell.
+galera_wsrep() { { printf "SHOW GLOBAL STATUS LIKE 'wsrep_%s';\n" "$@" | galera_sql | cut -f 2; } 2>/dev/null; }
 
 mariadb_state() { systemctl show -p ActiveState --value mariadb; }
 
 # galera_refuses_change CHANGES: refuses, before anything is touched, what a running cluster would suffer from.
 galera_refuses_change() {
-    if transferring; then return; fi
+    if sync_transferring; then return; fi
     wait_for $SETTLE_SECONDS mariadb_settled || fail \
         "MariaDB has been '$(mariadb_state)' on this machine for $SETTLE_SECONDS s and more.
-$(way_out)"
+$(galera_way_out)"
     if [ "$(mariadb_state)" = active ]; then
-        ask_membership
-        if in_cluster; then
-            if stuck_as_donor; then
+        galera_ask_membership
+        if galera_in_cluster; then
+            if galera_stuck_as_donor; then
                 galera_refuses_restart "MariaDB is stuck as a donor here and has to restart"
             elif grep -q " $GALERA_CONFIG\$" "$1"; then
                 galera_refuses_restart "a change of $GALERA_CONFIG restarts MariaDB here"
@@ -39,14 +39,14 @@ $(way_out)"
 }
 
 galera_refuses_restart() {
-    need_peers "$1"
+    galera_need_peers "$1"
     may_start "$GALERA"
 }
 
-# need_peers WHY: all the others are synced. One that has just given data away, or is busy, says so a moment later.
-need_peers() {
+# galera_need_peers WHY: all the others are synced. One that has just given data away, or is busy, says so a moment later.
+galera_need_peers() {
     local peer
-    for peer in $(peers); do
+    for peer in $(galera_peers); do
         wait_for $PEER_SECONDS peer_synced "$peer" ||
             fail "$1, and $peer is not synced: ${PEER_SAID:-no answer on port $STATUS_PORT}.
 Heal $peer first (systemctl status mariadb there), then try again."
@@ -74,23 +74,23 @@ may_start() {
     why=$("$HERE/galera-guard.sh" ask "$1" 2>&1) || fail "$why"
 }
 
-# decide_patiently: like decide. On a first build the others may still be booting, and nodes that look for each other
+# decide_patiently: like history_decide. On a first build the others may still be booting, and nodes that look for each other
 # after a power cut are joined by one that has data; the guard sees to it that it keeps them.
 decide_patiently() {
     local peer
-    recover_position
-    decide nothing
+    history_recover_position
+    history_decide nothing
     [ "$DECISION" != join ] || return 0 # a cluster runs, whoever else is silent
-    for peer in $(peers); do
+    for peer in $(galera_peers); do
         wait_for 60 peer_answers "$peer" || fail \
             "cannot tell whether a cluster exists: $peer does not answer (port $GALERA_PORT: neither open nor closed).
 Start that machine and let the database servers reach each other on port $GALERA_PORT, then push again."
     done
-    recover_position
-    decide nothing
+    history_recover_position
+    history_decide nothing
     [ "$DECISION" != join ] || return 0
-    if [ "$MINE" = nothing ] && [ -n "$(of_table data)" ]; then return; fi
-    for peer in $(peers); do
+    if [ "$MINE" = nothing ] && [ -n "$(history_of_table data)" ]; then return; fi
+    for peer in $(galera_peers); do
         [ "$("$HERE/ask.sh" tcp "$peer" "$GALERA_PORT" 2)" = closed ] || DECISION='join'
     done
 }
@@ -99,45 +99,45 @@ peer_answers() { [ "$("$HERE/ask.sh" tcp "$1" "$GALERA_PORT" 2)" != silent ]; }
 
 # A MariaDB that the image or the package's installation left running belongs to no cluster, and says so. Ask first
 # whether it answers at all: a busy one may be the last that has the data.
-in_cluster() { [ -n "$(wsrep cluster_state_uuid)" ] && [ "$(wsrep cluster_size)" != 0 ]; }
+galera_in_cluster() { [ -n "$(galera_wsrep cluster_state_uuid)" ] && [ "$(galera_wsrep cluster_size)" != 0 ]; }
 
 # A donor whose cluster has no majority when the transfer ends ("sst sent called when not SST donor") comes back as one, and stays so
 # until it restarts (MariaDB 10.11, Galera 26.4). One that really donates, or is desynced by hand, is ready.
-stuck_as_donor() {
-    [ "$(wsrep local_state)" = 2 ] && [ "$(wsrep ready) $(wsrep cluster_status)" = 'OFF Primary' ] &&
+galera_stuck_as_donor() {
+    [ "$(galera_wsrep local_state)" = 2 ] && [ "$(galera_wsrep ready) $(galera_wsrep cluster_status)" = 'OFF Primary' ] &&
         ! pgrep -f -- 'wsrep_sst_[a-z_]* --role donor' >/dev/null
 }
 
-answers_sql() { { echo 'SELECT 1' | sql; } >/dev/null 2>&1; }
+answers_sql() { { echo 'SELECT 1' | galera_sql; } >/dev/null 2>&1; }
 
-ask_membership() {
+galera_ask_membership() {
     wait_for $SETTLE_SECONDS answers_sql || fail \
         "MariaDB runs on this machine, but has not answered for $SETTLE_SECONDS s; it is left as it is.
 See what keeps it from it (mariadb -e 'SHOW PROCESSLIST'; journalctl -u mariadb), then push again."
 }
 
 mariadb_apply() {
-    if ! owned $GALERA_CONFIG; then
+    if ! file_owned $GALERA_CONFIG; then
         stop_mariadb
         systemctl -q disable mariadb
         return
     fi
     case $(mariadb_state) in
     active)
-        ask_membership
-        if ! in_cluster; then
+        galera_ask_membership
+        if ! galera_in_cluster; then
             stop_mariadb
             found_or_join
-        elif changed $GALERA_CONFIG; then
+        elif file_changed $GALERA_CONFIG; then
             restart_mariadb
-        elif stuck_as_donor; then
+        elif galera_stuck_as_donor; then
             say "mariadb: is stuck as a donor"
             galera_refuses_restart "MariaDB has to restart here"
             restart_mariadb
         fi
         ;;
     *)
-        if [ -z "$WAY_BACK" ] && transferring; then
+        if [ -z "$WAY_BACK" ] && sync_transferring; then
             say "mariadb: a state transfer is under way, from before this push"
             wait_for_sync 0
         else
@@ -147,7 +147,7 @@ mariadb_apply() {
         fi
         ;;
     esac
-    start_at_boot mariadb
+    keep_running_at_boot mariadb
     : >"$JOINED"
     : >"$WHOLE"
     rm -f "$MAY_FOUND"
@@ -172,10 +172,10 @@ mariadb_stopped() { case $(mariadb_state) in inactive | failed) ;; *) return 1 ;
 
 # Load balancers send new sessions to the next database, and end those that are here. A MariaDB that is shutting down takes them, and answers
 # with errors. That nobody is connected proves nothing, where each request connects anew.
-send_clients_away() {
+galera_send_clients_away() {
     (umask 022 && mkdir -p "$RUN" && : >"$LEAVING_MARK")
     sleep $NOTICED_SECONDS
-    wait_for 8 nobody_on 3306 || :
+    wait_for 8 leaving_nobody_on 3306 || :
 }
 
 not_synced() { ! synced; }
@@ -187,12 +187,12 @@ restart_mariadb() {
     (
         trap 'rm -f "$LEAVING_MARK"' EXIT
         trap 'exit 1' INT TERM
-        send_clients_away
+        galera_send_clients_away
         systemctl restart --no-block mariadb
         wait_for $SETTLE_SECONDS not_synced || :
     )
     wait_for_sync "$before"
-    say "mariadb: restarted and synced after $(since "$started") s, $(wsrep cluster_size) nodes"
+    say "mariadb: restarted and synced after $(since "$started") s, $(galera_wsrep cluster_size) nodes"
 }
 
 found_or_join() {
@@ -210,13 +210,13 @@ $(last_words mariadb)"
     join)
         systemctl start --no-block mariadb
         wait_for_sync 0
-        say "mariadb: joined and synced after $(since "$started") s, $(wsrep cluster_size) nodes"
+        say "mariadb: joined and synced after $(since "$started") s, $(galera_wsrep cluster_size) nodes"
         ;;
     wait) fail "$WHY" ;;
     esac
 }
 
-way_out() {
+galera_way_out() {
     cat <<TEXT
 Database servers that lost their power together wait for each other: for a minute where the writer and one more are back, else for ever
 (journalctl -u mariadb says why). Bring back the missing one; all of them recover by themselves. If it is lost for good, see

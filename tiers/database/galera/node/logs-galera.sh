@@ -36,7 +36,7 @@ galera_follow() { as_root mariadb --binary-mode --skip-reconnect --skip-print-qu
 # A transaction that is open at that second is rolled back.
 galera_replay() (
     # shellcheck disable=SC2046 # two numbers
-    set -- "$(utc "$1")" $(sed "s/.*\.0*\([0-9]*\)', MASTER_LOG_POS=\([0-9]*\);/\1 \2/; q" "$WORK/begins")
+    set -- "$(logs_utc "$1")" $(sed "s/.*\.0*\([0-9]*\)', MASTER_LOG_POS=\([0-9]*\);/\1 \2/; q" "$WORK/begins")
     cd "$SCRATCH/logs" && "$HERE/galera-name-database.pl" ./* || exit 1
     {
         # shellcheck disable=SC2046 # numbers

@@ -9,13 +9,13 @@ galera_witness_lacks() {
     local each
     GALERA=$1
     pgrep -x garbd >/dev/null || { echo "it waits for a database that runs" && return; }
-    for each in $(peers); do [ -z "$(told_by "$each" witness)" ] || return 0; done
+    for each in $(galera_peers); do [ -z "$(history_told_by "$each" witness)" ] || return 0; done
     echo "no database that writes counts it"
 }
 
 galera_witness_is_spared() {
     GALERA=$1
-    need_peers "this witness is about to stop"
+    galera_need_peers "this witness is about to stop"
 }
 
 # garbd says goodbye when it is stopped.

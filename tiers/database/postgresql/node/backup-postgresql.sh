@@ -108,7 +108,7 @@ postgresql_scratch() {
 # postgresql_scratch_run OPTION…
 # shellcheck disable=SC2120 # logs-postgresql.sh has some
 postgresql_scratch_run() {
-    scratch_run postgres "$(pg_programs)/postgres" -D "$SCRATCH/data" -k "$SCRATCH" -c listen_addresses= -c fsync=off \
+    restore_scratch_run postgres "$(pg_programs)/postgres" -D "$SCRATCH/data" -k "$SCRATCH" -c listen_addresses= -c fsync=off \
         -c shared_buffers=32MB -c max_wal_size=128MB -c dynamic_shared_memory_type=mmap "$@"
 }
 
@@ -137,6 +137,6 @@ postgresql_disconnect() {
 }
 
 postgresql_open() {
-    users_return
+    sql_users_return
     postgresql_ask "ALTER DATABASE \"$DATABASE\" CONNECTION LIMIT -1"
 }

@@ -17,8 +17,8 @@ postgresql_daemons() { printf '%s\n' patroni etcd postgresql 'postgresql@*'; }
 
 # Patroni's own --validate-config wants its ports free, and etcd's in use.
 postgresql_validate() {
-    ! in_view "$PATRONI_CONFIG" ||
-        judge patroni python3 -B -c 'import sys, patroni.config; patroni.config.Config(sys.argv[1])' "$VIEW$PATRONI_CONFIG"
+    ! validate_in_view "$PATRONI_CONFIG" ||
+        validate_by patroni python3 -B -c 'import sys, patroni.config; patroni.config.Config(sys.argv[1])' "$VIEW$PATRONI_CONFIG"
 }
 
 postgresql_take() {
@@ -33,11 +33,11 @@ pg_counts() {
 }
 
 postgresql_apply() {
-    if ! owned "$PATRONI_CONFIG"; then
+    if ! file_owned "$PATRONI_CONFIG"; then
         pg_withdraw
         return
     fi
-    if changed "$PATRONI_CONFIG" $PATRONI_UNIT $ETCD_UNIT; then
+    if file_changed "$PATRONI_CONFIG" $PATRONI_UNIT $ETCD_UNIT; then
         # Debian's own cluster, 15/main, has the same port.
         systemctl -q disable --now postgresql
         systemctl stop 'postgresql@*'
@@ -46,14 +46,14 @@ postgresql_apply() {
         pg_stop
     fi
     pg_may_found
-    start_at_boot etcd
-    start_at_boot patroni
+    keep_running_at_boot etcd
+    keep_running_at_boot patroni
     systemctl start --no-block etcd patroni
     pg_wait
     rm -f "$PG_MAY_FOUND"
     pg_forget_departed
     pg_settings_apply
-    if changed "$PG_FACTS" "$DATABASE_SECRET" && [ -e "$DATABASE_SECRET" ]; then
+    if file_changed "$PG_FACTS" "$DATABASE_SECRET" && [ -e "$DATABASE_SECRET" ]; then
         setting "$DATABASE_SECRET" DATABASE_PASSWORD | pg_accept also
     fi
 }
@@ -149,8 +149,8 @@ pg_settings_hold() {
 }
 
 postgresql_unapplied() {
-    owned "$PATRONI_CONFIG" || return 0
-    if ! runs patroni || ! runs etcd || ! wait_for 3 pg_serves "$(pg_fact NODE)" || ! pg_settings_hold || [ -n "$(pg_departed)" ]; then
+    file_owned "$PATRONI_CONFIG" || return 0
+    if ! is_running patroni || ! is_running etcd || ! wait_for 3 pg_serves "$(pg_fact NODE)" || ! pg_settings_hold || [ -n "$(pg_departed)" ]; then
         echo "$PG_FACTS"
     fi
     pg_unread patroni "$PATRONI_CONFIG"
@@ -161,8 +161,8 @@ postgresql_unapplied() {
 # pg_unread UNIT FILE: prints FILE where it is newer than the daemon that runs.
 pg_unread() {
     local second
-    second=$(started "$(unit_property "$1" MainPID)")
-    [ -z "$second" ] || ! changed_since "$second" "$2" || echo "$2"
+    second=$(running_since "$(unit_property "$1" MainPID)")
+    [ -z "$second" ] || ! changed_while_running "$second" "$2" || echo "$2"
 }
 
 postgresql_not_serving() { pg_lacks "$(pg_fact NODE)"; }

@@ -96,9 +96,9 @@ users_mend() (
 users_apply() {
     [ -z "$WAY_BACK" ] || return 0
     if [ -e $USERS_FACTS ]; then
-        users_agree && changed $USERS_FACTS $USERS_SECRET || return 0
+        users_agree && file_changed $USERS_FACTS $USERS_SECRET || return 0
     else
-        changed $USERS_FACTS || return 0
+        file_changed $USERS_FACTS || return 0
     fi
     users_mend "$1"
     "$1_users_end_sessions"

@@ -12,8 +12,8 @@ const state = join(folder.path, "state");
 const live = join(folder.path, "live");
 
 function call(...lines: string[]): void {
-  const sourced = ["common.sh", "store.sh"].map((name) => `. ${join(ROOT, "node", "push", name)}`);
-  // store.sh names its places when it is sourced.
+  const sourced = ["common.sh", "files.sh"].map((name) => `. ${join(ROOT, "node", "push", name)}`);
+  // files.sh names its places when it is sourced.
   const script = [sourced[0], `STATE=${state}`, sourced[1], ...lines].join("\n");
   const { status, stderr } = spawnSync("sh", ["-ec", script], { encoding: "utf8" });
   assert.equal(status, 0, stderr);
@@ -25,15 +25,15 @@ test("the way back is there wherever the power is cut while it is renewed", () =
   writeFileSync(live, "before\n");
   const changes = join(folder.path, "changes");
   writeFileSync(changes, `changed ${live}\n`);
-  const keep = `keep_current files ${changes}`;
+  const keep = `files_keep_current files ${changes}`;
   call(keep);
   writeFileSync(live, "half done\n");
-  call("restore_previous files");
+  call("files_restore_previous files");
   assert.equal(readFileSync(live, "utf8"), "before\n");
 
   call(keep);
   renameSync(join(state, "previous", "files"), join(state, "previous", "files.old"));
   writeFileSync(live, "half done\n");
-  call("restore_previous files", keep, "restore_previous files");
+  call("files_restore_previous files", keep, "files_restore_previous files");
   assert.equal(readFileSync(live, "utf8"), "before\n");
 });

@@ -23,9 +23,9 @@ FOUND=$STATE/found
 REPLACED=$STATE/replaced-packages # lines "NAME VERSION" of what the push replaces
 OLD_PACKAGES=$STATE/old-packages  # their .deb files, for the way back: archives drop old versions
 
-# owned PATH: whether a bundle put it here.
+# file_owned PATH: whether a bundle put it here.
 # Not by a BUNDLE.new, which a cut push leaves. grep ends with 2 where a file is missing, and wait_for gives up on that.
-owned() { grep -qsxF "$1" "$STATE/owned/files" "$STATE/owned/secrets" || return 1; }
+file_owned() { grep -qsxF "$1" "$STATE/owned/files" "$STATE/owned/secrets" || return 1; }
 
 # same FILE LIVE: text, mode and owner.
 same() {
@@ -35,19 +35,19 @@ same() {
     [ "$1" = "$2" ]
 }
 
-# listed PATH LIST
-listed() { cut -d ' ' -f 3- "$2" | grep -qxF "$1"; }
+# file_listed PATH LIST
+file_listed() { cut -d ' ' -f 3- "$2" | grep -qxF "$1"; }
 
-exists() { [ -e "$1" ] || [ -L "$1" ]; }
+file_exists() { [ -e "$1" ] || [ -L "$1" ]; }
 
 # named PATH: whether a live file of the bundle files names it.
 named() { [ -s "$STATE/owned/files" ] && xargs grep -qswF -e "$1" <"$STATE/owned/files"; }
 
-# list_changes BUNDLE LIST TREE: prints "new|changed|removed PATH" for what differs from the disk.
-list_changes() {
+# files_list_changes BUNDLE LIST TREE: prints "new|changed|removed PATH" for what differs from the disk.
+files_list_changes() {
     local path
     while read -r _ _ path; do
-        if ! exists "$path"; then
+        if ! file_exists "$path"; then
             echo "new $path"
         elif ! same "$3$path" "$path"; then
             echo "changed $path"
@@ -56,34 +56,34 @@ list_changes() {
     [ -e "$STATE/owned/$1" ] || return 0
     cut -d ' ' -f 3 "$2" >"$INCOMING/listed"
     { grep -vxF -f "$INCOMING/listed" "$STATE/owned/$1" || :; } | while read -r path; do
-        if ! exists "$path"; then continue; fi
+        if ! file_exists "$path"; then continue; fi
         if [ "$1" = secrets ] && named "$path"; then echo "$path" >>"$INCOMING/leaving"; else echo "removed $path"; fi
     done
 }
 
-# list_left LIST TREE: of the leaving secrets those that these files name no longer, in the form of list_changes.
-list_left() {
+# files_list_left LIST TREE: of the leaving secrets those that these files name no longer, in the form of files_list_changes.
+files_list_left() {
     local path
     [ ! -e "$LEAVING" ] || while read -r path; do
-        if ! exists "$path" || grep -qxF -e "$path" "$STATE/owned/secrets"; then continue; fi
-        listed "$path" "$1" || grep -rqwF -e "$path" "$2" || echo "removed $path"
+        if ! file_exists "$path" || grep -qxF -e "$path" "$STATE/owned/secrets"; then continue; fi
+        file_listed "$path" "$1" || grep -rqwF -e "$path" "$2" || echo "removed $path"
     done <"$LEAVING"
 }
 
-# forget_left: of the leaving secrets those that are gone, or owned again.
-forget_left() {
+# files_forget_left: of the leaving secrets those that are gone, or owned again.
+files_forget_left() {
     local path
     [ -e "$LEAVING" ] || return 0
     while read -r path; do
-        if exists "$path" && ! owned "$path"; then echo "$path"; fi
+        if file_exists "$path" && ! file_owned "$path"; then echo "$path"; fi
     done <"$LEAVING" >"$LEAVING.new"
     mv "$LEAVING.new" "$LEAVING"
 }
 
 ROOM=4096 # KiB
 
-# need_room PATH…: a disk that fills up in mid-change would be in the way of the way back, too.
-need_room() {
+# files_need_room PATH…: a disk that fills up in mid-change would be in the way of the way back, too.
+files_need_room() {
     local path full
     full=$(for path in "$@"; do
         while [ -n "$path" ] && [ ! -d "$path" ]; do path=${path%/*}; done
@@ -94,8 +94,8 @@ need_room() {
 $full"
 }
 
-# keep_current BUNDLE CHANGES: the way back, complete on the disk before anything live is touched.
-keep_current() {
+# files_keep_current BUNDLE CHANGES: the way back, complete on the disk before anything live is touched.
+files_keep_current() {
     local keep kind path
     keep=$STATE/previous/$1.new
     rm -rf "$keep"
@@ -115,22 +115,22 @@ keep_current() {
     rm -rf "$STATE/previous/$1.old"
 }
 
-# open_journal BUNDLE PATHS: the second argument is a file of paths, one a line.
-open_journal() {
+# files_open_journal BUNDLE PATHS: the second argument is a file of paths, one a line.
+files_open_journal() {
     { echo "$1" && cat "$2"; } >"$JOURNAL.new"
     sync "$JOURNAL.new"
     mv "$JOURNAL.new" "$JOURNAL"
     sync "$STATE"
 }
 
-close_journal() {
+files_close_journal() {
     rm -rf "$JOURNAL" "$STATE/interrupted" "$FOUND" "$REPLACED" "$OLD_PACKAGES"
     sync "$STATE"
 }
 
-# place FILE LIVE: by rename, so that no reader ever meets half a file. The temporary name starts
+# place_file FILE LIVE: by rename, so that no reader ever meets half a file. The temporary name starts
 # with a dot and ends in no suffix that a conf.d directory reads.
-place() {
+place_file() {
     local temporary
     make_directory "${2%/*}" "$1"
     temporary=${2%/*}/.${2##*/}.ha-cluster
@@ -156,13 +156,13 @@ install_files() {
     while read -r kind path; do
         case $kind in
         removed) rm -f "$path" ;;
-        *) place "$3$path" "$path" ;;
+        *) place_file "$3$path" "$path" ;;
         esac
     done <"$4"
-    record_owned "$1" "$2"
+    files_record_owned "$1" "$2"
 }
 
-record_owned() {
+files_record_owned() {
     local path
     mkdir -p "$STATE/owned"
     if [ -e "$INCOMING/leaving" ]; then
@@ -176,15 +176,15 @@ record_owned() {
     mv "$STATE/owned/$1.new" "$STATE/owned/$1"
 }
 
-# restore_previous BUNDLE: the disk as it was before the last push of BUNDLE. May run twice.
-restore_previous() {
+# files_restore_previous BUNDLE: the disk as it was before the last push of BUNDLE. May run twice.
+files_restore_previous() {
     local previous path
     previous=$STATE/previous/$1
-    # The power was cut between two renames of keep_current, with the journal of an earlier push still open.
+    # The power was cut between two renames of files_keep_current, with the journal of an earlier push still open.
     [ -d "$previous" ] || mv "$previous.old" "$previous"
     while read -r path; do rm -f "$path"; done <"$previous/absent"
     find "$previous/root" ! -type d -printf '/%P\n' >"$previous/paths"
-    while read -r path; do place "$previous/root$path" "$path"; done <"$previous/paths"
+    while read -r path; do place_file "$previous/root$path" "$path"; done <"$previous/paths"
     if [ -e "$previous/owned" ]; then
         cp "$previous/owned" "$STATE/owned/$1.new"
         mv "$STATE/owned/$1.new" "$STATE/owned/$1"
@@ -193,9 +193,9 @@ restore_previous() {
     fi
 }
 
-# recover_interrupted: after a kill or a power cut in mid-push. The files go back; what daemons made
+# files_recover_interrupted: after a kill or a power cut in mid-push. The files go back; what daemons made
 # of the half-done push is settled by the apply that follows, for which the paths go to stdout.
-recover_interrupted() {
+files_recover_interrupted() {
     local bundle
     [ -e "$JOURNAL" ] || return 0
     bundle=$(head -n 1 "$JOURNAL")
@@ -203,13 +203,13 @@ recover_interrupted() {
         mkdir -p "$STATE/interrupted"
         mv "$INCOMING/files" "$(mktemp -d "$STATE/interrupted/XXXXXX")/files"
     fi
-    restore_previous "$bundle"
+    files_restore_previous "$bundle"
     tail -n +2 "$JOURNAL"
 }
 
-# gone FILE: prints the lines that FILE had in the versions this step replaces and has no longer.
+# files_gone FILE: prints the lines that FILE had in the versions this step replaces and has no longer.
 # OLD_TREES, one a line, are those versions; set by push.sh.
-gone() {
+files_gone() {
     local tree line
     while read -r tree; do
         [ ! -e "$tree$1" ] || cat "$tree$1"
@@ -218,8 +218,8 @@ gone() {
     done
 }
 
-# changed PATTERN…: whether this step changes a path that matches.
-changed() {
+# file_changed PATTERN…: whether this step changes a path that matches.
+file_changed() {
     local path pattern
     while read -r path; do
         for pattern in "$@"; do
@@ -229,3 +229,6 @@ changed() {
     done <"$INCOMING/paths"
     return 1
 }
+
+# reload_unit_files: systemd reads the unit files that changed.
+reload_unit_files() { ! file_changed '/etc/systemd/system/*' || systemctl daemon-reload; }
