@@ -12,7 +12,7 @@ import { labCloud } from "../operate/lab/cloud";
 import { clientCommand, Lab } from "../operate/lab/lab";
 import { LAB_PASSPHRASE, ROOT, stackState } from "../operate/lab/places";
 import { faultByName, faults } from "../operate/faults";
-import { type Cloud, OpenStack } from "../operate/faults/cloud";
+import { type Cloud, openStackCloud } from "../operate/faults/cloud";
 import { Fleet } from "../operate/fleet";
 import { ownFolder } from "../operate/folder";
 import { answerWith, interruption, unlessInterrupted } from "../operate/interruption";
@@ -20,6 +20,7 @@ import { conduct, fieldOf, holdOf } from "../operate/measure/conduct";
 import { figuresOf } from "../operate/measure/figures";
 import { promises } from "../operate/measure/promises";
 import { targetsOf, vipsOf } from "../operate/measure/targets";
+import { cloudAccess } from "../operate/openstack/session";
 import { drilledTier } from "../operate/measure/writes";
 import { Stack } from "../operate/stack";
 import type { TrafficOptions } from "../operate/traffic/traffic";
@@ -199,7 +200,7 @@ function selectedStack(): string {
 
 function cloudOf(lab: Lab | undefined, cloudName: string | undefined): Promise<Cloud> {
   if (lab) return labCloud(lab);
-  return OpenStack.open(["openstack"], { ...process.env, ...(cloudName === undefined ? {} : { OS_CLOUD: cloudName }) });
+  return openStackCloud(cloudAccess({ cloud: cloudName }, process.env));
 }
 
 function via(from: string | undefined, lab: Lab | undefined): { via?: TrafficOptions["via"] } {

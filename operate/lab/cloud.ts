@@ -1,6 +1,7 @@
 import { run } from "../exec";
-import { type Cloud, OpenStack } from "../faults/cloud";
-import { LAB, type Lab } from "./lab";
+import { type Cloud, openStackCloud } from "../faults/cloud";
+import { cloudAccess } from "../openstack/session";
+import type { Lab } from "./lab";
 
 /** Where the embedded cloud has its machines' cables (lab/README.md). */
 const HYPERVISOR = "ha-lab-hv";
@@ -10,7 +11,7 @@ const HYPERVISOR = "ha-lab-hv";
  * the host's, would go on answering pings and passing packets on: its cables are taken off for as long.
  */
 export async function labCloud(lab: Lab): Promise<Cloud> {
-  const nova = await OpenStack.open([LAB, "openstack"], { ...process.env, OS_CLOUD: `lab-${lab.project}` });
+  const nova = await openStackCloud(cloudAccess({ cloud: `lab-${lab.project}` }, await lab.environment()));
   const cables = new Map<string, Cable[]>();
   return {
     powerOff: async (machine) => {

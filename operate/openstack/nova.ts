@@ -46,13 +46,18 @@ export class Nova {
     });
   }
 
+  /** Begins an action of Nova's API, e.g. `{ pause: null }`. */
+  async act(server: string, body: object): Promise<void> {
+    await this.session.call("compute", `servers/${server}/action`, "POST", { body });
+  }
+
   async start(server: string): Promise<void> {
-    await this.session.call("compute", `servers/${server}/action`, "POST", { body: { "os-start": null } });
+    await this.act(server, { "os-start": null });
   }
 
   /** In an orderly way, as far as the server goes along. */
   async stop(server: string): Promise<void> {
-    await this.session.call("compute", `servers/${server}/action`, "POST", { body: { "os-stop": null } });
+    await this.act(server, { "os-stop": null });
   }
 
   /** Ids of the ports that a server has. */
