@@ -1,7 +1,9 @@
 import { createHash, type Hash } from "node:crypto";
-import { createReadStream, lstatSync, readdirSync, readlinkSync, type Stats, statSync } from "node:fs";
+import { constants, createReadStream, lstatSync, readdirSync, readlinkSync, type Stats, statSync } from "node:fs";
 import { basename, join, resolve } from "node:path";
+import { text } from "node:stream/consumers";
 import { create, list } from "tar";
+import { openPromise as openZip } from "yauzl";
 import { pathText, quote } from "../config/shape/words";
 import type { Problem } from "../config/problems";
 import type { Spec } from "../config/spec";
@@ -40,9 +42,6 @@ const WANTED = "a folder, or an archive (.tar, .tar.gz, .tgz, .zip, .war)";
 
 /** As many lines as anybody reads; of a larger release only its folders are listed. */
 const MOST_LINES = 400;
-
-/** What a zip takes more when it is unpacked, at most as a rule. */
-const GROWS = 3;
 
 /**
  * Reads what the stack file's groups are to run. Who has built no such thing may well change something else: a release that all servers
@@ -92,7 +91,7 @@ export async function readReleases(
     } else {
       read.releases[name] = {
         from,
-        path: `releases/${nameOf(file, found.parts)}`,
+        path: await pathOf(file, found, standing.releases[name]?.path),
         files: listing(found.parts),
         archive: found.archive,
       };
@@ -112,7 +111,7 @@ async function contentsOf(file: string, stats: Stats): Promise<Contents> {
     : /\.(tar|tar\.gz|tgz)$/i.test(file)
       ? await ofTar(file)
       : /\.(zip|war)$/i.test(file)
-        ? await ofZip(file, stats)
+        ? await ofZip(file)
         : undefined;
   if (!contents) throw new Error(`is not ${WANTED}`);
   if (contents.parts.length === 0) throw new Error("is empty");
@@ -173,10 +172,34 @@ async function ofTar(file: string): Promise<Contents> {
   return { parts, archive: { kind: "tar", kib: kibOf(parts), packed: once(() => packed(file)) } };
 }
 
-async function ofZip(file: string, { size }: Stats): Promise<Contents> {
-  const found = await packed(file);
-  const parts = [{ path: basename(file), says: saysOf(found.sha256, 0), bytes: size * GROWS }];
-  return { parts, archive: { kind: "zip", kib: kibOf(parts), packed: () => Promise.resolve(found) } };
+async function ofZip(file: string): Promise<Contents> {
+  const parts: Part[] = [];
+  try {
+    // Servers would take the backslashes of some Windows tools for parts of a name.
+    const zip = await openZip(file, { strictFileNames: true });
+    for await (const entry of zip.eachEntry()) {
+      if (entry.fileName.endsWith("/")) continue;
+      const mode = entry.externalFileAttributes >>> 16;
+      const content = await zip.openReadStreamPromise(entry);
+      const isLink = (mode & constants.S_IFMT) === constants.S_IFLNK;
+      const says = isLink ? `-> ${await text(content)}` : saysOf(await digest(content), mode);
+      parts.push({ path: entry.fileName.replace(/^\.\//, ""), says, bytes: entry.uncompressedSize });
+    }
+  } catch (error) {
+    throw new Error(`can't be read as a zip: ${(error as Error).message}`, { cause: error });
+  }
+  return { parts, archive: { kind: "zip", kib: kibOf(parts), packed: once(() => packed(file)) } };
+}
+
+/**
+ * Earlier versions named a zip by its bytes. That very file keeps its name: as a new release it would be migrated again, and undo an
+ * operator's way back.
+ */
+async function pathOf(file: string, { parts, archive }: Contents, before: string | undefined): Promise<string> {
+  const path = `releases/${nameOf(file, parts)}`;
+  if (archive.kind !== "zip" || path === before) return path;
+  const whole = { path: basename(file), says: (await archive.packed()).sha256, bytes: 0 };
+  return before === `releases/${nameOf(file, [whole])}` ? before : path;
 }
 
 /** Whether a file can be run is all that servers keep of its mode. */

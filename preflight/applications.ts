@@ -13,7 +13,7 @@ export interface AppLook {
 }
 
 /** Packages of a runtime, and a few releases. */
-const NEEDED = { tools: ["systemctl", "ss", "ip", "perl", "sftp"], mib: 500 };
+const NEEDED = { tools: ["systemctl", "ss", "ip", "perl", "python3", "sftp"], mib: 500 };
 
 export function lookAtApplications(fleet: Fleet, hosts: readonly AppHost[]): Promise<AppLook[]> {
   return Promise.all(

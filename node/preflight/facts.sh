@@ -14,7 +14,7 @@ if [ -r /etc/os-release ]; then
     fact release "$(. /etc/os-release && echo "$ID-$VERSION_ID")"
 fi
 fact clock "$(date +%s.%N)"
-for tool in systemctl ss ip perl openssl; do
+for tool in systemctl ss ip perl python3 openssl; do
     command -v $tool >/dev/null || fact missing $tool
 done
 grep -qsiE '^[[:space:]]*Subsystem[[:space:]]+sftp[[:space:]]' /etc/ssh/sshd_config /etc/ssh/sshd_config.d/*.conf || fact missing sftp

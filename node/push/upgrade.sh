@@ -55,6 +55,7 @@ judge_perl() {
 
 judge_python() {
     local words
+    command -v python3 >/dev/null || refuse "this host has no python3, which $1 needs: apt-get install python3"
     words=$(python3 -c 'import ast, sys; ast.parse(sys.stdin.read())' <"$1" 2>&1) || refuse "$1 is no script of this machine's python3: $words"
 }
 

@@ -45,7 +45,7 @@ export function known(releases: Releases): Known {
 
 /** In an operator's words, what is another release, and which files of it are others; a line for each group. */
 export function changedReleases(releases: Releases, before: Known): string[] {
-  return Object.entries(releases).flatMap(([group, { path, files }]) => {
+  const lines = Object.entries(releases).flatMap(([group, { path, files }]) => {
     const former = before[group];
     if (former?.path === path) return [];
     if (!former) return [`${group}: its applications run ${path}`];
@@ -59,6 +59,9 @@ export function changedReleases(releases: Releases, before: Known): string[] {
     const words = parts.flatMap(([what, all]) => (all.length === 0 ? [] : [`${what} ${some(all)}`]));
     return [`${group}: its applications run ${path} in the place of ${former.path}; ${words.join("; ")}`];
   });
+  // Said beforehand: of that the provider tells only that it failed to write a file, and after its error no program is heard.
+  const cut = "a release whose copy breaks off changes nothing on that server: `pulumi up` again";
+  return lines.length === 0 ? [] : [...lines, cut];
 }
 
 function filesIn(listing: string): Map<string, string> {

@@ -24,6 +24,7 @@ test("a fresh host may have its own network configuration, and other services", 
 test("what a push would refuse is told before", () => {
   assert.deepEqual(
     found(`${FRESH.replace("debian-12", "debian-11").replace("5000", "100").replace(".31/24", ".32/24")}missing sftp
+missing python3
 listener *:8080 nginx
 listener 198.51.100.31:9201 exporter
 taken /srv/app
@@ -31,6 +32,7 @@ taken /srv/app
     [
       "runs debian-11, the stack file says debian-12",
       "sshd offers no sftp, by which scripts are copied",
+      "python3 is missing",
       "only 100 MiB are free on /",
       "does not have 198.51.100.31",
       "has /srv/app, which is the name of what would come there",

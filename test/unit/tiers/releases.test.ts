@@ -1,6 +1,17 @@
 import assert from "node:assert/strict";
 import { execFileSync } from "node:child_process";
-import { chmodSync, mkdirSync, mkdtempSync, rmSync, symlinkSync, utimesSync, writeFileSync } from "node:fs";
+import { hash } from "node:crypto";
+import {
+  chmodSync,
+  mkdirSync,
+  mkdtempSync,
+  readdirSync,
+  readFileSync,
+  rmSync,
+  symlinkSync,
+  utimesSync,
+  writeFileSync,
+} from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, before, test } from "node:test";
@@ -55,6 +66,61 @@ test("the same content has the same name, whoever built it, when, and of what", 
   assert.equal(new Set([path, ...others]).size, 4);
 });
 
+const [FILE, RUNS, LINK] = [0o100644, 0o100755, 0o120777];
+type Entry = [path: string, mode: number, text: string];
+
+function zip(name: string, entries: readonly Entry[]): void {
+  const script = `import json, sys, zipfile
+with zipfile.ZipFile(sys.argv[1], "w") as archive:
+    for path, mode, text in json.load(sys.stdin):
+        entry = zipfile.ZipInfo(path)
+        entry.external_attr = mode << 16
+        archive.writestr(entry, text, zipfile.ZIP_DEFLATED)`;
+  execFileSync("python3", ["-c", script, join(folder, name)], { input: JSON.stringify(entries) });
+}
+
+function unzip(name: string, into: string): void {
+  const script = join(__dirname, "../../../tiers/app/node/unzip-release.py");
+  execFileSync("python3", [script, join(folder, name), join(folder, into)], { stdio: "pipe" });
+}
+
+test("a zip is known by what servers unpack of it, in whichever order it has that", async () => {
+  const entries: Entry[] = [
+    ["bin/", 0o40755, ""],
+    ["bin/run", RUNS, "#!/bin/sh"],
+    ["run", LINK, "bin/run"],
+    ["größe", FILE, "0".repeat(1_000_000)],
+  ];
+  zip("packed.war", entries);
+  zip("packed.zip", [...entries].reverse());
+  unzip("packed.war", "packed");
+  const { path, files, archive } = (await read("packed.war")).releases["app"]!;
+  assert.deepEqual([await pathOf("packed"), await pathOf("packed.zip")], [path, path]);
+  for (const line of [/^\w{12} runs bin\/run$/m, /^-> bin\/run run$/m, /^\w{12} größe$/m]) assert.match(files, line);
+  assert.equal(archive!.kib, 1000);
+});
+
+test("nothing of a zip is written through its links", () => {
+  mkdirSync(join(folder, "theirs"));
+  zip("through.zip", [
+    ["out", LINK, "../theirs"],
+    ["out/file", FILE, "x"],
+  ]);
+  assert.throws(() => unzip("through.zip", "through"), /NotADirectoryError/);
+  assert.deepEqual(readdirSync(join(folder, "theirs")), []);
+});
+
+test("a zip that an earlier version brought is no new release until it is another file", async () => {
+  zip("old.war", [["index.jsp", FILE, "1"]]);
+  const sum = hash("sha256", readFileSync(join(folder, "old.war")));
+  const path = `releases/old-${hash("sha256", `${sum} old.war\n`).slice(0, 12)}`;
+  const { releases } = await read("old.war", { ...NOBODY, releases: { app: { from: "old.war", path, files: "" } } });
+  assert.equal(releases["app"]!.path, path);
+  zip("old.war", [["index.jsp", FILE, "2"]]);
+  const next = await read("old.war", { ...NOBODY, releases: known(releases) });
+  assert.match(changedReleases(next.releases, known(releases))[0]!, /; changed index\.jsp$/);
+});
+
 test("says which files are others, and of a large release which folders", async () => {
   make("site", { "index.php": "1", "old.php": "1", "lib/same.php": "1" });
   const { releases } = await read("site");
@@ -65,6 +131,7 @@ test("says which files are others, and of a large release which folders", async 
   const after = (await read("site")).releases;
   assert.deepEqual(changedReleases(after, before), [
     `app: its applications run ${after["app"]!.path} in the place of ${before["app"]!.path}; changed index.php; new new.php; gone old.php`,
+    "a release whose copy breaks off changes nothing on that server: `pulumi up` again",
   ]);
 
   const many = Object.fromEntries(Array.from({ length: 500 }, (_, at) => [`lib/part${at % 7}/${at}.php`, `${at}`]));
@@ -77,13 +144,20 @@ test("says which files are others, and of a large release which folders", async 
 
 test("what can't be one is a problem with its key, and says what to write", async () => {
   mkdirSync(join(folder, "nothing"));
-  make("", { "notes.txt": "x", "broken.tar.gz": "x" });
+  make("", { "notes.txt": "x", "broken.tar.gz": "x", "broken.war": "x" });
+  zip("outside.zip", [["../index.php", FILE, "x"]]);
+  zip("windows.zip", [["lib\\a.php", FILE, "x"]]);
+  zip("empty.zip", []);
   execFileSync("mkfifo", [join(folder, "large/pipe")]);
   const cases: [string, RegExp][] = [
     ["no-such", /"no-such" is not there \(.*\/no-such\)/],
     ["nothing", /is empty/],
     ["notes.txt", /is not a folder, or an archive/],
     ["broken.tar.gz", /"broken\.tar\.gz" \S/],
+    ["broken.war", /can't be read as a zip: \S/],
+    ["outside.zip", /can't be read as a zip: invalid relative path/],
+    ["windows.zip", /can't be read as a zip: invalid characters/],
+    ["empty.zip", /is empty/],
     ["large", /has "pipe", which is neither file, folder nor link/],
   ];
   for (const [release, cause] of cases) {

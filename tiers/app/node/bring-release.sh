@@ -21,7 +21,7 @@ BROUGHT_INTO=$APP/.ha-cluster-brought
 unpack() {
     case $1 in
     tar) tar -xf "$2" --no-same-owner -C "$BROUGHT_INTO" ;;
-    zip) python3 -m zipfile -e "$2" "$BROUGHT_INTO" ;;
+    zip) python3 "$HERE/unzip-release.py" "$2" "$BROUGHT_INTO" ;;
     esac
 }
 

@@ -6,7 +6,6 @@ set -eu
 app_server_suits() {
     local path address taken
     ! has_originals || return 0
-    command -v python3 >/dev/null || fail "this host has no python3, by which releases are unpacked: apt-get install python3"
     for path in "$APP" "$APP_UNIT"; do
         ! file_exists "$path" || fail "this host has $path, which is the name of what would come here: move it away, or take another host"
     done
