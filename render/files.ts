@@ -34,6 +34,7 @@ import { waitingFiles } from "./waiting";
 import {
   DATABASE_PASSWORD_FILE,
   environmentFiles,
+  limitFiles,
   renderVariables,
   SECRET_ENVIRONMENT,
   SECRET_SETTINGS,
@@ -199,6 +200,7 @@ export function appServerFiles(
     file("/etc/ha-cluster/app.env", renderAppEnvironment(node, plan.database)),
     ...workerFiles(node),
     ...environmentFiles(node),
+    ...limitFiles(node),
     ...sampleFiles(node.runtime, samples),
     ...releaseFiles(node),
     file("/etc/ha-cluster/neighbours", renderNeighbours(node)),

@@ -20,13 +20,25 @@ export function environmentFiles(node: PlannedAppServer): ConfigFile[] {
   if (node.readsPasswordFile) lines.push("UnsetEnvironment=DATABASE_PASSWORD\n");
   if (lines.length === 0) return [];
   const dropIn = `[Service]\n${lines.join("")}`;
-  const units = [...runtimeFiles(node), ...workerFiles(node)].flatMap(({ path }) =>
-    path.endsWith(".service") ? [path] : [],
-  );
   return [
-    ...["/etc/systemd/system/app.service", ...units].map((unit) => file(`${unit}.d/environment.conf`, dropIn)),
+    ...unitsOf(node).map((unit) => file(`${unit}.d/environment.conf`, dropIn)),
     ...(environment.length > 0 ? [file(ENVIRONMENT, renderVariables(environment))] : []),
   ];
+}
+
+/**
+ * What each service of the application may take; nothing restarts for it. The share is of the machine's cgroup limit, else of its memory
+ * (systemd.resource-control(5)): who leaks is ended before sshd or the journal go short.
+ */
+export function limitFiles(node: PlannedAppServer): ConfigFile[] {
+  return unitsOf(node).map((unit) =>
+    file(`${unit}.d/limits.conf`, "[Service]\nMemoryMax=90%\nLimitNOFILE=65536:524288\n"),
+  );
+}
+
+function unitsOf(node: PlannedAppServer): string[] {
+  const paths = [...runtimeFiles(node), ...workerFiles(node)].map(({ path }) => path);
+  return ["/etc/systemd/system/app.service", ...paths.filter((path) => path.endsWith(".service"))];
 }
 
 /** In the quotes of systemd.exec(5), `EnvironmentFile=`. */

@@ -9,7 +9,7 @@ workers_gone() {
     local path unit
     grep -s "^$WORKERS" "$INCOMING/paths" | while read -r path; do
         unit=${path##*/}
-        if [ -e "$path" ] || [ "$unit" = environment.conf ]; then continue; fi
+        if [ -e "$path" ] || [ "${unit##*.}" != service ]; then continue; fi
         systemctl -q stop "$unit" 2>/dev/null || :
         systemctl reset-failed "$unit" 2>/dev/null || :
         rm -f "/etc/systemd/system/multi-user.target.wants/$unit"
@@ -26,7 +26,7 @@ workers_apply() {
         unit=${path##*/}
         keep_running_at_boot "${unit%.service}"
         # shellcheck disable=SC2046 # one word per path
-        if [ -n "$MOVED" ] || file_changed "$path*" "$APP_ENV" $(app_settings_read) || ! systemctl -q is-active "$unit"; then
+        if [ -n "$MOVED" ] || file_changed "$path" "$path.d/environment.conf" "$APP_ENV" $(app_settings_read) || ! systemctl -q is-active "$unit"; then
             worker_restart "$unit"
         fi
     done
