@@ -1,6 +1,7 @@
 import assert from "node:assert/strict";
+import { execFileSync } from "node:child_process";
 import { randomBytes } from "node:crypto";
-import { writeFileSync } from "node:fs";
+import { readdirSync } from "node:fs";
 import { join } from "node:path";
 import { after, before, describe, test, type TestContext } from "node:test";
 import type { Family } from "../../harness/cluster";
@@ -65,10 +66,15 @@ describe("a group of application servers for each runtime, in one cluster", () =
     return stack.up();
   }
 
-  function build(runtime: string, manner: Manner): void {
-    releases[runtime] = join(folder.path, runtime);
-    writeRelease(releases[runtime], RELEASES[runtime]!.says(manner));
+  function write(runtime: string, files: Record<string, string>): void {
+    const cwd = (releases[runtime] = join(folder.path, runtime));
+    writeRelease(cwd, files);
+    if (runtime !== "java") return;
+    releases[runtime] = `${cwd}.war`;
+    execFileSync("python3", ["-m", "zipfile", "-c", releases[runtime], ...readdirSync(cwd)], { cwd });
   }
+
+  const build = (runtime: string, manner: Manner): void => write(runtime, RELEASES[runtime]!.says(manner));
 
   async function says(runtime: string, word: string): Promise<void> {
     for (let count = 0; count < 6; count++) {
@@ -143,15 +149,13 @@ describe("a group of application servers for each runtime, in one cluster", () =
         /does not answer as load balancers want it: 500/,
       ],
       ["hangs", () => build(runtime, { word: "bad", seconds: 60 }), /does not answer as load balancers want it/],
-    ];
-    const { broken } = RELEASES[runtime]!;
-    // Of what was printed the error has the last lines, and Ruby says much.
-    if (broken)
-      bad.push([
+      // Of what was printed the error has the last lines, and Ruby says much.
+      [
         "does not load",
-        () => writeRelease(join(folder.path, runtime), broken),
-        /the release does not load|from -e:1:in/,
-      ]);
+        () => write(runtime, RELEASES[runtime]!.broken),
+        /the release does not load|from -e:1:in|no_such/,
+      ],
+    ];
     for (const [what, make, words] of bad) {
       test(`${runtime}: a release that ${what} is served to nobody`, async (t) => {
         make();
@@ -171,12 +175,14 @@ describe("a group of application servers for each runtime, in one cluster", () =
     const first = `test-${group(runtime)}-dc3-1`;
 
     test(`${runtime}: the next good one is cut in mid-upload, and goes through with the next up`, async (t) => {
-      build(runtime, { word: "three" });
-      writeFileSync(join(releases[runtime]!, "ballast"), randomBytes(4_000_000));
+      write(runtime, {
+        ...RELEASES[runtime]!.says({ word: "three" }),
+        ballast: randomBytes(4_000_000).toString("base64"),
+      });
       await lab.on(first, CUTS_UPLOADS);
       await unnoticed(t, runtime, async () => {
         try {
-          await assert.rejects(up(), /release-copy/);
+          await assert.rejects(up(), /^(?=.*release-copy)(?=.*copy breaks off .*`pulumi up` again)/s);
         } finally {
           await lab.on(first, "nft delete table inet cut");
         }

@@ -1,4 +1,5 @@
 import assert from "node:assert/strict";
+import { totalmem } from "node:os";
 import { dirname } from "node:path";
 import { after, before, describe, test } from "node:test";
 import { readNodeFiles } from "../../node/files";
@@ -170,7 +171,7 @@ function tryRuntime(runtime: string, index: number, deep: boolean): void {
       await app.output(`rm ${script}`);
     });
 
-    test("nothing changes with the same push, and its services may do little", async () => {
+    test("nothing changes with the same push, and its services may do little", async (t) => {
       assert.match(assertDone(await push()).stdout, /nothing to change/);
       const units = await app.output("systemctl list-units --plain --no-legend 'app*.service' | cut -d ' ' -f 1");
       assert.match(units, /^app\.service$/m);
@@ -179,6 +180,12 @@ function tryRuntime(runtime: string, index: number, deep: boolean): void {
           await app.output(`systemd-analyze security ${unit}`),
         )!;
         assert.ok(Number(exposure[1]) <= 5, `${unit}: ${exposure[1]!}`);
+        t.diagnostic(`${unit}: exposure ${exposure[1]!}`);
+        const [most, pid] = await Promise.all(
+          ["MemoryMax", "MainPID"].map((name) => app.output(`systemctl show -p ${name} --value ${unit}`)),
+        );
+        assert.ok(Number(most) < totalmem(), `${unit} may take ${most!}`);
+        assert.match(await app.output(`cat /proc/${pid!}/limits`), /^Max open files +\d{5}/m);
       }
     });
 
@@ -221,14 +228,15 @@ curl -s --interface ${BALANCER} --max-time 2 ${url}/ || :; echo; sleep 0.05; don
         assert.deepEqual(answers.sort(), ["", "two"]);
       });
 
-    if (broken !== undefined) {
+    // Tomcat has to be started to tell.
+    if (deep || runtime !== "java") {
       test("says why a release does not load, while the one before goes on", async () => {
         await release("broken", broken);
         const refused = await run("broken");
         assert.equal(refused.code, 1, refused.text);
         assert.match(
           refused.stderr,
-          /the release does not load:\n.*(no_such|parse error).*releases\/two serves as before/is,
+          /(the release does not load:\n|want it: 404 ).*(no_such|parse error).*releases\/two serves as before/is,
         );
         assert.equal(await ask("/"), "two 200");
         assert.match(assertDone(await push()).stdout, /nothing to change/);

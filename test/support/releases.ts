@@ -14,8 +14,8 @@ export interface Manner {
 
 type Files = Record<string, string>;
 
-/** For each runtime a release that answers everything with one word, and one that does not load, where anything can tell. */
-export const RELEASES: Record<string, { says: (manner: Manner) => Files; broken?: Files }> = {
+/** For each runtime a release that answers everything with one word, and one that does not load. */
+export const RELEASES: Record<string, { says: (manner: Manner) => Files; broken: Files }> = {
   python: {
     says: ({ word, status = 200, seconds = 0, slow = 0 }) => ({
       "wsgi.py": `import time
@@ -57,6 +57,12 @@ response.setStatus(${status});
 </web-app>
 `,
     }),
+    broken: {
+      "WEB-INF/web.xml": `<web-app xmlns="https://jakarta.ee/xml/ns/jakartaee" version="5.0">
+  <listener><listener-class>no_such.Listener</listener-class></listener>
+</web-app>
+`,
+    },
   },
 };
 

@@ -13,3 +13,9 @@ java_prepare() { app_rest_service tomcat10; }
 
 # Nothing but Tomcat itself can tell.
 java_loads() { :; }
+
+# Tomcat goes on without an application that does not start, and answers 404: why stands before pages of frames.
+java_causes() {
+    journalctl -q -o cat "_SYSTEMD_INVOCATION_ID=$(unit_property app InvocationID)" |
+        awk '/^[ \t]*(Caused by: )?[a-z][A-Za-z0-9.]*(Exception|Error)[:;]/ && !seen[$0]++ && count++ < 5 { print "    " $0 }'
+}

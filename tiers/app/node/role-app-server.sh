@@ -85,7 +85,7 @@ app_server_apply() {
     # does not is shown to nobody: the one before comes first.
     if [ -n "$answers" ] || [ -z "$MOVED" ] || [ -n "$WAY_BACK" ]; then leaving_accept_new; fi
     [ -n "$answers" ] || fail "the application does not answer as load balancers want it: $APP_SAID
-$(last_words app)"
+$(app_last_words)"
     say "app: answers on $(app_address)"
     workers_apply
     # The next server stops only when load balancers send requests here again.
@@ -147,6 +147,12 @@ gives_release() {
 app_release_loads() {
     "$(runtime)_loads" >"$INCOMING/loading" 2>&1 || fail "the release does not load:
 $(grep -v '^ ' "$INCOMING/loading" | sed 's/^/    /')"
+}
+
+# A runtime whose last lines don't say why has RUNTIME_causes.
+app_last_words() {
+    last_words app
+    ! command -v "$(runtime)_causes" >/dev/null || "$(runtime)_causes"
 }
 
 # beside_app COMMAND…: as the service would run it, but beside it; in the release's folder.
