@@ -74,23 +74,25 @@ export async function underTraffic(
     timeout: TIMEOUT,
     via: clientCommand,
   });
-  const steady = (): Promise<unknown> => {
-    const count = 2 * options.perSecond;
-    const sent = traffic.attempts.length + count * traffic.targets.length;
-    const fits = (): boolean => traffic.attempts.length >= sent && traffic.steady(count);
-    return until("two seconds without a failure", () => Promise.resolve(fits()), Boolean, { seconds: 60 });
-  };
   try {
-    await steady();
+    await untilSteady(traffic, options.perSecond);
     const begin = Date.now();
     const output = await change();
     const seconds = (Date.now() - begin) / 1000;
-    await steady();
+    await untilSteady(traffic, options.perSecond);
     const mastership = await mastershipSince(cluster, begin, master);
     return { attempts: await traffic.stop(), mastership, begin, seconds, output, lag: traffic.lag };
   } finally {
     await traffic.stop();
   }
+}
+
+/** Waits for two seconds from now on in which no request fails. */
+export async function untilSteady(traffic: Traffic, perSecond: number): Promise<void> {
+  const count = 2 * perSecond;
+  const sent = traffic.attempts.length + count * traffic.targets.length;
+  const fits = (): boolean => traffic.attempts.length >= sent && traffic.steady(count);
+  await until("two seconds without a failure", () => Promise.resolve(fits()), Boolean, { seconds: 60 });
 }
 
 /** Milliseconds; long enough for a request whose SYN was lost twice (1 + 2 s), which then is slow and not failed. */

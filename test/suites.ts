@@ -93,6 +93,7 @@ export function long(): Part[] {
     { name: "lab: cloud", command: [join(ROOT, "lab", "test.sh"), "cloud"], count: "pytest", prepare: removeLeftovers },
     { ...node("long: draws", [...files("unit"), ...files("engine")].filter(drawn)), env: { HA_CLUSTER_DRAWS: "10" } },
     machines("machines: long", (path) => path.startsWith(LONG_MACHINES)),
+    node("long: load", files("load")),
     build,
     ...story.map((part) => ({ ...part, needs: build.name })),
     node("long: postgresql", files("postgresql")),

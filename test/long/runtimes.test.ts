@@ -14,11 +14,12 @@ import { failuresOf, summaryOf } from "../../operate/traffic/summary";
 import { HAPROXY_TIMERS } from "../../plan/timers";
 import { RUNTIMES } from "../../tiers/app/runtimes";
 import { cluster, lab, open, stackFile, verb } from "../lab/support";
-import { RATE } from "../lab/throughout";
 import { temporaryFolder } from "../support/folder";
 import { type Manner, RELEASES, writeRelease } from "../support/releases";
 
 const FAMILIES = ["ipv4", "ipv6"] as const;
+/** New connections a second and family. Two cores don't carry 200 beside 18 machines: test/load/releases.test.ts has those. */
+const RATE = Number(process.env.HA_CLUSTER_RATE ?? 20);
 const NAMES = Object.keys(RUNTIMES);
 /** The internal network has room for four groups: that of other tests is one of them. */
 const group = (runtime: string): string => (runtime === "python" ? "app" : `in-${runtime}`);
@@ -50,9 +51,6 @@ describe("a group of application servers for each runtime, in one cluster", () =
     for (const runtime of NAMES) {
       const release = releases[runtime];
       found.set(`appServers.${group(runtime)}`, { runtime, ...(release !== undefined && { release }) });
-      // Three JVMs that optimize what they have just started take a sixth of the two cores that all 18 machines have.
-      if (runtime === "java")
-        found.set(`appServers.${group(runtime)}.environment`, { JAVA_TOOL_OPTIONS: "-XX:TieredStopAtLevel=1" });
       if (runtime !== "python")
         found.set(`services.${runtime}`, { http: port(runtime), servers: group(runtime), vips: "www" });
     }

@@ -1,0 +1,165 @@
+import assert from "node:assert/strict";
+import { join } from "node:path";
+import { after, before, describe, test, type TestContext } from "node:test";
+import { untilSteady } from "../../harness/rollout";
+import { until } from "../../operate/poll";
+import { readReleases } from "../../operate/readReleases";
+import type { Attempt } from "../../operate/traffic/gap";
+import { failuresOf, summaryOf } from "../../operate/traffic/summary";
+import { Traffic } from "../../operate/traffic/traffic";
+import { plan } from "../../plan/plan";
+import { HAPROXY_TIMERS } from "../../plan/timers";
+import { bundle } from "../../render/bundle";
+import { appServerFiles, loadBalancerFiles } from "../../render/files";
+import type { Release } from "../../tiers/app/release";
+import { RATE } from "../lab/throughout";
+import { bootApp, letServeSample, pushApp } from "../node/harness/apps";
+import { assertDone, certificate, Client, secretsWith } from "../node/harness/load-balancers";
+import type { Machine } from "../node/harness/machine";
+import { ask, bring } from "../node/harness/releases";
+import { RENDERED_VIPS, renderedSpec } from "../node/harness/rendered";
+import type { Result } from "../node/harness/shell";
+import { Site } from "../node/harness/site";
+import { temporaryFolder } from "../support/folder";
+import { RELEASES, writeRelease } from "../support/releases";
+import { SAMPLES } from "../support/samples";
+
+/* What test/long/runtimes.test.ts does by Pulumi, by pushes alone: two cores carry the full rate to four machines, and not to a cloud of 18. */
+
+const TARGETS = [`http://${RENDERED_VIPS[0]!}/`, `http://[${RENDERED_VIPS[1]!}]/`].map((url) => ({
+  url,
+  contains: "good",
+}));
+
+for (const [runtime, { says, broken }] of Object.entries(RELEASES))
+  describe(`${runtime}: three servers behind a load balancer, under ${RATE} new connections a second and family`, () => {
+    const folder = temporaryFolder();
+    const spec = renderedSpec({ appServers: { app: { runtime, release: "shop" } } });
+    const planned = plan(spec);
+    const nodes = planned.appServers;
+    let site: Site;
+    let client: Client;
+    let balancer: Machine;
+    let apps: Machine[];
+    let first: Release;
+
+    async function build(files: Record<string, string>): Promise<Release> {
+      writeRelease(join(folder.path, "shop"), files);
+      return (await readReleases(spec, planned, folder.path, { servers: [], releases: {}, brought: {} })).releases[
+        "app"
+      ]!;
+    }
+
+    async function deploy(at: number, release: Release): Promise<Result> {
+      assertDone(await bring(apps[at]!, release));
+      const node = { ...nodes[at]!, release: release.path };
+      return pushApp(apps[at]!, node, bundle(appServerFiles(planned, node, SAMPLES)));
+    }
+
+    async function allSay(word: string): Promise<void> {
+      for (const [at, app] of apps.entries()) assert.equal(await ask(app, nodes[at]!), word);
+    }
+
+    async function inRotation(count: number): Promise<void> {
+      const look = "/opt/ha-cluster/ask.sh unix /run/haproxy/admin.sock 'show stat' | grep -c '^web,[^,]*-app-.*,UP,'";
+      await until(
+        `${count} servers in rotation`,
+        () => balancer.output(look),
+        (said) => said === `${count}`,
+        { seconds: 120, every: 1000 },
+      );
+    }
+
+    async function asked(change: () => Promise<void>): Promise<Attempt[]> {
+      const traffic = Traffic.start(TARGETS, {
+        perSecond: RATE,
+        timeout: 5000,
+        via: (...command) => client.inside(...command),
+      });
+      try {
+        await untilSteady(traffic, RATE);
+        await change();
+        await untilSteady(traffic, RATE);
+      } finally {
+        await traffic.stop();
+      }
+      return traffic.attempts;
+    }
+
+    async function unnoticed(t: TestContext, change: () => Promise<void>): Promise<void> {
+      const attempts = await asked(change);
+      const { sent, failed, slowest } = summaryOf(attempts);
+      t.diagnostic(`${failed} of ${sent} requests failed, slowest ${slowest} ms`);
+      assert.deepEqual(failuresOf(attempts), []);
+    }
+
+    before(async () => {
+      site = Site.open();
+      client = Client.on(site);
+      balancer = await site.boot("lb1", ["external", "internal"]);
+      apps = await Promise.all(nodes.map((node, at) => bootApp(site, `app${at + 1}`, node)));
+      first = await build(says({ word: "good one" }));
+      await letServeSample(apps[0]!);
+      for (const at of nodes.keys()) assertDone(await deploy(at, first));
+      assertDone(await balancer.push("load-balancer", "secrets", secretsWith(await certificate(balancer, "www"))));
+      assertDone(
+        await balancer.push("load-balancer", "files", bundle(loadBalancerFiles(planned, planned.loadBalancers[0]!))),
+      );
+      await inRotation(3);
+      for (const { url } of TARGETS)
+        await until(
+          url,
+          () => client.get(url),
+          (body) => body.includes("good"),
+        );
+    });
+    after(() => {
+      site.close();
+      folder.remove();
+    });
+
+    test("the next release, and back", (t) =>
+      unnoticed(t, async () => {
+        const next = await build(says({ word: "good two" }));
+        for (const at of nodes.keys()) assertDone(await deploy(at, next));
+        await allSay("good two");
+        for (const app of apps)
+          assertDone(await app.run(`/opt/ha-cluster/switch-release.sh ${first.path.replace("releases/", "")}`));
+        await allSay("good one");
+      }));
+
+    for (const [what, files, words] of [
+      ["does not load", broken, /no_such|parse error/i],
+      ["answers 500", says({ word: "bad", status: 500 }), /as load balancers want it: 500/],
+      ["hangs", says({ word: "bad", seconds: 60 }), /does not answer as load balancers want it/],
+    ] as const)
+      test(`one that ${what} is served to nobody`, (t) =>
+        unnoticed(t, async () => {
+          const { stderr } = await deploy(0, await build(files));
+          assert.match(stderr, words);
+          assert.match(stderr, /The previous files are back and applied/);
+          await inRotation(3);
+          await allSay("good one");
+        }));
+
+    test("a worker that is killed, and a server without power, cost requests only until checks know", async (t) => {
+      const main = `main=$(systemctl show -p MainPID --value ${runtime === "php" ? "app-php" : "app"})`;
+      const faults = {
+        killed: async () => void (await apps[0]!.output(`${main}; kill -9 $(pgrep -o -P $main || echo $main)`)),
+        off: async () => {
+          apps[0]!.powerOff();
+          await inRotation(2);
+          await apps[0]!.powerOn();
+        },
+      };
+      for (const [what, fault] of Object.entries(faults)) {
+        const attempts = await asked(fault);
+        await inRotation(3);
+        const failed = attempts.filter(({ ok }) => !ok).map(({ at }) => at);
+        const span = Math.round((failed.at(-1) ?? 0) - (failed[0] ?? 0));
+        t.diagnostic(`${what}: ${failed.length} of ${attempts.length} requests failed, within ${span} ms`);
+        const { inter, check, fall } = HAPROXY_TIMERS;
+        assert.ok(span <= fall * (inter + check) * 1000, `${span} ms`);
+      }
+    });
+  });
