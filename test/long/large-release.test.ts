@@ -1,0 +1,55 @@
+import assert from "node:assert/strict";
+import { randomBytes } from "node:crypto";
+import { appendFileSync } from "node:fs";
+import { join } from "node:path";
+import { after, test } from "node:test";
+import { fromClient } from "../../harness/http";
+import { run } from "../../operate/exec";
+import { childrenOf, engineOf } from "../lab/engine";
+import { cluster, lab, NAME, open, stackFile, verb } from "../lab/support";
+import { temporaryFolder } from "../support/folder";
+import { RELEASES, writeRelease } from "../support/releases";
+
+const MEGABYTES = 500;
+
+const folder = temporaryFolder();
+after(async () => {
+  const stack = await open(stackFile(), folder.path);
+  await verb("release", stack, "--to", "sample");
+  await stack.up();
+  for (const at of [1, 2, 3]) await lab.on(`${NAME}-app-dc${at}-1`, "rm -rf /srv/app/releases/large-*");
+  folder.remove();
+});
+
+test(`an archive of ${MEGABYTES} MB is served, and is neither in the state nor in the memory of who brings it`, async (t) => {
+  const built = join(folder.path, "large");
+  writeRelease(built, RELEASES["python"]!.says({ word: "large" }));
+  for (let count = 0; count < MEGABYTES; count++) appendFileSync(join(built, "ballast"), randomBytes(1e6));
+  await run("tar", ["-cf", `${built}.tar`, "-C", built, "."]);
+  const stack = await open(stackFile().set("appServers.app.release", `${built}.tar`), folder.path);
+  const stateBytes = async (): Promise<number> => (await stack.must(["stack", "export", "--stack", NAME])).length;
+  const before = await stateBytes();
+
+  const peaks: Record<string, number> = {};
+  const look = async (): Promise<void> => {
+    const engine = [engineOf(stack.options.state!, NAME)!];
+    const plugins = await childrenOf(engine);
+    const all = [...engine, ...plugins, ...(await childrenOf(plugins))];
+    const status = await run(
+      "cat",
+      all.map((pid) => `/proc/${pid}/status`),
+    );
+    for (const [, name, kib] of status.matchAll(/^Name:\s+(\S+)[^]*?^VmHWM:\s+(\d+)/gm))
+      peaks[name!] = Math.max(peaks[name!] ?? 0, Math.round((Number(kib) * 1024) / 1e6));
+  };
+  // Processes come and go meanwhile.
+  const looking = setInterval(() => void look().catch(() => undefined), 1000);
+  await stack.up().finally(() => clearInterval(looking));
+
+  const grown = (await stateBytes()) - before;
+  t.diagnostic(`the state grew by ${grown} bytes; most MB: ${JSON.stringify(peaks)}`);
+  for (let count = 0; count < 6; count++)
+    assert.equal((await fromClient(lab, cluster.url("ipv4", "/"))).body.trim(), "large");
+  assert.ok(grown < 200_000);
+  for (const name of ["pulumi", "pulumi-resource", "node"]) assert.ok(peaks[name]! < MEGABYTES, name);
+});
