@@ -76,13 +76,13 @@ async function main(): Promise<number> {
     return say(`--of says whose writer fails, and ${values.fault} meets none: write --fault writer-killed, say`, 2);
 
   const name = values.stack ?? selectedStack();
-  const { plan, cloudName } = readStack(name, values["config-file"]);
-  const lab = inLab(cloudName);
+  const { plan, provider } = readStack(name, values["config-file"]);
+  const lab = inLab(provider["cloud"]);
   const folder = ownFolder("drill");
   const stack = await openStack(name, lab);
   const fleet = await Fleet.open(stack);
   try {
-    return await drill({ name, plan, lab, cloudName, fleet, folder, values, hold, rate });
+    return await drill({ name, plan, lab, provider, fleet, folder, values, hold, rate });
   } finally {
     await fleet.close();
     rmSync(folder, { recursive: true, force: true });
@@ -93,7 +93,7 @@ interface Circumstances {
   name: string;
   plan: Plan;
   lab: Lab | undefined;
-  cloudName: string | undefined;
+  provider: Record<string, unknown>;
   fleet: Fleet;
   folder: string;
   values: Values;
@@ -101,17 +101,7 @@ interface Circumstances {
   rate: number;
 }
 
-async function drill({
-  name,
-  plan,
-  lab,
-  cloudName,
-  fleet,
-  folder,
-  values,
-  hold,
-  rate,
-}: Circumstances): Promise<number> {
+async function drill({ name, plan, lab, provider, fleet, folder, values, hold, rate }: Circumstances): Promise<number> {
   const fault = faultByName(values.fault);
   const vips = vipsOf(plan);
   const tier = fault.kind === "writer" ? drilledTier(plan, values.of ?? "database") : undefined;
@@ -127,7 +117,7 @@ Beside their data the drill writes to ha_cluster_drill, and removes that.`);
     console.log(`If ${server} is the writer of its store, the last seconds of what it acknowledges may be LOST.`);
   if (!values.yes && !(await agreed("Go on? [y/N] "))) return say("Nothing was done.", 1);
 
-  const cloud = fault.needs === "cloud" ? await cloudOf(lab, cloudName) : undefined;
+  const cloud = fault.needs === "cloud" ? await cloudOf(lab, provider) : undefined;
   const wait = (): void => console.log("\nending it: wait until it is put back");
   answerWith({ first: wait, later: wait });
   const trial = await conduct(
@@ -159,22 +149,21 @@ Beside their data the drill writes to ha_cluster_drill, and removes that.`);
   return pledges.every(({ held }) => held) ? 0 : 1;
 }
 
-/** The stack's plan, and the name of its cloud in clouds.yaml. */
+/** The stack's plan, and what it tells the OpenStack provider. */
 function readStack(
   name: string,
   file = join(ROOT, `Pulumi.${name}.yaml`),
-): { plan: Plan; cloudName: string | undefined } {
+): { plan: Plan; provider: Record<string, unknown> } {
   const { raw, problems: unreadable } = readStackFile(file);
   const { plan, problems } = unreadable.length > 0 ? { problems: unreadable } : load(raw, name, new Date());
   if (!plan) throw new Error(formatProblems(problems, file));
-  const { config } = parse(readFileSync(file, "utf8")) as { config?: { "openstack:cloud"?: unknown } };
-  const cloud = config?.["openstack:cloud"];
-  return { plan, cloudName: typeof cloud === "string" ? cloud : undefined };
+  const { config } = parse(readFileSync(file, "utf8")) as { config?: Record<string, unknown> };
+  return { plan, provider: { cloud: config?.["openstack:cloud"], region: config?.["openstack:region"] } };
 }
 
 /** The embedded cloud's projects are called so in the clouds.yaml that it writes. */
-function inLab(cloudName: string | undefined): Lab | undefined {
-  const project = /^lab-(dev|test)$/.exec(cloudName ?? "")?.[1] as "dev" | "test" | undefined;
+function inLab(cloud: unknown): Lab | undefined {
+  const project = /^lab-(dev|test)$/.exec(String(cloud))?.[1] as "dev" | "test" | undefined;
   return project === undefined ? undefined : new Lab(project);
 }
 
@@ -198,9 +187,9 @@ function selectedStack(): string {
   }
 }
 
-function cloudOf(lab: Lab | undefined, cloudName: string | undefined): Promise<Cloud> {
+function cloudOf(lab: Lab | undefined, provider: Record<string, unknown>): Promise<Cloud> {
   if (lab) return labCloud(lab);
-  return openStackCloud(cloudAccess({ cloud: cloudName }, process.env));
+  return openStackCloud(cloudAccess(provider, process.env));
 }
 
 function via(from: string | undefined, lab: Lab | undefined): { via?: TrafficOptions["via"] } {

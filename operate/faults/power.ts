@@ -30,7 +30,7 @@ function byCloud(
     needs: "cloud",
     hits: ({ active }) => [active],
     async inject({ cloud, active }: Field): Promise<Heal> {
-      if (!cloud) throw new Error(`${name} needs the cloud that runs ${active}: is its command line client set up?`);
+      if (!cloud) throw new Error(`${name} needs the cloud that runs ${active}`);
       const began = Date.now();
       let healed: number | undefined;
       const heal: Heal = async () => {

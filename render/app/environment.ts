@@ -28,11 +28,11 @@ export function environmentFiles(node: PlannedAppServer): ConfigFile[] {
 
 /**
  * What each service of the application may take; nothing restarts for it. The share is of the machine's cgroup limit, else of its memory
- * (systemd.resource-control(5)): who leaks is ended before sshd or the journal go short.
+ * (systemd.resource-control(5)): who leaks is ended before sshd or the journal go short. The name sorts first, so that an operator's own limits win.
  */
 export function limitFiles(node: PlannedAppServer): ConfigFile[] {
   return unitsOf(node).map((unit) =>
-    file(`${unit}.d/limits.conf`, "[Service]\nMemoryMax=90%\nLimitNOFILE=65536:524288\n"),
+    file(`${unit}.d/00-ha-cluster.conf`, "[Service]\nMemoryMax=90%\nLimitNOFILE=65536:524288\n"),
   );
 }
 

@@ -12,7 +12,7 @@ HERE=$(cd "$(dirname "$0")" && pwd)
 . "$HERE/roles.sh"
 
 # run_it BACK: what does not answer is shown to nobody, unless it is all that there is.
-# shellcheck disable=SC2317 # step calls it
+# shellcheck disable=SC2317 # settle_step calls it
 run_it() {
     local answers
     app_release_loads
@@ -21,7 +21,7 @@ run_it() {
     app_starts || answers=
     if [ -n "$answers$1" ]; then leaving_accept_new; fi
     [ -n "$answers" ] || fail "the application does not answer as load balancers want it: $APP_SAID
-$(last_words app)"
+$(app_last_words)"
 }
 
 # workers_follow: the release serves, whatever becomes of those: one of the stack file's may be of a later release.
