@@ -70,7 +70,7 @@ for (const [runtime, { says, broken }] of Object.entries(RELEASES))
       );
     }
 
-    async function asked(change: () => Promise<void>): Promise<Attempt[]> {
+    async function asked(change: () => Promise<unknown>): Promise<Attempt[]> {
       const traffic = Traffic.start(TARGETS, {
         perSecond: RATE,
         timeout: 5000,
@@ -145,7 +145,7 @@ for (const [runtime, { says, broken }] of Object.entries(RELEASES))
     test("a worker that is killed, and a server without power, cost requests only until checks know", async (t) => {
       const main = `main=$(systemctl show -p MainPID --value ${runtime === "php" ? "app-php" : "app"})`;
       const faults = {
-        killed: async () => void (await apps[0]!.output(`${main}; kill -9 $(pgrep -o -P $main || echo $main)`)),
+        killed: () => apps[0]!.output(`${main}; kill -9 $(pgrep -o -P $main || echo $main)`),
         off: async () => {
           apps[0]!.powerOff();
           await inRotation(2);
