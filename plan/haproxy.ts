@@ -91,6 +91,8 @@ export interface Backend {
   tunnelTimeout?: number;
   /** The timers' own unless said here. */
   retries?: number;
+  /** After so many connections in a row that failed a server counts as down, before any health check says so. */
+  errorLimit?: number;
   servers: {
     name: string;
     address: string;

@@ -221,6 +221,15 @@ function uploads(spec: Spec, servers: Backend["servers"], { waitsForBody }: Hapr
   return { uploads: { perClient: Math.max(1, Math.floor(room / 2)), unlimited: unlimitedOf(spec) } };
 }
 
+/**
+ * While the others have all that they take, one that refuses connections is the only one with room: it gets every retry, and all of the
+ * queue. So it has to be down before a request's retries are used up. A single one is better tried again.
+ */
+function errorLimit(servers: Backend["servers"]): Pick<Backend, "errorLimit"> {
+  const limited = servers.filter(({ most }) => most !== undefined);
+  return limited.length > 1 ? { errorLimit: HAPROXY_TIMERS.retries - 1 } : {};
+}
+
 function serviceBackend(spec: Spec, service: Service, { apps }: Servers, release: HaproxyRelease): Backend {
   const servers = apps
     .filter((app) => app.group === service.servers)
@@ -233,6 +242,7 @@ function serviceBackend(spec: Spec, service: Service, { apps }: Servers, release
     ...(service.timeouts.server !== undefined && { serverTimeout: service.timeouts.server }),
     ...(service.timeouts.tunnel !== undefined && { tunnelTimeout: service.timeouts.tunnel }),
     ...(service.kind === "http" && uploads(spec, servers, release)),
+    ...errorLimit(servers),
     servers,
   };
 }

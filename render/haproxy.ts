@@ -194,9 +194,13 @@ function backend(back: Backend, release: HaproxyRelease): string {
     return `    server ${server.name} ${server.address}:${server.port} check${serverCheck(back)}${most}${server.backup ? " backup" : ""}\n`;
   });
   const retries = back.retries === undefined ? "" : `    retries ${back.retries}\n`;
+  const observe =
+    back.errorLimit === undefined
+      ? ""
+      : `    default-server observe layer4 error-limit ${back.errorLimit} on-error mark-down\n`;
   return `backend ${back.name}
     mode ${back.mode}
-${checkOptions(back, release)}${back.uploads ? uploads(back.uploads) : ""}${back.headers ? clientHeaders(back.headers) : ""}${timeout("server", back.serverTimeout)}${timeout("tunnel", back.tunnelTimeout)}${retries}${servers.join("")}`;
+${checkOptions(back, release)}${back.uploads ? uploads(back.uploads) : ""}${back.headers ? clientHeaders(back.headers) : ""}${timeout("server", back.serverTimeout)}${timeout("tunnel", back.tunnelTimeout)}${retries}${observe}${servers.join("")}`;
 }
 
 function serverCheck({ check }: Backend): string {

@@ -16,6 +16,7 @@ function accepted(key: string | undefined): string {
  * What stands behind haproxy, until it is told to end; usage: server.ts ADDRESS=PORT… It answers with what it was asked:
  *
  *   /checked       with what haproxy itself asked last; to be asked without it
+ *   /close         and listens no more
  *   /?status=204   with that status
  *   /?after=2      after so many seconds
  *
@@ -23,12 +24,13 @@ function accepted(key: string | undefined): string {
  */
 for (const place of process.argv.slice(2)) {
   const [address, port] = place.split("=");
-  createServer(({ method, url, httpVersion, rawHeaders }, response) => {
+  const server = createServer(({ method, url, httpVersion, rawHeaders }, response) => {
     const headers = rawHeaders.flatMap((name, index): Asked["headers"] =>
       index % 2 === 0 ? [[name.toLowerCase(), rawHeaders[index + 1]!]] : [],
     );
     const asked: Asked = { line: `${method!} ${url!} HTTP/${httpVersion}`, headers };
     if (url !== "/checked" && !headers.some(([name]) => name === "x-forwarded-for")) checked = asked;
+    if (url === "/close") server.close();
     response.setHeader("X-Served-By", address!);
     response.statusCode = Number(/status=(\d+)/.exec(url!)?.[1] ?? 200);
     const answer = JSON.stringify(url === "/checked" ? checked : asked);

@@ -1,0 +1,47 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { plan } from "../../plan/plan";
+import { ROWS } from "../../plan/releases";
+import { dualStack, specOf } from "../support/specs";
+import { Passage, VIP } from "./releases/passage";
+import { type Reader, READERS, readerRoots } from "./releases/roots";
+
+/** More than two servers take at a time. */
+const REQUESTS = 30;
+
+/** The statuses that clients get when a server has just stopped listening, as for a release, and the others are busy. */
+async function answers(release: Reader, observed: boolean): Promise<string[]> {
+  const planned = plan(specOf(dualStack()));
+  for (const { haproxy } of planned.loadBalancers) {
+    haproxy.release = ROWS[release].haproxy;
+    // No health check comes to help.
+    haproxy.timers = { ...haproxy.timers, inter: 3600 };
+    for (const backend of haproxy.backends) {
+      // Not all releases can read these.
+      delete backend.uploads;
+      delete backend.headers;
+      if (!observed) delete backend.errorLimit;
+    }
+  }
+  const passage = await Passage.open(planned, (await readerRoots())[release]);
+  try {
+    const { internal, port } = planned.appServers[0]!;
+    assert.match(passage.curl(`http://${internal}:${port}/close`), /^HTTP\S+ 200/);
+    const asked = `'http://${VIP}/[1-${REQUESTS}]?after=1'`;
+    return passage
+      .inside(`curl -sZ --parallel-immediate --max-time 20 -o /dev/null -w '%{http_code}\\n' ${asked}`)
+      .trim()
+      .split("\n");
+  } finally {
+    await passage.close();
+  }
+}
+
+for (const release of READERS)
+  test(`${release}: requests wait for a busy server rather than go to one that refuses them`, async () => {
+    assert.deepEqual(await answers(release, true), Array<string>(REQUESTS).fill("200"));
+  });
+
+test("retries alone don't do that", async () => {
+  assert.ok((await answers("debian-12", false)).includes("503"));
+});
