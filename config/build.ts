@@ -149,8 +149,9 @@ function buildBackup(keys: StackFile["backup"] & {}): Backup {
 }
 
 function buildCapacity(group: StackFile["appServers"][string]): Capacity {
-  const { processes, threads } = runtimeOf(group).capacity;
-  return { processes: group.processes ?? processes, threads: group.threads ?? threads };
+  const { capacity } = runtimeOf(group);
+  if (group.processes === undefined && group.threads === undefined) return capacity;
+  return { processes: group.processes ?? capacity.processes, threads: group.threads ?? capacity.threads };
 }
 
 /** Seconds between adverts: the default from measurements (docs/fail-over.md), and what VRRPv2 can do, which counts whole seconds. */

@@ -16,6 +16,7 @@ import { assertDone } from "./harness/databases";
 import type { Machine } from "./harness/machine";
 import type { Result } from "./harness/shell";
 import { Site } from "./harness/site";
+import { followsItsMachine } from "./harness/sizes";
 
 /** All that is special within the quotes of an environment file. */
 const GREETING = `it's "so" \\ $HOME \`x\` #1`;
@@ -127,6 +128,10 @@ function tryRuntime(runtime: string, index: number, deep: boolean): void {
       await until("the oldest to go", writes, (found) => found === "100000\t1\t0", { seconds: 120 });
       await sql("TRUNCATE ha_cluster_rows");
     });
+
+    if (deep)
+      test("follows the cores and the memory that it has at its start", () =>
+        followsItsMachine(app, runtime, () => ask("/")));
 
     if (deep)
       test("takes another password from a file without a restart, and from a variable again", async () => {

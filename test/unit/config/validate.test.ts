@@ -48,7 +48,7 @@ test("everything left out has a default", () => {
         environment: [],
         secrets: [],
         runtime: "python",
-        capacity: { processes: 2, threads: 12 },
+        capacity: { processes: 2, threads: 12, fitted: true },
         port: 8080,
         count: { dc1: 1, dc2: 1, dc3: 1 },
         slots: [1],

@@ -1,11 +1,14 @@
 import { type ConfigFile, file } from "../../../base/file";
 import { confined } from "../../../base/confinement";
-import type { Capacity } from "../capacity";
+import { type Capacity, countProcesses, type Room } from "../capacity";
 import { CURRENT_RELEASE, type Runtime } from "../runtime";
 
 const APACHE = "/etc/app/apache.conf";
 const FPM = "/etc/app/php-fpm.conf";
 const SOCKET = "/run/app-php/php.sock";
+
+/** Of processes that stay when there is nothing to do; the memory is php.ini's `memory_limit`. */
+const SPARE: Room = { least: 4, perCore: 4, memory: 128 };
 
 const MODULES = [
   ...["mpm_event", "authz_core", "authz_host", "authz_user", "authn_core", "authn_file", "auth_basic", "access_compat"],
@@ -18,7 +21,7 @@ const MODULES = [
  * a deployment has not begun to serve before it is found to be sound, they have the release's own path, and restart for another.
  */
 export const php: Runtime = {
-  capacity: { processes: 24, threads: 1 },
+  capacity: { processes: 24, threads: 1, fitted: true },
   fixed: "threads",
   memory: 1,
   service: {
@@ -31,7 +34,7 @@ ExecStart=/bin/sh -c 'RELEASE=$$(readlink -e ${CURRENT_RELEASE}) exec apache2 -D
 KillMode=mixed
 `,
   },
-  files: (capacity) => [file(APACHE, renderApache()), file(FPM, renderFpm(capacity)), fpmService()],
+  files: (capacity) => [file(APACHE, renderApache()), file(FPM, renderFpm(capacity)), fpmService(capacity)],
   says: [/^pm\.max_children = (\d+)$/m],
   held: ["^php", "^apache2"],
   sample: ["index.php"],
@@ -84,7 +87,7 @@ RedirectMatch 404 "/\\.(?!well-known/)"
 `;
 }
 
-function renderFpm({ processes }: Capacity): string {
+function renderFpm({ processes, fitted }: Capacity): string {
   return `[global]
 error_log = syslog
 
@@ -96,7 +99,7 @@ pm = dynamic
 pm.max_children = ${processes}
 pm.start_servers = 4
 pm.min_spare_servers = 2
-pm.max_spare_servers = ${Math.min(8, processes)}
+pm.max_spare_servers = ${fitted ? "${PHP_SPARE_SERVERS}" : Math.min(8, processes)}
 ; Whatever leaks goes with its process, before it fills the machine's memory.
 pm.max_requests = 1000
 clear_env = no
@@ -106,7 +109,8 @@ decorate_workers_output = no
 }
 
 /** php-fpm's name has its version in it. */
-function fpmService(): ConfigFile {
+function fpmService(capacity: Capacity): ConfigFile {
+  const spare = capacity.fitted ? `PHP_SPARE_SERVERS=$$(${countProcesses(capacity, SPARE)}) ` : "";
   return file(
     "/etc/systemd/system/app-php.service",
     `[Unit]
@@ -121,7 +125,7 @@ Group=www-data
 EnvironmentFile=/etc/ha-cluster/app.env
 EnvironmentFile=/etc/ha-cluster/secrets/app.env
 RuntimeDirectory=app-php
-ExecStart=/bin/sh -c 'exec "$$(ls /usr/sbin/php-fpm* | sort -V | tail -n 1)" --nodaemonize --fpm-config ${FPM}'
+ExecStart=/bin/sh -c '${spare}exec "$$(ls /usr/sbin/php-fpm* | sort -V | tail -n 1)" --nodaemonize --fpm-config ${FPM}'
 KillMode=mixed
 Restart=on-failure
 RestartSec=1

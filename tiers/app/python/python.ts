@@ -1,12 +1,12 @@
 import { file } from "../../../base/file";
-import type { Capacity } from "../capacity";
+import { type Capacity, countProcesses, ONE_PER_CORE, requestsOf } from "../capacity";
 import { CURRENT_RELEASE, type Runtime } from "../runtime";
 
 const SETTINGS = "/etc/gunicorn.conf.py";
 
 /** WSGI applications under gunicorn. */
 export const python: Runtime = {
-  capacity: { processes: 2, threads: 12 },
+  capacity: { processes: 2, threads: 12, fitted: true },
   memory: 23,
   service: {
     type: "notify",
@@ -26,9 +26,16 @@ KillMode=mixed
  * A release's own settings, then those that load balancers and deployments count on. Also what keeps one worker from accepting
  * what only the other has time for.
  */
-function settings({ processes, threads }: Capacity): string {
+function settings(capacity: Capacity): string {
+  const { processes, threads, fitted } = capacity;
+  const following = `
+# A larger machine has more processes for as many requests.
+with os.popen("${countProcesses(capacity, ONE_PER_CORE)}") as counted:
+    workers = int(counted.read())
+threads = worker_connections = ${requestsOf(capacity)} // workers
+`;
   return `import errno
-import sys
+${fitted ? "import os\n" : ""}import sys
 from pathlib import Path
 
 from gunicorn.config import make_settings
@@ -58,7 +65,7 @@ worker_class = "gthread"
 workers = ${processes}
 threads = worker_connections = ${threads}
 keepalive = 0
-
+${fitted ? following : ""}
 
 def accept(worker, server, listener):
     """As gunicorn 20: a connection has a thread at once. Later ones wait for its first byte first, and a worker that has

@@ -1,5 +1,5 @@
 import { file } from "../../../base/file";
-import type { Capacity } from "../capacity";
+import { type Capacity, countProcesses, ONE_PER_CORE, requestsOf } from "../capacity";
 import { CURRENT_RELEASE, type Runtime } from "../runtime";
 
 const SETTINGS = "/etc/app/puma.rb";
@@ -10,7 +10,7 @@ const SETTINGS = "/etc/app/puma.rb";
  * No reload: workers of a phased restart keep the gems of the release before.
  */
 export const rails: Runtime = {
-  capacity: { processes: 2, threads: 12 },
+  capacity: { processes: 2, threads: 12, fitted: true },
   memory: 37,
   service: {
     type: "simple",
@@ -26,7 +26,14 @@ KillMode=mixed
   sample: ["config.ru"],
 };
 
-function renderPuma({ processes, threads }: Capacity): string {
+function renderPuma(capacity: Capacity): string {
+  const { processes, threads, fitted } = capacity;
+  const following = `
+# A larger machine has more processes for as many requests.
+counted = Integer(%x(${countProcesses(capacity, ONE_PER_CORE)}))
+workers counted
+threads ${requestsOf(capacity)} / counted, ${requestsOf(capacity)} / counted
+`;
   return `# A release may bring settings of its own. What is set below is set after them.
 instance_eval(File.read("config/puma.rb"), "config/puma.rb") if File.exist?("config/puma.rb")
 
@@ -34,5 +41,5 @@ clear_binds!
 bind "tcp://#{ENV.fetch("LISTEN_ADDRESS")}:#{ENV.fetch("LISTEN_PORT")}"
 workers ${processes}
 threads ${threads}, ${threads}
-`;
+${fitted ? following : ""}`;
 }
