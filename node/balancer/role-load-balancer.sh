@@ -72,7 +72,27 @@ load_balancer_take() { fetch_packages "$INCOMING/files$VERSIONS"; }
 load_balancer_apply() {
     balancer_apply
     drop_stray_vips
-    running_forbid_nonlocal_bind
+    forbid_nonlocal_bind
+}
+
+# load_balancer_forbidden: of ip_nonlocal_bind what is set though no file asks for it: haproxy binds "transparent", and with it
+# everything else would bind what is elsewhere as well.
+load_balancer_forbidden() {
+    local name
+    # The haproxy that somebody else's host returns to may need it.
+    if has_originals; then return 0; fi
+    for name in net.ipv4.ip_nonlocal_bind net.ipv6.ip_nonlocal_bind; do
+        [ "$(sysctl -n $name 2>/dev/null)" = 1 ] || continue
+        cat /etc/sysctl.conf /etc/sysctl.d/* 2>/dev/null | grep "^ *$name *= *1" >/dev/null || echo $name
+    done
+}
+
+forbid_nonlocal_bind() {
+    local name
+    load_balancer_forbidden | while read -r name; do
+        sysctl -q -w "$name=0"
+        say "kernel settings: $name is 0 again"
+    done
 }
 
 balancer_apply() {

@@ -2,8 +2,9 @@
 # What `npm run verify` sees of a machine: prints facts, judges nothing, changes nothing. It comes over SSH and is never
 # installed, so that it tells the truth of a machine on which anything may be wrong.
 #
-# Before this text stand ROLE, ASK (the text of ask.pl), SYSCTLS (names of kernel settings, or patterns of names), UNITS and PACKAGES
+# Before this text stand the functions show_addresses and status_lines, ASK (the text of ask.pl), SYSCTLS (names of kernel settings, or patterns of names), UNITS and PACKAGES
 # (names), WANTED (lines "SHA256 shown|secret PATH" of what was pushed) and, for a database, LOOK: a script that has it speak of itself.
+# After it stand the text of its role, if that has one, and the call of sections.
 # Every section starts with "@NAME"; "@end" tells a whole answer from one that was cut.
 set -eu
 
@@ -11,7 +12,10 @@ STATE=/var/lib/ha-cluster
 WORK=$(mktemp -d /run/ha-cluster-inspect.XXXXXX)
 trap 'rm -rf "$WORK"' EXIT
 
-ask() { perl -e "$ASK" -- "$@" 2>/dev/null; }
+# What the text of a role, which comes after this one, may say otherwise: what it notes first, the ids of processes that are no unit's main one, its sections.
+role_begins() { :; }
+role_processes() { :; }
+role_sections() { :; }
 
 # Seconds since 1970 and since boot, read together: what the kernel counts from boot is compared with the times of files.
 clock() {
@@ -20,16 +24,11 @@ clock() {
     echo "$(date +%s.%N) $uptime"
 }
 
-# Adverts that the firewall has dropped. Whoever means to take the VIPs sends several a second.
-dropped_adverts() {
-    nft list chain inet ha_cluster input 2>/dev/null | awk '/vrrp.* counter .*drop/ { sub(/.*packets /, ""); count += $1 } END { print count + 0 }'
-}
-
 sections() {
     local path mark pid name values
     echo @clock
     clock
-    [ "$ROLE" != load-balancer ] || dropped_adverts >"$WORK/dropped"
+    role_begins
     echo @sync
     systemd-detect-virt --container || :
     timedatectl show -p NTPSynchronized --value 2>/dev/null || :
@@ -55,7 +54,7 @@ sections() {
     echo
     echo @started
     # shellcheck disable=SC2086
-    for pid in $(systemctl show -p MainPID -- $UNITS | sed -n 's/^MainPID=//p') $(haproxy_worker); do
+    for pid in $(systemctl show -p MainPID -- $UNITS | sed -n 's/^MainPID=//p') $(role_processes); do
         [ "$pid" = 0 ] || started "$pid"
     done
     echo @failed
@@ -71,7 +70,7 @@ sections() {
         [ -z "$values" ] || echo "$name $values"
     done
     echo @addresses
-    ip -o addr show | awk '{ print $2, $4 }'
+    show_addresses
     echo @routes
     { ip -4 route show default && ip -6 route show default; } | awk '$2 == "via" && $4 == "dev" { print $5, $3 }'
     echo @firewall
@@ -85,16 +84,11 @@ sections() {
     due_updates
     echo @reboot
     if [ -e /run/reboot-required ]; then sort -u /run/reboot-required.pkgs 2>/dev/null | grep . || echo /run/reboot-required; fi
-    [ "$ROLE" != load-balancer ] || load_balancer
+    role_sections
     echo @database
     if [ -n "$LOOK" ]; then sh -c "$LOOK"; fi
     echo @backup
     [ ! -e /etc/ha-cluster/backup ] || timeout 20 /opt/ha-cluster/backup.sh look 2>/dev/null </dev/null || echo 'trouble backup.sh look does not come to its end'
-    echo @store
-    # By its own scripts, as a push and an update judge it.
-    case $ROLE in store | witness) /opt/ha-cluster/patch.sh "$ROLE" serves 2>&1 </dev/null || : ;; esac
-    echo @store-warnings
-    [ "$ROLE" != store ] || /opt/ha-cluster/store-warnings.sh 2>/dev/null </dev/null || :
     echo @end
 }
 
@@ -119,10 +113,6 @@ files() {
 
 # started PID: "PID SECONDS" since boot (proc(5), field 22, behind a name that may hold anything).
 started() { sed -n 's/^.*) //p' "/proc/$1/stat" 2>/dev/null | awk -v pid="$1" '{ printf "%s %.2f\n", pid, $20 / 100 }'; }
-
-haproxy_worker() {
-    [ "$ROLE" != load-balancer ] || ask unix /run/haproxy/admin.sock 'show info' 2 | sed -n 's/^Pid: //p'
-}
 
 # Lines "NAME VERSION", by the lists that apt has, for what unattended-upgrades leaves to `npm run patch`. Versions that the
 # stack file names, or an operator holds, are meant.
@@ -156,34 +146,3 @@ firewall() {
     unshare -n sh -c 'nft -f /etc/nftables.conf && nft -s list ruleset' >"$WORK/wanted" 2>/dev/null || return 0
     diff "$WORK/wanted" "$WORK/loaded" | sed -n '/^[<>]/p' | tr '\t' ' '
 }
-
-load_balancer() {
-    local others
-    echo @dropped
-    echo "$(cat "$WORK/dropped") $(dropped_adverts)"
-    echo @worker
-    haproxy_worker
-    echo @listeners
-    # iproute2 4.3 (Ubuntu 16.04) has no -H, and writes IPv6 addresses without brackets.
-    ss -ltnp | awk 'NR > 1 {
-        place = $4
-        if (place ~ /:.*:/ && place !~ /^\[/) { sub(/:[^:]*$/, "]&", place); place = "[" place }
-        name = $0; sub(/^.*users:\(\("/, "", name); sub(/".*/, "", name); print place, name
-    }'
-    echo @backends
-    ask unix /run/haproxy/admin.sock 'show stat' 3 | awk -F, '!/^#/ && $2 != "FRONTEND" && NF > 18 { print $1, $2, $18 }' || :
-    echo @drained
-    cat $STATE/drained 2>/dev/null || :
-    echo @strays
-    # Whoever configures a VIP in the operating system makes it answer on two machines.
-    cut -d ' ' -f 2 /etc/ha-cluster/vips 2>/dev/null | cut -d / -f 1 >"$WORK/vips" || :
-    # netplan's files mean nothing any more where its daemon has no say: boot-network.sh.
-    others='/etc/netplan /etc/systemd/network'
-    [ ! -e $STATE/networkd ] || others=
-    # shellcheck disable=SC2086 # one word per folder
-    [ ! -s "$WORK/vips" ] || grep -rHnwF -f "$WORK/vips" /etc/network $others 2>/dev/null || :
-    echo @sysctlfiles
-    grep -Hsn 'ip_nonlocal_bind *= *1' /etc/sysctl.conf /etc/sysctl.d/* /run/sysctl.d/* /usr/lib/sysctl.d/* || :
-}
-
-sections

@@ -57,9 +57,8 @@ stop_daemons() {
         AWAY=
         exit 1
     }
-    # Of a database the farewell has stopped all.
     # shellcheck disable=SC2046 # one word per service
-    [ "$ROLE" = database ] || systemctl stop $(role_does daemons)
+    [ -n "$(role_does stops_all)" ] || systemctl stop $(role_does daemons)
 }
 
 return_to_service() {

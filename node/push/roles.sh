@@ -15,6 +15,8 @@ set -eu
 #   stays        serves again, after a farewell that did not come to its end
 # and may have
 #   goes_on      prints what goes on by itself when a push is stopped from outside, so that nothing is to be taken back
+#   stops_all    prints anything where leaves has stopped all its daemons
+#   forbidden    prints the kernel settings that somebody has set, and that apply takes back
 #   has_sources  refuses a vendor's repository that can't be read, before anything is installed
 #   version_key  prints the key of the stack file that names the version of this package
 #   ended        a push, an update or a giving back has come to its end, whatever became of it; UNFIT says so where it does not serve

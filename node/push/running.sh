@@ -32,7 +32,7 @@ addresses_set() {
 
 sysctls_set() {
     local name equals value place
-    [ -z "$(nonlocal_binds)" ] || return 1
+    [ -z "$(role_does forbidden)" ] || return 1
     [ -e "$SYSCTL" ] || return 0
     while read -r name equals value; do
         [ "$equals" = = ] || continue
@@ -41,26 +41,6 @@ sysctls_set() {
             [ ! -e "$place" ] || [ "$(cat "$place")" = "$value" ] || return 1
         done
     done <"$SYSCTL"
-}
-
-# nonlocal_binds: of ip_nonlocal_bind what is set though no file asks for it: haproxy binds "transparent", and with it
-# everything else would bind what is elsewhere as well.
-nonlocal_binds() {
-    local name
-    # The haproxy that somebody else's host returns to may need it.
-    if [ "$ROLE" != load-balancer ] || has_originals; then return 0; fi
-    for name in net.ipv4.ip_nonlocal_bind net.ipv6.ip_nonlocal_bind; do
-        [ "$(sysctl -n $name 2>/dev/null)" = 1 ] || continue
-        cat /etc/sysctl.conf /etc/sysctl.d/* 2>/dev/null | grep "^ *$name *= *1" >/dev/null || echo $name
-    done
-}
-
-running_forbid_nonlocal_bind() {
-    local name
-    nonlocal_binds | while read -r name; do
-        sysctl -q -w "$name=0"
-        say "kernel settings: $name is 0 again"
-    done
 }
 
 # The loaded tables are what the file makes of an empty machine, a network namespace.

@@ -1,4 +1,5 @@
 import { holds, SHOW_ADDRESSES } from "../holders";
+import { SHOW_BACKENDS } from "../backends";
 import { ELECTED_BACKEND } from "../../tiers/database/engines";
 import type { Fleet } from "../fleet";
 import type { Vip } from "./record";
@@ -18,8 +19,8 @@ ${SHOW_ADDRESSES} | grep -xF -f /etc/ha-cluster/vips
 /opt/ha-cluster/check-haproxy.sh && echo haproxy
 [ ! -e /run/ha-cluster/maintenance ] || echo maintenance
 [ ! -e /run/systemd/system/ha-cluster-fault.service ] || echo fault
-/opt/ha-cluster/ask.sh unix /run/haproxy/admin.sock 'show stat' 2>/dev/null |
-    awk -F, '$2 != "FRONTEND" && ($2 == "BACKEND") == ($1 ~ /[.]writer$/) && $18 ~ /^DOWN/ { print "down " $1 "/" $2 }
+${SHOW_BACKENDS} |
+    awk '($2 == "BACKEND") == ($1 ~ /[.]writer$/) && $3 == "DOWN" { print "down " $1 "/" $2 }
         $1 == "${ELECTED_BACKEND}" { print "elected" }'
 true`;
 

@@ -1,5 +1,6 @@
 import { join } from "node:path";
 import { allToRun, visitor } from "../../node/files";
+import { serversIn, SHOW_BACKENDS } from "../backends";
 import type { Plan } from "../../plan/plan";
 import type { Daemon } from "../../tiers/daemon";
 import { databaseBackendOf, engineOf } from "../../tiers/database/engines";
@@ -84,12 +85,9 @@ function ofStores({ stores, internal }: Plan): DrilledTier[] {
  * @throws where that is nobody, or nobody else would get them
  */
 export async function writerOf(fleet: Pick<Fleet, "must">, balancer: string, tier: DrilledTier): Promise<Writer> {
-  const said = await fleet.must(balancer, "/opt/ha-cluster/ask.sh unix /run/haproxy/admin.sock 'show stat -1 4 -1'");
-  const servers = said
-    .split("\n")
-    .map((line) => line.split(","))
-    .filter(([backend]) => backend === tier.backend)
-    .map((row) => ({ machine: row[1]!, status: row[17]! }));
+  const servers = serversIn(await fleet.must(balancer, SHOW_BACKENDS))
+    .filter(({ backend }) => backend === tier.backend)
+    .map(({ server, status }) => ({ machine: server, status }));
   const out = servers.find(({ status }) => /^(DRAIN|MAINT)/.test(status));
   if (out)
     throw new Error(`nothing was done: ${out.machine} is out of rotation; npm run server -- ready ${out.machine}`);

@@ -2,6 +2,7 @@ import assert from "node:assert/strict";
 import { join } from "node:path";
 import { after, before, describe, test, type TestContext } from "node:test";
 import { untilSteady } from "../../harness/rollout";
+import { SHOW_BACKENDS } from "../../operate/backends";
 import { until } from "../../operate/poll";
 import { readReleases } from "../../operate/readReleases";
 import type { Attempt } from "../../operate/traffic/gap";
@@ -61,7 +62,7 @@ for (const [runtime, { says, broken }] of Object.entries(RELEASES))
     }
 
     async function inRotation(count: number): Promise<void> {
-      const look = "/opt/ha-cluster/ask.sh unix /run/haproxy/admin.sock 'show stat' | grep -c '^web,[^,]*-app-.*,UP,'";
+      const look = `${SHOW_BACKENDS} | grep -c '^web .*-app-.* UP$'`;
       await until(
         `${count} servers in rotation`,
         () => balancer.output(look),

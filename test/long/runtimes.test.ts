@@ -5,6 +5,7 @@ import { readdirSync } from "node:fs";
 import { join } from "node:path";
 import { after, before, describe, test, type TestContext } from "node:test";
 import type { Family } from "../../harness/cluster";
+import { SHOW_BACKENDS } from "../../operate/backends";
 import { fromClient } from "../../harness/http";
 import { type Rollout, underTraffic } from "../../harness/rollout";
 import type { StackFile } from "../../harness/stackFile";
@@ -30,7 +31,7 @@ const CUTS_UPLOADS = `nft 'add table inet cut; add chain inet cut in { type filt
 add rule inet cut in tcp dport 22 ct original bytes > 1000000 reject with tcp reset'`;
 
 async function isSeen(server: string, status: string): Promise<void> {
-  const look = `/opt/ha-cluster/ask.sh unix /run/haproxy/admin.sock 'show stat' | awk -F , '$2 == "${server}" { print $18 }'`;
+  const look = `${SHOW_BACKENDS} | sed -n 's/^[^ ]* ${server} //p'`;
   await until(
     `${server} ${status}`,
     () => lab.on("test-lb-dc1", look),

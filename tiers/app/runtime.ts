@@ -12,7 +12,7 @@ export interface Runtime {
   /** Unless the stack file says otherwise. */
   capacity: Capacity;
   /** What of that it can have no other number of. */
-  fixed?: keyof Capacity;
+  fixed?: "processes" | "threads";
   /** MiB that each process has for itself when it has answered, with the sample; absent where there is one alone. */
   memory?: number;
   /** What app.service says that no other runtime's does, as in systemd.service(5). A reload, or else a restart, has it run another release. */

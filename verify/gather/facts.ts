@@ -1,4 +1,5 @@
 import { type Drained, drainedOf } from "../../rotation/seen";
+import { type ServerStatus, statusOf } from "../../operate/backends";
 
 /** What was seen on one machine; see node/inspect/inspect.sh for each section. */
 export interface MachineFacts {
@@ -44,7 +45,7 @@ export interface MachineFacts {
   /** VRRP adverts that the firewall dropped while the machine was looked at. */
   droppedAdverts: number;
   listeners: { endpoint: string; program: string }[];
-  backends: { backend: string; server: string; status: string }[];
+  backends: ServerStatus[];
   /** Whom an operator took out of rotation here. */
   drained: Drained[];
   /** `FILE:LINE:TEXT` that name a VIP in the operating system's own network configuration. */
@@ -122,11 +123,7 @@ export function parseFacts(name: string, output: string, asked: MachineFacts["as
     ...(worker === undefined ? {} : { worker: Number(worker) }),
     droppedAdverts: words("dropped").reduce((_, [before, now]) => Number(now) - Number(before), 0),
     listeners: words("listeners").map(([endpoint, program]) => ({ endpoint: endpoint!, program: program ?? "" })),
-    backends: words("backends").map(([backend, server, ...status]) => ({
-      backend: backend!,
-      server: server!,
-      status: status.join(" "),
-    })),
+    backends: lines("backends").map(statusOf),
     drained: lines("drained").map(drainedOf),
     strayVips: lines("strays"),
     sysctlFiles: lines("sysctlfiles"),

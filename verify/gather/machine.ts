@@ -1,6 +1,9 @@
 import { createHash } from "node:crypto";
+import { existsSync } from "node:fs";
 import { join } from "node:path";
 import { readToRun, visitor } from "../../node/files";
+import { STATUS_LINES } from "../../operate/backends";
+import { SHOW_ADDRESSES } from "../../operate/holders";
 import type { Result } from "../../operate/exec";
 import { type Fleet, SSH_FAILED } from "../../operate/fleet";
 import { deployedEngine } from "../../tiers/database/engines";
@@ -87,8 +90,10 @@ export function script(machine: DeployedMachine): string {
   });
   const units = daemonsOf(machine).map(({ unit }) => unit);
   const engine = deployedEngine(machine.files)?.name;
+  const ofRole = join(NODE, "inspect", `${machine.role}.sh`);
   return [
-    `ROLE=${machine.role}`,
+    `show_addresses() { ${SHOW_ADDRESSES}; }`,
+    `status_lines() { ${STATUS_LINES}; }`,
     `ASK=${quote(readToRun(join(NODE, "push", "ask.pl")))}`,
     `SYSCTLS=${quote([...pushedSysctls(machine).keys()].join(" "))}`,
     `UNITS=${quote(units.join(" "))}`,
@@ -96,6 +101,8 @@ export function script(machine: DeployedMachine): string {
     `WANTED=${quote(wanted.join("\n"))}`,
     `LOOK=${quote(engine === undefined ? "" : readToRun(visitor(engine, "look.sh")))}`,
     readToRun(join(NODE, "inspect", "inspect.sh")),
+    existsSync(ofRole) ? readToRun(ofRole) : "",
+    "sections\n",
   ].join("\n");
 }
 

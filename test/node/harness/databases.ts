@@ -54,11 +54,14 @@ export const mainPid = (machine: Machine): Promise<string> =>
   machine.output("systemctl show -p MainPID --value mariadb");
 
 export async function synced(machine: Machine, nodes: number, seconds = 60): Promise<void> {
-  const ask = `mariadb -N -e "SHOW STATUS WHERE Variable_name IN ('wsrep_cluster_size', 'wsrep_local_state_comment')" | sort`;
+  const ask = `HERE=/opt/ha-cluster; . $HERE/common.sh; . $HERE/galera-history.sh
+said() { mariadb -N -e "SHOW STATUS LIKE 'wsrep_$1'" | cut -f 2; }
+state="$(said local_state) $(said ready) $(said cluster_status)"
+if galera_is_synced $state; then said cluster_size; else echo "not synced: $state"; fi`;
   await until(
     `${machine.name} is synced, with ${nodes} nodes`,
     () => machine.output(ask),
-    (said) => said === `wsrep_cluster_size\t${nodes}\nwsrep_local_state_comment\tSynced`,
+    (said) => said === `${nodes}`,
     { seconds },
   );
 }

@@ -1,4 +1,5 @@
 import { SSH_FAILED } from "../../../operate/fleet";
+import { SHOW_BACKENDS } from "../../../operate/backends";
 import { until } from "../../../operate/poll";
 import { plan, type Plan, type InternalServer, internalServersOf, type PlannedLoadBalancer } from "../../../plan/plan";
 import { recoverDatabase } from "../../../recover/database";
@@ -131,7 +132,7 @@ export class RenderedDatabases {
     const count = engineOf(this).writer === "elected" ? 1 : databases.length;
     const look = async (): Promise<string[]> => {
       const lacks = await Promise.all(serving.map((at) => this.servers[at]!.patch(this.nodes[at]!.role, "serves")));
-      const up = `/opt/ha-cluster/ask.sh unix /run/haproxy/admin.sock 'show stat -1 4 -1' | awk -F , '$1 != "${READERS_BACKEND}" && $18 == "UP" { print $2 }'`;
+      const up = `${SHOW_BACKENDS} | awk '$1 != "${READERS_BACKEND}" && $2 != "BACKEND" && / UP$/ { print $2 }'`;
       const said = lacks.map(({ text }) => text).join("") + ((await this.lacks?.(databases)) ?? "");
       return (said + (await this.balancer.output(up))).split("\n");
     };

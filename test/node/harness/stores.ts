@@ -1,4 +1,5 @@
 import { until } from "../../../operate/poll";
+import { SHOW_BACKENDS } from "../../../operate/backends";
 import { plan, type Plan } from "../../../plan/plan";
 import { bundle } from "../../../render/bundle";
 import { filesOf } from "../../../render/files";
@@ -103,7 +104,7 @@ export class StoreServers {
     const many = storeOf(this.name).passes === "writer" ? 1 : serving.length;
     const look = async (): Promise<string[]> => {
       const lacks = await Promise.all(serving.map((each) => each.patch("store", "serves")));
-      const up = `/opt/ha-cluster/ask.sh unix /run/haproxy/admin.sock 'show stat -1 4 -1' | awk -F , '$18 == "UP" { print $2 }'`;
+      const up = `${SHOW_BACKENDS} | awk '$2 != "BACKEND" && / UP$/ { print $2 }'`;
       return (lacks.map(({ text }) => text).join("") + (await this.balancer.output(up))).split("\n");
     };
     const well = (said: string[]): boolean =>

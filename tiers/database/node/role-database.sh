@@ -74,6 +74,8 @@ database_not_serving() { engine_does not_serving; }
 
 database_leaves() { engine_does leaves; }
 
+database_stops_all() { echo yes; }
+
 database_stays() { engine_does stays; }
 
 database_goes_on() { engine_does goes_on; }

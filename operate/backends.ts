@@ -1,0 +1,27 @@
+/** Makes lines `BACKEND SERVER STATUS` of haproxy's `show stat` (its management guide, "CSV format"). The server `BACKEND` is all of them together. */
+export const STATUS_LINES = `awk -F, '!/^#/ && $2 != "FRONTEND" && NF > 18 { print $1, $2, $18 }'`;
+
+/** Has a load balancer print these. */
+export const SHOW_BACKENDS = `/opt/ha-cluster/ask.sh unix /run/haproxy/admin.sock 'show stat' | ${STATUS_LINES}`;
+
+/** What a load balancer takes a server for. */
+export interface ServerStatus {
+  backend: string;
+  server: string;
+  /** `UP`, `DOWN`, `DRAIN` or `MAINT`; on its way to another one with a count, as in `UP 1/2`. */
+  status: string;
+}
+
+/** @param line of {@link SHOW_BACKENDS} */
+export function statusOf(line: string): ServerStatus {
+  const [backend = "", server = "", ...status] = line.split(" ");
+  return { backend, server, status: status.join(" ") };
+}
+
+/** The single servers of all that {@link SHOW_BACKENDS} has printed. */
+export function serversIn(shown: string): ServerStatus[] {
+  return shown
+    .split("\n")
+    .map(statusOf)
+    .filter(({ server }) => server !== "" && server !== "BACKEND");
+}
