@@ -1,21 +1,16 @@
 import { parseNetwork, type Family } from "../../config/ip";
 import type { Problem } from "../../config/problems";
 import type { Service, Spec } from "../../config/spec";
-import type { DatabaseCluster } from "../../tiers/database/cluster";
-import { engineOf } from "../../tiers/database/engines";
 import { SSH_PORT, type Flow, type Zone, zoneOf } from "../firewall";
 import { METRICS_PORT } from "../haproxy";
-import { RELEASE_PORT } from "../../config/spec";
 import type { Plan } from "../plan";
-import { RELAY_PORT } from "../relay";
 import { contradiction, groupBy } from "./report";
-import { storeOf } from "../../tiers/store/stores";
 
 const FILE = "plan/firewall.ts";
 const ANYBODY = "anybody";
 
 /** What must come in, and nothing else may. */
-interface Opening {
+export interface Opening {
   family: Family;
   protocol: Flow["protocol"];
   port?: number;
@@ -24,35 +19,34 @@ interface Opening {
   path: string;
 }
 
-/** Both firewalls, the machines' and the cloud's, let in exactly what the cluster needs. */
+/** From outside both firewalls, the machines' and the cloud's, let in what the stack file says, and nothing else. */
 export function* checkFirewall(spec: Spec, planned: Plan): Iterable<Problem> {
   // Of hosts that exist, the firewall is somebody else's.
   if (!planned.database) return;
-  const { flows, cloudFlows } = planned.firewall;
-  const members = zoneMembers(planned);
-  const wanted = openings(spec, planned.database, members);
-  const gateway: Opening[] = [{ family: "ipv4", protocol: "any", from: [spec.internal.cidr], path: "internal.cidr" }];
-  for (const zone of Object.keys(wanted) as Zone[]) {
-    yield* checkZone(`the servers' firewall (${zone})`, flows[zone] ?? [], wanted[zone]!, (flow) => flow.from);
-    // A gateway's port passes on what is for others, so the cloud can't look closer there.
-    const inCloud = zone === "lb-internal" ? gateway : wanted[zone]!;
-    yield* checkZone(
-      `the cloud's security group (${zone})`,
-      cloudFlows[zone] ?? [],
-      inCloud,
-      ({ fromZone, from, family }) =>
-        fromZone === undefined ? from : [...members[fromZone]![family], ...passedOn(planned, fromZone)],
-    );
-  }
+  yield* checkOpenings(planned, "lb-external", outside(spec, zoneMembers(planned)));
   if (planned.firewall.masquerade !== spec.internal.cidr) {
     const cause = `load balancers masquerade ${planned.firewall.masquerade}, but the internal network is ${spec.internal.cidr}`;
     yield contradiction("internal.cidr", cause, FILE);
   }
 }
 
-type Members = Record<Zone, Record<Family, string[]>>;
+/** Whether both firewalls of a zone let in these, and nothing else. */
+export function* checkOpenings(planned: Plan, zone: Zone, wanted: Opening[], inCloud = wanted): Iterable<Problem> {
+  const { flows, cloudFlows } = planned.firewall;
+  const members = zoneMembers(planned);
+  yield* checkZone(`the servers' firewall (${zone})`, flows[zone] ?? [], wanted, (flow) => flow.from);
+  yield* checkZone(
+    `the cloud's security group (${zone})`,
+    cloudFlows[zone] ?? [],
+    inCloud,
+    ({ fromZone, from, family }) =>
+      fromZone === undefined ? from : [...members[fromZone]![family], ...passedOn(planned, fromZone)],
+  );
+}
 
-function zoneMembers({ loadBalancers, databases, witness, stores, appServers }: Plan): Members {
+export type Members = Record<Zone, Record<Family, string[]>>;
+
+export function zoneMembers({ loadBalancers, databases, witness, stores, appServers }: Plan): Members {
   const inside = (nodes: { internal: string }[]): Record<Family, string[]> => ({
     ipv4: nodes.map((node) => node.internal),
     ipv6: [],
@@ -74,52 +68,6 @@ function passedOn({ loadBalancers }: Plan, zone: Zone): string[] {
   if (zone !== "lb-external" && zone !== "lb-internal") return [];
   const pairs = loadBalancers.flatMap((node) => (zone === "lb-internal" ? node.internalPairs : node.externalPairs));
   return [...new Set(pairs.filter((pair) => pair.includes("/")))];
-}
-
-function openings(spec: Spec, database: DatabaseCluster, members: Members): Record<Zone, Opening[]> {
-  const balancers = members["lb-internal"].ipv4;
-  const databases = members.database.ipv4;
-  const internal = [spec.internal.cidr];
-  const tcp = (path: string, port: number, from: string[]): Opening => ({
-    family: "ipv4",
-    protocol: "tcp",
-    port,
-    from,
-    path,
-  });
-  const ping: Opening = { family: "ipv4", protocol: "icmp", from: internal, path: "internal.cidr" };
-  const { clients, nodes } = engineOf(database).ports;
-  const ofStore = (name: string, path = `stores.${name}`): Opening[] => [
-    ...[SSH_PORT, storeOf(name).port].map((port) => tcp(path, port, balancers)),
-    ...storeOf(name).peerPorts.map(({ port }) => tcp(path, port, members[`store-${name}`]!.ipv4)),
-    ping,
-  ];
-  return {
-    ...Object.fromEntries(spec.stores.map(({ name }) => [`store-${name}`, ofStore(name)])),
-    "lb-external": outside(spec, members),
-    "lb-internal": [
-      { family: "ipv4", protocol: "vrrp", from: balancers, path: "datacenters" },
-      { family: "ipv4", protocol: "udp", port: RELAY_PORT, from: balancers, path: "datacenters" },
-      tcp("database.port", spec.database.port, internal),
-      ...(spec.database.readPort === undefined ? [] : [tcp("database.readPort", spec.database.readPort, internal)]),
-      ...spec.stores.map(({ name }) => tcp(`stores.${name}`, storeOf(name).port, internal)),
-      tcp("loadBalancers", METRICS_PORT, internal),
-      ping,
-    ],
-    database: [
-      tcp("database", SSH_PORT, balancers),
-      tcp("database", clients.port, balancers),
-      tcp("database", database.statusPort, [...balancers, ...databases]),
-      ...nodes.map(({ port, protocol }) => ({ ...tcp("database.engine", port, databases), protocol })),
-      ping,
-    ],
-    app: [
-      tcp("appServers", SSH_PORT, balancers),
-      ...spec.appServers.map((group) => tcp(`appServers.${group.name}.port`, group.port, balancers)),
-      tcp("appServers", RELEASE_PORT, members.app.ipv4),
-      ping,
-    ],
-  };
 }
 
 function outside(spec: Spec, members: Members): Opening[] {

@@ -1,8 +1,10 @@
-import { describe } from "node:test";
+import assert from "node:assert/strict";
+import { describe, test } from "node:test";
 import type { Flow, Zone } from "../../../plan/firewall";
+import { ENGINES } from "../../../tiers/database/engines";
 import type { Plan } from "../../../plan/plan";
 import { dualStack, elaborate } from "../../support/specs";
-import { breaking, drop } from "./break";
+import { breaking, drop, problemsOf } from "./break";
 
 type Layer = "flows" | "cloudFlows";
 
@@ -120,6 +122,10 @@ describe("the firewall of the load balancers", () => {
 });
 
 describe("the firewall of the servers behind them", () => {
+  test("lets in what each engine, its readers and a store need, and no more", () => {
+    for (const engine of Object.keys(ENGINES))
+      assert.deepEqual(problemsOf(dualStack({ database: { engine, readPort: 6000 }, stores: { redis: {} } })), []);
+  });
   breaking(
     "an application's port is closed",
     elaborate(),

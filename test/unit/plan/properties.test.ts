@@ -1,6 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { formatProblems } from "../../../config/problems";
+import { checkInside } from "./inside";
 import { checkPlan } from "../../../plan/lint/check";
 import { plan } from "../../../plan/plan";
 import { fc } from "../../support/draws";
@@ -10,7 +11,8 @@ import { NOW } from "./break";
 
 test("the plan of load balancers that exist has no problem", () => {
   const spec = specOf(existingStack());
-  assert.deepEqual(checkPlan(spec, plan(spec), NOW), []);
+  const planned = plan(spec);
+  assert.deepEqual([...checkPlan(spec, planned, NOW), ...checkInside(spec, planned)], []);
 });
 
 const LETTERS = ["a", "b", "c", "d"];

@@ -1,0 +1,65 @@
+import type { Problem } from "../../../config/problems";
+import { RELEASE_PORT, type Spec } from "../../../config/spec";
+import { SSH_PORT, type Zone } from "../../../plan/firewall";
+import { METRICS_PORT } from "../../../plan/haproxy";
+import { checkOpenings, type Members, type Opening, zoneMembers } from "../../../plan/lint/firewall";
+import type { Plan } from "../../../plan/plan";
+import { RELAY_PORT } from "../../../plan/relay";
+import type { DatabaseCluster } from "../../../tiers/database/cluster";
+import { engineOf } from "../../../tiers/database/engines";
+import { storeOf } from "../../../tiers/store/stores";
+
+/** Who may reach whom on the internal network is the plan's decision; this is what the tests expect of it. */
+export function checkInside(spec: Spec, planned: Plan): Problem[] {
+  if (!planned.database) return [];
+  // A gateway's port passes on what is for others, so the cloud can't look closer there.
+  const gateway: Opening[] = [{ family: "ipv4", protocol: "any", from: [spec.internal.cidr], path: "internal.cidr" }];
+  return Object.entries(openings(spec, planned.database, zoneMembers(planned))).flatMap(([zone, wanted]) => [
+    ...checkOpenings(planned, zone as Zone, wanted, zone === "lb-internal" ? gateway : wanted),
+  ]);
+}
+
+function openings(spec: Spec, database: DatabaseCluster, members: Members): Record<string, Opening[]> {
+  const balancers = members["lb-internal"].ipv4;
+  const databases = members.database.ipv4;
+  const internal = [spec.internal.cidr];
+  const tcp = (path: string, port: number, from: string[]): Opening => ({
+    family: "ipv4",
+    protocol: "tcp",
+    port,
+    from,
+    path,
+  });
+  const ping: Opening = { family: "ipv4", protocol: "icmp", from: internal, path: "internal.cidr" };
+  const { clients, nodes } = engineOf(database).ports;
+  const ofStore = (name: string, path = `stores.${name}`): Opening[] => [
+    ...[SSH_PORT, storeOf(name).port].map((port) => tcp(path, port, balancers)),
+    ...storeOf(name).peerPorts.map(({ port }) => tcp(path, port, members[`store-${name}`]!.ipv4)),
+    ping,
+  ];
+  return {
+    ...Object.fromEntries(spec.stores.map(({ name }) => [`store-${name}`, ofStore(name)])),
+    "lb-internal": [
+      { family: "ipv4", protocol: "vrrp", from: balancers, path: "datacenters" },
+      { family: "ipv4", protocol: "udp", port: RELAY_PORT, from: balancers, path: "datacenters" },
+      tcp("database.port", spec.database.port, internal),
+      ...(spec.database.readPort === undefined ? [] : [tcp("database.readPort", spec.database.readPort, internal)]),
+      ...spec.stores.map(({ name }) => tcp(`stores.${name}`, storeOf(name).port, internal)),
+      tcp("loadBalancers", METRICS_PORT, internal),
+      ping,
+    ],
+    database: [
+      tcp("database", SSH_PORT, balancers),
+      tcp("database", clients.port, balancers),
+      tcp("database", database.statusPort, [...balancers, ...databases]),
+      ...nodes.map(({ port, protocol }) => ({ ...tcp("database.engine", port, databases), protocol })),
+      ping,
+    ],
+    app: [
+      tcp("appServers", SSH_PORT, balancers),
+      ...spec.appServers.map((group) => tcp(`appServers.${group.name}.port`, group.port, balancers)),
+      tcp("appServers", RELEASE_PORT, members.app.ipv4),
+      ping,
+    ],
+  };
+}
