@@ -5,7 +5,6 @@ import { forgets } from "../change/logins";
 import { type Begun, mapTexts } from "../change/rollout";
 import type { NodeFiles } from "../node/files";
 import type { Plan } from "../plan/plan";
-import { byRole } from "../plan/servers";
 import { SCRIPTS } from "../base/file";
 import { abridged, besideScripts } from "../render/bundle";
 import { shown } from "../render/scripts";
@@ -64,7 +63,7 @@ export class Cluster extends pulumi.ComponentResource {
       ...(Object.keys(releases).length > 0 && { releases: known(releases) }),
     };
     super("ha-cluster:index:Cluster", name, inputs, opts);
-    const scripts = byRole((role) => new NodeScripts(nodeFiles, role));
+    const scripts = NodeScripts.of(nodeFiles, plan);
     const parent = { parent: this };
     const secrets = DerivedSecrets.of(args.secrets, plan);
     const machines = this.machines(name, args, secrets);

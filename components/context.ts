@@ -2,8 +2,7 @@ import type * as pulumi from "@pulumi/pulumi";
 import type { NodeFiles } from "../node/files";
 import type { Secrets } from "../config/spec";
 import type { Change } from "../change/change";
-import type { Plan } from "../plan/plan";
-import type { Role } from "../plan/servers";
+import type { Plan, PlannedServer } from "../plan/plan";
 import type { DerivedSecrets } from "../secrets/derive";
 import type { Releases } from "../tiers/app/release";
 import type { MachineSource } from "./machines/machine";
@@ -15,7 +14,7 @@ export interface Context {
   plan: Plan;
   secrets: DerivedSecrets;
   nodeFiles: NodeFiles;
-  scripts: Record<Role, NodeScripts>;
+  scripts: (node: PlannedServer) => NodeScripts;
   machines: MachineSource;
   change: Change;
   /** Who has made each server's files what they are, by its id. */

@@ -33,7 +33,7 @@ export function internalServer(
     {
       role: node.role,
       machine,
-      scripts: context.scripts[node.role],
+      scripts: context.scripts(node),
       change: context.change,
       signature: context.signatures[node.id],
       ...content,

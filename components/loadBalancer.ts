@@ -41,7 +41,7 @@ export class LoadBalancer extends pulumi.ComponentResource {
       {
         role: node.role,
         machine,
-        scripts: context.scripts[node.role],
+        scripts: context.scripts(node),
         files: loadBalancerFiles(plan, node),
         change: context.change,
         signature: context.signatures[node.id],

@@ -3,6 +3,7 @@ import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import * as pulumi from "@pulumi/pulumi";
 import { ownFolder } from "../operate/folder";
+import { type Plan, type PlannedServer, tierOf } from "../plan/plan";
 import type { Role } from "../plan/servers";
 import { SCRIPTS } from "../base/file";
 import { abridged, besideScripts } from "../render/bundle";
@@ -11,7 +12,7 @@ import { type AllScripts, scriptsOf, selfExtracting, shown, versionOf } from "..
 /** Where a machine keeps what it knows of pushes; see node/push/common.sh. */
 const STATE = "/var/lib/ha-cluster";
 
-/** The scripts of node/ and tiers/, as the machines of one role get them. */
+/** The scripts of node/ and tiers/, as the machines of one role and tier get them. */
 export class NodeScripts {
   readonly version: string;
   /** What stands beside them on a machine, by name. */
@@ -21,8 +22,17 @@ export class NodeScripts {
   private readonly paths = new Map<string, string>();
   private static folder: string | undefined;
 
-  constructor(all: AllScripts, role: Role) {
-    const scripts = scriptsOf(all, role);
+  /** Those of each server of a plan; servers of a kind share them. */
+  static of(all: AllScripts, plan: Plan): (node: PlannedServer) => NodeScripts {
+    const made: Record<string, NodeScripts> = {};
+    return (node) => {
+      const tier = tierOf(plan, node);
+      return (made[[node.role, tier].join()] ??= new NodeScripts(all, node.role, tier));
+    };
+  }
+
+  private constructor(all: AllScripts, role: Role, tier: string | undefined) {
+    const scripts = scriptsOf(all, role, tier);
     this.version = versionOf(scripts);
     this.texts = besideScripts(shown({ ...all, scripts }, SCRIPTS).texts);
     this.text = selfExtracting(scripts, SCRIPTS, STATE);

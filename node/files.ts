@@ -1,6 +1,8 @@
 import { readFileSync, readdirSync } from "node:fs";
 import { basename, dirname, join, relative, sep } from "node:path";
 import { isScript } from "../render/bundle";
+import { RUNTIMES } from "../tiers/app/runtimes";
+import { STORES } from "../tiers/store/stores";
 import { commonTexts } from "../render/common";
 import type { AllScripts, Owners } from "../render/scripts";
 import { samplePaths, type Samples } from "../tiers/app/samples";
@@ -86,7 +88,13 @@ function withScripts(texts: AllScripts): AllScripts {
     const name = basename(paths[index]!);
     if (name in scripts) throw new Error(`two scripts of machines are called ${name}`);
     scripts[name] = text;
-    owners[name] = OWNERS[relative(ROOT, paths[index]!).split(sep, 2).join("/")];
+    owners[name] = ownerOf(paths[index]!);
   }
   return { scripts, owners };
+}
+
+function ownerOf(path: string): string | undefined {
+  const [top, folder, tier = ""] = relative(ROOT, path).split(sep);
+  const roles = OWNERS[`${top!}/${folder!}`];
+  return tier in { ...ENGINES, ...RUNTIMES, ...STORES } ? `${roles!}/${tier}` : roles;
 }

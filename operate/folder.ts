@@ -5,6 +5,9 @@ import { join } from "node:path";
 const HOUR_MS = 3600 * 1000;
 const LONGEST_RUN_MS = 24 * HOUR_MS;
 
+/** One listener removes them all: Node warns of more than ten. */
+const made: string[] = [];
+
 /**
  * A folder that this user alone can read, and that goes with this process, also where a signal ends it (interruption.ts). What a
  * killed one left goes with the next that has the same name, an hour later: releases are large.
@@ -19,7 +22,8 @@ export function ownFolder(name: string): string {
     if (uid === process.getuid?.() && mtimeMs! < Date.now() - age) rmSync(path, { recursive: true, force: true });
   }
   const path = mkdtempSync(join(tmpdir(), `${prefix}${process.pid}-`));
-  process.on("exit", () => rmSync(path, { recursive: true, force: true }));
+  if (made.push(path) === 1)
+    process.on("exit", () => made.forEach((each) => rmSync(each, { recursive: true, force: true })));
   return path;
 }
 

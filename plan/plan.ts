@@ -98,6 +98,12 @@ export function serversOf(
   return [...plan.loadBalancers, ...internalServersOf(plan)];
 }
 
+/** The folder in tiers/ of what a server runs; load balancers are the core, and have none. */
+export function tierOf({ database }: Plan, node: PlannedServer): string | undefined {
+  if (node.role === "load-balancer") return undefined;
+  return node.role === "app-server" ? node.runtime : node.role === "store" ? node.store : database!.engine;
+}
+
 export function internalServersOf(
   plan: Pick<Plan, "databases" | "witness" | "stores" | "appServers">,
 ): InternalServer[] {

@@ -1,10 +1,9 @@
 import { createHash } from "node:crypto";
 import { basename } from "node:path";
-import { type Role, ROLES } from "../plan/servers";
 import { SCRIPTS, type ConfigFile, file } from "../base/file";
 import { RECOVER_SERVICE } from "./recover";
 import { DRAIN_SERVICE, RELAY_SERVICE } from "./relay";
-import type { AllScripts } from "./scripts";
+import type { AllScripts, Owners } from "./scripts";
 import { updatesFiles } from "./updates";
 import { renderReleaseService } from "./app/files";
 import { sampleFiles, type Samples } from "../tiers/app/samples";
@@ -17,31 +16,24 @@ import { ENGINES } from "../tiers/database/engines";
  * twice for each machine; see {@link abridged}. Whoever has one by name is pushed to when it changes.
  */
 export function commonTexts(samples: Samples): AllScripts {
-  const own: Record<Role, ConfigFile[]> = {
+  const own: Record<string, ConfigFile[]> = {
     "load-balancer": [
       file("ha-cluster-recover.service", RECOVER_SERVICE),
       file("ha-cluster-relay.service", RELAY_SERVICE),
       file("ha-cluster-drain.service", DRAIN_SERVICE),
     ],
-    database: [
-      ...BACKUP_UNITS,
-      ...Object.values(ENGINES).flatMap(({ common, held, services }) => [...common, ...updatesFiles(held, services)]),
-    ],
-    witness: [],
-    store: [],
-    "app-server": [
-      file("app-release@.service", renderReleaseService(`${SCRIPTS}/give-release.sh`)),
-      ...Object.entries(RUNTIMES).flatMap(([name, { capacity, files }]) => [
-        ...files(capacity),
-        ...sampleFiles(name, samples),
-      ]),
-    ],
+    database: [...BACKUP_UNITS],
+    "app-server": [file("app-release@.service", renderReleaseService(`${SCRIPTS}/give-release.sh`))],
   };
+  for (const [name, { common, held, services }] of Object.entries(ENGINES))
+    own[`database/${name}`] = [...common, ...updatesFiles(held, services)];
+  for (const [name, { capacity, files }] of Object.entries(RUNTIMES))
+    own[`app-server/${name}`] = [...files(capacity), ...sampleFiles(name, samples)];
+  const owners: Owners = {};
+  for (const [owner, files] of Object.entries(own))
+    for (const name of files.map(nameOf)) owners[name] = [owners[name] ?? [], owner].flat().join();
   const all = [...updatesFiles(), ...Object.values(own).flat()];
-  return {
-    scripts: Object.fromEntries(all.map((each) => [nameOf(each), each.text])),
-    owners: Object.fromEntries(ROLES.flatMap((role) => own[role].map((each) => [nameOf(each), role]))),
-  };
+  return { scripts: Object.fromEntries(all.map((each) => [nameOf(each), each.text])), owners };
 }
 
 function nameOf({ path, text }: ConfigFile): string {

@@ -5,8 +5,8 @@ import { bundle, textsByName } from "./bundle";
 /** The scripts of node/ by their names. */
 export type Scripts = Record<string, string>;
 
-/** The roles that alone have a script, by the script's name; all machines have those that are not here. */
-export type Owners = Partial<Record<string, Role | `${Role},${Role}`>>;
+/** Who alone has a script, by its name: `ROLE` or `ROLE/TIER`, several with commas. All machines have those that are not here. */
+export type Owners = Partial<Record<string, string>>;
 
 /** The scripts of all roles. */
 export interface AllScripts {
@@ -14,13 +14,34 @@ export interface AllScripts {
   owners: Owners;
 }
 
-/** What a machine of that role has, and no more: a change of another role's scripts does not touch it. */
-export function scriptsOf({ scripts, owners }: AllScripts, role: Role): Scripts {
-  // A witness asks the databases as they ask each other.
-  const owner = role === "witness" ? "database" : role;
+/**
+ * What a machine of that role and tier has, and no more: a change of another one's scripts does not touch it.
+ *
+ * @param tier its folder; without it, those of all tiers of the role
+ */
+export function scriptsOf(all: AllScripts, role: Role, tier?: string): Scripts {
+  const own = [undefined, ...(tier === undefined ? tiersOf(all, role) : [tier])];
   return Object.fromEntries(
-    Object.entries(scripts).filter(([name]) => (owners[name] ?? owner).split(",").includes(owner)),
+    Object.entries(all.scripts).filter(([name]) => tiersIn(all.owners[name], role).some((each) => own.includes(each))),
   );
+}
+
+/** Those of a role that have scripts of their own. */
+export function tiersOf({ owners }: AllScripts, role: Role): string[] {
+  return [...new Set(Object.values(owners).flatMap((each) => tiersIn(each, role)))].filter(
+    (each) => each !== undefined,
+  );
+}
+
+/** Among a script's owners; `undefined` is the whole role. */
+function tiersIn(owners: string | undefined, role: Role): (string | undefined)[] {
+  // A witness asks the databases as they ask each other.
+  const wanted = role === "witness" ? "database" : role;
+  return (owners ?? wanted)
+    .split(",")
+    .map((each) => each.split("/"))
+    .filter(([each]) => each === wanted)
+    .map(([, tier]) => tier);
 }
 
 const MARK = "HA-CLUSTER-END-OF-SCRIPT";
@@ -48,9 +69,7 @@ export function shown({ scripts, owners }: AllScripts, directory: string): Shown
 
 /** The reverse. Earlier releases name no owners, as all their machines have everything. */
 export function readShown({ names, texts }: Shown): AllScripts {
-  const owned = [...names.matchAll(/^\S+ (\S+) (\S+)$/gm)].map(
-    ([, name, role]) => [name!, role as Owners[string]] as const,
-  );
+  const owned = [...names.matchAll(/^\S+ (\S+) (\S+)$/gm)].map(([, name, role]) => [name!, role] as const);
   return { scripts: textsByName(texts), owners: Object.fromEntries(owned) };
 }
 

@@ -5,7 +5,7 @@ import type { Stack } from "../stack";
 import { byRole, type Role } from "../../plan/servers";
 import { SCRIPTS } from "../../base/file";
 import { besideScripts } from "../../render/bundle";
-import { readShown, scriptsOf, shown, versionOf } from "../../render/scripts";
+import { readShown, type Scripts, scriptsOf, shown, tiersOf, versionOf } from "../../render/scripts";
 import { type Part, filesOfBundle, filesOfOldScripts, type PushedFile } from "./pushed";
 import { type Connection, type Reach, reach } from "./reach";
 import { clear, COMMAND, COPY, INSTANCE, machineOf, nameOf, PORT, readState, type Resource, roleOf } from "./resources";
@@ -49,8 +49,8 @@ export interface DeployedMachine {
 /** What the last deployments made, as Pulumi's state has it. */
 export interface Deployed {
   machines: DeployedMachine[];
-  /** Versions of the scripts that the last run brought, whoever got them; absent where an earlier release did that. */
-  scripts?: Record<Role, string>;
+  /** Versions of the scripts that the last run brought, one for each tier, whoever got them; absent where an earlier release did that. */
+  scripts?: Record<Role, string[]>;
   /** Of the last plan. Absent where the first `up` did not come so far. */
   urls?: string[];
   /** Likewise, in words, where it has two datacenters. */
@@ -116,7 +116,7 @@ export function deployed(resources: readonly Resource[]): Deployed {
   const ended = begun?.number === protection?.outputs?.rollout;
   return {
     machines: machines.sort((a, b) => (a.name < b.name ? -1 : 1)),
-    ...(scripts && { scripts: byRole((role) => scripts[role].version) }),
+    ...(scripts && { scripts: byRole((role) => [...scripts[role].versions.keys()]) }),
     ...(outputs.urls === undefined ? {} : { urls: outputs.urls }),
     ...(outputs.quorumRisk !== undefined && { quorumRisk: outputs.quorumRisk }),
     ...(begun?.by && { last: { number: begun.number, by: begun.by, ended } }),
@@ -130,9 +130,11 @@ export function deployed(resources: readonly Resource[]): Deployed {
   };
 }
 
-/** What the last run brought to one role; `texts` is a bundle. */
+/** What the last run brought to one role, as bundles. */
 interface Newest {
-  version: string;
+  /** Of each of its tiers, by their version. */
+  versions: Map<string, string>;
+  /** Of all of them. */
   texts: string;
 }
 
@@ -140,9 +142,11 @@ function newestScripts(cluster: Resource | undefined): Record<Role, Newest> | un
   const [names, texts] = [text(cluster?.inputs?.names), text(cluster?.inputs?.texts)];
   if (names === undefined || texts === undefined) return undefined;
   const all = readShown({ names, texts });
+  const bundled = (scripts: Scripts): string => shown({ ...all, scripts }, SCRIPTS).texts;
   return byRole((role) => {
-    const scripts = scriptsOf(all, role);
-    return { version: versionOf(scripts), texts: shown({ ...all, scripts }, SCRIPTS).texts };
+    const [whole, tiers] = [scriptsOf(all, role), tiersOf(all, role)];
+    const sets = tiers.length === 0 ? [whole] : tiers.map((tier) => scriptsOf(all, role, tier));
+    return { versions: new Map(sets.map((each) => [versionOf(each), bundled(each)])), texts: bundled(whole) };
   });
 }
 
@@ -181,13 +185,14 @@ function machineFrom(
   });
   const name = hostname(id, pieces) ?? plannedName ?? id;
   const version = versionIn(text(part("scripts")?.inputs?.create) ?? "");
+  const scripts = newest?.versions.get(version ?? "");
   return {
     id,
     name,
     role,
     files: [
       ...(version === undefined ? filesOfOldScripts(stdin(part("scripts"))) : []),
-      ...(version !== undefined && version === newest?.version ? filesOfBundle(newest.texts, "scripts") : []),
+      ...(scripts === undefined ? [] : filesOfBundle(scripts, "scripts")),
       ...filesOfBundle(stdin(part("secrets")), "secrets"),
       ...filesOfBundle(stdin(part("config")), "config", besideScripts(newest?.texts ?? "")),
     ],

@@ -1,4 +1,5 @@
 import assert from "node:assert/strict";
+import { readFileSync, truncateSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { after, before, describe, test, type TestContext } from "node:test";
 import { untilSteady } from "../../harness/rollout";
@@ -142,6 +143,19 @@ for (const [runtime, { says, broken }] of Object.entries(RELEASES))
           await inRotation(3);
           await allSay("good one");
         }));
+
+    test("one that came in part is refused, and goes through when it comes whole", (t) =>
+      unnoticed(t, async () => {
+        const next = await build(says({ word: "good three" }));
+        const { path } = await next.archive!.packed();
+        const whole = readFileSync(path);
+        truncateSync(path, whole.length >> 1);
+        assert.match((await bring(apps[0]!, next)).stderr, /did not come whole:\n.*pulumi up/);
+        await allSay("good one");
+        writeFileSync(path, whole);
+        for (const at of nodes.keys()) assertDone(await deploy(at, next));
+        await allSay("good three");
+      }));
 
     test("a worker that is killed, and a server without power, cost requests only until checks know", async (t) => {
       const main = `main=$(systemctl show -p MainPID --value ${runtime === "php" ? "app-php" : "app"})`;

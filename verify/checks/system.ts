@@ -121,14 +121,14 @@ export function checkVersions(looks: readonly Look[]): Finding[] {
 }
 
 /** An upgrade that was cut, or refused, leaves the machines after that one with the version before. */
-export function checkScripts(looks: readonly Look[], newest: Record<Role, string> | undefined): Finding[] {
+export function checkScripts(looks: readonly Look[], newest: Record<Role, string[]> | undefined): Finding[] {
   return looks.flatMap(({ machine: { name, role, scripts } }): Finding[] =>
-    newest === undefined || scripts === newest[role]
+    newest === undefined || newest[role].includes(scripts ?? "")
       ? []
       : [
           {
             ...{ check: "versions", where: name, what: "scripts", severity: "warning" },
-            expected: `${newest[role]}, the newest that was deployed`,
+            expected: "the newest that were deployed",
             found: scripts ?? "those of an earlier release",
             mend: "pulumi up",
           },

@@ -31,8 +31,9 @@ export function appFiles(node: App): ConfigFile[] {
 }
 
 /** As the cloud makes it: fresh, with its address, before any push. */
-export async function bootApp(site: Site, name: string, { internal }: App): Promise<Machine> {
+export async function bootApp(site: Site, name: string, { internal, runtime }: App): Promise<Machine> {
   const machine = await site.boot(name, ["internal"]);
+  machine.hasScripts(runtime);
   await machine.output(`ip addr add ${internal}/26 dev eth0`);
   return machine;
 }

@@ -7,8 +7,8 @@ import { type Scripts, scriptsOf } from "../../../render/scripts";
 const FIXTURES = join(__dirname, "../fixtures");
 
 /** What a machine of that role has in /opt/ha-cluster, by name. */
-export function readScripts(role: Role): Scripts {
-  return scriptsOf(readNodeFiles(), role);
+export function readScripts(role: Role, tier?: string): Scripts {
+  return scriptsOf(readNodeFiles(), role, tier);
 }
 
 /** A fixture is a bundle with names like @ADDRESS@ in it; every name must have a value, and every value be used. */

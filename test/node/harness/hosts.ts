@@ -1,4 +1,5 @@
 import { holds, SHOW_ADDRESSES } from "../../../operate/holders";
+import { RELEASE } from "./image";
 import { until } from "../../../operate/poll";
 import { type Plan, plan, type PlannedLoadBalancer } from "../../../plan/plan";
 import { bundle } from "../../../render/bundle";

@@ -5,6 +5,9 @@ import { LAB } from "../../../operate/lab/lab";
 
 const FIRST = "debian-12";
 
+/** What the tests' machines run. */
+export const RELEASE = process.env["HA_CLUSTER_IMAGE"] === "debian-13" ? "debian-13" : FIRST;
+
 /** Of the machines' image; all of these are in a finished one. */
 const MARKS = [
   "usr/sbin/keepalived",

@@ -1,5 +1,5 @@
 import { type ChildProcess, spawn } from "node:child_process";
-import { existsSync, mkdirSync, openSync, readFileSync, writeFileSync } from "node:fs";
+import { existsSync, mkdirSync, openSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { readScripts } from "./bundles";
 import { makeCgroup, removeCgroup, weighCgroup } from "./cgroup";
@@ -45,10 +45,16 @@ export class Machine {
     must("chroot", this.root, "systemctl", "-q", "disable", ...DAEMONS);
     if (enabled.length > 0) must("chroot", this.root, "systemctl", "-q", "enable", ...enabled);
     this.write("/etc/cloud/cloud-init.disabled", "");
-    for (const [name, text] of Object.entries(readScripts(this.role)))
-      this.write(`/opt/ha-cluster/${name}`, text, 0o755);
+    this.hasScripts();
     this.start();
     await this.reached("multi-user.target");
+  }
+
+  /** Those of one tier alone, as the program brings them; or of all tiers of its role. */
+  hasScripts(tier?: string): void {
+    rmSync(join(this.root, "opt/ha-cluster"), { recursive: true, force: true });
+    for (const [name, text] of Object.entries(readScripts(this.role, tier)))
+      this.write(`/opt/ha-cluster/${name}`, text, 0o755);
   }
 
   private start(): void {

@@ -75,6 +75,7 @@ export class RenderedDatabases {
   /** A fresh machine in this place, with its secrets. */
   async make(at: number): Promise<Machine> {
     const machine = (this.servers[at] = await this.site.boot(`db${this.made++}`, ["internal"]));
+    machine.hasScripts(this.engine);
     await machine.output(
       `ip link set eth0 address 02:00:00:00:00:2${at} && ip addr add ${this.address(at)}/26 dev eth0`,
     );

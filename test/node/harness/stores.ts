@@ -59,6 +59,7 @@ export class StoreServers {
   /** A fresh machine in this place, with its secrets. */
   async make(at: number, name: string): Promise<Machine> {
     const machine = (this.servers[at] = await this.site.boot(name, ["internal"]));
+    machine.hasScripts(this.name);
     const address = this.address(at);
     await machine.output(
       `ip link set eth0 address 02:00:00:00:01:${address.slice(-2)} && ip addr add ${address}/26 dev eth0`,

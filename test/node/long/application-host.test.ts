@@ -1,6 +1,7 @@
 import assert from "node:assert/strict";
 import { after, before, test } from "node:test";
 import { readNodeFiles } from "../../../node/files";
+import { RELEASE } from "../harness/image";
 import { plan, type PlannedAppServer } from "../../../plan/plan";
 import { bundle } from "../../../render/bundle";
 import { renderAppAdoption } from "../../../render/existing";
@@ -19,7 +20,7 @@ const STRANGER = "198.51.100.240";
 
 const planned = plan(
   specOf(
-    existing("debian-12", {
+    existing(RELEASE, {
       appServers: {
         app: {
           hosts: { web1: appHost(221), web2: appHost(222) },
@@ -104,7 +105,7 @@ test("a host that does not suit is left alone, and the reason says what to do", 
     assert.match(stderr, why);
   };
   const facts = renderAppAdoption(FIRST, files(FIRST));
-  await refused(/write `release: debian-12`/, facts.replace("debian-12", "debian-13"));
+  await refused(new RegExp(`write \`release: ${RELEASE}\``), facts.replace(RELEASE, "debian-11"));
   await refused(/does not have the address 198\.51\.100\.99/, facts.replace(/^ADDRESS=.*/m, "ADDRESS=198.51.100.99"));
   await machine.output("mkdir /srv/app");
   await refused(/this host has \/srv\/app/);

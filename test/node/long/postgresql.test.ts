@@ -1,6 +1,8 @@
 import assert from "node:assert/strict";
 import { after, afterEach, before, test } from "node:test";
 import { localRepository } from "../../../harness/packages";
+import { readScripts } from "../harness/bundles";
+import { selfExtracting, versionOf } from "../../../render/scripts";
 import { until } from "../../../operate/poll";
 import { postgresql } from "../../../tiers/database/postgresql/postgresql";
 import { lostWrites } from "../../witnesses/writes";
@@ -145,10 +147,14 @@ test("nobody stops or restarts while another one is away, and a push brings that
 
 test("files that Patroni can't read, and those of another engine, are refused", async () => {
   assertRefused(await cluster.push(writer, (text) => text.replace("watchdog:", "watchdog: [")), /patroni refuses/);
-  assertRefused(
-    await cluster.servers[writer]!.push("database", "files", databaseFiles(211)),
-    /has its data in postgresql/,
-  );
+  const [machine, scripts] = [cluster.servers[writer]!, readScripts("database", "galera")];
+  const text = selfExtracting(scripts, "/opt/ha-cluster", "/var/lib/ha-cluster");
+  const { stderr } = await machine.run(`sh -s database ${versionOf(scripts)}`, text);
+  assert.match(stderr, /refused, nothing was touched: on this machine patch\.sh fails/);
+  machine.hasScripts("galera");
+  const pushed = await machine.push("database", "files", databaseFiles(211));
+  machine.hasScripts("postgresql");
+  assertRefused(pushed, /has its data in another engine/);
 });
 
 test("other files restart one after the other, and no write is lost", async (t) => {

@@ -3,7 +3,7 @@ import { test } from "node:test";
 import type { Resource } from "../../../change/deployed";
 import { upgrade } from "../../../change/versions";
 import { readNodeFiles } from "../../../node/files";
-import { plan, serversOf } from "../../../plan/plan";
+import { plan, serversOf, tierOf } from "../../../plan/plan";
 import { scriptsOf, versionOf } from "../../../render/scripts";
 import { dualStack, specOf } from "../../support/specs";
 import { deployed } from "../../../change/read";
@@ -41,13 +41,16 @@ test("nothing is said of a first build, nor where all have it", () => {
   assert.deepEqual(upgrade(ALL, PLAN, deployed([installs("lb-dc1", NEWEST)])), []);
 });
 
-test("a script that changes concerns the roles that run it, and no other", () => {
-  const standing = deployed(serversOf(PLAN).map(({ id, role }) => installs(id, versionOf(scriptsOf(ALL, role)))));
+test("a script that changes concerns the tiers that run it, and no other", () => {
+  const standing = deployed(
+    serversOf(PLAN).map((node) => installs(node.id, versionOf(scriptsOf(ALL, node.role, tierOf(PLAN, node))))),
+  );
   const concerned = (name: string): string[] =>
     upgrade({ ...ALL, scripts: { ...ALL.scripts, [name]: "another" } }, PLAN, standing).map(
       (line) => line.split(" ")[0]!,
     );
-  assert.deepEqual(["notify.sh", "haproxy.sh", "galera.sh", "runtime-php.sh", "push.sh"].map(concerned), [
+  assert.deepEqual(["runtime-php.sh", "engine-postgresql.sh", "kind-redis.sh"].flatMap(concerned), []);
+  assert.deepEqual(["notify.sh", "haproxy.sh", "galera.sh", "runtime-python.sh", "push.sh"].map(concerned), [
     ["load-balancer"],
     ["load-balancer"],
     ["database"],

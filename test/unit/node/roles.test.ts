@@ -1,15 +1,40 @@
 import assert from "node:assert/strict";
 import { describe, test } from "node:test";
 import { bundlesOf } from "../../../change/files";
+import { leastOf } from "../../support/vendors";
+import { ENGINES } from "../../../tiers/database/engines";
+import { RUNTIMES } from "../../../tiers/app/runtimes";
+import { STORES } from "../../../tiers/store/stores";
 import { readNodeFiles } from "../../../node/files";
 import { plan, serversOf } from "../../../plan/plan";
-import { ROLES } from "../../../plan/servers";
+import { type Role, ROLES } from "../../../plan/servers";
 import { SCRIPTS } from "../../../base/file";
-import { readShown, type Scripts, scriptsOf, shown } from "../../../render/scripts";
+import { readShown, type Scripts, scriptsOf, shown, tiersOf } from "../../../render/scripts";
 import { dualStack, specOf, WITH_WITNESS } from "../../support/specs";
 
 const ALL = readNodeFiles();
-const PLANNED = plan(specOf(dualStack({ ...WITH_WITNESS, stores: { redis: {} } })));
+const KINDS = ROLES.flatMap((role): [Role, string?][] =>
+  role === "load-balancer" ? [[role]] : tiersOf(ALL, role).map((tier) => [role, tier]),
+);
+
+/** The files of such a machine. */
+function bundleOf(role: Role, tier = ""): string {
+  const database = { database: { engine: tier } };
+  const keys = {
+    "load-balancer": { stores: { redis: {} } },
+    database,
+    witness: { ...WITH_WITNESS, ...database },
+    store: { stores: { [tier]: role === "store" && leastOf(tier) } },
+    "app-server": { appServers: { app: { runtime: tier } } },
+  }[role];
+  const planned = plan(specOf(dualStack(keys)));
+  return bundlesOf(planned, ALL.samples)[serversOf(planned).find((each) => each.role === role)!.id]!;
+}
+
+test("every tier has scripts of its own", () => {
+  const tiers = new Set(KINDS.flatMap(([, tier]) => tier ?? []));
+  assert.deepEqual(tiers, new Set(Object.keys({ ...ENGINES, ...RUNTIMES, ...STORES })));
+});
 
 /** Functions and constants. Not functions of a single word, which messages have too. */
 const DEFINED = /^ *(?:sub )?([a-z0-9]+_\w+)(?:\(\)| \{)|^([A-Z_]+)=/gm;
@@ -22,12 +47,12 @@ function found(pattern: RegExp, scripts: Scripts): Set<string> {
   return new Set([...code.join("").matchAll(pattern)].map(([, first, second]) => first ?? second!));
 }
 
-for (const role of ROLES)
-  describe(`the scripts of a ${role}`, () => {
-    const own = scriptsOf(ALL, role);
-    const files = bundlesOf(PLANNED, ALL.samples)[serversOf(PLANNED).find((each) => each.role === role)!.id]!;
+for (const [role, tier] of KINDS)
+  describe(`the scripts of a ${role} of ${tier ?? "the core"}`, () => {
+    const own = scriptsOf(ALL, role, tier);
+    const files = bundleOf(role, tier);
 
-    test("use no function and no constant of another role's, which would fail on a machine in mid-change", () => {
+    test("use no function and no constant of another's, which would fail on a machine in mid-change", () => {
       // Units give their scripts the lines of a file as variables.
       const [anywhere, here] = [found(DEFINED, ALL.scripts), found(DEFINED, { ...own, "its bundle.sh": files })];
       assert.ok(anywhere.size > here.size + 50);
@@ -49,6 +74,6 @@ for (const role of ROLES)
     });
 
     test("are known from the state", () => {
-      assert.deepEqual(scriptsOf(readShown(shown(ALL, SCRIPTS)), role), own);
+      assert.deepEqual(scriptsOf(readShown(shown(ALL, SCRIPTS)), role, tier), own);
     });
   });

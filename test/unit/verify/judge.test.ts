@@ -58,7 +58,7 @@ describe("judge", () => {
       judge(all, seen, NOW).map(({ check, expected, found, repair }) => [check, expected, found, repair?.kind]),
       [
         ["files", "scripts 0123456789ab", "others (ba9876543210)", "push"],
-        ["versions", `${all.scripts!["app-server"]}, the newest that was deployed`, "0123456789ab", undefined],
+        ["versions", "the newest that were deployed", "0123456789ab", undefined],
       ],
     );
   });

@@ -5,7 +5,7 @@ set -eu
 
 # The customer's variables come along, and nproc(1) believes these.
 unset OMP_NUM_THREADS OMP_THREAD_LIMIT
-PATH=/usr/local/bin:/usr/bin:/bin
+export PATH=/usr/local/bin:/usr/bin:/bin
 
 # memory_limits: in bytes, one a line; "max" where a cgroup has none. cgroups(7), both versions.
 memory_limits() {

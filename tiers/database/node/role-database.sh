@@ -44,13 +44,19 @@ database_daemons() { engine_does daemons; }
 
 database_validate() { engine_does validate; }
 
-database_take() {
-    local each other
+# other_engine: says so where these scripts are not those of the data here.
+other_engine() {
+    local each
+    [ -s "$STATE/owned/files" ] || return 0
     for each in "$HERE"/engine-*.sh; do
-        other=${each##*/engine-} && other=${other%.sh}
-        [ ! -e "/etc/ha-cluster/$other" ] || [ "$other" = "$(engine)" ] ||
-            fail "this machine has its data in $other, and these files are of $(engine): write \`database.engine: $other\`"
+        each=${each##*/engine-}
+        ! file_owned "/etc/ha-cluster/${each%.sh}" || return 0
     done
+    echo "this machine has its data in another engine: write \`database.engine\` as it was"
+}
+
+database_take() {
+    [ -z "$(other_engine)" ] || fail "$(other_engine)"
     engine_does take
     backup_take
 }
@@ -70,7 +76,11 @@ database_unapplied() {
     backup_unapplied
 }
 
-database_not_serving() { engine_does not_serving; }
+# upgrade.sh asks new scripts this before they take the place of those that run.
+database_not_serving() {
+    other_engine
+    engine_does not_serving
+}
 
 database_leaves() { engine_does leaves; }
 
