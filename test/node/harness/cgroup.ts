@@ -24,6 +24,12 @@ export function weighCgroup(directory: string, times: number): void {
       if (existsSync(join(folder, name))) writeFileSync(join(folder, name), `${usual * times}`);
 }
 
+/** Under v1, where systemd in a container can limit nothing by itself. @param most as in `4G`; `-1` is no limit */
+export function limitCgroup(directory: string, most: string): void {
+  for (const path of folders(directory).map((folder) => join(folder, "memory.limit_in_bytes")))
+    if (existsSync(path)) writeFileSync(path, most);
+}
+
 /** Once all its processes are gone. */
 export function removeCgroup(directory: string): void {
   for (const folder of folders(directory)) {

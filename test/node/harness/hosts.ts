@@ -26,6 +26,7 @@ export function hostsPlan(ipv6: boolean, changes: Raw = {}): Plan {
   });
   const machines = {
     source: "existing",
+    release: RELEASE,
     privateKey: dualStack().rootSecret,
     loadBalancers: Object.fromEntries(NUMBERS.map((number) => [`dc${number}`, host(number)])),
   };

@@ -2,7 +2,7 @@ import { type ChildProcess, spawn } from "node:child_process";
 import { existsSync, mkdirSync, openSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { readScripts } from "./bundles";
-import { makeCgroup, removeCgroup, weighCgroup } from "./cgroup";
+import { limitCgroup, makeCgroup, removeCgroup, weighCgroup } from "./cgroup";
 import { findImage } from "./image";
 import { ROOT } from "../../../operate/lab/places";
 import { until } from "../../../operate/poll";
@@ -55,6 +55,11 @@ export class Machine {
     rmSync(join(this.root, "opt/ha-cluster"), { recursive: true, force: true });
     for (const [name, text] of Object.entries(readScripts(this.role, tier)))
       this.write(`/opt/ha-cluster/${name}`, text, 0o755);
+  }
+
+  /** See {@link limitCgroup}. */
+  hasMemory(most: string): void {
+    limitCgroup(this.directory, most);
   }
 
   private start(): void {

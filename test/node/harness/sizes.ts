@@ -4,6 +4,8 @@ import type { Machine } from "./machine";
 /** What `look` prints of the unit's process `$main` with so many cores and so much memory. */
 interface Following {
   unit: string;
+  /** A variable that has it say more. */
+  tells?: string;
   look: string;
   sizes: [cores: number, memory: string, said: string][];
 }
@@ -33,15 +35,15 @@ curl -s http://$LISTEN_ADDRESS:$LISTEN_PORT/spare.php; rm /srv/app/current/spare
   },
   java: {
     unit: "app",
-    look: `. /etc/ha-cluster/app.env; echo '<%= Math.round(Runtime.getRuntime().maxMemory() / 1073741824.0) %>' >/srv/app/current/heap.jsp
-curl -s http://$LISTEN_ADDRESS:$LISTEN_PORT/heap.jsp; rm /srv/app/current/heap.jsp`,
-    sizes: [[2, "4G", "2"]],
+    tells: "JAVA_TOOL_OPTIONS=-Xlog:gc+init",
+    look: "journalctl -u app _PID=$main | sed -n 's/.*Heap Max Capacity: //p'",
+    sizes: [[2, "4G", "2G"]],
   },
 };
 
-/** Restarts the sample on machines of several sizes: an operator's own limit says the memory, and a stand-in for nproc(1) the cores. */
+/** Restarts the sample on machines of several sizes: a cgroup's limit says the memory, and a stand-in for nproc(1) the cores. */
 export async function followsItsMachine(app: Machine, runtime: string, ask: () => Promise<string>): Promise<void> {
-  const { unit, look, sizes } = FOLLOWING[runtime]!;
+  const { unit, tells, look, sizes } = FOLLOWING[runtime]!;
   const [nproc, limit] = ["/usr/local/bin/nproc", `/etc/systemd/system/${unit}.service.d/mine.conf`];
   const restartAfter = async (change: string): Promise<void> => {
     await app.output(`${change}\nsystemctl daemon-reload && systemctl restart app`);
@@ -55,11 +57,13 @@ export async function followsItsMachine(app: Machine, runtime: string, ask: () =
   const seen = (): Promise<string> => app.output(`main=$(systemctl show -p MainPID --value ${unit}); ${look}`);
   try {
     for (const [cores, memory, wanted] of sizes) {
+      app.hasMemory(memory);
       await restartAfter(`printf '#!/bin/sh\\necho ${cores}\\n' >${nproc} && chmod 0755 ${nproc}
-printf '[Service]\\nMemoryMax=${memory}\\n' >${limit}`);
+printf '[Service]\\nMemoryMax=${memory}\\n${tells ? `Environment=${tells}` : ""}\\n' >${limit}`);
       await until(`${wanted} with ${cores} cores and ${memory}`, seen, (said) => said === wanted, { seconds: 30 });
     }
   } finally {
+    app.hasMemory("-1");
     await restartAfter(`rm ${nproc} ${limit}`);
   }
 }

@@ -55,6 +55,8 @@ for (const [role, tier] of KINDS)
     test("use no function and no constant of another's, which would fail on a machine in mid-change", () => {
       // Units give their scripts the lines of a file as variables.
       const [anywhere, here] = [found(DEFINED, ALL.scripts), found(DEFINED, { ...own, "its bundle.sh": files })];
+      // Hooks that a tier may have.
+      for (const name of found(/command -v (\w+)/g, own)) here.add(name);
       assert.ok(anywhere.size > here.size + 50);
       assert.deepEqual(
         [...found(USED, own)].filter((name) => anywhere.has(name) && !here.has(name)),
