@@ -21,12 +21,12 @@ export function hostsPlan(ipv6: boolean, changes: Raw = {}): Plan {
     hostname: `lb${number}`,
     external: { ipv4: `203.0.113.${32 + number}`, ...(ipv6 && { ipv6: `2001:db8:40:${number}::1` }) },
     internal: `198.51.100.${192 + number}`,
+    release: RELEASE,
     user: "root",
     hostKey: "ssh-ed25519 AAAAC3NzaC1lZDI1NTE5AAAAIAABAgMEBQYHCAkKCwwNDg8QERITFBUWFxgZGhscHR4f",
   });
   const machines = {
     source: "existing",
-    release: RELEASE,
     privateKey: dualStack().rootSecret,
     loadBalancers: Object.fromEntries(NUMBERS.map((number) => [`dc${number}`, host(number)])),
   };

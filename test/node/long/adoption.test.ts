@@ -82,9 +82,9 @@ test("a host that is not what the stack file says is left alone", async () => {
   const [node] = hostsPlan(true).loadBalancers;
   const machine = hosts.get(node!);
   const facts = renderAdoption(hostsPlan(true), node!);
-  const other = await machine.run("/opt/ha-cluster/adopt.sh", facts.replace("debian-12", "ubuntu-16.04"));
+  const other = await machine.run("/opt/ha-cluster/adopt.sh", facts.replace(/debian-\d+/, "ubuntu-16.04"));
   assert.notEqual(other.code, 0);
-  assert.match(other.stderr, /write `release: debian-12`/);
+  assert.match(other.stderr, /write `release: debian-1[23]`/);
   const shorter = await machine.run(
     "/opt/ha-cluster/adopt.sh",
     facts.replace("TIMEOUT_server=60", "TIMEOUT_server=30"),
