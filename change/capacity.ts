@@ -14,10 +14,12 @@ import type { Pair } from "./matched";
 /** @returns how many it answers in each of these texts, of which a server has one */
 export function requestsIn(node: PlannedAppServer, texts: readonly string[]): number[] {
   const paths = runtimeFiles(node).map(({ path }) => path);
-  const { says } = runtimeOf(node);
+  const { says, capacity } = runtimeOf(node);
   return texts.map((text) => {
     const settings = paths.map((path) => fileIn(text, path)).join("");
-    return says.reduce((product, number) => product * Number(number.exec(settings)?.[1]), 1);
+    const said = says.reduce((product, number) => product * Number(number.exec(settings)?.[1]), 1);
+    // After an upgrade that was cut the state has but the names of the texts before, and the usual ones alone go by name.
+    return Number.isNaN(said) && paths.every((path) => text.includes(path)) ? requestsOf(capacity) : said;
   });
 }
 

@@ -19,11 +19,6 @@ const COPIES = 9;
 const RULES = 15;
 const PORTS_ALONE = new RegExp(` \\+ ${4 + COPIES + RULES} to create\\n`);
 const SCRIPTS_ALONE = new RegExp(` \\+ ${COPIES + RULES} to create\\n`);
-const NOBODY_STOPS = /app-dc1-1: .*; nothing stops\n[^]*customers: nothing\n[^]*\n +~ 29 to update\n +\d+ unchanged\n/;
-const FIREWALL_AND_SAMPLE =
-  /lb-dc1: .*nftables\.conf.*\n[^]*customers: nothing\n[^]*\n +~ 25 to update\n +\d+ unchanged\n/;
-
-const UNFELT = /app-dc1-1: .*; nothing stops\n[^]*customers: nothing\n/;
 
 /** The commits that were handed out, whose clusters run somewhere, and what a preview says of their upgrade. */
 const RELEASES: Record<string, RegExp> = {
@@ -35,14 +30,15 @@ const RELEASES: Record<string, RegExp> = {
   "8d82784": RESTART,
   f288bde: RESTART,
   "399a4ff": RESTART,
-  "49c1842": NOBODY_STOPS,
-  "67c882e": FIREWALL_AND_SAMPLE,
-  e1f59c9: UNFELT,
-  "61127cd": UNFELT,
-  "441ab30": /db-dc1: .*; nothing stops\n[^]*customers: nothing\n/,
-  ef4351f: UNFELT,
+  "49c1842": RESTART,
+  "67c882e": RESTART,
+  e1f59c9: RESTART,
+  "61127cd": RESTART,
+  "441ab30": RESTART,
+  ef4351f: RESTART,
   "4a89fd0": /database scripts: 3 of 3 servers .* nothing restarts/,
   "82941c1": /load-balancer scripts: 3 of 3 servers .* nothing restarts/,
+  ffb5b88: RESTART,
 };
 
 /** Key pairs, which servers need no more, and the rules that named that group. */

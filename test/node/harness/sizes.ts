@@ -25,9 +25,8 @@ const FOLLOWING: Record<string, Following> = {
   rails: PROCESSES,
   php: {
     unit: "app-php",
-    // It writes its title over what others see of its variables.
-    look: `. /etc/ha-cluster/app.env; echo '<?php echo getenv("PHP_SPARE_SERVERS");' >/srv/app/current/spare.php
-curl -s http://$LISTEN_ADDRESS:$LISTEN_PORT/spare.php; rm /srv/app/current/spare.php`,
+    // Its title names the file that it has read.
+    look: "sed -n 's/^pm.max_spare_servers = //p' $(ps -o args= -p $main | grep -o '/[^)]*')",
     sizes: [
       [8, "4G", "24"],
       [8, "800M", "6"],

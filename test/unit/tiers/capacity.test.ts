@@ -1,9 +1,11 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { requestsIn } from "../../../change/capacity";
+import { SAMPLES } from "../../support/samples";
+import { commonTexts } from "../../../render/common";
 import { load } from "../../../plan/load";
 import { plan } from "../../../plan/plan";
-import { bundle } from "../../../render/bundle";
+import { abridged, bundle } from "../../../render/bundle";
 import { FREE, requestsOf, SENDERS } from "../../../tiers/app/capacity";
 import { RUNTIMES, runtimeFiles } from "../../../tiers/app/runtimes";
 import { fc } from "../../support/draws";
@@ -38,6 +40,15 @@ test("whatever a runtime is told, its settings say it, and it is read from them 
       assert.deepEqual(requestsIn(node!, [bundle(runtimeFiles(node!))]), [requestsOf(node!.capacity)], runtime);
       assert.equal(requestsOf(node!.capacity), fixed === undefined ? most * 12 : most);
     }
+  }
+});
+
+test("settings of which the state has the name alone are the usual ones", () => {
+  for (const [runtime, { capacity }] of Object.entries(RUNTIMES)) {
+    const [node] = plan(specOf(dualStack({ appServers: { app: { runtime } } }))).appServers;
+    const named = abridged(bundle(runtimeFiles(node!)), commonTexts(SAMPLES).scripts);
+    assert.doesNotMatch(named, /workers|max_children|maxThreads/);
+    assert.deepEqual(requestsIn(node!, [named, ""]), [requestsOf(capacity), NaN], runtime);
   }
 });
 

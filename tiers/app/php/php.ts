@@ -5,6 +5,8 @@ import { CURRENT_RELEASE, type Runtime } from "../runtime";
 
 const APACHE = "/etc/app/apache.conf";
 const FPM = "/etc/app/php-fpm.conf";
+/** A copy: with a variable in it, the file would not pass the check of an earlier version's scripts. */
+const FITTED = "/run/app-php/php-fpm.conf";
 const SOCKET = "/run/app-php/php.sock";
 
 /** Of processes that stay when there is nothing to do; the memory is php.ini's `memory_limit`. */
@@ -87,7 +89,7 @@ RedirectMatch 404 "/\\.(?!well-known/)"
 `;
 }
 
-function renderFpm({ processes, fitted }: Capacity): string {
+function renderFpm({ processes }: Capacity): string {
   return `[global]
 error_log = syslog
 
@@ -99,7 +101,7 @@ pm = dynamic
 pm.max_children = ${processes}
 pm.start_servers = 4
 pm.min_spare_servers = 2
-pm.max_spare_servers = ${fitted ? "${PHP_SPARE_SERVERS}" : Math.min(8, processes)}
+pm.max_spare_servers = ${Math.min(8, processes)}
 ; Whatever leaks goes with its process, before it fills the machine's memory.
 pm.max_requests = 1000
 clear_env = no
@@ -110,7 +112,8 @@ decorate_workers_output = no
 
 /** php-fpm's name has its version in it. */
 function fpmService(capacity: Capacity): ConfigFile {
-  const spare = capacity.fitted ? `PHP_SPARE_SERVERS=$$(${countProcesses(capacity, SPARE)}) ` : "";
+  const spare = `s/^pm.max_spare_servers .*/pm.max_spare_servers = $$(${countProcesses(capacity, SPARE)})/`;
+  const [fit, settings] = capacity.fitted ? [`sed "${spare}" ${FPM} >${FITTED} && `, FITTED] : ["", FPM];
   return file(
     "/etc/systemd/system/app-php.service",
     `[Unit]
@@ -125,7 +128,7 @@ Group=www-data
 EnvironmentFile=/etc/ha-cluster/app.env
 EnvironmentFile=/etc/ha-cluster/secrets/app.env
 RuntimeDirectory=app-php
-ExecStart=/bin/sh -c '${spare}exec "$$(ls /usr/sbin/php-fpm* | sort -V | tail -n 1)" --nodaemonize --fpm-config ${FPM}'
+ExecStart=/bin/sh -c '${fit}exec "$$(ls /usr/sbin/php-fpm* | sort -V | tail -n 1)" --nodaemonize --fpm-config ${settings}'
 KillMode=mixed
 Restart=on-failure
 RestartSec=1

@@ -10,7 +10,7 @@ php_settings() { printf '%s\n' /etc/app/apache.conf /etc/app/php-fpm.conf /etc/s
 php_validate() {
     mkdir -p /run/app # of the service, which may not run yet
     validate_by apache2 env RELEASE=/srv LISTEN_ADDRESS=127.0.0.1 LISTEN_PORT=1 SERVER_NAME=view apache2 -t -f "$VIEW/etc/app/apache.conf"
-    validate_by php-fpm env PHP_SPARE_SERVERS=4 "$(php_fpm)" --test --fpm-config "$VIEW/etc/app/php-fpm.conf"
+    validate_by php-fpm "$(php_fpm)" --test --fpm-config "$VIEW/etc/app/php-fpm.conf"
 }
 
 php_fpm() { find /usr/sbin -name 'php-fpm*' | sort -V | tail -n 1; }
