@@ -127,7 +127,7 @@ export function buildSecrets(file: StackFile): Secrets {
     ...(file.backup && {
       backup: {
         password: readable(file.backup.password).trim(),
-        privateKey: tidyPem(readable(file.backup.privateKey)),
+        privateKey: file.backup.privateKey === undefined ? "" : tidyPem(readable(file.backup.privateKey)),
       },
     }),
   };
@@ -145,7 +145,8 @@ function buildAccess({ databases, users: written }: StackFile["database"]): { ac
 
 function buildBackup(keys: StackFile["backup"] & {}): Backup {
   const { host, port, user, hostKey, path, appendOnly, hour, everyHours, keepDays = KEEP_DAYS, logDays } = keys;
-  return { host, port, user, hostKey: keyOf(hostKey), path, appendOnly, hour, everyHours, keepDays, logDays };
+  const way = host !== undefined && { ssh: { host, port, user: user!, hostKey: keyOf(hostKey!) } };
+  return { ...way, path, appendOnly, hour, everyHours, keepDays, logDays };
 }
 
 function buildCapacity(group: StackFile["appServers"][string]): Capacity {

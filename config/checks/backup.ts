@@ -1,10 +1,17 @@
 import type { Problem } from "../problems";
-import { type Draft, sortedEntries } from "../shape/draft";
+import { type Draft, isGiven, sortedEntries } from "../shape/draft";
 import { quote } from "../shape/words";
 import { checkKey, checkLogin } from "./login";
 
 const SHORTEST_PASSWORD = 20;
 const HOURS = [1, 2, 3, 4, 6, 8, 12, 24];
+
+const OF_HOST = {
+  host: "the name or IPv4 address of the host that keeps backups",
+  user: "the name of a user there",
+  hostKey: "that host's public key, `ssh-ed25519 AAAA…`",
+  privateKey: "the key that logs in there: `pulumi config set --secret --path ha-cluster:backup.privateKey <key`",
+};
 
 export function* checkBackup(draft: Draft): Generator<Problem> {
   const { backup, stores } = draft;
@@ -17,6 +24,7 @@ export function* checkBackup(draft: Draft): Generator<Problem> {
       };
   if (!backup) return;
   const { host, path, password, everyHours } = backup;
+  yield* checkWay(backup);
   yield* checkLogin("backup", backup, "write the user as whom databases log in there; it needs no sudo");
   yield* checkKey(["backup", "privateKey"], backup.privateKey);
   if (host?.includes(":"))
@@ -50,4 +58,32 @@ export function* checkBackup(draft: Draft): Generator<Problem> {
       cause: "means nothing with `appendOnly`: servers can't remove a backup then",
       mend: 'remove it, and have that host do so: docs/backups.md, "Backups that an intruder cannot delete"',
     };
+}
+
+/** By SSH, with all that this takes; or to a mounted folder, with none of it. */
+function* checkWay(backup: Draft["backup"] & {}): Generator<Problem> {
+  const keys = Object.keys(OF_HOST) as (keyof typeof OF_HOST)[];
+  const missing = keys.filter((key) => !isGiven(backup, key));
+  if (missing.length < keys.length) {
+    for (const key of missing)
+      yield {
+        path: `backup.${key}`,
+        cause: "is missing, and other keys say that backups go by SSH",
+        mend: `write ${OF_HOST[key]}`,
+      };
+    return;
+  }
+  const instead = "or write `host`, `user`, `hostKey` and `privateKey` (docs/backups.md)";
+  if (backup.path?.startsWith("/") === false)
+    yield {
+      path: "backup.path",
+      cause: `${quote(backup.path)} does not begin with /, and without \`host\` it is a folder that the servers have mounted`,
+      mend: `write for example /mnt/backups/acme, ${instead}`,
+    };
+  for (const [key, usual] of [
+    ["port", 22],
+    ["appendOnly", false],
+  ] as const)
+    if ((backup[key] ?? usual) !== usual)
+      yield { path: `backup.${key}`, cause: "means nothing for a mounted folder", mend: `remove it, ${instead}` };
 }

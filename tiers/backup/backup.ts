@@ -1,11 +1,7 @@
 /** Where backups go, and when; see docs/backups.md. */
 export interface Backup {
-  /** A name or an IPv4 address, reached by SSH by way of the active load balancer. */
-  host: string;
-  port: number;
-  user: string;
-  /** Its public key: type and key, without a comment. */
-  hostKey: string;
+  /** Absent where {@link path} is on a file system that all servers have mounted. */
+  ssh?: BackupHost;
   /** Of the restic repository there. */
   path: string;
   /** Whether that host runs rclone, which deletes nothing, in the place of SFTP. */
@@ -20,10 +16,19 @@ export interface Backup {
   logDays: number;
 }
 
+interface BackupHost {
+  /** A name or an IPv4 address, reached by SSH by way of the active load balancer. */
+  host: string;
+  port: number;
+  user: string;
+  /** Its public key: type and key, without a comment. */
+  hostKey: string;
+}
+
 /** Not derived from the root secret: backups outlive that, and the cluster. */
 export interface BackupSecrets {
   /** Of the repository. */
   password: string;
-  /** Logs in to its host. */
+  /** Logs in to its host; empty where there is none. */
   privateKey: string;
 }

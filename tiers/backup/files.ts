@@ -39,31 +39,33 @@ export function backupFiles(
   makes = true,
 ): ConfigFile[] {
   if (!backup) return [];
+  const { ssh } = backup;
   const facts = `ENGINE=${engine}
 CLUSTER=${name}
-HOST=${backup.host}
-PORT=${backup.port}
-USER=${backup.user}
-FOLDER=${backup.path}
+${ssh ? `HOST=${ssh.host}\nPORT=${ssh.port}\nUSER=${ssh.user}\n` : ""}FOLDER=${backup.path}
 APPEND_ONLY=${String(backup.appendOnly)}
 PLACE=${placeOf(backup)}
 HOUR=${backup.hour}
 EVERY_HOURS=${backup.everyHours}
 KEEP_DAYS=${backup.keepDays}
 ${backup.logDays > 0 ? `LOG_DAYS=${backup.logDays}\n` : ""}${makes ? "" : "MAKES=no\n"}`;
-  return [file(BACKUP_FACTS, facts), file(`${BACKUP_FACTS}-host-key`, `backup ${backup.hostKey}\n`), ...BACKUP_UNITS];
+  return [
+    file(BACKUP_FACTS, facts),
+    ...(ssh ? [file(`${BACKUP_FACTS}-host-key`, `backup ${ssh.hostKey}\n`)] : []),
+    ...BACKUP_UNITS,
+  ];
 }
 
 export function backupSecretFiles(backup: Backup, { password, privateKey }: BackupSecrets): ConfigFile[] {
   return [
-    secretFile("/etc/ha-cluster/secrets/backup-key", `${privateKey.trimEnd()}\n`),
+    ...(backup.ssh ? [secretFile("/etc/ha-cluster/secrets/backup-key", `${privateKey.trimEnd()}\n`)] : []),
     secretFile("/etc/ha-cluster/secrets/backup-password", `PASSWORD=${password}\n`),
     secretFile("/etc/ha-cluster/secrets/backup-place", `PLACE=${placeOf(backup)}\n`),
   ];
 }
 
 /** Files and secrets come by two pushes: by this a machine knows whether those that it has belong together, and can be tried. */
-function placeOf({ host, port, user, hostKey, path, appendOnly }: Backup): string {
-  const all = JSON.stringify([host, port, user, hostKey, path, appendOnly]);
+function placeOf({ ssh, path, appendOnly }: Backup): string {
+  const all = JSON.stringify([ssh?.host, ssh?.port, ssh?.user, ssh?.hostKey, path, appendOnly]);
   return createHash("sha256").update(all).digest("hex").slice(0, 12);
 }

@@ -6,11 +6,11 @@ export const KEEP_DAYS = 30;
 
 export const backup = z
   .strictObject({
-    host: text("the name or IPv4 address of the host that keeps backups", "backup.example.com"),
+    host: text("the name or IPv4 address of the host that keeps backups", "backup.example.com").optional(),
     port: port(22).default(22),
-    user: text("the name of a user there", "acme"),
-    hostKey: text("that host's public key", "ssh-ed25519 AAAA…"),
-    privateKey: secret("the private key that logs in there, as a secret,", "{ secure: … }"),
+    user: text("the name of a user there", "acme").optional(),
+    hostKey: text("that host's public key", "ssh-ed25519 AAAA…").optional(),
+    privateKey: secret("the private key that logs in there, as a secret,", "{ secure: … }").optional(),
     path: text("the folder of the repository there", "/srv/backups/acme"),
     password: secret("the password that encrypts backups, as a secret,", "{ secure: … }"),
     appendOnly: yesNo().default(false),

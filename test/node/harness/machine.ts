@@ -154,6 +154,14 @@ export class Machine {
     return run([...this.enter(), "systemd-run", "-q", "--pipe", "--wait", "--collect", ...command], input, 320);
   }
 
+  /** Has it see a folder of the host. By open_tree(2) and move_mount(2), so that the host has no mount to clear away. */
+  async mount(folder: string, at: string): Promise<void> {
+    await this.output(`mkdir -p ${at}`);
+    const open = "my $from = shift; exec @ARGV, syscall(428, -100, $from, 1)";
+    const move = 'my ($to, $tree, $none) = (@ARGV, ""); syscall(429, 0 + $tree, $none, -100, $to, 4) == 0 or die $!';
+    must("perl", "-e", open, folder, ...this.enter(), "perl", "-e", move, at);
+  }
+
   private enter(): string[] {
     const environment = ["env", "-i", "PATH=/usr/sbin:/usr/bin:/sbin:/bin", "LANG=C.UTF-8"];
     return ["nsenter", "-t", `${this.leader}`, "-m", "-u", "-i", "-n", "-p", "--", ...environment];

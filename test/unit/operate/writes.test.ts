@@ -46,7 +46,9 @@ describe("whose writer a drill meets", () => {
     const row = (backend: string, name: string, status: string) => `${backend} ${name} ${status}\n`;
     const among = (...states: string[]) => {
       const said =
-        row("database.readers", "db0", "UP") + row("database", "BACKEND", "UP") + states.map((each, at) => row("database", `db${at}`, each)).join("");
+        row("database.readers", "db0", "UP") +
+        row("database", "BACKEND", "UP") +
+        states.map((each, at) => row("database", `db${at}`, each)).join("");
       return writerOf({ must: () => Promise.resolve(said) }, "lb", tierOf("database"));
     };
     assert.deepEqual(await among("DOWN", "UP 1/3", "UP"), { machine: "db1", units: ["mariadb.service"] });

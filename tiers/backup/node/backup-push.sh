@@ -27,7 +27,7 @@ backup_take() (
         exit 0
     fi
     repository_ready || repository_learns "$former" || repository_learns "$BACKUP_FORMER" || fail "backups can't go to $(backup_place): $RESTIC_SAID
-Mend \`backup\` in the stack file, or that host (docs/backups.md), then run up again."
+Mend \`backup\` in the stack file, or that place (docs/backups.md), then run up again."
     rm -f "$BACKUP_FORMER"
 )
 

@@ -13,7 +13,9 @@ CACHE=--no-cache # one would vouch for what the repository has lost
 
 backup_fact() { setting "$BACKUP_FACTS" "$1"; }
 
-backup_place() { echo "$(backup_fact USER)@$(backup_fact HOST):$(backup_fact FOLDER)"; }
+by_ssh() { [ -n "$(backup_fact HOST)" ]; }
+
+backup_place() { echo "$(! by_ssh || echo "$(backup_fact USER)@$(backup_fact HOST):")$(backup_fact FOLDER)"; }
 
 backup_ssh() {
     echo "ssh -F none -i $BACKUP_KEY -o IdentitiesOnly=yes -o BatchMode=yes -o LogLevel=ERROR -o HostKeyAlias=backup" \
@@ -25,7 +27,9 @@ backup_ssh() {
 repository_become_restic() {
     local seconds="$1"
     shift
-    if [ "$(backup_fact APPEND_ONLY)" = true ]; then
+    if ! by_ssh; then
+        set -- --repo "local:$(backup_fact FOLDER)" "$@"
+    elif [ "$(backup_fact APPEND_ONLY)" = true ]; then
         set -- --repo "rclone:$(backup_fact FOLDER)" --option "rclone.program=$(backup_ssh) rclone" \
             --option 'rclone.args=serve restic --stdio --append-only' "$@"
     else
@@ -36,9 +40,24 @@ repository_become_restic() {
 
 repository_within() { (repository_become_restic "$@"); }
 
+# folder_lacks: no server makes the folder. Somebody has, once: so whoever sees it shares it with the others.
+folder_lacks() {
+    local device
+    if ! device=$(timeout -k 1 8 stat -c %d "$(backup_fact FOLDER)/" 2>/dev/null); then
+        echo "this server does not see that folder: mount what all of them share, and make it there once"
+    elif stat -c %d / /var/lib /tmp /run | grep -qx "$device"; then
+        echo "that is on this server's own disk, and would be lost with it: mount what all of them share"
+    fi
+}
+
 # repository_lets_in: RESTIC_SAID has why not. restic loses the words of its ssh.
 repository_lets_in() {
     local code
+    if ! by_ssh; then
+        RESTIC_SAID=$(folder_lacks)
+        [ -z "$RESTIC_SAID" ]
+        return
+    fi
     code=0
     # shellcheck disable=SC2046 # its words
     RESTIC_SAID=$(timeout 9 $(backup_ssh) true 2>&1 </dev/null) || code=$?

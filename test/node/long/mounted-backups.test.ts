@@ -1,0 +1,60 @@
+import assert from "node:assert/strict";
+import { mkdirSync } from "node:fs";
+import { join } from "node:path";
+import { after, before, test } from "node:test";
+import { must, the } from "../../../backup/nodes";
+import { temporaryFolder } from "../../support/folder";
+import { PASSWORD } from "../backups/kept";
+import { World } from "../backups/world";
+import { assertDone, assertRefused } from "../harness/databases";
+import { Site } from "../harness/site";
+
+const [MOUNT, PATH] = ["/mnt/backups", "/mnt/backups/acme"];
+const shared = temporaryFolder();
+let site: Site;
+let world: World;
+
+before(async () => {
+  site = Site.open();
+  world = new World(site, "galera");
+  await world.build();
+  await world.wants();
+  assertDone(await world.push());
+  const { hour } = await world.keys();
+  world.cluster.rest = { backup: { path: PATH, password: PASSWORD, hour } };
+});
+after(() => {
+  site.close();
+  shared.remove();
+});
+
+test("a folder that a server does not see, or has on its own disk, is refused", async () => {
+  assertRefused(await world.push(), /can't go to \/mnt\/backups\/acme: this server does not see that folder/);
+  for (const server of world.cluster.servers) await server.output(`mkdir -p ${PATH}`);
+  assertRefused(await world.push(), /on this server's own disk/);
+});
+
+test("what one server has put into a shared folder another one restores", async () => {
+  const { cluster, dialect } = world;
+  mkdirSync(join(shared.path, "acme"));
+  for (const server of cluster.servers) await server.mount(shared.path, MOUNT);
+  assert.equal(assertDone(await world.push()).stdout.match(/had no repository/g)?.length, 1);
+  await cluster.servers[0]!.output("! ls /etc/ha-cluster/backup-host-key && ! ls /etc/ha-cluster/secrets/backup-key");
+  assert.equal(await world.ask(dialect.schema), "");
+  const rows = await world.ask("SELECT * FROM orders ORDER BY id");
+  assert.equal(await world.tick(), "");
+  const [snapshot, ...others] = await world.snapshots();
+  assert.deepEqual(others, []);
+  assert.equal(await world.ask("DELETE FROM orders WHERE id > 9"), "");
+  await world.restore(snapshot!.id, { untried: false });
+  assert.equal(await world.ask("SELECT * FROM orders ORDER BY id"), rows);
+});
+
+test("a server that has lost the mount says so, and writes nothing to its own disk", async () => {
+  const taker = the("taker", await world.nodes());
+  await world.machine(taker).output(`umount ${MOUNT}`);
+  assert.match(await must(taker, "look"), /^trouble .*own disk/m);
+  assert.match(await world.tick(), /own disk/);
+  await assert.rejects(must(taker, "now"), /own disk/);
+  assert.equal(await world.machine(taker).output(`ls -A ${PATH}`), "");
+});
