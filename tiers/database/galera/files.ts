@@ -149,10 +149,11 @@ ${hasTls(cluster, "used") ? `require_secure_transport = ${Number(hasTls(cluster,
 
 /** What the node's scripts must know; nothing here says who founds the cluster, as a machine made anew gets the same. */
 function renderFacts(cluster: DatabaseCluster, node: DatabaseNode): string {
+  const above = cluster.settings.mariabackupAbove as number | undefined;
   return `${renderMembers(cluster, node)}
 DATABASE=${cluster.database}
 DATABASE_USER=${cluster.user}
-${renderTlsFacts(cluster)}`;
+${renderTlsFacts(cluster)}${above === undefined ? "" : `MARIABACKUP_ABOVE=${above}\n`}`;
 }
 
 function renderTlsFacts(cluster: DatabaseCluster): string {

@@ -1,4 +1,5 @@
 import type { Engine } from "../engine";
+import { wholeNumber } from "../../../base/fields";
 import { NOTHING } from "../../daemon";
 import { TLS_KEY } from "../tls";
 import { COMMON_FILES, CONFIG, galeraFiles, WITNESS } from "./files";
@@ -11,7 +12,14 @@ const NO_CLUSTER = /^[0-]*$/;
 export const galera: Engine = {
   title: "MariaDB",
   connections: 151,
-  keys: { tls: TLS_KEY },
+  keys: {
+    tls: TLS_KEY,
+    mariabackupAbove: {
+      shape: wholeNumber("a number of MiB", 0, 10_000_000, 1024),
+      effect: "reload",
+      words: "nothing restarts; it counts for the next node that joins",
+    },
+  },
   writer: "first",
   reserved: /^(mysql|root|sys|(information|performance)_schema)$/,
   variables: {},

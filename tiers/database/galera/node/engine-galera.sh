@@ -12,10 +12,10 @@ set -eu
 STATUS_SOCKET=/etc/systemd/system/galera-status.socket
 BOOT_SERVICE=/etc/systemd/system/galera-boot.service
 
-# rsync carries the state to a node that joins; with TLS mariadb-backup and socat do.
+# rsync carries the state to a node that joins; with TLS, or above a size, mariadb-backup and socat do.
 galera_packages() {
     printf '%s\n' mariadb-server galera-4 rsync socat
-    ! grep -qs ^TLS= "$INCOMING/files$GALERA" "$GALERA" || printf '%s\n' mariadb-backup openssl
+    ! grep -qsE '^(TLS|MARIABACKUP_ABOVE)=' "$INCOMING/files$GALERA" "$GALERA" || printf '%s\n' mariadb-backup openssl
 }
 
 galera_daemons() { printf '%s\n' mariadb mysql; }

@@ -11,6 +11,7 @@ HERE=$(cd "$(dirname "$0")" && pwd)
 . "$HERE/galera-majority.sh"
 GALERA=${2:-$GALERA}
 DONORS=/run/ha-cluster-donors # of mariadb.service
+OPTIONS=                      # of mariadbd, for that file
 SILENCE_SECONDS=10
 CATCH_UP_SECONDS=20 # a node of the cluster applies what this one has applied before it left
 
@@ -98,7 +99,19 @@ choose_donors() {
     [ "$1" = start ] || return 0
     # That file has their names, the last one first. Without a comma at the end nobody else gives all data.
     places=$(galera_peers | tac | grep -nvxF "$newer" | cut -d : -f 1 | paste -s -d ,)
-    echo "MYSQLD_OPTS=--wsrep-sst-donor=$(sed -n 's/^wsrep_sst_donor = "\(.*\)"/\1/p' $GALERA_SETTINGS | cut -d , -f "$places")" >$DONORS
+    OPTIONS="--wsrep-sst-donor=$(sed -n 's/^wsrep_sst_donor = "\(.*\)"/\1/p' $GALERA_SETTINGS | cut -d , -f "$places")"
+}
+
+# choose_method: rsync locks its donor until all is copied, mariadb-backup for a moment. Whoever may be asked has to be ready for that, and
+# to encrypt as this node does: in the midst of a rollout they differ.
+choose_method() {
+    local peers peer
+    peers=$(history_of_table 'mode == "primary"')
+    [ -n "$peers" ] && [ -n "$(setting "$GALERA" MARIABACKUP_ABOVE)" ] || return 0
+    for peer in $peers; do
+        [ "$(history_told_by "$peer" 'streams with')" = "tls=$(setting "$GALERA" TLS)" ] || return 0
+    done
+    OPTIONS="${OPTIONS:+$OPTIONS }--wsrep-sst-method=mariabackup"
 }
 
 may_join() {
@@ -174,8 +187,10 @@ if [ "$1" = start ] && [ -n "${_WSREP_NEW_CLUSTER-}" ]; then
 else
     may_join
     choose_donors "$1"
+    [ "$1" != start ] || choose_method
 fi
 if [ "$1" = start ]; then
+    [ -z "$OPTIONS" ] || echo "MYSQLD_OPTS=$OPTIONS" >$DONORS
     # All of it may be replaced from now on; see galera-started.sh.
     rm -f $POSITION "$WHOLE"
     history_forget_writes

@@ -5,7 +5,7 @@
 # shellcheck disable=SC2034 # variables for those who source it
 set -eu
 
-GALERA=/etc/ha-cluster/galera # NODES, NODE, DATABASE, DATABASE_USER; maybe WITNESS, TLS, CERTIFICATES
+GALERA=/etc/ha-cluster/galera # NODES, NODE, DATABASE, DATABASE_USER; maybe WITNESS, TLS, CERTIFICATES, MARIABACKUP_ABOVE
 GALERA_SETTINGS=/etc/mysql/mariadb.conf.d/61-ha-cluster-at-once.cnf # what MariaDB takes while it runs
 GRASTATE=/var/lib/mysql/grastate.dat
 JOINED=$STATE/galera-joined # this machine was once synced: its cluster exists

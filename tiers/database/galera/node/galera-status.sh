@@ -1,7 +1,8 @@
 #!/bin/sh
 # Answers one request over HTTP: 200 when this MariaDB node is synced, else 503 and the reason. More lines say what data it has, for the
 # other nodes: "has UUID:SEQNO, MODE", "founded at 0 SEQNO_TIME…" and, after a power cut, "view FOUNDED NUMBER NODE MEMBER…" and "wrote
-# last"; "witness votes" where one does; "upgraded to VERSION"; see galera-history.sh.
+# last"; "witness votes" where one does; "upgraded to VERSION"; "streams with tls=STEP" where mariadb-backup is to give its data;
+# see galera-history.sh.
 # As user mysql or root: both log in over the socket.
 #
 #   galera-status.sh [all]    all: standard input is the listening socket, and galera-watch.pl takes it
@@ -82,6 +83,13 @@ founding not noted yet"
 set -- "$UPGRADED"*.frm
 [ ! -e "$1" ] || text="$text
 upgraded to $(history_data_version)"
+above=$(setting "$GALERA" MARIABACKUP_ABOVE)
+if [ -n "$above" ] && [ $mode = primary ]; then
+    # What takes longer to count is large.
+    size=$(timeout 1 du -sm --exclude 'galera.cache' --exclude 'ib_logfile*' --exclude 'ha-cluster-log.*' /var/lib/mysql/ 2>/dev/null | cut -f 1)
+    [ "${size:-$above}" -lt "$above" ] || text="$text
+streams with tls=$(setting "$GALERA" TLS)"
+fi
 # It alone has no address for clients.
 case $mode,$members, in primary*,,*) text="$text
 witness votes" ;; esac

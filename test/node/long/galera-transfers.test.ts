@@ -1,0 +1,58 @@
+import assert from "node:assert/strict";
+import { after, before, test, type TestContext } from "node:test";
+import { lostWrites } from "../../witnesses/writes";
+import { assertDone, mainPid } from "../harness/databases";
+import { RenderedDatabases } from "../harness/rendered-databases";
+import { Site } from "../harness/site";
+
+/** MiB; MariaDB's own files are fewer. */
+const ABOVE = 120;
+const JOINER = 2;
+
+let site: Site;
+let cluster: RenderedDatabases;
+
+before(async () => {
+  site = Site.open();
+  cluster = await new RenderedDatabases(site, "galera").found();
+  await cluster.writer();
+});
+after(() => site.close());
+
+/** Makes a node anew while clients write. @returns by what it got the data */
+async function joins(t: TestContext): Promise<string> {
+  const lost = await lostWrites(t, "galera", cluster.client, async () => {
+    await cluster.servers[JOINER]!.output("systemctl stop mariadb");
+    cluster.servers[JOINER]!.powerOff();
+    await cluster.make(JOINER);
+    assertDone(await cluster.push(JOINER));
+    await cluster.writer();
+  });
+  assert.equal(lost, 0);
+  return /wsrep_sst_(\w+) --role 'joiner'/.exec(await cluster.servers[JOINER]!.output("journalctl -u mariadb"))![1]!;
+}
+
+test("the key restarts nobody, and little data goes by rsync", async (t) => {
+  const pids = await Promise.all(cluster.servers.map(mainPid));
+  cluster.keys = { mariabackupAbove: ABOVE };
+  for (const at of cluster.servers.keys()) assertDone(await cluster.push(at));
+  assert.deepEqual(await Promise.all(cluster.servers.map(mainPid)), pids);
+  assert.equal(await joins(t), "rsync");
+});
+
+test("more goes by mariadb-backup, and such a node comes back from a restart", async (t) => {
+  await cluster.servers[0]!.output(`mariadb app -e 'CREATE TABLE large (id INT PRIMARY KEY, bytes LONGBLOB)' &&
+seq -f 'INSERT INTO large VALUES (%g, REPEAT(MD5(RAND()), 32768));' ${ABOVE} | mariadb app`);
+  assert.equal(await joins(t), "mariabackup");
+  await cluster.servers[JOINER]!.output("systemctl restart mariadb");
+  await cluster.writer();
+  const sums = cluster.servers.map((each) => each.output("mariadb -N app -e 'CHECKSUM TABLE large'"));
+  assert.match([...new Set(await Promise.all(sums))].join(), /^app\.large\t\d+$/);
+});
+
+test("not while one that may be asked has not been told", async (t) => {
+  cluster.keys = {};
+  assertDone(await cluster.push(1));
+  cluster.keys = { mariabackupAbove: ABOVE };
+  assert.equal(await joins(t), "rsync");
+});
