@@ -57,5 +57,7 @@ test("a fresh host becomes a load balancer, and is given back as it was", async 
     assert.equal(left.code, 0, left.text);
     t.diagnostic(left.text.trim());
   }
-  assert.deepEqual(await footprints(), found);
+  const lacks = (one: string, other: string): string[] => other.split("\n").filter((line) => !one.includes(line));
+  for (const [at, now] of (await footprints()).entries())
+    assert.ok(now === found[at], `new: ${lacks(found[at]!, now).join("\n")}\ngone: ${lacks(now, found[at]!).join("\n")}`);
 });

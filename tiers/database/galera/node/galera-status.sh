@@ -86,7 +86,7 @@ upgraded to $(history_data_version)"
 above=$(setting "$GALERA" MARIABACKUP_ABOVE)
 if [ -n "$above" ] && [ $mode = primary ]; then
     # What takes longer to count is large.
-    size=$(timeout 1 du -sm --exclude 'galera.cache' --exclude 'ib_logfile*' --exclude 'ha-cluster-log.*' /var/lib/mysql/ 2>/dev/null | cut -f 1)
+    size=$(timeout 1 du -sm --apparent-size --exclude 'galera.cache' --exclude 'ib_logfile*' --exclude 'ha-cluster-log.*' /var/lib/mysql/ 2>/dev/null | cut -f 1)
     [ "${size:-$above}" -lt "$above" ] || text="$text
 streams with tls=$(setting "$GALERA" TLS)"
 fi
