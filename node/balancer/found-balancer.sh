@@ -67,6 +67,11 @@ load_balancer_returns() {
     drop_our_addresses
     keep_theirs
     originals_remove_installed
+    # keepalived 2.3 writes it at its start, and its package knows nothing of it.
+    if ! is_original keepalived && ! sh -c 'command -v keepalived' >/dev/null; then
+        rm -f /etc/iproute2/rt_addrprotos.d/keepalived.conf
+        rmdir /etc/iproute2/rt_addrprotos.d /etc/iproute2 2>/dev/null || :
+    fi
     say "as they were: $(paste -s -d ';' "$ORIGINAL/units")"
 }
 

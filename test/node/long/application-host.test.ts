@@ -23,11 +23,11 @@ const planned = plan(
     existing(RELEASE, {
       appServers: {
         app: {
-          hosts: { web1: appHost(221), web2: appHost(222) },
+          hosts: { web1: { ...appHost(221), release: RELEASE }, web2: { ...appHost(222), release: RELEASE } },
           environment: { DATABASE_HOST: "db.example.com" },
           secrets: { DATABASE_PASSWORD: SECRET },
         },
-        shop: { hosts: { shop1: appHost(223) }, runtime: "php" },
+        shop: { hosts: { shop1: { ...appHost(223), release: RELEASE } }, runtime: "php" },
       },
     }),
   ),

@@ -59,5 +59,8 @@ test("a fresh host becomes a load balancer, and is given back as it was", async 
   }
   const lacks = (one: string, other: string): string[] => other.split("\n").filter((line) => !one.includes(line));
   for (const [at, now] of (await footprints()).entries())
-    assert.ok(now === found[at], `new: ${lacks(found[at]!, now).join("\n")}\ngone: ${lacks(now, found[at]!).join("\n")}`);
+    assert.ok(
+      now === found[at],
+      `new: ${lacks(found[at]!, now).join("\n")}\ngone: ${lacks(now, found[at]!).join("\n")}`,
+    );
 });
