@@ -65,8 +65,17 @@ export function galeraFiles(cluster: DatabaseCluster, node: DatabaseNode): Confi
     // As in Debian's unit: `SELECT … INTO OUTFILE '/tmp/…'` is for others to read.
     confinedDaemon("mariadb", { PrivateTmp: undefined }),
     file("/etc/systemd/system/galera-status.socket", renderStatusSocket(cluster, node)),
+    ...transferFiles(cluster),
     ...COMMON_FILES,
   ];
+}
+
+/** For the status service, which may not read /etc/ha-cluster. */
+function transferFiles(cluster: DatabaseCluster): ConfigFile[] {
+  const above = cluster.settings.mariabackupAbove as number | undefined;
+  return above === undefined
+    ? []
+    : [file("/etc/mysql/ha-cluster-transfers", `ABOVE=${above}\nTLS=${tlsOf(cluster)}\n`)];
 }
 
 /**
@@ -149,11 +158,10 @@ ${hasTls(cluster, "used") ? `require_secure_transport = ${Number(hasTls(cluster,
 
 /** What the node's scripts must know; nothing here says who founds the cluster, as a machine made anew gets the same. */
 function renderFacts(cluster: DatabaseCluster, node: DatabaseNode): string {
-  const above = cluster.settings.mariabackupAbove as number | undefined;
   return `${renderMembers(cluster, node)}
 DATABASE=${cluster.database}
 DATABASE_USER=${cluster.user}
-${renderTlsFacts(cluster)}${above === undefined ? "" : `MARIABACKUP_ABOVE=${above}\n`}`;
+${renderTlsFacts(cluster)}`;
 }
 
 function renderTlsFacts(cluster: DatabaseCluster): string {

@@ -15,7 +15,8 @@ BOOT_SERVICE=/etc/systemd/system/galera-boot.service
 # rsync carries the state to a node that joins; with TLS, or above a size, mariadb-backup and socat do.
 galera_packages() {
     printf '%s\n' mariadb-server galera-4 rsync socat
-    ! grep -qsE '^(TLS|MARIABACKUP_ABOVE)=' "$INCOMING/files$GALERA" "$GALERA" || printf '%s\n' mariadb-backup openssl
+    ! grep -qs ^TLS= "$INCOMING/files$GALERA" "$GALERA" "$INCOMING/files$GALERA_TRANSFERS" "$GALERA_TRANSFERS" ||
+        printf '%s\n' mariadb-backup openssl
 }
 
 galera_daemons() { printf '%s\n' mariadb mysql; }

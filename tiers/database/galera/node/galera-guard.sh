@@ -107,9 +107,9 @@ choose_donors() {
 choose_method() {
     local peers peer
     peers=$(history_of_table 'mode == "primary"')
-    [ -n "$peers" ] && [ -n "$(setting "$GALERA" MARIABACKUP_ABOVE)" ] || return 0
+    [ -n "$peers" ] && [ -n "$(galera_transfers ABOVE)" ] || return 0
     for peer in $peers; do
-        [ "$(history_told_by "$peer" 'streams with')" = "tls=$(setting "$GALERA" TLS)" ] || return 0
+        [ "$(history_told_by "$peer" 'streams with')" = "tls=$(galera_transfers TLS)" ] || return 0
     done
     OPTIONS="${OPTIONS:+$OPTIONS }--wsrep-sst-method=mariabackup"
 }

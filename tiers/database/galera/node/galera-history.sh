@@ -5,8 +5,9 @@
 # shellcheck disable=SC2034 # variables for those who source it
 set -eu
 
-GALERA=/etc/ha-cluster/galera # NODES, NODE, DATABASE, DATABASE_USER; maybe WITNESS, TLS, CERTIFICATES, MARIABACKUP_ABOVE
+GALERA=/etc/ha-cluster/galera # NODES, NODE, DATABASE, DATABASE_USER; maybe WITNESS, TLS, CERTIFICATES
 GALERA_SETTINGS=/etc/mysql/mariadb.conf.d/61-ha-cluster-at-once.cnf # what MariaDB takes while it runs
+GALERA_TRANSFERS=/etc/mysql/ha-cluster-transfers # ABOVE (MiB), TLS; where the stack file names a size for mariadb-backup
 GRASTATE=/var/lib/mysql/grastate.dat
 JOINED=$STATE/galera-joined # this machine was once synced: its cluster exists
 MAY_FOUND=$STATE/may-found  # this machine may found the cluster, once; see galera-founding.sh
@@ -28,6 +29,8 @@ ONE_WAY='Make it of the image that the newer nodes have: docs/change-a-cluster.m
 # galera_is_synced LOCAL_STATE READY CLUSTER_STATUS: by these of wsrep's status variables. galera-watch.pl, which has no time to start a shell, and verify, which
 # trusts no script here, ask the same.
 galera_is_synced() { [ "$*" = '4 ON Primary' ]; }
+
+galera_transfers() { [ ! -e $GALERA_TRANSFERS ] || setting $GALERA_TRANSFERS "$1"; }
 
 galera_peers() {
     local self node

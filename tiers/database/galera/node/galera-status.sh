@@ -83,12 +83,12 @@ founding not noted yet"
 set -- "$UPGRADED"*.frm
 [ ! -e "$1" ] || text="$text
 upgraded to $(history_data_version)"
-above=$(setting "$GALERA" MARIABACKUP_ABOVE)
+above=$(galera_transfers ABOVE)
 if [ -n "$above" ] && [ $mode = primary ]; then
     # What takes longer to count is large.
     size=$(timeout 1 du -sm --apparent-size --exclude 'galera.cache' --exclude 'ib_logfile*' --exclude 'ha-cluster-log.*' /var/lib/mysql/ 2>/dev/null | cut -f 1)
     [ "${size:-$above}" -lt "$above" ] || text="$text
-streams with tls=$(setting "$GALERA" TLS)"
+streams with tls=$(galera_transfers TLS)"
 fi
 # It alone has no address for clients.
 case $mode,$members, in primary*,,*) text="$text
