@@ -34,6 +34,15 @@ test("databases alone get other files for `backup`, and its secrets, which are r
   assert.equal(secrets["db-dc2 /etc/ha-cluster/secrets/backup-key 0600"], "hidden key\n");
 });
 
+test("a mounted folder needs no way there, and any part of one needs all of it", () => {
+  const none = { host: undefined, user: undefined, hostKey: undefined, privateKey: undefined, path: "/mnt/acme" };
+  const files = bundlesOf(planned(none), SAMPLES)["db-dc1"]!;
+  assert.match(files, /^FOLDER=\/mnt\/acme$/m);
+  assert.doesNotMatch(files + Object.keys(secretsOf(none)).join(), /^HOST=|backup-(host-)?key/m);
+  for (const key of ["host", "user", "hostKey", "privateKey"])
+    assert.throws(() => planned({ [key]: undefined }), new RegExp(`1 problem.*backup\\.${key}\\s+is missing`, "s"));
+});
+
 test("every key reaches the machines, and secrets are for another place just when the way there is another", () => {
   const place = { host: "203.0.113.8", port: 23, user: "other", path: "elsewhere", appendOnly: true };
   const hostKey = BACKUP.hostKey.replace(/f$/, "g");

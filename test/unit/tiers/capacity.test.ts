@@ -9,7 +9,7 @@ import { abridged, bundle } from "../../../render/bundle";
 import { FREE, requestsOf, SENDERS } from "../../../tiers/app/capacity";
 import { RUNTIMES, runtimeFiles } from "../../../tiers/app/runtimes";
 import { fc } from "../../support/draws";
-import { dualStack, specOf } from "../../support/specs";
+import { appHost, dualStack, existing, specOf } from "../../support/specs";
 
 test("however many services lead to a server, its health checks find a thread that is free", () => {
   fc.assert(
@@ -50,6 +50,24 @@ test("settings of which the state has the name alone are the usual ones", () => 
     assert.doesNotMatch(named, /workers|max_children|maxThreads/);
     assert.deepEqual(requestsIn(node!, [named, ""]), [requestsOf(capacity), NaN], runtime);
   }
+});
+
+test("processes follow the machine unless either number is written", () => {
+  const follows = (app: object): boolean => {
+    const [node] = plan(specOf(dualStack({ appServers: { app } }))).appServers;
+    return bundle(runtimeFiles(node!)).includes("app-processes.sh");
+  };
+  for (const runtime of ["python", "rails", "php"])
+    assert.deepEqual([{ runtime }, { runtime, processes: 24 }].map(follows), [true, false], runtime);
+  assert.equal(follows({ threads: 12 }), false);
+});
+
+test("a group's only server is tried again, and not taken out for refusing", () => {
+  const limits = [{ web1: appHost(221) }, { web1: appHost(221), web2: appHost(222) }].map((hosts) => {
+    const { loadBalancers } = plan(specOf(existing("debian-12", { appServers: { app: { hosts } } })));
+    return loadBalancers[0]!.haproxy.backends[0]!.errorLimit;
+  });
+  assert.deepEqual(limits, [undefined, 2]);
 });
 
 test("a warning says where applications may want more connections than the database takes", () => {
