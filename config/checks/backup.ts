@@ -38,7 +38,7 @@ export function* checkBackup(draft: Draft): Generator<Problem> {
     yield {
       path: "backup.path",
       cause: `${quote(path)} has something else than letters, digits, and \`_ . / -\`, or begins with a dot or a hyphen`,
-      mend: "write for example /srv/backups/acme, or backups/acme for a folder in that user's home",
+      mend: "write for example /srv/backups/acme, or backups/acme for a folder in the home of `backup.user`",
     };
   if (typeof password === "string" && (password.trim().length < SHORTEST_PASSWORD || password.trim().includes("\n")))
     yield {
@@ -79,6 +79,12 @@ function* checkWay(backup: Draft["backup"] & {}): Generator<Problem> {
       path: "backup.path",
       cause: `${quote(backup.path)} does not begin with /, and without \`host\` it is a folder that the servers have mounted`,
       mend: `write for example /mnt/backups/acme, ${instead}`,
+    };
+  if (/^\/+(usr|etc|boot|dev|tmp|var\/tmp)(\/|$)/.test(backup.path ?? ""))
+    yield {
+      path: "backup.path",
+      cause: `${quote(backup.path!)} is where the service that takes backups may not write`,
+      mend: "mount it below /mnt or /srv",
     };
   for (const [key, usual] of [
     ["port", 22],

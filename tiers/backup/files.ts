@@ -6,6 +6,9 @@ import type { Backup, BackupSecrets } from "./backup";
 /** A server that has it takes part in backups. */
 export const BACKUP_FACTS = "/etc/ha-cluster/backup";
 
+/** The facts name it, so that it stays on a server for as long as they want it; see `leaving` in node/push/files.sh. */
+const KEY = "/etc/ha-cluster/secrets/backup-key";
+
 /** It asks the repository whether one is due: so one that failed is tried again, and another node goes on for one that is away. */
 export const BACKUP_UNITS = [
   file(
@@ -42,7 +45,7 @@ export function backupFiles(
   const { ssh } = backup;
   const facts = `ENGINE=${engine}
 CLUSTER=${name}
-${ssh ? `HOST=${ssh.host}\nPORT=${ssh.port}\nUSER=${ssh.user}\n` : ""}FOLDER=${backup.path}
+${ssh ? `HOST=${ssh.host}\nPORT=${ssh.port}\nUSER=${ssh.user}\nKEY=${KEY}\n` : ""}FOLDER=${backup.path}
 APPEND_ONLY=${String(backup.appendOnly)}
 PLACE=${placeOf(backup)}
 HOUR=${backup.hour}
@@ -58,7 +61,7 @@ ${backup.logDays > 0 ? `LOG_DAYS=${backup.logDays}\n` : ""}${makes ? "" : "MAKES
 
 export function backupSecretFiles(backup: Backup, { password, privateKey }: BackupSecrets): ConfigFile[] {
   return [
-    ...(backup.ssh ? [secretFile("/etc/ha-cluster/secrets/backup-key", `${privateKey.trimEnd()}\n`)] : []),
+    ...(backup.ssh ? [secretFile(KEY, `${privateKey.trimEnd()}\n`)] : []),
     secretFile("/etc/ha-cluster/secrets/backup-password", `PASSWORD=${password}\n`),
     secretFile("/etc/ha-cluster/secrets/backup-place", `PLACE=${placeOf(backup)}\n`),
   ];

@@ -39,7 +39,7 @@ function ofNode({ machine: { name: where }, facts: { backup } }: Look): Finding[
   if (timer !== "enabled")
     findings.push(pushable("config", { ...about, what: "timer", expected: "active and enabled", found: timer }));
   if (trouble !== undefined) {
-    const mend = `mend that host, or \`backup\` in the stack file (docs/backups.md); then ${NOW}`;
+    const mend = `mend that place, or \`backup\` in the stack file (docs/backups.md); then ${NOW}`;
     findings.push({ ...about, what: "repository", severity: "drift", expected: "opens", found: trouble, mend });
   } else if (failed !== undefined) {
     const mend = `it is tried again within the hour; ${NOW} does so at once`;

@@ -32,6 +32,11 @@ test("a folder that a server does not see, or has on its own disk, is refused", 
   assertRefused(await world.push(), /can't go to \/mnt\/backups\/acme: this server does not see that folder/);
   for (const server of world.cluster.servers) await server.output(`mkdir -p ${PATH}`);
   assertRefused(await world.push(), /on this server's own disk/);
+  assert.match(
+    await world.cluster.servers[0]!.output("/opt/ha-cluster/backup.sh look"),
+    /^newest/m,
+    "by SSH as before",
+  );
 });
 
 test("what one server has put into a shared folder another one restores", async () => {

@@ -34,6 +34,7 @@ Mend \`backup\` in the stack file, or that place (docs/backups.md), then run up 
 # repository_learns FILE: the new password, by the one in FILE.
 repository_learns() (
     new=$BACKUP_PASSWORD BACKUP_PASSWORD=$1
+    repository_lets_in || exit 1
     [ "$new" != "$1" ] && [ -e "$1" ] && cut -d = -f 2- "$new" | repository_within 60 key add --new-password-file /dev/stdin >/dev/null 2>&1 || exit 1
     say "backups: the repository opens by the new password, and still by the one before"
 )

@@ -17,7 +17,8 @@ export const galera: Engine = {
     mariabackupAbove: {
       shape: wholeNumber("a number of MiB", 0, 10_000_000, 1024),
       effect: "reload",
-      words: "nothing restarts; it counts for the next node that joins",
+      words:
+        "nothing restarts; it counts for the next node that joins. mariadb-backup is installed: `npm run patch` first",
     },
   },
   writer: "first",
