@@ -23,17 +23,18 @@ export async function restore(
   }: { untried: boolean; discard: boolean; say: (text: string) => void; signal: AbortSignal },
 ): Promise<void> {
   const writer = the("writer", nodes);
+  const it = nodes.store === undefined ? "database" : "store";
   const again = `npm run restore -- --from ${id}`;
   /** A restore before this one, or beside it, may have left half a database, to which nobody is let in unasked. */
   const untouched = async (why: string): Promise<Error> => {
     const resumed = isShut(nodes) ? undefined : await writer.ask("resume");
     if (resumed?.code === 0) {
-      const said = `${why}\nThe database is as it was.`;
+      const said = `${why}\nThe ${it} is as it was.`;
       return new Error(`${said} ${(await admit(nodes)) ?? "Applications are let in again."}`);
     }
     const stands = resumed
       ? `This restore has touched nothing, but: ${whyOf(writer, resumed)}\n`
-      : "The database is as it was. ";
+      : `The ${it} is as it was. `;
     return new Error(`${why}\n${stands}Applications stay shut out until ${again}, or --reopen.`);
   };
 
@@ -55,7 +56,7 @@ export async function restore(
   } catch (error) {
     throw await untouched((error as Error).message);
   }
-  say(discard ? "restoring" : "backing up what the database has now, then restoring");
+  say(discard ? "restoring" : `backing up what the ${it} has now, then restoring`);
   const result = await writer.ask(`replace ${id}${discard ? " discard" : ""}`);
   if (result.code === 0) {
     say(result.stdout.trimEnd());
@@ -74,7 +75,7 @@ export async function restore(
       `${why}\n${when}npm run verify says whether applications are still shut out; if they stay so: ${again}`,
     );
   throw new Error(
-    `${why}\nApplications stay shut out of a database that is not whole. Mend that, then ${again}; or go back, by another of npm run backup -- list`,
+    `${why}\nApplications stay shut out of a ${it} that is not whole. Mend that, then ${again}; or go back, by another of npm run backup -- list`,
   );
 }
 

@@ -7,4 +7,6 @@ export interface Failover {
   seconds: number;
   /** Whether all that was acknowledged is there afterwards. */
   keepsAll: boolean;
+  /** The key of the stack file for which a writer's machine is reset when its daemons hang or die. */
+  resetBy?: string;
 }

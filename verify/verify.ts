@@ -13,7 +13,7 @@ import { checkConnections, checkFirewall, checkListeners, checkNetwork } from ".
 import { certificateOf, checkAnswers } from "./checks/outside";
 import { checkPorts, cutOff, isForgotten, saidOfPorts } from "./checks/ports";
 import { checkDrained } from "./checks/drained";
-import { checkBackends, checkDatabases, checkStores } from "./checks/services";
+import { checkBackends, checkDatabases, checkStores, checkWriters } from "./checks/services";
 import { checkClock, checkDisk, checkScripts, checkUnits, checkUpdates, checkVersions } from "./checks/system";
 import { checkVrrp, isMaster, type Look } from "./checks/vrrp";
 import { copiesOf, doubt } from "./data";
@@ -170,6 +170,7 @@ export function judge(deployed: Deployed, seen: Seen, now: Date): Finding[] {
       ...checkListeners(machine, facts),
       ...checkBackends(machine, facts, new Set([...whole, ...cut])),
     ]),
+    ...checkWriters(balancers),
     ...checkDrained(balancers, machines),
     ...checkVrrp(finished, complete),
     ...checkDatabases(finished, absentDatabases(deployed, seen)),

@@ -42,6 +42,10 @@ export function drilledTier(plan: Plan, name: string): DrilledTier {
     throw new Error(
       `nothing was done: of two servers of ${name} one alone is no majority, so nobody would take over. Choose another --fault`,
     );
+  if (found.promised.resetBy !== undefined)
+    throw new Error(
+      `nothing was done: with ${found.promised.resetBy} a fault of the writer may reset its machine, which no drill can take back. Choose another --fault`,
+    );
   return found;
 }
 

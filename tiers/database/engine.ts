@@ -105,6 +105,8 @@ export interface NodeState {
   lacks: Difference[];
   /** What it serves with and should not; a push mends it. */
   astray?: Difference;
+  /** What is worth a warning, and no push mends. */
+  outlook?: Difference & { mend: string };
   /** Of the cluster whose data it has; absent where it has none. */
   cluster?: string;
   /** How many nodes it writes together with, itself as well. */

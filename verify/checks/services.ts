@@ -36,12 +36,9 @@ export function checkStores(
   { store, storeWarnings, backends }: MachineFacts,
 ): Finding[] {
   const about = { check: role === "witness" ? "databases" : "stores", where } as const;
-  const writers = [...new Set(backends.map(({ backend }) => backend))].filter(hasOneUp).flatMap((what): Finding[] => {
-    const up = backends.filter(
-      ({ backend, server, status }) => backend === what && server !== "BACKEND" && /^UP\b/.test(status),
-    );
+  const writers = writersIn(backends).flatMap(({ what, up }): Finding[] => {
     if (up.length === 1) return [];
-    const found = up.map(({ server }) => server).join(" and ") || "none";
+    const found = up.join(" and ") || "none";
     const mend = "its servers' own findings, if any, are mended first; do they reach each other?";
     return [{ ...about, check: "backends", what, severity: "drift", expected: "one server UP", found, mend }];
   });
@@ -53,6 +50,31 @@ export function checkStores(
     }),
     ...writers,
   ];
+}
+
+/** Of each backend whose servers elect their writer, those that have told haproxy that they are it. */
+function writersIn(backends: MachineFacts["backends"]): { what: string; up: string[] }[] {
+  const up = backends.filter(({ server, status }) => server !== "BACKEND" && /^UP\b/.test(status));
+  return [...new Set(backends.map(({ backend }) => backend))]
+    .filter(hasOneUp)
+    .map((what) => ({ what, up: up.filter(({ backend }) => backend === what).map(({ server }) => server) }));
+}
+
+/** Load balancers that find one writer find the same: where datacenters are apart, each may see one that believes to be it. */
+export function checkWriters(balancers: readonly Look[]): Finding[] {
+  const seen = balancers.flatMap(({ machine, facts }) =>
+    writersIn(facts.backends).flatMap(({ what, up }) =>
+      up.length === 1 ? { by: machine.name, what, writer: up[0]! } : [],
+    ),
+  );
+  return seen.flatMap(({ by, what, writer }): Finding[] => {
+    const first = seen.find((each) => each.what === what)!;
+    if (first.writer === writer) return [];
+    const expected = `${first.writer} UP, as on ${first.by}`;
+    const mend =
+      "verify again, as a failover may have been under way. If it stays, two take writes: do they reach each other?";
+    return [{ check: "backends", where: by, what, severity: "drift", expected, found: writer, mend }];
+  });
 }
 
 /** Of a database on a machine that is there. */
@@ -81,12 +103,13 @@ function checkNode(
   const lacks = state?.lacks ?? [{ what: title, expected: "answers", found: `${title} ${SILENT}` }];
   if (!state || lacks.length > 0) return lacks.map((each) => pushable("config", { ...about, ...each }));
   const all = (/^NODES="(.*)"$/m.exec(facts.text)?.[1] ?? "").split(" ").length;
-  const astray = state.astray ? [pushable("config", { ...about, ...state.astray })] : [];
-  if (state.size === all || (state.size < all && state.size >= all - absent)) return astray;
+  const own = state.astray ? [pushable("config", { ...about, ...state.astray })] : [];
+  if (state.outlook) own.push({ ...about, severity: "warning", ...state.outlook });
+  if (state.size === all || (state.size < all && state.size >= all - absent)) return own;
   const between = [...new Set(ports.nodes.map(({ port }) => port))].sort((a, b) => a - b);
   // It does its part: a push of it would change nothing.
   return [
-    ...astray,
+    ...own,
     {
       ...about,
       what: "nodes in the cluster",

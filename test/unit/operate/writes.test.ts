@@ -14,6 +14,7 @@ import { plan } from "../../../plan/plan";
 import { fc } from "../../support/draws";
 import { temporaryFolder } from "../../support/folder";
 import { dualStack, type Raw, specOf } from "../../support/specs";
+import { leastOf } from "../../support/vendors";
 import { record } from "./record";
 
 const tierOf = (name: string, keys: Raw = {}) => drilledTier(plan(specOf(dualStack(keys))), name);
@@ -24,6 +25,7 @@ describe("whose writer a drill meets", () => {
       tierOf("database", { database: { port: 3310 } }),
       tierOf("database", { database: { engine: "postgresql", leaderTtl: 20 } }),
       tierOf("redis", { stores: { redis: { downAfter: 5500 } } }),
+      ...["mongodb", "elasticsearch"].map((name) => tierOf(name, { stores: { [name]: leastOf(name) } })),
     ];
     assert.deepEqual(
       tiers.map((tier) => [tier.backend, tier.port, tier.promised.seconds, tier.promised.keepsAll, holdOf({ tier })]),
@@ -31,15 +33,19 @@ describe("whose writer a drill meets", () => {
         ["database", 3310, 4, true, 10],
         ["database.writer", 5432, 24, true, 28],
         ["redis.writer", 6379, 8.5, false, 13],
+        ["mongodb.writer", 27017, 8, true, 12],
+        ["elasticsearch.all", 9200, 9, true, 13],
       ],
     );
     for (const tier of tiers) assert.match(writesProbe(tier).text, /^writes_one\(\)[^]*^attempt\(\)/m);
   });
 
-  test("is refused where there is none, or nobody could take over", () => {
+  test("is refused where there is none, nobody could take over, or its machine would be reset", () => {
     assert.throws(() => tierOf("reddis", { stores: { redis: {} } }), /write --of database or --of redis$/);
     const two = { datacenters: { dc1: {}, dc2: {} }, quorumRisk: { acceptedBy: "J. Doe", on: "2026-11-22" } };
     assert.throws(() => tierOf("database", two), /no majority/);
+    const database = { engine: "postgresql", watchdog: true };
+    assert.throws(() => tierOf("database", { database }), /database.watchdog .* may reset/);
   });
 
   test("is the first that haproxy has up, unless somebody is out of rotation", async () => {

@@ -43,7 +43,15 @@ describe("PostgreSQL", () => {
     }
   });
 
-  test("no key and no datacenter restarts a node, and Patroni can keep whatever times follow", () => {
+  test("a watchdog is nobody's who did not ask for it, and is said to restart the nodes", () => {
+    assert.match(pushed(stack(), "db-dc1"), /^watchdog:\n {2}mode: "off"\n/m);
+    assert.equal(pushed(stack({ watchdog: false }), "db-dc1"), pushed(stack(), "db-dc1"));
+    const now = pushed(stack({ watchdog: true }), "db-dc1");
+    assert.match(now, /^watchdog:\n {2}mode: automatic\n/m);
+    assert.deepEqual(changedFiles(pushed(stack(), "db-dc1"), now).map(postgresql.restartsFor), [true, true]);
+  });
+
+  test("no other key and no datacenter restarts a node, and Patroni can keep whatever times follow", () => {
     fc.assert(
       fc.property(keys, fc.boolean(), (written, two) => {
         const now = pushed(stack(written, two && written.strict !== true ? TWO : {}), "db-dc1");
@@ -108,6 +116,8 @@ describe("PostgreSQL", () => {
         size: 2,
       });
     assert.equal(read({ PostgreSQL: "primary", etcd: "votes", lacking: "ttl=8" })?.astray?.expected, "ttl=8");
+    assert.equal(read({ account: "its login is gone" })?.astray?.found, "its login is gone");
+    assert.equal(read({ watchdog: "none" })?.outlook?.what, "watchdog");
     assert.deepEqual(read({ PostgreSQL: "follows nobody", etcd: "has no majority", cluster: "" }), {
       lacks: [
         { what: "PostgreSQL", expected: "primary or standby", found: "follows nobody" },

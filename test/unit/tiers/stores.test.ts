@@ -12,6 +12,7 @@ import { bundle } from "../../../render/bundle";
 import { STORES } from "../../../tiers/store/stores";
 import { judge, type Seen } from "../../../verify/verify";
 import { found, refuses, RISK } from "../../support/changes";
+import { draws, fc } from "../../support/draws";
 import { SAMPLES } from "../../support/samples";
 import { dualStack, type Raw, specOf } from "../../support/specs";
 import { stateOf } from "../../support/state";
@@ -136,6 +137,24 @@ describe("stores", () => {
     assert.deepEqual(findings("dev-redis-dc2", { store: ["it lags"] }), ["it lags"]);
     assert.deepEqual(findings("dev-redis-dc2", { storeWarnings: ["it is full => delete keys"] }), ["it is full"]);
     assert.equal(findings("dev-redis-dc2", { units: new Map() }).length, 3);
+  });
+
+  test("verify wants all load balancers to have the same writer, of each store its own", () => {
+    const all = fixture.deployed(fixture.state({ stores }));
+    fc.assert(
+      fc.property(fc.array(fc.constantFrom("a", "b", "c"), { minLength: 3, maxLength: 3 }), (writers) => {
+        const seen = fixture.healthy(all);
+        for (const [at, { facts }] of seen.looks.filter(({ machine }) => machine.role === "load-balancer").entries())
+          facts.backends = [
+            { backend: "mongodb.writer", server: "d", status: "UP" },
+            { backend: "redis.writer", server: writers[at]!, status: "UP" },
+          ];
+        const astray = judge(all, seen, fixture.NOW).map((each) => `${each.severity} ${each.what} ${each.found}`);
+        const others = writers.filter((each) => each !== writers[0]).map((each) => `drift redis.writer ${each}`);
+        assert.deepEqual(astray.sort(), others.sort());
+      }),
+      { numRuns: draws(20) },
+    );
   });
 
   test("the example of docs/develop.md fits this tree, and touches its folder and the list alone", () => {

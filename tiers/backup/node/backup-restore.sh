@@ -131,5 +131,5 @@ restore_replace() {
     engine open
     rm "$HALF"
     trap tidy EXIT
-    say "backup $1: restored as database $DATABASE in $(since "$began") s; applications are let in"
+    say "backup $1: restored as $CALLED $DATABASE in $(since "$began") s; applications are let in"
 }

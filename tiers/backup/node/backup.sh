@@ -25,6 +25,7 @@
 # A store counts as one database of its name. backup-ENGINE.sh has, most of it by what it shares with its like:
 #   NODE, NODES, OWN       this server's address, those of all, the application's database; `databases` prints all
 #   DUMPED, OMITTED, COMPARED   words for what a dump is, for what it lacks, and for what `load` has shown
+#   CALLED                 what messages call one of them
 #   dump_name              prints that of DATABASE's in the repository
 #   restore_read ID, restore_beside ID; load ID DB, which compares too; follow
 # and as `engine NAME`:
@@ -215,7 +216,7 @@ case "${1-} $#" in
 'open 1' | 'resume 1')
     need_listed
     need_lock
-    [ "$1" = open ] || [ ! -e "$HALF" ] || fail "another restore has left database $DATABASE half loaded"
+    [ "$1" = open ] || [ ! -e "$HALF" ] || fail "another restore has left $CALLED $DATABASE half loaded"
     engine open
     rm -f "$HALF"
     ;;

@@ -8,6 +8,9 @@ import { otherUsersIn } from "../users/users";
 /** Whoever has none is told so by a number of zeros and hyphens. */
 const NO_CLUSTER = /^[0-]*$/;
 
+/** Galera's default `gcs.fc_limit`: with that many waiting, times the root of the cluster's size, a node has all others pause. */
+const FLOW_CONTROL_LIMIT = 16;
+
 /** MariaDB whose nodes certify each other's writes. */
 export const galera: Engine = {
   title: "MariaDB",
@@ -68,6 +71,7 @@ export const galera: Engine = {
     if (lacks.length === 0 && value("ready") !== "ON")
       lacks.push({ what: "ready", expected: "ON", found: value("ready") });
     const cluster = value("cluster_state_uuid");
+    const waiting = Number(value("local_recv_queue"));
     const [account, tls, version] = ["account", "tls", "version"].map((each) => said.get(each));
     return {
       lacks,
@@ -75,6 +79,14 @@ export const galera: Engine = {
       ...(tls && { astray: { what: "TLS", expected: "as pushed", found: tls } }),
       ...(account && { astray: { what: "the application's account", expected: "as pushed", found: account } }),
       ...(version && { astray: { what: "its tables", expected: "of its own version", found: version } }),
+      ...(waiting > FLOW_CONTROL_LIMIT * Math.sqrt(Number(value("cluster_size"))) && {
+        outlook: {
+          what: "replication",
+          expected: "keeps up",
+          found: `${waiting} transactions wait to be applied`,
+          mend: "all writes slow down to its pace: look at its load and its disk, and at what holds locks there (SHOW PROCESSLIST)",
+        },
+      }),
       ...(!NO_CLUSTER.test(cluster) && { cluster }),
       // A witness has no address for clients.
       size: Number(value("cluster_size")) - Number(/^,|,,|,$/.test(value("incoming_addresses"))),

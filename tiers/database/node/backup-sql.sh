@@ -12,6 +12,7 @@ FACTS=/etc/ha-cluster/$ENGINE
 NODE=$(setting "$FACTS" NODE)
 NODES=$(setting "$FACTS" NODES)
 OWN=$(setting "$FACTS" DATABASE)
+CALLED=database
 DUMPED='SQL of '
 OMITTED='the rows of these tables are not replicated, and may be missing from it'
 COMPARED='every table has the rows of the backup'

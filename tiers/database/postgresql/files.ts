@@ -34,19 +34,33 @@ WantedBy=multi-user.target
 `,
 );
 
+/** The one device that the confined unit gets. The kernel's own watchdog stands in where the machine has no other. */
+export const WATCHDOG = file(
+  "/etc/systemd/system/patroni.service.d/watchdog.conf",
+  `[Service]
+ExecStartPre=-+/bin/sh -c '[ -c /dev/watchdog ] || modprobe softdog; chown postgres /dev/watchdog'
+BindPaths=-/dev/watchdog
+# By its number: the path may not be there yet when systemd reads this.
+DeviceAllow=/dev/char/10:130 rw
+`,
+);
+
 /** What the stack file says, with defaults. */
 export interface Settings {
   /** Whether a write waits where there is no standby. */
   strict: boolean;
   /** Seconds for which a writer leads that is no longer heard of. */
   leaderTtl: number;
+  /** Whether a writer's machine is reset when its Patroni hangs or is killed, about when its lead ends. */
+  watchdog: boolean;
 }
 
 export function postgresqlFiles(cluster: DatabaseCluster, node: DatabaseNode, settings: Settings): ConfigFile[] {
   return [
     file("/etc/ha-cluster/postgresql", renderFacts(cluster, node, settings)),
-    file(PATRONI_CONFIG, renderPatroni(cluster, node)),
+    file(PATRONI_CONFIG, renderPatroni(cluster, node, settings)),
     PATRONI_UNIT,
+    ...(settings.watchdog ? [WATCHDOG] : []),
     file(ETCD_UNIT, renderEtcd(cluster, node)),
   ];
 }
@@ -80,7 +94,13 @@ SETTINGS="synchronous_mode=true synchronous_mode_strict=${String(strict)} ttl=${
  * Nodes know each other by their addresses, from which the firewall lets nobody but these daemons and root speak. `bootstrap` counts once: from then on
  * its `dcs` is in etcd, and the operator's to tune.
  */
-function renderPatroni({ name: scope, places }: DatabaseCluster, { name, address }: DatabaseNode): string {
+function renderPatroni(
+  { name: scope, places }: DatabaseCluster,
+  { name, address }: DatabaseNode,
+  { watchdog }: Settings,
+): string {
+  // With the default margin of 5 s it would reset a writer that only waits for etcd (loop_wait + retry_timeout).
+  const watching = watchdog ? "mode: automatic\n  safety_margin: 1" : 'mode: "off"';
   const trusted = places.flatMap((each) => [`all postgres ${each}`, `replication replicator ${each}`]);
   return `scope: "${scope}"
 name: "${name}"
@@ -91,7 +111,7 @@ restapi:
 etcd:
   hosts: ${places.map((each) => `${each}:${PORTS.etcd}`).join(",")}
 watchdog:
-  mode: "off"
+  ${watching}
 bootstrap:
   initdb: [data-checksums, { encoding: UTF8 }, { locale: C.UTF-8 }]
   dcs:

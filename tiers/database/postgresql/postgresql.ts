@@ -1,10 +1,19 @@
 import { createHash } from "node:crypto";
 import { wholeNumber, yesNo } from "../../../base/fields";
 import type { Engine } from "../engine";
-import { ETCD_UNIT, PATRONI_CONFIG, PATRONI_UNIT, PORTS, postgresqlFiles, type Settings, WITNESS } from "./files";
+import {
+  ETCD_UNIT,
+  PATRONI_CONFIG,
+  PATRONI_UNIT,
+  PORTS,
+  postgresqlFiles,
+  type Settings,
+  WATCHDOG,
+  WITNESS,
+} from "./files";
 import { otherUsersIn } from "../users/users";
 
-const DEFAULTS: Settings = { strict: false, leaderTtl: 8 };
+const DEFAULTS: Settings = { strict: false, leaderTtl: 8, watchdog: false };
 
 /** One writer, a synchronous standby and another one, by Patroni; they elect in an etcd of their own. See docs/postgresql.md. */
 export const postgresql: Engine = {
@@ -23,6 +32,7 @@ export const postgresql: Engine = {
       effect: "reload",
       words: "for all nodes with the first one's push",
     },
+    watchdog: { shape: yesNo(), effect: "restart", words: "one node after the other; the writer hands over first" },
   },
   writer: "elected",
   reserved: /^(postgres|replicator|public|none|template[01]|pg(_.*)?)$/,
@@ -46,13 +56,16 @@ export const postgresql: Engine = {
   trusted: ["root", "postgres", "etcd"],
   files: (cluster, node) => postgresqlFiles(cluster, node, { ...DEFAULTS, ...cluster.settings }),
   common: [PATRONI_UNIT],
-  restartsFor: (path) => [PATRONI_CONFIG, PATRONI_UNIT.path, ETCD_UNIT].includes(path),
+  restartsFor: (path) => [PATRONI_CONFIG, PATRONI_UNIT.path, WATCHDOG.path, ETCD_UNIT].includes(path),
   services: ["patroni", "etcd"],
   daemons: [
     { unit: "patroni.service", runs: "always", reads: /\/patroni(\/config\.yml|\.service)$/, since: "main" },
     { unit: "etcd.service", runs: "always", reads: /\/etcd\.service$/, since: "main" },
   ],
-  failover: (settings) => ({ seconds: { ...DEFAULTS, ...settings }.leaderTtl + 4, keepsAll: true }),
+  failover: (settings) => {
+    const { leaderTtl, watchdog } = { ...DEFAULTS, ...settings };
+    return { seconds: leaderTtl + 4, keepsAll: true, ...(watchdog && { resetBy: "database.watchdog" }) };
+  },
   // The server's own is named after its major version; the library is built with it.
   packages: ["libpq5", "patroni", "etcd-server"],
   held: ["^postgresql", "^libpq5$", "^patroni$", "^etcd-"],
@@ -66,7 +79,9 @@ export const postgresql: Engine = {
   founding: "postgresql-founding.sh",
   read: (said) => {
     if (said.size === 0) return undefined;
-    const [cluster, lacking] = [said.get("cluster"), said.get("lacking")];
+    const [cluster, lacking, account, watchdog] = ["cluster", "lacking", "account", "watchdog"].map((each) =>
+      said.get(each),
+    );
     return {
       lacks: Object.entries({ PostgreSQL: ["primary", "standby"], etcd: ["votes"] })
         .map(([what, well]) => ({ what, well, found: said.get(what) ?? "does not answer" }))
@@ -74,6 +89,15 @@ export const postgresql: Engine = {
         .map(({ what, well, found }) => ({ what, expected: well.join(" or "), found })),
       ...otherUsersIn(said),
       ...(lacking && { astray: { what: "Patroni's settings", expected: lacking, found: "others, set by hand" } }),
+      ...(account && { astray: { what: "the application's account", expected: "as pushed", found: account } }),
+      ...(watchdog && {
+        outlook: {
+          what: "watchdog",
+          expected: "/dev/watchdog",
+          found: watchdog,
+          mend: 'see docs/postgresql.md, "A watchdog", or remove database.watchdog',
+        },
+      }),
       ...(cluster && { cluster }),
       size: Number(said.get("size") ?? 0),
     };

@@ -79,6 +79,7 @@ def indices():
     """The application's that can be made anew of their documents, and the names of its others."""
     there = ask("GET", "_resolve/index/*?expand_wildcards=all")["indices"]
     own = [each for each in there if not each.get("data_stream", each["name"]).startswith((".", "ilm-history-"))]
+    own = [each for each in own if each["name"] != "ha_cluster_drill"]
     described = ask("GET", "*,-.*?expand_wildcards=open,hidden&flat_settings=true")
 
     def is_whole(each):

@@ -69,6 +69,7 @@ export const elasticsearch: Store<typeof keys> = {
       since: "main",
     },
   ],
+  failover: ({ downAfter }) => ({ seconds: downAfter / 500 + 3, keepsAll: true }),
   packages: [vendor.package, "curl", "python3-cryptography"],
 };
 

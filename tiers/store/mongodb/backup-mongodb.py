@@ -73,6 +73,7 @@ def catalog(client):
 
     listed = sorted(all_of(client, "listCollections"), key=lambda each: each["name"])
     own = [each for each in listed if each["name"] == "system.js" or not each["name"].startswith("system.")]
+    own = [each for each in own if each["name"] != "ha_cluster_drill"]
     return [RawBSONDocument(bson.encode({**each, "indexes": indexes(each)})) for each in own]
 
 

@@ -59,6 +59,8 @@ export const mongodb: Store<typeof keys> = {
     file("/etc/systemd/system/mongod.service", UNIT),
   ],
   daemons: [{ unit: "mongod.service", runs: "always", reads: /\/mongod\.(conf|service)$/, since: "main" }],
+  // Until it is missed, and as long again while the next one asks it for its vote and for its last writes.
+  failover: ({ downAfter }) => ({ seconds: downAfter / 400 + 3, keepsAll: true }),
   packages: [vendor.package, "python3-pymongo"],
 };
 

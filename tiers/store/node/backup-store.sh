@@ -13,6 +13,7 @@ set -eu
 NODE=$(store_fact NODE)
 NODES=$(echo "$NODE $(store_fact PEERS)" | xargs -n 1 | sort -V)
 OWN=$ENGINE
+CALLED=store
 DUMPED=
 OMITTED=
 COMPARED='it has all that the backup has'

@@ -3,6 +3,7 @@
 set -eu
 
 REDIS_JOINED=/var/lib/redis/redis.conf
+REDIS_BEHIND_SECONDS=2
 REDIS_FAILOVER_SECONDS=60 # beyond the longest downAfter, and some elections that nobody wins
 
 # Not as root, who would follow links that somebody put into the daemon's folder.
@@ -66,8 +67,28 @@ redis_has_clients() { redis_info "$(store_fact NODE)" | grep -q '^min_slaves_goo
 
 redis_takes_data() { redis_info "$(store_fact NODE)" default | grep -x -e loading:1 -e master_sync_in_progress:1 >/dev/null; }
 
-# Of replicas too: they take whatever the writer has, and would refuse writes from the moment in which they are chosen.
 redis_warns() {
+    redis_lag_warns
+    redis_memory_warns
+}
+
+# redis_value ADDRESS KEY
+redis_value() { redis_info "$1" | sed -n "s/^$2://p"; }
+
+redis_has_applied() { [ "$(redis_value "$(store_fact NODE)" master_repl_offset)" -ge "$1" ]; }
+
+# The "lag" that a writer tells is only the time since it heard from a replica.
+redis_lag_warns() {
+    local source written
+    source=$(redis_value "$(store_fact NODE)" master_host)
+    [ -n "$source" ] && store_serves || return 0
+    written=$(redis_value "$source" master_repl_offset)
+    wait_for $REDIS_BEHIND_SECONDS redis_has_applied "${written:-0}" ||
+        echo "it is more than $REDIS_BEHIND_SECONDS s behind the writer, and a failover may lose that => look at its load, its disk and its way to $source"
+}
+
+# Of replicas too: they take whatever the writer has, and would refuse writes from the moment in which they are chosen.
+redis_memory_warns() {
     redis_info "$(store_fact NODE)" memory | awk -F : -v backups="$([ ! -e "$BACKUP_FACTS" ] || echo yes)" '
         { said[$1] = $2 }
         END {

@@ -3,7 +3,7 @@
 set -eu
 
 said=$(echo "SHOW GLOBAL STATUS WHERE Variable_name IN ('wsrep_local_state_comment', 'wsrep_ready', 'wsrep_cluster_status',
-    'wsrep_cluster_size', 'wsrep_cluster_state_uuid', 'wsrep_incoming_addresses')" |
+    'wsrep_cluster_size', 'wsrep_cluster_state_uuid', 'wsrep_incoming_addresses', 'wsrep_local_recv_queue')" |
     timeout 3 mariadb --no-defaults --socket=/run/mysqld/mysqld.sock --user=root --connect-timeout=2 \
         --batch --skip-column-names 2>/dev/null) || exit 0
 printf '%s\n' "$said" | tr '\t' ' '

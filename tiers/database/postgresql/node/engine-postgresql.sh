@@ -7,6 +7,7 @@ set -eu
 . "$HERE/postgresql-leave.sh"
 
 PATRONI_UNIT=/etc/systemd/system/patroni.service
+PATRONI_WATCHDOG=/etc/systemd/system/patroni.service.d/watchdog.conf
 ETCD_UNIT=/etc/systemd/system/etcd.service
 PG_STUCK_SECONDS=120 # without any progress
 PG_JOIN_SECONDS=700  # of a push, which is stopped from outside after 900 (components/remote.ts)
@@ -22,7 +23,7 @@ postgresql_validate() {
 }
 
 postgresql_take() {
-    if grep -qE " ($PATRONI_CONFIG|$PATRONI_UNIT|$ETCD_UNIT)\$" "$INCOMING/changes" && pg_counts; then
+    if grep -qE " ($PATRONI_CONFIG|$PATRONI_UNIT|$PATRONI_WATCHDOG|$ETCD_UNIT)\$" "$INCOMING/changes" && pg_counts; then
         pg_need_peers "these files restart this database"
     fi
 }
@@ -37,7 +38,7 @@ postgresql_apply() {
         pg_withdraw
         return
     fi
-    if file_changed "$PATRONI_CONFIG" $PATRONI_UNIT $ETCD_UNIT; then
+    if file_changed "$PATRONI_CONFIG" $PATRONI_UNIT $PATRONI_WATCHDOG $ETCD_UNIT; then
         # Debian's own cluster, 15/main, has the same port.
         systemctl -q disable --now postgresql
         systemctl stop 'postgresql@*'
@@ -150,7 +151,8 @@ pg_settings_hold() {
 
 postgresql_unapplied() {
     file_owned "$PATRONI_CONFIG" || return 0
-    if ! is_running patroni || ! is_running etcd || ! wait_for 3 pg_serves "$(pg_fact NODE)" || ! pg_settings_hold || [ -n "$(pg_departed)" ]; then
+    if ! is_running patroni || ! is_running etcd || ! wait_for 3 pg_serves "$(pg_fact NODE)" || ! pg_settings_hold ||
+        [ -n "$(pg_departed)$(pg_account_lacks "$DATABASE_SECRET")" ]; then
         echo "$PG_FACTS"
     fi
     pg_unread patroni "$PATRONI_CONFIG"

@@ -7,6 +7,22 @@ set -eu
 
 pg_login() { echo "$(pg_fact DATABASE_USER)_$(printf '%s' "$1" | sha256sum | cut -c 1-8)"; }
 
+# pg_account_lacks FILE: what somebody has done to the login of the password there; nothing where no writer says.
+pg_account_lacks() {
+    local password login owner primary found
+    [ -e "$1" ] && primary=$(patroni_find primary) || return 0
+    password=$(setting "$1" DATABASE_PASSWORD) owner=$(pg_fact DATABASE_USER)
+    login=$(pg_login "$password")
+    found=$(pg_value "$primary" "SELECT CASE WHEN NOT rolcanlogin OR rolconnlimit = 0 OR rolvaliduntil < now() THEN 'may not log in'
+        WHEN pg_has_role(oid, to_regrole('$owner'), 'member') AND 'role=$owner' = ANY (rolconfig) THEN 'well' ELSE 'does not act as $owner' END
+        FROM pg_roles WHERE rolname = '$login'") || return 0
+    if [ "$found" != well ]; then
+        echo "its login ${found:-is gone}"
+    elif pg_refuses "$primary" "$login" "$password"; then
+        echo 'its login has another password'
+    fi
+}
+
 # pg_accept also|alone: the passwords on its standard input, one a line. They go past every command line and log.
 pg_accept() {
     local owner database statements primary answer
@@ -35,8 +51,10 @@ SQL
         login=$(pg_login "$password")
         logins="$logins, '$login'"
         cat <<SQL
-SELECT 'CREATE ROLE $login IN ROLE $owner' WHERE to_regrole('$login') IS NULL \\gexec
-ALTER ROLE $login LOGIN PASSWORD '$password';
+SELECT 'CREATE ROLE $login' WHERE to_regrole('$login') IS NULL \\gexec
+GRANT $owner TO $login;
+ALTER ROLE $login LOGIN PASSWORD '$password' VALID UNTIL 'infinity';
+SELECT 'ALTER ROLE $login CONNECTION LIMIT -1' FROM pg_roles WHERE rolname = '$login' AND rolconnlimit = 0 \\gexec
 ALTER ROLE $login SET role = $owner;
 SQL
     done

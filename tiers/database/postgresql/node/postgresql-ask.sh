@@ -37,6 +37,12 @@ pg_sql() {
 # pg_value ADDRESS QUERY
 pg_value() { { printf '%s\n' "$2" | pg_sql "$1"; } 2>/dev/null; }
 
+# pg_refuses ADDRESS USER PASSWORD: of which there is only a salted hash, so it is tried.
+pg_refuses() {
+    PGPASSWORD=$3 PGCONNECT_TIMEOUT=2 "$(pg_programs)/psql" --no-psqlrc --no-password --host "$1" --username "$2" postgres \
+        2>&1 </dev/null | grep 'password authentication failed' >/dev/null
+}
+
 # patroni_is ADDRESS primary|replica|sync
 patroni_is() { "$HERE/ask.sh" http "$1" 8008 "/$2" 2 >/dev/null 2>&1; }
 

@@ -41,11 +41,7 @@ postgresql_users_have() (
 SELECT DISTINCT $$readable \1$$ FROM pg_default_acl, aclexplode(defaclacl) WHERE grantee = to_regrole($$\1_reader$$);/p')"
 )
 
-# Of a password there is only a salted hash: it is tried.
-postgresql_users_knows() {
-    ! PGPASSWORD=$2 PGCONNECT_TIMEOUT=2 "$(pg_programs)/psql" --no-psqlrc --no-password --host "$(patroni_find primary)" --username "$1" postgres \
-        2>&1 </dev/null | grep 'password authentication failed' >/dev/null
-}
+postgresql_users_knows() { ! pg_refuses "$(patroni_find primary)" "$1" "$2"; }
 
 postgresql_users_add() {
     case $1 in
