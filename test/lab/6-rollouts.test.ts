@@ -7,6 +7,7 @@ import { type StackFile } from "../../harness/stackFile";
 import { ROOT } from "../../operate/lab/places";
 import { temporaryFolder } from "../support/folder";
 import { writeRelease } from "../support/releases";
+import { DrawnCuts } from "./drawnCuts";
 import { cluster, lab, open, stackFile, verb } from "./support";
 import { unnoticed } from "./unnoticed";
 
@@ -21,13 +22,16 @@ describe("a rollout that clients don't notice", () => {
     return bodies;
   };
 
-  for (const [what, change] of [
+  for (const [what, change, cuts] of [
     ["another health check, other timers and a release of the application", changed],
-    ["back to what was before", (file: StackFile) => file],
+    ["back to what was before, by a run that is cut and the next one", (file: StackFile) => file, new DrawnCuts(2019)],
   ] as const) {
     test(what, async (t) => {
       const stack = await open(change(stackFile()), folder.path);
-      const { mastership } = await unnoticed(t, () => stack.up());
+      const { mastership } = await unnoticed(t, async () => {
+        if (cuts) assert.ok(await cuts.cut(t, stack, "up", { at: /Command lb-\S+-config updating/, lines: 2 }));
+        return stack.up();
+      });
       assert.ok(mastership.handovers > 0, "the active load balancer was changed too");
       assert.deepEqual(await released(), new Set(["of the tests"]));
     });

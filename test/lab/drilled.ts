@@ -1,6 +1,7 @@
 import assert from "node:assert/strict";
 import type { TestContext } from "node:test";
 import type { Result } from "../../operate/exec";
+import { STORES } from "../../tiers/store/stores";
 import { writerFaults } from "../../operate/faults/writer";
 import type { Stack } from "../../operate/stack";
 import { temporaryFolder } from "../support/folder";
@@ -27,7 +28,9 @@ export async function drillWriter(t: TestContext, stack: Stack, tier: string): P
     const [, gap, lost] =
       /^Gap writes +([\d.]+) s .*\nLost writes +(\d+ of [1-9]\d*)/m.exec(stdout) ?? assert.fail(stdout + stderr);
     t.diagnostic(`${tier}, ${name}: gap ${gap!} s, ${lost!} lost`);
-    assert.ok(Number(gap) > 0.8 && Number(gap) < Number(/^For (\d+) s/m.exec(stdout)![1]), stdout);
+    // Where any server takes writes, one whose connections are closed is hardly missed.
+    if (name !== "writer-killed" || STORES[tier]?.passes !== "all") assert.ok(Number(gap) > 0.8, stdout);
+    assert.ok(Number(gap) < Number(/^For (\d+) s/m.exec(stdout)![1]), stdout);
     assert.doesNotMatch(stdout, /^NOT HELD(?!.* within \d)/m);
   }
 }

@@ -1,6 +1,7 @@
 import assert from "node:assert/strict";
 import { after, describe, test } from "node:test";
 import { healthOf } from "../../operate/measure/health";
+import { applicationIn, loseWritersDatacenter } from "../lab/application";
 import { Fleet } from "../../operate/fleet";
 import { cutShort, recovered } from "../lab/cut";
 import { drillWriter } from "../lab/drilled";
@@ -19,11 +20,7 @@ describe("Redis in a cluster that runs", () => {
     .set("appServers.app.uses", ["redis"]);
   const opened = () => open(file, folder.path);
   const up = async (...options: string[]) => (await opened()).up(options);
-  const asApplication = (script: string): Promise<string> =>
-    lab.on(
-      "test-app-dc1-1",
-      `export $(grep -z ^REDIS_ /proc/$(systemctl show -p MainPID --value app)/environ | xargs -0)\n${script}`,
-    );
+  const asApplication = applicationIn("dc1");
   const ask = async (words: string, password = "$REDIS_PASSWORD"): Promise<string> =>
     (await asApplication(`REDISCLI_AUTH=${password} redis-cli -h $REDIS_HOST -p $REDIS_PORT ${words} 2>&1`)).trim();
   const does = async (name: string, ...words: string[]): Promise<void> => {
@@ -47,6 +44,8 @@ describe("Redis in a cluster that runs", () => {
     await drillWriter(t, await opened(), "redis");
     assert.equal(await ask("EXISTS first ha_cluster_drill"), "1");
   });
+
+  test("its writer's datacenter loses its power", async (t) => loseWritersDatacenter(t, await opened(), "redis", 4));
 
   test("gets other passwords with the databases", async (t) => {
     const old = (await asApplication("echo $REDIS_PASSWORD")).trim();

@@ -1,6 +1,8 @@
 import assert from "node:assert/strict";
 import { after, describe, test } from "node:test";
 import { clientCommand } from "../../operate/lab/lab";
+import { drillWriter } from "../lab/drilled";
+import { applicationIn, loseWritersDatacenter } from "../lab/application";
 import { servers } from "../lab/standing";
 import { CLIENT, lab, open, stackFile, verb } from "../lab/support";
 import { unnoticed } from "../lab/unnoticed";
@@ -10,13 +12,7 @@ import { askElasticsearch, askMongodb } from "../vendors/ask";
 import { type Repository, serveRepository, VERSIONS } from "../vendors/repository";
 import { lostWrites } from "../witnesses/writes";
 
-const asApplication = (script: string): Promise<string> =>
-  lab
-    .on(
-      "test-app-dc1-1",
-      `export $(grep -zE '^(MONGODB|ELASTICSEARCH)_' /proc/$(systemctl show -p MainPID --value app)/environ | xargs -0)\n${script}`,
-    )
-    .then((said) => said.trim());
+const asApplication = applicationIn("dc1");
 
 const STORES = [
   {
@@ -24,16 +20,18 @@ const STORES = [
     unit: "mongod",
     write: () => askMongodb(asApplication, `db.things.insert_one({"is": "kept"})`),
     read: () => askMongodb(asApplication, "db.things.find_one()"),
+    list: () => askMongodb(asApplication, "db.list_collection_names()"),
   },
   {
     name: "elasticsearch",
     unit: "elasticsearch",
     write: () => askElasticsearch(asApplication, "PUT /things/_doc/first", { is: "kept" }),
     read: () => askElasticsearch(asApplication, "GET /things/_doc/first"),
+    list: () => askElasticsearch(asApplication, "GET /_cat/indices"),
   },
 ] as const;
 
-for (const { name, unit, write, read } of STORES)
+for (const { name, unit, write, read, list } of STORES)
   describe(`${name} in a cluster that runs`, () => {
     const folder = temporaryFolder();
     const file = stackFile();
@@ -60,6 +58,14 @@ for (const { name, unit, write, read } of STORES)
       assert.match(await read(), /kept/);
       await new Verifier(await opened()).clean();
     });
+
+    test("its writer is drilled, and nothing of that is left", async (t) => {
+      await drillWriter(t, await opened(), name);
+      assert.match(await list(), /things/);
+      assert.doesNotMatch(await list(), /ha_cluster_drill/);
+    });
+
+    test("its writer's datacenter loses its power", async (t) => loseWritersDatacenter(t, await opened(), name));
 
     test("gets other passwords with the databases", async () => {
       const old = await asApplication(`echo $${name.toUpperCase()}_PASSWORD`);

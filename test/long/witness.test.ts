@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { after, before, describe, test } from "node:test";
 import { Cluster } from "../../harness/cluster";
 import { localRepository } from "../../harness/packages";
-import { until } from "../../operate/poll";
+import { applicationIn, withoutDatacenter } from "../lab/application";
 import { cutShort, recovered } from "../lab/cut";
 import { drill } from "../lab/drilled";
 import { onlyReplaced, servers } from "../lab/standing";
@@ -49,25 +49,10 @@ describe("a witness for two datacenters that run", () => {
     ["dc2", "dc1"],
   ] as const)
     test(`${lost} loses its power: the database and Redis take writes without a hand`, async (t) => {
-      const asApplication = (script: string): Promise<string> =>
-        lab.on(
-          `test-app-${left}-1`,
-          `export $(grep -zE '^(REDIS|DATABASE)_' /proc/$(systemctl show -p MainPID --value app)/environ | xargs -0)\n${script}`,
-        );
-      const there = [...(await servers()).keys()].filter((name) => name.includes(lost));
-      const power = (how: "on" | "off") => Promise.all(there.map((name) => lab.power(name, how)));
-      try {
-        const ofRedis = () => lostWrites(t, "redis", asApplication, () => power("off"));
-        assert.equal(await lostWrites(t, "galera", asApplication, ofRedis), 0);
-      } finally {
-        await power("on");
-      }
-      await until(
-        "verify",
-        async () => verb("verify", await opened()),
-        ({ code }) => code === 0,
-        { seconds: 240 },
-      );
+      await withoutDatacenter(await opened(), lost, async (lose) => {
+        const ofRedis = () => lostWrites(t, "redis", applicationIn(left), lose);
+        assert.equal(await lostWrites(t, "galera", applicationIn(left), ofRedis), 0);
+      });
     });
 
   test("the writer is drilled", async (t) => {

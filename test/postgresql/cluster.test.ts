@@ -1,6 +1,7 @@
 import assert from "node:assert/strict";
 import { after, before, describe, test } from "node:test";
 import { fromClient } from "../../harness/http";
+import { applicationIn, loseWritersDatacenter } from "../lab/application";
 import { localRepository } from "../../harness/packages";
 import { Fleet } from "../../operate/fleet";
 import { healthOf } from "../../operate/measure/health";
@@ -20,11 +21,7 @@ describe("a cluster with PostgreSQL", () => {
   const opened = () => open(file, folder.path);
   const up = async (...options: string[]) => (await opened()).up(options);
   const clean = async () => new Verifier(await opened()).clean();
-  const asApplication = (script: string): Promise<string> =>
-    lab.on(
-      "test-app-dc1-1",
-      `export $(grep -z ^DATABASE_ /proc/$(systemctl show -p MainPID --value app)/environ | xargs -0)\n${script}`,
-    );
+  const asApplication = applicationIn("dc1");
   const does = async (name: string, ...words: string[]): Promise<string> => {
     const { code, stdout, stderr } = await verb(name, await opened(), ...words);
     assert.equal(code, 0, stdout + stderr);
@@ -49,6 +46,8 @@ describe("a cluster with PostgreSQL", () => {
   });
 
   test("its writer is drilled, and no write is lost", async (t) => drillWriter(t, await opened(), "database"));
+
+  test("its writer's datacenter loses its power", async (t) => loseWritersDatacenter(t, await opened(), "postgresql"));
 
   test("gets another password, and becomes strict, while every request writes", async (t) => {
     const [user, password] = (await asApplication("echo $DATABASE_USER $DATABASE_PASSWORD")).trim().split(" ");

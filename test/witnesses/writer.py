@@ -1,6 +1,7 @@
 """writer.py KIND STOP: writes unique ids by four connections until STOP is there, and reads them back.
 
-Prints JSON: how many were acknowledged, how many of those are lost, and the longest time without one, in milliseconds.
+Prints JSON: how many were acknowledged, how many of those are lost, and the longest time without one, in milliseconds;
+the same time of a fifth connection that only searches, where there is that.
 STOP.count has the first number all along. Environment: as an application's.
 """
 
@@ -14,6 +15,7 @@ import threading
 import time
 import uuid
 from contextlib import closing
+from itertools import pairwise
 from pathlib import Path
 
 STOP = Path(sys.argv[2])
@@ -90,6 +92,9 @@ class Elasticsearch:
 
     def add(self, member):
         self.ask("PUT", f"/_doc/{member}", {"is": 1})
+        self.search()
+
+    def search(self):
         self.ask("GET", "/_search?size=0&allow_partial_search_results=false")
 
     def members(self):
@@ -129,7 +134,7 @@ class PostgreSQL(Database):
     def connect(self, **told):
         import psycopg2
 
-        return psycopg2.connect(**told, tcp_user_timeout=4000)
+        return psycopg2.connect(**told, tcp_user_timeout=4000, keepalives_idle=4)
 
 
 class Galera(Database):
@@ -137,7 +142,7 @@ class Galera(Database):
         import pymysql
 
         trusted = os.environ.get("DATABASE_CA_FILE")
-        return pymysql.connect(**told, ssl=trusted and {"ca": trusted})
+        return pymysql.connect(**told, read_timeout=30, ssl=trusted and {"ca": trusted})
 
     def members(self):
         self.ask("SET SESSION wsrep_sync_wait = 1")
@@ -145,25 +150,39 @@ class Galera(Database):
 
 
 Store = {each.__name__.lower(): each for each in (Redis, MongoDB, Elasticsearch, Galera, PostgreSQL)}[sys.argv[1]]
-acknowledged = []
+acknowledged, searched = [], []
 
 
-def write():
+def write(store):
+    member = uuid.uuid4().hex
+    store.add(member)
+    acknowledged.append((time.monotonic(), member))
+
+
+def search(store):
+    store.search()
+    searched.append(time.monotonic())
+
+
+def repeat(does):
     while not STOP.exists():
         try:
             with closing(Store()) as store:
                 while not STOP.exists():
-                    member = uuid.uuid4().hex
-                    store.add(member)
-                    acknowledged.append((time.monotonic(), member))
+                    does(store)
                     time.sleep(0.04)
         except Exception:  # whatever it was, nothing was acknowledged
             time.sleep(0.04)
 
 
+def longest_gap(times):
+    return round(1000 * max(later - earlier for earlier, later in pairwise(sorted(times))))
+
+
 with closing(Store(patient=True)) as first:
     first.prepare()
-writers = [threading.Thread(target=write) for _ in range(4)]
+work = [write] * 4 + [search] * hasattr(Store, "search")
+writers = [threading.Thread(target=repeat, args=[does]) for does in work]
 for each in writers:
     each.start()
 while any(each.is_alive() for each in writers):
@@ -171,7 +190,6 @@ while any(each.is_alive() for each in writers):
     os.rename(f"{STOP}.new", f"{STOP}.count")
     time.sleep(0.1)
 found = Store(patient=True).members()
-times = sorted(at for at, _ in acknowledged)
-gap = max(later - earlier for earlier, later in zip(times, times[1:]))
 lost = sum(member not in found for _, member in acknowledged)
-print(json.dumps({"acknowledged": len(acknowledged), "lost": lost, "gap": round(gap * 1000)}))
+gaps = {"gap": longest_gap(at for at, _ in acknowledged), "searches": longest_gap(searched) if searched else None}
+print(json.dumps({"acknowledged": len(acknowledged), "lost": lost, **gaps}))

@@ -40,10 +40,11 @@ export async function lostWrites(
     { seconds: 40 },
   );
   // A driver may have complained before.
-  const { acknowledged, lost, gap } = JSON.parse(said.slice(said.lastIndexOf("{"))) as Record<
+  const { acknowledged, lost, gap, searches } = JSON.parse(said.slice(said.lastIndexOf("{"))) as Record<
     "acknowledged" | "lost" | "gap",
     number
-  >;
-  t.diagnostic(`${lost} of ${acknowledged} acknowledged writes lost, longest gap ${gap} ms`);
+  > & { searches: number | null };
+  const searching = searches === null ? "" : `, of searches alone ${searches} ms`;
+  t.diagnostic(`${lost} of ${acknowledged} acknowledged writes lost, longest gap ${gap} ms${searching}`);
   return lost;
 }

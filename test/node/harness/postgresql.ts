@@ -1,18 +1,10 @@
-import { readFileSync } from "node:fs";
-import { visitor } from "../../../node/files";
 import { RenderedDatabases } from "./rendered-databases";
-import type { Result } from "./shell";
 import type { Site } from "./site";
 
 /** Those of Patroni. */
 export class Postgres extends RenderedDatabases {
   static build(site: Site, keys: object = {}): Promise<Postgres> {
     return new Postgres(site, "postgresql", keys).found();
-  }
-
-  /** A script of `visitors/`, after these lines. */
-  visit(at: number, name: string, before = ""): Promise<Result> {
-    return this.servers[at]!.run("sh -s -- app", before + readFileSync(visitor("postgresql", name), "utf8"));
   }
 
   /** As an application; its words, also of an error. */

@@ -1,3 +1,6 @@
+import { readFileSync } from "node:fs";
+import { visitor } from "../../../node/files";
+import type { NodeState } from "../../../tiers/database/engine";
 import { SSH_FAILED } from "../../../operate/fleet";
 import { SHOW_BACKENDS } from "../../../operate/backends";
 import { until } from "../../../operate/poll";
@@ -97,6 +100,17 @@ export class RenderedDatabases {
       "secrets",
       bundle([...files, ...databaseTlsFiles(this.plan, role, this.derived)]),
     );
+  }
+
+  /** A script of `visitors/`, after these lines. */
+  visit(at: number, name: string, before = ""): Promise<Result> {
+    return this.servers[at]!.run("sh -s -- app", before + readFileSync(visitor(this.engine, name), "utf8"));
+  }
+
+  /** As `verify` reads it. */
+  async state(at: number): Promise<NodeState> {
+    const lines = assertDone(await this.visit(at, "look.sh")).stdout.matchAll(/^(\S+) ?(.*)$/gm);
+    return engineOf(this).read(new Map([...lines].map(([, key, value]) => [key!, value!])))!;
   }
 
   /** `npm run recover -- database`, with a cloud that says of these that they are gone. */

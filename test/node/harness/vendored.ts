@@ -6,18 +6,11 @@ import { PUBLIC_KEY } from "../../support/vendors";
 import { type Repository, serveRepository, type Vendored, VERSIONS } from "../../vendors/repository";
 import { lostWrites } from "../../witnesses/writes";
 import { assertDone } from "./databases";
-import type { Machine } from "./machine";
 import { must } from "./shell";
 import { Site } from "./site";
 import { ALL, DERIVED, StoreServers } from "./stores";
 
 const MIRROR = "198.51.100.250";
-
-/** What befalls a server. */
-export interface Fault {
-  begin: (server: Machine) => unknown;
-  heal?: (server: Machine) => Promise<unknown>;
-}
 
 /** Builds a store of a vendor's before the tests of a file, and has the tests that are the same for all of them. */
 export function vendored(name: Vendored, keys: object = {}) {
@@ -38,57 +31,9 @@ export function vendored(name: Vendored, keys: object = {}) {
 
   const losesNothing = async (t: TestContext, happens: (writes: () => Promise<void>) => Promise<unknown>) =>
     assert.equal(await lostWrites(t, name, store.client, happens), 0);
-  const others = (server: Machine): Machine[] => store.servers.filter((each) => each !== server);
-  const signal = (which: string) => (server: Machine) => server.output(`systemctl kill -s ${which} ${unit}`);
-  const cut = (from: string) => (server: Machine) =>
-    server.output(`. /etc/ha-cluster/store; for each in $PEERS ${from}; do ip route add blackhole $each; done`);
-  const uncut = (server: Machine) => server.output("ip route flush type blackhole");
-  const blackout = (first: Machine, back: Machine[]) => {
-    for (const each of [first, ...others(first)]) each.powerOff();
-    return Promise.all(back.map((each) => each.powerOn()));
-  };
-
-  const faults: Record<string, Fault> = {
-    "hands over": {
-      begin: (server) => server.output("/opt/ha-cluster/farewell.sh store"),
-      heal: async (server) => assertDone(await store.push(store.servers.indexOf(server))),
-    },
-    "is killed": { begin: signal("KILL") },
-    "loses its power": { begin: (server) => server.powerOff(), heal: (server) => server.powerOn() },
-    freezes: { begin: signal("STOP"), heal: signal("CONT") },
-    "is cut off from all": {
-      begin: (server) => cut(store.planned.loadBalancers.at(-1)!.internal)(server),
-      heal: uncut,
-    },
-    "is cut off from its peers alone": { begin: cut(""), heal: uncut },
-    "loses its power with all others": { begin: (server) => blackout(server, store.servers) },
-    "loses its power with all others, and stays away": {
-      begin: (server) => blackout(server, others(server)),
-      heal: (server) => server.powerOn(),
-    },
-  };
 
   return {
     store: () => store,
-
-    /** @param whom the one that it hurts most to lose */
-    survivesFaults: (title: string, whom: () => Promise<number>): void => {
-      for (const [fault, { begin, heal }] of Object.entries(faults))
-        test(`${title} ${fault}, three times`, async (t) => {
-          for (let round = 0; round < 3; round++) {
-            const server = store.servers[await whom()]!;
-            await losesNothing(t, async (writes) => {
-              await begin(server);
-              try {
-                await writes();
-              } finally {
-                await heal?.(server);
-              }
-              await store.writer();
-            });
-          }
-        });
-    },
 
     /** @param reads whether an application with that version's password is let in */
     isKept: (reads: (version: number) => Promise<boolean>): void => {

@@ -1,10 +1,12 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { until } from "../../../operate/poll";
+import { assertFlushed, COMMITS } from "../harness/disks";
+import { storeFaults } from "../harness/store-faults";
 import { askElasticsearch } from "../../vendors/ask";
 import { vendored } from "../harness/vendored";
 
-const { store, survivesFaults } = vendored("elasticsearch");
+const { store } = vendored("elasticsearch");
 const ask = (request: string) => askElasticsearch(store().client, request);
 const green = (nodes: number) =>
   until(
@@ -20,7 +22,19 @@ async function master(): Promise<number> {
   return store().servers.findIndex((_, at) => said.includes(store().address(at)));
 }
 
-survivesFaults("the master", master);
+const { survives, survivesFullDisk } = storeFaults(store, "the master", master);
+
+survives();
+
+test("each write is flushed by all that have a copy", (t) =>
+  assertFlushed(t, { machines: store().servers, user: "elasticsearch", log: "[.]tlog" }, async (careless) => {
+    const index = careless ? "careless" : "flushed";
+    const settings = { number_of_replicas: 2, ...(careless && { "translog.durability": "async" }) };
+    await askElasticsearch(store().client, `PUT /${index}?wait_for_active_shards=all`, { settings });
+    const said = await askElasticsearch(store().client, `PUT /${index}/_doc/[1-${COMMITS}]`, {});
+    assert.equal(said.match(/"successful":3/g)?.length, COMMITS);
+    await ask(`DELETE /${index}`);
+  }));
 
 test("it is green again without the one that had the clients", async () => {
   await green(3);
@@ -30,3 +44,5 @@ test("it is green again without the one that had the clients", async () => {
   await server.powerOn();
   await green(3);
 });
+
+survivesFullDisk();

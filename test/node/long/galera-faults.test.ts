@@ -1,6 +1,7 @@
 import assert from "node:assert/strict";
 import { after, before, test } from "node:test";
 import { localRepository } from "../../../harness/packages";
+import { assertFlushed, COMMITS, ontoSmallDisk } from "../harness/disks";
 import { until } from "../../../operate/poll";
 import { lostWrites } from "../../witnesses/writes";
 import { ALL, faultsOf, others } from "../harness/database-faults";
@@ -36,31 +37,35 @@ test("after all of that every node has the same rows", async () => {
 });
 
 test("each commit is flushed by the writer", async (t) => {
-  const [commits, at] = [200, await cluster.writer()];
+  const at = await cluster.writer();
   await sql(at, "CREATE TABLE app.flushed (i INT AUTO_INCREMENT PRIMARY KEY)");
-  /** The kernel's own count, which power that is cut in the lab could not show. */
-  const flushes = async (): Promise<number> => {
-    const trace = "strace -qq -f -y -e trace=fdatasync,fsync,pwrite64 -o /run/flushes -p $(pgrep -x mariadbd)";
-    const tracer = await on(at, `${trace} >/dev/null 2>&1 & echo $!`);
-    const untraced = () => on(at, "grep -l 'TracerPid:.0' /proc/$(pgrep -x mariadbd)/task/*/status || :");
-    await until("strace", untraced, (said) => said === "");
+  t.after(() => sql(at, "SET GLOBAL innodb_flush_log_at_trx_commit = DEFAULT"));
+  await assertFlushed(t, { machines: [cluster.servers[at]!], user: "mysql", log: "ib_logfile" }, async (careless) => {
+    if (careless) await sql(at, "SET GLOBAL innodb_flush_log_at_trx_commit = 0");
     await cluster.client(
-      `yes 'INSERT INTO flushed () VALUES ();' | head -n ${commits} | MYSQL_PWD=$DATABASE_PASSWORD mariadb -h $DATABASE_HOST -u app app`,
+      `yes 'INSERT INTO flushed () VALUES ();' | head -n ${COMMITS} | MYSQL_PWD=$DATABASE_PASSWORD mariadb -h $DATABASE_HOST -u app app`,
     );
-    return Number(
-      await on(
-        at,
-        `kill ${tracer}; tail -s 0.1 --pid ${tracer} -f /dev/null; grep -c 'sync(.*ib_logfile' /run/flushes || :`,
-      ),
-    );
-  };
-  const always = await flushes();
-  await sql(at, "SET GLOBAL innodb_flush_log_at_trx_commit = 0");
-  const off = await flushes();
-  await sql(at, "SET GLOBAL innodb_flush_log_at_trx_commit = DEFAULT");
-  t.diagnostic(`${commits} commits: ${always} flushes; with innodb_flush_log_at_trx_commit = 0, ${off}`);
-  assert.ok(always >= commits);
-  assert.ok(off < commits / 2);
+  });
+});
+
+test("a node that is synced and applies nothing is warned of", async () => {
+  const writer = await cluster.writer();
+  const slow = others(writer)[0]!;
+  await sql(writer, "CREATE TABLE app.held (i INT PRIMARY KEY, n INT); INSERT INTO app.held VALUES (1, 0)");
+  await sql(slow, "SET wsrep_sync_wait = 1; SELECT * FROM app.held");
+  const holding = sql(slow, "SET wsrep_on = OFF; BEGIN; SELECT * FROM app.held FOR UPDATE; DO SLEEP(40)").catch(String);
+  const holder = () => sql(slow, "SELECT id FROM information_schema.processlist WHERE info LIKE 'DO SLEEP%'");
+  const id = await until("the row to be held", holder, Boolean);
+  const writing = sql(writer, "UPDATE app.held SET n = n + 1;".repeat(100));
+  const outlook = async (at: number) => (await cluster.state(at)).outlook?.found;
+  assert.match((await until("a warning", () => outlook(slow), Boolean, { seconds: 30 }))!, /^\d+ transactions wait/);
+  assert.equal(await outlook(writer), undefined);
+  await Promise.all([sql(slow, `KILL ${id}`), holding, writing]);
+  await until(
+    "its end",
+    () => outlook(slow),
+    (found) => found === undefined,
+  );
 });
 
 test("all are updated in turn, and no package starts anything", async (t) => {
@@ -84,11 +89,7 @@ test("all are updated in turn, and no package starts anything", async (t) => {
 test("the writer's disk fills", async (t) => {
   const at = await cluster.writer();
   const data = "/var/lib/mysql";
-  await on(
-    at,
-    `/opt/ha-cluster/farewell.sh database && cp -a ${data} /var/tmp/data
-mount -t tmpfs -o size=1g,mode=755,uid=$(id -u mysql) none ${data} && cp -a /var/tmp/data/. ${data}`,
-  );
+  await on(at, ontoSmallDisk("database", data));
   assertDone(await cluster.push(at));
   await sql(at, "CREATE TABLE app.large (i INT AUTO_INCREMENT PRIMARY KEY, words TEXT)");
   const lost = await lostBy(t, {

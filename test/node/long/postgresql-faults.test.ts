@@ -1,6 +1,7 @@
 import assert from "node:assert/strict";
 import { after, before, test } from "node:test";
 import { until } from "../../../operate/poll";
+import { assertFlushed, COMMITS, ontoSmallDisk } from "../harness/disks";
 import { lostWrites } from "../../witnesses/writes";
 import { faultsOf, others } from "../harness/database-faults";
 import { assertDone } from "../harness/databases";
@@ -62,11 +63,7 @@ test("the writer's disk fills", async (t) => {
   const at = await cluster.writer();
   // Its log alone, on a file system that is small.
   const wal = `${DATA}/pg_wal`;
-  await on(
-    at,
-    `/opt/ha-cluster/farewell.sh database && cp -a ${wal} /var/tmp/wal
-mount -t tmpfs -o size=1g,mode=700,uid=$(id -u postgres) none ${wal} && cp -a /var/tmp/wal/. ${wal}`,
-  );
+  await on(at, ontoSmallDisk("database", wal));
   assertDone(await cluster.push(at));
   const name = cluster.plan.database!.nodes.find(({ address }) => address === cluster.address(at))!.name;
   for (let writer = await cluster.writer(); writer !== at; writer = await cluster.writer()) {
@@ -88,38 +85,17 @@ mount -t tmpfs -o size=1g,mode=700,uid=$(id -u postgres) none ${wal} && cp -a /v
 });
 
 test("each commit is flushed by the writer, and by its synchronous standby", async (t) => {
-  const commits = 200;
-  const places = [await cluster.writer(), await cluster.synchronous()];
+  const machines = [await cluster.writer(), await cluster.synchronous()].map((at) => cluster.servers[at]!);
   await cluster.ask("CREATE TABLE flushed (i int)");
-  const flushes = async (setting: string): Promise<number[]> => {
-    const session = `{ echo 'SET synchronous_commit = ${setting};'; yes 'INSERT INTO flushed VALUES (1);' | head -n ${commits}; }`;
-    // The kernel's own count, which power that is cut in the lab could not show.
-    const trace = `strace -qq -f -e trace=fdatasync -o /run/flushes -p "$(pgrep -d , -u postgres -x postgres)" >/dev/null 2>&1 & echo $!`;
-    const tracers = await Promise.all(places.map((at) => on(at, trace)));
-    for (const at of places)
-      await until(
-        "strace",
-        () => on(at, "grep -l 'TracerPid:.0' $(pgrep -x postgres | sed 's|.*|/proc/&/status|') || :"),
-        (said) => said === "",
-      );
-    await cluster.client(
-      `${session} | PGPASSWORD=$DATABASE_PASSWORD psql -Xqw -h $DATABASE_HOST -U $DATABASE_USER app`,
-    );
-    return Promise.all(
-      places.map(async (at, index) =>
-        Number(
-          await on(
-            at,
-            `kill ${tracers[index]!}; tail -s 0.1 --pid ${tracers[index]!} -f /dev/null; grep -c 'fdatasync(' /run/flushes || :`,
-          ),
-        ),
-      ),
-    );
-  };
-  const [always, off] = [await flushes("DEFAULT"), await flushes("off")];
-  t.diagnostic(`${commits} commits: ${always.join(" and ")} flushes; with synchronous_commit off ${off.join(" and ")}`);
-  assert.ok(always.every((each) => each >= commits));
-  assert.ok(off.every((each) => each < commits / 2));
+  const commit = (setting: string): Promise<string> =>
+    cluster.client(`{ printf '%s\\n' 'SET synchronous_commit = ${setting};' '\\timing'; yes 'INSERT INTO flushed VALUES (1);' | head -n ${COMMITS}; } |
+PGPASSWORD=$DATABASE_PASSWORD psql -Xqw -h $DATABASE_HOST -U $DATABASE_USER app | sort -nk 2 | sed -n '${COMMITS / 2}s/Time: //p'`);
+  await assertFlushed(t, { machines, user: "postgres", log: "pg_wal" }, (careless) =>
+    commit(careless ? "off" : "DEFAULT"),
+  );
+  t.diagnostic(
+    `median of a commit: ${await commit("DEFAULT")}; without waiting for the standby ${await commit("local")}`,
+  );
 });
 
 test("without synchronous mode a writer that is cut off loses writes, and they are counted", async (t) => {
@@ -140,7 +116,10 @@ test("without synchronous mode a writer that is cut off loses writes, and they a
     );
   });
   assert.ok(lost > 0);
+  const since = await on(writer, "date +%s");
   await uncut(writer);
   assert.match(assertDone(await cluster.push(writer)).stdout, /patroni: has synchronous_mode=true/);
   await cluster.writer();
+  // Where that fails it takes all data anew, and serves as well.
+  assert.match(await on(writer, `journalctl -q -o cat -u patroni --since @${since}`), /pg_rewind exit code=0/);
 });

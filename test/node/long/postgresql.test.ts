@@ -4,7 +4,6 @@ import { localRepository } from "../../../harness/packages";
 import { readScripts } from "../harness/bundles";
 import { selfExtracting, versionOf } from "../../../render/scripts";
 import { until } from "../../../operate/poll";
-import { postgresql } from "../../../tiers/database/postgresql/postgresql";
 import { lostWrites } from "../../witnesses/writes";
 import { assertDone, assertRefused, databaseFiles } from "../harness/databases";
 import { Postgres } from "../harness/postgresql";
@@ -25,12 +24,7 @@ const settings = (): Promise<string> =>
 const pids = (): Promise<string[]> =>
   Promise.all(cluster.servers.map((each) => each.output("systemctl show -p MainPID patroni etcd")));
 
-async function state(at: number) {
-  const lines = assertDone(await cluster.visit(at, "look.sh"))
-    .stdout.trim()
-    .split("\n");
-  return postgresql.read(new Map(lines.map((line) => [line.split(" ")[0]!, line.split(" ").slice(1).join(" ")])))!;
-}
+const state = (at: number) => cluster.state(at);
 
 before(async () => {
   site = Site.open();
@@ -114,6 +108,39 @@ test("a setting of ours that somebody has changed is seen, and a push takes that
   assert.match(assertDone(await cluster.push(0)).stdout, /in force again/);
   assert.equal((await state(0)).astray, undefined);
   writer = await cluster.writer();
+});
+
+test("an application's login that somebody has locked, changed or dropped is seen, and a push takes that back", async () => {
+  const [login, standby, before] = [await cluster.client("echo $DATABASE_USER"), (writer + 1) % 3, await pids()];
+  const altered = ["NOLOGIN", "PASSWORD 'other'", "VALID UNTIL '2017-01-01'", "CONNECTION LIMIT 0", "RESET role"];
+  const others = [`REVOKE app FROM ${login}`, `DROP ROLE ${login}`];
+  for (const statement of [...altered.map((each) => `ALTER ROLE ${login} ${each}`), ...others]) {
+    await cluster.sql(writer, statement);
+    assert.equal((await state(standby)).astray?.what, "the application's account", statement);
+    assertDone(await cluster.push(standby));
+    assert.equal(await cluster.ask("SELECT current_user"), "app", statement);
+  }
+  assert.equal((await state(standby)).astray, undefined);
+  assert.deepEqual(await pids(), before);
+});
+
+test("a watchdog is opened by the writer's confined Patroni, and missed where the machine has none", async () => {
+  const good = cluster.keys;
+  const pushed = async (keys: object): Promise<void> => {
+    cluster.keys = keys;
+    for (const at of serving) assertDone(await cluster.push(at));
+  };
+  // These machines have no kernel of their own: the device is /dev/null, which can be opened and is no watchdog.
+  for (const each of cluster.servers) await each.output("mknod -m 600 /dev/watchdog c 1 3");
+  await pushed({ ...good, watchdog: true });
+  const at = await cluster.writer();
+  assert.match(await cluster.servers[at]!.output("journalctl -q -o cat -u patroni | grep -i watchdog"), /ioctl/);
+  assert.equal((await state(at)).outlook, undefined);
+  await cluster.servers[at]!.output("systemctl stop patroni && rm /dev/watchdog && systemctl start patroni");
+  await cluster.writer();
+  assert.equal((await state(at)).outlook?.what, "watchdog");
+  await pushed(good);
+  assert.equal((await state(at)).outlook, undefined);
 });
 
 for (const strict of [true, false])

@@ -1,6 +1,8 @@
 import assert from "node:assert/strict";
 import { after, before, test } from "node:test";
 import { until } from "../../../operate/poll";
+import { assertFlushed, COMMITS } from "../harness/disks";
+import { storeFaults } from "../harness/store-faults";
 import { lostWrites } from "../../witnesses/writes";
 import { assertDone } from "../harness/databases";
 import type { Machine } from "../harness/machine";
@@ -21,38 +23,23 @@ const UNDER_WAY = 4;
 /** What the client writes in the four seconds that docs/redis.md names. */
 const UNREPLICATED = 400;
 
-interface Fault {
-  /** Acknowledged writes that it may lose. */
-  loses: number;
-  begin: (writer: Machine) => unknown;
-  heal: (writer: Machine) => Promise<unknown>;
-}
+const { cut, uncut, survives, survivesFullDisk } = storeFaults(
+  () => redis,
+  "the writer",
+  () => redis.writer(),
+  UNDER_WAY,
+);
 
-const signal = (name: string) => (writer: Machine) =>
-  writer.output(`systemctl kill -s ${name} redis-server redis-sentinel`);
-
-const FAULTS: Record<string, Fault> = {
-  "hands over": {
-    loses: 0,
-    begin: (writer) => writer.output("/opt/ha-cluster/farewell.sh store"),
-    heal: async (writer) => assertDone(await redis.push(redis.servers.indexOf(writer))),
-  },
-  "is killed": {
-    loses: UNDER_WAY,
-    begin: (writer) => writer.output("systemctl kill -s KILL redis-server"),
-    heal: () => Promise.resolve(),
-  },
-  "loses its power": { loses: UNDER_WAY, begin: (writer) => writer.powerOff(), heal: (writer) => writer.powerOn() },
-  freezes: { loses: UNDER_WAY, begin: signal("STOP"), heal: signal("CONT") },
-  "is cut off from its replicas alone": {
+survives({
+  "is cut off from its peers alone": {
     loses: UNREPLICATED,
     begin: async (writer) => {
-      await writer.output(". /etc/ha-cluster/store; for peer in $PEERS; do ip route add blackhole $peer; done");
+      await cut(writer, "$PEERS");
       const info = () =>
         writer.output(". /etc/ha-cluster/store; REDISCLI_AUTH=none redis-cli -h $NODE --user check INFO");
       await until("it knows", info, (said) => said.includes("good_slaves:0"));
     },
-    heal: (writer) => writer.output("ip route flush type blackhole"),
+    heal: uncut,
   },
   "is voted out while it lives, and keeps a replica": {
     loses: UNREPLICATED,
@@ -73,43 +60,28 @@ const FAULTS: Record<string, Fault> = {
         { seconds: 30 },
       );
     },
-    heal: () => Promise.all(redis.servers.map((each) => each.output("ip route flush type blackhole"))),
+    heal: () => Promise.all(redis.servers.map(uncut)),
   },
-  "loses its power with all others": {
-    loses: UNDER_WAY,
-    begin: (writer) => {
-      for (const each of new Set([writer, ...redis.servers])) each.powerOff();
-      return Promise.all(redis.servers.map((each) => each.powerOn()));
-    },
-    heal: () => Promise.resolve(),
-  },
-  "loses its power with all others, and stays away": {
-    loses: UNDER_WAY,
-    begin: (writer) => {
-      const others = redis.servers.filter((each) => each !== writer);
-      for (const each of [writer, ...others]) each.powerOff();
-      return Promise.all(others.map((each) => each.powerOn()));
-    },
-    heal: (writer) => writer.powerOn(),
-  },
-};
+});
 
-for (const [name, { loses, begin, heal }] of Object.entries(FAULTS))
-  test(`the writer ${name}, three times`, async (t) => {
-    for (let round = 0; round < 3; round++) {
-      const writer = redis.servers[await redis.writer()]!;
-      const lost = await lostWrites(t, "redis", redis.client, async (writes) => {
-        await begin(writer);
-        try {
-          await writes();
-        } finally {
-          await heal(writer);
-        }
-        await redis.writer();
-      });
-      assert.ok(lost <= loses, `${lost} are lost`);
-    }
+test("each write is flushed by the writer", async (t) => {
+  const writer = redis.servers[await redis.writer()]!;
+  t.after(() => redis.tell(writer, "CONFIG SET appendfsync always"));
+  await assertFlushed(t, { machines: [writer], user: "redis", log: "appendonly" }, async (careless) => {
+    if (careless) await redis.tell(writer, "CONFIG SET appendfsync everysec");
+    await redis.ask(`-r ${COMMITS} INCR flushed`);
   });
+});
+
+test("a replica that is linked and applies nothing is warned of", async () => {
+  const replica = redis.servers[((await redis.writer()) + 1) % 3]!;
+  const warnings = () => Promise.all(redis.servers.map((each) => each.output("/opt/ha-cluster/store-warnings.sh")));
+  await redis.tell(replica, "CLIENT PAUSE 60000 WRITE");
+  await redis.ask("INCR behind");
+  const said = await warnings().finally(() => redis.tell(replica, "CLIENT UNPAUSE"));
+  assert.match(said.splice(redis.servers.indexOf(replica), 1)[0]!, /behind the writer/);
+  assert.equal([...said, ...(await warnings())].join(""), "");
+});
 
 for (const [who, step] of [
   ["a replica", 1],
@@ -167,3 +139,5 @@ test("two are lost for good: an empty machine founds nothing, and joins when the
   assert.equal(await redis.ask("GET last"), "kept");
   assert.match((await redis.servers[gone]!.run("/opt/ha-cluster/redis-promote.sh")).stderr, /may have more/);
 });
+
+survivesFullDisk();

@@ -1,0 +1,54 @@
+import assert from "node:assert/strict";
+import type { TestContext } from "node:test";
+import { serversIn, SHOW_BACKENDS } from "../../operate/backends";
+import { until } from "../../operate/poll";
+import type { Stack } from "../../operate/stack";
+import { databaseBackendOf } from "../../tiers/database/engines";
+import { backendOf, STORES } from "../../tiers/store/stores";
+import { lostWrites } from "../witnesses/writes";
+import { servers } from "./standing";
+import { cluster, lab, verb } from "./support";
+
+const TOLD = ["database", ...Object.keys(STORES)].join("|").toUpperCase();
+
+/** Runs a shell's command with what the application there is told of its database and stores. */
+export function applicationIn(datacenter: string): (script: string) => Promise<string> {
+  const told = `grep -zE '^(${TOLD})_' /proc/$(systemctl show -p MainPID --value app)/environ | xargs -0`;
+  return async (script) => (await lab.on(`test-app-${datacenter}-1`, `export $(${told})\n${script}`)).trim();
+}
+
+/** @param meanwhile is given what cuts the power of all servers there; afterwards they have to be well again without a hand */
+export async function withoutDatacenter(
+  stack: Stack,
+  datacenter: string,
+  meanwhile: (lose: () => Promise<unknown>) => Promise<void>,
+): Promise<void> {
+  const there = [...(await servers()).keys()].filter((name) => name.includes(datacenter));
+  const power = (how: "on" | "off") => Promise.all(there.map((name) => lab.power(name, how)));
+  await meanwhile(() => power("off")).finally(() => power("on"));
+  const verified = () => verb("verify", stack);
+  await until("verify", verified, ({ code }) => code === 0, { seconds: 300 });
+}
+
+/**
+ * Three times the datacenter loses its power that has both the writer and the VIPs.
+ *
+ * @param kind an engine or a store
+ * @param underWay acknowledged writes that may be lost
+ */
+export async function loseWritersDatacenter(t: TestContext, stack: Stack, kind: string, underWay = 0): Promise<void> {
+  const its = kind in STORES ? backendOf(kind) : databaseBackendOf({ engine: kind });
+  for (let round = 0; round < 3; round++) {
+    const known = serversIn(await lab.on("test-lb-dc1", SHOW_BACKENDS));
+    const lost = known.find(({ backend, status }) => backend === its && status.startsWith("UP"))!.server.slice(-3);
+    const left = ["dc1", "dc2", "dc3"].filter((each) => each !== lost);
+    const master = () => cluster.master(cluster.addresses(["ipv4", "ipv6"]));
+    for (const what of ["stop", "start"]) {
+      for (const each of left) await lab.on(`test-lb-${each}`, `systemctl ${what} keepalived`);
+      await until("the VIPs to be with the writer", master, (name) => name.endsWith(lost));
+    }
+    await withoutDatacenter(stack, lost, async (lose) => {
+      assert.ok((await lostWrites(t, kind, applicationIn(left[0]!), lose)) <= underWay);
+    });
+  }
+}

@@ -1,0 +1,135 @@
+import assert from "node:assert/strict";
+import { test, type TestContext } from "node:test";
+import { SHOW_BACKENDS } from "../../../operate/backends";
+import { writeFigures } from "../../../operate/measure/figures";
+import { readWrites } from "../../../operate/measure/record";
+import { drilledTier, writesProbe } from "../../../operate/measure/writes";
+import { until } from "../../../operate/poll";
+import { storeOf } from "../../../tiers/store/stores";
+import { lostWrites } from "../../witnesses/writes";
+import { assertDone } from "./databases";
+import { ontoSmallDisk } from "./disks";
+import type { Machine } from "./machine";
+import { ALL, type StoreServers } from "./stores";
+
+/** What befalls a server. */
+export interface Fault {
+  /** Acknowledged writes that it may lose, where not as many as others. */
+  loses?: number;
+  begin: (server: Machine) => unknown;
+  heal?: (server: Machine) => Promise<unknown>;
+}
+
+/**
+ * Tests of what can befall any store.
+ *
+ * @param whom the place of the server that it hurts most to lose, which tests call `title`
+ * @param underWay acknowledged writes that a server may take along
+ */
+export function storeFaults(store: () => StoreServers, title: string, whom: () => Promise<number>, underWay = 0) {
+  const others = (server: Machine): Machine[] => store().servers.filter((each) => each !== server);
+  const units = (): string[] => storeOf(store().name).daemons.map(({ unit }) => unit);
+  const signal = (which: string) => (server: Machine) =>
+    server.output(`systemctl kill -s ${which} ${units().join(" ")}`);
+  const clients = (): string => store().planned.loadBalancers.at(-1)!.internal;
+  const cut = (server: Machine, from: string) =>
+    server.output(`. /etc/ha-cluster/store; for each in ${from}; do ip route add blackhole $each; done`);
+  const uncut = (server: Machine) => server.output("ip route flush type blackhole");
+  const blackout = (first: Machine, back: Machine[]) => {
+    for (const each of [first, ...others(first)]) each.powerOff();
+    return Promise.all(back.map((each) => each.powerOn()));
+  };
+
+  const common: Record<string, Fault> = {
+    "hands over": {
+      loses: 0,
+      begin: (server) => server.output("/opt/ha-cluster/farewell.sh store"),
+      heal: async (server) => assertDone(await store().push(store().servers.indexOf(server))),
+    },
+    "is killed": { begin: (server) => server.output(`systemctl kill -s KILL ${units()[0]!}`) },
+    "loses its power": { begin: (server) => server.powerOff(), heal: (server) => server.powerOn() },
+    freezes: { begin: signal("STOP"), heal: signal("CONT") },
+    "is cut off from all": { begin: (server) => cut(server, `${clients()} $PEERS`), heal: uncut },
+    "is cut off from its peers alone": { begin: (server) => cut(server, "$PEERS"), heal: uncut },
+    "loses its power with all others": { begin: (server) => blackout(server, store().servers) },
+    "loses its power with all others, and stays away": {
+      begin: (server) => blackout(server, others(server)),
+      heal: (server) => server.powerOn(),
+    },
+  };
+
+  function thrice(name: string, { loses = underWay, begin, heal }: Fault, place = whom): void {
+    test(`${name}, three times`, async (t) => {
+      for (let round = 0; round < 3; round++) {
+        const server = store().servers[await place()]!;
+        const lost = await lostWrites(t, store().name, store().client, async (writes) => {
+          try {
+            await begin(server);
+            await writes();
+          } finally {
+            await heal?.(server);
+          }
+          await store().writer();
+        });
+        assert.ok(lost <= loses, `${lost} are lost`);
+      }
+    });
+  }
+
+  /** An elected writer stays it, as its peers miss nothing: clients wait until it is reached again. */
+  async function cutFromClients(server: Machine): Promise<void> {
+    await cut(server, clients());
+    if (storeOf(store().name).passes === "all") return;
+    const backends = () => store().balancer.output(SHOW_BACKENDS);
+    await until("haproxy to have nobody", backends, (said) => said.includes("BACKEND DOWN"));
+    await uncut(server);
+  }
+
+  async function probed(t: TestContext): Promise<void> {
+    const server = store().servers[await store().writer()]!;
+    const other = others(server)[0]!;
+    const { text, args } = writesProbe(drilledTier(store().planned, store().name));
+    const ended = other.run(`cat >/run/probe && sh /run/probe /run/probed 20 ${args.join(" ")}`, text);
+    const seen = async () => readWrites(await other.output("cat /run/probed || :"), 0);
+    await until("a write", seen, ({ attempts }) => attempts.some(({ ok }) => ok));
+    await signal("KILL")(server);
+    assertDone(await ended);
+    const writes = await seen();
+    const { acknowledged, lost } = writeFigures(writes, 0);
+    t.diagnostic(`${String(lost)} of ${acknowledged} acknowledged writes lost; ${writes.attempts.length} were tried`);
+    assert.ok(lost !== undefined && lost <= underWay && writes.attempts.at(-1)!.ok);
+    await store().writer();
+  }
+
+  return {
+    cut,
+    uncut,
+
+    /** @param own further ones, or in the place of those of the same name */
+    survives: (own: Record<string, Fault> = {}): void => {
+      for (const [name, fault] of Object.entries({ ...common, ...own })) thrice(`${title} ${name}`, fault);
+      const fault = { loses: 0, begin: cutFromClients, heal: uncut };
+      thrice("the one that has the clients is cut off from them alone", fault, () => store().writer());
+      test("a drill's probe writes while the one that has the clients is killed, and finds it again", probed);
+    },
+
+    /** After all tests that cut the power. */
+    survivesFullDisk: (): void => {
+      const data = (): string => `/var/lib/${store().name}`;
+      test("all move to small disks", async () => {
+        for (const at of ALL) {
+          await store().servers[at]!.output(ontoSmallDisk("store", data()));
+          assertDone(await store().push(at));
+        }
+      });
+      thrice(`${title}'s disk fills`, {
+        begin: async (server) => {
+          const since = await server.output(`date +%s; cat /dev/zero >${data()}/filler || :`);
+          const said = `journalctl -q -o cat -u ${units()[0]!} --since @${since} | grep -m 1 'No space left' || :`;
+          await until("it to need room", () => server.output(said), Boolean, { seconds: 150, every: 1000 });
+        },
+        heal: (server) => server.output(`rm ${data()}/filler`),
+      });
+    },
+  };
+}
