@@ -90,7 +90,7 @@ export function storeFaults(store: () => StoreServers, title: string, whom: () =
     const other = others(server)[0]!;
     const { text, args } = writesProbe(drilledTier(store().planned, store().name));
     const ended = other.run(`cat >/run/probe && sh /run/probe /run/probed 20 ${args.join(" ")}`, text);
-    const seen = async () => readWrites(await other.output("cat /run/probed || :"), 0);
+    const seen = async () => readWrites((await other.run("cat /run/probed")).stdout, 0);
     await until("a write", seen, ({ attempts }) => attempts.some(({ ok }) => ok));
     await signal("KILL")(server);
     assertDone(await ended);
