@@ -99,7 +99,7 @@ function renderPatroni(
   { name, address }: DatabaseNode,
   { watchdog }: Settings,
 ): string {
-  // With the default margin of 5 s it would reset a writer that only waits for etcd (loop_wait + retry_timeout).
+  // The default margin of 5 s leaves no time for one slow answer of etcd. One that hangs may reset the writer even so.
   const watching = watchdog ? "mode: automatic\n  safety_margin: 1" : 'mode: "off"';
   const trusted = places.flatMap((each) => [`all postgres ${each}`, `replication replicator ${each}`]);
   return `scope: "${scope}"
