@@ -9,8 +9,8 @@ from cloudlab.services.server_action import act
 class Nova:
     """Answers with one state after the other, (status, task), the last one for ever; refuses as Nova does."""
 
-    def __init__(self, *states, takes):
-        self.states, self.takes, self.posted = list(states), takes, []
+    def __init__(self, *states, takes, refusal=http.Conflict):
+        self.states, self.takes, self.refusal, self.posted = list(states), takes, refusal, []
 
     def call(self, method, path, json=None):
         status, task = self.states[0]
@@ -20,7 +20,7 @@ class Nova:
             return {"server": {"status": status, "OS-EXT-STS:task_state": task}}
         self.posted.append(json)
         if task or status not in self.takes:
-            raise http.Conflict()
+            raise self.refusal()
         return {}
 
 
@@ -30,8 +30,10 @@ def test_reset_waits_until_nova_has_stopped_what_it_saw_off():
     assert nova.posted == [{"reboot": {"type": "HARD"}}]
 
 
-def test_a_task_that_begins_after_the_look_is_waited_for():
-    nova = Nova(("ACTIVE", None), ("ACTIVE", "powering-off"), ("SHUTOFF", None), takes=("ACTIVE", "SHUTOFF"))
+@pytest.mark.parametrize("refusal", [http.Conflict, http.InternalServerError])
+def test_a_task_that_begins_after_the_look_is_waited_for(refusal):
+    states = ("ACTIVE", None), ("ACTIVE", "powering-off"), ("SHUTOFF", None)
+    nova = Nova(*states, takes=("ACTIVE", "SHUTOFF"), refusal=refusal)
     act(nova, "uuid", "reboot")
     assert len(nova.posted) == 2  # refused, then accepted
 
