@@ -64,6 +64,20 @@ survives({
   },
 });
 
+test("a replica that was sent ahead to a chosen one goes back, when that failover comes to nothing", async () => {
+  const writer = await redis.writer();
+  const [chosen, other] = [(writer + 1) % 3, redis.servers[(writer + 2) % 3]!];
+  const cursor = await other.output("journalctl -q -n 0 --show-cursor | sed 's/.* //'");
+  const notify = () =>
+    other.output(`set -a; . /etc/ha-cluster/store; . /etc/ha-cluster/secrets/store
+/opt/ha-cluster/redis-notified.sh +selected-slave "slave - ${redis.address(chosen)} $PORT @ writer ${redis.address(writer)} $PORT"
+journalctl --sync; journalctl -q -u redis-server --after-cursor '${cursor}' | sed -n 's/.*REPLICAOF \\(.*\\):6379 enabled.*/\\1/p'`);
+  assert.equal(await notify(), "");
+  await redis.tell(redis.servers[chosen]!, "REPLICAOF NO ONE");
+  assert.equal(await notify(), `${redis.address(chosen)}\n${redis.address(writer)}`);
+  assert.equal(await redis.writer(), writer);
+});
+
 test("each write is flushed by the writer", async (t) => {
   const writer = redis.servers[await redis.writer()]!;
   t.after(() => redis.tell(writer, "CONFIG SET appendfsync always"));

@@ -80,6 +80,8 @@ sentinel() {
     {
         echo "$learnt"
         echo "$pushed"
+        # Not among what is pushed, for which running clusters would change their writer.
+        echo "sentinel notification-script writer ${0%/*}/redis-notified.sh"
         echo "sentinel myid $(identity "$NODE")"
         echo "sentinel auth-pass writer $PEER_PASSWORD"
         for place in $PLACES; do
