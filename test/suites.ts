@@ -51,11 +51,13 @@ export function pure(): Part[] {
   ];
 }
 
-const LONG_MACHINES = join(__dirname, "node", "long");
-
-/** Machines without a cloud. They wait most of the time. */
-function machines(name: string, which: (path: string) => boolean): Part {
-  return node(name, files("node").filter(which), 3);
+/** Machines without a cloud, of this folder alone. They wait most of the time. */
+function machines(name: string, folder: string): Part {
+  return node(
+    name,
+    files(folder).filter((path) => dirname(path) === join(__dirname, folder)),
+    3,
+  );
 }
 
 /** What needs tools that the tests install, and root for some of them, but not the embedded cloud. */
@@ -69,7 +71,9 @@ export function tools(): Part[] {
     beside(node("engine: bad stacks", files("engine"))),
     beside({ name: "lab: lint", command: [lab, "lint", join(ROOT, "tiers")], count: "exit" }),
     beside({ name: "shell lint", command: [join(ROOT, "test", "shellcheck.sh")], count: "exit" }),
-    machines("machines: pushes", (path) => !path.startsWith(LONG_MACHINES)),
+    machines("machines: pushes", "node"),
+    // They keep each other waiting, and have longer timers than the default for that; others' tests have not.
+    machines("machines: engines", "node/engines"),
   ];
 }
 
@@ -92,7 +96,7 @@ export function long(): Part[] {
   return [
     { name: "lab: cloud", command: [join(ROOT, "lab", "test.sh"), "cloud"], count: "pytest", prepare: removeLeftovers },
     { ...node("long: draws", [...files("unit"), ...files("engine")].filter(drawn)), env: { HA_CLUSTER_DRAWS: "10" } },
-    machines("machines: long", (path) => path.startsWith(LONG_MACHINES)),
+    machines("machines: long", "node/long"),
     node("long: load", files("load")),
     build,
     ...story.map((part) => ({ ...part, needs: build.name })),

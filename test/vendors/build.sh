@@ -30,7 +30,7 @@ pack() {
     dpkg-deb -Znone -b "$tree" "$work/repository/$1_$2.deb"
 }
 
-# conda-forge's build, under two numbers: it has one of this series.
+# conda-forge's build, under several numbers: it has one of this series.
 mongodb() {
     suite=bookworm/mongodb-org/8.0
     command -v micromamba >/dev/null || {
@@ -42,7 +42,7 @@ mongodb() {
     ldd "$work/conda/bin/mongod" | awk -v own="$work" 'index($3, own) == 1 { print $3 }' | xargs install -D -t "$tree/usr/lib/mongodb/lib"
     mkdir "$tree/usr/bin"
     ln -s ../lib/mongodb/bin/mongod "$tree/usr/bin"
-    for version in 8.0.22 8.0.23; do pack mongodb-org-server $version mongodb; done
+    for version in 8.0.{22..25}; do pack mongodb-org-server "$version" mongodb; done
 }
 
 # The vendor's build for testing plugins: with security, without most other modules; on the machines' own Java.
@@ -71,6 +71,8 @@ elasticsearch() {
             >"$tree/usr/lib/systemd/system/elasticsearch.service.d/tests.conf"
         pack elasticsearch $version elasticsearch
     done
+    # The same again, as there is no way back from which to measure another upgrade.
+    for version in 8.19.22 8.19.23; do pack elasticsearch $version elasticsearch; done
 }
 
 sign() {

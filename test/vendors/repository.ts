@@ -4,12 +4,15 @@ import { join } from "node:path";
 import { exec, run } from "../../operate/exec";
 import { until } from "../../operate/poll";
 
-/** The two that build.sh has of each, the older one first. */
-export const VERSIONS = { mongodb: ["8.0.22", "8.0.23"], elasticsearch: ["8.19.20", "8.19.21"] } as const;
+/** Those that build.sh has of each, the oldest one first. */
+export const VERSIONS = {
+  mongodb: ["8.0.22", "8.0.23", "8.0.24", "8.0.25"],
+  elasticsearch: ["8.19.20", "8.19.21", "8.19.22", "8.19.23"],
+} as const;
 export type Vendored = keyof typeof VERSIONS;
 
 export interface Repository {
-  /** Of the stack file, for the older version. */
+  /** Of the stack file, for the oldest version. */
   keys: { version: string; repository: string; repositoryKey: string };
   close: () => void;
 }

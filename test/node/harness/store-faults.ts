@@ -58,21 +58,23 @@ export function storeFaults(store: () => StoreServers, title: string, whom: () =
     },
   };
 
-  function thrice(name: string, { loses = underWay, begin, heal }: Fault, place = whom): void {
-    test(`${name}, three times`, async (t) => {
-      for (let round = 0; round < 3; round++) {
-        const server = store().servers[await place()]!;
-        const lost = await lostWrites(t, store().name, store().client, async (writes) => {
-          try {
-            await begin(server);
-            await writes();
-          } finally {
-            await heal?.(server);
-          }
-          await store().writer();
-        });
-        assert.ok(lost <= loses, `${lost} are lost`);
+  async function once(t: TestContext, { loses = underWay, begin, heal }: Fault, place = whom): Promise<void> {
+    const server = store().servers[await place()]!;
+    const lost = await lostWrites(t, store().name, store().client, async (writes) => {
+      try {
+        await begin(server);
+        await writes();
+      } finally {
+        await heal?.(server);
       }
+      await store().writer();
+    });
+    assert.ok(lost <= loses, `${lost} are lost`);
+  }
+
+  function thrice(name: string, fault: Fault, place = whom): void {
+    test(`${name}, three times`, async (t) => {
+      for (let round = 0; round < 3; round++) await once(t, fault, place);
     });
   }
 
@@ -105,6 +107,11 @@ export function storeFaults(store: () => StoreServers, title: string, whom: () =
     cut,
     uncut,
 
+    /** @param fault the name of one that all stores have */
+    survivesOnce: (fault: string): void => {
+      test(`${title} ${fault}: writes go on, none is lost, and it comes back`, (t) => once(t, common[fault]!));
+    },
+
     /** @param own further ones, or in the place of those of the same name */
     survives: (own: Record<string, Fault> = {}): void => {
       for (const [name, fault] of Object.entries({ ...common, ...own })) thrice(`${title} ${name}`, fault);
@@ -113,8 +120,8 @@ export function storeFaults(store: () => StoreServers, title: string, whom: () =
       test("a drill's probe writes while the one that has the clients is killed, and finds it again", probed);
     },
 
-    /** After all tests that cut the power. */
-    survivesFullDisk: (): void => {
+    /** After all tests that cut the power. @param grow where the client's small writes need no more room */
+    survivesFullDisk: (grow?: () => Promise<unknown>): void => {
       const data = (): string => `/var/lib/${store().name}`;
       test("all move to small disks", async () => {
         for (const at of ALL) {
@@ -126,7 +133,11 @@ export function storeFaults(store: () => StoreServers, title: string, whom: () =
         begin: async (server) => {
           const since = await server.output(`date +%s; cat /dev/zero >${data()}/filler || :`);
           const said = `journalctl -q -o cat -u ${units()[0]!} --since @${since} | grep -m 1 'No space left' || :`;
-          await until("it to need room", () => server.output(said), Boolean, { seconds: 150, every: 1000 });
+          const full = async (): Promise<string> => {
+            await grow?.();
+            return server.output(said);
+          };
+          await until("it to need room", full, Boolean, { seconds: 150, every: 1000 });
         },
         heal: (server) => server.output(`rm ${data()}/filler`),
       });

@@ -32,8 +32,23 @@ export function vendored(name: Vendored, keys: object = {}) {
   const losesNothing = async (t: TestContext, happens: (writes: () => Promise<void>) => Promise<unknown>) =>
     assert.equal(await lostWrites(t, name, store.client, happens), 0);
 
+  async function upgrade(t: TestContext, version: string): Promise<void> {
+    store.keys = { ...store.keys, version };
+    await losesNothing(t, async () => {
+      for (const at of ALL) assertDone(await store.push(at));
+    });
+    const installed = `dpkg-query -W -f='\${Version}' ${storeOf(name).vendor!.package}`;
+    for (const each of store.servers) assert.equal(await each.output(installed), version);
+  }
+
   return {
     store: () => store,
+
+    survivesUpgrades: (): void => {
+      test("all are updated in turn, three times", async (t) => {
+        for (const version of VERSIONS[name].slice(1)) await upgrade(t, version);
+      });
+    },
 
     /** @param reads whether an application with that version's password is let in */
     isKept: (reads: (version: number) => Promise<boolean>): void => {
@@ -84,12 +99,7 @@ export function vendored(name: Vendored, keys: object = {}) {
       });
 
       test("another version comes to one after the other, and loses no write", async (t) => {
-        store.keys = { ...store.keys, version: VERSIONS[name][1] };
-        await losesNothing(t, async () => {
-          for (const at of ALL) assertDone(await store.push(at));
-        });
-        const installed = `dpkg-query -W -f='\${Version}' ${storeOf(name).vendor!.package}`;
-        for (const each of store.servers) assert.equal(await each.output(installed), VERSIONS[name][1]);
+        await upgrade(t, VERSIONS[name][1]);
         assert.match(assertDone(await store.push(0)).stdout, /nothing to change/);
       });
 

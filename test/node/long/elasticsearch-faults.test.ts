@@ -6,7 +6,7 @@ import { storeFaults } from "../harness/store-faults";
 import { askElasticsearch } from "../../vendors/ask";
 import { vendored } from "../harness/vendored";
 
-const { store } = vendored("elasticsearch");
+const { store, survivesUpgrades } = vendored("elasticsearch");
 const ask = (request: string) => askElasticsearch(store().client, request);
 const green = (nodes: number) =>
   until(
@@ -25,6 +25,7 @@ async function master(): Promise<number> {
 const { survives, survivesFullDisk } = storeFaults(store, "the master", master);
 
 survives();
+survivesUpgrades();
 
 test("each write is flushed by all that have a copy", (t) =>
   assertFlushed(t, { machines: store().servers, user: "elasticsearch", log: "[.]tlog" }, async (careless) => {

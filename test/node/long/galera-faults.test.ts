@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { after, before, test } from "node:test";
-import { localRepository } from "../../../harness/packages";
 import { assertFlushed, COMMITS, ontoSmallDisk } from "../harness/disks";
+import { survivesUpdates } from "../harness/updates";
 import { until } from "../../../operate/poll";
 import { lostWrites } from "../../witnesses/writes";
 import { ALL, faultsOf, others } from "../harness/database-faults";
@@ -68,47 +68,36 @@ test("a node that is synced and applies nothing is warned of", async () => {
   );
 });
 
-test("all are updated in turn, and no package starts anything", async (t) => {
-  await cluster.writer();
-  const packages = ["mariadb-server", "galera-4"];
-  const lost = await lostWrites(t, "galera", cluster.client, async () => {
-    for (const machine of cluster.servers) {
-      await machine.output(localRepository(packages.map((name) => ({ package: name, suffix: "+next" }))));
-      const cursor = await machine.output("journalctl -q -n 0 --show-cursor | sed 's/.* //'");
-      assert.match(assertDone(await machine.patch("database", "run", "never")).stdout, /updated[^]*serves again/);
-      assert.equal(await machine.output(`dpkg-query -W ${packages.join(" ")} | grep -c +next`), "2");
-      assert.equal(
-        await machine.output(`journalctl -q -o cat --after-cursor '${cursor}' | grep -c '^Starting mariadb'`),
-        "1",
-      );
-    }
-  });
-  assert.equal(lost, 0);
+survivesUpdates(() => cluster, {
+  kind: "galera",
+  role: "database",
+  packages: ["mariadb-server", "galera-4"],
+  starts: { mariadb: 1 },
 });
 
-test("the writer's disk fills", async (t) => {
+test("the writer's disk fills, three times", async (t) => {
   const at = await cluster.writer();
   const data = "/var/lib/mysql";
   await on(at, ontoSmallDisk("database", data));
   assertDone(await cluster.push(at));
-  await sql(at, "CREATE TABLE app.large (i INT AUTO_INCREMENT PRIMARY KEY, words TEXT)");
-  const lost = await lostBy(t, {
-    begin: async () => {
-      await on(at, `cat /dev/zero >${data}/filler || :`);
-      const full = async (): Promise<string> => {
-        // Written elsewhere: the writer itself would refuse it, and go on.
-        await sql(others(at)[0]!, "INSERT INTO app.large (words) VALUES (REPEAT('x', 60000))").catch(String);
-        return on(at, "journalctl -q -o cat -u mariadb --since -20s | grep -i 'is full\\|disk space' || :");
-      };
-      await until("it to need room", full, Boolean, { seconds: 90 });
-      await cluster.writer(others(at));
-    },
-    heal: async () => {
-      await on(at, `rm ${data}/filler`);
-      assertDone(await cluster.push(at));
-    },
-  });
-  assert.equal(lost, 0);
+  const begin = async (): Promise<void> => {
+    const since = await on(at, `date +%s; cat /dev/zero >${data}/filler || :`);
+    const full = async (): Promise<string> => {
+      // Written elsewhere: the writer itself would refuse it, and go on.
+      await sql(others(at)[0]!, "INSERT INTO app.large (words) VALUES (REPEAT('x', 60000))").catch(String);
+      return on(at, `journalctl -q -o cat -u mariadb --since @${since} | grep -i 'is full\\|disk space' || :`);
+    };
+    await until("it to need room", full, Boolean, { seconds: 90 });
+    await cluster.writer(others(at));
+  };
+  const heal = async (): Promise<void> => {
+    await on(at, `rm ${data}/filler`);
+    assertDone(await cluster.push(at));
+  };
+  for (let round = 0; round < 3; round++) {
+    await sql(at, "CREATE OR REPLACE TABLE app.large (i INT AUTO_INCREMENT PRIMARY KEY, words TEXT)");
+    assert.equal(await lostBy(t, { begin, heal }), 0);
+  }
   await cluster.foundAnew();
 });
 

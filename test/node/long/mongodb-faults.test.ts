@@ -6,10 +6,11 @@ import { storeFaults } from "../harness/store-faults";
 import { askMongodb } from "../../vendors/ask";
 import { vendored } from "../harness/vendored";
 
-const { store } = vendored("mongodb");
-const { cut, uncut, survives } = storeFaults(store, "the writer", () => store().writer());
+const { store, survivesUpgrades } = vendored("mongodb");
+const { cut, uncut, survives, survivesFullDisk } = storeFaults(store, "the writer", () => store().writer());
 
 survives();
+survivesUpgrades();
 
 test("each write is flushed by the writer", async (t) => {
   const machines = [store().servers[await store().writer()]!];
@@ -31,3 +32,6 @@ test("a client that asks for the writer's word alone loses writes, and they are 
   });
   assert.ok(lost > 0);
 });
+
+// Its journal has room that was taken beforehand, and its tables have what earlier checkpoints left.
+survivesFullDisk(() => askMongodb(store().client, `db.large.insert_one({"of": os.urandom(1 << 19)})`).catch(String));

@@ -1,9 +1,10 @@
 import assert from "node:assert/strict";
 import { after, before, test } from "node:test";
 import { until } from "../../../operate/poll";
+import { survivesUpdates } from "../harness/updates";
 import { assertFlushed, COMMITS, ontoSmallDisk } from "../harness/disks";
 import { lostWrites } from "../../witnesses/writes";
-import { faultsOf, others } from "../harness/database-faults";
+import { ALL, faultsOf, others } from "../harness/database-faults";
 import { assertDone } from "../harness/databases";
 import { Postgres } from "../harness/postgresql";
 import { Site } from "../harness/site";
@@ -18,11 +19,9 @@ before(async () => {
 after(() => site.close());
 
 const DATA = "/var/lib/postgresql/ha-cluster";
+const WAL = `${DATA}/pg_wal`;
 
-const { on, powerOff, powerOn, cut, uncut, peersOf, common, lostBy, losesNothing } = faultsOf(
-  () => cluster,
-  "patroni etcd",
-);
+const { on, powerOff, powerOn, cut, uncut, peersOf, common, losesNothing } = faultsOf(() => cluster, "patroni etcd");
 
 losesNothing({
   ...common,
@@ -43,45 +42,45 @@ losesNothing({
   },
 });
 
-test("a writer that clients alone can't reach stays the writer, and they wait for it", async (t) => {
-  const writer = await cluster.writer();
-  const lost = await lostWrites(t, "postgresql", cluster.client, async () => {
-    await cut(writer, cluster.planned.internal);
-    await until(
-      "clients to be refused",
-      () => cluster.ask("SELECT 1"),
-      (said) => said.includes("closed the connection"),
-      { seconds: 60 },
-    );
-    await uncut(writer);
-  });
-  assert.equal(lost, 0);
-  assert.equal(await cluster.writer(), writer);
+survivesUpdates(() => cluster, {
+  kind: "postgresql",
+  role: "database",
+  packages: ["postgresql-15", "patroni", "etcd-server"],
+  starts: { etcd: 1, patroni: 1, postgresql: 0 },
 });
 
-test("the writer's disk fills", async (t) => {
-  const at = await cluster.writer();
-  // Its log alone, on a file system that is small.
-  const wal = `${DATA}/pg_wal`;
-  await on(at, ontoSmallDisk("database", wal));
-  assertDone(await cluster.push(at));
-  const name = cluster.plan.database!.nodes.find(({ address }) => address === cluster.address(at))!.name;
-  for (let writer = await cluster.writer(); writer !== at; writer = await cluster.writer()) {
-    if ((await cluster.synchronous()) !== at) await on(await cluster.synchronous(), "systemctl restart patroni");
-    else await on(at, `patronictl -c /etc/patroni/config.yml switchover --force --candidate ${name}`);
+losesNothing({
+  "the writer is cut off from clients alone, stays it, and they wait for it": {
+    begin: async (at) => {
+      await cut(at, cluster.planned.internal);
+      const refused = (said: string): boolean => said.includes("closed the connection");
+      await until("clients to be refused", () => cluster.ask("SELECT 1"), refused, { seconds: 60 }).finally(() =>
+        uncut(at),
+      );
+      assert.equal(await cluster.writer(), at);
+    },
+  },
+});
+
+test("all logs move to small disks", async () => {
+  for (const at of ALL) {
+    await on(at, ontoSmallDisk("database", WAL));
+    assertDone(await cluster.push(at));
   }
-  const lost = await lostBy(t, {
-    begin: async () => {
-      await on(at, `cat /dev/zero >${wal}/filler || :`);
+});
+
+losesNothing({
+  "the writer's disk fills": {
+    begin: async (at) => {
+      const since = await on(at, `date +%s; cat /dev/zero >${WAL}/filler || :`);
       const full = async (): Promise<string> => {
         await cluster.sql(at, "SELECT pg_switch_wal()").catch(String);
-        return on(at, "journalctl -q -o cat -u patroni --since -20s | grep 'PANIC.*No space left' || :");
+        return on(at, `journalctl -q -o cat -u patroni --since @${since} | grep 'PANIC.*No space left' || :`);
       };
       await until("it to need room", full, Boolean, { seconds: 90 });
     },
-    heal: () => on(at, `rm ${wal}/filler`),
-  });
-  assert.equal(lost, 0);
+    heal: (at) => on(at, `rm ${WAL}/filler`),
+  },
 });
 
 test("each commit is flushed by the writer, and by its synchronous standby", async (t) => {

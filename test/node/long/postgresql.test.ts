@@ -1,6 +1,5 @@
 import assert from "node:assert/strict";
 import { after, afterEach, before, test } from "node:test";
-import { localRepository } from "../../../harness/packages";
 import { readScripts } from "../harness/bundles";
 import { selfExtracting, versionOf } from "../../../render/scripts";
 import { until } from "../../../operate/poll";
@@ -15,8 +14,6 @@ let site: Site;
 let cluster: Postgres;
 let writer: number;
 let serving = [0, 1, 2];
-
-const PACKAGES = ["postgresql-15", "patroni", "etcd-server"];
 
 const farewell = (at: number) => cluster.servers[at]!.run("/opt/ha-cluster/farewell.sh database");
 const settings = (): Promise<string> =>
@@ -204,20 +201,6 @@ test("a machine without data or packages in the writer's place takes the others'
       assertDone(await cluster.push(writer)).stdout,
       /installed postgresql patroni etcd-server[^]*serves as standby/,
     );
-  });
-  assert.equal(lost, 0);
-});
-
-test("all are updated in turn, no package starts anything, and no write is lost", async (t) => {
-  const lost = await lostWrites(t, "postgresql", cluster.client, async () => {
-    for (const machine of cluster.servers) {
-      await machine.output(localRepository(PACKAGES.map((name) => ({ package: name, suffix: "+next" }))));
-      const cursor = await machine.output("journalctl -q -n 0 --show-cursor | sed 's/.* //'");
-      assert.match(assertDone(await machine.patch("database", "run", "never")).stdout, /updated[^]*serves again/);
-      assert.equal(await machine.output(`dpkg-query -W ${PACKAGES.join(" ")} | grep -c +next`), "3");
-      const starts = `journalctl -q -o cat --after-cursor '${cursor}' | grep -oE '^Starting (postgresql|patroni|etcd)' | sort`;
-      assert.equal(await machine.output(starts), "Starting etcd\nStarting patroni");
-    }
   });
   assert.equal(lost, 0);
 });

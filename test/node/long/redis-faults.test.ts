@@ -1,6 +1,7 @@
 import assert from "node:assert/strict";
 import { after, before, test } from "node:test";
 import { until } from "../../../operate/poll";
+import { survivesUpdates } from "../harness/updates";
 import { assertFlushed, COMMITS } from "../harness/disks";
 import { storeFaults } from "../harness/store-faults";
 import { lostWrites } from "../../witnesses/writes";
@@ -76,6 +77,14 @@ journalctl --sync; journalctl -q -u redis-server --after-cursor '${cursor}' | se
   await redis.tell(redis.servers[chosen]!, "REPLICAOF NO ONE");
   assert.equal(await notify(), `${redis.address(chosen)}\n${redis.address(writer)}`);
   assert.equal(await redis.writer(), writer);
+});
+
+// redis-server asks for its very version of redis-tools.
+survivesUpdates(() => redis, {
+  kind: "redis",
+  role: "store",
+  packages: ["redis-server"],
+  starts: { "redis-server": 1, "redis-sentinel": 1 },
 });
 
 test("each write is flushed by the writer", async (t) => {
