@@ -104,7 +104,7 @@ export interface NodeState {
   /** Why it may not be written to; nothing on one that is synced. */
   lacks: Difference[];
   /** What it serves with and should not; a push mends it. */
-  astray?: Difference;
+  astray: Difference[];
   /** What is worth a warning, and no push mends. */
   outlook?: Difference & { mend: string };
   /** Of the cluster whose data it has; absent where it has none. */

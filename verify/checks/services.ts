@@ -103,7 +103,7 @@ function checkNode(
   const lacks = state?.lacks ?? [{ what: title, expected: "answers", found: `${title} ${SILENT}` }];
   if (!state || lacks.length > 0) return lacks.map((each) => pushable("config", { ...about, ...each }));
   const all = (/^NODES="(.*)"$/m.exec(facts.text)?.[1] ?? "").split(" ").length;
-  const own = state.astray ? [pushable("config", { ...about, ...state.astray })] : [];
+  const own = state.astray.map((each) => pushable("config", { ...about, ...each }));
   if (state.outlook) own.push({ ...about, severity: "warning", ...state.outlook });
   if (state.size === all || (state.size < all && state.size >= all - absent)) return own;
   const between = [...new Set(ports.nodes.map(({ port }) => port))].sort((a, b) => a - b);

@@ -43,7 +43,7 @@ export function users(engine: string): void {
   async function astray(): Promise<string | undefined> {
     const said = await world.cluster.servers[1]!.output(readFileSync(visitor(engine, "look.sh"), "utf8"));
     const pairs = said.split("\n").map((line) => /^(\S*) ?(.*)$/.exec(line)!.slice(1) as [string, string]);
-    return engineOf({ engine }).read(new Map(pairs))!.astray?.found;
+    return engineOf({ engine }).read(new Map(pairs))!.astray[0]?.found;
   }
   /** @returns when it is connected */
   async function session(user: string, database: string): Promise<{ ended: Promise<string> }> {

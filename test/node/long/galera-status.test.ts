@@ -86,7 +86,7 @@ test("an account that was changed by hand is told of, and comes back by a push; 
       .trim()
       .split("\n")
       .map((line) => [line.split(" ")[0]!, line.split(" ").slice(1).join(" ")] as const);
-    return galera.read(new Map(pairs))!.astray?.found;
+    return galera.read(new Map(pairs))!.astray[0]?.found;
   };
   const logsIn = () =>
     cluster.client("MYSQL_PWD=$DATABASE_PASSWORD mariadb -N -h $DATABASE_HOST -u app app -e 'SELECT 1' 2>&1 || :");

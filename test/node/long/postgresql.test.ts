@@ -101,9 +101,9 @@ test("keys of the stack file restart nothing, and leave what the operator has tu
 test("a setting of ours that somebody has changed is seen, and a push takes that back", async () => {
   const edit = "patronictl -c /etc/patroni/config.yml edit-config --force --quiet --set synchronous_mode=false";
   await cluster.servers[0]!.output(edit);
-  assert.equal((await state(0)).astray?.expected, "synchronous_mode=true");
+  assert.equal((await state(0)).astray[0]?.expected, "synchronous_mode=true");
   assert.match(assertDone(await cluster.push(0)).stdout, /in force again/);
-  assert.equal((await state(0)).astray, undefined);
+  assert.equal((await state(0)).astray.length, 0);
   writer = await cluster.writer();
 });
 
@@ -113,11 +113,11 @@ test("an application's login that somebody has locked, changed or dropped is see
   const others = [`REVOKE app FROM ${login}`, `DROP ROLE ${login}`];
   for (const statement of [...altered.map((each) => `ALTER ROLE ${login} ${each}`), ...others]) {
     await cluster.sql(writer, statement);
-    assert.equal((await state(standby)).astray?.what, "the application's account", statement);
+    assert.equal((await state(standby)).astray[0]?.what, "the application's account", statement);
     assertDone(await cluster.push(standby));
     assert.equal(await cluster.ask("SELECT current_user"), "app", statement);
   }
-  assert.equal((await state(standby)).astray, undefined);
+  assert.equal((await state(standby)).astray.length, 0);
   assert.deepEqual(await pids(), before);
 });
 
@@ -195,7 +195,7 @@ test("a machine without data or packages in the writer's place takes the others'
     assertDone(await farewell(writer));
     cluster.servers[writer]!.powerOff();
     const fresh = await cluster.make(writer);
-    await fresh.output(repacked("postgresql", ...PACKAGES));
+    await fresh.output(repacked("postgresql", ...["postgresql-15", "patroni", "etcd-server"]));
     await fresh.output("/opt/ha-cluster/postgresql-founding.sh");
     assert.match(
       assertDone(await cluster.push(writer)).stdout,

@@ -115,8 +115,8 @@ describe("PostgreSQL", () => {
         cluster: "7",
         size: 2,
       });
-    assert.equal(read({ PostgreSQL: "primary", etcd: "votes", lacking: "ttl=8" })?.astray?.expected, "ttl=8");
-    assert.equal(read({ account: "its login is gone" })?.astray?.found, "its login is gone");
+    assert.equal(read({ PostgreSQL: "primary", etcd: "votes", lacking: "ttl=8" })?.astray[0]?.expected, "ttl=8");
+    assert.equal(read({ account: "its login is gone" })?.astray[0]?.found, "its login is gone");
     assert.equal(read({ watchdog: "none" })?.outlook?.what, "watchdog");
     assert.deepEqual(read({ PostgreSQL: "follows nobody", etcd: "has no majority", cluster: "" }), {
       lacks: [

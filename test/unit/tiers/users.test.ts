@@ -99,7 +99,12 @@ test("a preview says once what comes, changes and goes, as long as one node has 
 
 test("what a node says of them is drift, whatever the engine", () => {
   for (const engine of Object.values(ENGINES)) {
-    assert.equal(engine.read(new Map([["users", "wp is locked"]]))?.astray?.found, "wp is locked");
-    assert.equal(engine.read(new Map([["users", ""]]))?.astray, undefined);
+    assert.equal(engine.read(new Map([["users", "wp is locked"]]))?.astray[0]?.found, "wp is locked");
+    assert.equal(engine.read(new Map([["users", ""]]))?.astray.length, 0);
+    const both = engine.read(new Map(Object.entries({ users: "wp is locked", account: "it is gone" })))!;
+    assert.deepEqual(
+      both.astray.map(({ found }) => found),
+      ["it is gone", "wp is locked"],
+    );
   }
 });

@@ -3,7 +3,7 @@ import { wholeNumber } from "../../../base/fields";
 import { NOTHING } from "../../daemon";
 import { TLS_KEY } from "../tls";
 import { COMMON_FILES, CONFIG, galeraFiles, WITNESS } from "./files";
-import { otherUsersIn } from "../users/users";
+import { accountsAstray } from "../users/users";
 
 /** Whoever has none is told so by a number of zeros and hyphens. */
 const NO_CLUSTER = /^[0-]*$/;
@@ -72,13 +72,14 @@ export const galera: Engine = {
       lacks.push({ what: "ready", expected: "ON", found: value("ready") });
     const cluster = value("cluster_state_uuid");
     const waiting = Number(value("local_recv_queue"));
-    const [account, tls, version] = ["account", "tls", "version"].map((each) => said.get(each));
+    const [tls, version] = ["tls", "version"].map((each) => said.get(each));
     return {
       lacks,
-      ...otherUsersIn(said),
-      ...(tls && { astray: { what: "TLS", expected: "as pushed", found: tls } }),
-      ...(account && { astray: { what: "the application's account", expected: "as pushed", found: account } }),
-      ...(version && { astray: { what: "its tables", expected: "of its own version", found: version } }),
+      astray: [
+        ...accountsAstray(said),
+        ...(tls ? [{ what: "TLS", expected: "as pushed", found: tls }] : []),
+        ...(version ? [{ what: "its tables", expected: "of its own version", found: version }] : []),
+      ],
       ...(waiting > FLOW_CONTROL_LIMIT * Math.sqrt(Number(value("cluster_size"))) && {
         outlook: {
           what: "replication",

@@ -11,7 +11,7 @@ import {
   WATCHDOG,
   WITNESS,
 } from "./files";
-import { otherUsersIn } from "../users/users";
+import { accountsAstray } from "../users/users";
 
 const DEFAULTS: Settings = { strict: false, leaderTtl: 8, watchdog: false };
 
@@ -79,17 +79,16 @@ export const postgresql: Engine = {
   founding: "postgresql-founding.sh",
   read: (said) => {
     if (said.size === 0) return undefined;
-    const [cluster, lacking, account, watchdog] = ["cluster", "lacking", "account", "watchdog"].map((each) =>
-      said.get(each),
-    );
+    const [cluster, lacking, watchdog] = ["cluster", "lacking", "watchdog"].map((each) => said.get(each));
     return {
       lacks: Object.entries({ PostgreSQL: ["primary", "standby"], etcd: ["votes"] })
         .map(([what, well]) => ({ what, well, found: said.get(what) ?? "does not answer" }))
         .filter(({ well, found }) => !well.includes(found))
         .map(({ what, well, found }) => ({ what, expected: well.join(" or "), found })),
-      ...otherUsersIn(said),
-      ...(lacking && { astray: { what: "Patroni's settings", expected: lacking, found: "others, set by hand" } }),
-      ...(account && { astray: { what: "the application's account", expected: "as pushed", found: account } }),
+      astray: [
+        ...accountsAstray(said),
+        ...(lacking ? [{ what: "Patroni's settings", expected: lacking, found: "others, set by hand" }] : []),
+      ],
       ...(watchdog && {
         outlook: {
           what: "watchdog",

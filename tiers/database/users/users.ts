@@ -52,10 +52,12 @@ function markOf(access: Access): string {
   return createHash("sha256").update(JSON.stringify(access)).digest("hex").slice(0, 12);
 }
 
-/** @param said by an engine's `visitors/look.sh` */
-export function otherUsersIn(said: ReadonlyMap<string, string>): {
-  astray?: Record<"what" | "expected" | "found", string>;
-} {
-  const found = said.get("users");
-  return found ? { astray: { what: "databases and users", expected: "as pushed", found } } : {};
+/** What is not as pushed of all that may log in. @param said by an engine's `visitors/look.sh` */
+export function accountsAstray(said: ReadonlyMap<string, string>): Record<"what" | "expected" | "found", string>[] {
+  return Object.entries({ account: "the application's account", users: "databases and users" }).flatMap(
+    ([key, what]) => {
+      const found = said.get(key);
+      return found ? { what, expected: "as pushed", found } : [];
+    },
+  );
 }
