@@ -18,6 +18,7 @@ import {
   internalStanzas,
   loadBalancerStanzas,
   NEIGHBOURS_UNHEARD,
+  PROBING,
   renderAddresses,
   renderInterfaces,
   renderNameServers,
@@ -215,7 +216,7 @@ function internalServerFiles(plan: Plan, node: InternalServer, extras?: Extras):
   return [
     ...bootFiles(plan, stanzas),
     file("/etc/ha-cluster/addresses", renderAddresses(stanzas)),
-    file(SYSCTL, NEIGHBOURS_UNHEARD),
+    file(SYSCTL, node.role === "app-server" ? PROBING : NEIGHBOURS_UNHEARD),
     file("/etc/nftables.conf", renderNftables([{ flows: plan.firewall.flows[zoneOf(node)]! }], extras)),
     CONNECTION_TABLE,
     ...loginFiles(plan),

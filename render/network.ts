@@ -121,6 +121,16 @@ export const FORWARDING = `# A load balancer is the internal network's gateway. 
 net.ipv4.ip_forward = 1
 ${NEIGHBOURS_UNHEARD}`;
 
+/**
+ * The same of an application server. A client that waits for an answer sends nothing, and so would learn only after two hours that its load
+ * balancer has died (tcp(7)). For sockets with SO_KEEPALIVE, which the common drivers of databases set.
+ */
+export const PROBING = `${NEIGHBOURS_UNHEARD}# The load balancer that has taken over answers a probe with a reset. Silence is borne for four minutes.
+net.ipv4.tcp_keepalive_time = 2
+net.ipv4.tcp_keepalive_intvl = 2
+net.ipv4.tcp_keepalive_probes = 120
+`;
+
 function prefixLength(text: string): number {
   const network = parseNetwork(text);
   if (!network) throw new Error(`not a network: ${text}`);

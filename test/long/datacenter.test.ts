@@ -1,10 +1,36 @@
-import { test } from "node:test";
-import { loseWritersDatacenter } from "../lab/application";
-import { open, stackFile } from "../lab/support";
+import assert from "node:assert/strict";
+import { after, test } from "node:test";
+import { until } from "../../operate/poll";
+import { applicationIn, loseWritersDatacenter, withoutDatacenter } from "../lab/application";
+import { cluster, lab, open, stackFile } from "../lab/support";
 import { temporaryFolder } from "../support/folder";
 
-test("the datacenter of Galera's writer loses its power, and no write is lost", async (t) => {
-  const folder = temporaryFolder();
-  t.after(() => folder.remove());
-  await loseWritersDatacenter(t, await open(stackFile(), folder.path), "galera");
+const folder = temporaryFolder();
+const opened = () => open(stackFile(), folder.path);
+after(() => folder.remove());
+
+test("the datacenter of Galera's writer loses its power, and no write is lost", async (t) =>
+  loseWritersDatacenter(t, await opened(), "galera"));
+
+test("a client without a timeout, which waits for an answer, learns that its load balancer has died", async () => {
+  const active = await cluster.master(cluster.addresses(["ipv4", "ipv6"]));
+  const lost = active.slice(-3);
+  const client = applicationIn(lost === "dc1" ? "dc2" : "dc1");
+  const sql = (statement: string) =>
+    `MYSQL_PWD=$DATABASE_PASSWORD timeout 90 mariadb -N -h $DATABASE_HOST -u $DATABASE_USER -e '${statement}'`;
+  await client(`${sql("DO SLEEP(90)")} </dev/null >/run/waiting 2>&1 &`);
+  await until(
+    "it to wait",
+    () => client(sql("SHOW PROCESSLIST")),
+    (said) => said.includes("SLEEP"),
+  );
+  await withoutDatacenter(await opened(), lost, async (lose) => {
+    // First, or it would tell the client that the database is gone.
+    await lab.power(active, "off");
+    await lose();
+    assert.match(
+      await until("an error", () => client("cat /run/waiting"), Boolean, { seconds: 30 }),
+      /Lost connection/,
+    );
+  });
 });
