@@ -45,7 +45,7 @@ export const DATABASE_IDLE = 600;
 
 /**
  * Of databases of which all may write. `inter` is also what a check's connection may take, so one that is silent goes after 1.9 to 2.4 s:
- * not before its peers give it up, and before they go on.
+ * not before its peers give it up.
  */
 export const DATABASE_CHECK = { inter: 0.5, fastInter: 0.2, fall: 3 };
 

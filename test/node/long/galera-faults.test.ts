@@ -28,6 +28,10 @@ losesNothing({
   "another node loses its power": { whom: () => Promise.resolve(0), begin: powerOff, heal: powerOn },
 });
 
+test("after each start a node waits briefly for those that it has given up", async () => {
+  for (const at of ALL) assert.match(await sql(at, "SELECT @@wsrep_provider_options"), /join_retrans_period = PT0.1S/);
+});
+
 test("after all of that every node has the same rows", async () => {
   await cluster.writer();
   const rows =

@@ -65,6 +65,14 @@ survives({
   },
 });
 
+test("after each start a Sentinel pings more often than once a second", async () => {
+  for (const each of redis.servers)
+    assert.match(
+      await each.output(". /etc/ha-cluster/store; redis-cli -h $NODE -p 26379 SENTINEL DEBUG"),
+      /^PING-PERIOD\n300$/m,
+    );
+});
+
 test("a replica that was sent ahead to a chosen one goes back, when that failover comes to nothing", async () => {
   const writer = await redis.writer();
   const [chosen, other] = [(writer + 1) % 3, redis.servers[(writer + 2) % 3]!];

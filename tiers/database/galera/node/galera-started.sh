@@ -15,6 +15,10 @@ CREATE TABLE IF NOT EXISTS ha_cluster.founded_$1 (i INT PRIMARY KEY);
 SQL
 }
 
+# Nodes that have given one up wait this long before they go on, by default 1 s. Not in the configuration, for which all that run would restart.
+shorten_wait() { echo "SET GLOBAL wsrep_provider_options = 'evs.join_retrans_period=PT0.1S'" | galera_sql || :; }
+
+trap shorten_wait EXIT
 rm -f $FOUNDS
 : >"$WHOLE"
 seqno=$(cat $FOUNDED_AT 2>/dev/null) || exit 0
