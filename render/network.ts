@@ -123,12 +123,11 @@ ${NEIGHBOURS_UNHEARD}`;
 
 /**
  * The same of an application server. A client that waits for an answer sends nothing, and so would learn only after two hours that its load
- * balancer has died (tcp(7)). For sockets with SO_KEEPALIVE, which the common drivers of databases set.
+ * balancer has died (tcp(7)). For sockets with SO_KEEPALIVE, which the common drivers of databases set. No sooner than a request is given up anyway:
+ * after a handover a probe also ends a call to the outside, whose answer would still have come by the former gateway.
  */
-export const PROBING = `${NEIGHBOURS_UNHEARD}# The load balancer that has taken over answers a probe with a reset. Silence is borne for four minutes.
-net.ipv4.tcp_keepalive_time = 2
-net.ipv4.tcp_keepalive_intvl = 2
-net.ipv4.tcp_keepalive_probes = 120
+export const PROBING = `${NEIGHBOURS_UNHEARD}# The load balancer that has taken over answers a probe with a reset.
+net.ipv4.tcp_keepalive_time = 60
 `;
 
 function prefixLength(text: string): number {

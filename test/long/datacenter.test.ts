@@ -17,8 +17,8 @@ test("a client without a timeout, which waits for an answer, learns that its loa
   const lost = active.slice(-3);
   const client = applicationIn(lost === "dc1" ? "dc2" : "dc1");
   const sql = (statement: string) =>
-    `MYSQL_PWD=$DATABASE_PASSWORD timeout 90 mariadb -N -h $DATABASE_HOST -u $DATABASE_USER -e '${statement}'`;
-  await client(`${sql("DO SLEEP(90)")} </dev/null >/run/waiting 2>&1 &`);
+    `MYSQL_PWD=$DATABASE_PASSWORD timeout 300 mariadb -N -h $DATABASE_HOST -u $DATABASE_USER -e '${statement}'`;
+  await client(`${sql("DO SLEEP(300)")} </dev/null >/run/waiting 2>&1 &`);
   await until(
     "it to wait",
     () => client(sql("SHOW PROCESSLIST")),
@@ -29,7 +29,7 @@ test("a client without a timeout, which waits for an answer, learns that its loa
     await lab.power(active, "off");
     await lose();
     assert.match(
-      await until("an error", () => client("cat /run/waiting"), Boolean, { seconds: 30 }),
+      await until("an error", () => client("cat /run/waiting"), Boolean, { seconds: 150 }),
       /Lost connection/,
     );
   });
