@@ -73,18 +73,38 @@ test("after each start a Sentinel pings more often than once a second", async ()
     );
 });
 
-test("a replica that was sent ahead to a chosen one goes back, when that failover comes to nothing", async () => {
+const epochs = () =>
+  Promise.all(
+    redis.servers.map((each) => each.output("grep -E 'sentinel (monitor|config-epoch)' /var/lib/redis/sentinel.conf")),
+  );
+
+test("Sentinels hear of a promotion before its leader has seen it, and all end with one writer and epoch", async () => {
+  const first = async (): Promise<string> => {
+    const writer = redis.servers[await redis.writer()]!;
+    const since = await writer.output("date +%s.%6N; systemctl kill -s KILL redis-server");
+    await redis.writer();
+    assert.equal(new Set(await epochs()).size, 1);
+    const events = `journalctl -q -o short-unix -u redis-sentinel --since @${since} | grep -E '[+](promoted-slave|switch-master)' || :`;
+    const said = await Promise.all(redis.servers.map((each) => each.output(events)));
+    return said.filter(Boolean).sort()[0] ?? "";
+  };
+  // Now and then the leader's INFO comes just in time.
+  await until("such a failover", first, (said) => /^.*switch-master/.test(said), { seconds: 90 });
+});
+
+test("nothing is announced of a server that no failover has chosen", async () => {
   const writer = await redis.writer();
-  const [chosen, other] = [(writer + 1) % 3, redis.servers[(writer + 2) % 3]!];
-  const cursor = await other.output("journalctl -q -n 0 --show-cursor | sed 's/.* //'");
-  const notify = () =>
-    other.output(`set -a; . /etc/ha-cluster/store; . /etc/ha-cluster/secrets/store
-/opt/ha-cluster/redis-notified.sh +selected-slave "slave - ${redis.address(chosen)} $PORT @ writer ${redis.address(writer)} $PORT"
-journalctl --sync; journalctl -q -u redis-server --after-cursor '${cursor}' | sed -n 's/.*REPLICAOF \\(.*\\):6379 enabled.*/\\1/p'`);
-  assert.equal(await notify(), "");
-  await redis.tell(redis.servers[chosen]!, "REPLICAOF NO ONE");
-  assert.equal(await notify(), `${redis.address(chosen)}\n${redis.address(writer)}`);
+  const other = (writer + 1) % 3;
+  const before = await epochs();
+  await redis.tell(redis.servers[other]!, "REPLICAOF NO ONE");
+  for (const each of redis.servers) {
+    const done = await each.output(`set -a; . /etc/ha-cluster/store
+sh -x /opt/ha-cluster/redis-notified.sh +selected-slave "slave - ${redis.address(other)} $PORT @ writer ${redis.address(writer)} $PORT" 2>&1`);
+    assert.match(done, /is-master-down-by-addr/);
+    assert.doesNotMatch(done, /PUBLISH/);
+  }
   assert.equal(await redis.writer(), writer);
+  assert.deepEqual(await epochs(), before);
 });
 
 // redis-server asks for its very version of redis-tools.

@@ -4,12 +4,10 @@
 # shellcheck disable=SC2153 # the unit's variables
 set -eu
 
-sentinel() { timeout 1 redis-cli -h "$NODE" -p 26379 SENTINEL "$@"; }
+# ask ADDRESS WORDS…: the Sentinel there.
+ask() { timeout 1 redis-cli -p 26379 -h "$@"; }
 
-# ask ADDRESS WORDS…
-ask() { REDISCLI_AUTH=$PEER_PASSWORD timeout 1 redis-cli --user peer -h "$@"; }
-
-named() { sentinel get-master-addr-by-name writer | sed -n 1p; }
+sentinel() { ask "$NODE" SENTINEL "$@"; }
 
 # downAfter counts from a ping without an answer, of which there is one a second; no line of the configuration changes that. A replica is
 # chosen only if its INFO, of every second, is younger than five of these periods (sentinelSelectSlave): so not below 300 ms.
@@ -17,23 +15,30 @@ ping_more_often() {
     if [ "$(sentinel MASTER writer | sed -n '/^down-after-milliseconds$/{n;p}')" -le 1000 ]; then sentinel DEBUG ping-period 300; fi
 }
 
-# hasten CHOSEN FORMER: the chosen one takes no write before it has a replica, which Sentinel gives it only after its next INFO.
-hasten() {
-    local other role
-    other=$(echo "$PLACES" | tr ' ' '\n' | grep -vxF -e "$1" -e "$2") || return 0
+becomes_writer() {
     for _ in $(seq 20); do
-        role=$(ask "$1" ROLE | sed -n 1p)
-        [ "$role" = slave ] || break
+        if REDISCLI_AUTH=none timeout 1 redis-cli --user check -h "$1" INFO replication | grep -q ^role:master; then return 0; fi
         sleep 0.02
     done
-    [ "$role" = master ] || return 0
-    ask "$other" REPLICAOF "$1" "$PORT" || :
-    for _ in 1 2 3 4 5 6 7 8; do
-        sleep 0.25
-        case $(named) in "$2" | '') ;; *) return 0 ;; esac
+    return 1
+}
+
+# announce CHOSEN FORMER: the chosen one takes no write before it has a replica, and Sentinel sees that it was promoted only by its next INFO, up
+# to a second later. This is the hello that it would send then (sentinelSendHello), upon which the others run redis-follow.sh. Nobody follows
+# before a Sentinel has that on its disk: writes would be lost if the failover came to nothing.
+announce() {
+    local id epoch peer
+    id=$(sentinel MYID)
+    # With epoch 0 this asks for no vote, and tells the last one. An epoch is for whoever has won it alone.
+    epoch=$(sentinel is-master-down-by-addr "$2" "$PORT" 0 "$id" | sed -n "/^$id\$/{n;p}")
+    [ -n "$epoch" ] || return 0
+    sentinel REPLICAS writer | paste - - | awk '$1 == "ip" { ip = $2 } $1 == "flags" && /promoted/ { print ip }' | grep -qxF "$1" || return 0
+    becomes_writer "$1" || return 0
+    for peer in $PEERS; do
+        ask "$peer" PUBLISH __sentinel__:hello "$NODE,26379,$id,$epoch,writer,$1,$PORT,$epoch" &&
+            [ "$peer" = "$1" ] && "${0%/*}/redis-follow.sh" by "$peer" &
     done
-    # The failover came to nothing, and what the chosen one takes will be lost. Sentinels would let it go on for 8 s.
-    ask "$other" REPLICAOF "$2" "$PORT"
+    wait
 }
 
 # Sentinel would run it again half a minute after an exit code of 1.
@@ -42,5 +47,5 @@ trap 'exit 0' EXIT
 set -f -- "$1" $2
 case $1 in
 +monitor) ping_more_often ;;
-+selected-slave) hasten "$4" "$8" ;;
++selected-slave) announce "$4" "$8" ;;
 esac >/dev/null
