@@ -25,12 +25,13 @@ export async function drill(
 export async function drillWriter(t: TestContext, stack: Stack, tier: string): Promise<void> {
   for (const { name } of writerFaults) {
     const { stdout, stderr } = await drill(stack, ["--fault", name, "--of", tier]);
-    const [, gap, lost] =
-      /^Gap writes +([\d.]+) s .*\nLost writes +(\d+ of [1-9]\d*)/m.exec(stdout) ?? assert.fail(stdout + stderr);
-    t.diagnostic(`${tier}, ${name}: gap ${gap!} s, ${lost!} lost`);
+    const [, time, unit, lost] =
+      /^Gap writes +([\d.]+) (m?s) .*\nLost writes +(\d+ of [1-9]\d*)/m.exec(stdout) ?? assert.fail(stdout + stderr);
+    const gap = Number(time) / (unit === "ms" ? 1000 : 1);
+    t.diagnostic(`${tier}, ${name}: gap ${gap} s, ${lost!} lost`);
     // Where any server takes writes, one whose connections are closed is hardly missed.
-    if (name !== "writer-killed" || STORES[tier]?.passes !== "all") assert.ok(Number(gap) > 0.8, stdout);
-    assert.ok(Number(gap) < Number(/^For (\d+) s/m.exec(stdout)![1]), stdout);
+    if (name !== "writer-killed" || STORES[tier]?.passes !== "all") assert.ok(gap > 0.8, stdout);
+    assert.ok(gap < Number(/^For (\d+) s/m.exec(stdout)![1]), stdout);
     assert.doesNotMatch(stdout, /^NOT HELD(?!.* within \d)/m);
   }
 }
