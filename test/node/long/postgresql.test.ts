@@ -39,7 +39,7 @@ after(() => site.close());
 test("all are one cluster, which the same push leaves alone", async () => {
   const states = await Promise.all(serving.map(state));
   assert.match(states[0]!.cluster!, /^\d{15,}$/);
-  for (const each of states) assert.deepEqual(each, { lacks: [], cluster: states[0]!.cluster, size: 3 });
+  for (const each of states) assert.deepEqual(each, { lacks: [], astray: [], cluster: states[0]!.cluster, size: 3 });
   for (const at of serving) assert.match(assertDone(await cluster.push(at)).stdout, /nothing to change/);
   assert.doesNotMatch(await cluster.servers[writer]!.output("journalctl -q -u patroni --since -5s"), /Traceback/);
 });

@@ -112,6 +112,7 @@ describe("PostgreSQL", () => {
     for (const PostgreSQL of ["primary", "standby"])
       assert.deepEqual(read({ PostgreSQL, etcd: "votes", cluster: "7", size: "2", lacking: "" }), {
         lacks: [],
+        astray: [],
         cluster: "7",
         size: 2,
       });
@@ -119,6 +120,7 @@ describe("PostgreSQL", () => {
     assert.equal(read({ account: "its login is gone" })?.astray[0]?.found, "its login is gone");
     assert.equal(read({ watchdog: "none" })?.outlook?.what, "watchdog");
     assert.deepEqual(read({ PostgreSQL: "follows nobody", etcd: "has no majority", cluster: "" }), {
+      astray: [],
       lacks: [
         { what: "PostgreSQL", expected: "primary or standby", found: "follows nobody" },
         { what: "etcd", expected: "votes", found: "has no majority" },
