@@ -28,7 +28,7 @@ def act(nova: Api, uuid: str, action: str) -> None:
             return True
         try:
             nova.call("POST", f"/servers/{uuid}/action", json=ACTIONS[action])
-        except (http.Conflict, http.InternalServerError):  # 500 where its own task begins in the midst of the request
+        except (http.Conflict, http.InternalServerError):  # seen once at a stop; presumably the same race
             if state() == before:
                 raise
             return False
