@@ -107,6 +107,20 @@ sh -x /opt/ha-cluster/redis-notified.sh +selected-slave "slave - ${redis.address
   assert.deepEqual(await epochs(), before);
 });
 
+for (const behind of [false, true])
+  test(`a writer that hands over waits for ${behind ? "a replica that is behind" : "none that has all"}`, async () => {
+    const at = await redis.writer();
+    if (behind) await redis.tell(redis.servers[(at + 1) % 3]!, "CLIENT PAUSE 20000 WRITE");
+    await redis.ask(`SET behind ${behind}`);
+    const said = await redis.servers[at]!.output(`since=$(date +%s.%6N); /opt/ha-cluster/farewell.sh store
+journalctl -q -o cat -u redis-server --since @$since`);
+    assertDone(await redis.push(at));
+    assert.notEqual(await redis.writer(), at);
+    assert.equal(said.includes("Received SIGTERM"), behind, said);
+    assert.equal(said.includes("Waiting for replicas"), behind, said);
+    assert.equal(await redis.ask("GET behind"), String(behind));
+  });
+
 // redis-server asks for its very version of redis-tools.
 survivesUpdates(() => redis, {
   kind: "redis",

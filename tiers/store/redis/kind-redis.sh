@@ -110,6 +110,7 @@ redis_passwords() { redis_configure passwords; }
 # would have it go on taking writes, which are lost. Its Sentinel stays for the election.
 redis_hands_over() {
     redis_info "$(store_fact NODE)" | grep -qx role:master || return 0
+    redis_configure end_writer || :
     systemctl stop redis-server
     wait_for $REDIS_FAILOVER_SECONDS redis_another_writes || fail "Sentinels have chosen no other writer:
 $(last_words redis-sentinel)"

@@ -5,6 +5,7 @@
 #   redis-configure.sh join WRITER      a fresh machine's first; its own address where it founds
 #   redis-configure.sh follow WRITER    a stopped server is to start as a replica of that one
 #   redis-configure.sh passwords        both use and accept those of the variables, without a restart
+#   redis-configure.sh end_writer       takes no more writes, and ends if replicas have all; its unit is to be stopped at once
 #   redis-configure.sh tell_server      commands on standard input, each of which has to be answered by OK
 # shellcheck disable=SC2153 # the units' variables
 set -eu
@@ -117,6 +118,22 @@ tell() {
 }
 
 tell_server() { { echo "AUTH local $(cat local-password)" && cat; } | tell "$PORT"; }
+
+position() { REDISCLI_AUTH=none timeout 1 redis-cli --user check -h "$1" INFO replication | grep -E '^master_repl(id|_offset):'; }
+
+replicas_have_all() {
+    local own peer
+    own=$(position "$NODE") || return 1
+    for peer in $PEERS; do [ "$(position "$peer")" = "$own" ] || return 1; done
+}
+
+# By itself it waits for the word that replicas send once a second. They are asked instead, for less time than the pause lasts.
+end_writer() {
+    echo 'CLIENT PAUSE 10000 WRITE' | tell_server
+    if replicas_have_all || replicas_have_all; then
+        REDISCLI_AUTH=$(cat local-password) timeout 2 redis-cli --user local -h "$NODE" SHUTDOWN NOW
+    fi
+}
 
 # One that is stopped reads them at its start.
 passwords() {
