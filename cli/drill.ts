@@ -21,7 +21,7 @@ import { figuresOf } from "../operate/measure/figures";
 import { promises } from "../operate/measure/promises";
 import { targetsOf, vipsOf } from "../operate/measure/targets";
 import { cloudAccess } from "../operate/openstack/session";
-import { drilledTier } from "../operate/measure/writes";
+import { drilledTier, mayLoseWrites } from "../operate/measure/writes";
 import { Stack } from "../operate/stack";
 import type { TrafficOptions } from "../operate/traffic/traffic";
 import { load } from "../plan/load";
@@ -113,7 +113,7 @@ It meets ${hit.join(", ")}; afterwards everything is put back, also after Ctrl-C
   if (tier)
     console.log(`Applications lose their connections to ${tier.name}, and can't write for up to ${tier.promised.seconds} s.
 Beside their data the drill writes to ha_cluster_drill, and removes that.`);
-  for (const server of hit.filter((each) => fleet.names("store").includes(each)))
+  for (const server of hit.filter((each) => mayLoseWrites(plan, each)))
     console.log(`If ${server} is the writer of its store, the last seconds of what it acknowledges may be LOST.`);
   if (!values.yes && !(await agreed("Go on? [y/N] "))) return say("Nothing was done.", 1);
 

@@ -49,6 +49,13 @@ export function drilledTier(plan: Plan, name: string): DrilledTier {
   return found;
 }
 
+/** Whether this is a server of a store that does not promise to keep all that it has acknowledged. */
+export function mayLoseWrites({ stores }: Plan, server: string): boolean {
+  return stores.some(
+    ({ hostname, store, settings }) => hostname === server && !storeOf(store).failover?.(settings).keepsAll,
+  );
+}
+
 function ofDatabase({ database }: Plan): DrilledTier[] {
   if (!database) return [];
   const { daemons, failover } = engineOf(database);

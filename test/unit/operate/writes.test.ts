@@ -8,7 +8,7 @@ import { holdOf } from "../../../operate/measure/conduct";
 import { figuresOf, writeFigures } from "../../../operate/measure/figures";
 import { promises } from "../../../operate/measure/promises";
 import { readWrites } from "../../../operate/measure/record";
-import { drilledTier, writerOf, writesProbe } from "../../../operate/measure/writes";
+import { drilledTier, mayLoseWrites, writerOf, writesProbe } from "../../../operate/measure/writes";
 import { until } from "../../../operate/poll";
 import { plan } from "../../../plan/plan";
 import { fc } from "../../support/draws";
@@ -38,6 +38,12 @@ describe("whose writer a drill meets", () => {
       ],
     );
     for (const tier of tiers) assert.match(writesProbe(tier).text, /^writes_one\(\)[^]*^attempt\(\)/m);
+  });
+
+  test("is warned of where acknowledged writes may be lost, and nowhere else", () => {
+    const planned = plan(specOf(dualStack({ stores: { redis: {}, mongodb: leastOf("mongodb") } })));
+    const warned = ["redis", "mongodb", "db"].filter((each) => mayLoseWrites(planned, `dev-${each}-dc2`));
+    assert.deepEqual(warned, ["redis"]);
   });
 
   test("is refused where there is none, nobody could take over, or its machine would be reset", () => {
