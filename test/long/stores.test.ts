@@ -30,7 +30,17 @@ describe("Redis in a cluster that runs", () => {
   after(() => folder.remove());
 
   test("comes unnoticed, is reached by the internal VIP alone, and verify and drill find all well", async (t) => {
-    await unnoticed(t, () => up());
+    const stack = await opened();
+    let said = await stack.must(["preview", "--diff", "--stack", "test", "--config-file", stack.options.configFile!]);
+    await unnoticed(t, async () => (said += await stack.up()));
+    said += await stack.must(["stack", "export", "--stack", "test"]);
+    const passwords = (await lab.on("test-redis-dc1", "cat /etc/ha-cluster/secrets/store")).match(
+      /(?<=_PASSWORD=)\w+/g,
+    );
+    assert.deepEqual(
+      passwords?.map((each) => said.includes(each)),
+      [false, false],
+    );
     assert.equal(await ask("SET first kept"), "OK");
     for (const port of [6379, 26379])
       assert.match(await asApplication(`/opt/ha-cluster/ask.sh tcp 198.51.100.142 ${port} 1`), /silent/);
@@ -38,6 +48,15 @@ describe("Redis in a cluster that runs", () => {
     const fleet = await Fleet.open(await opened());
     t.after(() => fleet.close());
     assert.deepEqual((await healthOf(fleet, [{ address: INTERNAL_VIP, kind: "internal" }])).problems, []);
+  });
+
+  test("an account that somebody has locked is found and mended", async () => {
+    const lock =
+      "set -a; . /etc/ha-cluster/store; echo ACL SETUSER default off | /opt/ha-cluster/redis-configure.sh tell_server";
+    for (const each of ["dc1", "dc2", "dc3"]) await lab.on(`test-redis-${each}`, lock);
+    assert.match(await ask("GET first"), /WRONGPASS/);
+    await does("verify", "--repair");
+    assert.equal(await ask("GET first"), "kept");
   });
 
   test("its writer is drilled, and nothing of that is left", async (t) => {

@@ -1,3 +1,6 @@
+import assert from "node:assert/strict";
+import { readFileSync } from "node:fs";
+import { join } from "node:path";
 import { until } from "../../../operate/poll";
 import { SHOW_BACKENDS } from "../../../operate/backends";
 import { plan, type Plan } from "../../../plan/plan";
@@ -16,6 +19,8 @@ import type { Site } from "./site";
 import type { BackupSecrets } from "../../../tiers/backup/backup";
 
 export const DERIVED = new DerivedSecrets("of the tests");
+const INSPECTS = join(__dirname, "../../../node/inspect/store.sh");
+
 export const ALL = [0, 1, 2];
 
 const passwords = (version: number): StorePasswords => ({
@@ -112,5 +117,21 @@ export class StoreServers {
       said.length >= many && (many > 1 || said.length === 1) && said.every((each) => names.includes(each));
     const [first] = await until("all to serve, and haproxy to know it", look, well, { seconds: 180, every: 500 });
     return names.indexOf(first!);
+  }
+
+  /** Each of these befalls the applications' account on the writer: `verify` sees it, and a push mends it without a restart. */
+  async assertAccountMended(drifts: ((server: Machine) => Promise<unknown>)[]): Promise<void> {
+    const at = await this.writer();
+    const server = this.servers[at]!;
+    const seen = () => server.run("sh -s", `${readFileSync(INSPECTS, "utf8")}\nrole_sections`);
+    const pid = () => server.output(`systemctl show -p MainPID ${storeOf(this.name).daemons[0]!.unit}`);
+    const running = await pid();
+    for (const drift of drifts) {
+      await drift(server);
+      await until("it to be seen", seen, ({ stdout }) => stdout.startsWith("@store\nit refuses"), { seconds: 30 });
+      assertDone(await this.push(at));
+      assert.match((await seen()).stdout, /^@store\n@/);
+    }
+    assert.equal(await pid(), running);
   }
 }

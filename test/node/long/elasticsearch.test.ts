@@ -32,6 +32,13 @@ test("an application has the indices, and nothing else; strangers have less; the
   );
 });
 
+test("an applications' account that somebody has changed is seen, and a push takes that back", async () => {
+  await store().assertAccountMended(
+    ["users", "users_roles"].map((file) => (server) => server.output(`sed -i /^app/d /run/elasticsearch/${file}`)),
+  );
+  assert.ok(await kept());
+});
+
 test("an index without a replica is warned of, and its server does not stop", async () => {
   assert.doesNotMatch(await warnings(), /index/);
   assert.match(await ask("PUT /lonely", { settings: { number_of_replicas: 0 } }), /200$/);

@@ -1,5 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { until } from "../../../operate/poll";
+import type { Machine } from "../harness/machine";
 import { assertDone } from "../harness/databases";
 import { askMongodb } from "../../vendors/ask";
 import { vendored } from "../harness/vendored";
@@ -23,6 +25,29 @@ test("an application has its database, with indexes, joins and transactions, and
     `pymongo.MongoClient(*db.client.address, directConnection=True).app.things.find_one()`,
   ])
     assert.equal(await ask(forbidden), "Unauthorized", forbidden);
+});
+
+const asPeer = (statement: string) => (server: Machine) =>
+  server.output(`cd /opt/ha-cluster; python3 -Bc 'from mongodb import *
+with as_peer(NODE) as client: client.${statement}'`);
+
+test("an applications' account that somebody has changed is seen, and a push takes that back", async () => {
+  const user = await store().client("echo $MONGODB_USER");
+  const changes = [`pwd="other"`, `roles=["read"]`, `authenticationRestrictions=[{"clientSource": ["::1"]}]`];
+  const drifts = [...changes.map((each) => `"updateUser", "${user}", ${each}`), `"dropUser", "${user}"`];
+  await store().assertAccountMended(drifts.map((each) => asPeer(`app.command(${each})`)));
+  assert.ok(await kept());
+});
+
+test("a secondary that applies nothing is said to be behind", async () => {
+  const secondary = store().servers[((await store().writer()) + 1) % 3]!;
+  await asPeer(`admin.command("fsync", lock=True)`)(secondary);
+  const said = () => secondary.patch("store", "serves");
+  await until("that", said, ({ text }) => /is \d+ s behind the writer/.test(text), {
+    seconds: 90,
+    every: 2000,
+  }).finally(() => asPeer(`admin.command("fsyncUnlock")`)(secondary));
+  await store().writer();
 });
 
 test("another downAfter restarts nobody", async () => {

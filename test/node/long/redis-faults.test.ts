@@ -169,6 +169,12 @@ for (const [who, step] of [
     }
   });
 
+test("an applications' account that somebody has changed is seen, and a push takes that back", async () => {
+  const drifts = ["off", "resetpass", "-@all", "resetkeys"];
+  await redis.assertAccountMended(drifts.map((each) => (server) => redis.tell(server, `ACL SETUSER default ${each}`)));
+  assert.equal(await redis.ask("SET let in"), "OK");
+});
+
 test("writes that are gone are counted", async (t) => {
   assert.ok((await lostWrites(t, "redis", redis.client, () => redis.ask("FLUSHALL"))) > 100);
 });

@@ -5,12 +5,14 @@ set -eu
 ELASTICSEARCH_FOUNDS=$STATE/elasticsearch-founds # its unit reads it
 
 # elasticsearch_ask ADDRESS PATH [CURL'S WORDS…]: fails without a good answer. The password is on no command line.
-elasticsearch_ask() {
-    local asked password
-    asked=http://$1:$(store_fact PORT)/$2
-    shift 2
-    password=$(setting "$STORE_SECRETS" PEER_PASSWORD)
-    echo "user = peer-$(printf %s "$password" | sha256sum | cut -c 1-8):$password" |
+elasticsearch_ask() { elasticsearch_ask_as peer PEER_PASSWORD "$@"; }
+
+elasticsearch_ask_as() {
+    local role="$1" asked password
+    password=$(setting "$STORE_SECRETS" "$2")
+    asked=http://$3:$(store_fact PORT)/$4
+    shift 4
+    echo "user = $role-$(printf %s "$password" | sha256sum | cut -c 1-8):$password" |
         curl -K - -fsS --noproxy '*' --max-time 5 "$@" "$asked"
 }
 
@@ -44,6 +46,10 @@ elasticsearch_lacks() {
 elasticsearch_has_clients() { elasticsearch_master "$(store_fact NODE)" >/dev/null; }
 
 elasticsearch_takes_data() { elasticsearch_coming "$(store_fact NODE)"; }
+
+elasticsearch_refuses() {
+    elasticsearch_ask_as app CLIENT_PASSWORD "$(store_fact NODE)" '' -o /dev/null -w '%{http_code}' | grep -qx '40[13]'
+}
 
 elasticsearch_prepare() {
     store_needs_origin

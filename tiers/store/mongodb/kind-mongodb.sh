@@ -10,6 +10,8 @@ mongodb_is_member() { "$HERE/mongodb.py" is_member "$1"; }
 
 mongodb_takes_data() { "$HERE/mongodb.py" takes_data; }
 
+mongodb_refuses() { "$HERE/mongodb.py" refuses; }
+
 mongodb_warns() { store_disk_warns /var/lib/mongodb; }
 
 mongodb_next_key() { [ ! -e "$STORE_ACCEPTED" ] || setting "$STORE_ACCEPTED" OTHER_PEER_PASSWORDS | awk 'NF { print $NF }'; }

@@ -14,6 +14,7 @@ from store import FACTS, NODE, PEERS, read
 BEHIND_SECONDS = 30
 PATIENCE_SECONDS = 60  # beyond the longest downAfter, and an election
 DATABASE = "app"
+ROLES = ["readWrite", "dbAdmin"]
 AUTHENTICATION_FAILED = 18
 
 
@@ -152,15 +153,40 @@ def settle():
     on_writer(does)
 
 
-def make_users(client):
-    """A user has one password, so each password has its user; see store.ts. Returns those that are there besides."""
+def accounts():
+    """A user has one password, so each password has its user; see store.ts. The first is the one in use."""
     others = read("/var/lib/ha-cluster/store-accepted").get("OTHER_CLIENT_PASSWORDS", "").split()
     passwords = [read("/etc/ha-cluster/secrets/store")["CLIENT_PASSWORD"], *others]
-    wanted = {f"app-{hashlib.sha256(each.encode()).hexdigest()[:8]}": each for each in passwords}
+    return {f"app-{hashlib.sha256(each.encode()).hexdigest()[:8]}": each for each in passwords}
+
+
+def lets_in(address, user, password):
+    with connect(address, 5, username=user, password=password, authSource=DATABASE) as client:
+        try:
+            roles = client.admin.command("connectionStatus")["authInfo"]["authenticatedUserRoles"]
+        except OperationFailure as error:
+            if error.code == AUTHENTICATION_FAILED:
+                return False
+            raise
+    return all({"role": each, "db": DATABASE} in roles for each in ROLES)
+
+
+def refuses():
+    """Accounts are the whole set's, and the writer speaks of them."""
+    sys.exit(not hello(NODE).get("isWritablePrimary") or lets_in(NODE, *next(iter(accounts().items()))))
+
+
+def make_users(client):
+    """Returns those that are there besides."""
+    wanted = accounts()
     there = {each["user"] for each in client[DATABASE].command("usersInfo")["users"]}
-    for user in wanted.keys() - there:
-        how = {"roles": ["readWrite", "dbAdmin"], "mechanisms": ["SCRAM-SHA-256"], "customData": {"of": "ha-cluster"}}
-        client[DATABASE].command("createUser", user, pwd=wanted[user], **how)
+    for user, password in wanted.items():
+        how = {"pwd": password, "mechanisms": ["SCRAM-SHA-256"], "customData": {"of": "ha-cluster"}}
+        if user not in there:
+            client[DATABASE].command("createUser", user, roles=ROLES, **how)
+        elif not lets_in(client.address[0], user, password):
+            client[DATABASE].command("updateUser", user, authenticationRestrictions=[], **how)
+            client[DATABASE].command("grantRolesToUser", user, roles=ROLES)
     ours = client[DATABASE].command("usersInfo", filter={"customData.of": "ha-cluster"})["users"]
     return {each["user"] for each in ours} - wanted.keys()
 

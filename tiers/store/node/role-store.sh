@@ -10,6 +10,7 @@
 #   NAME_is_needed      prints what this server alone has, although its peers serve; ends with 2 where waiting does not help
 #   NAME_has_clients    whether load balancers send it any, although it lacks something
 #   NAME_takes_data     whether it is reading its data, from its disk or a peer, which goes on by itself
+#   NAME_refuses        whether it answers applications' login with a no, which NAME_passwords or NAME_serving mends; silence is none
 #   NAME_warns          prints what will keep it from serving unless somebody acts, and after " => " what to do; for verify
 #   NAME_backup_needs   prints the packages that backup-NAME.sh needs
 #   NAME_hands_over     before its units stop, while all peers serve
@@ -177,7 +178,7 @@ store_apply() {
     for daemon in $(store_daemons); do keep_running_at_boot "$daemon"; done
     store_units start --no-block
     store_await
-    if file_changed $STORE_SECRETS; then store_does passwords; fi
+    if file_changed $STORE_SECRETS || store_refuses; then store_does passwords; fi
     store_does serving
     : >"$STORE_SERVED"
     rm -f "$STORE_MAY_FOUND"
@@ -197,6 +198,8 @@ $(for daemon in $(store_daemons); do last_words "$daemon"; done)"
 }
 
 store_takes_data() { "$(store_fact STORE)_takes_data" 2>/dev/null; }
+
+store_refuses() { [ -e "$STORE_SERVED" ] && "$(store_fact STORE)_refuses" 2>/dev/null; }
 
 store_goes_on() { ! store_takes_data || echo "this server is still taking the data. That goes on by itself; run up again."; }
 
@@ -223,7 +226,7 @@ store_unapplied() {
     done
     if ! store_takes_data && ! wait_for 5 store_serves; then
         store_fact RESTARTS_FOR | xargs -n 1
-    elif [ ! -e "$STORE_SERVED" ] || ! store_serves; then
+    elif [ ! -e "$STORE_SERVED" ] || ! store_serves || store_refuses; then
         echo $STORE_FACTS # to be waited for, and not to begin again
     fi
 }
