@@ -6,6 +6,7 @@
 # expect: backup.privateKey | can't be read as a private key
 # expect: backup.everyHours | 5 does not divide a day
 # expect: backup.keepDays | means nothing with `appendOnly`
+# expect: backup.logDays | -1 is not
 config:
   ha-cluster:backup:
     host: "2001:db8::9"
@@ -17,3 +18,4 @@ config:
     everyHours: 5
     appendOnly: true
     keepDays: 7
+    logDays: -1

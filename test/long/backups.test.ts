@@ -168,6 +168,19 @@ describe("backups of a cluster that runs", () => {
     await does("backup", "check", id);
   });
 
+  test("they are read after the root secret was turned over", async () => {
+    const [former, next] = [String((await stack.config()).rootSecret), `v2.${randomBytes(33).toString("base64")}`];
+    for (const [from, to] of [
+      [former, next],
+      [next, former],
+    ] as const) {
+      await setSecret("formerRootSecret", from);
+      await setSecret("rootSecret", to);
+      await stack.up();
+      await does("backup", "check", id);
+    }
+  });
+
   test("they go unnoticed", async (t) => {
     stack = await open(stackFile().set("stores", { redis: REDIS }), folder.path);
     await unnoticed(t, () => stack.up());

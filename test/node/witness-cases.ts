@@ -42,6 +42,41 @@ export function witnessCases(engine: string, make: (site: Site) => RenderedDatab
   });
   after(() => site.close());
 
+  const waits = (at: number) =>
+    until(
+      "it to take no writes",
+      () => on(at, `/opt/ha-cluster/${without.script} look`),
+      (said) => said.startsWith("has "),
+      { seconds: 60, every: 500 },
+    );
+
+  test("without a witness two lose each other: neither writes, nobody is made to, and they go on when they meet", async (t) => {
+    await keepsWrites(t, async () => {
+      await cut(0, cluster.address(1));
+      try {
+        await Promise.all(DATABASES.map(waits));
+        await assert.rejects(cluster.recover(), /nothing was changed/);
+        await Promise.all(DATABASES.map(waits));
+      } finally {
+        await uncut(0);
+      }
+      await cluster.writer(DATABASES);
+    });
+  });
+
+  test("without a witness the writer is lost: the other goes on at an operator's word, and takes a new one in", async (t) => {
+    const lost = await cluster.writer(DATABASES);
+    await keepsWrites(t, async (writes) => {
+      powerOff(lost);
+      await waits(1 - lost);
+      await cluster.recover(lost);
+      await writes();
+      await cluster.make(lost);
+      await push([lost]);
+      await cluster.writer(DATABASES);
+    });
+  });
+
   test("a witness comes to two databases, and neither restarts", async (t) => {
     const runs = () => Promise.all(DATABASES.map((at) => on(at, `systemctl show -p MainPID ${services.join(" ")}`)));
     const first = await runs();
@@ -115,9 +150,9 @@ export function witnessCases(engine: string, make: (site: Site) => RenderedDatab
     await writes();
     powerOff(1 - stale);
     await powerOn(stale);
-    const waits = /does not say how much data it has|not the healthiest node/;
+    const why = /does not say how much data it has|not the healthiest node/;
     const said = () => on(stale, `journalctl -b -o cat -u ${services[0]!} | tail -n 8`);
-    await until("it to say that it waits", said, (text) => waits.test(text), { seconds: 120, every: 1000 });
+    await until("it to say that it waits", said, (text) => why.test(text), { seconds: 120, every: 1000 });
     assert.match(await on(stale, `/opt/ha-cluster/${without.script} look`), /^has /);
     return stale;
   }

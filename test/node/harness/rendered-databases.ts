@@ -116,7 +116,8 @@ export class RenderedDatabases {
   /** `npm run recover -- database`, with a cloud that says of these that they are gone. */
   recover(...gone: number[]): Promise<string> {
     const planned = this.plan;
-    const machines = this.nodes.map((node, at) => ({
+    const there = this.nodes.filter((node) => internalServersOf(planned).some(({ id }) => id === node.id));
+    const machines = there.map((node, at) => ({
       ...{ id: node.id, name: node.hostname, role: node.role, server: { id: `${at}`, urn: "" } },
       files: filesOf(planned, node, SAMPLES).map((file) => ({ ...file, owner: "root:root", part: "config" as const })),
     }));

@@ -60,18 +60,19 @@ for (const [round, away] of [0, 1, 0].entries())
     await returns(t, away);
   });
 
-test("all lose their power, and the writer stays away: the others say why they wait, and go on at an operator's word", async (t) => {
-  const writer = await cluster.writer();
-  await without(t, writer, async () => {
-    for (const at of others(writer)) {
-      const said = () => journal(cluster.servers[at]!, "mariadb");
-      await until("it to say why", said, (text) => text.includes("known to have been the writer"), { seconds: 120 });
-      assert.equal(await on(at, "systemctl is-active mariadb || :"), "activating");
-    }
-    assert.match(await cluster.recover(writer), /has started the cluster anew/);
+for (const round of [1, 2, 3])
+  test(`all lose their power, and the writer stays away (${round}): the others say why they wait, and go on at an operator's word`, async (t) => {
+    const writer = await cluster.writer();
+    await without(t, writer, async () => {
+      for (const at of others(writer)) {
+        const said = () => journal(cluster.servers[at]!, "mariadb");
+        await until("it to say why", said, (text) => text.includes("known to have been the writer"), { seconds: 120 });
+        assert.equal(await on(at, "systemctl is-active mariadb || :"), "activating");
+      }
+      assert.match(await cluster.recover(writer), /has started the cluster anew/);
+    });
+    await returns(t, writer);
   });
-  await returns(t, writer);
-});
 
 test("a writer that takes no clients for a while does not say that it writes", async () => {
   const writer = await cluster.writer();

@@ -32,6 +32,24 @@ test("after each start a node waits briefly for those that it has given up", asy
   for (const at of ALL) assert.match(await sql(at, "SELECT @@wsrep_provider_options"), /join_retrans_period = PT0.1S/);
 });
 
+test("nobody logs in who has no business, and only load balancers reach a node", async () => {
+  const at = await cluster.writer();
+  const login = (user: string, password: string) =>
+    cluster.client(
+      `MYSQL_PWD=${password} mariadb -h $DATABASE_HOST -u ${user} -Ne 'SELECT 1; SELECT * FROM mysql.global_priv' 2>&1 || :`,
+    );
+  assert.match(await login("$DATABASE_USER", "$DATABASE_PASSWORD"), /SELECT command denied/);
+  for (const user of ["root", "mysql", "mariadb.sys", "nobody"])
+    for (const password of ["", "$DATABASE_PASSWORD"])
+      assert.match(await login(user, password), /Access denied for user/);
+  const application = await site.boot("app", ["internal"]);
+  await application.output(`ip addr add ${cluster.plan.appServers[0]!.internal}/26 dev eth0`);
+  const knock = (port: number) => application.output(`/opt/ha-cluster/ask.sh tcp ${cluster.address(at)} ${port} 1`);
+  for (const port of [3306, 4444, 4567, 4568]) assert.equal(await knock(port), "silent", `${port}`);
+  assert.match(await application.output(`ip neigh show ${cluster.address(at)}`), /lladdr/);
+  application.powerOff();
+});
+
 test("after all of that every node has the same rows", async () => {
   await cluster.writer();
   const rows =

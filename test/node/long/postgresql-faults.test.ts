@@ -42,6 +42,20 @@ losesNothing({
   },
 });
 
+test("a standby that replays nothing is said to be behind", async () => {
+  const writer = await cluster.writer();
+  const standby = others(writer)[0]!;
+  // Patroni would end a pg_wal_replay_pause().
+  const replays = await cluster.sql(standby, "SELECT pid FROM pg_stat_activity WHERE backend_type = 'startup'");
+  await on(standby, `kill -STOP ${replays}`);
+  await cluster.sql(writer, "CREATE TABLE behind ()");
+  const lacks = async () => JSON.stringify((await cluster.state(standby)).lacks);
+  await until("that", lacks, (said) => said.includes("is behind"), { seconds: 90, every: 2000 }).finally(() =>
+    on(standby, `kill -CONT ${replays}`),
+  );
+  await cluster.writer();
+});
+
 survivesUpdates(() => cluster, {
   kind: "postgresql",
   role: "database",
