@@ -48,7 +48,7 @@ elasticsearch_has_clients() { elasticsearch_master "$(store_fact NODE)" >/dev/nu
 elasticsearch_takes_data() { elasticsearch_coming "$(store_fact NODE)"; }
 
 elasticsearch_refuses() {
-    elasticsearch_ask_as app CLIENT_PASSWORD "$(store_fact NODE)" '' -o /dev/null -w '%{http_code}' | grep -qx '40[13]'
+    elasticsearch_ask_as app CLIENT_PASSWORD "$(store_fact NODE)" '_cluster/state/version?local=true' -o /dev/null -w '%{http_code}' | grep -qx '40[13]'
 }
 
 elasticsearch_prepare() {
