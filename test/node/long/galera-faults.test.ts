@@ -50,6 +50,25 @@ test("nobody logs in who has no business, and only load balancers reach a node",
   application.powerOff();
 });
 
+test("a node that ends as it meets the others is started once more, and no more", async () => {
+  // No way is known to bring that about: these are its words.
+  const stumbles = (times: number) =>
+    on(
+      0,
+      `systemctl stop mariadb; seq ${times} >/run/stumbles; mkdir -p /run/systemd/system/mariadb.service.d
+cat >/run/systemd/system/mariadb.service.d/stumbles.conf <<'END'
+[Service]
+ExecStartPre=+/bin/sh -c '[ -s /run/stumbles ] || exit 0; sed -i 1d /run/stumbles; echo "Failed to open channel: -131 (State not recoverable)"; exit 1'
+END
+systemctl daemon-reload`,
+    );
+  await stumbles(9);
+  assert.match((await cluster.push(0)).stderr, /MariaDB does not start/);
+  await stumbles(1);
+  assert.match(assertDone(await cluster.push(0)).stdout, /started once more[^]*joined and synced/);
+  await cluster.writer();
+});
+
 test("after all of that every node has the same rows", async () => {
   await cluster.writer();
   const rows =

@@ -41,17 +41,25 @@ moved() {
     galera_wsrep last_committed
 }
 
+# Seen on a busy host: a node that has met the others ends before it has touched any data, and joins at its next start.
+stumbled() { last_words mariadb | grep -q 'Failed to open channel.*State not recoverable'; }
+
 # wait_for_sync OLD_PID
 wait_for_sync() {
-    local last still answer now
+    local last still answer now again=yes
     last='' still=$(clock)
     while :; do
         answer=0
         wait_for 2 started_and_synced "$1" || answer=$?
         case $answer in
         0) return ;;
-        2) fail "MariaDB does not start:
-$(last_words mariadb)" ;;
+        2)
+            if [ $again = no ] || ! stumbled; then fail "MariaDB does not start:
+$(last_words mariadb)"; fi
+            say "mariadb: has ended as it met the others, and is started once more"
+            again=no
+            systemctl start --no-block mariadb
+            ;;
         esac
         now=$(moved)
         if [ "$now" != "$last" ]; then last=$now still=$(clock); fi
