@@ -24,10 +24,9 @@ describe("backups of a cluster that runs", () => {
   let stack: Stack;
   let id: string;
 
-  const setSecret = (key: string, input: string): Promise<string> => {
-    const where = ["--stack", "test", "--config-file", join(folder.path, "Pulumi.test.yaml")];
-    return stack.must(["config", "set", "--secret", "--path", `ha-cluster:${key}`, ...where], { input });
-  };
+  const where = ["--stack", "test", "--config-file", join(folder.path, "Pulumi.test.yaml")];
+  const setSecret = (key: string, input: string): Promise<string> =>
+    stack.must(["config", "set", "--secret", "--path", `ha-cluster:${key}`, ...where], { input });
   const does = async (name: string, ...words: string[]): Promise<string> => {
     const { code, stdout, stderr } = await verb(name, stack, ...words);
     assert.equal(code, 0, stdout + stderr);
@@ -170,10 +169,11 @@ describe("backups of a cluster that runs", () => {
 
   test("they are read after the root secret was turned over", async () => {
     const [former, next] = [String((await stack.config()).rootSecret), `v2.${randomBytes(33).toString("base64")}`];
-    for (const [from, to] of [
-      [former, next],
-      [next, former],
+    for (const [from, to, hostKeys] of [
+      [former, next, "2"],
+      [next, former, "1"],
     ] as const) {
+      await stack.must(["config", "set", "--path", "ha-cluster:secretVersions.hostKeys", hostKeys, ...where]);
       await setSecret("formerRootSecret", from);
       await setSecret("rootSecret", to);
       await stack.up();
