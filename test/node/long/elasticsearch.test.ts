@@ -34,7 +34,9 @@ test("an application has the indices, and nothing else; strangers have less; the
 
 test("an applications' account that somebody has changed is seen, and a push takes that back", async () => {
   await store().assertAccountMended(
-    ["users", "users_roles"].map((file) => (server) => server.output(`sed -i /^app/d /run/elasticsearch/${file}`)),
+    ["users", "users_roles", "roles.yml"].map(
+      (file) => (server) => server.output(`sed -i s/^app/other/ /run/elasticsearch/${file}`),
+    ),
   );
   assert.ok(await kept());
 });

@@ -116,7 +116,7 @@ for (const behind of [false, true])
 journalctl -q -o cat -u redis-server --since @$since`);
     assertDone(await redis.push(at));
     assert.notEqual(await redis.writer(), at);
-    assert.equal(said.includes("Received SIGTERM"), behind, said);
+    if (!behind) assert.doesNotMatch(said, /Received SIGTERM/);
     assert.equal(said.includes("Waiting for replicas"), behind, said);
     assert.equal(await redis.ask("GET behind"), String(behind));
   });
@@ -170,7 +170,7 @@ for (const [who, step] of [
   });
 
 test("an applications' account that somebody has changed is seen, and a push takes that back", async () => {
-  const drifts = ["off", "resetpass", "-@all", "resetkeys"];
+  const drifts = ["off", "resetpass", "-@write", "resetkeys"];
   await redis.assertAccountMended(drifts.map((each) => (server) => redis.tell(server, `ACL SETUSER default ${each}`)));
   assert.equal(await redis.ask("SET let in"), "OK");
 });

@@ -105,6 +105,7 @@ def lets_in(password):
 
 def passwords():
     """By a user who may nothing it is seen that the files were read. Twice: one look may have come between two files."""
+    replace("roles.yml", Path("/etc/elasticsearch-ha-cluster/roles.yml").read_text())
     for _ in range(2):
         probe, deadline = secrets.token_hex(16), time.monotonic() + RELOAD_SECONDS
         write_logins(probe)

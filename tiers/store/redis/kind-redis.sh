@@ -67,8 +67,10 @@ redis_has_clients() { redis_info "$(store_fact NODE)" | grep -q '^min_slaves_goo
 
 redis_takes_data() { redis_info "$(store_fact NODE)" default | grep -x -e loading:1 -e master_sync_in_progress:1 >/dev/null; }
 
+# Rights are looked at before the syntax, for which this SET writes nothing.
 redis_refuses() {
-    REDISCLI_AUTH=$(setting "$STORE_SECRETS" CLIENT_PASSWORD) timeout 3 redis-cli -h "$(store_fact NODE)" EXISTS any 2>&1 | grep -qE 'WRONGPASS|NOPERM'
+    printf '%s\n' 'EXISTS any' 'SET any thing NX XX' |
+        REDISCLI_AUTH=$(setting "$STORE_SECRETS" CLIENT_PASSWORD) timeout 3 redis-cli -h "$(store_fact NODE)" 2>&1 | grep -qE 'WRONGPASS|NOPERM'
 }
 
 redis_warns() {

@@ -5,7 +5,7 @@
 #   redis-configure.sh join WRITER      a fresh machine's first; its own address where it founds
 #   redis-configure.sh follow WRITER    a stopped server is to start as a replica of that one
 #   redis-configure.sh passwords        both use and accept those of the variables, without a restart
-#   redis-configure.sh end_writer       takes no more writes, and ends if replicas have all; its unit is to be stopped at once
+#   redis-configure.sh end_writer       takes no more writes, and ends when replicas have all; its unit is to be stopped at once
 #   redis-configure.sh tell_server      commands on standard input, each of which has to be answered by OK
 # shellcheck disable=SC2153 # the units' variables
 set -eu
@@ -129,10 +129,10 @@ replicas_have_all() {
 
 # By itself it waits for the word that replicas send once a second. They are asked instead, for less time than the pause lasts.
 end_writer() {
+    local how=SHUTDOWN
     echo 'CLIENT PAUSE 10000 WRITE' | tell_server
-    if replicas_have_all || replicas_have_all; then
-        REDISCLI_AUTH=$(cat local-password) timeout 2 redis-cli --user local -h "$NODE" SHUTDOWN NOW
-    fi
+    if replicas_have_all || replicas_have_all; then how='SHUTDOWN NOW'; fi
+    echo "$how" | REDISCLI_AUTH=$(cat local-password) timeout 2 redis-cli --user local -h "$NODE"
 }
 
 # One that is stopped reads them at its start.
