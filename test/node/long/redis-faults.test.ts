@@ -21,8 +21,8 @@ after(() => site.close());
 
 /** One for each connection of the client. */
 const UNDER_WAY = 4;
-/** What the client writes in the four seconds that docs/redis.md names. */
-const UNREPLICATED = 400;
+/** What the client writes in the five seconds that docs/redis.md names. */
+const UNREPLICATED = 500;
 
 const { cut, uncut, survives, survivesFullDisk } = storeFaults(
   () => redis,
