@@ -121,6 +121,8 @@ export interface DialogueCheck {
   steps: DialogueStep[];
   /** Seconds. */
   inter: number;
+  /** Seconds for its answers, where not as many as other checks have. */
+  timeout?: number;
 }
 
 /** What becomes of a request; nothing where it gets a 404. */

@@ -40,7 +40,7 @@ export function planHaproxy(
     backends: [
       ...spec.services.map((service) => serviceBackend(spec, service, servers, release)),
       ...(database ? databaseBackends(database) : []),
-      ...spec.stores.map(({ name }) => storeBackend(name, servers)),
+      ...spec.stores.map((store) => storeBackend(store, servers)),
     ],
     metrics: planMetrics(spec, node),
     timers: { ...HAPROXY_TIMERS, hardStopAfter: Math.max(HAPROXY_TIMERS.hardStopAfter, ...answers) },
@@ -194,12 +194,18 @@ function storeFrontend({ internal }: Spec, name: string): Frontend {
   };
 }
 
-function storeBackend(name: string, { stores }: Servers): Backend {
+function storeBackend({ name, settings }: Spec["stores"][number], { stores }: Servers): Backend {
   const { check, port } = storeOf(name);
+  const silence = storeOf(name).silence?.(settings);
   return {
     name: backendOf(name),
     mode: "tcp",
-    check: { kind: "dialogue", steps: check, inter: STORE_TIMERS.inter },
+    check: {
+      kind: "dialogue",
+      steps: check,
+      inter: STORE_TIMERS.inter,
+      ...(silence !== undefined && { timeout: silence / HAPROXY_TIMERS.fall }),
+    },
     servers: stores
       .filter(({ store }) => store === name)
       .map((node, index) => ({ name: node.hostname, address: node.internal, port, backup: index > 0 })),

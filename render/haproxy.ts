@@ -72,7 +72,7 @@ function defaults({ timers }: Haproxy): string {
 
 /** As an operator would write it: 500ms, 60s, 10m, 1h. */
 function duration(seconds: number): string {
-  if (!Number.isInteger(seconds)) return `${seconds * 1000}ms`;
+  if (!Number.isInteger(seconds)) return `${Math.round(seconds * 1000)}ms`;
   if (seconds % 3600 === 0) return `${seconds / 3600}h`;
   return seconds > 60 && seconds % 60 === 0 ? `${seconds / 60}m` : `${seconds}s`;
 }
@@ -235,7 +235,7 @@ function clientHeaders({ dropped, trustedProxies }: ClientHeaders): string {
   return lines.map((line) => `    ${line}\n`).join("");
 }
 
-function timeout(side: "client" | "server" | "tunnel", seconds: number | undefined): string {
+function timeout(side: "check" | "client" | "server" | "tunnel", seconds: number | undefined): string {
   return seconds === undefined ? "" : `    timeout ${side} ${duration(seconds)}\n`;
 }
 
@@ -256,7 +256,7 @@ ${
     http-check expect status 200
 `;
     case "dialogue":
-      return `    option tcp-check\n${check.steps.map(dialogue).join("")}`;
+      return `${timeout("check", check.timeout)}    option tcp-check\n${check.steps.map(dialogue).join("")}`;
     case "tcp":
       return `    balance leastconn
 `;

@@ -26,7 +26,9 @@ export interface Store<Keys extends z.ZodRawShape = z.ZodRawShape> {
   peerPorts: { port: number; why: string }[];
   /** By which load balancers choose the one server that gets all clients. */
   check: DialogueStep[];
-  /** Who passes that while all are well. Of `all` the first one gets the clients, and the others stand by. */
+  /** Seconds after which load balancers give up a server that hangs, by default 4: until then it keeps its clients from a new writer. */
+  silence?(settings: z.output<z.ZodObject<Keys>>): number;
+  /** Who passes the check while all are well. Of `all` the first one gets the clients, and the others stand by. */
   passes: "writer" | "all";
   /** Whether it can't be relied on with one server of two. */
   needsMajority: boolean;

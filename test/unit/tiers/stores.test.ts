@@ -50,6 +50,18 @@ describe("stores", () => {
     assert.match(changed(UNUSED, USED).told, /app-dc1-1: .*the application restarts/);
   });
 
+  test("load balancers give up a Redis that hangs when Sentinels do, and no sooner", () => {
+    fc.assert(
+      fc.property(fc.integer({ min: 500, max: 30_000 }), (downAfter) => {
+        const text = bundlesOf(plan(specOf(dualStack({ stores: { redis: { downAfter } } }))), SAMPLES)["lb-dc1"]!;
+        const [, time, unit] = /^backend redis.writer\n.*\n {4}timeout check (\d+)(m?s)\n/m.exec(text)!;
+        const fall = Number(/default-server .* fall (\d+)/.exec(text)![1]);
+        assert.ok(Math.abs(fall * Number(time) * (unit === "s" ? 1000 : 1) - downAfter) <= 1);
+      }),
+      { numRuns: draws(20) },
+    );
+  });
+
   test("its own keys restart it, a datacenter that leaves does not", () => {
     assert.match(
       changed(UNUSED, dualStack({ stores: { redis: { cache: true } } })).told,

@@ -25,7 +25,7 @@ export const redis: Store<typeof keys> = {
       words:
         "one server after the other; when the writer stops there is none for `downAfter` and 1 to 2 s, and its clients connect anew",
     },
-    downAfter: { effect: "restart", words: "the same" },
+    downAfter: { effect: "restart", words: "the same, and load balancers get another haproxy.cfg" },
   },
   row: 0,
   port: PORT,
@@ -38,6 +38,7 @@ export const redis: Store<typeof keys> = {
     { send: "AUTH check none", expect: ["^[+]OK"] },
     { send: "INFO replication", expect: ["role:master", "min_slaves_good_slaves:[1-9]"] },
   ],
+  silence: ({ downAfter }) => downAfter / 1000,
   passes: "writer",
   needsMajority: true,
   passwords: true,
