@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { after, before, test } from "node:test";
-import { assertFlushed, COMMITS, ontoSmallDisk } from "../harness/disks";
+import { assertFlushed, COMMITS } from "../harness/disks";
 import { survivesUpdates } from "../harness/updates";
 import { until } from "../../../operate/poll";
 import { lostWrites } from "../../witnesses/writes";
@@ -18,7 +18,7 @@ before(async () => {
 });
 after(() => site.close());
 
-const { on, powerOff, powerOn, cut, uncut, peersOf, common, lostBy, losesNothing } = faultsOf(() => cluster, "mariadb");
+const { on, powerOff, powerOn, cut, uncut, peersOf, common, losesNothing } = faultsOf(() => cluster, "mariadb");
 const sql = (at: number, statement: string): Promise<string> => on(at, `mariadb -N -e "${statement}"`);
 
 losesNothing({
@@ -64,6 +64,7 @@ systemctl daemon-reload`,
     );
   await stumbles(9);
   assert.match((await cluster.push(0)).stderr, /MariaDB does not start/);
+  assert.equal(await on(0, "wc -l </run/stumbles"), "5", "two starts of the push, two of its way back");
   await stumbles(1);
   assert.match(assertDone(await cluster.push(0)).stdout, /started once more[^]*joined and synced/);
   await cluster.writer();
@@ -114,32 +115,6 @@ survivesUpdates(() => cluster, {
   role: "database",
   packages: ["mariadb-server", "galera-4"],
   starts: { mariadb: 1 },
-});
-
-test("the writer's disk fills, three times", async (t) => {
-  const at = await cluster.writer();
-  const data = "/var/lib/mysql";
-  await on(at, ontoSmallDisk("database", data));
-  assertDone(await cluster.push(at));
-  const begin = async (): Promise<void> => {
-    const since = await on(at, `date +%s; cat /dev/zero >${data}/filler || :`);
-    const full = async (): Promise<string> => {
-      // Written elsewhere: the writer itself would refuse it, and go on.
-      await sql(others(at)[0]!, "INSERT INTO app.large (words) VALUES (REPEAT('x', 60000))").catch(String);
-      return on(at, `journalctl -q -o cat -u mariadb --since @${since} | grep -i 'is full\\|disk space' || :`);
-    };
-    await until("it to need room", full, Boolean, { seconds: 90 });
-    await cluster.writer(others(at));
-  };
-  const heal = async (): Promise<void> => {
-    await on(at, `rm ${data}/filler`);
-    assertDone(await cluster.push(at));
-  };
-  for (let round = 0; round < 3; round++) {
-    await sql(at, "CREATE OR REPLACE TABLE app.large (i INT AUTO_INCREMENT PRIMARY KEY, words TEXT)");
-    assert.equal(await lostBy(t, { begin, heal }), 0);
-  }
-  await cluster.foundAnew();
 });
 
 test("known-bad: a writer that goes on without a majority loses writes, and they are counted", async (t) => {

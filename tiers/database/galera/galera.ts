@@ -64,6 +64,7 @@ export const galera: Engine = {
     if (said.size === 0) return undefined;
     const value = (name: string): string => said.get(`wsrep_${name}`) ?? "";
     const wanted = [
+      { what: "its disk", expected: "with room", found: said.get("disk") ?? "with room" },
       { what: "state", expected: "Synced", found: value("local_state_comment") },
       { what: "component", expected: "Primary", found: value("cluster_status") },
     ];

@@ -18,6 +18,7 @@ FOUNDED_AT=/run/ha-cluster-founded-at # seqno of the data that a cluster is bein
 GVWSTATE=/var/lib/mysql/gvwstate.dat # of Galera: the nodes with which this one wrote when it lost its power; gone after a clean stop
 FOUNDS=/run/ha-cluster-founds # of mariadb.service, from its guard: this start founds the cluster anew; see galera-majority.sh
 WRITES=/var/lib/galera-status/writes # clients write to this node, and to no other; see galera-watch.pl
+ASIDE=/run/mysqld/aside # its disk is full; see galera-room.sh
 UPGRADED=/var/lib/mysql/mysql/ha_cluster_version_ # see history_data_version
 FIRST_VERSION=10.11
 GALERA_PORT=4567
@@ -29,6 +30,9 @@ ONE_WAY='Make it of the image that the newer nodes have: docs/change-a-cluster.m
 # galera_is_synced LOCAL_STATE READY CLUSTER_STATUS: by these of wsrep's status variables. galera-watch.pl, which has no time to start a shell, and verify, which
 # trusts no script here, ask the same.
 galera_is_synced() { [ "$*" = '4 ON Primary' ]; }
+
+# galera_room: MiB that the data may grow by.
+galera_room() { echo $(($(stat -f -c '%a * %S' /var/lib/mysql/) / 1048576)); }
 
 galera_transfers() { [ ! -e $GALERA_TRANSFERS ] || setting $GALERA_TRANSFERS "$1"; }
 

@@ -2,7 +2,7 @@
 # Answers one request over HTTP: 200 when this MariaDB node is synced, else 503 and the reason. More lines say what data it has, for the
 # other nodes: "has UUID:SEQNO, MODE", "founded at 0 SEQNO_TIME…" and, after a power cut, "view FOUNDED NUMBER NODE MEMBER…" and "wrote
 # last"; "witness votes" where one does; "upgraded to VERSION"; "streams with tls=STEP" where mariadb-backup is to give its data;
-# see galera-history.sh.
+# see galera-history.sh. "short of room" is for galera-room.sh.
 # As user mysql or root: both log in over the socket.
 #
 #   galera-status.sh [all]    all: standard input is the listening socket, and galera-watch.pl takes it
@@ -11,6 +11,8 @@ set -eu
 HERE=${0%/*}
 . "$HERE/common.sh"
 . "$HERE/galera-history.sh"
+
+ENOUGH_MIB=512
 
 [ "${1-}" != all ] || exec "$HERE/galera-watch.pl"
 # Nobody may hold a service instance by asking slowly or by letting a question hang.
@@ -48,6 +50,8 @@ if [ -z "$values" ]; then
     status='503 Service Unavailable' text='MariaDB does not answer'
 elif [ -e /run/ha-cluster/leaving ]; then
     status='503 Service Unavailable' text='about to stop (farewell.sh)'
+elif [ -e $ASIDE ]; then
+    status='503 Service Unavailable' text='its disk is full: make room for /var/lib/mysql'
 elif galera_is_synced "$state" "$ready" "$component"; then
     status='200 OK' text='synced'
 else
@@ -90,6 +94,8 @@ if [ -n "$above" ] && [ $mode = primary ]; then
     [ "${size:-$above}" -lt "$above" ] || text="$text
 streams with tls=$(galera_transfers TLS)"
 fi
+[ $mode != primary ] || [ "$(galera_room)" -ge $ENOUGH_MIB ] || text="$text
+short of room"
 # It alone has no address for clients.
 case $mode,$members, in primary*,,*) text="$text
 witness votes" ;; esac
