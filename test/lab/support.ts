@@ -36,6 +36,11 @@ export function stackFile(checkout = ROOT): StackFile {
     .set("services.web.vips", ["api", "www"]);
 }
 
+/** Timers for machines that keep each other waiting on one host; none with HA_CLUSTER_TIMERS=default, to measure those. */
+export function patient(timers: Record<string, number>): Record<string, number> {
+  return process.env.HA_CLUSTER_TIMERS === "default" ? {} : timers;
+}
+
 /** One of `npm run`'s verbs on the stack, as an operator calls it. */
 export function verb(name: string, stack: Stack, ...args: string[]): Promise<Result> {
   return watchedVerb(name, stack, args, () => undefined);

@@ -6,7 +6,7 @@ import { Fleet } from "../../operate/fleet";
 import { cutShort, recovered } from "../lab/cut";
 import { drillWriter } from "../lab/drilled";
 import { servers } from "../lab/standing";
-import { INTERNAL_VIP, lab, open, stackFile, verb } from "../lab/support";
+import { INTERNAL_VIP, lab, open, patient, stackFile, verb } from "../lab/support";
 import { unnoticed } from "../lab/unnoticed";
 import { Verifier } from "../lab/verifier";
 import { temporaryFolder } from "../support/folder";
@@ -14,9 +14,8 @@ import { lostWrites } from "../witnesses/writes";
 
 describe("Redis in a cluster that runs", () => {
   const folder = temporaryFolder();
-  /** Twelve machines on one host keep each other waiting for longer than the default. */
   const file = stackFile()
-    .set("stores", { redis: { downAfter: 3000 } })
+    .set("stores", { redis: patient({ downAfter: 3000 }) })
     .set("appServers.app.uses", ["redis"]);
   const opened = () => open(file, folder.path);
   const up = async (...options: string[]) => (await opened()).up(options);

@@ -4,7 +4,7 @@ import { clientCommand } from "../../operate/lab/lab";
 import { drillWriter } from "../lab/drilled";
 import { applicationIn, loseWritersDatacenter } from "../lab/application";
 import { servers } from "../lab/standing";
-import { CLIENT, lab, open, stackFile, verb } from "../lab/support";
+import { CLIENT, lab, open, patient, stackFile, verb } from "../lab/support";
 import { unnoticed } from "../lab/unnoticed";
 import { Verifier } from "../lab/verifier";
 import { temporaryFolder } from "../support/folder";
@@ -50,8 +50,7 @@ for (const { name, unit, write, read, list } of STORES)
 
     test("comes unnoticed from its repository, by way of the load balancers, and verify finds all well", async (t) => {
       repository = await serveRepository(name, CLIENT.ipv4, clientCommand);
-      // Twelve machines on one host keep each other waiting for longer than the default.
-      file.set("stores", { [name]: { ...repository.keys, downAfter: 15_000 } });
+      file.set("stores", { [name]: { ...repository.keys, ...patient({ downAfter: 15_000 }) } });
       file.set("appServers.app.uses", [name]);
       await unnoticed(t, () => up());
       await write();

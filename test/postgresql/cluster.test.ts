@@ -8,7 +8,7 @@ import { healthOf } from "../../operate/measure/health";
 import { drillWriter } from "../lab/drilled";
 import { removeLeftovers } from "../lab/leftovers";
 import { servers } from "../lab/standing";
-import { cluster, INTERNAL_VIP, lab, open, stackFile, verb } from "../lab/support";
+import { cluster, INTERNAL_VIP, lab, open, patient, stackFile, verb } from "../lab/support";
 import { unnoticed } from "../lab/unnoticed";
 import { Verifier } from "../lab/verifier";
 import { temporaryFolder } from "../support/folder";
@@ -16,8 +16,7 @@ import { lostWrites } from "../witnesses/writes";
 
 describe("a cluster with PostgreSQL", () => {
   const folder = temporaryFolder();
-  /** Nine machines on one host keep each other waiting for longer than the default. */
-  const file = stackFile().set("database", { engine: "postgresql", leaderTtl: 20 });
+  const file = stackFile().set("database", { engine: "postgresql", ...patient({ leaderTtl: 20 }) });
   const opened = () => open(file, folder.path);
   const up = async (...options: string[]) => (await opened()).up(options);
   const clean = async () => new Verifier(await opened()).clean();
