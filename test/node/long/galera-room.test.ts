@@ -58,12 +58,13 @@ test("a writer without room stands aside, says why, and comes back by itself", a
     const { lacks } = await cluster.state(writer);
     assert.deepEqual(
       lacks.map(({ found }) => found),
-      ["full, so that it takes no clients", "Donor/Desynced"],
+      ["full: it takes no clients until you make room", "Donor/Desynced"],
     );
     assert.match(
       (await cluster.servers[others(writer)[0]!]!.run("/opt/ha-cluster/farewell.sh database")).stderr,
       /its disk is full/,
     );
+    assert.match((await cluster.push(writer)).stderr, /MiB are left .*: make room first/);
     await leave(writer, 100);
     assert.match(await decides(writer), /its disk is full/);
   };
@@ -104,6 +105,16 @@ test("it comes back without room when nobody else serves", async () => {
   await free(writer);
   for (const at of others(writer)) await sql(at, "SET GLOBAL wsrep_desync = OFF");
   await cluster.writer();
+});
+
+test("and when it is needed for a majority", async () => {
+  const other = others(writer)[0]!;
+  await leave(writer, 40);
+  await comesToSay(writer, /its disk is full/);
+  await on(other, "systemctl stop mariadb");
+  await comesToSay(writer, /^synced/);
+  await free(writer);
+  assertDone(await cluster.push(other));
 });
 
 test("one that somebody has desynced stays so", async () => {

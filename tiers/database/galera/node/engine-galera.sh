@@ -93,7 +93,7 @@ status_answers() {
 
 galera_unapplied() {
     file_owned "$GALERA_CONFIG" || return 0
-    if ! is_running mariadb || ! galera_in_cluster || galera_stuck_as_donor; then
+    if ! is_running mariadb || ! galera_in_cluster || galera_stuck_as_donor || [ -e "$ASIDE" ]; then
         echo "$GALERA"
     elif changed_while_running "$(running_since "$(unit_property mariadb MainPID)")" "$GALERA_CONFIG"; then
         echo "$GALERA_CONFIG"

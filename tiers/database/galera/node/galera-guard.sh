@@ -164,7 +164,7 @@ may_take_up() {
 }
 
 if [ "$1" = start ]; then
-    rm -f $POSITION $FOUNDED_AT $FOUNDS $DONORS
+    rm -f $POSITION $FOUNDED_AT $FOUNDS $DONORS $ASIDE
     ! history_no_uuid || history_recover_position
 fi
 MINE=$(history_position_on_disk)

@@ -11,27 +11,33 @@ HERE=${0%/*}
 
 FULL_MIB=64
 BACK_MIB=128
+MISSED_SECONDS=4 # beyond one question that gets no answer
 
 # Without a timeout: Galera counts how often it is desynced, also by a client that has given up.
 room_sql() { mariadb --no-defaults --socket=/run/mysqld/mysqld.sock --connect-timeout=2 --batch --skip-column-names --execute "$1"; }
 
 room_wsrep() { room_sql "SHOW GLOBAL STATUS LIKE 'wsrep_$1'" | cut -f 2; }
 
-# others_say: what the other members that have data say of themselves; "unwell" of one that is not synced.
-others_say() {
-    local self member
-    self=$(room_sql 'SELECT @@wsrep_node_address')
-    for member in $(room_wsrep incoming_addresses | tr , ' '); do
-        [ "${member%:*}" = "$self" ] || "$HERE/ask.sh" http "${member%:*}" "$STATUS_PORT" / 3 2>&1 || printf '\nunwell\n'
-    done
+# other_members: those that have data; a witness has no address for clients.
+other_members() { room_wsrep incoming_addresses | tr , '\n' | cut -d : -f 1 | grep -vxF "$(room_sql 'SELECT @@wsrep_node_address')"; }
+
+member_serves() { MEMBER_SAID=$("$HERE/ask.sh" http "$1" "$STATUS_PORT" / 3 2>&1); }
+
+# What the others write may end this one: they have to be a majority without it.
+others_go_on() {
+    local member
+    [ "$(room_wsrep cluster_size)" -ge 3 ] || return 1
+    for member in $(other_members); do ! member_serves "$member" || return 0; done
+    return 1
 }
 
-# What the others write may end this one: they have to be a majority without it, and not next in line.
 can_be_spared() {
-    local said
-    [ "$(room_wsrep local_state)" = 4 ] && [ "$(room_wsrep cluster_size)" -ge 3 ] || return 1
-    said=$(others_say)
-    echo "$said" | grep -qx synced && ! echo "$said" | grep -qxE 'unwell|short of room'
+    local member
+    [ "$(room_wsrep local_state)" = 4 ] || return 1
+    for member in $(other_members); do
+        member_serves "$member" && echo "$MEMBER_SAID" | grep -qx 'room is left' || return 1
+    done
+    others_go_on
 }
 
 room=$(galera_room)
@@ -40,7 +46,7 @@ if [ ! -e $ASIDE ]; then
     echo "$room MiB are left for MariaDB: it takes no clients until there are $BACK_MIB"
     : >$ASIDE
     room_sql 'SET GLOBAL wsrep_desync = ON' || rm -f $ASIDE
-elif [ "$room" -ge $BACK_MIB ] || ! others_say | grep -x synced >/dev/null; then
+elif [ "$room" -ge $BACK_MIB ] || ! wait_for $MISSED_SECONDS others_go_on; then
     echo "$room MiB are left for MariaDB: it takes clients again"
     room_sql 'SET GLOBAL wsrep_desync = OFF'
     rm -f $ASIDE

@@ -19,7 +19,7 @@ SQL
 shorten_wait() { echo "SET GLOBAL wsrep_provider_options = 'evs.join_retrans_period=PT0.1S'" | galera_sql || :; }
 
 trap shorten_wait EXIT
-rm -f $FOUNDS $ASIDE
+rm -f $FOUNDS
 : >"$WHOLE"
 seqno=$(cat $FOUNDED_AT 2>/dev/null) || exit 0
 case $seqno in *[!0-9]*) rm $FOUNDED_AT && exit ;; esac

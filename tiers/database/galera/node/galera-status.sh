@@ -2,7 +2,7 @@
 # Answers one request over HTTP: 200 when this MariaDB node is synced, else 503 and the reason. More lines say what data it has, for the
 # other nodes: "has UUID:SEQNO, MODE", "founded at 0 SEQNO_TIME…" and, after a power cut, "view FOUNDED NUMBER NODE MEMBER…" and "wrote
 # last"; "witness votes" where one does; "upgraded to VERSION"; "streams with tls=STEP" where mariadb-backup is to give its data;
-# see galera-history.sh. "short of room" is for galera-room.sh.
+# see galera-history.sh. "room is left" is for galera-room.sh.
 # As user mysql or root: both log in over the socket.
 #
 #   galera-status.sh [all]    all: standard input is the listening socket, and galera-watch.pl takes it
@@ -94,8 +94,8 @@ if [ -n "$above" ] && [ $mode = primary ]; then
     [ "${size:-$above}" -lt "$above" ] || text="$text
 streams with tls=$(galera_transfers TLS)"
 fi
-[ $mode != primary ] || [ "$(galera_room)" -ge $ENOUGH_MIB ] || text="$text
-short of room"
+[ $mode != primary ] || [ "$(galera_room)" -lt $ENOUGH_MIB ] || text="$text
+room is left"
 # It alone has no address for clients.
 case $mode,$members, in primary*,,*) text="$text
 witness votes" ;; esac

@@ -7,7 +7,7 @@ said=$(echo "SHOW GLOBAL STATUS WHERE Variable_name IN ('wsrep_local_state_comme
     timeout 3 mariadb --no-defaults --socket=/run/mysqld/mysqld.sock --user=root --connect-timeout=2 \
         --batch --skip-column-names 2>/dev/null) || exit 0
 printf '%s\n' "$said" | tr '\t' ' '
-[ ! -e /run/mysqld/aside ] || echo 'disk full, so that it takes no clients'
+[ ! -e /run/mysqld/aside ] || echo 'disk full: it takes no clients until you make room'
 
 # By its own scripts, as a push judges it. Where they are older, or damaged, others tell of that.
 # shellcheck disable=SC2016 # for that shell
