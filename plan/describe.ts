@@ -47,7 +47,7 @@ export function describe(plan: Plan): Description {
 }
 
 function riskOf({ database, stores }: Plan, { acceptedBy, on }: NonNullable<Plan["quorumRisk"]>): string {
-  const voting = [...new Set(stores.map(({ store }) => storeOf(store)))].filter(({ needsMajority }) => needsMajority);
+  const voting = [...new Set(stores.map(({ store }) => store))].filter((name) => storeOf(name).needsMajority);
   const costs = [
     "when the link between them is cut, both sides have the VIPs",
     ...(database
@@ -55,7 +55,9 @@ function riskOf({ database, stores }: Plan, { acceptedBy, on }: NonNullable<Plan
           "without either, or that link, the database takes no writes until an operator says which side goes on (npm run recover -- database)",
         ]
       : []),
-    ...voting.map(({ title }) => `nor does ${title}`),
+    ...voting.map(
+      (name) => `${storeOf(name).title} may stop until both are back, or an operator gives one up (docs/${name}.md)`,
+    ),
   ];
   return `two datacenters have no majority: ${costs.join("; ")}. Accepted by ${acceptedBy} on ${on}`;
 }

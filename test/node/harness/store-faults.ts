@@ -82,9 +82,19 @@ export function storeFaults(store: () => StoreServers, title: string, whom: () =
   async function cutFromClients(server: Machine): Promise<void> {
     await cut(server, clients());
     if (storeOf(store().name).passes === "all") return;
-    const backends = () => store().balancer.output(SHOW_BACKENDS);
-    await until("haproxy to have nobody", backends, (said) => said.includes("BACKEND DOWN"));
+    await nobodyServes();
     await uncut(server);
+  }
+
+  async function nobodyServes(): Promise<void> {
+    const backends = () => store().balancer.output(SHOW_BACKENDS);
+    await until("haproxy to have nobody", backends, (said) => said.includes("BACKEND DOWN"), { seconds: 60 });
+  }
+
+  async function awayAndBack(server: Machine): Promise<void> {
+    server.powerOff();
+    await nobodyServes().finally(() => server.powerOn());
+    await store().writer();
   }
 
   async function probed(t: TestContext): Promise<void> {
@@ -118,6 +128,27 @@ export function storeFaults(store: () => StoreServers, title: string, whom: () =
       const fault = { loses: 0, begin: cutFromClients, heal: uncut };
       thrice("the one that has the clients is cut off from them alone", fault, () => store().writer());
       test("a drill's probe writes while the one that has the clients is killed, and finds it again", probed);
+    },
+
+    /** Of two datacenters. @param kept whether what was written before is read */
+    survivesAsTwo: (kept: () => Promise<boolean>): void => {
+      test(`of two ${title} loses its power: nobody gets clients until it is back`, (t) =>
+        once(t, { begin: awayAndBack }));
+
+      test(`of two ${title} is lost for good: the other goes on when it is told so by name`, async (t) => {
+        const lost = await whom();
+        const begin = async (server: Machine): Promise<void> => {
+          assert.match((await store().promote(1 - lost, lost)).stderr, /may have more: nothing was changed/);
+          server.powerOff();
+          assert.match((await store().promote(1 - lost)).stderr, /may only be stopped or cut off/);
+          assert.match(assertDone(await store().promote(1 - lost, lost)).stdout, /^this server is the .*\n$/);
+          await store().make(lost, "store-second");
+          assert.match((await store().promote(lost, 1 - lost)).stderr, /never had the data/);
+          assertDone(await store().push(lost));
+        };
+        await once(t, { begin });
+        assert.ok(await kept());
+      });
     },
 
     /** After all tests that cut the power. @param grow where the client's small writes need no more room */

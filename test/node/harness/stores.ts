@@ -9,6 +9,7 @@ import { filesOf } from "../../../render/files";
 import { DerivedSecrets } from "../../../secrets/derive";
 import { passwordsOf, renderAccepted, type StorePasswords, storeSecretFiles } from "../../../render/stores";
 import { storeOf, variableOf } from "../../../tiers/store/stores";
+import { RISK } from "../../support/changes";
 import { SAMPLES } from "../../support/samples";
 import { assertDone } from "./databases";
 import { bootInner } from "./inner";
@@ -117,6 +118,21 @@ export class StoreServers {
       said.length >= many && (many > 1 || said.length === 1) && said.every((each) => names.includes(each));
     const [first] = await until("all to serve, and haproxy to know it", look, well, { seconds: 180, every: 500 });
     return names.indexOf(first!);
+  }
+
+  /** Has one go on alone, by an operator who names these as lost. */
+  promote(at: number, ...lost: number[]): Promise<Result> {
+    return this.servers[at]!.run(
+      `/opt/ha-cluster/store-promote.sh ${lost.map((each) => this.address(each)).join(" ")}`,
+    );
+  }
+
+  /** The first server's datacenter leaves, and the risk of two is signed. */
+  async becomeTwo(): Promise<void> {
+    await this.servers[0]!.output("/opt/ha-cluster/farewell.sh store");
+    this.servers.shift()!.powerOff();
+    this.otherKeys = { datacenters: { dc1: {}, dc2: {} }, quorumRisk: RISK };
+    for (const at of [0, 1]) assertDone(await this.push(at));
   }
 
   /** Each of these befalls the applications' account on the writer: `verify` sees it, and a push mends it without a restart. */

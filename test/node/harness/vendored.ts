@@ -1,7 +1,6 @@
 import assert from "node:assert/strict";
 import { after, before, test, type TestContext } from "node:test";
 import { storeOf } from "../../../tiers/store/stores";
-import { RISK } from "../../support/changes";
 import { PUBLIC_KEY } from "../../support/vendors";
 import { type Repository, serveRepository, type Vendored, VERSIONS } from "../../vendors/repository";
 import { lostWrites } from "../../witnesses/writes";
@@ -114,10 +113,7 @@ export function vendored(name: Vendored, keys: object = {}) {
       });
 
       test("a datacenter leaves, and each of the two that stay is made anew: the data are there", async () => {
-        await store.servers[0]!.output("/opt/ha-cluster/farewell.sh store");
-        store.servers.shift()!.powerOff();
-        store.otherKeys = { datacenters: { dc1: {}, dc2: {} }, quorumRisk: RISK };
-        for (const at of [0, 1]) assertDone(await store.push(at));
+        await store.becomeTwo();
         for (const at of [0, 1]) {
           await store.servers[at]!.output("/opt/ha-cluster/farewell.sh store");
           store.servers[at]!.powerOff();

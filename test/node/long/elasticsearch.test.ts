@@ -1,6 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { askElasticsearch } from "../../vendors/ask";
+import { storeFaults } from "../harness/store-faults";
 import { vendored } from "../harness/vendored";
 
 /** Three of them start on two cores. */
@@ -68,3 +69,11 @@ test("a push that fails when the newer version has started leaves it there, and 
 });
 
 isKept(kept);
+
+/** Of two the master has the vote, or both have one. */
+async function master(): Promise<number> {
+  await store().writer();
+  return Number((await ask("GET /_cat/master?h=ip")).includes(store().address(1)));
+}
+
+storeFaults(store, "the master", master).survivesAsTwo(kept);

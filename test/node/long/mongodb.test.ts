@@ -4,6 +4,7 @@ import { until } from "../../../operate/poll";
 import type { Machine } from "../harness/machine";
 import { assertDone } from "../harness/databases";
 import { askMongodb } from "../../vendors/ask";
+import { storeFaults } from "../harness/store-faults";
 import { vendored } from "../harness/vendored";
 
 const { store, isKept } = vendored("mongodb");
@@ -63,12 +64,12 @@ test("another downAfter restarts nobody", async () => {
 });
 
 isKept(kept);
+storeFaults(store, "the writer", () => store().writer()).survivesAsTwo(kept);
 
 test("one of two is lost: the other goes on when it is told to, and takes it in when it returns", async () => {
   const [last, lost] = store().servers;
-  assert.match((await last!.run("/opt/ha-cluster/mongodb.py promote")).stderr, /may have more: nothing was changed/);
   lost!.powerOff();
-  assert.match(await last!.output("/opt/ha-cluster/mongodb.py promote"), /this server is the writer/);
+  assertDone(await store().promote(0, 1));
   await store().writer([last!]);
   assert.equal(await ask(`db.things.insert_one({"_id": "alone"}).inserted_id`), "alone");
   await lost!.powerOn();

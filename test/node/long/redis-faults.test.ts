@@ -199,16 +199,16 @@ test("a server that takes the data for longer than a push may goes on with it, a
 
 test("two are lost for good: an empty machine founds nothing, and joins when the last one is made the writer", async () => {
   const writer = await redis.writer();
-  const [gone, last] = [(writer + 1) % 3, redis.servers[(writer + 2) % 3]!];
+  const [gone, last] = [(writer + 1) % 3, (writer + 2) % 3];
   assert.equal(await redis.ask("<<END\nSET last kept\nWAIT 2 5000\nEND\n:"), "OK\n2");
   for (const at of [gone, writer]) redis.servers[at]!.powerOff();
   for (const at of [gone, writer]) await redis.make(at, `store-new${at}`);
   assert.match((await redis.push(writer)).stderr, /finds no writer to take them from/);
-  await last.output("/opt/ha-cluster/redis-promote.sh");
+  assert.match((await redis.promote(last, gone)).stderr, /may only be stopped or cut off/);
+  assertDone(await redis.promote(last, gone, writer));
   for (const at of [gone, writer]) assertDone(await redis.push(at));
   await redis.writer();
   assert.equal(await redis.ask("GET last"), "kept");
-  assert.match((await redis.servers[gone]!.run("/opt/ha-cluster/redis-promote.sh")).stderr, /may have more/);
 });
 
 survivesFullDisk();

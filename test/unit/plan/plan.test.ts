@@ -51,7 +51,10 @@ test("what two datacenters cost is repeated in words, as far as the cluster has 
   const said = (changes: object) => describePlan(plan(specOf(dualStack({ ...changes })))).quorumRisk;
   assert.equal(said({}), undefined);
   assert.match(said(two)!, /both sides have the VIPs; .*recover -- database\)\. Accepted by J\. Doe on 2026-11-22$/);
-  assert.match(said({ ...two, stores: { redis: {} } })!, /database\); nor does Redis\. Accepted/);
+  assert.match(
+    said({ ...two, stores: { redis: {} } })!,
+    /database\); Redis may stop until .* \(docs\/redis\.md\)\. Accepted/,
+  );
 });
 
 describe("connections", () => {

@@ -106,6 +106,24 @@ elasticsearch_hands_over() {
         fail "the other server does not take this one's vote"
 }
 
+# The cluster gets another UUID by it, so that no former node can join. The tool wants a folder of settings, and the daemon's goes with it.
+elasticsearch_promotes() {
+    local said
+    if ! elasticsearch_has_clients; then
+        store_units stop
+        said=$(echo y | systemd-run -q --pipe --wait --collect -p User=elasticsearch -p UMask=0077 -p PrivateTmp=yes \
+            -p BindReadOnlyPaths=/dev/null:/etc/default/elasticsearch -E ES_PATH_CONF=/etc/elasticsearch-ha-cluster \
+            /usr/share/elasticsearch/bin/elasticsearch-node unsafe-bootstrap 2>&1) || {
+            store_stays
+            fail "elasticsearch-node has failed: $said"
+        }
+        store_units start --no-block
+        store_await
+    fi
+    say "this server is the master, and has the only copy until another one has joined it"
+    elasticsearch_warns | sed -n 's/\( has NO copy of a shard\).*/\1: restore it, or delete it/p'
+}
+
 # The master speaks of what concerns all.
 elasticsearch_warns() {
     store_disk_warns /var/lib/elasticsearch

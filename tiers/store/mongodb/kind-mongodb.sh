@@ -53,3 +53,5 @@ mongodb_passwords() {
 }
 
 mongodb_hands_over() { "$HERE/mongodb.py" hand_over; }
+
+mongodb_promotes() { "$HERE/mongodb.py" promote; }

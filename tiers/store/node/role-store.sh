@@ -14,6 +14,7 @@
 #   NAME_warns          prints what will keep it from serving unless somebody acts, and after " => " what to do; for verify
 #   NAME_backup_needs   prints the packages that backup-NAME.sh needs
 #   NAME_hands_over     before its units stop, while all peers serve
+#   NAME_promotes       makes this server a majority by itself; see store-promote.sh
 #   NAME_passwords      brings STORE_SECRETS and STORE_ACCEPTED into force; "only": all others are refused from now on
 set -eu
 

@@ -74,8 +74,19 @@ redis_refuses() {
 }
 
 redis_warns() {
+    redis_quorum_warns
     redis_lag_warns
     redis_memory_warns
+}
+
+# Not by CKQUORUM, which is content with two: one of those may be lost with the writer. Of a server that is away others tell.
+redis_quorum_warns() {
+    local peer
+    for peer in $(redis_sentinel "$(store_fact NODE)" SENTINELS writer | paste - - | awk '$1 == "ip" { ip = $2 } $1 == "flags" && /s_down/ { print ip }'); do
+        case " $(store_fact PEERS) " in *" $peer "*) ;; *) continue ;; esac
+        [ -z "$(redis_info "$peer")" ] ||
+            echo "its Sentinel does not hear that of $peer, and a failover may find no majority => does redis-sentinel run there, and is port 26379 open between them?"
+    done
 }
 
 # redis_value ADDRESS KEY
@@ -124,4 +135,12 @@ $(last_words redis-sentinel)"
     # The Sentinel that leads the failover may be this one, and has yet to tell the other replica.
     wait_for $REDIS_FAILOVER_SECONDS store_peers_serve || :
     say "redis: $REDIS_WRITER is the writer now"
+}
+
+redis_promotes() {
+    if [ ! -e $REDIS_JOINED ] || [ -e /var/lib/redis/empty ]; then fail "this server never had the data: nothing was changed"; fi
+    store_units stop
+    redis_configure join "$(store_fact NODE)"
+    store_units start
+    say "this server is the writer, and takes writes as soon as another one has joined it"
 }

@@ -1,0 +1,51 @@
+import assert from "node:assert/strict";
+import { after, before, test } from "node:test";
+import { until } from "../../../operate/poll";
+import { Redis } from "../harness/redis";
+import { Site } from "../harness/site";
+import { storeFaults } from "../harness/store-faults";
+
+/** One for each connection of the client. */
+const UNDER_WAY = 4;
+
+let site: Site;
+let redis: Redis;
+
+before(async () => {
+  site = Site.open();
+  redis = await Redis.build(site, { downAfter: 3000 });
+  await redis.writer();
+  assert.equal(await redis.ask("SET first kept"), "OK");
+});
+after(() => site.close());
+
+const warnings = (at: number): Promise<string> => redis.servers[at]!.output("/opt/ha-cluster/store-warnings.sh");
+
+test("Sentinels that don't hear each other are warned of, although all serve", async () => {
+  const rule = (what: string) =>
+    redis.servers[0]!.output(`ip rule ${what} to ${redis.address(1)} ipproto tcp dport 26379 blackhole`);
+  assert.equal(await warnings(0), "");
+  await rule("add");
+  const said = await until("a warning", () => warnings(0), Boolean);
+  assert.match(said, new RegExp(`^its Sentinel does not hear that of ${redis.address(1)}, .* => .*$`));
+  assert.equal(await warnings(2), "");
+  await rule("del");
+  await until(
+    "its end",
+    () => warnings(0),
+    (now) => now === "",
+  );
+});
+
+test("a datacenter leaves, and nobody is warned of", async () => {
+  await redis.becomeTwo();
+  await redis.writer();
+  assert.equal(await warnings(0), "");
+});
+
+storeFaults(
+  () => redis,
+  "the writer",
+  () => redis.writer(),
+  UNDER_WAY,
+).survivesAsTwo(async () => (await redis.ask("GET first")) === "kept");

@@ -1,0 +1,24 @@
+#!/bin/sh
+# store-promote.sh ADDRESS…: has this server go on with what it has, where all others are lost and so there is no majority. For operators,
+# who name those: one that is only cut off would go on as well.
+set -eu
+trap '' HUP PIPE
+
+HERE=$(cd "$(dirname "$0")" && pwd)
+. "$HERE/common.sh"
+. "$HERE/roles.sh"
+
+exec 9>"$STATE/lock"
+flock -w 120 9 || fail "a push has been running on this machine for two minutes: wait for it, then try again"
+[ -e "$STORE_SERVED" ] || fail "this server never had the data: nothing was changed"
+for peer in $(store_fact PEERS); do
+    [ "$("$HERE/ask.sh" tcp "$peer" "$(store_fact PORT)" 3)" != open ] || fail "$peer answers, and may have more: nothing was changed"
+done
+for peer in $(store_fact PEERS); do
+    case " $* " in
+    *" $peer "*) ;;
+    *) fail "$peer may only be stopped or cut off, and what it alone has would be lost: nothing was changed.
+Delete the others in the cloud, so that they can't come back, and say so: $0 $(store_fact PEERS)" ;;
+    esac
+done
+store_does promotes
