@@ -4,13 +4,14 @@ import { healthOf } from "../../operate/measure/health";
 import { applicationIn, loseWritersDatacenter } from "../lab/application";
 import { Fleet } from "../../operate/fleet";
 import { cutShort, recovered } from "../lab/cut";
+import { assertClosed, passwordsOfStore, upInSecret } from "../lab/closed";
 import { drillWriter } from "../lab/drilled";
 import { servers } from "../lab/standing";
 import { INTERNAL_VIP, lab, open, patient, stackFile, verb } from "../lab/support";
 import { unnoticed } from "../lab/unnoticed";
 import { Verifier } from "../lab/verifier";
 import { temporaryFolder } from "../support/folder";
-import { lostWrites } from "../witnesses/writes";
+import { lostWrites, UNDER_WAY } from "../witnesses/writes";
 
 describe("Redis in a cluster that runs", () => {
   const folder = temporaryFolder();
@@ -29,20 +30,9 @@ describe("Redis in a cluster that runs", () => {
   after(() => folder.remove());
 
   test("comes unnoticed, is reached by the internal VIP alone, and verify and drill find all well", async (t) => {
-    const stack = await opened();
-    let said = await stack.must(["preview", "--diff", "--stack", "test", "--config-file", stack.options.configFile!]);
-    await unnoticed(t, async () => (said += await stack.up()));
-    said += await stack.must(["stack", "export", "--stack", "test"]);
-    const passwords = (await lab.on("test-redis-dc1", "cat /etc/ha-cluster/secrets/store")).match(
-      /(?<=_PASSWORD=)\w+/g,
-    );
-    assert.deepEqual(
-      passwords?.map((each) => said.includes(each)),
-      [false, false],
-    );
+    await unnoticed(t, async () => upInSecret(await opened(), () => passwordsOfStore("redis")));
     assert.equal(await ask("SET first kept"), "OK");
-    for (const port of [6379, 26379])
-      assert.match(await asApplication(`/opt/ha-cluster/ask.sh tcp 198.51.100.142 ${port} 1`), /silent/);
+    await assertClosed("redis");
     await new Verifier(await opened()).clean();
     const fleet = await Fleet.open(await opened());
     t.after(() => fleet.close());
@@ -63,7 +53,8 @@ describe("Redis in a cluster that runs", () => {
     assert.equal(await ask("EXISTS first ha_cluster_drill"), "1");
   });
 
-  test("its writer's datacenter loses its power", async (t) => loseWritersDatacenter(t, await opened(), "redis", 4));
+  test("its writer's datacenter loses its power", async (t) =>
+    loseWritersDatacenter(t, await opened(), "redis", UNDER_WAY));
 
   test("gets other passwords with the databases", async (t) => {
     const old = (await asApplication("echo $REDIS_PASSWORD")).trim();

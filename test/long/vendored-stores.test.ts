@@ -1,6 +1,7 @@
 import assert from "node:assert/strict";
 import { after, describe, test } from "node:test";
 import { clientCommand } from "../../operate/lab/lab";
+import { assertClosed, passwordsOfStore, upInSecret } from "../lab/closed";
 import { drillWriter } from "../lab/drilled";
 import { applicationIn, loseWritersDatacenter } from "../lab/application";
 import { servers } from "../lab/standing";
@@ -52,7 +53,8 @@ for (const { name, unit, write, read, list } of STORES)
       repository = await serveRepository(name, CLIENT.ipv4, clientCommand);
       file.set("stores", { [name]: { ...repository.keys, ...patient({ downAfter: 15_000 }) } });
       file.set("appServers.app.uses", [name]);
-      await unnoticed(t, () => up());
+      await unnoticed(t, async () => upInSecret(await opened(), () => passwordsOfStore(name)));
+      await assertClosed(name);
       await write();
       assert.match(await read(), /kept/);
       await new Verifier(await opened()).clean();

@@ -11,7 +11,7 @@ import { unnoticed } from "../lab/unnoticed";
 import { Verifier } from "../lab/verifier";
 import { temporaryFolder } from "../support/folder";
 import { AT_RISK, WITH_WITNESS } from "../support/specs";
-import { lostWrites } from "../witnesses/writes";
+import { lostWrites, UNDER_WAY } from "../witnesses/writes";
 
 describe("a witness for two datacenters that run", () => {
   const folder = temporaryFolder();
@@ -50,7 +50,7 @@ describe("a witness for two datacenters that run", () => {
   ] as const)
     test(`${lost} loses its power: the database and Redis take writes without a hand`, async (t) => {
       await withoutDatacenter(await opened(), lost, async (lose) => {
-        const ofRedis = () => lostWrites(t, "redis", applicationIn(left), lose);
+        const ofRedis = async () => assert.ok((await lostWrites(t, "redis", applicationIn(left), lose)) <= UNDER_WAY);
         assert.equal(await lostWrites(t, "galera", applicationIn(left), ofRedis), 0);
       });
     });

@@ -5,6 +5,7 @@ import { applicationIn, loseWritersDatacenter } from "../lab/application";
 import { localRepository } from "../../harness/packages";
 import { Fleet } from "../../operate/fleet";
 import { healthOf } from "../../operate/measure/health";
+import { upInSecret } from "../lab/closed";
 import { drillWriter } from "../lab/drilled";
 import { removeLeftovers } from "../lab/leftovers";
 import { servers } from "../lab/standing";
@@ -35,7 +36,7 @@ describe("a cluster with PostgreSQL", () => {
   });
 
   test("is built by one run; verify and drill find all well", async (t) => {
-    await up();
+    await upInSecret(await opened(), async () => [await asApplication("echo $DATABASE_PASSWORD")]);
     await cluster.rowAcrossDatacenters("first");
     await clean();
     const fleet = await Fleet.open(await opened());

@@ -23,6 +23,8 @@ KEY = f"ids_{uuid.uuid4().hex}"
 
 
 class Redis:
+    """Each id is a transaction on two sets, and counts as found in both."""
+
     def __init__(self, patient=False):
         address = (os.environ["REDIS_HOST"], int(os.environ["REDIS_PORT"]))
         self.stream = socket.create_connection(address, 20 if patient else 0.5).makefile("rwb")
@@ -32,6 +34,9 @@ class Redis:
     def ask(self, line):
         self.stream.write(f"{line}\r\n".encode())
         self.stream.flush()
+        return self.answer()
+
+    def answer(self):
         answer = self.stream.readline().decode()
         if answer[:1] not in ("+", ":", "*"):
             raise OSError(answer)
@@ -41,14 +46,18 @@ class Redis:
         pass
 
     def add(self, member):
-        self.ask(f"SADD {KEY} {member}")
+        for line in ("MULTI", f"SADD {KEY} {member}", f"SADD {KEY}_too {member}"):
+            self.ask(line)
+        if [self.ask("EXEC"), self.answer(), self.answer()] != ["*2\r\n", ":1\r\n", ":1\r\n"]:
+            raise OSError("not added")
 
     def members(self):
-        return {self.stream.readline().decode().strip() for _ in range(2 * int(self.ask(f"SMEMBERS {KEY}")[1:]))}
+        count = int(self.ask(f"SINTER {KEY} {KEY}_too")[1:])
+        return {self.stream.readline().decode().strip() for _ in range(2 * count)}
 
 
 class MongoDB:
-    """WRITE_CONCERN, where the test asks for less than the default."""
+    """Each id is a transaction of two documents. WRITE_CONCERN, where the test asks for less than the default."""
 
     def __init__(self, patient=False):
         import pymongo
@@ -63,10 +72,12 @@ class MongoDB:
         self.ids.database.create_collection(KEY)
 
     def add(self, member):
-        self.ids.insert_one({"_id": member})
+        with self.ids.database.client.start_session() as session, session.start_transaction():
+            self.ids.insert_many([{"_id": member}, {"_id": f"{member} too"}], session=session)
 
     def members(self):
-        return {each["_id"] for each in self.ids.find()}
+        found = {each["_id"] for each in self.ids.find()}
+        return {each for each in found if f"{each} too" in found}
 
 
 class Elasticsearch:

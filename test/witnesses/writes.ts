@@ -4,6 +4,9 @@ import { join } from "node:path";
 import type { TestContext } from "node:test";
 import { until } from "../../operate/poll";
 
+/** Writes that are under way at a time: one for each connection of writer.py. */
+export const UNDER_WAY = 4;
+
 /**
  * Has a store or the database written to before, during and after something happens.
  *

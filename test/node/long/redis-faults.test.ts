@@ -4,7 +4,7 @@ import { until } from "../../../operate/poll";
 import { survivesUpdates } from "../harness/updates";
 import { assertFlushed, COMMITS } from "../harness/disks";
 import { storeFaults } from "../harness/store-faults";
-import { lostWrites } from "../../witnesses/writes";
+import { lostWrites, UNDER_WAY } from "../../witnesses/writes";
 import { assertDone } from "../harness/databases";
 import type { Machine } from "../harness/machine";
 import { Redis } from "../harness/redis";
@@ -19,8 +19,6 @@ before(async () => {
 });
 after(() => site.close());
 
-/** One for each connection of the client. */
-const UNDER_WAY = 4;
 /** What the client writes in the five seconds that docs/redis.md names. */
 const UNREPLICATED = 500;
 

@@ -1,12 +1,10 @@
 import assert from "node:assert/strict";
 import { after, before, test } from "node:test";
 import { until } from "../../../operate/poll";
+import { UNDER_WAY } from "../../witnesses/writes";
 import { Redis } from "../harness/redis";
 import { Site } from "../harness/site";
 import { storeFaults } from "../harness/store-faults";
-
-/** One for each connection of the client. */
-const UNDER_WAY = 4;
 
 let site: Site;
 let redis: Redis;
