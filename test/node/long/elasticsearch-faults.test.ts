@@ -1,6 +1,8 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { until } from "../../../operate/poll";
+import { others } from "../harness/database-faults";
+import { assertDone } from "../harness/databases";
 import { assertFlushed, COMMITS } from "../harness/disks";
 import { storeFaults } from "../harness/store-faults";
 import { askElasticsearch } from "../../vendors/ask";
@@ -44,6 +46,28 @@ test("it is green again without the one that had the clients", async () => {
   assert.match(await green(2), /200$/);
   await server.powerOn();
   await green(3);
+});
+
+test("two are lost for good: the master goes on when it is told to, names what it lacks, and takes new ones in", async () => {
+  const last = await master();
+  const lost = others(last);
+  const elsewhere = { "routing.allocation.exclude._name": store().address(last) };
+  for (const [index, settings] of Object.entries({ elsewhere, everywhere: { auto_expand_replicas: "0-all" } })) {
+    assert.match(await askElasticsearch(store().client, `PUT /${index}`, { settings }), /200$/);
+    await green(3);
+    assert.match(await askElasticsearch(store().client, `PUT /${index}/_doc/1`, { is: "kept" }), /201$/);
+  }
+  for (const at of lost) store().servers[at]!.powerOff();
+  const { stdout } = assertDone(await store().promote(last, ...lost));
+  const lacking: string[] = stdout.match(/(?<=^the index )\S+(?= has NO copy)/gm) ?? [];
+  assert.deepEqual([lacking.includes("elsewhere"), lacking.includes("everywhere")], [true, false]);
+  for (const at of lost) {
+    await store().make(at, `store-new${at}`);
+    assertDone(await store().push(at));
+  }
+  for (const index of lacking) await ask(`DELETE /${index}`);
+  await green(3);
+  assert.match(await ask("GET /everywhere/_doc/1"), /kept/);
 });
 
 survivesFullDisk();

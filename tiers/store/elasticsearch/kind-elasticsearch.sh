@@ -106,10 +106,17 @@ elasticsearch_hands_over() {
         fail "the other server does not take this one's vote"
 }
 
+# elasticsearch_leads_alone: 2 without a master. One that has yet to miss the others still says that it is it.
+elasticsearch_leads_alone() {
+    elasticsearch_has_clients || return 2
+    elasticsearch_ask "$(store_fact NODE)" _cluster/health 2>/dev/null | grep -qF '"number_of_nodes":1,'
+}
+
 # The cluster gets another UUID by it, so that no former node can join. The tool wants a folder of settings, and the daemon's goes with it.
 elasticsearch_promotes() {
     local said
-    if ! elasticsearch_has_clients; then
+    elasticsearch_is_member "$(store_fact NODE)" || fail "this server does not run, or never had the data: nothing was changed"
+    if ! wait_for "$STORE_SYNC_SECONDS" elasticsearch_leads_alone; then
         store_units stop
         said=$(echo y | systemd-run -q --pipe --wait --collect -p User=elasticsearch -p UMask=0077 -p PrivateTmp=yes \
             -p BindReadOnlyPaths=/dev/null:/etc/default/elasticsearch -E ES_PATH_CONF=/etc/elasticsearch-ha-cluster \
@@ -121,7 +128,7 @@ elasticsearch_promotes() {
         store_await
     fi
     say "this server is the master, and has the only copy until another one has joined it"
-    elasticsearch_warns | sed -n 's/\( has NO copy of a shard\).*/\1: restore it, or delete it/p'
+    elasticsearch_warns | sed -n 's/\( has NO copy of a shard\).*/\1: no backup works until that is mended, see docs\/elasticsearch.md/p'
 }
 
 # The master speaks of what concerns all.

@@ -10,7 +10,8 @@ HERE=$(cd "$(dirname "$0")" && pwd)
 
 exec 9>"$STATE/lock"
 flock -w 120 9 || fail "a push has been running on this machine for two minutes: wait for it, then try again"
-[ -e "$STORE_SERVED" ] || fail "this server never had the data: nothing was changed"
+[ -e $STORE_FACTS ] || fail "this server never had the data: nothing was changed"
+command -v "$(store_fact STORE)_promotes" >/dev/null || fail "$(store_fact STORE) needs no majority: nothing was changed"
 for peer in $(store_fact PEERS); do
     [ "$("$HERE/ask.sh" tcp "$peer" "$(store_fact PORT)" 3)" != open ] || fail "$peer answers, and may have more: nothing was changed"
 done
@@ -18,7 +19,7 @@ for peer in $(store_fact PEERS); do
     case " $* " in
     *" $peer "*) ;;
     *) fail "$peer may only be stopped or cut off, and what it alone has would be lost: nothing was changed.
-Delete the others in the cloud, so that they can't come back, and say so: $0 $(store_fact PEERS)" ;;
+See to it in the cloud that the others can't come back (docs/$(store_fact STORE).md), and say so: $0 $(store_fact PEERS)" ;;
     esac
 done
 store_does promotes

@@ -19,6 +19,7 @@ GVWSTATE=/var/lib/mysql/gvwstate.dat # of Galera: the nodes with which this one 
 FOUNDS=/run/ha-cluster-founds # of mariadb.service, from its guard: this start founds the cluster anew; see galera-majority.sh
 WRITES=/var/lib/galera-status/writes # clients write to this node, and to no other; see galera-watch.pl
 ASIDE=/run/mysqld/aside # its disk is full; see galera-room.sh
+BACK_MIB=128 # with which it is so no more
 UPGRADED=/var/lib/mysql/mysql/ha_cluster_version_ # see history_data_version
 FIRST_VERSION=10.11
 GALERA_PORT=4567

@@ -10,7 +10,6 @@ HERE=${0%/*}
 . "$HERE/galera-history.sh"
 
 FULL_MIB=64
-BACK_MIB=128
 MISSED_SECONDS=4 # beyond one question that gets no answer
 
 # Without a timeout: Galera counts how often it is desynced, also by a client that has given up.

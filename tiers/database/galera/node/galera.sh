@@ -26,7 +26,7 @@ galera_refuses_change() {
 $(galera_way_out)"
     if [ "$(mariadb_state)" = active ]; then
         galera_ask_membership
-        wait_for $PEER_SECONDS test ! -e "$ASIDE" ||
+        [ ! -e "$ASIDE" ] || [ "$(galera_room)" -ge "$BACK_MIB" ] ||
             fail "this node takes no clients, as $(galera_room) MiB are left for $DATA: make room first (docs/recover.md of ha-cluster, \"A database's disk is full\")"
         if galera_in_cluster; then
             if galera_stuck_as_donor; then
