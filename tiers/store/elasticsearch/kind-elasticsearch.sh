@@ -117,6 +117,8 @@ elasticsearch_promotes() {
     local said
     elasticsearch_is_member "$(store_fact NODE)" || fail "this server does not run, or never had the data: nothing was changed"
     if ! wait_for "$STORE_SYNC_SECONDS" elasticsearch_leads_alone; then
+        # Without a master it was seen not to end until systemd killed it, after 90 s.
+        timeout 10 systemctl stop elasticsearch || store_units kill -s KILL || :
         store_units stop
         said=$(echo y | systemd-run -q --pipe --wait --collect -p User=elasticsearch -p UMask=0077 -p PrivateTmp=yes \
             -p BindReadOnlyPaths=/dev/null:/etc/default/elasticsearch -E ES_PATH_CONF=/etc/elasticsearch-ha-cluster \
