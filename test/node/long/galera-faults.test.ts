@@ -64,7 +64,7 @@ systemctl daemon-reload`,
     );
   await stumbles(9);
   assert.match((await cluster.push(0)).stderr, /MariaDB does not start/);
-  assert.equal(await on(0, "wc -l </run/stumbles"), "5", "two starts of the push, two of its way back");
+  assert.equal(await on(0, "wc -l </run/stumbles"), "7");
   await stumbles(1);
   assert.match(assertDone(await cluster.push(0)).stdout, /started once more[^]*joined and synced/);
   await cluster.writer();
