@@ -86,14 +86,14 @@ export function storeFaults(store: () => StoreServers, title: string, whom: () =
     await uncut(server);
   }
 
-  async function nobodyServes(): Promise<void> {
+  async function nobodyServes(within: { seconds?: number } = {}): Promise<void> {
     const backends = () => store().balancer.output(SHOW_BACKENDS);
-    await until("haproxy to have nobody", backends, (said) => said.includes("BACKEND DOWN"), { seconds: 60 });
+    await until("haproxy to have nobody", backends, (said) => said.includes("BACKEND DOWN"), within);
   }
 
   async function awayAndBack(server: Machine): Promise<void> {
     server.powerOff();
-    await nobodyServes().finally(() => server.powerOn());
+    await nobodyServes({ seconds: 60 }).finally(() => server.powerOn());
     await store().writer();
   }
 

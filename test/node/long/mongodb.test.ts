@@ -68,8 +68,10 @@ storeFaults(store, "the writer", () => store().writer()).survivesAsTwo(kept);
 
 test("one of two is lost: the other goes on when it is told to, and takes it in when it returns", async () => {
   const [last, lost] = store().servers;
+  // As earlier docs had operators call it.
+  assert.match((await last!.run("/opt/ha-cluster/mongodb.py promote")).stderr, /may have more: nothing was changed/);
   lost!.powerOff();
-  assertDone(await store().promote(0, 1));
+  assert.match(assertDone(await store().promote(0, 1)).stdout, /this server is the writer/);
   await store().writer([last!]);
   assert.equal(await ask(`db.things.insert_one({"_id": "alone"}).inserted_id`), "alone");
   await lost!.powerOn();

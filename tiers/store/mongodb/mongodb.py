@@ -204,6 +204,8 @@ def hand_over():
 
 
 def promote():
+    if answering := [each for each in PEERS if hello(each)]:
+        sys.exit(f"MongoDB answers at {answering[0]}, and may have more: nothing was changed")
     said = hello(NODE)
     if not (said.get("secondary") or said.get("isWritablePrimary")):
         sys.exit("this server does not run, or never had the data: nothing was changed")
