@@ -33,6 +33,11 @@ const OWNERS: Owners = {
   "tiers/app": "app-server",
   "tiers/backup": "database,store",
   "tiers/database": "database",
+  "tiers/elected": Object.keys(ENGINES)
+    .filter((name) => ENGINES[name]!.writer === "elected")
+    .map((name) => `database/${name}`)
+    .concat("store")
+    .join(),
   "tiers/store": "store",
 };
 

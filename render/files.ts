@@ -9,6 +9,7 @@ import type {
 } from "../plan/plan";
 import { SCRIPTS, type ConfigFile, file, secretFile, VERSIONS_FILE } from "../base/file";
 import { confinedDaemon, HAPROXY_OTHERWISE, KEEPALIVED_OTHERWISE } from "../base/confinement";
+import { electedFiles } from "./elected";
 import { existingFiles } from "./existing";
 import { renderHaproxy } from "./haproxy";
 import { loginFiles, SSHD_LIMITS } from "./logins";
@@ -81,7 +82,12 @@ export function filesOf(plan: Plan, node: PlannedServer, samples: Samples): Conf
     case "witness":
       return [...voterFiles(plan, node, engineOf(databaseOf(plan)).witness.trusted), ...witnessFiles(databaseOf(plan))];
     case "store":
-      return [...internalServerFiles(plan, node), ...storeFiles(node), ...storeBackupFiles(plan, node)];
+      return [
+        ...internalServerFiles(plan, node),
+        ...storeFiles(node),
+        ...electedFiles(plan, node),
+        ...storeBackupFiles(plan, node),
+      ];
     case "app-server":
       return appServerFiles(plan, node, samples);
   }
@@ -177,6 +183,7 @@ export function databaseFiles(plan: Plan, node: PlannedDatabase): ConfigFile[] {
   return [
     ...voterFiles(plan, node),
     ...engineOf(cluster).files(cluster, nodeOf(cluster, node.id)),
+    ...electedFiles(plan, node),
     ...backupFiles(cluster),
     ...usersFiles(cluster.access),
   ];

@@ -7,6 +7,8 @@ export interface Failover {
   seconds: number;
   /** Whether all that was acknowledged is there afterwards. */
   keepsAll: boolean;
+  /** Seconds after which an elected writer hands over that clients alone can't reach; see tiers/elected. */
+  yieldsAfter?: number;
   /** The key of the stack file for which a writer's machine is reset when its daemons hang or die. */
   resetBy?: string;
 }

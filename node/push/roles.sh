@@ -15,6 +15,7 @@ set -eu
 #   stays        serves again, after a farewell that did not come to its end
 # and may have
 #   goes_on      prints what goes on by itself when a push is stopped from outside, so that nothing is to be taken back
+#   yields       hands over where it is the elected writer, and serves on
 #   stops_all    prints anything where leaves has stopped all its daemons
 #   forbidden    prints the kernel settings that somebody has set, and that apply takes back
 #   has_sources  refuses a vendor's repository that can't be read, before anything is installed

@@ -88,8 +88,8 @@ keep_running_at_boot() {
     fi
 }
 
-# running_socket_apply UNIT: the service behind it starts afresh for every question; only the socket runs.
-running_socket_apply() {
+# running_unit_apply UNIT: one whose restart nobody notices, a socket or a timer say.
+running_unit_apply() {
     local verb
     if ! file_owned "/etc/systemd/system/$1"; then
         systemctl -q disable --now "$1" 2>/dev/null || :

@@ -2,6 +2,7 @@ import type { Role } from "../../plan/servers";
 import { DATABASE_PASSWORD_FILE } from "../../render/app/environment";
 import { type Daemon, NOTHING } from "../../tiers/daemon";
 import { deployedEngine } from "../../tiers/database/engines";
+import { ELECTED_WATCH } from "../../tiers/elected/elected";
 import { type Finding, pushable } from "../finding";
 import type { DeployedMachine } from "../../operate/state/deployed";
 import type { MachineFacts, UnitFacts } from "../gather/facts";
@@ -36,9 +37,9 @@ const DAEMONS: Record<Role, Daemon[]> = {
     { unit: RELAY_UNIT, runs: "boot", reads: NOTHING, since: "unit", with: `${UNITS}/${RELAY_UNIT}` },
     FIREWALL_DAEMON,
   ],
-  database: [FIREWALL_DAEMON],
+  database: [ELECTED_WATCH, FIREWALL_DAEMON],
   witness: [FIREWALL_DAEMON],
-  store: [FIREWALL_DAEMON],
+  store: [ELECTED_WATCH, FIREWALL_DAEMON],
   "app-server": [
     {
       unit: RELEASE_SOCKET,

@@ -40,6 +40,7 @@ export function faultsOf(cluster: () => RenderedDatabases, units: string) {
       heal: uncut,
     },
     "the writer is cut off from the other databases alone": { begin: (at) => cut(at, ...peersOf(at)), heal: uncut },
+    "the writer is cut off from clients alone": { begin: (at) => cut(at, cluster().planned.internal), heal: uncut },
     "all lose their power": {
       begin: (at) => {
         powerOff(at, ...others(at));

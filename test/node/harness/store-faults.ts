@@ -78,22 +78,12 @@ export function storeFaults(store: () => StoreServers, title: string, whom: () =
     });
   }
 
-  /** An elected writer stays it, as its peers miss nothing: clients wait until it is reached again. */
-  async function cutFromClients(server: Machine): Promise<void> {
-    await cut(server, clients());
-    if (storeOf(store().name).passes === "all") return;
-    await nobodyServes();
-    await uncut(server);
-  }
-
-  async function nobodyServes(within: { seconds?: number } = {}): Promise<void> {
-    const backends = () => store().balancer.output(SHOW_BACKENDS);
-    await until("haproxy to have nobody", backends, (said) => said.includes("BACKEND DOWN"), within);
-  }
-
   async function awayAndBack(server: Machine): Promise<void> {
     server.powerOff();
-    await nobodyServes({ seconds: 60 }).finally(() => server.powerOn());
+    const backends = () => store().balancer.output(SHOW_BACKENDS);
+    await until("haproxy to have nobody", backends, (said) => said.includes("BACKEND DOWN"), { seconds: 60 }).finally(
+      () => server.powerOn(),
+    );
     await store().writer();
   }
 
@@ -125,7 +115,7 @@ export function storeFaults(store: () => StoreServers, title: string, whom: () =
     /** @param own further ones, or in the place of those of the same name */
     survives: (own: Record<string, Fault> = {}): void => {
       for (const [name, fault] of Object.entries({ ...common, ...own })) thrice(`${title} ${name}`, fault);
-      const fault = { loses: 0, begin: cutFromClients, heal: uncut };
+      const fault = { loses: 0, begin: (server: Machine) => cut(server, clients()), heal: uncut };
       thrice("the one that has the clients is cut off from them alone", fault, () => store().writer());
       test("a drill's probe writes while the one that has the clients is killed, and finds it again", probed);
     },

@@ -24,7 +24,6 @@ const sql = (at: number, statement: string): Promise<string> => on(at, `mariadb 
 losesNothing({
   ...common,
   "the writer's MariaDB is killed": { begin: (at) => on(at, "systemctl kill --kill-whom=main -s KILL mariadb") },
-  "the writer is cut off from clients alone": { begin: (at) => cut(at, cluster.planned.internal), heal: uncut },
   "another node loses its power": { whom: () => Promise.resolve(0), begin: powerOff, heal: powerOn },
 });
 

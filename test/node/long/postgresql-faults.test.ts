@@ -63,19 +63,6 @@ survivesUpdates(() => cluster, {
   starts: { etcd: 1, patroni: 1, postgresql: 0 },
 });
 
-losesNothing({
-  "the writer is cut off from clients alone, stays it, and they wait for it": {
-    begin: async (at) => {
-      await cut(at, cluster.planned.internal);
-      const refused = (said: string): boolean => said.includes("closed the connection");
-      await until("clients to be refused", () => cluster.ask("SELECT 1"), refused, { seconds: 60 }).finally(() =>
-        uncut(at),
-      );
-      assert.equal(await cluster.writer(), at);
-    },
-  },
-});
-
 test("all logs move to small disks", async () => {
   for (const at of ALL) {
     await on(at, ontoSmallDisk("database", WAL));

@@ -59,7 +59,7 @@ app_server_apply() {
     local unseen answers
     reload_unit_files
     network_apply
-    running_socket_apply app-release.socket
+    running_unit_apply app-release.socket
     if ! file_owned $APP_UNIT; then
         systemctl -q disable --now app 2>/dev/null || :
         workers_gone

@@ -48,7 +48,7 @@ backup_apply() {
         systemctl reset-failed 'ha-cluster-backup.*'
         return
     fi
-    running_socket_apply "$BACKUP_TIMER"
+    running_unit_apply "$BACKUP_TIMER"
     if [ -z "$WAY_BACK" ] && file_changed "$BACKUP_FACTS" && ! repository_ready; then
         say "backups: WARNING: they can't go to $(backup_place): $RESTIC_SAID"
     fi

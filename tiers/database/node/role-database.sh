@@ -84,6 +84,8 @@ database_not_serving() {
 
 database_leaves() { engine_does leaves; }
 
+database_yields() { engine_does yields; }
+
 database_stops_all() { echo yes; }
 
 database_stays() { engine_does stays; }

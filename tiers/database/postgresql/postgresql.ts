@@ -64,7 +64,12 @@ export const postgresql: Engine = {
   ],
   failover: (settings) => {
     const { leaderTtl, watchdog } = { ...DEFAULTS, ...settings };
-    return { seconds: leaderTtl + 4, keepsAll: true, ...(watchdog && { resetBy: "database.watchdog" }) };
+    return {
+      seconds: leaderTtl + 4,
+      keepsAll: true,
+      yieldsAfter: leaderTtl / 2,
+      ...(watchdog && { resetBy: "database.watchdog" }),
+    };
   },
   // The server's own is named after its major version; the library is built with it.
   packages: ["libpq5", "patroni", "etcd-server"],

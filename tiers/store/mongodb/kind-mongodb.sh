@@ -52,6 +52,8 @@ mongodb_passwords() {
     "$HERE/mongodb.py" only_these_users
 }
 
+mongodb_is_writer() { "$HERE/mongodb.py" is_writer; }
+
 mongodb_hands_over() { "$HERE/mongodb.py" hand_over; }
 
 mongodb_promotes() { "$HERE/mongodb.py" promote; }

@@ -4,7 +4,7 @@
 import hashlib
 import sys
 import time
-from contextlib import contextmanager
+from contextlib import contextmanager, suppress
 from pathlib import Path
 
 import pymongo
@@ -95,6 +95,10 @@ def last_write(said):
 
 def is_member(address):
     sys.exit("setName" not in hello(address))
+
+
+def is_writer():
+    sys.exit(not hello(NODE).get("isWritablePrimary"))
 
 
 def takes_data():
@@ -201,6 +205,9 @@ def hand_over():
         with as_peer(NODE) as client:
             client.admin.command("replSetStepDown", 30, secondaryCatchUpPeriodSecs=15)
         print(f"mongodb: {on_writer(lambda client: client.address[0])} is the writer now")
+        # Else it stands for no election for the rest of those 30 s, whatever befalls the next one.
+        with suppress(PyMongoError), as_peer(NODE) as client:
+            client.admin.command("replSetFreeze", 0)
 
 
 def promote():

@@ -60,7 +60,7 @@ export const mongodb: Store<typeof keys> = {
   ],
   daemons: [{ unit: "mongod.service", runs: "always", reads: /\/mongod\.(conf|service)$/, since: "main" }],
   // Until it is missed, and as long again while the next one asks it for its vote and for its last writes.
-  failover: ({ downAfter }) => ({ seconds: downAfter / 400 + 3, keepsAll: true }),
+  failover: ({ downAfter }) => ({ seconds: downAfter / 400 + 3, keepsAll: true, yieldsAfter: downAfter / 2000 }),
   packages: [vendor.package, "python3-pymongo"],
 };
 

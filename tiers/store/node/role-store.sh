@@ -14,6 +14,7 @@
 #   NAME_warns          prints what will keep it from serving unless somebody acts, and after " => " what to do; for verify
 #   NAME_backup_needs   prints the packages that backup-NAME.sh needs
 #   NAME_hands_over     before its units stop, while all peers serve
+#   NAME_is_writer      whether this server is, where one is elected; see tiers/elected
 #   NAME_promotes       makes this server a majority by itself; see store-promote.sh
 #   NAME_passwords      brings STORE_SECRETS and STORE_ACCEPTED into force; "only": all others are refused from now on
 set -eu
@@ -29,6 +30,7 @@ STORE_PEERS_SECONDS=35
 STORE_SHUT=/etc/systemd/system/ha-cluster-shut.service # there while a restore keeps applications out; see backup-store.sh
 
 . "$HERE/backup-push.sh"
+. "$HERE/elected-push.sh"
 for each in "$HERE"/kind-*.sh; do
     # shellcheck source=/dev/null
     . "$each"
@@ -163,6 +165,7 @@ store_apply() {
     local daemon
     reload_unit_files
     network_apply
+    elected_apply
     if ! file_owned $STORE_FACTS; then
         store_units stop 2>/dev/null || :
         store_units -q disable 2>/dev/null || :
@@ -216,6 +219,7 @@ store_unapplied() {
     local daemon path
     file_owned $STORE_FACTS || return 0
     backup_unapplied
+    elected_unapplied
     for daemon in $(store_daemons); do
         if ! is_running "$daemon"; then
             echo $STORE_FACTS
@@ -239,3 +243,12 @@ store_leaves() {
 }
 
 store_stays() { store_units start --no-block || :; }
+
+store_yields() {
+    [ ! -e $STORE_SHUT ] && store_does is_writer || return 0
+    store_peers_serve || fail "this server stays the writer, as the others can't do without it:
+$PEERS_LACK"
+    trap store_stays EXIT
+    trap 'exit 143' TERM
+    store_does hands_over
+}

@@ -22,4 +22,8 @@ for peer in $(store_fact PEERS); do
 See to it in the cloud that the others can't come back (docs/$(store_fact STORE).md), and say so: $0 $(store_fact PEERS)" ;;
     esac
 done
+# One that is cut short may have stopped them.
+trap '[ $? -lt 128 ] || store_stays' EXIT
+trap 'exit 130' INT
+trap 'exit 143' TERM
 store_does promotes

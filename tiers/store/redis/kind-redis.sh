@@ -123,10 +123,12 @@ redis_backup_needs() { echo python3-redis; }
 
 redis_passwords() { redis_configure passwords; }
 
+redis_is_writer() { redis_info "$(store_fact NODE)" | grep -qx role:master; }
+
 # A writer that stops takes no more writes, and waits until replicas have all it took (shutdown-timeout, from Redis 7 on). SENTINEL FAILOVER
-# would have it go on taking writes, which are lost. Its Sentinel stays for the election.
+# alone would have it go on taking writes, which are lost. Its Sentinel stays for the election.
 redis_hands_over() {
-    redis_info "$(store_fact NODE)" | grep -qx role:master || return 0
+    redis_is_writer || return 0
     redis_configure end_writer || :
     systemctl stop redis-server
     wait_for $REDIS_FAILOVER_SECONDS redis_another_writes || fail "Sentinels have chosen no other writer:

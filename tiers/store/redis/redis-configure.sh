@@ -133,6 +133,21 @@ end_writer() {
     echo 'CLIENT PAUSE 10000 WRITE' | tell_server
     if replicas_have_all || replicas_have_all; then how='SHUTDOWN NOW'; fi
     echo "$how" | REDISCLI_AUTH=$(cat local-password) timeout 2 redis-cli --user local -h "$NODE"
+    [ "$how" = SHUTDOWN ] || elect_now
+}
+
+tell_sentinel() { timeout 1 redis-cli -p 26379 -h "$@"; }
+
+# Sentinels would wait for downAfter. FAILOVER chooses by offsets of up to 10 s ago, so replicas have to be alike. It asks for no votes
+# either, and another Sentinel might win the same epoch: those that have voted stand back (sentinelVoteLeader).
+elect_now() {
+    local id epoch peer
+    id=$(identity "$NODE") epoch=$(sed -n 's/^sentinel current-epoch //p' sentinel.conf)
+    [ "$(tell_sentinel "$NODE" SENTINEL get-master-addr-by-name writer | sed -n 1p)" = "$NODE" ] || return 0
+    for peer in $PEERS; do
+        [ "$(tell_sentinel "$peer" SENTINEL is-master-down-by-addr "$NODE" "$PORT" $((epoch + 1)) "$id" | sed 1d | xargs)" = "$id $((epoch + 1))" ] || return 0
+    done
+    tell_sentinel "$NODE" SENTINEL FAILOVER writer >/dev/null
 }
 
 # One that is stopped reads them at its start.

@@ -56,7 +56,7 @@ export const redis: Store<typeof keys> = {
     { unit: "redis-server.service", runs: "always", reads: /\/redis(\.conf|-server\.service)$/, since: "main" },
     { unit: "redis-sentinel.service", runs: "always", reads: /sentinel\.(conf|service)$/, since: "main" },
   ],
-  failover: ({ downAfter }) => ({ seconds: downAfter / 1000 + 3, keepsAll: false }),
+  failover: ({ downAfter }) => ({ seconds: downAfter / 1000 + 3, keepsAll: false, yieldsAfter: downAfter / 2000 }),
   packages: ["redis-server", "redis-tools"],
 };
 

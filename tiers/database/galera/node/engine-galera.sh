@@ -67,7 +67,7 @@ settings_apply() {
 settings_hold() { [ "$(sed -n 's/.* = .*/SELECT @@GLOBAL.&;/p' "$GALERA_SETTINGS" | galera_sql 2>/dev/null | sort -u)" = 1 ]; }
 
 status_apply() {
-    running_socket_apply galera-status.socket
+    running_unit_apply galera-status.socket
     file_owned $STATUS_SOCKET || return 0
     wait_for 20 status_answers || fail "the status service on port $STATUS_PORT does not say that this node is synced: $STATUS_SAID
 $(last_words 'galera-status*')"

@@ -5,6 +5,7 @@ set -eu
 . "$HERE/postgresql-ask.sh"
 . "$HERE/postgresql-account.sh"
 . "$HERE/postgresql-leave.sh"
+. "$HERE/elected-push.sh"
 
 PATRONI_UNIT=/etc/systemd/system/patroni.service
 PATRONI_WATCHDOG=/etc/systemd/system/patroni.service.d/watchdog.conf
@@ -34,6 +35,7 @@ pg_counts() {
 }
 
 postgresql_apply() {
+    elected_apply
     if ! file_owned "$PATRONI_CONFIG"; then
         pg_withdraw
         return
@@ -155,6 +157,7 @@ postgresql_unapplied() {
         [ -n "$(pg_departed)$(pg_account_lacks "$DATABASE_SECRET")" ]; then
         echo "$PG_FACTS"
     fi
+    elected_unapplied
     pg_unread patroni "$PATRONI_CONFIG"
     pg_unread patroni $PATRONI_UNIT
     pg_unread etcd $ETCD_UNIT
@@ -176,6 +179,8 @@ postgresql_leaves() {
     : >"$STOPPED"
     pg_stop
 }
+
+postgresql_yields() { pg_hand_over; }
 
 postgresql_stays() { [ ! -e "$STOPPED" ] || systemctl start --no-block etcd patroni || :; }
 

@@ -1,0 +1,124 @@
+import assert from "node:assert/strict";
+import { after, afterEach, before, test } from "node:test";
+import { until } from "../../../operate/poll";
+import { ELECTED_WATCH } from "../../../tiers/elected/elected";
+import { lostWrites } from "../../witnesses/writes";
+import { assertDone } from "../harness/databases";
+import type { Machine } from "../harness/machine";
+import { Redis } from "../harness/redis";
+import { Site } from "../harness/site";
+
+/* When a writer yields, and when not: by Redis, which is the quickest. That each engine does, its own faults show. */
+
+const { unit } = ELECTED_WATCH;
+
+let site: Site;
+let redis: Redis;
+
+before(async () => {
+  site = Site.open();
+  redis = await Redis.build(site, { downAfter: 3000 });
+});
+afterEach(() => uncut());
+after(() => site.close());
+
+const balancer = (): string => redis.planned.loadBalancers.at(-1)!.internal;
+const cut = (server: Machine, from = balancer()) => server.output(`ip route add blackhole ${from}`);
+const uncut = () => Promise.all(redis.servers.map((each) => each.output("ip route flush type blackhole")));
+const pids = () => Promise.all(redis.servers.map((each) => each.output("systemctl show -p MainPID redis-server")));
+
+/** The writer comes first. */
+async function servers(): Promise<[Machine, Machine, Machine]> {
+  const at = await redis.writer();
+  return [redis.servers[at]!, ...redis.servers.toSpliced(at, 1)] as [Machine, Machine, Machine];
+}
+
+/** @returns what waits until the watch has said this, from now on */
+async function listenTo(server: Machine): Promise<(words: RegExp) => Promise<unknown>> {
+  const since = await server.output("date +%s.%6N");
+  const said = () => server.output(`journalctl -q -o cat -u ${unit} --since @${since}`);
+  return (words) => until(String(words), said, (text) => words.test(text), { seconds: 40 });
+}
+
+/** Waits for some 40 of the watch's rounds, of which 15 are its patience. Each is a voluntary switch of context. */
+async function rounds(server: Machine): Promise<void> {
+  const status = `/proc/$(systemctl show -p MainPID --value ${unit})/status`;
+  const count = async () => Number(await server.output(`awk '/^voluntary_ctxt/ { print $2 }' ${status}`));
+  const first = await count();
+  await until("40 rounds", count, (now) => now > first + 40, { seconds: 60 });
+}
+
+async function nothingMoves(meanwhile: (...all: [Machine, Machine, Machine]) => Promise<unknown>): Promise<void> {
+  const [all, running] = [await servers(), await pids()];
+  await meanwhile(...all);
+  await rounds(all[0]);
+  await uncut();
+  assert.equal(redis.servers[await redis.writer()], all[0]);
+  assert.deepEqual(await pids(), running);
+}
+
+test("it stays where another one is cut off from clients too", () =>
+  nothingMoves(async (writer, other) => {
+    await cut(other);
+    await cut(writer);
+    await rounds(writer);
+    await writer.output("ip route flush type blackhole");
+  }));
+
+test("it stays while nobody has the VIP", () =>
+  nothingMoves(async (writer) => {
+    const vip = (how: string) => redis.balancer.output(`ip address ${how} ${redis.planned.internal.vip}/32 dev eth0`);
+    await vip("del");
+    await Promise.all(redis.servers.map((each) => each.output("ip neighbour flush all")));
+    await rounds(writer).finally(() => vip("add"));
+  }));
+
+test("it stays where only the watch was held up", () =>
+  nothingMoves(async (writer, other) => {
+    await writer.output(`systemctl kill -s STOP ${unit}`);
+    await rounds(other).finally(() => writer.output(`systemctl kill -s CONT ${unit}`));
+  }));
+
+test("a replica that is cut off says so, and when it is over", () =>
+  nothingMoves(async (_, other) => {
+    const says = await listenTo(other);
+    await cut(other);
+    await says(/this machine does not/);
+    await uncut();
+    await says(/reaches the load balancer again/);
+  }));
+
+for (const [what, whose, begin, end, words] of [
+  ["a push", 0, "systemd-run -u push flock /var/lib/ha-cluster/lock sleep inf", "stop push", /nothing is handed over/],
+  ["a peer that does not serve", 1, "systemctl stop redis-sentinel", "start redis-sentinel", /can't do without it/],
+] as const)
+  test(`it waits for ${what}, and hands over then`, async (t) => {
+    const all = await servers();
+    const says = await listenTo(all[0]);
+    const lost = await lostWrites(t, "redis", redis.client, async () => {
+      await all[whose].output(begin);
+      await cut(all[0]);
+      await says(words).finally(() => all[whose].output(`systemctl ${end}`));
+      await says(/is the writer now/);
+    });
+    assert.equal(lost, 0);
+    assert.notEqual(redis.servers[await redis.writer()], all[0]);
+  });
+
+test("a watch that somebody stopped is started by a push, and one of other scripts by itself", () =>
+  nothingMoves(async (writer) => {
+    const pid = () => writer.output(`systemctl show -p MainPID --value ${unit}`);
+    await writer.output(`systemctl stop ${unit}`);
+    assert.match(assertDone(await redis.push(redis.servers.indexOf(writer))).stdout, /in force again/);
+    await rounds(writer);
+    const first = await pid();
+    await writer.output("cd /opt/ha-cluster && cp -a elected-watch.pl new && mv new elected-watch.pl");
+    await until("another one", pid, (now) => now !== first && now !== "0");
+  }));
+
+test("of two it hands over to the other", async (t) => {
+  await redis.becomeTwo();
+  const [writer] = await servers();
+  assert.equal(await lostWrites(t, "redis", redis.client, () => cut(writer)), 0);
+  assert.notEqual(redis.servers[await redis.writer()], writer);
+});
