@@ -20,8 +20,7 @@ write \`release: $found\` for it there"
 
 mkdir -p "$STATE"
 chmod 0700 "$STATE"
-exec 9>"$STATE/lock"
-flock -w 120 9 || fail "a push has been running on this host for two minutes: wait for it, then try again"
+hold_machine
 
 mkdir -p "$ORIGINAL/root"
 cat >"$ORIGINAL/facts.new"

@@ -19,8 +19,7 @@ finish() {
 }
 
 mkdir -p "$STATE"
-exec 9>"$STATE/lock"
-flock -w 120 9 || fail "a push has been running on this host for two minutes: wait for it, then destroy again"
+hold_machine
 mkdir -p "$INCOMING"
 if has_originals; then
     ROLE=$(originals_role_in "$ORIGINAL/facts")

@@ -25,8 +25,7 @@ usage() {
 # While a push has haproxy reload, what is set would be lost.
 lock() {
     mkdir -p "$STATE"
-    exec 9>"$STATE/lock"
-    flock -w 120 9 || fail "a push has been running on this load balancer for two minutes: wait for it, then try again"
+    hold_machine
     [ -n "$(haproxy_worker)" ] || fail "haproxy does not answer: systemctl status haproxy"
 }
 

@@ -17,6 +17,12 @@ fail() {
     exit 1
 }
 
+# hold_machine: keeps whatever else changes this machine waiting, until this shell ends. By descriptor 9.
+hold_machine() {
+    exec 9>"$STATE/lock"
+    flock -w 120 9 || fail "a push has been running on $(uname -n) for two minutes: wait for it, then try again"
+}
+
 # clock: hundredths of a second since boot. Not the wall clock, which jumps when a fresh machine
 # first hears of NTP.
 clock() {

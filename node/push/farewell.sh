@@ -22,8 +22,7 @@ stays() {
 
 mkdir -p "$RUN" "$STATE"
 if [ -z "${LOCK_IS_HELD-}" ]; then # by patch.sh, whose part this is
-    exec 9>"$STATE/lock"
-    flock -w 120 9 || fail "a push has been running on this machine for two minutes: wait for it, then try again"
+    hold_machine
 fi
 ROLE=${1-}
 is_role || {

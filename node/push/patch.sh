@@ -26,8 +26,7 @@ usage() {
 lock() {
     local path
     mkdir -p "$RUN" "$STATE" "${REASON%/*}"
-    exec 9>"$STATE/lock"
-    flock -w 120 9 || fail "a push has been running on this machine for two minutes: wait for it, then try again"
+    hold_machine
     [ ! -e "$JOURNAL" ] || fail "a push did not come to its end on this machine: pulumi up first"
     rm -rf "$INCOMING"
     mkdir -p "$INCOMING/files"

@@ -31,9 +31,7 @@ lock() {
     mkdir -p "$STATE"
     chmod 0700 "$STATE"
     mkdir -p "${REASON%/*}"
-    exec 9>"$STATE/lock"
-    flock -w 120 9 ||
-        fail "another push has been running on this machine for two minutes: wait for it, then push again"
+    hold_machine
     files_need_room "$STATE"
 }
 

@@ -35,8 +35,7 @@ AGAIN="pulumi up --replace '**::ID-release-copy', with the id of this server (ap
 release=$APP/releases/$1 kind=$2 sum=$3 size=$4 file=$5
 mkdir -p "$STATE"
 chmod 0700 "$STATE"
-exec 9>"$STATE/lock"
-flock -w 120 9 || fail "a push has been running on this machine for two minutes: wait for it, then push again"
+hold_machine
 
 if [ -d "$release" ]; then
     rm -f "$file"

@@ -69,8 +69,7 @@ fi
 release=releases/$1 UNDER_WAY=
 [ -d "$APP/$release" ] || fail "there is no folder $APP/$release"
 mkdir -p "${REASON%/*}"
-exec 9>"$STATE/lock"
-flock -w 120 9 || fail "a push has been running on this machine for two minutes: wait for it, then try again"
+hold_machine
 [ ! -e "$JOURNAL" ] || fail "a push did not come to its end on this machine: pulumi up first"
 trap finish EXIT
 trap 'exit 130' INT

@@ -94,12 +94,6 @@ restore_need_room() {
     [ "$(restore_free_kib)" -ge $needed ] || fail "backup $1 may need $((needed / 1024)) MiB on every database, and $(uname -n) has $(($(restore_free_kib) / 1024)): give them a larger \`database.flavor\`"
 }
 
-# restore_hold_pushes: and updates, which would restart the database.
-restore_hold_pushes() {
-    exec 9>"$STATE/lock"
-    flock -w 120 9 || fail "a push has been running on $(uname -n) for two minutes: wait for it, then try again"
-}
-
 load_anew() {
     engine drop "$DATABASE"
     engine make "$DATABASE"
@@ -112,7 +106,7 @@ restore_replace() {
     need_lock
     trap 'tidy; exit 3' EXIT
     is_shut || fail "applications are not shut out"
-    restore_hold_pushes
+    hold_machine
     restore_read "$1"
     if [ "$2" != discard ]; then
         backup_need_data

@@ -70,7 +70,7 @@ restore_beside() {
     began=$(clock) BESIDE_NAME=${DATABASE}_$1
     need_listed
     ! engine has "$BESIDE_NAME" || fail "there is a database $BESIDE_NAME already, which is not whole if its restore was cut: drop it first"
-    restore_hold_pushes
+    hold_machine
     restore_read "$1"
     restore_need_room "$1" 2 # tables and their indexes
     engine make "$BESIDE_NAME"

@@ -8,8 +8,7 @@ HERE=$(cd "$(dirname "$0")" && pwd)
 . "$HERE/common.sh"
 . "$HERE/roles.sh"
 
-exec 9>"$STATE/lock"
-flock -w 120 9 || fail "a push has been running on this machine for two minutes: wait for it, then try again"
+hold_machine
 cat >"$STORE_ACCEPTED.new"
 [ "$(wc -l <"$STORE_ACCEPTED.new")" = 2 ] || fail "the passwords were cut on their way: pulumi up again"
 sync "$STORE_ACCEPTED.new"

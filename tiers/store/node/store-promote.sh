@@ -8,8 +8,7 @@ HERE=$(cd "$(dirname "$0")" && pwd)
 . "$HERE/common.sh"
 . "$HERE/roles.sh"
 
-exec 9>"$STATE/lock"
-flock -w 120 9 || fail "a push has been running on this machine for two minutes: wait for it, then try again"
+hold_machine
 [ -e "$STORE_FACTS" ] || fail "this server never had the data: nothing was changed"
 command -v "$(store_fact STORE)_promotes" >/dev/null || fail "$(store_fact STORE) needs no majority: nothing was changed"
 for peer in $(store_fact PEERS); do

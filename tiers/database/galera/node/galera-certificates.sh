@@ -12,8 +12,7 @@ BEGAN=$(clock)
 # shellcheck disable=SC2034 # for galera-tls.sh
 [ ! -e "$WITNESS_FACTS" ] || GALERA=$WITNESS_FACTS
 
-exec 9>"$STATE/lock"
-flock -w 120 9 || fail "a push has been running on this machine for two minutes: wait for it, then try again"
+hold_machine
 cat >"$TLS_MEANWHILE.new"
 [ "$(tail -n 1 "$TLS_MEANWHILE.new")" = end ] || fail "the certificates were cut on their way: pulumi up again"
 sed -i '$d' "$TLS_MEANWHILE.new"
