@@ -6,6 +6,7 @@ import { lostWrites } from "../../witnesses/writes";
 import { assertDone } from "../harness/databases";
 import type { Machine } from "../harness/machine";
 import { Redis } from "../harness/redis";
+import { must } from "../harness/shell";
 import { Site } from "../harness/site";
 
 /* When a writer yields, and when not: by Redis, which is the quickest. That each engine does, its own faults show. */
@@ -104,6 +105,30 @@ for (const [what, whose, begin, end, words] of [
     assert.equal(lost, 0);
     assert.notEqual(redis.servers[await redis.writer()], all[0]);
   });
+
+test("it stays while cut off from a load balancer that stands by, and hands over when that gets the VIP", async (t) => {
+  const { loadBalancers, internal } = redis.planned;
+  const next = site.addNamespace("lb2", ["internal"]);
+  const vip = async (here: string, there: string, told: Machine[]): Promise<void> => {
+    await redis.balancer.output(`ip address ${here} ${internal.vip}/32 dev eth0`);
+    must("ip", "-n", next, "address", there, `${internal.vip}/32`, "dev", "eth0");
+    for (const each of told) await each.output(`ip neighbour flush ${internal.vip}`);
+  };
+  must("ip", "-n", next, "address", "add", `${loadBalancers[0]!.internal}/26`, "dev", "eth0");
+  await nothingMoves((writer) => cut(writer, loadBalancers[0]!.internal));
+
+  const [writer, ...others] = await servers();
+  const says = await listenTo(writer);
+  // It never hears that the VIP has moved.
+  await writer.output(`ip neighbour change ${internal.vip} dev eth0 nud permanent`);
+  await cut(writer, loadBalancers[0]!.internal);
+  t.after(async () => {
+    await vip("add", "del", others);
+    await writer.output(`ip neighbour del ${internal.vip} dev eth0`);
+  });
+  await vip("del", "add", others);
+  await says(/is the writer now/);
+});
 
 test("a watch that somebody stopped is started by a push, and one of other scripts by itself", () =>
   nothingMoves(async (writer) => {

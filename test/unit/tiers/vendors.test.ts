@@ -118,7 +118,7 @@ test("MongoDB alone is said to restart for other passwords, and not for downAfte
   assert.match(turned("elasticsearch"), /elasticsearch-dc1: .*nothing stops/);
   assert.match(
     told(having("mongodb"), having("mongodb", { downAfter: 5000 })),
-    /mongodb-dc1: store changed; nothing stops/,
+    /mongodb-dc1: store, ha-cluster-elected.service changed; nothing stops/,
   );
 });
 

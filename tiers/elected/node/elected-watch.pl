@@ -2,16 +2,16 @@
 # elected-watch.pl COMMAND…: runs it when the load balancer that has VIP has answered the pings of all OTHERS for PATIENCE seconds, and none
 # of this machine's. Variables are its unit's; see elected.ts.
 #
-# Whoever has had an answer tells the others so by a ping too, which every firewall of ours lets through. Rounds are counted, not seconds:
-# a machine that was held up has missed nothing. Modules of perl-base alone.
+# Whoever has had an answer tells the others from whom, by a ping too, which every firewall of ours lets through: a machine that is cut off may
+# not know where the VIP has gone. Rounds are counted, not seconds: one that was held up has missed nothing. Modules of perl-base alone.
 use strict;
 use Socket qw(AF_INET SOCK_RAW IPPROTO_ICMP MSG_DONTWAIT inet_aton inet_ntoa pack_sockaddr_in);
 
 my $ROUND = 0.1;  # seconds
-my $AGAIN = 10;   # after COMMAND has failed
+my $AGAIN = 5;    # after COMMAND, unless the way was open meanwhile
 my $MOST = 1000;  # packets of a round
 my ($REPLY, $REQUEST) = (0, 8);
-my ($ASKS, $REACHED) = ("ha-cluster asks?", "ha-cluster heard"); # of even length, for the checksum
+my ($ASKS, $REACHED) = ("ha-cluster asks?", "ha-cluster has heard");
 my @BALANCERS = split(/,/, $ENV{BALANCERS});
 my @OTHERS = split(/,/, $ENV{OTHERS});
 
@@ -21,7 +21,7 @@ socket(my $icmp, AF_INET, SOCK_RAW, IPPROTO_ICMP) or die "no raw socket: $!\n";
 sub ping {
     my ($text, @addresses) = @_;
     my $packet = pack("C2 n3 a*", $REQUEST, 0, 0, $$ & 0xffff, 0, $text);
-    substr($packet, 2, 2) = pack("n", -unpack("%32n*", $packet) % 0xffff);
+    substr($packet, 2, 2) = pack("n", -unpack("%32n*", "$packet\0") % 0xffff);
     send($icmp, $packet, MSG_DONTWAIT, pack_sockaddr_in(0, inet_aton($_))) for @addresses;
 }
 
@@ -44,23 +44,25 @@ sub holder {
 }
 
 $| = 1;
-my (%missed, $said); # by peer: rounds in which it had an answer, since this machine's last
+my (%named, %missed); # by peer: whom it has heard last, and in how many rounds since that one has answered here
+my $cut;
 my $inode = (stat($0))[1];
 # systemd starts the one of other scripts.
 while ((stat($0))[1] == $inode) {
-    my ($holder) = holder();
-    ping($ASKS, $ENV{VIP}, $holder // @BALANCERS);
+    ping($ASKS, $ENV{VIP}, @BALANCERS);
     select(undef, undef, undef, $ROUND);
     my %heard = heard();
-    if ($heard{"$holder $REPLY $ASKS"}) {
-        print "reaches the load balancer again, $holder\n" if $said;
-        ($said, %missed) = ();
-        ping($REACHED, @OTHERS);
-        next;
+    my %answers = map { $_ => $heard{"$_ $REPLY $ASKS"} } @BALANCERS;
+    ping("$REACHED $_", @OTHERS) for grep { $answers{$_} } holder();
+    for my $peer (@OTHERS) {
+        my ($its) = grep { $heard{"$peer $REQUEST $REACHED $_"} } @BALANCERS;
+        ($named{$peer}, $missed{$peer}) = ($its, $missed{$peer} + 1) if $its;
+        next if !$answers{ $named{$peer} };
+        print "reaches the load balancer again, $named{$peer}\n" if $cut;
+        ($cut, $missed{$peer}) = (0, 0);
     }
-    $missed{$_}++ for grep { $heard{"$_ $REQUEST $REACHED"} } @OTHERS;
-    next if !@OTHERS || grep { $missed{$_} * $ROUND < $ENV{PATIENCE} } @OTHERS;
-    print "<4>the others reach the load balancer that has $ENV{VIP}, and this machine does not\n" if !$said++;
-    system(@ARGV) == 0 or sleep($AGAIN);
+    next if !@OTHERS || grep { $missed{$_} * $ROUND < ($cut ? $AGAIN : 0) + $ENV{PATIENCE} } @OTHERS;
+    print "<4>the others reach the load balancer that has $ENV{VIP}, $named{ $OTHERS[0] }, and this machine does not\n" if !$cut++;
+    system(@ARGV);
     %missed = ();
 }

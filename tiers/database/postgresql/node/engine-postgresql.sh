@@ -180,7 +180,8 @@ postgresql_leaves() {
     pg_stop
 }
 
-postgresql_yields() { pg_hand_over; }
+# Nothing is waited for: by then the way may be open again.
+postgresql_yields() { ! patroni_find sync >/dev/null || pg_hand_over 1; }
 
 postgresql_stays() { [ ! -e "$STOPPED" ] || systemctl start --no-block etcd patroni || :; }
 

@@ -27,12 +27,13 @@ pg_serves() {
     [ -z "$PG_LACKS" ]
 }
 
+# pg_hand_over [SECONDS]: that its checkpoint may take before.
 pg_hand_over() {
     local node next name words
     node=$(pg_fact NODE)
     patroni_is "$node" primary || return 0
     # What is written now is not while nobody can write.
-    echo CHECKPOINT | pg_sql "$node" 120 >/dev/null 2>&1 || :
+    echo CHECKPOINT | pg_sql "$node" "${1:-120}" >/dev/null 2>&1 || :
     next=$(wait_for 20 patroni_find sync) || fail "this database is the writer, and has no synchronous standby to hand over to:
 $(patroni_do list 2>&1)"
     name=$(pg_value "$node" "SELECT application_name FROM pg_stat_replication WHERE client_addr = '$next' LIMIT 1")
