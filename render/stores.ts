@@ -32,10 +32,10 @@ export function storeBackupFiles({ database }: Plan, { store, settings }: Planne
 }
 
 /** For which it restarts. */
-export function ownFiles({ store, settings, internal }: PlannedStoreServer): ConfigFile[] {
+export function ownFiles({ store, settings, internal, places }: PlannedStoreServer): ConfigFile[] {
   const { vendor } = storeOf(store);
   return [
-    ...storeOf(store).files(settings, internal),
+    ...storeOf(store).files(settings, internal, places),
     ...(vendor ? [versionFile(vendor, settings as VendorSettings)] : []),
   ];
 }

@@ -44,8 +44,8 @@ export interface Store<Keys extends z.ZodRawShape = z.ZodRawShape> {
   vendor?: Vendor;
   /** Further lines of {@link STORE_FACTS}, for what its scripts bring into force without a restart. */
   facts?(settings: z.output<z.ZodObject<Keys>>): string;
-  /** What a server has beside what every internal server has. It restarts for each. /etc/ha-cluster is root's alone. */
-  files(settings: z.output<z.ZodObject<Keys>>, address: string): ConfigFile[];
+  /** What a server has beside what every internal server has. It restarts for each. /etc/ha-cluster is root's alone. `places`: of all servers that there can be. */
+  files(settings: z.output<z.ZodObject<Keys>>, address: string, places: readonly string[]): ConfigFile[];
   daemons: Daemon[];
   /** Without it `npm run drill` has no faults of its writer. */
   failover?(settings: z.output<z.ZodObject<Keys>>): Failover;

@@ -5,6 +5,7 @@ import type { Machine } from "../harness/machine";
 import { assertDone } from "../harness/databases";
 import { askMongodb } from "../../vendors/ask";
 import { storeFaults } from "../harness/store-faults";
+import { DERIVED } from "../harness/stores";
 import { vendored } from "../harness/vendored";
 
 const { store, isKept } = vendored("mongodb");
@@ -19,6 +20,8 @@ test("an application has its database, with indexes, joins and transactions, and
   assert.equal(await ask(`len(db.things.aggregate([${lookup}]).next()["same"])`), "1");
   const transaction = `lambda session: db.things.insert_one({"_id": 2}, session=session).inserted_id`;
   assert.equal(await ask(`db.client.start_session().with_transaction(${transaction})`), "2");
+  assert.equal(await ask(`db.things.update_one({"_id": 2}, {"$set": {"is": "done"}}).modified_count`), "1");
+  assert.equal(await ask(`db.things.delete_many({"is": "done"}).deleted_count`), "1");
   for (const forbidden of [
     `db.client.admin.command("replSetStepDown", 60)`,
     `db.command("createUser", "mine", pwd="mine", roles=[])`,
@@ -26,6 +29,17 @@ test("an application has its database, with indexes, joins and transactions, and
     `pymongo.MongoClient(*db.client.address, directConnection=True).app.things.find_one()`,
   ])
     assert.equal(await ask(forbidden), "Unauthorized", forbidden);
+});
+
+test("the servers' key opens nothing by way of a load balancer", async () => {
+  const login = `username="__system", password="${DERIVED.storePassword("mongodb", "peers")}", authSource="local"`;
+  const ping = (host: string) =>
+    `pymongo.MongoClient("${host}", directConnection=True, ${login}).admin.command("ping")["ok"]`;
+  assert.equal(await ask(ping(store().planned.internal.vip)), "AuthenticationFailed");
+  assert.equal(
+    await store().servers[0]!.output(`python3 -c 'import pymongo; print(${ping(store().address(1))})'`),
+    "1.0",
+  );
 });
 
 const asPeer = (statement: string) => (server: Machine) =>

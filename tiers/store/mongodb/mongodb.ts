@@ -54,8 +54,8 @@ export const mongodb: Store<typeof keys> = {
   passwordsNeedAll: true,
   vendor,
   facts: ({ downAfter }) => `DOWN_AFTER=${downAfter}\n`,
-  files: (_, address) => [
-    file(`${FOLDER}/mongod.conf`, renderServer(address)),
+  files: (_, address, places) => [
+    file(`${FOLDER}/mongod.conf`, renderServer(address, places)),
     file("/etc/systemd/system/mongod.service", UNIT),
   ],
   daemons: [{ unit: "mongod.service", runs: "always", reads: /\/mongod\.(conf|service)$/, since: "main" }],
@@ -68,7 +68,7 @@ function hex(text: string): string {
   return Buffer.from(text).toString("hex");
 }
 
-function renderServer(address: string): string {
+function renderServer(address: string, places: readonly string[]): string {
   return `net:
   bindIp: ${address}
   port: ${PORT}
@@ -79,6 +79,7 @@ replication:
   replSetName: ha-cluster
 security:
   keyFile: ${FOLDER}/keys
+  clusterIpSourceAllowlist: [${places.join(", ")}]
 # Without this and the next, each check of a load balancer is three lines.
 systemLog:
   quiet: true
