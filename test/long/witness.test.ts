@@ -35,6 +35,12 @@ describe("a witness for two datacenters that run", () => {
   });
   after(() => folder.remove());
 
+  test("before it, outputs and verify tell the risk", async () => {
+    const { quorumRisk } = await (await opened()).outputs<{ quorumRisk: string }>();
+    assert.ok(quorumRisk.includes(AT_RISK.quorumRisk.acceptedBy));
+    assert.ok((await does("verify")).includes(quorumRisk));
+  });
+
   test("comes while every request writes, and no risk is left to be told", async (t) => {
     file.set("datacenters", WITH_WITNESS.datacenters).delete("quorumRisk");
     const { output } = await unnoticed(t, () => up(), WRITING);

@@ -35,6 +35,10 @@ export function faultsOf(cluster: () => RenderedDatabases, units: string) {
     },
     "the writer loses its power": { begin: powerOff, heal: powerOn },
     "the writer freezes": { begin: signal("STOP"), heal: signal("CONT") },
+    "the writer freezes with its machine": {
+      begin: (at) => cluster().servers[at]!.freeze(),
+      heal: (at) => cluster().servers[at]!.thaw(),
+    },
     "the writer is cut off from all": {
       begin: (at) => cut(at, ...peersOf(at), cluster().planned.internal),
       heal: uncut,

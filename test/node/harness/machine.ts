@@ -121,6 +121,20 @@ export class Machine {
     must("ip", "netns", "exec", this.namespace, "nft", "flush", "ruleset");
   }
 
+  /** As if its hypervisor held it: nothing runs, and no packet comes or goes. By signals, as what a cgroup v1 has frozen can't be killed. */
+  async freeze(): Promise<void> {
+    const chains = ["input", "output"].map(
+      (hook) => `chain ${hook} { type filter hook ${hook} priority 0; policy drop; };`,
+    );
+    process.kill(this.leader, "SIGSTOP");
+    await this.output(`nft 'table inet frozen { ${chains.join(" ")} }' && kill -STOP -1`);
+  }
+
+  async thaw(): Promise<void> {
+    await this.output("nft delete table inet frozen && kill -CONT -1");
+    process.kill(this.leader, "SIGCONT");
+  }
+
   /** Starts again from its disk; its services may still be starting. */
   async powerOn(): Promise<void> {
     this.start();

@@ -49,6 +49,7 @@ export function storeFaults(store: () => StoreServers, title: string, whom: () =
     "is killed": { begin: (server) => server.output(`systemctl kill -s KILL ${units()[0]!}`) },
     "loses its power": { begin: (server) => server.powerOff(), heal: (server) => server.powerOn() },
     freezes: { begin: signal("STOP"), heal: signal("CONT") },
+    "freezes with its machine": { begin: (server) => server.freeze(), heal: (server) => server.thaw() },
     "is cut off from all": { begin: (server) => cut(server, `${clients()} $PEERS`), heal: uncut },
     "is cut off from its peers alone": { begin: (server) => cut(server, "$PEERS"), heal: uncut },
     "loses its power with all others": { begin: (server) => blackout(server, store().servers) },
