@@ -1,3 +1,4 @@
+import assert from "node:assert/strict";
 import type { Machine } from "../harness/machine";
 import type { Result } from "../harness/shell";
 import type { Site } from "../harness/site";
@@ -47,4 +48,17 @@ ssh-keygen -q -t ed25519 -N '' -f /root/key && install -d -o acme /home/acme/.ss
     await this.keeper.output(flip);
     await meanwhile().finally(() => this.keeper.output(flip));
   }
+}
+
+/** Takes a backup there: no secret of the machine is among the arguments of any program that this starts, in its words, or in the journal. */
+export async function assertTakenInSecret(taker: Machine): Promise<void> {
+  const secrets = await taker.output(
+    "cd /etc/ha-cluster/secrets; sed -n 's/^[A-Z_]*PASSWORD=//p' *; sed -n 4p $(grep -l 'PRIVATE KEY' backup*)",
+  );
+  assert.ok(secrets.split("\n").includes(PASSWORD));
+  const seen = await taker.output(
+    "strace -qq -f --seccomp-bpf -s 9999 -e trace=execve /opt/ha-cluster/backup.sh now 2>&1 && journalctl -q -o cat",
+  );
+  assert.match(seen, /execve\(.*restic.*"backup"/);
+  for (const each of secrets.split("\n")) assert.ok(!seen.includes(each), each);
 }

@@ -8,7 +8,7 @@ import { BACKUP_FACTS } from "../../../tiers/backup/files";
 import { storeOf } from "../../../tiers/store/stores";
 import { assertDone, assertRefused } from "../harness/databases";
 import { ALL, type StoreServers } from "../harness/stores";
-import { Kept, PASSWORD, REPOSITORY } from "./kept";
+import { assertTakenInSecret, Kept, PASSWORD, REPOSITORY } from "./kept";
 import { daysAgo, idIn } from "./world";
 
 /** What an application does with a store. */
@@ -102,6 +102,11 @@ export function isBackedUp(store: () => StoreServers, { fill, spoil, everything,
       /can't be restored: .*(its end|EOF)[^]*\nNothing was touched/,
     );
     assert.equal(await everything(), whole);
+  });
+
+  test("a backup shows no secret", async () => {
+    const { name } = the("taker", await nodes());
+    await assertTakenInSecret(store().servers.find((each) => each.name === name)!);
   });
 
   test("a restore brings everything back, and keeps what was there", async (t) => {

@@ -4,7 +4,7 @@ import { must, the } from "../../../backup/nodes";
 import { until } from "../../../operate/poll";
 import { DIALECTS } from "./dialects";
 import { everyday } from "./everyday";
-import { PASSWORD, REPOSITORY } from "./kept";
+import { assertTakenInSecret, PASSWORD, REPOSITORY } from "./kept";
 import { daysAgo, idIn, World } from "./world";
 import { assertDone, assertRefused } from "../harness/databases";
 import { Site } from "../harness/site";
@@ -29,6 +29,8 @@ export function whole(engine: string): void {
   const ids = async (): Promise<string[]> => (await world.snapshots()).map(({ id }) => id);
 
   everyday(() => world);
+
+  test("a backup shows no secret", async () => assertTakenInSecret(world.machine(await taker())));
 
   test("known-bad: a dump that comes back with other rows, and one that ends early", async () => {
     const other = await world.forge(`${dialect.treacherous}\n${WHOLE}`, "other");
