@@ -104,10 +104,7 @@ export function isBackedUp(store: () => StoreServers, { fill, spoil, everything,
     assert.equal(await everything(), whole);
   });
 
-  test("a backup shows no secret", async () => {
-    const { name } = the("taker", await nodes());
-    await assertTakenInSecret(store().servers.find((each) => each.name === name)!);
-  });
+  test("a backup shows no secret", async () => assertTakenInSecret(machine(the("taker", await nodes()))));
 
   test("a restore brings everything back, and keeps what was there", async (t) => {
     await spoil();

@@ -18,7 +18,7 @@ before(async () => {
 });
 after(() => site.close());
 
-const { on, powerOff, powerOn, cut, uncut, peersOf, common, losesNothing } = faultsOf(() => cluster, "mariadb");
+const { on, powerOff, powerOn, cut, peersOf, common, losesNothing } = faultsOf(() => cluster, "mariadb");
 const sql = (at: number, statement: string): Promise<string> => on(at, `mariadb -N -e "${statement}"`);
 
 losesNothing({
