@@ -23,7 +23,7 @@ export const redis: Store<typeof keys> = {
     cache: {
       effect: "restart",
       words:
-        "one server after the other; when the writer stops there is none for `downAfter` and 1 to 2 s, and its clients connect anew",
+        "one server after the other; when the writer stops there is none for 1 to 2 s, or `downAfter` more, and its clients connect anew",
     },
     downAfter: { effect: "restart", words: "the same, and load balancers get another haproxy.cfg" },
   },
