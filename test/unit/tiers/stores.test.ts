@@ -148,7 +148,7 @@ describe("stores", () => {
     );
     assert.deepEqual(findings("dev-redis-dc2", { store: ["it lags"] }), ["it lags"]);
     assert.deepEqual(findings("dev-redis-dc2", { storeWarnings: ["it is full => delete keys"] }), ["it is full"]);
-    assert.equal(findings("dev-redis-dc2", { units: new Map() }).length, 3);
+    assert.equal(findings("dev-redis-dc2", { units: new Map() }).length, 4);
   });
 
   test("verify wants all load balancers to have the same writer, of each store its own", () => {
