@@ -34,7 +34,7 @@ describe("whose writer a drill meets", () => {
         ["database.writer", 5432, 24, true, 28],
         ["redis.writer", 6379, 8.5, false, 13],
         ["mongodb.writer", 27017, 8, true, 12],
-        ["elasticsearch.all", 9200, 7.5, true, 12],
+        ["elasticsearch.all", 9200, 9, true, 13],
       ],
     );
     for (const tier of tiers) assert.match(writesProbe(tier).text, /^writes_one\(\)[^]*^attempt\(\)/m);

@@ -21,7 +21,7 @@ const vendor: Vendor = {
 const keys = {
   ...BACKUP_KEYS,
   ...vendorKeys(vendor),
-  downAfter: wholeNumber("a number of milliseconds", 1000, 30_000, 1500).default(1500),
+  downAfter: wholeNumber("a number of milliseconds", 1000, 30_000, 3000).default(3000),
 };
 
 /** Three nodes, each with all roles. Any of them takes any request. */
@@ -33,8 +33,7 @@ export const elasticsearch: Store<typeof keys> = {
     ...vendorEffects(vendor),
     downAfter: {
       effect: "restart",
-      words:
-        "one server after the other, each when the others have a copy of every shard; load balancers get another haproxy.cfg",
+      words: "one server after the other, each when the others have a copy of every shard",
     },
   },
   row: 2,
@@ -50,7 +49,6 @@ export const elasticsearch: Store<typeof keys> = {
       expect: ["^HTTP/1...200"],
     },
   ],
-  silence: ({ downAfter }) => downAfter / 1000,
   passes: "all",
   needsMajority: true,
   passwords: true,
@@ -71,14 +69,9 @@ export const elasticsearch: Store<typeof keys> = {
       since: "main",
     },
   ],
-  failover: ({ downAfter }) => ({ seconds: (downAfter + publishing(downAfter)) / 1000 + 3, keepsAll: true }),
+  failover: ({ downAfter }) => ({ seconds: downAfter / 500 + 3, keepsAll: true }),
   packages: [vendor.package, "curl", "python3-cryptography"],
 };
-
-/** Milliseconds in which a master gets its word to a majority, or stands down. Unlike a check that waits for disks. */
-function publishing(downAfter: number): number {
-  return Math.max(downAfter, 3000);
-}
 
 function renderNode(address: string, downAfter: number): string {
   // By default three checks of 10 s each, for which every request hangs that needs a shard of the silent node.
@@ -95,7 +88,7 @@ path.logs: /var/log/elasticsearch
 # It needs a licence, and keeps a node from starting on processors that it does not like.
 xpack.ml.enabled: false
 ${checks.join("")}# A new master's first word goes to the former one too, and until that is given up nothing else happens.
-cluster.publish.timeout: ${publishing(downAfter)}ms
+cluster.publish.timeout: ${downAfter}ms
 xpack.security:
   enabled: true
   autoconfiguration.enabled: false
