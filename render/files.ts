@@ -9,7 +9,8 @@ import type {
 } from "../plan/plan";
 import { SCRIPTS, type ConfigFile, file, secretFile, VERSIONS_FILE } from "../base/file";
 import { confinedDaemon, HAPROXY_OTHERWISE, KEEPALIVED_OTHERWISE } from "../base/confinement";
-import { electedFiles } from "./elected";
+import { watchesOf } from "../plan/watches";
+import { watchFile } from "../tiers/elected/elected";
 import { existingFiles } from "./existing";
 import { renderHaproxy } from "./haproxy";
 import { loginFiles, SSHD_LIMITS } from "./logins";
@@ -85,7 +86,7 @@ export function filesOf(plan: Plan, node: PlannedServer, samples: Samples): Conf
       return [
         ...internalServerFiles(plan, node),
         ...storeFiles(node),
-        ...electedFiles(plan, node),
+        ...watchesOf(plan, node).map(watchFile),
         ...storeBackupFiles(plan, node),
       ];
     case "app-server":
@@ -183,7 +184,7 @@ export function databaseFiles(plan: Plan, node: PlannedDatabase): ConfigFile[] {
   return [
     ...voterFiles(plan, node),
     ...engineOf(cluster).files(cluster, nodeOf(cluster, node.id)),
-    ...electedFiles(plan, node),
+    ...watchesOf(plan, node).map(watchFile),
     ...backupFiles(cluster),
     ...usersFiles(cluster.access),
   ];

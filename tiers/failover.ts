@@ -9,6 +9,8 @@ export interface Failover {
   keepsAll: boolean;
   /** Seconds after which an elected writer hands over that clients alone can't reach; see tiers/elected. */
   yieldsAfter?: number;
+  /** Instead: after how long connections on that port are ended with a peer whose machine is silent. */
+  hangsUp?: { port: number; seconds: number };
   /** The key of the stack file for which a writer's machine is reset when its daemons hang or die. */
   resetBy?: string;
 }

@@ -44,6 +44,7 @@ const RELEASES: Record<string, RegExp> = {
   "2de3ed6": /database scripts: 3 of 3 servers .* nothing restarts/,
   a0a6054: /database scripts: 3 of 3 servers .* nothing restarts/,
   b55fe84: /database scripts: 3 of 3 servers .* nothing restarts/,
+  "1514baa": /database scripts: 3 of 3 servers .* nothing restarts/,
 };
 
 /** Key pairs, which servers need no more, and the rules that named that group. */

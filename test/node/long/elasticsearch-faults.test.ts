@@ -1,6 +1,8 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { until } from "../../../operate/poll";
+import { ELECTED_WATCH } from "../../../tiers/elected/elected";
+import { lostWrites } from "../../witnesses/writes";
 import { others } from "../harness/database-faults";
 import { assertDone } from "../harness/databases";
 import { assertFlushed, COMMITS } from "../harness/disks";
@@ -28,6 +30,27 @@ const { survives, survivesFullDisk } = storeFaults(store, "the master", master);
 
 survives();
 survivesUpgrades();
+
+test("a silent machine is hung up on, once; where it drops pings alone it is back at once", async (t) => {
+  const at = await master();
+  const [server, watcher] = [store().servers[at]!, store().servers[others(at)[0]!]!];
+  const since = await watcher.output("date +%s.%6N");
+  const said = (unit: string) => watcher.output(`journalctl -q -o cat -u ${unit} --since @${since}`);
+  t.after(() => server.output("nft delete table ip deaf"));
+  const lost = await lostWrites(t, "elasticsearch", store().client, async () => {
+    await server.output(
+      "nft 'table ip deaf { chain input { type filter hook input priority -1; icmp type echo-request drop; }; }'",
+    );
+    await until(
+      "its master to be given up",
+      () => said("elasticsearch"),
+      (text) => /master node .* disconnected/.test(text),
+    );
+    await green(3);
+  });
+  assert.equal(lost, 0);
+  assert.match(await said(ELECTED_WATCH.unit), new RegExp(`^${store().address(at)} is silent: [1-9]\\d* conn.*$`));
+});
 
 test("each write is flushed by all that have a copy", (t) =>
   assertFlushed(t, { machines: store().servers, user: "elasticsearch", log: "[.]tlog" }, async (careless) => {

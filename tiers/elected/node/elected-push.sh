@@ -1,5 +1,5 @@
 #!/bin/sh
-# What a push does about elected-watch.pl. Sourced by those whose writer is elected.
+# What a push does about the watch of elected.ts. Sourced by those whose writer is elected.
 set -eu
 
 ELECTED_UNIT=/etc/systemd/system/ha-cluster-elected.service

@@ -69,7 +69,11 @@ export const elasticsearch: Store<typeof keys> = {
       since: "main",
     },
   ],
-  failover: ({ downAfter }) => ({ seconds: downAfter / 500 + 3, keepsAll: true }),
+  failover: ({ downAfter }) => ({
+    seconds: downAfter / 500 + 3,
+    keepsAll: true,
+    hangsUp: { port: TRANSPORT_PORT, seconds: Math.ceil(downAfter / 300) / 10 },
+  }),
   packages: [vendor.package, "curl", "python3-cryptography"],
 };
 

@@ -1,0 +1,19 @@
+import { databaseOf } from "../tiers/database/cluster";
+import { engineOf } from "../tiers/database/engines";
+import type { Watch } from "../tiers/elected/elected";
+import { storeOf } from "../tiers/store/stores";
+import type { Plan, PlannedDatabase, PlannedStoreServer } from "./plan";
+
+/** One at most; none where load balancers choose the writer. */
+export function watchesOf(plan: Plan, node: PlannedDatabase | PlannedStoreServer): Watch[] {
+  const cluster = databaseOf(plan);
+  const [failover, members] =
+    node.role === "store"
+      ? [storeOf(node.store).failover?.(node.settings), node.peers]
+      : [engineOf(cluster).failover(cluster.settings), cluster.nodes.map(({ address }) => address)];
+  const peers = members.filter((each) => each !== node.internal);
+  if (failover?.hangsUp) return [{ does: "hang up", peers, ...failover.hangsUp }];
+  if (failover?.yieldsAfter === undefined) return [];
+  const balancers = plan.loadBalancers.map(({ internal }) => internal);
+  return [{ does: "yield", peers, seconds: failover.yieldsAfter, role: node.role, vip: plan.internal.vip, balancers }];
+}
