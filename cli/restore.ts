@@ -15,7 +15,7 @@ const USAGE = `npm run restore -- [OPTION…] --from ID | --at TIME   puts a bac
   --at TIME            what it was just before that second, as '2026-12-27 14:05:00 UTC'; needs \`backup.logDays\`.
                        Beside it, --from says of which cluster, and of which database
   --database NAME      for --at and --reopen: another than ${OWN}
-  --beside             as another database instead, NAME_ID; applications go on with theirs
+  --beside             as another database instead, NAME_ID, or as keys or indices restored-ID…; applications go on with theirs
   --untried            it is not loaded into a scratch instance first: half the time, and no room beside the data
   --discard            what the database has now is not backed up first
   --reopen             in the place of --from: lets applications in again after a restore that has not come to its end

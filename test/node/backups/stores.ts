@@ -17,6 +17,8 @@ interface Contents {
   /** Changes, deletes and adds. */
   spoil: () => Promise<void>;
   everything: () => Promise<string>;
+  /** Asserts that the copy beside the data has what `spoil` took away, and deletes it. */
+  useCopy: (id: string) => Promise<void>;
   /** What `check` has to say. */
   counted: RegExp;
   /** A command of sed after which backup-NAME.py loads something else than the backup has. */
@@ -24,7 +26,10 @@ interface Contents {
 }
 
 /** Backups come to a store that runs, and bring back what was lost. One story. @returns for tests of that store alone, which follow */
-export function isBackedUp(store: () => StoreServers, { fill, spoil, everything, counted, careless }: Contents) {
+export function isBackedUp(
+  store: () => StoreServers,
+  { fill, spoil, everything, useCopy, counted, careless }: Contents,
+) {
   const kept = new Kept();
   let id: string, whole: string;
   const onAll = (script: string) => Promise.all(store().servers.map((each) => each.output(script)));
@@ -49,6 +54,12 @@ export function isBackedUp(store: () => StoreServers, { fill, spoil, everything,
     const say = (text: string) => said.push(text);
     await restore(await nodes(servers), from, { untried, discard, say, signal: new AbortController().signal });
     return said.join("\n");
+  }
+
+  async function carelessly(does: () => Promise<unknown>): Promise<void> {
+    const script = `/opt/ha-cluster/backup-${store().name}.py`;
+    await onAll(`cp ${script} /root/good && sed -i '${careless}' ${script} && ! cmp -s ${script} /root/good`);
+    await does().finally(() => onAll(`cp /root/good ${script}`));
   }
 
   async function pushAll(): Promise<void> {
@@ -118,12 +129,24 @@ export function isBackedUp(store: () => StoreServers, { fill, spoil, everything,
     assert.equal(await served(), spoilt);
   });
 
+  test("it comes beside the data, once, which stay as they are; a copy that differs is taken away", async (t) => {
+    const spoilt = await served();
+    const beside = async () => must(the("writer", await nodes()), `beside ${id}`);
+    await assert.rejects(carelessly(beside), /comes back with (an)?other /);
+    assert.equal(await everything(), spoilt);
+    const said = await beside();
+    t.diagnostic(said);
+    assert.match(said, new RegExp(`restored as .*${id}.*; all else is as it was`));
+    await assert.rejects(beside(), /there is a copy already/);
+    await useCopy(id);
+    assert.equal(await everything(), spoilt);
+  });
+
   test("one that brings something else is found out; applications stay out of every server, one that boots and a new one too, until they are let in", async () => {
-    const script = `/opt/ha-cluster/backup-${store().name}.py`;
-    await onAll(`cp ${script} /root/good && sed -i '${careless}' ${script} && ! cmp -s ${script} /root/good`);
-    await assert
-      .rejects(restored(id), /comes back with (an)?other [^]*stay shut out/)
-      .finally(() => onAll(`cp /root/good ${script}`));
+    await assert.rejects(
+      carelessly(() => restored(id)),
+      /comes back with (an)?other [^]*stay shut out/,
+    );
     const writer = machine(the("writer", await nodes()));
     writer.powerOff();
     await writer.powerOn();

@@ -3,6 +3,7 @@ import { test } from "node:test";
 import { askElasticsearch } from "../../vendors/ask";
 import { isBackedUp } from "../backups/stores";
 import { idIn } from "../backups/world";
+import { assertDone } from "../harness/databases";
 import { vendored } from "../harness/vendored";
 
 const { store } = vendored("elasticsearch", { downAfter: 10_000 });
@@ -13,7 +14,7 @@ async function does(request: string, body?: object): Promise<string> {
   return said.slice(0, -4);
 }
 
-const { restored, now } = isBackedUp(store, {
+const { kept, restored, now } = isBackedUp(store, {
   fill: async () => {
     const mappings = { properties: { n: { type: "long" }, code: { type: "keyword" }, lines: { type: "nested" } } };
     const aliases = { few: { filter: { term: { n: 3 } } } };
@@ -29,6 +30,7 @@ const { restored, now } = isBackedUp(store, {
     await does("PUT /archive/_doc/1", { n: -1 });
     await does("PUT /archive/_settings", { "index.blocks.read_only": true, "index.default_pipeline": "gone" });
     await does("PUT /none");
+    await does("PUT /_index_template/others", { index_patterns: "*-orders", template: { aliases } });
   },
   spoil: async () => {
     for (const path of ["/orders/_doc/7", "/none"]) await does(`DELETE ${path}`);
@@ -39,6 +41,15 @@ const { restored, now } = isBackedUp(store, {
     const all = { size: 5000, version: true, sort: { n: { unmapped_type: "long" } }, docvalue_fields: ["code"] };
     const indices = await does("GET /*?filter_path=-**.uuid,-**.creation_date");
     return JSON.stringify([indices, JSON.parse(await does("POST /_search?filter_path=hits", all))], undefined, 1);
+  },
+  useCopy: async (id) => {
+    await does(`GET /restored-${id}-orders/_doc/7`);
+    for (const where of ["*", "few"]) assert.match(await does(`GET /${where}/_count?q=n:3`), /"count":1,/);
+    assert.doesNotMatch(
+      await kept.restic(`dump ${idIn(await now())} /elasticsearch.ndjson`).then((said) => assertDone(said).stdout),
+      /restored-/,
+    );
+    for (const name of ["orders", "archive", "none"]) await does(`DELETE /restored-${id}-${name}`);
   },
   counted: /^ +3001 documents +\w{16} +orders$/m,
   careless: 's/b"".join(batch)/&.replace(b"1.10", b"1.1")/',

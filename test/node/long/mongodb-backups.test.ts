@@ -31,6 +31,13 @@ const { restored, now } = isBackedUp(store, {
   everything: () =>
     ask(`"\\n".join(sorted(str([each["name"], each["options"], each["type"] == "view" or sorted(str(sorted(index.items())) for index in db[each["name"]].list_indexes()),
       __import__("zlib").crc32(b"".join((list if "capped" in each["options"] else sorted)(map(__import__("bson").encode, db[each["name"]].find()))))]) for each in db.list_collections() if "system." not in each["name"]))`),
+  useCopy: async (id) => {
+    assert.equal(
+      await ask(`*(db.client.app_${id}[each].count_documents({}) for each in ("orders", "odd", "few"))`),
+      "12000 2 1",
+    );
+    await does(`db.client.drop_database("app_${id}")`);
+  },
   counted: /^ +12000 documents +\w{16} +orders$/m,
   careless: 's/"bypassEmptyTsReplacement": True//',
 });

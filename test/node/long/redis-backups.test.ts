@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { after, before, test } from "node:test";
-import { the } from "../../../backup/nodes";
+import { must, the } from "../../../backup/nodes";
 import { until } from "../../../operate/poll";
 import { REPOSITORY } from "../backups/kept";
 import { isBackedUp } from "../backups/stores";
@@ -43,6 +43,11 @@ library("mine")`);
 print(keys, r.mget(keys), other.keys(), r.execute_command("PEXPIRETIME", "session"), sorted(r.hgetall("hash").items()), sorted(r.smembers("set")))
 print(r.zrange("ranks", 0, -1, withscores=True), r.lrange("list", 0, -1), r.xrange("stream"), r.exists("stream") and r.xpending("stream", "readers"))
 print(r.execute_command("FUNCTION", "LIST", "LIBRARYNAME", "mine*", "WITHCODE"))`),
+  useCopy: async (id) => {
+    const said = await python(`keys = [each.keys("restored-${id}:*") for each in (r, other)]
+print(r.get("restored-${id}:session").decode(), r.unlink(*keys[0]), other.unlink(*keys[1]))`);
+    assert.equal(said, "Zoë 5007 1");
+  },
   counted: /5007 keys +db0\n +1 keys +db5/,
   careless: 's/, value, absttl/, source.dump("set") or source.dump("hash") or value, absttl/',
 });
@@ -77,10 +82,16 @@ test("a backup waits for whoever has the repository alone", async () => {
   assert.match(await taken, /taken on/);
 });
 
-test("one that does not fit into memory twice is refused", async () => {
+test("one that does not fit into memory twice is refused, and so is one that does not fit beside the data", async () => {
   const id = idIn(await now());
-  await machine(the("writer", await nodes())).output(
-    ". /etc/ha-cluster/store; . /etc/ha-cluster/secrets/store; REDISCLI_AUTH=$PEER_PASSWORD redis-cli -h $NODE --user peer CONFIG SET maxmemory 1mb",
-  );
+  const writer = the("writer", await nodes());
+  const limit = (bytes: string) =>
+    machine(writer).output(
+      `. /etc/ha-cluster/store; . /etc/ha-cluster/secrets/store; REDISCLI_AUTH=$PEER_PASSWORD redis-cli -h $NODE --user peer CONFIG SET maxmemory ${bytes}`,
+    );
+  await limit(await python(`r.setrange("large", 100 << 20, "x"); print(r.info("memory")["used_memory"] * 6 // 5)`));
+  await must(writer, `read ${id}`);
+  await assert.rejects(must(writer, `beside ${id}`), /0 can be restored here/);
+  await limit("1mb");
   await assert.rejects(restored(id), /larger stores.redis.flavor\nNothing was touched/);
 });

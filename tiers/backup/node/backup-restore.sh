@@ -91,7 +91,7 @@ restore_need_room() {
     [ $times -gt 0 ] || return 0
     bytes=$(repository_within 600 --no-lock stats --json "$1" </dev/null | sed -n 's/.*"total_size":\([0-9]*\).*/\1/p')
     needed=$((${bytes:-0} * times / 1024 + SPARE_KIB))
-    [ "$(restore_free_kib)" -ge $needed ] || fail "backup $1 may need $((needed / 1024)) MiB on every database, and $(uname -n) has $(($(restore_free_kib) / 1024)): give them a larger \`database.flavor\`"
+    [ "$(restore_free_kib)" -ge $needed ] || fail "backup $1 may need $((needed / 1024)) MiB on every server, and $(uname -n) has $(($(restore_free_kib) / 1024)): give them a larger \`${FLAVOR_KEY:-database.flavor}\`"
 }
 
 load_anew() {

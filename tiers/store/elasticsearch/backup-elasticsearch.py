@@ -8,15 +8,17 @@ Not by its own snapshots, which need a file system or a bucket that all nodes sh
 import base64
 import hashlib
 import json
+import re
 import sys
 import urllib.error
 import urllib.request
 from fnmatch import fnmatchcase
 from urllib.parse import quote
 
-from store import FACTS, IN_SCRATCH, LAST_LINE, NODE, NOT_WHOLE, Sum, main, peer_password, wait_for
+from store import BESIDE, FACTS, IN_SCRATCH, LAST_LINE, NODE, NOT_WHOLE, Sum, main, name_copy, peer_password, wait_for
 
 KEEP_ALIVE = "15m"
+PREFIX = f"restored-{BESIDE}-" if BESIDE else ""
 # Beginnings of settings that are of that very index, or of the nodes that it was on.
 NOT_COPIED = ("uuid", "history.uuid", "version.", "creation_date", "provided_name", "resize.", "shrink.", "verified_", "routing.allocation.", "blocks.read_only_allow_delete")
 # Until documents are loaded and compared, whatever the index or a template says.
@@ -75,11 +77,29 @@ def data(_=None):
     print(ask("GET", "_cluster/state/version?master_timeout=1s", seconds=5)["cluster_uuid"])
 
 
+def is_copy(index):
+    return "hidden" in index["attributes"] and re.match("restored-[0-9a-f]{8}-", index["name"])
+
+
+def copies():
+    return list(ask("GET", f"{PREFIX}*/_alias?expand_wildcards=all"))
+
+
+def beside():
+    name_copy(f"hidden indices {PREFIX}*", copies())
+
+
+def as_copy(index):
+    """No search of the application's is to find a document twice, and nothing is to delete the copy, or to keep it from that."""
+    settings = {key: value for key, value in index["settings"].items() if not key.startswith(("index.blocks.", "index.lifecycle."))}
+    return {**index, "name": PREFIX + index["name"], "aliases": {}, "settings": {**settings, "index.hidden": True}}
+
+
 def indices():
     """The application's that can be made anew of their documents, and the names of its others."""
     there = ask("GET", "_resolve/index/*?expand_wildcards=all")["indices"]
     own = [each for each in there if not each.get("data_stream", each["name"]).startswith((".", "ilm-history-"))]
-    own = [each for each in own if each["name"] != "ha_cluster_drill"]
+    own = [each for each in own if each["name"] != "ha_cluster_drill" and not is_copy(each)]
     described = ask("GET", "*,-.*?expand_wildcards=open,hidden&flat_settings=true")
 
     def is_whole(each):
@@ -133,8 +153,8 @@ def next_line():
 
 
 def dumped():
-    for index in iter(next_line, LAST_LINE):
-        yield parse(index), (action + next_line() for action in iter(next_line, b"\n"))
+    for index in map(parse, iter(next_line, LAST_LINE)):
+        yield as_copy(index) if BESIDE else index, (action + next_line() for action in iter(next_line, b"\n"))
 
 
 def read():
@@ -158,7 +178,7 @@ def dismiss():
 
 def drop(_):
     """Not what no backup could bring back."""
-    for name in indices()[0]:
+    for name in copies() if BESIDE else indices()[0]:
         ask("PUT", f"{quote(name)}/_settings", {"index.blocks.read_only": None})
         ask("DELETE", quote(name))
 
@@ -169,6 +189,8 @@ def load():
         settings = {key: value for key, value in index["settings"].items() if not key.removeprefix("index.").startswith(NOT_COPIED)}
         later = {key: settings.pop(key, None) for key in [*MEANWHILE, *(key for key in settings if key.startswith(("index.blocks.", "index.lifecycle.name")))]}
         ask("PUT", f"{quote(name)}?wait_for_active_shards=1", {"settings": {**settings, **MEANWHILE}, "mappings": index["mappings"], "aliases": index["aliases"]})
+        if BESIDE and ask("GET", f"{quote(name)}/_alias")[name]["aliases"]:  # a template's
+            ask("DELETE", f"{quote(name)}/_alias/_all")
         for batch in wanted.batches(its):
             if refused := ask("POST", f"{quote(name)}/_bulk?wait_for_active_shards=1&filter_path=items.*.error", b"".join(batch)):
                 sys.exit(f"{name}: {refused['items'][0]['index']['error']['reason']}")

@@ -13,8 +13,9 @@ import mongodb
 import pymongo
 from bson.raw_bson import DEFAULT_RAW_BSON_OPTIONS, RawBSONDocument
 from pymongo.errors import PyMongoError
-from store import IN_SCRATCH, LAST_LINE, NODE, NOT_WHOLE, Sum, main, wait_for
+from store import BESIDE, IN_SCRATCH, LAST_LINE, NODE, NOT_WHOLE, Sum, main, name_copy, wait_for
 
+DATABASE = f"{mongodb.DATABASE}_{BESIDE}" if BESIDE else mongodb.DATABASE
 EMPTY = bson.encode({})
 HISTORY_SECONDS = 300  # its own default
 MAJORITY = {"writeConcern": {"w": "majority"}}
@@ -26,7 +27,7 @@ def connect():
 
 def ask(client, *command, **more):
     how = {"codec_options": DEFAULT_RAW_BSON_OPTIONS, "read_preference": pymongo.ReadPreference.NEAREST}
-    said = client[mongodb.DATABASE].command(*command, **how, **more)
+    said = client[DATABASE].command(*command, **how, **more)
     if refused := said.get("writeErrors", [said.get("writeConcernError")])[0]:
         raise PyMongoError(refused["errmsg"])
     return said
@@ -148,6 +149,15 @@ def dismiss():
         users = [{"user": each["user"], "db": each["db"]} for each in ask(client, "usersInfo")["users"]]
         if users:
             client.admin.command("killAllSessions", users)
+
+
+def beside():
+    with connect() as client:
+        # First, so that applications may drop what a restore has left that was cut.
+        roles = [{"role": each, "db": DATABASE} for each in mongodb.ROLES]
+        for user in mongodb.accounts():
+            client[mongodb.DATABASE].command("grantRolesToUser", user, roles=roles)
+        name_copy(f"database {DATABASE}", catalog(client))
 
 
 def drop(_):

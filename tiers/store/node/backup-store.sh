@@ -5,6 +5,8 @@
 #   state [shut|open]   prints it, or sets it; in the store itself, for servers that are away or yet to come
 #   read <dump    refuses one that is not whole
 #   load <dump    into an empty store; compares, and prints what it has brought
+#   beside        prints what a copy is called; refuses where there is one
+# Where BESIDE has a backup's id, drop, read and load are of its copy beside the data.
 # shellcheck disable=SC2034 # for backup.sh
 set -eu
 
@@ -14,6 +16,8 @@ NODE=$(store_fact NODE)
 NODES=$(echo "$NODE $(store_fact PEERS)" | xargs -n 1 | sort -V)
 OWN=$ENGINE
 CALLED=store
+FLAVOR_KEY=stores.$ENGINE.flavor
+BESIDE=
 DUMPED=
 OMITTED=
 COMPARED='it has all that the backup has'
@@ -24,7 +28,7 @@ engine() {
 
 # The scratch instance has a network of its own.
 stored_by_python() {
-    set -- env "LAST_LINE=$LAST_LINE" "SCRATCH=$SCRATCH" "IN_SCRATCH=$IN_SCRATCH" "$HERE"/backup-"$ENGINE".py "$@"
+    set -- env "LAST_LINE=$LAST_LINE" "SCRATCH=$SCRATCH" "IN_SCRATCH=$IN_SCRATCH" "BESIDE=$BESIDE" "$HERE"/backup-"$ENGINE".py "$@"
     [ -z "$IN_SCRATCH" ] || set -- nsenter --net --target "$(unit_property "$SCRATCH_UNIT" MainPID)" "$@"
     "$@"
 }
@@ -63,7 +67,18 @@ restore_read() { with_dump "$1" read "can't be restored"; }
 
 load() { if command -v stored_load >/dev/null; then stored_load "$1"; else with_dump "$1" load 'does not load'; fi; }
 
-restore_beside() { fail "$ENGINE has no place beside its data: restore it into another stack (docs/backups.md)"; }
+restore_beside() {
+    local began copy
+    began=$(clock) BESIDE=${1:?}
+    hold_machine
+    copy=$(engine beside)
+    restore_read "$1"
+    restore_need_room "$1" 2 # with indexes, or the log that is rewritten
+    trap 'engine drop "$DATABASE" || :; tidy' EXIT
+    load "$1"
+    trap tidy EXIT
+    say "backup $1: restored as $copy in $(since "$began") s; all else is as it was"
+}
 
 stored_state() { if [ -e "$STORE_SHUT" ]; then echo shut; else stored_by_python state 2>/dev/null || :; fi; }
 

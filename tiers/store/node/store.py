@@ -18,6 +18,7 @@ NODE, PEERS = FACTS["NODE"], FACTS["PEERS"].split()
 
 # From here on for backup-NAME.py; see backup-store.sh.
 IN_SCRATCH = bool(os.environ.get("IN_SCRATCH"))
+BESIDE = os.environ.get("BESIDE", "")
 LAST_LINE = f"{os.environ.get('LAST_LINE')}\n".encode()
 NOT_WHOLE = "its dump ends before its end"
 
@@ -32,6 +33,12 @@ def wait_for(holds, otherwise, seconds=60):
         if time.monotonic() > deadline:
             sys.exit(otherwise)
         time.sleep(0.2)
+
+
+def name_copy(name, is_there):
+    if is_there:
+        sys.exit(f"there is a copy already ({name}), which is not whole if its restore was cut: delete it first")
+    print(name)
 
 
 class Sum:

@@ -7,11 +7,12 @@ import sys
 import time
 
 import redis
-from store import IN_SCRATCH, NODE, PEERS, main, peer_password, wait_for
+from store import BESIDE, IN_SCRATCH, NODE, PEERS, main, name_copy, peer_password, wait_for
 
 # What is noted of the data is the name of a library: that is replicated, kept on the disk, and left by FLUSHALL.
 OURS = "ha_cluster_"
 MARK, SHUT = f"{OURS}data_", f"{OURS}shut"
+PREFIX = f"restored-{BESIDE}:".encode() if BESIDE else b""
 
 
 def connect(address=NODE, db=0, seconds=120):
@@ -83,7 +84,8 @@ def catch_up(address):
 
 def need_memory(needed):
     """Data may fill half of it, and are there twice for a while."""
-    most = connect().info("memory")["maxmemory"] * 0.8
+    memory = connect().info("memory")
+    most = max(memory["maxmemory"] * 0.8 - (memory["used_memory"] if BESIDE else 0), 0)
     if int(needed) > most:
         sys.exit(f"it takes {int(needed) >> 20} MiB of memory, and {int(most) >> 20} can be restored here: write a larger stores.redis.flavor")
 
@@ -93,7 +95,29 @@ def dismiss():
     connect().execute_command("CLIENT", "KILL", "USER", "default")
 
 
+def pages(client, pattern=b"*"):
+    cursor = None
+    while cursor != 0:
+        cursor, keys = client.scan(cursor or 0, pattern, count=200)
+        if keys:
+            yield keys
+
+
+def copied():
+    for name in connect().info("keyspace"):
+        client = connect(db=int(name[2:]))
+        yield from ((client, keys) for keys in pages(client, PREFIX + b"*"))
+
+
+def beside():
+    name_copy(f"keys {PREFIX.decode()}*", any(copied()))
+
+
 def drop(_):
+    if BESIDE:
+        for client, keys in copied():
+            client.unlink(*keys)
+        return
     client = connect()
     client.flushall(asynchronous=True)
     for name in set(libraries(client)) - set(libraries(client, OURS)):
@@ -127,32 +151,29 @@ def copy(source, target, keys):
     wanted = {key: each for key, each in zip(keys, serialized(source, keys)) if each[0] is not None}
     writes = target.pipeline(transaction=False)
     for key, (value, end) in wanted.items():
-        writes.restore(key, max(end, 0), value, absttl=True)
+        writes.restore(PREFIX + key, max(end, 0), value, absttl=True)
     # Replicas that fall behind would have the writer refuse the rest.
     *answers, replicas = writes.wait(1, 60_000).execute(raise_on_error=False)
     if refused := [each for each in answers if isinstance(each, Exception)]:
         raise refused[0]
     if replicas == 0:
         sys.exit("no replica takes what is restored")
-    for (key, (value, end)), (found, ends) in zip(wanted.items(), serialized(target, wanted)):
-        same = ends == end and (found == value or contents(target, key) == contents(source, key))
+    for (key, (value, end)), (found, ends) in zip(wanted.items(), serialized(target, [PREFIX + key for key in wanted])):
+        same = ends == end and (found == value or contents(target, PREFIX + key) == contents(source, key))
         if not same and not 0 < end <= time.time() * 1000:
             sys.exit("a key comes back with another value or end than the backup has")
 
 
 def load():
     for name, size in scratch().info("keyspace").items():
-        source, cursor = scratch(int(name[2:])), None
-        target = connect(db=int(name[2:]))
-        while cursor != 0 and not IN_SCRATCH:
-            cursor, keys = source.scan(cursor or 0, count=200)
-            if keys:
-                copy(source, target, keys)
-                source.unlink(*keys)
+        source, target = scratch(int(name[2:])), connect(db=int(name[2:]))
+        for keys in [] if IN_SCRATCH else pages(source):
+            copy(source, target, keys)
+            source.unlink(*keys)
         print(f"{size['keys']:12} keys  {name}")
     for name in libraries(scratch(), OURS):
         scratch().execute_command("FUNCTION", "DELETE", name)
-    if not IN_SCRATCH:
+    if not IN_SCRATCH and not BESIDE:
         connect().execute_command("FUNCTION", "RESTORE", scratch().execute_command("FUNCTION", "DUMP"))
 
 
