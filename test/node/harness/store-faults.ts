@@ -142,8 +142,13 @@ export function storeFaults(store: () => StoreServers, title: string, whom: () =
       });
     },
 
-    /** After all tests that cut the power. @param grow where the client's small writes need no more room */
-    survivesFullDisk: (grow?: () => Promise<unknown>): void => {
+    /**
+     * After all tests that cut the power.
+     *
+     * @param grow where the client's small writes need no more room
+     * @param words by which its journal says that writes have met the full disk
+     */
+    survivesFullDisk: (grow?: () => Promise<unknown>, words = "No space left"): void => {
       const data = (): string => `/var/lib/${store().name}`;
       test("all move to small disks", async () => {
         for (const at of ALL) {
@@ -153,11 +158,12 @@ export function storeFaults(store: () => StoreServers, title: string, whom: () =
       });
       thrice(`${title}'s disk fills`, {
         begin: async (server) => {
-          const since = await server.output(`date +%s; cat /dev/zero >${data()}/filler || :`);
-          const said = `journalctl -q -o cat -u ${units()[0]!} --since @${since} | grep -m 1 'No space left' || :`;
+          const fill = `cat /dev/zero >>${data()}/filler || :`;
+          const since = await server.output(`date +%s; ${fill}`);
+          const said = `journalctl -q -o cat -u ${units()[0]!} --since @${since} | grep -m 1 '${words}' || :`;
           const full = async (): Promise<string> => {
             await grow?.();
-            return server.output(said);
+            return server.output(`${fill}; ${said}`);
           };
           await until("it to need room", full, Boolean, { seconds: 150, every: 1000 });
         },

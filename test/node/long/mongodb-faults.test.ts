@@ -33,5 +33,8 @@ test("a client that asks for the writer's word alone loses writes, and they are 
   assert.ok(lost > 0);
 });
 
-// Its journal has room that was taken beforehand, and its tables have what earlier checkpoints left.
-survivesFullDisk(() => askMongodb(store().client, `db.large.insert_one({"of": os.urandom(1 << 19)})`).catch(String));
+// Its journal has room that was taken beforehand, and its tables have what earlier checkpoints left: it says "No space left" long before it gives up.
+survivesFullDisk(
+  () => askMongodb(store().client, `db.large.insert_one({"of": os.urandom(4 << 20)})`).catch(String),
+  "Main process exited",
+);
