@@ -74,7 +74,7 @@ export async function recoverDatabase(machines: readonly Machine[], hands: Hands
   if (copies.length === 0) throw refuse("no database that answers has data: bring one back, or see docs/backups.md");
   if (new Set(copies.map(({ cluster }) => cluster)).size > 1)
     throw refuse(
-      'they have data of two clusters, of which you alone know the right one: docs/recover.md, "No database runs"',
+      'they have data of two clusters, of which you alone know the right one: docs/recover-a-database.md, "No database runs"',
     );
   const most = copies.reduce((best, each) => (isMore(each.numbers, best.numbers) ? each : best));
   const unnamed = (all: readonly Machine[]): Machine[] => all.filter((each) => !isNamed(each));

@@ -68,7 +68,7 @@ export function objection(
     const behind = others.filter(({ synced }) => !synced).map(({ name }) => name);
     const witnessed = seen.looks.some(({ machine, facts }) => machine.role === "witness" && facts.store.length === 0);
     if (others.length === 1 && !witnessed && !unheard && own.some((each) => !each.seen) && writeWithMore(others))
-      return `${target.name} runs and can't be told, and ${others[0]!.name} alone is no majority unless it is: bring SSH back first. With --unheard nobody writes until you say whose data go on (docs/recover.md, "Two datacenters only")`;
+      return `${target.name} runs and can't be told, and ${others[0]!.name} alone is no majority unless it is: bring SSH back first. With --unheard nobody writes until you say whose data go on (docs/recover-a-database.md, "Two datacenters only")`;
     // Of two that are lost one has to go first. One that serves nobody is missed by nobody.
     if (behind.length > 0 && !unheard && own.some((each) => !each.seen) && writeWithMore(others))
       return `${target.name} can't be asked, and the databases that write count one more, without which they may stop. See whether that is ${behind.join(" or ")}, and heal it first; if ${target.name} is off for good: --unheard`;

@@ -57,7 +57,7 @@ export function objectionsOf(said: readonly Said[], plan: Plan, secrets: Secrets
           {
             path: "vrrp.password",
             cause: `is not the one that ${listNames(others.map(({ name }) => name))} ${others.length === 1 ? "has" : "have"}: half-way through load balancers would not hear each other, as all instances have it, and two would have the VIPs`,
-            mend: 'first give it to all hosts in the same moment: docs/change-a-cluster.md, "Another VRRP password"',
+            mend: 'first give it to all hosts in the same moment: docs/turn-over-secrets.md, "Another VRRP password"',
           },
         ]),
   ];

@@ -12,12 +12,12 @@ import { cluster, lab, NAME, open, stackFile, verb } from "../lab/support";
 
 const LOST = "test-db-dc3";
 const LEFT = ["test-db-dc1", "test-db-dc2"] as const;
-const SECTION = /docs\/recover\.md[^\n]*, "No database runs"/;
+const SECTION = /docs\/recover-a-database\.md[^\n]*, "No database runs"/;
 
-/** "Start with the newest" of docs/recover.md, as it stands there; on every one, then on the newest, then on the others. */
+/** "Start with the newest" of docs/recover-a-database.md, as it stands there; on every one, then on the newest, then on the others. */
 function steps(): { every: string; newest: string; others: string } {
   const [, block] = /^\*\*Start with the newest\*\*.*\n\n```\n([^]*?)```/m.exec(
-    readFileSync(join(ROOT, "docs", "recover.md"), "utf8"),
+    readFileSync(join(ROOT, "docs", "recover-a-database.md"), "utf8"),
   )!;
   const lines = block!.split("\n").map((line) => line.replace(/ +# .*/, ""));
   const at = (start: string): number => lines.findIndex((line) => line.startsWith(start));
@@ -65,7 +65,7 @@ describe("data that only a choice could lose", () => {
     return lab.on(name, "grep -E '^(uuid|seqno):' /var/lib/mysql/grastate.dat; systemctl is-active mariadb || :");
   }
 
-  /** As recover.md has it, on those that are left. */
+  /** As recover-a-database.md has it, on those that are left. */
   async function startWithTheNewest(): Promise<void> {
     const { every, newest, others } = steps();
     const found: { name: string; seqno: number }[] = [];

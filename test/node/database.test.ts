@@ -284,7 +284,7 @@ test("two of three database servers back after power cuts, one of them cut off f
   assert.notEqual(result.code, 0);
   assert.match(
     result.stderr,
-    /has been 'activating' .*Bring back the missing one.*recover\.md of ha-cluster, "No database runs"/s,
+    /has been 'activating' .*Bring back the missing one.*recover-a-database\.md of ha-cluster, "No database runs"/s,
   );
 
   await databases[2]!.powerOn();

@@ -54,7 +54,7 @@ async function assertServesNobody(machine: Machine, { port }: App): Promise<void
   assert.equal(await machine.output("systemctl is-active app || :"), "inactive");
 }
 
-/** As docs/build-a-cluster.md has it. */
+/** As docs/deploy.md has it. */
 async function deploy(machine: Machine, name: string, make: string): Promise<void> {
   await machine.output(`mkdir -p /srv/app/releases/${name} && cd /srv/app/releases/${name} && ${make}
 ln -sfn releases/${name} /srv/app/next && mv -T /srv/app/next /srv/app/current && systemctl reload app`);

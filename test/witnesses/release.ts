@@ -11,7 +11,7 @@ export const RELEASE = "witnessed";
 const LINK = (path: string): string =>
   `ln -sfn ${path} /srv/app/next && mv -T /srv/app/next /srv/app/current && systemctl reload app`;
 
-/** Deploys it on one application server after the other, as docs/build-a-cluster.md says. */
+/** Deploys it on one application server after the other, as docs/deploy.md says. */
 export async function deploy({ lab, appServers, facts }: Cluster): Promise<void> {
   const folder = temporaryFolder();
   try {

@@ -83,7 +83,7 @@ export const count = async (machine: Machine): Promise<number> =>
 export const position = (machine: Machine): Promise<string> =>
   machine.output("sed -n 's/^uuid: *//p; s/^seqno: *//p' /var/lib/mysql/grastate.dat | paste -s -d :");
 
-/** The steps of docs/recover.md on the node that has the newest data. */
+/** The steps of docs/recover-a-database.md on the node that has the newest data. */
 export async function foundByHand(machine: Machine): Promise<void> {
   await machine.output(`systemctl stop mariadb; systemctl reset-failed mariadb || :; rm -f /var/lib/mysql/gvwstate.dat
 sed -i 's/^safe_to_bootstrap:.*/safe_to_bootstrap: 1/' /var/lib/mysql/grastate.dat; galera_new_cluster`);
@@ -92,7 +92,7 @@ sed -i 's/^safe_to_bootstrap:.*/safe_to_bootstrap: 1/' /var/lib/mysql/grastate.d
 export const journal = (machine: Machine, unit: string): Promise<string> =>
   machine.output(`journalctl -q -b -o cat -u ${unit}`);
 
-/** Its rows, while it runs for nobody but the one who looks at them; the steps of docs/recover.md. */
+/** Its rows, while it runs for nobody but the one who looks at them; the steps of docs/recover-a-database.md. */
 export async function rowsOfRefused(machine: Machine): Promise<number> {
   const dump = await machine.output(`socket=/run/mysqld/alone.sock
 mariadbd --user=mysql --wsrep_on=OFF --wsrep_provider=none --skip-networking --socket=$socket >/dev/null 2>&1 &

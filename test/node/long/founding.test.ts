@@ -42,7 +42,7 @@ async function replaceFounder(): Promise<Machine> {
 }
 
 const MARK = "ls /var/lib/ha-cluster/may-found 2>/dev/null || :";
-const SECTION = /See docs\/recover\.md of ha-cluster, "No database runs"/;
+const SECTION = /See docs\/recover-a-database\.md of ha-cluster, "No database runs"/;
 
 test("no machine founds the cluster but one that was given leave, once", async () => {
   const [first, second, founder] = databases;

@@ -34,7 +34,7 @@ async function without(t: TestContext, away: number, meanwhile?: () => Promise<v
   assert.equal(lost, 0);
 }
 
-/** It joins; or it has transactions that the others have not, and is given up as docs/recover.md says. */
+/** It joins; or it has transactions that the others have not, and is given up as docs/recover-a-database.md says. */
 async function returns(t: TestContext, away: number): Promise<void> {
   await powerOn(away);
   const state = () => on(away, "systemctl is-active mariadb || :");

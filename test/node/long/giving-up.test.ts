@@ -32,7 +32,7 @@ before(async () => {
 });
 after(() => site.close());
 
-const SECTION = /See docs\/recover\.md of ha-cluster, "A database refuses to start"/;
+const SECTION = /See docs\/recover-a-database\.md of ha-cluster, "A database refuses to start"/;
 
 /** Push, boot and systemctl alike; MariaDB stays stopped, and its data as it is. */
 async function refusesAllStarts(machine: Machine, host: number, ...words: RegExp[]): Promise<void> {
@@ -59,7 +59,7 @@ async function refusesAllStarts(machine: Machine, host: number, ...words: RegExp
   assert.equal(await machine.output("cat /var/lib/mysql/grastate.dat"), before);
 }
 
-/** As docs/recover.md has it. */
+/** As docs/recover-a-database.md has it. */
 async function giveUp(machine: Machine): Promise<void> {
   await machine.output("mv /var/lib/mysql/grastate.dat /root/; systemctl start mariadb");
 }

@@ -13,7 +13,7 @@ test("every key of the stack file says what changing it does, and nothing else d
   assert.deepEqual(Object.keys(EFFECTS).sort(), keys.sort());
 });
 
-test("docs/change-a-cluster.md has the table as it is in the code", () => {
-  const text = readFileSync(join(ROOT, "docs", "change-a-cluster.md"), "utf8");
+test("docs/effects.md has the table as it is in the code", () => {
+  const text = readFileSync(join(ROOT, "docs", "effects.md"), "utf8");
   assert.ok(text.includes(effectTable()), `the table is:\n${effectTable()}`);
 });

@@ -42,7 +42,10 @@ for (const name of ["existing", "hosts"])
 
 describe("docs/configuration.md", () => {
   const rows = [
-    ...readFileSync(path.join(DOCS, "configuration.md"), "utf8").matchAll(/^\| `([^`]+)` \|([^|]*)\|([^|]*)\|/gm),
+    ...["configuration.md", "configuration-servers.md"]
+      .map((page) => readFileSync(path.join(DOCS, page), "utf8"))
+      .join("")
+      .matchAll(/^\| `([^`]+)` \|([^|]*)\|([^|]*)\|/gm),
   ];
   const documented = new Map(rows.map(([, key, , fallback]) => [key!, fallback!.trim()]));
 

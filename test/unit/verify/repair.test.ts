@@ -263,7 +263,7 @@ describe("rounds of repair", () => {
       say: (text) => said.push(text),
     });
     assert.ok(failed);
-    assert.match(said.join(), /no database is touched: no database is synced\. docs\/recover\.md/);
+    assert.match(said.join(), /no database is touched: no database is synced\. docs\/recover-a-database\.md/);
   });
 
   test("goes on until nothing is left", async () => {
@@ -286,7 +286,7 @@ describe("rounds of repair", () => {
 });
 
 test("the sections that findings name are there", () => {
-  const text = readFileSync(join(__dirname, "..", "..", "..", "docs", "recover.md"), "utf8");
+  const text = readFileSync(join(__dirname, "..", "..", "..", "docs", "recover-a-database.md"), "utf8");
   const named = [...`${LOST_DATABASE} ${LOST_DATABASES}`.matchAll(/"([^"]+)"/g)].map(([, title]) => title!);
   assert.ok(named.length >= 2);
   for (const title of named) assert.ok(text.includes(`\n## ${title}\n`), title);

@@ -84,7 +84,10 @@ describe("npm run replace", () => {
     assert.match(why("db-dc1", [], unsynced("dev-db-dc2"))!, /^dev-db-dc2 is not synced: heal that first/);
     assert.match(why("db-dc1", [], unseen("dev-db-dc3"))!, /^dev-db-dc3 is not synced/);
     assert.equal(why("db-dc1", [], unsynced("dev-db-dc1")), undefined);
-    assert.match(why("db-dc1", [], unsynced("dev-db-dc2", "dev-db-dc3"))!, /no database is synced: docs\/recover\.md/);
+    assert.match(
+      why("db-dc1", [], unsynced("dev-db-dc2", "dev-db-dc3"))!,
+      /no database is synced: docs\/recover-a-database\.md/,
+    );
   });
 
   test("touches no database that may write although it can't be asked, while another is away", () => {

@@ -24,8 +24,8 @@ UPGRADED=/var/lib/mysql/mysql/ha_cluster_version_ # see history_data_version
 FIRST_VERSION=10.11
 GALERA_PORT=4567
 STATUS_PORT=9200
-NONE_RUNS='docs/recover.md of ha-cluster, "No database runs"'
-REFUSES='docs/recover.md of ha-cluster, "A database refuses to start"'
+NONE_RUNS='docs/recover-a-database.md of ha-cluster, "No database runs"'
+REFUSES='docs/recover-a-database.md of ha-cluster, "A database refuses to start"'
 ONE_WAY='Make it of the image that the newer nodes have: docs/change-a-cluster.md of ha-cluster, "Debian 13 under Galera"'
 
 # galera_is_synced LOCAL_STATE READY CLUSTER_STATUS: by these of wsrep's status variables. galera-watch.pl, which has no time to start a shell, and verify, which

@@ -24,5 +24,5 @@ rm -f $FOUNDS
 seqno=$(cat $FOUNDED_AT 2>/dev/null) || exit 0
 case $seqno in *[!0-9]*) rm $FOUNDED_AT && exit ;; esac
 wait_for 20 note_founding "${seqno}_$(date +%s)" ||
-    fail "the database does not take note that the cluster was founded anew: who was away may come back with other rows (docs/recover.md)"
+    fail "the database does not take note that the cluster was founded anew: who was away may come back with other rows (docs/recover-a-database.md)"
 rm $FOUNDED_AT

@@ -27,7 +27,7 @@ $(galera_way_out)"
     if [ "$(mariadb_state)" = active ]; then
         galera_ask_membership
         [ ! -e "$ASIDE" ] || [ "$(galera_room)" -ge "$BACK_MIB" ] ||
-            fail "this node takes no clients, as $(galera_room) MiB are left for $DATA: make room first (docs/recover.md of ha-cluster, \"A database's disk is full\")"
+            fail "this node takes no clients, as $(galera_room) MiB are left for $DATA: make room first (docs/recover-a-database.md of ha-cluster, \"A database's disk is full\")"
         if galera_in_cluster; then
             if galera_stuck_as_donor; then
                 galera_refuses_restart "MariaDB is stuck as a donor here and has to restart"
