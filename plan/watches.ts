@@ -12,7 +12,8 @@ export function watchesOf(plan: Plan, node: PlannedDatabase | PlannedStoreServer
       ? [storeOf(node.store).failover?.(node.settings), node.peers]
       : [engineOf(cluster).failover(cluster.settings), cluster.nodes.map(({ address }) => address)];
   const peers = members.filter((each) => each !== node.internal);
-  if (failover?.hangsUp) return [{ does: "hang up", peers, ...failover.hangsUp }];
+  // Of two, the one that is left may not have the vote.
+  if (failover?.hangsUp && peers.length > 1) return [{ does: "hang up", peers, ...failover.hangsUp }];
   if (failover?.yieldsAfter === undefined) return [];
   const balancers = plan.loadBalancers.map(({ internal }) => internal);
   return [{ does: "yield", peers, seconds: failover.yieldsAfter, role: node.role, vip: plan.internal.vip, balancers }];

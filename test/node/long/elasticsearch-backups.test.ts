@@ -45,10 +45,9 @@ const { kept, restored, now } = isBackedUp(store, {
   useCopy: async (id) => {
     await does(`GET /restored-${id}-orders/_doc/7`);
     for (const where of ["*", "few"]) assert.match(await does(`GET /${where}/_count?q=n:3`), /"count":1,/);
-    assert.doesNotMatch(
-      await kept.restic(`dump ${idIn(await now())} /elasticsearch.ndjson`).then((said) => assertDone(said).stdout),
-      /restored-/,
-    );
+    await does(`PUT /restored-${id}-archive/_alias/in-service`);
+    const dump = assertDone(await kept.restic(`dump ${idIn(await now())} /elasticsearch.ndjson`)).stdout;
+    assert.deepEqual(dump.match(/(?<="name":"restored-\w+-)\w+/g), ["archive"]);
     for (const name of ["orders", "archive", "none"]) await does(`DELETE /restored-${id}-${name}`);
   },
   counted: /^ +3001 documents +\w{16} +orders$/m,

@@ -82,6 +82,13 @@ test("a backup waits for whoever has the repository alone", async () => {
   assert.match(await taken, /taken on/);
 });
 
+test("a key that would hold the writer up does not come beside the data, nor does any other then", async () => {
+  await python(`r.setrange("large", 33 << 20, "x")`);
+  const id = idIn(await now());
+  await assert.rejects(must(the("writer", await nodes()), `beside ${id}`), /would hold the writer up/);
+  assert.equal(await python(`print(r.delete("large"), r.keys("restored-*"))`), "1 []");
+});
+
 test("one that does not fit into memory twice is refused, and so is one that does not fit beside the data", async () => {
   const id = idIn(await now());
   const writer = the("writer", await nodes());

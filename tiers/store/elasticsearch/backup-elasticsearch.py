@@ -78,7 +78,8 @@ def data(_=None):
 
 
 def is_copy(index):
-    return "hidden" in index["attributes"] and re.match("restored-[0-9a-f]{8}-", index["name"])
+    """With an alias it has been put into service."""
+    return "hidden" in index["attributes"] and not index.get("aliases") and re.match("restored-[0-9a-f]{8}-", index["name"])
 
 
 def copies():
@@ -183,15 +184,33 @@ def drop(_):
         ask("DELETE", quote(name))
 
 
+def create(name, described):
+    """Of templates that match, the highest alone counts: no other is to give a copy aliases, by which it would get applications' writes."""
+    template = "_index_template/ha-cluster-copy"
+    if BESIDE:
+        ask("PUT", template, {"index_patterns": name, "priority": 2**62})
+    ask("PUT", f"{quote(name)}?wait_for_active_shards=1", described)
+    if BESIDE:
+        ask("DELETE", template)
+
+
+def need_room():
+    """On every node, which at half of that takes no more writes."""
+    for node in ask("GET", "_nodes/stats/fs")["nodes"].values():
+        disk = node["fs"]["total"]
+        if disk["available_in_bytes"] < min(disk["total_in_bytes"] / 10, 200 << 30):
+            sys.exit(f"{node['name']} has no room for a copy: write a larger stores.elasticsearch.flavor")
+
+
 def load():
     for index, its in dumped():
         name, wanted = index["name"], Sum()
         settings = {key: value for key, value in index["settings"].items() if not key.removeprefix("index.").startswith(NOT_COPIED)}
         later = {key: settings.pop(key, None) for key in [*MEANWHILE, *(key for key in settings if key.startswith(("index.blocks.", "index.lifecycle.name")))]}
-        ask("PUT", f"{quote(name)}?wait_for_active_shards=1", {"settings": {**settings, **MEANWHILE}, "mappings": index["mappings"], "aliases": index["aliases"]})
-        if BESIDE and ask("GET", f"{quote(name)}/_alias")[name]["aliases"]:  # a template's
-            ask("DELETE", f"{quote(name)}/_alias/_all")
+        create(name, {"settings": {**settings, **MEANWHILE}, "mappings": index["mappings"], "aliases": index["aliases"]})
         for batch in wanted.batches(its):
+            if BESIDE:
+                need_room()
             if refused := ask("POST", f"{quote(name)}/_bulk?wait_for_active_shards=1&filter_path=items.*.error", b"".join(batch)):
                 sys.exit(f"{name}: {refused['items'][0]['index']['error']['reason']}")
         wanted.compare(name, documents(name))

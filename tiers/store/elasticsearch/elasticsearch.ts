@@ -72,7 +72,7 @@ export const elasticsearch: Store<typeof keys> = {
   failover: ({ downAfter }) => ({
     seconds: downAfter / 500 + 3,
     keepsAll: true,
-    hangsUp: { port: TRANSPORT_PORT, seconds: Math.ceil(downAfter / 300) / 10 },
+    hangsUp: { port: TRANSPORT_PORT, seconds: Math.max(Math.ceil(downAfter / 300) / 10, 1) },
   }),
   packages: [vendor.package, "curl", "python3-cryptography"],
 };

@@ -161,7 +161,7 @@ def beside():
 
 
 def drop(_):
-    with connect() as client:
+    with mongodb.as_peer(find_writer(), 86400) if BESIDE else connect() as client:
         ask(client, "dropDatabase", **MAJORITY)
 
 

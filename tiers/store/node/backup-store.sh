@@ -68,16 +68,16 @@ restore_read() { with_dump "$1" read "can't be restored"; }
 load() { if command -v stored_load >/dev/null; then stored_load "$1"; else with_dump "$1" load 'does not load'; fi; }
 
 restore_beside() {
-    local began copy
+    local began
     began=$(clock) BESIDE=${1:?}
     hold_machine
-    copy=$(engine beside)
+    BESIDE_NAME=$(engine beside)
     restore_read "$1"
     restore_need_room "$1" 2 # with indexes, or the log that is rewritten
-    trap 'engine drop "$DATABASE" || :; tidy' EXIT
+    trap 'engine drop "$DATABASE" || echo "a part of the copy is left ($BESIDE_NAME): delete it" >&2; tidy' EXIT
     load "$1"
     trap tidy EXIT
-    say "backup $1: restored as $copy in $(since "$began") s; all else is as it was"
+    say "backup $1: restored as $BESIDE_NAME in $(since "$began") s; all else is as it was"
 }
 
 stored_state() { if [ -e "$STORE_SHUT" ]; then echo shut; else stored_by_python state 2>/dev/null || :; fi; }

@@ -13,6 +13,7 @@ from store import BESIDE, IN_SCRATCH, NODE, PEERS, main, name_copy, peer_passwor
 OURS = "ha_cluster_"
 MARK, SHUT = f"{OURS}data_", f"{OURS}shut"
 PREFIX = f"restored-{BESIDE}:".encode() if BESIDE else b""
+PORTION_BYTES = 32 << 20
 
 
 def connect(address=NODE, db=0, seconds=120):
@@ -104,8 +105,9 @@ def pages(client, pattern=b"*"):
 
 
 def copied():
-    for name in connect().info("keyspace"):
-        client = connect(db=int(name[2:]))
+    address = find_writer()
+    for name in connect(address).info("keyspace"):
+        client = connect(address, db=int(name[2:]))
         yield from ((client, keys) for keys in pages(client, PREFIX + b"*"))
 
 
@@ -164,11 +166,30 @@ def copy(source, target, keys):
             sys.exit("a key comes back with another value or end than the backup has")
 
 
+def portions(source, keys):
+    """The writer answers nobody while it takes one, and beside the data that must not look like its end."""
+    sizes, portion, size = source.pipeline(transaction=False), [], 0
+    for key in keys:
+        sizes.memory_usage(key)
+    for key, its in zip(keys, (each or 0 for each in sizes.execute())):
+        if BESIDE and its > PORTION_BYTES:
+            sys.exit(f"a key of {its >> 20} MiB would hold the writer up: restore it into another stack")
+        if portion and size + its > PORTION_BYTES:
+            yield portion, size
+            portion, size = [], 0
+        portion.append(key)
+        size += its
+    yield portion, size
+
+
 def load():
     for name, size in scratch().info("keyspace").items():
         source, target = scratch(int(name[2:])), connect(db=int(name[2:]))
         for keys in [] if IN_SCRATCH else pages(source):
-            copy(source, target, keys)
+            for portion, size in portions(source, keys):
+                if BESIDE:  # names are longer, and applications write meanwhile
+                    need_memory(size)
+                copy(source, target, portion)
             source.unlink(*keys)
         print(f"{size['keys']:12} keys  {name}")
     for name in libraries(scratch(), OURS):
