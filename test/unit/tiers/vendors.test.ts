@@ -7,12 +7,13 @@ import { words } from "../../../change/words";
 import { formatProblems } from "../../../config/problems";
 import { load } from "../../../plan/load";
 import { plan } from "../../../plan/plan";
+import { watchesOf } from "../../../plan/watches";
 import { passwordsOf } from "../../../render/stores";
 import { mongodb } from "../../../tiers/store/mongodb/mongodb";
 import { type Case, found, refuses, RISK } from "../../support/changes";
 import { draws, fc } from "../../support/draws";
 import { SAMPLES } from "../../support/samples";
-import { dualStack, type Raw, specOf } from "../../support/specs";
+import { AT_RISK, dualStack, type Raw, specOf } from "../../support/specs";
 import { stateOf } from "../../support/state";
 import { leastOf, PUBLIC_KEY } from "../../support/vendors";
 
@@ -145,4 +146,19 @@ test("whichever two versions, that is refused for the lower one alone, and Mongo
     }),
     { numRuns: draws(12), examples: [[7, 7]] },
   );
+});
+
+test("Elasticsearch's servers hang up on the two others after a third of downAfter, 1 s at least; of two none does", () => {
+  for (const [downAfter, seconds] of [
+    [1000, 1],
+    [3000, 1],
+    [15_000, 5],
+  ]) {
+    const planned = plan(specOf(having("elasticsearch", { downAfter })));
+    const [first, ...others] = planned.stores;
+    const peers = others.map(({ internal }) => internal);
+    assert.deepEqual(watchesOf(planned, first!), [{ does: "hang up", port: 9300, peers, seconds }]);
+  }
+  const two = plan(specOf(having("elasticsearch", {}, AT_RISK)));
+  assert.deepEqual(watchesOf(two, two.stores[0]!), []);
 });
