@@ -1,5 +1,7 @@
+import { shellFunction } from "../base/shell";
+
 /** Makes lines `BACKEND SERVER STATUS` of haproxy's `show stat` (its management guide, "CSV format"). The server `BACKEND` is all of them together. */
-export const STATUS_LINES = `awk -F, '!/^#/ && $2 != "FRONTEND" && NF > 18 { print $1, $2, $18 }'`;
+export const STATUS_LINES = shellFunction("node/balancer/haproxy-state.sh", "status_of_each");
 
 /** Has a load balancer print these. */
 export const SHOW_BACKENDS = `/opt/ha-cluster/ask.sh unix /run/haproxy/admin.sock 'show stat' | ${STATUS_LINES}`;

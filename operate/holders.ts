@@ -1,5 +1,7 @@
+import { shellFunction } from "../base/shell";
+
 /** Has a machine print its addresses, as lines `INTERFACE ADDRESS/LENGTH`. It needs no script of ours there, which may be older, or damaged. */
-export const SHOW_ADDRESSES = "ip -o addr show | awk '{ print $2, $4 }'";
+export const SHOW_ADDRESSES = shellFunction("node/keepalived/vips.sh", "addresses_held");
 
 /**
  * Whether a machine holds a VIP.

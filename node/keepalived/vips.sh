@@ -4,8 +4,11 @@ set -eu
 
 VIPS=/etc/ha-cluster/vips # lines "INTERFACE ADDRESS/LENGTH"
 
+# addresses_held [SELECTOR…]: in lines like those. Verbs and tests read by it too (operate/holders.ts).
+addresses_held() { ip -o addr show "$@" | awk '{ print $2, $4 }'; }
+
 # has_vip INTERFACE ADDRESS/LENGTH
-has_vip() { [ -n "$(ip -o addr show dev "$1" to "${2%/*}" 2>/dev/null)" ]; }
+has_vip() { [ -n "$(addresses_held dev "$1" to "${2%/*}" 2>/dev/null)" ]; }
 
 holds_all_vips() {
     local interface address

@@ -1,9 +1,16 @@
 import type { Engine } from "../engine";
 import { wholeNumber } from "../../../base/fields";
+import { shellWords } from "../../../base/shell";
 import { NOTHING } from "../../daemon";
 import { TLS_KEY } from "../tls";
 import { COMMON_FILES, CONFIG, galeraFiles, WITNESS } from "./files";
 import { accountsAstray } from "../users/users";
+
+const [STATE, READY, COMPONENT] = shellWords("tiers/database/galera/node/galera-history.sh", "GALERA_SYNCED") as [
+  string,
+  string,
+  string,
+];
 
 /** Whoever has none is told so by a number of zeros and hyphens. */
 const NO_CLUSTER = /^[0-]*$/;
@@ -65,12 +72,12 @@ export const galera: Engine = {
     const value = (name: string): string => said.get(`wsrep_${name}`) ?? "";
     const wanted = [
       { what: "its disk", expected: "with room", found: said.get("disk") ?? "with room" },
-      { what: "state", expected: "Synced", found: value("local_state_comment") },
-      { what: "component", expected: "Primary", found: value("cluster_status") },
+      { what: "state", expected: STATE, found: value("local_state_comment") },
+      { what: "component", expected: COMPONENT, found: value("cluster_status") },
     ];
     const lacks = wanted.filter(({ expected, found }) => found !== expected);
-    if (lacks.length === 0 && value("ready") !== "ON")
-      lacks.push({ what: "ready", expected: "ON", found: value("ready") });
+    if (lacks.length === 0 && value("ready") !== READY)
+      lacks.push({ what: "ready", expected: READY, found: value("ready") });
     const cluster = value("cluster_state_uuid");
     const waiting = Number(value("local_recv_queue"));
     const [tls, version] = ["tls", "version"].map((each) => said.get(each));

@@ -28,9 +28,9 @@ NONE_RUNS='docs/recover-a-database.md of ha-cluster, "No database runs"'
 REFUSES='docs/recover-a-database.md of ha-cluster, "A database refuses to start"'
 ONE_WAY='Make it of the image that the newer nodes have: docs/change-a-cluster.md of ha-cluster, "Debian 13 under Galera"'
 
-# galera_is_synced LOCAL_STATE READY CLUSTER_STATUS: by these of wsrep's status variables. galera-watch.pl, which has no time to start a shell, and verify, which
-# trusts no script here, ask the same.
-galera_is_synced() { [ "$*" = '4 ON Primary' ]; }
+# Of wsrep's local_state_comment, ready and cluster_status; for galera-watch.pl and verify too.
+GALERA_SYNCED='Synced ON Primary'
+galera_is_synced() { [ "$*" = "$GALERA_SYNCED" ]; }
 
 # galera_room: MiB that the data may grow by.
 galera_room() { echo $(($(stat -f -c '%a * %S' /var/lib/mysql/) / 1048576)); }

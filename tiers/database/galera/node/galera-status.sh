@@ -14,7 +14,7 @@ HERE=${0%/*}
 
 ENOUGH_MIB=512
 
-[ "${1-}" != all ] || exec "$HERE/galera-watch.pl"
+[ "${1-}" != all ] || exec "$HERE/galera-watch.pl" "$GALERA_SYNCED"
 # Nobody may hold a service instance by asking slowly or by letting a question hang.
 [ "${1-}" = answer ] || exec timeout -k 1 5 "$0" answer
 
@@ -25,15 +25,14 @@ done
 
 values=$(
     exec timeout 2 mariadb --no-defaults --socket=/run/mysqld/mysqld.sock --connect-timeout=2 --batch --skip-column-names 2>/dev/null <<SQL
-SHOW GLOBAL STATUS WHERE Variable_name IN ('wsrep_local_state', 'wsrep_local_state_comment', 'wsrep_ready', 'wsrep_cluster_status',
+SHOW GLOBAL STATUS WHERE Variable_name IN ('wsrep_local_state_comment', 'wsrep_ready', 'wsrep_cluster_status',
     'wsrep_cluster_state_uuid', 'wsrep_local_state_uuid', 'wsrep_last_committed', 'wsrep_incoming_addresses')
 SQL
 ) || values=
 
-state='' comment='' ready='' component='' cluster_uuid='' local_uuid='' seqno='' members=''
+comment='' ready='' component='' cluster_uuid='' local_uuid='' seqno='' members=''
 while read -r name value; do
     case $name in
-    wsrep_local_state) state=$value ;;
     wsrep_local_state_comment) comment=$value ;;
     wsrep_ready) ready=$value ;;
     wsrep_cluster_status) component=$value ;;
@@ -52,7 +51,7 @@ elif [ -e /run/ha-cluster/leaving ]; then
     status='503 Service Unavailable' text='about to stop (farewell.sh)'
 elif [ -e $ASIDE ]; then
     status='503 Service Unavailable' text='its disk is full: make room for /var/lib/mysql'
-elif galera_is_synced "$state" "$ready" "$component"; then
+elif galera_is_synced "$comment" "$ready" "$component"; then
     status='200 OK' text='synced'
 else
     status='503 Service Unavailable'

@@ -11,7 +11,7 @@ JOINER='wsrep_sst_[a-z_]* --role joiner'
 MOVERS='rsync_sst|mbstream|mariadb-backup|mariabackup|socat'
 
 # shellcheck disable=SC2046 # one word each
-synced() { galera_is_synced $(galera_wsrep local_state ready cluster_status); }
+synced() { galera_is_synced $(galera_wsrep local_state_comment ready cluster_status); }
 
 # started_and_synced OLD_PID: 2 when systemd has given up.
 started_and_synced() {

@@ -21,7 +21,8 @@ my $MOST = 64;    # requests at a time, of either kind
 my $WRITES = "/var/lib/galera-status/writes";
 my $LEAVING = "/run/ha-cluster/leaving";
 my $ASIDE = "/run/mysqld/aside";
-my @NAMES = qw(local_state local_state_comment ready cluster_status cluster_conf_id last_committed replicated);
+my ($SYNCED) = @ARGV;
+my @NAMES = qw(local_state_comment ready cluster_status cluster_conf_id last_committed replicated);
 my $QUESTION = "SHOW GLOBAL STATUS WHERE Variable_name IN (" . join(",", map { "'wsrep_$_'" } @NAMES) . "); SELECT 'end';\n";
 
 my ($client, $from, $to, $heard, $asked); # the kept connection; since when it owes an answer
@@ -103,7 +104,7 @@ sub lacks {
     return "MariaDB does not answer" if hangs() || !%$said;
     return "about to stop (farewell.sh)" if -e $LEAVING;
     return "its disk is full: make room for /var/lib/mysql" if -e $ASIDE;
-    return "" if "@$said{qw(local_state ready cluster_status)}" eq "4 ON Primary";
+    return "" if "@$said{qw(local_state_comment ready cluster_status)}" eq $SYNCED;
     return "not synced: $said->{local_state_comment}, $said->{cluster_status}, ready $said->{ready}";
 }
 
