@@ -10,7 +10,7 @@ export const SHOW_BACKENDS = `/opt/ha-cluster/ask.sh unix /run/haproxy/admin.soc
 export interface ServerStatus {
   backend: string;
   server: string;
-  /** `UP`, `DOWN`, `DRAIN` or `MAINT`; on its way to another one with a count, as in `UP 1/2`. */
+  /** `UP`, `DOWN`, `DRAIN` or `MAINT`; on its way to another one with a count, as in `UP 1/2`. `DRAIN 0%` by its own word. */
   status: string;
 }
 

@@ -7,6 +7,7 @@ import { RELAY_PORT } from "./relay";
 import { vipPairs } from "./pairs";
 import type { AppServer, DatabaseServer, Servers, StoreServer, WitnessServer } from "./servers";
 import { storeOf } from "../tiers/store/stores";
+import { AGENT_PORT } from "../tiers/app/agent";
 
 /** Where packets come in: each zone is one security group in the cloud, and one input rule set on the servers. */
 export type Zone = "lb-external" | "lb-internal" | "database" | "app" | `store-${string}`;
@@ -96,6 +97,7 @@ export function planFirewall(spec: Spec, servers: Servers, database: DatabaseClu
       ...[...new Set(servers.apps.map((node) => node.port))]
         .sort((a, b) => a - b)
         .map((port) => tcp(port, balancers, "application, from load balancers")),
+      tcp(AGENT_PORT, balancers, "whether load balancers are to drain it"),
       tcp(RELEASE_PORT, apps, "an application server takes its release from another"),
       ping,
     ],

@@ -93,6 +93,8 @@ export interface Backend {
   retries?: number;
   /** After so many connections in a row that failed a server counts as down, before any health check says so. */
   errorLimit?: number;
+  /** Where servers are asked for their weight, and every how many seconds. */
+  agent?: { port: number; inter: number };
   servers: {
     name: string;
     address: string;

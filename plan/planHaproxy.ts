@@ -21,6 +21,7 @@ import { bySpecificity, matchesOf } from "./routing";
 import type { BackendServer, LoadBalancer, Servers } from "./servers";
 import { HAPROXY_TIMERS, STORE_TIMERS } from "./timers";
 import { backendOf, storeOf } from "../tiers/store/stores";
+import { AGENT_PORT } from "../tiers/app/agent";
 
 export function planHaproxy(
   spec: Spec,
@@ -228,12 +229,16 @@ function uploads(spec: Spec, servers: Backend["servers"], { waitsForBody }: Hapr
 }
 
 /**
+ * A server that is to stop says so by its agent, and then refuses connections, for load balancers that have not heard it.
+ *
  * While the others have all that they take, one that refuses connections is the only one with room: it gets every retry, and all of the
  * queue. So it has to be down before a request's retries are used up. A single one is better tried again.
  */
-function errorLimit(servers: Backend["servers"]): Pick<Backend, "errorLimit"> {
+function givingWay(servers: Backend["servers"]): Pick<Backend, "errorLimit" | "agent"> {
   const limited = servers.filter(({ most }) => most !== undefined);
-  return limited.length > 1 ? { errorLimit: HAPROXY_TIMERS.retries - 1 } : {};
+  return limited.length > 1
+    ? { errorLimit: HAPROXY_TIMERS.retries - 1, agent: { port: AGENT_PORT, inter: HAPROXY_TIMERS.inter } }
+    : {};
 }
 
 function serviceBackend(spec: Spec, service: Service, { apps }: Servers, release: HaproxyRelease): Backend {
@@ -248,7 +253,7 @@ function serviceBackend(spec: Spec, service: Service, { apps }: Servers, release
     ...(service.timeouts.server !== undefined && { serverTimeout: service.timeouts.server }),
     ...(service.timeouts.tunnel !== undefined && { tunnelTimeout: service.timeouts.tunnel }),
     ...(service.kind === "http" && uploads(spec, servers, release)),
-    ...errorLimit(servers),
+    ...givingWay(servers),
     servers,
   };
 }

@@ -4,6 +4,7 @@ import { describe } from "../plan/describe";
 import { unsaidTimeouts } from "../plan/existing";
 import { hostOf, type Plan, serversOf } from "../plan/plan";
 import type { Expected } from "./expected";
+import { AGENT_PORT } from "../tiers/app/agent";
 
 /** What preflight asks of hosts that exist. */
 export function expectedOf(spec: Spec, machines: ExistingMachines, plan: Plan): Expected {
@@ -20,7 +21,7 @@ export function expectedOf(spec: Spec, machines: ExistingMachines, plan: Plan): 
       release: host.release,
     })),
     applications: plan.appServers.map(({ hostname, internal, port, host }) => ({
-      ...{ name: hostname, internal, ports: [port, RELEASE_PORT], release: host!.release },
+      ...{ name: hostname, internal, ports: [port, RELEASE_PORT, AGENT_PORT], release: host!.release },
     })),
     vips,
     routerIds: [ipv4, ...(vips.ipv6.length > 0 ? [ipv6] : []), internal],

@@ -10,6 +10,7 @@ import { sampleFiles, type Samples } from "../tiers/app/samples";
 import { RUNTIMES } from "../tiers/app/runtimes";
 import { BACKUP_UNITS } from "../tiers/backup/files";
 import { ENGINES } from "../tiers/database/engines";
+import { AGENT_UNIT } from "../tiers/app/agent";
 
 /**
  * Texts that are the same in every cluster, by names that follow from them: they come with the scripts, and the state has them once and not
@@ -23,7 +24,7 @@ export function commonTexts(samples: Samples): AllScripts {
       file("ha-cluster-drain.service", DRAIN_SERVICE),
     ],
     database: [...BACKUP_UNITS],
-    "app-server": [file("app-release@.service", renderReleaseService(`${SCRIPTS}/give-release.sh`))],
+    "app-server": [file("app-release@.service", renderReleaseService(`${SCRIPTS}/give-release.sh`)), AGENT_UNIT],
   };
   for (const [name, { common, held, services }] of Object.entries(ENGINES))
     own[`database/${name}`] = [...common, ...updatesFiles(held, services)];

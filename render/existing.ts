@@ -7,6 +7,7 @@ import type { ConfigFile } from "../base/file";
 import { PASSWORD_FILE } from "./keepalived";
 import { SECRET_ENVIRONMENT, SECRET_SETTINGS } from "./app/environment";
 import { loadBalancerStanzas, renderAddresses, renderStanzas } from "./network";
+import { AGENT_PORT } from "../tiers/app/agent";
 
 /** What is ours on a host that somebody else built: no firewall, no kernel settings, none of the interfaces that are there. */
 const OURS = [
@@ -71,7 +72,7 @@ export function renderAppAdoption({ host, internal, port }: PlannedAppServer, fi
   return `ROLE=app-server
 RELEASE=${host!.release}
 ADDRESS=${internal}
-PORTS=${port} ${RELEASE_PORT}
+PORTS=${port} ${RELEASE_PORT} ${AGENT_PORT}
 ${renderOurs([...files.map(({ path }) => path), SECRET_SETTINGS, SECRET_ENVIRONMENT])}`;
 }
 

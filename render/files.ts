@@ -48,8 +48,7 @@ import {
   renderAppUnit,
   renderNeighbours,
   releaseFiles,
-  renderReleaseService,
-  renderReleaseSocket,
+  helpingUnits,
 } from "./app/files";
 import { sampleFiles, type Samples } from "../tiers/app/samples";
 import { workerFiles } from "./app/workers";
@@ -214,8 +213,7 @@ export function appServerFiles(
     ...releaseFiles(node),
     file("/etc/ha-cluster/neighbours", renderNeighbours(node)),
     file("/etc/ha-cluster/health", renderHealth(plan.loadBalancers[0]!.haproxy, node)),
-    file("/etc/systemd/system/app-release.socket", renderReleaseSocket(node)),
-    file("/etc/systemd/system/app-release@.service", renderReleaseService(`${SCRIPTS}/give-release.sh`)),
+    ...helpingUnits(node),
   ];
 }
 

@@ -203,7 +203,8 @@ function backend(back: Backend, release: HaproxyRelease): string {
 ${checkOptions(back, release)}${back.uploads ? uploads(back.uploads) : ""}${back.headers ? clientHeaders(back.headers) : ""}${timeout("server", back.serverTimeout)}${timeout("tunnel", back.tunnelTimeout)}${retries}${observe}${servers.join("")}`;
 }
 
-function serverCheck({ check }: Backend): string {
+function serverCheck({ check, agent }: Backend): string {
+  if (agent) return ` agent-check agent-port ${agent.port} agent-inter ${duration(agent.inter)}`;
   const cuts = "on-marked-down shutdown-sessions";
   if (check.kind === "dialogue") return ` inter ${duration(check.inter)} rise 1 ${cuts}`;
   if (check.kind !== "status") return "";

@@ -2,7 +2,7 @@
 export interface Place {
   backend: string;
   server: string;
-  /** As haproxy says it: `UP`, `UP 1/2`, `DOWN`, `DRAIN`, `MAINT`, `no check`. */
+  /** As haproxy says it: `UP`, `UP 1/2`, `DOWN`, `DRAIN`, `MAINT`, `no check`; `DRAIN 0%` by its agent. */
   status: string;
   /** Requests, or connections, that are there now or wait for it. */
   open: number;
@@ -75,7 +75,8 @@ function placeOf(columns: readonly string[], cells: readonly string[]): Place {
   return {
     backend: cell("pxname"),
     server: cell("svname"),
-    status: cell("status"),
+    status:
+      cell("status").startsWith("UP") && cell("weight") === "0" ? "DRAIN 0%" : cell("status").replace(" (agent)", ""),
     open: Number(cell("qcur")) + Number(cell("scur")),
     since: Number(cell("lastchg")),
     check: found.filter((word) => word !== "").join(" "),

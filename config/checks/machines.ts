@@ -7,10 +7,12 @@ import { checkCapacity } from "./capacity";
 import { isGiven, names, sortedEntries, type Draft } from "../shape/draft";
 import { listNames, nearest, pathText, quote, type PathPart } from "../shape/words";
 import { servingOf } from "./quorum";
+import { AGENT_PORT } from "../../tiers/app/agent";
 
 /** Ports that application servers themselves listen on. */
 const TAKEN = new Map([
   [22, "is the SSH server's port on every machine"],
+  [AGENT_PORT, "is the port on which load balancers ask whether to drain a server"],
   [RELEASE_PORT, "is the port on which application servers give each other their release"],
 ]);
 

@@ -49,7 +49,8 @@ haproxy_drain_again() {
 haproxy_statistics() { "$HERE/ask.sh" unix "$HAPROXY_STATS" 'show stat -1 4 -1'; }
 
 # status_of_each <statistics: lines "BACKEND SERVER STATUS". Verbs and tests read by it too (operate/backends.ts).
-status_of_each() { awk -F, '!/^#/ && $2 != "FRONTEND" && NF >= 18 { print $1, $2, $18 }'; }
+# haproxy says "DRAIN (agent)" of an operator's drain where there is an agent, and "UP" of the agent's own, which is a weight of 0.
+status_of_each() { awk -F, '!/^#/ && $2 != "FRONTEND" && NF >= 18 { sub(/ .agent.$/, "", $18); print $1, $2, ($18 ~ /^UP/ && $19 == "0" && $2 != "BACKEND" ? "DRAIN 0%" : $18) }'; }
 
 # haproxy_served: backends with a server that gets requests.
 # Not a store's writer, which may be handing over in the same run.
@@ -132,6 +133,8 @@ known_servers() {
                 field[column["srv_op_state"]] = field[column["srv_admin_state"]] = field[column["srv_check_health"]] = 0
                 field[column["srv_addr"]] = address_of(where)
             }
+            # Its agent says it again, where it is still asked.
+            if (field[column["srv_uweight"]] == "0") field[column["srv_uweight"]] = field[column["srv_iweight"]]
             if ("srv_port" in column) { sub(/^.*:/, "", where); field[column["srv_port"]] = where }
             for (name in unsaid) if (name in column) field[column[name]] = unsaid[name]
             line = ""

@@ -11,16 +11,21 @@ SEEN_SECONDS=3 # until the load balancers' checks have seen an application again
 START_SECONDS=120 # for an application to come up; most take some seconds
 # shellcheck disable=SC2034 # likewise
 WRONG_SECONDS=20 # for one that answers, to answer as it should
+HEARD_SECONDS=1.3 # until they have asked its agent (plan/timers.ts: inter)
 
-LEAVING_MARK=/run/ha-cluster/leaving # a database's status service says no while it is there
+LEAVING_MARK=/run/ha-cluster/leaving # a database's status service says no, and an application's agent "0%", while it is there
 # shellcheck disable=SC2034 # for the roles
 STOPPED=/run/ha-cluster/stopped      # its daemon was, by the farewell that runs
 LEAVING_TABLE=ha_cluster_leaving     # of nftables: refuses new connections to the application
 
-# leaving_refuse_new PORT…: new connections are refused, which haproxy takes to another server; those that are there go on.
+# leaving_refuse_new PORT…: load balancers drain it. Then new connections are refused, which one that has not heard takes to another server;
+# those that are there go on.
 leaving_refuse_new() {
     mkdir -p "${LEAVING_MARK%/*}"
-    : >"$LEAVING_MARK"
+    if [ ! -e "$LEAVING_MARK" ]; then
+        : >"$LEAVING_MARK"
+        sleep $HEARD_SECONDS
+    fi
     nft -f - <<NFT
 table inet $LEAVING_TABLE {}
 delete table inet $LEAVING_TABLE

@@ -92,7 +92,9 @@ keep_running_at_boot() {
 running_unit_apply() {
     local verb
     if ! file_owned "/etc/systemd/system/$1"; then
-        systemctl -q disable --now "$1" 2>/dev/null || :
+        # systemctl disables no unit whose file is gone.
+        systemctl stop "$1" 2>/dev/null || :
+        rm -f /etc/systemd/system/*.target.wants/"$1"
         return 0
     fi
     keep_running_at_boot "$1"

@@ -2,12 +2,13 @@ import { RELEASE_PORT } from "../../config/spec";
 import type { DatabaseCluster } from "../../tiers/database/cluster";
 import { engineOf } from "../../tiers/database/engines";
 import type { PlannedAppServer } from "../../plan/plan";
-import { type ConfigFile, file } from "../../base/file";
+import { type ConfigFile, file, SCRIPTS } from "../../base/file";
 import { confined } from "../../base/confinement";
 import { DATABASE_CA_FILE, DATABASE_PASSWORD_FILE } from "./environment";
 import { MIGRATE_FILE, RELEASE_FILE } from "../../tiers/app/release";
 import { runtimeOf } from "../../tiers/app/runtimes";
 import { hasTls } from "../../tiers/database/tls";
+import { AGENT_UNIT } from "../../tiers/app/agent";
 
 /** systemd unit of the application. Its description tells the machine's scripts the runtime; see node/role-app-server.sh. */
 export function renderAppUnit(app: PlannedAppServer, database?: DatabaseCluster): string {
@@ -82,8 +83,17 @@ export function releaseFiles({ release, migrates, migrate }: PlannedAppServer): 
   return [file(RELEASE_FILE, `${release}\n`), ...first];
 }
 
+/** What speaks to neighbours and to load balancers for the application. */
+export function helpingUnits(app: PlannedAppServer): ConfigFile[] {
+  return [
+    file("/etc/systemd/system/app-release.socket", renderReleaseSocket(app)),
+    file("/etc/systemd/system/app-release@.service", renderReleaseService(`${SCRIPTS}/give-release.sh`)),
+    AGENT_UNIT,
+  ];
+}
+
 /** The limits keep askers that never come to their end from keeping the others away. */
-export function renderReleaseSocket(app: PlannedAppServer): string {
+function renderReleaseSocket(app: PlannedAppServer): string {
   return `[Unit]
 Description=Running release, for the other servers of the group
 

@@ -25,8 +25,8 @@ frontend web-in
     bind unix@/run/web.sock
     default_backend web
 backend web
-    server app1 198.51.100.31:8080 check
-    server app2 198.51.100.32:8080 check
+    server app1 198.51.100.31:8080 check agent-check agent-port 920
+    server app2 198.51.100.32:8080 check agent-check agent-port 920
 backend database
     server db1 198.51.100.21:3306 check port 9200 on-marked-down shutdown-sessions
     server db2 198.51.100.22:3306 check port 9200 on-marked-down shutdown-sessions backup
@@ -61,13 +61,11 @@ describe("haproxy starts with the servers drained that an operator has drained, 
       try {
         const statistics = await until(
           "haproxy to answer",
-          () => Promise.resolve(sh("haproxy_statistics")),
+          () => Promise.resolve(sh("haproxy_statistics | status_of_each")),
           (text) => text !== "",
           { seconds: 10 },
         );
-        const rows = statistics.split("\n").map((row) => row.split(","));
-        const drained = rows.filter((row) => row[17] === "DRAIN").map(([backend, server]) => `${backend}/${server}`);
-        assert.deepEqual(drained, ["web/app2", "database/db1"]);
+        assert.deepEqual(statistics.match(/^.*(?= DRAIN$)/gm), ["web app2", "database db1"]);
         assert.doesNotMatch(daemon.said, /server.state/);
       } catch (error) {
         throw new Error(`haproxy said:\n${daemon.said}`, { cause: error });

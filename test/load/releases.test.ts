@@ -72,6 +72,12 @@ for (const [runtime, { says, broken }] of Object.entries(RELEASES))
       );
     }
 
+    /** Columns `wretr` and `wredis`. */
+    const retried = () =>
+      balancer.output(
+        "/opt/ha-cluster/ask.sh unix /run/haproxy/admin.sock 'show stat' | grep ^web,BACKEND | cut -d , -f 16,17",
+      );
+
     async function asked(change: () => Promise<unknown>): Promise<Attempt[]> {
       const traffic = Traffic.start(TARGETS, {
         perSecond: RATE,
@@ -123,11 +129,13 @@ for (const [runtime, { says, broken }] of Object.entries(RELEASES))
     test("the next release, and back", (t) =>
       unnoticed(t, async () => {
         const next = await build(says({ word: "good two" }));
+        const before = await retried();
         for (const at of nodes.keys()) assertDone(await deploy(at, next));
         await allSay("good two");
         for (const app of apps)
           assertDone(await app.run(`/opt/ha-cluster/switch-release.sh ${first.path.replace("releases/", "")}`));
         await allSay("good one");
+        assert.equal(await retried(), before, "a server was not drained before it refused connections");
       }));
 
     for (const [what, files, words] of [

@@ -15,8 +15,8 @@ import { unnoticed } from "../lab/unnoticed";
 const RESTART = /dc1 +app-dc1-1: .*; the application restarts\n(.*\n)* +customers: one server after the other is away/;
 /** What each server's scripts are copied with. */
 const COPIES = 9;
-/** Of security groups, which name each of three load balancers in the place of their group; five flows come from them. */
-const RULES = 15;
+/** Of security groups, which name each of three load balancers in the place of their group; six flows come from them. */
+const RULES = 18;
 const PORTS_ALONE = new RegExp(` \\+ ${4 + COPIES + RULES} to create\\n`);
 const SCRIPTS_ALONE = new RegExp(` \\+ ${COPIES + RULES} to create\\n`);
 

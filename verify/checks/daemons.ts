@@ -9,6 +9,7 @@ import type { MachineFacts, UnitFacts } from "../gather/facts";
 import { FIREWALL, owns } from "./network";
 import { deployedStore } from "../../tiers/store/stores";
 import { deployedWitness } from "../../tiers/database/witness";
+import { AGENT } from "../../tiers/app/agent";
 
 const FIREWALL_DAEMON: Daemon = {
   unit: "nftables.service",
@@ -48,6 +49,7 @@ const DAEMONS: Record<Role, Daemon[]> = {
       since: "unit",
       with: `${UNITS}/${RELEASE_SOCKET}`,
     },
+    AGENT,
     FIREWALL_DAEMON,
   ],
 };

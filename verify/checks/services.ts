@@ -24,7 +24,7 @@ export function checkBackends(machine: DeployedMachine, facts: MachineFacts, bro
       severity: "drift",
       expected: "UP",
       found: status,
-      mend: /^(DRAIN|MAINT)/.test(status)
+      mend: /^(DRAIN(?! 0%)|MAINT)/.test(status)
         ? `somebody told haproxy so: ${command("ready", server)}`
         : `look at ${server}: systemctl --failed; its own findings, if any, are mended first`,
     }));

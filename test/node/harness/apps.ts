@@ -23,7 +23,7 @@ export const STRANGER = "198.51.100.240";
 
 /** What the program pushes, as the release before knew it: without what gives and takes releases. */
 export function filesBefore(node: App): string {
-  return bundle(appFiles(node).filter(({ path }) => !/neighbours$|app-release/.test(path)));
+  return bundle(appFiles(node).filter(({ path }) => !/neighbours$|app-(release|agent)/.test(path)));
 }
 
 export function appFiles(node: App): ConfigFile[] {

@@ -101,7 +101,7 @@ describe("resource graph of applications on hosts that somebody else built", () 
     );
     const facts = String(inputs.get("app-web1-adoption")!["stdin"]);
     for (const path of [...paths, "/etc/ha-cluster/secrets/app.env"]) assert.ok(facts.includes(`OURS=${path}\n`), path);
-    assert.match(facts, /^ROLE=app-server\nRELEASE=debian-12\nADDRESS=198\.51\.100\.31\nPORTS=8080 9201\n/);
+    assert.match(facts, /^ROLE=app-server\nRELEASE=debian-12\nADDRESS=198\.51\.100\.31\nPORTS=8080 9201 920\n/);
   });
 
   test("of a database that is somebody else's it is told nothing", () => {

@@ -8,6 +8,7 @@ import { RELAY_PORT } from "../../../plan/relay";
 import type { DatabaseCluster } from "../../../tiers/database/cluster";
 import { engineOf } from "../../../tiers/database/engines";
 import { storeOf } from "../../../tiers/store/stores";
+import { AGENT_PORT } from "../../../tiers/app/agent";
 
 /** Who may reach whom on the internal network is the plan's decision; this is what the tests expect of it. */
 export function checkInside(spec: Spec, planned: Plan): Problem[] {
@@ -58,6 +59,7 @@ function openings(spec: Spec, database: DatabaseCluster, members: Members): Reco
     app: [
       tcp("appServers", SSH_PORT, balancers),
       ...spec.appServers.map((group) => tcp(`appServers.${group.name}.port`, group.port, balancers)),
+      tcp("appServers", AGENT_PORT, balancers),
       tcp("appServers", RELEASE_PORT, members.app.ipv4),
       ping,
     ],

@@ -13,6 +13,7 @@ done
 
 APP_UNIT=/etc/systemd/system/app.service
 RELEASE_SOCKET=/etc/systemd/system/app-release.socket
+APP_AGENT=/etc/systemd/system/app-agent.service
 APP_ENV=/etc/ha-cluster/app.env # LISTEN_ADDRESS, LISTEN_PORT and what the application itself wants
 APP_SECRET=/etc/ha-cluster/secrets/app.env
 # The customer's own variables, where there are any, and what has services read them.
@@ -60,6 +61,7 @@ app_server_apply() {
     reload_unit_files
     network_apply
     running_unit_apply app-release.socket
+    running_unit_apply app-agent.service
     if ! file_owned $APP_UNIT; then
         systemctl -q disable --now app 2>/dev/null || :
         workers_gone
@@ -102,7 +104,7 @@ app_server_unapplied() {
     local path
     ! file_owned "$APP_UNIT" || app_runs || echo "$APP_UNIT"
     ! file_owned "$RELEASE_SOCKET" || is_running app-release.socket || echo "$RELEASE_SOCKET"
-    for path in "$WORKERS"*.service; do
+    for path in "$APP_AGENT" "$WORKERS"*.service; do
         if [ -e "$path" ] && ! is_running "${path##*/}"; then echo "$path"; fi
     done
 }

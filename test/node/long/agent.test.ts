@@ -1,0 +1,98 @@
+import assert from "node:assert/strict";
+import { after, before, test } from "node:test";
+import { serversIn, SHOW_BACKENDS } from "../../../operate/backends";
+import { until } from "../../../operate/poll";
+import { plan } from "../../../plan/plan";
+import { bundle } from "../../../render/bundle";
+import { appServerFiles, loadBalancerFiles } from "../../../render/files";
+import { rotationOf } from "../../../rotation/seen";
+import { AGENT, AGENT_UNIT } from "../../../tiers/app/agent";
+import { SAMPLES } from "../../support/samples";
+import { bootApp, letServeSample, pushApp } from "../harness/apps";
+import { assertDone, certificate, secretsWith } from "../harness/load-balancers";
+import type { Machine } from "../harness/machine";
+import { renderedSpec } from "../harness/rendered";
+import { Site } from "../harness/site";
+
+/* That no request meets a server whose release is switched, test/load shows. */
+
+const planned = plan(renderedSpec({}));
+const [node, lb] = [planned.appServers[0]!, planned.loadBalancers[0]!];
+const files = appServerFiles(planned, node, SAMPLES);
+let site: Site, balancer: Machine, app: Machine;
+
+const leaves = (does: boolean) =>
+  app.output(`mkdir -p /run/ha-cluster; ${does ? "touch" : "rm"} /run/ha-cluster/leaving`);
+const ask = (command: string) => balancer.output(`/opt/ha-cluster/ask.sh unix /run/haproxy/admin.sock '${command}'`);
+
+/** To verify, and to `npm run server`. */
+async function becomes(status: string): Promise<void> {
+  const seen = async () =>
+    [
+      ...serversIn(await balancer.output(SHOW_BACKENDS)),
+      ...rotationOf(await balancer.output("/opt/ha-cluster/rotation.sh show")).places,
+    ]
+      .filter(({ server }) => server === node.hostname)
+      .map((each) => each.status);
+  await until(status, seen, (all) => all.join() === `${status},${status}`);
+}
+
+async function reload(): Promise<void> {
+  lb.haproxy.timers = { ...lb.haproxy.timers, queue: lb.haproxy.timers.queue + 1 };
+  assertDone(await balancer.push("load-balancer", "files", bundle(loadBalancerFiles(planned, lb))));
+}
+
+before(async () => {
+  site = Site.open();
+  [balancer, app] = await Promise.all([site.boot("lb1", ["external", "internal"]), bootApp(site, "app1", node)]);
+  await letServeSample(app);
+  assertDone(await pushApp(app, node, bundle(files)));
+  assertDone(await balancer.push("load-balancer", "secrets", secretsWith(await certificate(balancer, "www"))));
+  await reload();
+});
+after(() => site.close());
+
+test("a server that is to stop is drained, also by a haproxy that was reloaded, and is taken back after a boot", async () => {
+  await becomes("UP");
+  await reload();
+  await leaves(true);
+  await becomes("DRAIN 0%");
+  app.powerOff();
+  await app.powerOn();
+  await becomes("UP");
+});
+
+test("an operator's drain outlasts it", async () => {
+  await ask(`set server web/${node.hostname} state drain`);
+  for (const weight of [0, 1]) {
+    await leaves(weight === 0);
+    await until(
+      "that weight",
+      () => ask(`get weight web/${node.hostname}`),
+      (said) => parseInt(said) === weight,
+    );
+    await becomes("DRAIN");
+  }
+  await ask(`set server web/${node.hostname} state ready`);
+  await becomes("UP");
+});
+
+test("an agent that ended after it said so drains no longer than until a reload, and a push starts it", async () => {
+  await leaves(true);
+  await becomes("DRAIN 0%");
+  await app.output(`systemctl stop ${AGENT.unit}`);
+  await leaves(false);
+  await reload();
+  await becomes("UP");
+  assert.match(assertDone(await pushApp(app, node, bundle(files))).stdout, /app-agent[^]*in force again/);
+});
+
+test("it goes and comes without a restart of the application", async () => {
+  const pid = (unit: string) => app.output(`systemctl show -p MainPID --value ${unit}`);
+  const running = await pid("app");
+  assertDone(await pushApp(app, node, bundle(files.filter((each) => each !== AGENT_UNIT))));
+  assert.deepEqual([await pid(AGENT.unit), await app.output(`find /etc/systemd -name ${AGENT.unit}`)], ["0", ""]);
+  assertDone(await pushApp(app, node, bundle(files)));
+  assert.notEqual(await pid(AGENT.unit), "0");
+  assert.equal(await pid("app"), running);
+});

@@ -1,0 +1,33 @@
+import { confined } from "../../base/confinement";
+import { type ConfigFile, file, SCRIPTS } from "../../base/file";
+import { type Daemon, NOTHING } from "../daemon";
+
+/* By its agent a server has all load balancers drain it before its application stops. One that gets no answer changes nothing. */
+
+/** On the internal network. Below 1024, where no application can be listening. */
+export const AGENT_PORT = 920;
+
+const UNIT = "app-agent.service";
+
+export const AGENT_UNIT: ConfigFile = file(
+  `/etc/systemd/system/${UNIT}`,
+  `[Unit]
+Description=Tells load balancers when to drain this server
+After=network-online.target
+Wants=network-online.target
+StartLimitIntervalSec=0
+
+[Service]
+EnvironmentFile=/etc/ha-cluster/app.env
+ExecStart=${SCRIPTS}/app-agent.pl \${LISTEN_ADDRESS} ${AGENT_PORT}
+Restart=always
+RestartSec=1
+CapabilityBoundingSet=CAP_NET_BIND_SERVICE
+${confined({ ProtectSystem: "strict" })}InaccessiblePaths=-/etc/ha-cluster/secrets
+
+[Install]
+WantedBy=multi-user.target
+`,
+);
+
+export const AGENT: Daemon = { unit: UNIT, runs: "always", reads: NOTHING, since: "main", with: AGENT_UNIT.path };
