@@ -38,7 +38,7 @@ export function judgeApplication(look: AppLook): HostFinding[] {
     if (host.ports.includes(port) && covers(address, host.internal))
       problem(
         `${process} listens on ${endpoint({ address, port })}, where the application or its release would`,
-        `stop ${process}, or choose another port for the group`,
+        `stop ${process}${port === host.ports[0] ? ", or choose another port for the group" : ""}`,
       );
   return found;
 }

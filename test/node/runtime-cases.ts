@@ -2,6 +2,7 @@ import assert from "node:assert/strict";
 import { totalmem } from "node:os";
 import { dirname } from "node:path";
 import { after, before, describe, test } from "node:test";
+import { AGENT } from "../../tiers/app/agent";
 import { readNodeFiles } from "../../node/files";
 import { until } from "../../operate/poll";
 import { plan, type PlannedAppServer } from "../../plan/plan";
@@ -186,6 +187,7 @@ function tryRuntime(runtime: string, index: number, deep: boolean): void {
         )!;
         assert.ok(Number(exposure[1]) <= 5, `${unit}: ${exposure[1]!}`);
         t.diagnostic(`${unit}: exposure ${exposure[1]!}`);
+        if (unit === AGENT.unit) continue; // it runs nothing of the customer's
         const [most, pid] = await Promise.all(
           ["MemoryMax", "MainPID"].map((name) => app.output(`systemctl show -p ${name} --value ${unit}`)),
         );

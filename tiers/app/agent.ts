@@ -15,6 +15,7 @@ export const AGENT_UNIT: ConfigFile = file(
 Description=Tells load balancers when to drain this server
 After=network-online.target
 Wants=network-online.target
+ConditionPathExists=${SCRIPTS}/app-agent.pl
 StartLimitIntervalSec=0
 
 [Service]

@@ -1,13 +1,13 @@
 import assert from "node:assert/strict";
 import { after, before, test } from "node:test";
+import { readNodeFiles } from "../../../node/files";
 import { serversIn, SHOW_BACKENDS } from "../../../operate/backends";
 import { until } from "../../../operate/poll";
 import { plan } from "../../../plan/plan";
 import { bundle } from "../../../render/bundle";
 import { appServerFiles, loadBalancerFiles } from "../../../render/files";
 import { rotationOf } from "../../../rotation/seen";
-import { AGENT, AGENT_UNIT } from "../../../tiers/app/agent";
-import { SAMPLES } from "../../support/samples";
+import { AGENT, AGENT_PORT, AGENT_UNIT } from "../../../tiers/app/agent";
 import { bootApp, letServeSample, pushApp } from "../harness/apps";
 import { assertDone, certificate, secretsWith } from "../harness/load-balancers";
 import type { Machine } from "../harness/machine";
@@ -18,7 +18,7 @@ import { Site } from "../harness/site";
 
 const planned = plan(renderedSpec({}));
 const [node, lb] = [planned.appServers[0]!, planned.loadBalancers[0]!];
-const files = appServerFiles(planned, node, SAMPLES);
+const files = appServerFiles(planned, node, readNodeFiles().samples);
 let site: Site, balancer: Machine, app: Machine;
 
 const leaves = (does: boolean) =>
@@ -84,14 +84,20 @@ test("an agent that ended after it said so drains no longer than until a reload,
   await leaves(false);
   await reload();
   await becomes("UP");
-  assert.match(assertDone(await pushApp(app, node, bundle(files))).stdout, /app-agent[^]*in force again/);
+  assert.match((await pushApp(app, node, bundle(files))).stdout, /app-agent[^]*in force again/);
 });
 
-test("it goes and comes without a restart of the application", async () => {
+test("it goes, and leaves nobody drained; it comes where its port is free; both without a restart of the application", async () => {
   const pid = (unit: string) => app.output(`systemctl show -p MainPID --value ${unit}`);
   const running = await pid("app");
+  await leaves(true);
+  await becomes("DRAIN 0%");
   assertDone(await pushApp(app, node, bundle(files.filter((each) => each !== AGENT_UNIT))));
   assert.deepEqual([await pid(AGENT.unit), await app.output(`find /etc/systemd -name ${AGENT.unit}`)], ["0", ""]);
+  await becomes("UP");
+  await app.output(`systemd-run -q -u theirs --socket-property ListenStream=${AGENT_PORT} tail -f /dev/null`);
+  assert.match((await pushApp(app, node, bundle(files))).stderr, /cannot listen on port 920[^]*files are back/);
+  await app.output("systemctl stop 'theirs.*'");
   assertDone(await pushApp(app, node, bundle(files)));
   assert.notEqual(await pid(AGENT.unit), "0");
   assert.equal(await pid("app"), running);

@@ -183,7 +183,7 @@ test("a server that is listed before it is there costs nobody's time, nor one th
 
 test("an application that lets nobody in costs nobody's time, and what it has begun is answered before it restarts", async () => {
   const [app] = apps as [Machine, ...Machine[]];
-  const slow = "exec 3<>/dev/tcp/198.51.100.223/9000; sleep 4; printf 'GET /healthz HTTP/1.0\\r\\n\\r\\n' >&3; cat <&3";
+  const slow = "exec 3<>/dev/tcp/198.51.100.223/9000; sleep 6; printf 'GET /healthz HTTP/1.0\\r\\n\\r\\n' >&3; cat <&3";
   const begun = lb.run(`bash -c "${slow.replaceAll('"', '\\"')}"`);
   await until(
     "a connection that says nothing yet",

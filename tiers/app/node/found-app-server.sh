@@ -15,7 +15,7 @@ it has: $(ip -4 -o addr show scope global | awk '{ print $4 }' | paste -s -d ' '
     taken=$(listeners_on "$address" "$(setting "$1" PORTS)")
     [ -z "$taken" ] || fail "somebody else listens where the application or its release would:
 $taken
-Stop that, or choose another \`port\` for the group"
+Stop that, or choose another \`port\` for the group where it is that one"
 }
 
 # listeners_on ADDRESS "PORT…"

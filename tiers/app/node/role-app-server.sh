@@ -47,7 +47,7 @@ app_server_packages() {
 app_server_daemons() {
     local path
     echo app
-    for path in "$WORKERS"*.service; do [ ! -e "$path" ] || basename "$path" .service; done
+    for path in $APP_AGENT "$WORKERS"*.service; do [ ! -e "$path" ] || basename "$path" .service; done
 }
 
 app_server_validate() { ! validate_in_view $APP_UNIT || "$(runtime)_validate"; }
@@ -59,9 +59,12 @@ app_server_ended() { release_drop; }
 app_server_apply() {
     local unseen answers
     reload_unit_files
+    app_agent_takes_back
     network_apply
     running_unit_apply app-release.socket
     running_unit_apply app-agent.service
+    ! file_owned $APP_AGENT || wait_for 20 app_agent_listens || fail "the service by which load balancers drain this server does not listen:
+$(last_words app-agent)"
     if ! file_owned $APP_UNIT; then
         systemctl -q disable --now app 2>/dev/null || :
         workers_gone
@@ -99,6 +102,17 @@ $(last_words 'app-release*')"
     release_settled
     ! has_originals || : >"$TAKEN_OVER"
 }
+
+# Before it goes, on the way back of the push that brought it: load balancers keep its last word. Connections are still refused.
+app_agent_takes_back() {
+    ! file_owned $APP_AGENT && systemctl -q is-active app-agent || return 0
+    [ ! -e "$LEAVING_MARK" ] || mv "$LEAVING_MARK" "$INCOMING/leaving"
+    sleep "$SEEN_SECONDS"
+    systemctl stop app-agent
+    [ ! -e "$INCOMING/leaving" ] || mv "$INCOMING/leaving" "$LEAVING_MARK"
+}
+
+app_agent_listens() { tcp_listeners | grep -qF "pid=$(unit_property app-agent MainPID),"; }
 
 app_server_unapplied() {
     local path

@@ -4,6 +4,7 @@ set -eu
 
 SCRATCH=/var/lib/ha-cluster-scratch # not in STATE, which is root's alone
 SCRATCH_UNIT=ha-cluster-scratch.service
+FLAVOR_KEY=database.flavor # unless a store says its own
 SPARE_KIB=524288 # of the disk, for the database that serves
 
 restore_free_kib() { df -Pk /var/lib | awk 'NR == 2 { print $4 }'; }
@@ -91,7 +92,7 @@ restore_need_room() {
     [ $times -gt 0 ] || return 0
     bytes=$(repository_within 600 --no-lock stats --json "$1" </dev/null | sed -n 's/.*"total_size":\([0-9]*\).*/\1/p')
     needed=$((${bytes:-0} * times / 1024 + SPARE_KIB))
-    [ "$(restore_free_kib)" -ge $needed ] || fail "backup $1 may need $((needed / 1024)) MiB on every server, and $(uname -n) has $(($(restore_free_kib) / 1024)): give them a larger \`${FLAVOR_KEY:-database.flavor}\`"
+    [ "$(restore_free_kib)" -ge $needed ] || fail "backup $1 may need $((needed / 1024)) MiB on every server, and $(uname -n) has $(($(restore_free_kib) / 1024)): give them a larger \`$FLAVOR_KEY\`"
 }
 
 load_anew() {

@@ -186,9 +186,9 @@ def load():
     for name, size in scratch().info("keyspace").items():
         source, target = scratch(int(name[2:])), connect(db=int(name[2:]))
         for keys in [] if IN_SCRATCH else pages(source):
-            for portion, size in portions(source, keys):
+            for portion, needed in portions(source, keys):
                 if BESIDE:  # names are longer, and applications write meanwhile
-                    need_memory(size)
+                    need_memory(needed)
                 copy(source, target, portion)
             source.unlink(*keys)
         print(f"{size['keys']:12} keys  {name}")
