@@ -53,7 +53,7 @@ export const EFFECTS: Record<string, KeyEffect> = {
   "external.ipv4.cidr": {
     effect: "handover",
     words:
-      "to another subnet of the same network: load balancers have both addresses, then the new ones alone. [In one run](#another-external-network)",
+      "to another subnet of the same network: load balancers have both addresses, then the new ones alone. [In one run](change-a-cluster.md#another-external-network)",
   },
   "external.ipv4.gateway": { effect: "handover", words: "the default route of the load balancers" },
   "external.ipv4.loadBalancers": {
@@ -74,13 +74,13 @@ export const EFFECTS: Record<string, KeyEffect> = {
   "internal.cidr": {
     effect: "handover",
     words:
-      "to one that contains it: [all addresses stay](#a-larger-internal-network), and databases and applications restart nothing. Any other one is refused",
+      "to one that contains it: [all addresses stay](change-a-cluster.md#a-larger-internal-network), and databases and applications restart nothing. Any other one is refused",
   },
   "internal.builtAs": { effect: "refused", words: "addresses are counted from it, for life" },
   "internal.vip": {
     effect: "restart",
     words:
-      "load balancers have both; then databases and applications are told, one after the other; then load balancers have the new one alone. [In one run](#what-both-sides-must-agree-on)",
+      "load balancers have both; then databases and applications are told, one after the other; then load balancers have the new one alone. [In one run](change-a-cluster.md#what-both-sides-must-agree-on)",
   },
 
   "vips.<name>.ipv4": { effect: "handover", words: "who still asks for an address that goes gets no answer" },
@@ -145,7 +145,7 @@ export const EFFECTS: Record<string, KeyEffect> = {
   "database.port": {
     effect: "restart",
     words:
-      "load balancers listen on both; then applications are told, one after the other; then load balancers forget the old one. [In one run](#what-both-sides-must-agree-on)",
+      "load balancers listen on both; then applications are told, one after the other; then load balancers forget the old one. [In one run](change-a-cluster.md#what-both-sides-must-agree-on)",
   },
   "database.readPort": {
     effect: "restart",
@@ -186,12 +186,13 @@ export const EFFECTS: Record<string, KeyEffect> = {
   "ssh.user": {
     effect: "reload",
     words:
-      "each server that runs lets the new user in, by the old one's login; [the old one stays](#another-user) until you remove it",
+      "each server that runs lets the new user in, by the old one's login; [the old one stays](change-a-cluster.md#another-user) until you remove it",
   },
   "ssh.allowedFrom": { effect: "reload", words: "the machine that runs `pulumi up` must stay in it" },
   "ssh.authorizedKeys.<name>": {
     effect: "reload",
-    words: "every server lets it in, or does no longer; [who is logged in stays so](#operators-come-and-go)",
+    words:
+      "every server lets it in, or does no longer; [who is logged in stays so](turn-over-secrets.md#operators-come-and-go)",
   },
   "monitoring.from": {
     effect: "handover",
@@ -214,17 +215,17 @@ export const EFFECTS: Record<string, KeyEffect> = {
   "secretVersions.databasePassword": {
     effect: "restart",
     words:
-      "databases and stores accept both passwords; applications are told the new one, one after the other; then those refuse the old one. With `database.tls` certificates go with it, and databases restart. [In one run](#another-password)",
+      "databases and stores accept both passwords; applications are told the new one, one after the other; then those refuse the old one. With `database.tls` certificates go with it, and databases restart. [In one run](turn-over-secrets.md#another-password)",
   },
   "secretVersions.sshKey": {
     effect: "reload",
     words:
-      "each server lets the new key in, by the old one's login; when all do, each forgets the old one. [In one run](#another-key-of-the-program)",
+      "each server lets the new key in, by the old one's login; when all do, each forgets the old one. [In one run](turn-over-secrets.md#another-key-of-the-program)",
   },
   "secretVersions.hostKeys": {
     effect: "reload",
     words:
-      "each server shows the new one beside the old one; when all do, the old ones go. [In one run](#other-host-keys)",
+      "each server shows the new one beside the old one; when all do, the old ones go. [In one run](turn-over-secrets.md#other-host-keys)",
   },
   "secretVersions.vrrpPassword": {
     effect: "handover",
@@ -234,7 +235,7 @@ export const EFFECTS: Record<string, KeyEffect> = {
   rootSecret: {
     effect: "restart",
     words:
-      "every secret is made anew, as by another number of each in `secretVersions`. Refused unless `formerRootSecret` has the old one. [In one run](#another-root-secret)",
+      "every secret is made anew, as by another number of each in `secretVersions`. Refused unless `formerRootSecret` has the old one. [In one run](turn-over-secrets.md#another-root-secret)",
   },
   formerRootSecret: { effect: "nothing", words: "by itself" },
 };

@@ -1,7 +1,7 @@
 import { shellFunction } from "../base/shell";
 
 /** Makes lines `BACKEND SERVER STATUS` of haproxy's `show stat` (its management guide, "CSV format"). The server `BACKEND` is all of them together. */
-export const STATUS_LINES = shellFunction("node/balancer/haproxy-state.sh", "status_of_each");
+export const STATUS_LINES = shellFunction("node/balancer/haproxy-state.sh", "haproxy_statuses");
 
 /** Has a load balancer print these. */
 export const SHOW_BACKENDS = `/opt/ha-cluster/ask.sh unix /run/haproxy/admin.sock 'show stat' | ${STATUS_LINES}`;

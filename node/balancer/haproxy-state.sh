@@ -48,13 +48,13 @@ haproxy_drain_again() {
 # haproxy_statistics: lines of CSV, one for each server of each backend; the first one names the columns.
 haproxy_statistics() { "$HERE/ask.sh" unix "$HAPROXY_STATS" 'show stat -1 4 -1'; }
 
-# status_of_each <statistics: lines "BACKEND SERVER STATUS". Verbs and tests read by it too (operate/backends.ts).
+# haproxy_statuses <statistics: lines "BACKEND SERVER STATUS". Verbs and tests read by it too (operate/backends.ts).
 # haproxy says "DRAIN (agent)" of an operator's drain where there is an agent, and "UP" of the agent's own, which is a weight of 0.
-status_of_each() { awk -F, '!/^#/ && $2 != "FRONTEND" && NF >= 18 { sub(/ .agent.$/, "", $18); print $1, $2, ($18 ~ /^UP/ && $19 == "0" && $2 != "BACKEND" ? "DRAIN 0%" : $18) }'; }
+haproxy_statuses() { awk -F, '!/^#/ && $2 != "FRONTEND" && NF >= 18 { sub(/ .agent.$/, "", $18); print $1, $2, ($18 ~ /^UP/ && $19 == "0" && $2 != "BACKEND" ? "DRAIN 0%" : $18) }'; }
 
 # haproxy_served: backends with a server that gets requests.
 # Not a store's writer, which may be handing over in the same run.
-haproxy_served() { haproxy_statistics | status_of_each | awk '$1 !~ /[.]writer$/ && / (UP|no check)/ { print $1 }' | sort -u; }
+haproxy_served() { haproxy_statistics | haproxy_statuses | awk '$1 !~ /[.]writer$/ && / (UP|no check)/ { print $1 }' | sort -u; }
 
 # haproxy_unserved: those of $INCOMING/served that the file still has, and that have none by now.
 haproxy_unserved() {

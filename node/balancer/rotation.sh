@@ -50,7 +50,7 @@ earlier_connections() {
 
 # last_of SERVER: backends in which it is up, and no other one is.
 last_of() {
-    haproxy_statistics | status_of_each | awk -v server="$1" '
+    haproxy_statistics | haproxy_statuses | awk -v server="$1" '
         / (UP|no check)/ { if ($2 == server) its[$1]; else others[$1] }
         END { for (backend in its) if (!(backend in others)) print backend }
     ' | paste -s -d ' '

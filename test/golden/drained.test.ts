@@ -61,7 +61,7 @@ describe("haproxy starts with the servers drained that an operator has drained, 
       try {
         const statistics = await until(
           "haproxy to answer",
-          () => Promise.resolve(sh("haproxy_statistics | status_of_each")),
+          () => Promise.resolve(sh("haproxy_statistics | haproxy_statuses")),
           (text) => text !== "",
           { seconds: 10 },
         );

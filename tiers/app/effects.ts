@@ -33,7 +33,7 @@ export const APP_EFFECTS: Record<string, KeyEffect> = {
   "appServers.<name>.processes": {
     effect: "restart",
     words:
-      "each application restarts with it, one after the other. Where they answer more requests, load balancers send more when all do; where fewer, load balancers send fewer before. [In one run](#what-both-sides-must-agree-on)",
+      "each application restarts with it, one after the other. Where they answer more requests, load balancers send more when all do; where fewer, load balancers send fewer before. [In one run](change-a-cluster.md#what-both-sides-must-agree-on)",
   },
   "appServers.<name>.threads": { effect: "restart", words: "the same" },
   "appServers.<name>.port": {
@@ -57,7 +57,7 @@ export const APP_EFFECTS: Record<string, KeyEffect> = {
   },
   "appServers.<name>.addresses": existing(
     "handover",
-    "the servers themselves are not touched. [To `hosts` and back](#applications-on-hosts-that-exist) in one run",
+    "the servers themselves are not touched. [To `hosts` and back](change-a-cluster.md#applications-on-hosts-that-exist) in one run",
   ),
   "appServers.<name>.hosts.<name>.datacenter": existing("restart", "the application is told its datacenter"),
   "appServers.<name>.hosts.<name>.release": existing("nothing", "the push refuses a host that is none of it"),

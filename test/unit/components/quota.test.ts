@@ -14,7 +14,7 @@ const FIRST_BUILD: Record<string, [count: number, path: string]> = {
   network: [1, "(quota of networks)"],
   subnet: [1, "(quota of subnets)"],
   security_group: [4, "(quota of security groups)"],
-  security_group_rule: [42, "(quota of security group rules)"],
+  security_group_rule: [45, "(quota of security group rules)"],
 };
 
 test("what the project has no room for is said before anything is made, and to the last one there is room", async () => {
