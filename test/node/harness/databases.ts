@@ -56,7 +56,7 @@ export const mainPid = (machine: Machine): Promise<string> =>
 export async function synced(machine: Machine, nodes: number, seconds = 60): Promise<void> {
   const ask = `HERE=/opt/ha-cluster; . $HERE/common.sh; . $HERE/galera-history.sh
 said() { mariadb -N -e "SHOW STATUS LIKE 'wsrep_$1'" | cut -f 2; }
-state="$(said local_state) $(said ready) $(said cluster_status)"
+state="$(said local_state_comment) $(said ready) $(said cluster_status)"
 if galera_is_synced $state; then said cluster_size; else echo "not synced: $state"; fi`;
   await until(
     `${machine.name} is synced, with ${nodes} nodes`,
