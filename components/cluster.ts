@@ -7,7 +7,9 @@ import type { NodeFiles } from "../node/files";
 import type { Plan } from "../plan/plan";
 import { SCRIPTS } from "../base/file";
 import { abridged, besideScripts } from "../render/bundle";
+import { filesOf } from "../render/files";
 import { shown } from "../render/scripts";
+import { secretsOf } from "../render/secrets";
 import { DerivedSecrets } from "../secrets/derive";
 import { known, type Releases } from "../tiers/app/release";
 import { AppServer } from "./appServer";
@@ -69,7 +71,6 @@ export class Cluster extends pulumi.ComponentResource {
     const machines = this.machines(name, args, secrets);
     const { change, signatures = {} } = args;
     const { founded } = change;
-    const { environments = {}, backup, userPasswords } = args.secrets;
     const context: Context = {
       plan,
       secrets,
@@ -80,14 +81,16 @@ export class Cluster extends pulumi.ComponentResource {
       signatures,
       founded,
       releases,
-      environments,
-      ofDatabases: { backup, userPasswords },
+      content: (node) => ({
+        files: filesOf(plan, node, nodeFiles.samples),
+        secrets: secretsOf(plan, node, args.secrets, secrets),
+      }),
     };
 
     const ready = machines instanceof OpenStackMachines ? this.prepare(context, machines) : [];
     const { balancers, databases, stores, apps } = inTurn(plan, args.change, ready, {
       pause: (gate, by: LoadBalancer | undefined) => letPass(context, by?.door, parent, gate),
-      balancer: (node, gate) => new LoadBalancer(node.id, { context, node, secrets: args.secrets, gate }, parent),
+      balancer: (node, gate) => new LoadBalancer(node.id, { context, node, gate }, parent),
       database: (node, jump, gate) =>
         node.role === "witness"
           ? new Witness(node.id, { context, node, jump, gate }, parent)

@@ -1,13 +1,12 @@
 import type * as pulumi from "@pulumi/pulumi";
+import type { ConfigFile } from "../base/file";
 import type { NodeFiles } from "../node/files";
-import type { Secrets } from "../config/spec";
 import type { Change } from "../change/change";
 import type { Plan, PlannedServer } from "../plan/plan";
 import type { DerivedSecrets } from "../secrets/derive";
 import type { Releases } from "../tiers/app/release";
 import type { MachineSource } from "./machines/machine";
 import type { NodeScripts } from "./scripts";
-import type { DatabaseSecrets } from "../render/files";
 
 /** What every server of a cluster shares. */
 export interface Context {
@@ -21,10 +20,8 @@ export interface Context {
   signatures: Readonly<Record<string, string>>;
   /** A database of this stack was pushed to before, so that its cluster exists and no machine may found one. */
   founded: boolean;
-  /** Secret environment variables of applications, by group; in the clear. */
-  environments: Secrets["environments"] & {};
-  /** In the clear. */
-  ofDatabases: DatabaseSecrets;
+  /** What is pushed to a server; its secrets in the clear. */
+  content: (node: PlannedServer) => { files: ConfigFile[]; secrets: ConfigFile[] };
   /** What applications run, by group, as far as the stack file says it. */
   releases: Releases;
 }

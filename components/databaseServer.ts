@@ -2,7 +2,6 @@ import * as pulumi from "@pulumi/pulumi";
 import { databaseOf } from "../tiers/database/cluster";
 import { engineOf } from "../tiers/database/engines";
 import type { PlannedDatabase } from "../plan/plan";
-import { databaseFiles, databaseSecretFiles } from "../render/files";
 import { internalServer, type InternalServerArgs } from "./internalServer";
 
 /** One node of the cluster of databases. */
@@ -12,11 +11,9 @@ export class DatabaseServer extends pulumi.ComponentResource {
 
   constructor(name: string, args: InternalServerArgs<PlannedDatabase>, opts?: pulumi.ComponentResourceOptions) {
     super("ha-cluster:index:DatabaseServer", name, {}, opts);
-    const { plan, secrets, founded, ofDatabases } = args.context;
+    const { plan, founded } = args.context;
     const cluster = databaseOf(plan);
     const { machine, done } = internalServer(this, args, {
-      files: databaseFiles(plan, args.node),
-      secrets: databaseSecretFiles(cluster, secrets.databasePassword(cluster.user), ofDatabases),
       ...(args.node.founder && {
         founding: {
           name: "database-founding",

@@ -1,6 +1,5 @@
 import type * as pulumi from "@pulumi/pulumi";
 import type { InternalServer } from "../plan/plan";
-import { databaseTlsFiles } from "../render/databaseTls";
 import type { Context, Gate } from "./context";
 import type { LoadBalancer } from "./loadBalancer";
 import type { Machine } from "./machines/machine";
@@ -21,7 +20,7 @@ export interface InternalServerArgs<Node> {
 export function internalServer(
   parent: pulumi.Resource,
   { context, node, jump, gate }: InternalServerArgs<InternalServer>,
-  content: Pick<Push, "files" | "secrets" | "founding" | "delivery">,
+  besides: Pick<Push, "founding" | "delivery"> = {},
 ): { machine: Machine; done: pulumi.Resource } {
   // Its jump host has to be done first: loading the firewall there for the first time cuts connections that conntrack
   // has not seen begin, and they hang. Besides, a load balancer is the way out to package archives.
@@ -36,8 +35,8 @@ export function internalServer(
       scripts: context.scripts(node),
       change: context.change,
       signature: context.signatures[node.id],
-      ...content,
-      secrets: [...content.secrets, ...databaseTlsFiles(context.plan, node.role, context.secrets)],
+      ...context.content(node),
+      ...besides,
     },
     { parent },
     recognised(node.id, machine, context, turn),

@@ -1,7 +1,5 @@
 import * as pulumi from "@pulumi/pulumi";
-import type { Secrets } from "../config/spec";
 import type { PlannedLoadBalancer } from "../plan/plan";
-import { loadBalancerFiles, loadBalancerSecretFiles } from "../render/files";
 import type { Context, Gate } from "./context";
 import { beforeStop } from "./farewell";
 import { recognised } from "./login";
@@ -11,8 +9,6 @@ import type { Door } from "./machines/machine";
 export interface LoadBalancerArgs {
   context: Context;
   node: PlannedLoadBalancer;
-  /** What the stack file has of them, in the clear. */
-  secrets: Secrets;
   gate: Gate;
 }
 
@@ -26,7 +22,6 @@ export class LoadBalancer extends pulumi.ComponentResource {
   constructor(name: string, args: LoadBalancerArgs, opts?: pulumi.ComponentResourceOptions) {
     super("ha-cluster:index:LoadBalancer", name, {}, opts);
     const { context, node } = args;
-    const { plan } = context;
     const machine = context.machines.loadBalancer(
       node,
       (door) => beforeStop(node, door, context, { parent: this }, args.gate),
@@ -35,17 +30,15 @@ export class LoadBalancer extends pulumi.ComponentResource {
     );
     this.datacenter = node.datacenter;
     this.door = machine.door;
-    const vrrpPassword = args.secrets.vrrpPassword ?? context.secrets.vrrpPassword();
     this.done = push(
       node.id,
       {
         role: node.role,
         machine,
         scripts: context.scripts(node),
-        files: loadBalancerFiles(plan, node),
         change: context.change,
         signature: context.signatures[node.id],
-        secrets: loadBalancerSecretFiles(plan, vrrpPassword, args.secrets.certificateKeys),
+        ...context.content(node),
       },
       { parent: this },
       recognised(node.id, machine, context, args.gate),

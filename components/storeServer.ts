@@ -1,7 +1,5 @@
 import * as pulumi from "@pulumi/pulumi";
 import type { PlannedStoreServer } from "../plan/plan";
-import { filesOf } from "../render/files";
-import { storeSecretFiles } from "../render/stores";
 import { internalServer, type InternalServerArgs } from "./internalServer";
 
 /** One server of a store. */
@@ -11,7 +9,7 @@ export class StoreServer extends pulumi.ComponentResource {
 
   constructor(name: string, args: InternalServerArgs<PlannedStoreServer>, opts?: pulumi.ComponentResourceOptions) {
     super("ha-cluster:index:StoreServer", name, {}, opts);
-    const { plan, secrets, nodeFiles, change, ofDatabases } = args.context;
+    const { plan, change } = args.context;
     const { store, founder, internal } = args.node;
     // Those that were found in the cloud may have data, of which a lost state knows nothing.
     const withData = [
@@ -20,8 +18,6 @@ export class StoreServer extends pulumi.ComponentResource {
     ];
     const founded = plan.stores.some((each) => each.store === store && withData.includes(each.id));
     const { machine, done } = internalServer(this, args, {
-      files: filesOf(plan, args.node, nodeFiles.samples),
-      secrets: storeSecretFiles(plan, args.node, secrets, ofDatabases.backup),
       ...(founder && {
         founding: { name: `${store}.founding`, script: "store-founding.sh", what: "the store exists", founded },
       }),

@@ -1,6 +1,5 @@
 import * as pulumi from "@pulumi/pulumi";
 import type { WitnessServer } from "../plan/servers";
-import { filesOf } from "../render/files";
 import { internalServer, type InternalServerArgs } from "./internalServer";
 
 /** The third vote beside two databases. */
@@ -10,11 +9,7 @@ export class Witness extends pulumi.ComponentResource {
 
   constructor(name: string, args: InternalServerArgs<WitnessServer>, opts?: pulumi.ComponentResourceOptions) {
     super("ha-cluster:index:Witness", name, {}, opts);
-    const { plan, nodeFiles } = args.context;
-    const { machine, done } = internalServer(this, args, {
-      files: filesOf(plan, args.node, nodeFiles.samples),
-      secrets: [],
-    });
+    const { machine, done } = internalServer(this, args);
     this.done = done;
     this.registerOutputs({ serverId: machine.id, internal: args.node.internal });
   }

@@ -98,7 +98,8 @@ export function secretFilesOf(
   plan: Plan,
   node: PlannedServer,
   passwords: StorePasswords &
-    DatabaseSecrets & {
+    DatabaseSecrets &
+    Pick<Secrets, "environments"> & {
       vrrp: string;
       database: string;
       certificateKeys: Record<string, string>;
@@ -116,7 +117,7 @@ export function secretFilesOf(
     case "app-server":
       return appServerSecretFiles(
         plan.database && accountOf(plan.database, passwords.database),
-        passwordsOf(node.uses, passwords),
+        { ...passwords.environments?.[node.group], ...passwordsOf(node.uses, passwords) },
         node,
       );
   }

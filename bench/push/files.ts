@@ -2,15 +2,14 @@ import { chmodSync, mkdirSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { formatProblems } from "../../config/problems";
 import { readNodeFiles } from "../../node/files";
-import { databaseOf } from "../../tiers/database/cluster";
 import type { Stack } from "../../operate/stack";
 import { load } from "../../plan/load";
 import { serversOf } from "../../plan/plan";
 import type { Role } from "../../plan/servers";
 import type { ConfigFile } from "../../base/file";
-import { filesOf, secretFilesOf } from "../../render/files";
+import { filesOf } from "../../render/files";
+import { secretsOf } from "../../render/secrets";
 import { DerivedSecrets } from "../../secrets/derive";
-import { databaseTlsFiles } from "../../render/databaseTls";
 
 /** One machine and everything that is pushed to it, secrets included. */
 export interface Target {
@@ -39,23 +38,13 @@ export async function targets(stack: Stack): Promise<Targets> {
 
   const derived = new DerivedSecrets(secrets.root);
   const { samples } = readNodeFiles();
-  const passwords = {
-    vrrp: derived.vrrpPassword(),
-    database: derived.databasePassword(databaseOf(plan).user),
-    storePassword: derived.storePassword.bind(derived),
-    certificateKeys: secrets.certificateKeys,
-  };
   const nodes = serversOf(plan);
   const machines = nodes.map((node): Target => {
     const { hostname, role, datacenter, internal } = node;
     return {
       ...{ hostname, role, datacenter },
       address: node.role === "load-balancer" ? node.external.ipv4 : internal,
-      files: [
-        ...filesOf(plan, node, samples),
-        ...secretFilesOf(plan, node, passwords),
-        ...databaseTlsFiles(plan, role, derived),
-      ],
+      files: [...filesOf(plan, node, samples), ...secretsOf(plan, node, secrets, derived)],
     };
   });
   return {

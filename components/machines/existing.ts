@@ -2,7 +2,7 @@ import * as pulumi from "@pulumi/pulumi";
 import type { ExistingHost, Login } from "../../config/hosts";
 import { hostOf, type Plan, type InternalServer, type PlannedLoadBalancer, serversOf } from "../../plan/plan";
 import { renderAdoption, renderAppAdoption } from "../../render/existing";
-import { appServerFiles } from "../../render/files";
+import { filesOf } from "../../render/files";
 import type { Samples } from "../../tiers/app/samples";
 import type { Door, Machine, MachineSource } from "./machine";
 
@@ -29,7 +29,7 @@ export class ExistingMachines implements MachineSource {
   internalServer(node: InternalServer): Machine {
     if (node.role !== "app-server")
       throw new Error("databases and stores behind load balancers that exist are somebody else's");
-    return this.machine(hostOf(node), renderAppAdoption(node, appServerFiles(this.plan, node, this.samples)));
+    return this.machine(hostOf(node), renderAppAdoption(node, filesOf(this.plan, node, this.samples)));
   }
 
   private machine({ login, jump }: ExistingHost, adoption: string): Machine {
