@@ -42,6 +42,8 @@ import { checkTenants } from "./plan/lint/tenants";
 import { load } from "./plan/load";
 import { tenantsOf } from "./plan/tenants";
 import { RECOVERS } from "./recover/preview";
+import { filesOf } from "./render/files";
+import { checkRendered } from "./render/lint/lint";
 import { DerivedSecrets } from "./secrets/derive";
 import { readReleases } from "./operate/readReleases";
 import { changedReleases, withReleases } from "./tiers/app/release";
@@ -71,6 +73,7 @@ export = async () => {
   const shared = checkTenants(tenant, others.tenants, heldBy(deployed));
   const open = openToAll(config, plan);
   refuse([...shared.problems, ...read.problems, ...(neverBuilt(deployed) ? open : [])]);
+  refuse(checkRendered(plan, (node) => filesOf(plan, node, nodeFiles.samples)));
   warn([...warnings, ...read.warnings, ...open, ...others.warnings, ...shared.warnings]);
 
   const { mayDelete, mayReplace } = spec;

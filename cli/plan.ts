@@ -24,7 +24,9 @@ import { interruption } from "../operate/interruption";
 import { Stack } from "../operate/stack";
 import { describe } from "../plan/describe";
 import { checkTenants, NOTHING_HELD } from "../plan/lint/tenants";
-import { type Loaded, load } from "../plan/load";
+import { filesOf } from "../render/files";
+import { checkRendered } from "../render/lint/lint";
+import { load } from "../plan/load";
 import { tenantsOf } from "../plan/tenants";
 import { readReleases } from "../operate/readReleases";
 import { changedReleases, withReleases } from "../tiers/app/release";
@@ -34,8 +36,6 @@ const USAGE = `npm run plan -- [STACK | FILE]            prints what a stack fil
 npm run plan -- [STACK | FILE] --files ID  prints the configuration files of one server, e.g. lb-dc1
 npm run plan -- [STACK | FILE] --pin       writes everybody's place into the file: from then on the file alone says who stands where
   --alone   looks at the file alone, neither at the state that pulumi has of the stack nor at other stacks' files beside it`;
-
-type Plan = NonNullable<Loaded["plan"]>;
 
 /** Exit code: 0, 1 for problems in the stack file, 2 for wrong usage. */
 async function main(): Promise<number> {
@@ -71,7 +71,9 @@ async function main(): Promise<number> {
   const held = typeof deployed === "string" ? NOTHING_HELD : heldBy(deployed);
   const shared = checkTenants(tenant, others.tenants, held);
   const open = openToAll(raw, plan);
+  const nodeFiles = readNodeFiles();
   const wrong = [
+    ...checkRendered(plan, (node) => filesOf(plan, node, nodeFiles.samples)),
     ...shared.problems,
     ...read.problems,
     ...(typeof deployed !== "string" && neverBuilt(deployed) ? open : []),
@@ -79,7 +81,7 @@ async function main(): Promise<number> {
   if (wrong.length > 0) return refused(wrong, file);
   for (const warning of [...warnings, ...read.warnings, ...open, ...others.warnings, ...shared.warnings])
     console.error(`warning:\n${formatProblem(warning)}`);
-  if (values.files !== undefined) return printFiles(plan, values.files);
+  if (values.files !== undefined) return printFiles(bundlesOf(plan, nodeFiles.samples), values.files);
   if (typeof deployed === "string") {
     console.error(`not compared with what stands: ${deployed}`);
     if (values.pin && !values.alone) {
@@ -97,7 +99,6 @@ async function main(): Promise<number> {
     const change = changeOf(plan, deployed, intent);
     const against = refusals(plan, intent, secrets, deployed, change);
     if (against.length > 0) return refused(against, file);
-    const nodeFiles = readNodeFiles();
     const lines = [
       ...words(change, deployed, bundlesOf(plan, nodeFiles.samples)),
       ...otherTls(plan, deployed),
@@ -138,8 +139,7 @@ async function standing(name: string): Promise<Deployed | string> {
   }
 }
 
-function printFiles(plan: Plan, id: string): number {
-  const bundles = bundlesOf(plan, readNodeFiles().samples);
+function printFiles(bundles: Record<string, string>, id: string): number {
   const text = bundles[id];
   if (text === undefined) {
     console.error(`there is no server ${id}; there are ${Object.keys(bundles).join(", ")}`);

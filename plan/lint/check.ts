@@ -3,7 +3,6 @@ import type { Problem } from "../../config/problems";
 import type { Spec } from "../../config/spec";
 import type { Plan } from "../plan";
 import { checkAddresses } from "./addresses";
-import { checkBackends } from "./backends";
 import { checkBeforeBuilding } from "./beforeBuilding";
 import { checkCertificates, warnCertificates } from "./certificates";
 import { warnConnections } from "./connections";
@@ -15,7 +14,7 @@ import { checkVrrp } from "./vrrp";
 
 /**
  * What only shows once there is a plan: clashes with the servers' addresses, and layers that do not agree. Each layer is
- * compared with the spec, not with the code that planned it, so that one mistake does not excuse the other.
+ * compared with what the stack file says, and nothing that the plan decided is derived again. render/lint goes on from here to the files.
  *
  * @param now moment that certificates must be valid at
  * @param standing whose certificates are no reason to change nothing
@@ -26,7 +25,6 @@ export function checkPlan(spec: Spec, planned: Plan, now: Date, standing = NOTHI
     ...checkVips(spec, planned),
     ...checkVrrp(spec, planned),
     ...checkListeners(spec, planned),
-    ...checkBackends(spec, planned),
     ...checkFirewall(spec, planned),
     ...checkCertificates(spec, planned, now, standing),
     ...checkTimers(planned),

@@ -22,22 +22,32 @@ export interface Opening {
 /** From outside both firewalls, the machines' and the cloud's, let in what the stack file says, and nothing else. */
 export function* checkFirewall(spec: Spec, planned: Plan): Iterable<Problem> {
   // Of hosts that exist, the firewall is somebody else's.
-  if (!planned.database) return;
-  yield* checkOpenings(planned, "lb-external", outside(spec, zoneMembers(planned)));
+  if (planned.source === "existing") return;
+  yield* checkOpenings(planned, "lb-external", outside(spec), { among: isAskedFor });
   if (planned.firewall.masquerade !== spec.internal.cidr) {
     const cause = `load balancers masquerade ${planned.firewall.masquerade}, but the internal network is ${spec.internal.cidr}`;
     yield contradiction("internal.cidr", cause, FILE);
   }
 }
 
+/** By a key of the stack file; pings and adverts are the plan's decision. */
+export function isAskedFor({ protocol }: Flow): boolean {
+  return protocol !== "icmp" && protocol !== "vrrp";
+}
+
 /** Whether both firewalls of a zone let in these, and nothing else. */
-export function* checkOpenings(planned: Plan, zone: Zone, wanted: Opening[], inCloud = wanted): Iterable<Problem> {
+export function* checkOpenings(
+  planned: Plan,
+  zone: Zone,
+  wanted: Opening[],
+  { inCloud = wanted, among = () => true }: { inCloud?: Opening[]; among?: (flow: Flow) => boolean },
+): Iterable<Problem> {
   const { flows, cloudFlows } = planned.firewall;
   const members = zoneMembers(planned);
-  yield* checkZone(`the servers' firewall (${zone})`, flows[zone] ?? [], wanted, (flow) => flow.from);
+  yield* checkZone(`the servers' firewall (${zone})`, flows[zone]?.filter(among) ?? [], wanted, (flow) => flow.from);
   yield* checkZone(
     `the cloud's security group (${zone})`,
-    cloudFlows[zone] ?? [],
+    cloudFlows[zone]?.filter(among) ?? [],
     inCloud,
     ({ fromZone, from, family }) =>
       fromZone === undefined ? from : [...members[fromZone]![family], ...passedOn(planned, fromZone)],
@@ -70,7 +80,7 @@ function passedOn({ loadBalancers }: Plan, zone: Zone): string[] {
   return [...new Set(pairs.filter((pair) => pair.includes("/")))];
 }
 
-function outside(spec: Spec, members: Members): Opening[] {
+function outside(spec: Spec): Opening[] {
   const families: Family[] = spec.external.ipv6 ? ["ipv4", "ipv6"] : ["ipv4"];
   return families.flatMap((family): Opening[] => {
     const served = new Set(spec.vips.filter((vip) => vip[family] !== undefined).map((vip) => vip.name));
@@ -79,8 +89,6 @@ function outside(spec: Spec, members: Members): Opening[] {
       return from.length === 0 ? [] : [{ family, protocol: "tcp", port, from, path }];
     };
     return [
-      { family, protocol: "icmp", from: [], path: `external.${family}` },
-      { family, protocol: "vrrp", from: members["lb-external"][family], path: "datacenters" },
       ...named("ssh.allowedFrom", SSH_PORT, spec.ssh.allowedFrom),
       ...named("monitoring.from", METRICS_PORT, spec.monitoring.from),
       ...spec.services

@@ -1,7 +1,6 @@
 import type { Problem } from "../../config/problems";
 import type { Spec } from "../../config/spec";
-import type { Plan, PlannedLoadBalancer } from "../plan";
-import type { LoadBalancer } from "../servers";
+import type { Plan } from "../plan";
 import type { SyncGroup, VrrpInstance } from "../vrrp";
 import { contradiction, groupBy, onEach } from "./report";
 
@@ -10,59 +9,10 @@ const PATH = "(keepalived)";
 
 /** Whether the load balancers' VRRP instances understand each other, and elect one master for all of them. */
 export function* checkVrrp(spec: Spec, planned: Plan): Iterable<Problem> {
-  yield* onEach(planned, (node) => checkInstances(spec, node, planned.loadBalancers));
+  yield* onEach(planned, (node) => node.syncGroup.instances.flatMap((each) => [...checkVersion(spec, each)]));
   yield* checkAgreement(planned);
   yield* checkPrimary(spec, planned);
   yield* checkPriorities(planned);
-}
-
-/** The address a load balancer speaks VRRP from. */
-function ownAddress(node: LoadBalancer, name: VrrpInstance["name"]): string | undefined {
-  switch (name) {
-    case "EXTERN":
-      return node.external.ipv4;
-    case "EXTERN6":
-      return node.external.ipv6;
-    case "INTERN":
-      return node.internal;
-    default:
-      return name satisfies never;
-  }
-}
-
-function* checkInstances(spec: Spec, node: PlannedLoadBalancer, balancers: LoadBalancer[]): Iterable<Problem> {
-  for (const instance of node.syncGroup.instances) {
-    const { name, sourceIp, transport, peers, interface: device } = instance;
-    const own = ownAddress(node, name);
-    if (sourceIp !== own) {
-      yield contradiction(
-        PATH,
-        `${name} sends from ${sourceIp}, but the server's own address is ${own ?? "none"}`,
-        FILE,
-      );
-    }
-    // keepalived drops adverts of an address that is not among unicast_peer, and both sides become master.
-    const others = balancers.filter((each) => each.id !== node.id).map((each) => ownAddress(each, name));
-    const meant = name === "EXTERN6" ? "unicast" : spec.vrrp.transport;
-    if (transport !== meant) yield contradiction(PATH, `${name} sends by ${transport}, and not by ${meant}`, FILE);
-    const missing = new Set(others);
-    const strangers = peers.filter((peer) => !missing.delete(peer));
-    if (missing.size > 0) {
-      yield contradiction(PATH, `${name} lacks the unicast peers ${[...missing].join(", ")}`, FILE);
-    }
-    if (strangers.length > 0) {
-      yield contradiction(
-        PATH,
-        `${name} has unicast peers that are no other load balancer: ${strangers.join(", ")}`,
-        FILE,
-      );
-    }
-    const right = name === "INTERN" ? node.internalInterface : node.externalInterface;
-    if (device !== right) {
-      yield contradiction(PATH, `${name} runs on the interface ${device}, but its network is on ${right}`, FILE);
-    }
-    yield* checkVersion(spec, instance);
-  }
 }
 
 /** Adverts go out in whole seconds in version 2 (RFC 3768 section 5.3.7), in 12 bits of hundredths in version 3 (RFC 5798 section 5.2.7). */

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { Problem } from "../../../config/problems";
-import { checkInside } from "./inside";
+import { checkDecisions } from "./expected/decisions";
 import type { Spec } from "../../../config/spec";
 import { checkPlan } from "../../../plan/lint/check";
 import { plan, type Plan, type PlannedLoadBalancer } from "../../../plan/plan";
@@ -21,7 +21,7 @@ export function problemsOf(raw: Raw, mutate: (planned: Plan) => void = () => und
   const spec = specOf(raw);
   const planned = freshPlan(spec);
   mutate(planned);
-  return [...checkPlan(spec, planned, now), ...checkInside(spec, planned)];
+  return [...checkPlan(spec, planned, now), ...checkDecisions(spec, planned)];
 }
 
 /** Breaks a good plan in one way, and expects exactly one problem. */

@@ -1,9 +1,12 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { formatProblems } from "../../../config/problems";
-import { checkInside } from "./inside";
+import { checkDecisions } from "./expected/decisions";
 import { checkPlan } from "../../../plan/lint/check";
 import { plan } from "../../../plan/plan";
+import { filesOf } from "../../../render/files";
+import { checkRendered } from "../../../render/lint/lint";
+import { SAMPLES } from "../../support/samples";
 import { fc } from "../../support/draws";
 import { dualStack, ipv4Only, specOf, type Raw } from "../../support/specs";
 import { existingStack } from "../config/fixtures/bad-stacks";
@@ -12,7 +15,7 @@ import { NOW } from "./break";
 test("the plan of load balancers that exist has no problem", () => {
   const spec = specOf(existingStack());
   const planned = plan(spec);
-  assert.deepEqual([...checkPlan(spec, planned, NOW), ...checkInside(spec, planned)], []);
+  assert.deepEqual([...checkPlan(spec, planned, NOW), ...checkDecisions(spec, planned)], []);
 });
 
 const LETTERS = ["a", "b", "c", "d"];
@@ -122,7 +125,12 @@ test("the plan of a stack without problems has none", () => {
   fc.assert(
     fc.property(stack, (raw) => {
       const spec = specOf(raw);
-      const problems = checkPlan(spec, plan(spec), NOW);
+      const planned = plan(spec);
+      const problems = [
+        ...checkPlan(spec, planned, NOW),
+        ...checkDecisions(spec, planned),
+        ...checkRendered(planned, (node) => filesOf(planned, node, SAMPLES)),
+      ];
       assert.deepEqual(problems, [], formatProblems(problems, "plan"));
     }),
     { numRuns: 100 },

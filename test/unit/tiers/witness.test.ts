@@ -7,7 +7,7 @@ import { deployed } from "../../../change/read";
 import { standingOf } from "../../../change/standing";
 import { validate } from "../../../config/validate";
 import { describe } from "../../../plan/describe";
-import { checkInside } from "../plan/inside";
+import { checkDecisions } from "../plan/expected/decisions";
 import { plan, serversOf } from "../../../plan/plan";
 import { filesOf } from "../../../render/files";
 import { ENGINES } from "../../../tiers/database/engines";
@@ -50,7 +50,7 @@ test("whatever its name and slot, a witness comes and goes with no other change 
         slots[2],
       );
       assert.notEqual(planned.stores.find(({ founder }) => founder)!.datacenter, name);
-      assert.deepEqual(checkInside(specOf(now), planned), []);
+      assert.deepEqual(checkDecisions(specOf(now), planned), []);
       assert.match(describe(planned).ssh[planned.witness!.hostname]!, /^ssh -J /);
       assert.deepEqual(
         serversOf(planned).flatMap((node) => deployedWitness(filesOf(planned, node, SAMPLES))?.unit ?? []),

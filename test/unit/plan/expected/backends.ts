@@ -1,13 +1,13 @@
-import type { Problem } from "../../config/problems";
-import type { Service, Spec } from "../../config/spec";
-import type { DatabaseCluster } from "../../tiers/database/cluster";
-import { databaseBackendOf, engineOf, READERS_BACKEND } from "../../tiers/database/engines";
-import { existingBackends } from "../existing";
-import type { Backend } from "../haproxy";
-import type { Plan } from "../plan";
-import type { BackendServer } from "../servers";
-import { contradiction, groupBy, onEach, repeated } from "./report";
-import { backendOf, storeOf } from "../../tiers/store/stores";
+import type { Problem } from "../../../../config/problems";
+import type { Service, Spec } from "../../../../config/spec";
+import type { DatabaseCluster } from "../../../../tiers/database/cluster";
+import { databaseBackendOf, engineOf, READERS_BACKEND } from "../../../../tiers/database/engines";
+import { existingBackends } from "../../../../plan/existing";
+import type { Backend } from "../../../../plan/haproxy";
+import type { Plan } from "../../../../plan/plan";
+import type { BackendServer } from "../../../../plan/servers";
+import { contradiction, groupBy, onEach, repeated } from "../../../../plan/lint/report";
+import { backendOf, storeOf } from "../../../../tiers/store/stores";
 
 const FILE = "plan/planHaproxy.ts";
 

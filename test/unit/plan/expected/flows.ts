@@ -1,23 +1,33 @@
-import type { Problem } from "../../../config/problems";
-import { RELEASE_PORT, type Spec } from "../../../config/spec";
-import { SSH_PORT, type Zone } from "../../../plan/firewall";
-import { METRICS_PORT } from "../../../plan/haproxy";
-import { checkOpenings, type Members, type Opening, zoneMembers } from "../../../plan/lint/firewall";
-import type { Plan } from "../../../plan/plan";
-import { RELAY_PORT } from "../../../plan/relay";
-import type { DatabaseCluster } from "../../../tiers/database/cluster";
-import { engineOf } from "../../../tiers/database/engines";
-import { storeOf } from "../../../tiers/store/stores";
-import { AGENT_PORT } from "../../../tiers/app/agent";
+import type { Problem } from "../../../../config/problems";
+import { RELEASE_PORT, type Spec } from "../../../../config/spec";
+import { SSH_PORT, type Zone } from "../../../../plan/firewall";
+import { METRICS_PORT } from "../../../../plan/haproxy";
+import { checkOpenings, isAskedFor, type Members, type Opening, zoneMembers } from "../../../../plan/lint/firewall";
+import type { Plan } from "../../../../plan/plan";
+import { RELAY_PORT } from "../../../../plan/relay";
+import type { DatabaseCluster } from "../../../../tiers/database/cluster";
+import { engineOf } from "../../../../tiers/database/engines";
+import { storeOf } from "../../../../tiers/store/stores";
+import { AGENT_PORT } from "../../../../tiers/app/agent";
 
-/** Who may reach whom on the internal network is the plan's decision; this is what the tests expect of it. */
-export function checkInside(spec: Spec, planned: Plan): Problem[] {
+/** Who may reach whom on the internal network, and pings and adverts outside. */
+export function checkFlows(spec: Spec, planned: Plan): Problem[] {
   if (!planned.database) return [];
   // A gateway's port passes on what is for others, so the cloud can't look closer there.
   const gateway: Opening[] = [{ family: "ipv4", protocol: "any", from: [spec.internal.cidr], path: "internal.cidr" }];
-  return Object.entries(openings(spec, planned.database, zoneMembers(planned))).flatMap(([zone, wanted]) => [
-    ...checkOpenings(planned, zone as Zone, wanted, zone === "lb-internal" ? gateway : wanted),
-  ]);
+  const members = zoneMembers(planned);
+  const outside = (spec.external.ipv6 ? (["ipv4", "ipv6"] as const) : (["ipv4"] as const)).flatMap(
+    (family): Opening[] => [
+      { family, protocol: "icmp", from: [], path: `external.${family}` },
+      { family, protocol: "vrrp", from: members["lb-external"][family], path: "datacenters" },
+    ],
+  );
+  return [
+    ...checkOpenings(planned, "lb-external", outside, { among: (flow) => !isAskedFor(flow) }),
+    ...Object.entries(openings(spec, planned.database, members)).flatMap(([zone, wanted]) => [
+      ...checkOpenings(planned, zone as Zone, wanted, { inCloud: zone === "lb-internal" ? gateway : wanted }),
+    ]),
+  ];
 }
 
 function openings(spec: Spec, database: DatabaseCluster, members: Members): Record<string, Opening[]> {
