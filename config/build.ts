@@ -63,6 +63,7 @@ export function buildSpec(file: StackFile, stack: string, standing: Standing = N
       flavor: perDatacenter(group.flavor),
       image: group.image ?? file.image,
       ...(group.release !== undefined && { release: group.release }),
+      ...(group.keepReleases !== undefined && { keepReleases: group.keepReleases }),
       ...(group.migrate !== undefined && { migrate: group.migrate }),
       ...(group.readsPasswordFile && { readsPasswordFile: true }),
       uses: [...new Set(group.uses)].sort(),

@@ -226,6 +226,8 @@ export interface AppServers {
   release?: string;
   /** Shell command that is run once for each release, on one server, in its folder, before any server runs it. */
   migrate?: string;
+  /** How many releases stay on a server; five unless said here. */
+  keepReleases?: number;
   /** The application reads the databases' password from a file whenever it connects, and so needs no restart for another one. */
   readsPasswordFile?: true;
   /** Names of the stores that it is told of, sorted. */

@@ -77,6 +77,7 @@ export function applicationOf({ internal }: Spec, group: AppServers): Omit<AppSe
     runtime: group.runtime,
     capacity: group.capacity,
     port: group.port,
+    ...(group.keepReleases !== undefined && { keepReleases: group.keepReleases }),
     ...(group.migrate !== undefined && { migrate: group.migrate }),
     ...(group.readsPasswordFile && { readsPasswordFile: true }),
     workers: group.workers,

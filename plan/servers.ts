@@ -94,6 +94,8 @@ export interface AppServer extends Server, BackendServer {
   capacity: Capacity;
   /** Shell command that one server of the group runs in each new release. */
   migrate?: string;
+  /** How many releases stay on a server; five unless said here. */
+  keepReleases?: number;
   /** The application reads the databases' password from a file whenever it connects, and so needs no restart for another one. */
   readsPasswordFile?: true;
   /** Names of the stores that it is told of, sorted. */

@@ -30,7 +30,17 @@ const ONLY_MADE: PathPart[][] = [
 const ONLY_MADE_PER_GROUP = ["flavor", "image", "perDatacenter", "readsPasswordFile", "slots", "uses"];
 
 /** Keys that describe an application which this program runs. */
-const ONLY_RUN = ["environment", "migrate", "processes", "release", "runtime", "secrets", "threads", "workers"];
+const ONLY_RUN = [
+  "environment",
+  "keepReleases",
+  "migrate",
+  "processes",
+  "release",
+  "runtime",
+  "secrets",
+  "threads",
+  "workers",
+];
 
 /** Keys that describe machines which exist. */
 const ONLY_EXISTING: PathPart[][] = [

@@ -76,11 +76,12 @@ export function renderNeighbours(app: PlannedAppServer): string {
   return app.neighbours.map((address) => `${address}\n`).join("");
 }
 
-/** What a server is told to run, and, of a group one, to do before; see node/follow-release.sh. Nothing where releases are brought by hand. */
-export function releaseFiles({ release, migrates, migrate }: PlannedAppServer): ConfigFile[] {
-  if (release === undefined) return [];
+/** What a server is told to run and to keep, and, of a group one, to do before; see node/follow-release.sh. */
+export function releaseFiles({ release, migrates, migrate, keepReleases }: PlannedAppServer): ConfigFile[] {
+  const kept = keepReleases === undefined ? [] : [file("/etc/ha-cluster/keep-releases", `${keepReleases}\n`)];
+  if (release === undefined) return kept;
   const first = migrates ? [file(MIGRATE_FILE, `${migrate}\n`)] : [];
-  return [file(RELEASE_FILE, `${release}\n`), ...first];
+  return [file(RELEASE_FILE, `${release}\n`), ...first, ...kept];
 }
 
 /** What speaks to neighbours and to load balancers for the application. */

@@ -11,6 +11,11 @@ export const APP_EFFECTS: Record<string, KeyEffect> = {
     words:
       "each server in turn runs the new one when its requests are answered; where that does not load or answer, the old one goes on and `up` stops there. Without the line they keep what they run",
   },
+  "appServers.<name>.keepReleases": {
+    effect: "reload",
+    words:
+      "nothing restarts; with fewer, each server deletes its oldest releases at once, but for the one that runs and the one before",
+  },
   "appServers.<name>.workers.<name>": {
     effect: "reload",
     words: "each server restarts it, or stops one that is gone; it restarts with every release, too",

@@ -31,6 +31,7 @@ export const appServers = z
           .optional(),
         serversNamed: text("the name that the group's servers have", "app").optional(),
         release: text("the path of a folder or an archive with the application", "./shop").optional(),
+        keepReleases: wholeNumber("a number of releases", 2, 100, 10).optional(),
         workers: z
           .record(z.string(), text("a command", "php artisan queue:work"))
           .register(fields, {

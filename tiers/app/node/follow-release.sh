@@ -10,7 +10,7 @@ FORMER=$STATE/former-release     # what ran before the push under way, until it 
 # shellcheck disable=SC2034 # for take-release.sh and switch-release.sh
 PREVIOUS=$STATE/previous-release # what ran before the one that runs
 BROUGHT=$STATE/brought-releases  # names of those that bring-release.sh has unpacked, the newest last
-KEPT=5                           # of those
+KEEP_RELEASES=/etc/ha-cluster/keep-releases # how many of those; five where it is missing
 
 # lead_to_release PATH: in one step.
 lead_to_release() {
@@ -85,7 +85,7 @@ release_sweep() {
     [ -e "$BROUGHT" ] || return 0
     running=$(readlink "$CURRENT")
     before=$(cat "$PREVIOUS" 2>/dev/null) || :
-    head -n -$KEPT "$BROUGHT" | while read -r name; do
+    head -n "-$(cat $KEEP_RELEASES 2>/dev/null || echo 5)" "$BROUGHT" | while read -r name; do
         case releases/$name in "$running" | "$before") continue ;; esac
         rm -rf "$APP/releases/${name:?}"
     done
