@@ -1,6 +1,6 @@
 import { type ChildProcess, spawn } from "node:child_process";
 import { existsSync, mkdirSync, openSync, readFileSync, rmSync, writeFileSync } from "node:fs";
-import { dirname, join } from "node:path";
+import { dirname, isAbsolute, join } from "node:path";
 import { readScripts } from "./bundles";
 import { limitCgroup, makeCgroup, removeCgroup, weighCgroup } from "./cgroup";
 import { findImage } from "./image";
@@ -40,9 +40,10 @@ export class Machine {
   async boot(enabled: string[], image?: string): Promise<void> {
     const [upper, work] = [join(this.directory, "upper"), join(this.directory, "work")];
     for (const path of [upper, work, this.root]) mkdirSync(path, { recursive: true });
-    const layers = `lowerdir=${findImage(image)},upperdir=${upper},workdir=${work},volatile`;
+    const bare = image !== undefined && isAbsolute(image);
+    const layers = `lowerdir=${bare ? image : findImage(image)},upperdir=${upper},workdir=${work},volatile`;
     must("mount", "-t", "overlay", "overlay", "-o", layers, this.root);
-    must("chroot", this.root, "systemctl", "-q", "disable", ...DAEMONS);
+    if (!bare) must("chroot", this.root, "systemctl", "-q", "disable", ...DAEMONS);
     if (enabled.length > 0) must("chroot", this.root, "systemctl", "-q", "enable", ...enabled);
     this.write("/etc/cloud/cloud-init.disabled", "");
     this.hasScripts();

@@ -29,7 +29,7 @@ if (process.env["NODE_TEST_CONTEXT"]) tellLastWords(() => [...open].flatMap((sit
 /** A few machines on an external and an internal network. */
 export class Site {
   readonly machines: Machine[] = [];
-  /** The release of those that boot from now on; Debian 12 unless given. */
+  /** The release of those that boot from now on, or the root of a bare one; Debian 12 unless given. */
   image = process.env["HA_CLUSTER_IMAGE"];
   private constructor(
     /** Starts the names of all its namespaces. */

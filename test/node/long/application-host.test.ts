@@ -1,7 +1,9 @@
 import assert from "node:assert/strict";
 import { after, before, test } from "node:test";
 import { readNodeFiles } from "../../../node/files";
-import { RELEASE } from "../harness/image";
+import { noteFootprint } from "../harness/footprint";
+import { until } from "../../../operate/poll";
+import { bareImage, RELEASE } from "../harness/image";
 import { plan, type PlannedAppServer } from "../../../plan/plan";
 import { bundle } from "../../../render/bundle";
 import { renderAppAdoption } from "../../../render/existing";
@@ -10,13 +12,14 @@ import { appHost, existing, specOf } from "../../support/specs";
 import { letServeSample } from "../harness/apps";
 import { assertDone } from "../harness/load-balancers";
 import type { Machine } from "../harness/machine";
-import { repacked } from "../harness/repository";
 import { must, run } from "../harness/shell";
 import { Site } from "../harness/site";
 
 const SECRET = "a secret of the application";
 /** Of a machine that is no neighbour. */
 const STRANGER = "198.51.100.240";
+
+const OTHERS = { blog: "php", crm: "rails", api: "java" };
 
 const planned = plan(
   specOf(
@@ -27,7 +30,12 @@ const planned = plan(
           environment: { DATABASE_HOST: "db.example.com" },
           secrets: { DATABASE_PASSWORD: SECRET },
         },
-        shop: { hosts: { shop1: { ...appHost(223), release: RELEASE } }, runtime: "php" },
+        ...Object.fromEntries(
+          Object.entries({ shop: "php", ...OTHERS }).map(([group, runtime], at) => [
+            group,
+            { hosts: { [`${group}1`]: { ...appHost(223 + at), release: RELEASE } }, runtime },
+          ]),
+        ),
       },
     }),
   ),
@@ -36,29 +44,19 @@ const [SECOND, FIRST, SHOP] = ["app-web1", "app-web2", "shop-shop1"].map((id) =>
   planned.appServers.find((node) => node.id === id)!,
 ) as [PlannedAppServer, PlannedAppServer, PlannedAppServer];
 
+const THEIR_SITE = `set -e
+apt-get update
+DEBIAN_FRONTEND=noninteractive apt-get install -y --no-install-recommends apache2 php-fpm
+a2enmod proxy_fcgi
+a2enconf 'php*-fpm'
+echo '<?php echo "their", "s";' >/var/www/html/index.php
+echo 'FallbackResource /index.php' >/etc/apache2/conf-enabled/theirs.conf
+systemctl restart apache2`;
+
 let site: Site;
 let stranger: string;
 const hosts = new Map<PlannedAppServer, Machine>();
-let found: Map<PlannedAppServer, string>;
-
-/** All that somebody else may call theirs; a package's own files but for what it makes of them in /etc. */
-const FOOTPRINT = [
-  "cd /",
-  "find etc opt srv var/lib/ha-cluster -xdev ! -type d -print0 2>/dev/null | sort -z | xargs -0 stat -c '%n %a %U:%G %s'",
-  "find etc srv -xdev -type f -print0 | sort -z | xargs -0 sha256sum",
-  "find etc srv -xdev -type d -printf '%p %m %u:%g\\n' | sort",
-  "dpkg-query -W -f='${db:Status-Abbrev} ${Package} ${Version}\\n'",
-  "systemctl list-unit-files --no-legend | sort",
-  "systemctl list-units --no-legend --plain --state=active,failed --type=service,socket | awk '{ print $1, $3 }' | sort",
-].join("; ");
-
-async function footprints(): Promise<Map<PlannedAppServer, string>> {
-  const seen = await Promise.all(
-    [...hosts].map(async ([node, machine]) => [node, await machine.output(FOOTPRINT)] as const),
-  );
-  // The harness puts scripts there that Pulumi brings otherwise.
-  return new Map(seen.map(([node, text]) => [node, text.replace(/^opt\/ha-cluster\/.*\n/gm, "")]));
-}
+let changes: (() => Promise<string[]>)[];
 
 const files = (node: PlannedAppServer) => appServerFiles(planned, node, readNodeFiles().samples);
 
@@ -82,18 +80,20 @@ const ask = (from: string, { internal }: PlannedAppServer, port: number): Promis
 
 before(async () => {
   site = Site.open();
+  site.image = await bareImage();
   const booted = await Promise.all(
-    [FIRST, SECOND, SHOP].map(async (node) => {
+    planned.appServers.map(async (node) => {
       const machine = await site.boot(node.hostname, ["internal"]);
+      machine.hasScripts(node.runtime);
       await machine.output(`ip addr add ${node.internal}/26 dev eth0`);
       return [node, machine] as const;
     }),
   );
   for (const [node, machine] of booted) hosts.set(node, machine);
-  await Promise.all([FIRST, SECOND].map((node) => hosts.get(node)!.output(repacked("gunicorn", "python3-gunicorn"))));
+  await hosts.get(SHOP)!.output(THEIR_SITE);
   stranger = site.addNamespace("other", ["internal"]);
   must("ip", "-n", stranger, "addr", "add", `${STRANGER}/26`, "dev", "eth0");
-  found = await footprints();
+  changes = await Promise.all([...hosts.values()].map(noteFootprint));
 });
 after(() => site.close());
 
@@ -117,9 +117,7 @@ test("a host that does not suit is left alone, and the reason says what to do", 
 
 test("packages come, the application answers, and neighbours give each other its release", async () => {
   const first = hosts.get(FIRST)!;
-  await first.output("/opt/ha-cluster/adopt.sh <<END\n" + renderAppAdoption(FIRST, files(FIRST)) + "END");
-  await letServeSample(first);
-  assert.match(await push(FIRST), /installed gunicorn/);
+  assert.match(await found(FIRST), /installed gunicorn/);
   assert.match(await push(SECOND), /release: the sample, as on 198\.51\.100\.222/);
   for (const node of [FIRST, SECOND]) assert.match((await ask(stranger, node, 8080)).stdout, /^HTTP\/1\.1 200/);
   assert.match(
@@ -130,20 +128,52 @@ test("packages come, the application answers, and neighbours give each other its
   for (const node of [FIRST, SECOND]) assert.match(await push(node), /files: nothing to change/);
 });
 
-test("beside a service of theirs that the runtime needs as well", async () => {
-  const shop = hosts.get(SHOP)!;
-  await shop.output("/opt/ha-cluster/adopt.sh <<END\n" + renderAppAdoption(SHOP, files(SHOP)) + "END");
-  await letServeSample(shop);
-  await push(SHOP);
-  assert.match((await ask(stranger, SHOP, 8080)).stdout, /^HTTP\/1\.1 200/);
+async function found(node: PlannedAppServer): Promise<string> {
+  assert.equal((await adopt(node)).code, 0);
+  await letServeSample(hosts.get(node)!);
+  const said = await push(node);
+  assert.match((await ask(stranger, node, 8080)).stdout, /^HTTP\/1\.1 200/);
+  return said;
+}
+
+for (const node of planned.appServers.filter(({ group }) => group in OTHERS)) {
+  test(`${node.runtime} is installed and serves, also after a boot`, async () => {
+    const machine = hosts.get(node)!;
+    assert.match(await found(node), /installed /);
+    machine.powerOff();
+    await machine.powerOn();
+    await machine.output(`ip link set eth0 up; ip addr add ${node.internal}/26 dev eth0`);
+    await until(
+      "it serves",
+      () => ask(stranger, node, 8080),
+      ({ stdout }) => stdout.includes(`"${node.hostname}"`),
+      { seconds: 90 },
+    );
+    const logged = (): Promise<string> => machine.output("journalctl -q -b _UID=$(id -u www-data)");
+    await until("its words are in the journal", logged, Boolean);
+    assert.equal(await machine.output("systemctl list-units --no-legend 'tomcat*' 'php*-fpm*' 'apache*'"), "");
+  });
+}
+
+/** What their site answers, and who does. */
+async function theirs(): Promise<string> {
+  assert.match((await ask(stranger, SHOP, 80)).stdout, /theirs$/);
+  return hosts.get(SHOP)!.output("systemctl show -p MainPID -p UnitFileState apache2 'php*-fpm.service'");
+}
+
+test("beside a site of theirs on the same packages, which does not even restart", async () => {
+  const before = await theirs();
+  await found(SHOP);
+  assert.equal(await theirs(), before);
 });
 
 test("given back file by file, with the packages that it had and no other", async (t) => {
+  const before = await theirs();
   for (const machine of hosts.values()) {
     const left = await machine.run("/opt/ha-cluster/leave.sh");
     assert.equal(left.code, 0, left.text);
     t.diagnostic(left.text.trim());
   }
-  const now = await footprints();
-  for (const [node, text] of found) assert.equal(now.get(node), text, node.id);
+  assert.equal((await Promise.all(changes.map((since) => since()))).flat().join("\n"), "");
+  assert.equal(await theirs(), before);
 });

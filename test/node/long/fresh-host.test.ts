@@ -2,10 +2,10 @@ import assert from "node:assert/strict";
 import { after, before, test } from "node:test";
 import { until } from "../../../operate/poll";
 import { Hosts, hostsPlan, INTERNAL_VIP, VIP } from "../harness/hosts";
+import { noteFootprint } from "../harness/footprint";
+import { bareImage } from "../harness/image";
 import { Client } from "../harness/load-balancers";
-import { repacked } from "../harness/repository";
 import { Site } from "../harness/site";
-import { footprint } from "../../support/handmade";
 
 const planned = hostsPlan(false);
 /** Two of the three datacenters do. */
@@ -14,27 +14,14 @@ const nodes = planned.loadBalancers.slice(0, 2);
 let site: Site;
 let client: Client;
 let hosts: Hosts;
-let found: string[];
-
-const PACKAGES = "dpkg-query -W -f='${db:Status-Abbrev} ${Package} ${Version}\\n'";
-
-/** The scripts, which Pulumi brings otherwise; and what adduser and its like keep of before. */
-const OTHERS = /^opt\/ha-cluster\/.*\n|^.*etc\/(group|gshadow|passwd|shadow)-( .*)?\n/gm;
-
-const footprints = (): Promise<string[]> =>
-  Promise.all(
-    hosts.all.map(async (machine) => {
-      const text = await machine.output(`${footprint([VIP.ipv4, INTERNAL_VIP])}; ${PACKAGES}`);
-      return text.replace(OTHERS, "");
-    }),
-  );
+let changes: (() => Promise<string[]>)[];
 
 before(async () => {
   site = Site.open();
+  site.image = await bareImage();
   client = Client.on(site);
   hosts = await Hosts.boot(site, [2, 3]);
-  await Promise.all(hosts.all.map((machine) => machine.output(repacked("keepalived", "haproxy"))));
-  found = await footprints();
+  changes = await Promise.all(hosts.all.map(noteFootprint));
 });
 after(() => site.close());
 
@@ -57,10 +44,5 @@ test("a fresh host becomes a load balancer, and is given back as it was", async 
     assert.equal(left.code, 0, left.text);
     t.diagnostic(left.text.trim());
   }
-  const lacks = (one: string, other: string): string[] => other.split("\n").filter((line) => !one.includes(line));
-  for (const [at, now] of (await footprints()).entries())
-    assert.ok(
-      now === found[at],
-      `new: ${lacks(found[at]!, now).join("\n")}\ngone: ${lacks(now, found[at]!).join("\n")}`,
-    );
+  assert.equal((await Promise.all(changes.map((since) => since()))).flat().join("\n"), "");
 });
