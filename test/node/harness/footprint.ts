@@ -1,8 +1,11 @@
+import assert from "node:assert/strict";
 import type { Machine } from "./machine";
 
 /** What changes on any host that runs, or asks apt for something; and the scripts, which the harness brings in Pulumi's place. */
 const PASSING = [
   ...["/var/log", "/var/tmp", "/tmp", "/var/cache/apt", "/var/lib/apt/lists", "/var/backups"],
+  // Caches of the packages' tools, and their copies of what was before.
+  ...["/var/cache/debconf", "/var/cache/ldconfig", "/var/lib/dpkg/*-old", "/var/lib/ucf/*.[0-9]", "/etc/*-"],
   ...["/archive", "/opt/ha-cluster"],
 ];
 
@@ -16,14 +19,17 @@ apt-mark showmanual | sed 's/^/manual /'
 systemctl list-units --no-legend --plain --state=active,failed --type=service,socket,timer | awk '{ print $1, $3 }'
 nft list ruleset`;
 
-/** Notes a machine's whole disk, its packages and what runs. The function gives the lines that are gone (-) or new (+) since. */
-export async function noteFootprint(machine: Machine): Promise<() => Promise<string[]>> {
-  const look = async (): Promise<Set<string>> => new Set((await machine.output(LOOK)).split("\n"));
+/** Notes the machines' whole disks, their packages and what runs. The function fails with the lines that are gone (-) or new (+) since. */
+export async function noteFootprint(machines: Machine[]): Promise<() => Promise<void>> {
+  const lines = async (machine: Machine): Promise<string[]> =>
+    (await machine.output(LOOK)).split("\n").map((line) => `${machine.name} ${line}`);
+  const look = async (): Promise<Set<string>> => new Set((await Promise.all(machines.map(lines))).flat());
   const lacks = (sign: string, one: Set<string>, other: Set<string>): string[] =>
-    [...other].filter((line) => !one.has(line)).map((line) => `${machine.name} ${sign} ${line}`);
+    [...other].filter((line) => !one.has(line)).map((line) => `${sign} ${line}`);
   const before = await look();
   return async () => {
     const now = await look();
-    return [...lacks("-", now, before), ...lacks("+", before, now)];
+    const changes = [...lacks("-", now, before), ...lacks("+", before, now)];
+    assert.ok(changes.length === 0, `not as they were:\n${changes.join("\n")}`);
   };
 }

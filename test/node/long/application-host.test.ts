@@ -56,7 +56,7 @@ systemctl restart apache2`;
 let site: Site;
 let stranger: string;
 const hosts = new Map<PlannedAppServer, Machine>();
-let changes: (() => Promise<string[]>)[];
+let assertAsFound: () => Promise<void>;
 
 const files = (node: PlannedAppServer) => appServerFiles(planned, node, readNodeFiles().samples);
 
@@ -93,7 +93,7 @@ before(async () => {
   await hosts.get(SHOP)!.output(THEIR_SITE);
   stranger = site.addNamespace("other", ["internal"]);
   must("ip", "-n", stranger, "addr", "add", `${STRANGER}/26`, "dev", "eth0");
-  changes = await Promise.all([...hosts.values()].map(noteFootprint));
+  assertAsFound = await noteFootprint([...hosts.values()]);
 });
 after(() => site.close());
 
@@ -174,6 +174,6 @@ test("given back file by file, with the packages that it had and no other", asyn
     assert.equal(left.code, 0, left.text);
     t.diagnostic(left.text.trim());
   }
-  assert.equal((await Promise.all(changes.map((since) => since()))).flat().join("\n"), "");
+  await assertAsFound();
   assert.equal(await theirs(), before);
 });

@@ -14,14 +14,14 @@ const nodes = planned.loadBalancers.slice(0, 2);
 let site: Site;
 let client: Client;
 let hosts: Hosts;
-let changes: (() => Promise<string[]>)[];
+let assertAsFound: () => Promise<void>;
 
 before(async () => {
   site = Site.open();
   site.image = await bareImage();
   client = Client.on(site);
   hosts = await Hosts.boot(site, [2, 3]);
-  changes = await Promise.all(hosts.all.map(noteFootprint));
+  assertAsFound = await noteFootprint(hosts.all);
 });
 after(() => site.close());
 
@@ -44,5 +44,5 @@ test("a fresh host becomes a load balancer, and is given back as it was", async 
     assert.equal(left.code, 0, left.text);
     t.diagnostic(left.text.trim());
   }
-  assert.equal((await Promise.all(changes.map((since) => since()))).flat().join("\n"), "");
+  await assertAsFound();
 });

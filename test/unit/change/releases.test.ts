@@ -102,3 +102,12 @@ test("what a release needs once is done by one server before any other of its gr
     { numRuns: draws(20), includeErrorInReport: true },
   );
 });
+
+test("how many releases stay comes to every server of the group, and stops none", () => {
+  const standing = deployed(stateOf(told("one")));
+  const now = told("one", { appServers: { app: { keepReleases: 9 } } });
+  const bundles = bundlesOf(now, SAMPLES);
+  for (const { id } of now.appServers) assert.match(bundles[id]!, /keep-releases .*\n9\n/);
+  const [first] = words(changeOf(now, standing, NOTHING_MEANT), standing, bundles);
+  assert.equal(first, "dc1  app-dc1-1: keep-releases changed; nothing stops");
+});
