@@ -7,6 +7,8 @@
 #   original/absent       those that were not
 #   original/directories  directories that were not there, the deepest last
 #   original/installed    packages that were not there and have come by a push
+#   original/users        names of those that were there before these
+#   original/leavings     lines "unit|user NAME FILE": of these packages, noted before they go
 #   original/taken-over   exists while the daemons run on our files
 set -eu
 
@@ -63,6 +65,7 @@ restore_originals() {
 # replaces in brackets: "Inst NAME [OLD] (NEW …)".
 originals_note_coming() {
     has_originals || return 0
+    [ -s "$ORIGINAL/installed" ] || cut -d : -f 1 /etc/passwd >"$ORIGINAL/users"
     LC_ALL=C apt-get -s "$@" | sed -n 's/^Inst \([^ ]*\) (.*/\1/p' >>"$ORIGINAL/installed"
     sync "$ORIGINAL/installed"
 }
@@ -75,6 +78,7 @@ originals_remove_installed() {
     local left
     [ -s "$ORIGINAL/installed" ] || return 0
     : >"$APT_WORDS"
+    list_leavings >>"$ORIGINAL/leavings"
     packages_forbid_starts
     # shellcheck disable=SC2046 # one word per package
     packages_patiently dpkg --purge $(sort -u "$ORIGINAL/installed") || :
@@ -85,4 +89,33 @@ originals_remove_installed() {
     left=$(dpkg-query -W -f='${db:Status-Status} ${Package}\n' $(sort -u "$ORIGINAL/installed") 2>/dev/null |
         sed -n 's/^installed //p' | paste -s -d ' ')
     [ -z "$left" ] || say "packages that came with us and that others need by now stay: $left"
+    drop_leavings
+}
+
+# What a purge leaves: units that a boot has started, as policy-rc.d forbids to stop them too, and users of sysusers.d(5).
+list_leavings() {
+    local path
+    sort -u "$ORIGINAL/installed" | xargs dpkg-query -L 2>/dev/null | while read -r path; do
+        case $path in
+        */systemd/system/*@.*) ;;
+        */systemd/system/*.service | */systemd/system/*.timer | */systemd/system/*.socket) echo "unit ${path##*/} $path" ;;
+        */sysusers.d/*.conf) [ ! -e "$path" ] || awk '$1 ~ /^u/ { print "user", $2, FILENAME }' "$path" ;;
+        esac
+    done
+}
+
+drop_leavings() {
+    local kind name path
+    systemctl daemon-reload
+    while read -r kind name path; do
+        [ ! -e "$path" ] || continue # its package stays
+        if [ "$kind" = user ]; then
+            [ -s "$ORIGINAL/users" ] && ! grep -qxF "$name" "$ORIGINAL/users" && grep -q "^$name:" /etc/passwd || continue
+            userdel "$name" || say "the user $name came with a package, and stays"
+        elif [ "$(unit_property "$name" LoadState)" = not-found ]; then
+            systemctl stop "$name" 2>/dev/null || :
+            systemctl reset-failed "$name" 2>/dev/null || :
+            rm -f "/var/lib/systemd/timers/stamp-$name"
+        fi
+    done <"$ORIGINAL/leavings"
 }

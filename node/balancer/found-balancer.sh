@@ -72,6 +72,11 @@ load_balancer_returns() {
         rm -f /etc/iproute2/rt_addrprotos.d/keepalived.conf
         rmdir /etc/iproute2/rt_addrprotos.d /etc/iproute2 2>/dev/null || :
     fi
+    # Where systemd has mounted the journal's socket for it.
+    if ! is_original haproxy && ! sh -c 'command -v haproxy' >/dev/null; then
+        rm -f /var/lib/haproxy/dev/log
+        rmdir /var/lib/haproxy/dev /var/lib/haproxy 2>/dev/null || :
+    fi
     say "as they were: $(paste -s -d ';' "$ORIGINAL/units")"
 }
 

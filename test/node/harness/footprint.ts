@@ -6,6 +6,8 @@ const PASSING = [
   ...["/var/log", "/var/tmp", "/tmp", "/var/cache/apt", "/var/lib/apt/lists", "/var/backups"],
   // Caches of the packages' tools, and their copies of what was before.
   ...["/var/cache/debconf", "/var/cache/ldconfig", "/var/lib/dpkg/*-old", "/var/lib/ucf/*.[0-9]", "/etc/*-"],
+  // Their notes on packages that are gone.
+  ...["/var/lib/apt/extended_states", "/var/lib/php/modules/*/disabled_by_maint"],
   ...["/archive", "/opt/ha-cluster"],
 ];
 

@@ -42,9 +42,15 @@ app_server_lets_go() {
 }
 
 app_server_returns() {
+    local hook
     systemctl daemon-reload
     leaving_accept_new
     rm -rf "${APP:?}"
+    # No unit says the runtime any more.
+    for hook in "$HERE"/runtime-*.sh; do
+        hook=$(basename "${hook##*/runtime-}" .sh)_returns
+        ! command -v "$hook" >/dev/null || "$hook"
+    done
     originals_remove_installed
 }
 
