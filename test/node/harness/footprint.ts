@@ -18,7 +18,7 @@ ${FIND} -type f -print0 | xargs -0 cksum
 cat /etc/passwd /etc/group
 dpkg-query -W -f='\${db:Status-Abbrev} \${Package} \${Version}\\n'
 apt-mark showmanual | sed 's/^/manual /'
-systemctl list-units --no-legend --plain --state=active,failed --type=service,socket,timer | awk '{ print $1, $3 }'
+systemctl list-units --no-legend --plain --state=running,listening,waiting,failed --type=service,socket,timer | awk '{ print $1, $3 }'
 nft list ruleset`;
 
 /** Notes the machines' whole disks, their packages and what runs. The function fails with the lines that are gone (-) or new (+) since. */
