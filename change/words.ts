@@ -6,7 +6,7 @@ import type { Change } from "./change";
 import type { Deployed } from "./deployed";
 import { changedFiles } from "./files";
 import type { PlannedServer } from "../plan/plan";
-import { RELEASE_FILE } from "../tiers/app/release";
+import { KEEP_FILE, RELEASE_FILE } from "../tiers/app/release";
 import { RUNTIMES } from "../tiers/app/runtimes";
 import { ENGINES } from "../tiers/database/engines";
 import { restartsForSample } from "../tiers/app/samples";
@@ -275,7 +275,7 @@ function how(planned: PlannedServer, files: string[]): string {
   const effect =
     restartOf(planned, files) ??
     (hands ? HANDED_OVER : released ? "its requests are answered before it runs that release" : "nothing stops");
-  return `${shown} changed; ${effect}`;
+  return `${shown} changed; ${effect}${files.includes(KEEP_FILE) ? "; releases beyond that number are deleted" : ""}`;
 }
 
 function restartOf(node: PlannedServer, files: string[]): string | undefined {

@@ -8,6 +8,7 @@ import { PASSWORD_FILE } from "./keepalived";
 import { SECRET_ENVIRONMENT, SECRET_SETTINGS } from "./app/environment";
 import { loadBalancerStanzas, renderAddresses, renderStanzas } from "./network";
 import { AGENT_PORT } from "../tiers/app/agent";
+import { runtimeOf } from "../tiers/app/runtimes";
 
 /** What is ours on a host that somebody else built: no firewall, no kernel settings, none of the interfaces that are there. */
 const OURS = [
@@ -68,12 +69,14 @@ ${Object.entries(unsaidTimeouts(node.haproxy))
  *
  * @param files all that it gets, but for secrets
  */
-export function renderAppAdoption({ host, internal, port }: PlannedAppServer, files: readonly ConfigFile[]): string {
+export function renderAppAdoption(node: PlannedAppServer, files: readonly ConfigFile[]): string {
+  const { host, internal, port } = node;
+  const { folder } = runtimeOf(node);
   return `ROLE=app-server
 RELEASE=${host!.release}
 ADDRESS=${internal}
 PORTS=${port} ${RELEASE_PORT} ${AGENT_PORT}
-${renderOurs([...files.map(({ path }) => path), SECRET_SETTINGS, SECRET_ENVIRONMENT])}`;
+${folder === undefined ? "" : `FOLDER=${folder}\n`}${renderOurs([...files.map(({ path }) => path), SECRET_SETTINGS, SECRET_ENVIRONMENT])}`;
 }
 
 function renderOurs(paths: readonly string[]): string {

@@ -7,7 +7,7 @@
 #   original/absent       those that were not
 #   original/directories  directories that were not there, the deepest last
 #   original/installed    packages that were not there and have come by a push
-#   original/users        names of those that were there before these
+#   original/users        names of those that were there before any of these
 #   original/leavings     lines "unit|user NAME FILE": of these packages, noted before they go
 #   original/taken-over   exists while the daemons run on our files
 set -eu
@@ -65,7 +65,7 @@ restore_originals() {
 # replaces in brackets: "Inst NAME [OLD] (NEW …)".
 originals_note_coming() {
     has_originals || return 0
-    [ -s "$ORIGINAL/installed" ] || cut -d : -f 1 /etc/passwd >"$ORIGINAL/users"
+    cut -d : -f 1 /etc/passwd >>"$ORIGINAL/users"
     LC_ALL=C apt-get -s "$@" | sed -n 's/^Inst \([^ ]*\) (.*/\1/p' >>"$ORIGINAL/installed"
     sync "$ORIGINAL/installed"
 }

@@ -5,7 +5,7 @@ import type { PlannedAppServer } from "../../plan/plan";
 import { type ConfigFile, file, SCRIPTS } from "../../base/file";
 import { confined } from "../../base/confinement";
 import { DATABASE_CA_FILE, DATABASE_PASSWORD_FILE } from "./environment";
-import { MIGRATE_FILE, RELEASE_FILE } from "../../tiers/app/release";
+import { KEEP_FILE, MIGRATE_FILE, RELEASE_FILE } from "../../tiers/app/release";
 import { runtimeOf } from "../../tiers/app/runtimes";
 import { hasTls } from "../../tiers/database/tls";
 import { AGENT_UNIT } from "../../tiers/app/agent";
@@ -78,7 +78,7 @@ export function renderNeighbours(app: PlannedAppServer): string {
 
 /** What a server is told to run and to keep, and, of a group one, to do before; see node/follow-release.sh. */
 export function releaseFiles({ release, migrates, migrate, keepReleases }: PlannedAppServer): ConfigFile[] {
-  const kept = keepReleases === undefined ? [] : [file("/etc/ha-cluster/keep-releases", `${keepReleases}\n`)];
+  const kept = keepReleases === undefined ? [] : [file(KEEP_FILE, `${keepReleases}\n`)];
   if (release === undefined) return kept;
   const first = migrates ? [file(MIGRATE_FILE, `${migrate}\n`)] : [];
   return [file(RELEASE_FILE, `${release}\n`), ...first, ...kept];

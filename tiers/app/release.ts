@@ -31,6 +31,9 @@ export interface Packed {
 /** The file that tells a server its release; see node/follow-release.sh. */
 export const RELEASE_FILE = "/etc/ha-cluster/release";
 
+/** How many releases stay, where the stack file says it. */
+export const KEEP_FILE = "/etc/ha-cluster/keep-releases";
+
 /** The command that a release needs once, on the one server of a group that runs it. */
 export const MIGRATE_FILE = "/etc/ha-cluster/migrate";
 

@@ -136,13 +136,15 @@ async function found(node: PlannedAppServer): Promise<string> {
   return said;
 }
 
-test("a folder of theirs where Tomcat would write is refused, and outlives the way back, as a user of its name does", async () => {
+test("a folder of theirs where Tomcat would write is refused, and a user of theirs with its name stays", async () => {
   const node = planned.appServers.find(({ runtime }) => runtime === "java")!;
   const machine = hosts.get(node)!;
-  await machine.output("mkdir -p /var/cache/app/work; useradd --system tomcat");
-  await assert.rejects(found(node), /this host has \/var\/cache\/app, where/);
-  await machine.output(`set -e; cp -a /opt/ha-cluster /tmp; /opt/ha-cluster/leave.sh; mv /tmp/ha-cluster /opt
-rmdir /var/cache/app/work /var/cache/app; userdel tomcat`);
+  const leave = "set -e; cp -a /opt/ha-cluster /tmp; /opt/ha-cluster/leave.sh; mv /tmp/ha-cluster /opt";
+  await machine.output("mkdir /var/cache/app; useradd --system tomcat");
+  assert.match((await adopt(node)).stderr, /this host has \/var\/cache\/app/);
+  await machine.output(`${leave}; rmdir /var/cache/app`);
+  await found(node);
+  await machine.output(`${leave}; userdel tomcat`);
 });
 
 for (const node of planned.appServers.filter(({ group }) => group in OTHERS)) {

@@ -109,5 +109,5 @@ test("how many releases stay comes to every server of the group, and stops none"
   const bundles = bundlesOf(now, SAMPLES);
   for (const { id } of now.appServers) assert.match(bundles[id]!, /keep-releases .*\n9\n/);
   const [first] = words(changeOf(now, standing, NOTHING_MEANT), standing, bundles);
-  assert.equal(first, "dc1  app-dc1-1: keep-releases changed; nothing stops");
+  assert.equal(first, "dc1  app-dc1-1: keep-releases changed; nothing stops; releases beyond that number are deleted");
 });

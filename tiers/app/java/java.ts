@@ -30,6 +30,7 @@ KillMode=mixed
 `,
   },
   files: (capacity) => [file(SETTINGS, renderTomcat(capacity))],
+  folder: BASE,
   says: [/ maxThreads="(\d+)"/],
   held: ["^tomcat", "^openjdk-", "^lib.*-java$"],
   sample: ["index.jsp", "WEB-INF/web.xml"],

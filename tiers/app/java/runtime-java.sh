@@ -2,22 +2,12 @@
 # Applications in Java, under Tomcat. Sourced by roles.sh.
 set -eu
 
-JAVA_BASE=/var/cache/app # uploads and compiled pages, see java.ts
-
 java_packages() { printf '%s\n' tomcat10 "$(app_driver libmariadb-java libpostgresql-jdbc-java)"; }
 
 java_settings() { echo /etc/app/tomcat.xml; }
 
-java_validate() {
-    ! has_originals || [ -e "$APP_UNIT" ] || [ ! -e $JAVA_BASE ] || java_has_base ||
-        fail "this host has $JAVA_BASE, where Tomcat would write and delete: move it away, or take another host"
-    # Tomcat goes on with the default of what it can't read.
-    validate_by python3 python3 -c 'import sys, xml.dom.minidom; xml.dom.minidom.parse(sys.argv[1])' "$VIEW/etc/app/tomcat.xml"
-}
-
-java_has_base() { [ "$(readlink $JAVA_BASE/conf)" = /etc/tomcat10 ]; }
-
-java_returns() { ! java_has_base || rm -rf $JAVA_BASE; }
+# Tomcat goes on with the default of what it can't read.
+java_validate() { validate_by python3 python3 -c 'import sys, xml.dom.minidom; xml.dom.minidom.parse(sys.argv[1])' "$VIEW/etc/app/tomcat.xml"; }
 
 java_prepare() { app_rest_service tomcat10; }
 

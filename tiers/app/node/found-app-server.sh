@@ -1,12 +1,14 @@
 #!/bin/sh
 # An application on a host that somebody else built: what would be in its way there, and how the host is given back. Sourced by roles.sh.
+#
+#   original/folder  the runtime's own, which was not there
 set -eu
 
 # app_server_suits FACTS: before anything is ours there.
 app_server_suits() {
     local path address taken
     ! has_originals || return 0
-    for path in "$APP" "$APP_UNIT"; do
+    for path in "$APP" "$APP_UNIT" $(setting "$1" FOLDER); do
         ! file_exists "$path" || fail "this host has $path, which is the name of what would come here: move it away, or take another host"
     done
     address=$(setting "$1" ADDRESS)
@@ -17,6 +19,8 @@ it has: $(ip -4 -o addr show scope global | awk '{ print $4 }' | paste -s -d ' '
 $taken
 Stop that, or choose another \`port\` for the group where it is that one"
 }
+
+app_server_found() { setting "$ORIGINAL/facts.new" FOLDER >"$ORIGINAL/folder"; }
 
 # listeners_on ADDRESS "PORT…"
 listeners_on() {
@@ -42,15 +46,10 @@ app_server_lets_go() {
 }
 
 app_server_returns() {
-    local hook
     systemctl daemon-reload
     leaving_accept_new
     rm -rf "${APP:?}"
-    # No unit says the runtime any more.
-    for hook in "$HERE"/runtime-*.sh; do
-        hook=$(basename "${hook##*/runtime-}" .sh)_returns
-        ! command -v "$hook" >/dev/null || "$hook"
-    done
+    [ ! -e "$ORIGINAL/folder" ] || xargs rm -rf <"$ORIGINAL/folder"
     originals_remove_installed
 }
 
