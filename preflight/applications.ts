@@ -32,7 +32,7 @@ export function judgeApplication(look: AppLook): HostFinding[] {
     problem(`does not have ${host.internal}`, "write the address that the host has as its `internal`");
   // What is there and listens is ours.
   if (facts.adopted) return found;
-  for (const place of facts.taken)
+  for (const place of [...facts.taken, ...facts.caches.filter((path) => path === host.folder)])
     problem(`has ${place}, which is the name of what would come there`, "move it away, or take another host");
   for (const { address, port, process } of facts.listeners)
     if (host.ports.includes(port) && covers(address, host.internal))

@@ -5,6 +5,7 @@ import { unsaidTimeouts } from "../plan/existing";
 import { hostOf, type Plan, serversOf } from "../plan/plan";
 import type { Expected } from "./expected";
 import { AGENT_PORT } from "../tiers/app/agent";
+import { runtimeOf } from "../tiers/app/runtimes";
 
 /** What preflight asks of hosts that exist. */
 export function expectedOf(spec: Spec, machines: ExistingMachines, plan: Plan): Expected {
@@ -20,8 +21,9 @@ export function expectedOf(spec: Spec, machines: ExistingMachines, plan: Plan): 
       interfaces: spec.interfaces,
       release: host.release,
     })),
-    applications: plan.appServers.map(({ hostname, internal, port, host }) => ({
+    applications: plan.appServers.map(({ hostname, internal, port, host, runtime }) => ({
       ...{ name: hostname, internal, ports: [port, RELEASE_PORT, AGENT_PORT], release: host!.release },
+      folder: runtimeOf({ runtime }).folder,
     })),
     vips,
     routerIds: [ipv4, ...(vips.ipv6.length > 0 ? [ipv6] : []), internal],

@@ -30,6 +30,8 @@ export interface AppHost {
   internal: string;
   /** On which it is to listen. */
   ports: number[];
+  /** In which its runtime is to write. */
+  folder?: string | undefined;
   release: Release;
 }
 

@@ -28,6 +28,8 @@ export interface HostFacts {
   adopted: boolean;
   /** Names that an application would have there, and somebody else has. */
   taken: string[];
+  /** Paths of all in /var/cache. */
+  caches: string[];
   /** The longest that its haproxy.cfg has, in seconds. */
   timeouts: Record<string, number>;
 }
@@ -62,6 +64,7 @@ export function parseFacts(text: string, asked: number, answered: number): HostF
     unattended: all("unattended").map(([daemon]) => daemon!),
     adopted: one("adopted") === "yes",
     taken: all("taken").map(([place]) => place!),
+    caches: all("cache").map((words) => words.join(" ")),
     timeouts: byFirst("timeout", Number),
   };
 }

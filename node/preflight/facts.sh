@@ -47,6 +47,7 @@ fact nonlocal-bind "$(cat /proc/sys/net/ipv4/ip_nonlocal_bind)"
 fact ipv6-disabled "$(cat /proc/sys/net/ipv6/conf/all/disable_ipv6 2>/dev/null || echo 1)"
 [ ! -e /var/lib/ha-cluster/original/complete ] || fact adopted yes
 for place in /srv/app /etc/systemd/system/app.service; do [ ! -e $place ] || fact taken $place; done
+for place in /var/cache/*; do fact cache "$place"; done
 # By the function of node/balancer/timeouts.sh, which comes before this text.
 if [ -r /etc/haproxy/haproxy.cfg ]; then longest_timeouts </etc/haproxy/haproxy.cfg | sed 's/^/timeout /'; fi
 # Whether it may restart them on all hosts in the same hour.

@@ -25,7 +25,7 @@ export interface Runtime {
   };
   /** Its settings, and services beside that one, the same on every server of a group. The application restarts for them. */
   files: (capacity: Capacity) => ConfigFile[];
-  /** A folder outside /srv/app in which it writes and deletes. A host that has it is refused, and one that is given back loses it. */
+  /** A folder of /var/cache in which it writes and deletes. A host that has it is refused, and one that is given back loses it. */
   folder?: string;
   /** Find in these the numbers of {@link capacity} that are not fixed. */
   says: RegExp[];

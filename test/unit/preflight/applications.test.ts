@@ -14,8 +14,8 @@ listener 0.0.0.0:22 sshd
 listener 127.0.0.1:8080 other
 `;
 
-const found = (text: string): string[] =>
-  judgeApplication({ host: HOST, facts: parseFacts(text, 1_000_000, 1_001_000) }).map(({ what }) => what);
+const found = (text: string, host = HOST): string[] =>
+  judgeApplication({ host, facts: parseFacts(text, 1_000_000, 1_001_000) }).map(({ what }) => what);
 
 test("a fresh host may have its own network configuration, and other services", () => {
   assert.deepEqual(found(FRESH), []);
@@ -40,6 +40,14 @@ taken /srv/app
       "exporter listens on 198.51.100.31:9201, where the application or its release would",
     ],
   );
+});
+
+test("a cache is in the way of the runtime alone that writes there", () => {
+  const text = `${FRESH}cache /var/cache/app\ncache /var/cache/apt\n`;
+  assert.deepEqual(found(text), []);
+  assert.deepEqual(found(text, { ...HOST, folder: "/var/cache/app" }), [
+    "has /var/cache/app, which is the name of what would come there",
+  ]);
 });
 
 test("on a host that was taken over all that is ours", () => {
