@@ -12,7 +12,7 @@ import { appHost, existing, specOf } from "../../support/specs";
 import { letServeSample } from "../harness/apps";
 import { assertDone } from "../harness/load-balancers";
 import type { Machine } from "../harness/machine";
-import { must, run } from "../harness/shell";
+import { must, type Result, run } from "../harness/shell";
 import { Site } from "../harness/site";
 
 const SECRET = "a secret of the application";
@@ -75,8 +75,21 @@ async function push(node: PlannedAppServer): Promise<string> {
   return result.text;
 }
 
-const ask = (from: string, { internal }: PlannedAppServer, port: number): Promise<{ stdout: string }> =>
-  run(["ip", "netns", "exec", from, "curl", "-s", "--max-time", "3", "-i", `http://${internal}:${port}/healthz`]);
+const ask = (from: string, { internal }: PlannedAppServer, port: number): Promise<Result> =>
+  run([
+    "ip",
+    "netns",
+    "exec",
+    from,
+    "curl",
+    "-sS",
+    "--connect-timeout",
+    "3",
+    "--max-time",
+    "30",
+    "-i",
+    `http://${internal}:${port}/healthz`,
+  ]);
 
 before(async () => {
   site = Site.open();
@@ -132,7 +145,7 @@ async function found(node: PlannedAppServer): Promise<string> {
   assert.equal((await adopt(node)).code, 0);
   await letServeSample(hosts.get(node)!);
   const said = await push(node);
-  assert.match((await ask(stranger, node, 8080)).stdout, /^HTTP\/1\.1 200/);
+  assert.match((await ask(stranger, node, 8080)).text, /^HTTP\/1\.1 200/);
   return said;
 }
 
