@@ -2,6 +2,7 @@ import assert from "node:assert/strict";
 import { after, before, test } from "node:test";
 import { until } from "../../../operate/poll";
 import { UNDER_WAY } from "../../witnesses/writes";
+import { assertDone } from "../harness/databases";
 import { Redis } from "../harness/redis";
 import { Site } from "../harness/site";
 import { storeFaults } from "../harness/store-faults";
@@ -33,6 +34,14 @@ test("Sentinels that don't hear each other are warned of, although all serve", a
     () => warnings(0),
     (now) => now === "",
   );
+});
+
+test("a writer that hands over calls the election itself", async () => {
+  const at = await redis.writer();
+  await redis.servers[at]!.output("/opt/ha-cluster/farewell.sh store");
+  assertDone(await redis.push(at));
+  assert.notEqual(await redis.writer(), at);
+  assert.match(await redis.servers[at]!.output("journalctl -u redis-sentinel -o cat"), /user requested FAILOVER/);
 });
 
 test("a datacenter leaves, and nobody is warned of", async () => {
