@@ -18,7 +18,7 @@ import { words } from "../change/words";
 import { readStackFile } from "../config/file";
 import { otherStackFiles, stackOf } from "../config/folder";
 import { NOTHING_KNOWN } from "../config/places";
-import { formatProblem, formatProblems } from "../config/problems";
+import { formatProblem, formatProblems, type Problem } from "../config/problems";
 import { readNodeFiles } from "../node/files";
 import { interruption } from "../operate/interruption";
 import { Stack } from "../operate/stack";
@@ -125,7 +125,7 @@ async function main(): Promise<number> {
   return 0;
 }
 
-function refused(problems: Loaded["problems"], file: string): number {
+function refused(problems: Problem[], file: string): number {
   console.error(formatProblems(problems, file));
   return 1;
 }

@@ -110,7 +110,7 @@ drop_leavings() {
     while read -r kind name path; do
         [ ! -e "$path" ] || continue # its package stays
         if [ "$kind" = user ]; then
-            [ -s "$ORIGINAL/users" ] && ! grep -qxF "$name" "$ORIGINAL/users" && grep -q "^$name:" /etc/passwd || continue
+            if [ ! -s "$ORIGINAL/users" ] || grep -qxF "$name" "$ORIGINAL/users" || ! grep -q "^$name:" /etc/passwd; then continue; fi
             userdel "$name" || say "the user $name came with a package, and stays"
         elif [ "$(unit_property "$name" LoadState)" = not-found ]; then
             systemctl stop "$name" 2>/dev/null || :
