@@ -75,21 +75,10 @@ async function push(node: PlannedAppServer): Promise<string> {
   return result.text;
 }
 
-const ask = (from: string, { internal }: PlannedAppServer, port: number): Promise<Result> =>
-  run([
-    "ip",
-    "netns",
-    "exec",
-    from,
-    "curl",
-    "-sS",
-    "--connect-timeout",
-    "3",
-    "--max-time",
-    "30",
-    "-i",
-    `http://${internal}:${port}/healthz`,
-  ]);
+function ask(from: string, { internal, runtime }: PlannedAppServer, port: number): Promise<Result> {
+  const curl = ["curl", "-sSi", "--connect-timeout", "3", "--max-time", runtime === "java" ? "30" : "3"];
+  return run(["ip", "netns", "exec", from, ...curl, `http://${internal}:${port}/healthz`]);
+}
 
 before(async () => {
   site = Site.open();
