@@ -1,3 +1,4 @@
+import assert from "node:assert/strict";
 import { mkdirSync } from "node:fs";
 import { join } from "node:path";
 import { Cluster } from "../../harness/cluster";
@@ -44,6 +45,13 @@ export function patient(timers: Record<string, number>): Record<string, number> 
 /** One of `npm run`'s verbs on the stack, as an operator calls it. */
 export function verb(name: string, stack: Stack, ...args: string[]): Promise<Result> {
   return watchedVerb(name, stack, args, () => undefined);
+}
+
+/** A {@link verb} that has to succeed. @returns what it printed */
+export async function done(name: string, stack: Stack, ...args: string[]): Promise<string> {
+  const { code, stdout, stderr } = await verb(name, stack, ...args);
+  assert.equal(code, 0, stdout + stderr);
+  return stdout;
 }
 
 /**

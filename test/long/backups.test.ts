@@ -5,15 +5,14 @@ import { after, before, describe, test } from "node:test";
 import { fromClient } from "../../harness/http";
 import { until } from "../../operate/poll";
 import type { Stack } from "../../operate/stack";
-import { cluster, INTERNAL_VIP, lab, open, stackFile, verb } from "../lab/support";
+import { removeKeeper, startKeeper } from "../lab/keeper";
+import { cluster, done, INTERNAL_VIP, lab, open, stackFile, verb } from "../lab/support";
 import { unnoticed } from "../lab/unnoticed";
 import { Verifier } from "../lab/verifier";
 import { temporaryFolder } from "../support/folder";
 import { moment } from "../support/moment";
 import { utc } from "../../backup/list";
 
-/** A host of somebody else, on the provider's network. */
-const KEEPER = { name: "keeper", address: "203.0.113.220" };
 const REDIS = { downAfter: 3000 };
 
 describe("backups of a cluster that runs", () => {
@@ -27,35 +26,17 @@ describe("backups of a cluster that runs", () => {
   const where = ["--stack", "test", "--config-file", join(folder.path, "Pulumi.test.yaml")];
   const setSecret = (key: string, input: string): Promise<string> =>
     stack.must(["config", "set", "--secret", "--path", `ha-cluster:${key}`, ...where], { input });
-  const does = async (name: string, ...words: string[]): Promise<string> => {
-    const { code, stdout, stderr } = await verb(name, stack, ...words);
-    assert.equal(code, 0, stdout + stderr);
-    return stdout;
-  };
+  const does = async (name: string, ...words: string[]) => done(name, stack, ...words);
   const row = async (token: string, method = "GET"): Promise<number | undefined> =>
     (await fromClient(lab, cluster.url("ipv4", `/rows/${token}`), { method })).status;
 
   before(async () => {
-    const { name, address } = KEEPER;
-    await lab.openstackAll([
-      `security group create ${name}`,
-      `security group rule create --ingress --protocol tcp --dst-port 22 ${name}`,
-      `port create --network external --fixed-ip subnet=external-ipv4,ip-address=${address} --security-group ${name} ${name}`,
-      `server create --image debian-12 --flavor m1.tiny --availability-zone dc1 --port ${name} ${name}`,
-    ]);
-    const booted = () => lab.ssh(name, "cloud-init status");
-    await until("its boot", booted, ({ stdout }) => stdout.includes("done"), { seconds: 120 });
-    // As docs/backups.md has it.
-    privateKey = await lab.on(
-      name,
-      `useradd -m -p '*' acme && install -d -o acme -m 0700 /home/acme/.ssh /srv/backups/acme && ssh-keygen -q -t ed25519 -N '' -f /root/key &&
-      echo "restrict,command=\\"internal-sftp\\" $(cat /root/key.pub)" >/home/acme/.ssh/authorized_keys && cat /root/key`,
-    );
-    const hostKey = (await lab.on(name, "cat /etc/ssh/ssh_host_ed25519_key.pub")).trim();
+    const keeper = await startKeeper();
+    privateKey = keeper.privateKey;
     await (await open(stackFile().set("stores", { redis: REDIS }), folder.path)).up();
     stack = await open(
       stackFile()
-        .set("backup", { host: address, user: "acme", hostKey, path: "/srv/backups/acme", logDays: 1 })
+        .set("backup", { ...keeper.keys, logDays: 1 })
         .set("stores", { redis: { ...REDIS, backup: true } })
         .set("database.databases", ["blog"])
         .set("database.users", { author: { writes: ["blog"] } }),
@@ -66,8 +47,7 @@ describe("backups of a cluster that runs", () => {
     await setSecret("database.users.author.password", `${ofAuthor}\n`);
   });
   after(async () => {
-    const { name } = KEEPER;
-    await lab.openstackAll([`server delete --wait ${name}`, `port delete ${name}`, `security group delete ${name}`]);
+    await removeKeeper();
     folder.remove();
   });
 

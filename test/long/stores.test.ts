@@ -7,7 +7,7 @@ import { cutShort, recovered } from "../lab/cut";
 import { assertClosed, passwordsOfStore, upInSecret } from "../lab/closed";
 import { drillWriter } from "../lab/drilled";
 import { servers } from "../lab/standing";
-import { INTERNAL_VIP, lab, open, patient, stackFile, verb } from "../lab/support";
+import { done, INTERNAL_VIP, lab, open, patient, stackFile, verb } from "../lab/support";
 import { unnoticed } from "../lab/unnoticed";
 import { Verifier } from "../lab/verifier";
 import { temporaryFolder } from "../support/folder";
@@ -23,10 +23,7 @@ describe("Redis in a cluster that runs", () => {
   const asApplication = applicationIn("dc1");
   const ask = async (words: string, password = "$REDIS_PASSWORD"): Promise<string> =>
     (await asApplication(`REDISCLI_AUTH=${password} redis-cli -h $REDIS_HOST -p $REDIS_PORT ${words} 2>&1`)).trim();
-  const does = async (name: string, ...words: string[]): Promise<void> => {
-    const { code, stdout, stderr } = await verb(name, await opened(), ...words);
-    assert.equal(code, 0, stdout + stderr);
-  };
+  const does = async (name: string, ...words: string[]) => done(name, await opened(), ...words);
   after(() => folder.remove());
 
   test("comes unnoticed, is reached by the internal VIP alone, and verify and drill find all well", async (t) => {

@@ -5,7 +5,7 @@ import { assertClosed, passwordsOfStore, upInSecret } from "../lab/closed";
 import { drillWriter } from "../lab/drilled";
 import { applicationIn, loseWritersDatacenter } from "../lab/application";
 import { servers } from "../lab/standing";
-import { CLIENT, lab, open, patient, stackFile, verb } from "../lab/support";
+import { CLIENT, done, lab, open, patient, stackFile } from "../lab/support";
 import { unnoticed } from "../lab/unnoticed";
 import { Verifier } from "../lab/verifier";
 import { temporaryFolder } from "../support/folder";
@@ -39,11 +39,7 @@ for (const { name, unit, write, read, list } of STORES)
     let repository: Repository | undefined;
     const opened = () => open(file, folder.path);
     const up = async (...options: string[]) => (await opened()).up(options);
-    const does = async (which: string, ...words: string[]): Promise<string> => {
-      const { code, stdout, stderr } = await verb(which, await opened(), ...words);
-      assert.equal(code, 0, stdout + stderr);
-      return stdout;
-    };
+    const does = async (which: string, ...words: string[]) => done(which, await opened(), ...words);
     after(() => {
       repository?.close();
       folder.remove();

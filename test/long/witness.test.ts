@@ -6,7 +6,7 @@ import { applicationIn, withoutDatacenter } from "../lab/application";
 import { cutShort, recovered } from "../lab/cut";
 import { drill } from "../lab/drilled";
 import { onlyReplaced, servers } from "../lab/standing";
-import { cluster, lab, open, stackFile, verb } from "../lab/support";
+import { cluster, done, lab, open, stackFile } from "../lab/support";
 import { unnoticed } from "../lab/unnoticed";
 import { Verifier } from "../lab/verifier";
 import { temporaryFolder } from "../support/folder";
@@ -22,11 +22,7 @@ describe("a witness for two datacenters that run", () => {
   const opened = () => open(file, folder.path);
   const up = async (...options: string[]) => (await opened()).up(options);
   const WRITING = { path: "/", perSecond: 2, of: new Cluster({ ...cluster.facts, datacenters: ["dc1", "dc2"] }) };
-  const does = async (name: string, ...words: string[]): Promise<string> => {
-    const { code, stdout, stderr } = await verb(name, await opened(), ...words);
-    assert.equal(code, 0, stdout + stderr);
-    return stdout;
-  };
+  const does = async (name: string, ...words: string[]) => done(name, await opened(), ...words);
 
   before(async () => {
     atRisk().set("mayDelete", ["db-dc3"]);

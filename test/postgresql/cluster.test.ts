@@ -1,18 +1,23 @@
 import assert from "node:assert/strict";
+import { randomBytes } from "node:crypto";
 import { after, before, describe, test } from "node:test";
+import { utc } from "../../backup/list";
 import { fromClient } from "../../harness/http";
 import { applicationIn, loseWritersDatacenter } from "../lab/application";
 import { localRepository } from "../../harness/packages";
 import { Fleet } from "../../operate/fleet";
 import { healthOf } from "../../operate/measure/health";
+import { until } from "../../operate/poll";
 import { upInSecret } from "../lab/closed";
 import { drillWriter } from "../lab/drilled";
+import { removeKeeper, startKeeper } from "../lab/keeper";
 import { removeLeftovers } from "../lab/leftovers";
 import { servers } from "../lab/standing";
-import { cluster, INTERNAL_VIP, lab, open, patient, stackFile, verb } from "../lab/support";
+import { cluster, done, INTERNAL_VIP, lab, open, patient, stackFile, verb } from "../lab/support";
 import { unnoticed } from "../lab/unnoticed";
 import { Verifier } from "../lab/verifier";
 import { temporaryFolder } from "../support/folder";
+import { moment } from "../support/moment";
 import { lostWrites } from "../witnesses/writes";
 
 describe("a cluster with PostgreSQL", () => {
@@ -22,12 +27,10 @@ describe("a cluster with PostgreSQL", () => {
   const up = async (...options: string[]) => (await opened()).up(options);
   const clean = async () => new Verifier(await opened()).clean();
   const asApplication = applicationIn("dc1");
-  const does = async (name: string, ...words: string[]): Promise<string> => {
-    const { code, stdout, stderr } = await verb(name, await opened(), ...words);
-    assert.equal(code, 0, stdout + stderr);
-    return stdout;
-  };
-  const kept = async () => assert.equal((await fromClient(lab, cluster.url("ipv4", "/rows/first"))).status, 200);
+  const does = async (name: string, ...words: string[]) => done(name, await opened(), ...words);
+  const row = async (token: string, method = "GET") =>
+    (await fromClient(lab, cluster.url("ipv4", `/rows/${token}`), { method })).status;
+  const kept = async () => assert.equal(await row("first"), 200);
 
   before(() => removeLeftovers());
   after(async () => {
@@ -80,6 +83,39 @@ describe("a cluster with PostgreSQL", () => {
     const patch = () => does("patch", "--reboot", "always", "--yes", "--only", "db-dc1", "db-dc2", "db-dc3");
     assert.equal(await lostWrites(t, "postgresql", asApplication, patch), 0);
     await clean();
+  });
+
+  test("gets backups: one is taken and checked, and it goes back to a moment and to that backup", async (t) => {
+    const { keys, privateKey } = await startKeeper();
+    t.after(removeKeeper);
+    file.set("backup", { ...keys, logDays: 1 });
+    const stack = await opened();
+    file.delete("backup");
+    const password = randomBytes(24).toString("base64");
+    const where = ["--stack", "test", "--config-file", stack.options.configFile!];
+    for (const [key, input] of Object.entries({ privateKey, password }))
+      await stack.must(["config", "set", "--secret", "--path", `ha-cluster:backup.${key}`, ...where], { input });
+    await unnoticed(t, () => upInSecret(stack, () => Promise.resolve([password, privateKey.split("\n")[3]!])));
+
+    const found = (token: string) =>
+      until(
+        token,
+        () => row(token),
+        (status) => status === 200,
+      );
+    const [, id] = /^backup (\w{8}): taken/m.exec(await done("backup", stack, "now"))!;
+    assert.equal(await row("after-the-backup", "PUT"), 201);
+    const at = utc(new Date((await moment()) * 1000));
+    assert.equal(await row("a-mistake", "PUT"), 201);
+    assert.match(await done("backup", stack, "check"), /restored into a scratch instance/);
+    t.diagnostic(await done("restore", stack, "--at", at, "--yes"));
+    await found("after-the-backup");
+    assert.equal(await row("a-mistake"), 404);
+    t.diagnostic(await done("restore", stack, "--from", id!, "--yes"));
+    await found("first");
+    assert.equal(await row("after-the-backup"), 404);
+    await new Verifier(stack).clean();
+    await up();
   });
 
   test("a datacenter leaves, and comes back", async () => {

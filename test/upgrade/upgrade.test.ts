@@ -1,16 +1,12 @@
 import assert from "node:assert/strict";
-import { join } from "node:path";
-import { after, before, describe, test } from "node:test";
-import { ROOT } from "../../operate/lab/places";
+import { before, describe, test } from "node:test";
 import { fromClient } from "../../harness/http";
-import { run } from "../../operate/exec";
 import type { Stack } from "../../operate/stack";
-import { temporaryFolder } from "../support/folder";
-import { removeLeftovers } from "../lab/leftovers";
 import { servers } from "../lab/standing";
 import { cluster, lab, NAME, open, stackFile } from "../lab/support";
 import { LOAD } from "../lab/throughout";
 import { unnoticed } from "../lab/unnoticed";
+import { earlier } from "./earlier";
 
 const RESTART = /dc1 +app-dc1-1: .*; the application restarts\n(.*\n)* +customers: one server after the other is away/;
 /** What each server's scripts are copied with. */
@@ -52,25 +48,16 @@ const GOES = /^ +- .*openstack:(?:compute:Keypair|networking:SecGroupRule) .*\n|
 
 for (const [release, words] of Object.entries(RELEASES)) {
   describe(`a cluster that ${release} built, with its own stack file`, () => {
-    const folder = temporaryFolder();
-    const checkout = join(folder.path, release);
+    const { checkout, folder } = earlier(release);
     let stack: Stack;
     let built: Map<string, string>;
     const token = `written-under-${release}`;
 
     before(async () => {
-      await removeLeftovers();
-      await run("git", ["worktree", "add", "--quiet", "--detach", checkout, release], { cwd: ROOT });
-      await run("npm", ["ci", "--silent", "--no-audit", "--no-fund"], { cwd: checkout, timeout: 300_000 });
-      await (await open(stackFile(checkout), folder.path, checkout)).up();
+      await (await open(stackFile(checkout), folder, checkout)).up();
       built = await servers();
       await cluster.rowAcrossDatacenters(token);
-      stack = await open(stackFile(checkout), folder.path);
-    });
-    after(async () => {
-      folder.remove();
-      await run("git", ["worktree", "prune"], { cwd: ROOT });
-      await removeLeftovers();
+      stack = await open(stackFile(checkout), folder);
     });
 
     test("a preview replaces nothing, deletes nothing, and stops nobody", async () => {
@@ -91,7 +78,7 @@ for (const [release, words] of Object.entries(RELEASES)) {
     test("it is then as any other: nothing destroys it unasked, and nothing is left of it", async () => {
       await assert.rejects(stack.destroy(), /protect/);
       assert.deepEqual(await servers(), built);
-      const asked = await open(stackFile(checkout).set("mayDestroy", NAME), folder.path);
+      const asked = await open(stackFile(checkout).set("mayDestroy", NAME), folder);
       await asked.up();
       await asked.destroy();
       for (const kind of ["server", "port", "keypair"]) assert.deepEqual(await lab.openstack(kind, "list"), []);

@@ -1,0 +1,42 @@
+import assert from "node:assert/strict";
+import { describe, test } from "node:test";
+import { clientCommand } from "../../operate/lab/lab";
+import { applicationIn } from "../lab/application";
+import { servers } from "../lab/standing";
+import { CLIENT, open, patient, stackFile } from "../lab/support";
+import { unnoticed } from "../lab/unnoticed";
+import { Verifier } from "../lab/verifier";
+import { serveRepository } from "../vendors/repository";
+import { lostWrites } from "../witnesses/writes";
+import { earlier } from "./earlier";
+
+const RELEASE = "1514baa";
+const STORES = ["redis", "mongodb", "elasticsearch"];
+
+describe(`a cluster with PostgreSQL and ${STORES.join(", ")} that ${RELEASE} built`, () => {
+  const { checkout, folder } = earlier(RELEASE);
+
+  test("is upgraded on the same servers while all are written to: no request fails, no write is lost", async (t) => {
+    const file = stackFile(checkout)
+      .set("database", { engine: "postgresql", ...patient({ leaderTtl: 20 }) })
+      .set("stores", { redis: patient({ downAfter: 3000 }) })
+      .set("appServers.app.uses", STORES);
+    for (const name of ["mongodb", "elasticsearch"] as const) {
+      const { keys, close } = await serveRepository(name, CLIENT.ipv4, clientCommand);
+      t.after(close);
+      file.set(`stores.${name}`, { ...keys, ...patient({ downAfter: 15_000 }) });
+    }
+    await (await open(file, folder, checkout)).up();
+    const built = await servers();
+
+    const stack = await open(file, folder);
+    const writing = async ([name, ...others]: string[]): Promise<void> => {
+      if (name === undefined) await unnoticed(t, () => stack.up(), { path: "/", perSecond: 1 });
+      else assert.equal(await lostWrites(t, name, applicationIn("dc1"), () => writing(others)), 0, name);
+    };
+    await writing(STORES);
+    assert.deepEqual(await servers(), built);
+    await stack.up(["--expect-no-changes"]);
+    await new Verifier(stack).clean();
+  });
+});
