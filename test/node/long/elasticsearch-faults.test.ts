@@ -62,6 +62,14 @@ test("each write is flushed by all that have a copy", (t) =>
     await ask(`DELETE /${index}`);
   }));
 
+test("writes that are gone are counted", async (t) => {
+  const drop = async () => {
+    const [newest] = /^ids_\w+/.exec(await ask("GET /_cat/indices/ids_*?h=index&s=creation.date:desc"))!;
+    assert.match(await ask(`DELETE /${newest}`), /200$/);
+  };
+  assert.ok((await lostWrites(t, "elasticsearch", store().client, drop)) > 100);
+});
+
 test("it is green again without the one that had the clients", async () => {
   await green(3);
   const server = store().servers[await store().writer()]!;
