@@ -1,3 +1,4 @@
+import "../harness/isolateEnvironment";
 import { join } from "node:path";
 import { parseArgs } from "node:util";
 import { ROOT } from "../operate/lab/places";

@@ -5,6 +5,9 @@ set -euo pipefail
 
 root=$(cd "$(dirname "${BASH_SOURCE[0]}")/.." && pwd)
 
+# The operator's shell may point at a production cloud or Pulumi backend. The demo, tests and benchmarks must not use it.
+unset "${!OS_@}" "${!PULUMI_@}"
+
 need_root() {
     [ "$(id -u)" = 0 ] && return
     echo "this needs root: it makes network namespaces and boots machines in them (npm run test:unit does not)" >&2

@@ -1,3 +1,4 @@
+import "../isolateEnvironment";
 import { mkdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { parse } from "yaml";

@@ -1,3 +1,4 @@
+import "../../harness/isolateEnvironment";
 import { validate } from "../../config/validate";
 import { formatProblems } from "../../config/problems";
 import type { Spec } from "../../config/spec";

@@ -1,3 +1,4 @@
+import "../../../harness/isolateEnvironment";
 import { createServer, type Server as Http } from "node:http";
 import type { AddressInfo } from "node:net";
 import type { Inventory, Server } from "../../../recover/inventory";
