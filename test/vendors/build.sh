@@ -33,11 +33,9 @@ pack() {
 # conda-forge's build, under several numbers: it has one of this series.
 mongodb() {
     suite=bookworm/mongodb-org/8.0
-    command -v micromamba >/dev/null || {
-        echo "the tests take mongod from conda-forge: install micromamba"
-        exit 1
-    }
-    micromamba create -q -y -p "$work/conda" -c conda-forge mongodb=8.0.23
+    local micromamba
+    micromamba=$("$here/micromamba.sh")
+    "$micromamba" create -q -y -p "$work/conda" -c conda-forge mongodb=8.0.23
     install -D -t "$tree/usr/lib/mongodb/bin" "$work/conda/bin/mongod"
     ldd "$work/conda/bin/mongod" | awk -v own="$work" 'index($3, own) == 1 { print $3 }' | xargs install -D -t "$tree/usr/lib/mongodb/lib"
     mkdir "$tree/usr/bin"
