@@ -10,7 +10,7 @@ import { serveRepository } from "../vendors/repository";
 import { lostWrites } from "../witnesses/writes";
 import { earlier } from "./earlier";
 
-const RELEASE = "1514baa";
+const RELEASE = "1ccc81ab";
 const STORES = ["redis", "mongodb", "elasticsearch"];
 
 describe(`a cluster with PostgreSQL and ${STORES.join(", ")} that ${RELEASE} built`, () => {

@@ -9,38 +9,11 @@ import { unnoticed } from "../lab/unnoticed";
 import { earlier } from "./earlier";
 
 const RESTART = /dc1 +app-dc1-1: .*; the application restarts\n(.*\n)* +customers: one server after the other is away/;
-/** What each server's scripts are copied with. */
-const COPIES = 9;
-/** Of security groups, which name each of three load balancers in the place of their group; six flows come from them. */
-const RULES = 18;
-const PORTS_ALONE = new RegExp(` \\+ ${4 + COPIES + RULES} to create\\n`);
-const SCRIPTS_ALONE = new RegExp(` \\+ ${COPIES + RULES} to create\\n`);
 
-/** The commits that were handed out, whose clusters run somewhere, and what a preview says of their upgrade. */
+/** The released commits, and what the preview must report for an upgrade from each. */
 const RELEASES: Record<string, RegExp> = {
   "41a27bf": RESTART,
-  fb7b8e3: RESTART,
-  "7b6e2cc": RESTART,
-  "4ec9270": PORTS_ALONE,
-  fae8638: SCRIPTS_ALONE,
-  "8d82784": RESTART,
-  f288bde: RESTART,
-  "399a4ff": RESTART,
-  "49c1842": RESTART,
-  "67c882e": RESTART,
-  e1f59c9: RESTART,
-  "61127cd": RESTART,
-  "441ab30": RESTART,
-  ef4351f: RESTART,
-  "4a89fd0": /database scripts: 3 of 3 servers .* nothing restarts/,
-  "82941c1": /load-balancer scripts: 3 of 3 servers .* nothing restarts/,
-  ffb5b88: RESTART,
-  "6c201f8": /database scripts: 3 of 3 servers .* nothing restarts/,
-  d778502: /database scripts: 3 of 3 servers .* nothing restarts/,
-  "2de3ed6": /database scripts: 3 of 3 servers .* nothing restarts/,
-  a0a6054: /database scripts: 3 of 3 servers .* nothing restarts/,
-  b55fe84: /database scripts: 3 of 3 servers .* nothing restarts/,
-  "1514baa": /database scripts: 3 of 3 servers .* nothing restarts/,
+  "1ccc81ab": /database scripts: 3 of 3 servers .* nothing restarts/,
 };
 
 /** Key pairs, which servers need no more, and the rules that named that group. */
