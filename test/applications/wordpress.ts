@@ -1,0 +1,134 @@
+import assert from "node:assert/strict";
+import { chmodSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { run } from "../../operate/exec";
+import type { Lab } from "../../operate/lab/lab";
+import { Site } from "../node/harness/site";
+
+export const HOST = "www.example.com";
+export const ADMIN = { name: "editor", password: "a password for the lab" };
+
+/** Text in a post that an import must not mistake for SQL to adapt. */
+export const SQL_IN_POST =
+  "CREATE TABLE t (a int) ENGINE=MyISAM COLLATE=utf8mb4_0900_ai_ci; DEFINER=root@localhost ☕🙂";
+
+const PACKAGES = ["wordpress", "wordpress-theme-twentytwentythree", "php-getid3", "libjs-cropper", "libjs-underscore"];
+
+/** The only file of the release that is not Debian's. The last two constants keep WordPress from calling other hosts. */
+const WP_CONFIG = `<?php
+define('DB_HOST', getenv('DATABASE_HOST') . ':' . getenv('DATABASE_PORT'));
+define('DB_NAME', getenv('DATABASE_NAME'));
+define('DB_USER', getenv('DATABASE_USER'));
+define('DB_PASSWORD', getenv('DATABASE_PASSWORD'));
+define('DB_CHARSET', 'utf8mb4');
+define('DISABLE_WP_CRON', true);
+define('WP_HTTP_BLOCK_EXTERNAL', true);
+$table_prefix = 'wp_';
+defined('ABSPATH') || define('ABSPATH', __DIR__ . '/');
+require_once ABSPATH . 'wp-settings.php';
+`;
+
+/** Unpacks Debian's WordPress into one self-contained folder, and returns its path. */
+export async function buildRelease(folder: string): Promise<string> {
+  const script = `apt-get -qq -o APT::Sandbox::User=root download ${PACKAGES.join(" ")}
+    for package in *.deb; do dpkg-deb -x "$package" packages; done
+    rm packages/usr/share/wordpress/.htaccess
+    cp -rL packages/usr/share/wordpress release`;
+  await run("apt-get", ["-o", "DPkg::Lock::Timeout=300", "update", "-qq"]);
+  await run("sh", ["-ec", script], { cwd: folder });
+  const release = join(folder, "release");
+  writeFileSync(join(release, "wp-config.php"), WP_CONFIG);
+  return release;
+}
+
+/** Installs WordPress on a standalone MariaDB whose tables are MyISAM, writes the posts, and returns the path of the dump. */
+export async function dumpStandaloneSite(folder: string, titles: readonly string[]): Promise<string> {
+  chmodSync(folder, 0o755);
+  writeFileSync(join(folder, "posts.json"), JSON.stringify({ titles, content: SQL_IN_POST }));
+  writeFileSync(
+    join(folder, "install.php"),
+    `<?php
+define('WP_INSTALLING', true);
+define('WP_SITEURL', 'https://${HOST}');
+$_SERVER['HTTP_HOST'] = '${HOST}';
+function wp_new_blog_notification() {}
+require '/mnt/release/wp-load.php';
+require ABSPATH . 'wp-admin/includes/upgrade.php';
+wp_install('Old site', '${ADMIN.name}', 'editor@example.com', true, '', '${ADMIN.password}');
+$posts = json_decode(file_get_contents('/mnt/posts.json'));
+foreach ($posts->titles as $title) {
+    wp_insert_post(['post_title' => $title, 'post_content' => $posts->content, 'post_status' => 'publish']);
+}
+`,
+  );
+  const site = Site.open();
+  try {
+    const machine = await site.boot("db-old", ["internal"], ["mariadb"]);
+    await machine.mount(folder, "/mnt");
+    await machine.output(`set -e
+      mariadb -e "SET GLOBAL default_storage_engine = MyISAM; CREATE DATABASE blog; GRANT ALL ON blog.* TO blog@localhost IDENTIFIED BY 'old'"
+      DATABASE_HOST=localhost DATABASE_PORT=3306 DATABASE_NAME=blog DATABASE_USER=blog DATABASE_PASSWORD=old php /mnt/install.php
+      mariadb-dump --databases blog --result-file=/mnt/blog.sql`);
+    const engines = "SELECT DISTINCT engine FROM information_schema.tables WHERE table_schema = 'blog'";
+    assert.equal(await machine.output(`mariadb -Ne "${engines}"`), "MyISAM");
+  } finally {
+    site.close();
+  }
+  await run("gzip", [join(folder, "blog.sql")]);
+  return join(folder, "blog.sql.gz");
+}
+
+/** A visitor with cookies, who reaches the site over HTTPS at one VIP. */
+export class Browser {
+  constructor(
+    private readonly lab: Lab,
+    private readonly options: { vip: string; caFile: string; cookieFile: string },
+  ) {}
+
+  async request(path: string, ...curlArguments: string[]): Promise<{ status: number; body: string }> {
+    const { vip, caFile, cookieFile } = this.options;
+    const { stdout } = await this.lab.client(
+      ...["curl", "--silent", "--globoff", "--max-time", "30", "--write-out", "\n%{http_code}", "--cacert", caFile],
+      ...["--resolve", `${HOST}:443:${vip.includes(":") ? `[${vip}]` : vip}`],
+      ...["--cookie", cookieFile, "--cookie-jar", cookieFile, ...curlArguments, `https://${HOST}${path}`],
+    );
+    const end = stdout.lastIndexOf("\n");
+    return { status: Number(stdout.slice(end + 1)), body: stdout.slice(0, end) };
+  }
+
+  /** Returns the body of a page that must answer 200. */
+  async page(path: string): Promise<string> {
+    const { status, body } = await this.request(path);
+    assert.equal(status, 200, `${path}: ${body.slice(0, 500)}`);
+    return body;
+  }
+
+  async submit(path: string, fields: Record<string, string>, expectedStatus: number): Promise<string> {
+    const { status, body } = await this.request(path, "--data", new URLSearchParams(fields).toString());
+    assert.equal(status, expectedStatus, `${path}: ${body.slice(-1500)}`);
+    return body;
+  }
+
+  async logIn(): Promise<void> {
+    await this.page("/wp-login.php");
+    await this.submit("/wp-login.php", { log: ADMIN.name, pwd: ADMIN.password, testcookie: "1" }, 302);
+  }
+
+  async savePermalinks(structure: string): Promise<void> {
+    const path = "/wp-admin/options-permalink.php";
+    const nonce = /name="_wpnonce" value="(\w+)"/.exec(await this.page(path))![1]!;
+    await this.submit(path, { _wpnonce: nonce, selection: "custom", permalink_structure: structure }, 302);
+  }
+
+  /** Publishes through the REST API, as the block editor does. Returns the path of the post. */
+  async publish(title: string): Promise<string> {
+    const nonce = await this.page("/wp-admin/admin-ajax.php?action=rest-nonce");
+    const post = await this.submit("/wp-json/wp/v2/posts", { _wpnonce: nonce, title, status: "publish" }, 201);
+    return new URL((JSON.parse(post) as { link: string }).link).pathname;
+  }
+
+  async postTitles(): Promise<string[]> {
+    const posts = await this.page("/?rest_route=/wp/v2/posts&per_page=100&_fields=title");
+    return (JSON.parse(posts) as { title: { rendered: string } }[]).map(({ title }) => title.rendered).sort();
+  }
+}
