@@ -24,8 +24,12 @@ export interface Part {
   needs?: string;
   /** Needs processors and nobody's patience: it runs beside the others, which wait for machines most of the time. */
   beside?: boolean;
+  /** Measures timing, so it waits until the background parts have finished. */
+  needsIdleMachine?: boolean;
   /** Has to succeed first; when it does not, that counts as one failure. */
   prepare?: () => Promise<void>;
+  /** Runs after the whole suite has passed. */
+  cleanUp?: () => Promise<void>;
 }
 
 /** How a part went. */

@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# npm test: everything that proves the project. With --unit, what needs neither root nor the embedded cloud.
+# Installs what the tests need, then runs test/run.ts. With --unit, neither root nor the lab is needed.
 set -euo pipefail
 # shellcheck source=cli/setup.sh
 . "$(dirname "${BASH_SOURCE[0]}")/../cli/setup.sh"
@@ -11,10 +11,10 @@ else
     began=$SECONDS
     everything
     echo "toolchain, packages and cloud are ready after $((SECONDS - began)) s"
-    # Opened only now, as the cloud's services would keep it; node's children don't inherit it.
+    # Opened after the lab has started, because its services would inherit the lock. Node's children do not.
     exec 9>/run/ha-cluster-test.lock
     flock --nonblock 9 || {
-        echo "another npm test is running on this machine, and both would use project test: wait for its end" >&2
+        echo "Another test run is using the lab's project \"test\". Wait until it has finished." >&2
         exit 1
     }
 fi

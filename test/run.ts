@@ -1,57 +1,80 @@
+import "../harness/isolateEnvironment";
 import { parseArgs } from "node:util";
 import { firstCauses, type Outcome, type Part, runPart, sum } from "./parts";
-import { cloud, long, pure, tools, unit } from "./suites";
+import { defaultSuite, integrationSuite, longSuite, unitSuite } from "./suites";
 
-const USAGE = `test/run.ts [--unit | --long] [NAME...]
-  --unit   only what needs neither root nor the embedded cloud
-  --long   only what takes too long for every run
-  NAME     only the parts whose names contain one of these`;
+const USAGE = `test/run.ts [--unit | --integration | --long] [NAME...]
+  --unit          types, lint, format and unit tests; needs neither root nor the lab
+  --integration   server scripts on real machines, and operations on a running cluster
+  --long          the suites that take hours
+  NAME            only the parts whose names contain NAME; without a flag, integration parts can be named too`;
 
-/** Runs the parts, and says at the end how each went; exit code 1 when anything failed. */
+type PartResult = Outcome & { part: Part; seconds: number };
+
+/** Runs the selected parts and prints a summary. Returns the exit code. */
 async function main(): Promise<number> {
-  const { values, positionals } = parseArgs({
+  const flag = { type: "boolean" } as const;
+  const { values, positionals: names } = parseArgs({
     allowPositionals: true,
-    options: { unit: { type: "boolean" }, long: { type: "boolean" }, help: { type: "boolean", short: "h" } },
+    options: { unit: flag, integration: flag, long: flag, help: { ...flag, short: "h" } },
   });
   if (values.help) {
     console.log(USAGE);
     return 0;
   }
-  const all: Part[] = values.unit
-    ? [...unit(), ...pure()]
-    : values.long
-      ? long()
-      : [...unit(), ...tools(), ...pure(), ...cloud()];
-  const parts = all.filter((part) => positionals.length === 0 || positionals.some((name) => part.name.includes(name)));
+  const suite = (): Part[] => {
+    if (values.unit) return unitSuite();
+    if (values.integration) return integrationSuite();
+    if (values.long) return longSuite();
+    return names.length === 0 ? defaultSuite() : [...defaultSuite(), ...integrationSuite()];
+  };
+  const all = suite();
+  const parts = all.filter((part) => names.length === 0 || names.some((name) => part.name.includes(name)));
   if (parts.length === 0) {
-    console.error(
-      `no part is called ${positionals.join(" or ")}; there are ${all.map((part) => part.name).join(", ")}`,
-    );
+    console.error(`No part matches ${names.join(" or ")}. The parts are: ${all.map(({ name }) => name).join(", ")}`);
     return 2;
   }
-  const results: (Outcome & { part: Part; seconds: number })[] = [];
-  const inTurn = async (some: readonly Part[]): Promise<void> => {
-    for (const part of some) {
-      const began = Date.now();
-      const blocked = results.some((each) => each.part.name === part.needs && each.counts.failed > 0);
-      const outcome = await runPart(part, blocked);
-      results.push({ part, ...outcome, seconds: (Date.now() - began) / 1000 });
-    }
+  const results = await runParts(parts);
+  const total = printSummary(results);
+  if (total.failed > 0 || total.passed === 0) return 1;
+  // After a failure, or a run of selected parts, the cluster stays in the lab for inspection.
+  if (names.length === 0) for (const part of parts) await part.cleanUp?.();
+  return 0;
+}
+
+/** Runs the foreground parts in order, and the background parts in order at the same time. */
+async function runParts(parts: readonly Part[]): Promise<PartResult[]> {
+  const results: PartResult[] = [];
+  const run = async (part: Part): Promise<void> => {
+    const start = Date.now();
+    const isBlocked = results.some((result) => result.part.name === part.needs && result.counts.failed > 0);
+    const outcome = await runPart(part, isBlocked);
+    results.push({ part, ...outcome, seconds: (Date.now() - start) / 1000 });
   };
-  await Promise.all([true, false].map((beside) => inTurn(parts.filter((part) => (part.beside ?? false) === beside))));
-  // Once more: half an hour of output hides it.
+  const background = (async () => {
+    for (const part of parts) if (part.beside) await run(part);
+  })();
+  for (const part of parts) {
+    if (part.needsIdleMachine) await background;
+    if (!part.beside) await run(part);
+  }
+  await background;
+  return results;
+}
+
+function printSummary(results: readonly PartResult[]): Outcome["counts"] {
+  const format = ({ passed, failed, skipped }: Outcome["counts"]): string =>
+    `${passed} passed, ${failed} failed, ${skipped} skipped`;
   for (const { part, failures } of results) if (failures !== "") console.log(`\n--- failed: ${part.name}\n${failures}`);
   console.log("");
-  for (const { part, counts, seconds } of results) {
-    const told = `${counts.passed} passed, ${counts.failed} failed, ${counts.skipped} skipped`;
-    console.log(`${part.name.padEnd(28)} ${told.padEnd(36)} ${seconds.toFixed(1).padStart(7)} s`);
-  }
-  // For whoever is shown the last lines alone.
+  for (const { part, counts, seconds } of results)
+    console.log(`${part.name.padEnd(28)} ${format(counts).padEnd(36)} ${seconds.toFixed(1).padStart(7)} s`);
+  // CI may show only the last lines of the output.
   for (const { part, failures } of results)
     for (const line of firstCauses(failures)) console.log(`${part.name}: ${line}`);
-  const total = sum(results.map((each) => each.counts));
-  console.log(`\ntests: ${total.passed} passed, ${total.failed} failed, ${total.skipped} skipped`);
-  return total.failed > 0 || total.passed === 0 ? 1 : 0;
+  const total = sum(results.map(({ counts }) => counts));
+  console.log(`\ntests: ${format(total)}`);
+  return total;
 }
 
 void main().then((code) => {

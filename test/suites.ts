@@ -1,114 +1,118 @@
 import { readdirSync, readFileSync } from "node:fs";
-import { dirname, join } from "node:path";
+import { basename, dirname, join } from "node:path";
 import { ROOT } from "../operate/lab/places";
 import { removeLeftovers } from "./lab/leftovers";
 import type { Part } from "./parts";
 
-function files(folder: string): string[] {
+const LAB_TESTS = join(ROOT, "lab", "test.sh");
+
+function testFiles(folder: string): string[] {
   return readdirSync(join(__dirname, folder), { recursive: true, encoding: "utf8" })
     .filter((name) => name.endsWith(".test.ts"))
     .sort()
     .map((name) => join(__dirname, folder, name));
 }
 
-function node(name: string, paths: string[], concurrency = 1): Part {
+function nodePart(name: string, paths: string[], concurrency = 1): Part {
   return { name, command: [process.execPath, `--test-concurrency=${concurrency}`, ...paths], count: "node" };
 }
 
-function beside(part: Part): Part {
+function inBackground(part: Part): Part {
   return { ...part, beside: true };
 }
 
-/** Folders of test/unit whose tests wait for nothing, and so mind no load. */
-const PURE = ["change", "config", "plan", "render", "rotation"];
-
+/** Unit tests in these folders have no deadlines, so they can run at low priority. */
 function isPure(path: string): boolean {
-  return PURE.some((folder) => dirname(path) === join(__dirname, "unit", folder));
+  return ["change", "config", "plan", "render", "rotation"].some(
+    (folder) => dirname(path) === join(__dirname, "unit", folder),
+  );
 }
 
-/** What needs neither root nor the embedded cloud, and has deadlines. */
-export function unit(): Part[] {
-  return [
-    node(
-      "unit",
-      files("unit").filter((path) => !isPure(path)),
-    ),
-  ];
+/** Tests that boot machines without the cloud, not including subfolders. They mostly wait, so three files run at a time. */
+function machinePart(name: string, folder: string): Part {
+  const paths = testFiles(folder).filter((path) => dirname(path) === join(__dirname, folder));
+  return nodePart(name, paths, 3);
 }
 
-/** What needs neither, and only computes: it takes what the others leave of the processors. */
-export function pure(): Part[] {
+/** The files of test/lab in order, by name: `4-failover.test.ts` is "failover". */
+const CLUSTER_FILES = new Map(testFiles("lab").map((path) => [basename(path, ".test.ts").slice(2), path]));
+
+function clusterPart(name: string, options: Partial<Part>): Part {
+  return { ...nodePart(`cluster: ${name}`, [CLUSTER_FILES.get(name)!]), ...options };
+}
+
+/** `npm run test:unit`: needs neither root nor the lab. */
+export function unitSuite(): Part[] {
   const bin = (name: string): string => join(ROOT, "node_modules", ".bin", name);
+  const files = testFiles("unit");
   return [
-    beside({ name: "types", command: [bin("tsc"), "--project", ROOT], count: "exit" }),
-    beside({ name: "lint", command: [bin("eslint"), "--max-warnings=0", ROOT], count: "exit" }),
-    beside({
+    nodePart(
+      "unit",
+      files.filter((path) => !isPure(path)),
+    ),
+    inBackground({ name: "types", command: [bin("tsc"), "--project", ROOT], count: "exit" }),
+    inBackground({ name: "lint", command: [bin("eslint"), "--max-warnings=0", ROOT], count: "exit" }),
+    inBackground({
       name: "format",
       command: [bin("prettier"), "--check", "--log-level=warn", join(ROOT, "**/*.ts")],
       count: "exit",
     }),
-    beside(node("unit: pure", files("unit").filter(isPure))),
+    inBackground(nodePart("unit: pure", files.filter(isPure))),
   ];
 }
 
-/** Machines without a cloud, of this folder alone. They wait most of the time. */
-function machines(name: string, folder: string): Part {
-  return node(
-    name,
-    files(folder).filter((path) => dirname(path) === join(__dirname, folder)),
-    3,
-  );
-}
-
-/** What needs tools that the tests install, and root for some of them, but not the embedded cloud. */
-export function tools(): Part[] {
-  const lab = join(ROOT, "lab", "test.sh");
+/** `npm test`: the unit suite, real daemons, and one cluster that is built, given IPv6 and failed over. */
+export function defaultSuite(): Part[] {
+  const build = clusterPart("build", { prepare: removeLeftovers });
   return [
-    // Those with deadlines first: later, machines leave them little.
-    beside(node("golden files by daemons", files("golden"))),
-    beside({ name: "toolchain: plugins", command: [join(ROOT, "toolchain", "test.sh"), "-json"], count: "go" }),
-    beside({ name: "lab: unit", command: [lab, "unit"], count: "pytest" }),
-    beside(node("engine: bad stacks", files("engine"))),
-    beside({ name: "lab: lint", command: [lab, "lint", join(ROOT, "tiers")], count: "exit" }),
-    beside({ name: "shell lint", command: [join(ROOT, "test", "shellcheck.sh")], count: "exit" }),
-    machines("machines: pushes", "node"),
-    // They keep each other waiting, and have longer timers than the default for that; others' tests have not.
-    machines("machines: engines", "node/engines"),
-  ];
-}
-
-/** The files of one folder, in order, as parts. */
-function cluster(): Part[] {
-  return files("lab").map((path) => node(`cluster: ${/\d-(.+)\.test\.ts$/.exec(path)![1]!}`, [path]));
-}
-
-/** Whether a file's cases are drawn. */
-function drawn(path: string): boolean {
-  return readFileSync(path, "utf8").includes("support/draws");
-}
-
-/** What takes too long for every run, on a cluster of its own; the upgrades and another engine build theirs. */
-export function long(): Part[] {
-  const named = (name: string): Part => cluster().find((part) => part.name === `cluster: ${name}`)!;
-  const build = { ...named("build"), prepare: removeLeftovers };
-  const parts = files("long").map((path) => node(`long: ${/([^/]+)\.test\.ts$/.exec(path)![1]!}`, [path]));
-  const story = [named("ipv6-rollout"), ...parts, named("destroy")];
-  return [
-    { name: "lab: cloud", command: [join(ROOT, "lab", "test.sh"), "cloud"], count: "pytest", prepare: removeLeftovers },
-    { ...node("long: draws", [...files("unit"), ...files("engine")].filter(drawn)), env: { HA_CLUSTER_DRAWS: "10" } },
-    machines("machines: long", "node/long"),
-    node("long: load", files("load")),
+    ...unitSuite(),
+    inBackground({ name: "shell lint", command: [join(ROOT, "test", "shellcheck.sh")], count: "exit" }),
+    inBackground({ name: "lab: lint", command: [LAB_TESTS, "lint", join(ROOT, "tiers")], count: "exit" }),
+    nodePart("golden files by daemons", testFiles("golden")),
     build,
-    ...story.map((part) => ({ ...part, needs: build.name })),
-    node("long: postgresql", files("postgresql")),
-    node("long: upgrade", files("upgrade")),
+    clusterPart("ipv6-rollout", { needs: build.name, needsIdleMachine: true }),
+    clusterPart("failover", { needs: build.name, cleanUp: removeLeftovers }),
   ];
 }
 
-/** What needs the embedded cloud. The files are one story: the cluster is built in the first, and removed in the last. */
-export function cloud(): Part[] {
-  const [build, ...others] = cluster();
-  const parts: Part[] = [build!, ...others.map((part) => ({ ...part, needs: build!.name }))];
-  const alone = ["cluster: build", "cluster: existing"];
-  return parts.map((part) => (alone.includes(part.name) ? { ...part, prepare: removeLeftovers } : part));
+/** `npm run test:integration`: the toolchain, the server scripts on real machines, and operations on a running cluster. */
+export function integrationSuite(): Part[] {
+  const build = clusterPart("dual-stack", { prepare: removeLeftovers });
+  const elsewhere = ["dual-stack", "build", "ipv6-rollout", "failover", "existing"];
+  const operations = [...CLUSTER_FILES.keys()].filter((name) => !elsewhere.includes(name));
+  return [
+    inBackground({ name: "toolchain: plugins", command: [join(ROOT, "toolchain", "test.sh"), "-json"], count: "go" }),
+    inBackground({ name: "lab: unit", command: [LAB_TESTS, "unit"], count: "pytest" }),
+    inBackground(nodePart("engine: bad stacks", testFiles("engine"))),
+    machinePart("machines: pushes", "node"),
+    // These slow each other down, and use longer timers than the other machine tests for that reason.
+    machinePart("machines: engines", "node/engines"),
+    build,
+    ...operations.map((name) => clusterPart(name, { needs: build.name })),
+    clusterPart("existing", { prepare: removeLeftovers }),
+  ];
+}
+
+/** `npm run test:long`: takes hours. The files of test/long share one cluster; the parts after them build their own. */
+export function longSuite(): Part[] {
+  const perFile = (folder: string, label: string): Part[] =>
+    testFiles(folder).map((path) => nodePart(`${label}: ${basename(path, ".test.ts")}`, [path]));
+  const propertyTests = [...testFiles("unit"), ...testFiles("engine")].filter((path) =>
+    readFileSync(path, "utf8").includes("support/draws"),
+  );
+  const build = clusterPart("build", { prepare: removeLeftovers });
+  const needs = build.name;
+  return [
+    { name: "lab: cloud", command: [LAB_TESTS, "cloud"], count: "pytest", prepare: removeLeftovers },
+    { ...nodePart("long: draws", propertyTests), env: { HA_CLUSTER_DRAWS: "10" } },
+    machinePart("machines: long", "node/long"),
+    nodePart("long: load", testFiles("load")),
+    build,
+    clusterPart("ipv6-rollout", { needs }),
+    ...perFile("long", "long").map((part) => ({ ...part, needs })),
+    clusterPart("destroy", { needs }),
+    nodePart("long: postgresql", testFiles("postgresql")),
+    nodePart("long: upgrade", testFiles("upgrade")),
+    ...perFile("applications", "application"),
+  ];
 }
