@@ -42,7 +42,7 @@ export async function restore(
   say(`${untried ? "reading" : "trying"} backup ${id} on ${trier.name}`);
   await must(trier, `${untried ? "read" : "try"} ${id}`).catch((error: unknown) => {
     const { message } = error as Error;
-    const without = message.includes("no room") ? ` Without a scratch instance: ${again} --untried` : "";
+    const without = message.includes("no room") ? ` Without a scratch instance: ${again} --skip-test-restore` : "";
     throw new Error(`${message}\nNothing was touched.${without}`);
   });
   signal.throwIfAborted();

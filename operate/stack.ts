@@ -3,6 +3,7 @@ import { join } from "node:path";
 
 import type { Deployed } from "../change/deployed";
 import { NAMESPACE, structured } from "../config/engine";
+import { findProjectFolder, PACKAGE_ROOT } from "./project";
 import { readState } from "./state/read";
 import { type ExecOptions, exec, type Result, run } from "./exec";
 
@@ -20,8 +21,6 @@ export interface StackOptions {
   environment?: Record<string, string>;
 }
 
-const ROOT = join(__dirname, "..");
-
 /** Milliseconds. Whoever waits for a run may interrupt it; killed, it leaves a lock and things that nobody knows of. */
 const LONGEST_RUN = 24 * 3_600_000;
 
@@ -34,7 +33,7 @@ export class Stack {
 
   static async open(options: StackOptions): Promise<Stack> {
     const stack = new Stack(options, await environment(options));
-    const file = join(options.checkout ?? ROOT, `Pulumi.${options.name}.yaml`);
+    const file = join(options.checkout ?? findProjectFolder(), `Pulumi.${options.name}.yaml`);
     const found = existsSync(file);
     await stack.must(["stack", "select", "--create", options.name]);
     // A new stack gets a file in the checkout, also where its configuration is elsewhere.
@@ -45,7 +44,7 @@ export class Stack {
   /** A stack that was made before, the selected one unless named. It neither makes nor selects one. */
   static async existing(options: Omit<StackOptions, "name"> & { name?: string }): Promise<Stack> {
     const env = await environment(options);
-    const name = options.name ?? (await run("pulumi", ["stack", "--show-name"], { cwd: ROOT, env })).trim();
+    const name = options.name ?? (await readSelectedStack(options.checkout ?? findProjectFolder(), env));
     return new Stack({ ...options, name }, env);
   }
 
@@ -98,7 +97,7 @@ export class Stack {
 
   private get place(): ExecOptions {
     const orderly = `pulumi, which ends what it has begun: minutes, if a server boots. A second Ctrl-C leaves that in the cloud; then: npm run recover -- run --stack ${this.options.name}`;
-    return { cwd: this.options.checkout ?? ROOT, env: this.env, timeout: 1_200_000, orderly };
+    return { cwd: this.options.checkout ?? findProjectFolder(), env: this.env, timeout: 1_200_000, orderly };
   }
 
   private select(): string[] {
@@ -107,10 +106,19 @@ export class Stack {
   }
 }
 
+async function readSelectedStack(cwd: string, env: NodeJS.ProcessEnv): Promise<string> {
+  const { code, stdout, stderr } = await exec("pulumi", ["stack", "--show-name", "--non-interactive"], { cwd, env });
+  if (code === 0) return stdout.trim();
+  const cause = stderr.trim().replace(/^error: /, "");
+  throw new Error(
+    `Cannot find the selected Pulumi stack: ${cause}\nGive --stack NAME, or run: pulumi stack select NAME`,
+  );
+}
+
 /** Where pulumi is, as toolchain/env.sh says it to a shell; then what the stack needs. */
 async function environment(options: Omit<StackOptions, "name">): Promise<NodeJS.ProcessEnv> {
-  const shell = `eval "$(${join(ROOT, "toolchain", "env.sh")})" && env -0`;
-  const variables = (await run("bash", ["-c", shell])).split("\0").filter((line) => line.includes("="));
+  const shell = ['eval "$("$0")" && env -0', join(PACKAGE_ROOT, "toolchain", "env.sh")];
+  const variables = (await run("bash", ["-c", ...shell])).split("\0").filter((line) => line.includes("="));
   const toolchain = Object.fromEntries(
     variables.map((line) => [line.slice(0, line.indexOf("=")), line.slice(line.indexOf("=") + 1)]),
   );

@@ -31,7 +31,7 @@ export function tenantsOf(files: readonly NamedFile[]): { tenants: Tenant[]; war
     warnings.push({
       path: `(${file})`,
       cause: `can't be compared with this stack, so that nobody knows whether both have the same addresses: it has problems of its own, the first at ${problems[0]!.path}`,
-      mend: `\`npm run plan -- ${stack} --alone\` shows them`,
+      mend: `\`npm run plan -- ${stack} --file-only\` shows them`,
     });
   }
   return { tenants, warnings };

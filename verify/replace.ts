@@ -47,7 +47,7 @@ export function objection(
   );
   const port = findings.find(({ where, repair: way }) => where === target.name && way?.kind === "attach");
   if (port !== undefined && !unheard)
-    return `${port.what} of ${target.name} is ${port.found}, and it can have it again as it stands: npm run verify -- --repair. If that fails, as its hypervisor is dead: --unheard`;
+    return `${port.what} of ${target.name} is ${port.found}, and it can have it again as it stands: npm run verify -- --repair. If that fails, as its hypervisor is dead: --skip-decommission`;
   if (ahead !== undefined) return ahead.replace(/^nothing repaired: /, "").replace("a repair", "it");
   const jump = target.role === "load-balancer" ? undefined : jumpOf(target, deployed);
   if (jump !== undefined && !seen.looks.some(({ machine }) => machine.name === jump.name))
@@ -57,7 +57,7 @@ export function objection(
       (each) => each.role === "database" && each.name !== target.name && each.server && !each.commands.config,
     );
     if (joining.length > 0 && !unheard)
-      return `${joining.map(({ name }) => name).join(", ")} was made anew, and not pushed to since: pulumi up first. If that fails as ${target.name} is lost for good: --unheard`;
+      return `${joining.map(({ name }) => name).join(", ")} was made anew, and not pushed to since: pulumi up first. If that fails as ${target.name} is lost for good: --skip-decommission`;
     const copies = copiesOf(deployed, seen.looks);
     const [own, others] = [true, false].map((is) => copies.filter(({ name }) => (name === target.name) === is)) as [
       Copy[],
@@ -68,10 +68,10 @@ export function objection(
     const behind = others.filter(({ synced }) => !synced).map(({ name }) => name);
     const witnessed = seen.looks.some(({ machine, facts }) => machine.role === "witness" && facts.store.length === 0);
     if (others.length === 1 && !witnessed && !unheard && own.some((each) => !each.seen) && writeWithMore(others))
-      return `${target.name} runs and can't be told, and ${others[0]!.name} alone is no majority unless it is: bring SSH back first. With --unheard nobody writes until you say whose data go on (docs/recover-a-database.md, "Two datacenters only")`;
+      return `${target.name} runs and can't be told, and ${others[0]!.name} alone is no majority unless it is: bring SSH back first. With --skip-decommission nobody writes until you say whose data go on (docs/recover-a-database.md, "Two datacenters only")`;
     // Of two that are lost one has to go first. One that serves nobody is missed by nobody.
     if (behind.length > 0 && !unheard && own.some((each) => !each.seen) && writeWithMore(others))
-      return `${target.name} can't be asked, and the databases that write count one more, without which they may stop. See whether that is ${behind.join(" or ")}, and heal it first; if ${target.name} is off for good: --unheard`;
+      return `${target.name} can't be asked, and the databases that write count one more, without which they may stop. See whether that is ${behind.join(" or ")}, and heal it first; if ${target.name} is off for good: --skip-decommission`;
     return behind.length === 0 || !own.some(({ synced }) => synced)
       ? undefined
       : `${behind.join(", ")} ${behind.length === 1 ? "is" : "are"} not synced: heal that first, then replace ${target.name}`;
@@ -79,7 +79,7 @@ export function objection(
   if (target.role === "witness") {
     const behind = copiesOf(deployed, seen.looks).find(({ synced }) => !synced);
     if (behind === undefined || unheard) return undefined;
-    return `${behind.name} is not synced, and one database alone is no majority: heal that first. If ${target.name} has no vote anyway: --unheard`;
+    return `${behind.name} is not synced, and one database alone is no majority: heal that first. If ${target.name} has no vote anyway: --skip-decommission`;
   }
   // Where a whole group is down, nobody misses it.
   if (target.role === "app-server" && !isAsked(target.name, seen.looks)) return undefined;
@@ -103,7 +103,7 @@ export function objection(
   const unwell = alike.filter((each) => !well.includes(each));
   const why = unwell.map((each) => `\n    ${each.name}: ${faultOf(each)!}`).join("");
   if (target.role === "store" && well.length > 0 && unwell.length > 0 && !unheard)
-    return `${unwell.map(({ name }) => name).join(", ")} is not well, and one server alone is no majority: heal that first. If ${target.name} serves nobody either: --unheard${why}`;
+    return `${unwell.map(({ name }) => name).join(", ")} is not well, and one server alone is no majority: heal that first. If ${target.name} serves nobody either: --skip-decommission${why}`;
   if (well.length > 0) return undefined;
   if (target.role === "store")
     return `no other server of its store is well: heal one first (npm run verify -- --repair). If all but one are lost for good: docs/${storeName(target)}.md${why}`;
@@ -217,7 +217,7 @@ async function tell(target: DeployedMachine, deployed: Deployed, say: (text: str
       const said = await fleet.run(target.name, farewell, { seconds: FAREWELL_SECONDS });
       if (said.code === 0) return true;
       throw new Error(
-        `${said.stderr.trim()}\n${target.name} serves as before. If it is too broken to say farewell, and the others do without it: --unheard`,
+        `${said.stderr.trim()}\n${target.name} serves as before. If it is too broken to say farewell, and the others do without it: --skip-decommission`,
       );
     }
     say(

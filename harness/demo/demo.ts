@@ -2,7 +2,7 @@ import "../isolateEnvironment";
 import { mkdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { parse } from "yaml";
-import { verb } from "../../cli/verb";
+import { runCommand } from "../../cli/runCommand";
 import { Cluster, type Family } from "../cluster";
 import { fromClient } from "../http";
 import { ownFolder } from "../../operate/folder";
@@ -217,4 +217,4 @@ async function main(): Promise<number> {
   }
 }
 
-void verb(main, 1);
+void runCommand(main, 1);

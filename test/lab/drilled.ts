@@ -32,6 +32,6 @@ export async function drillWriter(t: TestContext, stack: Stack, tier: string): P
     // Where any server takes writes, one whose connections are closed is hardly missed.
     if (name !== "writer-killed" || STORES[tier]?.passes !== "all") assert.ok(gap > 0.8, stdout);
     assert.ok(gap < Number(/^For (\d+) s/m.exec(stdout)![1]), stdout);
-    assert.doesNotMatch(stdout, /^NOT HELD(?!.* within \d)/m);
+    assert.doesNotMatch(stdout, /^FAILED(?!.* within \d)/m);
   }
 }

@@ -70,7 +70,7 @@ export function watchedVerb(
   const [program, ...before] = [...within, process.execPath];
   return exec(
     program,
-    [...before, "--import", "tsx", join(ROOT, "cli", `${name}.ts`), "--stack", options.name, ...file, ...args],
+    [...before, "--import", "tsx", join(ROOT, "cli", "main.ts"), name, "--stack", options.name, ...file, ...args],
     {
       cwd: ROOT,
       timeout: 900_000,

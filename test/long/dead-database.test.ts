@@ -26,7 +26,7 @@ describe("`npm run replace` of a database whose machine is dead", () => {
     try {
       const { code, stderr } = await verb("replace", stack, "--yes", broken);
       assert.equal(code, 1, stderr);
-      assert.match(stderr, new RegExp(`^nothing done: ${other} is not synced: heal that first`));
+      assert.match(stderr, new RegExp(`^Nothing was changed: ${other} is not synced: heal that first`));
       assert.deepEqual(await servers(), before);
     } finally {
       await lab.on(other, "systemctl start mariadb");

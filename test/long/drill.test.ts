@@ -20,7 +20,7 @@ describe("a drill of the database's writer", () => {
       if (text.includes("writer-killed: ")) deleted = sql("DELETE FROM ha_cluster_drill ORDER BY number LIMIT 1");
     });
     await deleted;
-    assert.match(stdout, /^Lost writes +1 of [^]*^NOT HELD {2}Every acknowledged write/m);
+    assert.match(stdout, /^Lost writes +1 of [^]*^FAILED {2}Every acknowledged write/m);
     assert.equal(code, 1);
   });
 });

@@ -88,7 +88,7 @@ describe("a port that somebody deleted", () => {
     const refused = await verb("replace", stack, "--yes", lost);
     assert.match(
       refused.stderr,
-      new RegExp(`^nothing done: port ${lost}-internal of ${lost} is gone, and it can have it`),
+      new RegExp(`^Nothing was changed: port ${lost}-internal of ${lost} is gone, and it can have it`),
     );
 
     const output = await mended(t);

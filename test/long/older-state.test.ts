@@ -41,7 +41,7 @@ describe("a state of before three servers came, and of before another was made a
       /DRIFT +stack +state +a run was cut or is at work, or it is older than the cloud: server app-dc1-1: the state has/,
     );
     assert.match(output, /^nothing repaired: npm run recover -- run comes first/m);
-    assert.match(output, /^The cloud had more than any run had noted/m);
+    assert.match(output, /^The Pulumi state was older than the cloud/m);
     assert.deepEqual(await servers(), standing);
     await everythingIsKnown(stack);
     await stack.up(["--expect-no-changes"]);

@@ -47,7 +47,7 @@ describe("another operator, by an application credential of the role member", ()
     cpSync(stackState(NAME), state, { recursive: true });
     const other = await bob(state);
     await first.up(["--expect-no-changes"]);
-    assert.match(await recovered(other), /^Go on: /m);
+    assert.match(await recovered(other), /^Next, run: /m);
     await upWhenTold(other, "state", ["--expect-no-changes"]);
     await upWhenTold(first, "state", ["--expect-no-changes"]);
   });

@@ -66,7 +66,7 @@ describe("`npm run patch`", () => {
       assert.equal(refused.code, 1);
       assert.match(
         refused.stderr,
-        /is not well, so nothing was done:\n(.*\n)* {2}test-app-dc3-1 app\.service: inactive/,
+        /is unhealthy\. Nothing was changed\.\n(.*\n)* {2}test-app-dc3-1 app\.service: inactive/,
       );
     } finally {
       await lab.on("test-app-dc3-1", "systemctl start app");

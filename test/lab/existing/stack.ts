@@ -110,7 +110,7 @@ export function cli(
   ...more: string[]
 ): Promise<Result> {
   const stack = ["--stack", NAME, "--config-file", options.configFile!];
-  return exec(process.execPath, ["--import", "tsx", join("cli", `${command}.ts`), ...stack, ...more], {
+  return exec(process.execPath, ["--import", "tsx", "cli/main.ts", command, ...stack, ...more], {
     cwd: ROOT,
     env: {
       ...process.env,

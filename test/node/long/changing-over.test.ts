@@ -166,7 +166,7 @@ async function pulumi(command: string, file: string, ...more: string[]): Promise
 /** A command of cli/, in that network as well. */
 async function cli(command: "preflight" | "verify", file: string): Promise<string> {
   const place = ["--stack", "hosts", "--config-file", join(folder.path, `${file}.yaml`), "--json"];
-  const [program, args] = client.inside(process.execPath, "--import", "tsx", join("cli", `${command}.ts`), ...place);
+  const [program, args] = client.inside(process.execPath, "--import", "tsx", "cli/main.ts", command, ...place);
   const { stdout, stderr } = await exec(program, args, { cwd: ROOT, env: stack.env });
   assert.match(stdout, /^[[{]/, stderr);
   return stdout;

@@ -2,51 +2,54 @@ import assert from "node:assert/strict";
 import { join } from "node:path";
 import { PassThrough } from "node:stream";
 import { describe, test } from "node:test";
-import { agreed } from "../../../cli/agreed";
+import { confirm } from "../../../cli/confirm";
 import { exec } from "../../../operate/exec";
 
 const ROOT = join(__dirname, "..", "..", "..");
 
-describe("a question", () => {
-  for (const { said, answer } of [
-    { said: "y\n", answer: true },
-    { said: "Yes\n", answer: true },
-    { said: "\n", answer: false },
-    { said: "nay\n", answer: false },
-    { said: "", answer: false },
+describe("the confirmation prompt", () => {
+  for (const { typed, answer } of [
+    { typed: "y\n", answer: true },
+    { typed: "Yes\n", answer: true },
+    { typed: "\n", answer: false },
+    { typed: "nay\n", answer: false },
+    { typed: "", answer: false },
   ]) {
-    test(`is answered by ${JSON.stringify(said)} with ${answer ? "yes" : "no"}, and not left open`, async () => {
+    test(`treats ${JSON.stringify(typed)} as ${answer ? "yes" : "no"}`, async () => {
       const input = new PassThrough();
-      input.end(said);
-      assert.equal(await agreed("Go on? ", input, new PassThrough()), answer);
+      input.end(typed);
+      assert.equal(await confirm(input, new PassThrough()), answer);
     });
   }
 });
 
-for (const [verb, ...args] of [
-  ["plan", "--nonsense"],
-  ["verify", "--nonsense"],
-  ["verify", "--replace-servers"],
-  ["preflight", "--nonsense"],
-  ["drill", "--nonsense"],
-  ["replace", "--nonsense"],
-  ["patch", "--nonsense"],
-  ["patch", "--reboot", "perhaps"],
-  ["patch", "lb-dc1"],
-  ["release", "--nonsense"],
-  ["backup", "--nonsense"],
-  ["restore"],
-  ["restore", "--reopen", "--from", "0123abcd"],
-  ["restore", "--beside", "--discard", "--from", "0123abcd"],
-  ["server", "--nonsense"],
-  ["server", "drain"],
-  ["server", "status", "--seconds", "soon"],
-] as [string, ...string[]][]) {
-  test(`${verb} ${args.join(" ")} is wrong usage, in words`, async () => {
-    const file = join(ROOT, "cli", `${verb}.ts`);
-    const { code, stderr } = await exec(process.execPath, ["--import", "tsx", file, ...args], { cwd: ROOT });
+const INVALID_USAGE: [commandLine: string, message: RegExp][] = [
+  ["", /Usage: ha-cluster/],
+  ["verfy", /Did you mean verify/],
+  ["plan --nonsense", /unknown option '--nonsense'/],
+  ["plan dev --stack dev", /not both/],
+  ["verify --replace-servers", /needs --repair/],
+  ["preflight --json --diff", /cannot be used with/],
+  ["drill --hold 0", /--hold.*1 or higher/],
+  ["drill --fault nonsense", /ha-cluster drill --list/],
+  ["replace --unheard", /missing required argument 'server'/],
+  ["patch --reboot perhaps", /--reboot.*needed/],
+  ["patch lb-dc1", /--only lb-dc1/],
+  ["release --nonsense", /unknown option/],
+  ["backup now 0123abcd", /takes no backup ID/],
+  ["recover run --lost db-dc1", /--lost applies only/],
+  ["restore --untried", /give --from ID or --at TIME/],
+  ["restore --reopen --from 0123abcd", /--reopen cannot be used/],
+  ["restore --beside --discard --from 0123abcd", /--as-copy keeps the current data/],
+  ["server --stack acme drain", /ha-cluster server status/],
+  ["server status --seconds soon", /--seconds.*Expected a number/],
+];
+
+for (const [commandLine, message] of INVALID_USAGE) {
+  test(`\`ha-cluster ${commandLine}\` exits with code 2 and explains the mistake`, async () => {
+    const { code, stderr } = await exec(join(ROOT, "cli", "bin.js"), commandLine.split(" ").filter(Boolean));
     assert.equal(code, 2);
-    assert.match(stderr, /--(nonsense|repair|reboot|only|seconds|from)/);
+    assert.match(stderr, message);
     assert.doesNotMatch(stderr, /^\s+at /m);
   });
 }

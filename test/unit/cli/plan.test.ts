@@ -9,7 +9,7 @@ const ROOT = join(__dirname, "..", "..", "..");
 const EXAMPLES = join(ROOT, "docs", "examples");
 
 function plan(...args: string[]): Promise<Result> {
-  return exec(process.execPath, ["--import", "tsx", join(ROOT, "cli", "plan.ts"), ...args], { cwd: ROOT });
+  return exec(process.execPath, ["--import", "tsx", join(ROOT, "cli", "main.ts"), "plan", ...args], { cwd: ROOT });
 }
 
 describe("`npm run plan`", () => {

@@ -19,7 +19,7 @@ esac
 `;
     writeFileSync(join(folder.path, "pulumi"), pulumi, { mode: 0o755 });
     const env = { ...process.env, PATH: `${folder.path}:${process.env.PATH!}` };
-    const args = ["--import", "tsx", join("cli", "recover.ts"), "run", "--stack", `empty-${process.pid}`];
+    const args = ["--import", "tsx", "cli/main.ts", "recover", "run", "--stack", `empty-${process.pid}`];
     return await exec(process.execPath, args, { cwd: ROOT, env });
   } finally {
     folder.remove();
@@ -29,7 +29,7 @@ esac
 test("where neither state nor stack file has anything of a cloud's, recover run says how to go on", async () => {
   const { code, stdout, stderr } = await recovered({ steps: [] }, 0);
   assert.equal(code, 0, stderr);
-  assert.match(stdout, /^Go on: pulumi up --stack empty-\d+, or pulumi destroy\n$/);
+  assert.match(stdout, /^Next, run: pulumi up --stack empty-\d+, or pulumi destroy\n$/);
 });
 
 test("where the state has nothing and the stack file is refused, recover run says why", async () => {

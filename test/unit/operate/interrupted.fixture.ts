@@ -1,7 +1,7 @@
 import { appendFileSync, existsSync } from "node:fs";
 import { join } from "node:path";
-import { agreed } from "../../../cli/agreed";
-import { verb } from "../../../cli/verb";
+import { confirm } from "../../../cli/confirm";
+import { runCommand } from "../../../cli/runCommand";
 import { Steps } from "../../../harness/demo/steps";
 import { answerWith } from "../../../operate/interruption";
 import { until } from "../../../operate/poll";
@@ -33,7 +33,7 @@ const WORK = {
   },
   ask: async () => {
     log("begun");
-    log(`said ${await agreed("Go on? [y/N] ")}`);
+    log(`said ${await confirm()}`);
   },
 };
 
@@ -66,4 +66,4 @@ async function main(): Promise<number> {
   }
 }
 
-void verb(main, 7);
+void runCommand(main, 7);

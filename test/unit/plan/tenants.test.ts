@@ -276,7 +276,7 @@ test("a folder's other stacks are read, whatever is wrong with one of them", () 
       warnings.map(({ path, mend }) => [path, mend]),
       ["bad", "folder", "tab"].map((name) => [
         `(Pulumi.${name}.yaml)`,
-        `\`npm run plan -- ${name} --alone\` shows them`,
+        `\`npm run plan -- ${name} --file-only\` shows them`,
       ]),
     );
   } finally {

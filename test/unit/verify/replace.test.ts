@@ -71,7 +71,7 @@ describe("npm run replace", () => {
     const lost = [{ ...port, repair: { kind: "attach", anew: true } } as const];
     assert.equal(
       why("db-dc1", lost, unseen("dev-db-dc1")),
-      "port dev-db-dc1-internal of dev-db-dc1 is gone, and it can have it again as it stands: npm run verify -- --repair. If that fails, as its hypervisor is dead: --unheard",
+      "port dev-db-dc1-internal of dev-db-dc1 is gone, and it can have it again as it stands: npm run verify -- --repair. If that fails, as its hypervisor is dead: --skip-decommission",
     );
     assert.equal(
       objection(machineOf("db-dc1", ALL), verdict(lost, unseen("dev-db-dc1")), { unheard: true }),
@@ -95,7 +95,10 @@ describe("npm run replace", () => {
       unseen("dev-db-dc2", "dev-db-dc3")(seen);
       for (const { facts } of seen.looks) facts.database.set("wsrep_cluster_size", `${size}`);
     };
-    assert.match(why("db-dc2", [], two(2))!, /^dev-db-dc2 can't be asked, .* whether that is dev-db-dc3, .*--unheard$/);
+    assert.match(
+      why("db-dc2", [], two(2))!,
+      /^dev-db-dc2 can't be asked, .* whether that is dev-db-dc3, .*--skip-decommission$/,
+    );
     assert.equal(objection(machineOf("db-dc2", ALL), verdict([], two(2)), { unheard: true }), undefined);
     assert.equal(why("db-dc2", [], two(1)), undefined, "both are lost");
   });

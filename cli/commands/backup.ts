@@ -1,0 +1,71 @@
+import { Argument } from "commander";
+import { entriesOf, newestOfEach, readSnapshots, snapshotCalled, storeIn, table, utc } from "../../backup/list";
+import { readChains, replayOf, stretches } from "../../backup/moments";
+import { about, must, type Nodes, the } from "../../backup/nodes";
+import { interruption, unlessInterrupted } from "../../operate/interruption";
+import { addStackOptions, type StackSelection } from "../options";
+import { errorMessage, finish } from "../runCommand";
+import { type Subcommand, UsageError } from "../subcommand";
+import { withBackupServers } from "../withBackupServers";
+
+export const subcommand: Subcommand<StackSelection> = {
+  define: (command) =>
+    addStackOptions(command)
+      .description(
+        `Take, list or test backups of the databases and stores.
+
+\`now\` takes a backup of each database and store, in addition to the scheduled ones. It runs on a server that is not the writer.
+
+\`list\` shows all backups in the repository, including those of other clusters.
+
+\`check\` restores a backup into a scratch instance and compares a checksum of every table. Without an ID, it checks the newest backup of each database and store, and replays the newest transaction log.`,
+      )
+      .addArgument(new Argument("<action>", "what to do").choices(["now", "list", "check"]))
+      .argument("[id]", "for `check`: the backup to test"),
+  exitCodes: { 0: "success", 1: "the action failed", 2: "invalid usage" },
+  errorExitCode: 1,
+  run: backup,
+};
+
+async function backup(options: StackSelection, [action, id]: string[]): Promise<number> {
+  if (id !== undefined && action !== "check") throw new UsageError(`\`backup ${action!}\` takes no backup ID`);
+  return withBackupServers(options, async ({ databaseNodes, engine, stores, findNodes }) => {
+    // `undefined` stands for the databases. They go first because they create the repository.
+    const targets = [undefined, ...stores];
+    if (action === "now") return runForEach(targets, async (store) => runBackupScript(await findNodes(store), "now"));
+    const entries = await unlessInterrupted(entriesOf(databaseNodes));
+    const [snapshots, logChains] = [readSnapshots(entries), readChains(entries)];
+    if (action === "list") return finish([table(snapshots), ...stretches(logChains)].join("\n"), 0);
+    const checkBackup = async (backupId: string): Promise<void> => {
+      const snapshot = snapshotCalled(backupId, snapshots, engine);
+      const [store, { database, cluster, time }] = [storeIn(snapshot), snapshot];
+      console.log(`checking backup ${backupId} of ${store ?? database} of cluster ${cluster}, ${utc(time)}`);
+      await runBackupScript(about(database, await findNodes(store)), `check ${backupId}`);
+    };
+    if (id !== undefined) return runForEach([id], checkBackup);
+    return runForEach(targets, async (store) => {
+      const newest = newestOfEach(snapshots, store);
+      if (newest.length === 0)
+        throw new Error(`There are no backups${store ? ` of ${store}` : ""} yet. Take one with: ha-cluster backup now`);
+      for (const snapshot of newest) await checkBackup(snapshot.id);
+      const chain = logChains.findLast(({ data }) => data === newest[0]!.data);
+      if (chain) await runBackupScript(databaseNodes, `replay ${replayOf(chain, chain.until)}`);
+    });
+  });
+}
+
+async function runBackupScript(nodes: Nodes, args: string): Promise<void> {
+  console.log(await unlessInterrupted(must(the("taker", nodes), args)));
+}
+
+/** Runs `action` for every item, even if it fails for some, and returns the exit code. */
+async function runForEach<T>(items: readonly T[], action: (item: T) => Promise<void>): Promise<number> {
+  let exitCode = 0;
+  for (const item of items)
+    await action(item).catch((error: unknown) => {
+      if (interruption.aborted) throw error;
+      console.error(errorMessage(error));
+      exitCode = 1;
+    });
+  return exitCode;
+}

@@ -1,0 +1,190 @@
+import { mkdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { join, resolve } from "node:path";
+import { parse } from "yaml";
+import { readStackFile } from "../../config/file";
+import { formatProblems } from "../../config/problems";
+import { page } from "../../drill/page";
+import { rows } from "../../drill/rows";
+import { timeline } from "../../drill/timeline";
+import { labCloud } from "../../operate/lab/cloud";
+import { clientCommand, Lab } from "../../operate/lab/lab";
+import { LAB_PASSPHRASE, stackState } from "../../operate/lab/places";
+import { faultByName, faults } from "../../operate/faults";
+import { type Cloud, openStackCloud } from "../../operate/faults/cloud";
+import { Fleet } from "../../operate/fleet";
+import { ownFolder } from "../../operate/folder";
+import { answerWith, interruption, unlessInterrupted } from "../../operate/interruption";
+import { conduct, fieldOf, holdOf } from "../../operate/measure/conduct";
+import { figuresOf } from "../../operate/measure/figures";
+import { promises } from "../../operate/measure/promises";
+import { targetsOf, vipsOf } from "../../operate/measure/targets";
+import { cloudAccess } from "../../operate/openstack/session";
+import { drilledTier, mayLoseWrites } from "../../operate/measure/writes";
+import { findProjectFolder, IS_INSTALLED } from "../../operate/project";
+import { Stack } from "../../operate/stack";
+import type { TrafficOptions } from "../../operate/traffic/traffic";
+import { load } from "../../plan/load";
+import type { Plan } from "../../plan/plan";
+import { CANCELLED, confirm } from "../confirm";
+import { addStackOptions, numberAtLeast, type StackSelection, yesOption } from "../options";
+import { finish } from "../runCommand";
+import { type Subcommand, UsageError } from "../subcommand";
+
+interface DrillOptions extends StackSelection {
+  fault: string;
+  of?: string;
+  from?: string;
+  out: string;
+  hold: number;
+  rate: number;
+  yes?: boolean;
+  list?: boolean;
+}
+
+export const subcommand: Subcommand<DrillOptions> = {
+  define: (command) =>
+    addStackOptions(command)
+      .description(
+        "Inject a fault, measure its effect on clients, undo it, and write a timeline (SVG) and a report (HTML). The default fault is a planned handover of the VIPs.",
+      )
+      .option("--fault <name>", "the fault to inject", "planned")
+      .option("--list", "list the available faults")
+      .option("--of <tier>", "for writer-* faults: the store whose writer fails (default: the database)")
+      .option(
+        "--from <command>",
+        'a command prefix that runs the test client elsewhere, such as "ip netns exec outside"',
+      )
+      .option("--out <folder>", "where to write the timeline and the report", ".")
+      .option(
+        "--hold <seconds>",
+        "how long the fault lasts; extended to outlast a writer failover",
+        numberAtLeast(1),
+        10,
+      )
+      .option("--rate <number>", "new connections per second to each address", numberAtLeast(1), 50)
+      .addOption(yesOption()),
+  exitCodes: {
+    0: "the cluster met every guarantee",
+    1: "a guarantee was not met, or the cluster was unhealthy before the drill",
+    2: "invalid usage",
+  },
+  errorExitCode: 1,
+  run: drill,
+};
+
+async function drill(options: DrillOptions): Promise<number> {
+  if (options.list) return finish(faults.map(({ name, does }) => `${name.padEnd(20)}${does}`).join("\n"), 0);
+  if (!faults.some(({ name }) => name === options.fault))
+    throw new UsageError(`unknown fault "${options.fault}". List the faults with: ha-cluster drill --list`);
+  if (options.of !== undefined && faultByName(options.fault).kind !== "writer")
+    throw new UsageError(`--of applies only to writer faults, such as --fault writer-killed, not to ${options.fault}`);
+
+  const stackName = options.stack ?? (await Stack.existing({})).options.name;
+  const { plan, provider } = loadStackFile(stackName, options.configFile);
+  const lab = findLab(provider["cloud"]);
+  const folder = ownFolder("drill");
+  const fleet = await Fleet.open(await openStack(stackName, lab));
+  try {
+    return await runDrill({ stackName, plan, lab, provider, fleet, folder }, options);
+  } finally {
+    await fleet.close();
+    rmSync(folder, { recursive: true, force: true });
+  }
+}
+
+interface DrillContext {
+  stackName: string;
+  plan: Plan;
+  lab: Lab | undefined;
+  /** The settings of the OpenStack provider. */
+  provider: Record<string, unknown>;
+  fleet: Fleet;
+  /** A temporary folder. */
+  folder: string;
+}
+
+async function runDrill(context: DrillContext, options: DrillOptions): Promise<number> {
+  const { stackName, plan, lab, provider, fleet, folder } = context;
+  const { hold, rate } = options;
+  const fault = faultByName(options.fault);
+  const vips = vipsOf(plan);
+  const tier = fault.kind === "writer" ? drilledTier(plan, options.of ?? "database") : undefined;
+  const clusterState = await unlessInterrupted(fieldOf({ fleet, vips, tier }));
+  const affectedServers = fault.hits(clusterState);
+  console.log(`Stack ${stackName} is healthy; ${clusterState.active} is active.
+For ${holdOf({ hold, tier })} s, ${fault.does}.
+This affects ${affectedServers.join(", ")}. The fault is undone afterwards, even after Ctrl-C.`);
+  if (tier)
+    console.log(`Applications lose their connections to ${tier.name}, and can't write for up to ${tier.promised.seconds} s.
+The drill writes its test data to ha_cluster_drill, and removes it afterwards.`);
+  for (const server of affectedServers.filter((name) => mayLoseWrites(plan, name)))
+    console.log(`If ${server} is the writer of its store, the last seconds of acknowledged writes may be LOST.`);
+  if (!options.yes && !(await confirm())) return finish(CANCELLED, 1);
+
+  const cloud = fault.needs === "cloud" ? await connectToCloud(lab, provider) : undefined;
+  const printStopping = (): void => console.log("\nStopping the drill. Wait until the fault has been undone.");
+  answerWith({ first: printStopping, later: printStopping });
+  const trial = await conduct(
+    {
+      ...{ fleet, vips, tier, hold, perSecond: rate, signal: interruption },
+      targets: targetsOf(plan, folder),
+      pings: [plan.external.ipv4.gateway, plan.internal.vip],
+      say: (text) => console.log(text),
+      ...(cloud === undefined ? {} : { cloud }),
+      ...clientLauncher(options.from, lab),
+    },
+    fault,
+  );
+  const figures = figuresOf(trial.record);
+  const advertInterval = plan.loadBalancers[0]!.syncGroup.instances[0]!.advertInterval;
+  const guarantees = promises(trial, figures, advertInterval, 1000 / rate);
+  const date = new Date(trial.record.began).toISOString().slice(0, 16).replace("T", " ");
+  const report = { stack: stackName, date: `${date} UTC`, trial, figures, pledges: guarantees, advertInterval };
+
+  for (const { what, value, meaning } of rows(figures))
+    console.log(`${what.padEnd(18)}${value.padStart(14)}   ${meaning}`);
+  for (const { text, held } of guarantees) console.log(`${held ? "passed" : "FAILED"}  ${text}`);
+  for (const problem of trial.after.problems) console.log(`Problem after the drill: ${problem}`);
+  const basePath = join(resolve(options.out), `drill-${date.replace(/[: ]/g, "-")}-${fault.name}`);
+  mkdirSync(options.out, { recursive: true });
+  writeFileSync(`${basePath}.svg`, timeline(trial.record));
+  writeFileSync(`${basePath}.html`, page({ ...report, servers: fleet.outputs.servers }));
+  console.log(`${basePath}.svg\n${basePath}.html`);
+  return guarantees.every(({ held }) => held) ? 0 : 1;
+}
+
+function loadStackFile(
+  stackName: string,
+  file = join(findProjectFolder(), `Pulumi.${stackName}.yaml`),
+): Pick<DrillContext, "plan" | "provider"> {
+  const { raw, problems: readProblems } = readStackFile(file);
+  const { plan, problems } = readProblems.length > 0 ? { problems: readProblems } : load(raw, stackName, new Date());
+  if (!plan) throw new Error(formatProblems(problems, file));
+  const { config } = parse(readFileSync(file, "utf8")) as { config?: Record<string, unknown> };
+  return { plan, provider: { cloud: config?.["openstack:cloud"], region: config?.["openstack:region"] } };
+}
+
+/** Recognizes the lab by the cloud names in its clouds.yaml. The installed package does not include the lab. */
+function findLab(cloud: unknown): Lab | undefined {
+  const project = /^lab-(dev|test)$/.exec(String(cloud))?.[1] as "dev" | "test" | undefined;
+  return project === undefined || IS_INSTALLED ? undefined : new Lab(project);
+}
+
+/** Uses the lab's state folder and passphrase for a lab stack, unless the environment names a backend. */
+async function openStack(name: string, lab: Lab | undefined): Promise<Stack> {
+  if (!lab || process.env.PULUMI_BACKEND_URL !== undefined) return Stack.existing({ name });
+  const environment = await lab.environment();
+  return Stack.existing({ name, state: stackState(name), passphrase: LAB_PASSPHRASE, environment });
+}
+
+function connectToCloud(lab: Lab | undefined, provider: Record<string, unknown>): Promise<Cloud> {
+  if (lab) return labCloud(lab);
+  return openStackCloud(cloudAccess(provider, process.env));
+}
+
+/** Where the test client runs: behind the `--from` prefix, in the lab's client network, or on this machine. */
+function clientLauncher(prefix: string | undefined, lab: Lab | undefined): { via?: TrafficOptions["via"] } {
+  const [program, ...args] = (prefix ?? "").split(/\s+/).filter((word) => word !== "");
+  if (program !== undefined) return { via: (...command) => [program, [...args, ...command]] };
+  return lab ? { via: clientCommand } : {};
+}

@@ -1,0 +1,139 @@
+import { Option } from "commander";
+import type { Fleet } from "../../operate/fleet";
+import { answerWith, interruption, signalled, unlessInterrupted } from "../../operate/interruption";
+import { type Facts, hasWork, REBOOTS, type Reboot } from "../../patch/facts";
+import { handsOf, lookAt } from "../../patch/hands";
+import { chosen, order, type Server } from "../../patch/order";
+import { type Outcome, rollout } from "../../patch/rollout";
+import { planWords } from "../../patch/words";
+import { SCRIPTS } from "../../base/file";
+import { type Deployed, readDeployed, fleetOf } from "../../operate/state/deployed";
+import { CANCELLED, confirm } from "../confirm";
+import { addStackOptions, openSelectedStack, type StackSelection, yesOption } from "../options";
+import { finish, notDeployedMessage } from "../runCommand";
+import { type Subcommand, UsageError } from "../subcommand";
+
+interface PatchOptions extends StackSelection {
+  only?: string[];
+  reboot: Reboot;
+  dryRun?: boolean;
+  list?: boolean;
+  yes?: boolean;
+}
+
+export const subcommand: Subcommand<PatchOptions> = {
+  define: (command) =>
+    addStackOptions(command)
+      .description(
+        `Update packages and reboot, one server at a time. Shows the plan and asks for confirmation first.
+
+Each server is drained, updated and, if needed, rebooted. The whole cluster must be healthy again before the next server starts. The first failure stops the run; repeat the command to resume.`,
+      )
+      .option("--only <server...>", "update only these servers, by host name or ID (such as lb-dc1)")
+      .addOption(
+        new Option("--reboot <when>", "when to reboot; `needed` means after an update of the kernel or of files in use")
+          .choices(REBOOTS)
+          .default("needed"),
+      )
+      .option("--dry-run", "show the plan and exit")
+      .option("--list", "list every package update")
+      .addOption(yesOption())
+      // Server names may follow other options, as in `--only lb-dc1 --yes lb-dc2`.
+      .allowExcessArguments(),
+  exitCodes: {
+    0: "success, or nothing to do",
+    1: "the cluster is unhealthy, an update failed, or you cancelled",
+    2: "invalid usage, or a server could not be inspected",
+  },
+  errorExitCode: 2,
+  run: patch,
+};
+
+async function patch(options: PatchOptions, args: string[]): Promise<number> {
+  if (args.length > 0 && options.only === undefined)
+    throw new UsageError(`unexpected argument "${args[0]!}". To select servers, write: --only ${args.join(" ")}`);
+  const names = [...(options.only ?? []), ...args].flatMap((list) => list.split(",")).filter(Boolean);
+  const stack = await openSelectedStack(options);
+  const stackName = stack.options.name;
+  const deployed = await readDeployed(stack);
+  const servers = chosen<Server>(deployed.machines, names);
+  const refusal = findRefusal(stackName, deployed);
+  if (refusal !== undefined) return finish(refusal, 1);
+  if (typeof servers === "string") return finish(servers, 2);
+  const fleet = fleetOf(deployed, { ownSession: true });
+  try {
+    return await patchServers({ stackName, deployed, servers, fleet }, options);
+  } finally {
+    await fleet.close();
+  }
+}
+
+/** Returns the reason why this stack cannot be patched, if there is one. */
+function findRefusal(stackName: string, { machines }: Deployed): string | undefined {
+  if (machines.length === 0) return notDeployedMessage(stackName);
+  if (machines.some(({ ours }) => !ours))
+    return `Cannot patch stack ${stackName}: it uses existing hosts, whose updates ha-cluster does not manage. Update them with your own tools.`;
+  const outdated = machines.filter(
+    ({ scripts, files }) => scripts === undefined && !files.some(({ path }) => path === `${SCRIPTS}/patch.sh`),
+  );
+  if (outdated.length === 0) return undefined;
+  return `Cannot patch ${outdated.map(({ name }) => name).join(", ")}: the update script is not installed. Install it with: pulumi up --stack ${stackName}`;
+}
+
+interface PatchContext {
+  stackName: string;
+  deployed: Deployed;
+  servers: Server[];
+  fleet: Fleet;
+}
+
+async function patchServers(context: PatchContext, options: PatchOptions): Promise<number> {
+  const { stackName, deployed, servers, fleet } = context;
+  const verifyCommand = `ha-cluster verify --stack ${stackName}`;
+  const actions = handsOf(fleet, deployed, (text) => console.log(text));
+  const { problems, active } = await unlessInterrupted(actions.health());
+  if (problems.length > 0) {
+    const list = problems.map((problem) => `  ${problem}`).join("\n");
+    return finish(
+      `Stack ${stackName} is unhealthy. Nothing was changed.\n${list}\nFor fixes, run: ${verifyCommand}`,
+      1,
+    );
+  }
+  const inspected = await unlessInterrupted(
+    Promise.all(order(servers, active).map(async (server) => ({ server, facts: await lookAt(fleet, server) }))),
+  );
+  const errors = inspected.flatMap(({ server, facts }) =>
+    typeof facts === "string" ? `${server.name}: ${facts}` : [],
+  );
+  if (errors.length > 0)
+    return finish(`Cannot list the pending updates. Nothing was changed.\n${errors.join("\n")}`, 2);
+  const planned = inspected.map(({ server, facts }) => ({ ...server, facts: facts as Facts }));
+  console.log(`stack ${stackName}: all ${deployed.machines.length} servers are healthy\n`);
+  console.log(planWords(planned, active, options.reboot, options.list === true));
+  if (options.dryRun || !planned.some(({ facts }) => hasWork(facts, options.reboot))) return 0;
+  if (!options.yes && !(await confirm())) return finish(CANCELLED, 1);
+
+  answerWith({
+    first: () => console.log("Stopping after the current server, which is out of rotation until its update finishes."),
+    later: () => {
+      console.log(`Exiting now. The current server finishes its update by itself. Check it with: ${verifyCommand}`);
+      void fleet.close().finally(() => process.exit(signalled()));
+    },
+  });
+  const outcome = await rollout(planned, options.reboot, await actions.health(), actions, interruption);
+  return printOutcome(outcome, verifyCommand);
+}
+
+function printOutcome({ done, alone, left, stopped }: Outcome, verifyCommand: string): number {
+  const list = (names: readonly string[]): string => (names.length === 0 ? "none" : names.join(", "));
+  console.log(`\nUpdated: ${list(done)}`);
+  if (alone.length > 0) console.log(`Already up to date: ${list(alone)}`);
+  if (stopped === undefined) return 0;
+  const { server, why, serves } = stopped;
+  const state = serves === undefined ? "" : serves ? ", which is in service" : ", which is OUT OF SERVICE";
+  console.error(`Stopped${server === undefined ? "" : ` at ${server}${state}`}:\n${why.replace(/^/gm, "  ")}`);
+  console.error(`Not updated: ${list(left)}`);
+  if (serves === false) console.error(`To repair the server, run: ${verifyCommand} --repair`);
+  console.error(`To resume, run: ha-cluster ${process.argv.slice(2).join(" ")}`);
+  return 1;
+}

@@ -1,0 +1,169 @@
+import { readFileSync, writeFileSync } from "node:fs";
+import { basename, dirname, join, relative } from "node:path";
+import { parseDocument, stringify } from "yaml";
+import { changeOf } from "../../change/change";
+import { neverBuilt, openToAll } from "../../change/checks/access";
+import { type Deployed } from "../../change/deployed";
+import { standingOf } from "../../change/standing";
+import { bundlesOf } from "../../change/files";
+import { heldBy } from "../../change/held";
+import { pin } from "../../change/pin";
+import { refusals } from "../../change/refuse";
+import { otherTls } from "../../change/checks/tls";
+import { otherCertificates } from "../../change/otherSecrets";
+import { migratedByStanding } from "../../change/releases";
+import { upgrade } from "../../change/versions";
+import { words } from "../../change/words";
+import { readStackFile } from "../../config/file";
+import { otherStackFiles, stackOf } from "../../config/folder";
+import { NOTHING_KNOWN } from "../../config/places";
+import { formatProblem, formatProblems, type Problem } from "../../config/problems";
+import { readNodeFiles } from "../../node/files";
+import { interruption } from "../../operate/interruption";
+import { findProjectFolder, IS_INSTALLED } from "../../operate/project";
+import { Stack } from "../../operate/stack";
+import { describe } from "../../plan/describe";
+import { checkTenants, NOTHING_HELD } from "../../plan/lint/tenants";
+import { filesOf } from "../../render/files";
+import { checkRendered } from "../../render/lint/lint";
+import { load } from "../../plan/load";
+import { tenantsOf } from "../../plan/tenants";
+import { readReleases } from "../../operate/readReleases";
+import { changedReleases, withReleases } from "../../tiers/app/release";
+import { formerFlag, jsonOption, stackOption } from "../options";
+import { errorMessage, finish } from "../runCommand";
+import { type Subcommand, UsageError } from "../subcommand";
+
+interface PlanOptions {
+  stack?: string;
+  files?: string;
+  pin?: boolean;
+  fileOnly?: boolean;
+  json?: boolean;
+}
+
+export const subcommand: Subcommand<PlanOptions> = {
+  define: (command) =>
+    command
+      .description(
+        "Validate a stack file, compare it with the deployed state, and print the servers, addresses, firewall rules and rollout order. Needs neither cloud credentials nor the passphrase.",
+      )
+      .argument("[stack-or-file]", "a stack name or a YAML file (default: the selected stack; dev in a checkout)")
+      .addOption(stackOption("the Pulumi stack, as an alternative to the argument"))
+      .option("--files <server>", "print the configuration files of one server, such as lb-dc1")
+      .option("--pin", "write each server's slot into the stack file, so that addresses no longer depend on the state")
+      .option("--file-only", "do not compare with the Pulumi state or with other stack files in the folder")
+      .addOption(formerFlag("--alone", "fileOnly"))
+      .addOption(jsonOption("the plan").conflicts(["files", "pin"])),
+  exitCodes: { 0: "the stack file is valid", 1: "the stack file has problems", 2: "invalid usage" },
+  errorExitCode: 1,
+  run: printPlan,
+};
+
+async function printPlan(options: PlanOptions, [argument]: string[]): Promise<number> {
+  if (argument !== undefined && options.stack !== undefined)
+    throw new UsageError("give either a stack or file argument, or --stack, not both");
+  const file = await findStackFile(argument ?? options.stack);
+  const stack = stackOf(basename(file)) ?? "dev";
+
+  const { raw, cloud, problems: readProblems } = readStackFile(file);
+  if (readProblems.length > 0) return printProblems(readProblems, file);
+  const deployed = options.fileOnly ? "--file-only was given" : await tryReadState(stack);
+  interruption.throwIfAborted();
+  const knownSlots = typeof deployed === "string" ? NOTHING_KNOWN : standingOf(deployed);
+  const { plan: basePlan, spec, secrets, problems, warnings } = load(raw, stack, new Date(), knownSlots);
+  if (!basePlan) return printProblems(problems, file);
+  const emptyState = { servers: [], releases: {}, brought: {}, bundles: {} };
+  const state = typeof deployed === "string" ? emptyState : deployed;
+  const releaseInfo = await readReleases(spec, basePlan, dirname(file), state);
+  const plan = migratedByStanding(withReleases(basePlan, releaseInfo.releases), state);
+  const tenant = { file: basename(file), ...(cloud !== undefined && { cloud }), spec, plan };
+  const otherStacks = tenantsOf(options.fileOnly ? [] : otherStackFiles(dirname(file), stack));
+  const inUse = typeof deployed === "string" ? NOTHING_HELD : heldBy(deployed);
+  const conflicts = checkTenants(tenant, otherStacks.tenants, inUse);
+  const openSsh = openToAll(raw, plan);
+  const nodeFiles = readNodeFiles();
+  const planProblems = [
+    ...checkRendered(plan, (node) => filesOf(plan, node, nodeFiles.samples)),
+    ...conflicts.problems,
+    ...releaseInfo.problems,
+    ...(typeof deployed !== "string" && neverBuilt(deployed) ? openSsh : []),
+  ];
+  if (planProblems.length > 0) return printProblems(planProblems, file);
+  for (const warning of [warnings, releaseInfo.warnings, openSsh, otherStacks.warnings, conflicts.warnings].flat())
+    console.error(`warning:\n${formatProblem(warning)}`);
+  if (options.files !== undefined) return printFiles(bundlesOf(plan, nodeFiles.samples), options.files);
+
+  let changes: string[] | undefined;
+  if (typeof deployed === "string") {
+    console.error(`Not compared with the deployed state: ${deployed}`);
+    if (options.pin && !options.fileOnly)
+      return finish(
+        `Cannot pin ${file}: the slots of the deployed servers are unknown. If the stack was never deployed, add --file-only.`,
+        1,
+      );
+  } else if (plan.source === "existing") {
+    const refused = refusals(plan, spec, secrets, deployed, changeOf(plan, deployed));
+    if (refused.length > 0) return printProblems(refused, file);
+    changes = [
+      "To see the changes on existing hosts, run: pulumi preview --diff",
+      ...otherCertificates(plan, deployed),
+      ...changedReleases(releaseInfo.releases, deployed.releases),
+    ];
+  } else {
+    const intent = { mayDelete: spec.mayDelete, mayReplace: spec.mayReplace, mayRepair: [] };
+    const change = changeOf(plan, deployed, intent);
+    const refused = refusals(plan, intent, secrets, deployed, change);
+    if (refused.length > 0) return printProblems(refused, file);
+    const lines = [
+      ...words(change, deployed, bundlesOf(plan, nodeFiles.samples)),
+      ...otherTls(plan, deployed),
+      ...otherCertificates(plan, deployed),
+      ...changedReleases(releaseInfo.releases, deployed.releases),
+      ...upgrade(nodeFiles, plan, deployed),
+    ];
+    changes = [
+      "what this changes, by datacenter:",
+      ...(spec.mayReplace.length > 0
+        ? ["(images and zones are compared by name; pulumi preview checks the cloud)"]
+        : []),
+      ...(lines.length > 0 ? lines : ["nothing (secrets are not compared)"]),
+    ];
+  }
+  if (changes && !options.json) console.log(`# ${changes.join("\n# ")}`);
+  if (options.pin) {
+    writeFileSync(file, pin(parseDocument(readFileSync(file, "utf8")), spec).toString({ lineWidth: 0 }));
+    console.error(`Wrote every server's slot to ${file}.`);
+    return 0;
+  }
+  const { firewall, loadBalancers } = plan;
+  const summary = { ...describe(plan), rollout: loadBalancers.map((node) => node.id), firewall: firewall.flows };
+  if (options.json) return finish(JSON.stringify({ ...summary, changes }, undefined, 2), 0);
+  return finish(stringify(summary, { aliasDuplicateObjects: false }), 0);
+}
+
+async function findStackFile(stackOrFile: string | undefined): Promise<string> {
+  if (stackOrFile !== undefined && /\.ya?ml$/i.test(stackOrFile)) return stackOrFile;
+  const stack = stackOrFile ?? (IS_INSTALLED ? (await Stack.existing({})).options.name : "dev");
+  return relative(process.cwd(), join(findProjectFolder(), `Pulumi.${stack}.yaml`));
+}
+
+function printProblems(problems: Problem[], file: string): number {
+  return finish(formatProblems(problems, file), 1);
+}
+
+/** Returns the deployed state, or the reason why it cannot be read. A file can be planned before its stack exists. */
+async function tryReadState(name: string): Promise<Deployed | string> {
+  try {
+    return await (await Stack.existing({ name })).deployed();
+  } catch (error) {
+    return errorMessage(error).split("\n")[0]!;
+  }
+}
+
+function printFiles(bundles: Record<string, string>, id: string): number {
+  const text = bundles[id];
+  if (text === undefined) return finish(`Unknown server ${id}. Choose one of: ${Object.keys(bundles).join(", ")}`, 2);
+  process.stdout.write(text);
+  return 0;
+}

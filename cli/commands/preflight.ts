@@ -1,0 +1,102 @@
+import { formatProblem, formatProblems } from "../../config/problems";
+import type { Secrets } from "../../config/spec";
+import { readNodeFiles } from "../../node/files";
+import { Fleet } from "../../operate/fleet";
+import { unlessInterrupted } from "../../operate/interruption";
+import { load } from "../../plan/load";
+import type { Plan } from "../../plan/plan";
+import { askTheCloud } from "../../preflight/cloud";
+import { differences } from "../../preflight/differences";
+import { expectedOf, reachOf } from "../../preflight/existing";
+import { lookAtApplications } from "../../preflight/applications";
+import type { HostFinding } from "../../preflight/host";
+import { judgeHosts } from "../../preflight/judge";
+import { look } from "../../preflight/look";
+import { addStackOptions, jsonOption, openSelectedStack, type StackSelection } from "../options";
+import { finish } from "../runCommand";
+import type { Subcommand } from "../subcommand";
+
+interface PreflightOptions extends StackSelection {
+  json?: boolean;
+  diff?: boolean;
+}
+
+export const subcommand: Subcommand<PreflightOptions> = {
+  define: (command) =>
+    addStackOptions(command)
+      .description(
+        `Check that the first deployment can succeed.
+
+For a stack on existing hosts, inspects the hosts without changing them. For an OpenStack stack, runs the checks of a preview, and tests new addresses by creating ports and deleting them again.`,
+      )
+      .addOption(jsonOption("the findings on existing hosts").conflicts("diff"))
+      .option("--diff", "instead of findings, show how the first deployment changes the files on each existing host"),
+  exitCodes: { 0: "ready to deploy", 1: "a deployment would fail", 2: "invalid usage, or the checks could not run" },
+  errorExitCode: 2,
+  run: preflight,
+};
+
+async function preflight(options: PreflightOptions): Promise<number> {
+  const stack = await openSelectedStack(options);
+  const { name } = stack.options;
+  const { spec, plan, secrets, problems, warnings } = load(await stack.config(), name, new Date());
+  if (!spec) return finish(formatProblems(problems, `stack ${name}`), 2);
+  if (spec.machines.source !== "existing") {
+    if (options.json || options.diff) {
+      const flag = options.json ? "--json" : "--diff";
+      return finish(
+        `${flag} applies only to existing hosts, and stack ${name} creates its servers in OpenStack. Run: pulumi preview ${flag} --stack ${name}`,
+        2,
+      );
+    }
+    const { text, code } = await askTheCloud(stack);
+    console.log(text);
+    return code;
+  }
+  for (const warning of warnings) console.error(`warning:\n${formatProblem(warning)}`);
+  const expected = expectedOf(spec, spec.machines, plan);
+  const fleet = Fleet.of(reachOf(plan, secrets));
+  try {
+    if (options.diff) return await printDiffs(fleet, plan, secrets);
+    const appHosts = await unlessInterrupted(lookAtApplications(fleet, expected.applications));
+    const { looks: loadBalancers, sent: packets } = await unlessInterrupted(look(fleet, expected));
+    const findings = judgeHosts(expected, loadBalancers, packets, appHosts);
+    const hostCount = loadBalancers.length + appHosts.length;
+    console.log(
+      options.json ? JSON.stringify(findings, undefined, 2) : formatFindings(findings, hostCount, packets.length),
+    );
+    return findings.some(({ level }) => level === "problem") ? 1 : 0;
+  } finally {
+    await fleet.close();
+  }
+}
+
+/** Prints the diffs in rollout order, without passwords. */
+async function printDiffs(fleet: Fleet, plan: Plan, secrets: Secrets): Promise<number> {
+  const { samples } = readNodeFiles();
+  const hosts = await unlessInterrupted(
+    Promise.all(
+      [...plan.appServers, ...plan.loadBalancers].map((node) => differences(fleet, plan, node, secrets, samples)),
+    ),
+  );
+  for (const { host, text, unreachable } of hosts) {
+    console.log(`### ${host}`);
+    if (unreachable === undefined) console.log(text || "The first deployment changes no files.\n");
+    else console.log(`✖ Cannot inspect this host: ${unreachable}\n    For a fix, run preflight without --diff.\n`);
+  }
+  return hosts.some(({ unreachable }) => unreachable !== undefined) ? 2 : 0;
+}
+
+function formatFindings(findings: readonly HostFinding[], hostCount: number, packetCount: number): string {
+  const lines = findings.map(
+    ({ level, host, what, mend }) => `${level === "problem" ? "✖" : "!"} ${host} ${what}\n    ${mend}`,
+  );
+  const problemCount = findings.filter(({ level }) => level === "problem").length;
+  const result =
+    problemCount === 0
+      ? "Ready for `pulumi up`."
+      : `Fix ${problemCount} ${problemCount === 1 ? "problem" : "problems"} before you run \`pulumi up\`.`;
+  return [...lines, `Inspected ${hostCount} hosts and sent ${packetCount} test packets between them. ${result}`].join(
+    "\n",
+  );
+}

@@ -1,0 +1,81 @@
+import { Argument } from "commander";
+import type { Stack } from "../../operate/stack";
+import { recoverDatabase, Undecided } from "../../recover/database";
+import { recover } from "../../recover/run";
+import { readDeployed, fleetOf } from "../../operate/state/deployed";
+import { Nova } from "../../operate/openstack/nova";
+import { openCloud } from "../../operate/openstack/session";
+import { confirm } from "../confirm";
+import { addStackOptions, openSelectedStack, type StackSelection, yesOption } from "../options";
+import { finish } from "../runCommand";
+import { type Subcommand, UsageError } from "../subcommand";
+
+interface RecoverOptions extends StackSelection {
+  unlock?: boolean;
+  lost?: string[];
+  yes?: boolean;
+}
+
+export const subcommand: Subcommand<RecoverOptions> = {
+  define: (command) =>
+    addStackOptions(command)
+      .description(
+        `Recover from an interrupted Pulumi run, or from the loss of the database quorum.
+
+\`run\` removes a stale lock and imports the cloud resources that are missing from the Pulumi state. Use it after an interrupted run, or when the state is older than the cloud. It changes no server, and deletes nothing that has ever run.
+
+\`database\` restarts the database cluster from the node with the newest data. Use it when no node accepts writes because other nodes are lost.`,
+      )
+      .addArgument(new Argument("<target>", "what to recover").choices(["run", "database"]))
+      .option("--unlock", "for `run`: also remove a lock taken on another machine, if you know that its run has ended")
+      .option(
+        "--lost <server>",
+        "for `database`: a node that you know is powered off, if the cloud cannot confirm it; repeatable",
+        (name, names: string[] = []) => [...names, name],
+      )
+      .addOption(yesOption()),
+  exitCodes: {
+    0: "recovered, or nothing to recover",
+    1: "you need to investigate or decide first",
+    2: "invalid usage, or the recovery failed",
+  },
+  errorExitCode: 2,
+  run: async (options, [target]) => {
+    if (target === "run" && options.lost) throw new UsageError("--lost applies only to `recover database`");
+    if (target === "database" && options.unlock) throw new UsageError("--unlock applies only to `recover run`");
+    const stack = await openSelectedStack(options);
+    return target === "run" ? recoverState(stack, options) : recoverQuorum(stack, options);
+  },
+};
+
+async function recoverState(stack: Stack, { unlock = false }: RecoverOptions): Promise<number> {
+  const { unclear, older } = await recover(stack, { unlock, lost: true, say: (line) => console.log(line) });
+  if (unclear) return 1;
+  const { name } = stack.options;
+  return finish(
+    older
+      ? `The Pulumi state was older than the cloud. Next, run: pulumi up --refresh --stack ${name}, then ha-cluster verify --stack ${name}`
+      : `Next, run: pulumi up --stack ${name}, or pulumi destroy`,
+    0,
+  );
+}
+
+async function recoverQuorum(stack: Stack, { lost = [], yes = false }: RecoverOptions): Promise<number> {
+  const deployed = await readDeployed(stack);
+  const fleet = fleetOf(deployed, { ownSession: true });
+  try {
+    const message = await recoverDatabase(deployed.machines, {
+      fleet,
+      named: lost,
+      statusOf: async (server, name) => new Nova(await openCloud(stack, deployed)).statusOrNone(server, name),
+      say: (text) => console.log(text),
+      agreed: async () => yes || confirm(),
+    });
+    return finish(message, 0);
+  } catch (error) {
+    if (!(error instanceof Undecided)) throw error;
+    return finish(error.message, 1);
+  } finally {
+    await fleet.close();
+  }
+}

@@ -1,0 +1,111 @@
+import type { Fleet } from "../../operate/fleet";
+import { interruption, unlessInterrupted } from "../../operate/interruption";
+import { SCRIPTS } from "../../base/file";
+import { groupOf, type Running, runningOf, switchTo } from "../../tiers/app/running";
+import { type DeployedMachine, readDeployed, fleetOf } from "../../operate/state/deployed";
+import { addStackOptions, openSelectedStack, type StackSelection } from "../options";
+import { finish } from "../runCommand";
+import type { Subcommand } from "../subcommand";
+
+interface ReleaseOptions extends StackSelection {
+  group?: string;
+  to?: string;
+}
+
+/** Long enough for a drain, a start and the health checks. */
+const SWITCH_TIMEOUT_SECONDS = 600;
+
+export const subcommand: Subcommand<ReleaseOptions> = {
+  define: (command) =>
+    addStackOptions(command)
+      .description(
+        `List the releases that are installed on the application servers, or switch to one of them.
+
+Servers switch one at a time. Each is drained, starts the release, and must pass its health check. A server that fails keeps its current release and stops the run. \`pulumi up\` keeps your choice until the content of \`release\` in the stack file changes.`,
+      )
+      .option("--group <name>", "the application server group; required with --to if there are several")
+      .option("--to <release>", "switch to this release: a name from the list, or `previous`"),
+  exitCodes: {
+    0: "success",
+    1: "a server did not switch to the release",
+    2: "invalid usage, or a server could not be inspected",
+  },
+  errorExitCode: 2,
+  run: release,
+};
+
+async function release(options: ReleaseOptions): Promise<number> {
+  const deployed = await readDeployed(await openSelectedStack(options));
+  const appServers = deployed.machines.filter(({ role }) => role === "app-server");
+  const groups = [...new Set(appServers.map(groupOf))];
+  const groupList = groups.join(", ") || "none";
+  const group = options.group ?? (groups.length === 1 ? groups[0] : undefined);
+  if (group !== undefined && !groups.includes(group))
+    return finish(`Unknown application server group ${group}. The stack's groups: ${groupList}`, 2);
+  if (options.to !== undefined && group === undefined)
+    return finish(`--to needs --group. The stack's groups: ${groupList}`, 2);
+  const fleet = fleetOf(deployed);
+  try {
+    const selected = appServers.filter((server) => group === undefined || groupOf(server) === group);
+    const results = await unlessInterrupted(Promise.all(selected.map((server) => listReleases(fleet, server))));
+    const errors = results.filter((result) => typeof result === "string");
+    const servers = results.filter((result) => typeof result !== "string");
+    if (options.to !== undefined && servers.length > 0) return await switchRelease(fleet, servers, errors, options.to);
+    if (servers.length > 0) console.log(formatReleases(servers));
+    return errors.length === 0 ? 0 : finish(`Cannot list the releases of these servers:\n${errors.join("\n")}`, 2);
+  } finally {
+    await fleet.close();
+  }
+}
+
+/** Returns the releases of a server, or an error message. */
+async function listReleases(fleet: Fleet, { name }: DeployedMachine): Promise<Running | string> {
+  const { code, stdout, stderr } = await fleet.run(name, `${SCRIPTS}/switch-release.sh --list`);
+  return code === 0 ? runningOf(name, stdout) : `${name}: ${stderr.trim() || `ssh exited with code ${code}`}`;
+}
+
+/** A server that is unreachable or lacks the release does not stop the other servers from switching. */
+async function switchRelease(
+  fleet: Fleet,
+  reachable: readonly Running[],
+  errors: readonly string[],
+  target: string,
+): Promise<number> {
+  const selection = switchTo(target, reachable);
+  if (typeof selection === "string")
+    return finish(`Nothing was changed: ${selection}\n${formatReleases(reachable)}`, 1);
+  const { release, servers, without } = selection;
+  for (const server of servers) {
+    if (server.runs === release) {
+      console.log(`${server.name}: already runs ${release}`);
+      continue;
+    }
+    interruption.throwIfAborted();
+    const script = `${SCRIPTS}/switch-release.sh ${release}`;
+    const { code, stdout, stderr } = await fleet.run(server.name, script, { seconds: SWITCH_TIMEOUT_SECONDS });
+    const output = `${server.name}: ${(stderr + stdout).trim()}`;
+    if (code !== 0) return finish(`${output}\nThe remaining servers were not changed.`, 1);
+    console.log(output);
+  }
+  const skipped = [
+    ...without.map(({ name, runs }) => `${name} does not have this release, and still runs ${runs}`),
+    ...errors.map((error) => `${error}; this server may run a different release when it comes back`),
+  ];
+  if (skipped.length === 0) return 0;
+  return finish(`${skipped.join("\n")}\nTo take a server out of rotation, run: ha-cluster server drain NAME`, 1);
+}
+
+function formatReleases(servers: readonly Running[]): string {
+  return servers
+    .flatMap((server) => [server.name, ...server.has.map((release) => `  ${release}${formatLabels(release, server)}`)])
+    .join("\n");
+}
+
+function formatLabels(release: string, { runs, previous, file }: Running): string {
+  const labels = [
+    ...(release === runs ? ["running"] : []),
+    ...(release === previous ? ["previous"] : []),
+    ...(release === file ? ["in the stack file"] : []),
+  ];
+  return labels.length === 0 ? "" : `  (${labels.join(", ")})`;
+}

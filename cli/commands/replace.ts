@@ -1,0 +1,64 @@
+import { exitCode, asTable } from "../../verify/report";
+import { handsOf } from "../../rotation/hands";
+import { madeAnew } from "../../rotation/turn";
+import { machineOf, objection, planned, replace } from "../../verify/replace";
+import { fleetOf } from "../../operate/state/deployed";
+import { verify } from "../../verify/verify";
+import { CANCELLED, confirm } from "../confirm";
+import { addStackOptions, formerFlag, openSelectedStack, type StackSelection, yesOption } from "../options";
+import { errorMessage, finish } from "../runCommand";
+import type { Subcommand } from "../subcommand";
+
+interface ReplaceOptions extends StackSelection {
+  skipDecommission?: boolean;
+  yes?: boolean;
+}
+
+export const subcommand: Subcommand<ReplaceOptions> = {
+  define: (command) =>
+    addStackOptions(command)
+      .description(
+        `Delete a broken server and recreate it with the same name and addresses.
+
+Refused if the remaining servers can't keep the service up: the other database nodes must be synced, and another server with the same role must be healthy. If the server is reachable, it is drained first.`,
+      )
+      .argument("<server>", "the host name or ID, such as lb-dc1")
+      .option("--skip-decommission", "delete the server without draining it, if it is too broken for that")
+      .addOption(formerFlag("--unheard", "skipDecommission"))
+      .addOption(yesOption()),
+  exitCodes: {
+    0: "the server was replaced, and the cluster matches the deployed state",
+    1: "the server was not replaced, or the cluster is unhealthy",
+    2: "invalid usage, or something could not be inspected",
+  },
+  errorExitCode: 2,
+  run: replaceServer,
+};
+
+async function replaceServer(options: ReplaceOptions, [name]: string[]): Promise<number> {
+  const { skipDecommission = false } = options;
+  const stack = await openSelectedStack(options);
+  const before = await verify(stack);
+  const target = machineOf(name!, before.deployed);
+  const refusal = objection(target, before, { unheard: skipDecommission });
+  if (refusal !== undefined) return finish(`Nothing was changed: ${refusal}`, 1);
+  try {
+    for (const line of await planned(stack, target, before.deployed)) console.log(line);
+  } catch (error) {
+    return finish(`Nothing was changed: ${errorMessage(error)}`, 1);
+  }
+  if (!options.yes && !(await confirm())) return finish(CANCELLED, 1);
+  const print = (text: string): void => console.log(text);
+  try {
+    const echo = (text: string) => process.stderr.write(text);
+    await replace(stack, target, before, { say: print, unheard: skipDecommission, echo });
+  } catch (error) {
+    return finish(`Could not replace ${target.name}: ${errorMessage(error)}`, 1);
+  }
+  const fleet = fleetOf(before.deployed, { ownSession: true });
+  await madeAnew(target, handsOf(fleet, before.deployed, print)).finally(() => fleet.close());
+  const startedAt = Date.now();
+  const after = await verify(stack);
+  console.log(asTable(stack.options.name, after, (Date.now() - startedAt) / 1000));
+  return exitCode(after.findings);
+}

@@ -1,0 +1,128 @@
+import { snapshotCalled, snapshotsOf, storeIn, utc } from "../../backup/list";
+import { backupAt, readMoment } from "../../backup/moments";
+import { about, must, the } from "../../backup/nodes";
+import { isShut, reopen, restore } from "../../backup/restore";
+import { interruption, unlessInterrupted } from "../../operate/interruption";
+import { OWN } from "../../tiers/database/users/users";
+import { CANCELLED, confirm } from "../confirm";
+import { addStackOptions, formerFlag, type StackSelection, yesOption } from "../options";
+import { errorMessage, finish } from "../runCommand";
+import { type Subcommand, UsageError } from "../subcommand";
+import { type BackupServers, withBackupServers } from "../withBackupServers";
+
+interface RestoreOptions extends StackSelection {
+  from?: string;
+  at?: string;
+  database?: string;
+  asCopy?: boolean;
+  skipTestRestore?: boolean;
+  discard?: boolean;
+  reopen?: boolean;
+  yes?: boolean;
+}
+
+export const subcommand: Subcommand<RestoreOptions> = {
+  define: (command) =>
+    addStackOptions(command)
+      .description(
+        "Replace a database or store with a backup. The current data is backed up first, and applications are locked out until the backup is loaded and verified.",
+      )
+      .option("--from <id>", "the backup to restore, from `ha-cluster backup list`; it may be another cluster's")
+      .option(
+        "--at <time>",
+        "restore the data as it was just before this time, such as '2026-12-27 14:05:00 UTC'; needs `backup.logDays`. With --from, uses that backup's cluster and database",
+      )
+      .option("--database <name>", `for --at and --reopen: the database (default: ${OWN})`)
+      .option(
+        "--as-copy",
+        "keep the current data, and restore to database NAME_ID, or to keys or indices named restored-ID…",
+      )
+      .addOption(formerFlag("--beside", "asCopy"))
+      .option("--skip-test-restore", "do not load the backup into a scratch instance first; saves time and disk space")
+      .addOption(formerFlag("--untried", "skipTestRestore"))
+      .option("--discard", "do not back up the current data first")
+      .option("--reopen", "restore nothing, but let applications connect again after an unfinished restore")
+      .addOption(yesOption()),
+  exitCodes: { 0: "success", 1: "not restored; the message describes the state of the database", 2: "invalid usage" },
+  errorExitCode: 1,
+  run: async (options) => {
+    checkOptions(options);
+    const time = options.at === undefined ? undefined : parseTime(options.at);
+    return withBackupServers(options, (servers) =>
+      options.reopen ? reopenDatabase(servers, options) : restoreBackup(servers, options, time),
+    );
+  },
+};
+
+function checkOptions({ from, at, database, asCopy, discard, reopen }: RestoreOptions): void {
+  const hasSource = (from ?? at) !== undefined;
+  if (!hasSource && !reopen)
+    throw new UsageError("give --from ID or --at TIME. List the backups with: ha-cluster backup list");
+  if (reopen && (hasSource || asCopy || discard))
+    throw new UsageError("--reopen cannot be used with --from, --at, --as-copy or --discard");
+  if (asCopy && discard) throw new UsageError("--as-copy keeps the current data, so it cannot be used with --discard");
+  if (database !== undefined && from !== undefined)
+    throw new UsageError("--database cannot be used with --from, because a backup belongs to one database");
+  if (database !== undefined && !/^\w+$/.test(database))
+    throw new UsageError(`--database ${database}: a database name has only letters, digits and underscores`);
+}
+
+function parseTime(text: string): number {
+  try {
+    return readMoment(text);
+  } catch (error) {
+    throw new UsageError(errorMessage(error));
+  }
+}
+
+/** @param time the value of `--at`, in seconds since 1970 */
+async function restoreBackup(servers: BackupServers, options: RestoreOptions, time?: number): Promise<number> {
+  const { skipTestRestore = false, discard = false } = options;
+  const snapshot = await unlessInterrupted(selectBackup(servers, options, time));
+  const [store, { database }] = [storeIn(snapshot), snapshot];
+  const nodes = about(database, await servers.findNodes(store));
+  const writer = the("writer", nodes);
+  if (options.asCopy) return finish(await unlessInterrupted(must(writer, `beside ${snapshot.id}`)), 0);
+  for (const error of nodes.silent)
+    console.log(`${error}\n  If this server is still running, its clients can keep writing. Power it off first.`);
+  console.log(`${store ? `Store ${store}` : `Database ${database}`} of stack ${servers.stackName} will be replaced with the backup of cluster ${snapshot.cluster} from ${utc(snapshot.time)}.
+The current data ${discard ? "will be LOST" : "is backed up first"}. Applications are locked out until the backup is loaded and verified.`);
+  if (!options.yes && !(await confirm())) return finish(CANCELLED, 1);
+  const print = (text: string): void => console.log(text);
+  await restore(nodes, snapshot.id, { untried: skipTestRestore, discard, say: print, signal: interruption });
+  return 0;
+}
+
+async function selectBackup(
+  { databaseNodes, engine }: BackupServers,
+  { from, database = OWN }: RestoreOptions,
+  time: number | undefined,
+) {
+  const findBackup = async (id: string) => snapshotCalled(id, await snapshotsOf(databaseNodes), engine);
+  const named = from === undefined ? undefined : await findBackup(from);
+  if (time === undefined) return named!;
+  if (named && storeIn(named))
+    throw new Error(`${named.engine} does not support point-in-time recovery. Use --from without --at.`);
+  return findBackup(await backupAt(about(named?.database ?? database, databaseNodes), time, named?.data, console.log));
+}
+
+async function reopenDatabase(servers: BackupServers, options: RestoreOptions): Promise<number> {
+  const { name, nodes } = await findLockedTarget(servers, options.database);
+  if (!isShut(nodes)) return finish("Applications are not locked out. Nothing was changed.", 0);
+  console.log(`Applications of stack ${servers.stackName} will use ${name} as it is. It may be only partly restored.`);
+  if (!options.yes && !(await confirm())) return finish(CANCELLED, 1);
+  await reopen(nodes);
+  return finish("Applications can connect again.", 0);
+}
+
+/** Returns the named database, or else the first locked database, or else the first locked store. */
+async function findLockedTarget({ databaseNodes, stores, findNodes }: BackupServers, named: string | undefined) {
+  const writerFlags = databaseNodes.answered.flatMap(({ is }) => (is.includes("writer") ? is : []));
+  const [locked] = writerFlags.filter((flag) => flag.startsWith("shut")).map((flag) => flag.split(" ")[1] ?? OWN);
+  for (const store of (named ?? locked) === undefined ? stores : []) {
+    const nodes = await findNodes(store);
+    if (isShut(nodes)) return { name: store, nodes };
+  }
+  const database = named ?? locked ?? OWN;
+  return { name: `database ${database}`, nodes: about(database, databaseNodes) };
+}

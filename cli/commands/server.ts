@@ -1,0 +1,75 @@
+import { Argument } from "commander";
+import { oneWord } from "../../change/author";
+import { operator } from "../../operate/checkout";
+import { interruption, unlessInterrupted } from "../../operate/interruption";
+import { handsOf } from "../../rotation/hands";
+import { drain, look, ready } from "../../rotation/turn";
+import { serverOf } from "../../rotation/whose";
+import { answered, serversIn, silent, table } from "../../rotation/words";
+import { readDeployed, fleetOf } from "../../operate/state/deployed";
+import { addStackOptions, numberAtLeast, openSelectedStack, type StackSelection } from "../options";
+import { finish, notDeployedMessage } from "../runCommand";
+import { type Subcommand, UsageError } from "../subcommand";
+
+interface ServerOptions extends StackSelection {
+  seconds: number;
+  force?: boolean;
+}
+
+export const subcommand: Subcommand<ServerOptions> = {
+  define: (command) =>
+    addStackOptions(command)
+      .description(
+        `Take application or database servers out of rotation on all load balancers, or put them back.
+
+\`drain\` stops new requests to the servers and waits for running requests to finish. A drained server stays out of rotation across restarts and deployments.
+
+\`ready\` puts the servers back and waits until they pass the health check of every load balancer.
+
+\`status\` shows the state of the named servers, or of all servers, on each load balancer.`,
+      )
+      .addArgument(new Argument("<action>", "what to do").choices(["drain", "ready", "status"]))
+      .argument("[servers...]", "host names or IDs, such as app-dc1-1")
+      .option("--seconds <number>", "how long to wait", numberAtLeast(0), 60)
+      .option("--force", "drain even the last healthy server of a backend, which takes its service down"),
+  exitCodes: {
+    0: "success",
+    1: "the action failed on a load balancer, or timed out",
+    2: "invalid usage, or no load balancer is reachable",
+  },
+  errorExitCode: 2,
+  run: runServerAction,
+};
+
+async function runServerAction(options: ServerOptions, [action, ...names]: string[]): Promise<number> {
+  const { seconds, force = false } = options;
+  if (action !== "status" && names.length === 0)
+    throw new UsageError(`name the servers for \`${action!}\`. List them with: ha-cluster server status`);
+  const stack = await openSelectedStack(options);
+  const deployed = await readDeployed(stack);
+  if (deployed.machines.length === 0) return finish(notDeployedMessage(stack.options.name), 2);
+  // With its own session, ssh survives Ctrl-C, so a change that has started reaches every load balancer.
+  const fleet = fleetOf(deployed, { ownSession: true });
+  try {
+    const actions = handsOf(fleet, deployed, (text) => console.log(text));
+    const rotations = await unlessInterrupted(look(actions));
+    if (answered(rotations).length === 0) return finish(silent(rotations).join("\n"), 2);
+    const resolved = names.map((name) => serverOf(name, deployed, serversIn(rotations)));
+    // A server may be named twice, by host name and by ID.
+    const targets = [...new Map(resolved.map((target) => [target.server, target])).values()];
+    const refusals = targets.flatMap(({ instead }) => instead ?? []);
+    if (refusals.length > 0) return finish(refusals.join("\n"), 2);
+    const servers = targets.map(({ server }) => server);
+    if (action === "status") {
+      console.log(table(rotations, servers.length === 0 ? serversIn(rotations) : servers));
+      return silent(rotations).length === 0 ? 0 : 1;
+    }
+    interruption.throwIfAborted();
+    if (action === "ready") return (await ready(servers, seconds, actions)) ? 0 : 1;
+    const author = { since: `${new Date().toISOString().slice(0, 19)}Z`, who: oneWord(operator()) };
+    const records = targets.map(({ server, machine }) => ({ server, machine, ...author }));
+    return (await drain(records, { seconds, force }, actions)) ? 0 : 1;
+  } finally {
+    await fleet.close();
+  }
+}

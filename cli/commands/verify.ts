@@ -1,0 +1,69 @@
+import type { Stack } from "../../operate/stack";
+import { repair } from "../../verify/repair";
+import { asJson, asTable, exitCode } from "../../verify/report";
+import { mended, repairable, type Timed } from "../../verify/rounds";
+import { verify } from "../../verify/verify";
+import { addStackOptions, jsonOption, openSelectedStack, type StackSelection } from "../options";
+import { type Subcommand, UsageError } from "../subcommand";
+
+interface VerifyOptions extends StackSelection {
+  json?: boolean;
+  strict?: boolean;
+  repair?: boolean;
+  replaceServers?: boolean;
+}
+
+export const subcommand: Subcommand<VerifyOptions> = {
+  define: (command) =>
+    addStackOptions(command)
+      .description(
+        "Compare the running cluster with what was last deployed. Checks the cloud resources, each server's files and daemons, and the public URLs.",
+      )
+      .addOption(jsonOption("the findings"))
+      .option("--strict", "exit with code 3 if there are warnings")
+      .option("--repair", "fix drift by deploying the affected parts again, then verify again")
+      .option(
+        "--replace-servers",
+        "with --repair: allow deleting a half-provisioned server, but never a database server",
+      ),
+  exitCodes: {
+    0: "the cluster matches the deployed state",
+    1: "drift was found, or a repair failed",
+    2: "invalid usage, or something could not be inspected",
+    3: "there are warnings, and --strict was given",
+  },
+  errorExitCode: 2,
+  run: verifyCluster,
+};
+
+async function verifyCluster(options: VerifyOptions): Promise<number> {
+  const { json, strict, replaceServers = false } = options;
+  if (replaceServers && !options.repair) throw new UsageError("--replace-servers needs --repair");
+  const stack = await openSelectedStack(options);
+  const printResult = ({ verdict, seconds }: Timed): void => {
+    const { name } = stack.options;
+    console.log(json ? asJson(name, verdict, strict) : asTable(name, verdict, seconds));
+  };
+  const first = await verifyAndTime(stack);
+  if (!options.repair) {
+    printResult(first);
+    return exitCode(first.verdict.findings, strict);
+  }
+  if (repairable(first) && !json) printResult(first);
+  const printProgress = (text: string): void => console.error(text);
+  const echo = (text: string) => process.stderr.write(text);
+  const { last, failed } = await mended(first, {
+    look: () => verifyAndTime(stack),
+    repair: (verdict) => repair(stack, verdict, { replaceServers, say: printProgress, echo }),
+    say: printProgress,
+  });
+  printResult(last);
+  const { findings } = last.verdict;
+  return failed ? exitCode(findings) || 1 : exitCode(findings, strict);
+}
+
+async function verifyAndTime(stack: Stack): Promise<Timed> {
+  const startedAt = Date.now();
+  const verdict = await verify(stack);
+  return { verdict, seconds: (Date.now() - startedAt) / 1000 };
+}

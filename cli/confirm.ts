@@ -1,0 +1,30 @@
+import { createInterface } from "node:readline/promises";
+import { interruption } from "../operate/interruption";
+
+export const CANCELLED = "Cancelled. Nothing was changed. Use --yes to run without the confirmation prompt.";
+
+/**
+ * Asks the user for confirmation. Closed input counts as "no"; readline's `question` alone would wait forever.
+ *
+ * @throws if the process receives a signal
+ */
+export async function confirm(
+  input: NodeJS.ReadableStream = process.stdin,
+  output: NodeJS.WritableStream = process.stdout,
+): Promise<boolean> {
+  interruption.throwIfAborted();
+  const terminal = createInterface({ input, output });
+  // While readline is active, the terminal delivers Ctrl-C as a character instead of a signal.
+  terminal.on("SIGINT", () => process.kill(process.pid, "SIGINT"));
+  const close = (): void => terminal.close();
+  interruption.addEventListener("abort", close);
+  const closed = new Promise<string>((resolve) => terminal.once("close", () => resolve("")));
+  try {
+    const answer = await Promise.race([terminal.question("Continue? [y/N] "), closed]);
+    interruption.throwIfAborted();
+    return /^y(es)?$/i.test(answer.trim());
+  } finally {
+    interruption.removeEventListener("abort", close);
+    terminal.close();
+  }
+}

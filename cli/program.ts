@@ -1,0 +1,63 @@
+import { createRequire } from "node:module";
+import { Command } from "commander";
+import { finish, runCommand } from "./runCommand";
+import { type Subcommand, UsageError } from "./subcommand";
+
+const USAGE_EXIT_CODE = 2;
+
+/** The subcommands with their summaries, in the order of the help. Each is a file in cli/commands/. */
+export const SUBCOMMANDS: Record<string, string> = {
+  plan: "Validate a stack file and show what it would change",
+  preflight: "Check the hosts or the cloud before the first deployment",
+  verify: "Compare the running cluster with what was deployed",
+  server: "Take servers out of rotation, or put them back",
+  release: "List application releases, or switch to another one",
+  patch: "Update packages and reboot, one server at a time",
+  replace: "Recreate a broken server",
+  backup: "Take, list or test backups",
+  restore: "Restore a database or store from a backup",
+  recover: "Recover from an interrupted run or a lost database quorum",
+  drill: "Cause a failover on purpose and measure it",
+};
+
+/**
+ * Builds the `ha-cluster` command.
+ *
+ * @param namesToLoad the subcommands to load. The others get only their summary, which keeps start-up quick.
+ */
+export function createProgram(namesToLoad: readonly string[]): Command {
+  const program = new Command("ha-cluster")
+    .description("Set up and operate highly available keepalived/haproxy clusters. Deploy changes with `pulumi up`.")
+    .helpOption("-h, --help", "show this help")
+    .helpCommand("help [command]", "Show the help of a command")
+    .enablePositionalOptions()
+    .exitOverride(({ exitCode }) => process.exit(exitCode === 0 ? 0 : USAGE_EXIT_CODE));
+  for (const [name, summary] of Object.entries(SUBCOMMANDS)) {
+    const command = program.command(name).summary(summary);
+    if (namesToLoad.includes(name)) attach(command, loadSubcommand(name));
+  }
+  return program.configureHelp({ subcommandTerm: (command) => command.name() });
+}
+
+export function loadSubcommand(name: string): Subcommand {
+  return (createRequire(__filename)(`./commands/${name}`) as { subcommand: Subcommand }).subcommand;
+}
+
+function attach(command: Command, { define, exitCodes, errorExitCode, run }: Subcommand): void {
+  const helpHint = `Run \`ha-cluster ${command.name()} --help\` for usage.`;
+  const exitCodeLines = Object.entries(exitCodes).map(([code, meaning]) => `  ${code}  ${meaning}`);
+  define(command);
+  command
+    .showHelpAfterError(helpHint)
+    .addHelpText("after", ["", "Exit codes:", ...exitCodeLines].join("\n"))
+    .action(() =>
+      runCommand(async () => {
+        try {
+          return await run(command.opts<never>(), command.args);
+        } catch (error) {
+          if (error instanceof UsageError) return finish(`error: ${error.message}\n${helpHint}`, USAGE_EXIT_CODE);
+          throw error;
+        }
+      }, errorExitCode),
+    );
+}

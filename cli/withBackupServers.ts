@@ -1,0 +1,38 @@
+import { type Nodes, nodesOf, storesWithBackups } from "../backup/nodes";
+import { unlessInterrupted } from "../operate/interruption";
+import { deployedEngine } from "../tiers/database/engines";
+import { readDeployed, fleetOf } from "../operate/state/deployed";
+import { openSelectedStack, type StackSelection } from "./options";
+import { notDeployedMessage } from "./runCommand";
+
+/** The servers that take and restore backups. */
+export interface BackupServers {
+  stackName: string;
+  databaseNodes: Nodes;
+  engine: string;
+  /** The names of the stores that have backups enabled. */
+  stores: string[];
+  /** Returns the nodes of a store, or the database nodes if `store` is undefined. */
+  findNodes: (store: string | undefined) => Promise<Nodes>;
+}
+
+/** Connects to the backup servers and runs `action`. Work that has started on a server continues after a signal. */
+export async function withBackupServers(
+  selection: StackSelection,
+  action: (servers: BackupServers) => Promise<number>,
+): Promise<number> {
+  const stack = await openSelectedStack(selection);
+  const stackName = stack.options.name;
+  const deployed = await readDeployed(stack);
+  if (deployed.machines.length === 0) throw new Error(notDeployedMessage(stackName));
+  const fleet = fleetOf(deployed, { ownSession: true });
+  try {
+    const databaseNodes = await unlessInterrupted(nodesOf(fleet, deployed.machines));
+    const engine = deployedEngine(deployed.machines.flatMap(({ files }) => files))!.name;
+    const findNodes = async (store: string | undefined) =>
+      store === undefined ? databaseNodes : unlessInterrupted(nodesOf(fleet, deployed.machines, store));
+    return await action({ stackName, databaseNodes, engine, stores: storesWithBackups(deployed.machines), findNodes });
+  } finally {
+    await fleet.close();
+  }
+}
