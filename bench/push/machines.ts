@@ -32,20 +32,21 @@ export async function settle(fleet: Fleet): Promise<void> {
   const balancers = fleet.names("load-balancer");
   const home = balancers[0]!;
   await stable(fleet, balancers);
-  const master = await masterOf(fleet, balancers);
-  if (master !== home) {
-    try {
-      await fleet.must(master, ": >/run/ha-cluster/maintenance");
-      await until(
-        `the VIPs on ${home}`,
-        () => masterOf(fleet, balancers),
-        (name) => name === home,
-      );
-    } finally {
-      await fleet.must(master, "rm -f /run/ha-cluster/maintenance");
-    }
-    await stable(fleet, balancers);
+  if ((await masters(fleet, balancers)).join() === home) return;
+  // Both others go into maintenance: while `home` drains, its priority is lower than that of any healthy backup.
+  const onOthers = (script: string): Promise<string[]> =>
+    Promise.all(balancers.slice(1).map((name) => fleet.must(name, script)));
+  try {
+    await onOthers(": >/run/ha-cluster/maintenance");
+    await until(
+      `the VIPs on ${home}`,
+      () => masters(fleet, balancers),
+      (names) => names.join() === home,
+    );
+  } finally {
+    await onOthers("rm -f /run/ha-cluster/maintenance");
   }
+  await stable(fleet, balancers);
 }
 
 /** Waits for one master and no maintenance mark. */
@@ -60,9 +61,7 @@ async function stable(fleet: Fleet, balancers: readonly string[]): Promise<void>
   );
 }
 
-async function masterOf(fleet: Fleet, balancers: readonly string[]): Promise<string> {
+async function masters(fleet: Fleet, balancers: readonly string[]): Promise<string[]> {
   const states = await Promise.all(balancers.map((name) => fleet.must(name, "cat /run/ha-cluster/group-VG_1")));
-  const masters = balancers.filter((_, index) => states[index]!.trim() === "MASTER");
-  if (masters.length !== 1) throw new Error(`masters: ${masters.join(", ") || "none"}`);
-  return masters[0]!;
+  return balancers.filter((_, index) => states[index]!.trim() === "MASTER");
 }
