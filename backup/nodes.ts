@@ -1,4 +1,4 @@
-import { byAnyWay } from "../operate/anyWay";
+import { byAnyWay, type Reached } from "../operate/anyWay";
 import type { Result } from "../operate/exec";
 import { type Fleet, SSH_FAILED } from "../operate/fleet";
 import { SCRIPTS } from "../base/file";
@@ -11,7 +11,7 @@ export interface Node {
   name: string;
   /** What `backup.sh part` says of it: `writer`, `taker`, `shut`; of another database than the application's `shut NAME`. */
   is: string[];
-  ask: (words: string) => Promise<Result>;
+  ask: Reached["run"];
 }
 
 export interface Nodes {
@@ -22,9 +22,11 @@ export interface Nodes {
   silent: string[];
 }
 
-type Server = Pick<DeployedMachine, "name" | "role" | "files">;
+export type Server = Pick<DeployedMachine, "name" | "role" | "files">;
 
 const factsOf = ({ files }: Server) => files.find(({ path }) => path === BACKUP_FACTS);
+
+export const hasBackups = (server: Server): boolean => factsOf(server) !== undefined;
 
 /** Their names, sorted. */
 export function storesWithBackups(machines: readonly Server[]): string[] {
@@ -43,15 +45,24 @@ export async function nodesOf(fleet: Pick<Fleet, "run">, machines: readonly Serv
     throw new Error(`this cluster has no backups of ${store}: write \`stores.${store}.backup: true\`, then pulumi up`);
   if (servers.length === 0)
     throw new Error("this cluster has no backups: write `backup` in the stack file (docs/backups.md), then pulumi up");
-  const script = `${SCRIPTS}/backup.sh`;
+  const nodes = await queryNodes(fleet, machines, servers, `${SCRIPTS}/backup.sh`);
+  return { ...(store !== undefined && { store }), ...nodes };
+}
+
+/** Queries the role of each of `servers`. @param script the command line of backup.sh, up to its subcommand */
+export async function queryNodes(
+  fleet: Pick<Fleet, "run">,
+  machines: readonly Server[],
+  servers: readonly Server[],
+  script: string,
+): Promise<Nodes> {
   const reach = async (name: string): Promise<Node | string> => {
     const { first, run } = await byAnyWay(fleet, machines, name, `${script} part`);
     if (first.code !== 0) return `${name} could not be asked: ${first.stderr.trim()}`;
-    return { name, is: first.stdout.split("\n"), ask: (words) => run(`${script} ${words}`) };
+    return { name, is: first.stdout.split("\n"), ask: (words, streams) => run(`${script} ${words}`, streams) };
   };
   const all = await Promise.all(servers.map(({ name }) => reach(name)));
   return {
-    ...(store !== undefined && { store }),
     answered: all.filter((each) => typeof each !== "string"),
     silent: all.filter((each) => typeof each === "string"),
   };
@@ -60,10 +71,10 @@ export async function nodesOf(fleet: Pick<Fleet, "run">, machines: readonly Serv
 /** The same nodes, which speak of that database as they do of the application's. */
 export function about(database: string, nodes: Nodes): Nodes {
   if (database === OWN) return nodes;
-  const answered = nodes.answered.map(({ name, is, ask }) => ({
+  const answered = nodes.answered.map(({ name, is, ask }): Node => ({
     name,
     is: is.filter((each) => each !== "shut").map((each) => (each === `shut ${database}` ? "shut" : each)),
-    ask: (words: string) => ask(`--database ${database} ${words}`),
+    ask: (words, streams) => ask(`--database ${database} ${words}`, streams),
   }));
   return { ...nodes, answered };
 }

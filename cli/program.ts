@@ -16,6 +16,7 @@ export const SUBCOMMANDS: Record<string, string> = {
   replace: "Recreate a broken server",
   backup: "Take, list or test backups",
   restore: "Restore a database or store from a backup",
+  import: "Load an SQL dump into the database",
   recover: "Recover from an interrupted run or a lost database quorum",
   drill: "Cause a failover on purpose and measure it",
 };

@@ -1,12 +1,12 @@
 import type { Result } from "./exec";
-import { type Fleet, SSH_FAILED } from "./fleet";
+import { type Fleet, type ScriptOptions, SSH_FAILED } from "./fleet";
 
 /** A server that was reached. */
 export interface Reached {
   /** Of the first command. */
   first: Result;
   /** Another one, by the same way. A connection that is lost is noticed by itself. */
-  run: (command: string) => Promise<Result>;
+  run: (command: string, streams?: Pick<ScriptOptions, "input" | "echo">) => Promise<Result>;
 }
 
 const SECONDS = { first: 120, later: 24 * 3600 };
@@ -27,7 +27,7 @@ export async function byAnyWay(
     const first = await fleet.run(name, command, { seconds: SECONDS.first, ...way });
     const next = ways.shift();
     if (first.code !== SSH_FAILED || !next)
-      return { first, run: (later) => fleet.run(name, later, { seconds: SECONDS.later, ...way }) };
+      return { first, run: (later, streams) => fleet.run(name, later, { seconds: SECONDS.later, ...way, ...streams }) };
     way = next;
   }
 }

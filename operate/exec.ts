@@ -1,4 +1,5 @@
 import { spawn } from "node:child_process";
+import { pipeline, type Readable } from "node:stream";
 import { handOver, heeds, interruption } from "./interruption";
 
 export interface Result {
@@ -10,11 +11,11 @@ export interface Result {
 export interface ExecOptions {
   env?: NodeJS.ProcessEnv;
   cwd?: string;
-  input?: string;
+  input?: string | Readable;
   /** Milliseconds until the process is ended; 10 minutes unless given. */
   timeout?: number;
   /** Called with everything as it is printed, for people who wait. */
-  echo?: (text: string) => void;
+  echo?: (text: string, stream: "stdout" | "stderr") => void;
   /** Out of reach of the terminal's Ctrl-C, which is then the caller's alone. */
   ownSession?: boolean;
   /**
@@ -40,11 +41,11 @@ export function exec(file: string, args: readonly string[], options: ExecOptions
     let stderr = "";
     child.stdout.setEncoding("utf8").on("data", (text: string) => {
       stdout += text;
-      options.echo?.(text);
+      options.echo?.(text, "stdout");
     });
     child.stderr.setEncoding("utf8").on("data", (text: string) => {
       stderr += text;
-      options.echo?.(text);
+      options.echo?.(text, "stderr");
     });
     child.on("error", reject);
     child.on("close", (code, signal) => {
@@ -53,7 +54,8 @@ export function exec(file: string, args: readonly string[], options: ExecOptions
     });
     // A program that ends before it has read everything is judged by its exit code, not by the broken pipe.
     child.stdin.on("error", () => undefined);
-    child.stdin.end(options.input ?? "");
+    if (typeof options.input === "object") pipeline(options.input, child.stdin, () => undefined);
+    else child.stdin.end(options.input ?? "");
   });
 }
 

@@ -3,7 +3,7 @@ import { rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { Duplex } from "node:stream";
 import type { Description } from "../plan/describe";
-import { exec, type Result, run } from "./exec";
+import { exec, type ExecOptions, type Result, run } from "./exec";
 import { ownFolder } from "./folder";
 import type { Stack } from "./stack";
 
@@ -18,11 +18,11 @@ export interface Outputs extends Description {
 
 export interface ScriptOptions {
   /** What the script reads on its standard input. */
-  input?: string;
+  input?: ExecOptions["input"];
   /** Until the script is given up; 60 unless given. */
   seconds?: number;
   /** Called with everything as it is printed. */
-  echo?: (text: string) => void;
+  echo?: ExecOptions["echo"];
   /** A load balancer to jump by instead of the usual one. */
   by?: string;
 }

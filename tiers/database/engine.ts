@@ -4,6 +4,7 @@ import type { ConfigFile } from "../../base/file";
 import type { Daemon } from "../daemon";
 import type { Failover } from "../failover";
 import type { DatabaseCluster, DatabaseNode } from "./cluster";
+import type { DumpFormat } from "./dump";
 
 /**
  * What databases are. A folder beside this file has all that is known of one: this, the scripts that machines have of it (`node/`, with
@@ -63,6 +64,7 @@ export interface Engine {
     costs: string;
   };
   witness: Witness;
+  dump: DumpFormat;
   /** Script of the machine that gives the first node leave to found the cluster. */
   founding: string;
   /** @param said lines "KEY VALUE" of `visitors/look.sh`; undefined: the node does not answer */

@@ -4,6 +4,7 @@ import { dirname, isAbsolute, join } from "node:path";
 import { readScripts } from "./bundles";
 import { limitCgroup, makeCgroup, removeCgroup, weighCgroup } from "./cgroup";
 import { findImage } from "./image";
+import type { ExecOptions } from "../../../operate/exec";
 import { ROOT } from "../../../operate/lab/places";
 import { until } from "../../../operate/poll";
 import type { Role } from "../../../plan/servers";
@@ -143,8 +144,8 @@ export class Machine {
   }
 
   /** A shell command as root, from outside: quick, with all of the host's rights. */
-  run(script: string, input = ""): Promise<Result> {
-    return run([...this.enter(), "sh", "-c", script], input);
+  run(script: string, input: ExecOptions["input"] = "", echo?: ExecOptions["echo"]): Promise<Result> {
+    return run([...this.enter(), "sh", "-c", script], input, undefined, echo);
   }
 
   /** The same, but must succeed; its output. */

@@ -1,5 +1,5 @@
 import { spawnSync } from "node:child_process";
-import { type Result as Ended, exec } from "../../../operate/exec";
+import { type Result as Ended, exec, type ExecOptions } from "../../../operate/exec";
 
 export interface Result extends Ended {
   /** Both, as an operator sees them. */
@@ -7,8 +7,13 @@ export interface Result extends Ended {
 }
 
 /** Runs a command to its end; `limit` in seconds, after which it is killed and the result's code is not 0. */
-export async function run([file, ...args]: string[], input = "", limit = 120): Promise<Result> {
-  const ended = await exec(file!, args, { input, timeout: limit * 1000 });
+export async function run(
+  [file, ...args]: string[],
+  input: ExecOptions["input"] = "",
+  limit = 120,
+  echo?: ExecOptions["echo"],
+): Promise<Result> {
+  const ended = await exec(file!, args, { input, echo, timeout: limit * 1000 });
   return { ...ended, text: ended.stdout + ended.stderr };
 }
 

@@ -38,6 +38,7 @@ const INVALID_USAGE: [commandLine: string, message: RegExp][] = [
   ["release --nonsense", /unknown option/],
   ["backup now 0123abcd", /takes no backup ID/],
   ["recover run --lost db-dc1", /--lost applies only/],
+  ["import", /either a dump file or --reopen/],
   ["restore --untried", /give --from ID or --at TIME/],
   ["restore --reopen --from 0123abcd", /--reopen cannot be used/],
   ["restore --beside --discard --from 0123abcd", /--as-copy keeps the current data/],

@@ -21,6 +21,9 @@
 #   backup.sh resume               lets them in, unless a restore here has left half a database
 #   backup.sh replace ID [discard] while shut: backs up what is there unless told, restores in its place, compares, opens.
 #                                  Exit code 3: it failed before anything was touched
+#   backup.sh import COMMAND…      on database servers, for `npm run import`
+#
+# With `--engine NAME` as the first option, part, import, shut, disconnect, open and resume also work in a stack without backups.
 #
 # A store counts as one database of its name. backup-ENGINE.sh has, most of it by what it shares with its like:
 #   NODE, NODES, OWN       this server's address, those of all, the application's database; `databases` prints all
@@ -145,8 +148,14 @@ look() {
     fi
 }
 
-[ -e "$BACKUP_FACTS" ] || fail "this cluster has no backups: write \`backup\` in the stack file (docs/backups.md), then pulumi up"
-ENGINE=$(backup_fact ENGINE) CLUSTER=$(backup_fact CLUSTER)
+if [ "${1-}" = --engine ]; then
+    ENGINE=$2
+    shift 2
+    [ ! -e "$BACKUP_FACTS" ] || CLUSTER=$(backup_fact CLUSTER)
+else
+    [ -e "$BACKUP_FACTS" ] || fail "this cluster has no backups: write \`backup\` in the stack file (docs/backups.md), then pulumi up"
+    ENGINE=$(backup_fact ENGINE) CLUSTER=$(backup_fact CLUSTER)
+fi
 # shellcheck source=/dev/null
 . "$HERE"/backup-"$ENGINE".sh
 cd /
@@ -206,6 +215,10 @@ case "${1-} $#" in
     "restore_$1" "$2"
     ;;
 'replace 2' | 'replace 3') restore_replace "$2" "${3-}" ;;
+'import '*)
+    need_listed
+    "$@"
+    ;;
 'shut 1')
     need_listed
     [ "$(engine state)" != open ] || rm -f "$HALF"

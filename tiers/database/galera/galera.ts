@@ -3,6 +3,7 @@ import { wholeNumber } from "../../../base/fields";
 import { shellWords } from "../../../base/shell";
 import { NOTHING } from "../../daemon";
 import { TLS_KEY } from "../tls";
+import { MARIADB_DUMP } from "./dump";
 import { COMMON_FILES, CONFIG, galeraFiles, WITNESS } from "./files";
 import { accountsAstray } from "../users/users";
 
@@ -66,6 +67,7 @@ export const galera: Engine = {
       "Whatever they acknowledged after this one had lost touch with them is missing; where all lost their power together, the writer's last transactions may be.",
   },
   witness: WITNESS,
+  dump: MARIADB_DUMP,
   founding: "galera-founding.sh",
   read: (said) => {
     if (said.size === 0) return undefined;

@@ -19,6 +19,7 @@ COMPARED='every table has the rows of the backup'
 
 # shellcheck source=/dev/null
 . "$HERE"/logs-"$ENGINE".sh
+. "$HERE/import.sh"
 
 engine() {
     local does

@@ -1,6 +1,7 @@
 import { createHash } from "node:crypto";
 import { wholeNumber, yesNo } from "../../../base/fields";
 import type { Engine } from "../engine";
+import { POSTGRESQL_DUMP } from "./dump";
 import {
   ETCD_UNIT,
   PATRONI_CONFIG,
@@ -81,6 +82,7 @@ export const postgresql: Engine = {
     costs: "If this one was neither the writer nor its synchronous standby, the last commits may be missing.",
   },
   witness: WITNESS,
+  dump: POSTGRESQL_DUMP,
   founding: "postgresql-founding.sh",
   read: (said) => {
     if (said.size === 0) return undefined;

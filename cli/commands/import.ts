@@ -1,0 +1,65 @@
+import { resolve } from "node:path";
+import { findImportTarget, importDump, reopenDatabase } from "../../backup/importDump";
+import { checkDumpFile } from "../../backup/readDump";
+import { interruption, unlessInterrupted } from "../../operate/interruption";
+import { fleetOf, readDeployed } from "../../operate/state/deployed";
+import { OWN } from "../../tiers/database/users/users";
+import { confirm } from "../confirm";
+import { addStackOptions, openSelectedStack, type StackSelection, yesOption } from "../options";
+import { finish, notDeployedMessage } from "../runCommand";
+import { type Subcommand, UsageError } from "../subcommand";
+
+interface ImportCommandOptions extends StackSelection {
+  database: string;
+  replace?: boolean;
+  skipEndCheck?: boolean;
+  reopen?: boolean;
+  yes?: boolean;
+}
+
+export const subcommand: Subcommand<ImportCommandOptions> = {
+  define: (command) =>
+    addStackOptions(command)
+      .description(
+        "Load an SQL dump into the cluster's database. The dump is adapted to the cluster and tried in a scratch instance first. If it fails, the database keeps its previous data.",
+      )
+      .argument("[file]", "the dump, plain or gzipped")
+      .option("--database <name>", "the target database", OWN)
+      .option("--replace", "overwrite a database that is not empty")
+      .option("--skip-end-check", "accept a dump that lacks the dump program's closing comment")
+      .option("--reopen", "import nothing, but let applications connect again after an interrupted import")
+      .addOption(yesOption()),
+  exitCodes: { 0: "success", 1: "not imported; the message describes the state of the database", 2: "invalid usage" },
+  errorExitCode: 1,
+  run: async (options, [name]) => {
+    const { database, replace = false, skipEndCheck = false, reopen = false, yes = false } = options;
+    if (reopen === (name !== undefined)) throw new UsageError("give either a dump file or --reopen");
+    if (!/^\w+$/.test(database)) throw new UsageError(`--database ${database} is not a valid database name`);
+    // `npm run import` changes to the project's folder, and saves the user's folder in INIT_CWD.
+    const folder = process.env["npm_lifecycle_event"] === "import" ? process.env["INIT_CWD"] : undefined;
+    const file = name === undefined ? undefined : resolve(folder ?? ".", name);
+    if (file !== undefined) checkDumpFile(file);
+
+    const stack = await openSelectedStack(options);
+    const deployed = await readDeployed(stack);
+    if (deployed.machines.length === 0) throw new Error(notDeployedMessage(stack.options.name));
+    const fleet = fleetOf(deployed, { ownSession: true });
+    try {
+      const target = await unlessInterrupted(findImportTarget(fleet, deployed.machines, database));
+      if (file === undefined) return finish(await reopenDatabase(target), 0);
+      await importDump(file, target, {
+        replace,
+        skipEndCheck,
+        print: (text) => console.log(text),
+        confirm: async (warning) => {
+          console.log(`Stack ${stack.options.name}: ${warning}`);
+          return yes || confirm();
+        },
+        signal: interruption,
+      });
+      return 0;
+    } finally {
+      await fleet.close();
+    }
+  },
+};

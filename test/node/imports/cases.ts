@@ -1,0 +1,165 @@
+import assert from "node:assert/strict";
+import { writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { Readable } from "node:stream";
+import { after, before, test } from "node:test";
+import { gzipSync } from "node:zlib";
+import { findImportTarget, importDump, type ImportOptions, reopenDatabase } from "../../../backup/importDump";
+import { must, the } from "../../../backup/nodes";
+import type { ScriptOptions } from "../../../operate/fleet";
+import { until } from "../../../operate/poll";
+import { internalServersOf } from "../../../plan/plan";
+import { filesOf } from "../../../render/files";
+import { temporaryFolder } from "../../support/folder";
+import { SAMPLES } from "../../support/samples";
+import { idIn, World } from "../backups/world";
+import { assertDone } from "../harness/databases";
+import { Site } from "../harness/site";
+import { SOURCES } from "./sources";
+
+/** Imports dumps of a standalone server into three nodes. The stack has no backups until the last test. */
+export function importCases(engine: string): void {
+  const source = SOURCES[engine]!;
+  const folder = temporaryFolder();
+  let site: Site;
+  let world: World;
+  let dump: Buffer;
+  let rows: string;
+
+  before(async () => {
+    site = Site.open();
+    world = new World(site, engine);
+    await world.build();
+    await world.keeper.output(source.start);
+    assertDone(await world.keeper.run(source.client, source.schema));
+    rows = assertDone(await world.keeper.run(source.client, source.rows)).stdout.trim();
+    dump = await createDump(source.dump);
+  });
+  after(() => {
+    folder.remove();
+    site.close();
+  });
+
+  async function createDump(command: string): Promise<Buffer> {
+    return Buffer.from(await world.keeper.output(`${command} >/root/dump && base64 /root/dump`), "base64");
+  }
+
+  function findTarget(database = "app") {
+    const { plan, servers } = world.cluster;
+    const files = filesOf(plan, internalServersOf(plan)[0]!, SAMPLES).map((file) => ({
+      ...file,
+      owner: "root:root",
+      part: "config" as const,
+    }));
+    const run = (name: string, script: string, options?: ScriptOptions) =>
+      world.machine({ name }).run(script, options?.input, options?.echo);
+    const machines = servers.map(({ name }) => ({ name, role: "database" as const, files }));
+    return findImportTarget({ run }, machines, database);
+  }
+
+  /** @returns what the import printed */
+  async function runImport(contents: Buffer | string, options: Partial<ImportOptions> = {}, database = "app") {
+    const file = join(folder.path, "dump");
+    writeFileSync(file, contents);
+    const printed: string[] = [];
+    await importDump(file, await findTarget(database), {
+      replace: true,
+      skipEndCheck: false,
+      print: (line) => printed.push(line),
+      confirm: () => Promise.resolve(true),
+      signal: new AbortController().signal,
+      ...options,
+    });
+    return printed.join("\n");
+  }
+
+  const smallDump = (statements = ""): string =>
+    `CREATE TABLE small (id INT PRIMARY KEY);\nINSERT INTO small VALUES (7);\n${statements}\n${source.endMarker}\n`;
+
+  async function assertRowsUnchanged(): Promise<void> {
+    assert.equal(await world.ask(source.rows), rows);
+    for (const server of world.cluster.servers) {
+      const read = async () => (await server.run(source.operator, source.rows)).stdout.trim() === rows;
+      await until(`the rows on ${server.name}`, read, Boolean, { seconds: 30 });
+      assert.equal(
+        await server.output("ls /var/lib/ha-cluster/import /tmp/ran 2>/dev/null | grep -E 'gz|ran' || :"),
+        "",
+      );
+    }
+  }
+
+  test("a gzipped dump loads into the empty database, with identical rows on every node", async () => {
+    const printed = await runImport(gzipSync(dump), { replace: false });
+    for (const change of source.changes) assert.match(printed, change);
+    await assertRowsUnchanged();
+  });
+
+  test("a database that is not empty is replaced only with --replace and a confirmation", async () => {
+    await assert.rejects(runImport(smallDump(), { replace: false }), /not empty.*--replace/);
+    await assert.rejects(runImport(smallDump(), { confirm: () => Promise.resolve(false) }), /not confirmed/);
+    await assertRowsUnchanged();
+  });
+
+  test("a truncated dump changes nothing", async () => {
+    await assert.rejects(runImport(dump.subarray(0, dump.length >> 1)), /truncated/);
+    await assert.rejects(runImport(dump.subarray(0, dump.indexOf(";\n", 2000) + 2)), /truncated/);
+    await assert.rejects(runImport(gzipSync(smallDump()).subarray(0, -4)), /truncated/);
+    await assertRowsUnchanged();
+  });
+
+  test("a dump has no rights outside its database, and errors name its line", async () => {
+    for (const statement of source.forbidden)
+      await assert.rejects(runImport(smallDump(statement)), /scratch instance.*(line |:)3\b.*(denied|superuser)/);
+    await assertRowsUnchanged();
+  });
+
+  test("the server runs no client command, even if it is uploaded", async () => {
+    const writer = the("writer", (await findTarget()).nodes);
+    const input = Readable.from([gzipSync(smallDump("\\! touch /tmp/ran"))]);
+    const { code, stderr } = await writer.ask("import try 1", { input });
+    assert.equal(code, 1);
+    assert.match(stderr, /Unknown command|restricted/);
+    await assertRowsUnchanged();
+  });
+
+  test("a dump that fails only in the cluster leaves the previous data, and applications connect again", async () => {
+    await assert.rejects(
+      runImport(smallDump(source.failsInCluster)),
+      /has its previous data. Applications can connect/,
+    );
+    await assertRowsUnchanged();
+  });
+
+  test("dumps made with other options replace the database, and the application can use and alter all objects", async () => {
+    for (const command of source.variants) {
+      assert.equal(await world.ask("CREATE TABLE leftover (id INT PRIMARY KEY)"), "");
+      await runImport(await createDump(command));
+      await assertRowsUnchanged();
+      assert.equal(await world.ask(source.usage[0]), source.usage[1]);
+    }
+  });
+
+  test("--reopen lets applications in after an interrupted import", async () => {
+    await must(the("writer", (await findTarget()).nodes), "shut");
+    assert.match(await world.ask("SELECT 1"), world.dialect.shut);
+    await reopenDatabase(await findTarget());
+    assert.equal(await world.ask("SELECT 1"), "1");
+  });
+
+  test("an additional database keeps its users, and its previous contents are backed up", async () => {
+    world.has(["my_blog"], { author: { writes: ["my_blog"] }, guest: { reads: ["my_blog"] } });
+    await world.wants();
+    assertDone(await world.push());
+    await world.serves();
+    await assert.rejects(runImport(dump, {}, "unknown"), /no database unknown/);
+    await runImport(smallDump("CREATE VIEW small_view AS SELECT * FROM small;"), {}, "my_blog");
+    const printed = await runImport(dump, {}, "my_blog");
+    assert.equal(await world.askAs("guest", "my_blog", "SELECT note FROM notes"), "first");
+    // Only its definer may alter a MariaDB view.
+    const usage = source.usage[0].replace("ALTER VIEW", "CREATE OR REPLACE VIEW");
+    assert.equal(await world.askAs("author", "my_blog", usage), source.usage[1]);
+    assert.deepEqual((await world.cluster.state(0)).astray, []);
+    await world.restore(idIn(printed), { database: "my_blog", untried: false });
+    assert.equal(await world.askAs("guest", "my_blog", "SELECT id FROM small_view"), "7");
+  });
+}

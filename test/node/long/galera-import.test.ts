@@ -1,0 +1,3 @@
+import { importCases } from "../imports/cases";
+
+importCases("galera");

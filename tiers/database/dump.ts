@@ -1,0 +1,173 @@
+/** How `npm run import` reads the dumps of an engine. */
+export interface DumpFormat {
+  /** The programs that write such dumps, for messages. */
+  programs: string;
+  /** Matches the start of a dump that those programs wrote. */
+  header: RegExp;
+  /** A binary format: its first bytes, and the local command that converts it from standard input to SQL. */
+  archive?: { magic: string; command: [string, ...string[]]; install: string };
+  createAdapter: (database: string) => DumpAdapter;
+}
+
+export interface Token {
+  /** `quoted` is a string or a quoted identifier. `space` includes the markers of conditional comments. */
+  kind: "space" | "comment" | "word" | "quoted" | "symbol" | "end";
+  text: string;
+}
+
+/**
+ * Splits a dump into statements and adapts them to the cluster. Input and output are latin1 strings, one character per byte, so row
+ * data in any encoding passes through unchanged. Line numbers are preserved, so the server's errors refer to the original file.
+ */
+export abstract class DumpAdapter {
+  /** How often each adaptation was made. */
+  readonly changes = new Map<string, number>();
+  /** Whether the dump program's end marker follows the last statement so far. */
+  hasEndMarker = false;
+  /** The line on which the current statement starts. */
+  protected line = 1;
+  /** The kind of the token that {@link scanToken} found last. */
+  protected kind: Token["kind"] = "space";
+  private pending = "";
+  private retryAt = 0;
+  private sourceDatabase?: string;
+
+  /** @returns the adapted text of the statements that this chunk completes */
+  push(chunk: string): string {
+    this.pending += chunk;
+    // Waiting until the text has doubled keeps the rescanning of a long statement linear.
+    return this.pending.length < this.retryAt ? "" : this.drain();
+  }
+
+  /** @returns the rest of the output @throws if the dump ends inside a statement */
+  finish(): string {
+    this.pending += "\n";
+    const output = this.drain();
+    if (this.pending.trim() !== "" || this.isInsideData())
+      throw new Error(
+        `The dump is truncated: it ends inside a statement at line ${this.line}. Create or copy it again.`,
+      );
+    return output + lineBreaksOf(this.pending).slice(1);
+  }
+
+  /** Sets {@link kind}. @returns the end of the token at `start`, or -1 if the text ends inside it */
+  protected abstract scanToken(text: string, start: number): number;
+
+  /** Consumes text between statements that is not SQL, such as a client command. @returns its end (-1: incomplete) and its replacement */
+  protected abstract readDirective(text: string, start: number): [end: number, output: string] | undefined;
+
+  protected abstract readComment(comment: string): void;
+
+  /** @param words the statement's keywords, names and symbols, see {@link summarize} @returns its replacement */
+  protected abstract adapt(tokens: Token[], words: string): string;
+
+  protected isInsideData(): boolean {
+    return false;
+  }
+
+  protected note(change: string): void {
+    this.changes.set(change, (this.changes.get(change) ?? 0) + 1);
+  }
+
+  /** @returns what remains of a removed statement: its line breaks */
+  protected remove(tokens: Token[], change?: string): string {
+    if (change !== undefined) this.note(change);
+    return lineBreaksOf(join(tokens));
+  }
+
+  protected refuse(problem: string): never {
+    throw new Error(`Cannot import line ${this.line} of the dump: ${problem}`);
+  }
+
+  protected refuseClientCommand(command: string): never {
+    this.refuse(`${JSON.stringify(command)} is a client command, not SQL. Remove it from the dump.`);
+  }
+
+  protected selectDatabase(name: string): void {
+    if (name !== (this.sourceDatabase ??= name))
+      this.refuse(
+        `it contains more than one database (${this.sourceDatabase} and ${name}). Dump and import each database separately.`,
+      );
+  }
+
+  private drain(): string {
+    const text = this.pending;
+    const output: string[] = [];
+    let start = 0;
+    let nextBreak = text.indexOf("\n");
+    while (start < text.length) {
+      const [end, adapted] = this.readDirective(text, start) ?? this.readStatement(text, start);
+      if (end < 0) break;
+      output.push(adapted);
+      for (; nextBreak >= 0 && nextBreak < end; nextBreak = text.indexOf("\n", nextBreak + 1)) this.line++;
+      start = end;
+    }
+    this.pending = text.slice(start);
+    this.retryAt = this.pending.length * 2;
+    return output.join("");
+  }
+
+  /** Reads one statement, or the white space or comment before it. */
+  private readStatement(text: string, start: number): [end: number, output: string] {
+    const tokens: Token[] = [];
+    let isRows = false;
+    // A token is only complete if a character follows it.
+    for (let at = start, end; (end = this.scanToken(text, at)) >= 0 && end < text.length; at = end) {
+      const { kind } = this;
+      if (isRows) {
+        if (kind === "end") return [end, text.slice(start, end)];
+        continue;
+      }
+      const token = { kind, text: text.slice(at, end) };
+      if (at === start) {
+        if (kind === "comment") this.readComment(token.text);
+        if (kind === "comment" || kind === "end" || token.text.trim() === "") return [end, lineBreaksOf(token.text)];
+        isRows = /^(INSERT|REPLACE)$/i.test(token.text);
+        if (isRows) this.hasEndMarker = false;
+      }
+      tokens.push(token);
+      if (kind !== "end") continue;
+      this.hasEndMarker = false;
+      return [end, this.adapt(tokens, summarize(tokens))];
+    }
+    return [-1, ""];
+  }
+}
+
+export const join = (tokens: Token[]): string => tokens.map(({ text }) => text).join("");
+
+export const lineBreaksOf = (text: string): string => text.replace(/[^\n]+/g, "");
+
+/** The tokens that the server parses. They are the same objects, so changing their text changes the statement. */
+export const codeOf = (tokens: Token[]): Token[] =>
+  tokens.filter(({ kind }) => kind === "word" || kind === "quoted" || kind === "symbol");
+
+/** Uppercase and separated by spaces, with `?` for everything quoted: a pattern for this text never matches inside a string. */
+function summarize(tokens: Token[]): string {
+  return codeOf(tokens)
+    .map(({ kind, text }) => (kind === "quoted" ? "?" : text.toUpperCase()))
+    .join(" ");
+}
+
+/** @returns the end of the quoted text that opens at `start`, or -1 */
+export function endOfQuoted(text: string, start: number, hasEscapes: boolean): number {
+  const quote = text.charCodeAt(start);
+  for (let at = start + 1; at < text.length; at++) {
+    const code = text.charCodeAt(at);
+    if (code === 0x5c && hasEscapes) at++;
+    else if (code === quote && text.charCodeAt(++at) !== quote) return at;
+  }
+  return -1;
+}
+
+/** @returns the position after the next `closer`, or -1 */
+export function endOf(closer: string, text: string, start: number): number {
+  const at = text.indexOf(closer, start);
+  return at < 0 ? -1 : at + closer.length;
+}
+
+/** @param pattern with the sticky flag @returns the end of its match at `start` */
+export function matchAt(pattern: RegExp, text: string, start: number): number | undefined {
+  pattern.lastIndex = start;
+  return pattern.test(text) ? pattern.lastIndex : undefined;
+}

@@ -1,0 +1,196 @@
+import { codeOf, DumpAdapter, type DumpFormat, endOf, endOfQuoted, join, lineBreaksOf, matchAt } from "../dump";
+import type { Token } from "../dump";
+
+export const MARIADB_DUMP: DumpFormat = {
+  programs: "mysqldump or mariadb-dump",
+  header: /^-- (MySQL|MariaDB) dump/m,
+  createAdapter: (database) => new MariadbDumpAdapter(database),
+};
+
+const SPACE = /[ \t\r\n]+|\/\*M?!\d*|\*\//y;
+const WORD = /[\w$\x80-\xff]+/y;
+const LINE_COMMENT = /#|--[ \t\r\n]/y;
+const DIRECTIVE = /delimiter[ \t]|\/\*M?!999999\\-|\xef\xbb\xbf/iy;
+const CLIENT_COMMAND = /^(SYSTEM|SOURCE|CONNECT|TEE|PAGER|EDIT|QUIT|EXIT)\b/;
+
+/** Engines that store their own rows, so the dump has them. */
+const CONVERTIBLE_ENGINE = /^(MyISAM|Aria|MEMORY|HEAP|ARCHIVE|CSV|TokuDB|RocksDB)$/i;
+
+/** Statements that are left out, and how the report describes that. */
+const REMOVED: [RegExp, string?][] = [
+  [/^(UN)?LOCK TABLES?\b|^ALTER TABLE \S+ (DIS|EN)ABLE KEYS$/],
+  [
+    /^SET .*\b(SQL_LOG_BIN|GTID_PURGED|GTID_SLAVE_POS)\b|^(CHANGE|START|STOP) (MASTER|REPLICATION|SLAVE|REPLICA|ALL)\b/,
+    "Removed GTID, SQL_LOG_BIN and replication settings",
+  ],
+  [/^(GRANT|REVOKE|SET PASSWORD|FLUSH PRIVILEGES|(CREATE|ALTER|DROP) (USER|ROLE))\b/, "Removed accounts and grants"],
+];
+
+/** Words that a table, sequence or routine name follows. */
+const BEFORE_OBJECT = /^(FROM|JOIN|INTO|UPDATE|TABLE|EXISTS|REFERENCES|CALL|VIEW|TRIGGER|PROCEDURE|FUNCTION|EVENT)$/i;
+
+const unquote = ({ kind, text }: Token): string => (kind === "quoted" ? text.slice(1, -1) : text);
+const isWord = (token: Token | undefined, pattern: RegExp): boolean =>
+  token?.kind === "word" && pattern.test(token.text);
+
+class MariadbDumpAdapter extends DumpAdapter {
+  private delimiter = ";";
+  private hasEscapes = true;
+  private sourceName?: string;
+  private readonly tables = new Set<string>();
+
+  constructor(private readonly database: string) {
+    super();
+  }
+
+  protected scanToken(text: string, start: number): number {
+    const first = text[start];
+    this.kind = "end";
+    if (first === this.delimiter[0] && text.startsWith(this.delimiter, start)) return start + this.delimiter.length;
+    this.kind = "quoted";
+    if (first === "'" || first === '"' || first === "`")
+      return endOfQuoted(text, start, this.hasEscapes && first !== "`");
+    this.kind = "symbol";
+    if (first === "," || first === "(" || first === ")") return start + 1;
+    let end = matchAt(WORD, text, start);
+    if (end !== undefined) {
+      this.kind = "word";
+      // As in END$$.
+      const delimiter = this.delimiter === ";" ? -1 : text.slice(start, end).indexOf(this.delimiter);
+      return delimiter > 0 ? start + delimiter : end;
+    }
+    this.kind = "space";
+    if ((end = matchAt(SPACE, text, start)) !== undefined) return end;
+    this.kind = "comment";
+    if (matchAt(LINE_COMMENT, text, start) !== undefined) return text.indexOf("\n", start);
+    if (text.startsWith("/*", start)) return endOf("*/", text, start + 2);
+    this.kind = "symbol";
+    // \N is NULL.
+    if (first === "\\" && (text[start + 1] ?? "N") !== "N") this.refuseClientCommand(text.slice(start, start + 2));
+    return start + 1;
+  }
+
+  protected readDirective(text: string, start: number): [number, string] | undefined {
+    const keywordEnd = matchAt(DIRECTIVE, text, start);
+    if (keywordEnd === undefined) return undefined;
+    // A byte order mark.
+    if (text[start] === "\xef") return [keywordEnd, ""];
+    // The comment that enables the client's sandbox mode.
+    if (text[start] === "/") return [endOf("*/", text, start), ""];
+    const end = text.indexOf("\n", start);
+    if (end < 0) return [end, ""];
+    const delimiter = text.slice(keywordEnd, end).trim();
+    if (!/^[^\s\\'"`]+$/.test(delimiter)) this.refuse("the DELIMITER is not valid. Use one such as ;; or $$.");
+    this.delimiter = delimiter;
+    return [end, `DELIMITER ${delimiter}`];
+  }
+
+  protected readComment(comment: string): void {
+    if (comment.startsWith("-- Dump completed")) this.hasEndMarker = true;
+    this.sourceName ??= /^-- Host: .* Database: (\S+)/.exec(comment)?.[1];
+  }
+
+  protected adapt(tokens: Token[], words: string): string {
+    const code = codeOf(tokens);
+    if (CLIENT_COMMAND.test(words)) this.refuseClientCommand(code[0]!.text);
+    const removed = REMOVED.find(([pattern]) => pattern.test(words));
+    if (removed) return this.remove(tokens, removed[1]);
+    if (/^(USE|(CREATE|DROP) (DATABASE|SCHEMA)) /.test(words)) {
+      const name = code.slice(1).find((token) => !isWord(token, /^(DATABASE|SCHEMA|IF|NOT|EXISTS)$/i));
+      if (name) this.selectDatabase((this.sourceName = unquote(name)));
+      return this.remove(tokens, `Removed CREATE DATABASE, DROP DATABASE and USE; the target is ${this.database}`);
+    }
+    if (/^(SET|CREATE|ALTER) /.test(words)) this.replaceCollations(code);
+    if (words.startsWith("SET ")) return this.adaptSet(tokens, words);
+    if (/^ALTER (DATABASE|SCHEMA) (?!DEFAULT|CHAR|COLLATE)\S+ /.test(words)) code[2]!.text = `\`${this.database}\``;
+    if (/^(CREATE( OR REPLACE)?|ALTER) TABLE /.test(words)) this.convertTable(code);
+    if (/^CREATE( OR REPLACE)? SEQUENCE /.test(words)) this.convertSequence(code, words);
+    if (/^(CREATE|ALTER) /.test(words)) {
+      this.removeDefiner(code);
+      this.renameDatabase(code);
+    }
+    return join(tokens);
+  }
+
+  private adaptSet(tokens: Token[], words: string): string {
+    const text = join(tokens);
+    // The last statement of a dump that was made with --skip-comments.
+    if (/^SET (SQL_NOTES|NOTE_VERBOSITY) = @ OLD_/.test(words)) this.hasEndMarker = true;
+    if (/\bSQL_MODE =/.test(words)) this.hasEscapes = !/NO_BACKSLASH_ESCAPES/i.test(text);
+    // Galera limits a transaction to 2 GiB, and a replaced collation must not hide duplicate keys.
+    const isUnsafe = /\b(AUTOCOMMIT|UNIQUE_CHECKS) =/.test(words);
+    return isUnsafe ? `${text} SET autocommit = 1, unique_checks = 1${this.delimiter}` : text;
+  }
+
+  /** The replacements are those for which MariaDB 11.4 accepts the MySQL names as aliases. */
+  private replaceCollations(code: Token[]): void {
+    for (const [at, token] of code.entries()) {
+      const isName = token.kind === "word" || isWord(code[at - 1], /^COLLATE$/i);
+      const found = isName && /^utf8mb4_(?:\w+_)?0900_(bin|a[is]_c[is])(?:_ks)?$/i.exec(unquote(token));
+      if (!found) continue;
+      const variant = found[1]!.toLowerCase();
+      token.text = variant === "bin" ? "utf8mb4_nopad_bin" : `utf8mb4_uca1400_nopad_${variant}`;
+      this.note(`Replaced collation ${found[0]} with ${token.text}`);
+    }
+  }
+
+  private convertTable(code: Token[]): void {
+    this.tables.add(unquote(code.find((token) => !isWord(token, /^(CREATE|ALTER|OR|REPLACE|TABLE|IF|NOT|EXISTS)$/i))!));
+    let [depth, original] = [0, ""];
+    for (const [at, token] of code.entries()) {
+      if (token.kind === "symbol") depth += Number(token.text === "(") - Number(token.text === ")");
+      const value = code[at + 2];
+      if (token.kind !== "word" || code[at + 1]?.text !== "=" || !value) continue;
+      const option = `${token.text}=${unquote(value)}`;
+      if (/^ENGINE=/i.test(option) && value.kind === "word" && CONVERTIBLE_ENGINE.test(value.text)) {
+        original = value.text;
+        value.text = "InnoDB";
+      } else if (depth > 0) continue;
+      else if (/^ENGINE=(?!InnoDB$)/i.test(option))
+        this.refuse(`a table with ${option} cannot be converted to InnoDB. Leave it out with --ignore-table.`);
+      else if (/^(ROW_FORMAT=(FIXED|PAGE)$|PAGE_CHECKSUM=|TRANSACTIONAL=)/i.test(option)) erase(code.slice(at, at + 3));
+    }
+    if (original) this.note(`Converted tables from ${original} to InnoDB`);
+  }
+
+  /** Galera accepts a cache only together with INCREMENT BY 0. */
+  private convertSequence(code: Token[], words: string): void {
+    for (const token of code.slice(3)) if (isWord(token, /^(MyISAM|Aria)$/i)) token.text = "InnoDB";
+    if (/ NOCACHE\b| INCREMENT (BY |= )?0\b/.test(words)) return;
+    const cache = code.findIndex((token) => isWord(token, /^CACHE$/i));
+    if (cache >= 0) erase(code.slice(cache, cache + (code[cache + 1]?.text === "=" ? 3 : 2)));
+    const engine = code.find((token) => isWord(token, /^ENGINE$/i));
+    if (engine) engine.text = `NOCACHE ${engine.text}`;
+    else code.at(-1)!.text += " NOCACHE";
+    this.note("Changed sequences to NOCACHE");
+  }
+
+  /** Without the clause, the account that loads the dump becomes the definer. */
+  private removeDefiner(code: Token[]): void {
+    const kind = code.findIndex((token) => isWord(token, /^(TABLE|VIEW|TRIGGER|PROCEDURE|FUNCTION|EVENT|PACKAGE)$/i));
+    const at = code.findIndex((token, index) => isWord(token, /^DEFINER$/i) && code[index + 1]?.text === "=");
+    if (at < 0 || at > kind) return;
+    erase(code.slice(at, at + (["@", "("].includes(code[at + 3]!.text) ? 5 : 3)));
+    this.note("Removed DEFINER clauses");
+  }
+
+  /** `shop`.`x` can also be a column of a table or alias named shop, so only unambiguous references are renamed. */
+  private renameDatabase(code: Token[]): void {
+    const { sourceName, database } = this;
+    if (sourceName === undefined || sourceName === database) return;
+    for (const [at, token] of code.entries()) {
+      if (code[at + 1]?.text !== "." || unquote(token) !== sourceName) continue;
+      const isDatabase =
+        code[at + 3]?.text === "." ||
+        (code[at - 1]?.text === "(" && isWord(code[at - 2], /^(NEXT|LAST|SET)VAL$/i)) ||
+        (isWord(code[at - 1], BEFORE_OBJECT) && !this.tables.has(sourceName));
+      if (!isDatabase) continue;
+      token.text = `\`${database}\``;
+      this.note(`Changed references to database ${sourceName} into ${database}`);
+    }
+  }
+}
+
+function erase(tokens: Token[]): void {
+  for (const token of tokens) token.text = lineBreaksOf(token.text);
+}

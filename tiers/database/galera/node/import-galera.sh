@@ -1,0 +1,77 @@
+#!/bin/sh
+# Imports a dump into MariaDB with Galera. Sourced by import.sh.
+set -eu
+
+galera_import_count() {
+    galera_do "SET SESSION wsrep_sync_wait = @@wsrep_on;
+        SELECT (SELECT COUNT(*) FROM information_schema.tables WHERE table_schema = '$DATABASE' AND table_name <> 'ha_cluster_drill')
+        + (SELECT COUNT(*) FROM mysql.proc WHERE db = '$DATABASE') + (SELECT COUNT(*) FROM mysql.event WHERE db = '$DATABASE')"
+}
+
+galera_import_try() { chmod 711 "$SCRATCH" && galera_import_load 'Scratch instance'; }
+
+# MariaDB cannot rename a database, so the previous data is dumped to a local file and reloaded if the import fails.
+galera_import_replace() {
+    local previous error was_partial
+    previous=$IMPORT_DIR/previous-$DATABASE.sql.gz was_partial=
+    [ ! -e "$HALF" ] || was_partial=yes
+    # After an interrupted import, the file has the only complete copy.
+    if [ -n "$was_partial" ] && [ -e "$previous" ]; then was_partial=; else galera_import_save "$previous"; fi
+    : >"$HALF"
+    sync "$previous" "$HALF"
+    import_commit
+    if galera_import_load "Database $DATABASE" >/dev/null 2>"$WORK/errors"; then
+        rm "$previous"
+        return
+    fi
+    error="The dump failed on $(uname -n): $(import_error)"
+    say "The import failed. Reloading the previous data."
+    { galera_drop "$DATABASE" && galera_make "$DATABASE" && gzip -dc "$previous" | galera_load "$DATABASE"; } >/dev/null 2>"$WORK/errors" ||
+        fail "$error
+Reloading the previous data also failed: $(import_error)
+The previous data is in $previous on $(uname -n)."
+    [ -n "$was_partial" ] || rm "$HALF"
+    rm "$previous"
+    trap 'rm -f "$IMPORT_FILE"; tidy; exit 3' EXIT
+    fail "$error"
+}
+
+# galera_import_save FILE
+galera_import_save() {
+    { galera_dump "$DATABASE" 2>"$WORK/errors" && : >"$WORK/saved"; } | gzip -1 | import_store "$1" ||
+        fail "Cannot save the current data on $(uname -n): the disk is too small. Set a larger \`database.flavor\`."
+    [ -e "$WORK/saved" ] || { rm "$1" && fail "Cannot save the current data on $(uname -n): $(import_error)"; }
+}
+
+# galera_import_load LABEL: recreates the database from the stored SQL.
+#
+# The session runs as the account that becomes the definer of views, triggers and routines: the application's, or for an additional
+# database a dedicated one. That account is unlocked only until the session is open, and the database does not exist during that time.
+galera_import_load() (
+    account=${OWNER:-ha_cluster_import_$DATABASE} password='' socket=/run/mysqld/mysqld.sock
+    [ -z "$IN_SCRATCH" ] || socket=$SCRATCH/socket
+    if [ -z "$OWNER" ]; then
+        password=$(import_random)
+        printf '%s\n' "$(galera_user_sql "$account"); ALTER USER '$account'@'%' IDENTIFIED BY '$password';
+            GRANT ALL PRIVILEGES ON $(galera_all_of "$DATABASE") TO '$account'@'%'" | as_root mariadb --skip-print-query-on-error || exit 1
+    elif [ -z "$IN_SCRATCH" ]; then
+        password=$(setting /etc/ha-cluster/secrets/database DATABASE_PASSWORD)
+    fi
+    rm -f "$WORK/sent"
+    galera_drop "$DATABASE" && limit=$(galera_do 'SELECT @@GLOBAL.max_allowed_packet') || exit 1
+    galera_do "SET GLOBAL max_allowed_packet = 1073741824; ALTER USER '$account'@'%' ACCOUNT UNLOCK" || exit 1
+    {
+        wait_for 20 galera_import_is_connected "$account" || :
+        galera_do "ALTER USER '$account'@'%' ACCOUNT LOCK; SET GLOBAL max_allowed_packet = $limit" || exit 1
+        for id in $(galera_import_sessions "$account" '<>'); do galera_do "KILL $id" 2>/dev/null || :; done
+        # No line break, so that error messages have the line numbers of the dump.
+        galera_make "$DATABASE" && printf '%s' "USE \`$DATABASE\`; " && import_read "$1" && : >"$WORK/sent"
+    } | MYSQL_PWD=$password setpriv --reuid nobody --regid nogroup --clear-groups --no-new-privs \
+        mariadb --no-defaults --socket="$socket" --user="$account" --default-character-set=utf8mb4 --max-allowed-packet=1G \
+        --binary-mode --local-infile=0 --comments --skip-reconnect --skip-print-query-on-error 3>&- 8>&- 9>&- && [ -e "$WORK/sent" ]
+)
+
+# galera_import_sessions ACCOUNT =|<>: the IDs of its local, or of its remote sessions.
+galera_import_sessions() { galera_do "SELECT id FROM information_schema.processlist WHERE user = '$1' AND host $2 'localhost'"; }
+
+galera_import_is_connected() { [ -n "$(galera_import_sessions "$1" =)" ]; }

@@ -1,0 +1,100 @@
+import { codeOf, DumpAdapter, type DumpFormat, endOf, endOfQuoted, join, matchAt, type Token } from "../dump";
+
+export const POSTGRESQL_DUMP: DumpFormat = {
+  programs: "pg_dump",
+  header: /^-- PostgreSQL database (cluster )?dump/m,
+  archive: { magic: "PGDMP", command: ["pg_restore", "--file=-"], install: "postgresql-client" },
+  createAdapter: () => new PostgresqlDumpAdapter(),
+};
+
+const SPACE = /[ \t\r\n]+/y;
+const WORD = /[\w\x80-\xff][\w$\x80-\xff]*/y;
+const DOLLAR_QUOTE = /\$(?:[A-Za-z_\x80-\xff][\w\x80-\xff]*)?\$/y;
+const END_OF_COPY = /\\\.\r?\n/y;
+
+/** Statements that are left out, and how the report describes that. */
+const REMOVED: [RegExp, string?][] = [
+  [
+    /^ALTER (?!.* RENAME ).* OWNER TO \S+$|^(RE)?SET (SESSION AUTHORIZATION|ROLE)\b/,
+    "Removed owners; the database's owner owns all objects",
+  ],
+  [/^(GRANT|REVOKE|ALTER DEFAULT PRIVILEGES|(CREATE|ALTER|DROP) ROLE) /, "Removed roles and grants"],
+  [/^(CREATE|ALTER|DROP|COMMENT ON) DATABASE /, "Removed CREATE, ALTER and DROP DATABASE"],
+  [/^COMMENT ON EXTENSION /, "Removed comments on extensions"],
+  [/^CREATE EXTENSION (IF NOT EXISTS )?PG_STAT_STATEMENTS\b/, "Removed the extension pg_stat_statements"],
+  // transaction_timeout is unknown before PostgreSQL 17, and the schema public exists in every new database.
+  [/^SET (TRANSACTION_TIMEOUT|DEFAULT_TABLESPACE) |^CREATE SCHEMA PUBLIC$/],
+];
+
+class PostgresqlDumpAdapter extends DumpAdapter {
+  private isInCopy = false;
+  private hasEscapes = false;
+  private hasCreated = false;
+
+  protected scanToken(text: string, start: number): number {
+    const first = text[start];
+    this.kind = "quoted";
+    if (first === "'" || first === '"') return endOfQuoted(text, start, this.hasEscapes && first === "'");
+    if ((first === "E" || first === "e") && text[start + 1] === "'") return endOfQuoted(text, start + 1, true);
+    let end = first === "$" ? matchAt(DOLLAR_QUOTE, text, start) : undefined;
+    if (end !== undefined) return endOf(text.slice(start, end), text, end);
+    this.kind = "word";
+    if ((end = matchAt(WORD, text, start)) !== undefined) return end;
+    this.kind = "space";
+    if ((end = matchAt(SPACE, text, start)) !== undefined) return end;
+    this.kind = "comment";
+    if (text.startsWith("--", start)) return text.indexOf("\n", start);
+    if (text.startsWith("/*", start)) return endOfNestedComment(text, start);
+    if (first === "\\") this.refuseClientCommand(/^\S*/.exec(text.slice(start, start + 20))![0]);
+    // This also splits the body of a rule or of a BEGIN ATOMIC function, whose parts pass through unchanged.
+    this.kind = first === ";" ? "end" : "symbol";
+    return start + 1;
+  }
+
+  protected readDirective(text: string, start: number): [number, string] | undefined {
+    if (!this.isInCopy && text[start] !== "\\") return undefined;
+    const end = endOf("\n", text, start);
+    if (end < 0) return [end, ""];
+    const line = text.slice(start, end);
+    if (this.isInCopy) {
+      this.isInCopy = matchAt(END_OF_COPY, text, start) === undefined;
+      return [end, line];
+    }
+    const [command = "", ...parameters] = line.trim().split(/\s+/);
+    if (command === "\\connect" || command === "\\c") {
+      this.selectDatabase(parameters.join(" "));
+      this.note("Removed \\connect");
+    } else if (!["\\restrict", "\\unrestrict", "\\encoding"].includes(command)) this.refuseClientCommand(command);
+    return [end, "\n"];
+  }
+
+  protected readComment(comment: string): void {
+    if (/^-- PostgreSQL database (cluster )?dump complete/.test(comment)) this.hasEndMarker = true;
+  }
+
+  protected override isInsideData(): boolean {
+    return this.isInCopy;
+  }
+
+  protected adapt(tokens: Token[], words: string): string {
+    const removed = REMOVED.find(([pattern]) => pattern.test(words));
+    if (removed) return this.remove(tokens, removed[1]);
+    if (!this.hasCreated && /^(DROP|ALTER .* DROP) /.test(words))
+      return this.remove(tokens, "Removed the DROP statements of --clean");
+    this.hasCreated ||= words.startsWith("CREATE ");
+    if (words.startsWith("SET STANDARD_CONFORMING_STRINGS "))
+      this.hasEscapes = /off/i.test(codeOf(tokens).at(-1)!.text);
+    this.isInCopy = /^COPY .* FROM STDIN\b/.test(words);
+    return join(tokens);
+  }
+}
+
+function endOfNestedComment(text: string, start: number): number {
+  const marker = /\/\*|\*\//g;
+  marker.lastIndex = start;
+  for (let depth = 0, found; (found = marker.exec(text));) {
+    depth += found[0] === "/*" ? 1 : -1;
+    if (depth === 0) return marker.lastIndex;
+  }
+  return -1;
+}
