@@ -54,8 +54,7 @@ export async function recoverDatabase(machines: readonly Machine[], hands: Hands
   for (const each of all) hands.say(`${each.name}: ${silent.includes(each) ? "does not answer" : said(each)}`);
 
   const serving = heard.find((each) => said(each) === "serves");
-  if (serving)
-    return `${serving.name} serves, and there is nothing to decide: npm run verify -- --repair brings the others`;
+  if (serving) return `${serving.name} accepts writes, so no recovery is needed.`;
   const refuse = (why: string): Error => new Undecided(`nothing was changed: ${why}`);
   const unsure = heard.find(({ first }) => first.code !== 0);
   if (unsure) throw refuse(`${unsure.name} answers, and can't say what it has`);

@@ -78,7 +78,7 @@ export const REPAIR = "npm run verify -- --repair";
 /** Where it says what a person has to decide before a database server is made anew, or databases are started. */
 export const LOST_DATABASE = 'docs/recover-a-database.md: "A database server is lost"';
 export const LOST_DATABASES =
-  'docs/recover-a-database.md: "A database server is lost", "No database runs", "Go on without those that are lost"';
+  'If no database accepts writes, start any stopped database servers, then run `ha-cluster recover database`. See docs/recover-a-database.md, "No database runs"';
 
 /** What a push of this part to this machine mends. */
 export function pushable(part: Part, finding: Omit<Finding, "severity" | "mend" | "repair">): Finding {

@@ -1,6 +1,7 @@
 import { MAY_REPLACE } from "../change/refuse";
 import { authorOf } from "../operate/checkout";
 import type { ExecOptions } from "../operate/exec";
+import { findProjectFolder } from "../operate/project";
 import type { Stack } from "../operate/stack";
 import { locksIn } from "../recover/lock";
 import { drainedOn } from "./checks/drained";
@@ -64,7 +65,7 @@ export function objection(
       Copy[],
     ];
     const why = doubt(others);
-    if (why !== undefined) return `${why}: ${LOST_DATABASES}`;
+    if (why !== undefined) return `${why}. ${LOST_DATABASES}`;
     const behind = others.filter(({ synced }) => !synced).map(({ name }) => name);
     const witnessed = seen.looks.some(({ machine, facts }) => machine.role === "witness" && facts.store.length === 0);
     if (others.length === 1 && !witnessed && !unheard && own.some((each) => !each.seen) && writeWithMore(others))
@@ -162,7 +163,7 @@ export async function planned(stack: Stack, target: DeployedMachine, deployed: D
     ...(last && isCut(deployed) ? [`pulumi up ${last.number} did not come to its end, and goes on with it`] : []),
     ...(last &&
     isCut(deployed) &&
-    !isAsThen(await authorOf(process.cwd(), `Pulumi.${stack.options.name}.yaml`), last.by)
+    !isAsThen(await authorOf(findProjectFolder(), `Pulumi.${stack.options.name}.yaml`), last.by)
       ? ["stack file or program is another than that run's, and comes too: pulumi preview --diff shows it"]
       : []),
   ];

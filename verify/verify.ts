@@ -246,7 +246,7 @@ function leaveData(findings: Finding[], { machines }: Deployed, why: string | un
   return findings.map((finding) => {
     const { repair, ...rest } = finding;
     if (!databases.has(finding.where) || repair === undefined) return finding;
-    return { ...rest, mend: `${why}: ${LOST_DATABASES}` };
+    return { ...rest, mend: `${why}. ${LOST_DATABASES}` };
   });
 }
 

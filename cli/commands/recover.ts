@@ -1,5 +1,6 @@
 import { Argument } from "commander";
 import type { Stack } from "../../operate/stack";
+import { adviseAfterRecovery } from "../../recover/adviseAfterRecovery";
 import { recoverDatabase, Undecided } from "../../recover/database";
 import { recover } from "../../recover/run";
 import { readDeployed, fleetOf } from "../../operate/state/deployed";
@@ -63,15 +64,18 @@ async function recoverState(stack: Stack, { unlock = false }: RecoverOptions): P
 async function recoverQuorum(stack: Stack, { lost = [], yes = false }: RecoverOptions): Promise<number> {
   const deployed = await readDeployed(stack);
   const fleet = fleetOf(deployed, { ownSession: true });
+  const readServerStatus = async (id: string, name: string) =>
+    new Nova(await openCloud(stack, deployed)).statusOrNone(id, name);
   try {
     const message = await recoverDatabase(deployed.machines, {
       fleet,
       named: lost,
-      statusOf: async (server, name) => new Nova(await openCloud(stack, deployed)).statusOrNone(server, name),
+      statusOf: readServerStatus,
       say: (text) => console.log(text),
       agreed: async () => yes || confirm(),
     });
-    return finish(message, 0);
+    console.log(message);
+    return finish(await adviseAfterRecovery(stack.options.name, deployed, readServerStatus), 0);
   } catch (error) {
     if (!(error instanceof Undecided)) throw error;
     return finish(error.message, 1);

@@ -52,7 +52,7 @@ describe("`npm run replace` of a database whose machine is dead", () => {
     await cluster.rowAcrossDatacenters(token);
     const row = async () => (await fromClient(lab, cluster.url("ipv4", `/rows/${token}`))).status;
     const recover = (...more: string[]) => verb("recover", stack, "database", "--yes", ...more);
-    assert.match((await recover()).stdout, /serves, and there is nothing to decide/);
+    assert.match((await recover()).stdout, /accepts writes, so no recovery is needed/);
     await Promise.all(lost.map((name) => lab.power(name, "off")));
     await until("the last one to be outvoted", row, (status) => status === 503);
     await lab.openstackDo("server", "stop", ...lost).catch(String);

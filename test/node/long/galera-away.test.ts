@@ -108,7 +108,7 @@ test("two are lost, the writer among them: the last one goes on at an operator's
     );
   await cut(last, ...peersOf(last));
   await outvoted();
-  assert.match(await cluster.recover(), /serves, and there is nothing to decide/);
+  assert.match(await cluster.recover(), /accepts writes, so no recovery is needed/);
   await uncut(last);
   await cluster.writer();
   const lost = await lostWrites(t, "galera", cluster.client, async () => {

@@ -267,7 +267,7 @@ test("two are lost for good: nobody founds anything, until the last one is told 
   await fresh.output("sed -i 's/^PG_STUCK_SECONDS=8/PG_STUCK_SECONDS=120/' /opt/ha-cluster/engine-postgresql.sh");
   assert.match((await promote(writer)).stderr, /A machine runs at [^]*will never start again/);
   assert.match(await cluster.recover(synchronous), /this database is the writer, alone/);
-  assert.match(await cluster.recover(writer, synchronous), /serves, and there is nothing to decide/);
+  assert.match(await cluster.recover(writer, synchronous), /accepts writes, so no recovery is needed/);
   assert.match(
     await cluster.servers[last]!.output("patronictl -c /etc/patroni/config.yml show-config"),
     /work_mem: 7MB/,

@@ -99,7 +99,7 @@ describe("recover database", () => {
 
   const one = [SILENT, "has u 0 9"];
   for (const [title, world, words] of [
-    ["one serves", { says: [SILENT, "serves", 1] }, /^acme-db-dc1 serves, and there is nothing to decide/],
+    ["one serves", { says: [SILENT, "serves", 1] }, /^acme-db-dc1 accepts writes, so no recovery is needed/],
     ["the silent one runs", { says: one, cloud: ["ACTIVE"] }, /acme-db-dc0: ACTIVE\nSwitch them off.*--lost/],
     [
       "the cloud knows none of them",

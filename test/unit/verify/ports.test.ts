@@ -98,7 +98,7 @@ describe("a port that is gone", () => {
     assert.equal(ports.length, 3);
     for (const { repair, mend } of ports) {
       assert.equal(repair, undefined);
-      assert.match(mend, /no database can be asked: docs\/recover-a-database\.md/);
+      assert.match(mend, /no database can be asked\. .*`ha-cluster recover database`/);
     }
   });
 });

@@ -263,7 +263,7 @@ describe("rounds of repair", () => {
       say: (text) => said.push(text),
     });
     assert.ok(failed);
-    assert.match(said.join(), /no database is touched: no database is synced\. docs\/recover-a-database\.md/);
+    assert.match(said.join(), /no database is touched: no database is synced\. .*`ha-cluster recover database`/);
   });
 
   test("goes on until nothing is left", async () => {

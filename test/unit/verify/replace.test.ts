@@ -86,7 +86,7 @@ describe("npm run replace", () => {
     assert.equal(why("db-dc1", [], unsynced("dev-db-dc1")), undefined);
     assert.match(
       why("db-dc1", [], unsynced("dev-db-dc2", "dev-db-dc3"))!,
-      /no database is synced: docs\/recover-a-database\.md/,
+      /no database is synced\. .*`ha-cluster recover database`/,
     );
   });
 

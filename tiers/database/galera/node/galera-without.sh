@@ -61,4 +61,4 @@ else
     timeout "$SYNC_SECONDS" galera_new_cluster || fail "MariaDB does not start:
 $(last_words mariadb)"
 fi
-say "$(uname -n) has started the cluster anew. Those that were away join when they come back, or say why not: npm run verify -- --repair"
+say "$(uname -n) has started the cluster anew. The other nodes join when they come back."
