@@ -5,11 +5,15 @@ import { type Subcommand, UsageError } from "./subcommand";
 
 const USAGE_EXIT_CODE = 2;
 
+const load = createRequire(__filename);
+
 /** The subcommands with their summaries, in the order of the help. Each is a file in cli/commands/. */
 export const SUBCOMMANDS: Record<string, string> = {
   plan: "Validate a stack file and show what it would change",
   preflight: "Check the hosts or the cloud before the first deployment",
+  status: "Show the state of the running cluster on one screen",
   verify: "Compare the running cluster with what was deployed",
+  ssh: "Open a shell on a server, or run a command there",
   server: "Take servers out of rotation, or put them back",
   release: "List application releases, or switch to another one",
   patch: "Update packages and reboot, one server at a time",
@@ -19,6 +23,7 @@ export const SUBCOMMANDS: Record<string, string> = {
   import: "Load an SQL dump into the database",
   recover: "Recover from an interrupted run or a lost database quorum",
   drill: "Cause a failover on purpose and measure it",
+  demo: "Build a demo cluster in a cloud on this machine",
 };
 
 /**
@@ -41,7 +46,7 @@ export function createProgram(namesToLoad: readonly string[]): Command {
 }
 
 export function loadSubcommand(name: string): Subcommand {
-  return (createRequire(__filename)(`./commands/${name}`) as { subcommand: Subcommand }).subcommand;
+  return (load(`./commands/${name}`) as { subcommand: Subcommand }).subcommand;
 }
 
 function attach(command: Command, { define, exitCodes, errorExitCode, run }: Subcommand): void {

@@ -118,7 +118,12 @@ async function readSelectedStack(cwd: string, env: NodeJS.ProcessEnv): Promise<s
 /** Where pulumi is, as toolchain/env.sh says it to a shell; then what the stack needs. */
 async function environment(options: Omit<StackOptions, "name">): Promise<NodeJS.ProcessEnv> {
   const shell = ['eval "$("$0")" && env -0', join(PACKAGE_ROOT, "toolchain", "env.sh")];
-  const variables = (await run("bash", ["-c", ...shell])).split("\0").filter((line) => line.includes("="));
+  const { code, stdout } = await exec("bash", ["-c", ...shell]);
+  if (code !== 0)
+    throw new Error(
+      `Pulumi is not installed. Install it from pulumi.com, or run: ${join(PACKAGE_ROOT, "toolchain", "install.sh")}`,
+    );
+  const variables = stdout.split("\0").filter((line) => line.includes("="));
   const toolchain = Object.fromEntries(
     variables.map((line) => [line.slice(0, line.indexOf("=")), line.slice(line.indexOf("=") + 1)]),
   );

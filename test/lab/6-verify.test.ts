@@ -3,9 +3,10 @@ import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { after, before, describe, test } from "node:test";
 import type { Stack } from "../../operate/stack";
+import type { ClusterStatus } from "../../verify/status";
 import { temporaryFolder } from "../support/folder";
 import { driftsOn } from "./drifts";
-import { cluster, open, stackFile } from "./support";
+import { cluster, done, open, stackFile, verb } from "./support";
 import { Verifier } from "./verifier";
 
 const ADDRESSES = cluster.addresses(["ipv4", "ipv6"]);
@@ -22,6 +23,28 @@ describe("`npm run verify`", () => {
   after(() => folder.remove());
 
   test("a cluster as it was built has no finding", () => verifier.clean());
+
+  test("`status` shows the VIP holder, the backends, the database roles and the certificate", async () => {
+    const master = await cluster.master(ADDRESSES);
+    const status = JSON.parse(await done("status", stack, "--json")) as ClusterStatus;
+    assert.deepEqual(
+      status.vips.map(({ address, holders }) => `${address} ${holders.join()}`).sort(),
+      ADDRESSES.map((address) => `${address} ${master}`).sort(),
+    );
+    const backendServers = status.backends.flatMap(({ servers }) => servers.map(({ name }) => name));
+    for (const name of cluster.appServers) assert.ok(backendServers.includes(name), JSON.stringify(status.backends));
+    assert.deepEqual(status.databases.map(({ role }) => role).sort(), ["replica", "replica", "writer"]);
+    assert.deepEqual(
+      status.certificates.map(({ name }) => name),
+      ["www"],
+    );
+  });
+
+  test("`ssh` runs a command on a load balancer and, through a jump host, on a database server", async () => {
+    assert.equal(await done("ssh", stack, "lb-dc1", "uname", "-n"), "test-lb-dc1\n");
+    const { code, stdout, stderr } = await verb("ssh", stack, "test-db-dc2", "uname -n; exit 7");
+    assert.deepEqual([code, stdout], [7, "test-db-dc2\n"], stderr);
+  });
 
   test("eighteen kinds of drift made by hand are found, each by its check, and mended by --repair", async (t) => {
     const master = await cluster.master(ADDRESSES);

@@ -1,0 +1,30 @@
+import { spawn } from "node:child_process";
+import { once } from "node:events";
+import { answerWith, handOver } from "../../operate/interruption";
+import { IS_INSTALLED, PACKAGE_ROOT } from "../../operate/project";
+import { finish } from "../runCommand";
+import type { Subcommand } from "../subcommand";
+
+export const subcommand: Subcommand = {
+  define: (command) =>
+    command.description(
+      "Start an OpenStack cloud on this machine, build a cluster in it, add IPv6, and power off the active load balancer to show a failover. Installs missing tools and packages. Needs root on Debian, and a checkout of the ha-cluster repository.",
+    ),
+  exitCodes: { 0: "the demo succeeded", 1: "a step failed", 2: "invalid usage, or not run from a checkout" },
+  errorExitCode: 1,
+  run: runDemo,
+};
+
+async function runDemo(): Promise<number> {
+  if (IS_INSTALLED)
+    return finish(
+      "Cannot run the demo: the installed package does not include the embedded cloud. Clone the ha-cluster repository and run there, as root: npm run demo",
+      2,
+    );
+  const demo = spawn("npm", ["run", "--silent", "demo"], { cwd: PACKAGE_ROOT, stdio: "inherit" });
+  // The demo receives each signal and reports its own shutdown.
+  answerWith({ first: () => undefined, later: () => undefined });
+  handOver(demo, "the demo");
+  const [code] = (await once(demo, "exit")) as [number | null];
+  return code ?? 1;
+}

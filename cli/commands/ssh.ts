@@ -1,0 +1,52 @@
+import { SSH_FAILED } from "../../operate/fleet";
+import { answerWith } from "../../operate/interruption";
+import { runSshSession } from "../../operate/sshSession";
+import { readDeployed } from "../../operate/state/deployed";
+import { addStackOptions, openSelectedStack, type StackSelection } from "../options";
+import { notDeployedMessage } from "../runCommand";
+import { type Subcommand, UsageError } from "../subcommand";
+
+interface SshOptions extends StackSelection {
+  tty?: boolean;
+}
+
+export const subcommand: Subcommand<SshOptions> = {
+  define: (command) =>
+    addStackOptions(command)
+      .description(
+        `Open a shell on a server, or run a command there. Put options before the server name. You are logged in as the stack's SSH user, who can use sudo.
+
+Host keys are checked against the Pulumi state. Internal servers are reached through a load balancer. The private key is held by a temporary ssh-agent and never written to disk.`,
+      )
+      .argument("<server>", "the host name or ID, such as lb-dc1")
+      .argument("[command...]", "the command to run (default: a login shell)")
+      .option("-t, --tty", "allocate a terminal for an interactive command, such as top")
+      .passThroughOptions(),
+  exitCodes: {
+    0: "the remote command succeeded; its other exit codes are passed on too",
+    2: "invalid usage",
+    [SSH_FAILED]: "the stack could not be read, or the connection failed",
+  },
+  errorExitCode: SSH_FAILED,
+  run: ssh,
+};
+
+async function ssh(options: SshOptions, [name, ...args]: string[]): Promise<number> {
+  const command = args[0] === "--" ? args.slice(1) : args;
+  if (command[0]?.startsWith("-"))
+    throw new UsageError(`put ${command[0]} before the server name: ha-cluster ssh [options] ${name!} [command]`);
+  const stack = await openSelectedStack(options);
+  const { machines, reach } = await readDeployed(stack);
+  if (machines.length === 0) throw new Error(notDeployedMessage(stack.options.name));
+  const server = machines.find((machine) => machine.name === name || machine.id === name)?.name;
+  if (server === undefined)
+    throw new UsageError(`unknown server "${name!}". Choose one of: ${machines.map(({ id }) => id).join(", ")}`);
+  if (reach.ssh[server] === undefined)
+    throw new Error(
+      `Cannot connect to ${server}: it is not provisioned yet. Run: pulumi up --stack ${stack.options.name}`,
+    );
+  // A signal ends the session at once, so there is nothing to announce.
+  answerWith({ first: () => undefined, later: () => undefined });
+  const jumpHosts = machines.filter(({ role }) => role === "load-balancer").map((machine) => machine.name);
+  return runSshSession(reach, { server, command, jumpHosts, forceTty: options.tty });
+}

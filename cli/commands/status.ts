@@ -1,0 +1,46 @@
+import { unlessInterrupted } from "../../operate/interruption";
+import { fleetOf, readDeployed } from "../../operate/state/deployed";
+import { gatherStatus } from "../../verify/status";
+import { formatStatus } from "../formatStatus";
+import { addStackOptions, jsonOption, openSelectedStack, type StackSelection } from "../options";
+import { finish, notDeployedMessage } from "../runCommand";
+import type { Subcommand } from "../subcommand";
+
+interface StatusOptions extends StackSelection {
+  json?: boolean;
+}
+
+export const subcommand: Subcommand<StatusOptions> = {
+  define: (command) =>
+    addStackOptions(command)
+      .description(
+        "Show the VIP holders, backends, database roles, certificate expiry dates and last backups. Needs SSH access, but no cloud credentials. For a full health check, use `ha-cluster verify`.",
+      )
+      .addOption(jsonOption("the status")),
+  exitCodes: {
+    0: "every server was inspected, whether or not it is healthy",
+    1: "some servers are unreachable; the others are shown",
+    2: "invalid usage, or the stack could not be read",
+  },
+  errorExitCode: 2,
+  run: printStatus,
+};
+
+async function printStatus(options: StatusOptions): Promise<number> {
+  const stack = await openSelectedStack(options);
+  const { name } = stack.options;
+  const deployed = await readDeployed(stack);
+  if (deployed.machines.length === 0) return finish(notDeployedMessage(name), 2);
+  const fleet = fleetOf(deployed);
+  try {
+    const status = await unlessInterrupted(gatherStatus(fleet, deployed));
+    console.log(
+      options.json
+        ? JSON.stringify({ version: 1, stack: name, ...status }, undefined, 2)
+        : formatStatus(name, status, new Date()),
+    );
+    return status.unreachable.length === 0 ? 0 : 1;
+  } finally {
+    await fleet.close();
+  }
+}

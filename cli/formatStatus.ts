@@ -1,0 +1,62 @@
+import { columns } from "../operate/columns";
+import type { BackendStatus, BackupStatus, ClusterStatus } from "../verify/status";
+
+/** Formats the output of `ha-cluster status`. */
+export function formatStatus(stackName: string, status: ClusterStatus, now: Date): string {
+  const { vips, reportedBy, backends, databases, certificates, backups, unreachable } = status;
+  const isComplete = unreachable.length === 0;
+  const noHolder = isComplete ? "NO HOLDER" : "no reachable holder";
+  const sections = [
+    [`Stack ${stackName}`],
+    section(
+      "VIPs",
+      vips.map(({ address, holders }) => [
+        address,
+        holders.length > 1 ? `CONFLICT: ${holders.join(", ")}` : (holders[0] ?? noHolder),
+      ]),
+    ),
+    reportedBy === null
+      ? ["Backends: unknown, because HAProxy could not be queried on any load balancer"]
+      : section(`Backends (reported by ${reportedBy})`, backends.map(backendRow)),
+    section(
+      "Databases",
+      databases.map(({ server, role, state }) => [server, role, state]),
+    ),
+    section(
+      "Certificates",
+      certificates.map(({ name, expires, daysLeft }) => [
+        name,
+        daysLeft < 0 ? `EXPIRED on ${expires}` : `expires on ${expires}, in ${daysLeft} days`,
+      ]),
+    ),
+    backups.length === 0
+      ? [`Last backup: ${isComplete ? "backups are not configured" : "none reported by the reachable servers"}`]
+      : section(
+          "Last backup",
+          backups.map((backup) => [backup.name, describeBackup(backup, now)]),
+        ),
+    section(
+      "Unreachable servers",
+      unreachable.map(({ server, reason }) => [server, reason]),
+    ),
+    isComplete ? [] : [`For causes and fixes, run: ha-cluster verify --stack ${stackName}`],
+  ];
+  return sections.flatMap((lines) => (lines.length === 0 ? [] : lines.join("\n"))).join("\n\n");
+}
+
+function section(title: string, rows: string[][]): string[] {
+  return rows.length === 0 ? [] : [title, ...columns(rows).map((line) => `  ${line}`)];
+}
+
+function backendRow({ name, singleWriter, servers }: BackendStatus): string[] {
+  const up = servers.filter(({ status }) => status.startsWith("UP"));
+  if (singleWriter) return [name, "writer", up.map((server) => server.name).join(", ") || "NONE"];
+  const others = servers.filter((server) => !up.includes(server)).map((server) => `${server.name} ${server.status}`);
+  return [name, `${up.length}/${servers.length} up`, others.join(", ")];
+}
+
+function describeBackup({ takenAt, error }: BackupStatus, now: Date): string {
+  if (takenAt === null) return error === undefined ? "none yet" : `unknown: ${error}`;
+  const hours = (now.getTime() - Date.parse(takenAt)) / 3_600_000;
+  return `${takenAt.slice(0, 16).replace("T", " ")} UTC, ${hours.toFixed(1)} hours ago`;
+}

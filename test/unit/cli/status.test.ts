@@ -1,0 +1,74 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { formatStatus } from "../../../cli/formatStatus";
+import { type StatusObservations, summarizeStatus } from "../../../verify/status";
+import { at } from "../verify/fixtures/change";
+import { deployed, healthy, MASTER, NOW } from "../verify/fixtures/cluster";
+
+const CLUSTER = deployed();
+const DATABASES = ["dev-db-dc1", "dev-db-dc2", "dev-db-dc3"];
+
+/** A healthy cluster, except that every load balancer reports these states for the three databases. */
+function observe(databaseStates = ["UP", "UP", "UP"]) {
+  const seen = healthy(CLUSTER);
+  for (const { facts } of seen.looks.filter(({ machine }) => machine.role === "load-balancer"))
+    facts.backends = [
+      { backend: "web", server: "dev-app-dc1-1", status: "UP" },
+      { backend: "web", server: "dev-app-dc2-1", status: "DRAIN" },
+      { backend: "web", server: "BACKEND", status: "UP" },
+      ...DATABASES.map((server, index) => ({ backend: "database", server, status: databaseStates[index]! })),
+    ];
+  return seen;
+}
+
+const summarize = (observations: StatusObservations) => summarizeStatus(CLUSTER, observations, NOW);
+const screen = (observations: StatusObservations): string => formatStatus("dev", summarize(observations), NOW);
+const roles = (observations: StatusObservations): string[] => summarize(observations).databases.map(({ role }) => role);
+
+test("shows the VIP holder, backends, database roles, certificates and last backups", () => {
+  const seen = observe();
+  const twoHoursAgo = String(NOW.getTime() / 1000 - 7200);
+  at(seen, "dev-db-dc1").backup = new Map([["trouble", "connection refused"]]);
+  at(seen, "dev-db-dc2").backup = new Map(Object.entries({ newest: twoHoursAgo, "newest-blog": "0" }));
+  const { vips } = summarize(seen);
+  assert.deepEqual(
+    vips.map(({ holders }) => holders),
+    [[MASTER], [MASTER], [MASTER]],
+  );
+  const text = screen(seen);
+  assert.match(text, /^ {2}2001:db8:45:67bb::1 +dev-lb-dc1$/m);
+  assert.match(text, /reported by dev-lb-dc1\)\n {2}web +1\/2 up +dev-app-dc2-1 DRAIN\n {2}database +3\/3 up\n/);
+  assert.match(text, /dev-db-dc1 +writer +healthy\n +dev-db-dc2 +replica +healthy/);
+  assert.match(text, /www +expires on \d{4}-\d\d-\d\d, in \d+ days/);
+  assert.match(text, /Last backup\n {2}database +2026-12-01 10:00 UTC, 2\.0 hours ago\n {2}database blog +none yet$/);
+});
+
+test("the writer is the recorded server while it is up, and otherwise the first server that is up", () => {
+  assert.deepEqual(roles({ ...observe(), recordedWriter: "dev-db-dc3" }), ["replica", "replica", "writer"]);
+  const seen = observe(["DOWN", "UP", "UP"]);
+  at(seen, "dev-db-dc1").database.clear();
+  assert.deepEqual(roles({ ...seen, recordedWriter: "dev-db-dc1" }), ["unknown", "writer", "replica"]);
+});
+
+test("unreachable servers are listed, and do not hide the others", () => {
+  const lost = [MASTER, "dev-db-dc3"];
+  const text = screen({
+    looks: observe().looks.filter(({ machine }) => !lost.includes(machine.name)),
+    unreached: lost.map((name) => ({ name, reason: "Connection timed out" })),
+  });
+  assert.match(text, /no reachable holder[^]*reported by dev-lb-dc2[^]*dev-db-dc1 +writer/);
+  assert.match(text, /dev-db-dc3 +unknown +unreachable/);
+  assert.match(text, /Unreachable servers\n +dev-db-dc3 +Connection timed out\n +dev-lb-dc1 /);
+  assert.match(text, /ha-cluster verify --stack dev$/);
+});
+
+test("with no server reachable, certificates are still shown, and nothing is reported as absent", () => {
+  const text = screen({ looks: [], unreached: [] });
+  assert.match(text, /Backends: unknown[^]*www +expires on[^]*none reported by the reachable servers/);
+});
+
+test("a VIP on two load balancers is shown as a conflict", () => {
+  const seen = observe();
+  at(seen, "dev-lb-dc2").addresses = at(seen, MASTER).addresses;
+  assert.match(screen(seen), /CONFLICT: dev-lb-dc1, dev-lb-dc2/);
+});
