@@ -100,7 +100,7 @@ function reporting(part: Part, report: string): string[] {
   switch (part.count) {
     case "node":
       return [
-        ...["--require", join(__dirname, "..", "startup", "deferred.js"), "--import", "tsx", "--test"],
+        ...["--import", "tsx", "--test"],
         ...["--test-reporter=spec", "--test-reporter-destination=stdout"],
         ...[`--test-reporter=${join(__dirname, "counts.mjs")}`, `--test-reporter-destination=${report}`],
       ];

@@ -8,8 +8,6 @@ import { readNodeFiles } from "../../../node/files";
 import { load } from "../../../plan/load";
 import { deployed } from "../../../change/read";
 
-Error.stackTraceLimit = 3;
-
 const { plan, secrets, problems } = load(readPulumiConfig(), pulumi.getStack(), new Date());
 if (!plan) throw new pulumi.RunError(formatProblems(problems, "bench"));
 const nothing = deployed([]);
