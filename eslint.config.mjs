@@ -14,7 +14,7 @@ const FLOORS = [
   ["operate"],
   ["backup", "drill", "preflight", "recover", "rotation"],
   ["components", "verify"],
-  ["patch"],
+  ["patch", "program"],
   ["cli"],
 ];
 

@@ -4,8 +4,8 @@ import { afterOf } from "./after";
 import { type Access, accessOf, loginOf, userAndKeys } from "./logins";
 import { type Move, movesOf, type Pause, pauseOf } from "./moves";
 import { suppliedOf } from "./releases";
-import { type Rooms, type Route, inOrder, routesOf } from "./route";
-import { type PasswordChange, passwordChange, versionsWith } from "./secretVersions";
+import { type ZoneCapacity, type Route, inOrder, routesOf } from "./route";
+import { type PasswordChange, passwordChange, activeSecretVersions } from "./secretVersions";
 import { hasLeft, isForgotten, LEAVES } from "./leaving";
 import { otherLength } from "./way";
 import type { Matched, Pair } from "./matched";
@@ -41,7 +41,7 @@ export interface Cloud {
   /** Where Nova says that servers stand, by their ids. */
   zones: Record<string, string>;
   /** Which zones take one more server of a kind; asked by an `up` alone, and only where a move needs it. */
-  rooms?: Rooms;
+  rooms?: ZoneCapacity;
   /** Ids of servers that are off or gone; asked by an `up` alone, and only where somebody has to be told of a password first. */
   off?: readonly string[];
 }
@@ -175,7 +175,7 @@ export function changeOf(
   const made = [...kept, ...unfinished];
   const reached = made.filter((pair) => !repaired(pair));
   const keys = made.flatMap(({ standing: { user } }) => (user === undefined ? [] : [userAndKeys(user)]));
-  const versions = versionsWith(plan.secretVersions, deployed, keys);
+  const versions = activeSecretVersions(plan.secretVersions, deployed, keys);
   const password = kept.some(({ planned }) => planned.role === "database")
     ? passwordChange(versions, deployed)
     : undefined;

@@ -4,7 +4,10 @@ import type { Deployed } from "./deployed";
 import { fileIn } from "./files";
 
 /** In an operator's words, which databases and users come or go, and who may do something else than before; as long as any node has yet to hear. */
-export function otherUsers({ database }: Pick<Plan, "database">, { bundles }: Pick<Deployed, "bundles">): string[] {
+export function describeUserChanges(
+  { database }: Pick<Plan, "database">,
+  { bundles }: Pick<Deployed, "bundles">,
+): string[] {
   const now = database?.access ?? accessIn("");
   const all = (database?.nodes ?? []).flatMap(({ id }) => {
     if (!bundles[id]) return [];

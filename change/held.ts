@@ -3,7 +3,7 @@ import type { Deployed } from "./deployed";
 import { fileIn } from "./files";
 
 /** By what was pushed to load balancers last, also to those that somebody else built. */
-export function heldBy({ bundles }: Pick<Deployed, "bundles">): Held {
+export function addressesInUse({ bundles }: Pick<Deployed, "bundles">): Held {
   const pushed = Object.values(bundles);
   return {
     built: pushed.length > 0,

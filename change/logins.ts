@@ -19,7 +19,7 @@ export interface Access {
 
 /**
  * @param servers.reached those of `made` that are not about to be deleted unasked
- * @param servers.rebuilt see {@link REBUILT}
+ * @param servers.rebuilt see `rebuiltServers` in base/switches.ts
  */
 export function accessOf(
   login: string,
@@ -77,9 +77,6 @@ function hostKeysOf(login: string, pairs: readonly Pair[]): Record<string, Login
     return hostKeys === wanted ? undefined : `shows host key ${wanted} beside ${hostKeys}`;
   });
 }
-
-/** Host names, with commas between them, of servers that Nova has begun anew from their user data; by `npm run verify -- --repair`. */
-export const REBUILT = "HA_CLUSTER_REBUILT";
 
 function firstHostKeysOf(pairs: readonly Pair[], rebuilt: readonly string[]): Record<string, string> {
   return Object.fromEntries(

@@ -33,7 +33,11 @@ function variable(group: string, name: string, value: string): string {
 }
 
 /** In an operator's words, which secrets of the stack file are others than servers have, and what that does; never the secrets themselves. */
-export function otherSecrets(secrets: Secrets, derived: Marker, { rollout }: Pick<Deployed, "rollout">): string[] {
+export function describeSecretChanges(
+  secrets: Secrets,
+  derived: Marker,
+  { rollout }: Pick<Deployed, "rollout">,
+): string[] {
   const before = rollout.secrets;
   if (!before) return [];
   const isAsBefore = (text: string, mark: string | undefined): boolean =>
@@ -80,7 +84,7 @@ export function otherSecrets(secrets: Secrets, derived: Marker, { rollout }: Pic
 }
 
 /** The same of certificates, which are no secrets: load balancers get them together with their keys. */
-export function otherCertificates(
+export function describeCertificateChanges(
   { certificates }: Pick<Plan, "certificates">,
   { rollout }: Pick<Deployed, "rollout">,
 ): string[] {

@@ -12,15 +12,9 @@ import { databasePassword, hostKeys, newRoot, vrrpPassword } from "./checks/secr
 import { incompleteStores, leavingStores, storeDowngrades, storePasswords, storeRestarts } from "./checks/stores";
 import { tlsSteps } from "./checks/tls";
 import { ownSettings, readersInPlaceOfWriter, transitions, unheard, unheardHosts } from "./checks/transitions";
-import { room, strangers } from "./checks/zones";
+import { checkZoneCapacity, strangers } from "./checks/zones";
 import type { Deployed } from "./deployed";
 import { rootSecret } from "./roots";
-
-/** Environment variable with the host names, with commas between, of servers that `npm run replace` means to replace. */
-export const MAY_REPLACE = "HA_CLUSTER_MAY_REPLACE";
-
-/** Environment variable with the ids, with commas between, of servers that leave and are lost: they are told nothing. */
-export const UNHEARD = "HA_CLUSTER_UNHEARD";
 
 /**
  * Why a change must not be made: a server that runs would be replaced, moved, or deleted with data, and nobody said so; or
@@ -71,12 +65,12 @@ export function refusals(
     ...unfinished(change),
     ...unprepared(change),
     ...atOnce(change),
-    ...firstOfEach([...strangers(change, cloud), ...room(change, cloud)]),
+    ...firstOfEach([...strangers(change, cloud), ...checkZoneCapacity(change, cloud)]),
   ];
 }
 
 /** @param begun what the cloud was asked to create when a run was cut, and the state doesn't know whether it has */
-export function cutShort(begun: readonly string[], stack: string): string {
+export function interruptedRunMessage(begun: readonly string[], stack: string): string {
   const more = begun.length > 5 ? ` and ${begun.length - 5} more` : "";
   return `a run of this stack was cut while the cloud made ${begun.slice(0, 5).join(", ")}${more}: it may have them, and the state doesn't know. Nothing was changed. First: npm run recover -- run --stack ${stack}`;
 }

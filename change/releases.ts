@@ -8,7 +8,7 @@ import type { Matched, Pair } from "./matched";
  * A plan in which the one server of a group that runs `migrate` is still the one that did, as long as it is there, else one that stands: a new
  * server comes last in a rollout, when the others run the release.
  */
-export function migratedByStanding(plan: Plan, { servers, bundles }: Pick<Deployed, "servers" | "bundles">): Plan {
+export function withMigrationServers(plan: Plan, { servers, bundles }: Pick<Deployed, "servers" | "bundles">): Plan {
   const chosen = new Map<string, string>();
   // What a server was pushed is known for longer than the server is there.
   const there = new Set(servers.flatMap(({ id, pushed }) => (pushed ? [id] : [])));

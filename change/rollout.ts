@@ -13,12 +13,6 @@ import { storeName } from "../tiers/store/stores";
 import { filesBetween } from "./moves";
 import { reachedBy } from "../plan/servers";
 
-/**
- * Environment variable of a run that brings a few targets alone. The program can't see that, and Pulumi notes all the same that it came to its
- * end: what it did not bring would count as brought.
- */
-export const IN_PART = "HA_CLUSTER_IN_PART";
-
 /** What a run notes of itself before it touches anything. */
 export interface Begun extends Pick<Rollout, "by" | "note" | "secrets"> {
   number: number;

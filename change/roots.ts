@@ -93,7 +93,12 @@ export function rootSecret(
 }
 
 /** In an operator's words, what becomes of the root secret that was in the file before. */
-export function former(plan: Plan, { formerRoot }: Secrets, deployed: Deployed, change: Change): string[] {
+export function describeRootSecretRotation(
+  plan: Plan,
+  { formerRoot }: Secrets,
+  deployed: Deployed,
+  change: Change,
+): string[] {
   if (formerRoot === undefined) return [];
   const done = "`pulumi config rm ha-cluster:formerRootSecret`";
   return formerMarks(plan, deployed, change).length === 0

@@ -23,7 +23,7 @@ export interface Route {
  * Whether a zone takes one more server of a kind beside those that stand there, by {@link roomOf}; what is not in it was not
  * asked.
  */
-export type Rooms = Readonly<Record<string, boolean>>;
+export type ZoneCapacity = Readonly<Record<string, boolean>>;
 
 export function roomOf({ role, availabilityZone }: PlannedServer): string {
   return `${role} ${availabilityZone}`;
@@ -40,7 +40,7 @@ export const APART: readonly Role[] = ["load-balancer", "database"];
  * @param moves in the order in which they would go by themselves
  * @param at zones of all that stand of this kind, by id
  */
-export function routeOf(moves: readonly PlannedServer[], at: ReadonlyMap<string, string>, rooms: Rooms): Route {
+export function routeOf(moves: readonly PlannedServer[], at: ReadonlyMap<string, string>, rooms: ZoneCapacity): Route {
   const now = new Map(at);
   const there = ({ availabilityZone }: PlannedServer, where: ReadonlyMap<string, string>): string[] =>
     [...where].filter(([, zone]) => zone === availabilityZone).map(([id]) => id);
@@ -72,7 +72,7 @@ export function routesOf(
   kept: readonly Pair[],
   replaced: readonly Pair[],
   zones: Readonly<Record<string, string>>,
-  rooms: Rooms,
+  rooms: ZoneCapacity,
 ): Route {
   const at = new Map(kept.map(({ planned, standing }) => [planned, zones[planned.id] ?? standing.zone]));
   const routes = APART.map((role) => {
@@ -95,9 +95,6 @@ export function inOrder<T>(all: readonly T[], steps: readonly Step[], idOf: (eac
   const ids = new Set(moving.map(idOf));
   return all.map((each) => (ids.has(idOf(each)) ? moving.shift()! : each));
 }
-
-/** Host names, with commas between them, of servers that don't serve; by `npm run verify -- --repair`. */
-export const UNWELL = "HA_CLUSTER_UNWELL";
 
 /** What decides whose turn it is among servers of one kind. */
 export interface Order {

@@ -16,7 +16,7 @@ export function noted(versions: Partial<Versions> | undefined, ended: boolean): 
  *
  * @param keys by which servers that stay let this program in: one that was to leave missed what the others were told
  */
-export function versionsWith(
+export function activeSecretVersions(
   wanted: WantedVersions,
   { rollout, bundles }: Pick<Deployed, "bundles"> & { rollout: Pick<Rollout, "versions"> },
   keys: readonly Partial<WantedVersions>[] = [],

@@ -1,3 +1,4 @@
+import { SWITCHES } from "../base/switches";
 import type { Problem } from "../config/problems";
 import { saidOf } from "./author";
 import type { Author, Rollout } from "./deployed";
@@ -7,9 +8,6 @@ export interface Lacking {
   commit: boolean;
   file: boolean;
 }
-
-/** Environment variable with the number of the run that is meant to be taken back. */
-export const MAY_TAKE_BACK = "HA_CLUSTER_MAY_TAKE_BACK";
 
 /** What a preview warns of before the reason; who runs `up` next may stop there. */
 export const REFUSED = "`pulumi up` will be refused:";
@@ -24,9 +22,9 @@ interface Note {
  * Why this run would take back what was pushed since. One's own older stack file is no reason: that is how a change is undone.
  *
  * @param notes what runs have written into the cloud, of which the state should know; see {@link noteOf}
- * @param allowed the value of {@link MAY_TAKE_BACK}
+ * @param allowed the value of {@link SWITCHES.overwriteRun}
  */
-export function takesBack(
+export function checkOverwrite(
   rollout: Pick<Rollout, "number" | "by" | "note">,
   me: Pick<Author, "who" | "committed">,
   lacking: Lacking,
@@ -37,7 +35,7 @@ export function takesBack(
   // An earlier release, which notes nothing, may have pushed since.
   if (by === undefined) return [];
   const unless = (which: number, command = "pulumi up"): string =>
-    `if what that brought may go: \`${MAY_TAKE_BACK}=${which} ${command}\``;
+    `if what that brought may go: \`${SWITCHES.overwriteRun}=${which} ${command}\``;
   const other = unknownOf(rollout, notes);
   // One's own next run may have been cut when the cloud had its note, and the state not yet.
   if (other && (other.who !== me.who || other.number > number + 1)) {

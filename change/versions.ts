@@ -4,7 +4,7 @@ import { type AllScripts, scriptsOf, versionOf } from "../render/scripts";
 import type { Deployed } from "./deployed";
 
 /** In an operator's words, what new scripts do to the machines that have others; a line for each role and tier that is concerned. */
-export function upgrade(all: AllScripts, plan: Plan, { versions }: Pick<Deployed, "versions">): string[] {
+export function describeScriptUpgrade(all: AllScripts, plan: Plan, { versions }: Pick<Deployed, "versions">): string[] {
   const servers = serversOf(plan).filter(({ id }) => id in versions);
   const kinds = [...groupBy(servers, (each) => [each.role, tierOf(plan, each)].join()).values()];
   return kinds.flatMap((standing) => {

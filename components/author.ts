@@ -1,6 +1,6 @@
 import { noteOf } from "../change/author";
 import type { Author, Deployed } from "../change/deployed";
-import { MAY_TAKE_BACK, takesBack } from "../change/takesBack";
+import { checkOverwrite } from "../change/takesBack";
 import type { Problem } from "../config/problems";
 import { authorOf, lackingOf } from "../operate/checkout";
 import type { CloudSession } from "../operate/openstack/session";
@@ -8,19 +8,23 @@ import { Notes } from "./machines/notes";
 import { isOfDatacenter } from "../plan/servers";
 
 /** Who runs this, and what speaks against it as something newer was pushed. */
-export interface Turn {
+export interface RunHistory {
   by: Author;
   problems: Problem[];
   /** Has the cloud know of this run, before it begins. @returns what stands there from then on */
   note: () => Promise<string | undefined>;
 }
 
-/** @param open logs in to the cloud, where it has servers */
-export async function turnOf(
+/**
+ * @param overwriteRun the number of a newer run that the operator allows this one to overwrite
+ * @param open logs in to the cloud; only called if the cluster has servers there
+ */
+export async function checkRunHistory(
   { rollout, servers }: Pick<Deployed, "rollout" | "servers">,
   stack: string,
+  overwriteRun: string | undefined,
   open: () => Promise<CloudSession>,
-): Promise<Turn> {
+): Promise<RunHistory> {
   const [folder, file] = [process.cwd(), `Pulumi.${stack}.yaml`];
   const ids = servers.filter(isOfDatacenter).map(({ machine }) => machine);
   const [by, notes] = await Promise.all([authorOf(folder, file), ids.length === 0 ? undefined : read(ids, open)]);
@@ -28,7 +32,7 @@ export async function turnOf(
     rollout.by === undefined ? { commit: false, file: false } : await lackingOf(folder, file, by, rollout.by);
   return {
     by,
-    problems: takesBack(rollout, by, lacking, notes?.texts ?? [], process.env[MAY_TAKE_BACK]),
+    problems: checkOverwrite(rollout, by, lacking, notes?.texts ?? [], overwriteRun),
     note: async () => {
       const text = noteOf(rollout.number + 1, by);
       return (await notes?.write(text)) === true ? text : rollout.note;

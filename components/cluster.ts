@@ -43,7 +43,7 @@ export interface ClusterArgs {
   signatures?: Readonly<Record<string, string>>;
   /** What applications run, by group, as far as the stack file says it. */
   releases?: Releases;
-  /** Whether only a few targets of it are brought; see change/rollout.ts. */
+  /** Whether this is a `pulumi up --target`; see base/switches.ts. */
   inPart?: boolean;
   /** Whether `pulumi destroy` may delete it. */
   mayDestroy: boolean;

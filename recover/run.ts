@@ -11,7 +11,7 @@ import { assertSame, decide, neverRan, saidOfAll, strangers } from "./decide";
 import { readInventory } from "./inventory";
 import { holderOf, locksIn, saidOf } from "./lock";
 import { KINDS } from "./match";
-import { RECOVERS } from "./preview";
+import { SWITCHES } from "../base/switches";
 import { inTheCloud, ROUNDS } from "./settle";
 import { type Deployment, type Resource, withAdopted } from "./state";
 import { askForVersions } from "./versions";
@@ -209,13 +209,13 @@ async function makeProvider(stack: Stack): Promise<boolean> {
   const provider = wanted.find(({ type }) => type in KINDS)?.provider;
   if (provider === undefined) return false;
   const urn = provider.slice(0, provider.lastIndexOf("::"));
-  await stack.up(["--target", urn], { env: { ...stack.env, [RECOVERS]: "1" } });
+  await stack.up(["--target", urn], { env: { ...stack.env, [SWITCHES.recoveryRun]: "1" } });
   return true;
 }
 
 async function planned(stack: Stack): Promise<Resource[] | Error> {
   try {
-    const steps = await readPlanned(stack, [], { ...stack.env, [RECOVERS]: "1" });
+    const steps = await readPlanned(stack, [], { ...stack.env, [SWITCHES.recoveryRun]: "1" });
     return steps
       .flatMap(({ op, newState }) =>
         op.startsWith("create") && newState ? [withoutSecrets(newState as Resource)] : [],

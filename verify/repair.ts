@@ -1,6 +1,4 @@
-import { REBUILT } from "../change/logins";
-import { IN_PART } from "../change/rollout";
-import { UNWELL } from "../change/route";
+import { SWITCHES } from "../base/switches";
 import type { ExecOptions } from "../operate/exec";
 import type { Stack } from "../operate/stack";
 import { ACTIVE } from "./checks/daemons";
@@ -168,9 +166,9 @@ export function toldOf(
   const unwell = findings.filter(isOutage);
   const names = (some: readonly Finding[]): string => [...new Set(some.map(({ where }) => where))].join(",");
   return {
-    ...(up.includes("--target") && { [IN_PART]: "1" }),
-    ...(attach.length === 0 && rebuilt.length > 0 && { [REBUILT]: names(rebuilt) }),
-    ...(unwell.length > 0 && { [UNWELL]: names(unwell) }),
+    ...(up.includes("--target") && { [SWITCHES.targetedRun]: "1" }),
+    ...(attach.length === 0 && rebuilt.length > 0 && { [SWITCHES.rebuiltServers]: names(rebuilt) }),
+    ...(unwell.length > 0 && { [SWITCHES.unhealthyServers]: names(unwell) }),
   };
 }
 

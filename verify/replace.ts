@@ -1,4 +1,4 @@
-import { MAY_REPLACE } from "../change/refuse";
+import { SWITCHES } from "../base/switches";
 import { authorOf } from "../operate/checkout";
 import type { ExecOptions } from "../operate/exec";
 import { findProjectFolder } from "../operate/project";
@@ -236,5 +236,5 @@ function options({ server }: DeployedMachine): string[] {
 
 /** Without its name the program would keep it as it is. */
 function env(stack: Stack, { name }: DeployedMachine): NodeJS.ProcessEnv {
-  return { ...stack.env, [MAY_REPLACE]: name };
+  return { ...stack.env, [SWITCHES.serversToReplace]: name };
 }

@@ -3,7 +3,7 @@ import type { Plan } from "../../plan/plan";
 import type { Deployed } from "../deployed";
 
 /** Nothing was ever pushed to any of its servers, nor was one made. */
-export function neverBuilt({ publicKey, bundles }: Pick<Deployed, "publicKey" | "bundles">): boolean {
+export function isNewCluster({ publicKey, bundles }: Pick<Deployed, "publicKey" | "bundles">): boolean {
   return publicKey === undefined && Object.keys(bundles).length === 0;
 }
 
@@ -12,7 +12,7 @@ export function neverBuilt({ publicKey, bundles }: Pick<Deployed, "publicKey" | 
  *
  * @param raw the stack's configuration as it is written, without defaults
  */
-export function openToAll(raw: Record<string, unknown>, { source }: Pick<Plan, "source">): Problem[] {
+export function checkSshExposure(raw: Record<string, unknown>, { source }: Pick<Plan, "source">): Problem[] {
   const { allowedFrom } = (raw["ssh"] ?? {}) as { allowedFrom?: unknown };
   if (source === "existing" || allowedFrom !== undefined) return [];
   return [

@@ -8,7 +8,7 @@ import type { Plan } from "../../plan/plan";
 import { markOf, numberOf } from "../../plan/versions";
 import { kindOf, SECOND } from "../../secrets/derive";
 import type { Change } from "../change";
-import { neverBuilt } from "./access";
+import { isNewCluster } from "./access";
 import { advertOf, advertsIn, advertsOf, type Heard } from "../adverts";
 import type { Deployed } from "../deployed";
 import { textsOf } from "../texts";
@@ -18,7 +18,7 @@ import { toldOfPasswords } from "../way";
 const MOST_ACCEPTED = 2;
 
 /** Of a run that brings everything: with a few targets alone nobody is told of a password, and these may be the ports that are missing. */
-export function untold(change: Pick<Change, "password" | "kept" | "away">): Problem[] {
+export function checkPasswordRotation(change: Pick<Change, "password" | "kept" | "away">): Problem[] {
   if (change.password?.due !== true || toldOfPasswords(change)) return [];
   return [
     {
@@ -125,7 +125,7 @@ const DOCUMENTATION = ["192.0.2.0/24", "198.51.100.0/24", "203.0.113.0/24"].map(
 
 /** Of a stack that was never built: one that stands may keep the root secret that it has. */
 export function newRoot(plan: Plan, secrets: Pick<Secrets, "root">, deployed: Deployed): Problem[] {
-  return neverBuilt(deployed) ? weakRoot(plan, secrets) : [];
+  return isNewCluster(deployed) ? weakRoot(plan, secrets) : [];
 }
 
 /** Every machine shows a public key that follows from it, by which anybody can try guesses without being noticed. */

@@ -1,3 +1,4 @@
+import { SWITCHES } from "../../base/switches";
 import type { Problem } from "../../config/problems";
 import { listNames } from "../../config/shape/words";
 import type { Plan } from "../../plan/plan";
@@ -9,20 +10,17 @@ import { textsOf } from "../texts";
 import type { Pair } from "../matched";
 import { WITNESS_FACTS } from "../../tiers/database/cluster";
 
-/** Environment variable with the step at which all servers are, whatever a state says that is older than they. */
-export const TLS_STANDS = "HA_CLUSTER_TLS";
-
 /**
  * At each moment of a run, also after one that was cut, all databases and applications have to understand each other.
  *
- * @param stands see {@link TLS_STANDS}
+ * @param stands see {@link SWITCHES.deployedDatabaseTls}
  */
 export function tlsSteps(plan: Plan, deployed: Deployed, change: Change, stands?: string): Problem[] {
   const { database } = plan;
   if (!database) return [];
   const wanted = tlsOf(database);
   const others = stands === wanted ? [] : otherSteps(plan, deployed);
-  const restored = `Only if the state was restored, and servers are at ${wanted} already: ${TLS_STANDS}=${wanted} pulumi up`;
+  const restored = `Only if the state was restored, and servers are at ${wanted} already: ${SWITCHES.deployedDatabaseTls}=${wanted} pulumi up`;
   const distance = (step: TlsStep): number => TLS_STEPS.indexOf(wanted) - TLS_STEPS.indexOf(step);
   const [furthest] = others.toSorted((a, b) => Math.abs(distance(b)) - Math.abs(distance(a)));
   if (furthest !== undefined && Math.abs(distance(furthest)) > 1)
@@ -78,7 +76,7 @@ const MEANS: Record<TlsStep, string> = {
 };
 
 /** In an operator's words, where it changes. */
-export function otherTls(plan: Plan, deployed: Deployed): string[] {
+export function describeTlsChange(plan: Plan, deployed: Deployed): string[] {
   if (!plan.database || otherSteps(plan, deployed).length === 0) return [];
   return [`database.tls: ${tlsOf(plan.database)}: ${MEANS[tlsOf(plan.database)]}`];
 }

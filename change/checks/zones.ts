@@ -32,7 +32,7 @@ export function strangers({ rezoned, replaced }: Change, { zones }: Cloud): Prob
  * stands in that zone, Nova may have no host for it, and then it is gone. So it goes only to a zone that is free by then, or that
  * has room; see change/route.ts.
  */
-export function room({ route: { stuck } }: Change, { rooms = {} }: Cloud): Problem[] {
+export function checkZoneCapacity({ route: { stuck } }: Change, { rooms = {} }: Cloud): Problem[] {
   return stuck.map(({ planned, beside }) => ({
     path: zoneOf(planned),
     cause: `would move ${planned.id} to ${planned.availabilityZone} beside ${listNames(beside)}: no two of a kind share a hypervisor, and ${

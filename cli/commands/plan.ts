@@ -2,7 +2,7 @@ import { readFileSync, writeFileSync } from "node:fs";
 import { basename, dirname, join, relative } from "node:path";
 import { parseDocument, stringify } from "yaml";
 import { changeOf } from "../../change/change";
-import { neverBuilt, openToAll } from "../../change/checks/access";
+import { neverBuilt, checkSshExposure } from "../../change/checks/access";
 import { type Deployed } from "../../change/deployed";
 import { standingOf } from "../../change/standing";
 import { bundlesOf } from "../../change/files";
@@ -81,7 +81,7 @@ async function printPlan(options: PlanOptions, [argument]: string[]): Promise<nu
   const otherStacks = tenantsOf(options.fileOnly ? [] : otherStackFiles(dirname(file), stack));
   const inUse = typeof deployed === "string" ? NOTHING_HELD : heldBy(deployed);
   const conflicts = checkTenants(tenant, otherStacks.tenants, inUse);
-  const openSsh = openToAll(raw, plan);
+  const openSsh = checkSshExposure(raw, plan);
   const nodeFiles = readNodeFiles();
   const planProblems = [
     ...checkRendered(plan, (node) => filesOf(plan, node, nodeFiles.samples)),

@@ -48,7 +48,7 @@ export async function noSubnet(
  * @param open logs in to the cloud, if there is anything to do
  * @returns what Neutron refused, in its words
  */
-export async function addAddresses(
+export async function addPortAddresses(
   plan: Pick<Plan, "external">,
   { kept, moves }: Pick<Change, "kept" | "moves">,
   open: () => Promise<CloudSession>,

@@ -21,7 +21,7 @@ import type { Matched, Pair } from "../../change/matched";
  */
 
 /** What the images are that servers would be made of, and where those stand whose zone the file calls otherwise than the state. */
-export async function askCloud(
+export async function queryImagesAndZones(
   plan: Plan,
   { created, kept, unfinished, rezoned }: Matched,
   { mayReplace, mayRepair }: Pick<Intent, "mayReplace" | "mayRepair">,
@@ -73,7 +73,7 @@ function noZone(node: PlannedServer, names: readonly string[]): Problem {
 }
 
 /** Ids of servers that Nova has no more, or that don't run; none where it can't be asked. */
-export async function switchedOff(
+export async function findStoppedServers(
   { servers }: Pick<Deployed, "servers">,
   open: () => Promise<CloudSession>,
 ): Promise<string[]> {
@@ -99,7 +99,7 @@ async function zonesOfCloud(): Promise<string[] | undefined> {
  *
  * @param open logs in to the cloud, for what the provider can't ask
  */
-export async function objections(
+export async function checkCloudResources(
   plan: Plan,
   deployed: Deployed,
   change: Change,

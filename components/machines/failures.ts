@@ -31,7 +31,7 @@ function problemsOf(nodes: readonly PlannedServer[], failed: readonly Server[]):
  * Tells of each server of this run that Nova gives up on, once. A run ends with the provider's error, after which no program is heard: so this
  * looks more often than the provider, which waits ten seconds and then three or more. It keeps no program from its end, and fails none.
  */
-export async function watchFailures(
+export async function watchServerFailures(
   change: Change,
   open: () => Promise<CloudSession>,
   tell: (problems: Problem[]) => void,
@@ -55,7 +55,7 @@ export async function watchFailures(
 }
 
 /** The change, with Nova's words in the place of the provider's for servers that a run before could not make. */
-export async function withNovasWords(change: Change, open: () => Promise<CloudSession>): Promise<Change> {
+export async function withNovaFaults(change: Change, open: () => Promise<CloudSession>): Promise<Change> {
   if (change.unfinished.every(({ standing }) => standing.failed === undefined)) return change;
   const all = await open()
     .then((session) => new Nova(session).failed())

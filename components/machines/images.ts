@@ -45,7 +45,7 @@ export async function otherReleases(plan: Plan, { bundles }: Deployed, change: C
 }
 
 /** What an operator has to know of databases that go to the next release. */
-export async function oneWay(plan: Plan, change: Change): Promise<Problem[]> {
+export async function warnIrreversibleUpgrade(plan: Plan, change: Change): Promise<Problem[]> {
   const node = change.replaced.find(({ planned }) => planned.role === "database")?.planned;
   const upgrade = node && (await upgradeOf(node, plan, change));
   if (!upgrade || upgrade.older.length === 0) return [];

@@ -1,7 +1,7 @@
 import { connect } from "node:net";
+import { SWITCHES } from "../../base/switches";
 import type { Change } from "../../change/change";
 import { datacenterOf } from "../../change/checks/departures";
-import { UNHEARD } from "../../change/refuse";
 import type { Problem } from "../../config/problems";
 import { pathText } from "../../config/shape/words";
 
@@ -15,7 +15,7 @@ type Answer = "open" | "refused" | "none";
  * Load balancers that leave and can't say farewell, although nobody said that they are lost; and those that are said to be, and run: they
  * would take the VIPs as soon as the others forget them.
  */
-export async function unreached(
+export async function checkDepartingLoadBalancers(
   { leaving, away }: Pick<Change, "leaving" | "away">,
   ask: (host: string) => Promise<Answer> = (host) => answer(host, 22),
 ): Promise<Problem[]> {
@@ -31,7 +31,7 @@ export async function unreached(
             {
               path,
               cause: `is to go without a farewell, and ${hostname} runs (${way}): it would take the VIPs when the others forget it`,
-              mend: `leave ${id} out of ${UNHEARD}; or, if it is too broken to hand over, first \`openstack server stop ${hostname}\``,
+              mend: `leave ${id} out of ${SWITCHES.lostServers}; or, if it is too broken to hand over, first \`openstack server stop ${hostname}\``,
             },
           ];
     if (answers === "open") return [];
@@ -40,7 +40,7 @@ export async function unreached(
       {
         path,
         cause: `is gone from the file, and ${hostname} does not answer (${way}): nobody there can hand over and stop in order`,
-        mend: `bring it back; or, if it is lost for good, and the other databases are synced (\`npm run verify\`): \`${UNHEARD}=${names.map((each) => each.id).join(",")} pulumi up\``,
+        mend: `bring it back; or, if it is lost for good, and the other databases are synced (\`npm run verify\`): \`${SWITCHES.lostServers}=${names.map((each) => each.id).join(",")} pulumi up\``,
       },
     ];
   });

@@ -7,7 +7,7 @@ import type { Plan } from "../../plan/plan";
  * Ranges for VIPs out of which Neutron gives addresses to whoever asks for any. No reason to refuse: those that the cluster
  * uses are held by its ports. Nothing where Neutron can't be asked, which is said elsewhere.
  */
-export async function inAllocationPools({ source, external }: Plan): Promise<Problem[]> {
+export async function warnAllocationPoolOverlap({ source, external }: Plan): Promise<Problem[]> {
   if (source === "existing") return [];
   const pools = await poolsOf(external).catch(() => []);
   return external.vipRanges.flatMap((range) =>

@@ -3,7 +3,7 @@ import * as openstack from "@pulumi/openstack";
 import type { Change } from "../../change/change";
 import { BY_WAY_OF, zoneOf } from "../../change/checks/zones";
 import type { Deployed } from "../../change/deployed";
-import { roomOf, type Rooms, type Step } from "../../change/route";
+import { roomOf, type ZoneCapacity, type Step } from "../../change/route";
 import type { Problem } from "../../config/problems";
 import { listNames } from "../../config/shape/words";
 import type { CloudSession } from "../../operate/openstack/session";
@@ -27,13 +27,13 @@ const NO_ROOM = /no valid host|affinity/i;
  * @param changeWith the change as it is by the answers so far
  * @param open logs in to the cloud, if there is anything to ask
  */
-export async function askRooms(
+export async function probeZoneCapacity(
   { serverGroups }: Pick<Deployed, "serverGroups">,
   clusterName: string,
-  changeWith: (rooms: Rooms) => Pick<Change, "route" | "images">,
+  changeWith: (rooms: ZoneCapacity) => Pick<Change, "route" | "images">,
   open: () => Promise<CloudSession>,
   pause = 1000,
-): Promise<{ rooms: Rooms; problems: Problem[] }> {
+): Promise<{ rooms: ZoneCapacity; problems: Problem[] }> {
   const rooms: Record<string, boolean> = {};
   const stopped = new AbortController();
   // Ctrl-C reaches this process too, and would leave the server behind.

@@ -6,7 +6,7 @@ import type { Plan } from "../../plan/plan";
 import { whyOf } from "./why";
 import type { Matched } from "../../change/matched";
 
-export interface Wanted {
+export interface NewAddress {
   path: string;
   address: string;
   /** Nova's id of the server that is to have it, if that stands: a run that was cut may have given it the address. */
@@ -14,13 +14,13 @@ export interface Wanted {
 }
 
 /** Addresses of the provider's network that the cluster is to have, and has not yet. */
-export function wanted(
+export function newExternalAddresses(
   plan: Plan,
   { reserved, traces }: Deployed,
   { created, kept }: Pick<Matched, "created" | "kept">,
-): Wanted[] {
+): NewAddress[] {
   const vips = plan.vips.flatMap(({ name, ...vip }) =>
-    (["ipv4", "ipv6"] as const).flatMap((family): Wanted[] => {
+    (["ipv4", "ipv6"] as const).flatMap((family): NewAddress[] => {
       const address = vip[family];
       return address === undefined || reserved.includes(vipPort(address))
         ? []
@@ -35,10 +35,10 @@ export function wanted(
       machine: standing.machine,
     })),
   ];
-  const own = balancers.flatMap(({ node, has, ...at }): Wanted[] => {
+  const own = balancers.flatMap(({ node, has, ...at }): NewAddress[] => {
     if (node.role !== "load-balancer") return [];
     const { ipv4, ipv6 } = node.external;
-    const all: Wanted[] = [
+    const all: NewAddress[] = [
       { path: "external.ipv4.loadBalancers", address: ipv4, ...at },
       ...(ipv6 === undefined ? [] : [{ path: "external.ipv6.firstSubnet", address: ipv6, ...at }]),
     ];
@@ -54,7 +54,7 @@ export async function taken(
   matched: Pick<Matched, "created" | "kept">,
 ): Promise<Problem[]> {
   if (plan.source === "existing") return [];
-  const addresses = wanted(plan, deployed, matched);
+  const addresses = newExternalAddresses(plan, deployed, matched);
   if (addresses.length === 0) return [];
   try {
     const networkId =
@@ -70,7 +70,7 @@ export async function taken(
   }
 }
 
-async function holder({ path, address, machine }: Wanted, networkId: string): Promise<Problem | undefined> {
+async function holder({ path, address, machine }: NewAddress, networkId: string): Promise<Problem | undefined> {
   const { ids } = await openstack.networking.getPortIds({ networkId, fixedIp: address });
   if (ids[0] === undefined) return undefined;
   const { id, name, deviceId } = await openstack.networking.getPort({ portId: ids[0], networkId });

@@ -3,7 +3,7 @@ import * as pulumi from "@pulumi/pulumi";
 import type { Problem } from "../../config/problems";
 import type { Plan } from "../../plan/plan";
 import type { CloudSession } from "../../operate/openstack/session";
-import type { Wanted } from "./taken";
+import type { NewAddress } from "./taken";
 import { whyOf } from "./why";
 
 /** Neutron's words for an address that somebody has; which project that is it tells nobody. */
@@ -15,25 +15,37 @@ const MEMBER =
 /** The id of no security group. */
 const NO_GROUP = "00000000-0000-4000-8000-000000000000";
 
+/** Refuses a login that has only the reader role: on a shared network, Neutron lets it create ports but not delete them. Read-only. */
+export async function checkCloudRole(
+  { source }: Pick<Plan, "source">,
+  addresses: readonly NewAddress[],
+  open: () => Promise<CloudSession>,
+): Promise<Problem[]> {
+  if (source === "existing" || addresses.length === 0) return [];
+  try {
+    if ((await open()).roles.join() !== "reader") return [];
+  } catch {
+    return []; // probeAddresses reports a failed login.
+  }
+  return [{ path: "external.network", cause: "Keystone gives this login the role reader alone", mend: MEMBER }];
+}
+
 /**
- * Asks Neutron whether it would give the addresses that are new, and makes nothing, so that a preview may ask too. No tenant sees another's
- * ports. Neutron also tells here whether this user may choose addresses, and let a load balancer send from VIPs.
+ * Finds out whether Neutron would allocate the new addresses, which another project's invisible ports may hold. The answer also shows whether
+ * this user may choose addresses and set allowed address pairs. Sends a port creation that is meant to fail, so a preview must not call it.
  *
- * @param open logs in to the cloud, if an address is new
+ * @param open logs in to the cloud; only called if an address is new
  */
-export async function unseen(
+export async function probeAddresses(
   plan: Plan,
-  addresses: readonly Wanted[],
+  addresses: readonly NewAddress[],
   open: () => Promise<CloudSession>,
 ): Promise<Problem[]> {
   if (plan.source === "existing" || addresses.length === 0) return [];
   const { id: network } = await openstack.networking.getNetwork({ name: plan.external.network });
   try {
     const session = await open();
-    // On a shared network Neutron lets a mere reader make ports, and not delete them.
-    if (session.roles.join() === "reader")
-      return [{ path: "external.network", cause: "Keystone gives this login the role reader alone", mend: MEMBER }];
-    const against = (some: readonly Wanted[]) => objection(session, network, plan, some);
+    const against = (some: readonly NewAddress[]) => objection(session, network, plan, some);
     if ((await against(addresses)) === undefined) return [];
     const problems = addresses.map(async (each): Promise<Problem[]> => {
       const [{ path, address, machine }, why] = [each, await against([each])];
@@ -64,7 +76,7 @@ async function objection(
   session: CloudSession,
   network: string,
   { clusterName, loadBalancers: [balancer] }: Plan,
-  addresses: readonly Wanted[],
+  addresses: readonly NewAddress[],
 ): Promise<string | undefined> {
   const pairs = addresses.every(({ path }) => path.startsWith("vips.")) ? undefined : balancer?.externalPairs;
   const port = {

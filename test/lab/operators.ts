@@ -58,5 +58,5 @@ export async function upWhenTold(stack: Stack, older: "state" | "checkout", args
   assert.notEqual(code, 0);
   const said = /\((\w+)\)\n +.* what was pushed last: pulumi up (\d+), \S+@\S+ .*at /.exec(stdout);
   assert.ok(said?.[1] === older, stdout + stderr);
-  await stack.up(args, { env: { ...stack.env, HA_CLUSTER_MAY_TAKE_BACK: said[2] } });
+  await stack.up(args, { env: { ...stack.env, HA_CLUSTER_OVERWRITE_RUN: said[2] } });
 }

@@ -91,10 +91,10 @@ describe("`npm run replace` of a database whose machine is dead", () => {
     const file = ["--stack", NAME, "--config-file", stack.options.configFile!];
     const { code, stdout, stderr } = await stack.pulumi(["up", "--yes", "--skip-preview", ...file]);
     assert.notEqual(code, 0);
-    const said = /test-lb-dc3 does not answer [^]*`HA_CLUSTER_UNHEARD=(\S+) pulumi up`/.exec(stdout + stderr);
+    const said = /test-lb-dc3 does not answer [^]*`HA_CLUSTER_LOST_SERVERS=(\S+) pulumi up`/.exec(stdout + stderr);
     assert.ok(said, stdout + stderr);
     assert.deepEqual(await servers(), before);
-    await stack.up([], { env: { ...stack.env, HA_CLUSTER_UNHEARD: said[1] } });
+    await stack.up([], { env: { ...stack.env, HA_CLUSTER_LOST_SERVERS: said[1] } });
     assert.deepEqual(await servers(), new Map([...before].filter(([name]) => !gone.includes(name))));
     assert.match(
       (await verb("verify", stack)).stdout,

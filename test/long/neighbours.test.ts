@@ -50,7 +50,7 @@ describe("two customers on one network, neither of whom sees the other", () => {
     );
   }
 
-  test("addresses of the other are refused all at once, by their keys, with nothing made, and said by preview and preflight", async () => {
+  test("up refuses all addresses of the other project at once and creates nothing; a preview does not probe them", async () => {
     const file = guestFile()
       .set("external.vipRanges", ["203.0.113.240/29", "2001:db8:46:1ff::/64"])
       .set("vips.www.ipv4", VIPS.www.ipv4)
@@ -60,11 +60,9 @@ describe("two customers on one network, neither of whom sees the other", () => {
       /ha-cluster:external\.ipv4\.loadBalancers\n\s+203\.0\.113\.203 is taken, by somebody/,
     ];
     await refused(file, words);
-    const { code, stdout, stderr } = await verb("preflight", await open(file));
-    assert.equal(code, 1, stdout + stderr);
-    for (const each of words) assert.match(stdout, each);
-    const previewed = await (await open(file)).preview();
-    for (const each of words) assert.match(previewed.stdout, each);
+    const { code, stdout, stderr } = await (await open(file)).preview();
+    assert.equal(code, 0, stdout + stderr);
+    for (const each of words) assert.doesNotMatch(stdout, each);
     const free = await open(guestFile());
     assert.match((await verb("preflight", free)).stdout, /`pulumi up` can begin/);
     await everythingIsKnown(free);

@@ -70,7 +70,7 @@ export function asProvider(why: string): Error {
   return Object.assign(new Error(details), { details });
 }
 
-function answer(token: string, inputs: Record<string, unknown>): object {
+export function answerInvoke(token: string, inputs: Record<string, unknown>): object {
   const name = String(inputs["name"]);
   if (cloud.shut !== undefined) throw asProvider(cloud.shut);
   const known = <T>(found: T | undefined): T => {
@@ -120,7 +120,7 @@ export const mocked = (): Promise<void> =>
     newResource: () => {
       throw new Error("nothing is made");
     },
-    call: ({ token, inputs }) => answer(token, inputs as Record<string, unknown>),
+    call: ({ token, inputs }) => answerInvoke(token, inputs as Record<string, unknown>),
   });
 
 /** All that is said against a change of the cluster that a stack file made. */
@@ -130,13 +130,13 @@ export async function said(
   open = (): Promise<CloudSession> => Promise.resolve(session),
   mayRepair: string[] = [],
 ): Promise<Problem[]> {
-  const { askCloud, objections } = await import("../../components/machines/ask");
+  const { queryImagesAndZones, checkCloudResources } = await import("../../components/machines/ask");
   const spec = specOf(dualStack(changes));
   const planned = plan(spec);
   const now = deployed(state);
   const intent = { mayDelete: [], mayReplace: spec.mayReplace, mayRepair };
-  const { cloud: answers, problems } = await askCloud(planned, matched(planned, now), intent);
-  return [...problems, ...(await objections(planned, now, changeOf(planned, now, intent, answers), open))];
+  const { cloud: answers, problems } = await queryImagesAndZones(planned, matched(planned, now), intent);
+  return [...problems, ...(await checkCloudResources(planned, now, changeOf(planned, now, intent, answers), open))];
 }
 
 export function standing(): Resource[] {

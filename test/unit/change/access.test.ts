@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { neverBuilt, openToAll } from "../../../change/checks/access";
+import { isNewCluster, checkSshExposure } from "../../../change/checks/access";
 import { plan } from "../../../plan/plan";
 import { dualStack, specOf } from "../../support/specs";
 import { stateOf } from "../../support/state";
@@ -10,17 +10,17 @@ test("SSH from everywhere has to be written", () => {
   const made = { source: "openstack" as const };
   for (const raw of [{}, { ssh: {} }, { ssh: { user: "ops" } }])
     assert.deepEqual(
-      openToAll(raw, made).map(({ path }) => path),
+      checkSshExposure(raw, made).map(({ path }) => path),
       ["ssh.allowedFrom"],
     );
   for (const allowedFrom of [["0.0.0.0/0", "::/0"], ["203.0.113.0/24"]])
-    assert.deepEqual(openToAll({ ssh: { allowedFrom } }, made), []);
-  assert.deepEqual(openToAll({}, { source: "existing" }), []);
+    assert.deepEqual(checkSshExposure({ ssh: { allowedFrom } }, made), []);
+  assert.deepEqual(checkSshExposure({}, { source: "existing" }), []);
 });
 
 test("a stack whose servers are gone was built all the same", () => {
   const all = stateOf(plan(specOf(dualStack())));
-  assert.ok(neverBuilt(deployed([])));
-  assert.ok(!neverBuilt(deployed(all)));
-  assert.ok(!neverBuilt(deployed(all.filter(({ type }) => type === "command:remote:Command"))));
+  assert.ok(isNewCluster(deployed([])));
+  assert.ok(!isNewCluster(deployed(all)));
+  assert.ok(!isNewCluster(deployed(all.filter(({ type }) => type === "command:remote:Command"))));
 });

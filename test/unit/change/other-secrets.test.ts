@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { describe, test } from "node:test";
 import { changeOf } from "../../../change/change";
 import type { Deployed } from "../../../change/deployed";
-import { marksOf, otherCertificates, otherSecrets } from "../../../change/otherSecrets";
+import { marksOf, describeCertificateChanges, describeSecretChanges } from "../../../change/otherSecrets";
 import { begin, type Begun } from "../../../change/rollout";
 import { Encrypted } from "../../../base/encrypted";
 import type { Secrets } from "../../../config/spec";
@@ -52,7 +52,7 @@ function after(secrets?: Secrets): Deployed {
 describe("secrets that the state can't show are told to be others", () => {
   const said = (now: Partial<Secrets>, before: Secrets | undefined = FILE): string[] => {
     const secrets = { ...FILE, ...now };
-    const lines = otherSecrets(secrets, derived(secrets), after(before));
+    const lines = describeSecretChanges(secrets, derived(secrets), after(before));
     assert.ok(!lines.join().includes("hidden"));
     return lines.map((line) => line.split(";")[0]!);
   };
@@ -68,7 +68,10 @@ describe("secrets that the state can't show are told to be others", () => {
       "appServers.app.secrets: API_KEY is another one, SMTP is another one",
     ]);
     const secrets = { ...FILE, environments };
-    assert.match(otherSecrets(secrets, derived(secrets), after(FILE))[0]!, /; its applications restart, one after/);
+    assert.match(
+      describeSecretChanges(secrets, derived(secrets), after(FILE))[0]!,
+      /; its applications restart, one after/,
+    );
   });
 
   test("a VRRP password, also where none was given", () => {
@@ -97,15 +100,15 @@ describe("secrets that the state can't show are told to be others", () => {
   });
 
   test("not where an earlier release noted none", () => {
-    assert.deepEqual(otherSecrets(FILE, derived(FILE), after()), []);
+    assert.deepEqual(describeSecretChanges(FILE, derived(FILE), after()), []);
   });
 });
 
 test("a certificate that load balancers don't have is told of, and until when it is valid", () => {
-  assert.deepEqual(otherCertificates(planned(), after()), []);
+  assert.deepEqual(describeCertificateChanges(planned(), after()), []);
   assert.match(
-    otherCertificates(planned(OTHER_CERTIFICATE), after()).join(),
+    describeCertificateChanges(planned(OTHER_CERTIFICATE), after()).join(),
     /^certificates\.www: another one, valid until \d{4}-\d\d-\d\d; load balancers get it one after the other, .*: nothing stops$/,
   );
-  assert.deepEqual(otherCertificates(planned(), deployed([])), [], "nothing is built yet");
+  assert.deepEqual(describeCertificateChanges(planned(), deployed([])), [], "nothing is built yet");
 });

@@ -4,7 +4,7 @@ import type * as pulumi from "@pulumi/pulumi";
 import { changeOf, NOTHING_MEANT } from "../../../change/change";
 import type { Resource } from "../../../change/deployed";
 import { bundlesOf } from "../../../change/files";
-import { migratedByStanding } from "../../../change/releases";
+import { withMigrationServers } from "../../../change/releases";
 import { begin } from "../../../change/rollout";
 import { words } from "../../../change/words";
 import { inTurn } from "../../../components/turns";
@@ -78,7 +78,7 @@ test("what a release needs once is done by one server before any other of its gr
           ({ urn, type }) => !lost || !type.includes("Instance") || !urn.endsWith(`::${former}`),
         );
         const standing = deployed(found);
-        const now = migratedByStanding(of(step), standing);
+        const now = withMigrationServers(of(step), standing);
         const ids = now.appServers.filter(({ group }) => group === "app");
         const chosen = ids.filter(({ migrates }) => migrates).map(({ id }) => id);
         const order: string[] = [];

@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { describe, test } from "node:test";
 import { changeOf, NOTHING_MEANT, UNASKED } from "../../../change/change";
 import type { Resource } from "../../../change/deployed";
-import { untold } from "../../../change/checks/secrets";
+import { checkPasswordRotation } from "../../../change/checks/secrets";
 import { bundlesOf } from "../../../change/files";
 import { refusals } from "../../../change/refuse";
 import { begin, type Begun } from "../../../change/rollout";
@@ -135,9 +135,9 @@ describe("another version of the databases' password", () => {
   test("is refused while no database can be told: applications would come with what nobody accepts", () => {
     const cables = MACHINES.filter(({ urn }) => !/Port::lb-.*-external$/.test(urn));
     const refused = (version: number, resources: Resource[], off: string[] = []): string[] =>
-      untold(changeOf(withPassword(version), deployed(resources), NOTHING_MEANT, { ...UNASKED, off })).map(
-        ({ path }) => path,
-      );
+      checkPasswordRotation(
+        changeOf(withPassword(version), deployed(resources), NOTHING_MEANT, { ...UNASKED, off }),
+      ).map(({ path }) => path);
     const why = ["secretVersions.databasePassword"];
     assert.deepEqual(
       [1, 2].map((version) => refused(version, cables)),

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { describe, test } from "node:test";
 import { noteOf, signatures } from "../../../change/author";
-import { takesBack } from "../../../change/takesBack";
+import { checkOverwrite } from "../../../change/takesBack";
 import type { Author } from "../../../change/deployed";
 
 const ANN: Author = {
@@ -15,17 +15,17 @@ const BOB = { who: "bob@admin2" };
 const NOTHING = { commit: false, file: false };
 const LAST = { number: 14, by: ANN, note: noteOf(14, ANN) };
 
-const paths = (...args: Parameters<typeof takesBack>): string[] => takesBack(...args).map(({ path }) => path);
+const paths = (...args: Parameters<typeof checkOverwrite>): string[] => checkOverwrite(...args).map(({ path }) => path);
 
 describe("a run that would take back what was pushed", () => {
   test("is refused, with who, when, which commit, and how to go on", () => {
-    const [checkout, file] = takesBack(LAST, BOB, { commit: true, file: true }, [], undefined);
+    const [checkout, file] = checkOverwrite(LAST, BOB, { commit: true, file: true }, [], undefined);
     assert.deepEqual([checkout?.path, file?.path], ["(checkout)", "(stack file)"]);
     assert.match(
       checkout!.cause,
       /up 14, ann@admin1 \(Ann\) at 2026-12-17 23:50:11 UTC, commit 1a2b3c4d5e with changes$/,
     );
-    assert.match(checkout!.mend, /HA_CLUSTER_MAY_TAKE_BACK=14 pulumi up/);
+    assert.match(checkout!.mend, /HA_CLUSTER_OVERWRITE_RUN=14 pulumi up/);
   });
 
   test("goes through when that is meant, once", () => {

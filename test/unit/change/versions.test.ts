@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { Resource } from "../../../change/deployed";
-import { upgrade } from "../../../change/versions";
+import { describeScriptUpgrade } from "../../../change/versions";
 import { readNodeFiles } from "../../../node/files";
 import { plan, serversOf, tierOf } from "../../../plan/plan";
 import { scriptsOf, versionOf } from "../../../render/scripts";
@@ -26,7 +26,7 @@ test("an upgrade says how many servers get which version in the place of which",
     installs("lb-dc2", "bbbbbbbbbbbb", " # after: rollout 7 was cut"),
     command("lb-dc3", { create: "sudo -n sh # as debian", stdin: "install_script farewell.sh" }),
   ]);
-  const [line, ...more] = upgrade(ALL, PLAN, standing);
+  const [line, ...more] = describeScriptUpgrade(ALL, PLAN, standing);
   assert.deepEqual(more, []);
   assert.match(
     line!,
@@ -37,8 +37,8 @@ test("an upgrade says how many servers get which version in the place of which",
 });
 
 test("nothing is said of a first build, nor where all have it", () => {
-  assert.deepEqual(upgrade(ALL, PLAN, deployed([])), []);
-  assert.deepEqual(upgrade(ALL, PLAN, deployed([installs("lb-dc1", NEWEST)])), []);
+  assert.deepEqual(describeScriptUpgrade(ALL, PLAN, deployed([])), []);
+  assert.deepEqual(describeScriptUpgrade(ALL, PLAN, deployed([installs("lb-dc1", NEWEST)])), []);
 });
 
 test("a script that changes concerns the tiers that run it, and no other", () => {
@@ -46,7 +46,7 @@ test("a script that changes concerns the tiers that run it, and no other", () =>
     serversOf(PLAN).map((node) => installs(node.id, versionOf(scriptsOf(ALL, node.role, tierOf(PLAN, node))))),
   );
   const concerned = (name: string): string[] =>
-    upgrade({ ...ALL, scripts: { ...ALL.scripts, [name]: "another" } }, PLAN, standing).map(
+    describeScriptUpgrade({ ...ALL, scripts: { ...ALL.scripts, [name]: "another" } }, PLAN, standing).map(
       (line) => line.split(" ")[0]!,
     );
   assert.deepEqual(["runtime-php.sh", "engine-postgresql.sh", "kind-redis.sh"].flatMap(concerned), []);

@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { describe, test } from "node:test";
 import type { Change } from "../../../change/change";
 import { bundlesOf } from "../../../change/files";
-import type { Rooms } from "../../../change/route";
+import type { ZoneCapacity } from "../../../change/route";
 import { words } from "../../../change/words";
 import { fc } from "../../support/draws";
 import { ALL, ids, look, moved } from "../../support/replacements";
@@ -48,7 +48,7 @@ describe("another zone", () => {
 
   const both = ["lb-dc1", "db-dc1", "app-dc1-1", "lb-dc2", "db-dc2", "app-dc2-1"];
 
-  function exchange(rooms: Rooms) {
+  function exchange(rooms: ZoneCapacity) {
     const now = moved({ dc1: "dc2", dc2: "dc1" }, both);
     return look(now, { images: {}, zones: asStated(look(now).change), rooms });
   }

@@ -4,7 +4,7 @@ import type { AddressInfo } from "node:net";
 import { after, before, beforeEach, describe, test } from "node:test";
 import { changeOf } from "../../../change/change";
 import type { Resource } from "../../../change/deployed";
-import { addAddresses } from "../../../components/machines/addresses";
+import { addPortAddresses } from "../../../components/machines/addresses";
 import type { Problem } from "../../../config/problems";
 import { plan } from "../../../plan/plan";
 import { CloudSession } from "../../../operate/openstack/session";
@@ -109,7 +109,7 @@ async function asked(now: Raw, state = (all: Resource[]) => all): Promise<{ prob
   };
   const standing = deployed(state(stateOf(plan(specOf(dualStack())))));
   const planned = plan(specOf(now));
-  return { problems: await addAddresses(planned, changeOf(planned, standing), open), opened };
+  return { problems: await addPortAddresses(planned, changeOf(planned, standing), open), opened };
 }
 
 describe("the ports of load balancers that move", () => {

@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { changeOf } from "../../../change/change";
 import { deployed } from "../../../change/read";
-import { watchFailures } from "../../../components/machines/failures";
+import { watchServerFailures } from "../../../components/machines/failures";
 import type { Problem } from "../../../config/problems";
 import type { CloudSession } from "../../../operate/openstack/session";
 import { plan } from "../../../plan/plan";
@@ -26,7 +26,7 @@ test("Nova is asked on after a bad answer, tells of a server once, and is left a
   };
   const told: Problem[] = [];
   const change = changeOf(plan(specOf(dualStack())), deployed([]));
-  await watchFailures(
+  await watchServerFailures(
     change,
     () => Promise.resolve({ read } as unknown as CloudSession),
     (news) => told.push(...news),

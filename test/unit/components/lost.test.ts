@@ -5,7 +5,7 @@ import * as pulumi from "@pulumi/pulumi";
 import { type Change, changeOf, NOTHING_MEANT } from "../../../change/change";
 import { words } from "../../../change/words";
 import { leave } from "../../../components/farewell";
-import { answer, unreached } from "../../../components/machines/lost";
+import { answer, checkDepartingLoadBalancers } from "../../../components/machines/lost";
 import type { Door } from "../../../components/machines/machine";
 import { plan } from "../../../plan/plan";
 import { RISK } from "../../support/changes";
@@ -66,7 +66,7 @@ describe("a datacenter that leaves", () => {
   test("is refused while its load balancer is silent and nobody said that it is lost, or said so and it runs", async () => {
     const lost = ["lb-dc3", "db-dc3"];
     const problems = async (unheard: string[], answers: "open" | "refused" | "none"): Promise<string[]> =>
-      (await unreached(changeWith(unheard), () => Promise.resolve(answers))).map(
+      (await checkDepartingLoadBalancers(changeWith(unheard), () => Promise.resolve(answers))).map(
         ({ path, cause, mend }) => `${path} ${cause} ${mend}`,
       );
     assert.deepEqual(await problems([], "open"), []);
@@ -74,7 +74,7 @@ describe("a datacenter that leaves", () => {
     const [silent] = await problems([], "none");
     assert.match(
       silent!,
-      /^datacenters\.dc3 .*dev-lb-dc3 does not answer.*`HA_CLUSTER_UNHEARD=db-dc3,lb-dc3 pulumi up`$/,
+      /^datacenters\.dc3 .*dev-lb-dc3 does not answer.*`HA_CLUSTER_LOST_SERVERS=db-dc3,lb-dc3 pulumi up`$/,
     );
     for (const answers of ["open", "refused"] as const)
       assert.match((await problems(lost, answers))[0]!, /dev-lb-dc3 runs .*`openstack server stop dev-lb-dc3`$/);

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { before, test } from "node:test";
-import { inAllocationPools } from "../../../components/machines/pools";
+import { warnAllocationPoolOverlap } from "../../../components/machines/pools";
 import { plan } from "../../../plan/plan";
 import { cloud, mocked, paths } from "../../support/asked";
 import { fc } from "../../support/draws";
@@ -17,7 +17,7 @@ test("a range is warned of when one of its addresses is in an allocation pool", 
       const pool = Array.from({ length: Math.abs(a - b) + 1 }, (_, index) => Math.min(a, b) + index);
       cloud.pools = { "203.0.113.0/24": [{ start: `203.0.113.${pool[0]!}`, end: `203.0.113.${pool.at(-1)!}` }] };
       assert.deepEqual(
-        paths(await inAllocationPools(planned)),
+        paths(await warnAllocationPoolOverlap(planned)),
         pool.some((host) => host >= 96 && host <= 111) ? ["external.vipRanges"] : [],
       );
     }),
@@ -26,7 +26,7 @@ test("a range is warned of when one of its addresses is in an allocation pool", 
 
 test("so is one of IPv6, by both their names", async () => {
   cloud.pools = { "2001:db8:45::/48": [{ start: "2001:db8:45::2", end: "2001:db8:45:ffff::" }] };
-  const [warning, ...others] = await inAllocationPools(planned);
+  const [warning, ...others] = await warnAllocationPoolOverlap(planned);
   assert.match(warning!.cause, /^2001:db8:45:67bb::\/64 crosses .* 2001:db8:45::2-2001:db8:45:ffff::/);
   assert.deepEqual(others, []);
 });

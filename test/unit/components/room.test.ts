@@ -4,8 +4,8 @@ import type { AddressInfo } from "node:net";
 import { after, before, beforeEach, describe, test } from "node:test";
 import * as pulumi from "@pulumi/pulumi";
 import { changeOf, type Change } from "../../../change/change";
-import type { Rooms } from "../../../change/route";
-import { askRooms } from "../../../components/machines/room";
+import type { ZoneCapacity } from "../../../change/route";
+import { probeZoneCapacity } from "../../../components/machines/room";
 import { plan } from "../../../plan/plan";
 import { CloudSession } from "../../../operate/openstack/session";
 import { dualStack, specOf } from "../../support/specs";
@@ -121,7 +121,7 @@ beforeEach(() => {
 
 const NONE = "No valid host was found. There are not enough hosts available.";
 
-function exchange(rooms: Rooms, mayReplace = ["lb-dc1", "lb-dc2"]): Change {
+function exchange(rooms: ZoneCapacity, mayReplace = ["lb-dc1", "lb-dc2"]): Change {
   const standing = deployed(stateOf(plan(specOf(dualStack()))));
   const datacenters = { dc1: { availabilityZone: "dc2" }, dc2: { availabilityZone: "dc1" }, dc3: {} };
   const spec = specOf(dualStack({ datacenters, mayReplace }));
@@ -138,7 +138,7 @@ function ask(changeWith = exchange) {
     logins++;
     return CloudSession.open({ auth: { auth_url: url }, interface: "public" });
   };
-  return askRooms({ serverGroups }, "dev", changeWith, open, 1);
+  return probeZoneCapacity({ serverGroups }, "dev", changeWith, open, 1);
 }
 
 describe("whether a zone has room", () => {
@@ -182,7 +182,7 @@ describe("whether a zone has room", () => {
   });
 
   test("is asked for both kinds at once: what takes one of them may not take two", async () => {
-    const both = (rooms: Rooms): Change => exchange(rooms, ["lb-dc1", "lb-dc2", "db-dc1", "db-dc2"]);
+    const both = (rooms: ZoneCapacity): Change => exchange(rooms, ["lb-dc1", "lb-dc2", "db-dc1", "db-dc2"]);
     nova.places = { dc1: 2, dc2: 0 };
     assert.deepEqual((await ask(both)).rooms, { "load-balancer dc1": true, "database dc1": true });
     nova.places = { dc1: 1, dc2: 0 };

@@ -2,8 +2,8 @@ import assert from "node:assert/strict";
 import { before, beforeEach, test } from "node:test";
 import * as pulumi from "@pulumi/pulumi";
 import { matched } from "../../../change/change";
-import { wanted } from "../../../components/machines/taken";
-import { unseen } from "../../../components/machines/unseen";
+import { newExternalAddresses } from "../../../components/machines/taken";
+import { checkCloudRole, probeAddresses } from "../../../components/machines/unseen";
 import type { Problem } from "../../../config/problems";
 import { plan } from "../../../plan/plan";
 import type { CloudSession } from "../../../operate/openstack/session";
@@ -79,7 +79,7 @@ async function said(
 ): Promise<Problem[]> {
   const planned = plan(specOf(dualStack(changes)));
   const now = deployed(state);
-  return unseen(planned, wanted(planned, now, matched(planned, now)), open);
+  return probeAddresses(planned, newExternalAddresses(planned, now, matched(planned, now)), open);
 }
 
 const VIPS = ["203.0.113.100", "2001:db8:45:67bb::1"];
@@ -145,7 +145,9 @@ test("nobody asks for what the cluster has, nor where the cloud can't be asked",
 
 test("who may only read is told so, though Neutron would give them ports", async () => {
   const reader = Object.create(session, { roles: { value: ["reader"] } }) as CloudSession;
-  const [problem] = await said({}, [], () => Promise.resolve(reader));
+  const addresses = [{ path: "vips.www.ipv4", address: VIPS[0]! }];
+  assert.deepEqual(await checkCloudRole({ source: "openstack" }, addresses, () => Promise.resolve(session)), []);
+  const [problem] = await checkCloudRole({ source: "openstack" }, addresses, () => Promise.resolve(reader));
   assert.match(`${problem!.cause}; ${problem!.mend}`, /role reader alone; .*role member/);
 });
 
@@ -153,7 +155,10 @@ test("another address of a server that stands may be taken, but needs no room fo
   const moves = [{ path: "external.ipv4.loadBalancers", address: "203.0.113.50", machine: "stands" }];
   for (const [why, problems] of Object.entries({ "answers 409: Quota exceeded": 0, "already allocated": 1 })) {
     against = { "203.0.113.50": why };
-    assert.equal((await unseen(plan(specOf(dualStack())), moves, () => Promise.resolve(session))).length, problems);
+    assert.equal(
+      (await probeAddresses(plan(specOf(dualStack())), moves, () => Promise.resolve(session))).length,
+      problems,
+    );
   }
 });
 

@@ -3,7 +3,7 @@ import { before, test } from "node:test";
 import { changeOf, NOTHING_MEANT } from "../../../change/change";
 import type { Resource } from "../../../change/deployed";
 import { deployed } from "../../../change/read";
-import { oneWay } from "../../../components/machines/images";
+import { warnIrreversibleUpgrade } from "../../../components/machines/images";
 import { plan } from "../../../plan/plan";
 import { BOOKWORM, images, mocked, paths, said, standing, TRIXIE } from "../../support/asked";
 import { dualStack, specOf } from "../../support/specs";
@@ -51,9 +51,12 @@ test("an upgrade is said to go one way; a newer build is not", async () => {
   const planned = plan(specOf(dualStack({ image: "next" })));
   const change = changeOf(planned, deployed(standing()), { ...NOTHING_MEANT, mayReplace: ALL });
   images(BOOKWORM, TRIXIE);
-  assert.match((await oneWay(planned, change))[0]!.cause, /^next has a newer MariaDB: .* only a backup leads back$/);
+  assert.match(
+    (await warnIrreversibleUpgrade(planned, change))[0]!.cause,
+    /^next has a newer MariaDB: .* only a backup leads back$/,
+  );
   for (const release of [BOOKWORM, TRIXIE]) {
     images(release, release);
-    assert.deepEqual(await oneWay(planned, change), []);
+    assert.deepEqual(await warnIrreversibleUpgrade(planned, change), []);
   }
 });

@@ -3,7 +3,7 @@ import { mkdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { describe, test } from "node:test";
 import { otherStackFiles } from "../../../config/folder";
-import { heldBy } from "../../../change/held";
+import { addressesInUse } from "../../../change/held";
 import type { Problem } from "../../../config/problems";
 import { plan } from "../../../plan/plan";
 import { checkTenants, type Held, NOTHING_HELD } from "../../../plan/lint/tenants";
@@ -158,7 +158,7 @@ describe("stack files of customers on one network", () => {
   test("keep nobody from running: what a stack has already is a warning, what it is to have is refused", () => {
     const [own, other] = [of(given(1)), of({ ...given(1), name: "copy" })];
     const all = refused(own, other);
-    const held = heldBy(deployed(stateOf(own.plan)));
+    const held = addressesInUse(deployed(stateOf(own.plan)));
     assert.deepEqual(checkTenants(own, [other], held), { problems: [], warnings: all });
 
     // Each of them by itself, on a stack that has all others.

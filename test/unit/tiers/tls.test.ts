@@ -5,7 +5,7 @@ import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { describe, test } from "node:test";
 import { changeOf } from "../../../change/change";
-import { otherTls, tlsSteps } from "../../../change/checks/tls";
+import { describeTlsChange, tlsSteps } from "../../../change/checks/tls";
 import type { Resource } from "../../../change/deployed";
 import { bundlesOf, changedFiles } from "../../../change/files";
 import { deployed } from "../../../change/read";
@@ -33,7 +33,7 @@ describe("database.tls", () => {
       for (const [to, now] of TLS_STEPS.entries()) {
         const next = found({ before: at(before), now: at(now) }).map(({ mend }) => /`tls: (\w+)`/.exec(mend)?.[1]);
         assert.deepEqual(next, Math.abs(to - from) > 1 ? [TLS_STEPS[to > from ? from + 1 : from - 1]] : []);
-        assert.equal(otherTls(PLANS[to]!, deployed(stateOf(PLANS[from]!))).length, from === to ? 0 : 1);
+        assert.equal(describeTlsChange(PLANS[to]!, deployed(stateOf(PLANS[from]!))).length, from === to ? 0 : 1);
       }
     assert.deepEqual(found({ now: at("required"), state: () => [] }), []);
   });

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { fc } from "../../support/draws";
-import { otherUsers } from "../../../change/databaseUsers";
+import { describeUserChanges } from "../../../change/databaseUsers";
 import { bundlesOf, changedFiles } from "../../../change/files";
 import { keysInTheClear } from "../../../config/pulumi";
 import { validate } from "../../../config/validate";
@@ -81,9 +81,9 @@ test("a password in the clear is refused", () => {
 
 test("a preview says once what comes, changes and goes, as long as one node has yet to hear", () => {
   const said = (before: object, now: object) =>
-    otherUsers(planned(now), { bundles: { ...bundles(before), "db-dc1": bundles(now)["db-dc1"]! } });
+    describeUserChanges(planned(now), { bundles: { ...bundles(before), "db-dc1": bundles(now)["db-dc1"]! } });
   assert.deepEqual(said(BLOG, BLOG), []);
-  assert.deepEqual(otherUsers(planned(BLOG), { bundles: {} }), []);
+  assert.deepEqual(describeUserChanges(planned(BLOG), { bundles: {} }), []);
   assert.deepEqual(said({}, BLOG), [
     "database.databases: blog is made, unless it is there",
     "database.users.wp: writes blog and reads app; one of that name that was made by hand is taken over",

@@ -1,0 +1,87 @@
+import { type Change, changeOf, type Cloud, type Intent, matched } from "../change/change";
+import { checkPasswordRotation } from "../change/checks/secrets";
+import { checkZoneCapacity } from "../change/checks/zones";
+import { refusals } from "../change/refuse";
+import { activeSecretVersions } from "../change/secretVersions";
+import { checkRunHistory, type RunHistory } from "../components/author";
+import { checkCloudResources, findStoppedServers, queryImagesAndZones } from "../components/machines/ask";
+import { withNovaFaults } from "../components/machines/failures";
+import { askHosts, objectionsOf } from "../components/machines/hosts";
+import { warnIrreversibleUpgrade } from "../components/machines/images";
+import { checkDepartingLoadBalancers } from "../components/machines/lost";
+import { warnAllocationPoolOverlap } from "../components/machines/pools";
+import { type NewAddress, newExternalAddresses } from "../components/machines/taken";
+import { checkCloudRole } from "../components/machines/unseen";
+import { firstOfEach } from "../config/problems";
+import type { LoadedStack } from "./loadStack";
+import type { RunOptions } from "./options";
+import { failOn, failUpOn, warn } from "./report";
+
+/** The difference between the plan and the deployed state, after all read-only checks have passed. */
+export interface CheckedDiff {
+  change: Change;
+  /** What the operator has allowed. With `cloud`, it lets `prepareCloud` recompute the change. */
+  intent: Intent;
+  cloud: Cloud;
+  newAddresses: NewAddress[];
+  history: RunHistory;
+}
+
+/** Compares the plan with the deployed state and the cloud, and fails if the change is unsafe or cannot succeed. Read-only. */
+export async function checkChange(stack: LoadedStack, options: RunOptions): Promise<CheckedDiff> {
+  const { plan, secrets, deployed } = stack;
+  const { isRecoveryRun, openCloudSession } = options;
+  const intent = readIntent(stack, options);
+  const { cloud, problems: imageAndZoneProblems } = await queryCloud(stack, intent, options);
+  const change = changeOf(plan, deployed, intent, cloud);
+  const changeWithFaults = await withNovaFaults(change, openCloudSession);
+
+  // A cluster whose state is lost looks new, but has to keep its root secret.
+  const isStateLost = isRecoveryRun && change.first;
+  failOn([
+    ...(isStateLost ? [] : refusals(plan, intent, secrets, deployed, changeWithFaults, cloud)),
+    ...(options.isTargetedRun ? [] : checkPasswordRotation(change)),
+    ...imageAndZoneProblems,
+    // A recovery run expects addresses to be taken: it looks for the resources that an interrupted run created.
+    ...(isRecoveryRun ? [] : await checkCloudResources(plan, deployed, changeWithFaults, openCloudSession)),
+  ]);
+  if (!options.isReadOnly) await checkServers(stack, change);
+
+  const history = await checkRunHistory(deployed, stack.name, options.overwriteRun, openCloudSession);
+  const newAddresses = newExternalAddresses(plan, deployed, change);
+  if (!isRecoveryRun)
+    failUpOn([...history.problems, ...(await checkCloudRole(plan, newAddresses, openCloudSession))], options);
+  // In `up`, prepareCloud runs this check once it has probed the zones.
+  if (options.isReadOnly) failOn(firstOfEach(checkZoneCapacity(change, cloud)));
+
+  warn(await warnIrreversibleUpgrade(plan, change));
+  if (newAddresses.length > 0) warn(await warnAllocationPoolOverlap(plan));
+  return { change, intent, cloud, newAddresses, history };
+}
+
+function readIntent({ spec }: LoadedStack, options: RunOptions): Intent {
+  return {
+    mayDelete: spec.mayDelete,
+    mayReplace: spec.mayReplace,
+    mayRepair: options.serversToReplace,
+    unheard: options.lostServers,
+    rebuilt: options.rebuiltServers,
+    unwell: options.unhealthyServers,
+    tlsStands: options.deployedDatabaseTls,
+  };
+}
+
+async function queryCloud({ plan, deployed }: LoadedStack, intent: Intent, options: RunOptions) {
+  const { cloud, problems } = await queryImagesAndZones(plan, matched(plan, deployed), intent);
+  // A new database password can only be sent to servers that are running.
+  const isRotatingPassword = activeSecretVersions(plan.secretVersions, deployed).databasePassword.length > 1;
+  const off =
+    isRotatingPassword && !options.isPreview ? await findStoppedServers(deployed, options.openCloudSession) : [];
+  return { cloud: { ...cloud, off }, problems };
+}
+
+/** The checks that connect to servers. A preview skips them, so it works without access to the servers. */
+async function checkServers({ spec, plan, secrets, deployed }: LoadedStack, change: Change): Promise<void> {
+  if (spec.machines.source === "existing") failOn(objectionsOf(await askHosts(plan, secrets), plan, secrets, deployed));
+  failOn(await checkDepartingLoadBalancers(change));
+}

@@ -1,0 +1,94 @@
+import * as pulumi from "@pulumi/pulumi";
+import { signatures } from "../change/author";
+import type { Change } from "../change/change";
+import { describeTlsChange } from "../change/checks/tls";
+import { describeUserChanges } from "../change/databaseUsers";
+import { bundlesOf } from "../change/files";
+import { describeCertificateChanges, describeSecretChanges, marksOf } from "../change/otherSecrets";
+import { begin, shortened } from "../change/rollout";
+import { describeRootSecretRotation } from "../change/roots";
+import { describeScriptUpgrade } from "../change/versions";
+import { words } from "../change/words";
+import { Cluster } from "../components/cluster";
+import { describe, type Description } from "../plan/describe";
+import { DerivedSecrets } from "../secrets/derive";
+import { changedReleases } from "../tiers/app/release";
+import type { LoadedStack } from "./loadStack";
+import type { RunOptions } from "./options";
+import type { PreparedDiff } from "./prepareCloud";
+
+/** The stack outputs. */
+export interface ClusterOutputs {
+  /** VIPs by name and address family. */
+  vips: Description["vips"];
+  /** The URLs of every service. */
+  urls: Description["urls"];
+  /** Every server with its addresses. */
+  servers: Description["servers"];
+  /** The addresses that HAProxy listens on, on every load balancer, whether or not it holds the VIP. */
+  listeners: Description["listeners"];
+  /** How to log in to each server with `sshPrivateKey`. */
+  ssh: Description["ssh"];
+  sshPrivateKey: pulumi.Output<string>;
+  /** The servers' host keys, as lines for known_hosts(5). */
+  sshKnownHosts: pulumi.Output<string[]>;
+  /** Present if the stack file accepts that losing one datacenter can cost the quorum. */
+  quorumRisk?: Description["quorumRisk"];
+}
+
+/** Prints a summary of the change and declares the cluster's Pulumi resources. */
+export function declareCluster(stack: LoadedStack, diff: PreparedDiff, options: RunOptions): ClusterOutputs {
+  const { spec, plan, secrets, deployed, nodeFiles, releases } = stack;
+  const { change, history, runNote } = diff;
+  const bundles = bundlesOf(plan, nodeFiles.samples);
+  const derived = DerivedSecrets.of(secrets, plan);
+  printSummary(stack, change, bundles, derived);
+
+  const cluster = new Cluster("cluster", {
+    plan,
+    secrets,
+    nodeFiles,
+    change,
+    begun: {
+      ...shortened(begin(plan, change, deployed, nodeFiles.samples), deployed),
+      by: history.by,
+      secrets: marksOf(plan, secrets, derived),
+      ...(runNote !== undefined && { note: runNote }),
+    },
+    publicKey: deployed.publicKey,
+    signatures: signatures(bundles, deployed, history.by),
+    releases,
+    inPart: options.isTargetedRun,
+    mayDestroy: spec.mayDestroy,
+  });
+  const { vips, urls, servers, listeners, ssh, quorumRisk } = describe(plan);
+  return {
+    vips,
+    urls,
+    servers,
+    listeners,
+    ssh,
+    sshPrivateKey: cluster.clientKey,
+    sshKnownHosts: cluster.knownHosts,
+    ...(quorumRisk !== undefined && { quorumRisk }),
+  };
+}
+
+function printSummary(
+  { plan, secrets, deployed, nodeFiles, releases }: LoadedStack,
+  change: Change,
+  bundles: Record<string, string>,
+  derived: DerivedSecrets,
+): void {
+  const lines = [
+    ...words(change, deployed, bundles),
+    ...describeTlsChange(plan, deployed),
+    ...describeUserChanges(plan, deployed),
+    ...describeCertificateChanges(plan, deployed),
+    ...describeSecretChanges(secrets, derived, deployed),
+    ...changedReleases(releases, deployed.releases),
+    ...describeRootSecretRotation(plan, secrets, deployed, change),
+    ...describeScriptUpgrade(nodeFiles, plan, deployed),
+  ];
+  if (lines.length > 0) void pulumi.log.info(`what this changes, by datacenter:\n${lines.join("\n")}`);
+}

@@ -1,0 +1,95 @@
+import * as pulumi from "@pulumi/pulumi";
+import { checkSshExposure, isNewCluster } from "../change/checks/access";
+import type { Deployed } from "../change/deployed";
+import { addressesInUse } from "../change/held";
+import { interruptedRunMessage } from "../change/refuse";
+import { withMigrationServers } from "../change/releases";
+import { rooted } from "../change/roots";
+import { standingOf } from "../change/standing";
+import { otherStackFiles, readOtherwise } from "../config/folder";
+import { keysInTheClear, readPulumiConfig } from "../config/pulumi";
+import type { Secrets, Spec } from "../config/spec";
+import { type NodeFiles, readNodeFiles } from "../node/files";
+import { readReleases } from "../operate/readReleases";
+import { readState } from "../operate/state/read";
+import { checkTenants } from "../plan/lint/tenants";
+import { load } from "../plan/load";
+import type { Plan } from "../plan/plan";
+import { tenantsOf } from "../plan/tenants";
+import { filesOf } from "../render/files";
+import { checkRendered } from "../render/lint/lint";
+import { type Releases, withReleases } from "../tiers/app/release";
+import type { RunOptions } from "./options";
+import { failOn, warn } from "./report";
+
+/** A valid configuration, its plan, and the deployed state that the plan will be compared with. */
+export interface LoadedStack {
+  name: string;
+  spec: Spec;
+  secrets: Secrets;
+  plan: Plan;
+  deployed: Deployed;
+  /** The scripts and sample applications that are installed on servers. */
+  nodeFiles: NodeFiles;
+  /** The application release of each server group. */
+  releases: Releases;
+}
+
+/**
+ * Reads the deployed state, validates the configuration and plans the cluster. Sends no request to the cloud.
+ *
+ * @param givenConfig the `ha-cluster:*` keys without their namespace, secrets in plain text. By default they are read from
+ * the stack file, which is then also checked for unencrypted secrets and compared with the project's other stack files.
+ */
+export async function loadStack(options: RunOptions, givenConfig?: Record<string, unknown>): Promise<LoadedStack> {
+  const name = pulumi.getStack();
+  const folder = process.cwd();
+  const usesStackFile = givenConfig === undefined;
+  const config = givenConfig ?? readPulumiConfig();
+  const nodeFiles = readServerScripts();
+  const deployed = await readDeployedState(name);
+
+  const loaded = load(config, name, new Date(), standingOf(deployed));
+  failOn([
+    ...(usesStackFile ? readOtherwise(folder, name, config) : []),
+    ...loaded.problems,
+    ...(usesStackFile ? keysInTheClear(config) : []),
+  ]);
+  if (!loaded.plan) throw new Error("Internal error: a valid configuration has no plan.");
+  const { spec, secrets } = loaded;
+
+  const { releases, ...releaseCheck } = await readReleases(spec, loaded.plan, folder, deployed);
+  const plan = withMigrationServers(withReleases(rooted(loaded.plan, secrets, deployed), releases), deployed);
+
+  const otherStacks = tenantsOf(usesStackFile ? otherStackFiles(folder, name) : []);
+  const thisStack = { file: `Pulumi.${name}.yaml`, cloud: options.cloudName, spec, plan };
+  const conflicts = checkTenants(thisStack, otherStacks.tenants, addressesInUse(deployed));
+  const sshExposure = checkSshExposure(config, plan);
+  failOn([...conflicts.problems, ...releaseCheck.problems, ...(isNewCluster(deployed) ? sshExposure : [])]);
+  failOn(checkRendered(plan, (server) => filesOf(plan, server, nodeFiles.samples)));
+  warn([...loaded.warnings, ...releaseCheck.warnings, ...sshExposure, ...otherStacks.warnings, ...conflicts.warnings]);
+
+  return { name, spec, secrets, plan, deployed, nodeFiles, releases };
+}
+
+function readServerScripts(): NodeFiles {
+  try {
+    return readNodeFiles();
+  } catch (error) {
+    // Pulumi prints a RunError without a stack trace.
+    throw new pulumi.RunError((error as Error).message);
+  }
+}
+
+async function readDeployedState(stack: string): Promise<Deployed> {
+  const deployed = await readState(`${pulumi.getOrganization()}/${pulumi.getProject()}/${stack}`).catch(
+    (error: unknown) => {
+      const cause = (error instanceof Error ? error.message : String(error)).replace(/\.$/, "");
+      throw new pulumi.RunError(
+        `Cannot read the Pulumi state of stack "${stack}": ${cause}. Nothing was changed. Check that \`pulumi stack export --stack ${stack}\` works.`,
+      );
+    },
+  );
+  if (deployed.begun.length > 0) throw new pulumi.RunError(interruptedRunMessage(deployed.begun, stack));
+  return deployed;
+}

@@ -1,0 +1,52 @@
+import * as pulumi from "@pulumi/pulumi";
+import { SWITCH_ALIASES, SWITCHES } from "../base/switches";
+import { cloudAccess, CloudSession } from "../operate/openstack/session";
+
+/** Everything that controls one run and is not cluster configuration. base/switches.ts describes each switch. */
+export interface RunOptions {
+  isPreview: boolean;
+  isRecoveryRun: boolean;
+  /** True for a preview or a recovery run: the program itself changes nothing and connects to no server. */
+  isReadOnly: boolean;
+  isTargetedRun: boolean;
+  lostServers: string[];
+  serversToReplace: string[];
+  rebuiltServers: string[];
+  unhealthyServers: string[];
+  overwriteRun: string | undefined;
+  deployedDatabaseTls: string | undefined;
+  /** The value of `openstack:cloud`: an entry of clouds.yaml. */
+  cloudName: string | undefined;
+  /** Logs in to the cloud that the OpenStack provider uses, for requests that the provider has no function for. */
+  openCloudSession: () => Promise<CloudSession>;
+}
+
+const OFF = ["0", "false", "no", "off"];
+
+/** Reads the run's switches from the environment. An empty variable counts as unset. */
+export function readRunOptions(env: NodeJS.ProcessEnv): RunOptions {
+  type Switch = keyof typeof SWITCHES;
+  const text = (key: Switch): string | undefined =>
+    [SWITCHES[key], SWITCH_ALIASES[key]].map((name) => name && env[name]?.trim()).find(Boolean);
+  const list = (key: Switch): string[] => text(key)?.split(/\s*,\s*/) ?? [];
+  const isOn = (key: Switch): boolean => !OFF.includes(text(key)?.toLowerCase() ?? "off");
+
+  const provider = new pulumi.Config("openstack");
+  const cloudName = provider.get("cloud");
+  const isPreview = pulumi.runtime.isDryRun();
+  const isRecoveryRun = isOn("recoveryRun");
+  return {
+    isPreview,
+    isRecoveryRun,
+    isReadOnly: isPreview || isRecoveryRun,
+    isTargetedRun: isOn("targetedRun"),
+    lostServers: list("lostServers"),
+    serversToReplace: list("serversToReplace"),
+    rebuiltServers: list("rebuiltServers"),
+    unhealthyServers: list("unhealthyServers"),
+    overwriteRun: text("overwriteRun"),
+    deployedDatabaseTls: text("deployedDatabaseTls"),
+    cloudName,
+    openCloudSession: () => CloudSession.open(cloudAccess({ cloud: cloudName, region: provider.get("region") }, env)),
+  };
+}

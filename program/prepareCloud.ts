@@ -1,0 +1,40 @@
+import { type Change, changeOf } from "../change/change";
+import { checkZoneCapacity } from "../change/checks/zones";
+import type { ZoneCapacity } from "../change/route";
+import { addPortAddresses } from "../components/machines/addresses";
+import { watchServerFailures } from "../components/machines/failures";
+import { probeZoneCapacity } from "../components/machines/room";
+import { probeAddresses } from "../components/machines/unseen";
+import { firstOfEach } from "../config/problems";
+import type { CheckedDiff } from "./checkChange";
+import type { LoadedStack } from "./loadStack";
+import type { RunOptions } from "./options";
+import { failOn, warn } from "./report";
+
+export interface PreparedDiff extends CheckedDiff {
+  /** The record of the latest run, as it is stored in the servers' descriptions. Absent in a read-only run. */
+  runNote?: string;
+}
+
+/**
+ * Sends the only write requests that are not Pulumi resources: probes for free addresses and zone capacity, additional
+ * addresses on the load balancers' ports, and the record of this run. Does nothing in a read-only run.
+ *
+ * @returns the diff, with server moves ordered by the capacity that was found
+ */
+export async function prepareCloud(stack: LoadedStack, diff: CheckedDiff, options: RunOptions): Promise<PreparedDiff> {
+  if (options.isReadOnly) return diff;
+  const { plan, deployed } = stack;
+  const { openCloudSession } = options;
+  failOn(await probeAddresses(plan, diff.newAddresses, openCloudSession));
+
+  const changeWith = (rooms: ZoneCapacity): Change => changeOf(plan, deployed, diff.intent, { ...diff.cloud, rooms });
+  const capacity = await probeZoneCapacity(deployed, plan.clusterName, changeWith, openCloudSession);
+  const cloud = { ...diff.cloud, rooms: capacity.rooms };
+  const change = changeWith(capacity.rooms);
+  failOn([...capacity.problems, ...firstOfEach(checkZoneCapacity(change, cloud))]);
+
+  failOn(await addPortAddresses(plan, change, openCloudSession));
+  if (plan.source === "openstack") void watchServerFailures(change, openCloudSession, warn);
+  return { ...diff, change, cloud, runNote: await diff.history.note() };
+}

@@ -1,0 +1,19 @@
+import * as pulumi from "@pulumi/pulumi";
+import { REFUSED } from "../change/takesBack";
+import { formatProblem, formatProblems, type Problem } from "../config/problems";
+import type { RunOptions } from "./options";
+
+/** Ends the run with a list of the problems, if there are any. */
+export function failOn(problems: readonly Problem[]): void {
+  if (problems.length > 0) throw new pulumi.RunError(formatProblems(problems, `stack ${pulumi.getStack()}`));
+}
+
+/** These problems fail `up`, but are only warnings in `preview`. */
+export function failUpOn(problems: readonly Problem[], { isPreview }: Pick<RunOptions, "isPreview">): void {
+  if (!isPreview) failOn(problems);
+  for (const problem of problems) void pulumi.log.warn(`${REFUSED}\n${formatProblem(problem)}`);
+}
+
+export function warn(warnings: readonly Problem[]): void {
+  for (const warning of warnings) void pulumi.log.warn(formatProblem(warning));
+}
