@@ -1,0 +1,195 @@
+import assert from "node:assert/strict";
+import { beforeEach, describe, test } from "node:test";
+import { stringify } from "yaml";
+import type { Resource } from "../../../change/deployed";
+import program from "../../../index";
+import { plan } from "../../../plan/plan";
+import { loadStack } from "../../../program/loadStack";
+import { readRunOptions } from "../../../program/options";
+import { BOOKWORM, cloud, images, TRIXIE } from "../../support/asked";
+import { RISK } from "../../support/changes";
+import { FOREIGN_ADDRESS, newPrivateKey, runProgram, type Scenario } from "../../support/program";
+import { dualStack, existing, type Raw, specOf } from "../../support/specs";
+import { stateOf } from "../../support/state";
+
+const ROOT_SECRET = "v2.fGh2Kd81mWq0zT9xQ7bV5nLr3Yc6Lm4PjA8sE1uH";
+const COMMON = { certificates: {}, services: { web: { http: 80, servers: "app" } }, rootSecret: ROOT_SECRET };
+const config = (changes: Raw = {}): Raw => dualStack({ ...COMMON, ssh: { allowedFrom: ["192.0.2.0/24"] }, ...changes });
+const deployed = (): Resource[] => stateOf(plan(specOf(config())));
+
+/** A deployed cluster whose state records run 1. */
+const afterFirstRun = (): Resource[] => [
+  ...deployed(),
+  {
+    urn: "urn:pulumi:dev::ha-cluster::ha-cluster:index:Cluster::cluster",
+    type: "ha-cluster:index:Cluster",
+    outputs: { rollout: { number: 1, left: {}, steps: [], made: [], by: { who: "ann@admin1", at: "2026-01-01" } } },
+  },
+];
+
+const NEWER_RUN = "ha-cluster: pulumi up 7, bob@admin2 at 2026-02-01";
+const FOREIGN_VIP = { vips: { www: { ipv4: FOREIGN_ADDRESS, ipv6: "2001:db8:45:67bb::1" } } };
+const SWAPPED_ZONES = {
+  datacenters: { dc1: { availabilityZone: "dc2" }, dc2: { availabilityZone: "dc1" }, dc3: {} },
+  mayReplace: ["lb-dc1", "db-dc1", "app-dc1-1", "lb-dc2", "db-dc2", "app-dc2-1"],
+};
+const BALANCER_GROUP = {
+  urn: "urn:pulumi:dev::ha-cluster::x::group-load-balancer",
+  type: "openstack:compute/serverGroup:ServerGroup",
+  id: "id-of-group",
+  outputs: { name: "dev-load-balancer" },
+};
+const external = dualStack()["external"] as { ipv4: object };
+const NEW_ADDRESSES = {
+  external: { ...external, ipv4: { ...external.ipv4, loadBalancers: ["203.0.113.51-203.0.113.53"] } },
+};
+
+beforeEach(() => {
+  images(BOOKWORM, TRIXIE);
+  cloud.left = {};
+  cloud.pools = {};
+  cloud.servers = Object.fromEntries(
+    SWAPPED_ZONES.mayReplace.map((id) => [
+      `id-of-${id}`,
+      { availabilityZone: id.split("-")[1]!, flavorName: "m1.small" },
+    ]),
+  );
+});
+
+const writes = (requests: string[]): string[] => requests.filter((request) => !request.startsWith("GET "));
+
+describe("each check stops `up` before a resource is declared", () => {
+  const port = { urn: "urn:pulumi:dev::ha-cluster::x::lb-dc1-external", type: "openstack:networking/port:Port" };
+  const namespaced = Object.entries(config()).map(([key, value]) => [`ha-cluster:${key}`, value] as const);
+  const hosts = existing("debian-12", COMMON) as { machines: object };
+  const cases: Record<string, [scenario: () => Scenario, error: RegExp]> = {
+    "unreadable state": [() => ({ config: config(), files: { pulumi: "#!/bin/sh\nexit 1\n" } }), /Pulumi state/],
+    "interrupted run": [
+      () => ({ config: config(), pending: [{ type: "creating", resource: port }] }),
+      /lb-dc1-external.* recover/,
+    ],
+    schema: [() => ({ config: config({ datacentres: {} }) }), /ha-cluster:datacentres/],
+    "unencrypted secret": [
+      () => ({ config: config({ vrrp: { password: "hunter22" } }), plainKeys: ["vrrp"] }),
+      /ha-cluster:vrrp\.password/,
+    ],
+    "conflict with another stack file": [
+      () => ({
+        config: config(),
+        files: {
+          "Pulumi.other.yaml": stringify({
+            config: { ...Object.fromEntries(namespaced), "ha-cluster:rootSecret": { secure: "v1:AAAA:AAAA" } },
+          }),
+        },
+      }),
+      /Pulumi\.other\.yaml/,
+    ],
+    "missing application release": [
+      () => ({ config: config({ appServers: { app: { runtime: "python", release: "missing.tar.gz" } } }) }),
+      /ha-cluster:appServers\.app\.release/,
+    ],
+    "SSH open to everyone": [() => ({ config: config({ ssh: {} }) }), /ha-cluster:ssh\.allowedFrom/],
+    "unsafe change": [
+      () => ({ config: config({ database: { engine: "postgresql" } }), state: deployed() }),
+      /ha-cluster:database\.engine/,
+    ],
+    "password rotation with stopped servers": [
+      () => ({ config: config({ secretVersions: { databasePassword: 2 } }), state: deployed() }),
+      /ha-cluster:secretVersions\.databasePassword/,
+    ],
+    "unknown image": [() => ({ config: config({ image: "debian-7" }) }), /ha-cluster:image/],
+    quota: [
+      () => {
+        cloud.left = { maxTotalInstances: 8 };
+        return { config: config() };
+      },
+      /quota of instances/,
+    ],
+    "existing hosts without SFTP": [
+      () => ({ config: { ...hosts, machines: { ...hosts.machines, privateKey: newPrivateKey() } } }),
+      /ha-cluster:machines\.loadBalancers\n.*lb1/,
+    ],
+    "unreachable load balancer that leaves": [
+      () => ({
+        config: config({ datacenters: { dc1: {}, dc2: {} }, quorumRisk: RISK, mayDelete: ["db-dc3"] }),
+        state: deployed(),
+      }),
+      /HA_CLUSTER_LOST_SERVERS=/,
+    ],
+    "newer run by another operator": [
+      () => ({ config: config(), state: afterFirstRun(), serverDescription: NEWER_RUN }),
+      /HA_CLUSTER_OVERWRITE_RUN=7/,
+    ],
+    "read-only login": [() => ({ config: config(), roles: ["reader"] }), /role member/],
+  };
+  for (const [name, [scenario, expected]] of Object.entries(cases))
+    test(name, async () => {
+      const { error = "", resources, requests } = await runProgram(program, scenario());
+      assert.match(error, expected);
+      assert.deepEqual({ resources, writes: writes(requests) }, { resources: [], writes: [] });
+    });
+});
+
+describe("write requests", () => {
+  const cases: Record<string, [scenario: () => Scenario, write: string, error: RegExp]> = {
+    "the probe for addresses of other projects": [
+      () => ({ config: config(FOREIGN_VIP) }),
+      "POST v2.0/ports",
+      /ha-cluster:vips\.www\.ipv4\n\s+203\.0\.113\.109 /,
+    ],
+    "the probe for zone capacity": [
+      () => ({ config: config(SWAPPED_ZONES), state: [...deployed(), BALANCER_GROUP] }),
+      "POST servers",
+      /ha-cluster:datacenters\.dc\d\.availabilityZone/,
+    ],
+    "new addresses on a load balancer's port": [
+      () => ({ config: config(NEW_ADDRESSES), state: deployed() }),
+      "PUT v2.0/ports/id-of-lb-dc3-external",
+      /disallowed by policy/,
+    ],
+  };
+  for (const [name, [scenario, write, expected]] of Object.entries(cases)) {
+    test(`up sends ${name}, and stops if the cloud refuses`, async () => {
+      const { error = "", resources, requests } = await runProgram(program, scenario());
+      assert.match(error, expected);
+      assert.ok(requests.includes(write), requests.join("\n"));
+      assert.deepEqual(resources, []);
+    });
+
+    test(`a preview declares the cluster without ${name}`, async () => {
+      const { error, resources, requests } = await runProgram(program, { ...scenario(), isPreview: true });
+      assert.equal(error, undefined);
+      assert.ok(resources.includes("lb-dc1-config"));
+      assert.notDeepEqual(requests, []);
+      assert.deepEqual(writes(requests), []);
+    });
+  }
+});
+
+test("a preview only warns about a newer run, and returns the stack outputs", async () => {
+  const scenario = { config: config(), state: afterFirstRun(), serverDescription: NEWER_RUN, isPreview: true };
+  const { result = {}, warnings } = await runProgram(program, scenario);
+  assert.match(warnings.join("\n"), /HA_CLUSTER_OVERWRITE_RUN=7/);
+  assert.deepEqual(Object.keys(result), [
+    "vips",
+    "urls",
+    "servers",
+    "listeners",
+    "ssh",
+    "sshPrivateKey",
+    "sshKnownHosts",
+  ]);
+});
+
+test("a preview warns about a VIP range that overlaps an allocation pool", async () => {
+  cloud.pools = { "203.0.113.0/24": [{ start: "203.0.113.90", end: "203.0.113.99" }] };
+  const { warnings } = await runProgram(program, { config: config(), isPreview: true });
+  assert.match(warnings.join("\n"), /ha-cluster:external\.vipRanges/);
+});
+
+test("loadStack takes a configuration as an argument", async () => {
+  const given = config({ vrrp: { password: "hunter22" } });
+  const { result, error } = await runProgram(() => loadStack(readRunOptions({}), given), { config: {} });
+  assert.equal(error, undefined);
+  assert.equal(result?.plan.loadBalancers.length, 3);
+});
