@@ -2,17 +2,17 @@ import { readFileSync, writeFileSync } from "node:fs";
 import { basename, dirname, join, relative } from "node:path";
 import { parseDocument, stringify } from "yaml";
 import { changeOf } from "../../change/change";
-import { neverBuilt, checkSshExposure } from "../../change/checks/access";
+import { isNewCluster, checkSshExposure } from "../../change/checks/access";
 import { type Deployed } from "../../change/deployed";
 import { standingOf } from "../../change/standing";
 import { bundlesOf } from "../../change/files";
-import { heldBy } from "../../change/held";
+import { addressesInUse } from "../../change/held";
 import { pin } from "../../change/pin";
 import { refusals } from "../../change/refuse";
-import { otherTls } from "../../change/checks/tls";
-import { otherCertificates } from "../../change/otherSecrets";
-import { migratedByStanding } from "../../change/releases";
-import { upgrade } from "../../change/versions";
+import { describeTlsChange } from "../../change/checks/tls";
+import { describeCertificateChanges } from "../../change/otherSecrets";
+import { withMigrationServers } from "../../change/releases";
+import { describeScriptUpgrade } from "../../change/versions";
 import { words } from "../../change/words";
 import { readStackFile } from "../../config/file";
 import { otherStackFiles, stackOf } from "../../config/folder";
@@ -76,10 +76,10 @@ async function printPlan(options: PlanOptions, [argument]: string[]): Promise<nu
   const emptyState = { servers: [], releases: {}, brought: {}, bundles: {} };
   const state = typeof deployed === "string" ? emptyState : deployed;
   const releaseInfo = await readReleases(spec, basePlan, dirname(file), state);
-  const plan = migratedByStanding(withReleases(basePlan, releaseInfo.releases), state);
+  const plan = withMigrationServers(withReleases(basePlan, releaseInfo.releases), state);
   const tenant = { file: basename(file), ...(cloud !== undefined && { cloud }), spec, plan };
   const otherStacks = tenantsOf(options.fileOnly ? [] : otherStackFiles(dirname(file), stack));
-  const inUse = typeof deployed === "string" ? NOTHING_HELD : heldBy(deployed);
+  const inUse = typeof deployed === "string" ? NOTHING_HELD : addressesInUse(deployed);
   const conflicts = checkTenants(tenant, otherStacks.tenants, inUse);
   const openSsh = checkSshExposure(raw, plan);
   const nodeFiles = readNodeFiles();
@@ -87,7 +87,7 @@ async function printPlan(options: PlanOptions, [argument]: string[]): Promise<nu
     ...checkRendered(plan, (node) => filesOf(plan, node, nodeFiles.samples)),
     ...conflicts.problems,
     ...releaseInfo.problems,
-    ...(typeof deployed !== "string" && neverBuilt(deployed) ? openSsh : []),
+    ...(typeof deployed !== "string" && isNewCluster(deployed) ? openSsh : []),
   ];
   if (planProblems.length > 0) return printProblems(planProblems, file);
   for (const warning of [warnings, releaseInfo.warnings, openSsh, otherStacks.warnings, conflicts.warnings].flat())
@@ -107,7 +107,7 @@ async function printPlan(options: PlanOptions, [argument]: string[]): Promise<nu
     if (refused.length > 0) return printProblems(refused, file);
     changes = [
       "To see the changes on existing hosts, run: pulumi preview --diff",
-      ...otherCertificates(plan, deployed),
+      ...describeCertificateChanges(plan, deployed),
       ...changedReleases(releaseInfo.releases, deployed.releases),
     ];
   } else {
@@ -117,10 +117,10 @@ async function printPlan(options: PlanOptions, [argument]: string[]): Promise<nu
     if (refused.length > 0) return printProblems(refused, file);
     const lines = [
       ...words(change, deployed, bundlesOf(plan, nodeFiles.samples)),
-      ...otherTls(plan, deployed),
-      ...otherCertificates(plan, deployed),
+      ...describeTlsChange(plan, deployed),
+      ...describeCertificateChanges(plan, deployed),
       ...changedReleases(releaseInfo.releases, deployed.releases),
-      ...upgrade(nodeFiles, plan, deployed),
+      ...describeScriptUpgrade(nodeFiles, plan, deployed),
     ];
     changes = [
       "what this changes, by datacenter:",
