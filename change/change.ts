@@ -1,6 +1,7 @@
 import { type Plan, type PlannedServer, serversOf } from "../plan/plan";
 import { type Deployed, type DeployedServer, OTHER_PUSHES, type OtherPush, type Versions } from "./deployed";
 import { afterOf } from "./after";
+import { type HealthTransition, planHealthTransition } from "./healthTransition";
 import { type Access, accessOf, loginOf, userAndKeys } from "./logins";
 import { type Move, movesOf, type Pause, pauseOf } from "./moves";
 import { suppliedOf } from "./releases";
@@ -114,6 +115,7 @@ export interface Change extends Matched, Access, Pick<Intent, "mayReplace"> {
   moves: Record<string, Move>;
   /** Between load balancers and applications, while some of those move. */
   pause?: Pause;
+  healthTransition?: HealthTransition;
   versions: Versions;
   /** Of the databases' account, if it ever got another one. */
   password?: PasswordChange;
@@ -172,6 +174,7 @@ export function changeOf(
   };
   const moves = movesOf(plan, kept, deployed);
   const pause = pauseOf(moves, kept, deployed);
+  const healthTransition = planHealthTransition(plan, deployed);
   const made = [...kept, ...unfinished];
   const reached = made.filter((pair) => !repaired(pair));
   const keys = made.flatMap(({ standing: { user } }) => (user === undefined ? [] : [userAndKeys(user)]));
@@ -230,6 +233,7 @@ export function changeOf(
     ) as Change["othersAfter"],
     moves,
     ...(pause && { pause }),
+    ...(healthTransition && { healthTransition }),
     versions,
     ...(password && { password }),
     supplied: suppliedOf(kept, [...replaced, ...kept.filter(repaired)], plan, deployed),

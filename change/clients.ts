@@ -23,6 +23,16 @@ const NOTICES: { line: RegExp; words: string }[] = [
     words:
       "connections: one address has no more than `clients.connections` at a time; `clients.unlimited` names networks where many clients share one",
   },
+  {
+    line: /http-check expect rstatus/,
+    words:
+      "health checks: without a path or status, 401, 403 and 404 on /healthz count as healthy; `services.<name>.healthCheck.path: /healthz` accepts only 200 to 399",
+  },
+  {
+    line: /^ +timeout check 4s\n +default-server inter \S+ fall \d+ rise \d+$/m,
+    words:
+      "health checks: the response may take 4 s, so a hanging server is removed after up to 10 s; `services.<name>.healthCheck.timeout: 2` restores the earlier 2 s",
+  },
 ];
 
 /**

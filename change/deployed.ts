@@ -62,6 +62,8 @@ export interface Deployed {
   signed: Record<string, string>;
   /** The same of the last push that was for the time until others had been changed; see change/moves.ts. */
   betweens: Record<string, string>;
+  /** Ids of the load balancers that have the Command of a health check transition; see change/healthTransition.ts. */
+  relaxedChecks?: string[];
   /** What the cloud was asked to create when a run was cut, by name: nobody knows whether it has. */
   begun: string[];
   /** After what that configuration was pushed, which had to be proved anew; by the ids of all that have one. */

@@ -103,11 +103,28 @@ export const EFFECTS: Record<string, KeyEffect> = {
   },
   "services.<name>.healthCheck": {
     effect: "handover",
-    words: "servers that do not answer the new one as it wants are out; refused by the push where none does",
+    words:
+      "servers that do not answer the new one as it wants are out; refused by the push where none does. Can be changed together with the release",
   },
   "services.<name>.healthCheck.path": { effect: "handover", words: "the same" },
   "services.<name>.healthCheck.host": { effect: "handover", words: "the same" },
   "services.<name>.healthCheck.status": { effect: "handover", words: "the same" },
+  "services.<name>.healthCheck.interval": {
+    effect: "handover",
+    words: "rollouts wait correspondingly longer for each server",
+  },
+  "services.<name>.healthCheck.timeout": {
+    effect: "handover",
+    words: "the push is refused if no server responds in time",
+  },
+  "services.<name>.healthCheck.rise": {
+    effect: "handover",
+    words: "rollouts wait correspondingly longer for each server",
+  },
+  "services.<name>.healthCheck.fall": {
+    effect: "handover",
+    words: "a server drains correspondingly longer before it is stopped",
+  },
   "services.<name>.hosts": {
     effect: "handover",
     words: "who asks for a name that goes gets another service, or a 404",

@@ -50,6 +50,7 @@ export function deployed(resources: readonly Resource[], pending: readonly Pendi
   const begun = cluster?.outputs?.["rollout"] as Begun | undefined;
   const noted = cluster?.outputs?.["publicKey"] ? cluster : of("openstack:compute/keypair:Keypair").get("keypair");
   const logins = Object.values((root?.outputs?.["ssh"] ?? {}) as Record<string, string>);
+  const relaxedChecks = [...commands.keys()].flatMap((name) => /^(.+)-relaxed-checks$/.exec(name)?.[1] ?? []);
   const found: Deployed = {
     servers: servers.sort((a, b) => (a.id < b.id ? -1 : 1)),
     traces: [...new Set([...ports.keys()].map((name) => name.replace(/-(external|internal)$/, "")))].filter(
@@ -81,6 +82,7 @@ export function deployed(resources: readonly Resource[], pending: readonly Pendi
     bundles,
     signed: signedIn(commands),
     betweens: bundlesIn(commands, "between", whole),
+    ...(relaxedChecks.length > 0 && { relaxedChecks }),
     begun: begunIn(pending, resources),
     versions: versionsIn(commands),
     releases: (cluster?.inputs?.["releases"] ?? {}) as Known,

@@ -5,6 +5,7 @@ import { noticed } from "./clients";
 import type { Change } from "./change";
 import type { Deployed } from "./deployed";
 import { changedFiles } from "./files";
+import { describeHealthTransition } from "./healthTransition";
 import type { PlannedServer } from "../plan/plan";
 import { KEEP_FILE, RELEASE_FILE } from "../tiers/app/release";
 import { RUNTIMES } from "../tiers/app/runtimes";
@@ -130,6 +131,7 @@ export function words(change: Change, deployed: Deployed, bundles: Record<string
     ...needless(change),
     ...way(change),
     ...inTurn(change.kept, deployed),
+    ...describeHealthTransition(change.healthTransition),
     ...accepted(change),
     ...forgotten(change),
     ...noticed(deployed, bundles),

@@ -99,6 +99,9 @@ export class Cluster extends pulumi.ComponentResource {
       app: (node, jump, gate) => new AppServer(node.id, { context, node, jump, gate }, parent),
     });
 
+    let finished: Gate = [...balancers, ...apps].map(({ done }) => done);
+    for (const { finishTransition } of balancers) if (finishTransition) finished = [finishTransition(finished)];
+
     const forgotten: pulumi.Resource[] = [];
     const everything = [...machines.shared, ...balancers, ...databases, ...stores, ...apps];
     if (machines instanceof OpenStackMachines) {

@@ -1,9 +1,12 @@
 import * as pulumi from "@pulumi/pulumi";
+import { isTransitionDue, withRelaxedChecks } from "../change/healthTransition";
 import type { PlannedLoadBalancer } from "../plan/plan";
+import { bundle } from "../render/bundle";
 import type { Context, Gate } from "./context";
 import { beforeStop } from "./farewell";
 import { recognised } from "./login";
-import { push } from "./push";
+import { preparePush, pushCommand } from "./push";
+import { ATTEMPTS, once } from "./remote";
 import type { Door } from "./machines/machine";
 
 export interface LoadBalancerArgs {
@@ -16,8 +19,10 @@ export interface LoadBalancerArgs {
 export class LoadBalancer extends pulumi.ComponentResource {
   readonly datacenter: string;
   readonly door: Door;
-  /** Finished when this load balancer serves what the plan says. */
+  /** Finished when this load balancer serves what the plan says, with relaxed health checks if `finishTransition` is set. */
   readonly done: pulumi.Resource;
+  /** Set during a health check transition: declares the push of the planned configuration, which waits for `gate`. */
+  readonly finishTransition?: (gate: Gate) => pulumi.Resource;
 
   constructor(name: string, args: LoadBalancerArgs, opts?: pulumi.ComponentResourceOptions) {
     super("ha-cluster:index:LoadBalancer", name, {}, opts);
@@ -30,7 +35,7 @@ export class LoadBalancer extends pulumi.ComponentResource {
     );
     this.datacenter = node.datacenter;
     this.door = machine.door;
-    this.done = push(
+    const { prerequisites, pushConfig } = preparePush(
       node.id,
       {
         role: node.role,
@@ -43,6 +48,30 @@ export class LoadBalancer extends pulumi.ComponentResource {
       { parent: this },
       recognised(node.id, machine, context, args.gate),
     );
+    const transition = context.change.healthTransition;
+    const due = isTransitionDue(transition);
+    const relaxed =
+      transition && (due || transition.earlier.includes(node.id))
+        ? once(
+            `${node.id}-relaxed-checks`,
+            {
+              door: machine.door,
+              script: pushCommand(node.role, "files"),
+              stdin: bundle(context.content(withRelaxedChecks(node, transition)).files),
+              attempts: ATTEMPTS.booting,
+              words: transition.label,
+              due,
+            },
+            { parent: this },
+            prerequisites,
+          )
+        : undefined;
+    if (relaxed && due) {
+      this.done = relaxed;
+      this.finishTransition = pushConfig;
+    } else {
+      this.done = pushConfig([]);
+    }
     this.registerOutputs({ serverId: machine.id, external: node.external });
   }
 }

@@ -50,6 +50,23 @@ export function push(
   opts: { parent: pulumi.Resource },
   gate: pulumi.Input<pulumi.Resource[]>,
 ): pulumi.Resource {
+  return preparePush(name, args, opts, gate).pushConfig([]);
+}
+
+export interface PreparedPush {
+  /** The steps that precede any push of the configuration. */
+  prerequisites: pulumi.Resource[];
+  /** Declares the last step, which also waits for `gate`. */
+  pushConfig: (gate: pulumi.Resource[]) => pulumi.Resource;
+}
+
+/** Declares all steps of {@link push} except the last. */
+export function preparePush(
+  name: string,
+  args: Push,
+  opts: { parent: pulumi.Resource },
+  gate: pulumi.Input<pulumi.Resource[]>,
+): PreparedPush {
   const root = asRoot(args.machine.door);
   const { after, othersAfter } = args.change;
   const scripts = bringScripts(name, args, opts, gate);
@@ -67,19 +84,19 @@ export function push(
   );
   const founding = args.founding && found(args.machine, args.founding, { ...opts, dependsOn: ready });
   const release = args.delivery && bring(name, args.delivery, args.machine, { ...opts, dependsOn: ready });
-  return remote(
-    `${name}-config`,
-    {
-      script: `${root}${pushCommand(args.role, "files", args.signature)}${afterwards(after[name])}`,
-      stdin: args.scripts.abridged(bundle(args.files)),
-      attempts: ATTEMPTS.booting,
-    },
-    args.machine,
-    {
-      ...opts,
-      dependsOn: [secrets, founding, release].filter((each) => each !== undefined),
-    },
-  );
+  const prerequisites = [secrets, founding, release].filter((each) => each !== undefined);
+  const pushConfig = (others: pulumi.Resource[]): pulumi.Resource =>
+    remote(
+      `${name}-config`,
+      {
+        script: `${root}${pushCommand(args.role, "files", args.signature)}${afterwards(after[name])}`,
+        stdin: args.scripts.abridged(bundle(args.files)),
+        attempts: ATTEMPTS.booting,
+      },
+      args.machine,
+      { ...opts, dependsOn: [...prerequisites, ...others] },
+    );
+  return { prerequisites, pushConfig };
 }
 
 /** In the login user's home. */

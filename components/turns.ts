@@ -1,5 +1,6 @@
 import type * as pulumi from "@pulumi/pulumi";
 import type { Change } from "../change/change";
+import { isTransitionDue } from "../change/healthTransition";
 import { inTheirTurn } from "../change/releases";
 import { isAlone, isWitnessFirst, lostFirst, standingFirst } from "../change/rollout";
 import { inTheirOrder, type Order } from "../change/route";
@@ -38,7 +39,16 @@ export function inTurn<Balancer extends Made, Database extends Made, Store exten
   plan: Plan,
   change: Pick<
     Change,
-    "created" | "kept" | "held" | "served" | "resized" | "replaced" | "pause" | "otherLength" | keyof Order
+    | "created"
+    | "kept"
+    | "held"
+    | "served"
+    | "resized"
+    | "replaced"
+    | "pause"
+    | "otherLength"
+    | "healthTransition"
+    | keyof Order
   >,
   gate: Gate,
   make: Makers<Balancer, Database, Store, App>,
@@ -52,7 +62,12 @@ export function inTurn<Balancer extends Made, Database extends Made, Store exten
   const stores: Store[] = [];
   const apps: App[] = [];
   const [hosts, others] = parted(inTheirTurn(plan.appServers, change), ({ host }) => host !== undefined);
-  for (const node of hosts) apps.push(make.app(node, undefined, apps.length > 0 ? last(apps) : gate));
+  // In a health check transition, no application server switches until every load balancer has relaxed its checks.
+  const relaxesChecks = isTransitionDue(change.healthTransition);
+  const addHosts = (after: Gate): void => {
+    for (const node of hosts) apps.push(make.app(node, undefined, apps.length > 0 ? last(apps) : after));
+  };
+  if (!relaxesChecks) addHosts(gate);
   const begin = apps.length > 0 ? last(apps) : gate;
   const addBalancers = (nodes: PlannedLoadBalancer[], after: Gate): void => {
     for (const node of nodes) {
@@ -88,7 +103,9 @@ export function inTurn<Balancer extends Made, Database extends Made, Store exten
   addStores(storesUnreached);
   // Applications are told of a store when it serves, and of a user when the databases have it.
   const users = plan.database?.access ? last(databases) : [];
-  const first = make.pause([...afterOthers(), ...last(stores), ...users], balancers[0]);
+  const relaxed = relaxesChecks ? last(balancers) : [];
+  if (relaxesChecks) addHosts(relaxed);
+  const first = make.pause([...afterOthers(), ...last(stores), ...users, ...relaxed], balancers[0]);
   const created = new Set(change.created.map(({ id }) => id));
   const [followers, leaders] = parted(others, (node) => created.has(node.id) && !leads(node));
   for (const node of leaders) apps.push(make.app(node, jump(jumps, node), apps.length > 0 ? last(apps) : first));

@@ -260,8 +260,7 @@ function buildService(name: string, service: StackFile["services"][string], file
 }
 
 function buildHealthCheck(given: StackFile["services"][string]["healthCheck"] = {}): HealthCheck {
-  const { path = "/healthz", ...others } = typeof given === "string" ? { path: given } : given;
-  return { path, ...others };
+  return typeof given === "string" ? { path: given } : given;
 }
 
 function sortedAddresses(texts: string[]): string[] {

@@ -160,11 +160,20 @@ export interface Timeouts {
 
 /** What every application server is asked for again and again. */
 export interface HealthCheck {
-  path: string;
+  /** Unless given, /healthz. Without `path` and `status`, 401, 403 and 404 also count as healthy. */
+  path?: string;
   /** The Host header; unless given, the name that clients ask for. */
   host?: string;
   /** What it has to answer; unless given, any status from 200 to 399. */
   status?: number;
+  /** Seconds between two checks. The defaults of these four keys are in plan/timers.ts. */
+  interval?: number;
+  /** Seconds to wait for the response. */
+  timeout?: number;
+  /** Consecutive successful checks that mark a server as up. */
+  rise?: number;
+  /** Consecutive failed checks that mark a server as down. */
+  fall?: number;
 }
 
 /** HTTP in the clear, HTTPS terminated at the load balancer, or both. */

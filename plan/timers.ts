@@ -40,6 +40,17 @@ export const HAPROXY_TIMERS: HaproxyTimers = {
   hardStopAfter: 600,
 };
 
+/**
+ * Defaults of an HTTP service's health check. `timeout` only limits the wait for the response: a refused connection fails at once,
+ * and a connection to a powered-off server after `interval`. 4 s is the most that still removes a hanging server within 10 s.
+ */
+export const HTTP_CHECK = {
+  interval: HAPROXY_TIMERS.inter,
+  timeout: 4,
+  rise: HAPROXY_TIMERS.rise,
+  fall: HAPROXY_TIMERS.fall,
+};
+
 /** Connections to the database stay open without traffic: pools keep them, and a query may take its time. */
 export const DATABASE_IDLE = 600;
 

@@ -29,7 +29,7 @@ import {
   type Stanza,
 } from "./network";
 import { type Extras, renderNftables } from "./nftables";
-import { renderHealth, renderProbes } from "./probes";
+import { HEALTH_FILE, HEALTH_SETTINGS_FILE, renderHealth, renderHealthSettings, renderProbes } from "./probes";
 import { RECOVER_SERVICE } from "./recover";
 import { relayFiles } from "./relay";
 import { updatesFiles } from "./updates";
@@ -213,7 +213,8 @@ export function appServerFiles(
     ...sampleFiles(node.runtime, samples),
     ...releaseFiles(node),
     file("/etc/ha-cluster/neighbours", renderNeighbours(node)),
-    file("/etc/ha-cluster/health", renderHealth(plan.loadBalancers[0]!.haproxy, node)),
+    file(HEALTH_FILE, renderHealth(plan.loadBalancers[0]!.haproxy, node)),
+    file(HEALTH_SETTINGS_FILE, renderHealthSettings(plan.loadBalancers[0]!.haproxy, node)),
     ...helpingUnits(node),
   ];
 }

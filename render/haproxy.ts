@@ -9,6 +9,7 @@ import type {
   UploadLimits,
 } from "../plan/haproxy";
 import type { ClientHeaders } from "../plan/headers";
+import { type HttpCheck, statusPattern } from "../plan/health";
 import type { HaproxyRelease } from "../plan/releases";
 import { waiting, waitingGlobal } from "./waiting";
 
@@ -251,7 +252,8 @@ ${
 `
     : `    option httpchk GET ${check.path} HTTP/1.1\\r\\nHost:\\ ${check.host}
 `
-}${check.status === undefined ? "" : `    http-check expect status ${check.status}\n`}`;
+}${expectedStatus(check)}${timeout("check", check.timeout)}    default-server inter ${duration(check.interval)} fall ${check.fall} rise ${check.rise}
+`;
     case "status":
       return `    option httpchk ${check.request}
     http-check expect status 200
@@ -264,6 +266,12 @@ ${
     default:
       return check satisfies never;
   }
+}
+
+/** `rstatus`, because haproxy accepts a list of statuses only from 2.2. */
+function expectedStatus(check: HttpCheck): string {
+  if (check.accepts !== undefined) return `    http-check expect rstatus ${statusPattern(check)}\n`;
+  return check.status === undefined ? "" : `    http-check expect status ${check.status}\n`;
 }
 
 /** Without `min-recv` haproxy waits for more of an answer that does not fit, until `timeout check`. */

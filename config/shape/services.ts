@@ -10,10 +10,14 @@ const healthCheck = z
       path: text("the path of the health check", "/healthz").optional(),
       host: text("the host name that the health check asks for", "www.example.com").optional(),
       status: wholeNumber("the status of an answer", 200, 599, 200).optional(),
+      interval: wholeNumber("a number of seconds", 1, 30, 5).optional(),
+      timeout: wholeNumber("a number of seconds", 1, 30, 10).optional(),
+      rise: wholeNumber("a number of checks", 1, 5, 3).optional(),
+      fall: wholeNumber("a number of checks", 1, 5, 3).optional(),
     }),
   ])
   .register(fields, {
-    what: "the path of the health check, or a map with `path`, `host` and `status`,",
+    what: "the path of the health check, or a map with `path`, `host`, `status`, `interval`, `timeout`, `rise` and `fall`,",
     example: "/healthz",
   });
 

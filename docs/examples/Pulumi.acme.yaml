@@ -48,7 +48,7 @@ config:
       https: 443
       certificate: www
       redirect: true # HTTP answers with a redirect to HTTPS
-      healthCheck: /healthz
+      # healthCheck: /healthz # set this if the application has a health endpoint
       servers: app
     queue: { vips: [queue], tcp: 5672, servers: worker }
   ha-cluster:clients:

@@ -47,7 +47,7 @@ config:
     www: { ipv4: 203.0.113.121 }
   ha-cluster:vrrp: { advertInterval: 1, routerIds: { ipv4: 22, ipv6: 24, internal: 23 }, authentication: false }
   ha-cluster:services:
-    web: { http: 80, healthCheck: /healthz }
+    web: { http: 80 }
 
   ha-cluster:appServers:
     app:

@@ -5,7 +5,6 @@ set -eu
 HAPROXY_CONFIG=/etc/haproxy/haproxy.cfg
 HAPROXY_STATS=/run/haproxy/admin.sock # "stats socket" in haproxy.cfg
 HAPROXY_MASTER=/run/haproxy-master.sock # -S in Debian's unit
-FAILED_SECONDS=7                      # until checks that hang have failed (plan/timers.ts: fall, inter and check)
 KEPT_SECONDS=10                       # for connections on which clients may ask again (plan/timers.ts: httpKeepAlive)
 LISTENERS=/etc/ha-cluster/listeners   # lines "ADDRESS PORT"
 
@@ -41,14 +40,36 @@ asks_otherwise() {
     return 1
 }
 
-asked_in() { grep -E '^backend |^ +(option httpchk|http-check|server) ' "$1" | sed -E 's/ maxconn [0-9]+//'; }
+asked_in() { grep -E '^backend |^ +(option httpchk|http-check|timeout check|server) ' "$1" | sed -E 's/ maxconn [0-9]+//'; }
 
 # still_served: the checks of before count until the new ones have failed, and by then every load balancer would ask like this one.
 still_served() {
     local lost
-    sleep "$FAILED_SECONDS"
+    sleep "$(haproxy_fall_seconds <$HAPROXY_CONFIG)"
     lost=$(haproxy_unserved | paste -s -d ' ')
-    [ -z "$lost" ] || fail "no server of $lost answers the health check as it is now: see its path, host and status in the stack file"
+    [ -z "$lost" ] || fail "no server of $lost answers the health check as it is now: see its path, host, status and timeout in the stack file"
+}
+
+# haproxy_fall_seconds <haproxy.cfg: how long the slowest backend takes to mark a hanging server as down, plus one second.
+haproxy_fall_seconds() {
+    awk '
+        function finish(    seconds) {
+            if (section == "defaults") { default_inter = inter; default_fall = fall; default_timeout = timeout }
+            seconds = fall * (inter + timeout)
+            if (seconds > longest) longest = seconds
+            inter = default_inter; fall = default_fall; timeout = default_timeout
+        }
+        function in_seconds(text) { return text ~ /ms$/ ? text / 1000 : text + 0 }
+        /^[a-z]/ { finish(); section = $1 }
+        $1 == "timeout" && $2 == "check" { timeout = in_seconds($3) }
+        $1 == "default-server" {
+            for (i = 2; i < NF; i++) {
+                if ($i == "inter") inter = in_seconds($(i + 1))
+                if ($i == "fall") fall = $(i + 1)
+            }
+        }
+        END { finish(); print int(longest) + 1 }
+    '
 }
 
 # haproxy_finish_forgotten: servers that are asked no more may be deleted as soon as all load balancers have been pushed to, but workers from before

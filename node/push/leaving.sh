@@ -6,7 +6,7 @@ set -eu
 # shellcheck disable=SC2034 # for farewell.sh and role-app-server.sh
 DRAIN_SECONDS=60 # for connections that are open; downloads that take longer are cut
 # shellcheck disable=SC2034 # for role-app-server.sh
-SEEN_SECONDS=3 # until the load balancers' checks have seen an application again (plan/timers.ts: rise and inter)
+SEEN_SECONDS=3 # until every load balancer has read the agent's new weight (plan/timers.ts: inter)
 # shellcheck disable=SC2034 # likewise
 START_SECONDS=120 # for an application to come up; most take some seconds
 # shellcheck disable=SC2034 # likewise

@@ -2,7 +2,7 @@ import { X509Certificate } from "node:crypto";
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import type { Plan } from "../../plan/plan";
-import { firstName } from "../../plan/health";
+import { firstName, statusPattern } from "../../plan/health";
 import { type Bind, type Frontend, type Haproxy, ruleFor } from "../../plan/haproxy";
 import type { Target } from "../traffic/traffic";
 import type { Vip } from "./record";
@@ -32,6 +32,7 @@ function target(plan: Plan, haproxy: Haproxy, frontend: Frontend, bind: Bind, fo
   return {
     url: `${frontend.scheme!}://${host}${port === standard ? "" : `:${port}`}${check?.kind === "http" ? check.path : "/"}`,
     ...(status !== undefined && { status }),
+    ...(check?.kind === "http" && { statusPattern: statusPattern(check) }),
     ...(bind.certificate === undefined ? {} : trust(plan, bind.certificate, folder)),
   };
 }

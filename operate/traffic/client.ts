@@ -100,8 +100,14 @@ class Client {
 const TICK = 1;
 const FLUSH = 100;
 
-function whyWrong({ status, contains }: ClientTarget, answered: number | undefined, body: string): string | undefined {
-  if (answered !== status) return `status ${answered ?? "missing"}`;
+function whyWrong(
+  { status, statusPattern, contains }: ClientTarget,
+  answered: number | undefined,
+  body: string,
+): string | undefined {
+  const isAccepted =
+    statusPattern === undefined ? answered === status : new RegExp(statusPattern).test(String(answered));
+  if (!isAccepted) return `status ${answered ?? "missing"}`;
   if (contains !== undefined && !body.includes(contains)) return `answer without ${JSON.stringify(contains)}`;
   return undefined;
 }

@@ -14,6 +14,8 @@ export interface Target {
   servername?: string;
   /** What an answer's status has to be; 200 unless given. */
   status?: number;
+  /** A regular expression for the accepted statuses; overrides `status`. */
+  statusPattern?: string;
   /** Text that the body has to contain. */
   contains?: string;
 }
@@ -53,9 +55,10 @@ export class Traffic {
   ) {
     this.streaks = targets.map(() => 0);
     const orders: Orders = {
-      targets: targets.map(({ url, caFile, servername, status = 200, contains }) => ({
+      targets: targets.map(({ url, caFile, servername, status = 200, statusPattern, contains }) => ({
         url,
         status,
+        ...(statusPattern === undefined ? {} : { statusPattern }),
         ...(caFile === undefined ? {} : { ca: readFileSync(caFile, "utf8") }),
         ...(servername === undefined ? {} : { servername }),
         ...(contains === undefined ? {} : { contains }),

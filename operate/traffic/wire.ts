@@ -15,6 +15,8 @@ export interface ClientTarget {
   ca?: string;
   servername?: string;
   status: number;
+  /** A regular expression for the accepted statuses; overrides `status`. */
+  statusPattern?: string;
   contains?: string;
 }
 

@@ -17,6 +17,7 @@ async function answers(release: Reader, observed: boolean): Promise<string[]> {
     // No health check comes to help.
     haproxy.timers = { ...haproxy.timers, inter: 3600 };
     for (const backend of haproxy.backends) {
+      if (backend.check.kind === "http") backend.check.interval = 3600;
       // Not all releases can read these.
       delete backend.uploads;
       delete backend.headers;

@@ -110,23 +110,25 @@ export class Passage {
 
   /** What haproxy last found of each server of the service web, for example `L7OK/200`; its management guide, `check_status`. */
   verdicts(): Promise<string[]> {
-    const ask = join(ROOT, "node", "push", "ask.sh");
-    const shown = (): string[] => {
-      const lines = this.haproxy.ask(
-        `sh ${ask} unix ${this.tree.locate("/run/haproxy/admin.sock")} 'show stat -1 4 -1'`,
-      );
-      const [names, ...servers] = lines
-        .trim()
-        .split("\n")
-        .map((line) => line.split(","));
-      const [status, code] = ["check_status", "check_code"].map((name) => names!.indexOf(name));
-      return servers.filter(([backend]) => backend === "web").map((each) => `${each[status!]!}/${each[code!]!}`);
-    };
+    const shown = (): string[] => this.statistics("web", "check_status", "check_code");
     return until(
       "haproxy's checks",
       () => Promise.resolve(shown()),
       (all) => all.length > 0 && all.every((each) => /^L[0-9A-Z]+\//.test(each)),
     );
+  }
+
+  /** For each server of a backend, these columns of haproxy's statistics, joined by a slash. */
+  statistics(backend: string, ...columns: string[]): string[] {
+    const ask = join(ROOT, "node", "push", "ask.sh");
+    const [names, ...servers] = this.haproxy
+      .ask(`sh ${ask} unix ${this.tree.locate("/run/haproxy/admin.sock")} 'show stat -1 4 -1'`)
+      .trim()
+      .split("\n")
+      .map((line) => line.split(","));
+    return servers
+      .filter(([name]) => name === backend)
+      .map((server) => columns.map((column) => server[names!.indexOf(column)]).join("/"));
   }
 
   async close(): Promise<void> {

@@ -4,6 +4,7 @@ import type { Duplex } from "node:stream";
 import type { Asked } from "./passage";
 
 let checked: Asked | undefined;
+let healthQuery = "";
 
 /** RFC 6455 section 4.2.2; haproxy looks at it where the client speaks HTTP/2. */
 function accepted(key: string | undefined): string {
@@ -19,6 +20,7 @@ function accepted(key: string | undefined): string {
  *   /close         and listens no more
  *   /?status=204   with that status
  *   /?after=2      after so many seconds
+ *   /set-health?status=404&after=2.5   makes /healthz of every server respond like that
  *
  * A header `X-Served-By` has its own address. One that wants another protocol gets one that says what it hears.
  */
@@ -32,9 +34,15 @@ for (const place of process.argv.slice(2)) {
     if (url !== "/checked" && !headers.some(([name]) => name === "x-forwarded-for")) checked = asked;
     if (url === "/close") server.close();
     response.setHeader("X-Served-By", address!);
-    response.statusCode = Number(/status=(\d+)/.exec(url!)?.[1] ?? 200);
+    if (url!.startsWith("/set-health?")) {
+      healthQuery = url!;
+      response.end();
+      return;
+    }
+    const query = url === "/healthz" ? healthQuery : url!;
+    response.statusCode = Number(/status=(\d+)/.exec(query)?.[1] ?? 200);
     const answer = JSON.stringify(url === "/checked" ? checked : asked);
-    setTimeout(() => response.end(answer), Number(/after=(\d+)/.exec(url!)?.[1] ?? 0) * 1000);
+    setTimeout(() => response.end(answer), Number(/after=([\d.]+)/.exec(query)?.[1] ?? 0) * 1000);
   })
     .on("upgrade", ({ headers }, socket: Duplex) => {
       socket.write(

@@ -32,7 +32,7 @@ test("everything left out has a default", () => {
         paths: [],
         redirect: false,
         timeouts: {},
-        healthCheck: { path: "/healthz" },
+        healthCheck: {},
         underscoresInHeaders: false,
         trustedProxies: [],
       },

@@ -5,6 +5,7 @@ set -eu
 . "$HERE/take-release.sh"
 . "$HERE/follow-release.sh"
 . "$HERE/workers.sh"
+. "$HERE/app-health.sh"
 . "$HERE/found-app-server.sh"
 for each in "$HERE"/runtime-*.sh; do
     # shellcheck source=/dev/null
@@ -20,7 +21,6 @@ APP_SECRET=/etc/ha-cluster/secrets/app.env
 APP_SETTINGS=/etc/ha-cluster/environment
 APP_SECRET_SETTINGS=/etc/ha-cluster/secrets/environment
 APP_READS=/etc/systemd/system/app.service.d/environment.conf
-APP_HEALTH=/etc/ha-cluster/health # lines "http PATH HOST STATUS" or "tcp": what load balancers ask for
 
 # runtime: what the application runs on, as its unit says: the one that comes, else the one that is here. Nothing on a fresh machine.
 runtime() {
@@ -52,9 +52,16 @@ app_server_daemons() {
 
 app_server_validate() { ! validate_in_view $APP_UNIT || "$(runtime)_validate"; }
 
-app_server_take() { release_take; }
+# While FORMER exists, an interrupted push may have left its release running. The baseline of that push still applies.
+app_server_take() {
+    release_take
+    [ -e "$FORMER" ] || app_record_baseline
+}
 
-app_server_ended() { release_drop; }
+app_server_ended() {
+    release_drop
+    [ -e "$FORMER" ] || rm -f "$APP_BASELINE"
+}
 
 app_server_apply() {
     local unseen answers
@@ -84,17 +91,18 @@ $(last_words app-agent)"
     fi
     unseen=$MOVED
     if [ -e "$LEAVING_MARK" ] || taken_linked; then unseen=yes; fi
+    [ -z "$WAY_BACK" ] || rm -f "$APP_BASELINE"
     answers=yes
     app_starts || answers=
     # Also where it does not: it may be well a moment later, and nobody could tell why load balancers get no answer. But a new release that
     # does not is shown to nobody: the one before comes first.
-    if [ -n "$answers" ] || [ -z "$MOVED" ] || [ -n "$WAY_BACK" ]; then leaving_accept_new; fi
+    if [ -n "$answers" ] || [ -z "$MOVED$APP_REGRESSED" ] || [ -n "$WAY_BACK" ]; then leaving_accept_new; fi
     [ -n "$answers" ] || fail "the application does not answer as load balancers want it: $APP_SAID
 $(app_last_words)"
     say "app: answers on $(app_address)"
     workers_apply
     # The next server stops only when load balancers send requests here again.
-    [ -z "$unseen" ] || sleep "$SEEN_SECONDS"
+    [ -z "$unseen" ] || app_wait_until_up
     if file_owned $RELEASE_SOCKET; then
         wait_for 20 gives_release || fail "the service that gives the release to others does not answer on port $RELEASE_PORT: $RELEASE_SAID
 $(last_words 'app-release*')"
@@ -135,7 +143,7 @@ app_server_leaves() {
     local port
     port=$(setting $APP_ENV LISTEN_PORT)
     leaving_refuse_new "$port"
-    sleep 2 # both checks of the load balancers have failed
+    app_wait_until_down
     wait_for "$DRAIN_SECONDS" leaving_nobody_on "$port" || say "connections that are left: $(leaving_clients "$port")"
     : >"$STOPPED"
     systemctl stop app
@@ -246,33 +254,9 @@ app_starts() {
 
 # app_answers_yet: 2 when there is nothing to wait for.
 app_answers_yet() {
-    ! app_answers || return 0
+    ! app_answers "$APP_BASELINE" || return 0
     case $APP_HEARD in [1-5]??) ;; *) return 1 ;; esac
     WRONG_SINCE=${WRONG_SINCE:-$(clock)}
     [ $(($(clock) - WRONG_SINCE)) -lt $((WRONG_SECONDS * 100)) ] || return 2
     return 1
-}
-
-# app_answers: whether load balancers would send it requests; otherwise "health" says why not.
-app_answers() {
-    local address port checks kind path host wanted
-    address=$(setting $APP_ENV LISTEN_ADDRESS)
-    [ "$address" != 0.0.0.0 ] || address=127.0.0.1
-    port=$(setting $APP_ENV LISTEN_PORT)
-    # A release before this one pushed no such file.
-    checks=$(cat $APP_HEALTH 2>/dev/null || echo "http /healthz $address:$port any")
-    while read -r kind path host wanted; do
-        if [ "$kind" = http ]; then
-            APP_HEARD=$("$HERE/ask.sh" status "$address" "$port" "$path" 3 '' "$host") || :
-        else
-            APP_HEARD=$("$HERE/ask.sh" tcp "$address" "$port" 3)
-        fi
-        APP_SAID="$APP_HEARD on http://$address:$port${path:-}${host:+ (Host: $host)}"
-        case $wanted/$APP_HEARD in
-        any/[23]?? | /open | "$APP_HEARD/$APP_HEARD") ;;
-        *) return 1 ;;
-        esac
-    done <<END
-$checks
-END
 }

@@ -17,11 +17,14 @@ run_it() {
     local answers
     app_release_loads
     app_restart
+    [ -z "$1" ] || rm -f "$APP_BASELINE"
     answers=yes
     app_starts || answers=
     if [ -n "$answers$1" ]; then leaving_accept_new; fi
     [ -n "$answers" ] || fail "the application does not answer as load balancers want it: $APP_SAID
 $(app_last_words)"
+    # The next server may go once load balancers send requests here again.
+    [ -n "$1" ] || app_wait_until_up
 }
 
 # workers_follow: the release serves, whatever becomes of those: one of the stack file's may be of a later release.
@@ -47,7 +50,7 @@ finish() {
         lead_to_release "$former"
         settle_step run_it BACK
     fi
-    rm -rf "$INCOMING"
+    rm -rf "$INCOMING" "$APP_BASELINE"
     exit "$code"
 }
 
@@ -80,14 +83,14 @@ mkdir -p "$INCOMING/files"
 : >"$INCOMING/paths"
 
 former=$(readlink "$CURRENT")
+# A rollback may return to a release that had no health endpoint yet.
+if [ "$release" = "$(cat "$PREVIOUS" 2>/dev/null)" ]; then rm -f "$APP_BASELINE"; else app_record_baseline; fi
 UNDER_WAY=yes
 lead_to_release "$release"
 settle_step run_it ""
 if [ -z "$STEP_FAILED" ]; then
     UNDER_WAY=
     workers_follow
-    # The next server may go once load balancers send requests here again.
-    sleep "$SEEN_SECONDS"
     echo "$former" >"$PREVIOUS"
     say "this server runs $release, and ran $former before"
     exit 0

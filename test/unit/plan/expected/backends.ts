@@ -73,7 +73,7 @@ function* checkService(service: Service, backend: Backend | undefined, apps: Bac
     yield contradiction(`${path}.servers`, `${name} is only a backup, so it idles while the others work`, FILE);
   }
   const is = backend.check.kind === "http" ? backend.check.path : backend.check.kind;
-  const wants = service.kind === "http" ? service.healthCheck.path : "tcp";
+  const wants = service.kind === "http" ? (service.healthCheck.path ?? "/healthz") : "tcp";
   if (is !== wants) {
     yield contradiction(`${path}.healthCheck`, `its backend checks ${is} rather than ${wants}`, FILE);
   }
