@@ -1,0 +1,126 @@
+import assert from "node:assert/strict";
+import { readFileSync } from "node:fs";
+import { join } from "node:path";
+import { describe, test } from "node:test";
+import { parse, stringify } from "yaml";
+import { exec, type Result } from "../../../operate/exec";
+import { assertStillHas, type Config, listFields, releasedState, ROOT, STACKS } from "./released";
+import { Sandbox } from "./sandbox";
+
+const { scripts } = JSON.parse(readFileSync(join(ROOT, "package.json"), "utf8")) as { scripts: Record<string, string> };
+
+/** Runs `npm run SCRIPT -- ARGUMENTS` without the start-up time of npm. */
+function npmRun(sandbox: Sandbox, commandLine: string): Promise<Result> {
+  const [script, ...args] = commandLine.split(" ");
+  const env = { ...sandbox.env, PATH: `${sandbox.env["PATH"]!}:${join(ROOT, "node_modules", ".bin")}` };
+  return exec("sh", ["-c", `${scripts[script!]!} "$@"`, "sh", ...args], { cwd: ROOT, env });
+}
+
+function writeStackFile(sandbox: Sandbox): string {
+  const encrypted = { secure: "v1:abc" };
+  const { www } = STACKS["dual-stack"]["certificates"] as Record<string, Config>;
+  const config = {
+    ...STACKS["dual-stack"],
+    rootSecret: encrypted,
+    certificates: { www: { ...www, privateKey: encrypted } },
+  };
+  const entries = Object.entries(config).map(([key, value]) => [`ha-cluster:${key}`, value] as const);
+  return sandbox.write("Pulumi.acme.yaml", stringify({ config: Object.fromEntries(entries) }));
+}
+
+test("package.json has the released npm scripts", () => assertStillHas("npm-scripts", Object.keys(scripts)));
+
+/** Every released subcommand and flag of the commands that work on a deployed stack. */
+const COMMAND_LINES = [
+  "preflight --json",
+  "preflight --diff",
+  "verify --json --strict --repair --replace-servers",
+  "recover run --unlock",
+  "recover database --lost db-dc1 --lost db-dc2 --yes",
+  "replace --yes --unheard lb-dc1",
+  "patch --only lb-dc1 lb-dc2 --only db-dc1,db-dc2 --reboot always --dry-run --list --yes",
+  "release --group app --to previous",
+  "server status",
+  "server drain app-dc1-1 app-dc2-1 --seconds 5 --force",
+  "server ready app-dc1-1",
+  "backup now",
+  "backup list",
+  "backup check 0123abcd",
+  "restore --from 0123abcd --untried --discard --yes",
+  "restore --at 2026-01-01T00:00:00Z --database shop --beside",
+  "restore --reopen",
+  "drill --fault writer-killed --of database --from env --out drills --hold 5 --rate 10 --yes",
+];
+
+/** The fake `pulumi` has no such stack. A command that asks for it has accepted its arguments, and then stops. */
+async function queriesStack(commandLine: string): Promise<{ queried: boolean; result: Result }> {
+  const sandbox = new Sandbox();
+  const result = await npmRun(sandbox, `${commandLine} --stack acme --config-file ${writeStackFile(sandbox)}`);
+  return { queried: /--stack acme\b/.test(sandbox.pulumiCalls()), result };
+}
+
+describe("released flags", { concurrency: 2 }, () => {
+  for (const commandLine of COMMAND_LINES)
+    test(commandLine, async () => {
+      const { queried, result } = await queriesStack(commandLine);
+      assert.ok(queried, result.stderr);
+    });
+
+  test("an unknown flag exits with 2 before the stack is queried", async () => {
+    const { queried, result } = await queriesStack("verify --nonsense");
+    assert.deepEqual([queried, result.code], [false, 2]);
+  });
+
+  for (const commandLine of ["plan --help", "backup -h"])
+    test(commandLine, async () => {
+      const { code, stdout } = await npmRun(new Sandbox(), commandLine);
+      assert.equal(code, 0);
+      assert.match(stdout, / --\w+/);
+    });
+
+  test("drill --list names the released faults", async () => {
+    const { stdout } = await npmRun(new Sandbox(), "drill --list");
+    assertStillHas("drill-faults", stdout.match(/^[a-z][a-z0-9-]+(?= )/gm) ?? []);
+  });
+
+  test("plan FILE --alone --files ID prints the files of a server without reading the state", async () => {
+    const sandbox = new Sandbox();
+    const { stdout } = await npmRun(sandbox, `plan ${writeStackFile(sandbox)} --alone --files lb-dc1`);
+    assert.match(stdout, /^==> \/etc\/haproxy\/haproxy\.cfg /m);
+    assert.equal(sandbox.pulumiCalls(), "");
+  });
+
+  test("plan FILE --alone --pin writes the slots into the file", async () => {
+    const sandbox = new Sandbox();
+    const file = writeStackFile(sandbox);
+    assert.equal((await npmRun(sandbox, `plan ${file} --alone --pin`)).code, 0);
+    const { config } = parse(readFileSync(file, "utf8")) as { config: Config };
+    assertStillHas("plan-pin", listFields("datacenters", config["ha-cluster:datacenters"], /^$/));
+  });
+});
+
+describe("released output fields", { concurrency: 2 }, () => {
+  test("plan", async () => {
+    const sandbox = new Sandbox();
+    const { stdout } = await npmRun(sandbox, `plan ${writeStackFile(sandbox)} --alone`);
+    assertStillHas("plan-output", listFields("plan", parse(stdout), /./));
+  });
+
+  test("verify --json, with a state written by 1ccc81ab", async () => {
+    const sandbox = new Sandbox();
+    const state = releasedState();
+    // Without URLs, verify sends no HTTP request.
+    Object.assign(state.find(({ type }) => type === "pulumi:pulumi:Stack")!.outputs, { urls: [], quorumRisk: "text" });
+    sandbox.setState(state);
+    const { stdout } = await npmRun(sandbox, "verify --json --stack acme");
+    assertStillHas("verify-json", listFields("verify", JSON.parse(stdout), /\.(where|what|expected|found|mend)$/));
+  });
+
+  test("preflight --json", async () => {
+    const sandbox = new Sandbox();
+    sandbox.setConfig(STACKS["existing-hosts"]);
+    const { code, stdout } = await npmRun(sandbox, "preflight --json --stack acme");
+    assert.equal(code, 1);
+    assertStillHas("preflight-json", listFields("preflight", JSON.parse(stdout), /\.(what|mend)$/));
+  });
+});

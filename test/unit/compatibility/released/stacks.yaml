@@ -1,0 +1,94 @@
+# The ha-cluster:* keys of three stacks, with secrets decrypted. The keys and passwords were generated for these tests.
+dual-stack: &dual-stack
+  rootSecret: fGh2-of-the-tests-9xQ7-32-long-Lm4P
+  customer: acme
+  datacenters: { dc1: {}, dc2: {}, dc3: {} }
+  external: &external
+    ipv4: { cidr: 203.0.113.0/24, gateway: 203.0.113.1 }
+    ipv6: { prefix: "2001:db8:45::/48", gateway: "2001:db8:45::1" }
+    vipRanges: [203.0.113.96/28, "2001:db8:45:67bb::/64"]
+  internal: &internal { cidr: 198.51.100.0/24, vip: 198.51.100.1 }
+  vips: &vips { www: { ipv4: 203.0.113.100, ipv6: "2001:db8:45:67bb::1" } }
+  services: { web: { http: 80, https: 443, certificate: www, servers: app } }
+  certificates:
+    www:
+      certificate: |
+        -----BEGIN CERTIFICATE-----
+        MIIBoTCCAUegAwIBAgIUGkt+IDRuHY/gpyFRKwSfwA2kSEowCgYIKoZIzj0EAwIw
+        GjEYMBYGA1UEAwwPd3d3LmV4YW1wbGUuY29tMCAXDTI2MTIzMDExMzgxNFoYDzIx
+        MjYxMjA2MTEzODE0WjAaMRgwFgYDVQQDDA93d3cuZXhhbXBsZS5jb20wWTATBgcq
+        hkjOPQIBBggqhkjOPQMBBwNCAASWyzzIjTL6uv2rqYkknzu7lZqDr3h3G9tNLvKb
+        YsDs069ayH7u3V7bHjGhixW2UnpFnztW9WniIwNedwbhdH3oo2kwZzAdBgNVHQ4E
+        FgQUd9G1/CS2H5LmGe+aLaBvTcOTr98wHwYDVR0jBBgwFoAUd9G1/CS2H5LmGe+a
+        LaBvTcOTr98wGgYDVR0RBBMwEYIPd3d3LmV4YW1wbGUuY29tMAkGA1UdEwQCMAAw
+        CgYIKoZIzj0EAwIDSAAwRQIgGXV7NEq5ecXGkCrVzFotRb8liDrCqTz/0ahW3E7+
+        aowCIQCp+w4bwcrdadMvV2FWPmIbQLGO1z8tZTSlgZROL561bQ==
+        -----END CERTIFICATE-----
+      privateKey: |
+        -----BEGIN PRIVATE KEY-----
+        MIGHAgEAMBMGByqGSM49AgEGCCqGSM49AwEHBG0wawIBAQQgyM4DlTuEhijHKWH+
+        UcZbJwID43HRNBWwuN0mb8Nd+QyhRANCAASWyzzIjTL6uv2rqYkknzu7lZqDr3h3
+        G9tNLvKbYsDs069ayH7u3V7bHjGhixW2UnpFnztW9WniIwNedwbhdH3o
+        -----END PRIVATE KEY-----
+  appServers: { app: { runtime: python, perDatacenter: 1 } }
+  database: { engine: galera }
+  ssh: { allowedFrom: [192.0.2.0/28] }
+
+postgresql:
+  <<: *dual-stack
+  rootSecret: v2.fGh2-of-the-tests-9xQ7-32-long-Lm4P
+  datacenters: { dc1: {}, dc2: {}, dc3: { witness: true } }
+  appServers: { app: { runtime: python, perDatacenter: 1, release: site, secrets: { API_KEY: key-of-the-tests } } }
+  database:
+    engine: postgresql
+    users: { reports: { password: password-of-the-tests, reads: [app] } }
+  stores:
+    redis: {}
+    mongodb:
+      version: 8.0.23
+      repositoryKey: &repository-key |
+        -----BEGIN PGP PUBLIC KEY BLOCK-----
+
+        mDMEay/DihYJKwYBBAHaRw8BAQdAEmCoX8CU7RIvSSm/WGZj9fxg1T0Cf4ymlY64
+        jXNihGa0Bm5vYm9keYiQBBMWCAA4FiEENgSWAa4PcdB/725GPICt5Ujg+yMFAmsv
+        w4oCGwMFCwkIBwIGFQoJCAsCBBYCAwECHgECF4AACgkQPICt5Ujg+yNvAAD9Fvsg
+        pD7sprp1bcPpHkALy24SmCQGOBtKqxsl/HHd32gBAM+/o9WOwE6XvfauvyjSB0x9
+        EqCSYmoOCVx5BS6A990C
+        =GZe4
+        -----END PGP PUBLIC KEY BLOCK-----
+    elasticsearch: { version: 8.19.21, repositoryKey: *repository-key }
+  backup:
+    host: backup.example.com
+    user: acme
+    hostKey: &host-key ssh-ed25519 AAAAC3NzaC1lZDI1NTE5AAAAIAABAgMEBQYHCAkKCwwNDg8QERITFBUWFxgZGhscHR4f
+    path: /srv/backups/acme
+    password: backup-password-of-the-tests-5Tq8
+    privateKey: &private-key |
+      -----BEGIN OPENSSH PRIVATE KEY-----
+      b3BlbnNzaC1rZXktdjEAAAAABG5vbmUAAAAEbm9uZQAAAAAAAAABAAAAMwAAAAtzc2gtZW
+      QyNTUxOQAAACBlUvk+r5ST0We+ASEyjAW9Cpkv6tZwZruQwSwKN1r41gAAAIiW6lZPlupW
+      TwAAAAtzc2gtZWQyNTUxOQAAACBlUvk+r5ST0We+ASEyjAW9Cpkv6tZwZruQwSwKN1r41g
+      AAAECf7Wv3iIMPgL98QXgnhvjuZmoWZZCOWbJPRZoLecieoGVS+T6vlJPRZ74BITKMBb0K
+      mS/q1nBmu5DBLAo3WvjWAAAABHRlc3QB
+      -----END OPENSSH PRIVATE KEY-----
+
+existing-hosts:
+  rootSecret: v2.fGh2-of-the-tests-9xQ7-32-long-Lm4P
+  datacenters: { dc1: {}, dc2: {}, dc3: {} }
+  external: *external
+  internal: *internal
+  vips: *vips
+  services: { web: { http: 80, servers: app } }
+  vrrp: { password: hunter2 }
+  machines:
+    source: existing
+    privateKey: *private-key
+    loadBalancers:
+      dc1: { hostname: lb1, release: debian-12, user: ops, hostKey: *host-key, internal: 198.51.100.11, external: { ipv4: 203.0.113.11, ipv6: "2001:db8:45:67a1::1" } }
+      dc2: { hostname: lb2, release: debian-12, user: ops, hostKey: *host-key, internal: 198.51.100.12, external: { ipv4: 203.0.113.12, ipv6: "2001:db8:45:67a2::1" } }
+      dc3: { hostname: lb3, release: debian-12, user: ops, hostKey: *host-key, internal: 198.51.100.13, external: { ipv4: 203.0.113.13, ipv6: "2001:db8:45:67a3::1" } }
+  appServers:
+    app:
+      hosts:
+        web1: { datacenter: dc1, internal: 198.51.100.31, user: ops, hostKey: *host-key }
+        web2: { datacenter: dc2, internal: 198.51.100.32, user: ops, hostKey: *host-key }

@@ -1,0 +1,109 @@
+import assert from "node:assert/strict";
+import { execFileSync } from "node:child_process";
+import { mkdirSync } from "node:fs";
+import { join } from "node:path";
+import { describe, test } from "node:test";
+import { runProgram } from "./program";
+import { assertStillHas, type Config, releasedState, STACKS, type StateResource } from "./released";
+import { Sandbox } from "./sandbox";
+import { listStoredValues, resourceName } from "./stored-values";
+
+const DUAL_STACK = STACKS["dual-stack"];
+
+const WITHOUT_DC3 = {
+  datacenters: { dc1: {}, dc2: {} },
+  quorumRisk: { acceptedBy: "J. Doe", on: "2026-11-22" },
+  mayDelete: ["db-dc3"],
+};
+
+const sandbox = new Sandbox();
+mkdirSync(join(sandbox.path, "site"));
+sandbox.write("site/wsgi.py", "application = None\n");
+
+// A git checkout, so that each run records its commit and the hash of its stack file.
+sandbox.write("Pulumi.acme.yaml", "config: {}\n");
+for (const args of ["init", "config user.name Ann", "config user.email ann@example.com", "add .", "commit -m test"])
+  execFileSync("git", args.split(" "), { cwd: sandbox.path, env: sandbox.env, stdio: "ignore" });
+
+/** The released state was written from a commit that the sandbox lacks. This variable allows overwriting run 1. */
+const OVERWRITE = { HA_CLUSTER_MAY_TAKE_BACK: "1" };
+
+function previewChange(changes: Config, state = releasedState(), env = {}): Promise<StateResource[]> {
+  return runProgram(sandbox, { ...DUAL_STACK, ...changes }, { state, env, preview: true });
+}
+
+function isRefusal(error: unknown): boolean {
+  return error instanceof Error && "__pulumiRunError" in error;
+}
+
+describe("a new cluster has the released URNs, cloud names, state properties, passwords and outputs", () => {
+  for (const [name, config] of Object.entries(STACKS))
+    test(name, async () => assertStillHas(name, listStoredValues(await runProgram(sandbox, config))));
+});
+
+describe("a state written by 1ccc81ab", () => {
+  test("is read as a finished deployment that keeps all its resources", async () => {
+    const state = releasedState();
+    const next = await runProgram(sandbox, DUAL_STACK, { state, env: OVERWRITE });
+    const urns = next.map(({ urn }) => urn);
+    assert.deepEqual(
+      state.map(({ urn }) => urn).filter((urn) => !urns.includes(urn)),
+      [],
+    );
+    const { number, made, left } = next.find((each) => resourceName(each) === "cluster")!.outputs["rollout"] as Config;
+    assert.deepEqual({ number, made, left }, { number: 2, made: [], left: {} });
+  });
+
+  test("still detects a different root secret", async () => {
+    await assert.rejects(previewChange({ rootSecret: "Zk81-another-secret-7pW3-32-long-Qe9" }), isRefusal);
+  });
+
+  const changes: Record<string, Config> = {
+    "rotate-secrets": { secretVersions: { databasePassword: 2, sshKey: 2, hostKeys: 2 } },
+    "change-ports": {
+      appServers: { app: { runtime: "python", perDatacenter: 1, port: 9000 } },
+      database: { engine: "galera", port: 3307 },
+    },
+    "resize-servers": { loadBalancers: { flavor: "m1.large" } },
+    "remove-datacenter": WITHOUT_DC3,
+  };
+  for (const [name, keys] of Object.entries(changes))
+    test(`${name} stores the released values`, async () => {
+      assertStillHas(name, listStoredValues(await previewChange(keys)));
+    });
+
+  test("an interrupted run is recognized and resumed", async () => {
+    const state = releasedState().filter((each) => resourceName(each) !== "cluster-protection");
+    assertStillHas("resume-interrupted", listStoredValues(await previewChange({}, state)));
+  });
+
+  test("an interrupted change of ports is reverted", async () => {
+    const isStarted = (each: StateResource): boolean => /^cluster$|^lb-dc1-between$/.test(resourceName(each));
+    const started = (await previewChange(changes["change-ports"]!)).filter(isStarted);
+    const state = [...releasedState().filter((each) => !isStarted(each)), ...started];
+    assertStillHas("revert-interrupted", listStoredValues(await previewChange({}, state)));
+  });
+});
+
+describe("documented environment variables", () => {
+  test("HA_CLUSTER_MAY_TAKE_BACK allows overwriting the run with that number", async () => {
+    const run = (env: Record<string, string>) => runProgram(sandbox, DUAL_STACK, { state: releasedState(), env });
+    await assert.rejects(run({ HA_CLUSTER_MAY_TAKE_BACK: "7" }), isRefusal);
+    await run({ HA_CLUSTER_MAY_TAKE_BACK: "1" });
+  });
+
+  test("HA_CLUSTER_TLS allows skipping TLS steps", async () => {
+    const keys = { database: { engine: "galera", tls: "required" } };
+    await assert.rejects(previewChange(keys), isRefusal);
+    await previewChange(keys, releasedState(), { HA_CLUSTER_TLS: "required" });
+  });
+
+  test("HA_CLUSTER_UNHEARD removes servers without decommissioning them", async () => {
+    const next = await previewChange(WITHOUT_DC3, releasedState(), { HA_CLUSTER_UNHEARD: "lb-dc3,db-dc3" });
+    // Without the variable, remove-datacenter.txt has both commands.
+    assert.deepEqual(
+      next.map(resourceName).filter((name) => name.endsWith("-dc3-farewell")),
+      [],
+    );
+  });
+});
