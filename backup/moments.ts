@@ -1,3 +1,4 @@
+import { shellConstant } from "../base/shell";
 import { type Entry, entriesOf, readEntries, utc } from "./list";
 import { must, type Nodes, the, whyOf } from "./nodes";
 
@@ -103,5 +104,14 @@ export async function backupAt(
   say(`replaying the log of cluster ${chain.cluster} on ${taker.name}`);
   const said = await must(taker, `moment ${chain.cluster} ${chain.data} ${replayOf(chain, second)}`);
   say(said);
-  return /^backup (\w{8}): taken/m.exec(said)![1]!;
+  return newSnapshotId(said);
+}
+
+const TAKEN_TOKEN = shellConstant("tiers/backup/node/backup-take.sh", "BACKUP_TAKEN_TOKEN");
+
+/** The id of the snapshot that `backup.sh` reports as taken. */
+export function newSnapshotId(output: string): string {
+  const [, id] = new RegExp(`\\b(\\w{8})${TAKEN_TOKEN}`).exec(output) ?? [];
+  if (id === undefined) throw new Error("The server did not report the id of the new backup. To find it, run: npm run backup -- list");
+  return id;
 }

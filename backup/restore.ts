@@ -1,8 +1,12 @@
+import { shellConstant } from "../base/shell";
 import { SSH_FAILED } from "../operate/fleet";
 import { must, type Nodes, the, whyOf } from "./nodes";
 
 /** Exit code of `backup.sh replace`. */
 const UNTOUCHED = 3;
+
+/** Marks a scratch instance that does not fit on the disk. Older scripts and backup-elasticsearch.py print "no room" instead of the code. */
+const DISK_FULL_MARKERS = [shellConstant("tiers/backup/node/backup-restore.sh", "SCRATCH_FULL_CODE"), "no room"];
 
 /**
  * Puts a backup in the place of the database that these nodes speak of. Whatever can be known before is, and only then are applications shut out.
@@ -42,7 +46,8 @@ export async function restore(
   say(`${untried ? "reading" : "trying"} backup ${id} on ${trier.name}`);
   await must(trier, `${untried ? "read" : "try"} ${id}`).catch((error: unknown) => {
     const { message } = error as Error;
-    const without = message.includes("no room") ? ` Without a scratch instance: ${again} --skip-test-restore` : "";
+    const isDiskFull = DISK_FULL_MARKERS.some((marker) => message.includes(marker));
+    const without = isDiskFull ? ` Without a scratch instance: ${again} --skip-test-restore` : "";
     throw new Error(`${message}\nNothing was touched.${without}`);
   });
   signal.throwIfAborted();

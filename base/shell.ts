@@ -17,7 +17,12 @@ export function shellFunction(path: string, name: string): string {
   return `{ ${lineOf(path, `^${name}\\(\\) \\{.*\\}$`)}; ${name}; }`;
 }
 
-/** Of a constant in single quotes. */
+/** The value of a constant that the script defines in single quotes. */
+export function shellConstant(path: string, name: string): string {
+  return lineOf(path, `(?<=^${name}=')[^']*`);
+}
+
+/** The same value, split at spaces. */
 export function shellWords(path: string, name: string): string[] {
-  return lineOf(path, `(?<=^${name}=')[^']*`).split(" ");
+  return shellConstant(path, name).split(" ");
 }

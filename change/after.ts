@@ -21,6 +21,7 @@ export function afterOf(
   return all === said ? `${all}; again` : all;
 }
 
+/** Marks a push that follows an interrupted run. The text is stored in the state and compared later, so it must never change. */
 export function cut(number: number): string {
   return `rollout ${number} was cut`;
 }

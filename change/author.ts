@@ -35,9 +35,18 @@ export function oneWord(words: string): string {
   return words.replaceAll(/[^A-Za-z0-9@.:+_-]/g, "_");
 }
 
+/** Begins a run note. Notes stay in the cloud and are read by other releases, so this value must never change. */
+const NOTE_PREFIX = "pulumi up";
+
+/** The run number and the operator of a note from {@link noteOf}. Undefined for any other text. */
+export function parseRunNote(text: string): { number: number; who: string } | undefined {
+  const [, number, who] = new RegExp(`^${NOTE_PREFIX} (\\d+), (\\S+)`).exec(text) ?? [];
+  return who === undefined ? undefined : { number: Number(number), who };
+}
+
 /** What a run writes into the cloud, which need not take every letter of a name. */
 export function noteOf(number: number, by: Author): string {
   const unnamed = { ...by };
   delete unnamed.name;
-  return `pulumi up ${number}, ${saidOf(unnamed)}`;
+  return `${NOTE_PREFIX} ${number}, ${saidOf(unnamed)}`;
 }

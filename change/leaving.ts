@@ -4,7 +4,7 @@ import { fileIn } from "./files";
 import type { Pair } from "./matched";
 import { textsOf } from "./texts";
 
-/** What is said to a server that goes for good. */
+/** Marks the permanent removal of a server. It is stored in the state, so the value must never change. */
 export const LEAVES = "leaves";
 
 /** Whether it has said farewell for good, and has not served since. */

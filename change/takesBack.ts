@@ -1,6 +1,6 @@
 import { SWITCHES } from "../base/switches";
 import type { Problem } from "../config/problems";
-import { saidOf } from "./author";
+import { parseRunNote, saidOf } from "./author";
 import type { Author, Rollout } from "./deployed";
 
 /** What of the last run this checkout's history does not have, as far as git can tell. */
@@ -74,8 +74,8 @@ function unknownOf({ number, note }: Pick<Rollout, "number" | "note">, notes: re
   if (note !== undefined && notes.includes(note)) return undefined;
   return notes
     .flatMap((text): Note[] => {
-      const [, which, who] = /^pulumi up (\d+), (\S+)/.exec(text) ?? [];
-      return who === undefined ? [] : [{ text, number: Number(which), who }];
+      const run = parseRunNote(text);
+      return run ? [{ text, ...run }] : [];
     })
     .sort((a, b) => b.number - a.number)
     .find((each) => note !== undefined || each.number > number);

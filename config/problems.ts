@@ -18,7 +18,15 @@ export function formatProblems(problems: readonly Problem[], source: string): st
     (a, b) => a.path.localeCompare(b.path, "en", { numeric: true }) || a.cause.localeCompare(b.cause, "en"),
   );
   const count = sorted.length === 1 ? "1 problem" : `${sorted.length} problems`;
-  return `${source}: ${count}, nothing was changed\n${sorted.map(formatProblem).join("\n")}`;
+  return `${source}: ${count}${REPORT_HEADER_END}${sorted.map(formatProblem).join("\n")}`;
+}
+
+/** Ends the first line of a problem report. */
+const REPORT_HEADER_END = ", nothing was changed\n";
+
+/** Whether the text contains a report from {@link formatProblems}. Pulumi passes on only the text of a program's error. */
+export function containsProblemReport(text: string): boolean {
+  return text.includes(REPORT_HEADER_END);
 }
 
 /** One problem, indented, or a warning. */

@@ -1,3 +1,4 @@
+import { shellConstant } from "../base/shell";
 import type { Result } from "../operate/exec";
 import { until } from "../operate/poll";
 import type { Role } from "../plan/servers";
@@ -109,9 +110,12 @@ export async function rollout(
   }
 }
 
+/** Begins the line that a server prints just before it reboots. */
+const REBOOT_TOKEN = shellConstant("node/push/patch.sh", "REBOOT_TOKEN");
+
 async function one(server: Planned, when: Reboot, hands: Hands, limits: Limits): Promise<void> {
   const result = await hands.run(server, when);
-  let reboots = /^reboots now/m.test(result.stdout);
+  let reboots = result.stdout.split("\n").some((line) => line.startsWith(REBOOT_TOKEN));
   let { code } = result;
   if (LOST.includes(code) && !reboots) {
     hands.say(`${server.name}: the connection was lost; waiting for the end of what was under way there`);

@@ -9,7 +9,7 @@ export const ADOPTED = "ha-cluster-adopted";
 /** In a server's metadata, the fingerprint of the host key in its user data; see components/machines/ownHostKey.ts. */
 export const FIRST_HOST_KEY = "ha-cluster-first-host-key";
 
-/** In the state, of a resource that was taken into it, until it was read from the cloud. */
+/** Marks a resource that `recover` has imported but not yet refreshed. It is stored in the state, so the value must never change. */
 export const HALF_RECOVERED = "npm run recover -- run did not come to its end";
 
 /** Two clusters of a customer may share a project, and then all names that don't have the cluster's. */

@@ -1,4 +1,5 @@
 import { REFUSED } from "../change/takesBack";
+import { containsProblemReport } from "../config/problems";
 import type { Stack } from "../operate/stack";
 
 /** What the program says of a stack whose machines it makes. @returns with the exit code of `npm run preflight` */
@@ -13,5 +14,5 @@ export async function askTheCloud(stack: Stack): Promise<{ text: string; code: n
   if (said.some((each) => each.includes(REFUSED))) return { text: said.join("\n"), code: 1 };
   if (code === 0) return { text: [...said, "Asked the cloud. `pulumi up` can begin."].join("\n"), code };
   const text = said.join("\n") || stdout + stderr;
-  return { text, code: / problems?, nothing was changed$/m.test(text) ? 1 : 2 };
+  return { text, code: containsProblemReport(text) ? 1 : 2 };
 }

@@ -60,7 +60,11 @@ export function lostIn({ resources = [] }: Deployment, cloud: Inventory): Resour
 }
 
 /** The cloud is not the one that the state is of, or it was wiped. */
-export class OtherCloud extends Error {}
+export class OtherCloud extends Error {
+  constructor(readonly reason: string) {
+    super(`nothing was changed: ${reason}`);
+  }
+}
 
 /** No two clouds have the same ids. @throws {OtherCloud} when it has nothing at all of what the state has */
 export function assertSame(deployment: Deployment, cloud: Inventory): void {
@@ -73,7 +77,7 @@ export function assertSame(deployment: Deployment, cloud: Inventory): void {
   // As many as a cluster begins with may be gone one by one.
   if (lost.length === all.length && lost.filter(({ urn }) => !deleted.has(urn)).length > 3)
     throw new OtherCloud(
-      `nothing was changed: none of the ${all.length} things that the state has is in this cloud. Is it the right one (OS_CLOUD, its region and project)? If it is, and all was deleted there: \`pulumi destroy\` empties the state`,
+      `none of the ${all.length} things that the state has is in this cloud. Is it the right one (OS_CLOUD, its region and project)? If it is, and all was deleted there: \`pulumi destroy\` empties the state`,
     );
 }
 

@@ -1,4 +1,4 @@
-import type { CloudSession } from "../operate/openstack/session";
+import { type CloudSession, httpStatusOf } from "../operate/openstack/session";
 import type { Rule } from "../operate/openstack/neutron";
 
 /** What a project has in its cloud, by kinds, as the APIs answer. */
@@ -61,7 +61,8 @@ export async function readInventory(session: CloudSession): Promise<Inventory> {
 }
 
 function unlisted(error: unknown): undefined {
-  if (!/answers 40[34]/.test(String(error))) throw error;
+  const status = httpStatusOf(error);
+  if (status !== 403 && status !== 404) throw error;
 }
 
 async function paged<T extends { id: string }>(

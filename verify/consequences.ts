@@ -2,7 +2,7 @@ import type { Role } from "../plan/servers";
 import { ENGINES } from "../tiers/database/engines";
 import { SILENT } from "./checks/services";
 import type { Copy } from "./data";
-import { type Finding, LOST_DATABASE, LOST_DATABASES, REPAIR } from "./finding";
+import { DISK, type Finding, LOST_DATABASE, LOST_DATABASES, REPAIR } from "./finding";
 import type { Deployed } from "../operate/state/deployed";
 import type { Step } from "../operate/state/engine";
 import { COMMAND, INSTANCE, machineOf, roleOf, typeOf } from "../operate/state/resources";
@@ -69,7 +69,7 @@ function pushed(name: string, findings: readonly Finding[]): string {
   const own = findings.filter(({ where }) => where === name);
   if (own.some(({ check, found }) => check === "databases" && found.endsWith(SILENT))) return "it is started";
   const files = own.filter(({ check }) => check === "files").map(({ what }) => what);
-  if (files.includes("disk")) return "it copies all data from another";
+  if (files.includes(DISK)) return "it copies all data from another";
   const restarts = Object.values(ENGINES).some(({ restartsFor }) => files.some(restartsFor));
   return restarts ? "it is restarted" : "it goes on, if it is synced";
 }

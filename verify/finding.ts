@@ -73,6 +73,12 @@ export const LAST_RUN = "last pulumi up";
 /** What state and cloud not knowing each other is called; see recover/. */
 export const STATE = "state";
 
+/** The `what` of a finding about a whole server in the cloud. */
+export const SERVER = "server";
+
+/** The `what` of a finding about a server that has lost everything that was pushed to it. */
+export const DISK = "disk";
+
 export const REPAIR = "npm run verify -- --repair";
 
 /** Where it says what a person has to decide before a database server is made anew, or databases are started. */

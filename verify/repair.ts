@@ -96,14 +96,20 @@ function portUrns({ name, server, ports }: DeployedMachine): string[] {
 
 /** A reason why nothing may be repaired now: `pulumi up` would roll out more than what is missing. Lost ports need no such run. */
 export function refusal(findings: readonly Finding[]): string | undefined {
+  const reason = describeStackMismatch(findings, "a repair");
+  return reason === undefined ? undefined : `nothing repaired: ${reason}`;
+}
+
+/** How the stack file or the state differs from the deployed cluster, if that rules out the action. */
+export function describeStackMismatch(findings: readonly Finding[], action: "a repair" | "a replacement"): string | undefined {
   const ahead = findings.filter(({ check, what }) => check === "stack" && what !== LAST_RUN);
   const stack = ahead.find(({ what }) => what === STATE) ?? ahead[0];
   if (!stack) return undefined;
   if (stack.severity === "warning" && findings.some(({ repair: way }) => way?.kind === "attach")) return undefined;
-  if (stack.what === STATE) return `nothing repaired: ${stack.mend} comes first: ${stack.found}`;
+  if (stack.what === STATE) return `${stack.mend} comes first: ${stack.found}`;
   return stack.severity === "unknown"
-    ? `nothing repaired: whether the stack file is as deployed can't be seen: ${stack.found}`
-    : `nothing repaired: the stack file or the program has moved on since the last deployment, or that did not come to its end (${stack.found}), and a repair would roll that out too. Look at it first: pulumi preview --diff, then pulumi up`;
+    ? `whether the stack file is as deployed can't be seen: ${stack.found}`
+    : `the stack file or the program has moved on since the last deployment, or that did not come to its end (${stack.found}), and ${action} would roll that out too. Look at it first: pulumi preview --diff, then pulumi up`;
 }
 
 /** What a repair leaves alone, for a person to decide. */

@@ -10,7 +10,7 @@ import { type Copy, copiesOf, doubt } from "./data";
 import { LOST_DATABASES, SERVING } from "./finding";
 import { type Deployed, type DeployedMachine, fleetOf } from "../operate/state/deployed";
 import { readPlanned } from "../operate/state/engine";
-import { refusal } from "./repair";
+import { describeStackMismatch } from "./repair";
 import type { Seen, Verdict } from "./verify";
 import { datacenterOf } from "../change/checks/departures";
 import { hasOneUp, storeName } from "../tiers/store/stores";
@@ -43,13 +43,14 @@ export function objection(
   if (lock)
     return `${lock.user} on ${lock.host} has had the stack's lock since ${lock.since}: wait for that run's end; if it is gone: npm run recover -- run`;
   // What a run that was cut left undone is done with it: else a server that died in the midst of that could never be replaced.
-  const ahead = refusal(
+  const ahead = describeStackMismatch(
     isCut(deployed) ? findings.filter(({ check, severity }) => check !== "stack" || severity !== "warning") : findings,
+    "a replacement",
   );
   const port = findings.find(({ where, repair: way }) => where === target.name && way?.kind === "attach");
   if (port !== undefined && !unheard)
     return `${port.what} of ${target.name} is ${port.found}, and it can have it again as it stands: npm run verify -- --repair. If that fails, as its hypervisor is dead: --skip-decommission`;
-  if (ahead !== undefined) return ahead.replace(/^nothing repaired: /, "").replace("a repair", "it");
+  if (ahead !== undefined) return ahead;
   const jump = target.role === "load-balancer" ? undefined : jumpOf(target, deployed);
   if (jump !== undefined && !seen.looks.some(({ machine }) => machine.name === jump.name))
     return `${jump.name} is away, by way of which ${target.name} is reached and pushed to: heal or replace that first`;

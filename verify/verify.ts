@@ -17,7 +17,7 @@ import { checkBackends, checkDatabases, checkStores, checkWriters } from "./chec
 import { checkClock, checkDisk, checkScripts, checkUnits, checkUpdates, checkVersions } from "./checks/system";
 import { checkVrrp, isMaster, type Look } from "./checks/vrrp";
 import { copiesOf, doubt } from "./data";
-import { CHECKS, type Check, type Finding, LOST_DATABASES, STATE } from "./finding";
+import { CHECKS, type Check, type Finding, LOST_DATABASES, SERVER, STATE } from "./finding";
 import { openCloud } from "../operate/openstack/session";
 import { type Deployed, readDeployed, fleetOf } from "../operate/state/deployed";
 import { readAhead, readDrift, type Step } from "../operate/state/engine";
@@ -146,9 +146,9 @@ export function judge(deployed: Deployed, seen: Seen, now: Date): Finding[] {
   const copies = copiesOf(deployed, looks);
   const said = new Set([
     ...(ports ? saidOfPorts(machines, ports) : []),
-    ...machines.flatMap(({ name, server }) => (broken.get(name)?.finding.what === "server" ? (server?.urn ?? []) : [])),
+    ...machines.flatMap(({ name, server }) => (broken.get(name)?.finding.what === SERVER ? (server?.urn ?? []) : [])),
   ]);
-  const loss = seen.unknown instanceof OtherCloud ? [checkLoss(seen.unknown.message)] : [];
+  const loss = seen.unknown instanceof OtherCloud ? [checkLoss(seen.unknown.reason)] : [];
   const findings = [
     ...loss,
     ...[...broken.values()].map(({ finding }) => finding),

@@ -2,7 +2,7 @@ import * as openstack from "@pulumi/openstack";
 import * as pulumi from "@pulumi/pulumi";
 import type { Problem } from "../../config/problems";
 import type { Plan } from "../../plan/plan";
-import type { CloudSession } from "../../operate/openstack/session";
+import { type CloudSession, httpStatusOf } from "../../operate/openstack/session";
 import type { NewAddress } from "./taken";
 import { whyOf } from "./why";
 
@@ -48,10 +48,12 @@ export async function probeAddresses(
     const against = (some: readonly NewAddress[]) => objection(session, network, plan, some);
     if ((await against(addresses)) === undefined) return [];
     const problems = addresses.map(async (each): Promise<Problem[]> => {
-      const [{ path, address, machine }, why] = [each, await against([each])];
+      const [{ path, address, machine }, rejection] = [each, await against([each])];
+      if (rejection === undefined) return [];
+      const { why, status } = rejection;
       // A server that stands needs no new port: what else speaks against one, a full quota say, is not its matter.
-      if (why === undefined || (machine !== undefined && !ALLOCATED.test(why))) return [];
-      if (!ALLOCATED.test(why)) return [{ path, cause: `Neutron does not give ${address}: ${why}`, mend: mendOf(why) }];
+      if (machine !== undefined && !ALLOCATED.test(why)) return [];
+      if (!ALLOCATED.test(why)) return [{ path, cause: `Neutron does not give ${address}: ${why}`, mend: fixForStatus(status) }];
       if (await isSeen(session, network, address)) return [];
       return [{ path, cause: `${address} is taken, by somebody whom this project can't see`, mend: ANOTHER }];
     });
@@ -77,7 +79,7 @@ async function objection(
   network: string,
   { clusterName, loadBalancers: [balancer] }: Plan,
   addresses: readonly NewAddress[],
-): Promise<string | undefined> {
+): Promise<{ why: string; status: number | undefined } | undefined> {
   const pairs = addresses.every(({ path }) => path.startsWith("vips.")) ? undefined : balancer?.externalPairs;
   const port = {
     name: `ha-cluster-asks-${clusterName}`,
@@ -87,8 +89,8 @@ async function objection(
     fixed_ips: addresses.map(({ address }) => ({ ip_address: address })),
     ...(pairs && { allowed_address_pairs: pairs.map((each) => ({ ip_address: each })) }),
   };
-  const answer = await session.call("network", "v2.0/ports", "POST", { body: { port } }).catch(whyOf);
-  if (typeof answer === "string") return answer.includes(NO_GROUP) ? undefined : answer;
+  const answer = await session.call("network", "v2.0/ports", "POST", { body: { port } }).catch((error: unknown) => ({ why: whyOf(error), status: httpStatusOf(error) }));
+  if ("why" in answer) return answer.why.includes(NO_GROUP) ? undefined : answer;
   // A cloud that takes any group has made it.
   const made = (await answer.json()) as { port: { id: string } };
   await session.call("network", `v2.0/ports/${made.port.id}`, "DELETE").catch((error: unknown) => {
@@ -105,6 +107,6 @@ async function isSeen(session: CloudSession, network: string, address: string): 
   return (await session.read<{ ports: unknown[] }>("network", `v2.0/ports?${query.toString()}`)).ports.length > 0;
 }
 
-function mendOf(why: string): string {
-  return / answers 4\d\d/.test(why) ? MEMBER : "`openstack port list` shows whether Neutron works; then once more";
+function fixForStatus(status = 0): string {
+  return status >= 400 && status < 500 ? MEMBER : "`openstack port list` shows whether Neutron works; then once more";
 }

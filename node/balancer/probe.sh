@@ -7,6 +7,7 @@ PROBE_TABLE=6803 # routing table, and the preference of its rules
 PROBES=/etc/ha-cluster/probes # lines "ADDRESS PORT http|https|tcp [CERTIFICATE]"
 PROBE_SECONDS=10 # for one answer; haproxy tries its servers for that long
 PROBES_AT_ONCE=16
+PROBE_TIMED_OUT='none: no answer within' # how `ask.pl status` reports a timeout
 OPENSSL=$(command -v openssl || :)
 
 # probe_all: lines "ADDRESS PORT KIND ANSWER".
@@ -119,7 +120,7 @@ probe_after() {
     probe_all >"$INCOMING/probe-after"
     failures=$(while read -r address port kind answer; do
         case $answer in
-        "none: no answer within "* | 50[234]) answered_before "$address" "$port" || continue ;;
+        "$PROBE_TIMED_OUT"* | 50[234]) answered_before "$address" "$port" || continue ;;
         none:*) ;;
         *) continue ;;
         esac

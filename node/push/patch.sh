@@ -17,6 +17,8 @@ HERE=$(cd "$(dirname "$0")" && pwd)
 . "$HERE/updates.sh"
 
 ENDED=$RUN/patch-ended # exit code of the last run since the machine booted
+# Protocol token for patch/rollout.ts, which also reads the output of older scripts. The value must never change.
+REBOOT_TOKEN='reboots now'
 
 usage() {
     echo "usage: patch.sh ROLE look|serves|run needed|always|never" >&2
@@ -91,7 +93,7 @@ run() {
     fi
     why=$(updates_reboot_reasons | paste -s -d ';')
     if [ -z "$FAILED" ] && { [ "$1" = always ] || { [ "$1" = needed ] && [ -n "$why" ]; }; }; then
-        say "reboots now: ${why:-asked for}"
+        say "$REBOOT_TOKEN: ${why:-asked for}"
         AWAY=
         systemctl reboot
         exit 0

@@ -1,4 +1,4 @@
-import type { CloudSession } from "./session";
+import { type CloudSession, httpStatusOf } from "./session";
 
 export interface Server {
   id: string;
@@ -41,7 +41,7 @@ export class Nova {
    */
   statusOrNone(server: string, name: string): Promise<string | undefined> {
     return this.status(server).catch(async (error: unknown) => {
-      if (!/ of the cloud answers 404\b/.test(String(error))) throw error;
+      if (httpStatusOf(error) !== 404) throw error;
       return (await this.servers()).find((each) => each.name === name)?.status;
     });
   }

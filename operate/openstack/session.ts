@@ -88,9 +88,24 @@ export class CloudSession {
   }
 }
 
+/** An OpenStack API responded with an HTTP error status. */
+export class CloudHttpError extends Error {
+  constructor(
+    readonly status: number,
+    message: string,
+  ) {
+    super(message);
+  }
+}
+
+/** The HTTP status of a failed API request. Undefined for other errors, such as a timeout. */
+export function httpStatusOf(error: unknown): number | undefined {
+  return error instanceof CloudHttpError ? error.status : undefined;
+}
+
 /** Whether the cloud did not take a token, or a login. */
 export function isShutOut(error: unknown): boolean {
-  return / of the cloud answers 401\b/.test(String(error));
+  return httpStatusOf(error) === 401;
 }
 
 interface More {
@@ -114,7 +129,7 @@ async function request(url: string, options: RequestInit, seconds = 60): Promise
     });
   });
   if (!response.ok)
-    throw new Error(`${new URL(url).pathname} of the cloud answers ${response.status}${await reason(response)}`);
+    throw new CloudHttpError(response.status, `${new URL(url).pathname} of the cloud answers ${response.status}${await reason(response)}`);
   return response;
 }
 

@@ -88,11 +88,11 @@ function describeRule(rule: Rule, groups: Deployed["cloud"]["groups"]): string {
   return `${rule.ethertype} ${rule.protocol ?? "any"}${ports} ${direction} ${sender} (${rule.id})`;
 }
 
-/** @param said by recover/decide.ts, of a cloud that has not what the state has */
-export function checkLoss(said: string): Finding {
+/** @param reason why the cloud and the state do not match; see recover/decide.ts */
+export function checkLoss(reason: string): Finding {
   return {
     ...{ check: "stack", where: "stack", what: STATE, severity: "drift", expected: "what the cloud has" },
-    found: said.replace("nothing was changed: ", ""),
+    found: reason,
     mend: "pulumi up --refresh, if it is the right cloud",
   };
 }

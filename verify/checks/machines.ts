@@ -1,5 +1,5 @@
 import { FIRST_HOST_KEY } from "../../plan/mark";
-import { type Finding, LOST_DATABASE, REPAIR } from "../finding";
+import { DISK, type Finding, LOST_DATABASE, REPAIR, SERVER } from "../finding";
 import type { DeployedMachine } from "../../operate/state/deployed";
 import type { MachineFacts } from "../gather/facts";
 import type { Unreached } from "../gather/machine";
@@ -28,17 +28,17 @@ export function checkMachine(
   const { name, role, commands, ports, ours } = machine;
   const pushed = Object.keys(commands).length > 0;
   const drift = (what: string, expected: string, found: string, mend: string): Finding => ({
-    ...{ check: what === "disk" ? "files" : "cloud", where: name, what, severity: "drift", expected, found, mend },
+    ...{ check: what === DISK ? "files" : "cloud", where: name, what, severity: "drift", expected, found, mend },
   });
   if (ours && machine.server === undefined) {
     if (pushed)
-      return { finding: drift("server", "in Pulumi's state", "not there", forgotten(machine)), whole: !facts };
+      return { finding: drift(SERVER, "in Pulumi's state", "not there", forgotten(machine)), whole: !facts };
     const found = ports.length === 0 ? "not made" : "not made, only its ports";
-    return { finding: drift("server", "made by the last deployment", found, "pulumi up"), whole: true };
+    return { finding: drift(SERVER, "made by the last deployment", found, "pulumi up"), whole: true };
   }
   if (server?.status === "ERROR") {
     const found = `in ERROR: ${server.fault?.message ?? "the cloud says no more"}`;
-    return { finding: drift("server", "ACTIVE", found, revive(machine, pushed)), whole: !facts };
+    return { finding: drift(SERVER, "ACTIVE", found, revive(machine, pushed)), whole: !facts };
   }
   if (!pushed) {
     const found = ours ? "made, but never pushed to" : "never pushed to";
@@ -54,7 +54,7 @@ export function checkMachine(
     : "its host key is gone, and Nova has launched it since the last push";
   const found = `it has an empty disk: ${sign} (rebuilt, or evacuated?)`;
   const mend = role === "database" ? `${REPAIR}: it joins anew and copies the data from another` : REPAIR;
-  const finding = drift("disk", "what was pushed", found, mend);
+  const finding = drift(DISK, "what was pushed", found, mend);
   return { finding: { ...finding, repair: { kind: "push-all" } }, whole: true };
 }
 

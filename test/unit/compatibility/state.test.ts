@@ -58,6 +58,16 @@ describe("a state written by 1ccc81ab", () => {
     await assert.rejects(previewChange({ rootSecret: "Zk81-another-secret-7pW3-32-long-Qe9" }), isRefusal);
   });
 
+  test("still detects a different runtime", async () => {
+    await assert.rejects(previewChange({ appServers: { app: { runtime: "php", perDatacenter: 1 } } }), isRefusal);
+  });
+
+  test("still detects a resource that `recover` imported but did not refresh", async () => {
+    const initErrors = ["npm run recover -- run did not come to its end"];
+    const state = releasedState().map((each) => (resourceName(each) === "internal" ? { ...each, initErrors } : each));
+    await assert.rejects(previewChange({}, state), isRefusal);
+  });
+
   const changes: Record<string, Config> = {
     "rotate-secrets": { secretVersions: { databasePassword: 2, sshKey: 2, hostKeys: 2 } },
     "change-ports": {

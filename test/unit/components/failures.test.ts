@@ -4,7 +4,7 @@ import { changeOf } from "../../../change/change";
 import { deployed } from "../../../change/read";
 import { watchServerFailures } from "../../../components/machines/failures";
 import type { Problem } from "../../../config/problems";
-import type { CloudSession } from "../../../operate/openstack/session";
+import { type CloudSession, CloudHttpError } from "../../../operate/openstack/session";
 import { plan } from "../../../plan/plan";
 import { dualStack, specOf } from "../../support/specs";
 
@@ -22,7 +22,7 @@ test("Nova is asked on after a bad answer, tells of a server once, and is left a
     const status = statuses.shift();
     return status === 200
       ? Promise.resolve({ servers })
-      : Promise.reject(new Error(`/ of the cloud answers ${String(status)}`));
+      : Promise.reject(new CloudHttpError(status!, "failed"));
   };
   const told: Problem[] = [];
   const change = changeOf(plan(specOf(dualStack())), deployed([]));

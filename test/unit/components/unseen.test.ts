@@ -6,7 +6,7 @@ import { newExternalAddresses } from "../../../components/machines/taken";
 import { checkCloudRole, probeAddresses } from "../../../components/machines/unseen";
 import type { Problem } from "../../../config/problems";
 import { plan } from "../../../plan/plan";
-import type { CloudSession } from "../../../operate/openstack/session";
+import { type CloudSession, CloudHttpError } from "../../../operate/openstack/session";
 import { dualStack, specOf } from "../../support/specs";
 import { stateOf } from "../../support/state";
 import { deployed } from "../../../change/read";
@@ -65,7 +65,7 @@ const session = {
       ...addresses.flatMap((each) => against[each] ?? holders(each).map(() => "already allocated")),
       ...(takesAnyGroup ? [] : port.security_groups.map((id) => `answers 404: Security group ${id} does not exist`)),
     ];
-    if (why !== undefined) return Promise.reject(new Error(why));
+    if (why !== undefined) return Promise.reject(new CloudHttpError(Number(/answers (\d+)/.exec(why)?.[1] ?? 409), why));
     const id = `p${asked.length}`;
     ports[id] = addresses;
     return Promise.resolve(Response.json({ port: { id } }));

@@ -57,7 +57,7 @@ describe("a node that comes back to a cluster that was started anew without it",
     const [a, b] = [away().stopped(105), founder().stopped(100)];
     assert.equal(b.start({ founds: true }), "starts");
     b.runs(200);
-    b.put("bin/galera-status.sh", b.script("galera-status.sh").replace(/\nfounded at .*"$/m, '"'));
+    b.put("bin/galera-status.sh", b.script("galera-status.sh").replace(/\n\$STATUS_BOOTSTRAPS .*"$/m, '"'));
     assert.equal(a.start(), "starts");
   });
 });

@@ -123,6 +123,11 @@ export class Node {
     this.run(". common.sh; . galera-history.sh; history_recover_position");
   }
 
+  /** The lines that this node's status service sends to other nodes, after the first one. */
+  statusLines(): string[] {
+    return this.run(`ask.sh http ${this.address}`).stdout.trimEnd().split("\n").slice(1);
+  }
+
   /** Of the data that another one has. */
   getsFoundings(from: Node): void {
     cpSync(join(from.root, "var/lib/mysql/ha_cluster"), join(this.root, "var/lib/mysql/ha_cluster"), {

@@ -3,7 +3,7 @@ import { once } from "node:events";
 import { createServer } from "node:http";
 import type { AddressInfo } from "node:net";
 import { test } from "node:test";
-import { CloudSession } from "../../../operate/openstack/session";
+import { CloudSession, httpStatusOf } from "../../../operate/openstack/session";
 
 test("a token that has expired is exchanged for another, once; other refusals are said as they are", async (t) => {
   let [issued, good, refusal] = [0, 1, 401];
@@ -24,6 +24,6 @@ test("a token that has expired is exchanged for another, once; other refusals ar
   good = Infinity;
   await assert.rejects(ask(), /answers 401: its words/);
   refusal = 403;
-  await assert.rejects(ask(), /answers 403/);
+  assert.equal(await ask().catch(httpStatusOf), 403);
   assert.equal(issued, 3);
 });

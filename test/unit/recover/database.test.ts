@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { describe, test } from "node:test";
 import { recoverDatabase } from "../../../recover/database";
-import type { CloudSession } from "../../../operate/openstack/session";
+import { type CloudSession, CloudHttpError } from "../../../operate/openstack/session";
 import { Nova } from "../../../operate/openstack/nova";
 import { draws, fc } from "../../support/draws";
 
@@ -58,7 +58,7 @@ test("a server is gone where Nova knows neither its id nor its name, and not whe
     const read = (_: string, path: string) =>
       path === "servers/detail"
         ? Promise.resolve({ servers })
-        : Promise.reject(new Error(`/${path} of the cloud answers ${code}: no`));
+        : Promise.reject(new CloudHttpError(code, `/${path} of the cloud answers ${code}: no`));
     return new Nova({ read } as unknown as CloudSession).statusOrNone("old", "db");
   };
   assert.equal(await statusWhere(404, [{ name: "other", status: "ACTIVE" }]), undefined);

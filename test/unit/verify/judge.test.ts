@@ -255,7 +255,7 @@ describe("repairs", () => {
   test("of a cloud that has not what the state has, that is said first, and nothing is repaired", () => {
     const all = deployed();
     const strange = { ...(healthy(all).rules as [Rule])[0], id: "strange" };
-    const unknown = new OtherCloud("nothing was changed: 6 of 10 things are gone. Is it the right one?");
+    const unknown = new OtherCloud("6 of 10 things are gone. Is it the right one?");
     const findings = judge(all, { ...healthy(all), rules: [strange], unknown }, NOW);
     assert.deepEqual(
       findings.map(({ what }) => what === STATE),

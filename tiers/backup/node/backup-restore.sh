@@ -6,6 +6,7 @@ SCRATCH=/var/lib/ha-cluster-scratch # not in STATE, which is root's alone
 SCRATCH_UNIT=ha-cluster-scratch.service
 FLAVOR_KEY=database.flavor # unless a store says its own
 SPARE_KIB=524288 # of the disk, for the database that serves
+SCRATCH_FULL_CODE='[scratch-disk-full]' # error code for backup/restore.ts, which then suggests --untried
 
 restore_free_kib() { df -Pk /var/lib | awk 'NR == 2 { print $4 }'; }
 
@@ -33,13 +34,13 @@ restore_scratch_stop() {
 scratch_watch() {
     while [ -e $SCRATCH ] && [ -e /proc/$$ ] && [ "$(restore_free_kib)" -ge $SPARE_KIB ]; do sleep 0.2; done
     [ -e $SCRATCH ] || return 0
-    echo "$(uname -n) has no room for it beside its own data, and $((SPARE_KIB / 1024)) MiB to spare." >"$WORK/short"
+    echo "The scratch instance on $(uname -n) was stopped: less than $((SPARE_KIB / 1024)) MiB of disk space was left. $SCRATCH_FULL_CODE" >"$WORK/short"
     restore_scratch_stop
 }
 
 restore_scratch_room() {
     [ ! -e $SCRATCH ] || return 0
-    [ "$(restore_free_kib)" -ge $((SPARE_KIB * 2)) ] || fail "$(uname -n) has $(($(restore_free_kib) / 1024)) MiB free, which is no room for a scratch instance"
+    [ "$(restore_free_kib)" -ge $((SPARE_KIB * 2)) ] || fail "Cannot start a scratch instance on $(uname -n): only $(($(restore_free_kib) / 1024)) MiB of disk space is free. $SCRATCH_FULL_CODE"
     mkdir $SCRATCH
     scratch_watch 8>&- 9>&- >/dev/null 2>&1 &
 }

@@ -5,6 +5,8 @@ set -eu
 MOMENT= # of which a backup is, where that is not now
 DATA=   # see backup_need_data
 FORGET_DUE=$STATE/backup/forget-due # since the first backup after which no old ones were removed
+# Protocol token for backup/moments.ts, which also reads the output of older scripts. It follows the snapshot id and must never change.
+BACKUP_TAKEN_TOKEN=': taken'
 
 backup_need_data() {
     DATA=$(engine data lasting)
@@ -87,7 +89,7 @@ take() {
     backup_keep "$DUMP" "ha-cluster,why=$1" dump_for "$1" || broke_off "$1"
     rm -f "$BROKEN"
     case $1 in schedule | operator) [ -e "$FORGET_DUE" ] || : >"$FORGET_DUE" ;; esac
-    say "backup $SNAPSHOT: taken on $(uname -n) in $(since "$began") s;$(sed -n 's/^processed [0-9]* files,\( .*\) in .*/\1/p' "$WORK/restic") of $DUMPED$DATABASE"
+    say "backup $SNAPSHOT$BACKUP_TAKEN_TOKEN on $(uname -n) in $(since "$began") s;$(sed -n 's/^processed [0-9]* files,\( .*\) in .*/\1/p' "$WORK/restic") of $DUMPED$DATABASE"
     lacking=$(engine omits | paste -s -d ' ')
     [ -z "$lacking" ] || say "WARNING: $OMITTED: $lacking"
 }

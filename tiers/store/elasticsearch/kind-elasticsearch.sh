@@ -3,6 +3,7 @@
 set -eu
 
 ELASTICSEARCH_FOUNDS=$STATE/elasticsearch-founds # its unit reads it
+ELASTICSEARCH_SHARD_LOST='has NO copy of a shard' # printed by elasticsearch_warns; elasticsearch_promotes looks for it
 
 # elasticsearch_ask ADDRESS PATH [CURL'S WORDS…]: fails without a good answer. The password is on no command line.
 elasticsearch_ask() { elasticsearch_ask_as peer PEER_PASSWORD "$@"; }
@@ -39,7 +40,7 @@ elasticsearch_lacks() {
     elif ! elasticsearch_master "$1" >/dev/null; then
         echo "it knows of no master"
     elif ! elasticsearch_has_placed "$1" || elasticsearch_coming "$1"; then
-        echo "it does not have all of its shards yet"
+        echo "it does not have all of its shards $STORE_SYNCING_SUFFIX"
     fi
 }
 
@@ -130,19 +131,19 @@ elasticsearch_promotes() {
         store_await
     fi
     say "this server is the master, and has the only copy until another one has joined it"
-    elasticsearch_warns | sed -n 's/\( has NO copy of a shard\).*/\1: no backup works until that is mended, see docs\/elasticsearch.md/p'
+    elasticsearch_warns | sed -n "s|\($ELASTICSEARCH_SHARD_LOST\).*|\1: backups fail until this is fixed, see docs/elasticsearch.md|p"
 }
 
 # The master speaks of what concerns all.
 elasticsearch_warns() {
     store_disk_warns /var/lib/elasticsearch
     [ "$(elasticsearch_master "$(store_fact NODE)" | tr -d ' ')" = "$(store_fact NODE)" ] || return 0
-    elasticsearch_shards "$(store_fact NODE)" | awk '
+    elasticsearch_shards "$(store_fact NODE)" | awk -v "lost=$ELASTICSEARCH_SHARD_LOST" '
         { copies[$1, $2]++; of[$1, $2] = $1; started[$1, $2] += $3 ~ /^(STARTED|RELOCATING)$/ }
         END {
             for (shard in copies) {
                 if (started[shard] > 1 || told[of[shard], started[shard]]++) continue
-                print "the index " of[shard] " has " (started[shard] ? "one copy alone" : "NO copy") " of a shard => " \
+                print "the index " of[shard] " " (started[shard] ? "has one copy alone of a shard" : lost) " => " \
                     (copies[shard] == 1 ? "set its number_of_replicas to 1" : "GET _cluster/allocation/explain says why")
             }
         }

@@ -1,7 +1,7 @@
 #!/bin/sh
 # What the server of a store does with changed files. Sourced by roles.sh. What it is, kind-NAME.sh in a folder beside this one knows, by
-#   NAME_lacks ADDRESS  prints why the server there, this one or a peer, does not do its part; nothing when it does. With "yet" at its
-#                       end where that takes long and needs nobody
+#   NAME_lacks ADDRESS  prints why the server there, this one or a peer, does not do its part; nothing when it does. The line ends
+#                       with STORE_SYNCING_SUFFIX if the server only needs more time
 # and, where it needs them,
 #   NAME_prepare        before its units start; a fresh machine joins the others, or founds where STORE_MAY_FOUND is there
 #   NAME_is_member ADDRESS  whether the server there belongs to a store that was founded; see store_founds
@@ -27,6 +27,7 @@ STORE_MAY_FOUND=$STATE/store-may-found
 STORE_SERVED=$STATE/store-served # a push has come to its end here
 STORE_SYNC_SECONDS=240 # to take all data from another
 STORE_PEERS_SECONDS=35
+STORE_SYNCING_SUFFIX='yet' # see NAME_lacks; mongodb.py prints it too
 STORE_SHUT=/etc/systemd/system/ha-cluster-shut.service # there while a restore keeps applications out; see backup-store.sh
 
 . "$HERE/backup-push.sh"
@@ -107,7 +108,7 @@ store_peers_serve() {
 
 store_peers_will_serve() {
     ! store_peers_serve || return 0
-    if echo "$PEERS_LACK" | grep -qv 'yet$'; then return 2; fi
+    if echo "$PEERS_LACK" | grep -qv "$STORE_SYNCING_SUFFIX\$"; then return 2; fi
     return 1
 }
 

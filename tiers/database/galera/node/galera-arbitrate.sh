@@ -24,7 +24,7 @@ a_database_runs() {
 is_left_out() {
     TABLE=$(history_ask_peers)
     WRITING=$(history_of_table 'mode == "primary"')
-    [ -n "$WRITING" ] && [ -z "$(history_told_by "${WRITING%% *}" witness)" ]
+    [ -n "$WRITING" ] && ! history_reports "${WRITING%% *}" "$STATUS_WITNESS_VOTES"
 }
 
 install -d -m 0700 -o nobody ${GVWSTATE%/*}

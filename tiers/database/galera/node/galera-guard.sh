@@ -74,14 +74,14 @@ apart() {
 # founding_noted: a cluster runs a moment before it says that it was founded anew; see galera-started.sh.
 founding_noted() {
     local each
-    for each in $(history_of_table 'mode == "primary"'); do [ -z "$(history_told_by "$each" founding)" ] || return 1; done
+    for each in $(history_of_table 'mode == "primary"'); do ! history_reports "$each" "$STATUS_BOOTSTRAP_PENDING" || return 1; done
 }
 
 # newer_peers: prints those whose data a newer MariaDB than this one has upgraded.
 newer_peers() {
     local peer theirs
     for peer in $(history_of_table "!($UNHEARD)"); do
-        theirs=$(history_told_by "$peer" 'upgraded to')
+        theirs=$(history_told_by "$peer" "$STATUS_DATA_VERSION")
         [ -z "$theirs" ] || ! history_is_older "$(history_server_version)" "$theirs" || echo "$peer"
     done
 }
@@ -109,7 +109,7 @@ choose_method() {
     peers=$(history_of_table 'mode == "primary"')
     [ -n "$peers" ] && [ -n "$(galera_transfers ABOVE)" ] || return 0
     for peer in $peers; do
-        [ "$(history_told_by "$peer" 'streams with')" = "tls=$(galera_transfers TLS)" ] || return 0
+        [ "$(history_told_by "$peer" "$STATUS_STREAMING")" = "tls=$(galera_transfers TLS)" ] || return 0
     done
     OPTIONS="${OPTIONS:+$OPTIONS }--wsrep-sst-method=mariabackup"
 }

@@ -28,6 +28,18 @@ NONE_RUNS='docs/recover-a-database.md of ha-cluster, "No database runs"'
 REFUSES='docs/recover-a-database.md of ha-cluster, "A database refuses to start"'
 ONE_WAY='Make it of the image that the newer nodes have: docs/change-a-cluster.md of ha-cluster, "Debian 13 under Galera"'
 
+# Protocol tokens: the first words of the lines that galera-status.sh sends to other nodes. Old and new scripts read each other's
+# lines during an upgrade, so these values must never change.
+STATUS_POSITION='has' # UUID:SEQNO, MODE
+STATUS_BOOTSTRAPS='founded at' # see history_foundings
+STATUS_BOOTSTRAP_PENDING='founding not noted yet'
+STATUS_DATA_VERSION='upgraded to' # VERSION
+STATUS_STREAMING='streams with' # tls=STEP
+STATUS_HAS_DISK_SPACE='room is left'
+STATUS_WITNESS_VOTES='witness votes'
+STATUS_VIEW='view' # see history_last_view
+STATUS_LAST_WRITER='wrote last'
+
 # Of wsrep's local_state_comment, ready and cluster_status; for galera-watch.pl and verify too.
 GALERA_SYNCED='Synced ON Primary'
 galera_is_synced() { [ "$*" = "$GALERA_SYNCED" ]; }
@@ -109,7 +121,7 @@ history_is_older() { ! printf '%s\n' "$2" "$1" | sort -CV; }
 # history_foundings_of CONDITION: those of other nodes, see history_of_table; nothing where they have scripts that don't tell.
 history_foundings_of() {
     local peer
-    for peer in $(history_of_table "$1"); do history_told_by "$peer" 'founded at'; done | tr ' ' '\n' | sort -u
+    for peer in $(history_of_table "$1"); do history_told_by "$peer" "$STATUS_BOOTSTRAPS"; done | tr ' ' '\n' | sort -u
 }
 
 # history_once_below SEQNO: the lowest seqno of the foundings on standard input that are there only once, if it is below SEQNO.
@@ -130,8 +142,11 @@ history_last_view() {
 # history_views_of CONDITION: the same of other nodes, see history_of_table; nothing where they have scripts that don't tell.
 history_views_of() {
     local peer
-    for peer in $(history_of_table "$1"); do history_told_by "$peer" view; done
+    for peer in $(history_of_table "$1"); do history_told_by "$peer" "$STATUS_VIEW"; done
 }
+
+# history_reports ADDRESS TOKEN: whether that node's status has this line.
+history_reports() { "$HERE/ask.sh" http "$1" $STATUS_PORT / 5 2>&1 | grep -xF "$2" >/dev/null; }
 
 # history_told_by ADDRESS WORDS: the rest of the line of its status that begins so.
 history_told_by() { "$HERE/ask.sh" http "$1" $STATUS_PORT / 5 2>&1 | sed -n "s/^$2 \(.\)/\1/p"; }
@@ -150,7 +165,7 @@ ask_peer() {
     local synced answer has
     synced=yes
     answer=$("$HERE/ask.sh" http "$1" $STATUS_PORT / 5 2>&1) || synced=
-    has=$(printf '%s\n' "$answer" | sed -n 's/^has \([^ ]*\), \([a-z]*\)$/\2 \1/p')
+    has=$(printf '%s\n' "$answer" | sed -n "s/^$STATUS_POSITION"' \([^ ]*\), \([a-z]*\)$/\2 \1/p')
     if [ -n "$has" ]; then
         echo "$has"
     elif [ -n "$synced" ]; then

@@ -13,14 +13,14 @@ alike() {
     local view each
     view=$(history_last_view | cut -d ' ' -f 1,2)
     for each in $(history_of_table 'mode == "waiting"'); do
-        [ "$(history_told_by "$each" view | cut -d ' ' -f 1,2)" != "$view" ] || echo "$each"
+        [ "$(history_told_by "$each" "$STATUS_VIEW" | cut -d ' ' -f 1,2)" != "$view" ] || echo "$each"
     done
 }
 
 has_writer() {
     local each
     [ ! -e "$WRITES" ] || return 0
-    for each in $BACK; do [ -z "$(history_told_by "$each" wrote)" ] || return 0; done
+    for each in $BACK; do ! history_reports "$each" "$STATUS_LAST_WRITER" || return 0; done
     return 1
 }
 
@@ -57,7 +57,8 @@ why_not_without() {
 others_forgot() {
     local each
     for each in $BACK; do
-        case $("$HERE/ask.sh" http "$each" "$STATUS_PORT" / 5 2>&1) in *'wrote last'*) return 1 ;; *view*) ;; *) return 1 ;; esac
+        # One request for both lines: a node that does not answer may still be the writer.
+        case $("$HERE/ask.sh" http "$each" "$STATUS_PORT" / 5 2>&1) in *"$STATUS_LAST_WRITER"*) return 1 ;; *"$STATUS_VIEW"*) ;; *) return 1 ;; esac
     done
     [ -n "$BACK" ]
 }

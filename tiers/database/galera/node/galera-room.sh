@@ -34,7 +34,7 @@ can_be_spared() {
     local member
     [ "$(room_wsrep local_state)" = 4 ] || return 1
     for member in $(other_members); do
-        member_serves "$member" && echo "$MEMBER_SAID" | grep -qx 'room is left' || return 1
+        member_serves "$member" && echo "$MEMBER_SAID" | grep -qxF "$STATUS_HAS_DISK_SPACE" || return 1
     done
     others_go_on
 }

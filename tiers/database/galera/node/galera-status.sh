@@ -79,30 +79,30 @@ if [ $mode != primary ] && [ -e $FOUNDS ]; then mode=founding; fi
 # shellcheck disable=SC2046 # one word per founding
 set -- $(history_foundings)
 text="$text
-has $has, $mode
-founded at $*"
+$STATUS_POSITION $has, $mode
+$STATUS_BOOTSTRAPS $*"
 [ ! -e $FOUNDED_AT ] || text="$text
-founding not noted yet"
+$STATUS_BOOTSTRAP_PENDING"
 set -- "$UPGRADED"*.frm
 [ ! -e "$1" ] || text="$text
-upgraded to $(history_data_version)"
+$STATUS_DATA_VERSION $(history_data_version)"
 above=$(galera_transfers ABOVE)
 if [ -n "$above" ] && [ $mode = primary ]; then
     # What takes longer to count is large.
     size=$(timeout 1 du -sm --apparent-size --exclude 'galera.cache' --exclude 'ib_logfile*' --exclude 'ha-cluster-log.*' /var/lib/mysql/ 2>/dev/null | cut -f 1)
     [ "${size:-$above}" -lt "$above" ] || text="$text
-streams with tls=$(galera_transfers TLS)"
+$STATUS_STREAMING tls=$(galera_transfers TLS)"
 fi
 [ $mode != primary ] || [ "$(galera_room)" -lt $ENOUGH_MIB ] || text="$text
-room is left"
+$STATUS_HAS_DISK_SPACE"
 # It alone has no address for clients.
 case $mode,$members, in primary*,,*) text="$text
-witness votes" ;; esac
+$STATUS_WITNESS_VOTES" ;; esac
 if { [ -z "$values" ] || [ $mode = outvoted ]; } && [ -s $GVWSTATE ]; then
     text="$text
-view $(history_last_view)"
+$STATUS_VIEW $(history_last_view)"
     [ ! -e $WRITES ] || text="$text
-wrote last"
+$STATUS_LAST_WRITER"
 fi
 printf 'HTTP/1.1 %s\r\nContent-Type: text/plain\r\nContent-Length: %d\r\nConnection: close\r\n\r\n%s\n' \
     "$status" $((${#text} + 1)) "$text"

@@ -58,7 +58,7 @@ galera_definers_query() {
 
 galera_users_remove() {
     if [ "$1" != login ] && galera_users_sql "$(galera_definers_query "$3" "$([ "$1" != reads ] || echo views)")" | grep -x "$2"; then
-        fail "why: views, triggers, routines or events there run by its rights, and would fail for everybody. Have another user make them anew, or remove this one as a whole"
+        fail "${USERS_REASON_PREFIX}views, triggers, routines or events there run by its rights, and would fail for everybody. Have another user make them anew, or remove this one as a whole"
     fi
     case $1 in
     login) galera_users_sql "ALTER USER '$2'@'%' ACCOUNT LOCK" ;;

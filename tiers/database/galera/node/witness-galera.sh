@@ -9,7 +9,7 @@ galera_witness_lacks() {
     local each
     GALERA=$1
     pgrep -x garbd >/dev/null || { echo "it waits for a database that runs" && return; }
-    for each in $(galera_peers); do [ -z "$(history_told_by "$each" witness)" ] || return 0; done
+    for each in $(galera_peers); do ! history_reports "$each" "$STATUS_WITNESS_VOTES" || return 0; done
     echo "no database that writes counts it"
 }
 

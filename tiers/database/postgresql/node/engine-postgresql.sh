@@ -99,7 +99,7 @@ pg_wait() {
     local node started moved seen now
     node=$(pg_fact NODE) started=$(clock) moved=$(clock) seen=
     until wait_for 3 pg_serves "$node"; do
-        case $PG_LACKS in *'no vote'*) "$HERE/postgresql-etcd.sh" vote || : ;; esac
+        case $PG_LACKS in *"$ETCD_IS_LEARNER"*) "$HERE/postgresql-etcd.sh" vote || : ;; esac
         pg_renew
         now="$(du -s "$PG_DATA" 2>/dev/null | cut -f 1) $(pg_value "$node" 'SELECT pg_last_wal_replay_lsn()' || :)"
         [ "$now" = "$seen" ] || seen=$now moved=$(clock)

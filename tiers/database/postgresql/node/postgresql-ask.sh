@@ -8,6 +8,7 @@ PG_DATA=/var/lib/postgresql/ha-cluster
 PG_MAY_FOUND=$STATE/postgresql-may-found
 PATRONI_CONFIG=/etc/patroni/config.yml
 ETCD_DATA=/var/lib/etcd/ha-cluster
+ETCD_IS_LEARNER='has no vote yet' # printed by etcd_part; pg_wait then promotes the member
 PG_BEHIND_SECONDS=30 # a standby that replays later than this does not serve
 # For PGOPTIONS of the superuser in somebody's database, whose owner's operators and functions it would else run (CVE-2018-1058).
 PG_NOTHING_OF_THEIRS='-c search_path=pg_catalog,pg_temp'
@@ -106,7 +107,7 @@ etcd_part() {
     elif ! etcd_agrees "$1"; then
         echo 'has no majority'
     elif ! etcd_members "$1" >/dev/null; then
-        echo 'has no vote yet'
+        echo "$ETCD_IS_LEARNER"
     else
         echo votes
     fi

@@ -54,7 +54,7 @@ postgresql_users_add() {
     reads) pg_users_sql "GRANT $3_reader TO \"$2\";" ;;
     writes)
         [ -z "$(pg_users_sql "SELECT 1 FROM pg_class WHERE relowner = '\"$2\"'::regrole LIMIT 1;" "$3")" ] ||
-            fail "why: it would act as $(pg_owner_of "$3"), and lose the tables that are its own: REASSIGN OWNED BY $2 TO $(pg_owner_of "$3") there"
+            fail "${USERS_REASON_PREFIX}it would act as $(pg_owner_of "$3"), and lose the tables that are its own: REASSIGN OWNED BY $2 TO $(pg_owner_of "$3") there"
         pg_users_sql "BEGIN; GRANT $(pg_owner_of "$3") TO \"$2\"; ALTER ROLE \"$2\" IN DATABASE \"$3\" SET role = $(pg_owner_of "$3"); COMMIT;"
         ;;
     login) pg_users_sql "ALTER ROLE \"$2\" LOGIN;" ;;

@@ -9,13 +9,14 @@
 # users-ENGINE.sh has, as functions ENGINE_users_NAME:
 #   have             prints the lines that hold, but for passwords; 1 where it can't tell
 #   knows USER WORD  whether that is its password
-#   add LINE, remove LINE   they refuse by a line "why: …"
+#   add LINE, remove LINE   to refuse, they fail with a line that begins with USERS_REASON_PREFIX
 #   keeps_out DB     whether those who may use it are locked for a restore
 #   end_sessions     of those who can't log in, on this node
 set -eu
 
 USERS_FACTS=/etc/ha-cluster/database-users
 USERS_SECRET=/etc/ha-cluster/secrets/database-users
+USERS_REASON_PREFIX='why: ' # marks a line that contains no password and may be shown
 
 for each in "$HERE"/users-*.sh; do
     # shellcheck source=/dev/null
@@ -85,8 +86,8 @@ users_mend() (
     printf '%s\n' "$due" | grep -E "${2:-.}" | while read -r does line; do
         # shellcheck disable=SC2086 # its words
         said=$("$1_users_$does" $line 2>&1) || {
-            said=$(printf '%s\n' "$said" | grep -oE -m 1 '^why: .*|ERROR:? *[0-9A-Z]*' || echo 'no answer')
-            fail "$(echo "$does $line" | users_words), and that can't be changed: ${said#why: } (docs/databases-and-users.md)"
+            said=$(printf '%s\n' "$said" | grep -oE -m 1 "^$USERS_REASON_PREFIX.*|ERROR:? *[0-9A-Z]*" || echo 'no answer')
+            fail "$(echo "$does $line" | users_words), and that can't be changed: ${said#"$USERS_REASON_PREFIX"} (docs/databases-and-users.md)"
         }
         say "users: $does $line"
     done
