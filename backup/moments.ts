@@ -112,6 +112,7 @@ const TAKEN_TOKEN = shellConstant("tiers/backup/node/backup-take.sh", "BACKUP_TA
 /** The id of the snapshot that `backup.sh` reports as taken. */
 export function newSnapshotId(output: string): string {
   const [, id] = new RegExp(`\\b(\\w{8})${TAKEN_TOKEN}`).exec(output) ?? [];
-  if (id === undefined) throw new Error("The server did not report the id of the new backup. To find it, run: npm run backup -- list");
+  if (id === undefined)
+    throw new Error("The server did not report the id of the new backup. To find it, run: npm run backup -- list");
   return id;
 }

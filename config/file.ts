@@ -1,9 +1,11 @@
-import { readFileSync } from "node:fs";
-import { type Document, isMap, isScalar, LineCounter, parseDocument, type ErrorCode } from "yaml";
+import { closeSync, openSync, readSync } from "node:fs";
+import { type Document, isMap, isScalar, LineCounter, parseDocument, type ErrorCode, visit } from "yaml";
 import { Encrypted } from "../base/encrypted";
 import { NAMESPACE, structured } from "./engine";
+import { checkDocumentLimits, checkTextLimits, LIMITS, TOO_LARGE } from "./limits";
 import type { Problem } from "./problems";
 import { type TwoReadings, twoReadings } from "./readings";
+import { checkWhitespace } from "./whitespace";
 
 /** YAML's usual mistakes in words. The library's own messages may quote the file, and with it a secret. */
 const MISTAKES: Partial<Record<ErrorCode, [cause: string, mend: string]>> = {
@@ -35,6 +37,8 @@ export interface Read {
   /** Values that the engine reads otherwise than this does; each is a problem, too. */
   readings: TwoReadings[];
   problems: Problem[];
+  /** Set if the file was not read because it exceeds one of the {@link LIMITS}. */
+  exceedsLimit?: true;
 }
 
 /**
@@ -42,31 +46,54 @@ export interface Read {
  * becomes {@link Encrypted}.
  */
 export function readStackFile(path: string): Read {
-  let text: string;
+  let content: Buffer;
   try {
-    text = readFileSync(path, "utf8");
+    content = readAtMost(path, LIMITS.bytes + 1);
   } catch (error) {
     return fileProblem(
       `can't be read: ${(error as NodeJS.ErrnoException).code ?? "unknown error"}`,
       "give the path of a stack file, for example Pulumi.dev.yaml",
     );
   }
-  return parseStackFile(text);
+  return content.length > LIMITS.bytes ? overLimit(TOO_LARGE) : parseStackFile(content.toString());
+}
+
+/** Reads the beginning of a file. A pipe has no size that could be checked first. */
+function readAtMost(path: string, bytes: number): Buffer {
+  const buffer = Buffer.alloc(bytes);
+  const descriptor = openSync(path, "r");
+  try {
+    let length = 0;
+    for (;;) {
+      const count = readSync(descriptor, buffer, length, bytes - length, null);
+      length += count;
+      if (count === 0 || length === bytes) return buffer.subarray(0, length);
+    }
+  } finally {
+    closeSync(descriptor);
+  }
 }
 
 export function parseStackFile(text: string): Read {
+  const textExcess = checkTextLimits(text);
+  if (textExcess) return overLimit(textExcess);
+  const whitespace = checkWhitespace(text);
+  if (whitespace) return { ...NOTHING, problems: [whitespace] };
   const lineCounter = new LineCounter();
   const breaks = /[\u0085\u2028\u2029]/.exec(text);
   if (breaks) return { ...NOTHING, problems: [lineBreak(text.slice(0, breaks.index))] };
   // Pulumi's own YAML library resolves merge keys.
-  const document = parseDocument(text, { lineCounter, prettyErrors: false, merge: true });
-  if (document.errors.length > 0) return { ...NOTHING, problems: syntaxProblems(document.errors, lineCounter) };
+  const document = parseDocument(text, { lineCounter, prettyErrors: false, merge: true, uniqueKeys: false });
+  const documentExcess = checkDocumentLimits(document, text);
+  if (documentExcess) return overLimit(documentExcess);
+  const errors = [...document.errors, ...findDuplicateKeys(document)];
+  if (errors.length > 0) return { ...NOTHING, problems: syntaxProblems(errors, lineCounter) };
   let config: unknown;
   try {
-    config = withSentinels((document.toJS() as { config?: unknown } | null)?.config ?? {}, []);
+    config = withSentinels((document.toJS({ maxAliasCount: -1 }) as { config?: unknown } | null)?.config ?? {}, []);
   } catch {
     return fileProblem(
-      "has an alias (*name) that leads nowhere, to itself, or to far too much",
+      "has an alias (*name) that refers to no anchor, or to a value that contains the alias",
       "write the values out instead of using aliases",
     );
   }
@@ -88,6 +115,26 @@ export function parseStackFile(text: string): Read {
 }
 
 const NOTHING = { raw: {}, readings: [] };
+
+function overLimit(problem: Problem): Read {
+  return { ...NOTHING, problems: [problem], exceedsLimit: true };
+}
+
+/** Replaces the library's check, which compares each key of a map with every other key. */
+function findDuplicateKeys(document: Document): SyntaxFault[] {
+  const duplicates: SyntaxFault[] = [];
+  visit(document, {
+    Map(_, { items }) {
+      const seen = new Set<unknown>();
+      for (const { key } of items) {
+        if (!isScalar(key)) continue;
+        if (seen.has(key.value)) duplicates.push({ code: "DUPLICATE_KEY", pos: [key.range![0], key.range![1]] });
+        seen.add(key.value);
+      }
+    },
+  });
+  return duplicates;
+}
 
 function readingsIn(document: Document): TwoReadings[] {
   const config = document.get("config");

@@ -15,6 +15,7 @@ import { checkSource } from "./checks/source";
 import { checkStores } from "./checks/stores";
 import { checkVips } from "./checks/vips";
 import { checkVrrp } from "./checks/vrrp";
+import { checkServiceLimits } from "./limits";
 import { NOTHING_STANDS, placesOf, type Standing } from "./places";
 import type { Problem } from "./problems";
 import { readShape, type Draft } from "./shape/draft";
@@ -32,6 +33,8 @@ export type Validated =
  */
 export function validate(raw: Record<string, unknown>, stack: string, standing: Standing = NOTHING_STANDS): Validated {
   const { draft, stackFile, problems: ofShape } = readShape(raw);
+  const excess = checkServiceLimits(draft);
+  if (excess) return { problems: [excess] };
   const slots = stackFile && placesOf(stackFile, standing).datacenters;
   const places =
     slots &&

@@ -101,7 +101,10 @@ export function refusal(findings: readonly Finding[]): string | undefined {
 }
 
 /** How the stack file or the state differs from the deployed cluster, if that rules out the action. */
-export function describeStackMismatch(findings: readonly Finding[], action: "a repair" | "a replacement"): string | undefined {
+export function describeStackMismatch(
+  findings: readonly Finding[],
+  action: "a repair" | "a replacement",
+): string | undefined {
   const ahead = findings.filter(({ check, what }) => check === "stack" && what !== LAST_RUN);
   const stack = ahead.find(({ what }) => what === STATE) ?? ahead[0];
   if (!stack) return undefined;

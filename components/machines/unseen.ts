@@ -53,7 +53,8 @@ export async function probeAddresses(
       const { why, status } = rejection;
       // A server that stands needs no new port: what else speaks against one, a full quota say, is not its matter.
       if (machine !== undefined && !ALLOCATED.test(why)) return [];
-      if (!ALLOCATED.test(why)) return [{ path, cause: `Neutron does not give ${address}: ${why}`, mend: fixForStatus(status) }];
+      if (!ALLOCATED.test(why))
+        return [{ path, cause: `Neutron does not give ${address}: ${why}`, mend: fixForStatus(status) }];
       if (await isSeen(session, network, address)) return [];
       return [{ path, cause: `${address} is taken, by somebody whom this project can't see`, mend: ANOTHER }];
     });
@@ -89,7 +90,9 @@ async function objection(
     fixed_ips: addresses.map(({ address }) => ({ ip_address: address })),
     ...(pairs && { allowed_address_pairs: pairs.map((each) => ({ ip_address: each })) }),
   };
-  const answer = await session.call("network", "v2.0/ports", "POST", { body: { port } }).catch((error: unknown) => ({ why: whyOf(error), status: httpStatusOf(error) }));
+  const answer = await session
+    .call("network", "v2.0/ports", "POST", { body: { port } })
+    .catch((error: unknown) => ({ why: whyOf(error), status: httpStatusOf(error) }));
   if ("why" in answer) return answer.why.includes(NO_GROUP) ? undefined : answer;
   // A cloud that takes any group has made it.
   const made = (await answer.json()) as { port: { id: string } };

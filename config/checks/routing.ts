@@ -30,11 +30,16 @@ export function* checkRouting(path: (key: string) => string, service: DraftServi
 
 /** Whether some request would be both services'. A whole name and a part of one are told apart, and so are a path and one above it. */
 export function overlap(one: DraftService, other: DraftService): boolean {
-  const claims = ({ hosts = [], paths = [] }: DraftService): string[] => {
-    const names = hosts.length === 0 ? ["*"] : hosts.map((host) => host?.toLowerCase());
-    const below = paths.length === 0 ? ["*"] : paths.map((each) => each && tidyPath(each));
-    return names.flatMap((name) => below.map((each) => `${name} ${each}`));
-  };
-  const claimed = new Set(claims(one));
-  return claims(other).some((claim) => claimed.has(claim));
+  return (
+    shareEntry(one.hosts, other.hosts, (host) => host.toLowerCase()) && shareEntry(one.paths, other.paths, tidyPath)
+  );
+}
+
+type Entries = readonly (string | undefined)[];
+
+/** Whether both lists have a common entry, or both are empty. */
+function shareEntry(one: Entries = [], other: Entries = [], normalize: (entry: string) => string): boolean {
+  if (one.length === 0 || other.length === 0) return one.length === other.length;
+  const entries = new Set(one.map((entry) => entry && normalize(entry)));
+  return other.some((entry) => entries.has(entry && normalize(entry)));
 }

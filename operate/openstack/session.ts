@@ -129,7 +129,10 @@ async function request(url: string, options: RequestInit, seconds = 60): Promise
     });
   });
   if (!response.ok)
-    throw new CloudHttpError(response.status, `${new URL(url).pathname} of the cloud answers ${response.status}${await reason(response)}`);
+    throw new CloudHttpError(
+      response.status,
+      `${new URL(url).pathname} of the cloud answers ${response.status}${await reason(response)}`,
+    );
   return response;
 }
 

@@ -31,8 +31,7 @@ export function checkMachine(
     ...{ check: what === DISK ? "files" : "cloud", where: name, what, severity: "drift", expected, found, mend },
   });
   if (ours && machine.server === undefined) {
-    if (pushed)
-      return { finding: drift(SERVER, "in Pulumi's state", "not there", forgotten(machine)), whole: !facts };
+    if (pushed) return { finding: drift(SERVER, "in Pulumi's state", "not there", forgotten(machine)), whole: !facts };
     const found = ports.length === 0 ? "not made" : "not made, only its ports";
     return { finding: drift(SERVER, "made by the last deployment", found, "pulumi up"), whole: true };
   }

@@ -27,7 +27,12 @@ export class Sandbox {
     mkdirSync(bin);
     writeFileSync(join(bin, "pulumi"), PULUMI, { mode: 0o755 });
     writeFileSync(join(bin, "ssh"), "#!/bin/sh\nexit 255\n", { mode: 0o755 });
-    this.env = { PATH: `${bin}:${process.env["PATH"]!}`, HOME: this.path, OS_AUTH_URL: "http://127.0.0.1:1/v3", NODE_OPTIONS: `--require ${JSON.stringify(join(__dirname, "block-network.js"))}` };
+    this.env = {
+      PATH: `${bin}:${process.env["PATH"]!}`,
+      HOME: this.path,
+      OS_AUTH_URL: "http://127.0.0.1:1/v3",
+      NODE_OPTIONS: `--require ${JSON.stringify(join(__dirname, "block-network.js"))}`,
+    };
   }
 
   /** Writes a file into the sandbox and returns its path. */

@@ -34,7 +34,9 @@ function listCommandValues(name: string, inputs: Record<string, unknown>): strin
   const scripts = (command: string): string[] => [...new Set(command.match(/\/opt\/ha-cluster\/\S+/g))];
   // The next run compares the shell comment of a command with the one that it would write.
   const comment = / # (.*)$/.exec(create)?.[1];
-  const passwords = name.endsWith("-secrets") ? new Set(stdin.match(/(?<=[= '"])[A-Za-z0-9]{32}(?=['"]?$)|(?<=auth_pass )\S+/gm)) : [];
+  const passwords = name.endsWith("-secrets")
+    ? new Set(stdin.match(/(?<=[= '"])[A-Za-z0-9]{32}(?=['"]?$)|(?<=auth_pass )\S+/gm))
+    : [];
   return [
     ...scripts(remove).map((path) => `${name}.delete runs ${path}`),
     ...(comment === undefined ? [] : [`${name}.create # ${comment}`]),

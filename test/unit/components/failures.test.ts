@@ -20,9 +20,7 @@ test("Nova is asked on after a bad answer, tells of a server once, and is left a
   const statuses = [503, 200, 200, 401];
   const read = (): Promise<unknown> => {
     const status = statuses.shift();
-    return status === 200
-      ? Promise.resolve({ servers })
-      : Promise.reject(new CloudHttpError(status!, "failed"));
+    return status === 200 ? Promise.resolve({ servers }) : Promise.reject(new CloudHttpError(status!, "failed"));
   };
   const told: Problem[] = [];
   const change = changeOf(plan(specOf(dualStack())), deployed([]));

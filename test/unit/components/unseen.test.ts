@@ -65,7 +65,8 @@ const session = {
       ...addresses.flatMap((each) => against[each] ?? holders(each).map(() => "already allocated")),
       ...(takesAnyGroup ? [] : port.security_groups.map((id) => `answers 404: Security group ${id} does not exist`)),
     ];
-    if (why !== undefined) return Promise.reject(new CloudHttpError(Number(/answers (\d+)/.exec(why)?.[1] ?? 409), why));
+    if (why !== undefined)
+      return Promise.reject(new CloudHttpError(Number(/answers (\d+)/.exec(why)?.[1] ?? 409), why));
     const id = `p${asked.length}`;
     ports[id] = addresses;
     return Promise.resolve(Response.json({ port: { id } }));

@@ -98,7 +98,10 @@ users_mend stub`,
 
 test("`restore` suggests --untried when the scratch instance does not fit", async () => {
   const stubs = "restore_free_kib() { echo 1000; }; restore_scratch_stop() { :; }";
-  for (const code of ["SCRATCH=$WORK/absent; restore_scratch_room", "SCRATCH=$WORK; scratch_watch; fail $(cat short)"]) {
+  for (const code of [
+    "SCRATCH=$WORK/absent; restore_scratch_room",
+    "SCRATCH=$WORK; scratch_watch; fail $(cat short)",
+  ]) {
     const writer = { name: "db1", is: ["writer"], ask: () => shell(["backup-restore.sh"], `${stubs}\n${code}`) };
     const options = { untried: false, discard: false, say: () => undefined, signal: new AbortController().signal };
     await assert.rejects(restore({ answered: [writer], silent: [] }, "0123abcd", options), /--untried/);
@@ -107,7 +110,10 @@ test("`restore` suggests --untried when the scratch instance does not fit", asyn
 
 test("the id of a new backup is read from the line that the server prints", async () => {
   const variables = "SNAPSHOT=0123abcd began=0 DUMPED= DATABASE=app; : >restic";
-  const { stdout } = await shell(["backup-take.sh"], `${variables}\n${lineUsing("backup-take.sh", "BACKUP_TAKEN_TOKEN")}`);
+  const { stdout } = await shell(
+    ["backup-take.sh"],
+    `${variables}\n${lineUsing("backup-take.sh", "BACKUP_TAKEN_TOKEN")}`,
+  );
   assert.equal(newSnapshotId(stdout), "0123abcd");
 });
 
