@@ -5,7 +5,7 @@ import { must, type Nodes, the, whyOf } from "./nodes";
 /** Exit code of `backup.sh replace`. */
 const UNTOUCHED = 3;
 
-/** Marks a scratch instance that does not fit on the disk. Older scripts and backup-elasticsearch.py print "no room" instead of the code. */
+/** Marks a scratch instance that does not fit on the disk. Older scripts and one store print "no room" instead of the code. */
 const DISK_FULL_MARKERS = [shellConstant("tiers/backup/node/backup-restore.sh", "SCRATCH_FULL_CODE"), "no room"];
 
 /**

@@ -20,18 +20,18 @@ test("the id of a new backup is read from the released output", () => {
   assert.throws(() => newSnapshotId("backup 0123abcd: restored"));
 });
 
-test("`restore` suggests --untried after the released disk space errors, and after no other error", async () => {
-  const suggestsUntried = async (stderr: string): Promise<boolean> => {
+test("`restore` suggests --skip-test-restore after the released disk space errors, and after no other error", async () => {
+  const suggestsSkipping = async (stderr: string): Promise<boolean> => {
     const writer = { name: "db1", is: ["writer"], ask: () => Promise.resolve({ code: 1, stdout: "", stderr }) };
     const options = { untried: false, discard: false, say: () => undefined, signal: new AbortController().signal };
     return restore({ answered: [writer], silent: [] }, "0123abcd", options).then(
       () => assert.fail("the restore succeeded"),
-      (error: unknown) => (error as Error).message.includes("--untried"),
+      (error: unknown) => (error as Error).message.includes("--skip-test-restore"),
     );
   };
-  assert.equal(await suggestsUntried("db1 has 700 MiB free, which is no room for a scratch instance"), true);
-  assert.equal(await suggestsUntried("db1 has no room for it beside its own data, and 512 MiB to spare."), true);
-  assert.equal(await suggestsUntried("the scratch instance does not start"), false);
+  assert.equal(await suggestsSkipping("db1 has 700 MiB free, which is no room for a scratch instance"), true);
+  assert.equal(await suggestsSkipping("db1 has no room for it beside its own data, and 512 MiB to spare."), true);
+  assert.equal(await suggestsSkipping("the scratch instance does not start"), false);
 });
 
 test("run notes in the cloud keep the released format", () => {

@@ -96,7 +96,7 @@ users_mend stub`,
   }
 });
 
-test("`restore` suggests --untried when the scratch instance does not fit", async () => {
+test("`restore` suggests --skip-test-restore when the scratch instance does not fit", async () => {
   const stubs = "restore_free_kib() { echo 1000; }; restore_scratch_stop() { :; }";
   for (const code of [
     "SCRATCH=$WORK/absent; restore_scratch_room",
@@ -104,7 +104,7 @@ test("`restore` suggests --untried when the scratch instance does not fit", asyn
   ]) {
     const writer = { name: "db1", is: ["writer"], ask: () => shell(["backup-restore.sh"], `${stubs}\n${code}`) };
     const options = { untried: false, discard: false, say: () => undefined, signal: new AbortController().signal };
-    await assert.rejects(restore({ answered: [writer], silent: [] }, "0123abcd", options), /--untried/);
+    await assert.rejects(restore({ answered: [writer], silent: [] }, "0123abcd", options), /--skip-test-restore/);
   }
 });
 

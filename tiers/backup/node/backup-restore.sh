@@ -6,7 +6,7 @@ SCRATCH=/var/lib/ha-cluster-scratch # not in STATE, which is root's alone
 SCRATCH_UNIT=ha-cluster-scratch.service
 FLAVOR_KEY=database.flavor # unless a store says its own
 SPARE_KIB=524288 # of the disk, for the database that serves
-SCRATCH_FULL_CODE='[scratch-disk-full]' # error code for backup/restore.ts, which then suggests --untried
+SCRATCH_FULL_CODE='[scratch-disk-full]' # error code for backup/restore.ts, which then suggests --skip-test-restore
 
 restore_free_kib() { df -Pk /var/lib | awk 'NR == 2 { print $4 }'; }
 
