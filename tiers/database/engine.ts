@@ -52,8 +52,8 @@ export interface Engine {
   held: string[];
   /** Releases of Debian: a node of the one takes the data of nodes of the other. Absent where all stay on theirs. */
   upgrade?: { from: string; to: string; guide: string };
-  /** What makes a table one whose rows all nodes have. */
-  replicates: string;
+  /** The statement that makes a table replicated. Absent if {@link NodeState.unreplicated} reports such tables instead. */
+  replicates?: string;
   /** How nodes of which none may write go on without those that are lost. */
   without: {
     /** On a node: with `look` it says `serves`, `nothing`, or `has CLUSTER NUMBER…`, the more the higher; with the addresses of the lost it goes on. */
@@ -101,6 +101,16 @@ interface Difference {
   found: string;
 }
 
+/** A table whose rows exist only on the node that wrote them. */
+export interface UnreplicatedTable {
+  name: string;
+  /** Its storage engine. */
+  storage: string;
+  /** On this node. */
+  rows: number;
+  fix: string;
+}
+
 /** What a node says of itself. */
 export interface NodeState {
   /** Why it may not be written to; nothing on one that is synced. */
@@ -109,6 +119,7 @@ export interface NodeState {
   astray: Difference[];
   /** What is worth a warning, and no push mends. */
   outlook?: Difference & { mend: string };
+  unreplicated?: UnreplicatedTable[];
   /** Of the cluster whose data it has; absent where it has none. */
   cluster?: string;
   /** How many nodes it writes together with, itself as well. */

@@ -56,13 +56,15 @@ function omitted({ machine, facts: { backup } }: Look): Finding[] {
     const mend = 'keep what they are made of; see docs/backups.md, "Stores"';
     return [{ ...about, what: "contents", expected: "all is backed up", found: `no backup has ${tables}`, mend }];
   }
+  const { replicates } = deployedEngine(machine.files)!.engine;
+  if (replicates === undefined) return [];
   return [
     {
       ...about,
       what: "tables",
       expected: "all are replicated",
       found: `the rows of ${tables} are on the writer alone`,
-      mend: `${deployedEngine(machine.files)!.engine.replicates}; else a backup, and a failover, has them empty`,
+      mend: `${replicates}; else a backup, and a failover, has them empty`,
     },
   ];
 }

@@ -4,6 +4,7 @@ import { deployedEngine } from "../../tiers/database/engines";
 import { type Finding, pushable } from "../finding";
 import type { DeployedMachine } from "../../operate/state/deployed";
 import type { MachineFacts } from "../gather/facts";
+import { checkUnreplicatedTables } from "./unreplicatedTables";
 import type { Look } from "./vrrp";
 import { hasOneUp } from "../../tiers/store/stores";
 
@@ -86,10 +87,11 @@ export const SILENT = "does not answer";
  * @param absent how many others are not synced, for a reason that is told of each
  */
 export function checkDatabases(looks: readonly Look[], absent: number): Finding[] {
-  return looks.flatMap(({ machine, facts }) => {
+  const nodes = looks.flatMap(({ machine, facts }) => {
     const deployed = deployedEngine(machine.files);
     return deployed ? checkNode(machine.name, deployed, facts.database, absent) : [];
   });
+  return [...nodes, ...checkUnreplicatedTables(looks)];
 }
 
 function checkNode(

@@ -10,7 +10,7 @@ export interface Dialect {
   added: string;
   /** Prints every row of them, and what the view and the function make of them. */
   everything: string;
-  /** Makes a table `local`, whose rows no other node gets. */
+  /** For the operator: creates a table `local`, whose rows are not replicated. */
   local: string;
   /** A session that stays for minutes. */
   stays: string;
@@ -43,7 +43,7 @@ ALTER DATABASE COLLATE utf8mb4_bin;`,
       "USE app; CREATE DEFINER = app TRIGGER app.shouts BEFORE INSERT ON app.orders FOR EACH ROW SET NEW.words = UPPER(NEW.words)",
     everything: `SELECT id, words, price, at, MD5(bytes) FROM orders ORDER BY id; SELECT * FROM \`line items\` ORDER BY 1;
 SELECT doubled(many), @@collation_database FROM dear; SELECT COUNT(*) FROM none; SELECT trigger_name FROM information_schema.triggers WHERE trigger_schema = DATABASE();`,
-    local: "CREATE TABLE local (i INT) ENGINE=MyISAM",
+    local: "SET enforce_storage_engine = NULL; CREATE TABLE app.local (i INT) ENGINE=MyISAM",
     stays: "SELECT SLEEP(300)",
     dumper: "mariadb-dump",
     shut: /account is locked/,
@@ -69,7 +69,7 @@ ALTER DATABASE app SET search_path = "Other, one", public;`,
     added: '\\c app\nCREATE EXTENSION pg_buffercache; CREATE ROLE "Reports"; GRANT SELECT ON orders TO "Reports"',
     everything: `SELECT id, to_json(words), price, at, MD5(bytes) FROM orders ORDER BY id; SELECT * FROM "line items" ORDER BY 1;
 SELECT doubled(many), current_setting('search_path') FROM dear; SELECT COUNT(*) FROM "none"; SELECT last_value >= ${ROWS} FROM orders_id_seq;`,
-    local: "CREATE UNLOGGED TABLE local (i INT)",
+    local: "\\c app\nSET ROLE app; CREATE UNLOGGED TABLE local (i INT)",
     stays: "SELECT pg_sleep(300)",
     dumper: "pg_dump",
     shut: /too many connections for database/,

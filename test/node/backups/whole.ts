@@ -79,10 +79,12 @@ export function whole(engine: string): void {
   });
 
   test("a table that is not replicated is told of", async () => {
-    assert.equal(await world.ask(dialect.local), "");
+    // Galera's other nodes refuse the table, so it is created on the node that takes the backup.
+    const node = engine === "galera" ? await taker() : the("writer", await world.nodes());
+    assertDone(await world.machine(node).run(dialect.operator, dialect.local));
     assert.match(await must(await taker(), "now"), /WARNING: .*: local$/);
     assert.match(await must(await taker(), "look"), /^omits local$/m);
-    assert.equal(await world.ask("DROP TABLE local"), "");
+    assert.equal(await world.ask("DROP TABLE IF EXISTS local"), "");
   });
 
   if (engine === "postgresql")

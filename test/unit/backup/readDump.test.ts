@@ -79,6 +79,11 @@ ALTER DATABASE \`shop\` CHARACTER SET latin1;`,
     "USE shop; CREATE TABLE shop (i INT DEFAULT nextval(`shop`.`s`)); CREATE VIEW v AS SELECT shop.i, shop.shop.i FROM shop;",
     "CREATE TABLE shop (i INT DEFAULT nextval(`app`.`s`));CREATE VIEW v AS SELECT shop.i, `app`.shop.i FROM shop;",
   ],
+  [
+    "galera",
+    "CREATE PROCEDURE p() CREATE TEMPORARY TABLE t ENGINE=MEMORY SELECT engine = memory FROM cars;",
+    "CREATE PROCEDURE p() CREATE TEMPORARY TABLE t ENGINE=InnoDB SELECT engine = memory FROM cars;",
+  ],
   ["galera", "CREATE SEQUENCE s;", "CREATE SEQUENCE s NOCACHE;"],
   ["galera", "SET autocommit=0;", "SET autocommit=0; SET autocommit = 1, unique_checks = 1;"],
   [

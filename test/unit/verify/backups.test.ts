@@ -43,10 +43,8 @@ test("what keeps one database from taking backups is told, once", () => {
   assert.deepEqual(found({ failed: "away", trouble: "away" }), ["backups | repository | drift | away | by hand"]);
 });
 
-test("tables that a backup has empty are told once", () => {
-  assert.deepEqual(found({ omits: "a b" }, true), [
-    "backups | tables | warning | the rows of a b are on the writer alone | by hand",
-  ]);
+test("Galera's unreplicated tables are left to the database check", () => {
+  assert.deepEqual(found({ omits: "a b" }, true), []);
 });
 
 test("a restore that keeps applications out is told once", () => {

@@ -104,6 +104,7 @@ class MariadbDumpAdapter extends DumpAdapter {
     if (words.startsWith("SET ")) return this.adaptSet(tokens, words);
     if (/^ALTER (DATABASE|SCHEMA) (?!DEFAULT|CHAR|COLLATE)\S+ /.test(words)) code[2]!.text = `\`${this.database}\``;
     if (/^(CREATE( OR REPLACE)?|ALTER) TABLE /.test(words)) this.convertTable(code);
+    else if (/\bCREATE( OR REPLACE)? TEMPORARY TABLE /.test(words)) this.convertTemporaryTables(code);
     if (/^CREATE( OR REPLACE)? SEQUENCE /.test(words)) this.convertSequence(code, words);
     if (/^(CREATE|ALTER) /.test(words)) {
       this.removeDefiner(code);
@@ -151,6 +152,19 @@ class MariadbDumpAdapter extends DumpAdapter {
       else if (/^(ROW_FORMAT=(FIXED|PAGE)$|PAGE_CHECKSUM=|TRANSACTIONAL=)/i.test(option)) erase(code.slice(at, at + 3));
     }
     if (original) this.note(`Converted tables from ${original} to InnoDB`);
+  }
+
+  /** These are usually in routines, which would fail when they are called. */
+  private convertTemporaryTables(code: Token[]): void {
+    let isInDefinition = false;
+    for (const [at, token] of code.entries()) {
+      if (isWord(token, /^TEMPORARY$/i)) isInDefinition = true;
+      if (token.text === ";" || isWord(token, /^SELECT$/i)) isInDefinition = false;
+      const option = code[at - (code[at - 1]?.text === "=" ? 2 : 1)];
+      if (!isInDefinition || !isWord(option, /^ENGINE$/i) || !isWord(token, CONVERTIBLE_ENGINE)) continue;
+      this.note(`Converted temporary tables from ${token.text} to InnoDB`);
+      token.text = "InnoDB";
+    }
   }
 
   /** Galera accepts a cache only together with INCREMENT BY 0. */

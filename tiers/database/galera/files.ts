@@ -150,10 +150,13 @@ ${hasTls(cluster, "offered") ? TLS_SECTIONS : ""}`;
  */
 function renderSettings(cluster: DatabaseCluster, node: DatabaseNode): string {
   const donors = cluster.nodes.filter(({ id }) => id !== node.id).toReversed();
+  // Galera replicates only InnoDB. wsrep_mode = STRICT_REPLICATION is no alternative: it lets CREATE TABLE … SELECT through, and
+  // refuses to drop a database that has a MyISAM table.
+  const enforce = cluster.settings.enforceInnodb === false ? "" : 'enforce_storage_engine = "InnoDB"\n';
   return `[mysqld]
 log_bin_trust_function_creators = 1
 wsrep_sst_donor = "${donors.map(({ name }) => `${name},`).join("")}"
-${hasTls(cluster, "used") ? `require_secure_transport = ${Number(hasTls(cluster, "required"))}\n` : ""}`;
+${enforce}${hasTls(cluster, "used") ? `require_secure_transport = ${Number(hasTls(cluster, "required"))}\n` : ""}`;
 }
 
 /** What the node's scripts must know; nothing here says who founds the cluster, as a machine made anew gets the same. */

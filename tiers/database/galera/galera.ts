@@ -1,5 +1,6 @@
-import type { Engine } from "../engine";
-import { wholeNumber } from "../../../base/fields";
+import type { Engine, UnreplicatedTable } from "../engine";
+import { SCRIPTS } from "../../../base/file";
+import { wholeNumber, yesNo } from "../../../base/fields";
 import { shellWords } from "../../../base/shell";
 import { NOTHING } from "../../daemon";
 import { TLS_KEY } from "../tls";
@@ -25,6 +26,7 @@ export const galera: Engine = {
   connections: 151,
   keys: {
     tls: TLS_KEY,
+    enforceInnodb: { shape: yesNo(), effect: "reload", words: "nothing restarts; it applies to new connections" },
     mariabackupAbove: {
       shape: wholeNumber("a number of MiB", 0, 10_000_000, 1024),
       effect: "reload",
@@ -59,7 +61,6 @@ export const galera: Engine = {
   packages: ["mariadb-server", "galera-4"],
   held: ["^mariadb-", "^galera-"],
   upgrade: { from: "12", to: "13", guide: 'docs/change-a-cluster.md, "Debian 13 under Galera"' },
-  replicates: "ALTER TABLE … ENGINE=InnoDB",
   without: {
     script: "galera-without.sh",
     lost: "off",
@@ -83,6 +84,7 @@ export const galera: Engine = {
     const cluster = value("cluster_state_uuid");
     const waiting = Number(value("local_recv_queue"));
     const [tls, version] = ["tls", "version"].map((each) => said.get(each));
+    const unreplicated = parseUnreplicatedTables(said.get("unreplicated") ?? "");
     return {
       lacks,
       astray: [
@@ -98,9 +100,22 @@ export const galera: Engine = {
           mend: "all writes slow down to its pace: look at its load and its disk, and at what holds locks there (SHOW PROCESSLIST)",
         },
       }),
+      ...(unreplicated.length > 0 && { unreplicated }),
       ...(!NO_CLUSTER.test(cluster) && { cluster }),
       // A witness has no address for clients.
       size: Number(value("cluster_size")) - Number(/^,|,,|,$/.test(value("incoming_addresses"))),
     };
   },
 };
+
+/** @param text from visitors/look.sh: ENGINE:ROWS:DATABASE:TABLE for each table, with the names in hexadecimal */
+function parseUnreplicatedTables(text: string): UnreplicatedTable[] {
+  return [...text.matchAll(/(\w+):(\d+):(\w+):(\w+)/g)].map(([, storage, rows, ...hex]) => {
+    const names = hex.map((each) => Buffer.from(each, "hex").toString());
+    const args = names.map((name) => (/^\w+$/.test(name) ? name : `'${name.replaceAll("'", `'\\''`)}'`)).join(" ");
+    const fix = args.endsWith("_unreplicated")
+      ? "this is the original of a converted table: merge any rows that you still need, then drop it"
+      : `do not use ALTER TABLE, which loses the rows. On this node, run: sudo ${SCRIPTS}/galera-convert.sh ${args}`;
+    return { name: names.join("."), storage: storage!, rows: Number(rows), fix: `${fix} (docs/storage-engines.md)` };
+  });
+}

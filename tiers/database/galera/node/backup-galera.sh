@@ -69,6 +69,7 @@ galera_load() {
     local limit
     limit=$(galera_do 'SELECT @@GLOBAL.max_allowed_packet; SET GLOBAL max_allowed_packet = 1073741824') || return 1
     if [ "$1" = "$DATABASE" ]; then cat; else LC_ALL=C sed "/^$ACTING\$/,\$d"; fi |
+        if grep -qs '^enforce_storage_engine ' "$GALERA_SETTINGS"; then "$HERE/galera-innodb.sh"; else cat; fi |
         as_root mariadb --binary-mode --skip-reconnect --init-command="SET GLOBAL max_allowed_packet = $limit" --skip-print-query-on-error "$1"
 }
 

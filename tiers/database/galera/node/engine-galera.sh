@@ -45,6 +45,7 @@ galera_apply() {
     tls_forget
     version_apply
     binary_log_forget
+    enforcement_apply
     settings_apply
     status_apply
     boot_apply
@@ -54,6 +55,21 @@ galera_apply() {
 # binary_log_forget: without one, nothing has its files run out.
 binary_log_forget() {
     if file_changed "$GALERA_CONFIG" && [ "$(echo 'SELECT @@log_bin' | galera_sql 2>/dev/null)" = 0 ]; then rm -f /var/lib/mysql/ha-cluster-log.*; fi
+}
+
+# enforcement_apply: sets enforce_storage_engine, also to NULL, for which an option file has no syntax.
+#
+# Applier threads keep the value that they started with, and would run an ALTER TABLE that the writer refuses. They are replaced by
+# doubling their number and halving it again: each old thread exits after its next transaction.
+enforcement_apply() {
+    local wanted
+    file_owned "$GALERA_SETTINGS" || return 0
+    if grep -q '^enforce_storage_engine ' "$GALERA_SETTINGS"; then wanted="'InnoDB'"; else wanted=NULL; fi
+    [ "$(echo "SELECT @@GLOBAL.enforce_storage_engine <=> $wanted" | galera_sql 2>/dev/null)" = 0 ] || return 0
+    echo "SET GLOBAL enforce_storage_engine = $wanted; SET @threads = @@wsrep_slave_threads;
+        SET GLOBAL wsrep_slave_threads = 2 * @threads; DO SLEEP(0.5); SET GLOBAL wsrep_slave_threads = @threads" | galera_sql ||
+        fail "Cannot set enforce_storage_engine on $(uname -n). See journalctl -u mariadb, then run pulumi up again."
+    say "mariadb: set enforce_storage_engine to $wanted without a restart"
 }
 
 # A line of the file is an assignment in SQL, and a comparison.

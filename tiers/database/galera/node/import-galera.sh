@@ -40,7 +40,8 @@ The previous data is in $previous on $(uname -n)."
 galera_import_save() {
     { galera_dump "$DATABASE" 2>"$WORK/errors" && : >"$WORK/saved"; } | gzip -1 | import_store "$1" ||
         fail "Cannot save the current data on $(uname -n): the disk is too small. Set a larger \`database.flavor\`."
-    [ -e "$WORK/saved" ] || { rm "$1" && fail "Cannot save the current data on $(uname -n): $(import_error)"; }
+    [ -e "$WORK/saved" ] || { rm "$1" && fail "Cannot save the current data on $(uname -n): $(import_error)
+Repair or drop the object that the error names, then run the import again."; }
 }
 
 # galera_import_load LABEL: recreates the database from the stored SQL.
