@@ -27,3 +27,8 @@ export function serversIn(shown: string): ServerStatus[] {
     .map(statusOf)
     .filter(({ server }) => server !== "" && server !== "BACKEND");
 }
+
+/** Prints the server that a backend's stick table records as the writer, or nothing if there is no such table or entry. */
+export function showStickyWriter(backend: string): string {
+  return `/opt/ha-cluster/ask.sh unix /run/haproxy/admin.sock 'show table ${backend}' | sed -n 's/.* server_key=\\([^ ]*\\).*/\\1/p'`;
+}

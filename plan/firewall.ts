@@ -2,7 +2,7 @@ import { formatNetwork, parseNetwork } from "../config/ip";
 import { RELEASE_PORT, type Spec } from "../config/spec";
 import type { DatabaseCluster } from "../tiers/database/cluster";
 import { engineOf, portsOf } from "../tiers/database/engines";
-import { METRICS_PORT } from "./haproxy";
+import { METRICS_PORT, PEERS_PORT } from "./haproxy";
 import { RELAY_PORT } from "./relay";
 import { vipPairs } from "./pairs";
 import type { AppServer, DatabaseServer, Servers, StoreServer, WitnessServer } from "./servers";
@@ -86,6 +86,9 @@ export function planFirewall(spec: Spec, servers: Servers, database: DatabaseClu
     "lb-internal": [
       { family: "ipv4", protocol: "vrrp", ...balancers, why: "VRRP between load balancers" },
       { ...tcp(RELAY_PORT, balancers, "relay to a load balancer that drains"), protocol: "udp" },
+      ...(database && engineOf(database).writer === "sticky"
+        ? [tcp(PEERS_PORT, balancers, "haproxy peers, which share the database writer")]
+        : []),
       ...(database ? portsOf(database) : []).map((port) => databaseFlow(port, spec.internal.cidr)),
       ...spec.stores.map(({ name }) => tcp(storeOf(name).port, internal, `${name} frontend`)),
       tcp(METRICS_PORT, internal, "Prometheus exporter"),

@@ -2,7 +2,7 @@ import type { ClientHeaders } from "./headers";
 import type { HttpCheck } from "./health";
 import type { HaproxyRelease } from "./releases";
 import { isMet, type Match } from "./routing";
-import type { HaproxyTimers } from "./timers";
+import type { HaproxyTimers, TcpKeepalive } from "./timers";
 import type { DialogueStep } from "../tiers/store/store";
 
 export interface Haproxy {
@@ -12,6 +12,15 @@ export interface Haproxy {
   release: HaproxyRelease;
   metrics: Metrics;
   timers: HaproxyTimers;
+  /** Present if a backend has {@link Backend.stickyWriter}. */
+  peers?: Peers;
+}
+
+/** The load balancers that synchronize their stick tables. */
+export interface Peers {
+  /** The name of this load balancer among the members. */
+  local: string;
+  members: { name: string; address: string; port: number }[];
 }
 
 /** Prometheus exporter, on the load balancer's own addresses: the internal one, and `external` ones for `from` alone. */
@@ -32,6 +41,8 @@ export interface Frontend {
   clientTimeout?: number;
   /** While this backend has no server, new clients are kept waiting for so long instead of being refused. */
   waitsFor?: { backend: string; seconds: number };
+  /** Closes the connections of clients that have died, so that the server releases their locks. */
+  clientKeepalive?: TcpKeepalive;
   /** Of those that strangers reach. */
   limits?: ConnectionLimits;
   /**
@@ -93,6 +104,8 @@ export interface Backend {
   retries?: number;
   /** After so many connections in a row that failed a server counts as down, before any health check says so. */
   errorLimit?: number;
+  /** All load balancers send every connection to the same server, until that server fails. There is no failback. */
+  stickyWriter?: boolean;
   /** Where servers are asked for their weight, and every how many seconds. */
   agent?: { port: number; inter: number };
   servers: {
@@ -137,8 +150,14 @@ export function ruleFor({ rules }: Frontend, bind: Bind, host: string, path: str
 
 export const METRICS_PORT = 8404;
 
+export const PEERS_PORT = 8406;
+
 export function metricsBinds({ address, port, external }: Metrics): Bind[] {
   return [address, ...external].map((each) => ({ address: each, port }));
+}
+
+export function peerBinds({ peers }: Haproxy): Bind[] {
+  return peers?.members.filter(({ name }) => name === peers.local) ?? [];
 }
 
 export function certificatePath(name: string): string {

@@ -2,7 +2,7 @@ import { parseNetwork } from "../config/ip";
 import type { HttpService, Service, Spec } from "../config/spec";
 import { requestsOf, share } from "../tiers/app/capacity";
 import type { DatabaseCluster } from "../tiers/database/cluster";
-import { databaseBackends, databaseFrontends } from "./database/haproxy";
+import { databaseBackends, databaseFrontends, planPeers } from "./database/haproxy";
 import {
   type Backend,
   type Bind,
@@ -31,8 +31,10 @@ export function planHaproxy(
 ): Haproxy {
   const release = ROWS[node.release].haproxy;
   const answers = spec.services.map(({ timeouts }) => timeouts.server ?? 0);
+  const peers = database && planPeers(database, node, servers.balancers);
   return {
     release,
+    ...(peers && { peers }),
     frontends: [
       ...limited(spec, [...httpFrontends(spec), ...tcpFrontends(spec)], release),
       ...(database ? databaseFrontends(database) : []),

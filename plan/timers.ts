@@ -54,6 +54,16 @@ export const HTTP_CHECK = {
 /** Connections to the database stay open without traffic: pools keep them, and a query may take its time. */
 export const DATABASE_IDLE = 600;
 
+/** TCP keepalive, see tcp(7): the first probe after `idle` seconds, then one every `interval` seconds, `probes` in total. */
+export interface TcpKeepalive {
+  idle: number;
+  interval: number;
+  probes: number;
+}
+
+/** A database connection whose other end has died is closed after 30 s, which rolls back its transaction. */
+export const DATABASE_KEEPALIVE: TcpKeepalive = { idle: 15, interval: 5, probes: 3 };
+
 /**
  * Of databases of which all may write. `inter` is also what a check's connection may take, so one that is silent goes after 1.9 to 2.4 s:
  * not before its peers give it up.

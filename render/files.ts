@@ -1,4 +1,4 @@
-import { certificatePath, metricsBinds } from "../plan/haproxy";
+import { certificatePath, metricsBinds, peerBinds } from "../plan/haproxy";
 import type {
   InternalServer,
   Plan,
@@ -16,6 +16,7 @@ import { renderHaproxy } from "./haproxy";
 import { loginFiles, SSHD_LIMITS } from "./logins";
 import { PASSWORD_FILE, renderKeepalived, renderKeepalivedDropIn, renderVrrpPassword } from "./keepalived";
 import {
+  DATABASE_SYSCTLS,
   FORWARDING,
   internalStanzas,
   loadBalancerStanzas,
@@ -135,7 +136,9 @@ export function loadBalancerFiles(plan: Plan, node: PlannedLoadBalancer): Config
     file("/etc/ha-cluster/networks", renderNetworks(node)),
     file(
       "/etc/ha-cluster/listeners",
-      [...binds, ...metricsBinds(node.haproxy.metrics)].map(({ address, port }) => `${address} ${port}\n`).join(""),
+      [...binds, ...metricsBinds(node.haproxy.metrics), ...peerBinds(node.haproxy)]
+        .map(({ address, port }) => `${address} ${port}\n`)
+        .join(""),
     ),
     file("/etc/ha-cluster/probes", renderProbes(node.haproxy)),
     ...(plan.packages.length > 0 ? [file(VERSIONS_FILE, renderPackages(plan))] : []),
@@ -219,12 +222,17 @@ export function appServerFiles(
   ];
 }
 
+const SYSCTLS_BY_ROLE: Partial<Record<InternalServer["role"], string>> = {
+  "app-server": PROBING,
+  database: DATABASE_SYSCTLS,
+};
+
 function internalServerFiles(plan: Plan, node: InternalServer, extras?: Extras): ConfigFile[] {
   const stanzas = internalStanzas(plan, node);
   return [
     ...bootFiles(plan, stanzas),
     file("/etc/ha-cluster/addresses", renderAddresses(stanzas)),
-    file(SYSCTL, node.role === "app-server" ? PROBING : NEIGHBOURS_UNHEARD),
+    file(SYSCTL, SYSCTLS_BY_ROLE[node.role] ?? NEIGHBOURS_UNHEARD),
     file("/etc/nftables.conf", renderNftables([{ flows: plan.firewall.flows[zoneOf(node)]! }], extras)),
     CONNECTION_TABLE,
     ...loginFiles(plan),

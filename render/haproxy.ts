@@ -11,6 +11,7 @@ import type {
 import type { ClientHeaders } from "../plan/headers";
 import { type HttpCheck, statusPattern } from "../plan/health";
 import type { HaproxyRelease } from "../plan/releases";
+import { localPeer, peersSection, stickyWriterRules } from "./stickyWriter";
 import { waiting, waitingGlobal } from "./waiting";
 
 /** haproxy's configuration manual, of the release that the machine has. */
@@ -18,13 +19,14 @@ export function renderHaproxy(haproxy: Haproxy): string {
   return [
     global(haproxy),
     defaults(haproxy),
+    ...(haproxy.peers ? [peersSection(haproxy.peers)] : []),
     ...haproxy.frontends.map((front) => frontend(front, haproxy.release)),
     ...haproxy.backends.map((back) => backend(back, haproxy.release)),
     metrics(haproxy),
   ].join("\n");
 }
 
-function global({ release, timers, frontends }: Haproxy): string {
+function global({ release, timers, frontends, peers }: Haproxy): string {
   const expose = release.exposeListeners ? " expose-fd listeners" : "";
   const fdLimit = `    # maxconn follows from the machine's limit of open files, up to this; a fixed one would keep haproxy from starting
     # where the limit is lower.
@@ -47,7 +49,7 @@ ${release.chroot ? "    chroot /var/lib/haproxy\n" : ""}    user haproxy
     server-state-file /var/lib/ha-cluster/haproxy-servers
 ${release.fdHardLimit ? fdLimit : "    maxconn 20000\n"}${release.hardStopAfter ? hardStop : ""}    ssl-default-bind-options ${tls} no-tls-tickets
     ssl-default-bind-ciphers ECDHE+AESGCM:ECDHE+CHACHA20
-${release.defaultCurves ? curves : ""}${waitingGlobal({ frontends })}`;
+${release.defaultCurves ? curves : ""}${waitingGlobal({ frontends })}${peers ? localPeer(peers) : ""}`;
 }
 
 function defaults({ timers }: Haproxy): string {
@@ -94,7 +96,16 @@ ${release.idleClose ? "    option idle-close-on-response\n" : ""}    option http
 `;
   return `frontend ${front.name}
     mode ${front.mode}
-${front.binds.map((each) => bind(each, release)).join("")}${front.limits ? limits(front.limits, release) : ""}${timeout("client", front.clientTimeout)}${http}${front.waitsFor ? waiting(front.waitsFor) : ""}${rules(front.rules, release)}`;
+${front.binds.map((each) => bind(each, release)).join("")}${front.limits ? limits(front.limits, release) : ""}${timeout("client", front.clientTimeout)}${clientKeepalive(front)}${http}${front.waitsFor ? waiting(front.waitsFor) : ""}${rules(front.rules, release)}`;
+}
+
+function clientKeepalive({ clientKeepalive: keepalive }: Frontend): string {
+  if (!keepalive) return "";
+  return `    option clitcpka
+    clitcpka-idle ${duration(keepalive.idle)}
+    clitcpka-intvl ${duration(keepalive.interval)}
+    clitcpka-cnt ${keepalive.probes}
+`;
 }
 
 /** Those of http-request first: haproxy applies them before any choice of a backend, and complains of others. */
@@ -201,7 +212,7 @@ function backend(back: Backend, release: HaproxyRelease): string {
       : `    default-server observe layer4 error-limit ${back.errorLimit} on-error mark-down\n`;
   return `backend ${back.name}
     mode ${back.mode}
-${checkOptions(back, release)}${back.uploads ? uploads(back.uploads) : ""}${back.headers ? clientHeaders(back.headers) : ""}${timeout("server", back.serverTimeout)}${timeout("tunnel", back.tunnelTimeout)}${retries}${observe}${servers.join("")}`;
+${back.stickyWriter ? stickyWriterRules(back) : ""}${checkOptions(back, release)}${back.uploads ? uploads(back.uploads) : ""}${back.headers ? clientHeaders(back.headers) : ""}${timeout("server", back.serverTimeout)}${timeout("tunnel", back.tunnelTimeout)}${retries}${observe}${servers.join("")}`;
 }
 
 function serverCheck({ check, agent }: Backend): string {

@@ -1,6 +1,7 @@
 import { parseNetwork } from "../config/ip";
 import type { Plan, PlannedLoadBalancer } from "../plan/plan";
 import type { Server } from "../plan/servers";
+import { DATABASE_KEEPALIVE } from "../plan/timers";
 
 /** One address of a machine as interfaces(5) and node/system/network.sh want it. */
 export interface Stanza {
@@ -128,6 +129,19 @@ ${NEIGHBOURS_UNHEARD}`;
  */
 export const PROBING = `${NEIGHBOURS_UNHEARD}# The load balancer that has taken over answers a probe with a reset.
 net.ipv4.tcp_keepalive_time = 60
+`;
+
+/**
+ * The kernel settings of a database server. A load balancer that loses power closes no connection, so the transactions of its clients keep
+ * their locks until the kernel gives up: by default after two hours on an idle connection, and after 15 minutes with unacknowledged data.
+ * MariaDB and PostgreSQL set SO_KEEPALIVE on client connections and use these values.
+ */
+export const DATABASE_SYSCTLS = `${NEIGHBOURS_UNHEARD}# Close an idle connection to a dead load balancer, which releases the locks of its session.
+net.ipv4.tcp_keepalive_time = ${DATABASE_KEEPALIVE.idle}
+net.ipv4.tcp_keepalive_intvl = ${DATABASE_KEEPALIVE.interval}
+net.ipv4.tcp_keepalive_probes = ${DATABASE_KEEPALIVE.probes}
+# No keepalive probe is sent while data is unacknowledged. Stop retransmitting after about 25 s.
+net.ipv4.tcp_retries2 = 6
 `;
 
 function prefixLength(text: string): number {

@@ -74,9 +74,22 @@ end_sessions() {
         $1 == "backend" { backend = $2 }
         $1 == "server" && $2 == server && /on-marked-down shutdown-sessions/ { print backend }
     ' "$HAPROXY_CONFIG" | while read -r backend; do
-        "$HERE/ask.sh" unix "$HAPROXY_STATS" "shutdown sessions server $backend/$server" >/dev/null
+        haproxy_command "shutdown sessions server $backend/$server" >/dev/null
     done
 }
+
+# release_writer: haproxy keeps sending connections to a drained server that has open connections or that a stick table names (see
+# render/stickyWriter.ts). Maintenance mode blocks new connections while both are removed.
+release_writer() {
+    local backend
+    for backend in $(haproxy_backends_with "$server"); do
+        haproxy_command "show table $backend" | grep -q ' server_key=' || continue
+        haproxy_command "set server $backend/$server state maint; shutdown sessions server $backend/$server" >/dev/null
+        if haproxy_command "show table $backend" | grep -qE " server_key=$server( |\$)"; then haproxy_command "clear table $backend" >/dev/null; fi
+    done
+}
+
+haproxy_command() { "$HERE/ask.sh" unix "$HAPROXY_STATS" "$1"; }
 
 drain() {
     local last
@@ -87,6 +100,7 @@ drain() {
         exit 3
     fi
     note "$server" "$1" "$2" "$3"
+    release_writer
     haproxy_set_server "$server" drain
     end_sessions
 }

@@ -1,6 +1,6 @@
 import { join } from "node:path";
 import { allToRun, visitor } from "../../node/files";
-import { serversIn, SHOW_BACKENDS } from "../backends";
+import { serversIn, SHOW_BACKENDS, showStickyWriter } from "../backends";
 import type { Plan } from "../../plan/plan";
 import type { Daemon } from "../../tiers/daemon";
 import { databaseBackendOf, engineOf } from "../../tiers/database/engines";
@@ -102,7 +102,9 @@ export async function writerOf(fleet: Pick<Fleet, "must">, balancer: string, tie
   const out = servers.find(({ status }) => /^(DRAIN|MAINT)/.test(status));
   if (out)
     throw new Error(`nothing was done: ${out.machine} is out of rotation; npm run server -- ready ${out.machine}`);
-  const machine = servers.find(({ status }) => status.startsWith("UP"))?.machine;
+  const up = servers.filter(({ status }) => status.startsWith("UP")).map(({ machine }) => machine);
+  const recorded = (await fleet.must(balancer, showStickyWriter(tier.backend))).trim();
+  const machine = up.includes(recorded) ? recorded : up[0];
   if (machine === undefined)
     throw new Error(`nothing was done: ${balancer} knows no writer of ${tier.name}; npm run verify says why`);
   const services = tier.daemons.filter(({ unit, runs }) => runs === "always" && unit.endsWith(".service"));

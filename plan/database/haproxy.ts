@@ -1,5 +1,6 @@
-import { type Backend, DATABASE_FRONTEND, type Frontend, type StatusCheck } from "../haproxy";
-import { DATABASE_CHECK, DATABASE_IDLE, ELECTED_CHECK, STORE_TIMERS } from "../timers";
+import { type Backend, DATABASE_FRONTEND, type Frontend, type Peers, PEERS_PORT, type StatusCheck } from "../haproxy";
+import type { LoadBalancer } from "../servers";
+import { DATABASE_CHECK, DATABASE_IDLE, DATABASE_KEEPALIVE, ELECTED_CHECK, STORE_TIMERS } from "../timers";
 import type { DatabaseCluster } from "../../tiers/database/cluster";
 import { databaseBackendOf, engineOf, READERS_BACKEND } from "../../tiers/database/engines";
 
@@ -13,6 +14,7 @@ export function databaseFrontends(database: DatabaseCluster): Frontend[] {
     mode: "tcp",
     binds: [{ address, port }],
     clientTimeout: DATABASE_IDLE,
+    clientKeepalive: DATABASE_KEEPALIVE,
     rules: [{ service: "database", action: { backend } }],
   });
   const backend = databaseBackendOf(database);
@@ -48,9 +50,21 @@ export function databaseBackends(database: DatabaseCluster): Backend[] {
       ...backend(databaseBackendOf(database), { request, ...timers }, true),
       // A client would be tried with the former writer for three seconds, and then be cut with that one's sessions.
       ...(writer === "elected" && { retries: 0 }),
+      ...(writer === "sticky" && { stickyWriter: true }),
     },
     ...(database.readPort === undefined
       ? []
       : [backend(READERS_BACKEND, { request: reading, ...DATABASE_CHECK }, false)]),
   ];
+}
+
+/** Load balancers that choose the writer share their choice. Returns undefined if the database nodes elect the writer. */
+export function planPeers(
+  database: DatabaseCluster,
+  local: LoadBalancer,
+  balancers: readonly LoadBalancer[],
+): Peers | undefined {
+  if (engineOf(database).writer !== "sticky") return undefined;
+  const members = balancers.map(({ id, internal }) => ({ name: id, address: internal, port: PEERS_PORT }));
+  return { local: local.id, members: members.toSorted((a, b) => (a.name < b.name ? -1 : 1)) };
 }

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import type { TestContext } from "node:test";
-import { serversIn, SHOW_BACKENDS } from "../../operate/backends";
+import { serversIn, SHOW_BACKENDS, showStickyWriter } from "../../operate/backends";
 import { until } from "../../operate/poll";
 import type { Stack } from "../../operate/stack";
 import { databaseBackendOf } from "../../tiers/database/engines";
@@ -40,7 +40,9 @@ export async function loseWritersDatacenter(t: TestContext, stack: Stack, kind: 
   const its = kind in STORES ? backendOf(kind) : databaseBackendOf({ engine: kind });
   for (let round = 0; round < 3; round++) {
     const known = serversIn(await lab.on("test-lb-dc1", SHOW_BACKENDS));
-    const lost = known.find(({ backend, status }) => backend === its && status.startsWith("UP"))!.server.slice(-3);
+    const up = known.filter(({ backend, status }) => backend === its && status.startsWith("UP"));
+    const recorded = (await lab.on("test-lb-dc1", showStickyWriter(its))).trim();
+    const lost = (up.find(({ server }) => server === recorded) ?? up[0]!).server.slice(-3);
     const left = ["dc1", "dc2", "dc3"].filter((each) => each !== lost);
     const master = () => cluster.master(cluster.addresses(["ipv4", "ipv6"]));
     for (const what of ["stop", "start"]) {

@@ -24,7 +24,7 @@ export interface DatabaseCluster {
    * or goes changes nothing for which nodes would restart.
    */
   places: string[];
-  /** By the slots of their datacenters; the first is the one that writes, unless they elect. */
+  /** By the slots of their datacenters; the first is the initial writer, unless they elect one. */
   nodes: DatabaseNode[];
   /** Votes in the third of the {@link places}, where there are two nodes. */
   witness?: DatabaseNode;

@@ -17,8 +17,11 @@ export interface Engine {
   connections: number;
   /** Keys of `database` that it alone has, and what changing them does. What is written of them is in {@link DatabaseCluster.settings}. */
   keys: Record<string, EngineKey>;
-  /** Whom load balancers send clients to: the `first` node that is well, or the one that the nodes have `elected`, whose status alone says so. */
-  writer: "first" | "elected";
+  /**
+   * How the writer is chosen. `sticky`: the load balancers pick the first healthy node, and keep it until it fails. `elected`: the nodes
+   * elect it, and only its status check succeeds.
+   */
+  writer: "sticky" | "elected";
   /** Names of its own databases and users. */
   reserved: RegExp;
   /** What applications are told beside where it is and who they are. */

@@ -2,7 +2,7 @@ import { readFileSync } from "node:fs";
 import { visitor } from "../../../node/files";
 import type { NodeState } from "../../../tiers/database/engine";
 import { SSH_FAILED } from "../../../operate/fleet";
-import { SHOW_BACKENDS } from "../../../operate/backends";
+import { SHOW_BACKENDS, showStickyWriter } from "../../../operate/backends";
 import { until } from "../../../operate/poll";
 import { plan, type Plan, type InternalServer, internalServersOf, type PlannedLoadBalancer } from "../../../plan/plan";
 import { recoverDatabase } from "../../../recover/database";
@@ -11,7 +11,7 @@ import { databaseTlsFiles } from "../../../render/databaseTls";
 import { DerivedSecrets } from "../../../secrets/derive";
 import { databaseSecretFiles, filesOf } from "../../../render/files";
 import type { BackupSecrets } from "../../../tiers/backup/backup";
-import { accountOf, engineOf, READERS_BACKEND } from "../../../tiers/database/engines";
+import { accountOf, databaseBackendOf, engineOf, READERS_BACKEND } from "../../../tiers/database/engines";
 import { SAMPLES } from "../../support/samples";
 import type { Raw } from "../../support/specs";
 import { assertDone } from "./databases";
@@ -153,8 +153,9 @@ export class RenderedDatabases {
       return (said + (await this.balancer.output(up))).split("\n");
     };
     const fits = (said: string[]): boolean => said.length === count && said.every((each) => names.includes(each));
-    const [first] = await until("one writer, and the others", look, fits, { seconds: 120, every: 500 });
-    return names.indexOf(first!);
+    const up = await until("one writer, and the others", look, fits, { seconds: 120, every: 500 });
+    const recorded = await this.balancer.output(showStickyWriter(databaseBackendOf(this)));
+    return names.indexOf(up.includes(recorded) ? recorded : up[0]!);
   }
 
   /** What else has to be before a cluster counts as well. */

@@ -54,8 +54,9 @@ async function returns(t: TestContext, away: number): Promise<void> {
   assert.equal(new Set(await Promise.all(ALL.map((at) => on(at, rows)))).size, 1);
 }
 
-for (const [round, away] of [0, 1, 0].entries())
+for (const [round, choice] of [0, 1, 0].entries())
   test(`all lose their power, and one that did not write stays away (${round + 1}): the others go on by themselves`, async (t) => {
+    const away = others(await cluster.writer())[choice]!;
     await without(t, away);
     await returns(t, away);
   });

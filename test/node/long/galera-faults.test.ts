@@ -24,7 +24,11 @@ const sql = (at: number, statement: string): Promise<string> => on(at, `mariadb 
 losesNothing({
   ...common,
   "the writer's MariaDB is killed": { begin: (at) => on(at, "systemctl kill --kill-whom=main -s KILL mariadb") },
-  "another node loses its power": { whom: () => Promise.resolve(0), begin: powerOff, heal: powerOn },
+  "another node loses its power": {
+    whom: async () => others(await cluster.writer())[0]!,
+    begin: powerOff,
+    heal: powerOn,
+  },
 });
 
 test("after each start a node waits briefly for those that it has given up", async () => {

@@ -1,5 +1,5 @@
 import assert from "node:assert/strict";
-import { after, before, test } from "node:test";
+import { after, before, beforeEach, test } from "node:test";
 import { until } from "../../../operate/poll";
 import { ALL, faultsOf, others } from "../harness/database-faults";
 import { assertDone, mainPid } from "../harness/databases";
@@ -44,9 +44,12 @@ before(async () => {
     await on(at, ontoSmallDisk("database", DATA));
     assertDone(await cluster.push(at));
   }
-  writer = await cluster.writer();
 });
 after(() => site.close());
+// There is no failback, so a test may leave another node as the writer.
+beforeEach(async () => {
+  writer = await cluster.writer();
+});
 
 test("a writer without room stands aside, says why, and comes back by itself", async (t) => {
   const before = await mainPid(cluster.servers[writer]!);
@@ -127,8 +130,8 @@ test("one that somebody has desynced stays so", async () => {
 });
 
 test("the writer's disk fills at once, and it ends of what is written then, three times", async (t) => {
-  const other = others(writer)[0]!;
   const begin = async (): Promise<void> => {
+    const other = others(writer)[0]!;
     const since = await on(writer, `date +%s; cat /dev/zero >${DATA}/filler || :`);
     const size = async (): Promise<string> => {
       await sql(other, "INSERT INTO app.large (words) VALUES (REPEAT('x', 60000))").catch(String);
@@ -142,6 +145,7 @@ test("the writer's disk fills at once, and it ends of what is written then, thre
     assertDone(await cluster.push(writer));
   };
   for (let round = 0; round < 3; round++) {
+    writer = await cluster.writer();
     await sql(writer, "CREATE OR REPLACE TABLE app.large (i INT AUTO_INCREMENT PRIMARY KEY, words TEXT)");
     assert.equal(await lostBy(t, { begin, heal }), 0);
   }

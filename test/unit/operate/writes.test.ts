@@ -54,16 +54,21 @@ describe("whose writer a drill meets", () => {
     assert.throws(() => tierOf("database", { database }), /database.watchdog .* may reset/);
   });
 
-  test("is the first that haproxy has up, unless somebody is out of rotation", async () => {
+  test("is the one in the stick table, or else the first that is up, unless a server is out of rotation", async () => {
+    let recorded = "";
     const row = (backend: string, name: string, status: string) => `${backend} ${name} ${status}\n`;
     const among = (...states: string[]) => {
       const said =
         row("database.readers", "db0", "UP") +
         row("database", "BACKEND", "UP") +
         states.map((each, at) => row("database", `db${at}`, each)).join("");
-      return writerOf({ must: () => Promise.resolve(said) }, "lb", tierOf("database"));
+      const must = (_: string, command: string) => Promise.resolve(command.includes("show table") ? recorded : said);
+      return writerOf({ must }, "lb", tierOf("database"));
     };
     assert.deepEqual(await among("DOWN", "UP 1/3", "UP"), { machine: "db1", units: ["mariadb.service"] });
+    recorded = "db1\n";
+    assert.equal((await among("UP", "UP", "UP")).machine, "db1");
+    assert.equal((await among("UP", "DOWN", "UP")).machine, "db0");
     await assert.rejects(among("DOWN", "DOWN", "DOWN"), /knows no writer/);
     await assert.rejects(among("UP", "DRAIN", "UP"), /db1 is out of rotation/);
   });

@@ -146,7 +146,7 @@ ${hasTls(cluster, "offered") ? TLS_SECTIONS : ""}`;
  *
  * Galera counts as a binary log, with which only SUPER may create triggers and functions (error 1419); rows are replicated, not statements,
  * so nothing speaks against them. A donor takes no clients: the last node is asked first, and the writer only where nobody else can (the
- * comma at the end).
+ * comma at the end). At each start, galera-guard.sh removes the current writer from the list.
  */
 function renderSettings(cluster: DatabaseCluster, node: DatabaseNode): string {
   const donors = cluster.nodes.filter(({ id }) => id !== node.id).toReversed();

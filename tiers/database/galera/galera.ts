@@ -34,7 +34,7 @@ export const galera: Engine = {
         "nothing restarts; it counts for the next node that joins. mariadb-backup is installed: `npm run patch` first",
     },
   },
-  writer: "first",
+  writer: "sticky",
   reserved: /^(mysql|root|sys|(information|performance)_schema)$/,
   variables: {},
   ports: {

@@ -1,7 +1,7 @@
 import type { Problem } from "../../../../config/problems";
 import { RELEASE_PORT, type Spec } from "../../../../config/spec";
 import { SSH_PORT, type Zone } from "../../../../plan/firewall";
-import { METRICS_PORT } from "../../../../plan/haproxy";
+import { METRICS_PORT, PEERS_PORT } from "../../../../plan/haproxy";
 import { checkOpenings, isAskedFor, type Members, type Opening, zoneMembers } from "../../../../plan/lint/firewall";
 import type { Plan } from "../../../../plan/plan";
 import { RELAY_PORT } from "../../../../plan/relay";
@@ -53,6 +53,7 @@ function openings(spec: Spec, database: DatabaseCluster, members: Members): Reco
     "lb-internal": [
       { family: "ipv4", protocol: "vrrp", from: balancers, path: "datacenters" },
       { family: "ipv4", protocol: "udp", port: RELAY_PORT, from: balancers, path: "datacenters" },
+      ...(database.engine === "galera" ? [tcp("datacenters", PEERS_PORT, balancers)] : []),
       tcp("database.port", spec.database.port, internal),
       ...(spec.database.readPort === undefined ? [] : [tcp("database.readPort", spec.database.readPort, internal)]),
       ...spec.stores.map(({ name }) => tcp(`stores.${name}`, storeOf(name).port, internal)),

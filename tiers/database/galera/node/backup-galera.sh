@@ -20,14 +20,16 @@ galera_do() { as_root mariadb --connect-timeout=3 --batch --skip-column-names --
 
 galera_well() { "$HERE/ask.sh" http "$1" "$STATUS_PORT" / 3 >/dev/null 2>&1; }
 
+# galera_writer: the node that the load balancers have chosen, or else the one that they will choose for the next client.
 galera_writer() {
-    local each
+    local each first
+    first=
     for each in $(setting "$FACTS" NODES); do
         galera_well "$each" || continue
-        echo "$each"
-        return
+        if galera_is_writer "$each"; then echo "$each" && return; fi
+        first=${first:-$each}
     done
-    return 1
+    [ -n "$first" ] && echo "$first"
 }
 
 galera_data() {

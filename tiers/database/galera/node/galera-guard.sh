@@ -99,7 +99,22 @@ choose_donors() {
     [ "$1" = start ] || return 0
     # That file has their names, the last one first. Without a comma at the end nobody else gives all data.
     places=$(galera_peers | tac | grep -nvxF "$newer" | cut -d : -f 1 | paste -s -d ,)
-    OPTIONS="--wsrep-sst-donor=$(sed -n 's/^wsrep_sst_donor = "\(.*\)"/\1/p' $GALERA_SETTINGS | cut -d , -f "$places")"
+    OPTIONS="--wsrep-sst-donor=$(donor_names "$places")"
+}
+
+# donor_names PLACE,…: the names at these positions of the configured donor list.
+donor_names() { sed -n 's/^wsrep_sst_donor = "\(.*\)"/\1/p' $GALERA_SETTINGS | cut -d , -f "$1"; }
+
+# avoid_writer_as_donor: a donor fails its health check, which closes its sessions. For an incremental transfer Galera ignores the order of
+# the donor list, so the writer is left out of it. The trailing comma still allows the writer as a last resort. galera-started.sh restores the list.
+avoid_writer_as_donor() {
+    local peer place
+    [ -z "$OPTIONS" ] && [ "$(galera_peers | wc -l)" -gt 1 ] || return 0
+    for peer in $(history_of_table 'mode == "primary"'); do
+        galera_is_writer "$peer" || continue
+        place=$(galera_peers | tac | grep -nvxF "$peer" | cut -d : -f 1 | paste -s -d ,)
+        OPTIONS="--wsrep-sst-donor=$(donor_names "$place"),"
+    done
 }
 
 # choose_method: rsync locks its donor until all is copied, mariadb-backup for a moment. Whoever may be asked has to be ready for that, and
@@ -187,6 +202,7 @@ if [ "$1" = start ] && [ -n "${_WSREP_NEW_CLUSTER-}" ]; then
 else
     may_join
     choose_donors "$1"
+    [ "$1" != start ] || avoid_writer_as_donor
     [ "$1" != start ] || choose_method
 fi
 if [ "$1" = start ]; then

@@ -39,6 +39,7 @@ STATUS_HAS_DISK_SPACE='room is left'
 STATUS_WITNESS_VOTES='witness votes'
 STATUS_VIEW='view' # see history_last_view
 STATUS_LAST_WRITER='wrote last'
+STATUS_ROLE='role' # writer
 
 # Of wsrep's local_state_comment, ready and cluster_status; for galera-watch.pl and verify too.
 GALERA_SYNCED='Synced ON Primary'
@@ -150,6 +151,9 @@ history_reports() { "$HERE/ask.sh" http "$1" $STATUS_PORT / 5 2>&1 | grep -xF "$
 
 # history_told_by ADDRESS WORDS: the rest of the line of its status that begins so.
 history_told_by() { "$HERE/ask.sh" http "$1" $STATUS_PORT / 5 2>&1 | sed -n "s/^$2 \(.\)/\1/p"; }
+
+# galera_is_writer ADDRESS: whether the load balancers send clients to that node. False on all nodes until the first client connects.
+galera_is_writer() { [ "$(history_told_by "$1" "$STATUS_ROLE")" = writer ]; }
 
 # history_marked: Galera marks the last that leaves.
 history_marked() { ! history_no_uuid && grep -qs '^safe_to_bootstrap: *1' $GRASTATE; }

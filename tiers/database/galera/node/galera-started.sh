@@ -18,7 +18,10 @@ SQL
 # Nodes that have given one up wait this long before they go on, by default 1 s. Not in the configuration, for which all that run would restart.
 shorten_wait() { echo "SET GLOBAL wsrep_provider_options = 'evs.join_retrans_period=PT0.1S'" | galera_sql || :; }
 
-trap shorten_wait EXIT
+# galera-guard.sh may have changed the donor list for this start.
+restore_donors() { sed -n 's/^wsrep_sst_donor = .*/SET GLOBAL &;/p' $GALERA_SETTINGS | galera_sql || :; }
+
+trap 'shorten_wait; restore_donors' EXIT
 rm -f $FOUNDS
 : >"$WHOLE"
 seqno=$(cat $FOUNDED_AT 2>/dev/null) || exit 0

@@ -2,7 +2,7 @@
 # Answers one request over HTTP: 200 when this MariaDB node is synced, else 503 and the reason. More lines say what data it has, for the
 # other nodes: "has UUID:SEQNO, MODE", "founded at 0 SEQNO_TIME…" and, after a power cut, "view FOUNDED NUMBER NODE MEMBER…" and "wrote
 # last"; "witness votes" where one does; "upgraded to VERSION"; "streams with tls=STEP" where mariadb-backup is to give its data;
-# see galera-history.sh. "room is left" is for galera-room.sh.
+# see galera-history.sh. "room is left" is for galera-room.sh. "role writer" means that the load balancers send clients to this node.
 # As user mysql or root: both log in over the socket.
 #
 #   galera-status.sh [all]    all: standard input is the listening socket, and galera-watch.pl takes it
@@ -95,6 +95,8 @@ $STATUS_STREAMING tls=$(galera_transfers TLS)"
 fi
 [ $mode != primary ] || [ "$(galera_room)" -lt $ENOUGH_MIB ] || text="$text
 $STATUS_HAS_DISK_SPACE"
+[ -z "${IS_WRITER-}" ] || [ "$status" != '200 OK' ] || text="$text
+$STATUS_ROLE writer"
 # It alone has no address for clients.
 case $mode,$members, in primary*,,*) text="$text
 $STATUS_WITNESS_VOTES" ;; esac

@@ -17,6 +17,7 @@ my $HANGS = 2;    # without an answer
 my $QUIET = 2;    # since another node has written, for this one to count as the writer
 my $PATIENCE = 5; # with whoever does not finish a request
 my $ROOM = 1;     # between two looks at the disk
+my $CHOSEN = 2;   # seconds for which a health check that names this node as the writer stays valid
 my $MOST = 64;    # requests at a time, of either kind
 my $WRITES = "/var/lib/galera-status/writes";
 my $LEAVING = "/run/ha-cluster/leaving";
@@ -30,6 +31,7 @@ my ($due, $said) = (0, undef);            # what it has said by names; nothing w
 my (%requests, %children);
 my ($before, $highest, $own_at, $others_at, $noted); # see note_writer
 my ($looking, $looked_at) = (0, 0);       # see look_at_disk
+my $chosen_until = 0;                     # see the X-Writer header in render/stickyWriter.ts
 
 sub now { (POSIX::times())[0] / POSIX::sysconf(POSIX::_SC_CLK_TCK()) }
 
@@ -113,9 +115,11 @@ sub served {
     my ($request) = @_;
     return now() - $request->{since} > $PATIENCE || length($request->{text}) > 8192 if $request->{text} !~ /\n\r?\n/;
     if ($request->{text} !~ m|^\S+ /synced\s|) {
+        local $ENV{IS_WRITER} = now() < $chosen_until ? "yes" : "";
         start([$0 =~ s|[^/]*$|galera-status.sh|r], $request->{socket}) if keys(%children) < $MOST;
         return 1;
     }
+    $chosen_until = now() + $CHOSEN if $request->{text} =~ m|^X-Writer: (\d+)/\1\r?$|mi;
     return 0 if !$said && !hangs();
     my $lacks = lacks();
     my ($status, $text) = $lacks ? ("503 Service Unavailable", $lacks) : ("200 OK", "synced");

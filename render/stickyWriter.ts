@@ -1,0 +1,35 @@
+import type { Backend, Peers } from "../plan/haproxy";
+
+/*
+ * Every Galera node accepts writes, but locks such as GET_LOCK() and SELECT … FOR UPDATE are local to a node. So all connections have to
+ * reach the same node. A stick table with a single entry records that node. The peers protocol copies the entry to the other load
+ * balancers, and to the new process after a reload.
+ */
+
+const PEERS = "load-balancers";
+
+/** A line of the `global` section. */
+export function localPeer({ local }: Peers): string {
+  return `    localpeer ${local}\n`;
+}
+
+export function peersSection({ members }: Peers): string {
+  return `peers ${PEERS}\n${members.map(({ name, address, port }) => `    peer ${name} ${address}:${port}\n`).join("")}`;
+}
+
+/** Lines of the backend. galera-watch.pl reads the X-Writer header of the health check. */
+export function stickyWriterRules({ name, servers }: Backend): string {
+  const lines = [
+    "# The only entry is the writer. It changes when that server is down.",
+    `stick-table type integer size 10 peers ${PEERS}`,
+    "stick on int(1)",
+    "# A new process accepts connections just before it receives the entry from its peers.",
+    "tcp-request inspect-delay 1s",
+    "tcp-request content accept if { table_cnt gt 0 } || WAIT_END",
+    "# Open connections take precedence over an outdated entry from a peer that was partitioned.",
+    ...servers.map((server) => `use-server ${server.name} if { srv_conn(${server.name}) gt 0 }`),
+    "# Both ids are equal in the health check of the writer.",
+    `http-check send hdr X-Writer %[int(1),table_server_id(${name})]/%[srv_id]`,
+  ];
+  return lines.map((line) => `    ${line}\n`).join("");
+}
