@@ -3,6 +3,7 @@ import type { Problem } from "../../config/problems";
 import type { Spec } from "../../config/spec";
 import type { Plan } from "../plan";
 import { AGAIN, certificatesOf, day, digestOf, endOf, faultsOf, missingIssuer } from "./chain";
+import { checkKeyType, KEY_TYPE_FIX } from "./checkKeyType";
 import { contradiction } from "./report";
 
 const DAY = 24 * 60 * 60 * 1000;
@@ -25,6 +26,10 @@ export function* checkCertificates(spec: Spec, planned: Plan, now: Date, known: 
     );
   }
   for (const { path, certificate } of used(spec, planned)) {
+    const keyProblem = checkKeyType(certificatesOf(certificate)[0]!);
+    // Refused without the deployed state too: clients cannot connect, so no working service depends on such a key.
+    if (keyProblem?.isUnusable && !known.certificates?.includes(digestOf(certificate)))
+      yield { path, cause: keyProblem.cause, mend: KEY_TYPE_FIX };
     if (mayRun(certificate, known)) continue;
     for (const { cause, mend } of faultsOf(certificatesOf(certificate), now)) yield { path, cause, mend };
   }
@@ -36,6 +41,8 @@ export function* warnCertificates(spec: Spec, planned: Plan, now: Date, known: K
     const chain = certificatesOf(certificate);
     const faults = mayRun(certificate, known) ? [...faultsOf(chain, now)] : [];
     for (const { cause, mend } of faults) yield { path, cause, mend };
+    const keyProblem = checkKeyType(chain[0]!);
+    if (keyProblem) yield { path, cause: keyProblem.cause, mend: KEY_TYPE_FIX };
     const end = endOf(chain);
     const days = Math.floor((end - now.getTime()) / DAY);
     if (days >= 0 && days < RENEW_BEFORE)

@@ -1,0 +1,39 @@
+import type { KeyObject, X509Certificate } from "node:crypto";
+
+/** Key types by their names in OpenSSL. test/golden/key-types.test.ts compares both lists with real handshakes. */
+const WORKS_EVERYWHERE = ["rsa", "prime256v1", "secp384r1"];
+/** OpenSSL clients such as curl accept these. Chrome does not offer their signature algorithms. */
+const WORKS_WITHOUT_BROWSERS = ["secp521r1", "ed25519", "rsa-pss"];
+
+/** The DER form of the OID prime-field, which a key contains only if it spells out its curve (RFC 5480 forbids that). */
+const EXPLICIT_CURVE = Buffer.from("06072a8648ce3d0101", "hex");
+
+export const KEY_TYPE_FIX =
+  "create an ECDSA P-256 key (`openssl genpkey -algorithm EC -pkeyopt ec_paramgen_curve:P-256`) or an RSA key of at least 2048 bits, get a certificate for it, and set both in the stack file";
+
+/** Why TLS clients cannot use a server certificate's key. Undefined if they can. */
+export function checkKeyType(certificate: X509Certificate): { cause: string; isUnusable: boolean } | undefined {
+  const key = readPublicKey(certificate);
+  const curve = key?.asymmetricKeyDetails?.namedCurve;
+  const type = curve ?? key?.asymmetricKeyType ?? "unknown";
+  const description =
+    curve === undefined ? `a key of type ${type.toUpperCase()}` : `an ECDSA key on the curve ${curve}`;
+  if (key?.asymmetricKeyType === "ec" && key.export({ type: "spki", format: "der" }).includes(EXPLICIT_CURVE))
+    return {
+      cause: "has an ECDSA key with explicit curve parameters, which browsers reject: TLS requires a named curve",
+      isUnusable: true,
+    };
+  if (WORKS_EVERYWHERE.includes(type)) return undefined;
+  return WORKS_WITHOUT_BROWSERS.includes(type)
+    ? { cause: `has ${description}, which curl supports, but browsers such as Chrome do not`, isUnusable: false }
+    : { cause: `has ${description}, with which common TLS clients cannot complete a handshake`, isUnusable: true };
+}
+
+/** Undefined for an algorithm that Node's OpenSSL does not know. */
+function readPublicKey(certificate: X509Certificate): KeyObject | undefined {
+  try {
+    return certificate.publicKey;
+  } catch {
+    return undefined;
+  }
+}
