@@ -20,6 +20,7 @@ export const EFFECTS: Record<string, KeyEffect> = {
   "machines.source": { effect: "refused", words: "another source is another stack" },
   "machines.privateKey": existing("nothing", "it logs in; the hosts must accept it first"),
   "machines.configureIpv6": existing("handover", "the hosts' own IPv6 addresses become ours, or theirs again"),
+  "machines.acceptLostRules": existing("nothing", "it is only read for hosts that have not been taken over yet"),
   "machines.loadBalancers.<name>.hostname": existing("handover", "the name in keepalived.conf"),
   "machines.loadBalancers.<name>.release": existing("handover", "the files are written for that release"),
   "machines.loadBalancers.<name>.external.ipv4": existing(

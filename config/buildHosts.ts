@@ -8,14 +8,15 @@ type FileBalancer = NonNullable<StackFile["machines"]["loadBalancers"]>[string];
 
 type FileHosts = StackFile["appServers"][string]["hosts"];
 
-export function buildMachines({ source, configureIpv6, loadBalancers }: StackFile["machines"]): Machines {
+export function buildMachines(machines: StackFile["machines"]): Machines {
+  const { source, configureIpv6, acceptLostRules, loadBalancers } = machines;
   if (source !== "existing") return { source: "openstack" };
   const hosts = sortedEntries(loadBalancers).map(([datacenter, balancer]) => {
     const { ipv4, ipv6 } = balancer.external;
     const external = { ipv4: canonicalIp(ipv4), ...(ipv6 !== undefined && { ipv6: canonicalIp(ipv6) }) };
     return { ...buildHost({ ...balancer, datacenter }, external.ipv4), external };
   });
-  return { source, configureIpv6, hosts };
+  return { source, configureIpv6, acceptLostRules, hosts };
 }
 
 export function buildApplicationHosts(hosts: FileHosts): ExistingHost[] {

@@ -72,6 +72,8 @@ export interface ExistingMachines {
   source: "existing";
   /** Whether the hosts get their own IPv6 addresses from this program, or have them already. */
   configureIpv6: boolean;
+  /** Digests of the lists of rules that the takeover may drop. */
+  acceptLostRules: string[];
   /** By the names of their datacenters. */
   hosts: ExistingBalancer[];
 }

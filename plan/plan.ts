@@ -30,6 +30,8 @@ export interface CloudPlan extends AnyPlan {
 interface HostsPlan extends AnyPlan {
   source: "existing";
   database?: never;
+  /** Digests of the lists of rules that the takeover may drop. */
+  acceptLostRules: string[];
 }
 
 interface AnyPlan {
@@ -138,7 +140,9 @@ export function plan(spec: Spec): Plan {
   return {
     customer: spec.customer,
     clusterName: spec.clusterName,
-    ...(database ? { source: "openstack", database } : { source: "existing" }),
+    ...(database
+      ? { source: "openstack", database }
+      : { source: "existing", acceptLostRules: existing ? machines.acceptLostRules : [] }),
     ...(spec.quorumRisk && { quorumRisk: spec.quorumRisk }),
     sshUser: spec.ssh.user,
     authorizedKeys: spec.ssh.authorizedKeys,

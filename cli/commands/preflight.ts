@@ -12,6 +12,7 @@ import { lookAtApplications } from "../../preflight/applications";
 import type { HostFinding } from "../../preflight/host";
 import { judgeHosts } from "../../preflight/judge";
 import { look } from "../../preflight/look";
+import { inspectTakeover } from "../../preflight/takeover/inspectTakeover";
 import { addStackOptions, jsonOption, openSelectedStack, type StackSelection } from "../options";
 import { finish } from "../runCommand";
 import type { Subcommand } from "../subcommand";
@@ -60,7 +61,9 @@ async function preflight(options: PreflightOptions): Promise<number> {
     if (options.diff) return await printDiffs(fleet, plan, secrets);
     const appHosts = await unlessInterrupted(lookAtApplications(fleet, expected.applications));
     const { looks: loadBalancers, sent: packets } = await unlessInterrupted(look(fleet, expected));
-    const findings = judgeHosts(expected, loadBalancers, packets, appHosts);
+    const reachable = loadBalancers.filter(({ facts }) => facts !== undefined).map(({ host }) => host.name);
+    const takeover = await unlessInterrupted(inspectTakeover(fleet, plan, reachable));
+    const findings = [...judgeHosts(expected, loadBalancers, packets, appHosts), ...takeover];
     const hostCount = loadBalancers.length + appHosts.length;
     console.log(
       options.json ? JSON.stringify(findings, undefined, 2) : formatFindings(findings, hostCount, packets.length),

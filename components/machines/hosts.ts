@@ -7,6 +7,8 @@ import { Fleet } from "../../operate/fleet";
 import { type Plan, serversOf } from "../../plan/plan";
 import { reachOf } from "../../preflight/existing";
 import { NO_SFTP } from "../../preflight/host";
+import { checkTakeover, type TakeoverHost } from "../../preflight/takeover/checkTakeover";
+import { type HostConfig, readHostConfig } from "../../preflight/takeover/hostConfig";
 import { PASSWORD_FILE } from "../../render/keepalived";
 import { DerivedSecrets } from "../../secrets/derive";
 
@@ -15,6 +17,8 @@ export interface Said {
   name: string;
   refusesFiles: boolean;
   vrrpPassword?: string;
+  /** Of a load balancer: the configuration that a takeover would replace, or why it could not be read. */
+  config?: HostConfig | { error: string };
 }
 
 /** Asks all hosts at once, and changes nothing there. */
@@ -22,19 +26,21 @@ export async function askHosts(plan: Plan, secrets: Secrets): Promise<Said[]> {
   const fleet = Fleet.of(reachOf(plan, secrets));
   try {
     return await Promise.all(
-      serversOf(plan).map(async ({ hostname: name }) => {
+      serversOf(plan).map(async ({ hostname: name, role }) => {
         const [refusesFiles, { stdout }] = await Promise.all([
           fleet.refusesFiles(name),
           fleet.run(name, `cat ${PASSWORD_FILE}`, { seconds: 30 }),
         ]);
         const [, vrrpPassword] = /auth_pass (\S+)/.exec(stdout) ?? [];
-        return { name, refusesFiles, ...(vrrpPassword !== undefined && { vrrpPassword }) };
+        const config = role === "load-balancer" ? await readHostConfig(fleet, name) : undefined;
+        return { name, refusesFiles, ...(vrrpPassword !== undefined && { vrrpPassword }), ...(config && { config }) };
       }),
     );
   } catch (error) {
-    // Pulumi itself needs no ssh where it runs.
+    // Only a takeover requires the ssh command. Pulumi has its own SSH client.
     if ((error as NodeJS.ErrnoException).code !== "ENOENT") throw error;
-    return [];
+    const config = { error: "the ssh command is not installed on this machine" };
+    return plan.loadBalancers.map(({ hostname: name }) => ({ name, refusesFiles: false, config }));
   } finally {
     await fleet.close().catch(() => undefined);
   }
@@ -48,6 +54,7 @@ export function objectionsOf(said: readonly Said[], plan: Plan, secrets: Secrets
   const isApp = (name: string): boolean => plan.appServers.some(({ hostname }) => hostname === name);
   const silent = { "machines.loadBalancers": deaf.filter((name) => !isApp(name)), appServers: deaf.filter(isApp) };
   return [
+    ...findTakeoverProblems(said, plan, deployed),
     ...Object.entries(silent).flatMap(([path, names]) =>
       names.length === 0 ? [] : [{ path, cause: `${listNames(names)}: ${NO_SFTP.cause}`, mend: NO_SFTP.mend }],
     ),
@@ -61,4 +68,29 @@ export function objectionsOf(said: readonly Said[], plan: Plan, secrets: Secrets
           },
         ]),
   ];
+}
+
+/** Refuses a takeover that would drop rules, or whose effect is unknown because a host's configuration cannot be read. */
+function findTakeoverProblems(hosts: readonly Said[], plan: Plan, deployed: Deployed): Problem[] {
+  const problems: Problem[] = [];
+  const readable: TakeoverHost[] = [];
+  for (const { id, hostname: name, datacenter } of plan.loadBalancers) {
+    const config = hosts.find((host) => host.name === name)?.config;
+    if (config === undefined) continue;
+    if (!("error" in config)) readable.push({ name, config });
+    else if (deployed.bundles[id] === undefined)
+      problems.push({
+        path: `machines.loadBalancers.${datacenter}`,
+        cause: `Cannot read the HAProxy and keepalived configuration of ${name} before the takeover: ${config.error}`,
+        mend: "Check the host's address, user and hostKey, and that the user may run sudo. `npm run preflight` tests the login.",
+      });
+  }
+  const loss = checkTakeover(plan, readable);
+  if (loss)
+    problems.push({
+      path: "machines.acceptLostRules",
+      cause: `${loss.hosts.join(", ")} ${loss.message}`,
+      mend: loss.fix,
+    });
+  return problems;
 }

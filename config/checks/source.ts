@@ -46,6 +46,7 @@ const ONLY_RUN = [
 const ONLY_EXISTING: PathPart[][] = [
   ["machines", "privateKey"],
   ["machines", "configureIpv6"],
+  ["machines", "acceptLostRules"],
   ["machines", "loadBalancers"],
 ];
 const ONLY_EXISTING_PER_GROUP = ["addresses", "hosts"];

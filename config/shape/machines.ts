@@ -1,5 +1,5 @@
 import { z } from "zod";
-import { fields, secret, text, yesNo } from "../../base/fields";
+import { fields, matching, secret, text, yesNo } from "../../base/fields";
 import { host } from "../../base/host";
 
 const balancer = z
@@ -25,6 +25,10 @@ export const machines = z
     source: text("where the machines come from", "existing").default("openstack"),
     privateKey: secret("the private key for SSH, as a secret,", "{ secure: … }").optional(),
     configureIpv6: yesNo().default(true),
+    acceptLostRules: z
+      .array(matching(/^rules-[0-9a-f]{12}$/, "a digest that `npm run preflight` printed", "rules-3fa9c1d2e4b5"))
+      .register(fields, { what: "a list of digests that `npm run preflight` printed", example: "[rules-3fa9c1d2e4b5]" })
+      .default([]),
     loadBalancers: z
       .record(z.string(), balancer)
       .register(fields, {

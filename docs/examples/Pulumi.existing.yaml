@@ -20,6 +20,9 @@ config:
   ha-cluster:machines:
     source: existing
     privateKey: { secure: "v1:…" }
+    # The takeover replaces haproxy.cfg and keepalived.conf. `npm run preflight` lists the rules that would be lost, and prints
+    # the value that accepts the loss. Until it is set here, `pulumi up` changes nothing.
+    # acceptLostRules: [rules-3fa9c1d2e4b5]
     loadBalancers:
       dc1:
         hostname: lb1

@@ -4,6 +4,7 @@ config:
     source: existing
     privateKey: { secure: "v1:AAAAAAAAAAAAAAAA:AAAA" }
     configureIpv6: true
+    acceptLostRules: [rules-3fa9c1d2e4b5]
     loadBalancers:
       dc1:
         hostname: lb1

@@ -4,12 +4,14 @@ import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { after, before, describe, test } from "node:test";
 import { stringify } from "yaml";
+import { StackFile } from "../../harness/stackFile";
 import { LAB_PASSPHRASE, ROOT } from "../../operate/lab/places";
 import { exec } from "../../operate/exec";
 import type { Outputs } from "../../operate/fleet";
 import { Stack } from "../../operate/stack";
 import type { HostFinding } from "../../preflight/host";
 import { temporaryFolder } from "../support/folder";
+import { digestsIn } from "../support/handmade";
 import { cluster, INTERNAL_VIP, lab, open, stackFile, VIPS } from "./support";
 
 /** A stack that calls the load balancers of this cluster hosts of somebody else. */
@@ -60,7 +62,12 @@ describe("preflight", () => {
     return { code: result.code, findings: JSON.parse(result.stdout) as HostFinding[] };
   }
 
-  test("has nothing to say of hosts that are ready", async () => {
+  test("lists the database listener as lost, and reports nothing once that is accepted", async () => {
+    const { code, findings } = await preflight();
+    const digests = digestsIn(findings.map(({ mend }) => mend).join("\n"));
+    StackFile.read(file).set("machines.acceptLostRules", digests).write(file);
+    assert.deepEqual([code, findings.length], [1, 1], JSON.stringify(findings));
+    assert.ok(findings[0]!.what.includes(`frontend database-in: bind ${INTERNAL_VIP}:`), findings[0]!.what);
     assert.deepEqual(await preflight(), { code: 0, findings: [] });
   });
 

@@ -9,10 +9,11 @@ import type { Stack } from "../../operate/stack";
 import { summaryOf } from "../../operate/traffic/summary";
 import { Traffic } from "../../operate/traffic/traffic";
 import { temporaryFolder } from "../support/folder";
+import { digestsIn } from "../support/handmade";
 import { assertOnlyCut } from "../support/moves";
 import { killEngine } from "./engine";
 import * as theirs from "./existing/hosts";
-import { cli, type ExistingStack, NAME, openExisting } from "./existing/stack";
+import { acceptLostRules, cli, type ExistingStack, NAME, openExisting } from "./existing/stack";
 import { INTERNAL_VIP, lab } from "./support";
 
 const { HOSTS, VIP } = theirs;
@@ -89,7 +90,43 @@ describe("hosts that somebody else built", () => {
     assert.equal(recovered.code, 0, recovered.stdout + recovered.stderr);
   }
 
-  test("preflight has nothing to say", async () => {
+  test("preflight and the first up list the rules that would be lost, and change nothing until that is accepted", async () => {
+    const preflight = await cli("preflight", stack.ipv4);
+    printed += preflight.stdout + preflight.stderr;
+    assert.equal(preflight.code, 1, preflight.stdout + preflight.stderr);
+    const digests = digestsIn(preflight.stdout);
+    // Both stack files accept the loss before any assertion can fail, because the following tests depend on that.
+    const refused = await pulumi(stack.ipv4, ...up);
+    acceptLostRules(stack, digests);
+
+    assert.notEqual(refused.code, 0);
+    assert.equal(digests.length, 1, "identical hosts share a digest");
+    for (const output of [preflight.stdout, refused.stdout + refused.stderr]) {
+      assert.ok(output.includes(`${NAMES.join(", ")} would lose`), output);
+      assert.deepEqual(
+        [...new Set(output.match(/\/etc\/\S+:\d+: .*\S/g))],
+        [
+          "/etc/haproxy/haproxy.cfg:15: frontend http-in: http-request deny if { path_beg /private }",
+          "/etc/haproxy/haproxy.cfg:16: frontend http-in: stats auth ***",
+        ],
+      );
+      assert.deepEqual(digestsIn(output), digests);
+    }
+    assert.deepEqual(await theirs.footprints(), found);
+  });
+
+  test("a rule that is added after the acceptance stops up again", async () => {
+    const file = "/etc/haproxy/haproxy.cfg";
+    await lab.on(LAST.name, `echo '    http-request deny if { path /late }' >>${file}`);
+    const refused = await pulumi(stack.ipv4, ...up).finally(() => lab.on(LAST.name, `sed -i '$d' ${file}`));
+    const output = refused.stdout + refused.stderr;
+    assert.notEqual(refused.code, 0);
+    assert.ok(output.includes(`${LAST.name} would lose`), output);
+    assert.ok(output.includes("backend appserver: http-request deny if { path /late }"), output);
+    assert.deepEqual(await theirs.footprints(), found);
+  });
+
+  test("preflight reports nothing once the loss is accepted", async () => {
     const { code, stdout, stderr } = await cli("preflight", stack.ipv4, "--json");
     assert.deepEqual([code, stdout.trim()], [0, "[]"], stderr);
   });

@@ -8,6 +8,20 @@ export interface HandMade {
   backends: readonly string[];
   /** PEM file with the key, for HTTPS. */
   certificate?: string;
+  /** Whether haproxy.cfg has {@link ACCESS_RULES}. */
+  hasAccessRules?: boolean;
+}
+
+export const STATS_PASSWORD = "stats-pw-of-the-tests";
+
+/** Frontend rules that a takeover drops. */
+export const ACCESS_RULES = ["http-request deny if { path_beg /private }", `stats auth ops:${STATS_PASSWORD}`];
+
+/** The digests in the `acceptLostRules` line that a refusal prints. */
+export function digestsIn(output: string): string[] {
+  const list = /acceptLostRules: \[(.+?)\]/.exec(output)?.[1];
+  if (list === undefined) throw new Error(`No acceptLostRules line in:\n${output}`);
+  return list.split(", ");
 }
 
 /** One password, one number per network, EQUAL, multicast. */
@@ -37,7 +51,8 @@ vrrp_instance ${name} {
 ${instance("EXTERN", "eth0", 12, vip)}${instance("INTERN", "eth1", 13, internalVip)}`;
 }
 
-export function theirHaproxy({ vip, backends, certificate }: HandMade): string {
+export function theirHaproxy({ vip, backends, certificate, hasAccessRules }: HandMade): string {
+  const rules = hasAccessRules ? ACCESS_RULES.map((rule) => `    ${rule}\n`).join("") : "";
   const https = certificate === undefined ? "" : `    bind ${vip}:443 transparent ssl crt ${certificate}\n`;
   const servers = backends.map((backend, index) => `    server app${index + 1} ${backend} check\n`).join("");
   return `global
@@ -53,7 +68,7 @@ frontend http-in
 ${https}    option forwardfor
     option httpclose
     http-request add-header X-Real-IP %[src]
-    default_backend appserver
+${rules}    default_backend appserver
 backend appserver
     balance roundrobin
 ${servers}`;

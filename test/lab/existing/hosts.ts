@@ -43,6 +43,7 @@ const HAND_MADE: HandMade = {
   password: VRRP_PASSWORD,
   backends: HOSTS.map(({ internal }) => `${internal}:8080`),
   certificate: THEIR_CERTIFICATE,
+  hasAccessRules: true,
 };
 
 const NETWORK = `${OWNER}-internal`;

@@ -6,6 +6,7 @@ import { LAB_PASSPHRASE, ROOT } from "../../../operate/lab/places";
 import { StackFile } from "../../../harness/stackFile";
 import { exec, type Result } from "../../../operate/exec";
 import { Stack } from "../../../operate/stack";
+import { STATS_PASSWORD } from "../../support/handmade";
 import { INTERNAL_VIP, lab } from "../support";
 import { CERTIFICATE, HIDDEN, HOSTS, PRIVATE_KEY, USER, VIP, VRRP_PASSWORD, WEB } from "./hosts";
 
@@ -46,8 +47,14 @@ export async function openExisting(folder: string, keyFile: string): Promise<Exi
   return {
     ipv4,
     ipv6: await Stack.existing({ ...options, configFile: withIpv6(path).write(join(folder, "ipv6.yaml")) }),
-    secrets: Object.values(secrets).map(middle),
+    secrets: [...Object.values(secrets).map(middle), STATS_PASSWORD],
   };
+}
+
+/** Sets `machines.acceptLostRules` in both stack files. */
+export function acceptLostRules({ ipv4, ipv6 }: ExistingStack, digests: string[]): void {
+  for (const { options } of [ipv4, ipv6])
+    StackFile.read(options.configFile!).set("machines.acceptLostRules", digests).write(options.configFile!);
 }
 
 /** The rollout is these lines; see docs/roll-out-ipv6.md. */

@@ -10,7 +10,7 @@ import { until } from "../../../operate/poll";
 import { Stack } from "../../../operate/stack";
 import { Traffic } from "../../../operate/traffic/traffic";
 import { temporaryFolder } from "../../support/folder";
-import { theirHaproxy, theirKeepalived } from "../../support/handmade";
+import { digestsIn, STATS_PASSWORD, theirHaproxy, theirKeepalived } from "../../support/handmade";
 import { assertOnlyCut, MASTERS, movesIn } from "../../support/moves";
 import { Client } from "../harness/load-balancers";
 import type { Machine } from "../harness/machine";
@@ -25,6 +25,7 @@ const HAND_MADE = {
   vip: VIP,
   internalVip: INTERNAL_VIP,
   password: "hunter2",
+  hasAccessRules: true,
   backends: NUMBERS.map((number) => `198.51.100.${192 + number}:8080`),
 };
 const WEB = { web1: "198.51.100.221", web2: "198.51.100.222" };
@@ -179,6 +180,23 @@ const answer = (wanted: string): Promise<string> =>
     (text) => text.trim() === wanted,
     { seconds: 20 },
   );
+
+test("preflight and up refuse to drop the hosts' rules, and print the line that accepts the loss", async () => {
+  const file = join(folder.path, "theirs.yaml");
+  const preflight = await cli("preflight", "theirs");
+  const refused = await stack.pulumi(["up", "--yes", "--skip-preview", "--stack", "hosts", "--config-file", file]);
+  assert.notEqual(refused.code, 0);
+  const digests = digestsIn(preflight);
+  for (const output of [preflight, refused.stdout + refused.stderr]) {
+    assert.match(output, /lb1, lb2, lb3\b/);
+    assert.match(output, /haproxy\.cfg:14: frontend http-in: http-request deny if \{ path_beg \/private \}/);
+    assert.ok(!output.includes(STATS_PASSWORD));
+    assert.deepEqual(digestsIn(output), digests);
+  }
+  for (const balancer of balancers)
+    assert.equal(await balancer.output("ls -d /opt/ha-cluster /var/lib/ha-cluster/original 2>/dev/null || :"), "");
+  StackFile.read(file).set("machines.acceptLostRules", digests).write(file);
+});
 
 test("load balancers are taken over, and go on with the servers that they had", async () => {
   await pulumi("up", "theirs");

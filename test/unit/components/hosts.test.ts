@@ -2,6 +2,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { bundlesOf } from "../../../change/files";
 import { objectionsOf, type Said } from "../../../components/machines/hosts";
+import { splitConfigLines } from "../../../preflight/takeover/hostConfig";
 import { plan } from "../../../plan/plan";
 import { ALL_SECRETS } from "../../support/changes";
 import { existing, existingIpv4, type Raw, specOf } from "../../support/specs";
@@ -35,4 +36,22 @@ test("a host that takes no files is told before anything is touched", () => {
   const [said, ...more] = paths(existing(), NEW, { ...NEW, refusesFiles: true });
   assert.match(said!, /^machines\.loadBalancers `lb2`: sshd offers no sftp/);
   assert.deepEqual(more, []);
+});
+
+test("up refuses a takeover that would drop a rule", () => {
+  const haproxy = splitConfigLines("/etc/haproxy/haproxy.cfg", "frontend old\n  bind :9000");
+  const [problem, ...others] = paths(existing(), {}, { config: { haproxy, keepalived: [], stockFiles: [] } });
+  assert.match(problem!, /^machines\.acceptLostRules lb2 would lose .*\n.*haproxy\.cfg:2: frontend old: bind :9000/);
+  assert.deepEqual(others, []);
+});
+
+test("a configuration that cannot be read blocks a takeover, but not an update of a deployed host", () => {
+  const unreadable = { name: "lb1", refusesFiles: false, config: { error: "Connection refused" } };
+  const problems = objectionsOf([unreadable], plan(specOf(existing())), ALL_SECRETS, deployed([]));
+  assert.deepEqual(
+    problems.map(({ path }) => path),
+    ["machines.loadBalancers.dc1"],
+  );
+  assert.match(problems[0]!.cause, /Connection refused/);
+  assert.deepEqual(paths(existing(), unreadable), []);
 });

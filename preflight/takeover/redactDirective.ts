@@ -1,0 +1,21 @@
+/** What may be followed by a secret. The rest of the line is hidden: its file and line number are enough to find it. */
+const BEFORE_SECRET = [
+  /auth_pass|passw(or)?d|passphrase|\bpass\b|stats auth|authorization|bearer|secret|token|[-_]key\b|apikey/,
+  /\bbasic\\? /,
+  /^(pre)?setenv \S+|^\$\w+=|^set-var(-fmt)? \S+/,
+  /^(tcp-check send\S*|http-check send .*?\b(hdr \S+|body))/,
+  // Values of request headers, and the values that headers, cookies and URL parameters are compared with.
+  /^(http-request (set|add|replace)-(header|value) (?!host |x-forwarded-|x-real-ip )\S+|reqi?(add|rep) [^:\s]*)/,
+  /\b(f?hdr\w*\((?!host\))|cook\w*\(|urlp\w*\(|url_param\()[^)]*\)/,
+  /\?\w+=|\\r\\n/,
+  // Arguments of scripts.
+  /\b(notify\w*|script|misc_path|quorum_up|quorum_down|command) [^\s]+(?= )/,
+].map(({ source }) => new RegExp(source, "i"));
+
+/** A directive as it may be printed: without passwords and control characters. */
+export function redactDirective(text: string): string {
+  const printable = text.replaceAll(/\p{Cc}/gu, " ").replaceAll(/(?<=:\/\/)[^\s/]*@/g, "***@");
+  const matches = BEFORE_SECRET.map((pattern) => pattern.exec(printable)).filter((match) => match !== null);
+  const end = Math.min(printable.length, ...matches.map((match) => match.index + match[0].length));
+  return end === printable.length ? printable : `${printable.slice(0, end).trimEnd()} ***`;
+}

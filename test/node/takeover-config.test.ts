@@ -1,0 +1,90 @@
+import assert from "node:assert/strict";
+import { join } from "node:path";
+import { after, before, test } from "node:test";
+import { readToRun } from "../../node/files";
+import { ROOT } from "../../operate/lab/places";
+import { findLostRules } from "../../preflight/takeover/checkTakeover";
+import { type HostConfig, parseHostConfig } from "../../preflight/takeover/hostConfig";
+import { renderAdoption } from "../../render/existing";
+import { renderHaproxy } from "../../render/haproxy";
+import { renderKeepalived } from "../../render/keepalived";
+import { Hosts, hostsPlan } from "./harness/hosts";
+import type { Machine } from "./harness/machine";
+import { Site } from "./harness/site";
+
+const PLAN = hostsPlan(false);
+const NODE = PLAN.loadBalancers.find(({ hostname }) => hostname === "lb1")!;
+const HAPROXY = "/etc/haproxy/haproxy.cfg";
+const KEEPALIVED = "/etc/keepalived/keepalived.conf";
+
+let site: Site;
+let machine: Machine;
+
+async function readConfig(): Promise<HostConfig> {
+  const script = readToRun(join(ROOT, "node", "preflight", "load-balancer-config.sh"));
+  const { code, stdout, stderr } = await machine.run("sh", script);
+  assert.deepEqual([code, stderr], [0, ""]);
+  return parseHostConfig(stdout)!;
+}
+
+async function lost(): Promise<string[]> {
+  const rules = findLostRules(PLAN, { name: "lb1", config: await readConfig() });
+  return rules.map(({ file, line, text }) => `${file}:${line}: ${text}`);
+}
+
+async function write(path: string, text: string): Promise<void> {
+  const { code, stderr } = await machine.run(`mkdir -p $(dirname ${path}) && cat >${path}`, text);
+  assert.equal(code, 0, stderr);
+}
+
+before(async () => {
+  site = Site.open();
+  machine = (await Hosts.boot(site, [1])).get(NODE);
+});
+after(() => site.close());
+
+test("a host with Debian's stock files loses nothing", async () => {
+  const { haproxy, stockFiles } = await readConfig();
+  assert.ok(haproxy.some(({ text }) => text === "defaults"));
+  assert.ok(stockFiles.includes("/etc/haproxy/errors/503.http"));
+  assert.deepEqual(await lost(), []);
+});
+
+test("of the stock lines, only an edited error page is listed", async () => {
+  await machine.output(`printf 'frontend site\\n bind :80\\n' >>${HAPROXY}`);
+  assert.deepEqual(await lost(), []);
+  await machine.output("echo sorry >>/etc/haproxy/errors/503.http");
+  assert.match((await lost()).join("\n"), /^\S+ errorfile 503 \S+$/);
+});
+
+test("keepalived's includes and the -f options of haproxy.service are followed", async () => {
+  await write(HAPROXY, "frontend site\n bind :9000");
+  await write("/etc/haproxy/conf.d/a.cfg", "listen a\n bind :9001\n");
+  await write("/etc/haproxy/conf.d/b.disabled", "listen b\n bind :9002\n");
+  await write("/etc/default/haproxy", '#CONFIG=/unused\nEXTRAOPTS="-f /etc/haproxy/conf.d"\n');
+  await write(KEEPALIVED, "global_defs {\n include conf.d/*.conf\n include none/*\n}\ninclude {a,b}.conf\n");
+  await write("/etc/keepalived/conf.d/a.conf", 'router_id a\ninclude "../mail"\n');
+  await write("/etc/keepalived/mail", "smtp_server 192.0.2.25\n");
+  assert.deepEqual(await lost(), [
+    `${HAPROXY}:2: bind :9000`,
+    "/etc/haproxy/conf.d/a.cfg:2: bind :9001",
+    "/etc/keepalived/conf.d/../mail:1: smtp_server 192.0.2.25",
+    ...["include", "a,b", ".conf"].map((text) => `${KEEPALIVED}:5: ${text}`),
+  ]);
+});
+
+test("after an interrupted run, the operator's files are checked and the generated ones are not", async () => {
+  const adopted = await machine.run("/opt/ha-cluster/adopt.sh", renderAdoption(PLAN, NODE));
+  assert.equal(adopted.code, 0, adopted.text);
+  const expected = await lost();
+  await machine.output(`printf '\\n bind :9003\\n' >>${HAPROXY}`);
+  assert.ok((await lost()).includes(`${HAPROXY}:3: bind :9003`), "a rule added after the files were saved");
+  await write(HAPROXY, renderHaproxy(NODE.haproxy));
+  await write(KEEPALIVED, renderKeepalived("lb1", NODE.syncGroup));
+  assert.deepEqual(await lost(), expected);
+});
+
+test("a host that was taken over is not read", async () => {
+  await machine.output("touch /var/lib/ha-cluster/original/taken-over");
+  assert.deepEqual(await readConfig(), { haproxy: [], keepalived: [], stockFiles: [] });
+});
