@@ -4,10 +4,14 @@ import { loadStack } from "./program/loadStack";
 import { readRunOptions } from "./program/options";
 import { prepareCloud } from "./program/prepareCloud";
 
-/** Validates the configuration and compares it with the deployed state before declaring any resource. */
-export = async (): Promise<ClusterOutputs> => {
+/**
+ * Validates the configuration and compares it with the deployed state before declaring any resource.
+ *
+ * @param config set by api.ts, to use instead of the stack file; Pulumi passes no argument
+ */
+export = async (config?: Record<string, unknown>): Promise<ClusterOutputs> => {
   const options = readRunOptions(process.env);
-  const stack = await loadStack(options);
+  const stack = await loadStack(options, config);
   const diff = await checkChange(stack, options);
   const prepared = await prepareCloud(stack, diff, options);
   return declareCluster(stack, prepared, options);

@@ -5,6 +5,6 @@ set -euo pipefail
 . "$(dirname "${BASH_SOURCE[0]}")/../cli/setup.sh"
 
 need_root
-everything >&2
+prepare_machine >&2
 cd "$root"
 exec node --import tsx bench/main.ts "$@"

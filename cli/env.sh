@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# npm run env: what a shell needs for `pulumi` on stack dev, whose cloud is the lab; for eval "$(npm run --silent env)".
+# Prints the environment that `pulumi` needs for stack dev in the lab. Usage: eval "$(npm run --silent env)"
 set -euo pipefail
 root=$(cd "$(dirname "${BASH_SOURCE[0]}")/.." && pwd)
 

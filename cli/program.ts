@@ -9,6 +9,7 @@ const load = createRequire(__filename);
 
 /** The subcommands with their summaries, in the order of the help. Each is a file in cli/commands/. */
 export const SUBCOMMANDS: Record<string, string> = {
+  init: "Create a Pulumi project for a new cluster in the current folder",
   plan: "Validate a stack file and show what it would change",
   preflight: "Check the hosts or the cloud before the first deployment",
   status: "Show the state of the running cluster on one screen",
@@ -32,8 +33,10 @@ export const SUBCOMMANDS: Record<string, string> = {
  * @param namesToLoad the subcommands to load. The others get only their summary, which keeps start-up quick.
  */
 export function createProgram(namesToLoad: readonly string[]): Command {
+  const { version } = load("ha-cluster/package.json") as { version: string };
   const program = new Command("ha-cluster")
     .description("Set up and operate highly available keepalived/haproxy clusters. Deploy changes with `pulumi up`.")
+    .version(version, "-V, --version", "show the version")
     .helpOption("-h, --help", "show this help")
     .helpCommand("help [command]", "Show the help of a command")
     .enablePositionalOptions()

@@ -9,7 +9,7 @@ if [ "${1:-}" = --unit ]; then
 else
     need_root
     began=$SECONDS
-    everything
+    prepare_machine
     echo "toolchain, packages and cloud are ready after $((SECONDS - began)) s"
     # Opened after the lab has started, because its services would inherit the lock. Node's children do not.
     exec 9>/run/ha-cluster-test.lock

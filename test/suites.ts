@@ -84,6 +84,7 @@ export function integrationSuite(): Part[] {
     inBackground({ name: "toolchain: plugins", command: [join(ROOT, "toolchain", "test.sh"), "-json"], count: "go" }),
     inBackground({ name: "lab: unit", command: [LAB_TESTS, "unit"], count: "pytest" }),
     inBackground(nodePart("engine: bad stacks", testFiles("engine"))),
+    inBackground(nodePart("package", testFiles("package"))),
     machinePart("machines: pushes", "node"),
     // These slow each other down, and use longer timers than the other machine tests for that reason.
     machinePart("machines: engines", "node/engines"),

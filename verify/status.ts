@@ -1,3 +1,4 @@
+import { showStickyWriter } from "../operate/backends";
 import { holds } from "../operate/holders";
 import type { Fleet } from "../operate/fleet";
 import type { Deployed } from "../operate/state/deployed";
@@ -57,7 +58,9 @@ const DAY_MS = 86_400_000;
 export async function gatherStatus(fleet: Fleet, deployed: Deployed): Promise<ClusterStatus> {
   const provisioned = deployed.machines.filter(({ commands }) => Object.keys(commands).length > 0);
   const observations = await lookAtAll(fleet, provisioned);
-  return summarizeStatus(deployed, observations, new Date());
+  const [reporter, backend] = [chooseReporter(observations.looks), databaseBackend(deployed)];
+  const recorded = reporter && backend ? await fleet.run(reporter.machine.name, showStickyWriter(backend)) : undefined;
+  return summarizeStatus(deployed, { ...observations, recordedWriter: recorded?.stdout.trim() }, new Date());
 }
 
 export function summarizeStatus({ machines }: Deployed, observations: StatusObservations, now: Date): ClusterStatus {

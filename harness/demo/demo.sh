@@ -6,7 +6,7 @@ set -euo pipefail
 
 need_root
 began=$SECONDS
-everything
+prepare_machine
 echo "toolchain, packages and cloud are ready after $((SECONDS - began)) s"
 cd "$root"
 exec node --import tsx harness/demo/demo.ts

@@ -3,6 +3,7 @@ import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { createInterface } from "node:readline";
 import type { Readable, Writable } from "node:stream";
+import { IS_INSTALLED } from "../project";
 import type { Attempt } from "./gap";
 import type { Batch, Orders } from "./wire";
 
@@ -32,7 +33,8 @@ export interface TrafficOptions {
   via?: (...command: string[]) => [file: string, args: string[]];
 }
 
-const CLIENT = join(__dirname, "client.ts");
+/** The arguments that make Node.js run the client: compiled in the installed package, or from its source. */
+const CLIENT = IS_INSTALLED ? [join(__dirname, "client.js")] : ["--import", "tsx", join(__dirname, "client.ts")];
 
 /**
  * A client that never stops asking: a process of its own that opens a new connection for every request, by the clock, whether
@@ -66,7 +68,7 @@ export class Traffic {
       perSecond,
       timeout,
     };
-    const [file, args] = via(process.execPath, "--import", "tsx", CLIENT, JSON.stringify(orders));
+    const [file, args] = via(process.execPath, ...CLIENT, JSON.stringify(orders));
     // Its input ends with ours, also when this process is killed: a client never outlives who started it.
     this.child = spawn(file, args, {
       stdio: ["pipe", "pipe", "inherit"],

@@ -56,13 +56,19 @@ export class Guest {
       configFile: file.write(join(folder, `Pulumi.${name}.yaml`)),
       state,
       passphrase: LAB_PASSPHRASE,
-      environment: {
-        ...{ OS_USERNAME: name, OS_PASSWORD: this.password, OS_PROJECT_NAME: name },
-        OS_AUTH_URL: "http://127.0.0.1:25000/v3",
-        OS_USER_DOMAIN_NAME: "Default",
-        OS_PROJECT_DOMAIN_NAME: "Default",
-        OS_REGION_NAME: "RegionOne",
-      },
+      environment: this.environment,
     });
+  }
+
+  /** The OpenStack credentials of this guest. */
+  get environment(): Record<string, string> {
+    const { name } = this;
+    return {
+      ...{ OS_USERNAME: name, OS_PASSWORD: this.password, OS_PROJECT_NAME: name },
+      OS_AUTH_URL: "http://127.0.0.1:25000/v3",
+      OS_USER_DOMAIN_NAME: "Default",
+      OS_PROJECT_DOMAIN_NAME: "Default",
+      OS_REGION_NAME: "RegionOne",
+    };
   }
 }

@@ -35,6 +35,8 @@ const INVALID_USAGE: [commandLine: string, message: RegExp][] = [
   ["replace --unheard", /missing required argument 'server'/],
   ["patch --reboot perhaps", /--reboot.*needed/],
   ["patch lb-dc1", /--only lb-dc1/],
+  ["ssh lb-dc1 --stack acme", /put --stack before the server name/],
+  ["init --stack ../acme", /invalid stack name/],
   ["release --nonsense", /unknown option/],
   ["backup now 0123abcd", /takes no backup ID/],
   ["recover run --lost db-dc1", /--lost applies only/],

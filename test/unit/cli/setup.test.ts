@@ -66,7 +66,7 @@ while [ -d "$FOLDER" ]; do sleep 0.02; done
     mkdirSync(dirname(path), { recursive: true });
     writeFileSync(path, text, { mode: 0o755 });
   }
-  const program = `. "${SETUP}"; root=$FOLDER; debian_packages() { :; }; node_packages() { "$FOLDER/npm"; }; everything; echo on`;
+  const program = `. "${SETUP}"; root=$FOLDER; debian_packages() { :; }; node_packages() { "$FOLDER/npm"; }; prepare_machine; echo on`;
   const env = { ...process.env, FOLDER: folder.path };
   child = spawn("bash", ["-c", program], { env, detached: true, stdio: ["ignore", "pipe", "ignore"] });
   stdout = "";

@@ -1,0 +1,42 @@
+import type { z } from "zod";
+import "./startup/ending";
+import type { stackFile } from "./config/shape/schema";
+import runProgram from "./index";
+import type { ClusterOutputs } from "./program/declareCluster";
+
+export type { ClusterOutputs };
+
+/** The `ha-cluster:*` keys of a stack file, without the `ha-cluster:` prefix. docs/configuration.md describes them. */
+export type ClusterConfig = z.input<typeof stackFile>;
+
+export interface CreateClusterArgs {
+  /**
+   * The cluster's configuration. By default it is read from the `ha-cluster:*` keys of the stack file.
+   *
+   * Pass secrets as strings, from `pulumi.Config.require` for example. They are encrypted in the Pulumi state. The commands
+   * `plan`, `preflight` and `drill` read the stack file, so they do not work with a configuration that is given here.
+   */
+  config?: ClusterConfig;
+}
+
+/**
+ * Declares a cluster in the current Pulumi stack. Call it at most once per stack.
+ *
+ * It validates the configuration and compares it with the deployed state before declaring any resource. Export everything
+ * that it returns as stack outputs, because the `ha-cluster` commands read them.
+ *
+ * @example
+ * ```ts
+ * import { createCluster } from "ha-cluster";
+ *
+ * export = async () => {
+ *   const cluster = await createCluster();
+ *   return { ...cluster, address: cluster.vips["www"]?.ipv4 };
+ * };
+ * ```
+ *
+ * @throws a `pulumi.RunError` that lists the problems, if the configuration is invalid or the change is unsafe
+ */
+export function createCluster({ config }: CreateClusterArgs = {}): Promise<ClusterOutputs> {
+  return runProgram(config);
+}

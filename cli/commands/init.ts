@@ -1,0 +1,77 @@
+import { existsSync } from "node:fs";
+import { basename, delimiter, join, relative } from "node:path";
+import { stackOf } from "../../config/folder";
+import { PACKAGE_ROOT } from "../../operate/project";
+import { createProject, type NewProject } from "../createProject";
+import { stackOption } from "../options";
+import { finish } from "../runCommand";
+import { type Subcommand, UsageError } from "../subcommand";
+
+interface InitOptions {
+  stack?: string;
+  from?: string;
+  backend?: string;
+}
+
+export const subcommand: Subcommand<InitOptions> = {
+  define: (command) =>
+    command
+      .description(
+        `Create a Pulumi project in the current folder, with a commented stack file, a stack and a generated root secret. Overwrites nothing; an existing package.json only gains npm scripts.
+
+Secrets are encrypted with the passphrase in PULUMI_CONFIG_PASSPHRASE or PULUMI_CONFIG_PASSPHRASE_FILE. If neither is set, the passphrase is read from ~/.ha-cluster-<stack>, which is generated if it does not exist.`,
+      )
+      .addOption(stackOption("the name of the new stack (default: the name in the --from file name, or dev)"))
+      .option(
+        "--from <file>",
+        "start from a copy of this stack file. Its other secrets are kept if its passphrase is set; the root secret is always new",
+      )
+      .option(
+        "--backend <url>",
+        "where Pulumi stores the state, such as s3://bucket (default: PULUMI_BACKEND_URL, or the subfolder `state`)",
+      ),
+  exitCodes: { 0: "the project was created", 1: "the project could not be created", 2: "invalid usage" },
+  errorExitCode: 1,
+  run: init,
+};
+
+async function init({ stack, from, backend }: InitOptions): Promise<number> {
+  const stackName = stack ?? stackOf(basename(from ?? "")) ?? "dev";
+  if (!/^\w[\w.-]*$/.test(stackName))
+    throw new UsageError(`invalid stack name "${stackName}". Use letters, digits, hyphens, underscores and periods.`);
+  if (backend !== undefined && process.env.PULUMI_BACKEND_URL)
+    throw new UsageError("PULUMI_BACKEND_URL would override --backend. Unset the variable, or leave out the option.");
+  const project = await createProject({ folder: process.cwd(), stackName, sourceFile: from, backendUrl: backend });
+  return finish(describeProject(stackName, project, from === undefined), 0);
+}
+
+function describeProject(stackName: string, project: NewProject, hasExampleValues: boolean): string {
+  const { createdFiles, stackFile, stateFolder, passphraseFile, removedSecrets } = project;
+  const isPulumiOnPath = (process.env.PATH ?? "").split(delimiter).some((folder) => existsSync(join(folder, "pulumi")));
+  const toolchainScript = relative(process.cwd(), join(PACKAGE_ROOT, "toolchain", "env.sh"));
+  const steps = [
+    !existsSync(join("node_modules", "ha-cluster")) && "npm install TARBALL_OR_GIT_URL  # the ha-cluster package",
+    !isPulumiOnPath && `eval "$(${quoteForShell(toolchainScript)})"  # in every new shell`,
+    passphraseFile && `export PULUMI_CONFIG_PASSPHRASE_FILE=${quoteForShell(passphraseFile)}  # in every new shell`,
+    hasExampleValues && `\${EDITOR:-vi} ${stackFile}  # enter your cloud, zones and addresses`,
+    ...removedSecrets.map((path) => `pulumi config set --secret --path ${quoteForShell(path)} < FILE`),
+    "npx ha-cluster plan",
+    "pulumi up",
+    "npx ha-cluster status",
+  ];
+  return [
+    `Created stack ${stackName} with a new root secret, and these files: ${createdFiles.join(", ")}`,
+    passphraseFile &&
+      `The passphrase is in ${passphraseFile}. Keep a copy: the secrets cannot be decrypted without it.`,
+    stateFolder && `The Pulumi state is stored in ${stateFolder}. Include that folder in your backups.`,
+    removedSecrets.length > 0 && "Some secrets could not be copied without their passphrase. Set them as shown below.",
+    "\nNext steps:",
+    ...steps.map((step) => step && `  ${step}`),
+  ]
+    .filter(Boolean)
+    .join("\n");
+}
+
+function quoteForShell(text: string): string {
+  return /^[\w./:-]+$/.test(text) ? text : `'${text.replaceAll("'", `'\\''`)}'`;
+}

@@ -1,0 +1,56 @@
+import assert from "node:assert/strict";
+import { writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { after, afterEach, beforeEach, describe, test } from "node:test";
+import { Cluster } from "../../harness/cluster";
+import { run } from "../../operate/exec";
+import { LAB_PASSPHRASE } from "../../operate/lab/places";
+import { Stack } from "../../operate/stack";
+import type { ClusterStatus } from "../../verify/status";
+import { Guest, GUEST_VIP, guestFile } from "../lab/guest";
+import { CLIENT, INTERNAL_VIP } from "../lab/support";
+import { findGitUrl, installPackage, packTarball, runInstalled } from "../package/install";
+import { temporaryFolder } from "../support/folder";
+import { CERTIFICATE } from "../support/specs";
+
+const NAME = "packaged";
+
+describe("in an empty folder, `ha-cluster init` and `pulumi up` build a serving cluster", () => {
+  const folder = temporaryFolder();
+  const guest = new Guest(NAME);
+  const cluster = new Cluster({ project: NAME, vips: [GUEST_VIP], internalVip: INTERNAL_VIP, client: CLIENT });
+
+  beforeEach(() => guest.come());
+  afterEach(() => guest.leave());
+  after(() => folder.remove());
+
+  // The git URL installs the last commit, without uncommitted changes.
+  for (const [name, findSource] of Object.entries({ tarball: () => packTarball(folder.path), git: findGitUrl })) {
+    test(`installed from ${name === "git" ? "a git URL" : "the tarball"}`, async () => {
+      const project = join(folder.path, name);
+      await installPackage(await findSource(), project);
+      const { env } = await Stack.existing({ name: NAME, passphrase: LAB_PASSPHRASE, environment: guest.environment });
+      const haCluster = async (...args: string[]): Promise<string> => {
+        const { code, stdout, stderr } = await runInstalled(project, args, env);
+        assert.equal(code, 0, stdout + stderr);
+        return stdout;
+      };
+
+      await haCluster("init", "--from", guestFile().write(join(folder.path, `Pulumi.${NAME}.yaml`)));
+      await run("pulumi", ["up", "--yes", "--non-interactive"], { cwd: project, env, timeout: 1_800_000 });
+
+      const caFile = join(folder.path, "ca.pem");
+      writeFileSync(caFile, CERTIFICATE);
+      for (const family of ["ipv4", "ipv6"] as const)
+        await cluster.answeredByAll(cluster.url(family, "/"), family, caFile);
+
+      const status = JSON.parse(await haCluster("status", "--json")) as ClusterStatus;
+      assert.deepEqual(
+        status.vips.map(({ holders }) => holders),
+        Array(3).fill([status.reportedBy]),
+      );
+      assert.deepEqual(status.databases.map(({ role }) => role).sort(), ["replica", "replica", "writer"]);
+      assert.equal(await haCluster("ssh", "db-dc2", "uname", "-n"), `${NAME}-db-dc2\n`);
+    });
+  }
+});
