@@ -32,7 +32,7 @@ export const subcommand: Subcommand<RecoverOptions> = {
       .option(
         "--lost <server>",
         "for `database`: a node that you know is powered off, if the cloud cannot confirm it; repeatable",
-        (name, names: string[] = []) => [...names, name],
+        (name, names: string[] | undefined) => [...(names ?? []), name],
       )
       .addOption(yesOption()),
   exitCodes: {
