@@ -33,6 +33,20 @@ const NOTICES: { line: RegExp; words: string }[] = [
     words:
       "health checks: the response may take 4 s, so a hanging server is removed after up to 10 s; `services.<name>.healthCheck.timeout: 2` restores the earlier 2 s",
   },
+  {
+    line: /^ +option abortonclose/m,
+    words:
+      "closed connections: an HTTP request is aborted when its client closes the connection, or only its sending side; `clients.abortOnClose: false` lets it finish",
+  },
+  {
+    line: /^backend \S+_websockets$/m,
+    words:
+      "WebSockets: they no longer count toward the connection limit of a server whose runtime needs no thread for them; `services.<name>.maxConnectionsPerServer` sets one limit for all connections (it was 11 with the default threads and one service)",
+  },
+  {
+    line: /hdr\(host\),field\(1,:\),regsub/,
+    words: "host names: a name with a trailing dot reaches the same service as the name without it",
+  },
 ];
 
 /**
@@ -44,7 +58,24 @@ export function noticed(deployed: Deployed, bundles: Record<string, string>): st
   const pairs = Object.entries(deployed.bundles).map(([id, before]) =>
     [before, bundles[id] ?? ""].map((text) => fileIn(text, "/etc/haproxy/haproxy.cfg")),
   );
-  return NOTICES.filter(({ line }) =>
+  const added = NOTICES.filter(({ line }) =>
     pairs.some(([before, after]) => before !== "" && !line.test(before!) && line.test(after!)),
   ).map(({ words }) => words);
+  return [...added, ...new Set(pairs.flatMap(([before, after]) => describeLiftedUploadLimits(before!, after!)))];
+}
+
+function describeLiftedUploadLimits(before: string, after: string): string[] {
+  const limits = uploadLimits(after);
+  return [...uploadLimits(before)]
+    .filter(([name, limit]) => limit !== undefined && limits.has(name) && limits.get(name) === undefined)
+    .map(
+      ([name, limit]) =>
+        `uploads: a client's parallel uploads wait in the queue instead of getting a 429, so one slow client can occupy all servers; \`services.${name}.maxUploadsPerClient: ${limit!}\` restores the limit`,
+    );
+}
+
+/** Each backend of a haproxy.cfg, with its limit of uploads per client if it has one. */
+function uploadLimits(config: string): Map<string, string | undefined> {
+  const backends = [...config.matchAll(/^backend (\S+)\n((?: .*\n)*)/gm)];
+  return new Map(backends.map(([, name, body]) => [name!, /status 429 if \{ sc1_conn_cur gt (\d+)/.exec(body!)?.[1]]));
 }

@@ -134,6 +134,9 @@ export const EFFECTS: Record<string, KeyEffect> = {
   "services.<name>.redirect": { effect: "handover", words: "" },
   "services.<name>.timeouts.server": { effect: "handover", words: "" },
   "services.<name>.timeouts.tunnel": { effect: "handover", words: "" },
+  "services.<name>.timeouts.queue": { effect: "handover", words: "" },
+  "services.<name>.maxConnectionsPerServer": { effect: "handover", words: "open connections are kept" },
+  "services.<name>.maxUploadsPerClient": { effect: "handover", words: "uploads in progress continue" },
   "services.<name>.underscoresInHeaders": {
     effect: "handover",
     words: "where the load balancers' haproxy is of 2.4 or newer; else nothing",
@@ -141,6 +144,7 @@ export const EFFECTS: Record<string, KeyEffect> = {
   "services.<name>.trustedProxies": { effect: "handover", words: "" },
 
   "clients.connections": { effect: "handover", words: "connections that are open stay so" },
+  "clients.abortOnClose": { effect: "handover", words: "" },
   "clients.unlimited": { effect: "handover", words: "" },
 
   "certificates.<name>.certificate": { effect: "handover", words: "" },

@@ -1,3 +1,4 @@
+import { isWebSocketBackend } from "../plan/haproxy";
 import type { Plan, PlannedLoadBalancer } from "../plan/plan";
 import { defaultCheckHosts, HEALTH_FILE, HEALTH_SETTINGS_FILE, healthLine } from "../render/probes";
 import { RELEASE_FILE } from "../tiers/app/release";
@@ -66,8 +67,10 @@ export function withRelaxedChecks(node: PlannedLoadBalancer, transition: HealthT
 
 /** For the preview. */
 export function describeHealthTransition(transition: HealthTransition | undefined): string[] {
-  return (transition?.backends ?? []).map(
-    (name) =>
-      `${name}: the release and the health check change together; the load balancers accept any status until every server runs the new release, and are then updated a second time`,
-  );
+  return (transition?.backends ?? [])
+    .filter((name) => !isWebSocketBackend(name))
+    .map(
+      (name) =>
+        `${name}: the release and the health check change together; the load balancers accept any status until every server runs the new release, and are then updated a second time`,
+    );
 }

@@ -1,6 +1,6 @@
 import type { OwnAddress, Plan, PlannedAppServer, PlannedLoadBalancer, PlannedServer } from "../plan/plan";
 import { inTransition, type Transition } from "../plan/transition";
-import type { Bind } from "../plan/haproxy";
+import { type Bind, isWebSocketBackend } from "../plan/haproxy";
 import { requestsIn, toAnswerFewer, toAnswerMore } from "./capacity";
 import { share } from "../tiers/app/capacity";
 import { databaseOf } from "../tiers/database/cluster";
@@ -97,8 +97,9 @@ function foundOf(plan: Plan, kept: readonly Pair[], deployed: Deployed): Found {
       kept.flatMap(({ planned, standing }): [string, number][] => {
         if (planned.role !== "app-server") return [];
         const texts = textsOf(standing, deployed);
-        const backends = plan.loadBalancers[0]!.haproxy.backends.filter(({ servers }) =>
-          servers.some(({ address }) => address === planned.internal),
+        const backends = plan.loadBalancers[0]!.haproxy.backends.filter(
+          ({ name, servers }) =>
+            !isWebSocketBackend(name) && servers.some(({ address }) => address === planned.internal),
         );
         return toAnswerMore(planned, texts).map(() => [
           planned.internal,

@@ -243,6 +243,7 @@ function buildService(name: string, service: StackFile["services"][string], file
     vips: [...new Set(given)].sort(),
     servers: service.servers ?? names(file.appServers)[0]!,
     timeouts: service.timeouts ?? {},
+    ...(service.maxConnectionsPerServer !== undefined && { maxConnectionsPerServer: service.maxConnectionsPerServer }),
   };
   if (service.tcp !== undefined) return { ...base, kind: "tcp", port: service.tcp };
   return {
@@ -254,6 +255,7 @@ function buildService(name: string, service: StackFile["services"][string], file
     paths: [...new Set((service.paths ?? []).map(tidyPath))].sort(),
     redirect: service.redirect ?? false,
     healthCheck: buildHealthCheck(service.healthCheck),
+    ...(service.maxUploadsPerClient !== undefined && { maxUploadsPerClient: service.maxUploadsPerClient }),
     underscoresInHeaders: service.underscoresInHeaders ?? false,
     trustedProxies: canonicalRanges(service.trustedProxies ?? []),
   };

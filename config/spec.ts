@@ -150,6 +150,8 @@ interface ServiceBase {
   /** Name of the group of application servers. */
   servers: string;
   timeouts: Timeouts;
+  /** From one load balancer. Unless given, it is computed from the threads of the servers, where those are known. */
+  maxConnectionsPerServer?: number | "unlimited";
 }
 
 /** Seconds; haproxy's own timers unless given. */
@@ -158,6 +160,8 @@ export interface Timeouts {
   server?: number;
   /** On a WebSocket, or a connection in plain TCP, on which nobody speaks. */
   tunnel?: number;
+  /** For a free connection slot on a server. */
+  queue?: number;
 }
 
 /** What every application server is asked for again and again. */
@@ -190,6 +194,8 @@ export interface HttpService extends ServiceBase {
   /** Answers HTTP with a redirect to HTTPS. */
   redirect: boolean;
   healthCheck: HealthCheck;
+  /** Concurrent large request bodies from one client; further ones get a 429. No limit unless given. */
+  maxUploadsPerClient?: number;
   /** Whether headers whose names are not letters, digits and hyphens alone reach the application. */
   underscoresInHeaders: boolean;
   /** Networks of proxies in front that say who the client is. */
@@ -209,6 +215,8 @@ export interface ClientLimits {
   connections: number;
   /** Networks where many share an address, which may open as many as they like. */
   unlimited: string[];
+  /** Whether an HTTP request is aborted when its client closes the connection. */
+  abortOnClose: boolean;
 }
 
 export interface Certificate {

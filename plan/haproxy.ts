@@ -12,6 +12,8 @@ export interface Haproxy {
   release: HaproxyRelease;
   metrics: Metrics;
   timers: HaproxyTimers;
+  /** `option abortonclose`, for HTTP only. */
+  abortOnClose: boolean;
   /** Present if a backend has {@link Backend.stickyWriter}. */
   peers?: Peers;
 }
@@ -69,6 +71,8 @@ export interface Bind {
   certificate?: string;
   /** Of those for other names, which a client says in its first message (SNI). */
   otherCertificates?: string[];
+  /** Path of a crt-list file with `otherCertificates`, if they are too many for the bind line. */
+  certificateList?: string;
 }
 
 export interface Rule {
@@ -76,15 +80,15 @@ export interface Rule {
   service: string;
   destinations?: { addresses: string[]; port: number };
   match?: Match;
-  action: { backend: string } | { redirectToHttps: number };
+  action: { backend: string; webSocketBackend?: string } | { redirectToHttps: number };
 }
 
 /**
- * Requests whose bodies are still to come keep a server waiting, and whoever sends them slowly. Small ones are waited for by haproxy itself; of
- * others one client has so many at a time.
+ * A request occupies a worker thread while its body arrives. haproxy buffers small bodies before it connects to a server.
  */
 export interface UploadLimits {
-  perClient: number;
+  /** Concurrent larger bodies from one client. No limit unless given. */
+  perClient?: number;
   /** Networks in which a client may have more. */
   unlimited: string[];
 }
@@ -100,6 +104,9 @@ export interface Backend {
   /** Seconds; the timers' own unless said here. */
   serverTimeout?: number;
   tunnelTimeout?: number;
+  queueTimeout?: number;
+  /** Set if the servers' `most` is computed from their threads. */
+  hasComputedLimit?: true;
   /** The timers' own unless said here. */
   retries?: number;
   /** After so many connections in a row that failed a server counts as down, before any health check says so. */
@@ -146,6 +153,13 @@ export function ruleFor({ rules }: Frontend, bind: Bind, host: string, path: str
     ({ destinations: only, match = {} }) =>
       (!only || (only.port === bind.port && only.addresses.includes(bind.address))) && isMet(match, host, path),
   );
+}
+
+/** Ends the name of a service's second backend, which has the same servers without a connection limit. */
+export const WEBSOCKET_SUFFIX = "_websockets";
+
+export function isWebSocketBackend(name: string): boolean {
+  return name.endsWith(WEBSOCKET_SUFFIX);
 }
 
 export const METRICS_PORT = 8404;

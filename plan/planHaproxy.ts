@@ -1,6 +1,7 @@
 import { parseNetwork } from "../config/ip";
 import type { HttpService, Service, Spec } from "../config/spec";
 import { requestsOf, share } from "../tiers/app/capacity";
+import { RUNTIMES } from "../tiers/app/runtimes";
 import type { DatabaseCluster } from "../tiers/database/cluster";
 import { databaseBackends, databaseFrontends, planPeers } from "./database/haproxy";
 import {
@@ -13,6 +14,7 @@ import {
   type Metrics,
   METRICS_PORT,
   type Rule,
+  WEBSOCKET_SUFFIX,
 } from "./haproxy";
 import { planHeaders } from "./headers";
 import { planCheck } from "./health";
@@ -31,17 +33,19 @@ export function planHaproxy(
 ): Haproxy {
   const release = ROWS[node.release].haproxy;
   const answers = spec.services.map(({ timeouts }) => timeouts.server ?? 0);
+  const backends = spec.services.flatMap((service) => serviceBackends(spec, service, servers, release));
   const peers = database && planPeers(database, node, servers.balancers);
   return {
     release,
     ...(peers && { peers }),
+    abortOnClose: spec.clients.abortOnClose,
     frontends: [
-      ...limited(spec, [...httpFrontends(spec), ...tcpFrontends(spec)], release),
+      ...limited(spec, [...httpFrontends(spec, backends), ...tcpFrontends(spec)], release),
       ...(database ? databaseFrontends(database) : []),
       ...spec.stores.map(({ name }) => storeFrontend(spec, name)),
     ],
     backends: [
-      ...spec.services.map((service) => serviceBackend(spec, service, servers, release)),
+      ...backends,
       ...(database ? databaseBackends(database) : []),
       ...spec.stores.map((store) => storeBackend(store, servers)),
     ],
@@ -82,7 +86,11 @@ function unlimitedOf({ clients, services }: Spec): string[] {
   return [...new Set([...clients.unlimited, ...proxies])].sort();
 }
 
-function httpFrontends(spec: Spec): Frontend[] {
+function httpFrontends(spec: Spec, backends: Backend[]): Frontend[] {
+  const toServers = ({ name }: HttpService): Rule["action"] => {
+    const webSocketBackend = backends.find((each) => each.name === name + WEBSOCKET_SUFFIX)?.name;
+    return { backend: name, ...(webSocketBackend !== undefined && { webSocketBackend }) };
+  };
   const services = spec.services.filter((service): service is HttpService => service.kind === "http");
   const plain = services.filter((service) => service.http !== undefined);
   const secure = services.filter((service) => service.https !== undefined);
@@ -98,7 +106,7 @@ function httpFrontends(spec: Spec): Frontend[] {
         spec,
         plain,
         (service) => service.http!,
-        (service) => (service.redirect ? { redirectToHttps: service.https!.port } : { backend: service.name }),
+        (service) => (service.redirect ? { redirectToHttps: service.https!.port } : toServers(service)),
       ),
     });
   }
@@ -116,12 +124,7 @@ function httpFrontends(spec: Spec): Frontend[] {
         ),
       ),
       ...patience(secure),
-      rules: rules(
-        spec,
-        secure,
-        (service) => service.https!.port,
-        (service) => ({ backend: service.name }),
-      ),
+      rules: rules(spec, secure, (service) => service.https!.port, toServers),
     });
   }
   return frontends;
@@ -143,8 +146,15 @@ function shared(binds: Bind[]): Bind[] {
     else if (bind.certificate !== undefined && !known.includes(bind.certificate))
       found.set(key, { ...first, otherCertificates: [...(first.otherCertificates ?? []), bind.certificate] });
   }
-  return [...found.values()];
+  return [...found.values()].map((bind, index) =>
+    (bind.otherCertificates ?? []).length > MAX_INLINE_CERTIFICATES
+      ? { ...bind, certificateList: `/etc/haproxy/certificates-${index + 1}.list` }
+      : bind,
+  );
 }
+
+/** haproxy reads at most 64 words per line, and each certificate takes two. */
+const MAX_INLINE_CERTIFICATES = 20;
 
 /** Clients of a frontend wait for the slowest of its services. */
 function patience(services: HttpService[]): Pick<Frontend, "clientTimeout"> {
@@ -215,19 +225,24 @@ function storeBackend({ name, settings }: Spec["stores"][number], { stores }: Se
   };
 }
 
-/** What a server says of itself where requests can be too many for it. */
-function limit(spec: Spec, { group, capacity }: BackendServer): { most?: number } {
+/** A server's `maxconn`. Further requests wait in haproxy's queue. */
+function connectionLimit(spec: Spec, service: Service, { group, capacity }: BackendServer): { most?: number } {
+  const { maxConnectionsPerServer: configured } = service;
+  if (configured !== undefined) return configured === "unlimited" ? {} : { most: configured };
   if (!capacity) return {};
   return {
     most: share(requestsOf(capacity), spec.services.filter(({ servers }) => servers === group).length),
   };
 }
 
-/** Half of what all servers take at a time: one client leaves the other half to everybody else. */
-function uploads(spec: Spec, servers: Backend["servers"], { waitsForBody }: HaproxyRelease): Pick<Backend, "uploads"> {
-  const room = servers.reduce((sum, { most = Infinity }) => sum + most, 0);
-  if (!waitsForBody || servers.length === 0 || room === Infinity) return {};
-  return { uploads: { perClient: Math.max(1, Math.floor(room / 2)), unlimited: unlimitedOf(spec) } };
+function uploads(
+  spec: Spec,
+  { maxUploadsPerClient: perClient }: HttpService,
+  servers: Backend["servers"],
+  { waitsForBody }: HaproxyRelease,
+): Pick<Backend, "uploads"> {
+  if (!waitsForBody || (perClient === undefined && servers.every(({ most }) => most === undefined))) return {};
+  return { uploads: { ...(perClient !== undefined && { perClient }), unlimited: unlimitedOf(spec) } };
 }
 
 /**
@@ -236,28 +251,43 @@ function uploads(spec: Spec, servers: Backend["servers"], { waitsForBody }: Hapr
  * While the others have all that they take, one that refuses connections is the only one with room: it gets every retry, and all of the
  * queue. So it has to be down before a request's retries are used up. A single one is better tried again.
  */
-function givingWay(servers: Backend["servers"]): Pick<Backend, "errorLimit" | "agent"> {
-  const limited = servers.filter(({ most }) => most !== undefined);
-  return limited.length > 1
+function givingWay(apps: BackendServer[]): Pick<Backend, "errorLimit" | "agent"> {
+  const managed = apps.filter(({ capacity }) => capacity !== undefined);
+  return managed.length > 1
     ? { errorLimit: HAPROXY_TIMERS.retries - 1, agent: { port: AGENT_PORT, inter: HAPROXY_TIMERS.inter } }
     : {};
 }
 
-function serviceBackend(spec: Spec, service: Service, { apps }: Servers, release: HaproxyRelease): Backend {
-  const servers = apps
-    .filter((app) => app.group === service.servers)
-    .map((app) => ({ name: app.hostname, address: app.internal, port: app.port, backup: false, ...limit(spec, app) }));
-  return {
+/** The service's backend, and a second one for WebSockets if the first has a computed limit that does not apply to them. */
+function serviceBackends(spec: Spec, service: Service, { apps: all }: Servers, release: HaproxyRelease): Backend[] {
+  const apps = all.filter((app) => app.group === service.servers);
+  const { server, tunnel, queue } = service.timeouts;
+  const unlimited: Backend = {
     name: service.name,
     mode: service.kind,
     check: service.kind === "http" ? planCheck(spec, service) : { kind: "tcp" },
     ...(service.kind === "http" && { headers: planHeaders(service, release) }),
-    ...(service.timeouts.server !== undefined && { serverTimeout: service.timeouts.server }),
-    ...(service.timeouts.tunnel !== undefined && { tunnelTimeout: service.timeouts.tunnel }),
-    ...(service.kind === "http" && uploads(spec, servers, release)),
-    ...givingWay(servers),
+    ...(server !== undefined && { serverTimeout: server }),
+    ...(tunnel !== undefined && { tunnelTimeout: tunnel }),
+    ...givingWay(apps),
+    servers: apps.map((app) => ({ name: app.hostname, address: app.internal, port: app.port, backup: false })),
+  };
+  const servers = unlimited.servers.map((each, index) => ({
+    ...each,
+    ...connectionLimit(spec, service, apps[index]!),
+  }));
+  const hasComputedLimit = service.maxConnectionsPerServer === undefined && apps.some(({ capacity }) => capacity);
+  const backend: Backend = {
+    ...unlimited,
+    ...(queue !== undefined && { queueTimeout: queue }),
+    ...(service.kind === "http" && uploads(spec, service, servers, release)),
+    ...(hasComputedLimit && { hasComputedLimit }),
     servers,
   };
+  const hasAsyncWebSockets = apps.every(({ runtime = "" }) => RUNTIMES[runtime]?.hasAsyncWebSockets);
+  return service.kind === "http" && hasComputedLimit && hasAsyncWebSockets
+    ? [backend, { ...unlimited, name: service.name + WEBSOCKET_SUFFIX }]
+    : [backend];
 }
 
 function binds(spec: Spec, service: Service, port: number): Bind[] {

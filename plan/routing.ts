@@ -30,7 +30,7 @@ export function bySpecificity(a: Match, b: Match): number {
 
 /** As haproxy decides it; see render/haproxy.ts. */
 export function isMet({ names, below, path }: Match, host: string, asked: string): boolean {
-  const name = host.toLowerCase();
+  const name = host.toLowerCase().replace(/\.$/, "");
   return (
     (names?.includes(name) ?? true) &&
     (below === undefined || name.endsWith(below)) &&

@@ -84,6 +84,7 @@ export interface BackendServer {
   port: number;
   /** Absent where somebody else runs it: nobody knows how much it takes at a time. */
   capacity?: Capacity;
+  runtime?: string;
 }
 
 export interface AppServer extends Server, BackendServer {

@@ -60,7 +60,8 @@ export function inTransition(
     backends: node.haproxy.backends.map((backend) => ({
       ...backend,
       servers: backend.servers.map((each) => {
-        const [port, most] = [ports[each.address] ?? each.port, shares[each.address] ?? each.most];
+        const port = ports[each.address] ?? each.port;
+        const most = backend.hasComputedLimit ? (shares[each.address] ?? each.most) : each.most;
         return { ...each, port, ...(most !== undefined && { most }) };
       }),
     })),

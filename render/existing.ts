@@ -4,6 +4,7 @@ import { RELEASE_PORT } from "../config/spec";
 import type { Plan, PlannedAppServer, PlannedLoadBalancer } from "../plan/plan";
 import { ROWS } from "../plan/releases";
 import type { ConfigFile } from "../base/file";
+import { certificateLists } from "./haproxy";
 import { PASSWORD_FILE } from "./keepalived";
 import { SECRET_ENVIRONMENT, SECRET_SETTINGS } from "./app/environment";
 import { loadBalancerStanzas, renderAddresses, renderStanzas } from "./network";
@@ -37,6 +38,7 @@ export function existingFiles(plan: Plan, node: PlannedLoadBalancer, files: read
   const text = (path: string, content: string): ConfigFile => ({ path, mode: "0644", text: content });
   return [
     ...files.filter(({ path }) => OURS.includes(path)),
+    ...certificateLists(node.haproxy),
     ...(stanzas.length > 0
       ? [text(ADDRESSES, renderAddresses(stanzas)), text(OWN_INTERFACES, renderStanzas(stanzas))]
       : []),
@@ -51,6 +53,7 @@ export function renderAdoption(plan: Plan, node: PlannedLoadBalancer): string {
     ...OURS,
     ...(node.configureIpv6 && node.external.ipv6 !== undefined ? [ADDRESSES, OWN_INTERFACES] : []),
     PASSWORD_FILE,
+    ...certificateLists(node.haproxy).map(({ path }) => path),
     ...plan.certificates.map(({ name }) => certificatePath(name)),
   ];
   return `RELEASE=${node.release}

@@ -12,7 +12,7 @@ import { confinedDaemon, HAPROXY_OTHERWISE, KEEPALIVED_OTHERWISE } from "../base
 import { watchesOf } from "../plan/watches";
 import { watchFile } from "../tiers/elected/elected";
 import { existingFiles } from "./existing";
-import { renderHaproxy } from "./haproxy";
+import { certificateLists, renderHaproxy } from "./haproxy";
 import { loginFiles, SSHD_LIMITS } from "./logins";
 import { PASSWORD_FILE, renderKeepalived, renderKeepalivedDropIn, renderVrrpPassword } from "./keepalived";
 import {
@@ -160,6 +160,7 @@ export function loadBalancerFiles(plan: Plan, node: PlannedLoadBalancer): Config
     file("/etc/systemd/system/keepalived.service.d/ha-cluster.conf", renderKeepalivedDropIn(node.syncGroup)),
     confinedDaemon("keepalived", KEEPALIVED_OTHERWISE),
     file("/etc/haproxy/haproxy.cfg", renderHaproxy(node.haproxy)),
+    ...certificateLists(node.haproxy),
     ...waitingFiles(node.haproxy),
     confinedDaemon("haproxy", HAPROXY_OTHERWISE),
     ...loginFiles(plan),

@@ -1,3 +1,4 @@
+import { type ConfigFile, file } from "../base/file";
 import type {
   Backend,
   Bind,
@@ -11,6 +12,7 @@ import type {
 import type { ClientHeaders } from "../plan/headers";
 import { type HttpCheck, statusPattern } from "../plan/health";
 import type { HaproxyRelease } from "../plan/releases";
+import { Acls } from "./acls";
 import { localPeer, peersSection, stickyWriterRules } from "./stickyWriter";
 import { waiting, waitingGlobal } from "./waiting";
 
@@ -21,9 +23,20 @@ export function renderHaproxy(haproxy: Haproxy): string {
     defaults(haproxy),
     ...(haproxy.peers ? [peersSection(haproxy.peers)] : []),
     ...haproxy.frontends.map((front) => frontend(front, haproxy.release)),
-    ...haproxy.backends.map((back) => backend(back, haproxy.release)),
+    ...haproxy.backends.map((back) => backend(back, haproxy)),
     metrics(haproxy),
   ].join("\n");
+}
+
+/** The crt-list files that haproxy.cfg refers to. */
+export function certificateLists({ frontends }: Haproxy): ConfigFile[] {
+  return frontends
+    .flatMap(({ binds }) => binds)
+    .flatMap(({ certificateList, otherCertificates = [] }) =>
+      certificateList === undefined
+        ? []
+        : [file(certificateList, otherCertificates.map((path) => `${path}\n`).join(""))],
+    );
 }
 
 function global({ release, timers, frontends, peers }: Haproxy): string {
@@ -52,13 +65,14 @@ ${release.fdHardLimit ? fdLimit : "    maxconn 20000\n"}${release.hardStopAfter 
 ${release.defaultCurves ? curves : ""}${waitingGlobal({ frontends })}${peers ? localPeer(peers) : ""}`;
 }
 
-function defaults({ timers }: Haproxy): string {
+/** `abortonclose` is here because haproxy 2.6 ignores it unless the frontend inherits it too. TCP backends turn it off again. */
+function defaults({ timers, abortOnClose }: Haproxy): string {
   return `defaults
     log global
     load-server-state-from-file global
     option dontlognull
     option redispatch
-    retries ${timers.retries}
+${abortOnClose ? "    option abortonclose\n" : ""}    retries ${timers.retries}
     timeout connect ${duration(timers.connect)}
     timeout client ${duration(timers.client)}
     timeout server ${duration(timers.server)}
@@ -110,33 +124,42 @@ function clientKeepalive({ clientKeepalive: keepalive }: Frontend): string {
 
 /** Those of http-request first: haproxy applies them before any choice of a backend, and complains of others. */
 function rules(all: Rule[], release: HaproxyRelease): string {
+  const acls = new Acls();
   const routed = all.some(({ match }) => match);
   const chosen = routed
     ? [...new Map(all.map((each) => [each.service, each])).values()].map((each) => ({
         action: each.action,
         condition: ` if { var(txn.service) -m str ${each.service} }`,
       }))
-    : all.map(({ action, destinations }) => ({ action, condition: destinations ? ` if ${at(destinations)}` : "" }));
+    : all.map(({ action, destinations }) => ({
+        action,
+        condition: destinations ? ` if ${at(destinations, acls)}` : "",
+      }));
+  const selection = routed ? choice(all, release, acls) : "";
   return [
-    ...(routed ? [choice(all, release)] : []),
+    acls.declarations,
+    selection,
     ...chosen.filter(({ action }) => "redirectToHttps" in action).map(rule),
     ...chosen.filter(({ action }) => "backend" in action).map(rule),
   ].join("");
 }
 
-function at({ addresses, port }: Rule["destinations"] & {}): string {
-  return `{ dst ${addresses.join(" ")} } { dst_port ${port} }`;
+function at({ addresses, port }: Rule["destinations"] & {}, acls: Acls): string {
+  return `${acls.anyOf("dst", addresses)} { dst_port ${port} }`;
 }
 
+/** The Host header without its port, and without the trailing dot of a fully qualified name. */
+const HOST_NAME = "hdr(host),field(1,:),regsub([.]$,)";
+
 /** The first that a request meets has it. `Host` may have a port; to every path a / is added, so that /api is not /apis. */
-function choice(all: Rule[], { httpReturn }: HaproxyRelease): string {
+function choice(all: Rule[], { httpReturn }: HaproxyRelease, acls: Acls): string {
   const lines = all.map(({ service, destinations, match = {} }, index) => {
     const { names, below, path } = match;
     const conditions = [
       ...(index === 0 ? [] : ["!{ var(txn.service) -m found }"]),
-      ...(destinations ? [at(destinations)] : []),
-      ...(names ? [`{ hdr(host),field(1,:) -i ${names.join(" ")} }`] : []),
-      ...(below === undefined ? [] : [`{ hdr(host),field(1,:) -i -m end ${below} }`]),
+      ...(destinations ? [at(destinations, acls)] : []),
+      ...(names ? [acls.anyOf(`${HOST_NAME} -i`, names)] : []),
+      ...(below === undefined ? [] : [`{ ${HOST_NAME} -i -m end ${below} }`]),
       ...(path === undefined ? [] : [`{ path,regsub(/*$,/) -m beg ${path}/ }`]),
     ];
     return `    http-request set-var(txn.service) str(${service}) if ${conditions.join(" ")}\n`;
@@ -149,8 +172,14 @@ function choice(all: Rule[], { httpReturn }: HaproxyRelease): string {
  * `transparent` lets haproxy bind a VIP that is on another machine (IP_TRANSPARENT, ip(7)), without the sysctl
  * ip_nonlocal_bind. IPv6 stands without brackets, as every release of haproxy reads it (1.6 refuses brackets).
  */
-function bind({ address, port, certificate, otherCertificates = [] }: Bind, { modernTls }: HaproxyRelease): string {
-  const others = otherCertificates.map((path) => ` crt ${path}`).join("");
+function bind(
+  { address, port, certificate, otherCertificates = [], certificateList }: Bind,
+  { modernTls }: HaproxyRelease,
+): string {
+  const others =
+    certificateList === undefined
+      ? otherCertificates.map((path) => ` crt ${path}`).join("")
+      : ` crt-list ${certificateList}`;
   const tls =
     certificate === undefined ? "" : ` ssl crt ${certificate}${others}${modernTls ? " alpn h2,http/1.1" : ""}`;
   return `    bind ${address}:${port} transparent${tls}\n`;
@@ -173,18 +202,19 @@ const SMALL = 8192;
 
 /** In HTTP/2 nothing says of a GET whether more of it is to come: it is waited for, too, and what came then tells. Who is refused stands in the log. */
 function uploads({ perClient, unlimited }: UploadLimits): string {
-  const others = unlimited.length === 0 ? "" : ` !{ src ${unlimited.join(" ")} }`;
+  const buffering = `    acl small req.hdr_val(content-length) le ${SMALL}
+    acl small method GET HEAD DELETE OPTIONS
+    http-request wait-for-body time 10s if small
+`;
+  if (perClient === undefined) return buffering;
+  const acls = new Acls();
+  const others = unlimited.length === 0 ? "" : ` !${acls.anyOf("src", unlimited)}`;
   const track = "http-request track-sc1 src,ipmask(32,64) if";
-  const lines = [
-    "stick-table type ipv6 size 100k expire 1m store conn_cur",
-    `acl small req.hdr_val(content-length) le ${SMALL}`,
-    "acl small method GET HEAD DELETE OPTIONS",
-    "http-request wait-for-body time 10s if small",
-    `${track} !small${others}`,
-    `${track} { req.body_len gt ${SMALL} }${others}`,
-    `http-request return status 429 if { sc1_conn_cur gt ${perClient} }`,
-  ];
-  return lines.map((line) => `    ${line}\n`).join("");
+  return `    stick-table type ipv6 size 100k expire 1m store conn_cur
+${buffering}${acls.declarations}    ${track} !small${others}
+    ${track} { req.body_len gt ${SMALL} }${others}
+    http-request return status 429 if { sc1_conn_cur gt ${perClient} }
+`;
 }
 
 function rule({ condition, action }: Pick<Rule, "action"> & { condition: string }): string {
@@ -195,12 +225,18 @@ function rule({ condition, action }: Pick<Rule, "action"> & { condition: string 
     http-request redirect scheme https code 301${condition}
 `;
   }
+  const webSockets =
+    action.webSocketBackend === undefined
+      ? ""
+      : `    use_backend ${action.webSocketBackend}${condition || " if"} { req.hdr(upgrade) -i websocket }\n`;
   return condition !== ""
-    ? `    use_backend ${action.backend}${condition}\n`
-    : `    default_backend ${action.backend}\n`;
+    ? `${webSockets}    use_backend ${action.backend}${condition}\n`
+    : `${webSockets}    default_backend ${action.backend}\n`;
 }
 
-function backend(back: Backend, release: HaproxyRelease): string {
+function backend(back: Backend, { release, abortOnClose }: Haproxy): string {
+  // In plain TCP, a client may close its sending side and still expect a response.
+  const halfClose = abortOnClose && back.mode === "tcp" ? "    no option abortonclose\n" : "";
   const servers = back.servers.map((server) => {
     const most = server.most === undefined ? "" : ` maxconn ${server.most}`;
     return `    server ${server.name} ${server.address}:${server.port} check${serverCheck(back)}${most}${server.backup ? " backup" : ""}\n`;
@@ -212,7 +248,7 @@ function backend(back: Backend, release: HaproxyRelease): string {
       : `    default-server observe layer4 error-limit ${back.errorLimit} on-error mark-down\n`;
   return `backend ${back.name}
     mode ${back.mode}
-${back.stickyWriter ? stickyWriterRules(back) : ""}${checkOptions(back, release)}${back.uploads ? uploads(back.uploads) : ""}${back.headers ? clientHeaders(back.headers) : ""}${timeout("server", back.serverTimeout)}${timeout("tunnel", back.tunnelTimeout)}${retries}${observe}${servers.join("")}`;
+${back.stickyWriter ? stickyWriterRules(back) : ""}${halfClose}${checkOptions(back, release)}${back.uploads ? uploads(back.uploads) : ""}${back.headers ? clientHeaders(back.headers) : ""}${timeout("server", back.serverTimeout)}${timeout("tunnel", back.tunnelTimeout)}${timeout("queue", back.queueTimeout)}${retries}${observe}${servers.join("")}`;
 }
 
 function serverCheck({ check, agent }: Backend): string {
@@ -248,7 +284,7 @@ function clientHeaders({ dropped, trustedProxies }: ClientHeaders): string {
   return lines.map((line) => `    ${line}\n`).join("");
 }
 
-function timeout(side: "check" | "client" | "server" | "tunnel", seconds: number | undefined): string {
+function timeout(side: "check" | "client" | "queue" | "server" | "tunnel", seconds: number | undefined): string {
   return seconds === undefined ? "" : `    timeout ${side} ${duration(seconds)}\n`;
 }
 
@@ -295,10 +331,12 @@ function dialogue({ send, expect, binary }: DialogueCheck["steps"][number]): str
 
 /** Outside haproxy itself looks who asks, too: on hosts that somebody else built the firewall is theirs. */
 function metrics({ release, metrics: { address, port, external, from } }: Haproxy): string {
+  const acls = new Acls();
+  const allowed = acls.anyOf("src", from);
   const outside =
     external.length === 0
       ? ""
-      : `${external.map((each) => bind({ address: each, port }, release)).join("")}    tcp-request connection reject if { dst ${external.join(" ")} } !{ src ${from.join(" ")} }
+      : `${external.map((each) => bind({ address: each, port }, release)).join("")}${acls.declarations}    tcp-request connection reject if { dst ${external.join(" ")} } !${allowed}
 `;
   const otherwise = release.httpReturn ? "return status 404" : "deny";
   const rules = release.prometheus

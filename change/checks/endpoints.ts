@@ -1,5 +1,6 @@
 import type { Problem } from "../../config/problems";
 import { listNames, pathText } from "../../config/shape/words";
+import { isWebSocketBackend } from "../../plan/haproxy";
 import type { Plan } from "../../plan/plan";
 import type { Change } from "../change";
 import type { Deployed } from "../deployed";
@@ -12,8 +13,8 @@ const DATABASE = "database";
 export function endpoints(plan: Plan, deployed: Deployed, { kept }: Change): Problem[] {
   const standing = new Set(kept.map(({ planned }) => planned.hostname));
   const problems: Problem[] = [];
-  const backends = plan.loadBalancers[0]?.haproxy.backends ?? [];
-  const before = backendsOf(deployed).filter((name) => !isOfStore(name));
+  const backends = (plan.loadBalancers[0]?.haproxy.backends ?? []).filter(({ name }) => !isWebSocketBackend(name));
+  const before = backendsOf(deployed).filter((name) => !isOfStore(name) && !isWebSocketBackend(name));
   // Whose clients are still there, maybe under a new name.
   const goes = before.find((name) => isServed(name, deployed) && !backends.some((each) => each.name === name));
   for (const { name, servers } of backends) {

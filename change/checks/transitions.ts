@@ -147,6 +147,8 @@ function newcomers(plan: Plan, id: string, bundle: string, allowed: boolean): st
     ...plan.certificates
       .filter(({ name }) => used.includes(certificatePath(name)))
       .filter(({ name }) => !haproxy.includes(` crt ${certificatePath(name)} `))
+      // Or it is a line of a crt-list file.
+      .filter(({ name }) => !bundle.includes(`\n${certificatePath(name)}\n`))
       .map(({ name }) => pathText(["certificates", name])),
   ];
 }

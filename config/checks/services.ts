@@ -15,7 +15,7 @@ const TAKEN = new Map([
 const PORT_KEYS = ["http", "https", "tcp"] as const;
 
 /** All other keys are HTTP's. */
-const TCP_KEYS = ["servers", "tcp", "timeouts", "vips"];
+const TCP_KEYS = ["maxConnectionsPerServer", "servers", "tcp", "timeouts", "vips"];
 
 export function* checkServices(draft: Draft): Generator<Problem> {
   if (!draft.services) return;

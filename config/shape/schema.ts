@@ -128,6 +128,7 @@ const clients = z
       .array(text("a network", "203.0.113.0/24"))
       .register(fields, { what: "a list of networks", example: "[203.0.113.0/24]" })
       .default([]),
+    abortOnClose: yesNo().default(true),
   })
   .register(fields, { what: "a map of limits that clients have", example: "{ connections: 1000 }" })
   .prefault({});

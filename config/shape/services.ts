@@ -46,9 +46,18 @@ export const services = z
           .optional(),
         redirect: yesNo().optional(),
         timeouts: z
-          .strictObject({ server: seconds(300).optional(), tunnel: seconds(7200).optional() })
+          .strictObject({
+            server: seconds(300).optional(),
+            tunnel: seconds(7200).optional(),
+            queue: seconds(120).optional(),
+          })
           .register(fields, { what: "a map of timeouts in seconds", example: "{ server: 300 }" })
           .optional(),
+        maxConnectionsPerServer: z
+          .union([wholeNumber("a number of connections", 1, 20_000, 200), z.literal("unlimited")])
+          .register(fields, { what: "a number of connections from 1 to 20000, or `unlimited`,", example: "200" })
+          .optional(),
+        maxUploadsPerClient: wholeNumber("a number of uploads", 1, 20_000, 16).optional(),
         underscoresInHeaders: yesNo().optional(),
         trustedProxies: z
           .array(text("a network", "203.0.113.0/24"))

@@ -8,13 +8,18 @@ import type { VirtualAddress } from "../../plan/vrrp";
 export function meantHaproxy(node: PlannedServer): string[] {
   if (node.role !== "load-balancer") return [];
   const { frontends, backends, metrics } = node.haproxy;
-  const bound = ({ address, port, certificate, otherCertificates = [] }: Bind): string =>
-    [`binds ${address}:${port}`, ...(certificate === undefined ? [] : [certificate, ...otherCertificates])].join(
-      " with ",
-    );
+  const bound = ({ address, port, certificate, otherCertificates = [], certificateList }: Bind): string =>
+    [
+      `binds ${address}:${port}`,
+      ...(certificate === undefined
+        ? []
+        : [certificate, ...(certificateList === undefined ? otherCertificates : [certificateList])]),
+    ].join(" with ");
   return [
     ...frontends.flatMap(({ name, mode, binds, rules }) => {
-      const led = rules.flatMap(({ action }) => ("backend" in action ? `leads to ${action.backend}` : []));
+      const led = rules
+        .flatMap(({ action }) => ("backend" in action ? [action.backend, action.webSocketBackend ?? []].flat() : []))
+        .map((backend) => `leads to ${backend}`);
       return of(`frontend ${name}`, [`speaks ${mode}`, ...binds.map(bound), ...new Set(led)]);
     }),
     ...of("frontend metrics", ["speaks http", ...metricsBinds(metrics).map(bound)]),

@@ -6,7 +6,7 @@ export function readHaproxy(text: string): string[] {
     [
       ...matches(body, /^ +mode (\S+)/gm).map(([mode]) => `speaks ${mode}`),
       ...matches(body, /^ +bind (\S+)(.*)/gm).map(([at, options]) =>
-        [`binds ${at}`, ...matches(options, / crt (\S+)/g).flat()].join(" with "),
+        [`binds ${at}`, ...matches(options, / crt(?:-list)? (\S+)/g).flat()].join(" with "),
       ),
       ...new Set(matches(body, /^ +(?:use|default)_backend (\S+)/gm).map(([name]) => `leads to ${name}`)),
       ...matches(body, /^ +server (\S+) (\S+)(.*)/gm).map(([name, at, options]) => {

@@ -40,7 +40,8 @@ const OTHER = "192.0.2.67";
 describe("an application behind haproxy", () => {
   let passage: Passage;
   before(async () => {
-    const planned = plan(specOf(dualStack()));
+    const web = { http: 80, https: 443, certificate: "www", maxUploadsPerClient: 16 };
+    const planned = plan(specOf(dualStack({ services: { web } })));
     const release = { "wsgi.py": WSGI, "gunicorn.conf.py": "import errno as gthread\nlimit_request_line = 100\n" };
     passage = await Passage.open(planned, findImage(), gunicorn(planned, release));
   });
@@ -56,7 +57,7 @@ describe("an application behind haproxy", () => {
     assert.match(passage.curl(`https://${VIP}/${"x".repeat(150)}`), /^HTTP\/\S+ 400 /);
   });
 
-  test("answers health checks and other clients while one sends uploads slowly, and everybody when they are over", async () => {
+  test("with maxUploadsPerClient, answers health checks and other clients while one sends uploads slowly, and everybody when they are over", async () => {
     passage.inside(`ip address add ${OTHER} dev lo`);
     const uploads = passage.inside(`bash -c '${TRICKLE}'`);
     const checks = (): number => Number(/\nhttp (\d+)$/.exec(passage.curl("http://198.51.100.31:8080/healthz"))?.[1]);

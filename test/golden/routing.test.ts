@@ -25,6 +25,11 @@ const ASKED: [host: string, path: string, service: string][] = [
   ["myshop.example.com", "/", "www"],
   ["example.com", "/api", "www"],
   [VIP6, "/", "www"],
+  ["shop.example.com.", "/", "shop"],
+  ["shop.example.com.:443", "/api", "api"],
+  ["nl.shop.example.com.", "/", "shop"],
+  ["NL.shop.example.com.:443", "/", "shop"],
+  ["shop.example.comx", "/", "www"],
 ];
 
 /** Each service with servers of its own. */

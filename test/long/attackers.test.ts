@@ -7,9 +7,10 @@ import { exec, type Result } from "../../operate/exec";
 import { Lab } from "../../operate/lab/lab";
 import { until } from "../../operate/poll";
 import { Provider, ROUTER, ROUTER_LEG } from "../lab/provider";
-import { CLIENT, cluster, lab, VIPS } from "../lab/support";
+import { CLIENT, cluster, lab, open, stackFile, VIPS } from "../lab/support";
 import { throughout } from "../lab/throughout";
 import { advert, redirect, routerAdvertisement, sending, syn } from "../node/harness/forged";
+import { temporaryFolder } from "../support/folder";
 import { deploy, withdraw } from "../witnesses/release";
 
 const ATTACKER = { name: "attacker", ipv4: "203.0.113.236", ipv6: "2001:db8:46:300::1" };
@@ -117,9 +118,15 @@ describe("an attacker with a server on the provider's network, and one behind a 
     await unmoved(t, `${SOURCES * 8} SYNs a second from forged addresses`, () => behindRouter(begun));
   });
 
-  test("connections that say nothing, and uploads that don't come, keep nobody else out", async (t) => {
+  test("idle connections block no other client, nor do slow uploads with maxUploadsPerClient", async (t) => {
     const run = (words: string): Promise<Result> => onServer(`ulimit -n 9000; python3 /root/attacker.py ${words}`);
     await unmoved(t, "3,000 silent connections", () => run(`hold ${VIPS.www.ipv4} 443 3000 ${SECONDS}`));
+    const folder = temporaryFolder();
+    t.after(async () => {
+      await (await open(stackFile(), folder.path)).up();
+      folder.remove();
+    });
+    await (await open(stackFile().set("services.web.maxUploadsPerClient", 16), folder.path)).up();
     await unmoved(t, "200 slow uploads", () => run(`upload ${VIPS.www.ipv6} 80 200 ${SECONDS}`));
   });
 

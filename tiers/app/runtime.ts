@@ -13,6 +13,8 @@ export interface Runtime {
   capacity: Capacity;
   /** What of that it can have no other number of. */
   fixed?: "processes" | "threads";
+  /** Set if an open WebSocket occupies no worker thread, so that load balancers need not count it. */
+  hasAsyncWebSockets?: true;
   /** MiB that each process has for itself when it has answered, with the sample; absent where there is one alone. */
   memory?: number;
   /** What app.service says that no other runtime's does, as in systemd.service(5). A reload, or else a restart, has it run another release. */

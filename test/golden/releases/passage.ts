@@ -149,5 +149,7 @@ function balancerOf(planned: Plan): Plan["loadBalancers"][number] {
 
 /** Of the services in HTTP. */
 function serversOf(planned: Plan): { address: string; port: number }[] {
-  return balancerOf(planned).haproxy.backends.flatMap(({ mode, servers }) => (mode === "http" ? servers : []));
+  const all = balancerOf(planned).haproxy.backends.flatMap(({ mode, servers }) => (mode === "http" ? servers : []));
+  // Backends may share servers.
+  return [...new Map(all.map((server) => [`${server.address}:${server.port}`, server])).values()];
 }

@@ -5,6 +5,7 @@ import type { Asked } from "./passage";
 
 let checked: Asked | undefined;
 let healthQuery = "";
+const held = { arrived: 0, open: 0 };
 
 /** RFC 6455 section 4.2.2; haproxy looks at it where the client speaks HTTP/2. */
 function accepted(key: string | undefined): string {
@@ -20,13 +21,27 @@ function accepted(key: string | undefined): string {
  *   /close         and listens no more
  *   /?status=204   with that status
  *   /?after=2      after so many seconds
+ *   /upload        when the body has arrived
+ *   /hold          never
+ *   /held          with the numbers of /hold requests that have arrived and that are still open
  *   /set-health?status=404&after=2.5   makes /healthz of every server respond like that
  *
  * A header `X-Served-By` has its own address. One that wants another protocol gets one that says what it hears.
  */
 for (const place of process.argv.slice(2)) {
   const [address, port] = place.split("=");
-  const server = createServer(({ method, url, httpVersion, rawHeaders }, response) => {
+  const server = createServer((request, response) => {
+    const { method, url, httpVersion, rawHeaders } = request;
+    if (url === "/upload") {
+      request.resume().on("end", () => response.end());
+      return;
+    }
+    if (url === "/hold") {
+      held.arrived++;
+      held.open++;
+      response.on("close", () => held.open--);
+      return;
+    }
     const headers = rawHeaders.flatMap((name, index): Asked["headers"] =>
       index % 2 === 0 ? [[name.toLowerCase(), rawHeaders[index + 1]!]] : [],
     );
@@ -41,14 +56,14 @@ for (const place of process.argv.slice(2)) {
     }
     const query = url === "/healthz" ? healthQuery : url!;
     response.statusCode = Number(/status=(\d+)/.exec(query)?.[1] ?? 200);
-    const answer = JSON.stringify(url === "/checked" ? checked : asked);
+    const answer = JSON.stringify(url === "/checked" ? checked : url === "/held" ? held : asked);
     setTimeout(() => response.end(answer), Number(/after=([\d.]+)/.exec(query)?.[1] ?? 0) * 1000);
   })
     .on("upgrade", ({ headers }, socket: Duplex) => {
       socket.write(
         `HTTP/1.1 101 Switching Protocols\r\nConnection: Upgrade\r\nUpgrade: ${headers.upgrade!}\r\n${accepted(headers["sec-websocket-key"])}\r\n`,
       );
-      socket.pipe(socket);
+      socket.on("error", () => undefined).pipe(socket);
     })
     .listen(Number(port), address);
 }

@@ -37,7 +37,7 @@ test("everything left out has a default", () => {
         trustedProxies: [],
       },
     ],
-    clients: { connections: 1000, unlimited: [] },
+    clients: { connections: 1000, unlimited: [], abortOnClose: true },
     certificates: [],
     loadBalancers: { flavor: small, image: "debian-12", packages: {} },
     appServers: [

@@ -1,4 +1,5 @@
 import { describe } from "node:test";
+import { HTTP_CHECK } from "../../../plan/timers";
 import { dualStack, elaborate } from "../../support/specs";
 import { backend, balancer, breaking, drop, frontend } from "./break";
 
@@ -202,7 +203,8 @@ describe("backends", () => {
   breaking(
     "another health check",
     dualStack(),
-    (plan) => (backend(plan, "lb-dc1", "web").check = { kind: "http", path: "/", host: "www.example.com" }),
+    (plan) =>
+      (backend(plan, "lb-dc1", "web").check = { kind: "http", path: "/", host: "www.example.com", ...HTTP_CHECK }),
     "services.web.healthCheck",
     /checks \/ rather than \/healthz/,
   );

@@ -76,12 +76,12 @@ describe("connections", () => {
     assert.equal(database!.limits, undefined);
   });
 
-  test("one client's uploads leave half of all requests to the others; nobody knows what other people's servers take", () => {
+  test("uploads per client are limited only on request, and small bodies are buffered only where connections are limited", () => {
     const room = (planned: Plan): unknown => planned.loadBalancers[0]!.haproxy.backends[0]!.uploads;
     const clients = { unlimited: ["192.0.2.1"] };
-    assert.deepEqual(room(plan(specOf(dualStack({ clients })))), { perClient: 16, unlimited: ["192.0.2.1/32"] });
-    const group = { perDatacenter: 1, processes: 1, threads: 4 };
-    assert.deepEqual(room(plan(specOf(dualStack({ appServers: { app: group } })))), { perClient: 1, unlimited: [] });
+    assert.deepEqual(room(plan(specOf(dualStack({ clients })))), { unlimited: ["192.0.2.1/32"] });
+    const services = { web: { http: 80, maxUploadsPerClient: 16 } };
+    assert.deepEqual(room(plan(specOf(dualStack({ services })))), { perClient: 16, unlimited: [] });
     assert.equal(room(plan(specOf(existingElaborate("debian-12")))), undefined);
   });
 });

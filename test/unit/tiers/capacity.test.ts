@@ -22,7 +22,7 @@ test("however many services lead to a server, its health checks find a thread th
         );
         const spec = specOf(dualStack({ services, appServers: { app: { runtime } } }));
         for (const { haproxy } of plan(spec).loadBalancers) {
-          const servers = haproxy.backends.flatMap((backend) => backend.servers);
+          const servers = haproxy.backends.flatMap((backend) => (backend.hasComputedLimit ? backend.servers : []));
           const most = servers.filter(({ name }) => name === "dev-app-dc1-1").map((server) => server.most!);
           assert.equal(most.length, count);
           assert.ok(SENDERS * most.reduce((sum, each) => sum + each) + FREE <= requestsOf(capacity), String(most));

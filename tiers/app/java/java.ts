@@ -14,6 +14,7 @@ const driverOf = (engine: string | undefined): string =>
 export const java: Runtime = {
   capacity: { processes: 1, threads: 24 },
   fixed: "processes",
+  hasAsyncWebSockets: true,
   service: {
     type: "simple",
     start: (engine) => `# Tomcat's own settings are for its group alone.

@@ -12,6 +12,8 @@ const SETTINGS = "/etc/app/puma.rb";
 export const rails: Runtime = {
   capacity: { processes: 2, threads: 12, fitted: true },
   memory: 37,
+  // Action Cable takes the socket over from puma (rack.hijack).
+  hasAsyncWebSockets: true,
   service: {
     type: "simple",
     start: () => `WorkingDirectory=${CURRENT_RELEASE}

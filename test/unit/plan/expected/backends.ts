@@ -3,7 +3,7 @@ import type { Service, Spec } from "../../../../config/spec";
 import type { DatabaseCluster } from "../../../../tiers/database/cluster";
 import { databaseBackendOf, engineOf, READERS_BACKEND } from "../../../../tiers/database/engines";
 import { existingBackends } from "../../../../plan/existing";
-import type { Backend } from "../../../../plan/haproxy";
+import { type Backend, WEBSOCKET_SUFFIX } from "../../../../plan/haproxy";
 import type { Plan } from "../../../../plan/plan";
 import type { BackendServer } from "../../../../plan/servers";
 import { contradiction, groupBy, onEach, repeated } from "../../../../plan/lint/report";
@@ -33,6 +33,8 @@ export function* checkBackends(spec: Spec, planned: Plan): Iterable<Problem> {
     };
     for (const service of spec.services) {
       yield* checkService(service, take(service.name), groups.get(service.servers) ?? []);
+      const webSockets = take(service.name + WEBSOCKET_SUFFIX);
+      if (webSockets) yield* checkService(service, webSockets, groups.get(service.servers) ?? []);
     }
     const database = cluster && take(databaseBackendOf(cluster));
     if (database) {
