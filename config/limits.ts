@@ -10,10 +10,12 @@ export const LIMITS = {
   /** Lists and maps inside each other, including the top-level map. */
   depth: 32,
   aliases: 1000,
-  /** Planning compares each service with every other service, and each route with every other route. */
+  /** Planning compares each service with every other service, and each rule with every other rule. */
   services: 1000,
   /** Combinations of a host name and a path, over all services. */
   routes: 5000,
+  /** The same, with the exact host names of a service counted as one: HAProxy matches them in a single rule. */
+  rules: 2000,
 } as const;
 
 /** A node takes at most this many tokens with its anchor, tag and punctuation. */
@@ -115,21 +117,36 @@ export function checkDocumentLimits(document: Document, text: string): Problem |
   return tooDeepAt === undefined ? undefined : tooDeep(text, tooDeepAt);
 }
 
-/** Rejects more services or routes than can be planned in a few seconds. */
+/** Rejects more services, routes or routing rules than can be planned in seconds. */
 export function checkServiceLimits({ services = {} }: Draft): Problem | undefined {
-  const all = Object.values(services);
-  const routes = all.reduce((sum, service) => sum + (service?.hosts?.length || 1) * (service?.paths?.length || 1), 0);
-  if (all.length > LIMITS.services)
-    return {
-      path: "services",
-      cause: `has ${all.length} services, and the limit is ${LIMITS.services}`,
-      mend: "merge services that use the same servers by listing several `hosts`, or split the cluster into several stacks",
-    };
-  if (routes > LIMITS.routes)
-    return {
-      path: "services",
-      cause: `has ${routes} combinations of a host name and a path, and the limit is ${LIMITS.routes}`,
-      mend: "use wildcards such as *.example.com, or fewer `paths`",
-    };
-  return undefined;
+  const counts = { services: 0, routes: 0, rules: 0 };
+  for (const service of Object.values(services)) {
+    const { hosts = [], paths = [] } = service ?? {};
+    const wildcards = hosts.filter((host) => host?.startsWith("*")).length;
+    counts.services++;
+    counts.routes += (hosts.length || 1) * (paths.length || 1);
+    counts.rules += (wildcards + Number(hosts.length > wildcards) || 1) * (paths.length || 1);
+  }
+  const exceeded = SERVICE_LIMITS.find(({ limit }) => counts[limit] > LIMITS[limit]);
+  if (!exceeded) return undefined;
+  const { limit, unit, mend } = exceeded;
+  return { path: "services", cause: `has ${counts[limit]} ${unit}, and the limit is ${LIMITS[limit]}`, mend };
 }
+
+const SERVICE_LIMITS = [
+  {
+    limit: "services",
+    unit: "services",
+    mend: "merge services that use the same servers by listing several `hosts`, or split the cluster into several stacks",
+  },
+  {
+    limit: "routes",
+    unit: "combinations of a host name and a path",
+    mend: "use wildcards such as *.example.com, or fewer `paths`",
+  },
+  {
+    limit: "rules",
+    unit: "routing rules",
+    mend: "use fewer wildcards in `hosts` or fewer `paths`, or split the cluster into several stacks",
+  },
+] as const;

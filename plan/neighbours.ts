@@ -16,8 +16,10 @@ export interface PlannedAppServer extends AppServer {
 
 /** @param servers in the order of a rollout */
 export function planAppServers(servers: readonly AppServer[]): PlannedAppServer[] {
+  const groups = new Map<string, AppServer[]>(servers.map(({ group }) => [group, []]));
+  for (const node of servers) groups.get(node.group)!.push(node);
   return servers.map((node) => {
-    const group = servers.filter((each) => each.group === node.group);
+    const group = groups.get(node.group)!;
     return {
       ...node,
       founder: group[0] === node,

@@ -15,7 +15,7 @@ import { withMigrationServers } from "../../change/releases";
 import { describeScriptUpgrade } from "../../change/versions";
 import { words } from "../../change/words";
 import { readStackFile } from "../../config/file";
-import { otherStackFiles, stackOf } from "../../config/folder";
+import { hasYamlExtension, otherStackFiles, stackOf } from "../../config/folder";
 import { NOTHING_KNOWN } from "../../config/places";
 import { formatProblem, formatProblems, type Problem } from "../../config/problems";
 import { readNodeFiles } from "../../node/files";
@@ -143,7 +143,7 @@ async function printPlan(options: PlanOptions, [argument]: string[]): Promise<nu
 }
 
 async function findStackFile(stackOrFile: string | undefined): Promise<string> {
-  if (stackOrFile !== undefined && /\.ya?ml$/i.test(stackOrFile)) return stackOrFile;
+  if (stackOrFile !== undefined && hasYamlExtension(stackOrFile)) return stackOrFile;
   const stack = stackOrFile ?? (IS_INSTALLED ? (await Stack.existing({})).options.name : "dev");
   return relative(process.cwd(), join(findProjectFolder(), `Pulumi.${stack}.yaml`));
 }

@@ -55,6 +55,14 @@ describe("`npm run plan`", () => {
     assert.match(taken.stdout, /globex-lb-dc3:[^]*ipv4: 203\.0\.113\.114/);
   });
 
+  test("takes the stack name from a file that ends in .YML", async () => {
+    const file = join(folder.path, "Pulumi.initech.YML");
+    writeFileSync(file, text.replace(/^ *ha-cluster:customer:.*\n/m, ""));
+    const { code, stdout, stderr } = await plan(file, "--file-only");
+    assert.equal(code, 0, stderr);
+    assert.match(stdout, /initech-lb-dc1/);
+  });
+
   test("says of another file that can't be compared what that means, and goes on", async () => {
     writeFileSync(second, "config:\n  ha-cluster:vips: {}\n");
     const { code, stderr } = await plan(join(folder.path, "Pulumi.acme.yaml"));

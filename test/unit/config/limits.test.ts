@@ -64,7 +64,10 @@ describe("limits of a stack file", () => {
   });
 
   test("a duplicate key is found at the end of a large map", () => {
-    assert.match(problemsIn(`${times(9000, (index) => `k${index}: 1\n`).join("")}k0: 2\n`), /^\(line 9001\) .*DUPLICATE_KEY/);
+    assert.match(
+      problemsIn(`${times(9000, (index) => `k${index}: 1\n`).join("")}k0: 2\n`),
+      /^\(line 9001\) .*DUPLICATE_KEY/,
+    );
   });
 
   test("services and routes beyond the limit are refused before they are compared", () => {
@@ -86,6 +89,11 @@ describe("limits of a stack file", () => {
     });
     assert.equal(causes(routed(50)), "");
     assert.match(causes(routed(51)), /^has 5100 combinations/);
+    const wildcards = (count: number): object => ({
+      web: { http: 80, servers: "app", hosts: times(count, (index) => `*.h${index}.example.com`) },
+    });
+    assert.equal(causes(wildcards(LIMITS.rules)), "");
+    assert.match(causes(wildcards(LIMITS.rules + 1)), /^has 2001 routing rules/);
   });
 
   test("a huge file fails its own stack without being read, and is only a warning for other stacks", () => {
@@ -119,7 +127,8 @@ describe("invisible characters", () => {
     "on a line that continues a value": "a: x\n \u00a0b: y\n",
   };
   for (const [where, text] of Object.entries(misplaced))
-    test(`a non-breaking space ${where} is named`, () => assert.match(problemsIn(text), /^\(line 2\) .*non-breaking space[^\n]*$/));
+    test(`a non-breaking space ${where} is named`, () =>
+      assert.match(problemsIn(text), /^\(line 2\) .*non-breaking space[^\n]*$/));
 
   test("a non-breaking space is allowed in comments, quotes, block values and between words", () => {
     assert.equal(problemsIn('#\u00a0x\na: "\u00a0x"\nb: |\n  \u00a0x\n  y:\u00a0z\nc: J.\u00a0Doe\n'), "");
@@ -133,7 +142,8 @@ describe("invisible characters", () => {
 });
 
 test("a stack file may end in .yml or in upper case", () => {
-  for (const extension of ["yaml", "yml", "YAML", "Yml"]) assert.equal(stackOf(`Pulumi.acme.eu.${extension}`), "acme.eu");
+  for (const extension of ["yaml", "yml", "YAML", "Yml"])
+    assert.equal(stackOf(`Pulumi.acme.eu.${extension}`), "acme.eu");
   assert.equal(stackOf("Pulumi.acme.json"), undefined);
   assert.equal(hasYamlExtension("acme"), false);
 });
