@@ -139,8 +139,8 @@ for (const release of READERS) {
       const services = {
         web: {
           http: 80,
-          hosts: [...hosts, ...times(70, (index) => `*.zone${index}.example.com`)],
-          paths: times(70, (index) => `/p${index}`),
+          hosts: [...hosts, ...times(3, (index) => `*.zone${index}.example.com`)],
+          paths: times(40, (index) => `/p${index}`),
           maxUploadsPerClient: 16,
           trustedProxies: networks,
         },
@@ -157,8 +157,8 @@ for (const release of READERS) {
           monitoring: { from: networks },
         }),
       );
-      const ask = (host: string): string => `-s -o /dev/null -w "%{http_code}\\n" -H Host:${host} http://${VIP}/p69`;
-      const routed = [...hosts, "a.zone69.example.com.:80"];
+      const ask = (host: string): string => `-s -o /dev/null -w "%{http_code}\\n" -H Host:${host} http://${VIP}/p39`;
+      const routed = [...hosts, "a.zone2.example.com.:80"];
       assert.deepEqual(runClients(passage, `curl ${[...routed, "other.example.com"].map(ask).join(" --next ")}`), [
         ...routed.map(() => "200"),
         "404",

@@ -16,6 +16,8 @@ async function answers(release: Reader, observed: boolean): Promise<string[]> {
     haproxy.release = ROWS[release].haproxy;
     // No health check comes to help.
     haproxy.timers = { ...haproxy.timers, inter: 3600 };
+    // Databases only run behind Debian 12's haproxy or a later one.
+    for (const frontend of haproxy.frontends) delete frontend.clientKeepalive;
     for (const backend of haproxy.backends) {
       if (backend.check.kind === "http") backend.check.interval = 3600;
       // Not all releases can read these.

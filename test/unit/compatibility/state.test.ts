@@ -90,7 +90,10 @@ describe("a state written by 1ccc81ab", () => {
   test("an interrupted change of ports is reverted", async () => {
     const isStarted = (each: StateResource): boolean => /^cluster$|^lb-dc1-between$/.test(resourceName(each));
     const started = (await previewChange(changes["change-ports"]!)).filter(isStarted);
-    const state = [...releasedState().filter((each) => !isStarted(each)), ...started];
+    // A step stores `after` only if the server's files are unchanged, so lb-dc1 needs the files of this version.
+    const isUpgraded = (each: StateResource): boolean => resourceName(each) === "lb-dc1-config";
+    const upgraded = (await previewChange({})).filter(isUpgraded);
+    const state = [...releasedState().filter((each) => !isStarted(each) && !isUpgraded(each)), ...upgraded, ...started];
     assertStillHas("revert-interrupted", listStoredValues(await previewChange({}, state)));
   });
 });
