@@ -1,6 +1,6 @@
 /**
- * The pictures' colours, light and dark, each told from its neighbours by lightness too. They are in every SVG, so that one
- * that is opened by itself looks as it does on the page.
+ * CSS for the light and dark colour schemes. Adjacent colours differ in lightness as well as hue. Every SVG embeds this
+ * CSS, so that it looks the same standalone as in the HTML report.
  */
 export const COLOURS = `
 .drill { --paper: #ffffff; --ink: #1d2733; --faint: #5d6b7a; --line: #d5dce3; --ok: #23805f; --bad: #c8324a; --shade: #c8324a14;
@@ -21,7 +21,7 @@ export const COLOURS = `
 .drill .frame { fill: none; stroke: var(--line); }
 `;
 
-/** Colours are given out in turn. */
+/** Returns the CSS colour class of the load balancer at `index`, cycling through three colours. */
 export function laneClass(index: number): string {
   return `lane-${index % 3}`;
 }

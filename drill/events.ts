@@ -10,37 +10,40 @@ export interface Event {
   what: string;
 }
 
-/** What happened, in order: the fault, the heal, and how each load balancer changed. */
+/** Lists the start and end of the fault and every state change of a load balancer, in chronological order. */
 export function events(record: Record): Event[] {
-  const found: Omit<Event, "when">[] = [
+  const entries: Omit<Event, "when">[] = [
     { at: record.began, what: `fault: ${record.fault.does}` },
-    { at: record.healed, what: "the fault is put back" },
+    { at: record.healed, what: "fault reverted" },
   ];
   for (const lane of record.lanes) {
     const spans = spansOf(lane, record.began - 2500, record.ended);
     for (const [index, { from, sample }] of spans.entries()) {
       if (index === 0) continue;
-      const said = sample ? changes(sample, spans[index - 1]!.sample) : ["falls silent"];
-      found.push(...said.map((what) => ({ at: from, what: `${lane.machine} ${what}` })));
+      const descriptions = sample ? changes(sample, spans[index - 1]!.sample) : ["stops reporting"];
+      entries.push(...descriptions.map((what) => ({ at: from, what: `${lane.machine} ${what}` })));
     }
   }
-  return found.sort((a, b) => a.at - b.at).map((event) => ({ ...event, when: relative(event.at - record.began) }));
+  return entries.sort((a, b) => a.at - b.at).map((event) => ({ ...event, when: relative(event.at - record.began) }));
 }
 
-function changes(now: Sample, before: Sample | undefined): string[] {
-  const said: string[] = [];
-  if (!before) said.push(`can be seen again, as ${stateName(now.state)}`);
-  else if (before.state !== now.state) said.push(`becomes ${stateName(now.state)}`);
-  const [had, has] = [before?.holds ?? [], now.holds];
-  const [gained, lost] = [has.filter((each) => !had.includes(each)), had.filter((each) => !has.includes(each))];
-  if (gained.length > 0) said.push(`gets ${gained.join(", ")}`);
-  if (lost.length > 0) said.push(`gives up ${lost.join(", ")}`);
-  if (before && before.haproxy !== now.haproxy)
-    said.push(now.haproxy ? "has haproxy answering again" : "has haproxy not answering");
-  return said;
+function changes(current: Sample, previous: Sample | undefined): string[] {
+  const descriptions: string[] = [];
+  if (!previous) descriptions.push(`resumes reporting, in state ${stateName(current.state)}`);
+  else if (previous.state !== current.state) descriptions.push(`becomes ${stateName(current.state)}`);
+  const [previousVips, currentVips] = [previous?.holds ?? [], current.holds];
+  const [gained, lost] = [
+    currentVips.filter((address) => !previousVips.includes(address)),
+    previousVips.filter((address) => !currentVips.includes(address)),
+  ];
+  if (gained.length > 0) descriptions.push(`acquires ${gained.join(", ")}`);
+  if (lost.length > 0) descriptions.push(`releases ${lost.join(", ")}`);
+  if (previous && previous.haproxy !== current.haproxy)
+    descriptions.push(current.haproxy ? "passes the HAProxy check again" : "fails the HAProxy check");
+  return descriptions;
 }
 
-/** The whole in one sentence. */
+/** Summarizes the request counts and the duration of the fault in one sentence. */
 export function summary(record: Record): string {
   const failed = record.attempts.filter(({ ok }) => !ok).length;
   return `${record.attempts.length} requests, ${failed} of them failed; the fault lasted ${duration(record.healed - record.began)}`;

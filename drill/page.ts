@@ -11,17 +11,17 @@ import { topology } from "./topology";
 
 export interface Report {
   stack: string;
-  /** When it was done, for people. */
+  /** The date of the drill, formatted for display. */
   date: string;
   servers: Description["servers"];
   trial: Trial;
   figures: Figures;
   pledges: Pledge[];
-  /** Seconds between adverts. */
+  /** Seconds between VRRP advertisements. */
   advertInterval: number;
 }
 
-/** One self-contained page: it asks for nothing from anywhere, and runs no script. */
+/** Renders the report as a self-contained HTML page, without scripts or external resources. */
 export function page(report: Report): string {
   const { stack, date, servers, trial, figures, pledges, advertInterval } = report;
   const { record, after } = trial;
@@ -41,33 +41,33 @@ export function page(report: Report): string {
 <main>
 <header>
 <p class="eyebrow">Failover drill · stack ${escape(stack)} · <time>${escape(date)}</time></p>
-<h1>${escape(record.fault.name)} <span class="verdict ${held ? "held" : "broken"}">${held ? "held what was promised" : "did not hold"}</span></h1>
-<p class="lead">${escape(sentence(record.fault.does))} Adverts every ${advertInterval} s.</p>
+<h1>${escape(record.fault.name)} <span class="verdict ${held ? "held" : "broken"}">${held ? "all guarantees met" : "guarantees not met"}</span></h1>
+<p class="lead">${escape(sentence(record.fault.does))} VRRP advertisement interval: ${advertInterval} s.</p>
 </header>
-<section class="cards" aria-label="The main figures">
+<section class="cards" aria-label="Key metrics">
 ${cards(figures)}
 </section>
 <div class="columns">
-<section aria-labelledby="promised"><h2 id="promised">Promised</h2>
+<section aria-labelledby="promised"><h2 id="promised">Guarantees</h2>
 <ul class="pledges">
 ${pledges.map(pledge).join("\n")}
 </ul>
-${after.problems.length === 0 ? "" : `<p><strong>Not as before:</strong></p><ul>${after.problems.map((each) => `<li>${escape(each)}</li>`).join("")}</ul>`}
+${after.problems.length === 0 ? "" : `<p><strong>Problems after the drill:</strong></p><ul>${after.problems.map((problem) => `<li>${escape(problem)}</li>`).join("")}</ul>`}
 </section>
-<section aria-labelledby="measured"><h2 id="measured">Measured</h2>
-<table><thead class="hidden"><tr><th scope="col">What</th><th scope="col">Figure</th></tr></thead><tbody>
+<section aria-labelledby="measured"><h2 id="measured">Measurements</h2>
+<table><thead class="hidden"><tr><th scope="col">Metric</th><th scope="col">Value</th></tr></thead><tbody>
 ${rows(figures).map(tableRow).join("\n")}
 </tbody></table>
-${record.lag > 100 ? `<p class="faint">The measuring machine itself was up to ${Math.round(record.lag)} ms late: it was busy, and the figures are no better than that.</p>` : ""}
+${record.lag > 100 ? `<p class="faint">The machine that ran the drill was busy and sent requests up to ${Math.round(record.lag)} ms late. The measurements may be off by that much.</p>` : ""}
 </section>
 </div>
-<section aria-labelledby="over-time"><h2 id="over-time">Over time</h2>
+<section aria-labelledby="over-time"><h2 id="over-time">Timeline</h2>
 <div class="scroll" role="region" aria-label="Timeline" tabindex="0">${timeline(record)}</div>
 </section>
-<section aria-labelledby="where"><h2 id="where">Where</h2>
+<section aria-labelledby="where"><h2 id="where">Topology</h2>
 <div class="scroll" role="region" aria-label="Topology" tabindex="0">${topology(servers, record.vips, roles)}</div>
 </section>
-<section aria-labelledby="what"><h2 id="what">What happened when</h2>
+<section aria-labelledby="what"><h2 id="what">Events</h2>
 <ol class="events">
 ${events(record)
   .map(({ when, what }) => `<li><span>${escape(when)}</span> ${escape(what)}</li>`)
@@ -90,10 +90,10 @@ function cards({ ipv4, ipv6, writes, heal }: Figures): string {
     { name: "IPv6", figures: ipv6 },
   ].flatMap(({ name, figures }) => (figures ? [{ name, figures }] : []));
   return [
-    ...(writes ? [card(duration(writes.longest), "without a write")] : []),
+    ...(writes ? [card(duration(writes.longest), "longest write outage")] : []),
     ...families.map(({ name, figures }) => card(duration(figures.longest), `longest gap ${name}`)),
     ...families.map(({ name, figures }) => card(String(figures.failed), `of ${figures.sent} failed, ${name}`)),
-    card(duration(heal), "until all was as before"),
+    card(duration(heal), "recovery time"),
   ].join("\n");
 }
 
@@ -102,7 +102,7 @@ function card(value: string, label: string): string {
 }
 
 function pledge({ text, held }: Pledge): string {
-  return `<li class="${held ? "held" : "broken"}"><span class="hidden">${held ? "held:" : "not held:"}</span> ${escape(text)}</li>`;
+  return `<li class="${held ? "held" : "broken"}"><span class="hidden">${held ? "met:" : "not met:"}</span> ${escape(text)}</li>`;
 }
 
 function tableRow({ what, value, meaning }: ReturnType<typeof rows>[number]): string {

@@ -9,7 +9,7 @@ const WIDTH = 960;
 const LEFT = 150;
 const RIGHT = 14;
 const TOP = 46;
-/** Milliseconds that are shown before the fault. */
+/** How many milliseconds before the fault the timeline starts. */
 const BEFORE = 3000;
 
 interface Scale {
@@ -18,24 +18,26 @@ interface Scale {
   x: (at: number) => number;
 }
 
-/** One fault over time: what clients got, by family, and which load balancer had which VIP. A document of its own. */
+/** Renders a standalone SVG timeline of a drill: request results by IP family, and the VIPs of each load balancer. */
 export function timeline(record: Record): string {
   const { began, healed } = record;
-  const seen = [...record.attempts, ...record.lanes.flatMap(({ samples }) => samples.slice(0, 1))].map(({ at }) => at);
-  const from = seen.reduce((latest, at) => Math.min(latest, at), began);
+  const timestamps = [...record.attempts, ...record.lanes.flatMap(({ samples }) => samples.slice(0, 1))].map(
+    ({ at }) => at,
+  );
+  const from = timestamps.reduce((earliest, at) => Math.min(earliest, at), began);
   const scale = scaleOf(Math.max(began - BEFORE, from), Math.max(record.ended, healed + 1000));
   const rows: string[] = [];
   let y = TOP;
-  const add = (height: number, draw: (y: number) => string): void => {
+  const addRow = (height: number, draw: (y: number) => string): void => {
     rows.push(draw(y));
     y += height;
   };
   for (const { name, unit, attempts, height } of strips(record))
-    if (attempts.length > 0) add(height + 20, (at) => strip(attempts, name, unit, at, height, scale));
-  add(26, (at) => `<text class="strong" x="10" y="${at + 14}">Who has the VIPs</text>${legend(at + 14)}`);
+    if (attempts.length > 0) addRow(height + 20, (at) => strip(attempts, name, unit, at, height, scale));
+  addRow(26, (at) => `<text class="strong" x="10" y="${at + 14}">VIP ownership</text>${legend(at + 14)}`);
   for (const [index, lane] of record.lanes.entries()) {
     const role = lane.machine === record.active ? "active before" : "standby before";
-    add(48, (at) => laneRow(lane, index, role, record.vips, at, scale));
+    addRow(48, (at) => laneRow(lane, index, role, record.vips, at, scale));
   }
   const bottom = y + 4;
   const text = [summary(record), ...events(record).map(({ when, what }) => `${when} ${what}`)].join(". ");
@@ -46,7 +48,7 @@ export function timeline(record: Record): string {
 <rect class="shade" x="${px(scale.x(began))}" y="${TOP - 10}" width="${px(scale.x(healed) - scale.x(began))}" height="${bottom - TOP + 10}"/>
 ${rows.join("\n")}
 ${mark(scale.x(began), "mark", "bad", "fault", bottom)}
-${mark(scale.x(healed), "healed", "ok", "put back", bottom)}
+${mark(scale.x(healed), "healed", "ok", "reverted", bottom)}
 ${axis(scale, began, bottom)}
 </svg>
 `;
@@ -59,22 +61,23 @@ function scaleOf(from: number, to: number): Scale {
 
 function strips(record: Record): { name: string; unit: string; attempts: Attempt[]; height: number }[] {
   const internal = record.vips.find(({ kind }) => kind === "internal")?.address;
-  const family = (which: "ipv4" | "ipv6"): Attempt[] => record.attempts.filter(({ url }) => familyOf(url) === which);
+  const attemptsForFamily = (which: "ipv4" | "ipv6"): Attempt[] =>
+    record.attempts.filter(({ url }) => familyOf(url) === which);
   const { writes } = record;
   return [
     ...(writes ? [{ name: "Writes", unit: `to ${writes.tier}`, attempts: writes.attempts, height: 54 }] : []),
-    { name: "IPv4 requests", unit: "from outside", attempts: family("ipv4"), height: 54 },
-    { name: "IPv6 requests", unit: "from outside", attempts: family("ipv6"), height: 54 },
+    { name: "IPv4 requests", unit: "from outside", attempts: attemptsForFamily("ipv4"), height: 54 },
+    { name: "IPv6 requests", unit: "from outside", attempts: attemptsForFamily("ipv6"), height: 54 },
     {
-      name: "Echo from inside",
-      unit: "by the gateway",
+      name: "Outbound pings",
+      unit: "through the gateway",
       attempts: record.pings.filter(({ url }) => url !== internal),
       height: 48,
     },
   ];
 }
 
-/** Attempts over time as columns: the share that was answered, and on top of it the share that failed. */
+/** Renders attempts over time as stacked columns, with the failed share on top of the successful share. */
 function strip(
   attempts: readonly Attempt[],
   name: string,
@@ -83,7 +86,7 @@ function strip(
   height: number,
   scale: Scale,
 ): string {
-  // Where few are made, a column without any would look like a gap.
+  // Use fewer columns when there are few attempts, because an empty column would look like an outage.
   const columns = Array.from({ length: Math.min(200, Math.ceil(attempts.length / 2)) }, () => ({ ok: 0, failed: 0 }));
   const width = (scale.to - scale.from) / columns.length;
   for (const { at, ok } of attempts) {
@@ -92,10 +95,10 @@ function strip(
   }
   const bar = (index: number, below: number, amount: number): string => {
     if (amount === 0) return "";
-    const most = columns[index]!.ok + columns[index]!.failed;
-    const bottom = y + height * (1 - below / most);
+    const total = columns[index]!.ok + columns[index]!.failed;
+    const bottom = y + height * (1 - below / total);
     const [left, right] = [scale.x(scale.from + index * width), scale.x(scale.from + (index + 1) * width)];
-    return `M${px(left)} ${px(bottom)}H${px(right)}V${px(bottom - (amount / most) * height)}H${px(left)}Z`;
+    return `M${px(left)} ${px(bottom)}H${px(right)}V${px(bottom - (amount / total) * height)}H${px(left)}Z`;
   };
   const failed = attempts.filter(({ ok }) => !ok).length;
   return `<text class="strong" x="10" y="${y + 14}">${name}</text>
@@ -109,7 +112,7 @@ function strip(
 const KINDS: Vip["kind"][] = ["ipv4", "ipv6", "internal"];
 
 function legend(y: number): string {
-  return `<text class="faint small" x="${LEFT}" y="${y}">IPv4 above IPv6 above internal; grey: the machine is silent; red line: its haproxy doesn’t answer</text>`;
+  return `<text class="faint small" x="${LEFT}" y="${y}">Top to bottom: IPv4, IPv6, internal. Grey: no data from the server. Red line: HAProxy is not responding.</text>`;
 }
 
 function laneRow(lane: Lane, index: number, role: string, vips: readonly Vip[], y: number, scale: Scale): string {
@@ -135,12 +138,16 @@ function mark(x: number, line: string, colour: string, name: string, bottom: num
 <text class="${colour} strong" x="${px(x)}" y="${TOP - 22}" text-anchor="middle">${name}</text>`;
 }
 
-function axis(scale: Scale, zero: number, y: number): string {
+function axis(scale: Scale, faultStart: number, y: number): string {
   const seconds = (scale.to - scale.from) / 1000;
   const step = [1, 2, 5, 10, 20, 50].find((each) => seconds / each <= 16) ?? 100;
   const ticks: string[] = [];
-  for (let each = Math.ceil((scale.from - zero) / 1000 / step) * step; zero + each * 1000 <= scale.to; each += step) {
-    const x = px(scale.x(zero + each * 1000));
+  for (
+    let each = Math.ceil((scale.from - faultStart) / 1000 / step) * step;
+    faultStart + each * 1000 <= scale.to;
+    each += step
+  ) {
+    const x = px(scale.x(faultStart + each * 1000));
     ticks.push(
       `<path class="grid" d="M${x} ${y}v5"/><text class="faint small" x="${x}" y="${y + 18}" text-anchor="middle">${each} s</text>`,
     );
@@ -148,7 +155,7 @@ function axis(scale: Scale, zero: number, y: number): string {
   return ticks.join("\n");
 }
 
-/** The end of a name tells machines apart. */
+/** Truncates a long host name at the start, because host names differ at the end. */
 function shorten(name: string): string {
   return name.length <= 17 ? name : `…${name.slice(-16)}`;
 }

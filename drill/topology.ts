@@ -4,10 +4,10 @@ import { COLOURS, laneClass } from "./colours";
 import { escape } from "./markup";
 
 export interface Roles {
-  /** Load balancer that had the VIPs before, and the one that has them in the end. */
+  /** The load balancer that held the VIPs before the fault. `after` is the one that held them after the drill. */
   before: string;
   after: string | undefined;
-  /** Machines that the fault met. */
+  /** The servers affected by the fault. */
   hit: readonly string[];
 }
 
@@ -19,7 +19,7 @@ const STEP = BOX + 10;
 
 type Named = [name: string, server: ServerDescription];
 
-/** The machines of a stack by datacenter, between the two networks that they share. A document of its own. */
+/** Renders a standalone SVG of the stack's servers, grouped by datacenter, with the external and internal networks. */
 export function topology(servers: Description["servers"], vips: readonly Vip[], roles: Roles): string {
   const all: Named[] = Object.entries(servers);
   const datacenters = [...new Set(all.map(([, { datacenter }]) => datacenter))].sort();
@@ -36,25 +36,25 @@ export function topology(servers: Description["servers"], vips: readonly Vip[], 
   const inner = top + 30 + upper;
   const lower = Math.max(...columns.map((column) => column.others.length)) * STEP;
   const bottom = inner + 46 + lower;
-  const box = machine(balancers, roles, width - 20);
-  const drawn = columns.map(
+  const renderServer = machine(balancers, roles, width - 20);
+  const frames = columns.map(
     (
       column,
     ) => `<rect class="frame" x="${column.x}" y="${top - 12}" width="${width}" height="${bottom - top + 14}" rx="8"/>
 <text class="faint strong" x="${column.x + 10}" y="${top + 8}">${escape(column.datacenter)}</text>
-${column.balancers.map((each, row) => box(each, column.x + 10, top + 20 + row * STEP)).join("\n")}
-${column.others.map((each, row) => box(each, column.x + 10, inner + 44 + row * STEP)).join("\n")}`,
+${column.balancers.map((server, row) => renderServer(server, column.x + 10, top + 20 + row * STEP)).join("\n")}
+${column.others.map((server, row) => renderServer(server, column.x + 10, inner + 44 + row * STEP)).join("\n")}`,
   );
-  const addresses = (inside: boolean): string =>
+  const addresses = (isInternal: boolean): string =>
     vips
-      .filter(({ kind }) => (kind === "internal") === inside)
+      .filter(({ kind }) => (kind === "internal") === isInternal)
       .map(({ address }) => address)
       .join("   ");
   return `<svg class="drill" xmlns="http://www.w3.org/2000/svg" viewBox="0 0 ${WIDTH} ${bottom + 12}" role="img" aria-labelledby="topology-title topology-text">
 <title id="topology-title">The machines of the stack</title>
 <desc id="topology-text">${escape(inWords(columns, roles))}</desc>
 <style>${COLOURS}</style>
-${drawn.join("\n")}
+${frames.join("\n")}
 ${band(outer, "VIPs, external network", addresses(false))}
 ${band(inner, "internal VIP, gateway of the servers", addresses(true))}
 </svg>
@@ -73,7 +73,7 @@ function machine(balancers: readonly string[], roles: Roles, width: number) {
     const notes = [
       ...(name === roles.before ? ["active before"] : []),
       ...(name === roles.after ? ["active after"] : []),
-      ...(roles.hit.includes(name) ? ["hit"] : []),
+      ...(roles.hit.includes(name) ? ["affected"] : []),
     ];
     const stripe =
       index < 0 ? "" : `<rect class="${laneClass(index)}" x="${x}" y="${y}" width="6" height="${BOX}" rx="2"/>`;
@@ -91,8 +91,8 @@ function inWords(columns: { datacenter: string; balancers: Named[]; others: Name
   );
   return [
     ...lists,
-    `${roles.before} was active before`,
-    `${roles.after ?? "nobody"} is active after`,
-    `the fault met ${roles.hit.join(", ")}`,
+    `${roles.before} was active before the fault`,
+    `${roles.after ?? "no load balancer"} is active after the drill`,
+    `the fault affected ${roles.hit.join(", ")}`,
   ].join(". ");
 }

@@ -91,7 +91,7 @@ describe("the drill's pictures", () => {
     assert.match(html, /<html lang="en">/);
     assert.match(html, /name="viewport"/);
     assert.equal(html.match(/role="region" aria-label="[^"]+" tabindex="0"/g)?.length, 2);
-    assert.match(html, /did not hold/);
+    assert.match(html, /guarantees not met/);
     assert.ok(!/NaN|undefined|Infinity/.test(html));
   });
 });
@@ -99,9 +99,9 @@ describe("the drill's pictures", () => {
 describe("the drill's words", () => {
   test("events are told in order, from the fault on", () => {
     const told = events(RECORD).map(({ when, what }) => `${when} ${what.replace(EVIL, "dc1")}`);
-    assert.deepEqual(told.slice(-2), [`+3.00 s lb-dc2 gets ${ALL.join(", ")}`, "+10.00 s the fault is put back"]);
+    assert.deepEqual(told.slice(-2), [`+3.00 s lb-dc2 acquires ${ALL.join(", ")}`, "+10.00 s fault reverted"]);
     assert.ok(told.includes("+3.00 s lb-dc2 becomes MASTER"));
-    assert.ok(told.some((each) => each.endsWith("lb-dc1 falls silent")));
+    assert.ok(told.some((each) => each.endsWith("lb-dc1 stops reporting")));
   });
 
   test("durations and text", () => {
