@@ -4,14 +4,14 @@ import { SCRIPTS } from "../base/file";
 import type { Deployed } from "../operate/state/deployed";
 import type { Hands } from "./turn";
 
-/** Longer than `rotation.sh` waits for a push that runs. */
+/** Must exceed the time that `rotation.sh` waits for a running configuration push to finish. */
 const ASK_SECONDS = 150;
 
-/** The load balancers of a stack, by ssh. */
+/** Creates the actions that run `rotation.sh` on the stack's load balancers over SSH. */
 export function handsOf(fleet: Fleet, { machines }: Pick<Deployed, "machines">, say: Hands["say"]): Hands {
   return {
     balancers: machines.filter(({ role }) => role === "load-balancer").map(({ name }) => name),
-    ask: (balancer, words) => fleet.run(balancer, `${SCRIPTS}/rotation.sh ${words}`, { seconds: ASK_SECONDS }),
+    ask: (balancer, args) => fleet.run(balancer, `${SCRIPTS}/rotation.sh ${args}`, { seconds: ASK_SECONDS }),
     say,
     signal: interruption,
   };

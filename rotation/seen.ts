@@ -1,43 +1,46 @@
-/** What one load balancer's haproxy does with a server in one of its backends. */
+/** The status of one server in one HAProxy backend on one load balancer. */
 export interface Place {
   backend: string;
   server: string;
-  /** As haproxy says it: `UP`, `UP 1/2`, `DOWN`, `DRAIN`, `MAINT`, `no check`; `DRAIN 0%` by its agent. */
+  /**
+   * The HAProxy status: `UP`, `UP 1/2`, `DOWN`, `DRAIN`, `MAINT` or `no check`. `DRAIN 0%` means that the agent check
+   * set the weight to 0.
+   */
   status: string;
-  /** Requests, or connections, that are there now or wait for it. */
+  /** The number of active and queued requests or connections. */
   open: number;
   /** Seconds since its status changed. */
   since: number;
-  /** What its last check found, in haproxy's words. */
+  /** The result of the last health check, as reported by HAProxy. */
   check: string;
 }
 
-/** An operator's wish, as load balancers keep it; see node/balancer/rotation.sh. */
+/** The record that load balancers store when an operator drains a server. See node/balancer/rotation.sh. */
 export interface Drained {
   server: string;
   /** ISO 8601, to the second. */
   since: string;
-  /** E.g. `ann@admin1`. */
+  /** The operator who drained the server, such as `ann@admin1`. */
   who: string;
-  /** The cloud's id of the server it was; `-` where nobody knows any. */
+  /** The cloud ID of the server at the time it was drained, or `-` if unknown. */
   machine: string;
 }
 
 export interface Rotation {
   places: Place[];
   drained: Drained[];
-  /** Connections that processes from before a reload still have, by server. */
+  /** Connections still held by HAProxy processes from before a reload, by server name. */
   earlier: Map<string, number>;
 }
 
 /**
- * Reads what `rotation.sh show` says.
+ * Parses the output of `rotation.sh show`.
  *
- * @throws when the answer was cut
+ * @throws if the output is truncated
  */
 export function rotationOf(text: string): Rotation {
   const lines = text.trimEnd().split("\n");
-  if (lines.at(-1) !== "@end") throw new Error("the answer was cut off");
+  if (lines.at(-1) !== "@end") throw new Error("the output of rotation.sh is truncated");
   const section = (name: string): string[] => {
     const rest = lines.slice(lines.indexOf(`@${name}`) + 1);
     return rest.slice(
@@ -47,18 +50,18 @@ export function rotationOf(text: string): Rotation {
   };
   const [header = "", ...rows] = section("servers").filter((line) => line !== "");
   const columns = header.replace(/^# /, "").split(",");
-  const places = rows.map((row) => placeOf(columns, cellsOf(row)));
+  const entries = rows.map((row) => placeOf(columns, cellsOf(row)));
   return {
-    places,
-    // What is noted of one that has left goes with the next push that changes haproxy.
+    places: entries,
+    // Ignore records of removed servers. The next push that changes the HAProxy configuration deletes them.
     drained: section("drained")
       .map(drainedOf)
-      .filter(({ server }) => places.some((place) => place.server === server)),
+      .filter(({ server }) => entries.some((entry) => entry.server === server)),
     earlier: new Map(section("earlier").map((line) => [line.split(" ")[0]!, Number(line.split(" ")[1])])),
   };
 }
 
-/** A line of what load balancers keep. */
+/** Parses one line of a load balancer's list of drained servers. */
 export function drainedOf(line: string): Drained {
   const [server = "", since = "", who = "", machine = "-"] = line.split(" ");
   return { server, since, who, machine };
@@ -68,10 +71,10 @@ export function isUp({ status }: Place): boolean {
   return /^(UP|no check)/.test(status);
 }
 
-/** By their names: releases have more and more of them. */
+/** Looks up columns by name, because new HAProxy versions add columns. */
 function placeOf(columns: readonly string[], cells: readonly string[]): Place {
   const cell = (name: string): string => cells[columns.indexOf(name)] ?? "";
-  const found = [cell("check_status").replace(/^\* /, ""), cell("check_code"), cell("last_chk")];
+  const checkDetails = [cell("check_status").replace(/^\* /, ""), cell("check_code"), cell("last_chk")];
   return {
     backend: cell("pxname"),
     server: cell("svname"),
@@ -79,11 +82,11 @@ function placeOf(columns: readonly string[], cells: readonly string[]): Place {
       cell("status").startsWith("UP") && cell("weight") === "0" ? "DRAIN 0%" : cell("status").replace(" (agent)", ""),
     open: Number(cell("qcur")) + Number(cell("scur")),
     since: Number(cell("lastchg")),
-    check: found.filter((word) => word !== "").join(" "),
+    check: checkDetails.filter((word) => word !== "").join(" "),
   };
 }
 
-/** Of a line of CSV; haproxy quotes what may have a comma. */
+/** Splits a CSV row. HAProxy quotes fields that may contain a comma. */
 function cellsOf(row: string): string[] {
   return [...row.matchAll(/(?:^|,)(?:"((?:[^"]|"")*)"|([^,]*))/g)].map(
     ([, quoted, plain]) => quoted?.replaceAll('""', '"') ?? plain ?? "",

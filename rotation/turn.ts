@@ -3,26 +3,27 @@ import { until } from "../operate/poll";
 import { type Drained, isUp, type Rotation, rotationOf } from "./seen";
 import { answered, command, drainedBy, noteOf, openAt, type Seen, why } from "./words";
 
-/** All load balancers, and how each is asked: with the words of node/balancer/rotation.sh. */
+/** The load balancers of a stack and the operations needed to drain servers on them. */
 export interface Hands {
   balancers: readonly string[];
-  ask: (balancer: string, words: string) => Promise<Result>;
+  /** Runs node/balancer/rotation.sh on a load balancer with the given arguments. */
+  ask: (balancer: string, args: string) => Promise<Result>;
   say: (text: string) => void;
-  /** Ends a wait, never a change that was begun. */
+  /** Aborts waiting. A change that has started always runs to completion. */
   signal: AbortSignal;
 }
 
 interface Way {
-  /** How long it waits for connections to end. */
+  /** How long to wait for open connections to close. */
   seconds: number;
-  /** Whether it goes though nobody is left who could answer. */
+  /** Whether to drain even the last healthy server of a backend. */
   force: boolean;
 }
 
-/** `rotation.sh drain` found that no other server is up. */
+/** The exit code of `rotation.sh drain` when no other server of the backend is up. */
 const LAST = 3;
 
-/** What a shell says of a script that is not there: an earlier release made these machines what they are. */
+/** The shell's exit code for a missing script. Servers deployed by an earlier release have no `rotation.sh`. */
 const MISSING = 127;
 
 export async function look({ balancers, ask }: Pick<Hands, "balancers" | "ask">): Promise<Seen> {
@@ -31,7 +32,7 @@ export async function look({ balancers, ask }: Pick<Hands, "balancers" | "ask">)
   );
 }
 
-/** Of a load balancer; a text says why there is none. */
+/** Returns the rotation state of a load balancer, or an error message. */
 function rotationIn(result: Result): Rotation | string {
   if (result.code !== 0) return reason(result);
   try {
@@ -42,57 +43,63 @@ function rotationIn(result: Result): Rotation | string {
 }
 
 function reason({ code, stderr }: Result): string {
-  if (code === MISSING) return "it has no script for that yet: pulumi up brings it";
-  return stderr.trim().split("\n").at(-1) || `ssh ended with ${code}`;
+  if (code === MISSING) return "rotation.sh is not installed yet; run `pulumi up` to install it";
+  return stderr.trim().split("\n").at(-1) || `ssh exited with code ${code}`;
 }
 
 /**
- * Has every load balancer send these servers nothing new, then waits until nobody is connected to them any more.
+ * Stops new requests to the servers on every load balancer, then waits for their open connections to close.
  *
- * @returns whether all of that came about
+ * @returns whether every load balancer was updated and all connections closed in time
  */
-export async function drain(wishes: readonly Drained[], { seconds, force }: Way, hands: Hands): Promise<boolean> {
-  const before = await look(hands);
-  const servers = wishes.map(({ server }) => server);
+export async function drain(records: readonly Drained[], { seconds, force }: Way, actions: Hands): Promise<boolean> {
+  const before = await look(actions);
+  const servers = records.map(({ server }) => server);
   const names = servers.join(", ");
-  const last = force ? [] : lastOf(before, servers);
-  if (last.length > 0) {
-    hands.say(`${names}: still in rotation, as nobody else would answer:\n${last.join("\n")}`);
-    hands.say(WITHOUT);
-    return false;
-  }
-  const untold = new Map<string, string>();
-  for (const [index, wish] of wishes.entries()) {
-    if (await tellInTurn(wish, force, { before, untold }, hands)) continue;
-    if (index > 0) hands.say(stays(servers.slice(0, index)));
-    return false;
-  }
-  for (const [name, why] of untold) hands.say(`${name}: ${why}`);
-  const told = hands.balancers.filter((name) => !untold.has(name));
-  if (told.length === 0) {
-    hands.say(`${names}: no load balancer took that; ${command("status")} shows how it stands`);
-    return false;
-  }
-  hands.say(`${names}: no new requests from ${told.join(", ")}; waits up to ${seconds} s for those under way`);
-  const ended = await waitForEnd(servers, seconds, hands);
-  for (const line of alone(before, servers)) hands.say(line);
-  if (untold.size > 0)
-    hands.say(
-      `Those that were not told send requests there whenever they are active: mend that, then again ${command("drain", ...servers)}`,
+  const emptiedBackends = force ? [] : lastOf(before, servers);
+  if (emptiedBackends.length > 0) {
+    actions.say(
+      `${names}: not drained, because a backend would have no healthy server left:\n${emptiedBackends.join("\n")}`,
     );
-  hands.say(stays(servers));
-  return ended && untold.size === 0;
+    actions.say(WITHOUT);
+    return false;
+  }
+  const failures = new Map<string, string>();
+  for (const [index, record] of records.entries()) {
+    if (await tellInTurn(record, force, { before, untold: failures }, actions)) continue;
+    if (index > 0) actions.say(stays(servers.slice(0, index)));
+    return false;
+  }
+  for (const [name, cause] of failures) actions.say(`${name}: ${cause}`);
+  const notified = actions.balancers.filter((name) => !failures.has(name));
+  if (notified.length === 0) {
+    actions.say(
+      `${names}: the drain failed on every load balancer. Check the current state with: ${command("status")}`,
+    );
+    return false;
+  }
+  actions.say(
+    `${names}: new requests stopped on ${notified.join(", ")}. Waiting up to ${seconds} s for running requests.`,
+  );
+  const hasDrained = await waitForEnd(servers, seconds, actions);
+  for (const line of alone(before, servers)) actions.say(line);
+  if (failures.size > 0)
+    actions.say(
+      `A load balancer that was not updated still sends requests to the drained servers whenever it is active. Fix the errors above, then rerun: ${command("drain", ...servers)}`,
+    );
+  actions.say(stays(servers));
+  return hasDrained && failures.size === 0;
 }
 
 function stays(servers: readonly string[]): string {
-  return `${servers.join(", ")}: drained, whatever restarts, until ${command("ready", ...servers)}`;
+  return `${servers.join(", ")}: drained, even across restarts, until you run: ${command("ready", ...servers)}`;
 }
 
-const WITHOUT = `${command("status")} shows why the others are not up; --force drains all the same.`;
+const WITHOUT = `Run \`${command("status")}\` to see why the other servers are not up, or add --force to drain anyway.`;
 
-/** Backends that would have no server left that is up. */
-function lastOf(seen: Seen, servers: readonly string[]): string[] {
-  return answered(seen).flatMap(([name, { places }]) => {
+/** Returns one message per load balancer on which draining `servers` would leave a backend without a healthy server. */
+function lastOf(states: Seen, servers: readonly string[]): string[] {
+  return answered(states).flatMap(([name, { places }]) => {
     const up = places.filter(isUp);
     const backends = new Set(up.filter(({ server }) => servers.includes(server)).map(({ backend }) => backend));
     for (const { backend, server } of up) if (!servers.includes(server)) backends.delete(backend);
@@ -101,66 +108,73 @@ function lastOf(seen: Seen, servers: readonly string[]): string[] {
 }
 
 /**
- * One load balancer after the other, so that two operators can't each take the last but one.
+ * Drains a server on one load balancer at a time, so that two operators cannot drain the last two servers at once.
  *
- * @param untold gets who could not be told, and why
- * @returns whether none refused; else it is as before
+ * @param untold collects the load balancers that could not be updated, with the error of each
+ * @returns false if a load balancer refused, in which case the drain is rolled back on the others
  */
 async function tellInTurn(
-  wish: Drained,
+  record: Drained,
   force: boolean,
-  { before, untold }: { before: Seen; untold: Map<string, string> },
-  hands: Hands,
+  { before, untold: failures }: { before: Seen; untold: Map<string, string> },
+  actions: Hands,
 ): Promise<boolean> {
-  const { server } = wish;
-  const noted = noteOf(before, server);
-  const { since, who, machine } = noted?.machine === wish.machine ? noted : wish;
-  const words = `drain ${server} ${since} ${who} ${machine}${force ? " force" : ""}`;
-  const told: string[] = [];
-  for (const name of hands.balancers) {
-    const result = await hands.ask(name, words);
+  const { server } = record;
+  const existing = noteOf(before, server);
+  const { since, who, machine } = existing?.machine === record.machine ? existing : record;
+  const args = `drain ${server} ${since} ${who} ${machine}${force ? " force" : ""}`;
+  const notified: string[] = [];
+  for (const name of actions.balancers) {
+    const result = await actions.ask(name, args);
     if (result.code === LAST) {
-      const back = told.filter((each) => !knows(before, each, server));
-      const left = await tell(back, `ready ${server}`, hands);
-      hands.say(`${server}: still in rotation, as nobody else would answer:\n${name}: ${reason(result)}`);
-      hands.say(WITHOUT);
-      for (const [each, why] of left)
-        hands.say(`${each}: ${why}: it is drained there; ${command("ready", server)} takes it back`);
+      const toRevert = notified.filter((each) => !knows(before, each, server));
+      const remaining = await tell(toRevert, `ready ${server}`, actions);
+      actions.say(
+        `${server}: not drained, because a backend would have no healthy server left:\n${name}: ${reason(result)}`,
+      );
+      actions.say(WITHOUT);
+      for (const [each, cause] of remaining)
+        actions.say(
+          `${each}: ${cause}. ${server} is still drained on this load balancer. To undo that, run: ${command("ready", server)}`,
+        );
       return false;
     }
-    if (result.code === 0) told.push(name);
-    else untold.set(name, reason(result));
+    if (result.code === 0) notified.push(name);
+    else failures.set(name, reason(result));
   }
   return true;
 }
 
-function knows(seen: Seen, balancer: string, server: string): boolean {
-  const rotation = seen.get(balancer);
+function knows(states: Seen, balancer: string, server: string): boolean {
+  const rotation = states.get(balancer);
   return typeof rotation === "object" && rotation.drained.some((each) => each.server === server);
 }
 
-/** @returns who was not told, and why */
-async function tell(balancers: readonly string[], words: string, { ask }: Hands): Promise<[string, string][]> {
-  const results = await Promise.all(balancers.map(async (name) => ({ name, result: await ask(name, words) })));
+/** Runs `rotation.sh` on the load balancers in parallel. Returns the name and error of each one that failed. */
+async function tell(balancers: readonly string[], args: string, { ask }: Hands): Promise<[string, string][]> {
+  const results = await Promise.all(balancers.map(async (name) => ({ name, result: await ask(name, args) })));
   return results.flatMap(({ name, result }) => (result.code === 0 ? [] : [[name, reason(result)]]));
 }
 
-async function waitForEnd(servers: readonly string[], seconds: number, hands: Hands): Promise<boolean> {
-  const left = await settle(hands, seconds, (seen) => servers.flatMap((server) => connected(seen, server)));
-  if (left.length === 0) hands.say(`${servers.join(", ")}: nobody is connected any more`);
-  else hands.say(`${left.join("\n")}\nThey go on; whoever stops the server cuts them. The same command waits again.`);
-  return left.length === 0;
+async function waitForEnd(servers: readonly string[], seconds: number, actions: Hands): Promise<boolean> {
+  const remaining = await settle(actions, seconds, (states) => servers.flatMap((server) => connected(states, server)));
+  if (remaining.length === 0) actions.say(`${servers.join(", ")}: all connections are closed`);
+  else
+    actions.say(
+      `${remaining.join("\n")}\nStopping the server now would drop these connections. Rerun this command to keep waiting.`,
+    );
+  return remaining.length === 0;
 }
 
-function connected(seen: Seen, server: string): string[] {
-  const open = answered(seen).map(([name, rotation]) => ({ name, count: openAt(rotation, server) }));
-  const ways = open.filter(({ count }) => count > 0).map(({ name, count }) => `${count} by way of ${name}`);
-  return ways.length === 0 ? [] : [`${server}: still connected: ${ways.join(", ")}`];
+function connected(states: Seen, server: string): string[] {
+  const open = answered(states).map(([name, rotation]) => ({ name, count: openAt(rotation, server) }));
+  const counts = open.filter(({ count }) => count > 0).map(({ name, count }) => `${count} through ${name}`);
+  return counts.length === 0 ? [] : [`${server}: open connections: ${counts.join(", ")}`];
 }
 
-/** Who is the only one from now on: what restarts it leaves nobody. */
-function alone(seen: Seen, servers: readonly string[]): string[] {
-  const others = answered(seen).flatMap(([, { places }]) => {
+/** Warns about each server that is now the only healthy one in its backend, because restarting it causes an outage. */
+function alone(states: Seen, servers: readonly string[]): string[] {
+  const others = answered(states).flatMap(([, { places }]) => {
     const backends = new Set(places.filter(({ server }) => servers.includes(server)).map(({ backend }) => backend));
     return [...backends].flatMap((backend) => {
       const up = places.filter((each) => each.backend === backend && !servers.includes(each.server) && isUp(each));
@@ -169,55 +183,62 @@ function alone(seen: Seen, servers: readonly string[]): string[] {
   });
   return [...new Set(others)].map(
     (name) =>
-      `${name} alone answers now: no pulumi up or npm run release before others are back, as they may restart it`,
+      `${name} is now the only healthy server of its backend. Do not run \`pulumi up\` or \`ha-cluster release\` until other servers are back, because both may restart it.`,
   );
 }
 
 /**
- * Has every load balancer send them requests again, and waits until the checks of all find them well.
+ * Puts the servers back into rotation on every load balancer, and waits until they pass the health checks.
  *
- * @returns whether they do
+ * @returns whether every load balancer was updated and reports the servers as healthy
  */
-export async function ready(servers: readonly string[], seconds: number, hands: Hands): Promise<boolean> {
-  const untold = new Map<string, string>();
+export async function ready(servers: readonly string[], seconds: number, actions: Hands): Promise<boolean> {
+  const failures = new Map<string, string>();
   for (const server of servers)
-    for (const [name, why] of await tell(hands.balancers, `ready ${server}`, hands)) untold.set(name, why);
-  for (const [name, why] of untold)
-    hands.say(`${name}: ${why}: who was drained there still is; mend that, then again ${command("ready", ...servers)}`);
-  if (untold.size === hands.balancers.length) return false;
-  const left = await settle(hands, seconds, (seen) => servers.flatMap((server) => why(seen, server)));
-  if (left.length === 0) hands.say(`${servers.join(", ")}: up for every load balancer that was asked`);
-  else hands.say(`${left.join("\n")}\nRequests come as soon as checks find it well.`);
-  return left.length === 0 && untold.size === 0;
+    for (const [name, cause] of await tell(actions.balancers, `ready ${server}`, actions)) failures.set(name, cause);
+  for (const [name, cause] of failures)
+    actions.say(
+      `${name}: ${cause}. Drained servers stay drained on this load balancer. Fix the error, then rerun: ${command("ready", ...servers)}`,
+    );
+  if (failures.size === actions.balancers.length) return false;
+  const remaining = await settle(actions, seconds, (states) => servers.flatMap((server) => why(states, server)));
+  if (remaining.length === 0) actions.say(`${servers.join(", ")}: up on every reachable load balancer`);
+  else actions.say(`${remaining.join("\n")}\nA server receives requests as soon as it passes its health checks.`);
+  return remaining.length === 0 && failures.size === 0;
 }
 
-/** What is left when nothing is, the time is up, or the operator has had enough. */
-async function settle(hands: Hands, seconds: number, leftOf: (seen: Seen) => string[]): Promise<string[]> {
-  let left: string[] = [];
+/** Polls until no problem remains, the timeout expires or the operator interrupts. Returns the remaining problems. */
+async function settle(actions: Hands, seconds: number, findRemaining: (states: Seen) => string[]): Promise<string[]> {
+  let remaining: string[] = [];
   await until(
-    "it to settle",
-    async () => (left = leftOf(await look(hands))),
-    () => left.length === 0 || hands.signal.aborted,
+    "the rotation change to take effect",
+    async () => (remaining = findRemaining(await look(actions))),
+    () => remaining.length === 0 || actions.signal.aborted,
     { seconds, every: 500 },
   ).catch(() => undefined);
-  return left;
+  return remaining;
 }
 
-/** Whoever drained a server: what load balancers know of each other's wishes, by the server's name. */
-export function wishes(seen: Seen): Drained[] {
-  return [...new Map(answered(seen).flatMap(([, { drained }]) => drained.map((each) => [each.server, each]))).values()];
+/** Merges the drain records of all reachable load balancers into one record per server. */
+export function wishes(states: Seen): Drained[] {
+  return [
+    ...new Map(answered(states).flatMap(([, { drained }]) => drained.map((each) => [each.server, each]))).values(),
+  ];
 }
 
-/** After a server was made anew: a load balancer learns who is drained, another server is in rotation again. */
-export async function madeAnew({ name, role }: { name: string; role: string }, hands: Hands): Promise<void> {
-  const all = wishes(await look(hands));
+/**
+ * Updates the rotation after a server was recreated. A new load balancer receives the existing drain records. Any other
+ * new server is put back into rotation.
+ */
+export async function madeAnew({ name, role }: { name: string; role: string }, actions: Hands): Promise<void> {
+  const all = wishes(await look(actions));
   if (role === "load-balancer")
     for (const { server, since, who, machine } of all) {
-      const [untold] = await tell([name], `drain ${server} ${since} ${who} ${machine} force`, hands);
-      hands.say(`${name}: ${untold?.[1] ?? `${server} is ${drainedBy({ since, who })}, there too`}`);
+      const [failures] = await tell([name], `drain ${server} ${since} ${who} ${machine} force`, actions);
+      actions.say(`${name}: ${failures?.[1] ?? `copied the drain record of ${server} (${drainedBy({ since, who })})`}`);
     }
-  const former = all.find(({ server }) => server === name);
-  if (former === undefined) return;
-  hands.say(`${name} was ${drainedBy(former)}; the new one gets requests`);
-  for (const [each, why] of await tell(hands.balancers, `ready ${name}`, hands)) hands.say(`${each}: ${why}`);
+  const staleRecord = all.find(({ server }) => server === name);
+  if (staleRecord === undefined) return;
+  actions.say(`${name} was ${drainedBy(staleRecord)}. Putting its replacement into rotation.`);
+  for (const [each, cause] of await tell(actions.balancers, `ready ${name}`, actions)) actions.say(`${each}: ${cause}`);
 }

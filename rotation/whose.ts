@@ -4,18 +4,21 @@ import type { Deployed } from "../operate/state/deployed";
 
 export interface Named {
   server: string;
-  /** The cloud's id of it; `-` where somebody else runs it. */
+  /** The cloud ID of the server, or `-` if this stack does not manage it. */
   machine: string;
-  /** Why it can't be drained, and what is done instead; of load balancers, and of servers that choose their writer. */
+  /**
+   * Set for servers that cannot be drained, such as load balancers and members of a cluster that elects its writer.
+   * Explains why, and what to do instead.
+   */
   instead?: string;
 }
 
 /**
- * The server of haproxy's that an operator means.
+ * Resolves a name from the command line to a server in the HAProxy configuration.
  *
- * @param name host name or id
- * @param known all that haproxy has
- * @throws with what there is
+ * @param name a host name or server ID
+ * @param known the names of all servers in the HAProxy configuration
+ * @throws if HAProxy has no such server
  */
 export function serverOf(name: string, { machines }: Pick<Deployed, "machines">, known: readonly string[]): Named {
   const found = machines.find((each) => each.id === name || each.name === name);
@@ -23,26 +26,27 @@ export function serverOf(name: string, { machines }: Pick<Deployed, "machines">,
   if (found?.role === "load-balancer")
     return {
       ...{ server, machine: "-" },
-      instead: `${server} is a load balancer, and hands its VIPs over instead (docs/fail-over.md, "Hand over on purpose"). For updates and a reboot: npm run patch -- --only ${found.id} --reboot always`,
+      instead: `${server} is a load balancer and cannot be drained. It hands over its VIPs instead (docs/fail-over.md). To update and reboot it, run: ha-cluster patch --only ${found.id} --reboot always`,
     };
   if (found?.role === "store")
     return {
       ...{ server, machine: "-" },
-      instead: `${server} belongs to a store, whose servers hand over among themselves. For updates and a reboot: npm run patch -- --only ${found.id} --reboot always`,
+      instead: `${server} belongs to a store and cannot be drained, because the store manages its own failover. To update and reboot it, run: ha-cluster patch --only ${found.id} --reboot always`,
     };
-  // They would know nothing of it, and may make it the writer, to which nobody is sent.
+  // The election ignores HAProxy's drain state, so it could pick a writer that receives no connections.
   if (found && deployedEngine(found.files)?.engine.writer === "elected")
     return {
       ...{ server, machine: "-" },
-      instead: `${server} is one of databases that elect their writer, and hand over among themselves. For updates and a reboot: npm run patch -- --only ${found.id} --reboot always`,
+      instead: `${server} cannot be drained, because the database servers elect their writer and manage their own failover. To update and reboot it, run: ha-cluster patch --only ${found.id} --reboot always`,
     };
   if (known.includes(server)) return { server, machine: found?.server?.id ?? "-" };
-  if (found?.role === "witness") throw new Error(`${server} is a witness, and gets no requests`);
-  if (found) throw new Error(`no load balancer sends ${server} requests: no service names its group`);
-  const meant = nearest(name, [
+  if (found?.role === "witness") throw new Error(`${server} is a witness and receives no requests`);
+  if (found)
+    throw new Error(`${server} receives no requests from the load balancers, because no service uses its group`);
+  const suggestion = nearest(name, [
     ...known,
     ...machines.filter(({ role }) => role !== "load-balancer").map(({ id }) => id),
   ]);
-  const mend = meant === undefined ? "there are" : `did you mean ${meant}? There are`;
-  throw new Error(`no server ${name}; ${mend} ${known.join(", ")}`);
+  const hint = suggestion === undefined ? "" : ` Did you mean ${suggestion}?`;
+  throw new Error(`Unknown server ${name}.${hint} Available servers: ${known.join(", ")}`);
 }

@@ -2,25 +2,29 @@ import { columns } from "../operate/columns";
 import { type Drained, isUp, type Place, type Rotation } from "./seen";
 import { hasOneUp } from "../tiers/store/stores";
 
-/** By load balancer; a text says why one could not be asked. */
+/** The rotation state of each load balancer, or an error message if it could not be queried. */
 export type Seen = ReadonlyMap<string, Rotation | string>;
 
-export function command(does: "drain" | "ready" | "status", ...servers: readonly string[]): string {
-  return ["npm run server --", does, ...servers].join(" ");
+export function command(action: "drain" | "ready" | "status", ...servers: readonly string[]): string {
+  return ["ha-cluster server", action, ...servers].join(" ");
 }
 
-/** Those that answered. */
-export function answered(seen: Seen): (readonly [balancer: string, rotation: Rotation])[] {
-  return [...seen].flatMap(([name, rotation]) => (typeof rotation === "string" ? [] : [[name, rotation] as const]));
+/** Returns the load balancers that responded, with their rotation state. */
+export function answered(statesByBalancer: Seen): (readonly [balancer: string, rotation: Rotation])[] {
+  return [...statesByBalancer].flatMap(([name, rotation]) =>
+    typeof rotation === "string" ? [] : [[name, rotation] as const],
+  );
 }
 
-/** Every server that a load balancer knows, in order. */
-export function serversIn(seen: Seen): string[] {
-  return [...new Set(answered(seen).flatMap(([, { places }]) => places.map(({ server }) => server)))].sort();
+/** Returns the sorted names of all servers configured on any load balancer. */
+export function serversIn(statesByBalancer: Seen): string[] {
+  return [
+    ...new Set(answered(statesByBalancer).flatMap(([, { places }]) => places.map(({ server }) => server))),
+  ].sort();
 }
 
-export function noteOf(seen: Seen, server: string): Drained | undefined {
-  return answered(seen)
+export function noteOf(statesByBalancer: Seen, server: string): Drained | undefined {
+  return answered(statesByBalancer)
     .flatMap(([, { drained }]) => drained)
     .find((each) => each.server === server);
 }
@@ -29,19 +33,24 @@ export function drainedBy({ who, since }: Pick<Drained, "who" | "since">): strin
   return `drained by ${who} since ${since.replace("T", " ").replace("Z", " UTC")}`;
 }
 
-/** Servers in rows, load balancers in columns; below, what there is to know of those that are not simply up. */
-export function table(seen: Seen, servers: readonly string[]): string {
-  const rows = servers.map((server) => [server, ...[...seen.values()].map((rotation) => cell(rotation, server))]);
+/** Formats a table with a row per server and a column per load balancer, followed by details of any problems. */
+export function table(statesByBalancer: Seen, servers: readonly string[]): string {
+  const rows = servers.map((server) => [
+    server,
+    ...[...statesByBalancer.values()].map((rotation) => cell(rotation, server)),
+  ]);
   return [
-    ...columns([["", ...seen.keys()], ...rows]),
-    ...paragraph(servers.flatMap((server) => about(seen, server))),
-    ...paragraph(silent(seen)),
+    ...columns([["", ...statesByBalancer.keys()], ...rows]),
+    ...paragraph(servers.flatMap((server) => about(statesByBalancer, server))),
+    ...paragraph(silent(statesByBalancer)),
   ].join("\n");
 }
 
-/** Load balancers that did not answer, and why. */
-export function silent(seen: Seen): string[] {
-  return [...seen].flatMap(([name, why]) => (typeof why === "string" ? [`${name} could not be asked: ${why}`] : []));
+/** Returns an error message for each load balancer that could not be queried. */
+export function silent(statesByBalancer: Seen): string[] {
+  return [...statesByBalancer].flatMap(([name, error]) =>
+    typeof error === "string" ? [`Cannot query ${name}: ${error}`] : [],
+  );
 }
 
 function paragraph(lines: readonly string[]): string[] {
@@ -49,14 +58,14 @@ function paragraph(lines: readonly string[]): string[] {
 }
 
 function cell(rotation: Rotation | string, server: string): string {
-  if (typeof rotation === "string") return "not asked";
+  if (typeof rotation === "string") return "unknown";
   const places = rotation.places.filter((each) => each.server === server);
   const states = [
     ...(isDrained(rotation, server) ? ["drain"] : []),
     ...new Set(places.filter((place) => place.status !== "DRAIN").map(state)),
   ];
   const open = openAt(rotation, server);
-  return `${states.join(", ") || "not there"}${open === 0 ? "" : `, ${open} open`}`;
+  return `${states.join(", ") || "not configured"}${open === 0 ? "" : `, ${open} open`}`;
 }
 
 function isDrained({ places, drained }: Rotation, server: string): boolean {
@@ -66,7 +75,7 @@ function isDrained({ places, drained }: Rotation, server: string): boolean {
   );
 }
 
-/** One that is out of the ordinary is in capitals, as haproxy has it. */
+/** Normal states are lowercase. Abnormal states keep HAProxy's uppercase spelling, so that they stand out. */
 function state(place: Place): string {
   return isUp(place) ? "up" : standsBy(place) ? "not the writer" : place.status;
 }
@@ -75,32 +84,32 @@ function standsBy({ backend, status }: Place): boolean {
   return hasOneUp(backend) && status.startsWith("DOWN");
 }
 
-/** Requests, or connections, that one load balancer still has there. */
+/** Counts the requests or connections that one load balancer still has open to a server. */
 export function openAt({ places, earlier }: Rotation, server: string): number {
   const now = places.filter((each) => each.server === server).reduce((sum, { open }) => sum + open, 0);
   return now + (earlier.get(server) ?? 0);
 }
 
-function about(seen: Seen, server: string): string[] {
-  const note = noteOf(seen, server);
-  const unaware = answered(seen).filter(([, rotation]) => !isDrained(rotation, server));
+function about(statesByBalancer: Seen, server: string): string[] {
+  const record = noteOf(statesByBalancer, server);
+  const outOfSync = answered(statesByBalancer).filter(([, rotation]) => !isDrained(rotation, server));
   return [
-    ...(note ? [`${server}: ${drainedBy(note)}; ${command("ready", server)} takes it back`] : []),
-    ...(note
-      ? unaware.map(([name]) => `${server}: ${name} does not know that; ${command("drain", server)} tells it`)
+    ...(record ? [`${server}: ${drainedBy(record)}. To put it back, run: ${command("ready", server)}`] : []),
+    ...(record
+      ? outOfSync.map(([name]) => `${server}: not drained on ${name}. To fix that, run: ${command("drain", server)}`)
       : []),
-    ...why(seen, server),
+    ...why(statesByBalancer, server),
   ];
 }
 
-/** What haproxy's checks say of a server where they don't find it well. */
-export function why(seen: Seen, server: string): string[] {
-  return answered(seen).flatMap(([name, { places }]) =>
+/** Describes the failing HAProxy health checks of a server, per load balancer and backend. */
+export function why(statesByBalancer: Seen, server: string): string[] {
+  return answered(statesByBalancer).flatMap(([name, { places }]) =>
     places
       .filter((place) => place.server === server && !isUp(place) && !standsBy(place) && place.status !== "DRAIN")
       .map(
         ({ backend, status, check, since }) =>
-          `${server}: ${status} for ${name} (${backend}) since ${duration(since)}: ${check || "not checked yet"}`,
+          `${server}: ${status} on ${name} (${backend}) for ${duration(since)}: ${check || "not checked yet"}`,
       ),
   );
 }

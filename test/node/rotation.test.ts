@@ -95,7 +95,7 @@ test("what is under way is waited for, and told of when the time is up", async (
   const { by, bodies } = await holdAtOne(context);
   assert.match(table(await look(hands), [ONE]), /^dev-app-dc1-1 .*up, 1 open/m);
   assert.equal(await drain([wish(ONE)], ONCE, hands), false);
-  assert.match(said.join("\n"), new RegExp(`^dev-app-dc1-1: still connected: 1 by way of ${by}$`, "m"));
+  assert.match(said.join("\n"), new RegExp(`^dev-app-dc1-1: open connections: 1 through ${by}$`, "m"));
   await (by === "lb1" ? lb1 : lb2).output("systemctl reload haproxy");
   assert.equal(await drain([wish(ONE)], ONCE, hands), false, "the process from before the reload still has it");
   const waits = drain([wish(ONE)], { ...ONCE, seconds: 30 }, hands);

@@ -65,7 +65,7 @@ class Fake {
   }
 }
 
-describe("npm run server drain", () => {
+describe("ha-cluster server drain", () => {
   test("tells every load balancer, waits for what is under way, and says how it ends", async () => {
     const fake = new Fake();
     fake.open = 2;
@@ -76,15 +76,15 @@ describe("npm run server drain", () => {
     assert.equal(await drain([WISH], { ...ONCE, seconds: 5 }, fake.hands), true);
     assert.deepEqual(fake.drained(), BALANCERS);
     assert.ok(shown > 6);
-    assert.ok(fake.said.includes("app-1: nobody is connected any more"));
-    assert.match(fake.said.join("\n"), /^app-2 alone answers now/m);
+    assert.ok(fake.said.includes("app-1: all connections are closed"));
+    assert.match(fake.said.join("\n"), /^app-2 is now the only healthy server/m);
   });
 
   test("says who is still connected when the time is up, also to workers from before a reload", async () => {
     const fake = new Fake();
     fake.earlier = 3;
     assert.equal(await drain([WISH], ONCE, fake.hands), false);
-    assert.match(fake.said.join("\n"), /still connected: 3 by way of lb-1, 3 by way of lb-2, 3 by way of lb-3/);
+    assert.match(fake.said.join("\n"), /open connections: 3 through lb-1, 3 through lb-2, 3 through lb-3/);
     assert.deepEqual(fake.drained(), BALANCERS);
   });
 
@@ -94,7 +94,7 @@ describe("npm run server drain", () => {
     assert.equal(await drain([WISH], ONCE, fake.hands), false);
     assert.match(
       fake.said.join("\n"),
-      /^app-1: still in rotation, as nobody else would answer:\nlb-1: no other server is up for web$/m,
+      /^app-1: not drained, because a backend would have no healthy server left:\nlb-1: no other server is up for web$/m,
     );
     assert.deepEqual(fake.drained(), []);
     assert.equal(await drain([WISH], { ...ONCE, force: true }, fake.hands), true);
@@ -138,7 +138,7 @@ describe("npm run server drain", () => {
     assert.equal(await drain([WISH], ONCE, fake.hands), false);
     assert.deepEqual(fake.drained(), ["lb-1", "lb-2"]);
     assert.match(fake.said.join("\n"), /^lb-3: No route to host$/m);
-    assert.match(fake.said.join("\n"), /not told send requests there whenever they are active/);
+    assert.match(fake.said.join("\n"), /not updated still sends requests to the drained servers whenever it is active/);
     fake.away.clear();
     assert.equal(await drain([{ ...WISH, since: "later", who: "bob@admin2" }], ONCE, fake.hands), true);
     assert.deepEqual(
@@ -155,11 +155,14 @@ describe("npm run server drain", () => {
     };
     assert.equal(await drain([WISH], { ...ONCE, seconds: 60 }, fake.hands), false);
     assert.deepEqual(fake.drained(), BALANCERS);
-    assert.match(fake.said.at(-1)!, /^app-1: drained, whatever restarts, until npm run server -- ready app-1$/);
+    assert.match(
+      fake.said.at(-1)!,
+      /^app-1: drained, even across restarts, until you run: ha-cluster server ready app-1$/,
+    );
   });
 });
 
-describe("npm run server ready", () => {
+describe("ha-cluster server ready", () => {
   test("has all send it requests again, and says why one does not find it up", async () => {
     const fake = new Fake();
     await drain([WISH], ONCE, fake.hands);
@@ -167,7 +170,7 @@ describe("npm run server ready", () => {
     assert.deepEqual(fake.drained(), []);
     fake.down.add("app-1");
     assert.equal(await ready(["app-1"], 0, fake.hands), false);
-    assert.match(fake.said.join("\n"), /^app-1: DOWN for lb-2 \(web\) since 4 min: L7STS 500 wrong status, "500"$/m);
+    assert.match(fake.said.join("\n"), /^app-1: DOWN on lb-2 \(web\) for 4 min: L7STS 500 wrong status, "500"$/m);
   });
 
   test("names who was not told", async () => {
@@ -176,11 +179,11 @@ describe("npm run server ready", () => {
     fake.away.add("lb-1");
     assert.equal(await ready(["app-1"], 0, fake.hands), false);
     assert.deepEqual(fake.drained(), ["lb-1"]);
-    assert.match(fake.said.join("\n"), /^lb-1: No route to host: who was drained there still is/m);
+    assert.match(fake.said.join("\n"), /^lb-1: No route to host\. Drained servers stay drained on this load balancer/m);
   });
 });
 
-test("npm run server status: one line a server, then what is out of the ordinary", async () => {
+test("ha-cluster server status: one line a server, then what is out of the ordinary", async () => {
   const fake = new Fake();
   await drain([WISH], ONCE, fake.hands);
   fake.notes.get("lb-2")!.clear();
@@ -190,15 +193,15 @@ test("npm run server status: one line a server, then what is out of the ordinary
   assert.equal(
     table(await look(fake.hands), ["app-1", "app-2"]),
     `       lb-1           lb-2          lb-3
-app-1  drain, 4 open  up, 4 open    not asked
-app-2  DOWN, 4 open   DOWN, 4 open  not asked
+app-1  drain, 4 open  up, 4 open    unknown
+app-2  DOWN, 4 open   DOWN, 4 open  unknown
 
-app-1: drained by ann@admin1 since 2026-12-22 03:00:00 UTC; npm run server -- ready app-1 takes it back
-app-1: lb-2 does not know that; npm run server -- drain app-1 tells it
-app-2: DOWN for lb-1 (web) since 4 min: L7STS 500 wrong status, "500"
-app-2: DOWN for lb-2 (web) since 4 min: L7STS 500 wrong status, "500"
+app-1: drained by ann@admin1 since 2026-12-22 03:00:00 UTC. To put it back, run: ha-cluster server ready app-1
+app-1: not drained on lb-2. To fix that, run: ha-cluster server drain app-1
+app-2: DOWN on lb-1 (web) for 4 min: L7STS 500 wrong status, "500"
+app-2: DOWN on lb-2 (web) for 4 min: L7STS 500 wrong status, "500"
 
-lb-3 could not be asked: No route to host`,
+Cannot query lb-3: No route to host`,
   );
 });
 

@@ -14,12 +14,15 @@ test("a server is meant by its host name, its id, or as haproxy has somebody els
 });
 
 test("of a load balancer it is said what is done instead, of others what was meant, and what there is", () => {
-  assert.match(serverOf("lb-dc1", ALL, KNOWN).instead!, /hands its VIPs over.*--only lb-dc1 --reboot/);
+  assert.match(serverOf("lb-dc1", ALL, KNOWN).instead!, /hands over its VIPs.*--only lb-dc1 --reboot/);
   assert.throws(() => serverOf("app-dc1-11", ALL, KNOWN), {
-    message: "no server app-dc1-11; did you mean app-dc1-1? There are dev-app-dc1-1, dev-db-dc1, legacy",
+    message: "Unknown server app-dc1-11. Did you mean app-dc1-1? Available servers: dev-app-dc1-1, dev-db-dc1, legacy",
   });
-  assert.throws(() => serverOf("x", ALL, KNOWN), /^Error: no server x; there are dev-app-dc1-1, dev-db-dc1, legacy$/);
-  assert.throws(() => serverOf("app-dc2-1", ALL, KNOWN), /no service names its group/);
+  assert.throws(
+    () => serverOf("x", ALL, KNOWN),
+    /^Error: Unknown server x\. Available servers: dev-app-dc1-1, dev-db-dc1, legacy$/,
+  );
+  assert.throws(() => serverOf("app-dc2-1", ALL, KNOWN), /no service uses its group/);
 });
 
 test("databases that elect their writer are not drained: they might elect that one", () => {
