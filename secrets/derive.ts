@@ -4,21 +4,24 @@ import { markOf, numberOf, type Version, type WantedVersions } from "../plan/ver
 import { type KeyKind, type KeyPair, keyPairFromSeed, SEED_BYTES } from "./openssh";
 import { authorityCertificate, serverCertificate } from "./x509";
 
-/** Starts root secrets of which each guess costs, and that make other secrets in each cluster. Others stay as they ever were. */
+/**
+ * The prefix of version 2 root secrets. These are stretched with scrypt and salted with the cluster name, so each
+ * cluster derives different secrets. Root secrets without the prefix keep the original derivation.
+ */
 export const SECOND = "v2.";
 
-/** 64 MiB and some 0.2 s for each guess: every machine shows a public key by which guesses can be tried. */
+/** Each guess costs 64 MiB and about 0.2 s. Every server exposes a public host key, which allows offline guessing. */
 const COST = { N: 2 ** 16, r: 8, p: 1, maxmem: 2 ** 27 };
 
-/** One root secret, and what makes its secrets others than those of the same one elsewhere. */
+/** The key material of one root secret. For version 2 secrets, it is specific to the cluster. */
 class Root {
   private readonly material: string | Buffer;
   private readonly salt: string;
 
   constructor(text: string, cluster: string) {
-    const second = text.startsWith(SECOND);
-    this.material = second ? scryptSync(text, `ha-cluster v2/${cluster}`, 32, COST) : text;
-    this.salt = second ? "ha-cluster v2" : "ha-cluster v1";
+    const isV2 = text.startsWith(SECOND);
+    this.material = isV2 ? scryptSync(text, `ha-cluster v2/${cluster}`, 32, COST) : text;
+    this.salt = isV2 ? "ha-cluster v2" : "ha-cluster v1";
   }
 
   bytes(label: string, length: number): Buffer {
@@ -27,8 +30,8 @@ class Root {
 }
 
 /**
- * Everything secret that a stack needs, derived from its one root secret (HKDF-SHA256, RFC 5869): nothing else has to be
- * kept, backed up or rotated, and the same root gives the same secrets on every `pulumi up`.
+ * Derives all secrets of a stack from its root secret (HKDF-SHA256, RFC 5869). Only the root secret has to be stored,
+ * backed up or rotated, and every `pulumi up` derives the same secrets from it.
  */
 export class DerivedSecrets {
   private readonly root: Root;
@@ -36,8 +39,8 @@ export class DerivedSecrets {
   private readonly pairs = new Map<string, KeyPair>();
 
   /**
-   * @param cluster what tells it from all others, for life
-   * @param former root secret of all versions that are not of the same one as `versions`
+   * @param cluster the unique name of the cluster, which cannot be changed after creation
+   * @param former the previous root secret, used for secret versions that do not belong to the current one
    */
   constructor(
     root: string,
@@ -49,7 +52,7 @@ export class DerivedSecrets {
     this.former = former === undefined ? undefined : new Root(former, cluster);
   }
 
-  /** Hosts that somebody else built have no name for life, and of all secrets a VRRP password alone. */
+  /** Creates the secrets of a stack. Existing hosts have no permanent cluster name, and need only the VRRP password. */
   static of(
     { root, formerRoot }: Pick<Secrets, "root" | "formerRoot">,
     { source, clusterName, secretVersions }: { source: string; clusterName: string; secretVersions: WantedVersions },
@@ -57,23 +60,26 @@ export class DerivedSecrets {
     return new DerivedSecrets(root, secretVersions, source === "existing" ? "" : clusterName, formerRoot);
   }
 
-  /** By which this program logs in to every machine. */
+  /** The SSH key that ha-cluster uses to log in to every server. */
   clientKey(version = this.versions.sshKey): KeyPair {
     return this.keyPair("ssh-client-key", version, "ha-cluster");
   }
 
-  /** By which a server is recognised. */
+  /** The SSH host key of a server. */
   hostKey(server: string, version = this.versions.hostKeys): KeyPair {
     return this.keyPair(`ssh-host-key/${server}`, version, server, kindOf(version));
   }
 
-  /** By which a server that run number `run` has made is recognised once, to be given its own; of the same kind as that. */
+  /**
+   * The temporary host key of a server created in deployment number `run`. It authenticates the server once, to install
+   * the permanent host key, and has the same key type.
+   */
   firstHostKey(server: string, run: number): KeyPair {
     const version = this.versions.hostKeys;
     return this.keyPair(`ssh-first-host-key/${server}/run ${run}`, version, server, kindOf(version));
   }
 
-  /** Eight characters: keepalived uses no more (keepalived.conf(5), auth_pass). */
+  /** Has eight characters, because keepalived ignores the rest (see auth_pass in keepalived.conf(5)). */
   vrrpPassword(version = this.versions.vrrpPassword): string {
     return this.text("vrrp-password", version, 8);
   }
@@ -82,15 +88,19 @@ export class DerivedSecrets {
     return this.text(`database-password/${user}`, version, 32);
   }
 
-  /** PEM of whom applications trust to name their databases. It is turned over with their password, and its key is on no server. */
+  /**
+   * The CA certificate (PEM) that applications use to verify the database servers. It is rotated with the database
+   * password, and its private key is never stored on a server.
+   */
   databaseAuthority(version = this.versions.databasePassword): string {
     return authorityCertificate(this.tlsKey("authority", version));
   }
 
   /**
-   * PEM for databases at this address: whom they trust, their key, and their chain.
+   * The PEM bundle for the database servers at `address`: the trusted CAs, the private key and the certificate chain.
    *
-   * @param versions that others may have, the new one last: its authority is signed by those before, so that whoever trusts any of them agrees
+   * @param versions the versions that peers may still use, newest last. The earlier CAs cross-sign the newest one, so
+   *   a peer that trusts any of them accepts the certificate.
    */
   databaseCertificates(address: string, versions: readonly Version[] = [this.versions.databasePassword]): string {
     const [key, authority] = [this.tlsKey("node", versions.at(-1)!), this.tlsKey("authority", versions.at(-1)!)];
@@ -102,14 +112,14 @@ export class DerivedSecrets {
     ].join("");
   }
 
-  /** By which applications log in to a store, or its servers to each other. */
-  storePassword(store: string, whose: "clients" | "peers", version = this.versions.databasePassword): string {
-    return this.text(`store-password/${store}/${whose}`, version, 32);
+  /** The password that applications ("clients") or the store's own servers ("peers") use to log in to a store. */
+  storePassword(store: string, purpose: "clients" | "peers", version = this.versions.databasePassword): string {
+    return this.text(`store-password/${store}/${purpose}`, version, 32);
   }
 
   /**
-   * By which a text is known again, and that tell nothing to whoever lacks the root secret: one of that, and one of the former root secret where there
-   * is one.
+   * Returns keyed fingerprints of `text`, which reveal nothing without the root secret: one for the current root
+   * secret, and one for the previous root secret if there is one.
    */
   marks(text: string): string[] {
     return [this.root, this.former].flatMap((root) =>
@@ -117,8 +127,8 @@ export class DerivedSecrets {
     );
   }
 
-  private tlsKey(whose: "authority" | "node", version: Version): KeyObject {
-    return createPrivateKey(this.keyPair(`database-tls/${whose}`, version, "").pkcs8);
+  private tlsKey(purpose: "authority" | "node", version: Version): KeyObject {
+    return createPrivateKey(this.keyPair(`database-tls/${purpose}`, version, "").pkcs8);
   }
 
   private keyPair(label: string, version: Version, comment: string, kind: KeyKind = "ed25519"): KeyPair {
@@ -131,7 +141,7 @@ export class DerivedSecrets {
     return pair;
   }
 
-  /** Letters and digits only, so that no file format needs to quote it. */
+  /** Derives a password of letters and digits only, so that no file format needs to quote it. */
   private text(label: string, version: Version, length: number): string {
     return this.rootOf(version)
       .bytes(ofVersion(label, version), 4 * length)
@@ -142,17 +152,20 @@ export class DerivedSecrets {
 
   private rootOf(version: Version): Root {
     if (markOf(version) === markOf(this.versions.sshKey)) return this.root;
-    if (!this.former) throw new Error(`version ${version} is of a root secret that is not in the stack file`);
+    if (!this.former)
+      throw new Error(`secret version ${version} was derived from a root secret that is not in the stack file`);
     return this.former;
   }
 }
 
-/** Of host keys: a server shows one of each kind, so that each version can stand beside the next one. */
+/**
+ * Alternates the host key type between versions. sshd serves one key per type, so two consecutive versions can coexist.
+ */
 export function kindOf(version: Version): KeyKind {
   return numberOf(version) % 2 === 1 ? "ed25519" : "ecdsa";
 }
 
-/** The first one is called as it was when there was no other. */
+/** Appends the version to a derivation label. Version 1 has no suffix, for compatibility with unversioned secrets. */
 function ofVersion(label: string, version: Version): string {
   return numberOf(version) === 1 ? label : `${label}/version ${numberOf(version)}`;
 }

@@ -2,29 +2,29 @@ import { createECDH, createHash, createPrivateKey, createPublicKey, type KeyObje
 
 export interface KeyPair {
   kind: KeyKind;
-  /** OpenSSH's own format, as sshd wants host keys. */
+  /** The private key in OpenSSH format, which sshd requires for host keys. */
   privateKey: string;
-  /** The same in PKCS #8 (RFC 8410), a third as long: Go reads it, OpenSSH from 9.6 on. */
+  /** The private key in PKCS #8 format (RFC 8410), a third of the size. Go and OpenSSH 9.6 or later can read it. */
   pkcs8: string;
   /** One line, as in authorized_keys and ssh_host_*_key.pub. */
   publicKey: string;
 }
 
-/** RFC 8410: the DER in front of an Ed25519 seed that makes it a PKCS #8 key. */
+/** The DER prefix that turns an Ed25519 seed into a PKCS #8 key (RFC 8410). */
 const PKCS8_PREFIX = Buffer.from("302e020100300506032b657004220420", "hex");
 
-/** Kinds of keys as OpenSSH's file names have them; a server shows one of each. */
+/** Key types, spelled as in OpenSSH's file names. A server offers one host key of each type. */
 export type KeyKind = "ed25519" | "ecdsa";
 
-/** How many bytes at random each kind of private key is made of. */
+/** The number of random bytes needed to generate a private key of each type. */
 export const SEED_BYTES: Record<KeyKind, number> = { ed25519: 32, ecdsa: 40 };
 
 /**
- * A key pair. Libraries draw OpenSSH's check bytes at random, which would make another text, and so another server, of the
- * same key at every run: here they are given.
+ * Builds a key pair deterministically. Libraries generate OpenSSH's check bytes at random, which would change the key
+ * file on every run and so replace the server. Here the caller supplies them.
  *
- * @param seed {@link SEED_BYTES} of them, the private key
- * @param check 4 bytes, which OpenSSH compares to see whether decryption worked (PROTOCOL.key in its source).
+ * @param seed the private key material, of the length given in {@link SEED_BYTES}
+ * @param check 4 bytes that OpenSSH uses to verify decryption (see PROTOCOL.key in the OpenSSH source)
  */
 export function keyPairFromSeed(kind: KeyKind, seed: Buffer, check: Buffer, comment: string): KeyPair {
   const { type, key, publicParts, privateParts } = kind === "ed25519" ? ed25519(seed) : ecdsa(seed);
@@ -52,13 +52,13 @@ export function keyPairFromSeed(kind: KeyKind, seed: Buffer, check: Buffer, comm
   };
 }
 
-/** Of a public key, a line or its bytes, as `ssh-keygen -l` prints it. */
+/** Returns the fingerprint that `ssh-keygen -l` prints, given a public key line or the raw key bytes. */
 export function fingerprint(key: string | Buffer): string {
   const bytes = typeof key === "string" ? Buffer.from(key.split(" ")[1]!, "base64") : key;
   return `SHA256:${createHash("sha256").update(bytes).digest("base64").replace(/=+$/, "")}`;
 }
 
-/** Any private key as every release of OpenSSH reads it. */
+/** Converts an Ed25519 PKCS #8 key to the format that all OpenSSH versions read. Returns other keys unchanged. */
 export function forOpenSsh(privateKey: string): string {
   const [, base64 = ""] = /^-----BEGIN PRIVATE KEY-----\n([^-]+)/.exec(privateKey) ?? [];
   const der = Buffer.from(base64, "base64");
@@ -66,7 +66,7 @@ export function forOpenSsh(privateKey: string): string {
   return keyPairFromSeed("ed25519", der.subarray(PKCS8_PREFIX.length), Buffer.alloc(4), "").privateKey;
 }
 
-/** A key in the parts that OpenSSH's formats are made of; the private ones come after the public ones. */
+/** The fields of a key in OpenSSH's encoding, where the private fields follow the public ones. */
 interface Parts {
   type: string;
   key: KeyObject;
@@ -80,10 +80,10 @@ function ed25519(seed: Buffer): Parts {
   return { type: "ssh-ed25519", key, publicParts: [point], privateParts: [Buffer.concat([seed, point])] };
 }
 
-/** SEC 2: how many points NIST's P-256 has. */
+/** The group order of the NIST P-256 curve (SEC 2). */
 const ORDER = 0xffffffff00000000ffffffffffffffffbce6faada7179e84f3b9cac2fc632551n;
 
-/** On P-256, by extra random bits (FIPS 186-5, A.2.1): not every number of 32 bytes is a key. */
+/** Derives a P-256 key using extra random bits (FIPS 186-5, A.2.1), because not every 32-byte number is a valid key. */
 function ecdsa(seed: Buffer): Parts {
   const number = (BigInt(`0x${seed.toString("hex")}`) % (ORDER - 1n)) + 1n;
   const bytes = Buffer.from(number.toString(16).padStart(64, "0"), "hex");
@@ -107,13 +107,13 @@ function string(value: string | Buffer): Buffer {
   return Buffer.concat([uint32(bytes.length), bytes]);
 }
 
-/** The same section: no zeros in front, but one where the number would be a negative one. */
+/** Encodes an mpint (RFC 4251 section 5): no leading zero bytes, except one if the high bit is set. */
 function mpint(bytes: Buffer): Buffer {
   const digits = bytes.subarray(bytes.findIndex((byte) => byte !== 0));
   return digits[0]! < 0x80 ? digits : Buffer.concat([Buffer.alloc(1), digits]);
 }
 
-/** Bytes 1, 2, 3 … up to the cipher's block size, which is 8 for "none". */
+/** Pads with the bytes 1, 2, 3 … to the cipher's block size, which is 8 for the cipher "none". */
 function padded(secret: Buffer): Buffer {
   const missing = (8 - (secret.length % 8)) % 8;
   return Buffer.concat([secret, Buffer.from(Array.from({ length: missing }, (_, index) => index + 1))]);

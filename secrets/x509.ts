@@ -3,15 +3,15 @@ import { AsnConvert, OctetString } from "@peculiar/asn1-schema";
 import * as x509 from "@peculiar/asn1-x509";
 
 /*
- * Ed25519 (RFC 8410), as its signatures have nothing at random: the same keys make the same text in every run. For that reason too they have no
- * end (RFC 5280, 4.1.2.5), and are turned over instead.
+ * Certificates use Ed25519 (RFC 8410) because its signatures are deterministic: the same keys produce the same PEM on
+ * every run. For the same reason they never expire (RFC 5280, 4.1.2.5), and are rotated instead.
  */
 
 const ED25519 = new x509.AlgorithmIdentifier({ algorithm: "1.3.101.112" });
 const COMMON_NAME = "2.5.4.3";
 const VALIDITY = { notBefore: new Date("2020-01-01T00:00:00Z"), notAfter: new Date("9999-12-31T23:59:59Z") };
 
-/** PEM of a certificate authority; self-signed, or cross-signed by `issuer`. */
+/** Creates a CA certificate in PEM format, either self-signed or cross-signed by `issuer`. */
 export function authorityCertificate(key: KeyObject, issuer = key): string {
   return certificate(key, issuer, [
     extension(x509.id_ce_basicConstraints, new x509.BasicConstraints({ cA: true }), true),
@@ -19,7 +19,7 @@ export function authorityCertificate(key: KeyObject, issuer = key): string {
   ]);
 }
 
-/** PEM for servers that clients reach at this IP address, and that are each other's clients too. */
+/** Creates a PEM certificate for an IP address. It also allows client authentication, for connections between peers. */
 export function serverCertificate(key: KeyObject, issuer: KeyObject, address: string): string {
   return certificate(key, issuer, [
     extension(
@@ -34,7 +34,7 @@ function certificate(key: KeyObject, issuer: KeyObject, extensions: x509.Extensi
   const serial = digest(publicOf(key), ...extensions.map((each) => Buffer.from(AsnConvert.serialize(each))));
   const tbsCertificate = new x509.TBSCertificate({
     version: x509.Version.v3,
-    // Positive, and without a leading zero.
+    // The leading 1 keeps the serial number positive and free of leading zeros.
     serialNumber: Uint8Array.of(1, ...serial).buffer,
     signature: ED25519,
     issuer: nameOf(issuer),
@@ -51,15 +51,15 @@ function certificate(key: KeyObject, issuer: KeyObject, extensions: x509.Extensi
     ]),
   });
   const signatureValue = Uint8Array.from(sign(null, Buffer.from(AsnConvert.serialize(tbsCertificate)), issuer)).buffer;
-  const whole = new x509.Certificate({ tbsCertificate, signatureAlgorithm: ED25519, signatureValue });
-  return new X509Certificate(Buffer.from(AsnConvert.serialize(whole))).toString();
+  const signed = new x509.Certificate({ tbsCertificate, signatureAlgorithm: ED25519, signatureValue });
+  return new X509Certificate(Buffer.from(AsnConvert.serialize(signed))).toString();
 }
 
 function extension(extnID: string, value: object, critical = false): x509.Extension {
   return new x509.Extension({ extnID, critical, extnValue: new OctetString(AsnConvert.serialize(value)) });
 }
 
-/** After its key: chains are built by names, and two authorities stand side by side. */
+/** Derives the name from the key, because chains are built by name and two CAs coexist during a rotation. */
 function nameOf(key: KeyObject): x509.Name {
   const value = new x509.AttributeValue({ utf8String: `ha-cluster-${digest(publicOf(key)).toString("hex")}` });
   return new x509.Name([
