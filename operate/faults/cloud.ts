@@ -2,27 +2,28 @@ import { Nova } from "../openstack/nova";
 import { type CloudAccess, CloudSession } from "../openstack/session";
 import { until } from "../poll";
 
-/** What can be done to a machine from below. */
+/** Hypervisor operations on a server. */
 export interface Cloud {
-  /** Pulls the plug: nothing on the machine gets to know. */
+  /** Cuts the power without a shutdown. */
   powerOff(machine: string): Promise<void>;
   powerOn(machine: string): Promise<void>;
-  /** Stops all its processors between two instructions. */
+  /** Pauses all virtual CPUs of the server. */
   freeze(machine: string): Promise<void>;
   thaw(machine: string): Promise<void>;
 }
 
-/** The machines of a project, by their names. */
+/** Controls the servers of an OpenStack project, addressed by name. */
 export async function openStackCloud(access: CloudAccess): Promise<Cloud> {
   const nova = new Nova(await CloudSession.open(access));
   const servers = await nova.servers();
-  const idOf = (machine: string): string => {
-    const named = servers.filter(({ name }) => name === machine);
-    if (named.length !== 1) throw new Error(`the cloud's project has ${named.length} servers called ${machine}`);
-    return named[0]!.id;
+  const findServerId = (machine: string): string => {
+    const matches = servers.filter(({ name }) => name === machine);
+    if (matches.length !== 1)
+      throw new Error(`expected one server named ${machine} in the OpenStack project, but found ${matches.length}`);
+    return matches[0]!.id;
   };
-  const reach = async (machine: string, status: string): Promise<void> => {
-    const id = idOf(machine);
+  const waitForStatus = async (machine: string, status: string): Promise<void> => {
+    const id = findServerId(machine);
     await until(
       `${machine} to be ${status}`,
       () => nova.status(id),
@@ -31,16 +32,17 @@ export async function openStackCloud(access: CloudAccess): Promise<Cloud> {
     );
   };
   return {
-    // OpenStack's stop is orderly; a hard reset is the nearest to a pulled plug: it comes back at once.
-    powerOff: async (machine) => nova.act(idOf(machine), { reboot: { type: "HARD" } }),
-    powerOn: (machine) => reach(machine, "ACTIVE"),
+    // OpenStack's stop action shuts down gracefully. A hard reboot is closest to a power loss, but restarts at once.
+    powerOff: async (machine) => nova.act(findServerId(machine), { reboot: { type: "HARD" } }),
+    powerOn: (machine) => waitForStatus(machine, "ACTIVE"),
     freeze: async (machine) => {
-      await nova.act(idOf(machine), { pause: null });
-      await reach(machine, "PAUSED");
+      await nova.act(findServerId(machine), { pause: null });
+      await waitForStatus(machine, "PAUSED");
     },
     thaw: async (machine) => {
-      if ((await nova.status(idOf(machine))) === "PAUSED") await nova.act(idOf(machine), { unpause: null });
-      await reach(machine, "ACTIVE");
+      if ((await nova.status(findServerId(machine))) === "PAUSED")
+        await nova.act(findServerId(machine), { unpause: null });
+      await waitForStatus(machine, "ACTIVE");
     },
   };
 }

@@ -1,10 +1,10 @@
 import type { Fleet } from "../fleet";
 import type { Cloud } from "./cloud";
 
-/** Where a fault happens: a cluster that is healthy, and who is active in it. */
+/** The healthy cluster that a fault is injected into. */
 export interface Field {
   fleet: Fleet;
-  /** Power and pause of machines, where the cloud that runs them can be asked. */
+  /** Powers off and pauses servers. Only set if the cloud API is available. */
   cloud?: Cloud;
   /** The load balancer that holds the VIPs. */
   active: string;
@@ -12,54 +12,59 @@ export interface Field {
   writer?: Writer;
 }
 
-/** The server that takes the writes of the database or of a store, and its services. */
+/** The server that accepts writes for the database or a store, and its systemd units. */
 export interface Writer {
   machine: string;
   units: string[];
 }
 
 export interface Fault {
-  /** For the command line; `a-z` and `-`. */
+  /** The name on the command line, in lowercase letters and hyphens. */
   name: string;
-  /** What it does, in words, as a sentence's end: "the active load balancer …". */
+  /** A description for the operator, as a lowercase clause such as "the active load balancer loses power". */
   does: string;
-  /** `planned`: no request may fail. `crash`: VRRP has to notice by itself. `writer`: its tier has to. `other`: nobody promises what it costs. */
-  kind: "planned" | "crash" | "writer" | "other";
-  /** What it needs beside SSH to the machines. */
-  needs?: "cloud";
-  /** The machines that it meets. */
-  hits(field: Field): string[];
   /**
-   * Makes it happen and comes back once it has, or is bound to within seconds. It ends after `seconds` at the latest, also
-   * when nobody can reach the machine, unless it {@link needs} the cloud.
+   * Selects the guarantees to check. `planned`: no request may fail. `crash`: VRRP must detect the failure. `writer`:
+   * the database or store must fail over. `other`: the length of the outage is not guaranteed.
    */
-  inject(field: Field, seconds: number): Promise<Heal>;
+  kind: "planned" | "crash" | "writer" | "other";
+  /** Set if the fault needs the cloud API in addition to SSH. */
+  needs?: "cloud";
+  /** Returns the servers that the fault affects. */
+  hits(context: Field): string[];
+  /**
+   * Injects the fault. Resolves once the fault has started or is scheduled to start within seconds. Unless it {@link
+   * needs} the cloud, the fault reverts itself after `seconds`, even if the server is unreachable.
+   */
+  inject(context: Field, seconds: number): Promise<Heal>;
 }
 
-/** Puts everything back, and waits until that is done. May be called again. */
+/** Reverts a fault and waits until that is complete. Safe to call more than once. */
 export type Heal = () => Promise<Moments>;
 
-/** When the first machine was hit, and when the last one was put back; milliseconds since the epoch. */
+/** When the fault started on the first server and was reverted on the last, in milliseconds since the epoch. */
 export interface Moments {
   began: number;
   healed: number;
 }
 
-/** The machines of a datacenter, load balancers last: others are reached by way of them. */
+/** Lists the servers of a datacenter. Load balancers come last, because they are the jump hosts for the others. */
 export function machinesOf(fleet: Fleet, datacenter: string): string[] {
-  const there = fleet.names().filter((name) => fleet.outputs.servers[name]!.datacenter === datacenter);
+  const servers = fleet.names().filter((name) => fleet.outputs.servers[name]!.datacenter === datacenter);
   const isBalancer = (name: string): boolean => fleet.outputs.servers[name]!.role === "load-balancer";
-  return [...there.filter((name) => !isBalancer(name)), ...there.filter(isBalancer)];
+  return [...servers.filter((name) => !isBalancer(name)), ...servers.filter(isBalancer)];
 }
 
 export function datacenterOf(fleet: Fleet, machine: string): string {
   return fleet.outputs.servers[machine]!.datacenter;
 }
 
-/** The datacenters but a witness in order, beginning with the one after this machine's. */
+/**
+ * Lists the other datacenters that have a load balancer, in cyclic order starting after the datacenter of `machine`.
+ */
 export function otherDatacenters(fleet: Fleet, machine: string): string[] {
-  const own = datacenterOf(fleet, machine);
+  const ownDatacenter = datacenterOf(fleet, machine);
   const all = [...new Set(fleet.names("load-balancer").map((name) => datacenterOf(fleet, name)))].sort();
-  const at = all.indexOf(own);
-  return [...all.slice(at + 1), ...all.slice(0, at)];
+  const ownIndex = all.indexOf(ownDatacenter);
+  return [...all.slice(ownIndex + 1), ...all.slice(0, ownIndex)];
 }

@@ -1,21 +1,22 @@
 import type { Scripts } from "./unit";
 
-/** Hardware addresses. */
 export type Cards = string[];
 
-/** nftables of its own, so that taking it away leaves everybody else's as it was. */
+/** Faults use their own nftables table, so that deleting it leaves all other rules intact. */
 const TABLE = "ha_cluster_fault";
 const EARLY = "priority -300; policy accept;";
 
 const REMOVE = ["inet", "netdev"].map((family) => `nft delete table ${family} ${TABLE} 2>/dev/null || :`).join("\n");
 
-/** Shell that sets `interface` to the one that has this address. */
+/** Returns shell code that sets `$interface` to the network interface with this address. */
 export function ownInterface(address: string): string {
   return `interface=$(ip -oneline address show | awk -v address='${address}' 'index($4, address "/") == 1 { print $2 }')
 [ -n "$interface" ]`;
 }
 
-/** Rules by protocol, for what comes in and what goes out; they may use `$interface`, as `prepare` sets it. */
+/**
+ * Filters incoming and outgoing IP packets with nftables rules. The rules may use `$interface` if `prepare` sets it.
+ */
 export function filtered(prepare: string, rules: { in: string; out: string }): Scripts {
   return {
     begin: `${prepare}
@@ -35,10 +36,10 @@ END_OF_RULES`,
   };
 }
 
-/** Shell for the interfaces of a machine as nftables wants to have them listed. */
+/** Shell code that sets `$devices` to all interfaces except loopback, in nftables list syntax. */
 const DEVICES = `devices=$(ls /sys/class/net | grep -vx lo | sed 's/.*/"&"/' | paste -sd,)`;
 
-/** Rules of all interfaces together, in a table that sees frames of every protocol. */
+/** Installs chains for all interfaces in a netdev table, which filters frames of every protocol. */
 function ofFrames(chains: string): Scripts {
   return {
     begin: `${DEVICES}
@@ -59,47 +60,48 @@ function incoming(rule: string): string {
 }
 
 /**
- * Nothing passes but to and from these cards. It also stops ARP, which no inet table sees: a master that is cut off but
- * goes on announcing the VIPs would still draw the traffic. Outgoing frames are filtered by Linux 5.16 or later only.
+ * Drops all frames except those to and from the given MAC addresses. This includes ARP, which an inet table cannot
+ * filter: a partitioned master that kept announcing the VIPs would still attract traffic. Egress filtering requires
+ * Linux 5.16 or later.
  *
- * @param addresses of the same machines: who asks for them may ask everybody (ARP)
+ * @param addresses the IP addresses of the same servers, for which ARP broadcasts stay allowed
  */
-export function cutOff(cards: Cards, addresses: readonly string[]): Scripts {
-  return ofFrames(`${incoming(`ether saddr != { ${cards.join(", ")} } drop`)}    chain out {
+export function cutOff(macs: Cards, addresses: readonly string[]): Scripts {
+  return ofFrames(`${incoming(`ether saddr != { ${macs.join(", ")} } drop`)}    chain out {
         type filter hook egress devices = { $devices } ${EARLY}
-        ether daddr { ${cards.join(", ")} } accept
+        ether daddr { ${macs.join(", ")} } accept
         arp daddr ip { ${addresses.join(", ")} } accept
         drop
     }
 `);
 }
 
-/** Nothing from these cards comes in. */
-export function dropFrom(cards: Cards): Scripts {
-  return ofFrames(incoming(`ether saddr { ${cards.join(", ")} } drop`));
+/** Drops all incoming frames from the given MAC addresses. */
+export function dropFrom(macs: Cards): Scripts {
+  return ofFrames(incoming(`ether saddr { ${macs.join(", ")} } drop`));
 }
 
 /**
- * Setting an interface down takes its IPv6 addresses and all its routes away, which losing a cable does not: what was there
- * is noted and comes back, but for VIPs, which are keepalived's to set.
+ * Simulates an unplugged cable. Unlike a real one, setting the interface down removes its IPv6 addresses and routes, so
+ * the scripts save and restore them. VIPs are not restored, because keepalived manages them.
  */
 export function linkDown(address: string): Scripts {
-  const notes = "/run/ha-cluster-fault";
+  const stateDirectory = "/run/ha-cluster-fault";
   return {
     begin: `${ownInterface(address)}
-echo "$interface" >${notes}/interface
+echo "$interface" >${stateDirectory}/interface
 ip -oneline -6 address show dev "$interface" scope global | awk '{ print $4 }' | while read -r each; do
     grep -qsF " $each" /etc/ha-cluster/vips || echo "$each"
-done >${notes}/addresses
-ip -4 route show default dev "$interface" | sed 's/^/-4 /' >${notes}/routes
-ip -6 route show default dev "$interface" | sed 's/^/-6 /' >>${notes}/routes
+done >${stateDirectory}/addresses
+ip -4 route show default dev "$interface" | sed 's/^/-4 /' >${stateDirectory}/routes
+ip -6 route show default dev "$interface" | sed 's/^/-6 /' >>${stateDirectory}/routes
 ip link set "$interface" down`,
-    end: `interface=$(cat ${notes}/interface)
+    end: `interface=$(cat ${stateDirectory}/interface)
 ip link set "$interface" up
-while read -r each; do ip -6 address replace "$each" dev "$interface" nodad; done <${notes}/addresses
+while read -r each; do ip -6 address replace "$each" dev "$interface" nodad; done <${stateDirectory}/addresses
 while read -r family route; do
     # shellcheck disable=SC2086 # words of a route
     ip $family route replace $route dev "$interface"
-done <${notes}/routes`,
+done <${stateDirectory}/routes`,
   };
 }

@@ -4,11 +4,12 @@ import { powerFaults } from "./power";
 import { processFaults } from "./processes";
 import { writerFaults } from "./writer";
 
-/** All faults, mild ones first. */
+/** All faults that a drill can inject, least disruptive first. */
 export const faults: readonly Fault[] = [...processFaults, ...powerFaults, ...networkFaults, ...writerFaults];
 
 export function faultByName(name: string): Fault {
   const found = faults.find((fault) => fault.name === name);
-  if (!found) throw new Error(`there is no fault ${name}; there are ${faults.map((fault) => fault.name).join(", ")}`);
+  if (!found)
+    throw new Error(`Unknown fault ${name}. Available faults: ${faults.map((fault) => fault.name).join(", ")}`);
   return found;
 }

@@ -3,7 +3,7 @@ import { datacenterOf, type Fault, machinesOf, otherDatacenters } from "./fault"
 import { onMachines, same } from "./onMachines";
 import { cutOff, dropFrom, filtered, linkDown, ownInterface, type Cards } from "./filters";
 
-/** What happens to cables, filters and whole datacenters. */
+/** Faults of network links, firewalls and whole datacenters. */
 export const networkFaults: Fault[] = [
   onMachines({
     name: "link-down",
@@ -14,7 +14,7 @@ export const networkFaults: Fault[] = [
   }),
   onMachines({
     name: "ipv6-broken",
-    does: "nothing of IPv6 passes the active load balancer's external interface any more, while IPv4 does",
+    does: "the active load balancer's external interface drops all IPv6 traffic, while IPv4 keeps working",
     kind: "other",
     hits: ({ active }) => [active],
     scripts: ({ fleet, active }) =>
@@ -28,7 +28,7 @@ export const networkFaults: Fault[] = [
   }),
   onMachines({
     name: "vrrp-filtered",
-    does: "a firewall swallows VRRP to and from the active load balancer, and nothing else",
+    does: "a firewall drops only the VRRP traffic to and from the active load balancer",
     kind: "other",
     hits: ({ active }) => [active],
     scripts: ({ active }) =>
@@ -36,38 +36,38 @@ export const networkFaults: Fault[] = [
   }),
   onMachines({
     name: "datacenter-cut-off",
-    does: "the active load balancer's datacenter is cut off from everything outside of it",
+    does: "the active load balancer's datacenter is partitioned from all other networks",
     kind: "crash",
     hits: ({ fleet, active }) => machinesOf(fleet, datacenterOf(fleet, active)),
     scripts: async ({ fleet, active }) => {
       const machines = machinesOf(fleet, datacenterOf(fleet, active));
-      const cards = await cardsOf(fleet, machines);
+      const macs = await cardsOf(fleet, machines);
       const addresses = machines.map((name) => fleet.outputs.servers[name]!.internal);
-      return same(machines, cutOff(cards, addresses));
+      return same(machines, cutOff(macs, addresses));
     },
   }),
   onMachines({
     name: "datacenters-apart",
-    does: "the active load balancer's datacenter and the next one lose each other, while the third sees both",
+    does: "the active load balancer's datacenter is partitioned from the next one, while the third can reach both",
     kind: "other",
     hits: ({ fleet, active }) => [
       ...machinesOf(fleet, datacenterOf(fleet, active)),
       ...machinesOf(fleet, otherDatacenters(fleet, active)[0]!),
     ],
     scripts: async ({ fleet, active }) => {
-      const one = machinesOf(fleet, datacenterOf(fleet, active));
-      const other = machinesOf(fleet, otherDatacenters(fleet, active)[0]!);
-      const [cards, otherCards] = [await cardsOf(fleet, one), await cardsOf(fleet, other)];
-      return new Map([...same(one, dropFrom(otherCards)), ...same(other, dropFrom(cards))]);
+      const activeSide = machinesOf(fleet, datacenterOf(fleet, active));
+      const otherSide = machinesOf(fleet, otherDatacenters(fleet, active)[0]!);
+      const [macs, otherMacs] = [await cardsOf(fleet, activeSide), await cardsOf(fleet, otherSide)];
+      return new Map([...same(activeSide, dropFrom(otherMacs)), ...same(otherSide, dropFrom(macs))]);
     },
   }),
   onMachines({
     name: "app-servers-gone",
-    does: "all application servers of the active load balancer's datacenter stop answering",
+    does: "all application servers in the active load balancer's datacenter stop responding",
     kind: "other",
     hits: ({ fleet, active }) => appServers(fleet, datacenterOf(fleet, active)),
     scripts: ({ fleet, active }) =>
-      // SSH stays, as a way to end it.
+      // Keep SSH open so that the fault can be reverted.
       same(
         appServers(fleet, datacenterOf(fleet, active)),
         filtered("", { in: "tcp dport != 22 drop", out: "tcp sport != 22 drop" }),
@@ -84,9 +84,9 @@ function appServers(fleet: Fleet, datacenter: string): string[] {
   return fleet.names("app-server").filter((name) => servers[name]!.datacenter === datacenter);
 }
 
-/** The hardware addresses of machines. */
+/** Returns the sorted MAC addresses of the servers, excluding loopback. */
 async function cardsOf(fleet: Fleet, machines: readonly string[]): Promise<Cards> {
-  const said = await Promise.all(machines.map((name) => fleet.must(name, "cat /sys/class/net/*/address")));
+  const outputs = await Promise.all(machines.map((name) => fleet.must(name, "cat /sys/class/net/*/address")));
   const loopback = "00:00:00:00:00:00";
-  return [...new Set(said.join("\n").split(/\s+/))].filter((card) => card !== "" && card !== loopback).sort();
+  return [...new Set(outputs.join("\n").split(/\s+/))].filter((mac) => mac !== "" && mac !== loopback).sort();
 }

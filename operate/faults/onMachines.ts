@@ -2,70 +2,78 @@ import { type Fleet, SSH_FAILED } from "../fleet";
 import type { Fault, Field, Heal, Moments } from "./fault";
 import { HOME, prepareScript, startScript, stopScript, type Scripts } from "./unit";
 
-/** Seconds from asking until the fault begins, on all machines at once. */
+/** The delay between scheduling a fault and its simultaneous start on all servers. */
 const LEAD = 2.5;
 
 interface Definition {
   name: string;
   does: string;
   kind: Fault["kind"];
-  hits: (field: Field) => string[];
-  /** What makes and what undoes it, in shell, for each machine that is hit. */
-  scripts: (field: Field) => Promise<Map<string, Scripts>> | Map<string, Scripts>;
+  hits: (context: Field) => string[];
+  /** Returns the shell scripts that inject and revert the fault, for each affected server. */
+  scripts: (context: Field) => Promise<Map<string, Scripts>> | Map<string, Scripts>;
 }
 
-/** A fault that the machines make themselves, and end themselves. */
+/** Defines a fault that each affected server injects and reverts by itself, through a systemd unit. */
 export function onMachines({ scripts, ...fault }: Definition): Fault {
   return {
     ...fault,
-    async inject(field: Field, seconds: number): Promise<Heal> {
-      const plan = await scripts(field);
-      const { fleet } = field;
-      const machines = [...plan.keys()];
-      const heal = once(() => undo(fleet, machines, Date.now() / 1000 + seconds + 60));
+    async inject(context: Field, seconds: number): Promise<Heal> {
+      const scriptsByServer = await scripts(context);
+      const { fleet } = context;
+      const machines = [...scriptsByServer.keys()];
+      const revert = once(() => undo(fleet, machines, Date.now() / 1000 + seconds + 60));
       try {
-        // It takes a busy machine seconds, so the moment is chosen afterwards: one machine's fault cuts the way to the next.
-        await allEnded([...plan].map(([machine, each]) => fleet.must(machine, prepareScript(each, seconds))));
+        // Preparing can take seconds on a busy server, so choose the start time afterwards. All servers must be
+        // scheduled before then, because the fault on one server can block SSH access to the next.
+        await allEnded(
+          [...scriptsByServer].map(([machine, each]) => fleet.must(machine, prepareScript(each, seconds))),
+        );
         const at = Date.now() / 1000 + LEAD;
         await allEnded(machines.map((machine) => start(fleet, machine, at)));
       } catch (error) {
-        await heal().catch(() => undefined);
+        await revert().catch(() => undefined);
         throw error;
       }
-      return heal;
+      return revert;
     },
   };
 }
 
 async function start(fleet: Fleet, machine: string, at: number): Promise<void> {
   const { code, stderr } = await fleet.run(machine, startScript(at), { seconds: 20 });
-  // The fault itself may have swallowed the answer. Whether it began is read on the machine in the end.
+  // The fault may already have cut the SSH connection. Whether it started is checked when it is reverted.
   if (code === 0 || (code === SSH_FAILED && Date.now() / 1000 >= at)) return;
   throw new Error(`the fault could not be started on ${machine}: ${stderr.trim()}`);
 }
 
-/** Fails only when all have ended: what is still on its way would begin after it was put back. */
+/**
+ * Like `Promise.all`, but waits for every step before rejecting. A pending step could otherwise start the fault after
+ * it was reverted.
+ */
 async function allEnded(steps: Promise<unknown>[]): Promise<void> {
   await Promise.allSettled(steps);
   await Promise.all(steps);
 }
 
-/** The same for every machine that is hit. */
+/** Assigns the same scripts to every server. */
 export function same(machines: readonly string[], scripts: Scripts): Map<string, Scripts> {
   return new Map(machines.map((machine) => [machine, scripts]));
 }
 
-/** Ends it on each machine as soon as that can be reached, and reads there when it began and ended. */
+/** Reverts the fault on each server as soon as it is reachable, and returns the start and end times recorded there. */
 async function undo(fleet: Fleet, machines: readonly string[], deadline: number): Promise<Moments> {
   const all = await Promise.all(machines.map((machine) => undoOn(fleet, machine, deadline)));
-  const moments = all.filter((each) => each !== undefined);
-  if (moments.length < all.length) {
+  const times = all.filter((each) => each !== undefined);
+  if (times.length < all.length) {
     const missing = machines.filter((_, index) => all[index] === undefined);
-    throw new Error(`the fault never began on ${missing.join(", ")}: see journalctl -u ha-cluster-fault there`);
+    throw new Error(
+      `the fault never started on ${missing.join(", ")}. To see why, run there: journalctl -u ha-cluster-fault`,
+    );
   }
   return {
-    began: Math.min(...moments.map(({ began }) => began)),
-    healed: Math.max(...moments.map(({ healed }) => healed)),
+    began: Math.min(...times.map(({ began }) => began)),
+    healed: Math.max(...times.map(({ healed }) => healed)),
   };
 }
 
@@ -78,7 +86,7 @@ async function undoOn(fleet: Fleet, machine: string, deadline: number): Promise<
     }
     if (Date.now() / 1000 > deadline)
       throw new Error(
-        `${machine} can't be reached to end the fault, which should have ended by itself (${HOME}): ${stderr.trim()}`,
+        `Cannot reach ${machine} to revert the fault: ${stderr.trim()}. The fault should have expired by itself; see ${HOME} on that server.`,
       );
     await new Promise((resolve) => setTimeout(resolve, 300));
   }

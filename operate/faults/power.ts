@@ -1,17 +1,17 @@
 import type { Cloud } from "./cloud";
 import type { Fault, Field, Heal } from "./fault";
 
-/** What happens to a whole machine; only the cloud below it can do that. */
+/** Faults of a whole server, which require the cloud API. */
 export const powerFaults: Fault[] = [
   byCloud(
     "power-off",
-    "the active load balancer loses its power",
+    "the active load balancer loses power",
     (cloud, machine) => cloud.powerOff(machine),
     (cloud, machine) => cloud.powerOn(machine),
   ),
   byCloud(
     "frozen",
-    "the active load balancer freezes: it stops between two instructions, and goes on later as if nothing had been",
+    "the active load balancer is paused by the hypervisor and later resumed",
     (cloud, machine) => cloud.freeze(machine),
     (cloud, machine) => cloud.thaw(machine),
   ),
@@ -19,26 +19,26 @@ export const powerFaults: Fault[] = [
 
 function byCloud(
   name: string,
-  does: string,
-  begin: (cloud: Cloud, machine: string) => Promise<void>,
-  end: (cloud: Cloud, machine: string) => Promise<void>,
+  description: string,
+  inject: (cloud: Cloud, machine: string) => Promise<void>,
+  revert: (cloud: Cloud, machine: string) => Promise<void>,
 ): Fault {
   return {
     name,
-    does,
+    does: description,
     kind: "crash",
     needs: "cloud",
     hits: ({ active }) => [active],
     async inject({ cloud, active }: Field): Promise<Heal> {
-      if (!cloud) throw new Error(`${name} needs the cloud that runs ${active}`);
+      if (!cloud) throw new Error(`the fault ${name} requires access to the cloud API that manages ${active}`);
       const began = Date.now();
-      let healed: number | undefined;
+      let revertedAt: number | undefined;
       const heal: Heal = async () => {
-        if (healed === undefined) await end(cloud, active);
-        return { began, healed: (healed ??= Date.now()) };
+        if (revertedAt === undefined) await revert(cloud, active);
+        return { began, healed: (revertedAt ??= Date.now()) };
       };
       try {
-        await begin(cloud, active);
+        await inject(cloud, active);
       } catch (error) {
         await heal().catch(() => undefined);
         throw error;

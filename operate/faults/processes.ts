@@ -2,18 +2,18 @@ import type { Fault } from "./fault";
 import { onMachines, same } from "./onMachines";
 import { kill } from "./unit";
 
-/** What happens to daemons, while the machine and its network are fine. */
+/** Faults of individual daemons, which leave the server and its network working. */
 export const processFaults: Fault[] = [
   onMachines({
     name: "nothing",
-    does: "nothing happens at all, to see what the cluster and the measuring do by themselves",
+    does: "no fault is injected, to measure a baseline",
     kind: "planned",
     hits: () => [],
     scripts: ({ active }) => same([active], { begin: ":", end: ":" }),
   }),
   onMachines({
     name: "planned",
-    does: "the active load balancer is marked for maintenance, and hands over (a planned handover)",
+    does: "the active load balancer enters maintenance mode and hands over its VIPs",
     kind: "planned",
     hits: ({ active }) => [active],
     scripts: ({ active }) =>
@@ -24,21 +24,21 @@ export const processFaults: Fault[] = [
   }),
   onMachines({
     name: "keepalived-killed",
-    does: "all processes of the active load balancer's keepalived are killed at once (SIGKILL)",
+    does: "all keepalived processes on the active load balancer are killed (SIGKILL)",
     kind: "crash",
     hits: ({ active }) => [active],
     scripts: ({ active }) => same([active], { begin: kill("KILL", "keepalived"), end: "systemctl start keepalived" }),
   }),
   onMachines({
     name: "haproxy-killed",
-    does: "all processes of the active load balancer's haproxy are killed at once (SIGKILL)",
+    does: "all HAProxy processes on the active load balancer are killed (SIGKILL)",
     kind: "other",
     hits: ({ active }) => [active],
     scripts: ({ active }) => same([active], { begin: kill("KILL", "haproxy"), end: "systemctl start haproxy" }),
   }),
   onMachines({
     name: "haproxy-stopped",
-    does: "the active load balancer's haproxy hangs (SIGSTOP): it still has its sockets, and answers nobody",
+    does: "HAProxy on the active load balancer hangs (SIGSTOP), keeping its sockets open without responding",
     kind: "other",
     hits: ({ active }) => [active],
     scripts: ({ active }) => same([active], { begin: kill("STOP", "haproxy"), end: kill("CONT", "haproxy") }),

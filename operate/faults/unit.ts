@@ -1,27 +1,27 @@
-/** Shell, run as root. */
+/** The shell scripts that inject and revert a fault. Both run as root. */
 export interface Scripts {
   begin: string;
-  /** Runs in any case, also when `begin` failed half-way: it has to pass over what is not there. */
+  /** Always runs, even if `begin` failed halfway, so it must tolerate missing state. */
   end: string;
 }
 
-/** In memory: nothing of a fault survives a reboot. */
+/** On tmpfs, so that no fault survives a reboot. */
 export const HOME = "/run/ha-cluster-fault";
 const UNIT = "ha-cluster-fault.service";
 
 /**
- * Shell that tells systemd how to make a fault, and to undo it `seconds` later, or when it is stopped before: also on a
- * machine that nobody can reach any more. Nothing happens until {@link startScript}.
+ * Returns shell code that installs a systemd unit for the fault. The unit reverts the fault after `seconds` or when
+ * stopped, even if the server has become unreachable. Use {@link startScript} to start it.
  */
 export function prepareScript({ begin, end }: Scripts, seconds: number): string {
-  const patience = 15;
+  const graceSeconds = 15;
   return `set -eu
 systemctl stop ${UNIT} 2>/dev/null || :
 rm -rf ${HOME}
 mkdir -m 0700 ${HOME}
 ${file(
   `${HOME}/run`,
-  `wait=$(date +%s.%N | awk -v at="$(cat ${HOME}/at)" '{ wait = at - $1; if (wait > ${patience}) exit 1; print (wait > 0 ? wait : 0) }')
+  `wait=$(date +%s.%N | awk -v at="$(cat ${HOME}/at)" '{ wait = at - $1; if (wait > ${graceSeconds}) exit 1; print (wait > 0 ? wait : 0) }')
 sleep "$wait"
 date +%s%3N >${HOME}/began.new
 ${begin}
@@ -41,17 +41,17 @@ Description=A fault made on purpose, to see the cluster survive it; ends by itse
 [Service]
 ExecStart=/bin/sh -eu ${HOME}/run
 ExecStopPost=/bin/sh ${HOME}/end
-RuntimeMaxSec=${seconds + patience}`,
+RuntimeMaxSec=${seconds + graceSeconds}`,
 )}
 systemctl daemon-reload`;
 }
 
-/** @param at when the fault that was prepared begins: seconds since the epoch, by the machine's clock */
+/** Returns shell code that starts the prepared fault at time `at`, in seconds since the epoch on the server's clock. */
 export function startScript(at: number): string {
   return `echo ${at.toFixed(3)} >${HOME}/at && systemctl start --no-block ${UNIT}`;
 }
 
-/** Shell that ends the fault, waits until that is done, and prints when it had begun and ended, in milliseconds. */
+/** Returns shell code that reverts the fault, waits for that, and prints its start and end times in milliseconds. */
 export function stopScript(): string {
   return `systemctl stop ${UNIT} 2>/dev/null || :
 cat ${HOME}/began ${HOME}/ended 2>/dev/null || echo never
@@ -62,7 +62,7 @@ if [ -e /run/systemd/system/${UNIT} ]; then
 fi`;
 }
 
-/** Shell that signals every process of these units; the default of KillMode does not matter here. */
+/** Returns shell code that signals every process of the given systemd units, regardless of their KillMode. */
 export function kill(signal: string, units: string): string {
   return `systemctl kill --kill-who=all --signal=SIG${signal} ${units}`;
 }

@@ -8,51 +8,54 @@ import { type Lane, type Record, SILENT, type Vip } from "./record";
 import { Watch } from "./watch";
 import { type DrilledTier, writerOf } from "./writes";
 
-/** A cluster, and where it is looked at from. */
+/** The cluster to run a drill on, and how to measure it. */
 export interface Setting {
   fleet: Fleet;
   cloud?: Cloud;
   vips: Vip[];
   targets: Target[];
-  /** How to run a command where clients are; here unless given. */
+  /** Wraps the traffic generator's command to run it on another host. By default it runs locally. */
   via?: TrafficOptions["via"];
-  /** New connections a second to each target; 50 unless given. Gaps are known no better than the time between two. */
+  /** New connections per second to each target (default 50). This limits the resolution of the measured gaps. */
   perSecond?: number;
-  /** Addresses that an internal server asks for an echo: one outside, one of the gateway. */
+  /** The addresses that an internal server pings: an external one, and the gateway. */
   pings: string[];
-  /** Whose writer is meant: given with faults of that kind, and with no others. */
+  /** The database or store whose writer is targeted. Set only for faults of the kind `writer`. */
   tier?: DrilledTier;
-  /** Seconds for which a fault lasts; see {@link holdOf}. */
+  /** The duration of the fault in seconds. See {@link holdOf}. */
   hold?: number;
-  /** Told what is being done, for people who wait. */
+  /** Receives progress messages. */
   say?: (text: string) => void;
-  /** Ends a fault before its time; everything is put back all the same. */
+  /** Ends the drill early. The fault is still reverted. */
   signal?: AbortSignal;
 }
 
 export interface Trial {
   record: Record;
-  /** How the cluster stood in the end. */
+  /** The health of the cluster after the drill. */
   after: Health;
 }
 
-/** The cluster is not fit for a fault: nothing was done. */
+/** Thrown before any fault is injected if the cluster is already unhealthy. */
 export class Sick extends Error {
   constructor(readonly problems: string[]) {
-    super(`the cluster is not healthy, so nothing was done:\n${problems.map((each) => `  ${each}`).join("\n")}`);
+    super(`The cluster is not healthy, so no fault was injected:\n${problems.map((each) => `  ${each}`).join("\n")}`);
   }
 }
 
-/** Seconds that a cluster gets to be healthy again, and for which it is watched from then on. */
+/** How long the cluster may take to recover, and how long it is observed afterwards. */
 const RECOVERY = 90;
 const AFTERWARDS = 5;
 
-/** Seconds; 10 unless given. A writer that was back before the others had to take over would prove nothing. */
+/**
+ * Returns the duration of the fault (default 10 s). Writer faults last longer than the guaranteed failover time,
+ * because a writer that returned sooner would not test the failover.
+ */
 export function holdOf({ hold = 10, tier }: Pick<Setting, "hold" | "tier">): number {
   return tier ? Math.max(hold, Math.ceil(tier.promised.seconds) + 4) : hold;
 }
 
-/** Who is active and who writes. @throws Sick */
+/** Finds the active load balancer and the writer. @throws {@link Sick} if the cluster is unhealthy */
 export async function fieldOf({
   fleet,
   cloud,
@@ -64,49 +67,62 @@ export async function fieldOf({
   return { fleet, active, cloud, writer: tier && (await writerOf(fleet, active, tier)) };
 }
 
-/** Makes one fault, watches, puts it back, and looks whether the cluster is as it was. */
-export async function conduct(setting: Setting, fault: Fault): Promise<Trial> {
-  const { fleet, vips, targets, tier, say = () => undefined } = setting;
-  const hold = holdOf(setting);
-  const field = await fieldOf(setting);
-  const { active } = field;
-  const hit = fault.hits(field);
+/** Injects one fault, measures its effect, reverts it, and checks that the cluster recovers. */
+export async function conduct(setup: Setting, fault: Fault): Promise<Trial> {
+  const { fleet, vips, targets, tier, say: log = () => undefined } = setup;
+  const hold = holdOf(setup);
+  const context = await fieldOf(setup);
+  const { active } = context;
+  const affected = fault.hits(context);
   const seconds = hold + RECOVERY + 120;
-  const inside = insideOf(fleet, hit);
-  const writing = tier && { tier, from: tier.servers.find((name) => ![...hit, inside].includes(name))! };
-  const watch = await Watch.start(fleet, { inside, pings: setting.pings, writing, seconds });
+  const pingSource = insideOf(fleet, affected);
+  const writing = tier && { tier, from: tier.servers.find((name) => ![...affected, pingSource].includes(name))! };
+  const watch = await Watch.start(fleet, { inside: pingSource, pings: setup.pings, writing, seconds });
   const traffic = Traffic.start(targets, {
-    perSecond: setting.perSecond ?? 50,
-    ...(setting.via ? { via: setting.via } : {}),
+    perSecond: setup.perSecond ?? 50,
+    ...(setup.via ? { via: setup.via } : {}),
   });
   try {
     await until(
-      "every address to answer for a second",
+      "every address to respond for one second",
       () => Promise.resolve(lastErrors(traffic)),
-      () => traffic.steady(setting.perSecond ?? 50),
+      () => traffic.steady(setup.perSecond ?? 50),
       { seconds: 30 },
     );
-    say(`${fault.name}: ${fault.does} (${field.writer?.machine ?? active})`);
-    const moments = await during(fault, field, hold, setting.signal, say);
-    const after = await recovery(setting, watch, active, seconds);
+    log(`${fault.name}: ${fault.does} (${context.writer?.machine ?? active})`);
+    const faultTimes = await during(fault, context, hold, setup.signal, log);
+    const after = await recovery(setup, watch, active, seconds);
     const attempts = await traffic.stop();
-    const watched = await watch.stop();
+    const probeResults = await watch.stop();
     const { name, does, kind } = fault;
     const ended = Date.now();
-    const record = { fault: { name, does, kind }, active, hit, vips, attempts, ...watched, ended, lag: traffic.lag };
-    // What the cloud was asked for happens a while later: when, the machine's last word tells.
-    const began = (fault.needs === "cloud" && lastWord(watched.lanes, active, moments)) || moments.began;
-    return { record: { ...record, began, healed: moments.healed }, after };
+    const record = {
+      fault: { name, does, kind },
+      active,
+      hit: affected,
+      vips,
+      attempts,
+      ...probeResults,
+      ended,
+      lag: traffic.lag,
+    };
+    // The cloud carries out a request after a delay, so the server's last sample gives a more exact start time.
+    const began = (fault.needs === "cloud" && lastWord(probeResults.lanes, active, faultTimes)) || faultTimes.began;
+    return { record: { ...record, began, healed: faultTimes.healed }, after };
   } catch (error) {
     await traffic.stop().catch(() => undefined);
     await watch.stop().catch(() => undefined);
-    const { problems: left } = await healthy(fleet, vips);
-    say(left.length === 0 ? "the cluster is healthy" : `the cluster is not as before:\n${left.join("\n")}`);
+    const { problems: remainingProblems } = await healthy(fleet, vips);
+    log(
+      remainingProblems.length === 0
+        ? "The cluster is healthy."
+        : `The cluster has not recovered:\n${remainingProblems.join("\n")}`,
+    );
     throw error;
   }
 }
 
-/** When a machine was last heard of before it fell silent during a fault. */
+/** Returns the time of a server's last sample before it stopped reporting during the fault. */
 function lastWord(lanes: readonly Lane[], machine: string, { began, healed }: Moments): number | undefined {
   const { samples } = lanes.find((lane) => lane.machine === machine)!;
   return samples.findLast(
@@ -114,41 +130,46 @@ function lastWord(lanes: readonly Lane[], machine: string, { began, healed }: Mo
   )?.at;
 }
 
-/** Holds the fault for its time, or until interrupted; it is put back in any case. */
+/** Injects the fault for `hold` seconds or until interrupted, and always reverts it. */
 async function during(
   fault: Fault,
-  field: Field,
+  context: Field,
   hold: number,
   signal: AbortSignal | undefined,
-  say: (text: string) => void,
+  log: (text: string) => void,
 ): Promise<Moments> {
   signal?.throwIfAborted();
-  const heal: Heal = await fault.inject(field, hold);
+  const revert: Heal = await fault.inject(context, hold);
   try {
     await pause(hold + 2.5, signal);
   } finally {
-    say("putting it back");
-    await heal();
+    log("Reverting the fault");
+    await revert();
   }
-  return heal();
+  return revert();
 }
 
-async function recovery({ fleet, vips, say }: Setting, watch: Watch, active: string, seconds: number): Promise<Health> {
-  say?.("waiting until everything is as before");
+async function recovery(
+  { fleet, vips, say: log }: Setting,
+  watch: Watch,
+  active: string,
+  seconds: number,
+): Promise<Health> {
+  log?.("Waiting for the cluster to recover");
   await until(
-    `${active} to be reached again`,
+    `${active} to be reachable again`,
     () => fleet.run(active, "true", { seconds: 10 }),
     ({ code }) => code === 0,
     { seconds: RECOVERY },
   );
   await watch.again(active, seconds);
   const last = await healthy(fleet, vips);
-  // Whatever takes VIPs away again, or leaves a neighbour with a stale entry, takes some seconds to show.
+  // A second VIP move or a stale neighbour cache entry takes a few seconds to show.
   await pause(AFTERWARDS);
   return last.problems.length > 0 ? last : healthOf(fleet, vips);
 }
 
-/** Waits until the cluster is healthy; how it stood in the end, if it did not become so. */
+/** Waits until the cluster is healthy or the timeout expires, and returns the last health status. */
 async function healthy(fleet: Fleet, vips: readonly Vip[]): Promise<Health> {
   let last: Health = { problems: [] };
   await until(
@@ -160,9 +181,9 @@ async function healthy(fleet: Fleet, vips: readonly Vip[]): Promise<Health> {
   return last;
 }
 
-/** An internal server that the fault leaves alone, and so does the load balancer that it is reached by. */
-function insideOf(fleet: Fleet, hit: readonly string[]): string | undefined {
-  const datacenters = new Set(hit.map((name) => datacenterOf(fleet, name)));
+/** Chooses an internal server outside the affected datacenters, so that it and its jump host stay reachable. */
+function insideOf(fleet: Fleet, affected: readonly string[]): string | undefined {
+  const datacenters = new Set(affected.map((name) => datacenterOf(fleet, name)));
   return [...fleet.names("app-server"), ...fleet.names("database")].find(
     (name) => !datacenters.has(datacenterOf(fleet, name)),
   );
@@ -178,7 +199,7 @@ function pause(seconds: number, signal?: AbortSignal): Promise<void> {
     const timer = setTimeout(resolve, seconds * 1000);
     const stop = (): void => {
       clearTimeout(timer);
-      reject(new Error("interrupted; the fault was put back"));
+      reject(new Error("The drill was interrupted. The fault was reverted."));
     };
     if (signal?.aborted) stop();
     else signal?.addEventListener("abort", stop);

@@ -2,22 +2,28 @@ import { type Gap, gapOf } from "../traffic/gap";
 import { familyOf, type Record, type Vip, type Writes } from "./record";
 import { sideBySide, type Span } from "./spans";
 
-/** What a fault cost. Times are milliseconds. */
+/** The measured impact of a fault. Times are in milliseconds. */
 export interface Figures {
-  /** Requests from outside, by family; HTTP and HTTPS together. */
+  /** External requests by IP family, HTTP and HTTPS combined. */
   ipv4?: FamilyFigures;
   ipv6?: FamilyFigures;
-  /** Longest time without an echo from outside, for an internal server behind the internal VIP; then the VIP's own. */
+  /**
+   * The longest gap in an internal server's pings to an external address. `internalVip` is the same for pings to the
+   * internal VIP.
+   */
   gateway?: number;
   internalVip?: number;
   writes?: WriteFigures;
-  /** For how long more than one load balancer had a VIP. */
+  /** The total time during which a VIP was on more than one load balancer. */
   twoMasters: number;
-  /** For how long the IPv4 and the IPv6 VIPs were not on the same load balancers, each being somewhere. */
+  /** The total time during which the IPv4 and IPv6 VIPs were both assigned, but to different load balancers. */
   apart: number;
-  /** How often the VIPs went from one load balancer to another. */
+  /** The number of times that the VIPs moved to another load balancer. */
   moves: number;
-  /** From the heal until one load balancer had all VIPs, all others were ready, and nothing failed any more. */
+  /**
+   * The time from reverting the fault until one load balancer held all VIPs, the others were ready, and no request
+   * failed.
+   */
   heal: number;
 }
 
@@ -28,7 +34,7 @@ export interface FamilyFigures extends Gap {
 
 export interface WriteFigures {
   acknowledged: number;
-  /** Of those, not there in the end; absent where that could not be read. */
+  /** The number of acknowledged writes that were missing afterwards. Absent if the writes could not be read back. */
   lost?: number;
   /** Longest time without an acknowledgement. */
   longest: number;
@@ -37,31 +43,31 @@ export interface WriteFigures {
 export function figuresOf(record: Record): Figures {
   const { began, ended } = record;
   const spans = sideBySide(record, began - 2000, ended);
-  const held = (vip: Vip, samples: (typeof spans)[number]["samples"]): string =>
+  const holdersOf = (vip: Vip, samples: (typeof spans)[number]["samples"]): string =>
     record.lanes
       .filter((_, lane) => samples[lane]?.holds.includes(vip.address))
       .map(({ machine }) => machine)
       .join();
-  const ofKind = (kind: Vip["kind"]): Vip[] => record.vips.filter((vip) => vip.kind === kind);
-  const twoMasters = spans.filter(({ samples }) => record.vips.some((vip) => held(vip, samples).includes(",")));
-  const [one, other] = [ofKind("ipv4")[0], ofKind("ipv6")[0]];
+  const vipsOfKind = (kind: Vip["kind"]): Vip[] => record.vips.filter((vip) => vip.kind === kind);
+  const twoMasters = spans.filter(({ samples }) => record.vips.some((vip) => holdersOf(vip, samples).includes(",")));
+  const [ipv4Vip, ipv6Vip] = [vipsOfKind("ipv4")[0], vipsOfKind("ipv6")[0]];
   const apart = spans.filter(({ samples }) => {
-    if (!one || !other) return false;
-    const [holders4, holders6] = [held(one, samples), held(other, samples)];
+    if (!ipv4Vip || !ipv6Vip) return false;
+    const [holders4, holders6] = [holdersOf(ipv4Vip, samples), holdersOf(ipv6Vip, samples)];
     return holders4 !== "" && holders6 !== "" && holders4 !== holders6;
   });
   const masters = spans
-    .map(({ samples }) => record.vips.map((vip) => held(vip, samples)))
+    .map(({ samples }) => record.vips.map((vip) => holdersOf(vip, samples)))
     .filter((holders) => holders.every((each) => each !== "" && !each.includes(",") && each === holders[0]))
     .map((holders) => holders[0]);
-  const [internal] = ofKind("internal");
-  const outside = record.pings.filter(({ url }) => url !== internal?.address);
-  const inside = record.pings.filter(({ url }) => url === internal?.address);
+  const [internal] = vipsOfKind("internal");
+  const outboundPings = record.pings.filter(({ url }) => url !== internal?.address);
+  const internalVipPings = record.pings.filter(({ url }) => url === internal?.address);
   return {
     ...family(record, "ipv4"),
     ...family(record, "ipv6"),
-    ...(outside.length === 0 ? {} : { gateway: gapOf(outside).longest }),
-    ...(inside.length === 0 ? {} : { internalVip: gapOf(inside).longest }),
+    ...(outboundPings.length === 0 ? {} : { gateway: gapOf(outboundPings).longest }),
+    ...(internalVipPings.length === 0 ? {} : { internalVip: gapOf(internalVipPings).longest }),
     ...(record.writes && { writes: writeFigures(record.writes, record.healed) }),
     twoMasters: total(twoMasters),
     apart: total(apart),
@@ -70,22 +76,25 @@ export function figuresOf(record: Record): Figures {
   };
 }
 
-/** By when they were acknowledged: a write may wait for the next writer, and succeed. A gap that never ends counts as far as it was seen. */
-export function writeFigures({ attempts, kept }: Pick<Writes, "attempts" | "kept">, healed: number): WriteFigures {
+/**
+ * Measures gaps between acknowledgement times, because a write may wait for the next writer and then succeed. If writes
+ * never resume, the gap extends to the end of the observation.
+ */
+export function writeFigures({ attempts, kept }: Pick<Writes, "attempts" | "kept">, revertedAt: number): WriteFigures {
   const acknowledged = attempts.filter(({ ok }) => ok);
-  const end = attempts.reduce((latest, { at }) => Math.max(latest, at), healed);
+  const end = attempts.reduce((latest, { at }) => Math.max(latest, at), revertedAt);
   const times = acknowledged.map(({ at, milliseconds }) => at + milliseconds).sort((a, b) => a - b);
   const longest = times.reduce((most, at, index) => Math.max(most, (times[index + 1] ?? end) - at), 0);
-  const there = new Set(kept);
+  const persisted = new Set(kept);
   return {
     acknowledged: acknowledged.length,
-    ...(kept && { lost: acknowledged.filter(({ url }) => !there.has(url)).length }),
+    ...(kept && { lost: acknowledged.filter(({ url }) => !persisted.has(url)).length }),
     longest: Math.round(longest),
   };
 }
 
-function family(record: Record, which: "ipv4" | "ipv6"): Partial<Figures> {
-  const attempts = record.attempts.filter(({ url }) => familyOf(url) === which);
+function family(record: Record, ipFamily: "ipv4" | "ipv6"): Partial<Figures> {
+  const attempts = record.attempts.filter(({ url }) => familyOf(url) === ipFamily);
   if (attempts.length === 0) return {};
   const schemes = [...new Set(attempts.map(({ url }) => new URL(url).protocol.replace(":", "")))].sort();
   const bySchemes = Object.fromEntries(
@@ -93,7 +102,7 @@ function family(record: Record, which: "ipv4" | "ipv6"): Partial<Figures> {
   );
   const all = Object.values(bySchemes);
   return {
-    [which]: {
+    [ipFamily]: {
       sent: attempts.length,
       failed: all.reduce((sum, { failed }) => sum + failed, 0),
       longest: Math.max(...all.map(({ longest }) => longest)),
@@ -102,18 +111,18 @@ function family(record: Record, which: "ipv4" | "ipv6"): Partial<Figures> {
   };
 }
 
-/** The last moment at which something was not as it should be; -Infinity when all was well throughout. */
+/** Returns the last time that a request failed or VRRP was unhealthy, or -Infinity if neither happened. */
 function lastTrouble(record: Record): number {
   const failures = [...record.attempts, ...record.pings, ...(record.writes?.attempts ?? [])]
     .filter(({ ok }) => !ok)
     .map(({ at, milliseconds }) => at + milliseconds);
-  const wrong = sideBySide(record, record.began, record.ended)
+  const unhealthySpanEnds = sideBySide(record, record.began, record.ended)
     .filter(({ samples }) => !wellPlaced(record, samples))
     .map(({ to }) => to);
-  return [...failures, ...wrong].reduce((latest, each) => Math.max(latest, each), -Infinity);
+  return [...failures, ...unhealthySpanEnds].reduce((latest, each) => Math.max(latest, each), -Infinity);
 }
 
-/** One has every VIP, and every other one is ready to take them. */
+/** Whether one load balancer holds every VIP and all others are ready to take over. */
 function wellPlaced(record: Record, samples: ReturnType<typeof sideBySide>[number]["samples"]): boolean {
   const masters = samples.filter((each) => each?.state === "MASTER");
   return (

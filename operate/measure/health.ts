@@ -5,15 +5,18 @@ import type { Fleet } from "../fleet";
 import type { Vip } from "./record";
 import type { Role } from "../../plan/servers";
 
-/** How a cluster stands, as its load balancers say. */
+/** The health of a cluster, as reported by its load balancers. */
 export interface Health {
-  /** Who has all VIPs; undefined unless there is exactly one. */
+  /** The load balancer that holds all VIPs. Undefined unless there is exactly one. */
   active?: string;
-  /** What is not as it should be, in words; empty when the cluster is healthy. */
+  /** One message per problem. Empty if the cluster is healthy. */
   problems: string[];
 }
 
-/** Of a store with one writer the backend is to be up, of all others each server. */
+/**
+ * Prints the state of a load balancer. A store's writer backend only has to be up as a whole. In all other backends,
+ * every server must be up.
+ */
 const LOOK = `for file in /run/ha-cluster/group-*; do [ -e "$file" ] && echo "state $(cat "$file")"; done
 ${SHOW_ADDRESSES} | grep -xF -f /etc/ha-cluster/vips
 /opt/ha-cluster/check-haproxy.sh && echo haproxy
@@ -26,32 +29,39 @@ true`;
 
 export async function healthOf(fleet: Fleet, vips: readonly Vip[]): Promise<Health> {
   const names = fleet.names("load-balancer");
-  const looks = await Promise.all(names.map((name) => fleet.run(name, LOOK, { seconds: 15 })));
-  const told = looks.map(({ code, stdout }) => (code === 0 ? stdout.trim().split("\n") : undefined));
+  const results = await Promise.all(names.map((name) => fleet.run(name, LOOK, { seconds: 15 })));
+  const outputs = results.map(({ code, stdout }) => (code === 0 ? stdout.trim().split("\n") : undefined));
   const problems = names.flatMap((name, index) =>
-    told[index] ? problemsOf(name, told[index]) : [`${name} can't be reached: ${looks[index]!.stderr.trim()}`],
+    outputs[index] ? problemsOf(name, outputs[index]) : [`${name} can't be reached: ${results[index]!.stderr.trim()}`],
   );
-  const holders = vips.map(({ address }) => names.filter((_, index) => holds(told[index] ?? [], address)));
+  const holders = vips.map(({ address }) => names.filter((_, index) => holds(outputs[index] ?? [], address)));
   for (const [index, { address }] of vips.entries()) {
-    const on = holders[index]!;
-    if (on.length !== 1) problems.push(`${address} is on ${on.length === 0 ? "no load balancer" : on.join(" and ")}`);
+    const owners = holders[index]!;
+    if (owners.length !== 1)
+      problems.push(`${address} is on ${owners.length === 0 ? "no load balancer" : owners.join(" and ")}`);
   }
-  const first = holders[0]?.[0];
-  const together = holders.every((on) => on.length === 1 && on[0] === first);
-  if (!together && holders.every((on) => on.length === 1)) problems.push("the VIPs are on different load balancers");
-  const masters = names.filter((_, index) => told[index]?.includes("state MASTER"));
-  if (together && masters.join() !== first)
-    problems.push(`${first ?? "nobody"} has the VIPs, but MASTER is ${masters.join(" and ") || "nobody"}`);
+  const firstOwner = holders[0]?.[0];
+  const hasSingleOwner = holders.every((owners) => owners.length === 1 && owners[0] === firstOwner);
+  if (!hasSingleOwner && holders.every((owners) => owners.length === 1))
+    problems.push("the VIPs are on different load balancers");
+  const masters = names.filter((_, index) => outputs[index]?.includes("state MASTER"));
+  if (hasSingleOwner && masters.join() !== firstOwner)
+    problems.push(
+      `${firstOwner ?? "no load balancer"} holds the VIPs, but the VRRP MASTER is ${masters.join(" and ") || "missing"}`,
+    );
   problems.push(...(await ofPeers(fleet, "store")), ...(await ofPeers(fleet, "witness")));
-  if (told.some((lines) => lines?.includes("elected"))) problems.push(...(await ofPeers(fleet, "database")));
-  return { ...(together && first !== undefined ? { active: first } : {}), problems };
+  if (outputs.some((lines) => lines?.includes("elected"))) problems.push(...(await ofPeers(fleet, "database")));
+  return { ...(hasSingleOwner && firstOwner !== undefined ? { active: firstOwner } : {}), problems };
 }
 
-/** Load balancers see the writer alone, and a fault may meet the only replica that is left. */
+/**
+ * Checks each server of a role directly. Load balancers only track the writer, so a fault could otherwise take down the
+ * last working replica.
+ */
 async function ofPeers(fleet: Fleet, role: Role): Promise<string[]> {
   const problems = fleet.names(role).map(async (name) => {
     const { code, stderr } = await fleet.run(name, `/opt/ha-cluster/patch.sh ${role} serves`, { seconds: 30 });
-    return code === 0 ? [] : [`${name} does not do its part: ${stderr.trim()}`];
+    return code === 0 ? [] : [`${name} is not a healthy cluster member: ${stderr.trim()}`];
   });
   return (await Promise.all(problems)).flat();
 }
@@ -59,10 +69,12 @@ async function ofPeers(fleet: Fleet, role: Role): Promise<string[]> {
 function problemsOf(name: string, lines: readonly string[]): string[] {
   const state = lines.find((line) => line.startsWith("state "))?.slice(6);
   return [
-    ...(state === "MASTER" || state === "BACKUP" ? [] : [`keepalived of ${name} is in state ${state ?? "unknown"}`]),
-    ...(lines.includes("haproxy") ? [] : [`haproxy of ${name} does not answer`]),
+    ...(state === "MASTER" || state === "BACKUP" ? [] : [`keepalived on ${name} is in state ${state ?? "unknown"}`]),
+    ...(lines.includes("haproxy") ? [] : [`HAProxy on ${name} is not responding`]),
     ...(lines.includes("maintenance") ? [`${name} is marked for maintenance (/run/ha-cluster/maintenance)`] : []),
-    ...(lines.includes("fault") ? [`an earlier fault still goes on at ${name} (systemctl stop ha-cluster-fault)`] : []),
-    ...lines.filter((line) => line.startsWith("down ")).map((line) => `${name} takes ${line.slice(5)} for down`),
+    ...(lines.includes("fault")
+      ? [`an earlier fault is still active on ${name}. To revert it, run there: systemctl stop ha-cluster-fault`]
+      : []),
+    ...lines.filter((line) => line.startsWith("down ")).map((line) => `${name} reports ${line.slice(5)} as down`),
   ];
 }

@@ -6,28 +6,31 @@ import { WRITES_EVERY } from "./writes";
 export interface Pledge {
   text: string;
   held: boolean;
-  /** It is about how quick something is, which depends on what else the machines have to do. */
+  /** Marks a timing guarantee, whose result depends on the load on the servers. */
   speed?: true;
 }
 
 export const NO_REQUEST_FAILS = "No request fails";
 
-/** Milliseconds: some samples of who holds what. */
+/** How long the IPv4 and IPv6 VIPs may appear on different load balancers. Allows for a few sampling intervals. */
 const INSTANT = 500;
-/** Milliseconds within which everything is as before once a fault is put back; a machine that was off has to boot. */
+/** How long recovery may take after a fault is reverted. Allows for a powered-off server to boot. */
 const RECOVERY = 60_000;
 
-/** When the last backup takes over at the latest, in milliseconds: 3 × advert interval + skew (RFC 5798 section 6.1). */
+/**
+ * Returns the takeover time of the lowest-priority VRRP backup in milliseconds: 3 × advertisement interval + skew (RFC
+ * 5798 section 6.1).
+ */
 export function protocolLimit(advertInterval: number): number {
-  const lowest = Math.min(...[1, 2, 3].map(basePriority));
-  return 1000 * (3 * advertInterval + ((256 - lowest) / 256) * advertInterval);
+  const lowestPriority = Math.min(...[1, 2, 3].map(basePriority));
+  return 1000 * (3 * advertInterval + ((256 - lowestPriority) / 256) * advertInterval);
 }
 
 /**
- * What the cluster promises for a kind of fault, and whether it held.
+ * Lists the guarantees that apply to the kind of fault, and whether each was met.
  *
- * @param advertInterval seconds
- * @param interval milliseconds between two requests to one address: a gap is known no better than this
+ * @param advertInterval seconds between VRRP advertisements
+ * @param interval milliseconds between two requests to one address, which is the resolution of the measured gaps
  */
 export function promises(
   { record, after }: Trial,
@@ -36,25 +39,25 @@ export function promises(
   interval: number,
 ): Pledge[] {
   const families = [figures.ipv4, figures.ipv6].filter((each) => each !== undefined);
-  const list: Pledge[] = [
+  const guarantees: Pledge[] = [
     {
-      text: "In the end one load balancer has all VIPs, and the others are ready",
+      text: "After the drill, one load balancer holds all VIPs and the others are ready",
       held: after.problems.length === 0,
     },
-    { text: "IPv4 and IPv6 are on the same machine throughout", held: figures.apart <= INSTANT },
+    { text: "The IPv4 and IPv6 VIPs stay on the same load balancer", held: figures.apart <= INSTANT },
     {
-      text: `Everything is as before within ${RECOVERY / 1000} s of putting it back`,
+      text: `The cluster recovers within ${RECOVERY / 1000} s of reverting the fault`,
       held: figures.heal <= RECOVERY,
       speed: true,
     },
   ];
   if (record.fault.kind === "planned")
-    list.unshift({ text: NO_REQUEST_FAILS, held: families.every(({ failed }) => failed === 0) });
+    guarantees.unshift({ text: NO_REQUEST_FAILS, held: families.every(({ failed }) => failed === 0) });
   if (record.fault.kind === "crash") {
     const limit = protocolLimit(advertInterval);
     const longest = Math.max(...families.map((each) => each.longest));
-    list.unshift({
-      text: `No gap is longer than VRRP takes to notice, and 10 % (${((limit * 1.1) / 1000).toFixed(2)} s)`,
+    guarantees.unshift({
+      text: `No gap exceeds the VRRP takeover time plus 10% (${((limit * 1.1) / 1000).toFixed(2)} s)`,
       held: longest <= limit * 1.1 + 2 * interval + record.lag,
       speed: true,
     });
@@ -62,12 +65,12 @@ export function promises(
   if (record.writes && figures.writes) {
     const { seconds, keepsAll } = record.writes.promised;
     const { longest, lost } = figures.writes;
-    list.unshift({
-      text: `Writes go on within ${seconds} s`,
+    guarantees.unshift({
+      text: `Writes resume within ${seconds} s`,
       held: longest <= seconds * 1000 + 2 * WRITES_EVERY,
       speed: true,
     });
-    if (keepsAll) list.unshift({ text: "Every acknowledged write is there afterwards", held: lost === 0 });
+    if (keepsAll) guarantees.unshift({ text: "Every acknowledged write is preserved", held: lost === 0 });
   }
-  return list;
+  return guarantees;
 }

@@ -2,35 +2,35 @@ import type { Failover } from "../../tiers/failover";
 import type { Attempt } from "../traffic/gap";
 import type { Fault, Moments } from "../faults/fault";
 
-/** Everything seen of one fault, as plain data: who judges it needs nothing else. Times are milliseconds since the epoch. */
+/** All observations of one drill as plain data, sufficient to evaluate it. Times are milliseconds since the epoch. */
 export interface Record extends Moments {
   fault: Pick<Fault, "name" | "does" | "kind">;
-  /** Who was active before. */
+  /** The load balancer that was active before the fault. */
   active: string;
-  /** The machines that the fault met. */
+  /** The servers affected by the fault. */
   hit: string[];
   vips: Vip[];
   /** Requests from outside. */
   attempts: Attempt[];
   /** Echo requests from an internal server; `url` is the address. */
   pings: Attempt[];
-  /** Where the fault met a writer. */
+  /** Set only for faults that target a writer. */
   writes?: Writes;
-  /** One for each load balancer, in the order of their names. */
+  /** The samples of each load balancer, sorted by host name. */
   lanes: Lane[];
-  /** Until when it was watched. */
+  /** When the observation ended. */
   ended: number;
-  /** The most that the client was behind its clock; a gap is known no better than this. */
+  /** The longest delay of the traffic generator behind its schedule. Measured gaps may be off by this much. */
   lag: number;
 }
 
-/** To the database or a store, through the internal VIP. */
+/** The results of test writes to the database or a store through the internal VIP. */
 export interface Writes {
   tier: string;
   promised: Failover;
-  /** `url` is what was written. */
+  /** In each attempt, `url` holds the written value. */
   attempts: Attempt[];
-  /** What was there in the end; absent where that could not be read. */
+  /** The values read back after the drill. Absent if they could not be read. */
   kept?: string[];
 }
 
@@ -44,38 +44,38 @@ export interface Lane {
   samples: Sample[];
 }
 
-/** What a load balancer said of itself; true until the next one, or {@link SILENT} later. */
+/** The state that a load balancer reported at one time. Valid until the next sample, or for at most {@link SILENT}. */
 export interface Sample {
   at: number;
-  /** keepalived's: MASTER, BACKUP, FAULT, STOP; "-" when it runs without having decided yet, or not at all. */
+  /** The keepalived state: MASTER, BACKUP, FAULT or STOP. "-" if keepalived has no state yet or is not running. */
   state: string;
-  /** haproxy answered. */
+  /** Whether HAProxy responded. */
   haproxy: boolean;
   /** VIPs on its interfaces. */
   holds: string[];
 }
 
-/** Who says nothing for this long is off, frozen or starting; samples come five times a second. */
+/** A server with no sample for this long is off, paused or booting. Samples normally arrive five times a second. */
 export const SILENT = 1500;
 
-/** The family of a URL whose host is an address. */
+/** Returns the IP family of a URL whose host is an IP address. */
 export function familyOf(url: string): "ipv4" | "ipv6" {
   return new URL(url).hostname.startsWith("[") ? "ipv6" : "ipv4";
 }
 
-/** Lines of holders.pl; `offset` is how much the machine's clock is ahead of ours. */
+/** Parses the output of holders.pl. `offset` is how many milliseconds the server's clock is ahead of the local one. */
 export function readSamples(text: string, offset: number): Sample[] {
   return lines(text).flatMap(([at, state, haproxy, ...holds]) =>
     state === undefined ? [] : [{ at: Number(at) - offset, state, haproxy: haproxy === "1", holds }],
   );
 }
 
-/** Lines of pings.pl. */
+/** Parses the output of pings.pl. */
 export function readPings(text: string, offset: number): Attempt[] {
   return attemptsIn(lines(text), offset);
 }
 
-/** Lines of writes.sh. */
+/** Parses the output of writes.sh. */
 export function readWrites(text: string, offset: number): Pick<Writes, "attempts" | "kept"> {
   const all = lines(text);
   const kept = all.at(-1)?.[0] === "kept" ? all.pop()!.slice(1) : undefined;
@@ -83,25 +83,25 @@ export function readWrites(text: string, offset: number): Pick<Writes, "attempts
 }
 
 function attemptsIn(rows: readonly string[][], offset: number): Attempt[] {
-  return rows.flatMap(([at, url, took]) =>
-    took === undefined
+  return rows.flatMap(([at, url, elapsed]) =>
+    elapsed === undefined
       ? []
       : [
           {
             url: url!,
             at: Number(at) - offset,
             late: 0,
-            milliseconds: took === "-" ? 0 : Number(took),
-            ok: took !== "-",
+            milliseconds: elapsed === "-" ? 0 : Number(elapsed),
+            ok: elapsed !== "-",
           },
         ],
   );
 }
 
 function lines(text: string): string[][] {
-  // The last one may have been cut off with the machine's power.
-  const whole = text.slice(0, text.lastIndexOf("\n") + 1);
-  return whole
+  // A power loss may have truncated the last line.
+  const complete = text.slice(0, text.lastIndexOf("\n") + 1);
+  return complete
     .split("\n")
     .filter((line) => line !== "")
     .map((line) => line.split(" "));

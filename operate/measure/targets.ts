@@ -8,10 +8,10 @@ import type { Target } from "../traffic/traffic";
 import type { Vip } from "./record";
 
 /**
- * Every HTTP and HTTPS address of a cluster, asked for what its service's health check asks for. A certificate that signed
- * itself is trusted as it stands, any other has to lead to an authority that Node.js knows.
+ * Lists every HTTP and HTTPS address of a cluster, with the path of its service's health check. A self-signed
+ * certificate is trusted directly. Any other certificate must chain to a CA that Node.js trusts.
  *
- * @param folder takes the certificates that need a file
+ * @param folder the directory to which self-signed certificates are written
  */
 export function targetsOf(plan: Plan, folder: string): Target[] {
   const haproxy = plan.loadBalancers[0]!.haproxy;
@@ -23,14 +23,14 @@ export function targetsOf(plan: Plan, folder: string): Target[] {
 function target(plan: Plan, haproxy: Haproxy, frontend: Frontend, bind: Bind, folder: string): Target {
   const { address, port } = bind;
   const host = address.includes(":") ? `[${address}]` : address;
-  const standard = frontend.scheme === "http" ? 80 : 443;
-  // Who asks for no name in particular may be told that there is none, which load balancers say by themselves.
+  const defaultPort = frontend.scheme === "http" ? 80 : 443;
+  // A request without a host name may match no service, in which case the load balancer itself responds with 404.
   const action = ruleFor(frontend, bind, "", "/")?.action;
   const backend = action && "backend" in action ? action.backend : undefined;
   const check = haproxy.backends.find(({ name }) => name === backend)?.check;
   const status = action === undefined ? 404 : "redirectToHttps" in action ? 301 : undefined;
   return {
-    url: `${frontend.scheme!}://${host}${port === standard ? "" : `:${port}`}${check?.kind === "http" ? check.path : "/"}`,
+    url: `${frontend.scheme!}://${host}${port === defaultPort ? "" : `:${port}`}${check?.kind === "http" ? check.path : "/"}`,
     ...(status !== undefined && { status }),
     ...(check?.kind === "http" && { statusPattern: statusPattern(check) }),
     ...(bind.certificate === undefined ? {} : trust(plan, bind.certificate, folder)),
@@ -43,12 +43,12 @@ function trust(plan: Plan, path: string, folder: string): Pick<Target, "caFile" 
   const certificate = new X509Certificate(pem);
   const servername = firstName(pem);
   const caFile = join(folder, `${name}.pem`);
-  const signedItself = certificate.checkIssued(certificate);
-  if (signedItself) writeFileSync(caFile, pem);
-  return { ...(servername === undefined ? {} : { servername }), ...(signedItself ? { caFile } : {}) };
+  const isSelfSigned = certificate.checkIssued(certificate);
+  if (isSelfSigned) writeFileSync(caFile, pem);
+  return { ...(servername === undefined ? {} : { servername }), ...(isSelfSigned ? { caFile } : {}) };
 }
 
-/** Every VIP of a cluster. */
+/** Lists the external and internal VIPs of a cluster. */
 export function vipsOf(plan: Plan): Vip[] {
   const vips = (["ipv4", "ipv6"] as const).flatMap((kind) =>
     plan.vips.flatMap((vip) => (vip[kind] === undefined ? [] : [{ address: vip[kind], kind }])),

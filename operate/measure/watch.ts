@@ -5,29 +5,31 @@ import { until } from "../poll";
 import { readPings, readSamples, readWrites, type Record } from "./record";
 import { type DrilledTier, writesProbe } from "./writes";
 
-/** Files survive a cut connection and a lost power; where everybody may write, somebody could be there first. */
+/**
+ * Probes write to disk so that their output survives a lost connection or power loss. The path is not world-writable,
+ * so other users cannot create it first.
+ */
 const HOME = "/var/lib/ha-cluster-watch";
 const UNIT = "ha-cluster-watch";
-/** Milliseconds between samples, and between echo requests. */
 const SAMPLES_EVERY = 40;
 const PINGS_EVERY = 20;
 const PING_TIMEOUT = 800;
 
 export interface WatchOptions {
-  /** The internal server that sends the echo requests; none are sent unless given. */
+  /** The internal server that sends pings. If undefined, no pings are sent. */
   inside: string | undefined;
-  /** IPv4 addresses that it asks. */
+  /** The IPv4 addresses to ping. */
   pings: readonly string[];
-  /** What is written to, and by which of its own servers: they have a client and the password. */
+  /** The tier to write to, and which of its servers sends the writes. Those servers have a client and the password. */
   writing?: { tier: DrilledTier; from: string };
-  /** After which the machines stop by themselves. */
+  /** The probes stop by themselves after this many seconds. */
   seconds: number;
 }
 
 interface Probe {
   interpreter: "perl" | "sh";
   text: string;
-  /** Its words after OUTPUT and SECONDS. */
+  /** The arguments that follow OUTPUT and SECONDS on the command line. */
   args: readonly (string | number)[];
 }
 
@@ -36,8 +38,8 @@ function perl(name: string, ...args: Probe["args"]): Probe {
 }
 
 /**
- * Looks at a cluster from inside while something happens to it: each load balancer notes what it holds, and an internal
- * server asks through the gateway. They write to files of their own, which are fetched at the end.
+ * Monitors a cluster from inside during a drill. Each load balancer records the VIPs it holds, and an internal server
+ * pings through the gateway. The probes write to local files, which are collected at the end.
  */
 export class Watch {
   private offsets = new Map<string, number>();
@@ -63,17 +65,17 @@ export class Watch {
     return watch;
   }
 
-  /** For a machine whose power was lost; does nothing where it still runs. */
+  /** Restarts the probe on a load balancer that lost power. Does nothing if the probe is still running. */
   async again(name: string, seconds: number): Promise<void> {
     const { code } = await this.fleet.run(name, `systemctl is-active --quiet ${UNIT}`);
     if (code !== 0) await this.startOn(name, perl("holders.pl", SAMPLES_EVERY), seconds, true);
   }
 
-  /** Ends it everywhere, and gives what was seen. */
+  /** Stops all probes and returns their results. */
   async stop(): Promise<Pick<Record, "lanes" | "pings" | "writes">> {
     const { writing } = this;
     const balancers = this.fleet.names("load-balancer");
-    const [texts, pings, writes] = await Promise.all([
+    const [outputs, pings, writes] = await Promise.all([
       Promise.all(balancers.map((name) => this.fetch(name))),
       this.inside === undefined ? "" : this.fetch(this.inside),
       writing ? this.fetch(writing.from) : "",
@@ -81,7 +83,7 @@ export class Watch {
     return {
       lanes: balancers.map((machine, index) => ({
         machine,
-        samples: readSamples(texts[index]!, this.offsets.get(machine) ?? 0),
+        samples: readSamples(outputs[index]!, this.offsets.get(machine) ?? 0),
       })),
       pings: readPings(pings, this.offsets.get(this.inside ?? "") ?? 0),
       ...(writing && {
@@ -94,11 +96,11 @@ export class Watch {
     };
   }
 
-  /** Comes back when a write was acknowledged: without one there would be no gap to see. */
+  /** Starts the write probe and waits for the first acknowledged write, from which gaps are measured. */
   private async write(tier: DrilledTier, from: string, seconds: number): Promise<void> {
     await this.startOn(from, { interpreter: "sh", ...writesProbe(tier) }, seconds);
     await until(
-      `a write to ${tier.name} from ${from} (journalctl -u ${UNIT} there)`,
+      `a write to ${tier.name} from ${from} (see \`journalctl -u ${UNIT}\` on that server)`,
       async () => readWrites((await this.fleet.run(from, `cat ${HOME}/seen`)).stdout, 0).attempts.some(({ ok }) => ok),
       Boolean,
       { seconds: 30 },
@@ -109,12 +111,12 @@ export class Watch {
     name: string,
     { interpreter, text, args }: Probe,
     seconds: number,
-    keep = false,
+    keepOutput = false,
   ): Promise<void> {
     const script = `set -eu
 systemctl stop ${UNIT} 2>/dev/null || :
 systemctl reset-failed ${UNIT} 2>/dev/null || :
-${keep ? "" : `rm -rf ${HOME}`}
+${keepOutput ? "" : `rm -rf ${HOME}`}
 mkdir -p -m 0700 ${HOME}
 cat >${HOME}/probe
 systemd-run --quiet --unit=${UNIT} ${interpreter} ${HOME}/probe ${HOME}/seen ${seconds} ${args.join(" ")}`;
@@ -129,17 +131,19 @@ rm -rf ${HOME}`;
     return this.fleet.must(name, script, { seconds: 90 });
   }
 
-  /** How much a machine's clock is ahead of ours, in milliseconds; the quickest of three answers knows best. */
+  /**
+   * Measures how many milliseconds a server's clock is ahead of the local one, using the fastest of three round trips.
+   */
   private async offset(name: string): Promise<number> {
-    const asked: { took: number; offset: number }[] = [];
+    const measurements: { took: number; offset: number }[] = [];
     for (let round = 0; round < 3; round++) {
       const sent = Date.now();
-      const theirs = Number(await this.fleet.must(name, "date +%s%3N"));
-      const took = Date.now() - sent;
-      asked.push({ took, offset: theirs - (sent + took / 2) });
+      const remoteTime = Number(await this.fleet.must(name, "date +%s%3N"));
+      const roundTrip = Date.now() - sent;
+      measurements.push({ took: roundTrip, offset: remoteTime - (sent + roundTrip / 2) });
     }
-    const best = asked.reduce((one, other) => (other.took < one.took ? other : one));
-    // What the connection itself may account for is no sign of a wrong clock.
+    const best = measurements.reduce((one, other) => (other.took < one.took ? other : one));
+    // Ignore an offset that network latency alone could explain.
     return Math.abs(best.offset) <= best.took / 2 ? 0 : best.offset;
   }
 }

@@ -9,47 +9,47 @@ import { backendOf, storeOf } from "../../tiers/store/stores";
 import type { Writer } from "../faults/fault";
 import type { Fleet } from "../fleet";
 
-/** The database or a store, as a drill writes to it and makes its writer fail. */
+/** The database or store that a drill writes to while failing its writer. */
 export interface DrilledTier {
   /** `database`, or a store's name. */
   name: string;
   /** Host names. */
   servers: string[];
-  /** In haproxy. */
+  /** The name of the tier's HAProxy backend. */
   backend: string;
   address: string;
   port: number;
   daemons: Daemon[];
-  /** Path of its part of the probe. */
+  /** The path of the engine-specific part of the write probe. */
   script: string;
   promised: Failover;
 }
 
-/** Milliseconds between two writes, each of which starts a client. */
+/** The interval between test writes. Each write starts a new client process. */
 export const WRITES_EVERY = 200;
 
-/** @throws where the stack has no such tier, or the loss of its writer would be an outage and no drill */
+/** Finds the database or store to drill. Throws if the stack has no such tier, or if failing its writer is unsafe. */
 export function drilledTier(plan: Plan, name: string): DrilledTier {
   const all = [...ofDatabase(plan), ...ofStores(plan)];
   const found = all.find((each) => each.name === name);
   if (!found) {
-    const others = all.map((each) => `--of ${each.name}`).join(" or ");
+    const alternatives = all.map((each) => `--of ${each.name}`).join(" or ");
     throw new Error(
-      `no writer of ${name} can be drilled in this stack: ${others === "" ? "choose another --fault" : `write ${others}`}`,
+      `This stack has no ${name} writer to drill. ${alternatives === "" ? "Choose another --fault." : `Use ${alternatives}.`}`,
     );
   }
   if (found.servers.length < 3 && !plan.witness)
     throw new Error(
-      `nothing was done: of two servers of ${name} one alone is no majority, so nobody would take over. Choose another --fault`,
+      `No fault was injected: ${name} has only two servers, and one alone has no quorum to take over. Choose another --fault.`,
     );
   if (found.promised.resetBy !== undefined)
     throw new Error(
-      `nothing was done: with ${found.promised.resetBy} a fault of the writer may reset its machine, which no drill can take back. Choose another --fault`,
+      `No fault was injected: with ${found.promised.resetBy}, a writer fault may reset the server, which a drill cannot revert. Choose another --fault.`,
     );
   return found;
 }
 
-/** Whether this is a server of a store that does not promise to keep all that it has acknowledged. */
+/** Whether the server belongs to a store that may lose acknowledged writes in a failover. */
 export function mayLoseWrites({ stores }: Plan, server: string): boolean {
   return stores.some(
     ({ hostname, store, settings }) => hostname === server && !storeOf(store).failover?.(settings).keepsAll,
@@ -91,27 +91,31 @@ function ofStores({ stores, internal }: Plan): DrilledTier[] {
 }
 
 /**
- * Whom this load balancer sends the tier's clients to.
+ * Finds the server to which a load balancer sends the tier's clients.
  *
- * @throws where that is nobody, or nobody else would get them
+ * @throws if there is no such server, or if a server that might have to take over is out of rotation
  */
 export async function writerOf(fleet: Pick<Fleet, "must">, balancer: string, tier: DrilledTier): Promise<Writer> {
   const servers = serversIn(await fleet.must(balancer, SHOW_BACKENDS))
     .filter(({ backend }) => backend === tier.backend)
     .map(({ server, status }) => ({ machine: server, status }));
-  const out = servers.find(({ status }) => /^(DRAIN|MAINT)/.test(status));
-  if (out)
-    throw new Error(`nothing was done: ${out.machine} is out of rotation; npm run server -- ready ${out.machine}`);
+  const outOfRotation = servers.find(({ status }) => /^(DRAIN|MAINT)/.test(status));
+  if (outOfRotation)
+    throw new Error(
+      `No fault was injected: ${outOfRotation.machine} is out of rotation. To put it back, run: ha-cluster server ready ${outOfRotation.machine}`,
+    );
   const up = servers.filter(({ status }) => status.startsWith("UP")).map(({ machine }) => machine);
   const recorded = (await fleet.must(balancer, showStickyWriter(tier.backend))).trim();
   const machine = up.includes(recorded) ? recorded : up[0];
   if (machine === undefined)
-    throw new Error(`nothing was done: ${balancer} knows no writer of ${tier.name}; npm run verify says why`);
+    throw new Error(
+      `No fault was injected: ${balancer} reports no writer for ${tier.name}. For the cause, run: ha-cluster verify`,
+    );
   const services = tier.daemons.filter(({ unit, runs }) => runs === "always" && unit.endsWith(".service"));
   return { machine, units: services.map(({ unit }) => unit) };
 }
 
-/** The text that one of its servers runs, and its words after OUTPUT and SECONDS; see probes/writes.sh. */
+/** Returns the write probe's script, and its arguments after OUTPUT and SECONDS. See probes/writes.sh. */
 export function writesProbe({ script, address, port }: DrilledTier): { text: string; args: (string | number)[] } {
   const text = allToRun([script, join(__dirname, "probes", "writes.sh")]).join("");
   return { text, args: [WRITES_EVERY / 1000, address, port] };

@@ -51,7 +51,7 @@ describe("TLS for the databases of a cluster that runs", () => {
 
   test("loses no write when the writer is killed", async (t) => {
     const { stdout, stderr } = await drill(await at("required"), ["--fault", "writer-killed"]);
-    assert.match(stdout + stderr, /^passed +Every acknowledged write[^]*^passed +In the end/m);
+    assert.match(stdout + stderr, /^passed +Every acknowledged write[^]*^passed +After the drill/m);
     t.diagnostic(/^Gap writes.*/m.exec(stdout)![0]);
   });
 

@@ -59,7 +59,7 @@ describe("a witness for two datacenters that run", () => {
 
   test("the writer is drilled", async (t) => {
     const { stdout, stderr } = await drill(await opened(), ["--fault", "writer-killed"]);
-    assert.match(stdout + stderr, /^passed +Every acknowledged write[^]*^passed +In the end/m);
+    assert.match(stdout + stderr, /^passed +Every acknowledged write[^]*^passed +After the drill/m);
     t.diagnostic(/^Gap writes.*/m.exec(stdout)![0]);
   });
 

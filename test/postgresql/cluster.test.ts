@@ -72,7 +72,7 @@ describe("a cluster with PostgreSQL", () => {
     const { problems } = await healthOf(fleet, [{ address: INTERNAL_VIP, kind: "internal" }]).finally(() =>
       fleet.close(),
     );
-    assert.match(problems.join(), /test-db-dc3 does not do its part/);
+    assert.match(problems.join(), /test-db-dc3 is not a healthy cluster member/);
     const drain = await verb("server", await opened(), "drain", "db-dc3");
     assert.match(drain.stderr, /elect their writer/);
     assert.match(await does("verify", "--repair"), /PostgreSQL.*does not answer/s);

@@ -80,7 +80,7 @@ describe("a fault on machines that are slow", () => {
 
   test("does not count where it swallowed the start itself", async (t) => {
     const heal = await machines(t, { seconds: 8, code: SSH_FAILED, afterwards: "never" }).injected;
-    await assert.rejects(heal(), /never began on b:/);
+    await assert.rejects(heal(), /never started on b\./);
   });
 
   test("is called off on all where one isn't reached before its time", async (t) => {

@@ -47,11 +47,11 @@ describe("whose writer a drill meets", () => {
   });
 
   test("is refused where there is none, nobody could take over, or its machine would be reset", () => {
-    assert.throws(() => tierOf("reddis", { stores: { redis: {} } }), /write --of database or --of redis$/);
+    assert.throws(() => tierOf("reddis", { stores: { redis: {} } }), /Use --of database or --of redis\.$/);
     const two = { datacenters: { dc1: {}, dc2: {} }, quorumRisk: { acceptedBy: "J. Doe", on: "2026-11-22" } };
-    assert.throws(() => tierOf("database", two), /no majority/);
+    assert.throws(() => tierOf("database", two), /no quorum/);
     const database = { engine: "postgresql", watchdog: true };
-    assert.throws(() => tierOf("database", { database }), /database.watchdog .* may reset/);
+    assert.throws(() => tierOf("database", { database }), /database.watchdog, .* may reset/);
   });
 
   test("is the one in the stick table, or else the first that is up, unless a server is out of rotation", async () => {
@@ -69,7 +69,7 @@ describe("whose writer a drill meets", () => {
     recorded = "db1\n";
     assert.equal((await among("UP", "UP", "UP")).machine, "db1");
     assert.equal((await among("UP", "DOWN", "UP")).machine, "db0");
-    await assert.rejects(among("DOWN", "DOWN", "DOWN"), /knows no writer/);
+    await assert.rejects(among("DOWN", "DOWN", "DOWN"), /reports no writer/);
     await assert.rejects(among("UP", "DRAIN", "UP"), /db1 is out of rotation/);
   });
 });
