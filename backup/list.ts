@@ -3,19 +3,20 @@ import type { Nodes } from "./nodes";
 import { OWN } from "../tiers/database/users/users";
 import { STORES } from "../tiers/store/stores";
 
-/** What restic calls a snapshot: a backup, or a piece of a log. */
+/** A restic snapshot: either a backup or a segment of a transaction log. */
 export interface Entry {
   /** Eight hexadecimal digits. */
   id: string;
   time: Date;
-  /** Name of the cluster that took it. */
+  /** The name of the cluster that created the snapshot. */
   cluster: string;
-  /** Of the databases, or the name of a store. */
+  /** The database engine, or the name of a store. */
   engine: string;
-  /** What tells the data of that cluster from those of one that was built anew under its name. */
+  /** The ID of the cluster's data set. It distinguishes a cluster from a rebuilt one with the same name. */
   data: string;
+  /** The reason for the snapshot, such as `schedule` or `operator`. */
   why: string;
-  /** Of a backup. */
+  /** The database that was backed up. Not meaningful for log segments. */
   database: string;
   tags: Partial<Record<string, string>>;
 }
@@ -24,40 +25,43 @@ export interface Entry {
 export type Snapshot = Omit<Entry, "tags">;
 
 const WHY: Record<string, string> = {
-  schedule: "by the schedule",
-  operator: "by hand",
+  schedule: "scheduled",
+  operator: "manual",
   restore: "before a restore",
   moment: "from the log",
 };
 
-/** All of the repository, the oldest first. */
+/** Lists all backups in the repository, oldest first. */
 export async function snapshotsOf(nodes: Nodes): Promise<Snapshot[]> {
   return readSnapshots(await entriesOf(nodes));
 }
 
-/** restic's JSON. Any database can say, also one whose data are gone. @throws what each says instead */
+/**
+ * Returns the JSON of `restic snapshots` from the first node that can read the repository. A node that has lost its
+ * data can still do so. Throws with the error of every node if none can.
+ */
 export async function entriesOf({ answered, silent }: Nodes): Promise<string> {
-  const troubles = [...silent];
+  const errors = [...silent];
   for (const { name, ask } of answered) {
     const { code, stdout, stderr } = await ask("list");
     if (code === 0) return stdout;
-    troubles.push(`${name}: ${stderr.trim().replaceAll(/\s*\n/g, " ")}`);
+    errors.push(`${name}: ${stderr.trim().replaceAll(/\s*\n/g, " ")}`);
   }
-  throw new Error(["the repository can't be read (docs/backups.md):", ...troubles].join("\n"));
+  throw new Error(["Cannot read the backup repository (docs/backups.md):", ...errors].join("\n"));
 }
 
 export function readSnapshots(json: string): Snapshot[] {
   return readEntries(json).filter(({ why }) => why !== "base" && why !== "logs");
 }
 
-/** @param json of `restic snapshots`, which has `null` for none */
+/** Parses the output of `restic snapshots --json`, which is `null` for an empty repository. */
 export function readEntries(json: string): Entry[] {
   const all = JSON.parse(json) as
     { id: string; time: string; hostname: string; paths?: string[]; tags: string[] }[] | null;
   return (all ?? [])
-    .map(({ id, time, hostname, paths = [], tags: written }) => {
+    .map(({ id, time, hostname, paths = [], tags: rawTags }) => {
       const tags: Entry["tags"] = Object.fromEntries(
-        written.map((each) => each.split("=").map(plain) as [string, string]),
+        rawTags.map((each) => each.split("=").map(plain) as [string, string]),
       );
       const { engine = "", data = "", why = "" } = tags;
       const database = /^\/dump-(\w+)\.sql$/.exec(paths.join())?.[1] ?? OWN;
@@ -66,45 +70,59 @@ export function readEntries(json: string): Entry[] {
     .sort((a, b) => a.time.getTime() - b.time.getTime());
 }
 
-/** Every server that ever had the key can write them, and they go to a terminal and a shell. */
+/**
+ * Replaces unsafe characters. Any server that ever had the repository key can write tags and host names, and they end
+ * up in terminal output and shell commands.
+ */
 const plain = (text: string): string => text.replaceAll(/[^\w.-]/g, "_");
 
 export const utc = (time: Date): string => `${time.toISOString().slice(0, 19).replace("T", " ")} UTC`;
 
-/** Whose backup it is, unless the databases'. */
+/** Returns the store that a backup belongs to, or undefined for a database backup. */
 export const storeIn = ({ engine }: Snapshot): string | undefined =>
   Object.hasOwn(STORES, engine) ? engine : undefined;
 
-/** Of the cluster that took one last, the newest of each database, or of that store; none that a restore has made. */
+/**
+ * Selects the newest backup of each database, or of `store`, from the cluster that backed up most recently. Backups
+ * created by a restore are ignored.
+ */
 export function newestOfEach(snapshots: readonly Snapshot[], store?: string): Snapshot[] {
-  const taken = snapshots.filter((each) => storeIn(each) === store && !["restore", "moment"].includes(each.why));
-  const its = taken.filter(({ data }) => data === taken.at(-1)!.data);
-  return [...new Map(its.map((each) => [each.database, each])).values()];
+  const candidates = snapshots.filter((each) => storeIn(each) === store && !["restore", "moment"].includes(each.why));
+  const clusterBackups = candidates.filter(({ data }) => data === candidates.at(-1)!.data);
+  return [...new Map(clusterBackups.map((each) => [each.database, each])).values()];
 }
 
-/** Each cluster's under a line of their own, that with the newest one last. */
+/** Formats backups as a table grouped by cluster. The cluster with the newest backup comes last. */
 export function table(snapshots: readonly Snapshot[]): string {
   const clusters = [...new Set(snapshots.map(({ data }) => data).reverse())].reverse();
   const parts = clusters.map((data) => {
-    const its = snapshots.filter((each) => each.data === data);
-    const several = its.some(({ database }) => database !== OWN);
+    const clusterBackups = snapshots.filter((each) => each.data === data);
+    const hasMultipleDatabases = clusterBackups.some(({ database }) => database !== OWN);
     const rows = columns(
-      its.map(({ id, time, database, why }) => [id, utc(time), ...(several ? [database] : []), WHY[why] ?? why]),
+      clusterBackups.map(({ id, time, database, why }) => [
+        id,
+        utc(time),
+        ...(hasMultipleDatabases ? [database] : []),
+        WHY[why] ?? why,
+      ]),
     );
-    return [`cluster ${its[0]!.cluster} (${its[0]!.engine}, data ${data})`, ...rows.map((row) => `  ${row}`)].join(
-      "\n",
-    );
+    return [
+      `cluster ${clusterBackups[0]!.cluster} (${clusterBackups[0]!.engine}, data ${data})`,
+      ...rows.map((row) => `  ${row}`),
+    ].join("\n");
   });
-  return parts.join("\n\n") || "no backups yet: npm run backup -- now";
+  return parts.join("\n\n") || "There are no backups yet. To create one, run: ha-cluster backup now";
 }
 
-/** @param engine of the cluster that is to load it @throws where there is no such backup, or of another engine */
+/**
+ * Finds a backup by ID. Throws if it does not exist, or if it is a database backup from an engine other than `engine`.
+ */
 export function snapshotCalled(id: string, snapshots: readonly Snapshot[], engine: string): Snapshot {
   const found = snapshots.find((each) => each.id === id);
-  if (!found) throw new Error(`there is no backup ${id}; there are:\n${table(snapshots)}`);
+  if (!found) throw new Error(`Backup ${id} does not exist. Available backups:\n${table(snapshots)}`);
   if (found.engine !== (storeIn(found) ?? engine))
     throw new Error(
-      `backup ${id} is of ${found.engine}, and this cluster has ${engine}: build one with \`database.engine: ${found.engine}\``,
+      `Backup ${id} is from ${found.engine}, but this cluster runs ${engine}. Restore it into a cluster with \`database.engine: ${found.engine}\`.`,
     );
   return found;
 }

@@ -2,7 +2,10 @@ import { shellConstant } from "../base/shell";
 import { type Entry, entriesOf, readEntries, utc } from "./list";
 import { must, type Nodes, the, whyOf } from "./nodes";
 
-/** A base and the parts of the log that follow it without a gap; see tiers/backup/node/backup-logs.sh. Times are seconds since 1970. */
+/**
+ * A base backup and the unbroken sequence of log segments that follows it. Times are seconds since the epoch. See
+ * tiers/backup/node/backup-logs.sh.
+ */
 export interface Chain extends Pick<Entry, "cluster" | "data"> {
   base: string;
   from: number;
@@ -14,13 +17,14 @@ export async function chainsOf(nodes: Nodes): Promise<Chain[]> {
   return readChains(await entriesOf(nodes));
 }
 
-/** @param json of `restic snapshots` @returns the oldest first */
+/** Parses the JSON of `restic snapshots` into log chains, oldest first. */
 export function readChains(json: string): Chain[] {
   const all = readEntries(json);
   return all
     .filter(({ why }) => why === "base")
     .flatMap(({ id: base, cluster, data }) => {
-      // A part is sent again where its node was cut before it took note; the next one follows the last of them.
+      // A node that is interrupted before recording an upload sends the segment again. The next segment continues from
+      // the latest copy.
       const sent = new Map(all.filter(({ tags }) => tags.base === base).map((each) => [Number(each.tags.part), each]));
       const parts: Chain["parts"] = [];
       for (let next = sent.get(1); next; next = sent.get(parts.length + 1))
@@ -31,80 +35,84 @@ export function readChains(json: string): Chain[] {
     .sort((a, b) => a.from - b.from);
 }
 
-/** A line for each stretch of time to any second of which a cluster's databases can be brought back. */
+/** Returns one line for each continuous period that is available for point-in-time recovery. */
 export function stretches(chains: readonly Chain[]): string[] {
-  const joined: Chain[] = [];
+  const windows: Chain[] = [];
   for (const chain of chains) {
-    const last = joined.findLast(({ data }) => data === chain.data);
+    const last = windows.findLast(({ data }) => data === chain.data);
     if (last && chain.from <= last.until + 1) last.until = Math.max(last.until, chain.until);
-    else joined.push({ ...chain });
+    else windows.push({ ...chain });
   }
-  return joined.map(
+  return windows.map(
     ({ cluster, data, from, until }) =>
-      `any moment from ${text(from)} to ${text(until)} of cluster ${cluster} (data ${data})`,
+      `any time from ${text(from)} to ${text(until)} of cluster ${cluster} (data ${data})`,
   );
 }
 
-const text = (second: number): string => utc(new Date(second * 1000));
+const text = (targetTime: number): string => utc(new Date(targetTime * 1000));
 
-/** @returns seconds since 1970 @throws for anything but a date, a time and a zone: the operator's may not be that of the logs they read */
-export function readMoment(given: string): number {
-  const [, date, time, zone] = /^(\d{4}-\d\d-\d\d)[T ](\d\d:\d\d:\d\d) ?(Z|UTC|[+-]\d\d:\d\d)$/.exec(given) ?? [];
+/**
+ * Parses the value of `--at` into seconds since the epoch. The time zone is required, because the operator's zone may
+ * differ from that of the logs they are reading.
+ */
+export function readMoment(input: string): number {
+  const [, date, time, zone] = /^(\d{4}-\d\d-\d\d)[T ](\d\d:\d\d:\d\d) ?(Z|UTC|[+-]\d\d:\d\d)$/.exec(input) ?? [];
   const local = `${date ?? ""}T${time ?? ""}`;
-  const moment = Date.parse(`${local}${zone?.replace("UTC", "Z") ?? ""}`);
-  // February 30 would be taken for a day in March.
-  if (Number.isNaN(moment) || !new Date(`${local}Z`).toISOString().startsWith(local))
+  const timestamp = Date.parse(`${local}${zone?.replace("UTC", "Z") ?? ""}`);
+  // Date.parse accepts February 30 and rolls it over into March.
+  if (Number.isNaN(timestamp) || !new Date(`${local}Z`).toISOString().startsWith(local))
     throw new Error(
-      `--at ${given}: write a date, a time and its zone, as '2026-12-27 14:05:00 UTC' or 2026-12-27T15:05:00+01:00`,
+      `Invalid --at ${input}: expected a date, time and time zone, such as '2026-12-27 14:05:00 UTC' or 2026-12-27T15:05:00+01:00`,
     );
-  return moment / 1000;
+  return timestamp / 1000;
 }
 
-/** The one with the least to replay. */
-export function chainWith(second: number, chains: readonly Chain[]): Chain | undefined {
-  return chains.findLast(({ from, until }) => from <= second && second <= until);
+/** Finds the chain that covers the given time with the least log to replay. */
+export function chainWith(targetTime: number, chains: readonly Chain[]): Chain | undefined {
+  return chains.findLast(({ from, until }) => from <= targetTime && targetTime <= until);
 }
 
-/** For backup.sh: "SECOND BASE PART…". */
-export function replayOf({ base, parts }: Chain, second: number): string {
-  const needed = parts.slice(0, parts.findIndex(({ until }) => until >= second) + 1);
-  return [second, base, ...needed.map(({ id }) => id)].join(" ");
+/** Formats the arguments "SECOND BASE PART…" for backup.sh. */
+export function replayOf({ base, parts }: Chain, targetTime: number): string {
+  const needed = parts.slice(0, parts.findIndex(({ until }) => until >= targetTime) + 1);
+  return [targetTime, base, ...needed.map(({ id }) => id)].join(" ");
 }
 
 /**
- * Has the backup made that a cluster would have taken at that second. Nothing that serves is touched.
+ * Creates a backup of the data as of the given time by replaying the log. The running databases are not changed.
  *
- * @param other the data of that cluster, where it is not this one
- * @returns its id
- * @throws with the moments that there are
+ * @param sourceDataId the data set ID of the source cluster, if that is not this cluster
+ * @returns the ID of the new backup
+ * @throws if no log covers that time, listing the available periods
  */
 export async function backupAt(
   nodes: Nodes,
-  second: number,
-  other: string | undefined,
-  say: (text: string) => void,
+  targetTime: number,
+  sourceDataId: string | undefined,
+  log: (text: string) => void,
 ): Promise<string> {
-  // The last minutes are on the servers alone, maybe on one that has the turn no more.
+  // The last few minutes of the log are not in the repository yet, and may be on a node that no longer takes backups.
   for (const node of nodes.answered) {
     const sent = await node.ask("send");
-    if (sent.code !== 0) say(`${node.name} does not send the end of its log: ${whyOf(node, sent)}`);
+    if (sent.code !== 0) log(`${node.name} failed to upload its latest log: ${whyOf(node, sent)}`);
   }
-  const taker = nodes.answered.find(({ is }) => is.includes("taker")) ?? the("writer", nodes);
-  const [chains, meant] = [await chainsOf(nodes), other ?? (await must(taker, "data"))];
+  const backupNode = nodes.answered.find(({ is }) => is.includes("taker")) ?? the("writer", nodes);
+  const [chains, dataId] = [await chainsOf(nodes), sourceDataId ?? (await must(backupNode, "data"))];
   const chain = chainWith(
-    second,
-    chains.filter(({ data }) => data === meant),
+    targetTime,
+    chains.filter(({ data }) => data === dataId),
   );
   if (!chain) {
-    const others = stretches(chains).join("\n") || "none, as `backup.logDays` keeps them (docs/backups.md)";
+    const available =
+      stretches(chains).join("\n") || "none. Logs are kept according to `backup.logDays` (docs/backups.md).";
     throw new Error(
-      `no log has ${text(second)} of data ${meant}. For another cluster's add --from, with any of its backups. There is\n${others}`,
+      `No log covers ${text(targetTime)} for data set ${dataId}. To use the log of another cluster, add --from with the ID of any of its backups. Available periods:\n${available}`,
     );
   }
-  say(`replaying the log of cluster ${chain.cluster} on ${taker.name}`);
-  const said = await must(taker, `moment ${chain.cluster} ${chain.data} ${replayOf(chain, second)}`);
-  say(said);
-  return newSnapshotId(said);
+  log(`replaying the log of cluster ${chain.cluster} on ${backupNode.name}`);
+  const output = await must(backupNode, `moment ${chain.cluster} ${chain.data} ${replayOf(chain, targetTime)}`);
+  log(output);
+  return newSnapshotId(output);
 }
 
 const TAKEN_TOKEN = shellConstant("tiers/backup/node/backup-take.sh", "BACKUP_TAKEN_TOKEN");
@@ -113,6 +121,6 @@ const TAKEN_TOKEN = shellConstant("tiers/backup/node/backup-take.sh", "BACKUP_TA
 export function newSnapshotId(output: string): string {
   const [, id] = new RegExp(`\\b(\\w{8})${TAKEN_TOKEN}`).exec(output) ?? [];
   if (id === undefined)
-    throw new Error("The server did not report the id of the new backup. To find it, run: npm run backup -- list");
+    throw new Error("The server did not report the id of the new backup. To find it, run: ha-cluster backup list");
   return id;
 }

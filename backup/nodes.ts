@@ -6,19 +6,22 @@ import { BACKUP_FACTS } from "../tiers/backup/files";
 import type { DeployedMachine } from "../operate/state/deployed";
 import { OWN } from "../tiers/database/users/users";
 
-/** A server of the databases or of a store, as backup.sh speaks there. */
+/** A database or store server on which backup.sh can be run. */
 export interface Node {
   name: string;
-  /** What `backup.sh part` says of it: `writer`, `taker`, `shut`; of another database than the application's `shut NAME`. */
+  /**
+   * The flags printed by `backup.sh part`: `writer`, `taker` (takes the backups) and `shut` (applications are locked
+   * out). For an additional database, the last one is `shut NAME`.
+   */
   is: string[];
   ask: Reached["run"];
 }
 
 export interface Nodes {
-  /** Absent for the databases. Each server of a store shuts applications out by itself. */
+  /** The name of the store, or absent for the databases. Each server of a store locks out applications separately. */
   store?: string;
   answered: Node[];
-  /** Lines that say who didn't, and why. */
+  /** One error message for each server that could not be queried. */
   silent: string[];
 }
 
@@ -28,23 +31,28 @@ const factsOf = ({ files }: Server) => files.find(({ path }) => path === BACKUP_
 
 export const hasBackups = (server: Server): boolean => factsOf(server) !== undefined;
 
-/** Their names, sorted. */
+/** Returns the sorted names of the stores that have backups enabled. */
 export function storesWithBackups(machines: readonly Server[]): string[] {
   const facts = machines.filter(({ role }) => role === "store").map((each) => factsOf(each)?.text ?? "");
   return [...new Set(facts.flatMap((text) => /^ENGINE=(.+)$/m.exec(text)?.[1] ?? []))].sort();
 }
 
 /**
- * Asks every database, or every server of that store, for its part, by way of another load balancer where its own is away.
+ * Queries the backup role of every database server, or of every server of `store`. If a server's usual jump host is
+ * down, another load balancer is used.
  *
- * @throws where the cluster has no backups
+ * @throws if backups are not configured
  */
 export async function nodesOf(fleet: Pick<Fleet, "run">, machines: readonly Server[], store?: string): Promise<Nodes> {
   const servers = machines.filter((each) => factsOf(each) && storesWithBackups([each])[0] === store);
   if (servers.length === 0 && store !== undefined)
-    throw new Error(`this cluster has no backups of ${store}: write \`stores.${store}.backup: true\`, then pulumi up`);
+    throw new Error(
+      `This cluster has no backups of ${store}. Set \`stores.${store}.backup: true\`, then run: pulumi up`,
+    );
   if (servers.length === 0)
-    throw new Error("this cluster has no backups: write `backup` in the stack file (docs/backups.md), then pulumi up");
+    throw new Error(
+      "This cluster has no backups. Add `backup` to the stack file (docs/backups.md), then run: pulumi up",
+    );
   const nodes = await queryNodes(fleet, machines, servers, `${SCRIPTS}/backup.sh`);
   return { ...(store !== undefined && { store }), ...nodes };
 }
@@ -56,51 +64,53 @@ export async function queryNodes(
   servers: readonly Server[],
   script: string,
 ): Promise<Nodes> {
-  const reach = async (name: string): Promise<Node | string> => {
+  const queryNode = async (name: string): Promise<Node | string> => {
     const { first, run } = await byAnyWay(fleet, machines, name, `${script} part`);
-    if (first.code !== 0) return `${name} could not be asked: ${first.stderr.trim()}`;
-    return { name, is: first.stdout.split("\n"), ask: (words, streams) => run(`${script} ${words}`, streams) };
+    if (first.code !== 0) return `Cannot query ${name}: ${first.stderr.trim()}`;
+    return { name, is: first.stdout.split("\n"), ask: (args, streams) => run(`${script} ${args}`, streams) };
   };
-  const all = await Promise.all(servers.map(({ name }) => reach(name)));
+  const all = await Promise.all(servers.map(({ name }) => queryNode(name)));
   return {
     answered: all.filter((each) => typeof each !== "string"),
     silent: all.filter((each) => typeof each === "string"),
   };
 }
 
-/** The same nodes, which speak of that database as they do of the application's. */
+/** Returns the same nodes with their flags and commands scoped to `database` instead of the default database. */
 export function about(database: string, nodes: Nodes): Nodes {
   if (database === OWN) return nodes;
   const answered = nodes.answered.map(({ name, is, ask }): Node => ({
     name,
     is: is.filter((each) => each !== "shut").map((each) => (each === `shut ${database}` ? "shut" : each)),
-    ask: (words, streams) => ask(`--database ${database} ${words}`, streams),
+    ask: (args, streams) => ask(`--database ${database} ${args}`, streams),
   }));
   return { ...nodes, answered };
 }
 
-/** The node with that part. @throws where there is none */
-export function the(part: "writer" | "taker", { answered, silent, store }: Nodes): Node {
-  const node = answered.find(({ is }) => is.includes(part));
+/** Returns the reachable node with the given role, or throws if there is none. */
+export function the(role: "writer" | "taker", { answered, silent, store }: Nodes): Node {
+  const node = answered.find(({ is }) => is.includes(role));
   if (node) return node;
-  const lacking = part === "writer" ? "takes writes" : "has its turn with backups";
+  const duty = role === "writer" ? "accepts writes" : "is assigned to take backups";
   throw new Error(
     [
-      `no ${store === undefined ? "database" : `server of ${store}`} that answers ${lacking}: npm run verify says what to mend first`,
+      `No reachable ${store ?? "database"} server ${duty}. For causes and fixes, run: ha-cluster verify`,
       ...silent,
     ].join("\n"),
   );
 }
 
-/** @returns what it printed @throws its own words */
-export async function must(node: Node, words: string): Promise<string> {
-  const result = await node.ask(words);
+/** Runs backup.sh on a node and returns its output. Throws with the script's output if it fails. */
+export async function must(node: Node, args: string): Promise<string> {
+  const result = await node.ask(args);
   if (result.code === 0) return result.stdout.trimEnd();
   throw new Error(whyOf(node, result));
 }
 
 export function whyOf({ name }: Node, { code, stdout, stderr }: Result): string {
-  const lost =
-    code === SSH_FAILED ? `\nThe connection to ${name} is lost; what was begun there goes on by itself.` : "";
-  return `${stdout}${stderr}`.trimEnd() + lost;
+  const connectionNote =
+    code === SSH_FAILED
+      ? `\nThe connection to ${name} was lost. Any operation already started there keeps running.`
+      : "";
+  return `${stdout}${stderr}`.trimEnd() + connectionNote;
 }

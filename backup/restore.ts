@@ -2,19 +2,19 @@ import { shellConstant } from "../base/shell";
 import { SSH_FAILED } from "../operate/fleet";
 import { must, type Nodes, the, whyOf } from "./nodes";
 
-/** Exit code of `backup.sh replace`. */
+/** The exit code of `backup.sh replace` when it fails before changing any data. */
 const UNTOUCHED = 3;
 
 /** Marks a scratch instance that does not fit on the disk. Older scripts and one store print "no room" instead of the code. */
 const DISK_FULL_MARKERS = [shellConstant("tiers/backup/node/backup-restore.sh", "SCRATCH_FULL_CODE"), "no room"];
 
 /**
- * Puts a backup in the place of the database that these nodes speak of. Whatever can be known before is, and only then are applications shut out.
+ * Replaces the database or store of `nodes` with a backup. All possible checks run before applications are locked out.
  *
- * @param untried whether the backup is only read before, and not loaded into a scratch instance
- * @param discard whether what the database has now goes without a backup
- * @param signal heeded until applications are shut out; what is begun then comes to its end
- * @throws saying how the database stands, and what to do
+ * @param untried only read the backup beforehand, instead of test-restoring it into a scratch instance
+ * @param discard do not back up the current data first
+ * @param signal aborts the restore until applications are locked out, and is ignored afterwards
+ * @throws with the state of the data and the next step
  */
 export async function restore(
   nodes: Nodes,
@@ -22,84 +22,94 @@ export async function restore(
   {
     untried,
     discard,
-    say,
+    say: log,
     signal,
   }: { untried: boolean; discard: boolean; say: (text: string) => void; signal: AbortSignal },
 ): Promise<void> {
   const writer = the("writer", nodes);
-  const it = nodes.store === undefined ? "database" : "store";
-  const again = `npm run restore -- --from ${id}`;
-  /** A restore before this one, or beside it, may have left half a database, to which nobody is let in unasked. */
-  const untouched = async (why: string): Promise<Error> => {
+  const target = nodes.store === undefined ? "database" : "store";
+  const retryCommand = `ha-cluster restore --from ${id}`;
+  /**
+   * Builds the error for a failure that changed no data. An earlier or concurrent restore may have left partial data,
+   * in which case applications stay locked out.
+   */
+  const abortUnchanged = async (cause: string): Promise<Error> => {
     const resumed = isShut(nodes) ? undefined : await writer.ask("resume");
     if (resumed?.code === 0) {
-      const said = `${why}\nThe ${it} is as it was.`;
-      return new Error(`${said} ${(await admit(nodes)) ?? "Applications are let in again."}`);
+      const message = `${cause}\nThe ${target} is unchanged.`;
+      return new Error(`${message} ${(await admit(nodes)) ?? "Applications can connect again."}`);
     }
-    const stands = resumed
-      ? `This restore has touched nothing, but: ${whyOf(writer, resumed)}\n`
-      : `The ${it} is as it was. `;
-    return new Error(`${why}\n${stands}Applications stay shut out until ${again}, or --reopen.`);
+    const status = resumed
+      ? `This restore changed nothing, but access could not be reopened: ${whyOf(writer, resumed)}\n`
+      : `The ${target} is unchanged. `;
+    return new Error(
+      `${cause}\n${status}Applications stay locked out until you run \`${retryCommand}\` or \`ha-cluster restore --reopen\`.`,
+    );
   };
 
-  const trier = untried ? writer : (nodes.answered.find(({ is }) => is.includes("taker")) ?? writer);
-  say(`${untried ? "reading" : "trying"} backup ${id} on ${trier.name}`);
-  await must(trier, `${untried ? "read" : "try"} ${id}`).catch((error: unknown) => {
+  const testNode = untried ? writer : (nodes.answered.find(({ is }) => is.includes("taker")) ?? writer);
+  log(`${untried ? "reading" : "test-restoring"} backup ${id} on ${testNode.name}`);
+  await must(testNode, `${untried ? "read" : "try"} ${id}`).catch((error: unknown) => {
     const { message } = error as Error;
-    const isDiskFull = DISK_FULL_MARKERS.some((marker) => message.includes(marker));
-    const without = isDiskFull ? ` Without a scratch instance: ${again} --skip-test-restore` : "";
-    throw new Error(`${message}\nNothing was touched.${without}`);
+    const hint = DISK_FULL_MARKERS.some((marker) => message.includes(marker))
+      ? ` To restore without a scratch instance, run: ${retryCommand} --skip-test-restore`
+      : "";
+    throw new Error(`${message}\nNothing was changed.${hint}`);
   });
   signal.throwIfAborted();
-  say("shutting applications out");
+  log("locking out applications");
   try {
     await must(writer, "shut");
-    const asked = nodes.answered.map((node) => must(node, "disconnect"));
-    // None is still shutting when all are opened again.
-    await Promise.allSettled(asked);
-    await Promise.all(asked);
+    const disconnects = nodes.answered.map((node) => must(node, "disconnect"));
+    // Wait for every node, so that none is still locking out applications when an error reopens access.
+    await Promise.allSettled(disconnects);
+    await Promise.all(disconnects);
   } catch (error) {
-    throw await untouched((error as Error).message);
+    throw await abortUnchanged((error as Error).message);
   }
-  say(discard ? "restoring" : `backing up what the ${it} has now, then restoring`);
+  log(discard ? "restoring" : `backing up the current ${target}, then restoring`);
   const result = await writer.ask(`replace ${id}${discard ? " discard" : ""}`);
   if (result.code === 0) {
-    say(result.stdout.trimEnd());
-    const closed = await admit(nodes);
-    if (closed !== undefined) throw new Error(closed);
+    log(result.stdout.trimEnd());
+    const stillLocked = await admit(nodes);
+    if (stillLocked !== undefined) throw new Error(stillLocked);
     return;
   }
-  const why = whyOf(writer, result);
+  const cause = whyOf(writer, result);
   if (result.code === UNTOUCHED)
-    throw await untouched(
-      discard ? why : `${why}\nWhere what it has now can't be backed up, and may go: ${again} --discard`,
+    throw await abortUnchanged(
+      discard
+        ? cause
+        : `${cause}\nIf the current data cannot be backed up and you can afford to lose it, run: ${retryCommand} --discard`,
     );
-  const when = nodes.store === undefined ? "" : "Ten minutes after its end, ";
+  const delayNote = nodes.store === undefined ? "" : " ten minutes after the restore has finished";
   if (result.code === SSH_FAILED)
     throw new Error(
-      `${why}\n${when}npm run verify says whether applications are still shut out; if they stay so: ${again}`,
+      `${cause}\nRun \`ha-cluster verify\`${delayNote} to see whether applications are still locked out. If they stay locked out, run: ${retryCommand}`,
     );
   throw new Error(
-    `${why}\nApplications stay shut out of a ${it} that is not whole. Mend that, then ${again}; or go back, by another of npm run backup -- list`,
+    `${cause}\nThe ${target} is only partly restored, so applications stay locked out. Fix the cause, then run: ${retryCommand}\nTo roll back instead, restore another backup from: ha-cluster backup list`,
   );
 }
 
-/** As it was when the nodes were found. */
+/** Whether applications were locked out when the nodes were queried. */
 export function isShut(nodes: Nodes): boolean {
   return (nodes.store === undefined ? [the("writer", nodes)] : nodes.answered).some(({ is }) => is.includes("shut"));
 }
 
-/** Lets applications in, whatever the data are. @throws while a restore is under way */
+/** Lets applications connect again, regardless of the state of the data. Throws while a restore is running. */
 export async function reopen(nodes: Nodes): Promise<void> {
   await must(the("writer", nodes), "open");
-  const closed = await admit(nodes);
-  if (closed !== undefined) throw new Error(closed);
+  const stillLocked = await admit(nodes);
+  if (stillLocked !== undefined) throw new Error(stillLocked);
 }
 
-/** Has a store's other servers follow its writer, which has opened. @returns which don't, and what to do */
+/** Reopens a store's replicas after its writer has reopened. Returns an error message if any stay locked. */
 async function admit({ store, answered }: Nodes): Promise<string | undefined> {
-  const others = store === undefined ? [] : answered.filter(({ is }) => !is.includes("writer"));
-  const closed = await Promise.all(others.map(async ({ name, ask }) => ((await ask("follow")).code === 0 ? [] : name)));
-  if (closed.flat().length === 0) return undefined;
-  return `Applications are still kept out of ${closed.flat().join(" and ")}: that ends within ten minutes of its return, or by npm run restore -- --reopen`;
+  const replicas = store === undefined ? [] : answered.filter(({ is }) => !is.includes("writer"));
+  const stillLocked = await Promise.all(
+    replicas.map(async ({ name, ask }) => ((await ask("follow")).code === 0 ? [] : name)),
+  );
+  if (stillLocked.flat().length === 0) return undefined;
+  return `Applications are still locked out of ${stillLocked.flat().join(" and ")}. Each server reopens within ten minutes of becoming reachable, or when you run: ha-cluster restore --reopen`;
 }

@@ -63,7 +63,7 @@ describe("backups of a cluster that runs", () => {
   test("the timer takes one by itself, and verify finds all well", async (t) => {
     const listed = () => does("backup", "list");
     t.diagnostic(
-      await until("the timer", listed, (said) => /blog +by the schedule/.test(said) && said.includes("(redis,"), {
+      await until("the timer", listed, (said) => /blog +scheduled/.test(said) && said.includes("(redis,"), {
         seconds: 700,
         every: 20_000,
       }),
@@ -170,7 +170,7 @@ describe("backups of a cluster that runs", () => {
     );
     stack = await open(stackFile().set("mayDelete", ["redis"]), folder.path);
     await stack.up();
-    assert.match((await verb("backup", stack, "now")).stderr, /this cluster has no backups/);
+    assert.match((await verb("backup", stack, "now")).stderr, /This cluster has no backups/);
     await lab.on("test-db-dc1", "mariadb -e 'DROP DATABASE blog'");
     await new Verifier(stack).clean();
   });

@@ -56,7 +56,7 @@ export function everyday(world: () => World): void {
 
   test("a backup with one flipped byte is refused, and applications notice nothing", async () => {
     await world().damaged(async () => {
-      await assert.rejects(world().restore(id), /can't be read: .*verification failed[^]*\nNothing was touched/);
+      await assert.rejects(world().restore(id), /can't be read: .*verification failed[^]*\nNothing was changed/);
       assert.equal(await world().ask("SELECT COUNT(*) FROM orders"), `${ROWS}`);
     });
   });

@@ -97,7 +97,7 @@ export function moments(engine: string): void {
 
   test("a moment that no log has is refused, with those that there are; so is a log with a flipped byte", async () => {
     const { from } = (await chains())[0]!;
-    await assert.rejects(at(from - 1), /no log has .*\nany moment from/);
+    await assert.rejects(at(from - 1), /No log covers .*\nany time from/);
     const second = await moment();
     await world.keeper.output("touch /run/before");
     await must(await taker(), "send");
@@ -140,7 +140,7 @@ export function moments(engine: string): void {
     await world.machine(await taker()).output(LOSES[engine]!);
     assert.equal(await world.tick(), "");
     assert.equal(stretches(await chains()).length, 2);
-    await assert.rejects(at(missed), /no log has/);
+    await assert.rejects(at(missed), /No log covers/);
   });
 
   test("so it does where the repository has lost a part", async () => {
@@ -161,7 +161,7 @@ awk '{ $3 -= 86400; print }' chain >/run/chain && cp /run/chain chain && printf 
 
   test("a restore of a database that the stack file does not have shuts nobody out", async () => {
     const { id } = (await world.snapshots())[0]!;
-    await assert.rejects(world.restore(id, { database: "shop" }), /has no database shop.*\nNothing was touched/);
+    await assert.rejects(world.restore(id, { database: "shop" }), /has no database shop.*\nNothing was changed/);
   });
 
   for (const [index, name] of ["the writer loses its power", "all lose their power"].entries())

@@ -104,13 +104,13 @@ export function isBackedUp(
   });
 
   test("one with a flipped bit is refused, and so is half of one", async () => {
-    await kept.damaged(() => assert.rejects(restored(id), /verification failed[^]*\nNothing was touched/));
+    await kept.damaged(() => assert.rejects(restored(id), /verification failed[^]*\nNothing was changed/));
     const [file] = /^\/.*/m.exec((await kept.restic(`ls ${id}`)).stdout)!;
     await kept.restic(`dump ${id} ${file} >/tmp/half && truncate -s $(($(stat -c %s /tmp/half) / 2)) /tmp/half`);
     const { text } = await kept.restic(`backup --stdin --stdin-filename ${file} </tmp/half`);
     await assert.rejects(
       restored(/snapshot (\w+) saved/.exec(text)![1]!),
-      /can't be restored: .*(its end|EOF)[^]*\nNothing was touched/,
+      /can't be restored: .*(its end|EOF)[^]*\nNothing was changed/,
     );
     assert.equal(await everything(), whole);
   });
@@ -145,7 +145,7 @@ export function isBackedUp(
   test("one that brings something else is found out; applications stay out of every server, one that boots and a new one too, until they are let in", async () => {
     await assert.rejects(
       carelessly(() => restored(id)),
-      /comes back with (an)?other [^]*stay shut out/,
+      /comes back with (an)?other [^]*stay locked out/,
     );
     const writer = machine(the("writer", await nodes()));
     writer.powerOff();

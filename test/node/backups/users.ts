@@ -149,7 +149,7 @@ export function users(engine: string): void {
       assertDone(await machine.run("mariadb", "GRANT INSERT ON `order`.* TO byhand IDENTIFIED BY 'x'"));
       await assert.rejects(
         world.restore(await newest("order"), { database: "order" }),
-        /byhand may write order[^]*let in again/,
+        /byhand may write order[^]*can connect again/,
       );
       assertDone(await machine.run("mariadb", "DROP USER byhand"));
     });

@@ -42,7 +42,7 @@ export function whole(engine: string): void {
     assert.match(await world.ask("SELECT 1", `app_${other}`), /Unknown database|does not exist/);
     await assert.rejects(
       world.restore(await world.forge(dialect.treacherous, "other")),
-      /is not whole[^]*Nothing was touched/,
+      /is not whole[^]*Nothing was changed/,
     );
   });
 
@@ -60,9 +60,9 @@ export function whole(engine: string): void {
   test("a backup that does not load is refused; untried it leaves applications shut out and no backup is taken of it, until another restore", async () => {
     const everything = await world.ask(dialect.everything);
     const bad = await world.forge(`CREATE TABLE half (id INT PRIMARY KEY);\nNONSENSE;\n${WHOLE}`, "other");
-    await assert.rejects(world.restore(bad, { untried: false }), /does not load[^]*Nothing was touched/);
+    await assert.rejects(world.restore(bad, { untried: false }), /does not load[^]*Nothing was changed/);
     const said = await world.restore(bad).then(String, String);
-    assert.match(said, /does not load: .*NONSENSE[^]*Applications stay shut out/);
+    assert.match(said, /does not load: .*NONSENSE[^]*applications stay locked out/);
     assert.match(await world.ask("SELECT 1"), dialect.shut);
     assert.match(await must(await taker(), "look"), /^shut app$/m);
     await assert.rejects(now(), /a restore has not come to its end/);
@@ -156,7 +156,7 @@ export function whole(engine: string): void {
     try {
       await assert.rejects(
         world.restore(id),
-        /no backup was taken[^]*--discard\nThe database is as it was. Applications are let in again/,
+        /no backup was taken[^]*--discard\nThe database is unchanged. Applications can connect again/,
       );
       assert.equal(await world.ask("SELECT COUNT(*) FROM orders WHERE words IN ('after', 'AFTER')"), "1");
       await world.restore(id, { discard: true });

@@ -63,5 +63,5 @@ test("what can't be made anew of its documents is named, and a restore leaves it
   await store().writer();
   await does("GET /partial,none");
   await does("POST /orders/_close");
-  await assert.rejects(restored(idIn(said)), /orders is in its way[^]*Nothing was touched/);
+  await assert.rejects(restored(idIn(said)), /orders is in its way[^]*Nothing was changed/);
 });

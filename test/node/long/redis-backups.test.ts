@@ -100,5 +100,5 @@ test("one that does not fit into memory twice is refused, and so is one that doe
   await must(writer, `read ${id}`);
   await assert.rejects(must(writer, `beside ${id}`), /0 can be restored here/);
   await limit("1mb");
-  await assert.rejects(restored(id), /larger stores.redis.flavor\nNothing was touched/);
+  await assert.rejects(restored(id), /larger stores.redis.flavor\nNothing was changed/);
 });

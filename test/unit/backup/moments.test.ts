@@ -58,9 +58,9 @@ test("stretches are joined where no second lies between, for each cluster", () =
   assert.deepEqual(
     stretches(all).map((line) => line.replaceAll(/1970-01-01 00:00:| UTC| of cluster acme/g, "")),
     [
-      "any moment from 10 to 30 (data ours)",
-      "any moment from 12 to 50 (data theirs)",
-      "any moment from 32 to 40 (data ours)",
+      "any time from 10 to 30 (data ours)",
+      "any time from 12 to 50 (data theirs)",
+      "any time from 32 to 40 (data ours)",
     ],
   );
 });
@@ -74,7 +74,7 @@ test("a moment needs its zone, and has to be one", () => {
   ])
     assert.equal(readMoment(given), 60);
   for (const given of ["2026-12-27 14:05:00", "2026-02-30 14:05:00 UTC", "2026-12-27 25:05:00 UTC", "14:05", ""])
-    assert.throws(() => readMoment(given), /write a date, a time and its zone/);
+    assert.throws(() => readMoment(given), /expected a date, time and time zone/);
 });
 
 test("servers send the end of their logs first; another cluster's log fills no gap unasked", async () => {
@@ -101,7 +101,7 @@ test("servers send the end of their logs first; another cluster's log fills no g
   assert.deepEqual(asked, ["writer send", "taker send", "writer list", "taker data", "taker moment acme ours 12 a a1"]);
   await at(15, "__theirs_");
   assert.equal(asked.at(-1), "taker moment acme __theirs_ 15 b b1");
-  await assert.rejects(at(5), /no log has 1970-01-01 00:00:05 UTC of data ours.* --from.*\nany moment/);
+  await assert.rejects(at(5), /No log covers 1970-01-01 00:00:05 UTC for data set ours.* --from.*\nany time/);
 });
 
 test("logs are no backups; of each database the newest is checked, and none that a restore has made", () => {
@@ -117,7 +117,7 @@ test("logs are no backups; of each database the newest is checked, and none that
     newestOfEach(snapshots).map(({ id, database }) => `${id} ${database}`),
     ["blog blog", "operator app"],
   );
-  assert.match(table(snapshots), /UTC +blog +by the schedule\n[^]* app +from the log$/);
+  assert.match(table(snapshots), /UTC +blog +scheduled\n[^]* app +from the log$/);
 });
 
 test("nodes speak of one database: that another is shut says nothing of it", async () => {

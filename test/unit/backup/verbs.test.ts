@@ -45,7 +45,7 @@ describe("who is asked", () => {
     const { nodes } = await fleet({ "db1 part": 1 });
     assert.throws(
       () => the("writer", nodes),
-      /no database that answers takes writes.*\ndb1 could not be asked: its words/,
+      /No reachable database server accepts writes.*\nCannot query db1: its words/,
     );
   });
 
@@ -84,7 +84,7 @@ describe("a restore", () => {
   test("shuts nobody out for a backup that can't be read, nor after Ctrl-C", async () => {
     assert.deepEqual(await run({ "db2 try x": 1 }), {
       asked: ["db2 try x"],
-      said: "Error: its words\nNothing was touched.",
+      said: "Error: its words\nNothing was changed.",
     });
     assert.deepEqual((await run({}, { signal: AbortSignal.abort() })).asked, ["db2 try x"]);
   });
@@ -102,14 +102,14 @@ describe("a restore", () => {
         const opened = untouched && !shut;
         assert.equal(asked.at(-1) === "db1 resume", opened);
         assert.equal(asked.includes("db1 replace x"), step === "db1 replace x");
-        assert.match(said, opened ? /let in again/ : /shut out.*npm run restore -- --from x/);
-        assert.equal(said.includes("as it was"), untouched);
+        assert.match(said, opened ? /can connect again/ : /locked out.*ha-cluster restore --from x/);
+        assert.equal(said.includes("is unchanged"), untouched);
       });
 
   test("does not say that they are let in where that fails", async () => {
     const { said } = await run({ "db1 replace x": 3, "db1 resume": 1 });
-    assert.match(said, /has touched nothing, but: its words\nApplications stay shut out/);
-    assert.doesNotMatch(said, /as it was/);
+    assert.match(said, /changed nothing, but access could not be reopened: its words\nApplications stay locked out/);
+    assert.doesNotMatch(said, /is unchanged/);
   });
 });
 
@@ -130,20 +130,23 @@ describe("the list", () => {
     assert.equal(
       table(snapshots),
       `cluster acme (postgresql, data old)
-  bbbbbbbb  2026-12-26 04:30:00 UTC  by hand
+  bbbbbbbb  2026-12-26 04:30:00 UTC  manual
 
 cluster acme (galera, data new)
-  aaaaaaaa  2026-12-25 03:00:00 UTC  by the schedule
+  aaaaaaaa  2026-12-25 03:00:00 UTC  scheduled
   cccccccc  2026-12-26 05:00:00 UTC  before a restore`,
     );
   });
 
   test("knows a backup by its whole id, and of this engine alone", () => {
     assert.equal(snapshotCalled("aaaaaaaa", snapshots, "galera").why, "schedule");
-    assert.throws(() => snapshotCalled("latest", snapshots, "galera"), /no backup latest; there are:\n[^]*aaaaaaaa/);
+    assert.throws(
+      () => snapshotCalled("latest", snapshots, "galera"),
+      /Backup latest does not exist\. Available backups:\n[^]*aaaaaaaa/,
+    );
     assert.throws(
       () => snapshotCalled("bbbbbbbb", snapshots, "galera"),
-      /is of postgresql, and this cluster has galera/,
+      /is from postgresql, but this cluster runs galera/,
     );
   });
 });
@@ -163,15 +166,15 @@ describe("a store", () => {
     ));
 
   for (const [what, answers, words] of [
-    ["opens where nothing was touched", { "r1 replace ID": 3 }, /r1 resume, r2 follow: [^]*let in again/],
-    ["stays shut where it is half loaded", { "r1 replace ID": 1 }, /replace ID: [^]*stay shut out/],
+    ["opens where nothing was touched", { "r1 replace ID": 3 }, /r1 resume, r2 follow: [^]*can connect again/],
+    ["stays shut where it is half loaded", { "r1 replace ID": 1 }, /replace ID: [^]*stay locked out/],
     [
       "stays shut where any server was before",
       { "r2 part": "taker\nshut", "r1 replace ID": 3 },
-      /replace ID: [^]*stay shut out/,
+      /replace ID: [^]*stay locked out/,
     ],
-    ["names a server that does not open", { "r2 follow": 255 }, /still kept out of r2: .*--reopen/],
-    ["says when to look where the writer is lost sight of", { "r1 replace ID": 255 }, /Ten minutes after/],
+    ["names a server that does not open", { "r2 follow": 255 }, /still locked out of r2\. .*--reopen/],
+    ["says when to look where the writer is lost sight of", { "r1 replace ID": 255 }, /ten minutes after/],
   ] as const)
     test(what, async () => assert.match(await restored(answers), words));
 
