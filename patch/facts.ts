@@ -1,21 +1,21 @@
-/** What `patch.sh ROLE look` says of one server. */
+/** The update status of one server, parsed from the output of `patch.sh ROLE look`. */
 export interface Facts {
-  /** Another one after every boot. */
+  /** The kernel's boot ID, which changes on every boot. */
   boot: string;
   updates: Update[];
-  /** What stays behind, and why. */
+  /** Packages that are held back, with the reason for each. */
   held: Held[];
-  /** Packages that an earlier update left half-way. */
+  /** Packages that an earlier update left partly installed. */
   half: string[];
-  /** The role's own daemons that run on files that were replaced; they restart. */
+  /** The role's daemons that still run from replaced files and will be restarted. */
   stale: string[];
-  /** Why it has to reboot, in words. */
+  /** The reasons why the server needs a reboot. Empty if it needs none. */
   reboot: string[];
 }
 
 export interface Update {
   name: string;
-  /** Absent of a package that is new, such as the next kernel. */
+  /** The installed version. Absent for a new package, such as the next kernel. */
   from?: string;
   to: string;
   security: boolean;
@@ -28,39 +28,39 @@ export interface Held {
   why: string;
 }
 
-/** When a server is rebooted. */
+/** The values of `--reboot`, which controls when a server is rebooted. */
 export const REBOOTS = ["needed", "always", "never"] as const;
 export type Reboot = (typeof REBOOTS)[number];
 
-/** @throws when the answer was cut. */
+/** Parses the output of `patch.sh ROLE look`. Throws if the output is truncated. */
 export function parseFacts(text: string): Facts {
   const lines = text.trim().split("\n");
-  if (lines.at(-1) !== "end") throw new Error("the answer was cut off");
-  const of = (key: string): string[] =>
+  if (lines.at(-1) !== "end") throw new Error("the output of patch.sh is truncated");
+  const valuesOf = (key: string): string[] =>
     lines.flatMap((line) => (line.startsWith(`${key} `) ? [line.slice(key.length + 1)] : []));
-  const words = (key: string): string[][] => of(key).map((line) => line.split(" "));
+  const fieldsOf = (key: string): string[][] => valuesOf(key).map((line) => line.split(" "));
   return {
-    boot: of("boot")[0] ?? "",
-    updates: words("update").map(([name, from, to, origin]) => ({
+    boot: valuesOf("boot")[0] ?? "",
+    updates: fieldsOf("update").map(([name, from, to, origin]) => ({
       name: name!,
       ...(from === "-" ? {} : { from: from! }),
       to: to!,
       security: origin === "security",
     })),
-    held: words("held").map(([name, installed, candidate, ...why]) => ({
+    held: fieldsOf("held").map(([name, installed, candidate, ...why]) => ({
       name: name!,
       installed: installed!,
       candidate: candidate!,
       why: why.join(" "),
     })),
-    half: words("half").map(([name]) => name!),
-    stale: [...new Set(words("stale").flatMap(([whose, program]) => (whose === "own" ? [program!] : [])))],
-    reboot: of("reboot"),
+    half: fieldsOf("half").map(([name]) => name!),
+    stale: [...new Set(fieldsOf("stale").flatMap(([owner, program]) => (owner === "own" ? [program!] : [])))],
+    reboot: valuesOf("reboot"),
   };
 }
 
-/** Whether anything is done to it at all; otherwise it is left alone. */
-export function hasWork({ updates, half, stale, reboot }: Facts, when: Reboot): boolean {
+/** Whether the server needs an update, a daemon restart or a reboot. Other servers are skipped. */
+export function hasWork({ updates, half, stale, reboot }: Facts, rebootPolicy: Reboot): boolean {
   if (updates.length > 0 || half.length > 0 || stale.length > 0) return true;
-  return when === "always" || (when === "needed" && reboot.length > 0);
+  return rebootPolicy === "always" || (rebootPolicy === "needed" && reboot.length > 0);
 }

@@ -9,49 +9,52 @@ import { type Facts, parseFacts } from "./facts";
 import type { Server } from "./order";
 import { type Hands, type Health, NOT_BEGUN } from "./rollout";
 
-/** What `npm run verify` looks at on the machines themselves. Files count, as daemons start anew from them. */
+/**
+ * The `ha-cluster verify` checks that must pass on the servers. Files are included because restarted daemons read them.
+ */
 const WELL: readonly Check[] = [...SERVING, "files", "backends", "disk"];
 
-/** Longer than downloads, a farewell, an update and a database's join take together. */
+/** Must exceed the combined time to download packages, drain the server, update it and rejoin a database cluster. */
 const RUN_SECONDS = 3600;
 
 const LOOK_SECONDS = 400;
 
-/** Where patch.sh leaves its exit code. */
+/** The file to which patch.sh writes its exit code. */
 const ENDED = "/run/ha-cluster/patch-ended";
 
-/** All machines of a stack, by ssh. */
-export function handsOf(fleet: Fleet, deployed: Deployed, say: (text: string) => void): Hands {
-  const script = ({ role }: Server, words: string): string => `${SCRIPTS}/patch.sh ${role} ${words}`;
+/** Creates the actions that patch the stack's servers over SSH. */
+export function handsOf(fleet: Fleet, deployed: Deployed, log: (text: string) => void): Hands {
+  const script = ({ role }: Server, args: string): string => `${SCRIPTS}/patch.sh ${role} ${args}`;
   return {
-    say,
+    say: log,
     health: () => healthOf(fleet, deployed),
-    run: async (server, when) => {
-      // patch.sh removes it when it begins. The one of an earlier run would count as the end of this one, if the connection is lost before.
-      const note = `mkdir -p ${dirname(ENDED)} && echo ${NOT_BEGUN} >${ENDED}`;
-      const { code, stderr } = await fleet.run(server.name, note, { seconds: 20 });
-      if (code !== 0) throw new Error(`nothing was done there: ${stderr.trim() || `ssh ended with ${code}`}`);
-      const echo = lines((line) => say(`${server.name}: ${line}`));
-      return fleet.run(server.name, script(server, `run ${when}`), { seconds: RUN_SECONDS, echo });
+    run: async (server, rebootPolicy) => {
+      // Overwrite the exit code of any earlier run, which would be mistaken for this run's result if the connection
+      // dropped before patch.sh started. patch.sh removes the file when it starts.
+      const markNotStarted = `mkdir -p ${dirname(ENDED)} && echo ${NOT_BEGUN} >${ENDED}`;
+      const { code, stderr } = await fleet.run(server.name, markNotStarted, { seconds: 20 });
+      if (code !== 0) throw new Error(`patching was not started: ${stderr.trim() || `ssh exited with code ${code}`}`);
+      const echo = lines((line) => log(`${server.name}: ${line}`));
+      return fleet.run(server.name, script(server, `run ${rebootPolicy}`), { seconds: RUN_SECONDS, echo });
     },
     state: async ({ name }) => {
-      const ask = `cat /proc/sys/kernel/random/boot_id; cat ${ENDED} 2>/dev/null || :`;
-      const { code, stdout } = await fleet.run(name, ask, { seconds: 20 });
-      const [boot, ended] = stdout.trim().split("\n");
+      const command = `cat /proc/sys/kernel/random/boot_id; cat ${ENDED} 2>/dev/null || :`;
+      const { code, stdout } = await fleet.run(name, command, { seconds: 20 });
+      const [boot, exitCode] = stdout.trim().split("\n");
       if (code !== 0 || boot === undefined || boot === "") return undefined;
-      return { boot, ...(ended === undefined ? {} : { ended: Number(ended) }) };
+      return { boot, ...(exitCode === undefined ? {} : { ended: Number(exitCode) }) };
     },
     serves: async (server) => {
       const { code, stderr, stdout } = await fleet.run(server.name, script(server, "serves"), { seconds: 30 });
-      return code === 0 ? undefined : (stderr + stdout).trim() || `ssh ended with ${code}`;
+      return code === 0 ? undefined : (stderr + stdout).trim() || `ssh exited with code ${code}`;
     },
   };
 }
 
-/** What there is to do on a server; a text says why it can't be told. */
+/** Returns the update status of a server, or an error message if it cannot be determined. */
 export async function lookAt(fleet: Fleet, { name, role }: Server): Promise<Facts | string> {
   const { code, stdout, stderr } = await fleet.run(name, `${SCRIPTS}/patch.sh ${role} look`, { seconds: LOOK_SECONDS });
-  if (code !== 0) return stderr.trim() || `ended with ${code}`;
+  if (code !== 0) return stderr.trim() || `patch.sh exited with code ${code}`;
   try {
     return parseFacts(stdout);
   } catch (error) {
@@ -60,14 +63,14 @@ export async function lookAt(fleet: Fleet, { name, role }: Server): Promise<Fact
 }
 
 async function healthOf(fleet: Fleet, deployed: Deployed): Promise<Health> {
-  const seen = await lookAtAll(fleet, deployed.machines);
-  const findings = judge(deployed, { ...seen, answers: [], drift: [], ahead: [] }, new Date());
-  const masters = seen.looks.filter(({ facts }) =>
+  const observations = await lookAtAll(fleet, deployed.machines);
+  const findings = judge(deployed, { ...observations, answers: [], drift: [], ahead: [] }, new Date());
+  const masters = observations.looks.filter(({ facts }) =>
     [...facts.marks].some(([mark, state]) => mark.startsWith("group-") && state === "MASTER"),
   );
   const active = masters.length === 1 ? masters[0]!.machine.name : undefined;
   return {
-    // One that is drained is missing to the others as well.
+    // Backend warnings count as problems, because a drained server cannot cover for the one being patched.
     problems: findings
       .filter(({ check, severity }) => WELL.includes(check) && (severity !== "warning" || check === "backends"))
       .map(({ where, what, found, expected }) => `${where} ${what}: ${found}; expected: ${expected}`),
@@ -75,7 +78,7 @@ async function healthOf(fleet: Fleet, deployed: Deployed): Promise<Health> {
   };
 }
 
-/** Whole lines of what comes in pieces. */
+/** Returns a function that buffers chunks of text and passes each complete line to the callback. */
 function lines(each: (line: string) => void): (text: string) => void {
   let rest = "";
   return (text) => {

@@ -7,46 +7,46 @@ import { next } from "./order";
 import type { Planned } from "./words";
 
 export interface Health {
-  /** Who has the VIPs. */
+  /** The load balancer that holds the VIPs. */
   active?: string;
-  /** What is not as it should be, in words. */
+  /** One message per problem. Empty if the cluster is healthy. */
   problems: string[];
 }
 
-/** What is done to servers, and asked of them. */
+/** The operations that a patch run performs on servers. */
 export interface Hands {
   health: () => Promise<Health>;
-  /** `patch.sh ROLE run`; 255 or 128 when the connection was lost, which says nothing of how it went. */
-  run: (server: Planned, when: Reboot) => Promise<Result>;
+  /** Runs `patch.sh ROLE run`. Exit code 255 or 128 means that the connection was lost and the result is unknown. */
+  run: (server: Planned, rebootPolicy: Reboot) => Promise<Result>;
   /**
-   * Which boot it is in, and how the run has ended that was made in it, {@link NOT_BEGUN} where it was asked for in vain; undefined while the server
-   * can't be reached.
+   * Returns the server's boot ID and the exit code of the patch run in this boot, which is {@link NOT_BEGUN} if the run
+   * never started. Returns undefined while the server is unreachable.
    */
   state: (server: Planned) => Promise<{ boot: string; ended?: number } | undefined>;
-  /** Why it does not serve; undefined when it does. */
+  /** Returns the reason why the server is not serving, or undefined if it is. */
   serves: (server: Planned) => Promise<string | undefined>;
   say: (text: string) => void;
 }
 
 export interface Outcome {
   done: string[];
-  /** Those that there was nothing to do to. */
+  /** The servers that needed no patching. */
   alone: string[];
-  /** Those that were not touched. */
+  /** The servers that were not patched because the run stopped early. */
   left: string[];
-  /** Why it did not come to its end, and the server in hand, if it is due to one. */
+  /** Set if the run stopped early: the reason and, if a server caused it, that server and whether it is serving. */
   stopped?: { server?: string; why: string; serves?: boolean };
 }
 
-/** Seconds. */
+/** Timeouts of a patch run, in seconds. */
 export interface Limits {
-  /** From a lost connection to the end of what was under way. */
+  /** For patch.sh to finish after the connection was lost. */
   lost: number;
-  /** From the request to the answer of the next boot. */
+  /** For a server to be reachable again after a reboot. */
   reboot: number;
-  /** Until it serves: a database may have to get all data anew. */
+  /** For a patched server to serve again. A database may need a full state transfer first. */
   serve: Record<Role, number>;
-  /** Until all servers are well again, as seen by each other. */
+  /** For the whole cluster to be healthy again after a server was patched. */
   well: number;
 }
 
@@ -57,104 +57,109 @@ export const LIMITS: Limits = {
   well: 180,
 };
 
-/** ssh's own exit code, as opposed to the remote command's, and that of one that was ended here. */
+/** 255 is an error of ssh itself, not of the remote command. 128 means that the local ssh process was killed. */
 const LOST = [255, 128];
 
-/** In the place of an exit code, until `patch.sh` begins. */
+/** The placeholder in the exit code file until `patch.sh` starts. */
 export const NOT_BEGUN = 255;
 
 /**
- * Servers with work to do, one after the other; each begins only while all are well, and the first that fails is the last.
+ * Patches the servers that need it, one at a time and only while the cluster is healthy. Stops at the first failure.
  *
- * @param health as it was seen just before
- * @param signal ends it after the server in hand
+ * @param health the result of a health check made just before the call
+ * @param signal stops the run after the current server
  */
 export async function rollout(
   planned: readonly Planned[],
-  when: Reboot,
+  rebootPolicy: Reboot,
   health: Health,
-  hands: Hands,
+  actions: Hands,
   signal: AbortSignal,
-  limits = LIMITS,
+  timeouts = LIMITS,
 ): Promise<Outcome> {
-  let left = planned.filter(({ facts }) => hasWork(facts, when));
-  const alone = planned.filter((each) => !left.includes(each)).map(({ name }) => name);
+  let remaining = planned.filter(({ facts }) => hasWork(facts, rebootPolicy));
+  const skipped = planned.filter((each) => !remaining.includes(each)).map(({ name }) => name);
   const done: string[] = [];
   const stopped = (why: string, server?: string, serves?: boolean): Outcome => ({
-    ...{ done, alone, left: left.map(({ name }) => name) },
+    ...{ done, alone: skipped, left: remaining.map(({ name }) => name) },
     stopped: { why, ...(server === undefined ? {} : { server }), ...(serves === undefined ? {} : { serves }) },
   });
   let { active } = health;
   if (health.problems.length > 0) return stopped(health.problems.join("\n"));
   for (;;) {
-    const server = next(left, active);
-    if (server === undefined) return { done, alone, left: [] };
-    if (signal.aborted) return stopped("you asked for it");
-    hands.say(`${server.name}: begins`);
-    left = left.filter((each) => each !== server);
+    const server = next(remaining, active);
+    if (server === undefined) return { done, alone: skipped, left: [] };
+    if (signal.aborted) return stopped("interrupted by the operator");
+    actions.say(`${server.name}: patching`);
+    remaining = remaining.filter((each) => each !== server);
     try {
-      await one(server, when, hands, limits);
+      await one(server, rebootPolicy, actions, timeouts);
     } catch (error) {
-      const why = await hands.serves(server);
-      const words = [(error as Error).message, ...(why === undefined ? [] : [`it does not serve: ${why}`])];
-      return stopped(words.join("\n"), server.name, why === undefined);
+      const why = await actions.serves(server);
+      const messages = [(error as Error).message, ...(why === undefined ? [] : [`the server is not serving: ${why}`])];
+      return stopped(messages.join("\n"), server.name, why === undefined);
     }
-    const well = await wellAgain(hands, limits);
+    const well = await wellAgain(actions, timeouts);
     if (well.problems.length > 0) {
-      const words = [`${limits.well} s after its turn the cluster is not well:`, ...well.problems];
-      return stopped(words.join("\n"), server.name, true);
+      const messages = [
+        `the cluster is still unhealthy ${timeouts.well} s after this server was patched:`,
+        ...well.problems,
+      ];
+      return stopped(messages.join("\n"), server.name, true);
     }
     active = well.active;
     done.push(server.name);
-    hands.say(`${server.name}: done, and all are well`);
+    actions.say(`${server.name}: patched, and the cluster is healthy`);
   }
 }
 
 /** Begins the line that a server prints just before it reboots. */
 const REBOOT_TOKEN = shellConstant("node/push/patch.sh", "REBOOT_TOKEN");
 
-async function one(server: Planned, when: Reboot, hands: Hands, limits: Limits): Promise<void> {
-  const result = await hands.run(server, when);
-  let reboots = result.stdout.split("\n").some((line) => line.startsWith(REBOOT_TOKEN));
+async function one(server: Planned, rebootPolicy: Reboot, actions: Hands, timeouts: Limits): Promise<void> {
+  const result = await actions.run(server, rebootPolicy);
+  let isRebooting = result.stdout.split("\n").some((line) => line.startsWith(REBOOT_TOKEN));
   let { code } = result;
-  if (LOST.includes(code) && !reboots) {
-    hands.say(`${server.name}: the connection was lost; waiting for the end of what was under way there`);
+  if (LOST.includes(code) && !isRebooting) {
+    actions.say(`${server.name}: the connection was lost; waiting for patch.sh to finish`);
     const state = await until(
-      `${server.name} to say how it went`,
-      () => hands.state(server),
-      (seen) => seen !== undefined && (seen.boot !== server.facts.boot || seen.ended !== undefined),
-      { seconds: limits.lost, every: 1000 },
+      `${server.name} to report the result of patch.sh`,
+      () => actions.state(server),
+      (current) => current !== undefined && (current.boot !== server.facts.boot || current.ended !== undefined),
+      { seconds: timeouts.lost, every: 1000 },
     );
-    reboots = state!.boot !== server.facts.boot;
+    isRebooting = state!.boot !== server.facts.boot;
     code = state!.ended ?? 0;
-    if (code === NOT_BEGUN && !reboots)
+    if (code === NOT_BEGUN && !isRebooting)
       throw new Error(`the connection was lost before the updates began: ${result.stderr.trim()}`);
   }
-  if (reboots) {
-    hands.say(`${server.name}: reboots`);
+  if (isRebooting) {
+    actions.say(`${server.name}: rebooting`);
     await until(
       `${server.name} to be back from its reboot`,
-      () => hands.state(server),
+      () => actions.state(server),
       (state) => state !== undefined && state.boot !== server.facts.boot,
-      { seconds: limits.reboot, every: 1000 },
+      { seconds: timeouts.reboot, every: 1000 },
     );
   } else if (code !== 0) {
-    throw new Error(result.stderr.trim() || `patch.sh ended with ${code}`);
+    throw new Error(result.stderr.trim() || `patch.sh exited with code ${code}`);
   }
   await until(
     `${server.name} to serve`,
-    () => hands.serves(server),
+    () => actions.serves(server),
     (why) => why === undefined,
-    { seconds: limits.serve[server.role], every: 500 },
+    { seconds: timeouts.serve[server.role], every: 500 },
   );
 }
 
-/** Health checks rise, and a neighbour notices, within seconds. */
-async function wellAgain(hands: Hands, { well }: Limits): Promise<Health> {
-  const end = Date.now() + well * 1000;
+/**
+ * Polls until the cluster is healthy, because health checks and peers take a few seconds to notice a server's return.
+ */
+async function wellAgain(actions: Hands, { well }: Limits): Promise<Health> {
+  const deadline = Date.now() + well * 1000;
   for (;;) {
-    const health = await hands.health();
-    if (health.problems.length === 0 || Date.now() >= end) return health;
+    const health = await actions.health();
+    if (health.problems.length === 0 || Date.now() >= deadline) return health;
     await new Promise((resolve) => setTimeout(resolve, 500));
   }
 }

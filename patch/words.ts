@@ -6,75 +6,89 @@ export interface Planned extends Server {
   facts: Facts;
 }
 
-/** So many updates are named; the others are counted, unless everything is asked for. */
+/** How many updates are listed per server without `--list`. The rest are only counted. */
 const NAMED = 6;
 
-/** Everything that will be done, and to whom, before it is. */
-export function planWords(turns: readonly Planned[], active: string | undefined, when: Reboot, all: boolean): string {
-  const concerned = turns.filter(({ facts }) => hasWork(facts, when));
+/** Formats the plan that is shown before patching: what happens to each server, in order. */
+export function planWords(
+  servers: readonly Planned[],
+  active: string | undefined,
+  rebootPolicy: Reboot,
+  listAll: boolean,
+): string {
+  const affected = servers.filter(({ facts }) => hasWork(facts, rebootPolicy));
   return [
-    ...turns.flatMap((server, index) => serverWords(server, index + 1, server.name === active, when, all)),
+    ...servers.flatMap((server, index) =>
+      serverWords(server, index + 1, server.name === active, rebootPolicy, listAll),
+    ),
     "",
-    ...(concerned.length === 0
+    ...(affected.length === 0
       ? ["nothing to do"]
       : [
-          `One after the other, in this order; each has to serve, and all others with it, before the next. The first that fails ends it.`,
-          `customers: ${notice(concerned.map(({ role }) => role))}`,
+          `Servers are patched one at a time, in this order. The cluster must be healthy before each one, and the first failure stops the run.`,
+          `Impact on clients: ${notice(affected.map(({ role }) => role))}`,
         ]),
   ].join("\n");
 }
 
-function serverWords({ name, facts }: Planned, turn: number, active: boolean, when: Reboot, all: boolean): string[] {
+function serverWords(
+  { name, facts }: Planned,
+  position: number,
+  active: boolean,
+  rebootPolicy: Reboot,
+  listAll: boolean,
+): string[] {
   const { updates, held, half, stale, reboot } = facts;
   const security = updates.filter((each) => each.security).length;
-  const detail = (text: string): string => `       ${text}`;
+  const indent = (text: string): string => `       ${text}`;
   const lines = [
-    ...(updates.length === 0 ? [] : [detail(named(updates.map(updateWords), all))]),
-    ...(half.length === 0 ? [] : [detail(`left half-way by an earlier update: ${half.join(", ")}`)]),
-    ...(stale.length === 0 ? [] : [detail(`restarts, as it runs on files that were replaced: ${stale.join(", ")}`)]),
+    ...(updates.length === 0 ? [] : [indent(named(updates.map(updateWords), listAll))]),
+    ...(half.length === 0 ? [] : [indent(`partly installed by an earlier update: ${half.join(", ")}`)]),
+    ...(stale.length === 0 ? [] : [indent(`will restart to load updated files: ${stale.join(", ")}`)]),
     ...held.map(({ name: what, installed, candidate, why }) =>
-      detail(`held: ${what} ${installed}, though there is ${candidate} (${why})`),
+      indent(`held back: ${what} ${installed}, although ${candidate} is available (${why})`),
     ),
-    ...reboot.map((why) => detail(`reboot ${when === "never" ? "due, and not made" : "due"}: ${why}`)),
+    ...reboot.map((why) => indent(`reboot ${rebootPolicy === "never" ? "required, but skipped" : "required"}: ${why}`)),
   ];
   return [
-    `${String(turn).padStart(3)}  ${name}${active ? " (active)" : ""}: ${summary(facts, security, when)}`,
+    `${String(position).padStart(3)}  ${name}${active ? " (active)" : ""}: ${summary(facts, security, rebootPolicy)}`,
     ...lines,
   ];
 }
 
-function summary(facts: Facts, security: number, when: Reboot): string {
-  if (!hasWork(facts, when)) return "nothing to do, left alone";
+function summary(facts: Facts, security: number, rebootPolicy: Reboot): string {
+  if (!hasWork(facts, rebootPolicy)) return "nothing to do, skipped";
   const { updates, reboot } = facts;
   const count =
     updates.length === 0
-      ? "no update"
-      : `${updates.length} ${updates.length === 1 ? "update" : "updates"}, ${security} of them security's`;
-  const now = when === "always" || (when === "needed" && reboot.length > 0);
-  const later = when === "needed" && updates.length > 0 ? "reboots if they ask for it" : "no reboot";
-  return `${count}; ${now ? "REBOOTS" : later}`;
+      ? "no updates"
+      : `${updates.length} ${updates.length === 1 ? "update" : "updates"} (${security} security)`;
+  const willReboot = rebootPolicy === "always" || (rebootPolicy === "needed" && reboot.length > 0);
+  const rebootNote =
+    rebootPolicy === "needed" && updates.length > 0 ? "reboots if the updates require it" : "no reboot";
+  return `${count}; ${willReboot ? "REBOOTS" : rebootNote}`;
 }
 
 function updateWords({ name, from, to }: Facts["updates"][number]): string {
   return from === undefined ? `${name} ${to} (new)` : `${name} ${from} → ${to}`;
 }
 
-function named(words: readonly string[], all: boolean): string {
-  if (all || words.length <= NAMED) return words.join(", ");
-  return `${words.slice(0, NAMED).join(", ")} and ${words.length - NAMED} more (--list)`;
+function named(items: readonly string[], listAll: boolean): string {
+  if (listAll || items.length <= NAMED) return items.join(", ");
+  return `${items.slice(0, NAMED).join(", ")} and ${items.length - NAMED} more (--list)`;
 }
 
 const NOTICED: Record<Role, string | undefined> = {
   "load-balancer":
-    "the active load balancer hands its VIPs over and drains for up to 60 s: only a download or websocket that takes longer is cut",
-  database: "when the database that writes stops, its sessions end and connect anew",
+    "the active load balancer hands over its VIPs and drains for up to 60 s, so only longer downloads and WebSocket connections are dropped",
+  database: "when the database writer stops, its sessions end and clients must reconnect",
   witness: undefined,
   store:
-    "when the server of a store stops that has the clients, they connect anew; with two datacenters and no witness a store with one writer STOPS while either server is away",
+    "when the active server of a store stops, clients must reconnect; with two datacenters and no witness, a single-writer store is UNAVAILABLE while either server is down",
   "app-server": undefined,
 };
 
 function notice(roles: readonly Role[]): string {
-  const words = [...new Set(roles)].flatMap((role) => NOTICED[role] ?? []);
-  return words.length === 0 ? "nothing; the others answer" : words.join("; ");
+  const items = [...new Set(roles)].flatMap((role) => NOTICED[role] ?? []);
+  return items.length === 0 ? "none, because the other servers keep serving" : items.join("; ");
 }

@@ -41,12 +41,12 @@ describe("`npm run patch`", () => {
       assert.equal(code, 0, stdout + stderr);
       return stdout;
     });
-    const turns = [...output.matchAll(/^(\S+): (begins|reboots|done)(?=$|,)/gm)].map(
+    const turns = [...output.matchAll(/^(\S+): (patching|rebooting|patched)(?=$|,)/gm)].map(
       ([, name, what]) => `${name!} ${what!}`,
     );
     assert.deepEqual(
       turns,
-      IN_TURN.flatMap((name) => [`${name} begins`, `${name} reboots`, `${name} done`]),
+      IN_TURN.flatMap((name) => [`${name} patching`, `${name} rebooting`, `${name} patched`]),
     );
     const now = await boots();
     assert.deepEqual(ALL.filter((name) => now.get(name) !== before.get(name)).sort(), [...IN_TURN].sort());
@@ -58,7 +58,7 @@ describe("`npm run patch`", () => {
   test("what is done is left alone by the next; a cluster that is not well is not touched at all", async () => {
     const again = await patch("--yes");
     assert.equal(again.code, 0, again.stdout + again.stderr);
-    assert.match(again.stdout, /test-lb-dc2: nothing to do, left alone.*\n\nnothing to do\n$/s);
+    assert.match(again.stdout, /test-lb-dc2: nothing to do, skipped.*\n\nnothing to do\n$/s);
 
     await lab.on("test-app-dc3-1", "systemctl stop app");
     try {

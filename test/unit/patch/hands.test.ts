@@ -60,6 +60,6 @@ describe("a connection that is lost", () => {
 
   test("from the beginning: nobody asks for anything more", async () => {
     const { stopped } = await patched(() => assert.fail("it can't be reached"), false);
-    assert.match(stopped!.why, /^nothing was done there: Connection reset by peer/);
+    assert.match(stopped!.why, /^patching was not started: Connection reset by peer/);
   });
 });

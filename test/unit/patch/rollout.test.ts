@@ -98,7 +98,7 @@ describe("the order", () => {
       return typeof some === "string" ? some : some.map(({ id }) => id);
     };
     assert.deepEqual(ids(["lb-dc2", "acme-db-dc1"]), ["db-dc1", "lb-dc2"]);
-    assert.match(ids(["lb-dc9"]) as string, /there is no server lb-dc9; there are acme-lb-dc1, /);
+    assert.match(ids(["lb-dc9"]) as string, /Unknown server lb-dc9\. Available servers: acme-lb-dc1, /);
   });
 });
 
@@ -194,7 +194,7 @@ describe("what stops it", () => {
     fake.away.set("acme-lb-dc3", "haproxy does not listen");
     const { stopped } = await fake.roll(three());
     assert.equal(stopped!.serves, false);
-    assert.match(stopped!.why, /cannot upgrade\nit does not serve: haproxy does not listen/);
+    assert.match(stopped!.why, /cannot upgrade\nthe server is not serving: haproxy does not listen/);
   });
 
   test("a person: the server in hand comes to its end, the next is left alone", async () => {
@@ -223,7 +223,10 @@ describe("a connection that is lost", () => {
   test("and an end that was never heard of stops it", async () => {
     const fake = new Fake();
     fake.on = () => ({ code: 255 });
-    assert.match((await fake.roll(three())).stopped!.why, /waited 0 s for acme-lb-dc3 to say how it went/);
+    assert.match(
+      (await fake.roll(three())).stopped!.why,
+      /waited 0 s for acme-lb-dc3 to report the result of patch\.sh/,
+    );
   });
 });
 
