@@ -3,22 +3,26 @@ import { createServer } from "node:net";
 import type { Stack } from "../operate/stack";
 
 /**
- * Two of them at once would each see the lock of the run that died, and the second would take away the lock that the first has by
- * then. What this listens on is of Linux, has no file, and is free again when its process ends, however that ends; where there is
- * none, no process can be seen either, and a lock is taken away only when told.
+ * Prevents concurrent recoveries of a stack on this machine. Both would see the same stale Pulumi lock, and the second
+ * would then remove the lock that the first had just taken.
  *
- * @returns what ends it
- * @throws when another one is at work on this machine
+ * The mutex is a Linux abstract socket, which is released however the process ends. Other systems need none: they
+ * have no /proc to detect a stale lock with, so a lock is only removed there with --unlock.
+ *
+ * @returns a function that releases the mutex
+ * @throws if another recovery of the stack is running on this machine
  */
 export function alone({ options, env }: Stack): Promise<() => void> {
-  const which = `${env["PULUMI_BACKEND_URL"] ?? ""} ${options.name}`;
-  const path = `\0ha-cluster-recover-${createHash("sha256").update(which).digest("hex")}`;
+  const stackKey = `${env["PULUMI_BACKEND_URL"] ?? ""} ${options.name}`;
+  const path = `\0ha-cluster-recover-${createHash("sha256").update(stackKey).digest("hex")}`;
   return new Promise((resolve, reject) => {
     const server = createServer();
     server.unref();
     server.once("error", ({ code }: NodeJS.ErrnoException) => {
       if (code === "EADDRINUSE")
-        reject(new Error(`another \`npm run recover\` is at work on stack ${options.name}: wait for its end`));
+        reject(
+          new Error(`Another \`ha-cluster recover\` is running for stack ${options.name}. Wait for it to finish.`),
+        );
       else resolve(() => undefined);
     });
     server.listen(path, () => resolve(() => server.close()));

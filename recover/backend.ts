@@ -3,30 +3,30 @@ import { homedir } from "node:os";
 import { resolve } from "node:path";
 import type { Stack } from "../operate/stack";
 
-/** What Pulumi says of a state whose file of attributes is empty: it was killed between making and filling it. */
+/** Pulumi's error for an empty `.attrs` file, which it leaves when killed between creating and writing the file. */
 const EMPTY = /failed to load checkpoint: EOF/;
 
-/** How a state may be compressed, by the end of its name; see toolchain/env.sh. */
+/** The file name suffixes of an uncompressed or compressed state. See toolchain/env.sh. */
 const PACKED = ["", ".gz", ".zst"];
 
 /**
- * A backend that is a folder keeps a file of attributes beside each state, and reads neither when that is empty. The state itself
- * is written under another name first, and whole.
+ * Repairs a local file backend whose `.attrs` file is empty, which makes Pulumi refuse to read the state next to it.
+ * The state itself is intact, because Pulumi writes it to a temporary file first.
  *
- * @returns whether it was mended
+ * @returns whether a file was removed
  */
-export async function mendAttributes(stack: Stack, error: unknown, say: (line: string) => void): Promise<boolean> {
+export async function mendAttributes(stack: Stack, error: unknown, log: (line: string) => void): Promise<boolean> {
   if (!(error instanceof Error) || !EMPTY.test(error.message)) return false;
   const { url } = JSON.parse(await stack.must(["whoami", "--verbose", "--json"])) as { url: string };
   if (!url.startsWith("file://")) return false;
   const folder = url.slice("file://".length).replace(/^~(?=\/|$)/, homedir());
   const name = stack.options.name.split("/").at(-1)!;
-  const empty = PACKED.map((kind) =>
-    resolve(folder, ".pulumi", "stacks", "ha-cluster", `${name}.json${kind}.attrs`),
+  const emptyFiles = PACKED.map((suffix) =>
+    resolve(folder, ".pulumi", "stacks", "ha-cluster", `${name}.json${suffix}.attrs`),
   ).filter((path) => existsSync(path) && statSync(path).size === 0);
-  for (const path of empty) {
+  for (const path of emptyFiles) {
     rmSync(path);
-    say(`${path} was empty, as its writer was killed, and is deleted; the state beside it is whole`);
+    log(`Deleted ${path}, which a killed Pulumi process left empty. The state file itself is intact.`);
   }
-  return empty.length > 0;
+  return emptyFiles.length > 0;
 }

@@ -10,88 +10,95 @@ type Machine = Pick<DeployedMachine, "id" | "name" | "role" | "files" | "server"
 
 export interface Hands {
   fleet: Pick<Fleet, "run">;
-  /** Nova's, of a server by its id and its name; nothing where it says that there is none. */
+  /** Returns the Nova status of a server, or undefined if the server does not exist. */
   statusOf: (server: string, name: string) => Promise<string | undefined>;
-  /** Names or ids of those that the operator vouches for. */
+  /** The names or IDs of the servers that the operator declared lost with `--lost`. */
   named: readonly string[];
   say: (text: string) => void;
   agreed: () => Promise<boolean>;
 }
 
-/** Of Nova's statuses those in which nothing runs. */
+/** The Nova statuses in which a server is not running. */
 const OFF = ["SHUTOFF", "SHELVED", "SHELVED_OFFLOADED"];
 const GONE = "gone";
 
 const ONE_AT_A_TIME =
-  "start them one at a time, each when the one before has joined: two that don't reach this one would go on by themselves, with what they had";
+  "start them one at a time, and wait for each to join. Two nodes that cannot reach the recovered node would form their own cluster from their old data";
 
-/** Somebody has to look first. */
+/** The recovery changed nothing, because the operator has to investigate or confirm first. */
 export class Undecided extends Error {}
 
 /**
- * Has databases of which none may write go on with the one that has the most, without those that don't answer. Silence isn't death: of each of
- * these the cloud has to say that it is off, or the operator.
+ * Recovers a database cluster that has lost quorum. It continues from the reachable node with the newest data, without
+ * the unreachable nodes. Those may still be running, so the cloud or the operator must confirm that each is down.
  *
- * @returns its last words
- * @throws an {@link Undecided} that says why nothing was changed, and what to do; another error where it could not be done
+ * @returns the final message for the operator
+ * @throws an {@link Undecided} if recovery is unsafe and nothing was changed, or another error if it failed
  */
-export async function recoverDatabase(machines: readonly Machine[], hands: Hands): Promise<string> {
+export async function recoverDatabase(machines: readonly Machine[], actions: Hands): Promise<string> {
   const databases = machines.flatMap((machine) => {
     const found = deployedEngine(machine.files);
     return found ? { ...machine, address: /^NODE=(.*)$/m.exec(found.facts.text)![1]!, engine: found.engine } : [];
   });
-  if (databases.length === 0) throw new Error("this stack has no databases of ours");
+  if (databases.length === 0) throw new Error("this stack has no database servers managed by ha-cluster");
   const { without } = databases[0]!.engine;
   const script = `${SCRIPTS}/${without.script}`;
   const all = await Promise.all(
     databases
       .toSorted((a, b) => (a.address < b.address ? -1 : 1))
-      .map(async (each) => ({ ...each, ...(await byAnyWay(hands.fleet, machines, each.name, `${script} look`)) })),
+      .map(async (each) => ({ ...each, ...(await byAnyWay(actions.fleet, machines, each.name, `${script} look`)) })),
   );
-  const silent = all.filter(({ first }) => first.code === SSH_FAILED);
-  const heard = all.filter((each) => !silent.includes(each));
-  const said = ({ first }: (typeof all)[number]): string => (first.code === 0 ? first.stdout : first.stderr).trim();
-  for (const each of all) hands.say(`${each.name}: ${silent.includes(each) ? "does not answer" : said(each)}`);
+  const unreachable = all.filter(({ first }) => first.code === SSH_FAILED);
+  const reachable = all.filter((each) => !unreachable.includes(each));
+  const statusOutput = ({ first }: (typeof all)[number]): string =>
+    (first.code === 0 ? first.stdout : first.stderr).trim();
+  for (const each of all)
+    actions.say(`${each.name}: ${unreachable.includes(each) ? "unreachable" : statusOutput(each)}`);
 
-  const serving = heard.find((each) => said(each) === "serves");
+  const serving = reachable.find((each) => statusOutput(each) === "serves");
   if (serving) return `${serving.name} accepts writes, so no recovery is needed.`;
-  const refuse = (why: string): Error => new Undecided(`nothing was changed: ${why}`);
-  const unsure = heard.find(({ first }) => first.code !== 0);
-  if (unsure) throw refuse(`${unsure.name} answers, and can't say what it has`);
-  const isNamed = ({ id, name }: Machine): boolean => hands.named.includes(id) || hands.named.includes(name);
-  // Where the lost must never come back, neither must a witness with what it remembers.
-  const witness = without.lost === "deleted" ? await witnessOf(machines, hands) : undefined;
-  const unheard = witness?.first.code === SSH_FAILED ? [witness] : [];
-  const wrong = hands.named.find(
-    (word) => ![...silent, ...unheard].some(({ id, name }) => word === id || word === name),
+  const refuse = (why: string): Error => new Undecided(`Nothing was changed: ${why}`);
+  const failedQuery = reachable.find(({ first }) => first.code !== 0);
+  if (failedQuery) throw refuse(`${failedQuery.name} is reachable, but cannot report the state of its data`);
+  const isNamed = ({ id, name }: Machine): boolean => actions.named.includes(id) || actions.named.includes(name);
+  // If the engine requires lost nodes to be deleted, the witness must not rejoin with its old state either.
+  const witness = without.lost === "deleted" ? await witnessOf(machines, actions) : undefined;
+  const unreachableWitnesses = witness?.first.code === SSH_FAILED ? [witness] : [];
+  const invalidName = actions.named.find(
+    (selector) =>
+      ![...unreachable, ...unreachableWitnesses].some(({ id, name }) => selector === id || selector === name),
   );
-  if (wrong !== undefined) throw refuse(`--lost ${wrong} is none of the databases that do not answer`);
-  const copies = heard.flatMap((each) => {
-    const [has, cluster, ...numbers] = said(each).split(" ");
+  if (invalidName !== undefined) throw refuse(`--lost ${invalidName} is not one of the unreachable database servers`);
+  const copies = reachable.flatMap((each) => {
+    const [has, cluster, ...numbers] = statusOutput(each).split(" ");
     return has === "has" ? { ...each, cluster, numbers: numbers.map(Number) } : [];
   });
-  if (copies.length === 0) throw refuse("no database that answers has data: bring one back, or see docs/backups.md");
+  if (copies.length === 0)
+    throw refuse("no reachable database server has data. Start one that does, or restore a backup (docs/backups.md).");
   if (new Set(copies.map(({ cluster }) => cluster)).size > 1)
     throw refuse(
-      'they have data of two clusters, of which you alone know the right one: docs/recover-a-database.md, "No database runs"',
+      "the database servers hold data from different clusters, and you must choose which to keep (docs/recover-a-database.md)",
     );
-  const most = copies.reduce((best, each) => (isMore(each.numbers, best.numbers) ? each : best));
-  const unnamed = (all: readonly Machine[]): Machine[] => all.filter((each) => !isNamed(each));
-  const doubt =
-    (await doubtOf(unnamed(silent), most, without.lost, hands)) ??
-    (await doubtOf(unnamed(unheard), most, "off", hands));
-  if (doubt !== undefined) throw refuse(doubt);
+  const mostAdvanced = copies.reduce((best, each) => (isMore(each.numbers, best.numbers) ? each : best));
+  const unconfirmed = (all: readonly Machine[]): Machine[] => all.filter((each) => !isNamed(each));
+  const objection =
+    (await doubtOf(unconfirmed(unreachable), mostAdvanced, without.lost, actions)) ??
+    (await doubtOf(unconfirmed(unreachableWitnesses), mostAdvanced, "off", actions));
+  if (objection !== undefined) throw refuse(objection);
 
-  const lost = silent.map(({ name }) => name).join(" and ");
-  hands.say(`The databases go on with what ${most.name} has${lost && `, without ${lost}. ${without.costs}`}`);
-  if (silent.length > 1 && without.lost === "off") hands.say(`Later ${ONE_AT_A_TIME}.`);
-  if (!(await hands.agreed())) throw refuse("--yes does not ask");
+  const lost = unreachable.map(({ name }) => name).join(" and ");
+  actions.say(
+    `The database will continue from the data on ${mostAdvanced.name}${lost && `, without ${lost}. ${without.costs}`}`,
+  );
+  if (unreachable.length > 1 && without.lost === "off")
+    actions.say(`When you bring the lost servers back, ${ONE_AT_A_TIME}.`);
+  if (!(await actions.agreed())) throw refuse("the recovery was not confirmed. Add --yes to skip the prompt.");
   const empty = all.filter(({ name }) => !copies.some((each) => each.name === name));
-  const told = unheard.length === 0 ? witness : undefined;
-  await told?.run(`systemctl stop ${told.unit}`);
-  const { code, stdout, stderr } = await most.run([script, ...empty.map(({ address }) => address)].join(" "));
-  await told?.run(`systemctl start --no-block ${told.unit}`);
-  if (code !== 0) throw new Error(`${most.name}: ${stdout}${stderr}`.trimEnd());
+  const reachableWitness = unreachableWitnesses.length === 0 ? witness : undefined;
+  await reachableWitness?.run(`systemctl stop ${reachableWitness.unit}`);
+  const { code, stdout, stderr } = await mostAdvanced.run([script, ...empty.map(({ address }) => address)].join(" "));
+  await reachableWitness?.run(`systemctl start --no-block ${reachableWitness.unit}`);
+  if (code !== 0) throw new Error(`${mostAdvanced.name}: ${stdout}${stderr}`.trimEnd());
   return stdout.trimEnd();
 }
 
@@ -107,39 +114,40 @@ async function witnessOf(
 }
 
 /**
- * Why the cloud's word on these servers is not enough.
+ * Checks with the cloud that the unreachable servers cannot form a second cluster. Returns a message if they might.
  *
- * @param known one that runs: whoever is logged in to another project is told of every server that there is none
+ * @param runningServer detects a login to the wrong project, in which every server would appear to be deleted
  */
 async function doubtOf(
-  silent: readonly Machine[],
-  known: Machine,
+  unreachable: readonly Machine[],
+  runningServer: Machine,
   lost: Engine["without"]["lost"],
   { statusOf }: Hands,
 ): Promise<string | undefined> {
-  if (silent.length === 0) return undefined;
-  const ask = async ({ server, name }: Machine): Promise<string> =>
+  if (unreachable.length === 0) return undefined;
+  const queryStatus = async ({ server, name }: Machine): Promise<string> =>
     server
       ? ((await statusOf(server.id, name).catch((error: unknown) => (error as Error).message)) ?? GONE)
-      : "the state knows no server of it";
-  const [own, ...statuses] = await Promise.all([known, ...silent].map(ask));
-  if (own === GONE) return `the cloud does not know ${known.name}, which answers: log in to this stack's project`;
-  const fits = [GONE, ...(lost === "off" ? OFF : [])];
-  const doubts = silent.flatMap(({ name }, at) =>
-    fits.includes(statuses[at]!) ? [] : `    ${name}: ${statuses[at]!}`,
+      : "its server is not in the Pulumi state";
+  const [runningStatus, ...statuses] = await Promise.all([runningServer, ...unreachable].map(queryStatus));
+  if (runningStatus === GONE)
+    return `${runningServer.name} is reachable, but OpenStack cannot find it. Log in to this stack's project.`;
+  const safeStatuses = [GONE, ...(lost === "off" ? OFF : [])];
+  const unsafe = unreachable.flatMap(({ name }, offset) =>
+    safeStatuses.includes(statuses[offset]!) ? [] : `    ${name}: ${statuses[offset]!}`,
   );
-  if (doubts.length > 0)
+  if (unsafe.length > 0)
     return [
-      "whoever is only cut off may go on too, and there would be two truths. Of these the cloud says:",
-      ...doubts,
-      `${lost === "off" ? "Switch them off (openstack server stop)" : "Delete them (openstack server delete)"}; or, where you know that they are ${lost}, name each by --lost`,
+      "an unreachable server may only be partitioned and still accept writes, which would cause a split brain. OpenStack reports:",
+      ...unsafe,
+      `${lost === "off" ? "Power them off (openstack server stop)" : "Delete them (openstack server delete)"}. If you are sure that they are ${lost}, name each with --lost instead.`,
     ].join("\n");
   if (statuses.filter((each) => each !== GONE).length < 2) return undefined;
-  return `${silent.map(({ name }) => name).join(" and ")} are off, and together a majority. Delete one of them; or name each by --lost, and later ${ONE_AT_A_TIME}`;
+  return `${unreachable.map(({ name }) => name).join(" and ")} are off, but together they could form a quorum. Delete one of them, or name each with --lost and later ${ONE_AT_A_TIME}.`;
 }
 
-/** By the first number in which they differ. */
-function isMore(these: readonly number[], those: readonly number[]): boolean {
-  const at = these.findIndex((each, index) => each !== those[index]);
-  return at >= 0 && these[at]! > those[at]!;
+/** Compares two replication positions by the first number in which they differ. */
+function isMore(position: readonly number[], otherPosition: readonly number[]): boolean {
+  const offset = position.findIndex((each, index) => each !== otherPosition[index]);
+  return offset >= 0 && position[offset]! > otherPosition[offset]!;
 }

@@ -4,15 +4,15 @@ import type { Inventory, Server } from "./inventory";
 import { KINDS } from "./match";
 import type { Adopted, Deployment, Resource } from "./state";
 
-/** What becomes of the state, so that it and the cloud know each other again. */
+/** The changes that bring the Pulumi state back in line with the cloud. */
 export interface Decision {
-  /** What is in the cloud and not in the state, or there under an id that is gone: the state gets it. */
+  /** Resources to import: they exist in the cloud, but the state lacks them or has an obsolete ID. */
   adopted: Adopted[];
-  /** There is more than one that it could be. */
+  /** Resources that match more than one cloud object. */
   unclear: { urn: string; word: string; ids: string[] }[];
-  /** What had been begun, and left nothing behind. */
+  /** The URNs of interrupted creates that left nothing in the cloud. */
   forgotten: string[];
-  /** What the state has and the cloud has not, but for what the next run makes anew anyway. */
+  /** The URNs of resources that are in the state but not in the cloud, except those already pending replacement. */
   missing: string[];
 }
 
@@ -21,106 +21,109 @@ export function nothing(): Decision {
 }
 
 /**
- * Of what a run had begun to create when it was cut, and of what the state has and the cloud has not.
+ * Looks in the cloud for the resources of interrupted creates, and for resources whose ID in the state no longer exists.
  *
- * @param wanted beside them, what the next run would create, as its preview has it
+ * @param plannedCreates further resources to look for: those that a preview of the next run would create
  */
-export function decide(deployment: Deployment, cloud: Inventory, wanted: readonly Resource[] = []): Decision {
+export function decide(deployment: Deployment, cloud: Inventory, plannedCreates: readonly Resource[] = []): Decision {
   const decision = nothing();
   const { resources = [], pending_operations: pending = [] } = deployment;
-  const known = new Set(resources.flatMap(({ type, id }) => (id === undefined ? [] : [`${type} ${id}`])));
-  const standing = new Set(resources.filter((each) => each.delete !== true).map(({ urn }) => urn));
-  const begun = pending
+  const knownIds = new Set(resources.flatMap(({ type, id }) => (id === undefined ? [] : [`${type} ${id}`])));
+  const liveUrns = new Set(resources.filter((each) => each.delete !== true).map(({ urn }) => urn));
+  const pendingCreates = pending
     .filter(({ type, resource }) => type === "creating" && resource.type in KINDS)
     .map(({ resource }) => resource)
-    .filter(({ urn }) => !standing.has(urn));
+    .filter(({ urn }) => !liveUrns.has(urn));
   const lost = lostIn(deployment, cloud);
-  const others = wanted.filter(
-    ({ urn, type }) => type in KINDS && !standing.has(urn) && !begun.some((each) => each.urn === urn),
+  const otherCreates = plannedCreates.filter(
+    ({ urn, type }) => type in KINDS && !liveUrns.has(urn) && !pendingCreates.some((each) => each.urn === urn),
   );
-  for (const resource of [...begun, ...lost, ...others]) {
+  for (const resource of [...pendingCreates, ...lost, ...otherCreates]) {
     const kind = KINDS[resource.type]!;
-    const ids = kind.find(resource.inputs ?? {}, cloud).filter((id) => !known.has(`${resource.type} ${id}`));
+    const ids = kind.find(resource.inputs ?? {}, cloud).filter((id) => !knownIds.has(`${resource.type} ${id}`));
     const [id, ...more] = ids;
     if (more.length > 0) decision.unclear.push({ urn: resource.urn, word: kind.word, ids });
     else if (id !== undefined)
       decision.adopted.push({ resource, id, ...(resource.id !== undefined && { instead: resource.id }) });
-    else if (begun.includes(resource)) decision.forgotten.push(resource.urn);
+    else if (pendingCreates.includes(resource)) decision.forgotten.push(resource.urn);
     else if (lost.includes(resource) && resource.pendingReplacement !== true) decision.missing.push(resource.urn);
   }
   return decision;
 }
 
-/** What the state has and the cloud has not. Of a resource that is between its delete and its create, the state has the old id. */
+/** Finds resources that are in the state but not in the cloud. During a replacement, the state still has the old ID. */
 export function lostIn({ resources = [] }: Deployment, cloud: Inventory): Resource[] {
-  return resources.filter(({ type, id, delete: goes }) => {
+  return resources.filter(({ type, id, delete: isPendingDelete }) => {
     const ids = KINDS[type]?.ids(cloud);
-    return goes !== true && ids !== undefined && id !== undefined && !ids.includes(id);
+    return isPendingDelete !== true && ids !== undefined && id !== undefined && !ids.includes(id);
   });
 }
 
-/** The cloud is not the one that the state is of, or it was wiped. */
+/** The state belongs to a different cloud or project, or all of its resources were deleted. */
 export class OtherCloud extends Error {
   constructor(readonly reason: string) {
-    super(`nothing was changed: ${reason}`);
+    super(`Nothing was changed: ${reason}`);
   }
 }
 
-/** No two clouds have the same ids. @throws {OtherCloud} when it has nothing at all of what the state has */
+/** Throws {@link OtherCloud} if none of the state's resource IDs exist in the cloud. IDs are unique across clouds. */
 export function assertSame(deployment: Deployment, cloud: Inventory): void {
   const { resources = [], pending_operations: pending = [] } = deployment;
   const deleted = new Set(pending.flatMap(({ type, resource }) => (type === "deleting" ? [resource.urn] : [])));
   const all = resources.filter(
-    ({ type, id, delete: goes }) => goes !== true && id !== undefined && KINDS[type]?.ids(cloud) !== undefined,
+    ({ type, id, delete: isPendingDelete }) =>
+      isPendingDelete !== true && id !== undefined && KINDS[type]?.ids(cloud) !== undefined,
   );
   const lost = lostIn(deployment, cloud);
-  // As many as a cluster begins with may be gone one by one.
+  // A new cluster starts with only a few resources, which may all have been deleted individually.
   if (lost.length === all.length && lost.filter(({ urn }) => !deleted.has(urn)).length > 3)
     throw new OtherCloud(
-      `none of the ${all.length} things that the state has is in this cloud. Is it the right one (OS_CLOUD, its region and project)? If it is, and all was deleted there: \`pulumi destroy\` empties the state`,
+      `none of the ${all.length} resources in the Pulumi state exist in this cloud. Check OS_CLOUD, the region and the project. If they are correct and everything was deleted, empty the state with: pulumi destroy`,
     );
 }
 
-/** Whether nothing can be on it: Nova gave it up before it ran, and it says that it is a cluster's. */
+/** Whether a server created by ha-cluster failed before its first boot, and so cannot hold any data. */
 export function neverRan({ status, metadata, "OS-SRV-USG:launched_at": launched }: Server): boolean {
   return status === "ERROR" && (launched ?? null) === null && CUSTOMER in metadata;
 }
 
-/** In words, one line each. */
+/** Describes a decision for the operator, one line per finding. */
 export function saidOfAll({ adopted, unclear, forgotten }: Omit<Decision, "missing">): string[] {
-  const word = (type: string): string => KINDS[type]!.word;
+  const label = (type: string): string => KINDS[type]!.word;
   return [
     ...adopted.map(({ resource: { urn, type }, id, instead }) =>
       instead === undefined
-        ? `${word(type)} ${nameOf(urn)}: it is there (${id}), the state gets it`
-        : `${word(type)} ${nameOf(urn)}: the state has ${instead}, which is gone, and gets ${id}`,
+        ? `${label(type)} ${nameOf(urn)}: found in the cloud (${id}), importing it into the state`
+        : `${label(type)} ${nameOf(urn)}: ${instead} no longer exists, replacing it with ${id} in the state`,
     ),
     ...unclear.map(
       ({ urn, word: what, ids }) =>
-        `${what} ${nameOf(urn)}: it could be any of ${ids.join(", ")}. Delete those that nobody uses, and run this again`,
+        `${what} ${nameOf(urn)}: several cloud resources match (${ids.join(", ")}). Delete the unused ones, then rerun this command.`,
     ),
-    ...(forgotten.length === 0 ? [] : [`begun, and not there: ${forgotten.map(nameOf).join(", ")}`]),
+    ...(forgotten.length === 0 ? [] : [`interrupted before they were created: ${forgotten.map(nameOf).join(", ")}`]),
   ];
 }
 
-/** What says that it is this cluster's, and no resource of the state does: somebody has to look. */
+/** Lists cloud resources that are tagged as this cluster's but are not in the state, for the operator to review. */
 export function strangers({ resources = [] }: Deployment, cloud: Inventory): string[] {
-  const known = new Set(resources.map(({ id }) => id));
+  const knownIds = new Set(resources.map(({ id }) => id));
   const network = resources.find(({ type }) => type === "openstack:networking/network:Network");
   const mark = network?.inputs?.["description"];
   if (typeof mark !== "string") return [];
-  const marked = ({ id, description = "" }: { id: string; description?: string }): boolean =>
-    !known.has(id) && (description === mark || description.startsWith(`${mark}: `));
-  const lines = (word: string, found: readonly { id: string; name: string }[]): string[] =>
-    found.map(({ id, name }) => `${word} ${name} (${id})`);
+  const isUntracked = ({ id, description = "" }: { id: string; description?: string }): boolean =>
+    !knownIds.has(id) && (description === mark || description.startsWith(`${mark}: `));
+  const lines = (label: string, found: readonly { id: string; name: string }[]): string[] =>
+    found.map(({ id, name }) => `${label} ${name} (${id})`);
   return [
     ...lines(
       "server",
-      cloud.servers.filter(({ id, metadata }) => !known.has(id) && mark === `ha-cluster ${metadata[CUSTOMER] ?? ""}`),
+      cloud.servers.filter(
+        ({ id, metadata }) => !knownIds.has(id) && mark === `ha-cluster ${metadata[CUSTOMER] ?? ""}`,
+      ),
     ),
-    ...lines("port", cloud.ports.filter(marked)),
-    ...lines("subnet", cloud.subnets.filter(marked)),
-    ...lines("network", cloud.networks.filter(marked)),
-    ...lines("security group", cloud.groups.filter(marked)),
+    ...lines("port", cloud.ports.filter(isUntracked)),
+    ...lines("subnet", cloud.subnets.filter(isUntracked)),
+    ...lines("network", cloud.networks.filter(isUntracked)),
+    ...lines("security group", cloud.groups.filter(isUntracked)),
   ];
 }

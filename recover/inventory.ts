@@ -1,7 +1,7 @@
 import { type CloudSession, httpStatusOf } from "../operate/openstack/session";
 import type { Rule } from "../operate/openstack/neutron";
 
-/** What a project has in its cloud, by kinds, as the APIs answer. */
+/** The resources of an OpenStack project by type, in the format of the APIs. */
 export interface Inventory {
   networks: Named[];
   subnets: (Named & { network_id: string; cidr: string })[];
@@ -9,9 +9,9 @@ export interface Inventory {
   groups: Named[];
   rules: Rule[];
   servers: Server[];
-  /** Absent where this user may not list them, as the next. */
+  /** Absent if the user is not allowed to list them. */
   serverGroups?: Omit<Named, "description">[];
-  /** Nova knows them by their names; they belong to the user that asks. */
+  /** Key pairs are identified by name and belong to the current user. Absent if the user may not list them. */
   keyPairs?: { name: string; public_key: string }[];
 }
 
@@ -26,27 +26,31 @@ export interface Server {
   name: string;
   /** E.g. `ACTIVE`, `BUILD`, `ERROR`. */
   status: string;
-  /** When it ran for the first time; null for one that never did. */
+  /** The time of the first boot, or null if the server never booted. */
   "OS-SRV-USG:launched_at"?: string | null;
-  /** What Nova does with it just now, e.g. `deleting`. */
+  /** The Nova operation in progress, such as `deleting`. */
   "OS-EXT-STS:task_state"?: string | null;
   metadata: Record<string, string>;
 }
 
-/** Everything that the project has: an admin would else see what is others'. @throws when the login is for no project */
+/**
+ * Lists the project's resources. Filters by project ID, because an admin also sees other projects. Throws if the
+ * credentials are not scoped to a project.
+ */
 export async function readInventory(session: CloudSession): Promise<Inventory> {
   const { projectId } = session;
-  if (projectId === undefined) throw new Error("the login to the cloud is for no project (OS_PROJECT_NAME)");
-  const network = async <T extends { id: string }>(path: string): Promise<T[]> => {
+  if (projectId === undefined)
+    throw new Error("The OpenStack credentials are not scoped to a project. Set OS_PROJECT_NAME.");
+  const listNeutron = async <T extends { id: string }>(path: string): Promise<T[]> => {
     const key = path.replaceAll("-", "_");
     return paged(session, "network", `v2.0/${path}?project_id=${encodeURIComponent(projectId)}`, key);
   };
   const [networks, subnets, ports, groups, rules, servers, serverGroups, keyPairs] = await Promise.all([
-    network<Inventory["networks"][number]>("networks"),
-    network<Inventory["subnets"][number]>("subnets"),
-    network<Inventory["ports"][number]>("ports"),
-    network<Named>("security-groups"),
-    network<Rule>("security-group-rules"),
+    listNeutron<Inventory["networks"][number]>("networks"),
+    listNeutron<Inventory["subnets"][number]>("subnets"),
+    listNeutron<Inventory["ports"][number]>("ports"),
+    listNeutron<Named>("security-groups"),
+    listNeutron<Rule>("security-group-rules"),
     paged<Server>(session, "compute", "servers/detail?", "servers"),
     session.read<{ server_groups: Omit<Named, "description">[] }>("compute", "os-server-groups").catch(unlisted),
     session

@@ -1,20 +1,20 @@
 import { readdirSync, readFileSync, readlinkSync } from "node:fs";
 import { hostname, userInfo } from "node:os";
 
-/** Who holds a stack's lock, in the words of a backend that keeps its locks itself (a folder, an object store). */
+/** A stack lock, as reported by a self-managed Pulumi backend (a local directory or an object store). */
 export interface Lock {
   user: string;
   host: string;
   pid: number;
-  /** When it was taken, as Pulumi writes it. */
+  /** When the lock was taken, in Pulumi's timestamp format. */
   since: string;
 }
 
 const LINE = /created by (\S+)@(\S+) \(pid (\d+)\) at (\S+)/g;
 
-/** Of what Pulumi says when it finds a stack locked; none if it was something else that it said. */
-export function locksIn(said: string): Lock[] {
-  return [...said.matchAll(LINE)].map(([, user, host, pid, since]) => ({
+/** Parses the locks from Pulumi's "stack is locked" error. Returns an empty list for any other output. */
+export function locksIn(output: string): Lock[] {
+  return [...output.matchAll(LINE)].map(([, user, host, pid, since]) => ({
     user: user!,
     host: host!,
     pid: Number(pid),
@@ -23,34 +23,38 @@ export function locksIn(said: string): Lock[] {
 }
 
 /**
- * What became of the one that took a lock: it `works`, is `gone`, or has left its number to `another` pulumi; `unseen` on another
- * machine, for another user, and from a container, which sees its own processes alone, though it may have its host's name.
+ * The status of the process that took a lock.
+ * - `works`: it is still running.
+ * - `gone`: it has exited.
+ * - `another`: a newer Pulumi process has the same PID.
+ * - `unseen`: it cannot be checked, because it ran on another machine or as another user, or because this process is
+ *   in a container, which may share the host's name but sees only its own processes.
  */
 export type Holder = "works" | "gone" | "another" | "unseen";
 
-/** Seconds in which Linux and Pulumi round the times that are compared. */
+/** Allows for rounding in the timestamps of Linux and Pulumi. */
 const ROUNDED = 2;
 
-export function holderOf({ user, host, pid, since }: Lock, here = seen()): Holder {
-  if (host !== here.host) return "unseen";
-  // A container's process has another number there, and other programs may have had this one since.
-  const alike = here.engines.filter(({ numbers }) => numbers.includes(pid));
-  if (alike.some(({ began }) => !(began > Date.parse(since) / 1000 + ROUNDED))) return "works";
-  if (alike.length > 0) return "another";
-  return here.all && user === here.user ? "gone" : "unseen";
+export function holderOf({ user, host, pid, since }: Lock, local = seen()): Holder {
+  if (host !== local.host) return "unseen";
+  // A process in a container has a different PID there, and PIDs are reused, so compare all PIDs and the start time.
+  const samePid = local.engines.filter(({ numbers }) => numbers.includes(pid));
+  if (samePid.some(({ began }) => !(began > Date.parse(since) / 1000 + ROUNDED))) return "works";
+  if (samePid.length > 0) return "another";
+  return local.all && user === local.user ? "gone" : "unseen";
 }
 
-/** What this process sees of its machine. */
+/** What this process can see of the local machine. */
 export interface Seen {
   host: string;
   user: string;
-  /** Whether it sees all processes of the machine, at least of its user. */
+  /** Whether all processes of the machine are visible, at least those of this user. */
   all: boolean;
-  /** Each Pulumi at work: its numbers in the namespaces that it is in, and when it began, in seconds since 1970. */
+  /** Each running Pulumi process: its PID in each of its namespaces, and its start time in seconds since the epoch. */
   engines: { numbers: number[]; began: number }[];
 }
 
-/** The number that Linux gives its first namespace of processes (PROC_PID_INIT_INO). */
+/** The inode of the initial PID namespace on Linux (PROC_PID_INIT_INO). */
 const FIRST = "pid:[4026531836]";
 
 function seen(): Seen {
@@ -63,7 +67,10 @@ function seen(): Seen {
   return { host: hostname(), user: userInfo().username, all: namespace() === FIRST, engines };
 }
 
-/** Seconds; proc(5), the 22nd field of stat, in hundredths. The second may have blanks, and ends with the last bracket. */
+/**
+ * Returns a process's start time in seconds after boot: field 22 of /proc/PID/stat, in hundredths (see proc(5)). Field
+ * 2 may contain spaces, and ends at the last parenthesis.
+ */
 function beganAfterBoot(pid: number): number {
   const stat = told(`/proc/${pid}/stat`);
   return Number(stat.slice(stat.lastIndexOf(")") + 2).split(" ")[22 - 3]) / 100;
@@ -85,7 +92,7 @@ function namespace(): string {
   }
 }
 
-/** What a file of /proc says; nothing once the process has ended. */
+/** Reads a file in /proc. Returns an empty string if the process has exited. */
 function told(path: string): string {
   try {
     return readFileSync(path, "utf8");
@@ -94,13 +101,13 @@ function told(path: string): string {
   }
 }
 
-/** In words: whose it is, and what to do where it is not known to be nobody's. */
+/** Describes who holds a lock, and what to do if it is not known to be stale. */
 export function saidOf({ user, host, pid, since }: Lock, holder: Holder, unlock: boolean): string {
-  const who = `${user} on ${host} (pid ${pid}) has had the stack's lock since ${since}`;
-  if (holder === "works") return `${who}, and a pulumi with that number is at work: wait for its end`;
-  if (holder === "gone") return `${who}, and that process is gone: the lock is taken away`;
-  if (unlock) return `${who}; it is taken away, as --unlock says`;
+  const prefix = `${user} on ${host} (pid ${pid}) has held the stack lock since ${since}`;
+  if (holder === "works") return `${prefix}, and that Pulumi process is still running. Wait for it to finish.`;
+  if (holder === "gone") return `${prefix}, but that process has exited. Removing the lock.`;
+  if (unlock) return `${prefix}. Removing the lock because of --unlock.`;
   return holder === "another"
-    ? `${who}, and the pulumi with that number began later: if it is not at work on this stack, the same command with --unlock goes on`
-    : `${who}, which can't be seen from here: if \`ps -p ${pid}\` there shows no pulumi, the same command with --unlock goes on`;
+    ? `${prefix}, but the Pulumi process with that PID started later. If it is not working on this stack, rerun this command with --unlock.`
+    : `${prefix}, and that process cannot be checked from here. If \`ps -p ${pid}\` on ${host} shows no Pulumi process, rerun this command with --unlock.`;
 }

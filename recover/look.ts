@@ -4,9 +4,9 @@ import { readInventory } from "./inventory";
 import type { Deployment } from "./state";
 
 /**
- * What {@link recover} would have to do before a run can go on, in words; none where state and cloud know each other.
+ * Describes what {@link recover} must do before the next deployment. Returns an empty list if the state matches the cloud.
  *
- * @param exported what `pulumi stack export` printed; it may be without secrets
+ * @param exported the output of `pulumi stack export`, with or without secrets
  */
 export async function toRecover(session: CloudSession, exported: string): Promise<string[]> {
   const { deployment } = JSON.parse(exported) as { deployment: Deployment };

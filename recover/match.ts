@@ -5,17 +5,17 @@ import type { Inventory, Named } from "./inventory";
 
 export type Inputs = Readonly<Record<string, unknown>>;
 
-/** How the cloud knows again what a resource with these inputs would be, or is. */
+/** Finds the cloud objects that correspond to one type of Pulumi resource. */
 interface Kind {
-  /** What the cloud calls one. */
+  /** The name of the resource type in messages. */
   word: string;
-  /** Undefined where that can't be told: whether one is there that is not listed. */
+  /** Lists the IDs of all objects of this type. Returns undefined if the listing may be incomplete. */
   ids: (cloud: Inventory) => string[] | undefined;
-  /** Ids of those that these inputs made. A name alone says nothing: somebody else may have the same. */
+  /** Returns the IDs of the objects that were created from these inputs. Names alone are not unique in OpenStack. */
   find: (inputs: Inputs, cloud: Inventory) => string[];
 }
 
-/** By the types of Pulumi's resources. */
+/** The matcher for each Pulumi resource type token. */
 export const KINDS: Readonly<Record<string, Kind>> = {
   "openstack:networking/network:Network": {
     word: "network",
@@ -31,14 +31,15 @@ export const KINDS: Readonly<Record<string, Kind>> = {
   "openstack:networking/port:Port": {
     word: "port",
     ids: ({ ports }) => ports.map(({ id }) => id),
-    // A port that somebody else has made may have the name, or the address in another network, and not both.
+    // An unrelated port may have the same name, or the same address in another network, but will not match on all
+    // three.
     find: (inputs, { ports }) =>
       idsOf(
         ports.filter(
           (each) =>
             each.name === inputs.name &&
             each.network_id === inputs.networkId &&
-            addressesOf(inputs).some((address) => each.fixed_ips.some((own) => same(own.ip_address, address))),
+            addressesOf(inputs).some((address) => each.fixed_ips.some((fixedIp) => same(fixedIp.ip_address, address))),
         ),
       ),
   },
@@ -55,12 +56,12 @@ export const KINDS: Readonly<Record<string, Kind>> = {
   "openstack:compute/serverGroup:ServerGroup": {
     word: "server group",
     ids: ({ serverGroups }) => serverGroups?.map(({ id }) => id),
-    // Named after the cluster, which no other of the project may be called.
+    // The name contains the cluster name, which is unique in the project.
     find: (inputs, { serverGroups = [] }) => idsOf(serverGroups.filter(({ name }) => name === inputs.name)),
   },
   "openstack:compute/keypair:Keypair": {
     word: "keypair",
-    // Of releases that made one. Of another operator's nobody else sees anything.
+    // Only earlier releases created key pairs. They are private to their owner, so the listing may be incomplete.
     ids: () => undefined,
     find: (inputs, { keyPairs = [] }) =>
       keyPairs
@@ -74,28 +75,31 @@ export const KINDS: Readonly<Record<string, Kind>> = {
   },
 };
 
-/** The one that has the ports, which are at one server at a time; where none has them, one that has none and says whose it is. */
+/**
+ * Finds the server that has the expected ports attached, since a port belongs to one server at a time. Falls back to
+ * servers that have no ports and carry this cluster's metadata.
+ */
 function findServer(inputs: Inputs, { servers, ports }: Inventory): string[] {
   const named = servers.filter(({ name }) => name === inputs.name);
   const customer = ((inputs.metadata ?? {}) as Record<string, unknown>)[CUSTOMER];
-  const wanted = ((inputs.networks ?? []) as { port?: unknown }[]).map(({ port }) => port);
-  const has = (server: string): string[] => ports.filter((each) => each.device_id === server).map(({ id }) => id);
-  const owners = named.filter(({ id }) => has(id).some((port) => wanted.includes(port)));
+  const wantedPorts = ((inputs.networks ?? []) as { port?: unknown }[]).map(({ port }) => port);
+  const portsOf = (server: string): string[] => ports.filter((each) => each.device_id === server).map(({ id }) => id);
+  const owners = named.filter(({ id }) => portsOf(id).some((port) => wantedPorts.includes(port)));
   return idsOf(
     owners.length > 0
       ? owners
       : named.filter(
-          ({ id, metadata }) => customer !== undefined && metadata[CUSTOMER] === customer && has(id).length === 0,
+          ({ id, metadata }) => customer !== undefined && metadata[CUSTOMER] === customer && portsOf(id).length === 0,
         ),
   );
 }
 
-/** By its name, and by the words that say whose it is, which are there from the same moment on. */
+/** Matches on the name and on the description that identifies the cluster. Both are set when the object is created. */
 function isMarked(inputs: Inputs, { name, description = "" }: Named): boolean {
   return name === inputs.name && text(inputs.description) !== "" && description === inputs.description;
 }
 
-/** Neutron has no two rules of a group that say the same. */
+/** Matches on all fields of a rule. Neutron rejects duplicate rules in a group, so at most one matches. */
 function isRule(inputs: Inputs, rule: Rule): boolean {
   return (
     rule.security_group_id === inputs.securityGroupId &&
@@ -113,7 +117,7 @@ function addressesOf(inputs: Inputs): string[] {
   return ((inputs.fixedIps ?? []) as { ipAddress?: unknown }[]).map(({ ipAddress }) => text(ipAddress));
 }
 
-/** Neutron writes IPv6 addresses in the short form, whatever it was told. */
+/** Compares addresses or CIDRs by value, because Neutron normalizes IPv6 addresses to the short form. */
 function same(one: string, other: string): boolean {
   const canonical = (value: string): string => {
     const [address = "", length = ""] = value.split("/");

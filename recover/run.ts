@@ -17,96 +17,104 @@ import { type Deployment, type Resource, withAdopted } from "./state";
 import { askForVersions } from "./versions";
 import { atRest, gone, withoutLeaving } from "./wait";
 
-/** What a preview has in the place of what only a run will know: `UnknownStringValue` of Pulumi's plugin protocol. */
+/** The placeholder for an unknown value in a preview: `UnknownStringValue` in Pulumi's plugin protocol. */
 const OPEN = "04da6b54-80e4-46f7-96ec-b56ff0331ba9";
 
 export interface RecoverOptions {
-  /** Whether a lock is taken away whose holder can't be seen from here. */
+  /** Whether to remove a lock whose holder cannot be checked from this machine. */
   unlock: boolean;
-  /** Whether a state that has nothing may have been lost, so that the cloud is looked through for a cluster of the stack file. */
+  /** Whether to treat an empty state as lost, and search the cloud for the cluster that the stack file describes. */
   lost: boolean;
-  /** Told what is found, and what is done. */
+  /** Receives progress messages. */
   say: (line: string) => void;
 }
 
 export interface Recovered {
-  /** Whether a person has to look first. */
+  /** Whether the operator has to resolve something before the recovery can finish. */
   unclear: boolean;
-  /** Whether cloud or machines had what no run had noted: then what was pushed may be newer than the state says, too. */
+  /**
+   * Whether the state was older than the cloud or the servers. Their configuration may then be newer than the state
+   * too.
+   */
   older: boolean;
 }
 
 /**
- * Makes a stack's state and its cloud know each other again, after a run that was cut or the state of an earlier day was
- * put back. Nothing that ever ran is deleted, and no machine is touched. Cut itself, it goes on with the next one.
+ * Reconciles the Pulumi state with the cloud after an interrupted run, or after an older state was restored. Never
+ * deletes a server that has booted, and changes nothing on any server. If interrupted, it can simply be run again.
  *
- * @throws with words that say what to do when somebody is at work on the stack, or this is another cloud
+ * @throws if the stack is in use, or if the state belongs to a different cloud
  */
 export async function recover(stack: Stack, options: RecoverOptions): Promise<Recovered> {
-  const done = await alone(stack);
+  const releaseLock = await alone(stack);
   try {
     return await recoverAlone(stack, options);
   } finally {
-    done();
+    releaseLock();
   }
 }
 
 async function recoverAlone(stack: Stack, options: RecoverOptions): Promise<Recovered> {
   const { say } = options;
-  let first = await read(stack).catch(async (error: unknown) => {
+  let initial = await read(stack).catch(async (error: unknown) => {
     if (await mendAttributes(stack, error, say)) return read(stack);
     throw error;
   });
-  if (!isOfCloud(first.deployment)) {
-    await unlock(stack, first, options);
-    // The provider may be there, from a run of this that was cut. Hosts that exist have been pushed to.
-    const pushed = (first.deployment.resources ?? []).some(({ type }) => type === COMMAND);
-    if (pushed || !options.lost || !(await makeProvider(stack))) return { unclear: false, older: false };
-    say("the state has nothing: what the cloud has of the stack file's cluster gets into it");
-    first = await read(stack);
+  if (!isOfCloud(initial.deployment)) {
+    await unlock(stack, initial, options);
+    // An interrupted recovery may already have created the provider. Command resources indicate a stack of existing
+    // hosts.
+    const hasConfiguredHosts = (initial.deployment.resources ?? []).some(({ type }) => type === COMMAND);
+    if (hasConfiguredHosts || !options.lost || !(await makeProvider(stack))) return { unclear: false, older: false };
+    say("The Pulumi state is empty. Importing the cluster's resources from the cloud.");
+    initial = await read(stack);
   }
-  const session = await openCloud(stack, deployed(first.deployment.resources ?? []));
-  let cloud = await withoutLeaving(session, first.deployment, say);
-  assertSame(first.deployment, cloud);
-  const { deployment, decision } = inTheCloud(first.deployment, cloud);
+  const session = await openCloud(stack, deployed(initial.deployment.resources ?? []));
+  let cloud = await withoutLeaving(session, initial.deployment, say);
+  assertSame(initial.deployment, cloud);
+  const { deployment, decision } = inTheCloud(initial.deployment, cloud);
   for (const line of saidOfAll(decision)) say(line);
-  // The state's notes of what was begun would be lost with the import.
+  // Stop before importing, because an import discards the state's pending operations.
   if (decision.unclear.length > 0) return { unclear: true, older: false };
-  await write(stack, { ...first, deployment }, options);
+  await write(stack, { ...initial, deployment }, options);
   await settleIn(stack, session, say, decision.missing);
 
-  let older = decision.adopted.some(({ instead }) => instead !== undefined);
+  let wasStateOutdated = decision.adopted.some(({ instead }) => instead !== undefined);
   for (let round = 0; round < ROUNDS; round++) {
-    const wanted = await planned(stack);
-    if (wanted instanceof Error) {
+    const plannedCreates = await planned(stack);
+    if (plannedCreates instanceof Error) {
       say(
-        `what the next run would make can't be seen, so that only the state was held against the cloud: ${wanted.message}`,
+        `Cannot preview the next deployment, so only resources already in the state were compared with the cloud: ${plannedCreates.message}`,
       );
-      return { unclear: true, older };
+      return { unclear: true, older: wasStateOutdated };
     }
     cloud = await readInventory(session);
-    const last = await read(stack);
-    const more = decide(last.deployment, cloud, wanted);
-    for (const line of saidOfAll(more)) say(line);
-    if (more.unclear.length > 0) return { unclear: true, older };
-    if (more.adopted.length === 0) break;
-    older = true;
-    await write(stack, { ...last, deployment: withAdopted(last.deployment, more.adopted, wanted) }, options);
+    const latest = await read(stack);
+    const nextDecision = decide(latest.deployment, cloud, plannedCreates);
+    for (const line of saidOfAll(nextDecision)) say(line);
+    if (nextDecision.unclear.length > 0) return { unclear: true, older: wasStateOutdated };
+    if (nextDecision.adopted.length === 0) break;
+    wasStateOutdated = true;
+    await write(
+      stack,
+      { ...latest, deployment: withAdopted(latest.deployment, nextDecision.adopted, plannedCreates) },
+      options,
+    );
     await settleIn(stack, session, say);
   }
-  const last = await read(stack);
-  const { deployment: after = last.deployment, lockedOut } = await askForVersions(stack, last.deployment, say);
-  if (lockedOut) return { unclear: true, older };
-  if (after !== last.deployment) {
-    older = true;
-    await write(stack, { ...last, deployment: after }, options);
+  const latest = await read(stack);
+  const { deployment: after = latest.deployment, lockedOut } = await askForVersions(stack, latest.deployment, say);
+  if (lockedOut) return { unclear: true, older: wasStateOutdated };
+  if (after !== latest.deployment) {
+    wasStateOutdated = true;
+    await write(stack, { ...latest, deployment: after }, options);
   }
-  for (const each of strangers(after, cloud)) say(`left alone, as no state explains it: ${each}`);
-  return { unclear: false, older };
+  for (const each of strangers(after, cloud)) say(`Not in the Pulumi state, and left unchanged: ${each}`);
+  return { unclear: false, older: wasStateOutdated };
 }
 
 interface Exported {
-  /** As it was printed. */
+  /** The raw output of `pulumi stack export`. */
   text: string;
   version: number;
   deployment: Deployment;
@@ -117,27 +125,31 @@ async function read(stack: Stack): Promise<Exported> {
   return { text, ...(JSON.parse(text) as Omit<Exported, "text">) };
 }
 
-/** Also where nothing has changed: it is what finds a lock, and forgets what was begun. */
+/**
+ * Imports the state. Call it even if nothing changed, because the import detects a lock and clears pending operations.
+ */
 async function write(stack: Stack, { text, version, deployment }: Exported, options: RecoverOptions): Promise<void> {
   const input = JSON.stringify({ version, deployment });
-  const put = async (): Promise<string | undefined> => {
+  const tryImport = async (): Promise<string | undefined> => {
     if ((await read(stack)).text !== text)
-      throw new Error("the state changed meanwhile: somebody is at work on the stack");
+      throw new Error(
+        "The Pulumi state changed during the recovery. Wait until nobody else is using the stack, then rerun this command.",
+      );
     const { code, stdout, stderr } = await stack.pulumi(["stack", "import", "--stack", stack.options.name], { input });
     return code === 0 ? undefined : stdout + stderr;
   };
-  const said = await put();
-  if (said === undefined) return;
-  await takeAway(stack, said, options);
-  const again = await put();
-  if (again !== undefined) throw new Error(again.trim());
+  const errorOutput = await tryImport();
+  if (errorOutput === undefined) return;
+  await takeAway(stack, errorOutput, options);
+  const retryError = await tryImport();
+  if (retryError !== undefined) throw new Error(retryError.trim());
 }
 
-/** Of a stack without a cloud: its lock is all that a run leaves; what it had begun on machines is the next one's to know. */
-async function unlock(stack: Stack, first: Exported, options: RecoverOptions): Promise<void> {
-  const [root] = first.deployment.resources ?? [];
+/** Removes a stale lock from a stack without cloud resources. Pending operations on hosts are kept for the next run. */
+async function unlock(stack: Stack, initial: Exported, options: RecoverOptions): Promise<void> {
+  const [root] = initial.deployment.resources ?? [];
   if (root === undefined) {
-    await write(stack, first, options);
+    await write(stack, initial, options);
     return;
   }
   const edit = ["state", "unprotect", root.urn, "--yes", "--stack", stack.options.name];
@@ -145,23 +157,26 @@ async function unlock(stack: Stack, first: Exported, options: RecoverOptions): P
   if (code !== 0 && locksIn(stdout + stderr).length > 0) await takeAway(stack, stdout + stderr, options);
 }
 
-/** @throws with what was said where it was of no lock, and with whose the lock is where it is somebody's */
-async function takeAway(stack: Stack, said: string, options: RecoverOptions): Promise<void> {
-  const locks = locksIn(said);
-  if (locks.length === 0) throw new Error(said.trim());
-  const judged = locks.map((lock) => ({ lock, holder: holderOf(lock) }));
-  const lines = judged.map(({ lock, holder }) => saidOf(lock, holder, options.unlock));
-  if (judged.some(({ holder }) => holder === "works" || (holder !== "gone" && !options.unlock)))
+/**
+ * Removes the locks named in Pulumi's error output. Throws if the error is not about a lock, or a lock may be in use.
+ */
+async function takeAway(stack: Stack, errorOutput: string, options: RecoverOptions): Promise<void> {
+  const locks = locksIn(errorOutput);
+  if (locks.length === 0) throw new Error(errorOutput.trim());
+  const checked = locks.map((lock) => ({ lock, holder: holderOf(lock) }));
+  const lines = checked.map(({ lock, holder }) => saidOf(lock, holder, options.unlock));
+  if (checked.some(({ holder }) => holder === "works" || (holder !== "gone" && !options.unlock)))
     throw new Error(lines.join("\n"));
   for (const line of lines) options.say(line);
   await stack.must(["cancel", "--yes", "--stack", stack.options.name]);
 }
 
 /**
- * Has the provider read what was taken into the state, also by a run of this that was cut: until then it is marked. Servers are
- * marked in the cloud as well, as they may have data that no push is known of; one in ERROR that never ran has none, and goes.
+ * Refreshes the adopted resources, which stay marked in the state until then, including those of an interrupted
+ * recovery. Adopted servers are also tagged in the cloud, because they may hold data that the state has no record of.
+ * A server in ERROR that never booted holds no data, and is deleted.
  *
- * @param missing what the cloud lists no more: the state forgets it if the cloud doesn't know it either when asked for it
+ * @param missing resources that the cloud no longer lists. The refresh drops them if a direct lookup also fails.
  */
 async function settleIn(
   stack: Stack,
@@ -170,11 +185,11 @@ async function settleIn(
   missing: readonly string[] = [],
 ): Promise<void> {
   const { deployment } = await read(stack);
-  const half = (deployment.resources ?? []).filter(({ initErrors = [] }) => initErrors.includes(HALF_RECOVERED));
-  if (half.length + missing.length === 0) return;
+  const unrefreshed = (deployment.resources ?? []).filter(({ initErrors = [] }) => initErrors.includes(HALF_RECOVERED));
+  if (unrefreshed.length + missing.length === 0) return;
   const servers = await atRest(
     session,
-    half.flatMap(({ type, id }) => (type === INSTANCE && id !== undefined ? [id] : [])),
+    unrefreshed.flatMap(({ type, id }) => (type === INSTANCE && id !== undefined ? [id] : [])),
     say,
   );
   for (const server of servers) {
@@ -182,7 +197,7 @@ async function settleIn(
     const { id, name } = server;
     if (neverRan(server)) {
       await session.call("compute", `servers/${id}`, "DELETE");
-      say(`server ${name}: in ERROR and never ran, ${id} is deleted`);
+      say(`server ${name}: deleted ${id}, which was in ERROR and had never booted`);
     } else {
       const body = { metadata: { [ADOPTED]: "yes" } };
       await session.call("compute", `servers/${id}/metadata`, "POST", { body });
@@ -191,22 +206,25 @@ async function settleIn(
   await gone(session, servers.filter(neverRan), say);
   const { name, configFile } = stack.options;
   const file = configFile === undefined ? [] : ["--config-file", configFile];
-  const targets = [...half.map(({ urn }) => urn), ...missing].flatMap((urn) => ["--target", urn]);
+  const targets = [...unrefreshed.map(({ urn }) => urn), ...missing].flatMap((urn) => ["--target", urn]);
   await stack.must(["refresh", "--yes", "--skip-preview", "--stack", name, ...file, ...targets]);
   if (missing.length === 0) return;
-  const left = new Set(((await read(stack)).deployment.resources ?? []).map(({ urn }) => urn));
-  const forgotten = missing.filter((urn) => !left.has(urn)).map(nameOf);
+  const remainingUrns = new Set(((await read(stack)).deployment.resources ?? []).map(({ urn }) => urn));
+  const forgotten = missing.filter((urn) => !remainingUrns.has(urn)).map(nameOf);
   if (forgotten.length > 0)
     say(
-      `gone from the cloud, and now from the state: ${forgotten.join(", ")}; \`pulumi up\` makes what the stack file has`,
+      `Removed from the state because they no longer exist in the cloud: ${forgotten.join(", ")}. Run \`pulumi up\` to recreate those that the stack file declares.`,
     );
 }
 
-/** By which all else gets into a state that has nothing. @returns whether the stack file asks for anything of a cloud's */
+/**
+ * Creates the OpenStack provider, which an empty state needs before anything can be imported. Returns false if the
+ * stack file declares no cloud resources.
+ */
 async function makeProvider(stack: Stack): Promise<boolean> {
-  const wanted = await planned(stack);
-  if (wanted instanceof Error) throw wanted;
-  const provider = wanted.find(({ type }) => type in KINDS)?.provider;
+  const plannedCreates = await planned(stack);
+  if (plannedCreates instanceof Error) throw plannedCreates;
+  const provider = plannedCreates.find(({ type }) => type in KINDS)?.provider;
   if (provider === undefined) return false;
   const urn = provider.slice(0, provider.lastIndexOf("::"));
   await stack.up(["--target", urn], { env: { ...stack.env, [SWITCHES.recoveryRun]: "1" } });
@@ -227,12 +245,15 @@ async function planned(stack: Stack): Promise<Resource[] | Error> {
   }
 }
 
-/** Each is taken in after all whose ids it has: the provider can't read one of which a preview leaves something open. */
+/**
+ * Whether all inputs are known. The provider cannot read a resource with unknown inputs, so its dependencies are
+ * adopted first.
+ */
 function isWhole({ type, inputs }: Resource): boolean {
   return !(type in KINDS) || !JSON.stringify(inputs).includes(OPEN);
 }
 
-/** A preview shows this word in their place. */
+/** Removes secret inputs, which a preview replaces with "[secret]". */
 function withoutSecrets({ inputs = {}, ...resource }: Resource): Resource {
   return {
     ...resource,

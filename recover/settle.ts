@@ -2,10 +2,13 @@ import { decide, type Decision, nothing } from "./decide";
 import type { Inventory } from "./inventory";
 import { type Deployment, withAdopted } from "./state";
 
-/** As often as something new is found: what is known of a network tells which its ports are. A lost state takes four (network, subnet, port, server). */
+/**
+ * Each adopted resource can identify more, as a network identifies its ports. A lost state needs four rounds: network,
+ * subnet, port, server.
+ */
 export const ROUNDS = 6;
 
-/** All that can be known without the stack file, in as many rounds as it takes. */
+/** Adopts every resource that can be identified without the stack file, repeating until no more are found. */
 export function inTheCloud(before: Deployment, cloud: Inventory): { deployment: Deployment; decision: Decision } {
   let [deployment, last] = [before, nothing()];
   const adopted: Decision["adopted"] = [];

@@ -2,7 +2,7 @@ import { createHash } from "node:crypto";
 import { HALF_RECOVERED } from "../plan/mark";
 import { clear, COMMAND, INSTANCE, secret } from "../operate/state/resources";
 
-/** One resource of a deployment, as `pulumi stack export` has it: secrets stay encrypted, and all else is carried along. */
+/** A resource in the output of `pulumi stack export`. Secrets and unknown fields are passed through unchanged. */
 export interface Resource {
   urn: string;
   type: string;
@@ -26,63 +26,67 @@ export interface Deployment {
 }
 
 export interface Adopted {
-  /** As the state is to have it. */
+  /** The resource to add to the state. */
   resource: Resource;
   id: string;
-  /** The id that the state had, of which the cloud knows nothing. */
+  /** The obsolete ID in the state, which no longer exists in the cloud. */
   instead?: string;
 }
 
 /**
- * The deployment with what was found in the cloud, marked until a refresh has read it. `pulumi stack import` drops pending
- * operations, so that none is left of what was begun.
+ * Adds the resources found in the cloud to the deployment, marked as incomplete until a refresh has read them.
+ * Pending operations need not be removed here, because `pulumi stack import` drops them.
  *
- * @param planned where the parents are that the state has not
+ * @param planned the previewed resources, which supply any parents that the state lacks
  */
 export function withAdopted(
   deployment: Deployment,
   adopted: readonly Adopted[],
   planned: readonly Resource[] = [],
 ): Deployment {
-  const renamed = new Map(
-    adopted.flatMap(({ id, instead }) => (instead === undefined ? [] : [[instead, id] as const])),
-  );
-  const resources = (deployment.resources ?? []).map((each) => withIds(each, renamed));
+  const newIds = new Map(adopted.flatMap(({ id, instead }) => (instead === undefined ? [] : [[instead, id] as const])));
+  const resources = (deployment.resources ?? []).map((each) => withIds(each, newIds));
   for (const { resource, id } of adopted) {
     for (const parent of ancestors(resource, planned))
       if (!resources.some(({ urn }) => urn === parent.urn))
         insert(resources, withKnown(parent, new Set(resources.map(({ urn }) => urn))));
-    const at = resources.findIndex((each) => each.urn === resource.urn && each.delete !== true);
+    const position = resources.findIndex((each) => each.urn === resource.urn && each.delete !== true);
     const known = new Set(resources.map(({ urn }) => urn));
-    const rest = { ...(at < 0 ? withIds(resource, renamed) : resources[at]!) };
+    const rest = { ...(position < 0 ? withIds(resource, newIds) : resources[position]!) };
     delete rest.pendingReplacement;
     const outputs = rest.outputs ?? outputsFrom(rest);
     const entry = withKnown({ ...rest, id, outputs: { ...outputs, id }, initErrors: [HALF_RECOVERED] }, known);
-    if (at < 0) insert(resources, entry);
-    else resources[at] = entry;
+    if (position < 0) insert(resources, entry);
+    else resources[position] = entry;
   }
   const pending = (deployment.pending_operations ?? []).map(({ type, resource }) => ({
     type,
-    resource: withIds(resource, renamed),
+    resource: withIds(resource, newIds),
   }));
   return { ...deployment, resources, pending_operations: pending };
 }
 
-/** From the outermost on. */
+/** Lists a resource's ancestors, outermost first. */
 function ancestors({ parent }: Resource, planned: readonly Resource[]): Resource[] {
   const found = planned.find(({ urn }) => urn === parent);
   return found === undefined ? [] : [...ancestors(found, planned), found];
 }
 
-/** As early as it can stand: whoever depends on it may be in the state already, and has to come after it. */
+/**
+ * Inserts a resource directly after its dependencies, because its dependents may already be in the state and must
+ * follow it.
+ */
 function insert(resources: Resource[], entry: Resource): void {
   const { parent, provider, dependencies = [] } = entry;
-  const before = [parent, provider?.slice(0, provider.lastIndexOf("::")), ...dependencies];
-  const at = Math.max(...before.map((urn) => resources.findLastIndex((each) => each.urn === urn)));
-  resources.splice(at + 1, 0, entry);
+  const prerequisites = [parent, provider?.slice(0, provider.lastIndexOf("::")), ...dependencies];
+  const position = Math.max(...prerequisites.map((urn) => resources.findLastIndex((each) => each.urn === urn)));
+  resources.splice(position + 1, 0, entry);
 }
 
-/** What is at hand before the first refresh: without any outputs, the provider would take the inputs for unknown as well. */
+/**
+ * Builds provisional outputs for the first refresh. Without any outputs, the provider would treat the inputs as unknown
+ * too.
+ */
 function outputsFrom({ type, inputs = {} }: Resource): Record<string, unknown> {
   const known = withoutDefaults(inputs) as Record<string, unknown>;
   const { userData } = known;
@@ -93,25 +97,28 @@ function outputsFrom({ type, inputs = {} }: Resource): Record<string, unknown> {
   return { ...known, userData: secret(hash) };
 }
 
-/** Of a Command's inputs only what it says is known: on the machine that has the new id, nobody knows what has arrived. */
-function withIds(resource: Resource, renamed: ReadonlyMap<string, string>): Resource {
-  if (renamed.size === 0 || resource.type === COMMAND) return resource;
+/**
+ * Replaces obsolete IDs in a resource. Commands keep the old ID, because they are not known to have run on the new
+ * server.
+ */
+function withIds(resource: Resource, newIds: ReadonlyMap<string, string>): Resource {
+  if (newIds.size === 0 || resource.type === COMMAND) return resource;
   const { inputs, outputs } = resource;
   return {
     ...resource,
-    ...(inputs && { inputs: renamedIn(inputs, renamed) as Record<string, unknown> }),
-    ...(outputs && { outputs: renamedIn(outputs, renamed) as Record<string, unknown> }),
+    ...(inputs && { inputs: renamedIn(inputs, newIds) as Record<string, unknown> }),
+    ...(outputs && { outputs: renamedIn(outputs, newIds) as Record<string, unknown> }),
   };
 }
 
-function renamedIn(value: unknown, renamed: ReadonlyMap<string, string>): unknown {
-  if (typeof value === "string") return renamed.get(value) ?? value;
-  if (Array.isArray(value)) return value.map((each) => renamedIn(each, renamed));
+function renamedIn(value: unknown, newIds: ReadonlyMap<string, string>): unknown {
+  if (typeof value === "string") return newIds.get(value) ?? value;
+  if (Array.isArray(value)) return value.map((each) => renamedIn(each, newIds));
   if (typeof value !== "object" || value === null) return value;
-  return Object.fromEntries(Object.entries(value).map(([key, each]) => [key, renamedIn(each, renamed)]));
+  return Object.fromEntries(Object.entries(value).map(([key, each]) => [key, renamedIn(each, newIds)]));
 }
 
-/** Pulumi's note of which inputs it filled in. */
+/** Removes the `__defaults` keys, in which Pulumi records the inputs that it filled in. */
 function withoutDefaults(value: unknown): unknown {
   if (Array.isArray(value)) return value.map(withoutDefaults);
   if (typeof value !== "object" || value === null) return value;
@@ -120,16 +127,16 @@ function withoutDefaults(value: unknown): unknown {
   );
 }
 
-/** Pulumi refuses a state that names what it has not; the next run writes them anew. */
+/** Drops dependencies on resources that are not in the state, which Pulumi would reject. The next run restores them. */
 function withKnown(resource: Resource, known: ReadonlySet<string>): Resource {
   const { dependencies, propertyDependencies } = resource;
-  const kept = (urns: readonly string[]): string[] => urns.filter((urn) => known.has(urn));
+  const keepKnown = (urns: readonly string[]): string[] => urns.filter((urn) => known.has(urn));
   return {
     ...resource,
-    ...(dependencies && { dependencies: kept(dependencies) }),
+    ...(dependencies && { dependencies: keepKnown(dependencies) }),
     ...(propertyDependencies && {
       propertyDependencies: Object.fromEntries(
-        Object.entries(propertyDependencies).map(([key, urns]) => [key, kept(urns)]),
+        Object.entries(propertyDependencies).map(([key, urns]) => [key, keepKnown(urns)]),
       ),
     }),
   };

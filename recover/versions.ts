@@ -18,62 +18,64 @@ import type { Deployment, Resource } from "./state";
 import { deployed } from "../change/read";
 
 /*
- * A state that was put back may be from before a secret was turned over: the program would come by a key that nobody lets in any
- * more. All versions follow from the root secret, so that servers can be asked which they have.
+ * A restored state may predate a secret rotation, so ha-cluster would use an SSH key that servers no longer accept.
+ * Every version can be derived from the root secret, so the versions in use can be detected on the servers.
  */
 
-/** Versions that are looked for beside those that state and stack file name. */
+/** Versions 1 to this number are tried, in addition to those in the state and the stack file. */
 const MOST = 20;
 
-/** sshd lets nobody try more than six (MaxAuthTries). */
+/** sshd allows at most six authentication attempts by default (MaxAuthTries). */
 const TRIED = 5;
 
-/** What one server has: who got in, and the files in which its secrets stand. */
+/** The user that could log in to a server, and the concatenated contents of its files that hold secrets. */
 export interface Answer {
   user: string;
   text: string;
 }
 
-/** What the state is to say of servers. */
+/** The logins and secret versions found on the servers, to be written to the state. */
 export interface Learnt {
-  /** Who can log in, as change/logins.ts has it; by id, of those of which the state says otherwise. */
+  /** The working login (see change/logins.ts) by server ID, only for servers where it differs from the state. */
   logins: Record<string, string>;
   versions: Versions;
 }
 
 export interface Asked {
-  /** With what servers have; absent where the state says so already. */
+  /** The deployment updated with the detected versions. Absent if the state is already correct. */
   deployment?: Deployment;
-  /** Whether load balancers are there, and let this program in by no key that was tried. */
+  /** Whether load balancers are reachable, but none accepted any of the SSH keys that were tried. */
   lockedOut: boolean;
 }
 
-/** Has every server say which versions of its secrets it has. Nothing is changed there. */
+/** Detects which secret versions each server has. Changes nothing on the servers. */
 export async function askForVersions(
   stack: Stack,
   deployment: Deployment,
-  say: (line: string) => void,
+  log: (line: string) => void,
 ): Promise<Asked> {
   const { resources = [] } = deployment;
   const all = machinesOf(resources);
   const machines = all.machines.filter(({ name }) => all.reach.ssh[name] !== undefined);
   if (machines.length === 0) return { lockedOut: false };
-  const standing = deployed(resources);
-  const loaded = load(await stack.config(), stack.options.name, new Date(), standingOf(standing));
+  const deployedState = deployed(resources);
+  const loaded = load(await stack.config(), stack.options.name, new Date(), standingOf(deployedState));
   if (!loaded.plan) return { lockedOut: false };
 
-  const plan = rooted(loaded.plan, loaded.secrets, standing);
+  const plan = rooted(loaded.plan, loaded.secrets, deployedState);
   const secrets = DerivedSecrets.of(loaded.secrets, plan);
-  const keys = likely(plan.secretVersions.sshKey, standing.rollout.versions?.sshKey).slice(0, TRIED);
+  const keys = likely(plan.secretVersions.sshKey, deployedState.rollout.versions?.sshKey).slice(0, TRIED);
   const answers = new Map<string, Answer>();
   const refused = new Set<string>();
-  const [sshPrivateKey = "", ...others] = keys.map((version) => secrets.clientKey(version).privateKey);
-  // As whom the state says; then as the stack file's, which may have come with the key.
-  for (const as of ["$&", `${plan.sshUser}@`]) {
+  const [sshPrivateKey = "", ...otherKeys] = keys.map((version) => secrets.clientKey(version).privateKey);
+  // Try the SSH user from the state first, then the one from the stack file, which may have changed with the key.
+  for (const userReplacement of ["$&", `${plan.sshUser}@`]) {
     const ssh = Object.fromEntries(
-      Object.entries(all.reach.ssh).map(([name, way]) => [name, way.replaceAll(/[^\s@]+@/g, as)] as const),
+      Object.entries(all.reach.ssh).map(
+        ([name, route]) => [name, route.replaceAll(/[^\s@]+@/g, userReplacement)] as const,
+      ),
     );
-    const fleet = fleetOf({ ...all, reach: { ...all.reach, ssh, sshPrivateKey } }, { keys: others });
+    const fleet = fleetOf({ ...all, reach: { ...all.reach, ssh, sshPrivateKey } }, { keys: otherKeys });
     try {
       const missing = machines.filter(({ id }) => !answers.has(id));
       for (const { id, name, text } of await ask(fleet, missing, refused))
@@ -85,25 +87,25 @@ export async function askForVersions(
   const balancers = machines.filter(({ role }) => role === "load-balancer").map(({ id }) => id);
   const lockedOut = refused.size > 0 && !balancers.some((id) => answers.has(id));
   if (lockedOut)
-    say(
-      `${[...refused].join(", ")}: this program is let in by none of its keys ${keys.join(", ")}. Write the number that servers have into secretVersions.sshKey of the stack file, and run this again`,
+    log(
+      `${[...refused].join(", ")}: SSH key versions ${keys.join(", ")} were all rejected. Set secretVersions.sshKey in the stack file to the version that the servers have, then rerun this command.`,
     );
-  const learnt = learntFrom(standing, plan, secrets, answers);
-  if (!learnt) return { lockedOut };
-  const { sshKey, databasePassword, vrrpPassword } = learnt.versions;
-  say(
-    `secrets were turned over since: servers have the program's key ${sshKey.join(" and ")}, the databases' password ${databasePassword.join(" and ")}, the VRRP password ${vrrpPassword.join(" and ")}; the state gets that, and the next run pushes to everybody`,
+  const detected = learntFrom(deployedState, plan, secrets, answers);
+  if (!detected) return { lockedOut };
+  const { sshKey, databasePassword, vrrpPassword } = detected.versions;
+  log(
+    `Secrets were rotated after this state was saved. The servers have SSH key version ${sshKey.join(" and ")}, database password version ${databasePassword.join(" and ")} and VRRP password version ${vrrpPassword.join(" and ")}. Updating the state. The next \`pulumi up\` reconfigures every server.`,
   );
-  return { deployment: withLearnt(deployment, learnt), lockedOut };
+  return { deployment: withLearnt(deployment, detected), lockedOut };
 }
 
-/** @param refused gets the names of load balancers that are there and let nobody in by these keys */
+/** Reads the secret files of each reachable server. Adds load balancers that reject the SSH keys to `refused`. */
 async function ask(
   fleet: Fleet,
   machines: readonly DeployedMachine[],
   refused: Set<string>,
 ): Promise<{ id: string; name: string; text: string }[]> {
-  const said: { id: string; name: string; text: string }[] = [];
+  const result: { id: string; name: string; text: string }[] = [];
   const files = [...appServerSecretFiles(undefined), { path: PASSWORD_FILE }].map(({ path }) => path);
   const script = `home=$(getent passwd "\${SUDO_USER:-root}" | cut -d : -f 6)
 cat "$home/.ssh/authorized_keys" ${files.join(" ")} 2>/dev/null || :`;
@@ -111,36 +113,42 @@ cat "$home/.ssh/authorized_keys" ${files.join(" ")} 2>/dev/null || :`;
   await Promise.all(
     balancers.map(async ({ id, name }) => {
       const { code, stdout, stderr } = await fleet.run(name, script);
-      if (code === 0) said.push({ id, name, text: stdout });
+      if (code === 0) result.push({ id, name, text: stdout });
       else if (stderr.includes("Permission denied")) refused.add(name);
     }),
   );
-  const reached = said.map(({ name }) => name);
-  const [by] = reached;
-  if (by === undefined) return said;
+  const reached = result.map(({ name }) => name);
+  const [jumpHost] = reached;
+  if (jumpHost === undefined) return result;
   await Promise.all(
     machines
       .filter((each) => !balancers.includes(each))
       .map(async ({ id, name }) => {
-        const { code, stdout } = await fleet.run(name, script, reached.includes(fleet.jump(name) ?? "") ? {} : { by });
-        if (code === 0) said.push({ id, name, text: stdout });
+        const { code, stdout } = await fleet.run(
+          name,
+          script,
+          reached.includes(fleet.jump(name) ?? "") ? {} : { by: jumpHost },
+        );
+        if (code === 0) result.push({ id, name, text: stdout });
       }),
   );
-  return said;
+  return result;
 }
 
-/** In the order in which they are likely. */
+/** Lists the versions of a secret to try, most likely first. */
 function likely(wanted: Version, known: readonly Version[] = [1]): Version[] {
   const mark = markOf(wanted);
-  // Those of another root secret can be made of nothing that the stack file has.
-  const makeable = known.filter((version) => markOf(version) === mark);
-  return [...new Set([wanted, ...makeable, ...Array.from({ length: MOST }, (_, index) => versionOf(index + 1, mark))])];
+  // Versions of another root secret cannot be derived from the stack file.
+  const derivable = known.filter((version) => markOf(version) === mark);
+  return [
+    ...new Set([wanted, ...derivable, ...Array.from({ length: MOST }, (_, index) => versionOf(index + 1, mark))]),
+  ];
 }
 
 /**
- * What servers have and the state doesn't know; undefined where there is nothing of that kind.
+ * Finds the secret versions and logins that the servers have but the state lacks. Returns undefined if there are none.
  *
- * @param answers by id; of who gave none, nothing is learnt
+ * @param answers the secret files by server ID. Servers without an entry are ignored.
  */
 export function learntFrom(
   { servers, rollout }: Pick<Deployed, "servers" | "rollout">,
@@ -149,35 +157,35 @@ export function learntFrom(
   answers: ReadonlyMap<string, Answer>,
 ): Learnt | undefined {
   const database = databaseOf(plan);
-  const texts: Partial<Record<keyof Versions, (version: Version) => string>> = {
+  const renderers: Partial<Record<keyof Versions, (version: Version) => string>> = {
     sshKey: (version) => secrets.clientKey(version).publicKey.split(" ")[1]!,
     databasePassword: (version) =>
       appServerSecretFiles(accountOf(database, secrets.databasePassword(database.user, version)))[0]!.text,
     vrrpPassword: (version) => renderVrrpPassword(secrets.vrrpPassword(version)),
   };
   const all = [...answers.values()].map(({ text }) => text).join("\n");
-  const had = (kind: keyof Versions): { version: Version; text: string }[] =>
+  const findVersions = (kind: keyof Versions): { version: Version; text: string }[] =>
     likely(plan.secretVersions[kind], rollout.versions?.[kind]).flatMap((version) => {
-      const text = texts[kind]?.(version);
+      const text = renderers[kind]?.(version);
       return text !== undefined && all.includes(text) ? [{ version, text }] : [];
     });
   const kinds = Object.keys(plan.secretVersions) as (keyof Versions)[];
   const found = kinds.map((kind) => {
-    const [known, now] = [rollout.versions?.[kind] ?? [1], had(kind).map(({ version }) => version)];
-    return { kind, known, now, isNew: now.some((version) => !known.includes(version)) };
+    const [known, present] = [rollout.versions?.[kind] ?? [1], findVersions(kind).map(({ version }) => version)];
+    return { kind, known, now: present, isNew: present.some((version) => !known.includes(version)) };
   });
   const versions = Object.fromEntries(
-    found.map(({ kind, known, now, isNew }) => [kind, isNew ? now : known]),
+    found.map(({ kind, known, now: present, isNew }) => [kind, isNew ? present : known]),
   ) as Versions;
-  const clientKeys = had("sshKey");
+  const clientKeys = findVersions("sshKey");
   const logins = Object.fromEntries(
     servers.flatMap(({ id, user: login }): [string, string][] => {
       const answer = answers.get(id);
       const keys = clientKeys.filter(({ text }) => answer?.text.includes(text)).map(({ version }) => version);
       if (!answer || keys.length === 0) return [];
-      const said = login === undefined ? undefined : userAndKeys(login);
-      if (said?.user === answer.user && keys.includes(said.sshKey)) return [];
-      const { hostKeys } = said ?? plan.secretVersions;
+      const result = login === undefined ? undefined : userAndKeys(login);
+      if (result?.user === answer.user && keys.includes(result.sshKey)) return [];
+      const { hostKeys } = result ?? plan.secretVersions;
       const secretVersions = { ...plan.secretVersions, sshKey: keys[0]!, hostKeys };
       return [[id, loginOf({ sshUser: answer.user, secretVersions })]];
     }),
@@ -186,21 +194,27 @@ export function learntFrom(
 }
 
 /**
- * The deployment as if the last run had been one that turned these over and was cut: nobody knows what else has changed since, and
- * the next one pushes to everybody.
+ * Records the detected versions as if a run that rotated them had been interrupted. Other changes since the state was
+ * saved are unknown, so this makes the next run reconfigure every server.
  */
 export function withLearnt(deployment: Deployment, { logins, versions }: Learnt): Deployment {
   const { resources = [] } = deployment;
   const cluster = resources.find(({ type }) => type === "ha-cluster:index:Cluster");
-  const begun = { number: 0, left: {}, steps: [], made: [], ...(cluster?.outputs?.["rollout"] as object | undefined) };
-  const changed = (each: Resource): Resource => {
-    if (each === cluster) return { ...each, outputs: { ...each.outputs, rollout: { ...begun, versions } } };
+  const rolloutRecord = {
+    number: 0,
+    left: {},
+    steps: [],
+    made: [],
+    ...(cluster?.outputs?.["rollout"] as object | undefined),
+  };
+  const updateResource = (each: Resource): Resource => {
+    if (each === cluster) return { ...each, outputs: { ...each.outputs, rollout: { ...rolloutRecord, versions } } };
     if (each.type === "ha-cluster:index:Protection")
-      return { ...each, outputs: { ...each.outputs, rollout: begun.number - 1 } };
+      return { ...each, outputs: { ...each.outputs, rollout: rolloutRecord.number - 1 } };
     const login = each.type === COMMAND ? logins[/^(.+)-scripts$/.exec(nameOf(each.urn))?.[1] ?? ""] : undefined;
     if (login === undefined) return each;
     const create = String(each.inputs?.["create"]).replace(/(?: # as \S+)?$/, ` # as ${login}`);
     return { ...each, inputs: { ...each.inputs, create } };
   };
-  return { ...deployment, resources: resources.map(changed) };
+  return { ...deployment, resources: resources.map(updateResource) };
 }

@@ -8,55 +8,61 @@ type Say = (line: string) => void;
 
 const PATIENCE_MS = 600_000;
 
-/** What the project has when Nova has come to its end with these servers; after ten minutes with those that it has not. */
+/**
+ * Polls until no server is busy, for at most ten minutes. Returns the last inventory and the servers that are still
+ * busy.
+ */
 async function waitFor(
   session: CloudSession,
-  what: string,
+  action: string,
   isBusy: (server: Server) => boolean,
-  say: Say,
+  log: Say,
 ): Promise<{ cloud: Inventory; busy: string[] }> {
-  let said = false;
-  for (const end = Date.now() + PATIENCE_MS; ;) {
+  let hasLogged = false;
+  for (const deadline = Date.now() + PATIENCE_MS; ;) {
     interruption.throwIfAborted();
     const cloud = await readInventory(session);
     const busy = cloud.servers.filter(isBusy).map(({ name }) => name);
-    if (busy.length === 0 || Date.now() > end) return { cloud, busy };
-    if (!said) say(`waiting for Nova, which ${what} ${busy.join(", ")}`);
-    said = true;
+    if (busy.length === 0 || Date.now() > deadline) return { cloud, busy };
+    if (!hasLogged) log(`Waiting for Nova to ${action} ${busy.join(", ")}`);
+    hasLogged = true;
     await sleep(1000);
   }
 }
 
 /**
- * What the project has once the servers are gone that a run had told Nova to delete: it goes on with that by itself. One that it
- * can't delete stays in the state, for the next run to try again.
+ * Waits for Nova to finish the server deletions that an interrupted run started, and returns the inventory. A server
+ * that Nova cannot delete stays in the state, so that the next run retries.
  */
 export async function withoutLeaving(
   session: CloudSession,
   { resources = [] }: Deployment,
-  say: Say,
+  log: Say,
 ): Promise<Inventory> {
   const known = new Set(resources.map(({ id }) => id));
-  const isLeaving = ({ id, "OS-EXT-STS:task_state": task }: Server): boolean => task === "deleting" && known.has(id);
-  const { cloud, busy } = await waitFor(session, "deletes", isLeaving, say);
+  const isBeingDeleted = ({ id, "OS-EXT-STS:task_state": task }: Server): boolean =>
+    task === "deleting" && known.has(id);
+  const { cloud, busy } = await waitFor(session, "delete", isBeingDeleted, log);
   if (busy.length > 0)
-    say(`Nova does not come to an end with deleting ${busy.join(", ")}: ask the provider. The next run tries it again`);
+    log(
+      `Nova has not finished deleting ${busy.join(", ")}. Contact your cloud provider. The next \`pulumi up\` retries the deletion.`,
+    );
   return cloud;
 }
 
-/** Nova goes on with a server whose run was cut. @throws when it does not get there */
-export async function atRest(session: CloudSession, ids: readonly string[], say: Say): Promise<Server[]> {
+/** Waits for Nova to finish building the servers that an interrupted run created. Throws on timeout. */
+export async function atRest(session: CloudSession, ids: readonly string[], log: Say): Promise<Server[]> {
   if (ids.length === 0) return [];
-  const isBuilt = ({ id, status }: Server): boolean => ids.includes(id) && status === "BUILD";
-  const { cloud, busy } = await waitFor(session, "builds", isBuilt, say);
+  const isBuilding = ({ id, status }: Server): boolean => ids.includes(id) && status === "BUILD";
+  const { cloud, busy } = await waitFor(session, "build", isBuilding, log);
   if (busy.length > 0) throw new Error(`waited ${PATIENCE_MS / 60_000} minutes for Nova to build ${busy.join(", ")}`);
   return cloud.servers.filter(({ id }) => ids.includes(id));
 }
 
-/** @throws when Nova does not delete them */
-export async function gone(session: CloudSession, servers: readonly Server[], say: Say): Promise<void> {
+/** Waits until the servers no longer exist. Throws on timeout. */
+export async function gone(session: CloudSession, servers: readonly Server[], log: Say): Promise<void> {
   if (servers.length === 0) return;
-  const isLeft = ({ id }: Server): boolean => servers.some((each) => each.id === id);
-  const { busy } = await waitFor(session, "deletes", isLeft, say);
-  if (busy.length > 0) throw new Error(`Nova does not delete ${busy.join(", ")}`);
+  const stillExists = ({ id }: Server): boolean => servers.some((each) => each.id === id);
+  const { busy } = await waitFor(session, "delete", stillExists, log);
+  if (busy.length > 0) throw new Error(`waited ${PATIENCE_MS / 60_000} minutes for Nova to delete ${busy.join(", ")}`);
 }

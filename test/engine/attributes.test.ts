@@ -30,7 +30,7 @@ for (const zstd of ["true", ""])
     );
     assert.ok(await mendAttributes(stack, error, (line) => said.push(line)));
     assert.deepEqual(said, [
-      `${join(states, attributes)} was empty, as its writer was killed, and is deleted; the state beside it is whole`,
+      `Deleted ${join(states, attributes)}, which a killed Pulumi process left empty. The state file itself is intact.`,
     ]);
     await read();
   });

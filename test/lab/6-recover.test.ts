@@ -39,10 +39,10 @@ describe("a second group, which sorts first, comes by a run that is cut, and goe
       output,
       /a run of this stack was cut while the cloud made api-.*First: npm run recover -- run --stack test/,
     );
-    assert.match(output, /^server api-dc1-1: it is there \(\S+\), the state gets it$/m);
+    assert.match(output, /^server api-dc1-1: found in the cloud \(\S+\), importing it into the state$/m);
     assert.match(
       output,
-      /\(pid \d+\) has had the stack's lock since .*, and that process is gone: the lock is taken away/,
+      /\(pid \d+\) has held the stack lock since .*, but that process has exited\. Removing the lock/,
     );
     await everythingIsKnown(stack);
     const during = await servers();

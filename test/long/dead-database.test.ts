@@ -58,10 +58,10 @@ describe("`npm run replace` of a database whose machine is dead", () => {
     await lab.openstackDo("server", "stop", ...lost).catch(String);
     const statuses = () => Promise.all(lost.map((name) => lab.openstack<{ status: string }>("server", "show", name)));
     await until("Nova to say so", statuses, (all) => all.every(({ status }) => status === "SHUTOFF"), { seconds: 120 });
-    assert.match((await recover()).stderr, /are off, and together a majority/);
+    assert.match((await recover()).stderr, /are off, but together they could form a quorum/);
     const { code, stdout, stderr } = await recover("--lost", "db-dc1");
     assert.equal(code, 0, stdout + stderr);
-    assert.match(stdout, /go on with what test-db-dc3 has, without test-db-dc1 and test-db-dc2/);
+    assert.match(stdout, /continue from the data on test-db-dc3, without test-db-dc1 and test-db-dc2/);
     t.diagnostic(stdout);
     await until("the row", row, (status) => status === 200);
     const size = () => lab.on("test-db-dc3", `mariadb -BNe "SHOW STATUS LIKE 'wsrep_cluster_size'"`);

@@ -105,7 +105,7 @@ describe("two `pulumi up`s on the same stack", () => {
     assert.match(stderr, /failed to load checkpoint: EOF/);
     assert.match(
       await recovered(stack),
-      new RegExp(`^${attributes} was empty, as its writer was killed, and is deleted`),
+      new RegExp(`^Deleted ${attributes}, which a killed Pulumi process left empty`),
     );
     await stack.up(["--expect-no-changes"]);
   });

@@ -38,7 +38,7 @@ describe("a state of before three servers came, and of before another was made a
     });
     assert.match(
       output,
-      /DRIFT +stack +state +a run was cut or is at work, or it is older than the cloud: server app-dc1-1: the state has/,
+      /DRIFT +stack +state +a run was cut or is at work, or it is older than the cloud: server app-dc1-1: \S+ no longer exists/,
     );
     assert.match(output, /^nothing repaired: npm run recover -- run comes first/m);
     assert.match(output, /^The Pulumi state was older than the cloud/m);
@@ -59,7 +59,10 @@ describe("a state of before three servers came, and of before another was made a
       await stack.up();
       return said;
     });
-    assert.match(output, /^gone from the cloud, and now from the state: .*\bapp-dc2-2\b.*; `pulumi up` makes/m);
+    assert.match(
+      output,
+      /^Removed from the state because they no longer exist in the cloud: .*\bapp-dc2-2\b.*\. Run `pulumi up` to recreate/m,
+    );
     await everythingIsKnown(stack);
     await stack.up(["--expect-no-changes"]);
   });

@@ -159,7 +159,7 @@ describe("another secret", () => {
     await stack.up(["--expect-no-changes"]);
 
     await stack.must(["stack", "import", "--stack", NAME], { input: backup });
-    assert.match(await recovered(stack), /^secrets were turned over since: servers have the program's key 2, /m);
+    assert.match(await recovered(stack), /^Secrets were rotated .* The servers have SSH key version 2, /m);
     await upWhenTold(stack, "state", ["--refresh"]);
     assert.deepEqual(await holders(stack), [], "the state of before lets nobody in again");
     await stack.up(["--expect-no-changes"]);

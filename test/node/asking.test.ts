@@ -60,7 +60,7 @@ describe("what a machine is asked by SSH before anything is changed", () => {
     const stack = { options: { name: "dev" }, config: () => Promise.resolve(raw) } as unknown as Stack;
     const said: string[] = [];
     const asked = await askForVersions(stack, deployment, (line) => said.push(line));
-    assert.match(said.join("\n"), /^secrets were turned over since: servers have the program's key 2, /);
+    assert.match(said.join("\n"), /^Secrets were rotated .* The servers have SSH key version 2, /);
     const { servers, rollout } = deployed(asked.deployment!.resources!);
     assert.equal(servers.find(({ id }) => id === "lb-dc1")!.user, "debian/2");
     assert.deepEqual(rollout.versions?.sshKey, [2]);
@@ -70,7 +70,7 @@ describe("what a machine is asked by SSH before anything is changed", () => {
     assert.deepEqual(out, { lockedOut: true });
     assert.match(
       said.at(-1)!,
-      /^dev-lb-dc1: this program is let in by none of its keys 2, 1, 3, 4, 5\. Write the number/,
+      /^dev-lb-dc1: SSH key versions 2, 1, 3, 4, 5 were all rejected\. Set secretVersions\.sshKey/,
     );
     await machine.output("mv ~debian/.ssh/away ~debian/.ssh/authorized_keys");
   });

@@ -55,7 +55,7 @@ export function witnessCases(engine: string, make: (site: Site) => RenderedDatab
       await cut(0, cluster.address(1));
       try {
         await Promise.all(DATABASES.map(waits));
-        await assert.rejects(cluster.recover(), /nothing was changed/);
+        await assert.rejects(cluster.recover(), /Nothing was changed/);
         await Promise.all(DATABASES.map(waits));
       } finally {
         await uncut(0);

@@ -83,7 +83,7 @@ describe("recover database", () => {
         engine: "postgresql",
         named,
       });
-    assert.match((await silent("ACTIVE")).said, /nothing was changed[^]*dc2: ACTIVE/);
+    assert.match((await silent("ACTIVE")).said, /Nothing was changed[^]*dc2: ACTIVE/);
     assert.deepEqual([(await silent("SHUTOFF")).told, (await silent("ACTIVE", ["db-dc2"])).told], [[goesOn], [goesOn]]);
   });
 
@@ -100,28 +100,28 @@ describe("recover database", () => {
   const one = [SILENT, "has u 0 9"];
   for (const [title, world, words] of [
     ["one serves", { says: [SILENT, "serves", 1] }, /^acme-db-dc1 accepts writes, so no recovery is needed/],
-    ["the silent one runs", { says: one, cloud: ["ACTIVE"] }, /acme-db-dc0: ACTIVE\nSwitch them off.*--lost/],
+    ["the silent one runs", { says: one, cloud: ["ACTIVE"] }, /acme-db-dc0: ACTIVE\nPower them off.*--lost/],
     [
       "the cloud knows none of them",
       { says: one, cloud: [undefined, undefined] },
-      /does not know acme-db-dc1, which answers/,
+      /acme-db-dc1 is reachable, but OpenStack cannot find it/,
     ],
     [
       "those that are off are a majority",
       { says: [SILENT, ...one], cloud: ["SHUTOFF", "SHUTOFF"] },
-      /together a majority. Delete one/,
+      /together they could form a quorum. Delete one/,
     ],
     ["the cloud is away", { says: one, cloud: new Error("no answer") }, /acme-db-dc0: no answer\n/],
     ["off is not enough", { says: one, cloud: ["SHUTOFF"], engine: "postgresql" }, /dc0: SHUTOFF\nDelete them/],
     [
       "one that answers is named",
       { says: one, named: ["db-dc1"] },
-      /--lost db-dc1 is none of the databases that do not/,
+      /--lost db-dc1 is not one of the unreachable database servers/,
     ],
-    ["one can't say", { says: [1, "has u 0 9"] }, /acme-db-dc0 answers, and can't say what it has/],
-    ["there are two clusters", { says: ["has u 0 9", "has v 0 1"] }, /data of two clusters/],
-    ["nobody has data", { says: [SILENT, "nothing"] }, /no database that answers has data/],
-    ["the operator says no", { says: one, agrees: false }, /nothing was changed: --yes/],
+    ["one can't say", { says: [1, "has u 0 9"] }, /acme-db-dc0 is reachable, but cannot report the state of its data/],
+    ["there are two clusters", { says: ["has u 0 9", "has v 0 1"] }, /data from different clusters/],
+    ["nobody has data", { says: [SILENT, "nothing"] }, /no reachable database server has data/],
+    ["the operator says no", { says: one, agrees: false }, /Nothing was changed: .*not confirmed.*--yes/],
   ] as [string, World, RegExp][])
     test(`touches nothing where ${title}`, async () => {
       const { said, told } = await run(world);

@@ -31,13 +31,16 @@ test("whose lock it is, as Pulumi tells it", () => {
     assert.equal(holderOf(lock, { ...here, ...blind }), "unseen", JSON.stringify(blind));
   assert.match(
     saidOf(lock, "works", true),
-    /^ann on admin1 \(pid 19871\).* since 2026-11-27T22:16:07Z, and a pulumi .*: wait/,
+    /^ann on admin1 \(pid 19871\).* since 2026-11-27T22:16:07Z, and that Pulumi process is still running\. Wait/,
   );
-  assert.match(saidOf(lock, "gone", false), /that process is gone: the lock is taken away/);
-  assert.match(saidOf(lock, "unseen", false), /`ps -p 19871` there shows no pulumi, the same command with --unlock/);
-  assert.match(saidOf(lock, "another", false), /began later: if it is not at work on this stack, .* --unlock/);
+  assert.match(saidOf(lock, "gone", false), /that process has exited\. Removing the lock/);
+  assert.match(
+    saidOf(lock, "unseen", false),
+    /`ps -p 19871` on admin1 shows no Pulumi process, rerun this command with --unlock/,
+  );
+  assert.match(saidOf(lock, "another", false), /started later\. If it is not working on this stack, .* --unlock/);
   for (const holder of ["unseen", "another"] as const)
-    assert.match(saidOf(lock, holder, true), /it is taken away, as --unlock says/);
+    assert.match(saidOf(lock, holder, true), /Removing the lock because of --unlock/);
 });
 
 test("who is at work on this machine is asked of it", async () => {

@@ -62,9 +62,9 @@ describe("a run that was cut", () => {
     const fate: Record<string, Fate> = { "app-1-internal": "made", "app-443": "asked", "group-app": "remade" };
     const { deployment, cloud } = cutShort(1, (name) => fate[name] ?? "done");
     assert.deepEqual(saidOfAll(inTheCloud(deployment, cloud).decision), [
-      "port app-1-internal: it is there (app-1-internal-id), the state gets it",
-      "server group group-app: the state has group-app-before, which is gone, and gets group-app-id",
-      "begun, and not there: app-443",
+      "port app-1-internal: found in the cloud (app-1-internal-id), importing it into the state",
+      "server group group-app: group-app-before no longer exists, replacing it with group-app-id in the state",
+      "interrupted before they were created: app-443",
     ]);
   });
 

@@ -59,7 +59,7 @@ test("what was made is taken in, read, and marked as found; servers that are bei
   assert.deepEqual(cloud.told, ["POST /servers/app-1-id/metadata ACTIVE", "POST /servers/app-2-id/metadata ACTIVE"]);
   assert.equal(halves(state), 0);
   assert.equal(said.length, 3);
-  assert.ok(said.includes("waiting for Nova, which builds dev-app-1, dev-app-2"));
+  assert.ok(said.includes("Waiting for Nova to build dev-app-1, dev-app-2"));
 });
 
 const serversIn = ({ deployment }: State): (string | undefined)[] =>
@@ -80,8 +80,8 @@ test("what Nova still deletes is waited for, and leaves the state with what is g
   assert.deepEqual(serversIn(state), [unlisted!.id]);
   assert.deepEqual([unclear, state.ran, cloud.told], [false, ["import", "refresh", "preview"], []]);
   assert.deepEqual(said.slice(0, 2), [
-    "waiting for Nova, which deletes dev-app-1",
-    "gone from the cloud, and now from the state: app-1; `pulumi up` makes what the stack file has",
+    "Waiting for Nova to delete dev-app-1",
+    "Removed from the state because they no longer exist in the cloud: app-1. Run `pulumi up` to recreate those that the stack file declares.",
   ]);
 });
 
@@ -95,7 +95,7 @@ test("a server that Nova does not get rid of holds nothing else up", async (t) =
     minutes += 3;
   };
   const { said } = await state.run();
-  assert.match(said[1]!, /^Nova does not come to an end with deleting dev-app-1: ask the provider/);
+  assert.match(said[1]!, /^Nova has not finished deleting dev-app-1\. Contact your cloud provider/);
   assert.deepEqual(
     [serversIn(state), state.ran],
     [
@@ -110,13 +110,13 @@ test("while somebody is at work, neither state nor cloud is touched; what never 
   Object.assign(cloud.inventory.servers[0]!, { status: "ERROR", "OS-SRV-USG:launched_at": null });
   state.locked = LOCKED;
   const before = structuredClone(state.deployment);
-  await assert.rejects(state.run(), /^Error: ann on elsewhere \(pid 1\) .* can't be seen from here/);
+  await assert.rejects(state.run(), /^Error: ann on elsewhere \(pid 1\) .* cannot be checked from here/);
   assert.deepEqual([state.deployment, cloud.told], [before, []]);
 
   const { said } = await state.run(true);
   assert.deepEqual(state.ran.slice(1), ["import", "cancel", "import", "refresh", "preview"]);
   assert.deepEqual(cloud.told, ["DELETE /servers/app-1-id ERROR", "POST /servers/app-2-id/metadata ACTIVE"]);
-  assert.ok(said.includes("server dev-app-1: in ERROR and never ran, app-1-id is deleted"));
+  assert.ok(said.includes("server dev-app-1: deleted app-1-id, which was in ERROR and had never booted"));
   assert.deepEqual(
     state.deployment.resources!.filter(({ type }) => type === INSTANCE).map(({ id }) => id),
     ["app-2-id"],
@@ -128,7 +128,10 @@ test("of two at once the second ends before it touches a lock, which may be the 
   state.locked = LOCKED;
   const [first, second] = await Promise.allSettled([state.run(true), state.run(true)]);
   assert.equal(first.status, "fulfilled");
-  assert.match(String((second as PromiseRejectedResult).reason), /another `npm run recover` is at work on stack dev/);
+  assert.match(
+    String((second as PromiseRejectedResult).reason),
+    /Another `ha-cluster recover` is running for stack dev/,
+  );
   assert.equal(state.ran.filter((each) => each === "cancel").length, 1);
   await state.run();
 });
@@ -147,7 +150,7 @@ test("the lock of a run that lives is no --unlock's, and a state that changes me
       (holder) => holder === "works",
     );
     state.locked = lockedBy(`${lock.user}@${lock.host}`, lock.pid);
-    await assert.rejects(state.run(true), /is at work: wait for its end/);
+    await assert.rejects(state.run(true), /is still running\. Wait for it to finish/);
   } finally {
     child.kill("SIGKILL");
     folder.remove();
@@ -155,7 +158,7 @@ test("the lock of a run that lives is no --unlock's, and a state that changes me
   state.locked = undefined;
   state.ran.length = 0;
   state.quiet = 1;
-  await assert.rejects(state.run(), /the state changed meanwhile/);
+  await assert.rejects(state.run(), /state changed during the recovery/);
   assert.deepEqual([state.ran, cloud.told], [[], []]);
 });
 
@@ -166,7 +169,7 @@ test("where something is unclear, what was begun stays noted", async () => {
   const before = structuredClone(state.deployment);
   const { unclear, said } = await state.run();
   assert.deepEqual([unclear, state.deployment, state.ran], [true, before, []]);
-  assert.match(said.join("\n"), /^server app-1: it could be any of app-1-id, other/m);
+  assert.match(said.join("\n"), /^server app-1: several cloud resources match \(app-1-id, other\)/m);
 });
 
 test("cut before it has read what it took in, it does so the next time", async () => {
@@ -208,7 +211,7 @@ test("of two that the next run would make one of, none is taken", async () => {
 test("in another cloud nothing is changed", async () => {
   const state = cut(() => "done");
   cloud.inventory = cutShort(0, () => "not begun").cloud;
-  await assert.rejects(state.run(), /is it the right one/i);
+  await assert.rejects(state.run(), /Check OS_CLOUD, the region and the project/);
   await assert.rejects(state.run(), OtherCloud);
   assert.deepEqual([state.ran, cloud.told], [[], []]);
 });
@@ -228,7 +231,7 @@ test("a state that was lost gets the provider, and by it all that the cloud has 
     state.deployment.resources.flatMap(({ type, id }) => (type in KINDS ? [id] : [])).sort(),
     idsIn(inventory),
   );
-  assert.match(said[0]!, /^the state has nothing/);
+  assert.match(said[0]!, /^The Pulumi state is empty/);
 
   const provider = { urn: "urn:provider", type: "pulumi:providers:openstack", id: "real" };
   state.deployment.resources = [{ urn: "urn:root", type: "pulumi:pulumi:Stack" }, provider];
@@ -284,7 +287,7 @@ test("of a stack without a cloud only the lock goes", async () => {
   for (const resources of [[], [{ urn: "urn:root", type: "pulumi:pulumi:Stack" }]]) {
     const state = new State({ resources, pending_operations: [] }, cloud);
     state.locked = LOCKED;
-    await assert.rejects(state.run(), /can't be seen from here/);
+    await assert.rejects(state.run(), /cannot be checked from here/);
     await state.run(true);
     assert.equal(state.locked, undefined);
     assert.deepEqual(state.deployment.resources, resources);

@@ -16,7 +16,7 @@ test("another cloud, which has none of the ids, is not taken for the one that th
   assertSame(deployment, { ...nothingThere(), groups: cloud.groups });
   assert.throws(
     () => assertSame(deployment, nothingThere()),
-    /^Error: nothing was changed: none of the 10 things .*right one/,
+    /^Error: Nothing was changed: none of the 10 resources .*Check OS_CLOUD/,
   );
   // What a destroy leaves that was cut near its end.
   assertSame({ resources: resources.slice(0, 5) }, nothingThere());
