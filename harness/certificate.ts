@@ -4,24 +4,24 @@ import { run } from "../operate/exec";
 import type { Stack } from "../operate/stack";
 import { parse } from "yaml";
 
-/** A certificate as a stack file has it. */
+/** A certificate and its key, in the format of the stack file. */
 export interface StackCertificate {
   certificate: string;
   /** Encrypted with the stack's passphrase. */
   privateKey: { secure: string };
 }
 
-/** A new key pair, with a self-signed certificate in PEM for the name that dev's has. */
+/** Creates a key pair and a self-signed PEM certificate for the host name of the dev stack's certificate. */
 export async function newKeyPair(folder: string): Promise<{ certificate: string; privateKey: string }> {
   const [key, certificate] = [join(folder, "key.pem"), join(folder, "certificate.pem")];
   const name = "www.example.com";
-  const kind = ["-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:prime256v1", "-nodes", "-days", "30"];
-  const names = ["-subj", `/CN=${name}`, "-addext", `subjectAltName=DNS:${name}`];
-  await run("openssl", ["req", "-x509", ...kind, ...names, "-keyout", key, "-out", certificate]);
+  const keyArgs = ["-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:prime256v1", "-nodes", "-days", "30"];
+  const nameArgs = ["-subj", `/CN=${name}`, "-addext", `subjectAltName=DNS:${name}`];
+  await run("openssl", ["req", "-x509", ...keyArgs, ...nameArgs, "-keyout", key, "-out", certificate]);
   return { certificate: readFileSync(certificate, "utf8"), privateKey: readFileSync(key, "utf8") };
 }
 
-/** Encrypts with the passphrase of a stack, in whose file the secret is left: one that is thrown away. */
+/** Encrypts a secret with a stack's passphrase. The secret stays in that stack's file, so pass a throwaway stack. */
 export async function encrypted(scratch: Stack, secret: string): Promise<{ secure: string }> {
   const { name, configFile } = scratch.options;
   const path = "ha-cluster:certificates.scratch.privateKey";

@@ -12,13 +12,13 @@ export interface ClusterFacts {
   project: string;
   vips: Addresses[];
   internalVip: string;
-  /** Where the internet's client is in the project's external network. */
+  /** The addresses of the test client in the project's external network. */
   client: Addresses;
-  /** `dc1` to `dc3` unless given. */
+  /** Defaults to `dc1`, `dc2` and `dc3`. */
   datacenters?: readonly string[];
 }
 
-/** A cluster of the embedded cloud, looked at from outside and inside; it knows nothing of Pulumi. */
+/** Inspects a cluster in the lab cloud over HTTP and SSH, independently of Pulumi. */
 export class Cluster {
   readonly lab: Lab;
   readonly loadBalancers: string[];
@@ -33,12 +33,12 @@ export class Cluster {
     this.appServers = datacenters.map((name) => `${project}-app-${name}-1`);
   }
 
-  /** All VIPs of these families, and the internal one: what has to be on one load balancer. */
+  /** The external VIPs of the given IP families and the internal VIP, which must all be on one load balancer. */
   addresses(families: readonly Family[]): string[] {
     return [...this.facts.vips.flatMap((vip) => families.map((family) => vip[family])), this.facts.internalVip];
   }
 
-  /** Every URL that the cluster answers, with the family it is reached by. */
+  /** The HTTP and HTTPS URLs of every VIP, with the IP family of each. */
   urls(families: readonly Family[]): { url: string; family: Family }[] {
     return this.facts.vips.flatMap((vip) =>
       families.flatMap((family) =>
@@ -47,12 +47,15 @@ export class Cluster {
     );
   }
 
-  /** A URL of the first VIP. */
+  /** The HTTP URL of `path` on the first VIP. */
   url(family: Family, path: string): string {
     return `http://${host(this.facts.vips[0]![family])}${path}`;
   }
 
-  /** Asks until every application server has answered; each answer has to name the real client and a row of the database. */
+  /**
+   * Sends requests until every application server has responded. Each response must show the real client address and a
+   * successful database write and read.
+   */
   async answeredByAll(url: string, family: Family, caFile: string): Promise<void> {
     const names = new Set<string>();
     await until(
@@ -74,7 +77,7 @@ export class Cluster {
     assert.deepEqual([...names].sort(), this.appServers);
   }
 
-  /** Writes a row through one datacenter, reads it through another, and names both. */
+  /** Writes a row through one datacenter and reads it through another. Returns the names of both. */
   async rowAcrossDatacenters(token: string): Promise<{ written: string; read: string }> {
     interface RowAnswer {
       datacenter: string;
@@ -94,7 +97,9 @@ export class Cluster {
     return { written, read: answer.datacenter };
   }
 
-  /** Fails unless haproxy listens on every VIP of these families, on every load balancer, and without ip_nonlocal_bind. */
+  /**
+   * Asserts that HAProxy on every load balancer listens on every VIP of the given families, without ip_nonlocal_bind.
+   */
   async listensEverywhere(families: readonly Family[]): Promise<void> {
     for (const name of this.loadBalancers) {
       const listening = (await this.lab.on(name, "ss --no-header --tcp --listening --numeric --processes")).split("\n");
@@ -109,29 +114,29 @@ export class Cluster {
     }
   }
 
-  /** Per address, the load balancers that have it on an interface now. */
+  /** Returns, for each address, the load balancers that currently have it on an interface. */
   async holders(addresses: readonly string[]): Promise<string[][]> {
-    const shown = await Promise.all(
+    const results = await Promise.all(
       this.loadBalancers.map(async (name) => ({ name, ...(await this.lab.ssh(name, SHOW_ADDRESSES)) })),
     );
-    // A machine that is off answers with an error, and has no address.
+    // SSH fails for a powered-off server, which counts as holding no address.
     return addresses.map((address) =>
-      shown.filter(({ code, stdout }) => code === 0 && holds(stdout.split("\n"), address)).map(({ name }) => name),
+      results.filter(({ code, stdout }) => code === 0 && holds(stdout.split("\n"), address)).map(({ name }) => name),
     );
   }
 
-  /** Waits until all these addresses are on one and the same load balancer, and says which. */
+  /** Waits until one load balancer holds all of the addresses, and returns its name. */
   async master(addresses: readonly string[], seconds = 30): Promise<string> {
-    const seen = await until(
+    const holders = await until(
       `${addresses.join(", ")} on one load balancer`,
       () => this.holders(addresses),
       (each) => each.every((names) => names.length === 1 && names[0] === each[0]![0]),
       { seconds },
     );
-    return seen[0]![0]!;
+    return holders[0]![0]!;
   }
 
-  /** Waits until this load balancer serves as a backup. */
+  /** Waits until the load balancer is in the VRRP state BACKUP and its HAProxy responds. */
   async backup(name: string, seconds = 60): Promise<void> {
     await until(
       `${name} to serve as a backup`,
@@ -143,12 +148,12 @@ export class Cluster {
   }
 }
 
-/** What curl needs to verify the certificate behind a URL by address. */
+/** Returns the curl options that verify the certificate of an HTTPS URL whose host is an IP address. */
 export function secured(url: string, caFile: string): HttpOptions {
   return url.startsWith("https:") ? { caFile, hostname: "www.example.com" } : {};
 }
 
-/** As in a URL and in ss(8): brackets around IPv6 only. */
+/** Puts brackets around an IPv6 address, as URLs and ss(8) do. */
 function host(address: string): string {
   return address.includes(":") ? `[${address}]` : address;
 }

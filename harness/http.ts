@@ -6,7 +6,7 @@ export interface Answer {
   body: string;
 }
 
-/** What the sample application says of itself and of the request. */
+/** The JSON response of the sample application, which describes the server and the request. */
 export interface AppAnswer {
   server: string;
   datacenter: string;
@@ -18,30 +18,31 @@ export interface HttpOptions {
   method?: string;
   data?: string;
   headers?: string[];
-  /** PEM file that has to have signed the server's certificate. */
+  /** A PEM file with the CA that must have signed the server's certificate. */
   caFile?: string;
-  /** Name in the certificate; the URL's address is what is dialled. */
+  /** The host name to verify in the certificate. The connection still goes to the address in the URL. */
   hostname?: string;
 }
 
-/** One request from the internet's side, with curl, as an operator would try it. */
+/** Sends one request with curl from the lab's external client. */
 export async function fromClient(lab: Lab, url: string, options: HttpOptions = {}): Promise<Answer> {
   const { code, stdout, stderr } = await lab.client("curl", ...curlArguments(url, options));
-  if (code !== 0) throw new Error(`curl ${url} ended with ${code}: ${stderr.trim()}`);
+  if (code !== 0) throw new Error(`curl ${url} exited with code ${code}: ${stderr.trim()}`);
   return split(stdout);
 }
 
-/** The same from the machine itself, which stands where the provider's router does. */
+/** Sends one request with curl from the lab host, which acts as the provider's router. */
 export async function fromHost(url: string, options: HttpOptions = {}): Promise<Answer> {
   const { code, stdout, stderr } = await exec("curl", curlArguments(url, options));
-  if (code !== 0) throw new Error(`curl ${url} ended with ${code}: ${stderr.trim()}`);
+  if (code !== 0) throw new Error(`curl ${url} exited with code ${code}: ${stderr.trim()}`);
   return split(stdout);
 }
 
 function curlArguments(url: string, { method, data, headers = [], caFile, hostname }: HttpOptions): string[] {
   const target = new URL(url);
   const port = target.port || (target.protocol === "https:" ? "443" : "80");
-  const named = hostname === undefined ? url : url.replace(target.host, hostname + (target.port ? `:${port}` : ""));
+  const requestUrl =
+    hostname === undefined ? url : url.replace(target.host, hostname + (target.port ? `:${port}` : ""));
   return [
     "--silent",
     "--show-error",
@@ -55,11 +56,11 @@ function curlArguments(url: string, { method, data, headers = [], caFile, hostna
     ...headers.flatMap((header) => ["--header", header]),
     ...(caFile === undefined ? [] : ["--cacert", caFile]),
     ...(hostname === undefined ? [] : ["--resolve", `${hostname}:${port}:${target.hostname}`]),
-    named,
+    requestUrl,
   ];
 }
 
 function split(output: string): Answer {
-  const at = output.lastIndexOf("\n");
-  return { status: Number(output.slice(at + 1)), body: output.slice(0, at) };
+  const lastNewline = output.lastIndexOf("\n");
+  return { status: Number(output.slice(lastNewline + 1)), body: output.slice(0, lastNewline) };
 }

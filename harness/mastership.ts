@@ -1,14 +1,14 @@
 import type { Cluster } from "./cluster";
 
-/** A load balancer's sync group has become what its notify script was told. */
+/** A state change of a load balancer's VRRP sync group, as logged by its notify script. */
 export interface Transition {
-  /** Milliseconds since the epoch; the lab's machines share one clock. */
+  /** Milliseconds since the epoch. All lab servers share one clock. */
   at: number;
   name: string;
   state: string;
 }
 
-/** What happened to a sync group in a stretch of time. */
+/** The state changes of a VRRP sync group during a period. */
 export interface Mastership {
   transitions: Transition[];
   /** How often a load balancer became master. */
@@ -17,13 +17,16 @@ export interface Mastership {
   twoMasters: number;
 }
 
-/** What the load balancers' journals say since `begin` (milliseconds since the epoch), when `master` was the only one. */
+/**
+ * Reads the VRRP state changes since `begin` (milliseconds since the epoch) from the load balancers' journals. `master`
+ * is the only master at that time.
+ */
 export async function mastershipSince(cluster: Cluster, begin: number, master: string): Promise<Mastership> {
   const journals = await Promise.all(
     cluster.loadBalancers.map(async (name) => {
       const since = `journalctl -q -o short-unix -t ha-cluster --since @${Math.floor(begin / 1000)}`;
       const { code, stdout, stderr } = await cluster.lab.ssh(name, since);
-      // Of one that left in that time nobody knows any more.
+      // The journal of a load balancer that was deleted in the meantime is lost.
       if (code !== 0 && !stderr.includes("there is no server")) throw new Error(`${name}: ${stderr}`);
       return transitionsIn(name, stdout).filter(({ at }) => at >= begin);
     }),
@@ -34,7 +37,10 @@ export async function mastershipSince(cluster: Cluster, begin: number, master: s
   );
 }
 
-/** The lines that notify.sh writes, e.g. `1763850000.123456 lb ha-cluster[1]: keepalived: GROUP VG_1 is now MASTER`. */
+/**
+ * Parses the journal lines of notify.sh, such as `1763850000.123456 lb ha-cluster[1]: keepalived: GROUP VG_1 is now
+ * MASTER`.
+ */
 export function transitionsIn(name: string, journal: string): Transition[] {
   return [...journal.matchAll(/^(\d+\.\d+) .*: keepalived: GROUP \S+ is now (\S+)$/gm)].map(([, at, state]) => ({
     at: Number(at) * 1000,

@@ -1,17 +1,17 @@
-/** A package that is installed, built anew with something appended to its version. */
+/** An installed package to rebuild with a suffix appended to its version. */
 export interface Build {
   package: string;
-  /** Empty for the very version that is installed. */
+  /** Empty to keep the installed version. */
   suffix: string;
-  /** The program ends at once with an error. */
+  /** Replaces the package's program with one that fails immediately. */
   broken?: boolean;
-  /** It can be unpacked, but not configured. */
+  /** Makes the package's postinst script fail, so that it can be unpacked but not configured. */
   unconfigurable?: boolean;
 }
 
 /**
- * A script for root on a machine, after which its apt has nothing but a repository with these builds. Debian's own maintainer
- * scripts are in them: they restart the daemon unless policy-rc.d forbids it.
+ * Returns a root script that replaces a server's apt sources with a local repository of the given builds. They include
+ * Debian's maintainer scripts, which restart the daemon unless policy-rc.d forbids it.
  */
 export function localRepository(builds: readonly Build[]): string {
   return `set -eu

@@ -6,44 +6,46 @@ import type { Cluster, Family } from "./cluster";
 import { clientCommand } from "../operate/lab/lab";
 import { type Mastership, mastershipSince } from "./mastership";
 
-/** What clients and journals saw of one `pulumi up`, or of another change. */
+/** The client requests and VRRP state changes observed during one `pulumi up` or other change. */
 export interface Rollout {
   attempts: Attempt[];
   mastership: Mastership;
-  /** When it was started, in milliseconds since the epoch. */
+  /** When the change started, in milliseconds since the epoch. */
   begin: number;
-  /** How long it took. */
+  /** The duration of the change. */
   seconds: number;
-  /** What it printed. */
+  /** The output of the change. */
   output: string;
-  /** The most that the client was behind its clock, in milliseconds. */
+  /** The longest delay of the traffic generator behind its schedule, in milliseconds. */
   lag: number;
 }
 
 export interface RolloutOptions {
-  /** Families that the cluster serves before the change; only they are asked. */
+  /** The IP families to send requests to. The cluster must serve them before the change. */
   families: readonly Family[];
-  /** New connections a second to each target. */
+  /** New connections per second to each target. */
   perSecond: number;
   /** Certificates that the client trusts. */
   caFile: string;
-  /** What is asked for; the application's cheapest unless given. */
+  /** The request path. Defaults to `/healthz`, the application's cheapest endpoint. */
   path?: string;
-  /** What every answer has to contain; the name of an application server unless given. */
+  /** Text that every response must contain. Defaults to the name of an application server. */
   contains?: (family: Family) => string;
-  /** New connections a second and family in all: those beyond the above ask for the cheapest, by HTTP. */
+  /**
+   * The total new connections per second and IP family. Any beyond `perSecond` per target go to `/healthz` over HTTP.
+   */
   inAll?: number;
-  /** Who is asked instead of all that. */
+  /** Explicit targets, which replace those derived from the other options. */
   targets?: readonly Target[];
 }
 
-/** The application through haproxy, over HTTP and HTTPS, by the first VIP. */
+/** Lists the application's HTTP and HTTPS URLs on the first VIP. */
 export function targetsOf(
   cluster: Cluster,
-  { families, caFile, path = "/healthz", contains: says }: Omit<RolloutOptions, "perSecond">,
+  { families, caFile, path = "/healthz", contains: expectedText }: Omit<RolloutOptions, "perSecond">,
 ): Target[] {
   return families.flatMap((family) => {
-    const contains = says?.(family) ?? `"server":"${cluster.facts.project}-app-`;
+    const contains = expectedText?.(family) ?? `"server":"${cluster.facts.project}-app-`;
     const http = cluster.url(family, path);
     return [
       { url: http, contains },
@@ -53,16 +55,16 @@ export function targetsOf(
 }
 
 function cheapOnes(cluster: Cluster, { families, caFile, perSecond, inAll = 0 }: RolloutOptions): Target[] {
-  const plain = targetsOf(cluster, { families, caFile }).filter(({ url }) => url.startsWith("http:"));
-  return Array.from({ length: Math.ceil(inAll / perSecond) - 2 }, () => plain).flat();
+  const httpTargets = targetsOf(cluster, { families, caFile }).filter(({ url }) => url.startsWith("http:"));
+  return Array.from({ length: Math.ceil(inAll / perSecond) - 2 }, () => httpTargets).flat();
 }
 
-/** Runs `up` while clients never stop asking for what existed before it, and two seconds longer. */
+/** Runs `pulumi up` under continuous client traffic, which goes on for two seconds afterwards. */
 export function rollOut(cluster: Cluster, stack: Stack, options: RolloutOptions): Promise<Rollout> {
   return underTraffic(cluster, options, () => stack.up());
 }
 
-/** The same of any change. */
+/** Runs any change under continuous client traffic, and returns what clients and load balancers observed. */
 export async function underTraffic(
   cluster: Cluster,
   options: RolloutOptions,
@@ -87,13 +89,13 @@ export async function underTraffic(
   }
 }
 
-/** Waits for two seconds from now on in which no request fails. */
+/** Waits for the next two-second period in which no request fails. */
 export async function untilSteady(traffic: Traffic, perSecond: number): Promise<void> {
   const count = 2 * perSecond;
   const sent = traffic.attempts.length + count * traffic.targets.length;
-  const fits = (): boolean => traffic.attempts.length >= sent && traffic.steady(count);
-  await until("two seconds without a failure", () => Promise.resolve(fits()), Boolean, { seconds: 60 });
+  const isSteady = (): boolean => traffic.attempts.length >= sent && traffic.steady(count);
+  await until("two seconds without a failure", () => Promise.resolve(isSteady()), Boolean, { seconds: 60 });
 }
 
-/** Milliseconds; long enough for a request whose SYN was lost twice (1 + 2 s), which then is slow and not failed. */
+/** Long enough that a request whose SYN was lost twice (1 s + 2 s) counts as slow rather than failed. */
 const TIMEOUT = 5000;

@@ -9,15 +9,15 @@ import { labCloud } from "../operate/lab/cloud";
 import { clientCommand, type Lab } from "../operate/lab/lab";
 
 export interface LabSetting extends Setting {
-  /** Seconds. */
+  /** Seconds between VRRP advertisements. */
   advertInterval: number;
 }
 
 /**
- * A stack in the embedded cloud, as faults are made in it and watched; its `fleet` is the caller's to close.
+ * Prepares a drill on a stack in the lab cloud. The caller must close the returned `fleet`.
  *
- * @param configFile the stack's configuration
- * @param folder takes the certificates that clients trust
+ * @param configFile the path of the stack file
+ * @param folder the directory to which the certificates that clients trust are written
  */
 export async function labSetting(stack: Stack, lab: Lab, configFile: string, folder: string): Promise<LabSetting> {
   const { raw, problems: unreadable } = readStackFile(configFile);

@@ -1,7 +1,7 @@
 import { readFileSync, writeFileSync } from "node:fs";
 import { isMap, isScalar, isSeq, parseDocument, type Document } from "yaml";
 
-/** A stack file that keeps its comments and layout while parts of it change. */
+/** Edits a stack file while preserving its comments and layout. */
 export class StackFile {
   private constructor(private readonly document: Document) {}
 
@@ -9,12 +9,12 @@ export class StackFile {
     return new StackFile(parseDocument(readFileSync(path, "utf8")));
   }
 
-  /** The value of `ha-cluster:<path>`, as it stands in the file. */
+  /** Returns the raw value of `ha-cluster:<path>`. */
   get(path: string): unknown {
     return this.document.getIn(keys(path));
   }
 
-  /** Sets `ha-cluster:<path>`, or another namespace's key when `path` names one; e.g. `vips.www.ipv4`. */
+  /** Sets a key such as `vips.www.ipv4`. The namespace is `ha-cluster:` unless `path` starts with another one. */
   set(path: string, value: unknown): this {
     this.document.setIn(keys(path), this.document.createNode(value));
     return this;
@@ -25,7 +25,7 @@ export class StackFile {
     return this;
   }
 
-  /** The same cluster before the IPv6 rollout. */
+  /** Removes the IPv6 network, VIP ranges and VIPs. */
   withoutIpv6(): this {
     this.delete("external.ipv6");
     const ranges = this.document.getIn(keys("external.vipRanges"));
@@ -37,7 +37,8 @@ export class StackFile {
   }
 
   write(path: string): string {
-    // Quoted, as Pulumi's YAML parser takes less for a plain text than this one writes as such, e.g. no {a: /b?c}.
+    // Quote all strings, because Pulumi's YAML parser rejects some plain scalars that this library writes, such as {a:
+    // /b?c}.
     const text = this.document.toString({ lineWidth: 0, defaultStringType: "QUOTE_DOUBLE", defaultKeyType: "PLAIN" });
     writeFileSync(path, text, { mode: 0o600 });
     return path;

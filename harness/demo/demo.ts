@@ -29,29 +29,31 @@ const cluster = new Cluster({
 });
 const { lab } = cluster;
 
-/** Builds stack dev on IPv4, adds IPv6, proves every claim, and fails over; the cluster stays. */
+/**
+ * Deploys the dev stack on IPv4, adds IPv6, checks the cluster and demonstrates a failover. Leaves the cluster running.
+ */
 async function demo(folder: string): Promise<void> {
   const steps = new Steps();
   const caFile = join(folder, "ca.pem");
   writeFileSync(caFile, certificate());
-  const before = await open(StackFile.read(STACK_FILE).withoutIpv6().write(join(folder, "Pulumi.dev.yaml")));
-  const after = await open();
+  const ipv4Stack = await open(StackFile.read(STACK_FILE).withoutIpv6().write(join(folder, "Pulumi.dev.yaml")));
+  const dualStack = await open();
 
-  await removeLeftovers(steps, after);
-  await steps.run("pulumi up: the cluster on IPv4", async () => resources(await before.up()));
+  await removeLeftovers(steps, dualStack);
+  await steps.run("pulumi up: deploy the cluster with IPv4 only", async () => resources(await ipv4Stack.up()));
   await steps.look("openstack server list", servers);
   await prove(steps, ["ipv4"], caFile);
 
   await steps.run("pulumi preview --diff: what adding IPv6 will change", async () => {
-    const { code, stdout } = await after.preview(["--diff"]);
+    const { code, stdout } = await dualStack.preview(["--diff"]);
     if (code !== 0) throw new Error(stdout);
     return changes(stdout);
   });
-  await steps.run("pulumi up: IPv6", async () => resources(await after.up()));
+  await steps.run("pulumi up: add IPv6", async () => resources(await dualStack.up()));
   await prove(steps, BOTH, caFile);
-  await steps.run("pulumi up: nothing to do", async () => resources(await after.up(["--expect-no-changes"])));
-  await steps.run("an allowed address pair removed, and restored by pulumi up --refresh", () => pair(after));
-  await steps.run("the active load balancer loses its power, and gets it back", failover);
+  await steps.run("pulumi up: nothing to do", async () => resources(await dualStack.up(["--expect-no-changes"])));
+  await steps.run("remove an allowed address pair, then restore it with pulumi up --refresh", () => pair(dualStack));
+  await steps.run("power the active load balancer off and on again", failover);
 
   steps.summary();
   console.log(`
@@ -82,11 +84,11 @@ async function open(configFile?: string): Promise<Stack> {
 async function removeLeftovers(steps: Steps, stack: Stack): Promise<void> {
   const found: string[] = [];
   await recover(stack, { unlock: false, lost: false, say: (line) => found.push(line) }).catch((error: unknown) => {
-    // The lab may have been wiped since, with all that could be known again.
+    // The lab may have been wiped since the last demo, which leaves nothing to recover.
     if (!(error instanceof OtherCloud)) throw error;
   });
   if (found.length > 0)
-    await steps.run("what a demo left that was cut is known again", () => Promise.resolve(found.join("\n")));
+    await steps.run("recover the state of an interrupted demo", () => Promise.resolve(found.join("\n")));
   const { deployment } = JSON.parse(await stack.must(["stack", "export", "--stack", "dev"])) as {
     deployment: { resources?: unknown[] };
   };
@@ -99,11 +101,11 @@ async function removeLeftovers(steps: Steps, stack: Stack): Promise<void> {
 
 async function prove(steps: Steps, families: Family[], caFile: string): Promise<void> {
   for (const { url, family } of cluster.urls(families)) {
-    await steps.look(`${url}: all three application servers answer, and see the client`, () =>
+    await steps.look(`${url}: all three application servers respond and see the client's address`, () =>
       cluster.answeredByAll(url, family, caFile),
     );
   }
-  await steps.look("haproxy listens on every VIP everywhere, ip_nonlocal_bind is 0", () =>
+  await steps.look("HAProxy listens on every VIP on every load balancer, without ip_nonlocal_bind", () =>
     cluster.listensEverywhere(families),
   );
   await steps.look("all VIPs and the gateway are on one load balancer", () =>
@@ -121,7 +123,7 @@ async function servers(): Promise<string> {
     "list",
     "--long",
   );
-  if (list.length !== 9) throw new Error(`there are ${list.length} servers, not 9`);
+  if (list.length !== 9) throw new Error(`expected 9 servers, but found ${list.length}`);
   return list
     .map((each) => `${each["Availability Zone"]}  ${each.Name.padEnd(14)} ${each.Status}`)
     .sort()
@@ -130,7 +132,7 @@ async function servers(): Promise<string> {
 
 async function pair(stack: Stack): Promise<string> {
   const url = cluster.url("ipv6", "/healthz");
-  const answers = (): Promise<boolean> =>
+  const isReachable = (): Promise<boolean> =>
     fromClient(lab, url).then(
       ({ status }) => status === 200,
       () => false,
@@ -145,37 +147,40 @@ async function pair(stack: Stack): Promise<string> {
       `${name}-external`,
     );
   }
-  await until(`${VIP.ipv6} to be out of reach`, answers, (yes) => !yes);
+  await until(`${VIP.ipv6} to be unreachable`, isReachable, (reachable) => !reachable);
   await stack.up(["--refresh"]);
-  await until(`${VIP.ipv6} to be back`, answers, Boolean);
-  return `${VIP.ipv6} was out of reach without its pair`;
+  await until(`${VIP.ipv6} to be reachable again`, isReachable, Boolean);
+  return `${VIP.ipv6} was unreachable while its allowed address pair was missing`;
 }
 
 async function failover(): Promise<string> {
   const addresses = cluster.addresses(BOTH);
-  const lost = await cluster.master(addresses);
+  const oldMaster = await cluster.master(addresses);
   const targets = BOTH.map((family) => ({ url: cluster.url(family, "/healthz") }));
   const traffic = Traffic.start(targets, { perSecond: 100, via: clientCommand });
-  let heir: string;
+  let newMaster: string;
   try {
-    await until("a steady flow of answers", () => Promise.resolve(traffic.steady(100)), Boolean);
-    await lab.power(lost, "off");
-    heir = await cluster.master(addresses);
-    await lab.power(lost, "on");
-    await cluster.backup(lost);
-    await until("a steady flow of answers", () => Promise.resolve(traffic.steady(200)), Boolean);
+    await until("steady successful responses", () => Promise.resolve(traffic.steady(100)), Boolean);
+    await lab.power(oldMaster, "off");
+    newMaster = await cluster.master(addresses);
+    await lab.power(oldMaster, "on");
+    await cluster.backup(oldMaster);
+    await until("steady successful responses", () => Promise.resolve(traffic.steady(200)), Boolean);
   } finally {
-    if ((await lab.ssh(lost, "true")).code !== 0) await lab.power(lost, "on");
+    if ((await lab.ssh(oldMaster, "true")).code !== 0) await lab.power(oldMaster, "on");
   }
-  const still = await cluster.master(addresses);
-  if (still !== heir) throw new Error(`the VIPs moved again, from ${heir} to ${still}`);
+  const finalMaster = await cluster.master(addresses);
+  if (finalMaster !== newMaster) throw new Error(`the VIPs moved again, from ${newMaster} to ${finalMaster}`);
   const gaps = [...gapsByUrl(await traffic.stop())].map(
     ([url, gap]) => `${url}: gap ${gap.longest} ms, ${gap.failed} of ${gap.sent} new connections failed`,
   );
-  return [`${lost} → ${heir}, and nothing moved when ${lost} came back`, ...gaps].join("\n");
+  return [
+    `the VIPs moved from ${oldMaster} to ${newMaster}, and stayed there when ${oldMaster} came back`,
+    ...gaps,
+  ].join("\n");
 }
 
-/** The counts at the end of what `pulumi up` prints. */
+/** Extracts the resource counts from the end of the output of `pulumi up`. */
 function resources(output: string): string {
   return (
     /Resources:\n([\s\S]*?)\n\n/
@@ -185,17 +190,17 @@ function resources(output: string): string {
   );
 }
 
-/** Of a preview, the resources that change, by name, and the lines that they gain or lose. */
+/** Reduces a preview to the names of the changed resources and their added and removed lines. */
 function changes(preview: string): string {
   const shown: string[] = [];
   for (const line of preview.split("\n")) {
     const name = /\[urn=.*::([^:\]]+)\]/.exec(line)?.[1];
     const header = /^\s*([+~-]) \S+: \((\w+)\)$/.exec(line);
-    // How the state writes a list's elements is no change of the cloud's.
-    const noise = /__defaults: \[\]|macAddress: ""|~ \[\d+\]: \{$/.test(line);
+    // These lines only reflect how the state stores list elements, not a change in the cloud.
+    const isNoise = /__defaults: \[\]|macAddress: ""|~ \[\d+\]: \{$/.test(line);
     if (header) shown.push(`${header[1]!} (${header[2]!})`);
     else if (name !== undefined && shown.at(-1)?.endsWith(")")) shown.push(`${shown.pop()!} ${name}`);
-    else if (/^\s*[+~-]/.test(line) && !noise) shown.push(line);
+    else if (/^\s*[+~-]/.test(line) && !isNoise) shown.push(line);
   }
   return shown.join("\n");
 }

@@ -1,23 +1,23 @@
 import { interruption, unlessInterrupted } from "../../operate/interruption";
 
-/** What is done one after the other, shown with the time it took. */
+/** Runs the steps of the demo in sequence, and prints how long each took. */
 export class Steps {
   private readonly began = Date.now();
   private readonly done: { title: string; seconds: number }[] = [];
 
-  /** Runs a step to its end, but none after a signal; a text that it returns is shown below its title. */
+  /** Runs a step to completion, unless the demo was already interrupted. Prints any string that the step returns. */
   async run(title: string, work: () => Promise<unknown>): Promise<void> {
     interruption.throwIfAborted();
     const began = Date.now();
     process.stdout.write(`\n● ${title}\n`);
-    const shown = await work();
-    if (typeof shown === "string" && shown !== "") console.log(shown.replace(/^/gm, "    "));
+    const output = await work();
+    if (typeof output === "string" && output !== "") console.log(output.replace(/^/gm, "    "));
     const seconds = (Date.now() - began) / 1000;
     this.done.push({ title, seconds });
     console.log(`  done in ${seconds.toFixed(1)} s`);
   }
 
-  /** The same for one that only looks: a signal gives it up. */
+  /** Runs a step that changes nothing, and can therefore be abandoned as soon as the demo is interrupted. */
   look(title: string, work: () => Promise<unknown>): Promise<void> {
     return this.run(title, () => unlessInterrupted(work()));
   }
@@ -25,6 +25,6 @@ export class Steps {
   summary(): void {
     console.log("\nSummary");
     for (const { title, seconds } of this.done) console.log(`  ${seconds.toFixed(1).padStart(6)} s  ${title}`);
-    console.log(`  ${((Date.now() - this.began) / 1000).toFixed(1).padStart(6)} s  in all`);
+    console.log(`  ${((Date.now() - this.began) / 1000).toFixed(1).padStart(6)} s  total`);
   }
 }
