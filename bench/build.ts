@@ -6,7 +6,9 @@ import { spread } from "./report";
 import { groups, OTHERS } from "./stack";
 import { stateSize, type UpFigures } from "./up/measure";
 
-/** The first `pulumi up` with machines that boot and are pushed to, once, in the tests' project of the embedded cloud, which is emptied. */
+/**
+ * Times one initial `pulumi up` with real servers in the lab cloud. Empties the lab's test project before and after.
+ */
 export async function measureBuild(servers: number): Promise<UpFigures> {
   const folder = temporaryFolder();
   try {

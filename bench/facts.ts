@@ -4,7 +4,7 @@ import { join } from "node:path";
 import { ROOT } from "../operate/lab/places";
 import { run } from "../operate/exec";
 
-/** What the figures depend on besides the project. */
+/** Describes the hardware, system load and software versions that affect the results. */
 export async function facts(): Promise<Record<string, string>> {
   const { dependencies } = JSON.parse(readFileSync(join(ROOT, "package.json"), "utf8")) as {
     dependencies: Record<string, string>;

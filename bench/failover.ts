@@ -15,13 +15,13 @@ import { Stack } from "../operate/stack";
 import { failoverTable, type Measured } from "./failoverTable";
 
 const USAGE = `npm run bench:failover -- [--runs N] [--advert SECONDS,…] [--fault NAME,…] [--hold SECONDS] [--rate N] [--records DIR]
-Every fault on stack dev of the embedded cloud, and what each costs, as Markdown.
-  --runs N           how often each; 3 unless given
-  --advert LIST      values of vrrp.advertInterval; what the stack has unless given. The stack is set back at the end
-  --fault LIST       these only; "nothing" is in it to see whether VIPs move by themselves
-  --hold SECONDS     for how long a fault lasts; 10 unless given
-  --rate N           new connections a second to each address; 50 unless given
-  --records DIR      also keeps everything seen of each run there, as JSON`;
+Injects every fault into the dev stack in the lab cloud, and prints the impact of each as a Markdown table.
+  --runs N           runs per fault (default: 3)
+  --advert LIST      values of vrrp.advertInterval to test (default: the stack's). The stack is restored afterwards
+  --fault LIST       run only these faults. The fault "nothing" shows whether VIPs move on their own
+  --hold SECONDS     duration of each fault (default: 10)
+  --rate N           new connections per second to each address (default: 50)
+  --records DIR      also save the raw observations of each run to DIR, as JSON`;
 
 const STACK_FILE = join(ROOT, "Pulumi.dev.yaml");
 
@@ -73,31 +73,29 @@ interface RoundOptions {
   records?: string;
 }
 
-/** All faults in turn, as often as asked for; prints the table of it, also of the part before an error. */
+/** Runs each fault the requested number of times and prints the results, including partial ones after an error. */
 async function round(stack: Stack, configFile: string, names: readonly string[], options: RoundOptions): Promise<void> {
   const { lab, folder, runs, hold, rate, records } = options;
-  const setting = await labSetting(stack, lab, configFile, folder);
+  const setup = await labSetting(stack, lab, configFile, folder);
   const measured: Measured[] = [];
   try {
     for (let run = 1; run <= runs; run++)
       for (const name of names) {
-        const trial = await conduct({ ...setting, hold, perSecond: rate }, faultByName(name));
-        const { record, after } = trial;
-        const figures = figuresOf(record);
-        measured.push({ fault: name, figures, lag: record.lag, problems: after.problems });
+        const result = await conduct({ ...setup, hold, perSecond: rate }, faultByName(name));
+        const { record, after } = result;
+        const metrics = figuresOf(record);
+        measured.push({ fault: name, figures: metrics, lag: record.lag, problems: after.problems });
         console.error(
-          `run ${run} ${name}: ${figures.ipv4?.longest} / ${figures.ipv6?.longest} ms ${after.problems.join(", ")}`,
+          `run ${run} ${name}: ${metrics.ipv4?.longest} / ${metrics.ipv6?.longest} ms ${after.problems.join(", ")}`,
         );
         if (records === undefined) continue;
         mkdirSync(records, { recursive: true });
-        writeFileSync(join(records, `${setting.advertInterval}-${name}-${run}.json`), JSON.stringify(trial));
+        writeFileSync(join(records, `${setup.advertInterval}-${name}-${run}.json`), JSON.stringify(result));
       }
   } finally {
-    await setting.fleet.close();
-    const limit = Math.round(protocolLimit(setting.advertInterval));
-    console.log(
-      `advertInterval ${setting.advertInterval} s: the last backup takes over after ${limit} ms at the latest\n`,
-    );
+    await setup.fleet.close();
+    const limit = Math.round(protocolLimit(setup.advertInterval));
+    console.log(`advertInterval ${setup.advertInterval} s: the lowest-priority backup takes over within ${limit} ms\n`);
     console.log(`${failoverTable(measured)}\n`);
   }
 }

@@ -4,9 +4,9 @@ import type { Figures } from "../operate/measure/figures";
 export interface Measured {
   fault: string;
   figures: Figures;
-  /** Milliseconds that the client was behind its clock at most. */
+  /** The longest delay of the traffic generator behind its schedule, in milliseconds. */
   lag: number;
-  /** What was not as before in the end. */
+  /** The health problems that remained after the run. */
   problems: readonly string[];
 }
 
@@ -20,19 +20,23 @@ const COLUMNS: [name: string, of: (run: Measured) => number | undefined][] = [
   ["sent IPv6", ({ figures }) => figures.ipv6?.sent],
   ["failed IPv6", ({ figures }) => figures.ipv6?.failed],
   ["two masters", ({ figures }) => figures.twoMasters],
-  ["families apart", ({ figures }) => figures.apart],
+  ["IPv4/IPv6 split", ({ figures }) => figures.apart],
   ["moves", ({ figures }) => figures.moves],
-  ["heal", ({ figures }) => figures.heal],
-  ["client late", ({ lag }) => lag],
+  ["recovery", ({ figures }) => figures.heal],
+  ["client lag", ({ lag }) => lag],
 ];
 
-/** A line for each fault, in the order in which they came; each cell is min / median / max, times in ms. */
+/** Formats one Markdown row per fault, in the order of the runs. Each cell is min / median / max, with times in ms. */
 export function failoverTable(runs: readonly Measured[]): string {
-  const head = ["fault", ...COLUMNS.map(([name]) => name), "well in the end"];
+  const head = ["fault", ...COLUMNS.map(([name]) => name), "recovered"];
   const lines = [...new Set(runs.map(({ fault }) => fault))].map((fault) => {
-    const same = runs.filter((run) => run.fault === fault);
-    const well = same.filter(({ problems }) => problems.length === 0).length;
-    return [fault, ...COLUMNS.map(([, of]) => spread(same.map(of))), `${well} of ${same.length}`];
+    const faultRuns = runs.filter((run) => run.fault === fault);
+    const recovered = faultRuns.filter(({ problems }) => problems.length === 0).length;
+    return [
+      fault,
+      ...COLUMNS.map(([, getValue]) => spread(faultRuns.map(getValue))),
+      `${recovered} of ${faultRuns.length}`,
+    ];
   });
   return [head, head.map(() => "---"), ...lines].map((cells) => `| ${cells.join(" | ")} |`).join("\n");
 }

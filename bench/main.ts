@@ -12,9 +12,9 @@ import { SMALLEST } from "./stack";
 import { measureUp, type UpFigures } from "./up/measure";
 
 const USAGE = `npm run bench -- [--runs N] [--json] [CASE...]
-  CASE      push, plan, preview, up, build, or a part of the name of one push ("one line"); all of them unless given
-  --runs N  rounds of each push, and runs of everything else but build; 3 unless given
-  --json    figures for programs instead of tables`;
+  CASE      push, plan, preview, up, build, or part of the name of a push case, such as "one line" (default: all)
+  --runs N  rounds per push case, and runs of every other case except build (default: 3)
+  --json    print JSON instead of tables`;
 
 const SERVERS = [SMALLEST, 30, 300];
 
@@ -37,28 +37,28 @@ async function main(): Promise<number> {
     },
   });
   const runs = Number(values.runs);
-  const wanted = (name: string): boolean => positionals.length === 0 || positionals.includes(name);
-  const pushes = CASES.filter(({ name }) => wanted("push") || positionals.some((part) => name.includes(part)));
+  const isSelected = (name: string): boolean => positionals.length === 0 || positionals.includes(name);
+  const pushes = CASES.filter(({ name }) => isSelected("push") || positionals.some((part) => name.includes(part)));
   if (values.help || !Number.isInteger(runs) || runs < 1) {
     console.log(USAGE);
     return values.help ? 0 : 2;
   }
   const results: Results = { facts: await facts() };
-  if (wanted("plan")) results.plan = await each(SERVERS, (servers) => measurePlan(servers, runs));
-  if (wanted("preview")) results.preview = await each(SERVERS, (servers) => measurePreview(servers, runs));
-  if (wanted("up")) results.up = await each([SMALLEST, 60], (servers) => measureUp(servers, runs));
-  if (wanted("build")) results.build = await each([SMALLEST, 60], measureBuild);
+  if (isSelected("plan")) results.plan = await each(SERVERS, (servers) => measurePlan(servers, runs));
+  if (isSelected("preview")) results.preview = await each(SERVERS, (servers) => measurePreview(servers, runs));
+  if (isSelected("up")) results.up = await each([SMALLEST, 60], (servers) => measureUp(servers, runs));
+  if (isSelected("build")) results.build = await each([SMALLEST, 60], measureBuild);
   if (pushes.length > 0) {
-    const contest = await Contest.open("dev", join(ROOT, "Pulumi.dev.yaml"));
+    const benchmark = await Contest.open("dev", join(ROOT, "Pulumi.dev.yaml"));
     try {
-      results.facts.ansible = await contest.ansibleVersion();
-      results.push = await each(pushes, (one) => contest.run(one, runs));
+      results.facts.ansible = await benchmark.ansibleVersion();
+      results.push = await each(pushes, (pushCase) => benchmark.run(pushCase, runs));
     } finally {
-      await contest.close();
+      await benchmark.close();
     }
   }
   if (Object.keys(results).length === 1) {
-    console.error(`nothing is called ${positionals.join(" or ")}\n${USAGE}`);
+    console.error(`No benchmark matches ${positionals.join(" or ")}.\n${USAGE}`);
     return 2;
   }
   console.log(values.json ? JSON.stringify(results, undefined, 2) : report(results));
@@ -66,20 +66,26 @@ async function main(): Promise<number> {
 }
 
 async function each<From, To>(items: readonly From[], work: (item: From) => Promise<To>): Promise<To[]> {
-  const made: To[] = [];
+  const results: To[] = [];
   for (const item of items) {
     process.stderr.write(`bench: ${typeof item === "object" ? (item as { name: string }).name : String(item)} …\n`);
-    made.push(await work(item));
+    results.push(await work(item));
   }
-  return made;
+  return results;
 }
 
-function report({ facts: about, push, plan, preview, up, build }: Results): string {
-  const parts = [table(["", "value"], Object.entries(about))];
+function report({ facts: environment, push, plan, preview, up, build }: Results): string {
+  const parts = [table(["", "value"], Object.entries(environment))];
   if (push) {
     const rows = push.map(({ name, pulumi, ansible }) => {
-      const [ours, theirs] = [spread(pulumi), spread(ansible)];
-      return [name, String(pulumi.length), shown(ours, 1), shown(theirs, 1), (ours.median / theirs.median).toFixed(2)];
+      const [pulumiTimes, ansibleTimes] = [spread(pulumi), spread(ansible)];
+      return [
+        name,
+        String(pulumi.length),
+        shown(pulumiTimes, 1),
+        shown(ansibleTimes, 1),
+        (pulumiTimes.median / ansibleTimes.median).toFixed(2),
+      ];
     });
     parts.push(table(["push, seconds: median (min–max)", "runs each", "pulumi up", "Ansible", "ratio"], rows));
   }
@@ -100,7 +106,7 @@ function report({ facts: about, push, plan, preview, up, build }: Results): stri
     ]);
     parts.push(table(["pulumi preview, s: servers", "resources", "time"], rows));
   }
-  for (const [by, figures] of Object.entries({ "by stand-ins": up, "in the cloud": build })) {
+  for (const [variant, figures] of Object.entries({ "with stub providers": up, "in the cloud": build })) {
     if (!figures) continue;
     const rows = figures.map(({ servers, resources, each, state }) => [
       String(servers),
@@ -108,7 +114,9 @@ function report({ facts: about, push, plan, preview, up, build }: Results): stri
       shown(each, 0),
       `${(state / 1000).toFixed(1)} kB`,
     ]);
-    parts.push(table([`first pulumi up ${by}: servers`, "resources", "ms for each", "state for each server"], rows));
+    parts.push(
+      table([`first pulumi up ${variant}: servers`, "resources", "ms per resource", "state per server"], rows),
+    );
   }
   return parts.join("\n\n");
 }

@@ -13,15 +13,15 @@ import { sized } from "./stack";
 
 export interface PlanFigures {
   servers: number;
-  /** Characters of all files. */
+  /** The total size of all rendered files, in characters. */
   characters: number;
-  /** Milliseconds in a process that has done it once. */
+  /** Milliseconds per run in a process that has already run it once. */
   warm: Spread;
-  /** Milliseconds the first time in a fresh process, modules loaded. */
+  /** Milliseconds for the first run in a new process, excluding module loading. */
   cold: Spread;
 }
 
-/** From a stack file's values to the text of every file of every server. */
+/** Times planning a cluster and rendering every file of every server. */
 export async function measurePlan(servers: number, runs: number): Promise<PlanFigures> {
   const folder = temporaryFolder();
   try {

@@ -14,7 +14,7 @@ export interface PreviewFigures {
   seconds: Spread;
 }
 
-/** `pulumi preview` of a cluster that nobody has built: engine, providers and a real Keystone, and nothing is created. */
+/** Times `pulumi preview` of an undeployed cluster, with the real engine, providers and Keystone. Creates nothing. */
 export async function measurePreview(servers: number, runs: number): Promise<PreviewFigures> {
   const folder = temporaryFolder();
   try {
@@ -35,7 +35,8 @@ export async function measurePreview(servers: number, runs: number): Promise<Pre
       const began = performance.now();
       const { code, stdout, stderr } = await stack.preview();
       seconds.push((performance.now() - began) / 1000);
-      if (code !== 0) throw new Error(`pulumi preview of ${servers} servers ended with ${code}:\n${stdout}${stderr}`);
+      if (code !== 0)
+        throw new Error(`pulumi preview of ${servers} servers exited with code ${code}:\n${stdout}${stderr}`);
       resources = Number(/\+ (\d+) to create/.exec(stdout)?.[1]);
     }
     return { servers, resources, seconds: spread(seconds) };

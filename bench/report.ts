@@ -1,4 +1,4 @@
-/** A table as Markdown has it, columns padded for terminals. */
+/** Formats a Markdown table, with columns padded to be readable in a terminal. */
 export function table(header: readonly string[], rows: readonly (readonly string[])[]): string {
   const widths = header.map((_, column) => Math.max(...[header, ...rows].map((row) => row[column]!.length), 3));
   const line = (row: readonly string[]): string =>
@@ -13,16 +13,16 @@ export interface Spread {
   max: number;
 }
 
-/** Of an even number of values, the median is the mean of the middle two. */
+/** Returns the minimum, median and maximum. For an even count, the median is the mean of the two middle values. */
 export function spread(values: readonly number[]): Spread {
-  if (values.length === 0) throw new Error("no values, no spread");
+  if (values.length === 0) throw new Error("cannot compute the median of an empty list");
   const sorted = [...values].sort((a, b) => a - b);
   const middle = (sorted.length - 1) / 2;
   const median = (sorted[Math.floor(middle)]! + sorted[Math.ceil(middle)]!) / 2;
   return { min: sorted[0]!, median, max: sorted.at(-1)! };
 }
 
-/** `median (min–max)` with as many decimals. */
+/** Formats a spread as `median (min–max)` with the given number of decimals. */
 export function shown({ min, median, max }: Spread, decimals: number): string {
   return `${median.toFixed(decimals)} (${min.toFixed(decimals)}–${max.toFixed(decimals)})`;
 }

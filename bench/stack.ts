@@ -1,6 +1,6 @@
 import { StackFile } from "../harness/stackFile";
 
-/** Servers that a cluster of three datacenters has besides application servers: load balancers and databases. */
+/** The number of load balancers and database servers in a cluster of three datacenters. */
 export const OTHERS = 6;
 
 /** The smallest cluster has one application server in each datacenter. */
@@ -8,14 +8,15 @@ export const SMALLEST = OTHERS + 3;
 
 const DATACENTERS = ["dc1", "dc2", "dc3"];
 
-/** As many as a group of application servers may have in one datacenter; see config/shape/schema.ts. */
+/** The most application servers that one group may have in one datacenter. See config/shape/schema.ts. */
 const LARGEST = 20;
 
 /**
- * A stack file of dev's kind for a cluster of as many servers, whose internal network has room for them: 198.18.0.0/15 is for
- * benchmarks (RFC 2544, section C.2.2). Nobody builds it. Every group of application servers has a service of its own.
+ * Scales the dev stack file to the given number of servers, with one service per application server group. The internal
+ * network comes from 198.18.0.0/15, which is reserved for benchmarks (RFC 2544, section C.2.2). No real cluster is
+ * built from this file.
  *
- * @param servers In all; {@link SMALLEST} at least.
+ * @param servers the total number of servers, at least {@link SMALLEST}
  */
 export function sized(file: StackFile, servers: number): StackFile {
   file.set("customer", "bench").set("internal", { cidr: "198.18.0.0/20", vip: "198.18.0.1" });
@@ -27,16 +28,16 @@ export function sized(file: StackFile, servers: number): StackFile {
   return file;
 }
 
-/** Application servers per datacenter, by group. */
+/** Splits application servers into as few groups as possible. Returns each group's server count per datacenter. */
 export function groups(servers: number): Record<string, number>[] {
-  const made: Record<string, number>[] = [];
-  for (let left = servers; left > 0; left -= LARGEST * DATACENTERS.length) {
-    const size = Math.min(left, LARGEST * DATACENTERS.length);
-    made.push(
+  const counts: Record<string, number>[] = [];
+  for (let remaining = servers; remaining > 0; remaining -= LARGEST * DATACENTERS.length) {
+    const size = Math.min(remaining, LARGEST * DATACENTERS.length);
+    counts.push(
       Object.fromEntries(
         DATACENTERS.map((name, index) => [name, Math.ceil((size - index) / DATACENTERS.length)] as const),
       ),
     );
   }
-  return made;
+  return counts;
 }

@@ -15,7 +15,7 @@ const GROUPS = {
   "app-server": "app_servers",
 } as const;
 
-/** ansible-playbook with everything it needs: its environment, an inventory, SSH's configuration, the files of all variants. */
+/** Runs ansible-playbook with a generated virtualenv, inventory, SSH configuration and the files of every variant. */
 export class Ansible {
   private constructor(
     private readonly bin: string,
@@ -37,7 +37,7 @@ export class Ansible {
     return (await run(join(this.bin, "ansible-playbook"), ["--version"])).split("\n")[0]!;
   }
 
-  /** Runs the playbook; further arguments as for ansible-playbook. */
+  /** Runs the playbook for a variant. `args` are passed on to ansible-playbook. */
   async push(variant: Variant, args: readonly string[] = []): Promise<string> {
     return run(
       join(this.bin, "ansible-playbook"),
@@ -48,7 +48,7 @@ export class Ansible {
           ANSIBLE_CONFIG: join(HERE, "playbook", "ansible.cfg"),
           ANSIBLE_HOME: join(this.folder, "home"),
           ANSIBLE_SSH_ARGS: `-F ${join(this.folder, "ssh_config")} -o ControlMaster=auto -o ControlPersist=60s`,
-          // Ansible formats it as Python does.
+          // Ansible applies Python's % formatting to this value.
           ANSIBLE_SSH_CONTROL_PATH: this.controlPath().replace("%", "%%"),
           LC_ALL: "C.UTF-8",
         },
@@ -56,7 +56,7 @@ export class Ansible {
     );
   }
 
-  /** Ends the connections that a run leaves open, so that the next one starts as the first did. */
+  /** Closes the persistent SSH connections, so that every run starts without any. */
   async disconnect(): Promise<void> {
     for (const { hostname } of this.targets.machines)
       await exec("ssh", ["-F", join(this.folder, "ssh_config"), "-O", "exit", hostname]);
@@ -73,9 +73,9 @@ export class Ansible {
 
   private writeSsh(): void {
     const { clientKey, hostKeys, machines, sshUser } = this.targets;
-    const [key, known] = [join(this.folder, "key"), join(this.folder, "known_hosts")];
+    const [key, knownHosts] = [join(this.folder, "key"), join(this.folder, "known_hosts")];
     writeFileSync(key, clientKey, { mode: 0o600 });
-    writeFileSync(known, machines.map(({ hostname }) => `${hostname} ${hostKeys[hostname]!}\n`).join(""));
+    writeFileSync(knownHosts, machines.map(({ hostname }) => `${hostname} ${hostKeys[hostname]!}\n`).join(""));
     const hosts = machines.map(
       (machine) => `Host ${machine.hostname}
   HostName ${machine.address}
@@ -87,7 +87,7 @@ ${this.jump(machine)}
   User ${sshUser}
   IdentityFile ${key}
   IdentitiesOnly yes
-  UserKnownHostsFile ${known}
+  UserKnownHostsFile ${knownHosts}
   GlobalKnownHostsFile /dev/null
   StrictHostKeyChecking yes
   ControlMaster auto
@@ -128,12 +128,15 @@ ${this.jump(machine)}
   }
 }
 
-/** What differs from release to release of the project, so that the playbook names each file or finds it here. */
+/**
+ * Lists the files that vary between ha-cluster releases as host variables, so that the playbook need not hard-code
+ * them.
+ */
 function hostVariables({ address, files }: Target): object {
-  const below = (folder: string): string[] =>
+  const filesUnder = (folder: string): string[] =>
     files.filter(({ path }) => path.startsWith(folder)).map(({ path }) => path.slice(folder.length));
-  const unitFiles = below("/etc/systemd/system/");
-  const tables = below("/etc/ha-cluster/").filter(
+  const unitFiles = filesUnder("/etc/systemd/system/");
+  const tables = filesUnder("/etc/ha-cluster/").filter(
     (path) => !/^(addresses|relay.*|galera|app\.env|secrets\/.*)$/.test(path),
   );
   return {
@@ -141,6 +144,6 @@ function hostVariables({ address, files }: Target): object {
     unit_files: unitFiles,
     units: [...new Set(unitFiles.map((path) => path.replace(/\.d\/.*$/, "")))],
     tables,
-    relay: below("/etc/ha-cluster/relay").map((rest) => `relay${rest}`),
+    relay: filesUnder("/etc/ha-cluster/relay").map((rest) => `relay${rest}`),
   };
 }

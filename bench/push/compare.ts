@@ -12,7 +12,7 @@ import type { Variant } from "./variant";
 export interface Case {
   name: string;
   variant: Variant;
-  /** Arguments by which somebody who knows what changed spares Ansible the rest. */
+  /** Arguments that limit Ansible to the affected hosts or tasks, as an operator who knows the change would. */
   ansible?: string[];
 }
 
@@ -36,7 +36,7 @@ export const CASES: readonly Case[] = [
 
 const PROJECT = join(ROOT, "bench", "push", "project");
 
-/** Stack dev in the embedded cloud, changed in turn by `pulumi up` and by Ansible. */
+/** Compares how long `pulumi up` and Ansible take to apply the same change to a stack in the lab cloud. */
 export class Contest {
   private constructor(
     private readonly stack: Stack,
@@ -45,7 +45,7 @@ export class Contest {
     private readonly ansible: Ansible,
   ) {}
 
-  /** Builds the cluster where there is none, and makes it what the checkout says. */
+  /** Deploys the cluster, or updates an existing one to match the checkout. */
   static async open(name: "dev" | "test", configFile: string): Promise<Contest> {
     const state = stackState(name);
     mkdirSync(state, { recursive: true, mode: 0o700 });
@@ -55,16 +55,16 @@ export class Contest {
     const planned = await targets(stack);
     const fleet = await Fleet.open(stack);
     const ansible = await Ansible.open(planned, ["base", "full", "line"]);
-    const contest = new Contest(stack, fleet, planned, ansible);
+    const benchmark = new Contest(stack, fleet, planned, ansible);
     try {
-      // Both sides have run once before anything is timed, and drift made by hand is gone.
+      // Run Ansible once too, to warm up both tools before timing and to remove any manual drift.
       await ansible.push("base");
       await expectFiles(fleet, planned.machines, "base");
     } catch (error) {
-      await contest.end();
+      await benchmark.end();
       throw error;
     }
-    return contest;
+    return benchmark;
   }
 
   ansibleVersion(): Promise<string> {
@@ -72,21 +72,21 @@ export class Contest {
   }
 
   /**
-   * As many rounds; in each, both sides bring the change and take it back, from the same state to the same state. Whoever
-   * begins one round comes last in the next.
+   * Runs a case for the given number of rounds. In each round, both tools apply the change and revert it. The tool that
+   * goes first alternates between rounds.
    */
   async run({ name, variant, ansible }: Case, rounds: number): Promise<Comparison> {
     const result: Comparison = { name, pulumi: [], ansible: [] };
-    const sides = {
+    const tools = {
       pulumi: (to: Variant) => this.pulumiUp(to),
       ansible: (to: Variant) => this.playbook(to, ansible),
     };
     for (let round = 0; round < rounds; round++) {
       const order = round % 2 === 0 ? (["pulumi", "ansible"] as const) : (["ansible", "pulumi"] as const);
-      for (const side of order) {
+      for (const tool of order) {
         for (const to of variant === "base" ? [variant] : [variant, "base" as const]) {
           await settle(this.fleet);
-          result[side].push(await sides[side](to));
+          result[tool].push(await tools[tool](to));
           await expectFiles(this.fleet, this.targets.machines, to);
         }
       }
@@ -94,7 +94,7 @@ export class Contest {
     return result;
   }
 
-  /** Leaves the cluster as `pulumi up` makes it, and healthy. */
+  /** Restores the cluster with `pulumi up`, waits until it is healthy, and closes all connections. */
   async close(): Promise<void> {
     try {
       await this.stack.up();

@@ -11,12 +11,12 @@ import { filesOf } from "../../render/files";
 import { secretsOf } from "../../render/secrets";
 import { DerivedSecrets } from "../../secrets/derive";
 
-/** One machine and everything that is pushed to it, secrets included. */
+/** A server and all files that are pushed to it, including secrets. */
 export interface Target {
   hostname: string;
   role: Role;
   datacenter: string;
-  /** Where SSH finds it: the external address of a load balancer, else the internal one, by way of a load balancer. */
+  /** The SSH address: external for a load balancer, otherwise internal and reached through a load balancer. */
   address: string;
   files: ConfigFile[];
 }
@@ -24,13 +24,13 @@ export interface Target {
 export interface Targets {
   sshUser: string;
   clientKey: string;
-  /** Public host key per hostname, one line. */
+  /** The public host key line of each server, by host name. */
   hostKeys: Record<string, string>;
-  /** In the order of a rollout. */
+  /** The servers in deployment order. */
   machines: Target[];
 }
 
-/** What the stack's configuration makes: the same plan and the same files as `pulumi up`. */
+/** Plans the stack and renders the same files as `pulumi up`. */
 export async function targets(stack: Stack): Promise<Targets> {
   const { name } = stack.options;
   const { plan, secrets, problems } = load(await stack.config(), name, new Date());
@@ -55,14 +55,14 @@ export async function targets(stack: Stack): Promise<Targets> {
   };
 }
 
-/** Writes the files as `folder/HOSTNAME/PATH`, for nobody else to read. */
+/** Writes each file to `folder/HOSTNAME/PATH`, in directories that only the current user can read. */
 export function writeTree(folder: string, machines: readonly Target[]): void {
   for (const { hostname, files } of machines) {
     for (const { path, mode, text } of files) {
-      const place = join(folder, hostname, path);
-      mkdirSync(dirname(place), { recursive: true, mode: 0o700 });
-      writeFileSync(place, text, { mode: 0o600 });
-      chmodSync(place, Number.parseInt(mode, 8));
+      const destination = join(folder, hostname, path);
+      mkdirSync(dirname(destination), { recursive: true, mode: 0o700 });
+      writeFileSync(destination, text, { mode: 0o600 });
+      chmodSync(destination, Number.parseInt(mode, 8));
     }
   }
 }

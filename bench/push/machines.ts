@@ -4,20 +4,20 @@ import { until } from "../../operate/poll";
 import type { Target } from "./files";
 import { type Variant, vary } from "./variant";
 
-/** Fails unless every file on every machine is the variant's, to the byte and with its mode. */
+/** Throws unless the content and mode of every file on every server match the variant. */
 export async function expectFiles(fleet: Fleet, machines: readonly Target[], variant: Variant): Promise<void> {
-  const wrong = await Promise.all(
+  const mismatchesByServer = await Promise.all(
     machines.map(async ({ hostname, files }) => {
-      const wanted = files.map((file) => line(vary(file, variant).text, file.mode, file.path));
+      const expected = files.map((file) => line(vary(file, variant).text, file.mode, file.path));
       const script = `for file in ${files.map((file) => file.path).join(" ")}; do
         echo "$(sha256sum <"$file" | cut -d ' ' -f 1) 0$(stat -c '%a %U:%G' "$file") $file"
       done`;
       const found = (await fleet.must(hostname, script)).trim().split("\n");
-      return wanted.filter((each) => !found.includes(each)).map((each) => `${hostname}: ${each.split(" ").at(-1)!}`);
+      return expected.filter((each) => !found.includes(each)).map((each) => `${hostname}: ${each.split(" ").at(-1)!}`);
     }),
   );
-  const differ = wrong.flat();
-  if (differ.length > 0) throw new Error(`not as variant "${variant}" has them: ${differ.join(", ")}`);
+  const mismatches = mismatchesByServer.flat();
+  if (mismatches.length > 0) throw new Error(`these files do not match variant "${variant}": ${mismatches.join(", ")}`);
 }
 
 function line(text: string, mode: string, path: string): string {
@@ -25,23 +25,23 @@ function line(text: string, mode: string, path: string): string {
 }
 
 /**
- * Every run starts alike: all load balancers have a state, none is under maintenance, and the VIPs are on the one that a rollout
- * changes last, so that each run hands them over once.
+ * Gives every run the same starting point: VRRP is stable, no load balancer is in maintenance, and the VIPs are on the
+ * load balancer that is updated last. Each run therefore hands them over exactly once.
  */
 export async function settle(fleet: Fleet): Promise<void> {
   const balancers = fleet.names("load-balancer");
-  const home = balancers[0]!;
+  const preferredMaster = balancers[0]!;
   await stable(fleet, balancers);
-  if ((await masters(fleet, balancers)).join() === home) return;
-  // Both others go into maintenance: while `home` drains, its priority is lower than that of any healthy backup.
+  if ((await masters(fleet, balancers)).join() === preferredMaster) return;
+  // Put all others into maintenance, because a draining `preferredMaster` has a lower priority than any healthy backup.
   const onOthers = (script: string): Promise<string[]> =>
     Promise.all(balancers.slice(1).map((name) => fleet.must(name, script)));
   try {
     await onOthers(": >/run/ha-cluster/maintenance");
     await until(
-      `the VIPs on ${home}`,
+      `the VIPs on ${preferredMaster}`,
       () => masters(fleet, balancers),
-      (names) => names.join() === home,
+      (names) => names.join() === preferredMaster,
     );
   } finally {
     await onOthers("rm -f /run/ha-cluster/maintenance");
@@ -49,7 +49,7 @@ export async function settle(fleet: Fleet): Promise<void> {
   await stable(fleet, balancers);
 }
 
-/** Waits for one master and no maintenance mark. */
+/** Waits until there is one master, all others are backups, and none is in maintenance. */
 async function stable(fleet: Fleet, balancers: readonly string[]): Promise<void> {
   const script = "cat /run/ha-cluster/group-VG_1; [ ! -e /run/ha-cluster/maintenance ] || echo maintenance";
   await until(

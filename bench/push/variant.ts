@@ -1,17 +1,17 @@
 import type { ConfigFile } from "../../base/file";
 import { bundle, HEADER } from "../../render/bundle";
 
-/** `base` is what the stack says, the others are changes of it that both sides push, there and back. */
+/** `base` is the unchanged configuration. The other variants are changes that both tools apply and revert. */
 export type Variant = "base" | "full" | "line";
 
-/** Tables of `FIELD FIELD …` lines, whose readers know no comments: a line that comes twice says nothing new. */
+/** Files of space-separated fields that cannot contain comments. Repeating a line changes them without any effect. */
 const TABLES = /^\/etc\/ha-cluster\/(addresses|vips|listeners|probes|relay-peers)$/;
 
 const NOTE = "# benchmark: as before, but for this line";
 
 /**
- * The file after the change. `full` makes every file differ by a line that means nothing, so that each has to be validated,
- * installed and reloaded; `line` changes one timeout of haproxy.cfg.
+ * Returns the file as changed by the variant. `full` adds a harmless line to every file, so that each has to be
+ * validated, installed and reloaded. `line` changes one timeout in haproxy.cfg.
  */
 export function vary(file: ConfigFile, variant: Variant): ConfigFile {
   switch (variant) {
@@ -26,7 +26,7 @@ export function vary(file: ConfigFile, variant: Variant): ConfigFile {
   }
 }
 
-/** The same for all files of a bundle. */
+/** Applies the variant to every file of a bundle. */
 export function varyBundle(text: string, variant: Variant): string {
   return bundle(files(text).map((file) => vary(file, variant)));
 }

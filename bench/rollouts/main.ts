@@ -15,11 +15,11 @@ import { offerVersions } from "./versions";
 
 const USAGE = `usage: npm run bench:rollouts -- [--steps WORD,...] [--rate NUMBER]
 
-Rolls changes out to stack dev of the embedded cloud, one after the other, while clients never stop asking for what existed
-before each; then prints what they saw, as a table in markdown. The stack ends as Pulumi.dev.yaml says.
+Applies a series of changes to the dev stack in the lab cloud under continuous client traffic, then prints the impact on
+clients as a Markdown table. Afterwards the stack is restored to match Pulumi.dev.yaml.
 
-  --steps  only steps whose name contains one of these words
-  --rate   new connections a second over each of HTTP and HTTPS, by each family; 100 unless given
+  --steps  run only the steps whose name contains one of these words
+  --rate   new connections per second for each protocol (HTTP, HTTPS) and IP family (default: 100)
 `;
 
 const cluster = new Cluster({
@@ -29,12 +29,12 @@ const cluster = new Cluster({
   client: { ipv4: "203.0.113.190", ipv6: "2001:db8:45::c" },
 });
 
-/** Stack dev with one stack file after the other. */
+/** Opens the dev stack with modified copies of its stack file. */
 class Dev {
   private constructor(
     private readonly folder: string,
     private readonly material: Material,
-    /** Trusts the certificates of every step. */
+    /** A CA file that trusts the certificates of every step. */
     readonly caFile: string,
   ) {}
 
@@ -50,7 +50,7 @@ class Dev {
     return new Dev(folder, material, caFile);
   }
 
-  /** Opened anew for every change, because each has its own stack file. */
+  /** Writes a stack file with the change applied, and opens the stack with it. */
   with(change: Change): Promise<Stack> {
     const file = stackFile();
     change(file, this.material);
@@ -69,23 +69,23 @@ function stackFile(): StackFile {
   return StackFile.read(join(ROOT, "Pulumi.dev.yaml"));
 }
 
-async function bench(folder: string, chosen: readonly Step[], perSecond: number): Promise<void> {
+async function bench(folder: string, selectedSteps: readonly Step[], perSecond: number): Promise<void> {
   const dev = await Dev.open(folder);
   const rows: string[] = [];
   const notes: string[] = [];
-  /** What the cluster is known to be. */
+  /** The change that is currently deployed, or undefined if that is unknown. */
   let current: Change | undefined;
   try {
-    for (const { name, families, before, after } of chosen) {
+    for (const { name, families, before, after } of selectedSteps) {
       if (current !== before) await (await dev.with(before)).up();
       console.error(`${name} …`);
       current = undefined;
       const rollout = await rollOut(cluster, await dev.with(after), { families, perSecond, caFile: dev.caFile });
       current = after;
       rows.push(row(name, rollout));
-      const happened = events(name, rollout);
-      notes.push(...happened);
-      console.error([rows.at(-1), ...happened].join("\n"));
+      const eventLines = events(name, rollout);
+      notes.push(...eventLines);
+      console.error([rows.at(-1), ...eventLines].join("\n"));
     }
   } finally {
     if (current !== unchanged) await (await dev.with(unchanged)).up();
@@ -102,16 +102,16 @@ async function main(): Promise<void> {
     },
   });
   const perSecond = Number(values.rate);
-  const words = values.steps.split(",");
-  const chosen = steps.filter(({ name }) => words.some((word) => name.includes(word)));
-  if (values.help || !(perSecond > 0) || chosen.length === 0) {
+  const filters = values.steps.split(",");
+  const selectedSteps = steps.filter(({ name }) => filters.some((filter) => name.includes(filter)));
+  if (values.help || !(perSecond > 0) || selectedSteps.length === 0) {
     console.log(`${USAGE}\nsteps:\n${steps.map(({ name }) => `  ${name}\n`).join("")}`);
     if (!values.help) process.exitCode = 2;
     return;
   }
   const folder = mkdtempSync(join(tmpdir(), "ha-cluster-rollouts-"));
   try {
-    await bench(folder, chosen, perSecond);
+    await bench(folder, selectedSteps, perSecond);
   } finally {
     rmSync(folder, { recursive: true, force: true });
   }

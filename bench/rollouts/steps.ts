@@ -3,20 +3,20 @@ import type { StackFile } from "../../harness/stackFile";
 import type { StackCertificate } from "../../harness/certificate";
 import { NEXT, type Versions } from "./versions";
 
-/** What steps put into the stack file. */
+/** Values that are generated at run time for steps to put into the stack file. */
 export interface Material {
-  /** Another than it has. */
+  /** A certificate that differs from the stack's. */
   certificate: StackCertificate;
-  /** Of the load balancers' packages, as they are. */
+  /** The package versions currently installed on the load balancers. */
   versions: Versions;
 }
 
-/** What is done to the stack file of dev. */
+/** An edit of the dev stack file. */
 export type Change = (file: StackFile, material: Material) => unknown;
 
 export interface Step {
   name: string;
-  /** Families that the cluster serves both before and after. */
+  /** The IP families that the cluster serves both before and after the step. */
   families: readonly Family[];
   before: Change;
   after: Change;
@@ -52,7 +52,7 @@ const newPackages: Change = (file, { versions: { haproxy, keepalived } }) =>
 
 const ipv4OnlySlower: Change = (file) => file.withoutIpv6().set("vrrp", { advertInterval: 2 });
 
-/** In an order in which each begins where the one before ended, and the last ends with the stack file as it is. */
+/** Ordered so that each step starts from the result of the previous one, and the last restores the original stack. */
 export const steps: readonly Step[] = [
   { name: "remove IPv6", families: ["ipv4"], before: unchanged, after: ipv4Only },
   { name: "IPv4 alone: advert interval 0.3 s to 2 s", families: ["ipv4"], before: ipv4Only, after: ipv4OnlySlower },
@@ -68,9 +68,9 @@ export const steps: readonly Step[] = [
   { name: "the old packages again", families: BOTH, before: newPackages, after: oldPackages },
 ];
 
-function thereAndBack(there: string, back: string, change: Change): Step[] {
+function thereAndBack(applyName: string, revertName: string, change: Change): Step[] {
   return [
-    { name: there, families: BOTH, before: unchanged, after: change },
-    { name: back, families: BOTH, before: change, after: unchanged },
+    { name: applyName, families: BOTH, before: unchanged, after: change },
+    { name: revertName, families: BOTH, before: change, after: unchanged },
   ];
 }

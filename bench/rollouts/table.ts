@@ -4,21 +4,24 @@ import { failuresOf, type Summary, summaryOf } from "../../operate/traffic/summa
 
 const COLUMNS = ["IPv4 HTTP", "IPv4 HTTPS", "IPv6 HTTP", "IPv6 HTTPS"] as const;
 
-/** The head of a table in markdown; failures are of all requests sent, times in milliseconds but for the first. */
+/**
+ * The header of the Markdown table. Column "s" is the duration in seconds, and all other times are in milliseconds. The
+ * protocol columns count failed requests out of all sent.
+ */
 export const TABLE_HEAD = [
-  cells("step", "s", ...COLUMNS, "longest gap", "slowest", "> 900 ms", "handovers", "two masters", "client late"),
+  cells("step", "s", ...COLUMNS, "longest gap", "slowest", "> 900 ms", "handovers", "two masters", "client lag"),
   cells("---", ...Array<string>(11).fill("---:")),
 ].join("\n");
 
 export function row(name: string, rollout: Rollout): string {
   const all = summaryOf(rollout.attempts);
-  const each = byColumn(rollout);
-  const longest = Math.max(...[...each.values()].map((summary) => summary.longest));
+  const summaries = byColumn(rollout);
+  const longest = Math.max(...[...summaries.values()].map((summary) => summary.longest));
   return cells(
     name,
     rollout.seconds.toFixed(0),
     ...COLUMNS.map((column) => {
-      const summary = each.get(column);
+      const summary = summaries.get(column);
       return summary === undefined ? "–" : `${summary.failed} of ${summary.sent}`;
     }),
     longest,
@@ -30,12 +33,12 @@ export function row(name: string, rollout: Rollout): string {
   );
 }
 
-/** One line for each kind of failure and each change of master, in the order in which they happened. */
+/** Lists each kind of request failure and each VRRP state change, in chronological order. */
 export function events(name: string, rollout: Rollout): string[] {
   const { attempts, begin, mastership } = rollout;
   const failures = failuresOf(attempts).map(({ url, error, count, first, last }) => ({
     at: first,
-    text: `${count} failed (${error}), ${((last - first) / 1000).toFixed(2)} s long, ${url}`,
+    text: `${count} failed (${error}) over ${((last - first) / 1000).toFixed(2)} s, ${url}`,
   }));
   const transitions = mastership.transitions.map(({ at, name, state }) => ({ at, text: `${name} became ${state}` }));
   return [...failures, ...transitions]
@@ -46,8 +49,8 @@ export function events(name: string, rollout: Rollout): string[] {
 function byColumn({ attempts }: Rollout): Map<(typeof COLUMNS)[number], Summary> {
   const found = new Map<(typeof COLUMNS)[number], Summary>();
   for (const column of COLUMNS) {
-    const own = attempts.filter(({ url }) => columnOf(url) === column);
-    if (own.length > 0) found.set(column, summaryOf(own));
+    const matching = attempts.filter(({ url }) => columnOf(url) === column);
+    if (matching.length > 0) found.set(column, summaryOf(matching));
   }
   return found;
 }

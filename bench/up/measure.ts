@@ -11,15 +11,18 @@ import { sized } from "../stack";
 export interface UpFigures {
   servers: number;
   resources: number;
-  /** Milliseconds from the first resource to the last, by their number. */
+  /** Milliseconds per resource: the time between creating the first and the last, divided by their number. */
   each: Spread;
-  /** Bytes of the state for each server, as it lies there. */
+  /** The size of the compressed state file in bytes, per server. */
   state: number;
 }
 
 const PROJECT = join(ROOT, "bench", "up", "project");
 
-/** The first `pulumi up` where making a server and pushing to it take no time: what is left is Pulumi's own, most of it the state. */
+/**
+ * Times the first `pulumi up` with stub providers that finish instantly. This measures Pulumi's own overhead, which is
+ * mostly writing the state.
+ */
 export async function measureUp(servers: number, runs: number): Promise<UpFigures> {
   const folder = temporaryFolder();
   try {
@@ -27,7 +30,7 @@ export async function measureUp(servers: number, runs: number): Promise<UpFigure
       join(folder.path, "Pulumi.bench.yaml"),
     );
     const environment = { PULUMI_HOME: standIns(join(folder.path, "home")) };
-    const each: number[] = [];
+    const millisecondsPerResource: number[] = [];
     let resources = 0;
     let bytes = 0;
     for (let k = 0; k < runs; k++) {
@@ -39,24 +42,24 @@ export async function measureUp(servers: number, runs: number): Promise<UpFigure
       const exported = JSON.parse(await stack.must(["stack", "export", "--stack", "bench"])) as {
         deployment: { resources: (Resource & { created?: string })[] };
       };
-      const made = exported.deployment.resources;
-      const times = made.flatMap(({ created }) => (created === undefined ? [] : [Date.parse(created)]));
-      each.push((Math.max(...times) - Math.min(...times)) / made.length);
-      resources = made.length;
+      const stateResources = exported.deployment.resources;
+      const times = stateResources.flatMap(({ created }) => (created === undefined ? [] : [Date.parse(created)]));
+      millisecondsPerResource.push((Math.max(...times) - Math.min(...times)) / stateResources.length);
+      resources = stateResources.length;
       bytes = stateSize(stack);
     }
-    return { servers, resources, each: spread(each), state: bytes / servers };
+    return { servers, resources, each: spread(millisecondsPerResource), state: bytes / servers };
   } finally {
     folder.remove();
   }
 }
 
-/** Bytes, as it lies there. */
+/** Returns the size of the compressed state file in bytes. */
 export function stateSize({ options: { state, name } }: Stack): number {
   return statSync(join(state!, ".pulumi", "stacks", "ha-cluster", `${name}.json.zst`)).size;
 }
 
-/** A home for Pulumi with {@link ./plugin.ts} under the names of the plugins that the program asks for. */
+/** Creates a Pulumi home directory in which {@link ./plugin.ts} is installed as the openstack and command plugins. */
 function standIns(home: string): string {
   const tsx = require.resolve("tsx");
   const { dependencies } = JSON.parse(readFileSync(join(ROOT, "package.json"), "utf8")) as {

@@ -1,8 +1,8 @@
 import { provider } from "@pulumi/pulumi";
 
 /**
- * Stands in for the plugins that make servers and log in to them: what is asked for is there at once, with outputs as large as the inputs.
- * Pulumi starts it under each of their names.
+ * This file is a stub for the openstack and command plugins. It creates every resource instantly, and returns the
+ * inputs as outputs.
  */
 const made = (urn: string): string => `id-of-${urn.slice(urn.lastIndexOf("::") + 2)}`;
 

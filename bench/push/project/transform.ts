@@ -5,7 +5,7 @@ import { type Variant, varyBundle } from "../variant";
 
 const { scripts } = readNodeFiles();
 
-/** Every bundle on its way to a machine becomes the variant that the environment names. */
+/** The variant to apply to every file bundle that is pushed to a server. */
 const variant = (process.env.HA_CLUSTER_BENCH_VARIANT ?? "base") as Variant;
 
 pulumi.runtime.registerStackTransformation(({ type, name, props, opts }) => {
