@@ -38,7 +38,11 @@ function isRefusal(error: unknown): boolean {
 
 describe("a new cluster has the released URNs, cloud names, state properties, passwords and outputs", () => {
   for (const [name, config] of Object.entries(STACKS))
-    test(name, async () => assertStillHas(name, listStoredValues(await runProgram(sandbox, config))));
+    test(name, async () => {
+      // Before it takes over existing hosts, `up` must read their configuration over SSH.
+      const state = await runProgram(sandbox, config, { preview: name === "existing-hosts" });
+      assertStillHas(name, listStoredValues(state));
+    });
 });
 
 describe("a state written by 1ccc81ab", () => {
