@@ -23,7 +23,7 @@ describe("a rollout that clients don't notice", () => {
   };
 
   for (const [what, change, cuts] of [
-    ["another health check, other timers and a release of the application", changed],
+    ["new VRRP timers, and a release together with a health check path that only it serves", changed],
     ["back to what was before, by a run that is cut and the next one", (file: StackFile) => file, new DrawnCuts(2019)],
   ] as const) {
     test(what, async (t) => {
@@ -53,7 +53,7 @@ describe("a rollout that clients don't notice", () => {
       "sample.py": readFileSync(join(ROOT, "tiers/app/python/sample/wsgi.py"), "utf8"),
       "wsgi.py": `import sample
 def application(environ, start):
-    if environ["PATH_INFO"] != "/release":
+    if environ["PATH_INFO"] not in ("/release", "/ready"):
         return sample.application(environ, start)
     start("200 OK", [])
     return [b"of the tests"]
@@ -61,7 +61,7 @@ def application(environ, start):
     });
     return file
       .set("vrrp", { advertInterval: 2 })
-      .set("services.web.healthCheck", "/healthz?by=haproxy")
+      .set("services.web.healthCheck", "/ready")
       .set("appServers.app.release", release);
   }
 });
