@@ -44,6 +44,9 @@ describe("a WordPress site with MyISAM tables moves onto the cluster", () => {
 
   test("`import` loads the dump, and every post is unchanged", async (t) => {
     t.diagnostic(await done("import", stack, dump, "--yes"));
+    // WordPress fails its health check while the import locks it out of the database.
+    const homePage = () => browser("ipv4").request("/");
+    await until("the site to be back in rotation", homePage, ({ status }) => status === 200, { seconds: 15 });
     assert.deepEqual(await browser("ipv4").postTitles(), posts.toSorted());
     assert.equal(await query("SELECT DISTINCT post_content FROM wp_posts WHERE post_title LIKE 'Old %'"), SQL_IN_POST);
   });

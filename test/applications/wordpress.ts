@@ -118,6 +118,8 @@ export class Browser {
     const path = "/wp-admin/options-permalink.php";
     const nonce = /name="_wpnonce" value="(\w+)"/.exec(await this.page(path))![1]!;
     await this.submit(path, { _wpnonce: nonce, selection: "custom", permalink_structure: structure }, 302);
+    // WordPress regenerates its rewrite rules when the browser follows the redirect.
+    await this.page(`${path}?settings-updated=true`);
   }
 
   /** Publishes through the REST API, as the block editor does. Returns the path of the post. */
