@@ -1,5 +1,5 @@
 import { join } from "node:path";
-import { bundlesOf } from "../change/files";
+import { renderBundles } from "../change/files";
 import { readStackFile } from "../config/file";
 import { formatProblems } from "../config/problems";
 import { temporaryFolder } from "../test/support/folder";
@@ -7,7 +7,7 @@ import { ROOT } from "../operate/lab/places";
 import { StackFile } from "../harness/stackFile";
 import { readNodeFiles } from "../node/files";
 import { run } from "../operate/exec";
-import { load } from "../plan/load";
+import { validateAndPlan } from "../plan/load";
 import { type Spread, spread } from "./report";
 import { sized } from "./stack";
 
@@ -44,9 +44,9 @@ function planAndRender(file: string): { milliseconds: number; characters: number
   const { samples } = readNodeFiles();
   const { raw } = readStackFile(file);
   const began = performance.now();
-  const { plan, problems } = load(raw, "bench", new Date());
+  const { plan, problems } = validateAndPlan(raw, "bench", new Date());
   if (!plan) throw new Error(formatProblems(problems, file));
-  const bundles = Object.values(bundlesOf(plan, samples));
+  const bundles = Object.values(renderBundles(plan, samples));
   const milliseconds = performance.now() - began;
   return { milliseconds, characters: bundles.reduce((sum, text) => sum + text.length, 0) };
 }

@@ -13,7 +13,7 @@ export function saidOf({ who, name, at, commit, changed }: Author): string {
  *
  * @param texts what each configuration push will carry
  */
-export function signatures(
+export function configAuthors(
   texts: Readonly<Record<string, string>>,
   { bundles, signed }: Pick<Deployed, "bundles" | "signed">,
   by: Author,

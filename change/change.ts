@@ -123,7 +123,7 @@ export interface Change extends Matched, Access, Pick<Intent, "mayReplace"> {
   supplied: string[];
 }
 
-export function matched(plan: Plan, deployed: Deployed): Matched {
+export function matchServers(plan: Plan, deployed: Deployed): Matched {
   const planned = everyServer(plan);
   const standing = new Map(deployed.servers.map((each) => [each.id, each]));
   const ids = new Set(planned.map(({ id }) => id));
@@ -141,13 +141,13 @@ export function matched(plan: Plan, deployed: Deployed): Matched {
   };
 }
 
-export function changeOf(
+export function computeChange(
   plan: Plan,
   deployed: Deployed,
   { mayReplace, mayRepair, unheard = [], rebuilt = [], unwell = [] }: Intent = NOTHING_MEANT,
   cloud: Cloud = UNASKED,
 ): Change {
-  const servers = matched(plan, deployed);
+  const servers = matchServers(plan, deployed);
   const { created, kept, unfinished, leaving } = servers;
   const lost = [...created.filter(({ id }) => deployed.traces.includes(id)), ...unfinished.map((pair) => pair.planned)];
   const wanted = kept.flatMap((pair): Replacement[] => {

@@ -4,7 +4,7 @@ import { bundle, HEADER } from "../render/bundle";
 import { filesOf } from "../render/files";
 
 /** What a server's configuration push will carry, by server id. */
-export function bundlesOf(plan: Plan, samples: Samples): Record<string, string> {
+export function renderBundles(plan: Plan, samples: Samples): Record<string, string> {
   return Object.fromEntries(serversOf(plan).map((node) => [node.id, bundle(filesOf(plan, node, samples))]));
 }
 

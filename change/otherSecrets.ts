@@ -6,7 +6,7 @@ import type { Deployed, SecretMarks } from "./deployed";
 
 type Marker = Pick<DerivedSecrets, "marks">;
 
-export function marksOf({ appServers }: Pick<Plan, "appServers">, secrets: Secrets, derived: Marker): SecretMarks {
+export function fingerprintSecrets({ appServers }: Pick<Plan, "appServers">, secrets: Secrets, derived: Marker): SecretMarks {
   const mark = (text: string): string => derived.marks(text)[0]!;
   const { vrrpPassword, backup, userPasswords, environments = {} } = secrets;
   const marked = (group: string): [string, string][] =>

@@ -16,7 +16,7 @@ import {
 } from "./commands";
 import { besideScripts, unabridged } from "../render/bundle";
 import type { Known } from "../tiers/app/release";
-import { type Begun, mapTexts, rolloutOf } from "./rollout";
+import { type RolloutRecord, mapTexts, rolloutOf } from "./rollout";
 import { defined, serverOf, text } from "./server";
 import { wayOf } from "./way";
 import { type Deployed, OTHER_PUSHES, type Pending, type Resource, vipPort } from "./deployed";
@@ -47,7 +47,7 @@ export function deployed(resources: readonly Resource[], pending: readonly Pendi
     servers.flatMap(({ id, between }) => (between === undefined ? [] : [[id, between]])),
   );
   const [protection] = of("ha-cluster:index:Protection").values();
-  const begun = cluster?.outputs?.["rollout"] as Begun | undefined;
+  const begun = cluster?.outputs?.["rollout"] as RolloutRecord | undefined;
   const noted = cluster?.outputs?.["publicKey"] ? cluster : of("openstack:compute/keypair:Keypair").get("keypair");
   const logins = Object.values((root?.outputs?.["ssh"] ?? {}) as Record<string, string>);
   const relaxedChecks = [...commands.keys()].flatMap((name) => /^(.+)-relaxed-checks$/.exec(name)?.[1] ?? []);

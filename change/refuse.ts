@@ -20,7 +20,7 @@ import { rootSecret } from "./roots";
  * Why a change must not be made: a server that runs would be replaced, moved, or deleted with data, and nobody said so; or
  * everything behind a name would be new at once. Each with the way that gets there. Pure.
  */
-export function refusals(
+export function checkDiff(
   plan: Plan,
   { mayDelete, tlsStands }: Pick<Intent, "mayDelete" | "tlsStands">,
   secrets: Secrets,

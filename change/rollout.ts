@@ -5,7 +5,7 @@ import { bundle } from "../render/bundle";
 import { cut } from "./after";
 import type { Change } from "./change";
 import type { Deployed, Resource, Rollout, Versions } from "./deployed";
-import { bundlesOf, difference, patched } from "./files";
+import { renderBundles, difference, patched } from "./files";
 import { inTheirTurn } from "./releases";
 import { inTheirOrder, type Order } from "./route";
 import { noted } from "./secretVersions";
@@ -14,7 +14,7 @@ import { filesBetween } from "./moves";
 import { reachedBy } from "../plan/servers";
 
 /** What a run notes of itself before it touches anything. */
-export interface Begun extends Pick<Rollout, "by" | "note" | "secrets"> {
+export interface RolloutRecord extends Pick<Rollout, "by" | "note" | "secrets"> {
   number: number;
   /** What runs before it may have left. */
   left: Rollout["brings"];
@@ -36,7 +36,7 @@ interface Step {
   /** It is only begun when everything before it of the same chain has arrived, and of all chains with a lower number. */
   chain: [number: number, name: string];
   text: string;
-  /** Whether that is no more than what differs from what the server has; see {@link shortened}. */
+  /** Whether that is no more than what differs from what the server has; see {@link compactRolloutRecord}. */
   partly?: true;
 }
 
@@ -49,7 +49,7 @@ type Arrived = Record<"bundles" | "betweens" | "after", Readonly<Record<string, 
  * @param cut by Command's name what Pulumi says was begun, which counts where nothing was noted
  */
 export function rolloutOf(
-  begun: Begun | undefined,
+  begun: RolloutRecord | undefined,
   end: number | undefined,
   cut: ReadonlyMap<string, Resource>,
   arrived: Arrived,
@@ -73,12 +73,12 @@ export function rolloutOf(
   return { number: 0, ended: cut.size === 0, brings };
 }
 
-function servedAfter({ brought, before }: NonNullable<Begun["certificates"]>, ended: boolean): string[] | undefined {
+function servedAfter({ brought, before }: NonNullable<RolloutRecord["certificates"]>, ended: boolean): string[] | undefined {
   return ended ? brought : before && [...new Set([...brought, ...before])];
 }
 
 /** The same for the state, which keeps it until the next run: what the servers' own pushes carry is there already. */
-export function shortened(begun: Begun, { bundles }: Pick<Deployed, "bundles">): Begun {
+export function compactRolloutRecord(begun: RolloutRecord, { bundles }: Pick<Deployed, "bundles">): RolloutRecord {
   const steps = begun.steps.map((step) => ({
     ...step,
     text: difference(bundles[step.id] ?? "", step.text),
@@ -88,16 +88,16 @@ export function shortened(begun: Begun, { bundles }: Pick<Deployed, "bundles">):
 }
 
 /** The same with other texts of bundles. */
-export function mapTexts(begun: Begun, other: (text: string) => string): Begun {
+export function mapTexts(begun: RolloutRecord, other: (text: string) => string): RolloutRecord {
   const left = Object.entries(begun.left).map(([id, texts]) => [id, texts.map(other)]);
   return {
     ...begun,
-    left: Object.fromEntries(left) as Begun["left"],
+    left: Object.fromEntries(left) as RolloutRecord["left"],
     steps: begun.steps.map((step) => ({ ...step, text: other(step.text) })),
   };
 }
 
-function bringsOf({ number, left, made, ...begun }: Begun, { bundles, betweens, after }: Arrived): Rollout["brings"] {
+function bringsOf({ number, left, made, ...begun }: RolloutRecord, { bundles, betweens, after }: Arrived): Rollout["brings"] {
   const steps = begun.steps.map((step) =>
     step.partly ? { ...step, text: patched(bundles[step.id] ?? "", step.text) } : step,
   );
@@ -179,12 +179,12 @@ export function lostFirst<Node extends PlannedServer>(
 }
 
 /** In the order of components/turns.ts. */
-export function begin(
+export function createRolloutRecord(
   plan: Plan,
   change: Change,
   { rollout, bundles }: Pick<Deployed, "rollout" | "bundles">,
   samples: Samples,
-): Begun {
+): RolloutRecord {
   const left = rollout.ended ? [] : Object.entries(rollout.brings).filter(([id]) => bundles[id] !== undefined);
   const before = Object.keys(bundles).length === 0 ? [] : rollout.certificates;
   const steps: Step[] = [];
@@ -195,7 +195,7 @@ export function begin(
     const text = bundle(filesBetween(plan, node, move, samples));
     steps.push({ id: node.id, between: move.words, chain: [0, "between"], text });
   }
-  const texts = bundlesOf(plan, samples);
+  const texts = renderBundles(plan, samples);
   const standing = new Set(change.kept.map(({ planned }) => planned.id));
   // A database is reached by its datacenter's load balancer, and waits for one that comes.
   const databases = inTheirOrder(plan.databases, change);

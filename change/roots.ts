@@ -18,7 +18,7 @@ import { userAndKeys } from "./logins";
 type Founded = Pick<Deployed, "publicKey" | "clusterName">;
 
 /** The plan with the versions of secrets that its root secret makes. */
-export function rooted(plan: Plan, { root }: Pick<Secrets, "root">, deployed: Founded): Plan {
+export function withSecretVersions(plan: Plan, { root }: Pick<Secrets, "root">, deployed: Founded): Plan {
   const mark = markOfRoot(root, plan, deployed);
   if (mark === undefined) return plan;
   const marked = Object.entries(plan.secretVersions).map(([kind, number]) => [kind, versionOf(number as number, mark)]);

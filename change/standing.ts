@@ -5,7 +5,7 @@ import { type Place, placeOf } from "../plan/addresses";
 import type { Deployed, DeployedServer } from "./deployed";
 
 /** Where everybody stands, from the addresses that their ports have; nobody's place is guessed. */
-export function standingOf({ servers, internalCidr, customer, bundles, rollout, pairs }: Deployed): Standing {
+export function deployedLayout({ servers, internalCidr, customer, bundles, rollout, pairs }: Deployed): Standing {
   const network = internalCidr === undefined ? undefined : parseNetwork(internalCidr);
   const built = Object.keys(bundles).length > 0;
   // Releases before did not note them.

@@ -61,7 +61,7 @@ const HANDED_OVER = "if it is active it hands the VIPs over first, and drains";
  *
  * @param bundles what each server's configuration push will carry
  */
-export function words(change: Change, deployed: Deployed, bundles: Record<string, string>): string[] {
+export function summarizeDiff(change: Change, deployed: Deployed, bundles: Record<string, string>): string[] {
   const replaced = new Set(change.replaced.map(({ planned }) => planned.id));
   const pushed = change.kept.flatMap(({ planned }) => {
     if (replaced.has(planned.id)) return [];

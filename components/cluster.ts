@@ -2,7 +2,7 @@ import * as pulumi from "@pulumi/pulumi";
 import type { Secrets } from "../config/spec";
 import type { Change } from "../change/change";
 import { forgets } from "../change/logins";
-import { type Begun, mapTexts } from "../change/rollout";
+import { type RolloutRecord, mapTexts } from "../change/rollout";
 import type { NodeFiles } from "../node/files";
 import type { Plan } from "../plan/plan";
 import { SCRIPTS } from "../base/file";
@@ -36,7 +36,7 @@ export interface ClusterArgs {
   nodeFiles: NodeFiles;
   change: Change;
   /** What is noted in the state before anything is pushed; see change/rollout.ts. */
-  begun: Begun;
+  begun: RolloutRecord;
   /** By which the cluster's first root secret is known; see change/roots.ts. Absent as long as that is the one that it has. */
   publicKey?: string | undefined;
   /** Who has made each server's files what they are, by its id; see change/author.ts. */

@@ -38,7 +38,7 @@ export function otherStackFiles(folder: string, stack: string): NamedFile[] {
  *
  * @param config what the engine has read, maybe from another file (`--config-file`), of which nothing is known here
  */
-export function readOtherwise(folder: string, stack: string, config: Record<string, unknown>): Problem[] {
+export function checkAmbiguousValues(folder: string, stack: string, config: Record<string, unknown>): Problem[] {
   const file = join(folder, `Pulumi.${stack}.yaml`);
   if (!existsSync(file)) return [];
   const { readings, problems, exceedsLimit } = readStackFile(file);

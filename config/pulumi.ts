@@ -18,7 +18,7 @@ interface Group {
 }
 
 /** Secrets that the stack file holds in the clear: a structured key is secret as a whole as soon as a part of it is. */
-export function keysInTheClear(raw: Record<string, unknown>): Problem[] {
+export function checkUnencryptedSecrets(raw: Record<string, unknown>): Problem[] {
   const certificates = Object.keys(mapAt(raw, "certificates")).map((name) => ({
     path: `certificates.${name}.privateKey`,
     cause: "the private key stands in the clear in the stack file",

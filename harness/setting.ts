@@ -4,7 +4,7 @@ import { Fleet } from "../operate/fleet";
 import type { Setting } from "../operate/measure/conduct";
 import { targetsOf, vipsOf } from "../operate/measure/targets";
 import type { Stack } from "../operate/stack";
-import { load } from "../plan/load";
+import { validateAndPlan } from "../plan/load";
 import { labCloud } from "../operate/lab/cloud";
 import { clientCommand, type Lab } from "../operate/lab/lab";
 
@@ -22,7 +22,7 @@ export interface LabSetting extends Setting {
 export async function labSetting(stack: Stack, lab: Lab, configFile: string, folder: string): Promise<LabSetting> {
   const { raw, problems: unreadable } = readStackFile(configFile);
   const { plan, problems } =
-    unreadable.length > 0 ? { problems: unreadable } : load(raw, stack.options.name, new Date());
+    unreadable.length > 0 ? { problems: unreadable } : validateAndPlan(raw, stack.options.name, new Date());
   if (!plan) throw new Error(formatProblems(problems, configFile));
   const [fleet, cloud] = await Promise.all([Fleet.open(stack), labCloud(lab)]);
   return {

@@ -27,7 +27,7 @@ export interface ServerDescription {
   ipv6Subnet?: string;
 }
 
-export function describe(plan: Plan): Description {
+export function describePlan(plan: Plan): Description {
   const servers = serversOf(plan).sort((a, b) => (a.hostname < b.hostname ? -1 : 1));
   return {
     vips: Object.fromEntries(plan.vips.map(({ name, ipv4, ipv6 }) => [name, defined({ ipv4, ipv6 })])),

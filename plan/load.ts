@@ -15,7 +15,7 @@ export type Loaded =
  * @param now decides which certificates are valid; a plan itself never depends on it
  * @param standing what was built already, see {@link validate}
  */
-export function load(
+export function validateAndPlan(
   raw: Record<string, unknown>,
   stack: string,
   now: Date,

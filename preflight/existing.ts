@@ -1,6 +1,6 @@
 import { type ExistingMachines, RELEASE_PORT, type Secrets, type Spec } from "../config/spec";
 import type { Outputs } from "../operate/fleet";
-import { describe } from "../plan/describe";
+import { describePlan } from "../plan/describe";
 import { unsaidTimeouts } from "../plan/existing";
 import { hostOf, type Plan, serversOf } from "../plan/plan";
 import type { Expected } from "./expected";
@@ -40,7 +40,7 @@ export function reachOf(plan: Plan, secrets: Secrets): Outputs {
     return jump ? [login, jump] : [login];
   });
   return {
-    ...describe(plan),
+    ...describePlan(plan),
     sshPrivateKey: secrets.sshPrivateKey ?? "",
     sshKnownHosts: [...new Set(logins.map(({ host, port, hostKey }) => `${known(host, port)} ${hostKey}`))],
   };

@@ -1,12 +1,12 @@
-import { type Change, changeOf, type Cloud, type Intent, matched } from "../change/change";
+import { type Change, computeChange, type Cloud, type Intent, matchServers } from "../change/change";
 import { checkPasswordRotation } from "../change/checks/secrets";
 import { checkZoneCapacity } from "../change/checks/zones";
-import { refusals } from "../change/refuse";
+import { checkDiff } from "../change/refuse";
 import { activeSecretVersions } from "../change/secretVersions";
 import { checkRunHistory, type RunHistory } from "../components/author";
 import { checkCloudResources, findStoppedServers, queryImagesAndZones } from "../components/machines/ask";
 import { withNovaFaults } from "../components/machines/failures";
-import { askHosts, objectionsOf } from "../components/machines/hosts";
+import { inspectExistingHosts, checkExistingHosts } from "../components/machines/hosts";
 import { warnIrreversibleUpgrade } from "../components/machines/images";
 import { checkDepartingLoadBalancers } from "../components/machines/lost";
 import { warnAllocationPoolOverlap } from "../components/machines/pools";
@@ -33,13 +33,13 @@ export async function checkChange(stack: LoadedStack, options: RunOptions): Prom
   const { isRecoveryRun, openCloudSession } = options;
   const intent = readIntent(stack, options);
   const { cloud, problems: imageAndZoneProblems } = await queryCloud(stack, intent, options);
-  const change = changeOf(plan, deployed, intent, cloud);
+  const change = computeChange(plan, deployed, intent, cloud);
   const changeWithFaults = await withNovaFaults(change, openCloudSession);
 
   // A cluster whose state is lost looks new, but has to keep its root secret.
   const isStateLost = isRecoveryRun && change.first;
   failOn([
-    ...(isStateLost ? [] : refusals(plan, intent, secrets, deployed, changeWithFaults, cloud)),
+    ...(isStateLost ? [] : checkDiff(plan, intent, secrets, deployed, changeWithFaults, cloud)),
     ...(options.isTargetedRun ? [] : checkPasswordRotation(change)),
     ...imageAndZoneProblems,
     // A recovery run expects addresses to be taken: it looks for the resources that an interrupted run created.
@@ -72,7 +72,7 @@ function readIntent({ spec }: LoadedStack, options: RunOptions): Intent {
 }
 
 async function queryCloud({ plan, deployed }: LoadedStack, intent: Intent, options: RunOptions) {
-  const { cloud, problems } = await queryImagesAndZones(plan, matched(plan, deployed), intent);
+  const { cloud, problems } = await queryImagesAndZones(plan, matchServers(plan, deployed), intent);
   // A new database password can only be sent to servers that are running.
   const isRotatingPassword = activeSecretVersions(plan.secretVersions, deployed).databasePassword.length > 1;
   const off =
@@ -82,6 +82,6 @@ async function queryCloud({ plan, deployed }: LoadedStack, intent: Intent, optio
 
 /** The checks that connect to servers. A preview skips them, so it works without access to the servers. */
 async function checkServers({ spec, plan, secrets, deployed }: LoadedStack, change: Change): Promise<void> {
-  if (spec.machines.source === "existing") failOn(objectionsOf(await askHosts(plan, secrets), plan, secrets, deployed));
+  if (spec.machines.source === "existing") failOn(checkExistingHosts(await inspectExistingHosts(plan, secrets), plan, secrets, deployed));
   failOn(await checkDepartingLoadBalancers(change));
 }

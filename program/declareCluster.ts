@@ -1,18 +1,18 @@
 import * as pulumi from "@pulumi/pulumi";
-import { signatures } from "../change/author";
+import { configAuthors } from "../change/author";
 import type { Change } from "../change/change";
 import { describeTlsChange } from "../change/checks/tls";
 import { describeUserChanges } from "../change/databaseUsers";
-import { bundlesOf } from "../change/files";
-import { describeCertificateChanges, describeSecretChanges, marksOf } from "../change/otherSecrets";
-import { begin, shortened } from "../change/rollout";
+import { renderBundles } from "../change/files";
+import { describeCertificateChanges, describeSecretChanges, fingerprintSecrets } from "../change/otherSecrets";
+import { createRolloutRecord, compactRolloutRecord } from "../change/rollout";
 import { describeRootSecretRotation } from "../change/roots";
 import { describeScriptUpgrade } from "../change/versions";
-import { words } from "../change/words";
+import { summarizeDiff } from "../change/words";
 import { Cluster } from "../components/cluster";
-import { describe, type Description } from "../plan/describe";
+import { describePlan, type Description } from "../plan/describe";
 import { DerivedSecrets } from "../secrets/derive";
-import { changedReleases } from "../tiers/app/release";
+import { describeReleaseChanges } from "../tiers/app/release";
 import type { LoadedStack } from "./loadStack";
 import type { RunOptions } from "./options";
 import type { PreparedDiff } from "./prepareCloud";
@@ -40,7 +40,7 @@ export interface ClusterOutputs {
 export function declareCluster(stack: LoadedStack, diff: PreparedDiff, options: RunOptions): ClusterOutputs {
   const { spec, plan, secrets, deployed, nodeFiles, releases } = stack;
   const { change, history, runNote } = diff;
-  const bundles = bundlesOf(plan, nodeFiles.samples);
+  const bundles = renderBundles(plan, nodeFiles.samples);
   const derived = DerivedSecrets.of(secrets, plan);
   printSummary(stack, change, bundles, derived);
 
@@ -50,18 +50,18 @@ export function declareCluster(stack: LoadedStack, diff: PreparedDiff, options: 
     nodeFiles,
     change,
     begun: {
-      ...shortened(begin(plan, change, deployed, nodeFiles.samples), deployed),
+      ...compactRolloutRecord(createRolloutRecord(plan, change, deployed, nodeFiles.samples), deployed),
       by: history.by,
-      secrets: marksOf(plan, secrets, derived),
+      secrets: fingerprintSecrets(plan, secrets, derived),
       ...(runNote !== undefined && { note: runNote }),
     },
     publicKey: deployed.publicKey,
-    signatures: signatures(bundles, deployed, history.by),
+    signatures: configAuthors(bundles, deployed, history.by),
     releases,
     inPart: options.isTargetedRun,
     mayDestroy: spec.mayDestroy,
   });
-  const { vips, urls, servers, listeners, ssh, quorumRisk } = describe(plan);
+  const { vips, urls, servers, listeners, ssh, quorumRisk } = describePlan(plan);
   return {
     vips,
     urls,
@@ -81,12 +81,12 @@ function printSummary(
   derived: DerivedSecrets,
 ): void {
   const lines = [
-    ...words(change, deployed, bundles),
+    ...summarizeDiff(change, deployed, bundles),
     ...describeTlsChange(plan, deployed),
     ...describeUserChanges(plan, deployed),
     ...describeCertificateChanges(plan, deployed),
     ...describeSecretChanges(secrets, derived, deployed),
-    ...changedReleases(releases, deployed.releases),
+    ...describeReleaseChanges(releases, deployed.releases),
     ...describeRootSecretRotation(plan, secrets, deployed, change),
     ...describeScriptUpgrade(nodeFiles, plan, deployed),
   ];

@@ -4,16 +4,16 @@ import type { Deployed } from "../change/deployed";
 import { addressesInUse } from "../change/held";
 import { interruptedRunMessage } from "../change/refuse";
 import { withMigrationServers } from "../change/releases";
-import { rooted } from "../change/roots";
-import { standingOf } from "../change/standing";
-import { otherStackFiles, readOtherwise } from "../config/folder";
-import { keysInTheClear, readPulumiConfig } from "../config/pulumi";
+import { withSecretVersions } from "../change/roots";
+import { deployedLayout } from "../change/standing";
+import { otherStackFiles, checkAmbiguousValues } from "../config/folder";
+import { checkUnencryptedSecrets, readPulumiConfig } from "../config/pulumi";
 import type { Secrets, Spec } from "../config/spec";
 import { type NodeFiles, readNodeFiles } from "../node/files";
 import { readReleases } from "../operate/readReleases";
 import { readState } from "../operate/state/read";
 import { checkTenants } from "../plan/lint/tenants";
-import { load } from "../plan/load";
+import { validateAndPlan } from "../plan/load";
 import type { Plan } from "../plan/plan";
 import { tenantsOf } from "../plan/tenants";
 import { filesOf } from "../render/files";
@@ -49,17 +49,17 @@ export async function loadStack(options: RunOptions, givenConfig?: Record<string
   const nodeFiles = readServerScripts();
   const deployed = await readDeployedState(name);
 
-  const loaded = load(config, name, new Date(), standingOf(deployed));
+  const loaded = validateAndPlan(config, name, new Date(), deployedLayout(deployed));
   failOn([
-    ...(usesStackFile ? readOtherwise(folder, name, config) : []),
+    ...(usesStackFile ? checkAmbiguousValues(folder, name, config) : []),
     ...loaded.problems,
-    ...(usesStackFile ? keysInTheClear(config) : []),
+    ...(usesStackFile ? checkUnencryptedSecrets(config) : []),
   ]);
   if (!loaded.plan) throw new Error("Internal error: a valid configuration has no plan.");
   const { spec, secrets } = loaded;
 
   const { releases, ...releaseCheck } = await readReleases(spec, loaded.plan, folder, deployed);
-  const plan = withMigrationServers(withReleases(rooted(loaded.plan, secrets, deployed), releases), deployed);
+  const plan = withMigrationServers(withReleases(withSecretVersions(loaded.plan, secrets, deployed), releases), deployed);
 
   const otherStacks = tenantsOf(usesStackFile ? otherStackFiles(folder, name) : []);
   const thisStack = { file: `Pulumi.${name}.yaml`, cloud: options.cloudName, spec, plan };

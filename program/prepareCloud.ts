@@ -1,4 +1,4 @@
-import { type Change, changeOf } from "../change/change";
+import { type Change, computeChange } from "../change/change";
 import { checkZoneCapacity } from "../change/checks/zones";
 import type { ZoneCapacity } from "../change/route";
 import { addPortAddresses } from "../components/machines/addresses";
@@ -28,7 +28,7 @@ export async function prepareCloud(stack: LoadedStack, diff: CheckedDiff, option
   const { openCloudSession } = options;
   failOn(await probeAddresses(plan, diff.newAddresses, openCloudSession));
 
-  const changeWith = (rooms: ZoneCapacity): Change => changeOf(plan, deployed, diff.intent, { ...diff.cloud, rooms });
+  const changeWith = (rooms: ZoneCapacity): Change => computeChange(plan, deployed, diff.intent, { ...diff.cloud, rooms });
   const capacity = await probeZoneCapacity(deployed, plan.clusterName, changeWith, openCloudSession);
   const cloud = { ...diff.cloud, rooms: capacity.rooms };
   const change = changeWith(capacity.rooms);

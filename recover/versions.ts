@@ -1,12 +1,12 @@
 import type { Deployed, Versions } from "../change/deployed";
 import { loginOf, userAndKeys } from "../change/logins";
-import { rooted } from "../change/roots";
-import { standingOf } from "../change/standing";
+import { withSecretVersions } from "../change/roots";
+import { deployedLayout } from "../change/standing";
 import type { Fleet } from "../operate/fleet";
 import type { Stack } from "../operate/stack";
 import { databaseOf } from "../tiers/database/cluster";
 import { accountOf } from "../tiers/database/engines";
-import { load } from "../plan/load";
+import { validateAndPlan } from "../plan/load";
 import type { Plan } from "../plan/plan";
 import { markOf, type Version, versionOf } from "../plan/versions";
 import { appServerSecretFiles } from "../render/files";
@@ -59,10 +59,10 @@ export async function askForVersions(
   const machines = all.machines.filter(({ name }) => all.reach.ssh[name] !== undefined);
   if (machines.length === 0) return { lockedOut: false };
   const deployedState = deployed(resources);
-  const loaded = load(await stack.config(), stack.options.name, new Date(), standingOf(deployedState));
+  const loaded = validateAndPlan(await stack.config(), stack.options.name, new Date(), deployedLayout(deployedState));
   if (!loaded.plan) return { lockedOut: false };
 
-  const plan = rooted(loaded.plan, loaded.secrets, deployedState);
+  const plan = withSecretVersions(loaded.plan, loaded.secrets, deployedState);
   const secrets = DerivedSecrets.of(loaded.secrets, plan);
   const keys = likely(plan.secretVersions.sshKey, deployedState.rollout.versions?.sshKey).slice(0, TRIED);
   const answers = new Map<string, Answer>();

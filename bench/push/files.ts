@@ -3,7 +3,7 @@ import { dirname, join } from "node:path";
 import { formatProblems } from "../../config/problems";
 import { readNodeFiles } from "../../node/files";
 import type { Stack } from "../../operate/stack";
-import { load } from "../../plan/load";
+import { validateAndPlan } from "../../plan/load";
 import { serversOf } from "../../plan/plan";
 import type { Role } from "../../plan/servers";
 import type { ConfigFile } from "../../base/file";
@@ -33,7 +33,7 @@ export interface Targets {
 /** Plans the stack and renders the same files as `pulumi up`. */
 export async function targets(stack: Stack): Promise<Targets> {
   const { name } = stack.options;
-  const { plan, secrets, problems } = load(await stack.config(), name, new Date());
+  const { plan, secrets, problems } = validateAndPlan(await stack.config(), name, new Date());
   if (!plan) throw new Error(formatProblems(problems, `stack ${name}`));
 
   const derived = new DerivedSecrets(secrets.root);

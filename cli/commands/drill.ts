@@ -23,7 +23,7 @@ import { drilledTier, mayLoseWrites } from "../../operate/measure/writes";
 import { findProjectFolder, IS_INSTALLED } from "../../operate/project";
 import { Stack } from "../../operate/stack";
 import type { TrafficOptions } from "../../operate/traffic/traffic";
-import { load } from "../../plan/load";
+import { validateAndPlan } from "../../plan/load";
 import type { Plan } from "../../plan/plan";
 import { CANCELLED, confirm } from "../confirm";
 import { addStackOptions, numberAtLeast, type StackSelection, yesOption } from "../options";
@@ -158,7 +158,7 @@ function loadStackFile(
   file = join(findProjectFolder(), `Pulumi.${stackName}.yaml`),
 ): Pick<DrillContext, "plan" | "provider"> {
   const { raw, problems: readProblems } = readStackFile(file);
-  const { plan, problems } = readProblems.length > 0 ? { problems: readProblems } : load(raw, stackName, new Date());
+  const { plan, problems } = readProblems.length > 0 ? { problems: readProblems } : validateAndPlan(raw, stackName, new Date());
   if (!plan) throw new Error(formatProblems(problems, file));
   const { config } = parse(readFileSync(file, "utf8")) as { config?: Record<string, unknown> };
   return { plan, provider: { cloud: config?.["openstack:cloud"], region: config?.["openstack:region"] } };

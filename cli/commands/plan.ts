@@ -1,19 +1,19 @@
 import { readFileSync, writeFileSync } from "node:fs";
 import { basename, dirname, join, relative } from "node:path";
 import { parseDocument, stringify } from "yaml";
-import { changeOf } from "../../change/change";
+import { computeChange } from "../../change/change";
 import { isNewCluster, checkSshExposure } from "../../change/checks/access";
 import { type Deployed } from "../../change/deployed";
-import { standingOf } from "../../change/standing";
-import { bundlesOf } from "../../change/files";
+import { deployedLayout } from "../../change/standing";
+import { renderBundles } from "../../change/files";
 import { addressesInUse } from "../../change/held";
 import { pin } from "../../change/pin";
-import { refusals } from "../../change/refuse";
+import { checkDiff } from "../../change/refuse";
 import { describeTlsChange } from "../../change/checks/tls";
 import { describeCertificateChanges } from "../../change/otherSecrets";
 import { withMigrationServers } from "../../change/releases";
 import { describeScriptUpgrade } from "../../change/versions";
-import { words } from "../../change/words";
+import { summarizeDiff } from "../../change/words";
 import { readStackFile } from "../../config/file";
 import { hasYamlExtension, otherStackFiles, stackOf } from "../../config/folder";
 import { NOTHING_KNOWN } from "../../config/places";
@@ -22,14 +22,14 @@ import { readNodeFiles } from "../../node/files";
 import { interruption } from "../../operate/interruption";
 import { findProjectFolder, IS_INSTALLED } from "../../operate/project";
 import { Stack } from "../../operate/stack";
-import { describe } from "../../plan/describe";
+import { describePlan } from "../../plan/describe";
 import { checkTenants, NOTHING_HELD } from "../../plan/lint/tenants";
 import { filesOf } from "../../render/files";
 import { checkRendered } from "../../render/lint/lint";
-import { load } from "../../plan/load";
+import { validateAndPlan } from "../../plan/load";
 import { tenantsOf } from "../../plan/tenants";
 import { readReleases } from "../../operate/readReleases";
-import { changedReleases, withReleases } from "../../tiers/app/release";
+import { describeReleaseChanges, withReleases } from "../../tiers/app/release";
 import { formerFlag, jsonOption, stackOption } from "../options";
 import { errorMessage, finish } from "../runCommand";
 import { type Subcommand, UsageError } from "../subcommand";
@@ -70,8 +70,8 @@ async function printPlan(options: PlanOptions, [argument]: string[]): Promise<nu
   if (readProblems.length > 0) return printProblems(readProblems, file);
   const deployed = options.fileOnly ? "--file-only was given" : await tryReadState(stack);
   interruption.throwIfAborted();
-  const knownSlots = typeof deployed === "string" ? NOTHING_KNOWN : standingOf(deployed);
-  const { plan: basePlan, spec, secrets, problems, warnings } = load(raw, stack, new Date(), knownSlots);
+  const knownSlots = typeof deployed === "string" ? NOTHING_KNOWN : deployedLayout(deployed);
+  const { plan: basePlan, spec, secrets, problems, warnings } = validateAndPlan(raw, stack, new Date(), knownSlots);
   if (!basePlan) return printProblems(problems, file);
   const emptyState = { servers: [], releases: {}, brought: {}, bundles: {} };
   const state = typeof deployed === "string" ? emptyState : deployed;
@@ -92,7 +92,7 @@ async function printPlan(options: PlanOptions, [argument]: string[]): Promise<nu
   if (planProblems.length > 0) return printProblems(planProblems, file);
   for (const warning of [warnings, releaseInfo.warnings, openSsh, otherStacks.warnings, conflicts.warnings].flat())
     console.error(`warning:\n${formatProblem(warning)}`);
-  if (options.files !== undefined) return printFiles(bundlesOf(plan, nodeFiles.samples), options.files);
+  if (options.files !== undefined) return printFiles(renderBundles(plan, nodeFiles.samples), options.files);
 
   let changes: string[] | undefined;
   if (typeof deployed === "string") {
@@ -103,23 +103,23 @@ async function printPlan(options: PlanOptions, [argument]: string[]): Promise<nu
         1,
       );
   } else if (plan.source === "existing") {
-    const refused = refusals(plan, spec, secrets, deployed, changeOf(plan, deployed));
+    const refused = checkDiff(plan, spec, secrets, deployed, computeChange(plan, deployed));
     if (refused.length > 0) return printProblems(refused, file);
     changes = [
       "To see the changes on existing hosts, run: pulumi preview --diff",
       ...describeCertificateChanges(plan, deployed),
-      ...changedReleases(releaseInfo.releases, deployed.releases),
+      ...describeReleaseChanges(releaseInfo.releases, deployed.releases),
     ];
   } else {
     const intent = { mayDelete: spec.mayDelete, mayReplace: spec.mayReplace, mayRepair: [] };
-    const change = changeOf(plan, deployed, intent);
-    const refused = refusals(plan, intent, secrets, deployed, change);
+    const change = computeChange(plan, deployed, intent);
+    const refused = checkDiff(plan, intent, secrets, deployed, change);
     if (refused.length > 0) return printProblems(refused, file);
     const lines = [
-      ...words(change, deployed, bundlesOf(plan, nodeFiles.samples)),
+      ...summarizeDiff(change, deployed, renderBundles(plan, nodeFiles.samples)),
       ...describeTlsChange(plan, deployed),
       ...describeCertificateChanges(plan, deployed),
-      ...changedReleases(releaseInfo.releases, deployed.releases),
+      ...describeReleaseChanges(releaseInfo.releases, deployed.releases),
       ...describeScriptUpgrade(nodeFiles, plan, deployed),
     ];
     changes = [
@@ -137,7 +137,7 @@ async function printPlan(options: PlanOptions, [argument]: string[]): Promise<nu
     return 0;
   }
   const { firewall, loadBalancers } = plan;
-  const summary = { ...describe(plan), rollout: loadBalancers.map((node) => node.id), firewall: firewall.flows };
+  const summary = { ...describePlan(plan), rollout: loadBalancers.map((node) => node.id), firewall: firewall.flows };
   if (options.json) return finish(JSON.stringify({ ...summary, changes }, undefined, 2), 0);
   return finish(stringify(summary, { aliasDuplicateObjects: false }), 0);
 }

@@ -3,7 +3,7 @@ import type { Secrets } from "../../config/spec";
 import { readNodeFiles } from "../../node/files";
 import { Fleet } from "../../operate/fleet";
 import { unlessInterrupted } from "../../operate/interruption";
-import { load } from "../../plan/load";
+import { validateAndPlan } from "../../plan/load";
 import type { Plan } from "../../plan/plan";
 import { askTheCloud } from "../../preflight/cloud";
 import { differences } from "../../preflight/differences";
@@ -40,7 +40,7 @@ For a stack on existing hosts, inspects the hosts without changing them. For an 
 async function preflight(options: PreflightOptions): Promise<number> {
   const stack = await openSelectedStack(options);
   const { name } = stack.options;
-  const { spec, plan, secrets, problems, warnings } = load(await stack.config(), name, new Date());
+  const { spec, plan, secrets, problems, warnings } = validateAndPlan(await stack.config(), name, new Date());
   if (!spec) return finish(formatProblems(problems, `stack ${name}`), 2);
   if (spec.machines.source !== "existing") {
     if (options.json || options.diff) {

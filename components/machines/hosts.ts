@@ -22,7 +22,7 @@ export interface Said {
 }
 
 /** Asks all hosts at once, and changes nothing there. */
-export async function askHosts(plan: Plan, secrets: Secrets): Promise<Said[]> {
+export async function inspectExistingHosts(plan: Plan, secrets: Secrets): Promise<Said[]> {
   const fleet = Fleet.of(reachOf(plan, secrets));
   try {
     return await Promise.all(
@@ -47,7 +47,7 @@ export async function askHosts(plan: Plan, secrets: Secrets): Promise<Said[]> {
 }
 
 /** Why nothing may be pushed to them. */
-export function objectionsOf(said: readonly Said[], plan: Plan, secrets: Secrets, deployed: Deployed): Problem[] {
+export function checkExistingHosts(said: readonly Said[], plan: Plan, secrets: Secrets, deployed: Deployed): Problem[] {
   const wanted = secrets.vrrpPassword ?? DerivedSecrets.of(secrets, plan).vrrpPassword();
   const others = said.filter(({ vrrpPassword: has }) => has !== undefined && has !== wanted);
   const deaf = said.filter(({ refusesFiles }) => refusesFiles).map(({ name }) => name);

@@ -1,5 +1,5 @@
 import { versionIn } from "../../change/commands";
-import type { Begun } from "../../change/rollout";
+import type { RolloutRecord } from "../../change/rollout";
 import { type Outputs, Fleet, type FleetOptions } from "../fleet";
 import type { Stack } from "../stack";
 import { byRole, type Role } from "../../plan/servers";
@@ -111,7 +111,7 @@ export function deployed(resources: readonly Resource[]): Deployed {
     if (connection) connections.set(machine.name, connection);
   }
   const groups = of("openstack:networking/secGroup:SecGroup");
-  const begun = clear(cluster?.outputs?.rollout) as Begun | undefined;
+  const begun = clear(cluster?.outputs?.rollout) as RolloutRecord | undefined;
   const [protection] = of("ha-cluster:index:Protection");
   const ended = begun?.number === protection?.outputs?.rollout;
   return {

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import * as pulumi from "@pulumi/pulumi";
-import { changeOf, matched } from "../../change/change";
+import { computeChange, matchServers } from "../../change/change";
 import { type Resource, vipPort } from "../../change/deployed";
 import type { Problem } from "../../config/problems";
 import { plan } from "../../plan/plan";
@@ -135,8 +135,8 @@ export async function said(
   const planned = plan(spec);
   const now = deployed(state);
   const intent = { mayDelete: [], mayReplace: spec.mayReplace, mayRepair };
-  const { cloud: answers, problems } = await queryImagesAndZones(planned, matched(planned, now), intent);
-  return [...problems, ...(await checkCloudResources(planned, now, changeOf(planned, now, intent, answers), open))];
+  const { cloud: answers, problems } = await queryImagesAndZones(planned, matchServers(planned, now), intent);
+  return [...problems, ...(await checkCloudResources(planned, now, computeChange(planned, now, intent, answers), open))];
 }
 
 export function standing(): Resource[] {

@@ -1,10 +1,10 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { changeOf } from "../../change/change";
+import { computeChange } from "../../change/change";
 import type { Pending, Resource } from "../../change/deployed";
-import { standingOf } from "../../change/standing";
-import { refusals } from "../../change/refuse";
-import { rooted } from "../../change/roots";
+import { deployedLayout } from "../../change/standing";
+import { checkDiff } from "../../change/refuse";
+import { withSecretVersions } from "../../change/roots";
 import { validate } from "../../config/validate";
 import { formatProblems, type Problem } from "../../config/problems";
 import { plan } from "../../plan/plan";
@@ -47,11 +47,11 @@ export function found({
 }: Case): Problem[] {
   const built = stateOf(plan(specOf(before)));
   const standing = deployed(state(built), pending(built));
-  const { spec, problems } = validate(now, stack, standingOf(standing));
+  const { spec, problems } = validate(now, stack, deployedLayout(standing));
   if (!spec) throw new Error(formatProblems(problems, "test"));
-  const planned = rooted(plan(spec), SECRETS, standing);
+  const planned = withSecretVersions(plan(spec), SECRETS, standing);
   const intent = { mayDelete: spec.mayDelete, mayReplace: spec.mayReplace, mayRepair: [] };
-  return refusals(planned, intent, SECRETS, standing, changeOf(planned, standing, intent));
+  return checkDiff(planned, intent, SECRETS, standing, computeChange(planned, standing, intent));
 }
 
 /** One problem, with that path. */

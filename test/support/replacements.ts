@@ -1,6 +1,6 @@
-import { type Change, changeOf, type Cloud, everyServer, UNASKED } from "../../change/change";
+import { type Change, computeChange, type Cloud, everyServer, UNASKED } from "../../change/change";
 import type { Resource } from "../../change/deployed";
-import { refusals } from "../../change/refuse";
+import { checkDiff } from "../../change/refuse";
 import { plan } from "../../plan/plan";
 import { SECRETS } from "./changes";
 import { dualStack, type Raw, specOf } from "./specs";
@@ -16,8 +16,8 @@ export function look(now: Raw, cloud: Cloud = UNASKED, state: (all: Resource[]) 
   const spec = specOf(now);
   const planned = plan(spec);
   const intent = { mayDelete: [], mayReplace: spec.mayReplace, mayRepair: [] };
-  const change = changeOf(planned, standing, intent, cloud);
-  return { planned, standing, change, problems: refusals(planned, intent, SECRETS, standing, change, cloud) };
+  const change = computeChange(planned, standing, intent, cloud);
+  return { planned, standing, change, problems: checkDiff(planned, intent, SECRETS, standing, change, cloud) };
 }
 
 export function ids(change: Pick<Change, "replaced">): string[] {

@@ -1,4 +1,4 @@
-import { bundlesOf } from "../../change/files";
+import { renderBundles } from "../../change/files";
 import { plan, type Plan } from "../../plan/plan";
 import { SAMPLES } from "./samples";
 import { dualStack, specOf } from "./specs";
@@ -86,7 +86,7 @@ export function renderedFor(setting: Setting): { plan: Plan; texts: Record<strin
   const key = JSON.stringify(setting);
   if (!rendered.has(key)) {
     const made = planned(setting);
-    rendered.set(key, { plan: made, texts: bundlesOf(made, SAMPLES) });
+    rendered.set(key, { plan: made, texts: renderBundles(made, SAMPLES) });
   }
   return rendered.get(key)!;
 }

@@ -1,6 +1,6 @@
 import type { Resource } from "../../change/deployed";
 import { everyServer } from "../../change/change";
-import { bundlesOf } from "../../change/files";
+import { renderBundles } from "../../change/files";
 import { internalSubnets } from "../../plan/addresses";
 import type { Plan } from "../../plan/plan";
 import { SAMPLES } from "./samples";
@@ -16,7 +16,7 @@ const COMPONENTS = {
 
 /** The state of a cluster that was built as planned, as far as anybody reads it; as `pulumi stack export` prints it. */
 export function stateOf(plan: Plan): Resource[] {
-  const bundles = bundlesOf(plan, SAMPLES);
+  const bundles = renderBundles(plan, SAMPLES);
   const resource = (path: string, type: string, name: string, outputs: Record<string, unknown>): Resource => ({
     urn: `${CLUSTER}${path}$${type}::${name}`,
     type,
@@ -73,7 +73,7 @@ export function stateOf(plan: Plan): Resource[] {
 
 /** Of hosts that somebody else built the state has what was pushed to them, and no machine. */
 export function stateOfHosts(plan: Plan): Resource[] {
-  return Object.entries(bundlesOf(plan, SAMPLES)).flatMap(([id, stdin]) =>
+  return Object.entries(renderBundles(plan, SAMPLES)).flatMap(([id, stdin]) =>
     ["scripts", "adoption", "secrets", "config"].map((what) => ({
       urn: `urn:pulumi:dev::ha-cluster::x::${id}-${what}`,
       type: "command:remote:Command",

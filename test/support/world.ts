@@ -1,13 +1,13 @@
 import assert from "node:assert/strict";
 import { hash } from "node:crypto";
-import { type Change, changeOf, NOTHING_MEANT } from "../../change/change";
+import { type Change, computeChange, NOTHING_MEANT } from "../../change/change";
 import type { Deployed, Resource } from "../../change/deployed";
 import { requestsIn } from "../../change/capacity";
 import { COMMAND } from "../../change/commands";
-import { bundlesOf } from "../../change/files";
+import { renderBundles } from "../../change/files";
 import { changesAddresses, filesBetween } from "../../change/moves";
-import { begin, type Begun } from "../../change/rollout";
-import { refusals } from "../../change/refuse";
+import { createRolloutRecord, type RolloutRecord } from "../../change/rollout";
+import { checkDiff } from "../../change/refuse";
 import type { Plan, PlannedLoadBalancer } from "../../plan/plan";
 import { bundle } from "../../render/bundle";
 import { FREE, SENDERS } from "../../tiers/app/capacity";
@@ -53,14 +53,14 @@ export class World {
   private readonly scripts = new Map<string, string>();
   private readonly ports = new Map<string, Port>();
   /** What runs noted of themselves. */
-  private begun: Begun = { number: 1, left: {}, steps: [], made: [] };
+  private begun: RolloutRecord = { number: 1, left: {}, steps: [], made: [] };
   private ended = 1;
 
   constructor(private readonly built: Plan) {
     const all = stateOf(built);
     this.others = all.filter(({ urn }) => !/-(scripts|config)$/.test(urn));
     const scripts = { create: `sh # as ${built.sshUser}`, stdin: scriptsOf(BUILT) };
-    for (const [id, stdin] of Object.entries(bundlesOf(built, SAMPLES))) {
+    for (const [id, stdin] of Object.entries(renderBundles(built, SAMPLES))) {
       this.commands.set(`${id}-scripts`, scripts).set(`${id}-config`, { create: "push", stdin });
       this.scripts.set(id, scripts.stdin);
       this.machines.set(id, stdin);
@@ -72,7 +72,7 @@ export class World {
   }
 
   change(now: Plan): Change {
-    return changeOf(now, this.standing());
+    return computeChange(now, this.standing());
   }
 
   private standing(): Deployed {
@@ -99,9 +99,9 @@ export class World {
   up(setting: Setting, { steps: most = Infinity, cut }: { steps?: number; cut?: Cut } = {}): number | undefined {
     const { plan: now, texts } = renderedFor(setting);
     const standing = this.standing();
-    const change = changeOf(now, standing);
-    if (refusals(now, NOTHING_MEANT, SECRETS, standing, change).length > 0) return undefined;
-    this.begun = begin(now, change, standing, SAMPLES);
+    const change = computeChange(now, standing);
+    if (checkDiff(now, NOTHING_MEANT, SECRETS, standing, change).length > 0) return undefined;
+    this.begun = createRolloutRecord(now, change, standing, SAMPLES);
     const steps: Step[] = [];
     for (const { planned: node, standing: server } of change.kept) {
       const move = change.moves[node.id];

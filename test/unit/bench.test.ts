@@ -7,7 +7,7 @@ import { groups, sized, SMALLEST } from "../../bench/stack";
 import { readStackFile } from "../../config/file";
 import { ROOT } from "../../operate/lab/places";
 import { StackFile } from "../../harness/stackFile";
-import { load } from "../../plan/load";
+import { validateAndPlan } from "../../plan/load";
 import type { Plan } from "../../plan/plan";
 import type { ConfigFile } from "../../base/file";
 import { bundle } from "../../render/bundle";
@@ -18,7 +18,7 @@ function planOf(servers: number): Plan {
   const folder = temporaryFolder();
   try {
     const file = sized(StackFile.read(join(ROOT, "Pulumi.dev.yaml")), servers).write(join(folder.path, "stack.yaml"));
-    const { plan, problems } = load(readStackFile(file).raw, "bench", new Date());
+    const { plan, problems } = validateAndPlan(readStackFile(file).raw, "bench", new Date());
     assert.ok(plan, JSON.stringify(problems));
     return plan;
   } finally {

@@ -47,7 +47,7 @@ export function known(releases: Releases): Known {
 }
 
 /** In an operator's words, what is another release, and which files of it are others; a line for each group. */
-export function changedReleases(releases: Releases, before: Known): string[] {
+export function describeReleaseChanges(releases: Releases, before: Known): string[] {
   const lines = Object.entries(releases).flatMap(([group, { path, files }]) => {
     const former = before[group];
     if (former?.path === path) return [];

@@ -1,23 +1,23 @@
 import * as pulumi from "@pulumi/pulumi";
-import { changeOf } from "../../../change/change";
-import { begin } from "../../../change/rollout";
+import { computeChange } from "../../../change/change";
+import { createRolloutRecord } from "../../../change/rollout";
 import { Cluster } from "../../../components/cluster";
 import { formatProblems } from "../../../config/problems";
 import { readPulumiConfig } from "../../../config/pulumi";
 import { readNodeFiles } from "../../../node/files";
-import { load } from "../../../plan/load";
+import { validateAndPlan } from "../../../plan/load";
 import { deployed } from "../../../change/read";
 
-const { plan, secrets, problems } = load(readPulumiConfig(), pulumi.getStack(), new Date());
+const { plan, secrets, problems } = validateAndPlan(readPulumiConfig(), pulumi.getStack(), new Date());
 if (!plan) throw new pulumi.RunError(formatProblems(problems, "bench"));
 const nothing = deployed([]);
-const change = changeOf(plan, nothing);
+const change = computeChange(plan, nothing);
 const nodeFiles = readNodeFiles();
 new Cluster("cluster", {
   plan,
   secrets,
   nodeFiles,
   change,
-  begun: begin(plan, change, nothing, nodeFiles.samples),
+  begun: createRolloutRecord(plan, change, nothing, nodeFiles.samples),
   mayDestroy: true,
 });

@@ -1,5 +1,5 @@
 import type { Spec } from "../../../config/spec";
-import { changeOf } from "../../../change/change";
+import { computeChange } from "../../../change/change";
 import { plan, type Plan, type PlannedLoadBalancer } from "../../../plan/plan";
 import type { ConfigFile } from "../../../base/file";
 import { bundle } from "../../../render/bundle";
@@ -52,7 +52,7 @@ export function rendered(changes: Raw = {}): Bundles {
 /** Those for the time between the one and the other. */
 export function renderedBetween(before: Raw, now: Raw): Bundles {
   const planned = plan(renderedSpec(now));
-  const { moves } = changeOf(planned, deployed(stateOf(plan(renderedSpec(before)))));
+  const { moves } = computeChange(planned, deployed(stateOf(plan(renderedSpec(before)))));
   return ofEach(planned, (node) => filesBetween(planned, node, moves[node.id]!, SAMPLES));
 }
 

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { bundlesOf, changedFiles } from "../../../change/files";
+import { renderBundles, changedFiles } from "../../../change/files";
 import { validate } from "../../../config/validate";
 import { plan, serversOf } from "../../../plan/plan";
 import { secretFilesOf } from "../../../render/files";
@@ -21,7 +21,7 @@ function secretsOf(keys: object = {}): Record<string, string> {
 }
 
 test("databases alone get other files for `backup`, and its secrets, which are root's", () => {
-  const [without, now] = [bundlesOf(plan(specOf(dualStack())), SAMPLES), bundlesOf(planned(), SAMPLES)];
+  const [without, now] = [renderBundles(plan(specOf(dualStack())), SAMPLES), renderBundles(planned(), SAMPLES)];
   assert.deepEqual(
     Object.keys(now)
       .filter((id) => now[id] !== without[id])
@@ -36,7 +36,7 @@ test("databases alone get other files for `backup`, and its secrets, which are r
 
 test("a mounted folder needs no way there, and any part of one needs all of it", () => {
   const none = { host: undefined, user: undefined, hostKey: undefined, privateKey: undefined, path: "/mnt/acme" };
-  const files = bundlesOf(planned(none), SAMPLES)["db-dc1"]!;
+  const files = renderBundles(planned(none), SAMPLES)["db-dc1"]!;
   assert.match(files, /^FOLDER=\/mnt\/acme$/m);
   assert.doesNotMatch(files + Object.keys(secretsOf(none)).join(), /^HOST=|backup-(host-)?key/m);
   assert.throws(() => planned({ ...none, path: "/usr/local/backups" }), /may not write/);
@@ -50,7 +50,7 @@ test("every key reaches the machines, and secrets are for another place just whe
   const time = { hour: 4, everyHours: 6, keepDays: 7, logDays: 5 };
   const placeIn = (text: string): string => /^PLACE=\w+$/m.exec(text)![0];
   for (const [key, value] of Object.entries({ ...place, hostKey, ...time })) {
-    const files = bundlesOf(planned({ [key]: value }), SAMPLES)["db-dc1"]!;
+    const files = renderBundles(planned({ [key]: value }), SAMPLES)["db-dc1"]!;
     assert.match(files, new RegExp(`^(\\w+=|backup )${String(value)}$`, "m"), key);
     const [before, now] = [secretsOf(), secretsOf({ [key]: value })].map((each) =>
       placeIn(Object.values(each).join("")),
@@ -81,7 +81,7 @@ test("where somebody else runs the databases, `backup` is refused", () => {
 });
 
 test("Galera restarts when its log begins or ends, and not for another number of days; each commit syncs it", () => {
-  const [none, one, two] = [0, 1, 2].map((logDays) => bundlesOf(planned({ logDays }), SAMPLES)["db-dc1"]!) as [
+  const [none, one, two] = [0, 1, 2].map((logDays) => renderBundles(planned({ logDays }), SAMPLES)["db-dc1"]!) as [
     string,
     string,
     string,
@@ -98,7 +98,7 @@ test("a store gets the way to the repository just when it asks for it, keeps no 
   const of = (backup: boolean) => {
     const all = plan(specOf(dualStack({ backup: { ...BACKUP, logDays: 2 }, stores: { redis: { backup } } })));
     const passwords = { vrrp: "", database: "", storePassword: () => "", certificateKeys: {}, backup: SECRETS };
-    return bundlesOf(all, SAMPLES)["redis-dc1"]! + JSON.stringify(secretFilesOf(all, all.stores[0]!, passwords));
+    return renderBundles(all, SAMPLES)["redis-dc1"]! + JSON.stringify(secretFilesOf(all, all.stores[0]!, passwords));
   };
   assert.doesNotMatch(of(false), /backup|hidden/);
   assert.match(of(true), /^ENGINE=redis$[^]*^KEEP_DAYS=30\nMAKES=no$[^]*hidden key.*hidden password/m);

@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
 import { describe, test } from "node:test";
 import { type Adverts, advertsIn, advertsOf, meanwhile } from "../../../change/adverts";
-import { changeOf } from "../../../change/change";
-import { bundlesOf } from "../../../change/files";
+import { computeChange } from "../../../change/change";
+import { renderBundles } from "../../../change/files";
 import { plan, type Plan } from "../../../plan/plan";
 import { bundle } from "../../../render/bundle";
 import { fc } from "../../support/draws";
@@ -16,7 +16,7 @@ const planned = (raw: Raw): Plan => plan(specOf(raw));
 const wanted = (raw: Raw): Adverts => advertsOf(planned(raw).loadBalancers[0]!.syncGroup);
 const pushed = (raw: Raw): Adverts => {
   const { loadBalancers } = planned(raw);
-  return advertsIn(bundlesOf(planned(raw), SAMPLES)[loadBalancers[0]!.id]!);
+  return advertsIn(renderBundles(planned(raw), SAMPLES)[loadBalancers[0]!.id]!);
 };
 
 const VIPS = ["203.0.113.100", "203.0.113.101"] as const;
@@ -81,7 +81,7 @@ describe("what load balancers hear of each other", () => {
       ["multicast", "unicast"],
     ] as const) {
       const raw = (transport: string): Raw => ipv4Only({ vrrp: { transport } });
-      const { moves } = changeOf(planned(raw(now)), deployed(stateOf(planned(raw(before)))));
+      const { moves } = computeChange(planned(raw(now)), deployed(stateOf(planned(raw(before)))));
       for (const node of planned(raw(now)).loadBalancers) {
         const between = advertsIn(bundle(filesBetween(planned(raw(now)), node, moves[node.id]!, SAMPLES)));
         const { transport, members } = between["INTERN"]!;

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { describe, test } from "node:test";
 import type { Resource } from "../../../change/deployed";
-import { standingOf } from "../../../change/standing";
+import { deployedLayout } from "../../../change/standing";
 import { NOTHING_STANDS } from "../../../config/places";
 import { type Case, found, RISK, withoutPort } from "../../support/changes";
 import { plan } from "../../../plan/plan";
@@ -95,7 +95,7 @@ test("a server whose port is gone stands where it did, also the only one of its 
   const built = stateOf(plan(specOf(before)));
   const whole = deployed(built);
   const cut = deployed(built.filter(({ type }) => type !== "openstack:networking/port:Port"));
-  assert.deepEqual(standingOf(cut), standingOf(whole));
+  assert.deepEqual(deployedLayout(cut), deployedLayout(whole));
   assert.deepEqual(
     cut.servers.map(({ addresses }) => addresses),
     whole.servers.map(({ addresses }) => addresses),
@@ -107,5 +107,5 @@ test("a server whose port is gone stands where it did, also the only one of its 
 });
 
 test("nothing stands before the first build", () => {
-  assert.deepEqual(standingOf(deployed([])), NOTHING_STANDS);
+  assert.deepEqual(deployedLayout(deployed([])), NOTHING_STANDS);
 });

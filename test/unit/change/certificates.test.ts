@@ -1,12 +1,12 @@
 import assert from "node:assert/strict";
 import { describe, test } from "node:test";
-import { changeOf } from "../../../change/change";
+import { computeChange } from "../../../change/change";
 import type { Deployed, Resource } from "../../../change/deployed";
-import { begin } from "../../../change/rollout";
-import { standingOf } from "../../../change/standing";
+import { createRolloutRecord } from "../../../change/rollout";
+import { deployedLayout } from "../../../change/standing";
 import { Encrypted } from "../../../base/encrypted";
 import { plan } from "../../../plan/plan";
-import { load } from "../../../plan/load";
+import { validateAndPlan } from "../../../plan/load";
 import { dualStack, existing, type Raw, specOf } from "../../support/specs";
 import { stateOf, stateOfHosts } from "../../support/state";
 import { CERTIFICATE, OTHER_CERTIFICATE } from "../config/fixtures/pem";
@@ -25,7 +25,7 @@ const SECOND = withCertificate(OTHER_CERTIFICATE);
 /** What the state has once a run has begun with this file, or has ended. */
 function after(raw: Raw, before: Deployed, ended: boolean): Deployed {
   const planned = plan(specOf(raw));
-  const rollout = begin(planned, changeOf(planned, before), before, SAMPLES);
+  const rollout = createRolloutRecord(planned, computeChange(planned, before), before, SAMPLES);
   const component = (name: string, noted: unknown): Resource => ({
     urn: `urn:pulumi:dev::ha-cluster::x::${name}`,
     type: `ha-cluster:index:${name}`,
@@ -38,7 +38,7 @@ function after(raw: Raw, before: Deployed, ended: boolean): Deployed {
 
 /** What is said of a certificate that has expired, and whether nothing else can be done for it. */
 function said(raw: Raw, standing: Deployed): [string, string[]] {
-  const { problems, warnings } = load(raw, "dev", LATER, standingOf(standing));
+  const { problems, warnings } = validateAndPlan(raw, "dev", LATER, deployedLayout(standing));
   return problems.length > 0
     ? ["refused", problems.map(({ cause }) => cause)]
     : ["warned of", warnings.map(({ cause }) => cause)];

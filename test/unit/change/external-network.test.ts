@@ -1,10 +1,10 @@
 import assert from "node:assert/strict";
 import { describe, test } from "node:test";
 import { meanwhile, advertsOf } from "../../../change/adverts";
-import { changeOf } from "../../../change/change";
+import { computeChange } from "../../../change/change";
 import type { Resource } from "../../../change/deployed";
-import { bundlesOf } from "../../../change/files";
-import { words } from "../../../change/words";
+import { renderBundles } from "../../../change/files";
+import { summarizeDiff } from "../../../change/words";
 import { plan, type Plan } from "../../../plan/plan";
 import { found, refuses, RISK, withoutPort } from "../../support/changes";
 import { dualStack, ipv4Only, type Raw, specOf } from "../../support/specs";
@@ -47,7 +47,7 @@ describe("another external network", () => {
   test("is told in words, of each load balancer", () => {
     const now = planned(moved());
     const standing = deployed(stateOf(planned(dualStack())));
-    const said = words(changeOf(now, standing), standing, bundlesOf(now, SAMPLES));
+    const said = summarizeDiff(computeChange(now, standing), standing, renderBundles(now, SAMPLES));
     assert.match(said.join("\n"), /lb-dc1: .*; in two steps, meanwhile 2001:db8:45:b::1 as well$/m);
     assert.equal(said.at(-1), "customers: nothing");
   });
@@ -79,8 +79,8 @@ describe("another external network", () => {
 
   test("is no move where IPv6 goes, nor where it comes", () => {
     const [with6, without] = [dualStack(), ipv4Only()].map(planned) as [Plan, Plan];
-    assert.deepEqual(changeOf(without, deployed(stateOf(with6))).moves, {});
-    assert.deepEqual(changeOf(with6, deployed(stateOf(without))).moves, {});
+    assert.deepEqual(computeChange(without, deployed(stateOf(with6))).moves, {});
+    assert.deepEqual(computeChange(with6, deployed(stateOf(without))).moves, {});
   });
 
   test("leaves nobody hearing the others by the instance whose addresses are other ones", () => {

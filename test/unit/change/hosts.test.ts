@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
 import { describe, test } from "node:test";
-import { changeOf } from "../../../change/change";
+import { computeChange } from "../../../change/change";
 import type { Resource } from "../../../change/deployed";
-import { refusals } from "../../../change/refuse";
+import { checkDiff } from "../../../change/refuse";
 import { plan } from "../../../plan/plan";
 import { withReleases } from "../../../tiers/app/release";
 import { ALL_SECRETS } from "../../support/changes";
@@ -14,8 +14,8 @@ import { deployed } from "../../../change/read";
 function refused(before: Raw, now: Raw): string[] {
   const standing = deployed(stateOfHosts(plan(specOf(before))));
   const planned = plan(specOf(now));
-  const change = changeOf(planned, standing);
-  return refusals(planned, { mayDelete: [] }, ALL_SECRETS, standing, change).map(
+  const change = computeChange(planned, standing);
+  return checkDiff(planned, { mayDelete: [] }, ALL_SECRETS, standing, change).map(
     ({ path, cause, mend }) => `${path} ${cause} → ${mend}`,
   );
 }
@@ -81,6 +81,6 @@ describe("applications on hosts that somebody else built", () => {
       brought("app-web2", "ssh-ed25519 of another machine"),
     ]);
     assert.deepEqual(standing.foundedGroups, ["app"]);
-    assert.deepEqual(changeOf(planned, standing).supplied, ["app-web1"]);
+    assert.deepEqual(computeChange(planned, standing).supplied, ["app-web1"]);
   });
 });

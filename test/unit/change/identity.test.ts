@@ -2,8 +2,8 @@ import assert from "node:assert/strict";
 import { describe, test } from "node:test";
 import { Document, parse } from "yaml";
 import { everyServer } from "../../../change/change";
-import { standingOf } from "../../../change/standing";
-import { bundlesOf } from "../../../change/files";
+import { deployedLayout } from "../../../change/standing";
+import { renderBundles } from "../../../change/files";
 import { validate } from "../../../config/validate";
 import { NOTHING_STANDS, type Standing } from "../../../config/places";
 import { formatProblems } from "../../../config/problems";
@@ -226,7 +226,7 @@ describe("any sequence of datacenters, groups, VIPs and services that come, go a
     );
 
   test("when the file says nothing, by what the state has", () => {
-    through((file, _, planned) => ({ file, standing: standingOf(deployed(stateOf(planned))) }));
+    through((file, _, planned) => ({ file, standing: deployedLayout(deployed(stateOf(planned))) }));
   });
 
   test("when the slots are written down, by the file alone", () => {
@@ -241,11 +241,11 @@ test("files of those that stay differ only in lines that name who came or went",
       let before = plan(specOf(file, NOTHING_STANDS)!);
       for (const each of all.filter(({ kind }) => ["datacenter", "group", "grow"].includes(kind))) {
         const target = changed(file, each);
-        const spec = specOf(target, standingOf(deployed(stateOf(before))));
+        const spec = specOf(target, deployedLayout(deployed(stateOf(before))));
         if (!spec) continue;
         const after = plan(spec);
         const names = tokens(before, after);
-        const [old, now] = [bundlesOf(before, SAMPLES), bundlesOf(after, SAMPLES)];
+        const [old, now] = [renderBundles(before, SAMPLES), renderBundles(after, SAMPLES)];
         const stay = Object.keys(old).filter((id) => id in now);
         for (const id of names.length === 0 ? [] : stay) {
           assert.deepEqual(strangeLines(now[id]!, old[id]!, names), [], id);
@@ -269,11 +269,11 @@ test("a group under another name, with its first one noted, is the same to every
     return spec;
   };
   const built = plan(specOfRaw(dualStack(groups("app"))));
-  const standing = standingOf(deployed(stateOf(built)));
+  const standing = deployedLayout(deployed(stateOf(built)));
   // It sorts after the other one, whose slot it must not take.
   const spec = specOfRaw(dualStack(groups("web", { serversNamed: "app" })), standing);
   const renamed = plan(spec);
-  assert.deepEqual(bundlesOf(renamed, SAMPLES), bundlesOf(built, SAMPLES));
+  assert.deepEqual(renderBundles(renamed, SAMPLES), renderBundles(built, SAMPLES));
   const byUrn = (planned: Plan): Map<string, unknown> => new Map(stateOf(planned).map((each) => [each.urn, each]));
   assert.deepEqual(byUrn(renamed), byUrn(built));
   assert.deepEqual(pin(new Document({ config: {} }), spec).toJS(), {
@@ -292,7 +292,7 @@ test("a group that comes gets no address of one that goes in the same run: that 
     appServers.filter((each) => each.group === group).map(({ internal }) => internal);
   const { spec: before } = validate(groups("app", "old"), "dev");
   const built = plan(before!);
-  const { spec } = validate(groups("app", "neu"), "dev", standingOf(deployed(stateOf(built))));
+  const { spec } = validate(groups("app", "neu"), "dev", deployedLayout(deployed(stateOf(built))));
   const now = plan(spec!);
   assert.deepEqual(addresses(now, "app"), addresses(built, "app"));
   for (const each of addresses(now, "neu")) assert.ok(!addresses(built, "old").includes(each), each);

@@ -1,13 +1,13 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { changeOf, NOTHING_MEANT } from "../../../change/change";
+import { computeChange, NOTHING_MEANT } from "../../../change/change";
 import type { Resource } from "../../../change/deployed";
-import { bundlesOf } from "../../../change/files";
+import { renderBundles } from "../../../change/files";
 import { type Login, loginOf, userAndKeys } from "../../../change/logins";
-import { refusals } from "../../../change/refuse";
-import { begin, type Begun } from "../../../change/rollout";
-import { rooted } from "../../../change/roots";
-import { words } from "../../../change/words";
+import { checkDiff } from "../../../change/refuse";
+import { createRolloutRecord, type RolloutRecord } from "../../../change/rollout";
+import { withSecretVersions } from "../../../change/roots";
+import { summarizeDiff } from "../../../change/words";
 import { FIRST_VERSIONS } from "../../../config/spec";
 import { FIRST_HOST_KEY } from "../../../plan/mark";
 import { plan } from "../../../plan/plan";
@@ -65,7 +65,7 @@ class World {
     }),
   );
   private readonly said = new Map<string, string>();
-  private begun: Begun = { number: 1, left: {}, steps: [], made: [] };
+  private begun: RolloutRecord = { number: 1, left: {}, steps: [], made: [] };
   private ended = 1;
 
   standing() {
@@ -91,10 +91,10 @@ class World {
   up({ root, former, user, ...versions }: File, steps: number, known: boolean): boolean {
     const standing = this.standing();
     const secrets = { ...SECRETS, root: ROOTS[root]!, ...(former !== undefined && { formerRoot: ROOTS[former]! }) };
-    const now = rooted(withKeys(versions, user), secrets, standing);
-    const change = changeOf(now, standing);
-    if (refusals(now, { mayDelete: [] }, secrets, standing, change).length > 0) return false;
-    this.begun = begin(now, change, standing, SAMPLES);
+    const now = withSecretVersions(withKeys(versions, user), secrets, standing);
+    const change = computeChange(now, standing);
+    if (checkDiff(now, { mayDelete: [] }, secrets, standing, change).length > 0) return false;
+    this.begun = createRolloutRecord(now, change, standing, SAMPLES);
     const derived = DerivedSecrets.of(secrets, now);
     const login = loginOf(now);
     const who = (each: string): string => {
@@ -190,10 +190,10 @@ test("a server that was to leave while the others got another key, and stays, fo
     })),
   ]);
   const now = withKeys({ sshKey: 2 });
-  const change = changeOf(now, standing);
+  const change = computeChange(now, standing);
   assert.deepEqual(change.forgetting["db-dc3"], { versions: [1], words: "without key 1", due: true });
   assert.deepEqual(
-    begin(now, change, standing, SAMPLES).versions?.sshKey,
+    createRolloutRecord(now, change, standing, SAMPLES).versions?.sshKey,
     [1, 2],
     "nor does the next run, if this is cut",
   );
@@ -201,7 +201,7 @@ test("a server that was to leave while the others got another key, and stays, fo
 
 test("another key is told before", () => {
   const standing = new World().standing();
-  const lines = words(changeOf(withKeys({ sshKey: 2 }), standing), standing, bundlesOf(BUILT, SAMPLES));
+  const lines = summarizeDiff(computeChange(withKeys({ sshKey: 2 }), standing), standing, renderBundles(BUILT, SAMPLES));
   assert.equal(lines[0], "dc1  app-dc1-1: debian lets debian with key 2 in; nothing stops");
   assert.deepEqual(lines.slice(-2), [
     "ssh: when all servers let the new key in, none lets in key 1 any more",
@@ -212,7 +212,7 @@ test("another key is told before", () => {
 test("other host keys are told before, and refused where they would take each other's place", () => {
   const standing = new World().standing();
   const now = withKeys({ hostKeys: 2 });
-  const lines = words(changeOf(now, standing), standing, bundlesOf(BUILT, SAMPLES));
+  const lines = summarizeDiff(computeChange(now, standing), standing, renderBundles(BUILT, SAMPLES));
   assert.equal(lines[0], "dc1  app-dc1-1: shows host key 2 beside 1; nothing stops");
   assert.deepEqual(lines.slice(-2), [
     "ssh: when all servers show the new host key, none has host key 1 any more",
@@ -220,7 +220,7 @@ test("other host keys are told before, and refused where they would take each ot
   ]);
   const refused = (hostKeys: number) => {
     const wanted = withKeys({ hostKeys });
-    return refusals(wanted, { mayDelete: [] }, SECRETS, standing, changeOf(wanted, standing));
+    return checkDiff(wanted, { mayDelete: [] }, SECRETS, standing, computeChange(wanted, standing));
   };
   assert.deepEqual([1, 2, 4].flatMap(refused), []);
   const [problem, ...others] = refused(3);
@@ -229,13 +229,13 @@ test("other host keys are told before, and refused where they would take each ot
 
 test("who was to leave when others got new keys, and stays as its deletion was cut, has the old ones no more", () => {
   const versions = { databasePassword: [1], vrrpPassword: [1], sshKey: [2], hostKeys: [2] };
-  const begun: Begun = { number: 2, left: {}, steps: [], made: [], versions };
+  const begun: RolloutRecord = { number: 2, left: {}, steps: [], made: [], versions };
   const notes = Object.entries({ Cluster: begun, Protection: 2 }).map(([name, rollout]) => ({
     urn: `urn:pulumi:dev::ha-cluster::x::${name}`,
     type: `ha-cluster:index:${name}`,
     outputs: { rollout },
   }));
-  const { forgetting, hiding } = changeOf(
+  const { forgetting, hiding } = computeChange(
     withKeys({ sshKey: 2, hostKeys: 2 }),
     deployed([...stateOf(BUILT), ...notes]),
   );
@@ -252,7 +252,7 @@ test("the host key of user data is believed of those alone that nobody has logge
       const outputs = { ...each.outputs, allMetadata: { [FIRST_HOST_KEY]: `of ${id}` } };
       return { ...each, outputs, ...(fresh.includes(id) && { id: "another" }) };
     });
-    const { firstHostKeys } = changeOf(BUILT, deployed(state), {
+    const { firstHostKeys } = computeChange(BUILT, deployed(state), {
       ...NOTHING_MEANT,
       rebuilt: rebuilt.map((id) => `dev-${id}`),
     });

@@ -1,9 +1,9 @@
 import assert from "node:assert/strict";
 import { describe, test } from "node:test";
 import { Document, parse } from "yaml";
-import { changeOf, everyServer } from "../../../change/change";
-import { standingOf } from "../../../change/standing";
-import { bundlesOf, changedFiles } from "../../../change/files";
+import { computeChange, everyServer } from "../../../change/change";
+import { deployedLayout } from "../../../change/standing";
+import { renderBundles, changedFiles } from "../../../change/files";
 import { pin } from "../../../change/pin";
 import {
   contains,
@@ -109,7 +109,7 @@ describe("an internal network that grows, however often, leaves all servers wher
     );
 
   test("by what the state has", () => {
-    through((spec) => ({ standing: standingOf(deployed(stateOf(plan(spec)))) }));
+    through((spec) => ({ standing: deployedLayout(deployed(stateOf(plan(spec)))) }));
   });
 
   test("by the file alone, when it says what it was built as", () => {
@@ -145,7 +145,7 @@ describe("a larger internal network", () => {
   const now = { ...old, cidr: "198.51.100.0/24" };
   const built = plan(specOf(old, [2]));
   const standing = deployed(stateOf(built));
-  const grown = plan(specOf(now, [2], standingOf(standing)));
+  const grown = plan(specOf(now, [2], deployedLayout(standing)));
 
   test("begins with the one that stands, in the cloud", () => {
     assert.deepEqual(internalSubnets(grown.internal), [old.cidr, "198.51.100.0/25"]);
@@ -153,7 +153,7 @@ describe("a larger internal network", () => {
   });
 
   test("is told to every server, and restarts nothing", () => {
-    const [before, after] = [bundlesOf(built, SAMPLES), bundlesOf(grown, SAMPLES)];
+    const [before, after] = [renderBundles(built, SAMPLES), renderBundles(grown, SAMPLES)];
     assert.deepEqual(Object.keys(after), Object.keys(before));
     for (const id of Object.keys(after)) {
       assert.deepEqual(changedFiles(before[id]!, after[id]!).sort(), [
@@ -163,17 +163,17 @@ describe("a larger internal network", () => {
       ]);
     }
     assert.deepEqual(
-      changeOf(grown, standing).otherLength,
+      computeChange(grown, standing).otherLength,
       everyServer(grown).map(({ id }) => id),
     );
-    assert.deepEqual(changeOf(built, standing).otherLength, []);
+    assert.deepEqual(computeChange(built, standing).otherLength, []);
   });
 
   test("is unknown to whoever was being told when a run was killed", () => {
-    const brings = { "lb-dc1": [bundlesOf(built, SAMPLES)["lb-dc1"]!] };
-    const bundles = bundlesOf(grown, SAMPLES);
+    const brings = { "lb-dc1": [renderBundles(built, SAMPLES)["lb-dc1"]!] };
+    const bundles = renderBundles(grown, SAMPLES);
     const half = { ...standing, bundles, rollout: { number: 2, ended: false, brings } };
-    assert.deepEqual(changeOf(grown, half).otherLength, ["lb-dc1"]);
+    assert.deepEqual(computeChange(grown, half).otherLength, ["lb-dc1"]);
   });
 
   test("has no VIP where a part of it ends, whether the file says what it was built as or not", () => {

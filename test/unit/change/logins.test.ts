@@ -1,11 +1,11 @@
 import assert from "node:assert/strict";
 import { describe, test } from "node:test";
-import { changeOf, NOTHING_MEANT } from "../../../change/change";
+import { computeChange, NOTHING_MEANT } from "../../../change/change";
 import type { Resource } from "../../../change/deployed";
-import { standingOf } from "../../../change/standing";
-import { bundlesOf } from "../../../change/files";
+import { deployedLayout } from "../../../change/standing";
+import { renderBundles } from "../../../change/files";
 import type { Login } from "../../../change/logins";
-import { words } from "../../../change/words";
+import { summarizeDiff } from "../../../change/words";
 import { validate } from "../../../config/validate";
 import { plan } from "../../../plan/plan";
 import { found } from "../../support/changes";
@@ -21,7 +21,7 @@ const as = (user: string): Raw => dualStack({ ssh: { user, allowedFrom: ["192.0.
 /** What is to be done to each server that was built with user debian, when the file says another one. */
 function logins(now: Raw, ...states: State[]): Record<string, Login> {
   const resources = states.reduce((all, state) => state(all), stateOf(plan(specOf(as("debian")))));
-  return changeOf(plan(specOf(now)), deployed(resources)).logins;
+  return computeChange(plan(specOf(now)), deployed(resources)).logins;
 }
 
 /** One that the run before came as far as to push to. */
@@ -80,7 +80,7 @@ describe("another user", () => {
   test("is no matter of one that `npm run replace` makes anew, as it may be dead", () => {
     const standing = deployed(stateOf(plan(specOf(as("debian")))));
     const intent = { ...NOTHING_MEANT, mayRepair: ["dev-db-dc1"] };
-    const told = Object.keys(changeOf(plan(specOf(as("ops"))), standing, intent).logins);
+    const told = Object.keys(computeChange(plan(specOf(as("ops"))), standing, intent).logins);
     assert.deepEqual([told.length, told.includes("db-dc1")], [8, false]);
   });
 
@@ -153,8 +153,8 @@ describe("another user", () => {
 
   test("in words", () => {
     const standing = deployed(stateOf(plan(specOf(as("debian")))));
-    const planned = plan(validate(as("ops"), "dev", standingOf(standing)).spec!);
-    const lines = words(changeOf(planned, standing), standing, bundlesOf(planned, SAMPLES));
+    const planned = plan(validate(as("ops"), "dev", deployedLayout(standing)).spec!);
+    const lines = summarizeDiff(computeChange(planned, standing), standing, renderBundles(planned, SAMPLES));
     assert.equal(lines[0], "dc1  app-dc1-1: debian lets ops in; nothing stops");
     assert.equal(lines.length, 10);
     assert.equal(lines.at(-1), "customers: nothing");

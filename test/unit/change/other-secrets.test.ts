@@ -1,9 +1,9 @@
 import assert from "node:assert/strict";
 import { describe, test } from "node:test";
-import { changeOf } from "../../../change/change";
+import { computeChange } from "../../../change/change";
 import type { Deployed } from "../../../change/deployed";
-import { marksOf, describeCertificateChanges, describeSecretChanges } from "../../../change/otherSecrets";
-import { begin, type Begun } from "../../../change/rollout";
+import { fingerprintSecrets, describeCertificateChanges, describeSecretChanges } from "../../../change/otherSecrets";
+import { createRolloutRecord, type RolloutRecord } from "../../../change/rollout";
 import { Encrypted } from "../../../base/encrypted";
 import type { Secrets } from "../../../config/spec";
 import { plan } from "../../../plan/plan";
@@ -36,9 +36,9 @@ function derived({ root, formerRoot }: Secrets): DerivedSecrets {
 /** What the state has after a run with these. */
 function after(secrets?: Secrets): Deployed {
   const nothing = deployed([]);
-  const begun: Begun = {
-    ...begin(planned(), changeOf(planned(), nothing), nothing, SAMPLES),
-    ...(secrets && { secrets: marksOf(planned(), secrets, derived(secrets)) }),
+  const begun: RolloutRecord = {
+    ...createRolloutRecord(planned(), computeChange(planned(), nothing), nothing, SAMPLES),
+    ...(secrets && { secrets: fingerprintSecrets(planned(), secrets, derived(secrets)) }),
   };
   assert.ok(!JSON.stringify(begun).includes("hidden"));
   const noted = Object.entries({ Cluster: begun, Protection: begun.number }).map(([name, rollout]) => ({

@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
 import { describe, test } from "node:test";
-import { changeOf } from "../../../change/change";
+import { computeChange } from "../../../change/change";
 import type { Resource } from "../../../change/deployed";
-import { refusals } from "../../../change/refuse";
+import { checkDiff } from "../../../change/refuse";
 import { plan } from "../../../plan/plan";
 import { DerivedSecrets } from "../../../secrets/derive";
 import { found, refuses, RISK, SECRETS } from "../../support/changes";
@@ -187,7 +187,7 @@ describe("what it may not", () => {
   test("machines that exist, where OpenStack made them", () => {
     const standing = deployed(stateOf(plan(specOf(dualStack()))));
     const planned = plan(specOf(existing()));
-    const problems = refusals(planned, { mayDelete: [] }, SECRETS, standing, changeOf(planned, standing));
+    const problems = checkDiff(planned, { mayDelete: [] }, SECRETS, standing, computeChange(planned, standing));
     assert.deepEqual(
       problems.map(({ path }) => path),
       ["machines.source"],

@@ -1,12 +1,12 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import type * as pulumi from "@pulumi/pulumi";
-import { changeOf, NOTHING_MEANT } from "../../../change/change";
+import { computeChange, NOTHING_MEANT } from "../../../change/change";
 import type { Resource } from "../../../change/deployed";
-import { bundlesOf } from "../../../change/files";
+import { renderBundles } from "../../../change/files";
 import { withMigrationServers } from "../../../change/releases";
-import { begin } from "../../../change/rollout";
-import { words } from "../../../change/words";
+import { createRolloutRecord } from "../../../change/rollout";
+import { summarizeDiff } from "../../../change/words";
 import { inTurn } from "../../../components/turns";
 import { type Plan, plan } from "../../../plan/plan";
 import { withReleases } from "../../../tiers/app/release";
@@ -27,29 +27,29 @@ function told(release: string | undefined, changes: Raw = {}): Plan {
 
 test("a server is supplied when that very machine was brought that very release", () => {
   const standing = deployed(stateOf(told("one")));
-  assert.deepEqual(changeOf(told("one"), standing).supplied, APPS);
-  assert.deepEqual(changeOf(told("two"), standing).supplied, []);
-  assert.deepEqual(changeOf(told(undefined), standing).supplied, []);
+  assert.deepEqual(computeChange(told("one"), standing).supplied, APPS);
+  assert.deepEqual(computeChange(told("two"), standing).supplied, []);
+  assert.deepEqual(computeChange(told(undefined), standing).supplied, []);
   const grown = told("one", { appServers: { app: { perDatacenter: 2 } } });
-  assert.deepEqual(changeOf(grown, standing).supplied, APPS);
+  assert.deepEqual(computeChange(grown, standing).supplied, APPS);
 
   const repaired = { ...NOTHING_MEANT, mayRepair: ["dev-app-dc2-1"] };
-  assert.deepEqual(changeOf(told("one"), standing, repaired).supplied, ["app-dc3-1", "app-dc1-1"]);
+  assert.deepEqual(computeChange(told("one"), standing, repaired).supplied, ["app-dc3-1", "app-dc1-1"]);
   const replaced = { ...NOTHING_MEANT, mayReplace: ["app-dc3-1"] };
   const newer = told("one", { image: "debian-13" });
-  assert.deepEqual(changeOf(newer, standing, replaced).supplied, ["app-dc2-1", "app-dc1-1"]);
+  assert.deepEqual(computeChange(newer, standing, replaced).supplied, ["app-dc2-1", "app-dc1-1"]);
 });
 
 test("what did not arrive is brought again", () => {
   const cut = (all: Resource[]): Resource[] =>
     all.map((each) => (each.urn.endsWith("::app-dc1-1-release") ? { ...each, initErrors: ["no room"] } : each));
-  assert.deepEqual(changeOf(told("one"), deployed(cut(stateOf(told("one"))))).supplied, ["app-dc3-1", "app-dc2-1"]);
+  assert.deepEqual(computeChange(told("one"), deployed(cut(stateOf(told("one"))))).supplied, ["app-dc3-1", "app-dc2-1"]);
 });
 
 test("in words", () => {
   const lines = (before: string | undefined, now: string | undefined): string[] => {
     const standing = deployed(stateOf(told(before)));
-    return words(changeOf(told(now), standing), standing, bundlesOf(told(now), SAMPLES));
+    return summarizeDiff(computeChange(told(now), standing), standing, renderBundles(told(now), SAMPLES));
   };
   const runs = "app-dc1-1: release changed; its requests are answered before it runs that release";
   assert.equal(lines("one", "two")[0], `dc1  ${runs}`);
@@ -86,11 +86,11 @@ test("what a release needs once is done by one server before any other of its gr
           order.push(id);
           return { done: id as unknown as pulumi.Resource };
         };
-        const change = changeOf(now, standing);
+        const change = computeChange(now, standing);
         inTurn(now, change, [], { pause: (gate) => gate, balancer: made, database: made, store: made, app: made });
         assert.deepEqual(chosen, [order.find((id) => ids.some((each) => each.id === id))]);
         if (!lost && ids.some(({ id }) => id === former)) assert.deepEqual(chosen, [former]);
-        const noted = begin(now, change, standing, SAMPLES).steps.map(({ id }) => id);
+        const noted = createRolloutRecord(now, change, standing, SAMPLES).steps.map(({ id }) => id);
         assert.deepEqual(
           noted,
           order.filter((id) => noted.includes(id)),
@@ -106,8 +106,8 @@ test("what a release needs once is done by one server before any other of its gr
 test("how many releases stay comes to every server of the group, and stops none", () => {
   const standing = deployed(stateOf(told("one")));
   const now = told("one", { appServers: { app: { keepReleases: 9 } } });
-  const bundles = bundlesOf(now, SAMPLES);
+  const bundles = renderBundles(now, SAMPLES);
   for (const { id } of now.appServers) assert.match(bundles[id]!, /keep-releases .*\n9\n/);
-  const [first] = words(changeOf(now, standing, NOTHING_MEANT), standing, bundles);
+  const [first] = summarizeDiff(computeChange(now, standing, NOTHING_MEANT), standing, bundles);
   assert.equal(first, "dc1  app-dc1-1: keep-releases changed; nothing stops; releases beyond that number are deleted");
 });

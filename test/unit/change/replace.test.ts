@@ -2,8 +2,8 @@ import assert from "node:assert/strict";
 import { describe, test } from "node:test";
 import { type Cloud, UNASKED } from "../../../change/change";
 import type { Resource } from "../../../change/deployed";
-import { bundlesOf } from "../../../change/files";
-import { words } from "../../../change/words";
+import { renderBundles } from "../../../change/files";
+import { summarizeDiff } from "../../../change/words";
 import { fc } from "../../support/draws";
 import { ALL, ids, look, moved } from "../../support/replacements";
 import { dualStack, type Raw } from "../../support/specs";
@@ -76,14 +76,14 @@ describe("another image", () => {
 
   test("in words: who goes and why, and who stays as it is", () => {
     const { change, standing, planned } = look(dualStack({ image: NEWER, mayReplace: ["db-dc2", "app-dc1-1"] }));
-    assert.deepEqual(words(change, standing, bundlesOf(planned, SAMPLES)), [
+    assert.deepEqual(summarizeDiff(change, standing, renderBundles(planned, SAMPLES)), [
       `dc1  app-dc1-1: DELETED and made anew, image debian-12 (id-of-de) to ${NEWER}; its requests are answered before, and it runs the release that its group runs; one server at a time`,
       `dc2  db-dc2: DELETED and made anew, image debian-12 (id-of-de) to ${NEWER}; only while the others are synced, and copies all data from one of them; one server at a time`,
       "image: lb-dc3, lb-dc2, lb-dc1, db-dc3, db-dc1, app-dc3-1, app-dc2-1 run on another image than the file says, and stay so until `mayReplace` names them",
       "customers: one server after the other is away for a moment, the others serve",
     ]);
     const kept = look(dualStack({ database: { image: NEWER } }));
-    assert.deepEqual(words(kept.change, kept.standing, bundlesOf(kept.planned, SAMPLES)), [
+    assert.deepEqual(summarizeDiff(kept.change, kept.standing, renderBundles(kept.planned, SAMPLES)), [
       "image: db-dc3, db-dc2, db-dc1 run on another image than the file says, and stay so until `mayReplace` names them",
     ]);
   });
@@ -127,7 +127,7 @@ describe("while a server is lost, or was never finished", () => {
   test("in words: who is first, and what it is made of", () => {
     const told = (raw: Raw, state: (all: Resource[]) => Resource[]): string[] => {
       const { change, standing, planned } = look(raw, UNASKED, state);
-      return words(change, standing, bundlesOf(planned, SAMPLES));
+      return summarizeDiff(change, standing, renderBundles(planned, SAMPLES));
     };
     const lines = told(dualStack({ image: NEWER, mayReplace: ["lb-dc1"] }), unfinished("lb-dc3"));
     assert.ok(
@@ -157,7 +157,7 @@ describe("while a server is lost, or was never finished", () => {
 test("a line that has done its work is to be removed, in words", () => {
   const told = (now: Raw): string[] => {
     const { change, standing, planned } = look(now);
-    return words(change, standing, bundlesOf(planned, SAMPLES));
+    return summarizeDiff(change, standing, renderBundles(planned, SAMPLES));
   };
   assert.deepEqual(told(dualStack({ mayReplace: ["lb-dc1", "lb-dc2"] })), [
     "mayReplace: lb-dc2, lb-dc1 have what the file says; remove the line, or the next image of that name is brought there unasked",

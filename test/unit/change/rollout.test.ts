@@ -1,13 +1,13 @@
 import assert from "node:assert/strict";
 import { describe, test } from "node:test";
 import { afterOf } from "../../../change/after";
-import { changeOf } from "../../../change/change";
+import { computeChange } from "../../../change/change";
 import type { Pending, Resource } from "../../../change/deployed";
-import { bundlesOf, difference, patched } from "../../../change/files";
-import { begin, type Begun, shortened } from "../../../change/rollout";
+import { renderBundles, difference, patched } from "../../../change/files";
+import { createRolloutRecord, type RolloutRecord, compactRolloutRecord } from "../../../change/rollout";
 import type * as pulumi from "@pulumi/pulumi";
 import { inTurn } from "../../../components/turns";
-import { words } from "../../../change/words";
+import { summarizeDiff } from "../../../change/words";
 import { plan } from "../../../plan/plan";
 import { dualStack, existing, specOf } from "../../support/specs";
 import { stateOf, stateOfHosts } from "../../support/state";
@@ -18,7 +18,7 @@ const BUILT = plan(specOf(dualStack()));
 const CHANGED = plan(specOf(dualStack({ appServers: { app: { port: 9000 } } })));
 const HOSTS = plan(specOf(existing()));
 
-function noted(begun: Begun, ended: number): Resource[] {
+function noted(begun: RolloutRecord, ended: number): Resource[] {
   return Object.entries({ Cluster: begun, Protection: ended }).map(([name, rollout]) => ({
     urn: `urn:pulumi:dev::ha-cluster::x::${name}`,
     type: `ha-cluster:index:${name}`,
@@ -26,7 +26,7 @@ function noted(begun: Begun, ended: number): Resource[] {
   }));
 }
 
-const NOTHING: Begun = { number: 7, left: {}, steps: [], made: [] };
+const NOTHING: RolloutRecord = { number: 7, left: {}, steps: [], made: [] };
 
 describe("a run that did not come to its end", () => {
   for (const [who, planned, state] of [
@@ -34,14 +34,14 @@ describe("a run that did not come to its end", () => {
     ["hosts that somebody else built", HOSTS, stateOfHosts(HOSTS)],
   ] as const) {
     test(`has the next one push to everybody once more, ${who}, and then no more`, () => {
-      const ids = Object.keys(bundlesOf(planned, SAMPLES));
+      const ids = Object.keys(renderBundles(planned, SAMPLES));
       const cut = deployed([...state, ...noted(NOTHING, 6)]);
-      const change = changeOf(planned, cut);
+      const change = computeChange(planned, cut);
       const { adoption, ...others } = change.othersAfter;
       for (const after of [change.after, ...Object.values(others), ...(planned === HOSTS ? [adoption] : [])])
         assert.deepEqual(after, Object.fromEntries(ids.map((id) => [id, "rollout 7 was cut"])));
       assert.match(
-        words(change, cut, bundlesOf(planned, SAMPLES)).join("\n"),
+        summarizeDiff(change, cut, renderBundles(planned, SAMPLES)).join("\n"),
         /^rollout 7 was cut: everybody is pushed/,
       );
 
@@ -52,10 +52,10 @@ describe("a run that did not come to its end", () => {
         return each.type.startsWith("command:") ? { ...each, inputs: { ...each.inputs, create } } : each;
       });
       const through = deployed([...mended, ...noted({ ...NOTHING, number: 8 }, 8)]);
-      const next = changeOf(planned, through);
+      const next = computeChange(planned, through);
       assert.deepEqual([next.after, next.othersAfter], [change.after, change.othersAfter]);
       assert.deepEqual(
-        words(next, through, bundlesOf(planned, SAMPLES)).filter((line) => line.includes("rollout")),
+        summarizeDiff(next, through, renderBundles(planned, SAMPLES)).filter((line) => line.includes("rollout")),
         [],
       );
     });
@@ -63,7 +63,7 @@ describe("a run that did not come to its end", () => {
 
   test("has also the scripts pushed anew of a server that it left unfinished", () => {
     const state = stateOf(BUILT).filter(({ urn }) => !urn.endsWith("::app-dc1-1-config"));
-    const change = changeOf(BUILT, deployed([...state, ...noted(NOTHING, 6)]));
+    const change = computeChange(BUILT, deployed([...state, ...noted(NOTHING, 6)]));
     assert.deepEqual(
       change.unfinished.map(({ planned: { id } }) => id),
       ["app-dc1-1"],
@@ -76,7 +76,7 @@ describe("a run that did not come to its end", () => {
     const now = plan(specOf(dualStack({ ssh: { allowedFrom: ["203.0.113.0/24"] } })));
     const told = (ended: number): string => {
       const standing = deployed([...stateOf(BUILT), ...noted(NOTHING, ended)]);
-      return words(changeOf(now, standing), standing, bundlesOf(now, SAMPLES)).at(-1)!;
+      return summarizeDiff(computeChange(now, standing), standing, renderBundles(now, SAMPLES)).at(-1)!;
     };
     assert.equal(told(7), "customers: nothing");
     assert.equal(told(6), "customers: nothing, unless a server is found with other files");
@@ -91,16 +91,16 @@ describe("a run that did not come to its end", () => {
   test("may have brought what it had got to, and nothing that waits for that", () => {
     const standing = deployed([...stateOf(BUILT), ...noted(NOTHING, 7)]);
     assert.deepEqual(standing.rollout, { number: 7, ended: true, brings: {} });
-    const begun = begin(CHANGED, changeOf(CHANGED, standing), standing, SAMPLES);
+    const begun = createRolloutRecord(CHANGED, computeChange(CHANGED, standing), standing, SAMPLES);
     assert.equal(begun.number, 8);
     const first = begun.steps[0]!;
     const { rollout } = deployed([...stateOf(BUILT), ...noted(begun, 7)]);
     assert.deepEqual(rollout, { number: 8, ended: false, brings: { [first.id]: [first.text] } });
-    assert.deepEqual(first.between, changeOf(CHANGED, standing).moves[first.id]!.words);
+    assert.deepEqual(first.between, computeChange(CHANGED, standing).moves[first.id]!.words);
   });
 
   test("is noted by what differs alone, and read as if all of it were", () => {
-    const [before, after] = [BUILT, CHANGED].map((planned) => Object.values(bundlesOf(planned, SAMPLES)));
+    const [before, after] = [BUILT, CHANGED].map((planned) => Object.values(renderBundles(planned, SAMPLES)));
     for (const old of before!) {
       for (const text of after!) {
         const changes = difference(old, text);
@@ -109,18 +109,18 @@ describe("a run that did not come to its end", () => {
       }
     }
     const standing = deployed([...stateOf(BUILT), ...noted(NOTHING, 7)]);
-    const begun = begin(CHANGED, changeOf(CHANGED, standing), standing, SAMPLES);
-    const short = shortened(begun, standing);
+    const begun = createRolloutRecord(CHANGED, computeChange(CHANGED, standing), standing, SAMPLES);
+    const short = compactRolloutRecord(begun, standing);
     assert.ok(JSON.stringify(short).length < JSON.stringify(begun).length / 3);
     for (const state of [stateOf(BUILT), stateOf(CHANGED)]) {
-      const read = (rollout: Begun): unknown => deployed([...state, ...noted(rollout, 7)]).rollout;
+      const read = (rollout: RolloutRecord): unknown => deployed([...state, ...noted(rollout, 7)]).rollout;
       assert.deepEqual(read(short), read(begun));
     }
   });
 
   test("that went back has its last pushes in doubt as well, also where they carry what the state has", () => {
     const built = stateOf(BUILT);
-    const move = changeOf(CHANGED, deployed(built)).moves["app-dc1-1"]!;
+    const move = computeChange(CHANGED, deployed(built)).moves["app-dc1-1"]!;
     const between = built
       .filter(({ urn }) => urn.endsWith("::app-dc1-1-config"))
       .map((each) => ({
@@ -129,10 +129,10 @@ describe("a run that did not come to its end", () => {
         inputs: { create: `push # ${move.words}`, stdin: "between" },
       }));
     const half = deployed([...built, ...between, ...noted(NOTHING, 6)]);
-    const change = changeOf(BUILT, half);
-    const { steps, ...begun } = begin(BUILT, change, half, SAMPLES);
+    const change = computeChange(BUILT, half);
+    const { steps, ...begun } = createRolloutRecord(BUILT, change, half, SAMPLES);
     const last = steps.filter(({ id, between: words }) => id === "app-dc1-1" && words === undefined);
-    const [text] = [bundlesOf(BUILT, SAMPLES)["app-dc1-1"]!];
+    const [text] = [renderBundles(BUILT, SAMPLES)["app-dc1-1"]!];
     assert.deepEqual(
       last.map((step) => [step.text, step.after]),
       [[text, change.after["app-dc1-1"]]],
@@ -154,14 +154,14 @@ describe("a run that did not come to its end", () => {
       ];
       const standing = deployed(state);
       const now = plan(specOf(dualStack({ nameservers: ["203.0.113.9"] })));
-      const change = changeOf(now, standing);
+      const change = computeChange(now, standing);
       const order: string[] = [];
       const made = (node: { id: string }): { done: pulumi.Resource } => {
         order.push(node.id);
         return { done: node.id as unknown as pulumi.Resource };
       };
       inTurn(now, change, [], { pause: (gate) => gate, balancer: made, database: made, store: made, app: made });
-      const { steps, made: newcomers } = begin(now, change, standing, SAMPLES);
+      const { steps, made: newcomers } = createRolloutRecord(now, change, standing, SAMPLES);
       assert.deepEqual(
         steps.map(({ id }) => id),
         order.filter((id) => !newcomers.includes(id)),
@@ -171,14 +171,14 @@ describe("a run that did not come to its end", () => {
 
   test("is forgotten when one has come to its end", () => {
     const standing = deployed([...stateOf(BUILT), ...noted({ ...NOTHING, left: { "lb-dc1": ["one"] } }, 7)]);
-    assert.deepEqual(begin(BUILT, changeOf(BUILT, standing), standing, SAMPLES).left, {});
+    assert.deepEqual(createRolloutRecord(BUILT, computeChange(BUILT, standing), standing, SAMPLES).left, {});
   });
 
   test("that is cut again at the same place notes nothing twice", () => {
     let state = [...stateOf(BUILT), ...noted(NOTHING, 7)];
     const sizes = [1, 2, 3].map(() => {
       const standing = deployed(state);
-      const begun = begin(CHANGED, changeOf(CHANGED, standing), standing, SAMPLES);
+      const begun = createRolloutRecord(CHANGED, computeChange(CHANGED, standing), standing, SAMPLES);
       state = [...stateOf(BUILT), ...noted(begun, 7)];
       return Object.values(deployed(state).rollout.brings).flat().length;
     });
@@ -187,8 +187,8 @@ describe("a run that did not come to its end", () => {
 
   test("leaves what runs before it left, but on those that were pushed to since", () => {
     const left = { "lb-dc1": ["one"], "lb-dc2": ["two"], "db-dc1": ["three"] };
-    const bundles = bundlesOf(BUILT, SAMPLES);
-    const steps: Begun["steps"] = [
+    const bundles = renderBundles(BUILT, SAMPLES);
+    const steps: RolloutRecord["steps"] = [
       { id: "lb-dc2", chain: [1, "load-balancer"], text: bundles["lb-dc2"]! },
       { id: "lb-dc1", chain: [1, "load-balancer"], text: "four" },
       { id: "lb-dc3", chain: [1, "load-balancer"], text: "five" },
@@ -213,7 +213,7 @@ describe("a run that did not come to its end", () => {
     assert.deepEqual(rollout, {
       number: 0,
       ended: false,
-      brings: { "lb-dc1": [bundlesOf(BUILT, SAMPLES)["lb-dc1"]] },
+      brings: { "lb-dc1": [renderBundles(BUILT, SAMPLES)["lb-dc1"]] },
     });
   });
 });

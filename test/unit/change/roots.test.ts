@@ -3,9 +3,9 @@ import { createDecipheriv, pbkdf2Sync, randomBytes } from "node:crypto";
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { describe, test } from "node:test";
-import { NOTHING_MEANT, changeOf } from "../../../change/change";
-import { refusals } from "../../../change/refuse";
-import { rooted, rootSecret } from "../../../change/roots";
+import { NOTHING_MEANT, computeChange } from "../../../change/change";
+import { checkDiff } from "../../../change/refuse";
+import { withSecretVersions, rootSecret } from "../../../change/roots";
 import { DerivedSecrets } from "../../../secrets/derive";
 import { LAB_PASSPHRASE, ROOT } from "../../../operate/lab/places";
 import { plan } from "../../../plan/plan";
@@ -29,7 +29,7 @@ function rootOfDev(): string {
 describe("the root secret of a new cluster", () => {
   const [made, theirs] = [plan(specOf(dualStack())), plan(specOf(existing()))];
   const refused = (root: string, planned = made, standing = deployed([])): string[] =>
-    refusals(planned, NOTHING_MEANT, { root, certificateKeys: {} }, standing, changeOf(planned, standing)).map(
+    checkDiff(planned, NOTHING_MEANT, { root, certificateKeys: {} }, standing, computeChange(planned, standing)).map(
       ({ path, cause }) => `${path} ${cause}`,
     );
   const PHRASES = [
@@ -90,8 +90,8 @@ test("no turnover to a weak root secret begins; one that servers may have is gon
   const secrets = { root: "correct horse battery staple acme", formerRoot: "the first", certificateKeys: {} };
   const { publicKey } = new DerivedSecrets(secrets.formerRoot).clientKey();
   const standing = { ...deployed(stateOf(made)), publicKey };
-  const next = rooted(made, secrets, standing);
-  const change = changeOf(next, standing);
+  const next = withSecretVersions(made, secrets, standing);
+  const change = computeChange(next, standing);
   assert.match(rootSecret(next, secrets, standing, change)[0]!.cause, /is made of words/);
   const cut = { ...standing, rollout: { ...standing.rollout, versions: change.versions } };
   assert.deepEqual(rootSecret(next, secrets, cut, change), []);

@@ -1,13 +1,13 @@
 import assert from "node:assert/strict";
 import { describe, test } from "node:test";
-import { changeOf, NOTHING_MEANT, UNASKED } from "../../../change/change";
+import { computeChange, NOTHING_MEANT, UNASKED } from "../../../change/change";
 import type { Resource } from "../../../change/deployed";
 import { checkPasswordRotation } from "../../../change/checks/secrets";
-import { bundlesOf } from "../../../change/files";
-import { refusals } from "../../../change/refuse";
-import { begin, type Begun } from "../../../change/rollout";
+import { renderBundles } from "../../../change/files";
+import { checkDiff } from "../../../change/refuse";
+import { createRolloutRecord, type RolloutRecord } from "../../../change/rollout";
 import { toldOfPasswords } from "../../../change/way";
-import { words } from "../../../change/words";
+import { summarizeDiff } from "../../../change/words";
 import { plan } from "../../../plan/plan";
 import type { Version } from "../../../plan/versions";
 import { SECRETS } from "../../support/changes";
@@ -21,14 +21,14 @@ const BUILT = plan(specOf(dualStack()));
 const MACHINES = stateOf(BUILT);
 const withPassword = (databasePassword: number) => plan(specOf(dualStack({ secretVersions: { databasePassword } })));
 
-const noted = (begun: Begun, ended: number): Resource[] =>
+const noted = (begun: RolloutRecord, ended: number): Resource[] =>
   Object.entries({ Cluster: begun, Protection: ended }).map(([name, rollout]) => ({
     urn: `urn:pulumi:dev::ha-cluster::x::${name}`,
     type: `ha-cluster:index:${name}`,
     outputs: { rollout },
   }));
 
-const NOTHING: Begun = { number: 1, left: {}, steps: [], made: [] };
+const NOTHING: RolloutRecord = { number: 1, left: {}, steps: [], made: [] };
 
 /** Databases and applications, and what the state knows of them. */
 class World {
@@ -51,9 +51,9 @@ class World {
   up(version: number, steps: number, known: boolean): void {
     const now = withPassword(version);
     const standing = this.standing();
-    const change = changeOf(now, standing);
-    if (refusals(now, { mayDelete: [] }, SECRETS, standing, change).length > 0) return;
-    this.begun = begin(now, change, standing, SAMPLES);
+    const change = computeChange(now, standing);
+    if (checkDiff(now, { mayDelete: [] }, SECRETS, standing, change).length > 0) return;
+    this.begun = createRolloutRecord(now, change, standing, SAMPLES);
     const { password } = change;
     const tell = (step: "database-passwords" | "database-password", accepted: Version[]): void => {
       if (password!.words[step] === this.said[step]) throw new Error(`Pulumi would not run ${step}`);
@@ -116,7 +116,7 @@ describe("another version of the databases' password", () => {
     const refused = (wanted: number): string[] => {
       const now = withPassword(wanted);
       const standing = cutAt([1, 2]);
-      return refusals(now, { mayDelete: [] }, SECRETS, standing, changeOf(now, standing)).map(({ path }) => path);
+      return checkDiff(now, { mayDelete: [] }, SECRETS, standing, computeChange(now, standing)).map(({ path }) => path);
     };
     assert.deepEqual([1, 2, 3].map(refused), [[], [], ["secretVersions.databasePassword"]]);
   });
@@ -124,7 +124,7 @@ describe("another version of the databases' password", () => {
   test("is told to a database that is there, by way of a load balancer that is", () => {
     const [now, standing] = [withPassword(2), deployed(MACHINES)];
     const told = (mayRepair: string[], off: string[]): (string | undefined)[] => {
-      const found = toldOfPasswords(changeOf(now, standing, { ...NOTHING_MEANT, mayRepair }, { ...UNASKED, off }));
+      const found = toldOfPasswords(computeChange(now, standing, { ...NOTHING_MEANT, mayRepair }, { ...UNASKED, off }));
       return [found?.database.id, found?.way.id];
     };
     assert.deepEqual(told([], []), ["db-dc3", "lb-dc3"]);
@@ -136,7 +136,7 @@ describe("another version of the databases' password", () => {
     const cables = MACHINES.filter(({ urn }) => !/Port::lb-.*-external$/.test(urn));
     const refused = (version: number, resources: Resource[], off: string[] = []): string[] =>
       checkPasswordRotation(
-        changeOf(withPassword(version), deployed(resources), NOTHING_MEANT, { ...UNASKED, off }),
+        computeChange(withPassword(version), deployed(resources), NOTHING_MEANT, { ...UNASKED, off }),
       ).map(({ path }) => path);
     const why = ["secretVersions.databasePassword"];
     assert.deepEqual(
@@ -156,14 +156,14 @@ describe("another version of the databases' password", () => {
       ...built,
       appServers: built.appServers.map((node) => ({ ...node, readsPasswordFile: true as const })),
     };
-    const lines = words(changeOf(now, standing), standing, bundlesOf(BUILT, SAMPLES));
+    const lines = summarizeDiff(computeChange(now, standing), standing, renderBundles(BUILT, SAMPLES));
     assert.match(lines[0]!, /the application reads it from its file$/);
     assert.equal(lines.at(-1), "customers: nothing");
   });
 
   test("is told before", () => {
     const [now, standing] = [withPassword(2), deployed(MACHINES)];
-    const lines = words(changeOf(now, standing), standing, bundlesOf(BUILT, SAMPLES));
+    const lines = summarizeDiff(computeChange(now, standing), standing, renderBundles(BUILT, SAMPLES));
     assert.deepEqual(lines, [
       "dc1  app-dc1-1: is told another password of the databases; the application restarts",
       "dc2  app-dc2-1: is told another password of the databases; the application restarts",
@@ -172,7 +172,7 @@ describe("another version of the databases' password", () => {
       "customers: one server after the other is away for a moment, the others serve",
     ]);
     const first = deployed([]);
-    assert.equal(changeOf(now, first).password, undefined);
+    assert.equal(computeChange(now, first).password, undefined);
   });
 });
 
@@ -180,13 +180,13 @@ describe("another version of the VRRP password", () => {
   const refused = (raw: Raw, beside: Raw = {}): string[] => {
     const before = plan(specOf(raw));
     const now = plan(specOf({ ...raw, ...beside, secretVersions: { vrrpPassword: 2 } }));
-    const made = Object.entries(bundlesOf(before, SAMPLES)).map(([id, stdin]) => ({
+    const made = Object.entries(renderBundles(before, SAMPLES)).map(([id, stdin]) => ({
       urn: `urn:pulumi:dev::ha-cluster::x$command:remote:Command::${id}-config`,
       type: "command:remote:Command",
       inputs: { stdin },
     }));
     const standing = deployed(before.source === "existing" ? made : stateOf(before));
-    return refusals(now, { mayDelete: [] }, SECRETS, standing, changeOf(now, standing)).map(({ path }) => path);
+    return checkDiff(now, { mayDelete: [] }, SECRETS, standing, computeChange(now, standing)).map(({ path }) => path);
   };
 
   test("is refused where every instance has it", () => {
@@ -206,7 +206,7 @@ describe("another version of the VRRP password", () => {
   test("is told before", () => {
     const now = plan(specOf(dualStack({ secretVersions: { vrrpPassword: 2 } })));
     const standing = deployed(MACHINES);
-    const [first] = words(changeOf(now, standing), standing, bundlesOf(BUILT, SAMPLES));
+    const [first] = summarizeDiff(computeChange(now, standing), standing, renderBundles(BUILT, SAMPLES));
     assert.equal(
       first,
       "dc1  lb-dc1: gets another VRRP password; if it is active it hands the VIPs over first, and drains",

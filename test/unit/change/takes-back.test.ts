@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { describe, test } from "node:test";
-import { noteOf, signatures } from "../../../change/author";
+import { noteOf, configAuthors } from "../../../change/author";
 import { checkOverwrite } from "../../../change/takesBack";
 import type { Author } from "../../../change/deployed";
 
@@ -85,7 +85,7 @@ describe("a state that knows nothing of what was pushed last", () => {
 
 test("who has made a server's files stays, until somebody changes them", () => {
   const before = { bundles: { a: "1", b: "1", c: "1" }, signed: { a: "bob@admin2" } };
-  assert.deepEqual(signatures({ a: "1", b: "1", c: "2", d: "1" }, before, { ...ANN, who: "ann o'k@admin1" }), {
+  assert.deepEqual(configAuthors({ a: "1", b: "1", c: "2", d: "1" }, before, { ...ANN, who: "ann o'k@admin1" }), {
     a: "bob@admin2",
     c: "ann_o_k@admin1:1a2b3c4d5e+",
     d: "ann_o_k@admin1:1a2b3c4d5e+",

@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
 import { describe, test } from "node:test";
-import { changeOf, NOTHING_MEANT } from "../../../change/change";
-import { bundlesOf } from "../../../change/files";
-import { refusals } from "../../../change/refuse";
+import { computeChange, NOTHING_MEANT } from "../../../change/change";
+import { renderBundles } from "../../../change/files";
+import { checkDiff } from "../../../change/refuse";
 import { Encrypted } from "../../../base/encrypted";
 import { plan } from "../../../plan/plan";
 import { refuses, SECRETS } from "../../support/changes";
@@ -130,14 +130,14 @@ describe("what both sides have to agree on", () => {
   ] as const) {
     test(`on hosts that somebody else built, ${title}: ${refused ? "refused" : "goes"}`, () => {
       const built = plan(specOf(existing()));
-      const state = Object.entries(bundlesOf(built, SAMPLES)).map(([id, stdin]) => ({
+      const state = Object.entries(renderBundles(built, SAMPLES)).map(([id, stdin]) => ({
         urn: `urn:pulumi:dev::ha-cluster::x$command:remote:Command::${id}-config`,
         type: "command:remote:Command",
         inputs: { stdin: release(stdin) },
       }));
       const planned = plan(specOf(existing("debian-12", { vrrp: { routerIds, transport: "multicast" } })));
       const standing = deployed(state);
-      const problems = refusals(planned, NOTHING_MEANT, SECRETS, standing, changeOf(planned, standing));
+      const problems = checkDiff(planned, NOTHING_MEANT, SECRETS, standing, computeChange(planned, standing));
       assert.deepEqual(
         problems.map(({ path, mend }) => [path, mend]),
         refused

@@ -1,10 +1,10 @@
 import assert from "node:assert/strict";
 import { describe, test } from "node:test";
-import { changeOf } from "../../../change/change";
+import { computeChange } from "../../../change/change";
 import type { Resource } from "../../../change/deployed";
-import { standingOf } from "../../../change/standing";
-import { bundlesOf, changedFiles } from "../../../change/files";
-import { words } from "../../../change/words";
+import { deployedLayout } from "../../../change/standing";
+import { renderBundles, changedFiles } from "../../../change/files";
+import { summarizeDiff } from "../../../change/words";
 import { validate } from "../../../config/validate";
 import { plan } from "../../../plan/plan";
 import { dualStack, ipv4Only, type Raw, specOf } from "../../support/specs";
@@ -16,8 +16,8 @@ const RISK = { acceptedBy: "J. Doe", on: "2026-11-22" };
 
 function told(now: Raw, before: Raw = dualStack(), state: (all: Resource[]) => Resource[] = (all) => all): string[] {
   const standing = deployed(state(stateOf(plan(specOf(before)))));
-  const planned = plan(validate(now, "dev", standingOf(standing)).spec!);
-  return words(changeOf(planned, standing), standing, bundlesOf(planned, SAMPLES));
+  const planned = plan(validate(now, "dev", deployedLayout(standing)).spec!);
+  return summarizeDiff(computeChange(planned, standing), standing, renderBundles(planned, SAMPLES));
 }
 
 describe("what a change does, in words", () => {
@@ -104,12 +104,12 @@ describe("what a change does, in words", () => {
     const pushed = (all: Resource[]): Resource[] => {
       const before = plan(specOf(dualStack()));
       const planned = plan(specOf(dualStack({ database: { port: 3307 } })));
-      const moves = changeOf(planned, deployed(all)).moves;
+      const moves = computeChange(planned, deployed(all)).moves;
       assert.deepEqual(Object.keys(moves).length, before.loadBalancers.length + before.appServers.length);
       const urn = all
         .find((each) => each.urn.endsWith("::lb-dc3-config"))!
         .urn.replace("lb-dc3-config", "lb-dc3-between");
-      const stdin = bundlesOf(before, SAMPLES)["lb-dc3"]!;
+      const stdin = renderBundles(before, SAMPLES)["lb-dc3"]!;
       return [
         ...all,
         { urn, type: "command:remote:Command", inputs: { create: `push # ${moves["lb-dc3"]!.words}`, stdin } },
@@ -186,7 +186,7 @@ describe("farewells", () => {
   ];
   const farewells = (now: Raw, state: (all: Resource[]) => Resource[] = (all) => all): Record<string, string> => {
     const standing = deployed(state(stateOf(plan(specOf(dualStack())))));
-    return changeOf(plan(specOf(now)), standing).farewells;
+    return computeChange(plan(specOf(now)), standing).farewells;
   };
 
   test("are said before a stop, and by nobody else", () => {
@@ -209,9 +209,9 @@ describe("farewells", () => {
     const two = plan(specOf(dualStack({ datacenters: { dc1: {}, dc3: { slot: 3 } }, quorumRisk: RISK })));
     const pushed = (id: string, inputs: object) => (each: Resource) =>
       each.urn.endsWith(`::${id}-config`) ? { ...each, inputs: { ...each.inputs, ...inputs } } : each;
-    const forgets = (id: string) => pushed(id, { stdin: bundlesOf(two, SAMPLES)[id] });
+    const forgets = (id: string) => pushed(id, { stdin: renderBundles(two, SAMPLES)[id] });
     const next = (state: Resource[]): unknown[] => {
-      const { forgotten, farewells } = changeOf(two, deployed(state));
+      const { forgotten, farewells } = computeChange(two, deployed(state));
       return [forgotten, farewells["db-dc2"]];
     };
     const built = stateOf(plan(specOf(dualStack())));

@@ -1,9 +1,9 @@
 import assert from "node:assert/strict";
 import { describe, test } from "node:test";
 import type { Change } from "../../../change/change";
-import { bundlesOf } from "../../../change/files";
+import { renderBundles } from "../../../change/files";
 import type { ZoneCapacity } from "../../../change/route";
-import { words } from "../../../change/words";
+import { summarizeDiff } from "../../../change/words";
 import { fc } from "../../support/draws";
 import { ALL, ids, look, moved } from "../../support/replacements";
 import { SAMPLES } from "../../support/samples";
@@ -65,7 +65,7 @@ describe("another zone", () => {
     assert.deepEqual(ids(change).slice(0, 6), ["lb-dc3", "lb-dc2", "lb-dc1", "db-dc3", "db-dc2", "db-dc1"]);
     assert.deepEqual(change.route.unasked, []);
     assert.ok(
-      words(change, standing, bundlesOf(planned, SAMPLES)).includes(
+      summarizeDiff(change, standing, renderBundles(planned, SAMPLES)).includes(
         "zones: lb-dc3 to dc4, then lb-dc2 to dc3, then lb-dc1 to dc2, then db-dc3 to dc4, then db-dc2 to dc3, then db-dc1 to dc2",
       ),
     );
@@ -97,7 +97,7 @@ describe("another zone", () => {
     const { change, problems, planned, standing } = exchange({});
     assert.deepEqual(problems, []);
     assert.equal(change.route.unasked.length, 2);
-    const lines = words(change, standing, bundlesOf(planned, SAMPLES));
+    const lines = summarizeDiff(change, standing, renderBundles(planned, SAMPLES));
     assert.ok(lines.some((line) => /^zones: whether dc1 has room is asked by `pulumi up` itself, before/.test(line)));
     const next = exchange({ "load-balancer dc1": false, "database dc1": true }).change.route.unasked;
     assert.deepEqual(

@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { createServer, type Server } from "node:http";
 import type { AddressInfo } from "node:net";
 import { after, before, beforeEach, describe, test } from "node:test";
-import { changeOf } from "../../../change/change";
+import { computeChange } from "../../../change/change";
 import type { Resource } from "../../../change/deployed";
 import { addPortAddresses } from "../../../components/machines/addresses";
 import type { Problem } from "../../../config/problems";
@@ -109,7 +109,7 @@ async function asked(now: Raw, state = (all: Resource[]) => all): Promise<{ prob
   };
   const standing = deployed(state(stateOf(plan(specOf(dualStack())))));
   const planned = plan(specOf(now));
-  return { problems: await addPortAddresses(planned, changeOf(planned, standing), open), opened };
+  return { problems: await addPortAddresses(planned, computeChange(planned, standing), open), opened };
 }
 
 describe("the ports of load balancers that move", () => {

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { before, test } from "node:test";
 import * as pulumi from "@pulumi/pulumi";
-import { type Change, changeOf } from "../../../change/change";
+import { type Change, computeChange } from "../../../change/change";
 import type { Resource } from "../../../change/deployed";
 import { readNodeFiles } from "../../../node/files";
 import { plan } from "../../../plan/plan";
@@ -41,7 +41,7 @@ function change(finished: boolean, adopted: boolean): { change: Change; planned:
   const spec = specOf(dualStack({ image: NEWER, mayReplace: ["app-dc1-1"], database: { flavor } }));
   const intent = { mayDelete: [], mayReplace: spec.mayReplace, mayRepair: ["dev-lb-dc1"] };
   const planned = plan(spec);
-  return { change: changeOf(planned, standing, intent, CLOUD), planned };
+  return { change: computeChange(planned, standing, intent, CLOUD), planned };
 }
 
 async function build(finished: boolean, { adopted = false } = {}): Promise<void> {

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { before, describe, test } from "node:test";
 import * as pulumi from "@pulumi/pulumi";
-import { changeOf } from "../../../change/change";
+import { computeChange } from "../../../change/change";
 import { readNodeFiles } from "../../../node/files";
 import { plan } from "../../../plan/plan";
 import { type Release, withReleases } from "../../../tiers/app/release";
@@ -64,7 +64,7 @@ describe("resource graph of applications on hosts that somebody else built", () 
       new Cluster("cluster", {
         plan: planned,
         nodeFiles: readNodeFiles(),
-        change: changeOf(planned, deployed(stateOfHosts(stack("web1", "web2")))),
+        change: computeChange(planned, deployed(stateOfHosts(stack("web1", "web2")))),
         begun: { number: 1, left: {}, steps: [], made: [] },
         releases: { app },
         mayDestroy: false,

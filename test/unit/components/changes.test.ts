@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { before, describe, test } from "node:test";
 import * as pulumi from "@pulumi/pulumi";
-import { changeOf } from "../../../change/change";
+import { computeChange } from "../../../change/change";
 import { readNodeFiles } from "../../../node/files";
 import { plan } from "../../../plan/plan";
 import { fingerprint } from "../../../secrets/openssh";
@@ -46,7 +46,7 @@ describe("another user and another port of the applications, in one run", () => 
         plan: planned,
         secrets: { root: "a root secret of the tests, 32 long", certificateKeys: { www: "key" } },
         nodeFiles: readNodeFiles(),
-        change: changeOf(planned, standing),
+        change: computeChange(planned, standing),
         begun: { number: 1, left: {}, steps: [], made: [] },
         mayDestroy: false,
       });

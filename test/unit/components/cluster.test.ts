@@ -2,8 +2,8 @@ import assert from "node:assert/strict";
 import { basename } from "node:path";
 import { before, describe, test } from "node:test";
 import * as pulumi from "@pulumi/pulumi";
-import { changeOf } from "../../../change/change";
-import { bundlesOf } from "../../../change/files";
+import { computeChange } from "../../../change/change";
+import { renderBundles } from "../../../change/files";
 import { readNodeFiles } from "../../../node/files";
 import { sendersOf } from "../../../plan/firewall";
 import { plan } from "../../../plan/plan";
@@ -52,7 +52,7 @@ describe("resource graph of a dual-stack cluster", () => {
         plan: planned,
         secrets: { root: ROOT_SECRET, certificateKeys: { www: CERTIFICATE_KEY } },
         nodeFiles: readNodeFiles(),
-        change: changeOf(planned, deployed([])),
+        change: computeChange(planned, deployed([])),
         begun: { number: 1, left: {}, steps: [], made: [] },
         mayDestroy: false,
       });
@@ -127,7 +127,7 @@ describe("resource graph of a dual-stack cluster", () => {
       { backup: BACKUP },
     ].flatMap((keys) => {
       const planned = plan(specOf(dualStack(keys)));
-      return Object.values(bundlesOf(planned, samples)).map((text) => abridged(text, scripts));
+      return Object.values(renderBundles(planned, samples)).map((text) => abridged(text, scripts));
     });
     const names = [...pushed.map(({ inputs }) => String(inputs.stdin)), ...elsewhere].flatMap((text) =>
       [...text.matchAll(/^==> \S+ 0644 root:root (\S+)$/gm)].map(([, name]) => name!),

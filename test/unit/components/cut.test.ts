@@ -2,10 +2,10 @@ import assert from "node:assert/strict";
 import { basename } from "node:path";
 import { before, describe, test } from "node:test";
 import * as pulumi from "@pulumi/pulumi";
-import { changeOf } from "../../../change/change";
+import { computeChange } from "../../../change/change";
 import { COMMAND, nameOf } from "../../../change/commands";
 import type { Resource } from "../../../change/deployed";
-import { begin, type Begun } from "../../../change/rollout";
+import { createRolloutRecord, type RolloutRecord } from "../../../change/rollout";
 import { readNodeFiles } from "../../../node/files";
 import { plan, type Plan } from "../../../plan/plan";
 import { SCRIPTS } from "../../../base/file";
@@ -35,7 +35,7 @@ const COPY = "command:remote:CopyToRemote";
 async function run(planned: Plan, state: Resource[]): Promise<Resource[]> {
   const standing = deployed(state);
   const nodeFiles = readNodeFiles();
-  const change = changeOf(planned, standing);
+  const change = computeChange(planned, standing);
   const { Cluster } = await import("../../../components/cluster");
   seen.length = 0;
   await pulumi.runtime.runInPulumiStack(() => {
@@ -43,7 +43,7 @@ async function run(planned: Plan, state: Resource[]): Promise<Resource[]> {
       plan: planned,
       nodeFiles,
       change,
-      begun: begin(planned, change, standing, nodeFiles.samples),
+      begun: createRolloutRecord(planned, change, standing, nodeFiles.samples),
       mayDestroy: false,
       secrets: ALL_SECRETS,
     });
@@ -54,7 +54,7 @@ async function run(planned: Plan, state: Resource[]): Promise<Resource[]> {
 }
 
 function noted(number: number, ended: number): Resource[] {
-  const begun: Begun = { number, left: {}, steps: [], made: [] };
+  const begun: RolloutRecord = { number, left: {}, steps: [], made: [] };
   return Object.entries({ Cluster: begun, Protection: ended }).map(([name, rollout]) => ({
     urn: `urn:pulumi:dev::ha-cluster::x::${name}`,
     type: `ha-cluster:index:${name}`,

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { before, describe, test } from "node:test";
 import * as pulumi from "@pulumi/pulumi";
-import { changeOf } from "../../../change/change";
+import { computeChange } from "../../../change/change";
 import { readNodeFiles } from "../../../node/files";
 import { plan } from "../../../plan/plan";
 import { ALL_SECRETS } from "../../support/changes";
@@ -31,7 +31,7 @@ describe("resource graph on load balancers that somebody else built", () => {
       new Cluster("cluster", {
         plan: planned,
         nodeFiles: readNodeFiles(),
-        change: changeOf(planned, deployed([])),
+        change: computeChange(planned, deployed([])),
         begun: { number: 1, left: {}, steps: [], made: [] },
         mayDestroy: false,
         secrets: ALL_SECRETS,

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { changeOf } from "../../../change/change";
+import { computeChange } from "../../../change/change";
 import { deployed } from "../../../change/read";
 import { watchServerFailures } from "../../../components/machines/failures";
 import type { Problem } from "../../../config/problems";
@@ -23,7 +23,7 @@ test("Nova is asked on after a bad answer, tells of a server once, and is left a
     return status === 200 ? Promise.resolve({ servers }) : Promise.reject(new CloudHttpError(status!, "failed"));
   };
   const told: Problem[] = [];
-  const change = changeOf(plan(specOf(dualStack())), deployed([]));
+  const change = computeChange(plan(specOf(dualStack())), deployed([]));
   await watchServerFailures(
     change,
     () => Promise.resolve({ read } as unknown as CloudSession),

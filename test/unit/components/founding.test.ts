@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { before, test } from "node:test";
 import * as pulumi from "@pulumi/pulumi";
-import { changeOf } from "../../../change/change";
+import { computeChange } from "../../../change/change";
 import { readNodeFiles } from "../../../node/files";
 import { plan } from "../../../plan/plan";
 import { ipv4Only, specOf } from "../../support/specs";
@@ -30,7 +30,7 @@ before(async () => {
       plan: planned,
       secrets: { root: "a root secret of the tests, 32 long", certificateKeys: { www: "key" } },
       nodeFiles: readNodeFiles(),
-      change: { ...changeOf(planned, deployed([])), founded: true, foundedGroups: ["app"] },
+      change: { ...computeChange(planned, deployed([])), founded: true, foundedGroups: ["app"] },
       begun: { number: 1, left: {}, steps: [], made: [] },
       mayDestroy: false,
     });

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { before, describe, test } from "node:test";
 import * as pulumi from "@pulumi/pulumi";
-import { changeOf } from "../../../change/change";
+import { computeChange } from "../../../change/change";
 import { planHealthTransition } from "../../../change/healthTransition";
 import { deployed } from "../../../change/read";
 import { readNodeFiles } from "../../../node/files";
@@ -91,7 +91,7 @@ describe("resource graph of a transition", () => {
         new Cluster(name, {
           plan: planned,
           nodeFiles: readNodeFiles(),
-          change: changeOf(planned, deployed(state)),
+          change: computeChange(planned, deployed(state)),
           begun: { number: 2, left: {}, steps: [], made: [] },
           mayDestroy: false,
           secrets: ALL_SECRETS,

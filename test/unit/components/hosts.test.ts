@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { bundlesOf } from "../../../change/files";
-import { objectionsOf, type Said } from "../../../components/machines/hosts";
+import { renderBundles } from "../../../change/files";
+import { checkExistingHosts, type Said } from "../../../components/machines/hosts";
 import { splitConfigLines } from "../../../preflight/takeover/hostConfig";
 import { plan } from "../../../plan/plan";
 import { ALL_SECRETS } from "../../support/changes";
@@ -12,13 +12,13 @@ import { deployed } from "../../../change/read";
 /** Of hosts that were pushed to with this file. */
 function paths(raw: Raw, ...said: Partial<Said>[]): string[] {
   const planned = plan(specOf(raw));
-  const pushed = Object.entries(bundlesOf(planned, SAMPLES)).map(([id, stdin]) => ({
+  const pushed = Object.entries(renderBundles(planned, SAMPLES)).map(([id, stdin]) => ({
     urn: `urn:pulumi:dev::ha-cluster::x$command:remote:Command::${id}-config`,
     type: "command:remote:Command",
     inputs: { stdin },
   }));
   const all = said.map((each, index) => ({ name: `lb${index + 1}`, refusesFiles: false, ...each }));
-  return objectionsOf(all, planned, ALL_SECRETS, deployed(pushed)).map(({ path, cause }) => `${path} ${cause}`);
+  return checkExistingHosts(all, planned, ALL_SECRETS, deployed(pushed)).map(({ path, cause }) => `${path} ${cause}`);
 }
 
 const [OLD, NEW] = [{ vrrpPassword: "before" }, { vrrpPassword: ALL_SECRETS.vrrpPassword }];
@@ -47,7 +47,7 @@ test("up refuses a takeover that would drop a rule", () => {
 
 test("a configuration that cannot be read blocks a takeover, but not an update of a deployed host", () => {
   const unreadable = { name: "lb1", refusesFiles: false, config: { error: "Connection refused" } };
-  const problems = objectionsOf([unreadable], plan(specOf(existing())), ALL_SECRETS, deployed([]));
+  const problems = checkExistingHosts([unreadable], plan(specOf(existing())), ALL_SECRETS, deployed([]));
   assert.deepEqual(
     problems.map(({ path }) => path),
     ["machines.loadBalancers.dc1"],

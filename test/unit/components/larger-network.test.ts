@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { before, describe, test } from "node:test";
 import * as pulumi from "@pulumi/pulumi";
-import { changeOf } from "../../../change/change";
+import { computeChange } from "../../../change/change";
 import { readNodeFiles } from "../../../node/files";
 import { plan } from "../../../plan/plan";
 import { dualStack, specOf } from "../../support/specs";
@@ -34,7 +34,7 @@ describe("an internal network that was built as its upper half", () => {
         plan: planned,
         secrets: { root: "a root secret of the tests, 32 long", certificateKeys: { www: "key" } },
         nodeFiles: readNodeFiles(),
-        change: changeOf(planned, deployed([])),
+        change: computeChange(planned, deployed([])),
         begun: { number: 1, left: {}, steps: [], made: [] },
         mayDestroy: false,
       });

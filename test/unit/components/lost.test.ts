@@ -2,8 +2,8 @@ import assert from "node:assert/strict";
 import { type AddressInfo, createServer } from "node:net";
 import { describe, test } from "node:test";
 import * as pulumi from "@pulumi/pulumi";
-import { type Change, changeOf, NOTHING_MEANT } from "../../../change/change";
-import { words } from "../../../change/words";
+import { type Change, computeChange, NOTHING_MEANT } from "../../../change/change";
+import { summarizeDiff } from "../../../change/words";
 import { leave } from "../../../components/farewell";
 import { answer, checkDepartingLoadBalancers } from "../../../components/machines/lost";
 import type { Door } from "../../../components/machines/machine";
@@ -17,7 +17,7 @@ import { deployed } from "../../../change/read";
 function changeWith(unheard: string[]): Change {
   const standing = deployed(stateOf(plan(specOf(dualStack()))));
   const planned = plan(specOf(dualStack({ datacenters: { dc1: {}, dc2: {} }, quorumRisk: RISK })));
-  return changeOf(planned, standing, { ...NOTHING_MEANT, unheard });
+  return computeChange(planned, standing, { ...NOTHING_MEANT, unheard });
 }
 
 /** Who says farewell, and the way to each. */
@@ -55,7 +55,7 @@ describe("a datacenter that leaves", () => {
   test("is told apart in the words of the change; who stays is not lost by a word", () => {
     const change = changeWith(["db-dc3", "lb-dc1"]);
     assert.deepEqual(change.away, ["db-dc3"]);
-    const lines = words(change, deployed(stateOf(plan(specOf(dualStack())))), {});
+    const lines = summarizeDiff(change, deployed(stateOf(plan(specOf(dualStack())))), {});
     const line = "db-dc3: DELETED at the end, with its copy of the data; it is told nothing, as it is lost";
     assert.ok(
       lines.some((each) => each.endsWith(line)),

@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { before, describe, test } from "node:test";
 import { setTimeout } from "node:timers/promises";
 import * as pulumi from "@pulumi/pulumi";
-import { changeOf } from "../../../change/change";
+import { computeChange } from "../../../change/change";
 import { readNodeFiles } from "../../../node/files";
 import { plan } from "../../../plan/plan";
 import { DerivedSecrets } from "../../../secrets/derive";
@@ -50,7 +50,7 @@ describe("another password of the databases, another key of the program, and oth
         plan: planned,
         secrets: ALL_SECRETS,
         nodeFiles: readNodeFiles(),
-        change: changeOf(planned, deployed(stateOf(plan(specOf(dualStack(tiers)))))),
+        change: computeChange(planned, deployed(stateOf(plan(specOf(dualStack(tiers)))))),
         begun: { number: 1, left: {}, steps: [], made: [] },
         mayDestroy: false,
       });

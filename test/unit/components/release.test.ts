@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { before, test } from "node:test";
 import * as pulumi from "@pulumi/pulumi";
-import { changeOf } from "../../../change/change";
+import { computeChange } from "../../../change/change";
 import { readNodeFiles } from "../../../node/files";
 import { plan } from "../../../plan/plan";
 import { type Packed, type Release, withReleases } from "../../../tiers/app/release";
@@ -47,7 +47,7 @@ before(async () => {
       plan: planned,
       secrets: { root: "a root secret of the tests, 32 long", certificateKeys: { www: "key" } },
       nodeFiles: readNodeFiles(),
-      change: { ...changeOf(planned, deployed([])), supplied: ["shop-dc1-1", "api-dc1-1"] },
+      change: { ...computeChange(planned, deployed([])), supplied: ["shop-dc1-1", "api-dc1-1"] },
       begun: { number: 1, left: {}, steps: [], made: [] },
       releases,
       mayDestroy: false,

@@ -3,7 +3,7 @@ import { createServer, type Server } from "node:http";
 import type { AddressInfo } from "node:net";
 import { after, before, beforeEach, describe, test } from "node:test";
 import * as pulumi from "@pulumi/pulumi";
-import { changeOf, type Change } from "../../../change/change";
+import { computeChange, type Change } from "../../../change/change";
 import type { ZoneCapacity } from "../../../change/route";
 import { probeZoneCapacity } from "../../../components/machines/room";
 import { plan } from "../../../plan/plan";
@@ -127,7 +127,7 @@ function exchange(rooms: ZoneCapacity, mayReplace = ["lb-dc1", "lb-dc2"]): Chang
   const spec = specOf(dualStack({ datacenters, mayReplace }));
   const zones = Object.fromEntries(standing.servers.map(({ id, zone }) => [id, zone]));
   const cloud = { images: { "debian-12": "id-of-debian-12" }, zones, rooms };
-  return changeOf(plan(spec), standing, { mayDelete: [], mayReplace: spec.mayReplace, mayRepair: [] }, cloud);
+  return computeChange(plan(spec), standing, { mayDelete: [], mayReplace: spec.mayReplace, mayRepair: [] }, cloud);
 }
 
 let logins = 0;

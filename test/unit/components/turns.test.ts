@@ -1,9 +1,9 @@
 import assert from "node:assert/strict";
 import { describe, test } from "node:test";
 import type * as pulumi from "@pulumi/pulumi";
-import { changeOf } from "../../../change/change";
+import { computeChange } from "../../../change/change";
 import type { Resource } from "../../../change/deployed";
-import { standingOf } from "../../../change/standing";
+import { deployedLayout } from "../../../change/standing";
 import { inTurn } from "../../../components/turns";
 import { validate } from "../../../config/validate";
 import { plan, serversOf } from "../../../plan/plan";
@@ -22,14 +22,14 @@ function order(
   unwell: string[] = [],
 ): Map<string, string[]> {
   const standing = deployed(state(stateOf(plan(specOf(before)))));
-  const planned = plan(validate(now, "dev", standingOf(standing)).spec!);
+  const planned = plan(validate(now, "dev", deployedLayout(standing)).spec!);
   const waits = new Map<string, string[]>();
   const made = (id: string, gate: pulumi.Resource[], way: string[] = []): { done: pulumi.Resource } => {
     waits.set(id, [...new Set([...(gate as unknown as string[]), ...way])].sort());
     return { done: id as unknown as pulumi.Resource };
   };
   const { mayDelete, mayReplace } = specOf(now);
-  const change = changeOf(planned, standing, { mayDelete, mayReplace, mayRepair: [], unwell });
+  const change = computeChange(planned, standing, { mayDelete, mayReplace, mayRepair: [], unwell });
   inTurn(planned, change, ["gone" as unknown as pulumi.Resource], {
     pause: (gate) => (change.pause?.due === true ? [...gate, "pause" as unknown as pulumi.Resource] : gate),
     balancer: (node, gate) => made(node.id, gate),

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { before, beforeEach, test } from "node:test";
 import * as pulumi from "@pulumi/pulumi";
-import { matched } from "../../../change/change";
+import { matchServers } from "../../../change/change";
 import { newExternalAddresses } from "../../../components/machines/taken";
 import { checkCloudRole, probeAddresses } from "../../../components/machines/unseen";
 import type { Problem } from "../../../config/problems";
@@ -80,7 +80,7 @@ async function said(
 ): Promise<Problem[]> {
   const planned = plan(specOf(dualStack(changes)));
   const now = deployed(state);
-  return probeAddresses(planned, newExternalAddresses(planned, now, matched(planned, now)), open);
+  return probeAddresses(planned, newExternalAddresses(planned, now, matchServers(planned, now)), open);
 }
 
 const VIPS = ["203.0.113.100", "2001:db8:45:67bb::1"];

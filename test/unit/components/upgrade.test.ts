@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { before, test } from "node:test";
-import { changeOf, NOTHING_MEANT } from "../../../change/change";
+import { computeChange, NOTHING_MEANT } from "../../../change/change";
 import type { Resource } from "../../../change/deployed";
 import { deployed } from "../../../change/read";
 import { warnIrreversibleUpgrade } from "../../../components/machines/images";
@@ -49,7 +49,7 @@ test("Galera goes to Debian 13, and two don't come back; PostgreSQL and stores s
 
 test("an upgrade is said to go one way; a newer build is not", async () => {
   const planned = plan(specOf(dualStack({ image: "next" })));
-  const change = changeOf(planned, deployed(standing()), { ...NOTHING_MEANT, mayReplace: ALL });
+  const change = computeChange(planned, deployed(standing()), { ...NOTHING_MEANT, mayReplace: ALL });
   images(BOOKWORM, TRIXIE);
   assert.match(
     (await warnIrreversibleUpgrade(planned, change))[0]!.cause,

@@ -3,7 +3,7 @@ import { readFileSync, truncateSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { after, describe, test } from "node:test";
 import { parseStackFile, readStackFile } from "../../../config/file";
-import { hasYamlExtension, otherStackFiles, readOtherwise, stackOf } from "../../../config/folder";
+import { hasYamlExtension, otherStackFiles, checkAmbiguousValues, stackOf } from "../../../config/folder";
 import { LIMITS } from "../../../config/limits";
 import { validate } from "../../../config/validate";
 import { tenantsOf } from "../../../plan/tenants";
@@ -104,7 +104,7 @@ describe("limits of a stack file", () => {
     truncateSync(huge, 3 * 1024 ** 3);
     const { problems } = readStackFile(huge);
     assert.match(problems[0]!.cause, /1 MiB/);
-    assert.deepEqual(readOtherwise(folder.path, "huge", {}), problems);
+    assert.deepEqual(checkAmbiguousValues(folder.path, "huge", {}), problems);
     const { tenants, warnings } = tenantsOf(otherStackFiles(folder.path, "acme"));
     assert.deepEqual([tenants, warnings.map(({ path }) => path)], [[], ["(Pulumi.huge.yaml)"]]);
   });

@@ -6,7 +6,7 @@ import { afterEach, beforeEach, describe, test } from "node:test";
 import * as pulumi from "@pulumi/pulumi";
 import { Encrypted } from "../../../base/encrypted";
 import { parseStackFile, readStackFile } from "../../../config/file";
-import { readOtherwise } from "../../../config/folder";
+import { checkAmbiguousValues } from "../../../config/folder";
 import { formatProblems } from "../../../config/problems";
 import { readPulumiConfig } from "../../../config/pulumi";
 
@@ -82,14 +82,14 @@ config:
         "config:\n  ha-cluster:vrrp: { routerIds: { ipv4: 051 } }\n  ha-cluster:customer: 010\n",
       );
       const found = (config: Record<string, unknown>): string[] =>
-        readOtherwise(folder, "acme", config).map((problem) => problem.path);
+        checkAmbiguousValues(folder, "acme", config).map((problem) => problem.path);
       assert.deepEqual(found({ customer: "8", vrrp: { routerIds: { ipv4: 41 } } }), [
         "vrrp.routerIds.ipv4",
         "customer",
       ]);
       assert.deepEqual(found({ customer: "acme", vrrp: { routerIds: { ipv4: 51 } } }), []);
       assert.deepEqual(found({}), []);
-      assert.deepEqual(readOtherwise(folder, "other", { customer: "8" }), []);
+      assert.deepEqual(checkAmbiguousValues(folder, "other", { customer: "8" }), []);
     } finally {
       rmSync(folder, { recursive: true });
     }

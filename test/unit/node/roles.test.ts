@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { describe, test } from "node:test";
-import { bundlesOf } from "../../../change/files";
+import { renderBundles } from "../../../change/files";
 import { leastOf } from "../../support/vendors";
 import { ENGINES } from "../../../tiers/database/engines";
 import { RUNTIMES } from "../../../tiers/app/runtimes";
@@ -28,7 +28,7 @@ function bundleOf(role: Role, tier = ""): string {
     "app-server": { appServers: { app: { runtime: tier } } },
   }[role];
   const planned = plan(specOf(dualStack(keys)));
-  return bundlesOf(planned, ALL.samples)[serversOf(planned).find((each) => each.role === role)!.id]!;
+  return renderBundles(planned, ALL.samples)[serversOf(planned).find((each) => each.role === role)!.id]!;
 }
 
 test("every tier has scripts of its own", () => {

@@ -1,13 +1,13 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { NOTHING_STANDS, type Standing } from "../../../config/places";
-import { load } from "../../../plan/load";
+import { validateAndPlan } from "../../../plan/load";
 import { renderNetworks } from "../../../render/network";
 import { dualStack, existing, type Raw } from "../../support/specs";
 import { NOW } from "./break";
 
 function said(raw: Raw, standing: Standing): [problems: string[], warnings: string[]] {
-  const { problems, warnings } = load(raw, "dev", NOW, standing);
+  const { problems, warnings } = validateAndPlan(raw, "dev", NOW, standing);
   const [found, warned] = [problems, warnings].map((all) => all.map(({ path, cause }) => `${path}: ${cause}`));
   return [found!, warned!];
 }
@@ -51,7 +51,7 @@ test("a gateway in the /64 of a server is refused, whichever server it is; not o
 test("a gateway that is known on its link only is taken, and pinged by way of that link", () => {
   const raw = withGateway("fe80::1");
   assert.deepEqual(said(raw, NOTHING_STANDS), [[], []]);
-  assert.match(renderNetworks(load(raw, "dev", NOW).plan!.loadBalancers[0]!), /^external-ipv6 \S+ fe80::1%eth0 /m);
+  assert.match(renderNetworks(validateAndPlan(raw, "dev", NOW).plan!.loadBalancers[0]!), /^external-ipv6 \S+ fe80::1%eth0 /m);
   const refused = said(withGateway("fe80::"), NOTHING_STANDS)[0];
   assert.match(refused.join("\n"), /fe80:: is the routers' anycast address of fe80::\/64/);
   const { external } = dualStack() as { external: { ipv4: object } };

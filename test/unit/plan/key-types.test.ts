@@ -3,13 +3,13 @@ import { test } from "node:test";
 import { Encrypted } from "../../../base/encrypted";
 import { NOTHING_KNOWN, NOTHING_STANDS, type Standing } from "../../../config/places";
 import { digestOf } from "../../../plan/lint/chain";
-import { load, type Loaded } from "../../../plan/load";
+import { validateAndPlan, type Loaded } from "../../../plan/load";
 import { createCertificate } from "../../support/keyTypes";
 import { dualStack } from "../../support/specs";
 
 function loadWith(certificate: string, deployed: Standing): Loaded {
   const raw = dualStack({ certificates: { www: { certificate, privateKey: new Encrypted() } } });
-  return load(raw, "dev", new Date(), deployed);
+  return validateAndPlan(raw, "dev", new Date(), deployed);
 }
 
 for (const type of ["secp256k1", "secp224r1", "brainpoolP256r1", "sect283k1", "ED448", "DSA", "explicit"] as const)

@@ -3,7 +3,7 @@ import { describe, test } from "node:test";
 import { Encrypted } from "../../../base/encrypted";
 import { NOTHING_STANDS } from "../../../config/places";
 import { certificatesOf, missingIssuer } from "../../../plan/lint/chain";
-import { load } from "../../../plan/load";
+import { validateAndPlan } from "../../../plan/load";
 import { dualStack, type Raw } from "../../support/specs";
 import { breaking, NOW, problemsOf } from "./break";
 import { CLIENT, INTERMEDIATE, LEAF, NAMELESS, OFFERED, ROOT, SHA1, SHORT } from "./certificates.fixture";
@@ -68,7 +68,7 @@ describe("certificates", () => {
 
 describe("warnings", () => {
   const warnings = (raw: Raw, now: Date): string[] => {
-    const { plan, warnings } = load(raw, "dev", now);
+    const { plan, warnings } = validateAndPlan(raw, "dev", now);
     assert.ok(plan, "a warning is no error");
     return warnings.map(({ path, cause }) => `${path}: ${cause}`);
   };
@@ -100,7 +100,7 @@ describe("warnings", () => {
 
   test("none beside a problem", () => {
     const raw = dualStack({ vrrp: { advertInterval: 4 } });
-    const { problems, warnings: beside } = load(raw, "dev", AFTER, NOTHING_STANDS);
+    const { problems, warnings: beside } = validateAndPlan(raw, "dev", AFTER, NOTHING_STANDS);
     assert.deepEqual([problems.map(({ path }) => path), beside], [["certificates.www.certificate"], []]);
   });
 });

@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { standingOf } from "../../../change/standing";
+import { deployedLayout } from "../../../change/standing";
 import { plan } from "../../../plan/plan";
-import { load } from "../../../plan/load";
+import { validateAndPlan } from "../../../plan/load";
 import { dualStack, type Raw, specOf } from "../../support/specs";
 import { stateOf } from "../../support/state";
 import { NOW } from "./break";
@@ -35,7 +35,7 @@ test("each VIP has a pair of its own as long as Neutron takes them all", () => {
 test("more of them have the pairs of their ranges, IPv6 first", () => {
   assert.deepEqual(pairsOf(withVips(6)).slice(5), ["203.0.113.102", RANGES[1]]);
   assert.deepEqual(pairsOf(withVips(10)), RANGES);
-  assert.deepEqual(load(withVips(10), "dev", NOW).problems, []);
+  assert.deepEqual(validateAndPlan(withVips(10), "dev", NOW).problems, []);
 });
 
 test("where the provider gave addresses one by one, too many are refused by the name of Neutron's setting", () => {
@@ -45,7 +45,7 @@ test("where the provider gave addresses one by one, too many are refused by the 
     6,
     addresses.flatMap(({ ipv4, ipv6 }) => [ipv4, ipv6]),
   );
-  const [problem, ...others] = load(single, "dev", NOW).problems;
+  const [problem, ...others] = validateAndPlan(single, "dev", NOW).problems;
   assert.deepEqual(others, []);
   assert.match(problem!.cause, /^6 VIPs need 12 allowed .*Neutron takes 10 \(its setting `max_allowed_address_pair`\)/);
 });
@@ -57,6 +57,6 @@ test("a cluster that has more keeps them: its Neutron takes more", () => {
       ? { ...each, outputs: { ...each.outputs, allowedAddressPairs: Array.from({ length: 12 }, () => ({})) } }
       : each,
   );
-  const { plan: planned } = load(withVips(6), "dev", NOW, standingOf(deployed(state)));
+  const { plan: planned } = validateAndPlan(withVips(6), "dev", NOW, deployedLayout(deployed(state)));
   assert.equal(planned!.loadBalancers[0]!.externalPairs.length, 12);
 });

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { describe, test } from "node:test";
 import { checkPlan } from "../../../plan/lint/check";
-import { describe as describePlan } from "../../../plan/describe";
+import { describePlan as describePlan } from "../../../plan/describe";
 import { type Plan, plan } from "../../../plan/plan";
 import { dualStack, elaborate, existingElaborate, ipv4Only, type Raw, specOf } from "../../support/specs";
 

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { describe, test } from "node:test";
-import { changeOf } from "../../../change/change";
+import { computeChange } from "../../../change/change";
 import type { Resource } from "../../../change/deployed";
 import { loginOf } from "../../../change/logins";
 import { FIRST_VERSIONS, type SecretVersions } from "../../../config/spec";
@@ -65,7 +65,7 @@ describe("a state of before secrets were turned over", () => {
         const standing = deployed(
           learnt ? (withLearnt({ resources: state.map((each) => ({ ...each })) }, learnt).resources ?? []) : state,
         );
-        const { logins, password, versions: about } = changeOf(now, standing);
+        const { logins, password, versions: about } = computeChange(now, standing);
         for (const { id } of standing.servers) {
           const login = logins[id];
           const by = login?.due === true ? login.by : loginOf(now);

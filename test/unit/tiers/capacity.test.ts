@@ -3,7 +3,7 @@ import { test } from "node:test";
 import { requestsIn } from "../../../change/capacity";
 import { SAMPLES } from "../../support/samples";
 import { commonTexts } from "../../../render/common";
-import { load } from "../../../plan/load";
+import { validateAndPlan } from "../../../plan/load";
 import { plan } from "../../../plan/plan";
 import { abridged, bundle } from "../../../render/bundle";
 import { FREE, requestsOf, SENDERS } from "../../../tiers/app/capacity";
@@ -72,7 +72,7 @@ test("a group's only server is tried again, and not taken out for refusing", () 
 
 test("a warning says where applications may want more connections than the database takes", () => {
   const warnings = (app: object): string[] =>
-    load(dualStack({ appServers: { app } }), "dev", new Date("2026-12-22T00:00:00Z")).warnings.map(
+    validateAndPlan(dualStack({ appServers: { app } }), "dev", new Date("2026-12-22T00:00:00Z")).warnings.map(
       ({ path, cause }) => `${path}: ${cause}`,
     );
   assert.deepEqual(warnings({ perDatacenter: 20 }), [], "by default nobody is told what nobody changed");

@@ -1,12 +1,12 @@
 import assert from "node:assert/strict";
 import { execFileSync } from "node:child_process";
 import { describe, test } from "node:test";
-import { changeOf } from "../../../change/change";
-import { bundlesOf, changedFiles, fileIn } from "../../../change/files";
+import { computeChange } from "../../../change/change";
+import { renderBundles, changedFiles, fileIn } from "../../../change/files";
 import { deployed } from "../../../change/read";
-import { words } from "../../../change/words";
+import { summarizeDiff } from "../../../change/words";
 import { ROOT } from "../../../operate/lab/places";
-import { load } from "../../../plan/load";
+import { validateAndPlan } from "../../../plan/load";
 import { plan } from "../../../plan/plan";
 import { secretFilesOf } from "../../../render/files";
 import { accountOf } from "../../../tiers/database/engines";
@@ -20,12 +20,12 @@ import { stateOf } from "../../support/state";
 const stack = (keys: object = {}, rest: Raw = {}): Raw =>
   dualStack({ database: { engine: "postgresql", ...keys }, ...rest });
 const TWO = { datacenters: { dc1: {}, dc2: {} }, quorumRisk: RISK, mayDelete: ["db-dc3"] };
-const pushed = (raw: Raw, id: string): string => bundlesOf(plan(specOf(raw)), SAMPLES)[id]!;
+const pushed = (raw: Raw, id: string): string => renderBundles(plan(specOf(raw)), SAMPLES)[id]!;
 const keys = fc.record({ strict: fc.boolean(), leaderTtl: fc.integer({ min: 7, max: 120 }) }, { requiredKeys: [] });
 
 describe("PostgreSQL", () => {
   test("makes a stack without a problem, at its own port unless another is written", () => {
-    assert.deepEqual(load(stack(), "dev", new Date()).problems, []);
+    assert.deepEqual(validateAndPlan(stack(), "dev", new Date()).problems, []);
     assert.match(pushed(stack(), "app-dc1-1"), /^DATABASE_PORT=5432\nDATABASE_NAME=app\nDATABASE_ENGINE=postgresql$/m);
     const haproxy = pushed(stack({ port: 6000 }), "lb-dc1");
     assert.match(haproxy, /:6000 transparent\n[^]*nbsrv\(database\.writer\)/);
@@ -64,13 +64,13 @@ describe("PostgreSQL", () => {
       { numRuns: draws(20) },
     );
     assert.deepEqual(found({ before: stack(), now: stack({ strict: false }, TWO) }), []);
-    const { problems } = load(stack({ strict: true }, TWO), "dev", new Date());
+    const { problems } = validateAndPlan(stack({ strict: true }, TWO), "dev", new Date());
     assert.deepEqual(
       problems.map(({ path }) => path),
       ["database.strict"],
     );
     const [standing, planned] = [deployed(stateOf(plan(specOf(stack())))), plan(specOf(stack({ strict: true })))];
-    const told = words(changeOf(planned, standing), standing, bundlesOf(planned, SAMPLES)).join("\n");
+    const told = summarizeDiff(computeChange(planned, standing), standing, renderBundles(planned, SAMPLES)).join("\n");
     assert.match(told, /db-dc1: postgresql changed; nothing stops/);
   });
 

@@ -17,7 +17,7 @@ import { join } from "node:path";
 import { after, before, test } from "node:test";
 import { plan } from "../../../plan/plan";
 import { type Read, readReleases, type Standing } from "../../../operate/readReleases";
-import { changedReleases, known } from "../../../tiers/app/release";
+import { describeReleaseChanges, known } from "../../../tiers/app/release";
 import { dualStack, specOf } from "../../support/specs";
 
 const NOBODY: Standing = { servers: [], releases: {}, brought: {} };
@@ -118,18 +118,18 @@ test("a zip that an earlier version brought is no new release until it is anothe
   assert.equal(releases["app"]!.path, path);
   zip("old.war", [["index.jsp", FILE, "2"]]);
   const next = await read("old.war", { ...NOBODY, releases: known(releases) });
-  assert.match(changedReleases(next.releases, known(releases))[0]!, /; changed index\.jsp$/);
+  assert.match(describeReleaseChanges(next.releases, known(releases))[0]!, /; changed index\.jsp$/);
 });
 
 test("says which files are others, and of a large release which folders", async () => {
   make("site", { "index.php": "1", "old.php": "1", "lib/same.php": "1" });
   const { releases } = await read("site");
   const before = known(releases);
-  assert.deepEqual(changedReleases(releases, before), []);
+  assert.deepEqual(describeReleaseChanges(releases, before), []);
   rmSync(join(folder, "site/old.php"));
   make("site", { "index.php": "2", "new.php": "2" });
   const after = (await read("site")).releases;
-  assert.deepEqual(changedReleases(after, before), [
+  assert.deepEqual(describeReleaseChanges(after, before), [
     `app: its applications run ${after["app"]!.path} in the place of ${before["app"]!.path}; changed index.php; new new.php; gone old.php`,
     "a release whose copy breaks off changes nothing on that server: `pulumi up` again",
   ]);
@@ -139,7 +139,7 @@ test("says which files are others, and of a large release which folders", async 
   const large = (await read("large")).releases;
   assert.ok(large["app"]!.files.split("\n").length < 10, large["app"]!.files);
   make("large", { "lib/part3/3.php": "other" });
-  assert.match(changedReleases((await read("large")).releases, known(large))[0]!, /; changed lib\/part3\/…$/);
+  assert.match(describeReleaseChanges((await read("large")).releases, known(large))[0]!, /; changed lib\/part3\/…$/);
 });
 
 test("what can't be one is a problem with its key, and says what to write", async () => {

@@ -1,12 +1,12 @@
 import assert from "node:assert/strict";
 import { execFileSync } from "node:child_process";
 import { describe, test } from "node:test";
-import { changeOf } from "../../../change/change";
-import { bundlesOf } from "../../../change/files";
-import { words } from "../../../change/words";
+import { computeChange } from "../../../change/change";
+import { renderBundles } from "../../../change/files";
+import { summarizeDiff } from "../../../change/words";
 import { ROOT } from "../../../operate/lab/places";
 import { internalAddress } from "../../../plan/addresses";
-import { load } from "../../../plan/load";
+import { validateAndPlan } from "../../../plan/load";
 import { plan, serversOf } from "../../../plan/plan";
 import { bundle } from "../../../render/bundle";
 import { STORES } from "../../../tiers/store/stores";
@@ -27,14 +27,14 @@ const USED = dualStack({ stores, appServers: { app: { uses: ["redis"] } } });
 
 function changed(before: Raw, now: Raw) {
   const [standing, planned] = [deployed(stateOf(plan(specOf(before)))), plan(specOf(now))];
-  const change = changeOf(planned, standing);
-  return { planned, change, told: words(change, standing, bundlesOf(planned, SAMPLES)).join("\n") };
+  const change = computeChange(planned, standing);
+  return { planned, change, told: summarizeDiff(change, standing, renderBundles(planned, SAMPLES)).join("\n") };
 }
 
 describe("stores", () => {
   test("all fit into one cluster, and no row has an address of anybody else", () => {
     const all = Object.fromEntries(Object.keys(STORES).map((name) => [name, leastOf(name)]));
-    assert.deepEqual(load(dualStack({ stores: all }), "dev", new Date()).problems, []);
+    assert.deepEqual(validateAndPlan(dualStack({ stores: all }), "dev", new Date()).problems, []);
     assert.equal(new Set(Object.values(STORES).map(({ row }) => row)).size, Object.keys(STORES).length);
     for (const name of Object.keys(STORES)) assert.match(name, /^[a-z]+$/);
     const spec = specOf(dualStack());
@@ -53,7 +53,7 @@ describe("stores", () => {
   test("load balancers give up a Redis that hangs when Sentinels do, and no sooner", () => {
     fc.assert(
       fc.property(fc.integer({ min: 500, max: 30_000 }), (downAfter) => {
-        const text = bundlesOf(plan(specOf(dualStack({ stores: { redis: { downAfter } } }))), SAMPLES)["lb-dc1"]!;
+        const text = renderBundles(plan(specOf(dualStack({ stores: { redis: { downAfter } } }))), SAMPLES)["lb-dc1"]!;
         const [, time, unit] = /^backend redis.writer\n.*\n {4}timeout check (\d+)(m?s)\n/m.exec(text)!;
         const fall = Number(/default-server .* fall (\d+)/.exec(text)![1]);
         assert.ok(Math.abs(fall * Number(time) * (unit === "s" ? 1000 : 1) - downAfter) <= 1);
@@ -83,7 +83,7 @@ describe("stores", () => {
     assert.doesNotMatch(changed(UNUSED, cache).told, /STOPS/);
     const vip = internalAddress(specOf(UNUSED), "store", { slot: 3, row: 0 });
     const paths = (raw: Raw): string[] =>
-      load(two({ ...raw, internal: { cidr: "198.51.100.0/24", vip } }), "dev", new Date()).problems.map(
+      validateAndPlan(two({ ...raw, internal: { cidr: "198.51.100.0/24", vip } }), "dev", new Date()).problems.map(
         ({ path }) => path,
       );
     assert.deepEqual([paths(dualStack()), paths(UNUSED)], [[], ["internal.vip"]]);

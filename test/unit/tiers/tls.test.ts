@@ -4,12 +4,12 @@ import { createPrivateKey, X509Certificate } from "node:crypto";
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { describe, test } from "node:test";
-import { changeOf } from "../../../change/change";
+import { computeChange } from "../../../change/change";
 import { describeTlsChange, tlsSteps } from "../../../change/checks/tls";
 import type { Resource } from "../../../change/deployed";
-import { bundlesOf, changedFiles } from "../../../change/files";
+import { renderBundles, changedFiles } from "../../../change/files";
 import { deployed } from "../../../change/read";
-import { words } from "../../../change/words";
+import { summarizeDiff } from "../../../change/words";
 import { plan } from "../../../plan/plan";
 import { ROLES } from "../../../plan/servers";
 import { databaseTlsFiles } from "../../../render/databaseTls";
@@ -69,14 +69,14 @@ describe("database.tls", () => {
   test("has a preview say that databases restart for another password", () => {
     for (const [index, step] of TLS_STEPS.entries()) {
       const [standing, planned] = [deployed(stateOf(PLANS[index]!)), plan(specOf(at(step, password)))];
-      const told = words(changeOf(planned, standing), standing, bundlesOf(planned, SAMPLES));
+      const told = summarizeDiff(computeChange(planned, standing), standing, renderBundles(planned, SAMPLES));
       assert.equal(told.filter((line) => /other certificates.*restarts/.test(line)).length, step === "none" ? 0 : 3);
     }
   });
 
   test("is not turned over while a database is off, or yet to come", () => {
     const [standing, planned] = [deployed(stateOf(PLANS[2]!)), plan(specOf(at("used", password)))];
-    const change = changeOf(planned, standing);
+    const change = computeChange(planned, standing);
     for (const how of [{ away: ["db-dc2"] }, { kept: change.kept.filter(({ planned }) => planned.id !== "db-dc2") }])
       assert.match(tlsSteps(planned, standing, { ...change, ...how })[0]!.cause, /and `db-dc2` would come/);
   });
@@ -84,13 +84,13 @@ describe("database.tls", () => {
   test("lets a database be made anew in a turning over that was cut, which could not end otherwise", () => {
     const [standing, planned] = [deployed(stateOf(PLANS[2]!)), plan(specOf(at("used", anew)))];
     standing.rollout.versions = { sshKey: [1], hostKeys: [1], vrrpPassword: [1], databasePassword: [1, 2] };
-    const change = changeOf(planned, standing, { mayDelete: [], mayReplace: ["db-dc1"], mayRepair: [] });
+    const change = computeChange(planned, standing, { mayDelete: [], mayReplace: ["db-dc1"], mayRepair: [] });
     assert.deepEqual([change.replaced.length, tlsSteps(planned, standing, change)], [1, []]);
   });
 
   test("believes an operator who says that servers have what the file says, and the state is older", () => {
     const [standing, planned] = [deployed(stateOf(PLANS[0]!)), PLANS[3]!];
-    const refused = (stands: string) => tlsSteps(planned, standing, changeOf(planned, standing), stands).length;
+    const refused = (stands: string) => tlsSteps(planned, standing, computeChange(planned, standing), stands).length;
     assert.deepEqual(TLS_STEPS.map(refused), [1, 1, 1, 0]);
   });
 
@@ -100,10 +100,10 @@ describe("database.tls", () => {
   });
 
   test("brings with each step what the docs say", () => {
-    const all = PLANS.map((each) => bundlesOf(each, SAMPLES));
+    const all = PLANS.map((each) => renderBundles(each, SAMPLES));
     const having = (id: string, line: RegExp): string =>
       TLS_STEPS.filter((_, step) => line.test(all[step]![id]!)).join();
-    assert.deepEqual(all[0], bundlesOf(plan(specOf(dualStack())), SAMPLES));
+    assert.deepEqual(all[0], renderBundles(plan(specOf(dualStack())), SAMPLES));
     assert.equal(having("db-dc1", /socket.ssl=yes[^]*^ssl-cert[^]*^encrypt = 4/m), "offered,used,required");
     assert.equal(having("db-dc1", /socket.dynamic/), "offered");
     assert.equal(having("db-dc1", /= mariabackup/), "used,required");

@@ -2,8 +2,8 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { fc } from "../../support/draws";
 import { describeUserChanges } from "../../../change/databaseUsers";
-import { bundlesOf, changedFiles } from "../../../change/files";
-import { keysInTheClear } from "../../../config/pulumi";
+import { renderBundles, changedFiles } from "../../../change/files";
+import { checkUnencryptedSecrets } from "../../../config/pulumi";
 import { validate } from "../../../config/validate";
 import { plan } from "../../../plan/plan";
 import { databaseSecretFiles } from "../../../render/files";
@@ -17,7 +17,7 @@ const BLOG = { databases: ["blog"], users: { wp: { password, writes: ["blog"], r
 
 const read = (database: unknown) => validate(dualStack({ database }), "dev");
 const planned = (database: object) => plan(specOf(dualStack({ database })));
-const bundles = (database: object) => bundlesOf(planned(database), SAMPLES);
+const bundles = (database: object) => renderBundles(planned(database), SAMPLES);
 
 test("databases alone get a file for them, which restarts nothing; passwords are root's, and say for which users they are", () => {
   const [without, now] = [bundles({}), bundles(BLOG)];
@@ -73,10 +73,10 @@ test("a password has 16 to 128 characters", () => {
 
 test("a password in the clear is refused", () => {
   assert.deepEqual(
-    keysInTheClear({ database: BLOG }).map(({ path }) => path),
+    checkUnencryptedSecrets({ database: BLOG }).map(({ path }) => path),
     ["database.users.wp.password"],
   );
-  for (const users of [null, password]) assert.deepEqual(keysInTheClear({ database: { users } }), []);
+  for (const users of [null, password]) assert.deepEqual(checkUnencryptedSecrets({ database: { users } }), []);
 });
 
 test("a preview says once what comes, changes and goes, as long as one node has yet to hear", () => {

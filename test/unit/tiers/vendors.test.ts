@@ -1,11 +1,11 @@
 import assert from "node:assert/strict";
 import { describe, test } from "node:test";
-import { changeOf } from "../../../change/change";
-import { bundlesOf } from "../../../change/files";
+import { computeChange } from "../../../change/change";
+import { renderBundles } from "../../../change/files";
 import { deployed } from "../../../change/read";
-import { words } from "../../../change/words";
+import { summarizeDiff } from "../../../change/words";
 import { formatProblems } from "../../../config/problems";
-import { load } from "../../../plan/load";
+import { validateAndPlan } from "../../../plan/load";
 import { plan } from "../../../plan/plan";
 import { watchesOf } from "../../../plan/watches";
 import { passwordsOf } from "../../../render/stores";
@@ -22,12 +22,12 @@ const having = (name: string, keys: Raw = {}, beside: Raw = {}): Raw =>
 
 function told(before: Raw, now: Raw): string {
   const [standing, planned] = [deployed(stateOf(plan(specOf(before)))), plan(specOf(now))];
-  return words(changeOf(planned, standing), standing, bundlesOf(planned, SAMPLES)).join("\n");
+  return summarizeDiff(computeChange(planned, standing), standing, renderBundles(planned, SAMPLES)).join("\n");
 }
 
 for (const name of ["elasticsearch", "mongodb"])
   describe(name, () => {
-    const problems = (raw: Raw) => load(raw, "dev", new Date()).problems;
+    const problems = (raw: Raw) => validateAndPlan(raw, "dev", new Date()).problems;
     const paths = (raw: Raw): string[] => problems(raw).map(({ path }) => path.replace(`stores.${name}.`, ""));
     const newer = `${leastOf(name)["version"]!}0`;
 
@@ -57,7 +57,7 @@ for (const name of ["elasticsearch", "mongodb"])
 
     test("its key is one field of the source, also with a header and the line ends of Windows", () => {
       const repositoryKey = PUBLIC_KEY.replace("\n", "\nVersion: GnuPG v2\n").replaceAll("\n", "\r\n");
-      const files = bundlesOf(plan(specOf(having(name, { repositoryKey }))), SAMPLES)[`${name}-dc1`]!;
+      const files = renderBundles(plan(specOf(having(name, { repositoryKey }))), SAMPLES)[`${name}-dc1`]!;
       assert.match(files, /\nSigned-By:\n -----BEGIN.*\n Version: GnuPG v2\n \.\n( \S+\n)+ -----END.*\n==> /);
     });
 
@@ -109,7 +109,7 @@ for (const name of ["elasticsearch", "mongodb"])
 
 test("an application of Redis may have a variable for a user", () => {
   const appServers = { app: { uses: ["redis"], environment: { REDIS_USER: "default" } } };
-  assert.deepEqual(load(having("redis", {}, { appServers }), "dev", new Date()).problems, []);
+  assert.deepEqual(validateAndPlan(having("redis", {}, { appServers }), "dev", new Date()).problems, []);
 });
 
 test("MongoDB alone is said to restart for other passwords, and not for downAfter", () => {

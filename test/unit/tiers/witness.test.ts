@@ -1,12 +1,12 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { Document } from "yaml";
-import { bundlesOf, changedFiles } from "../../../change/files";
+import { renderBundles, changedFiles } from "../../../change/files";
 import { pin } from "../../../change/pin";
 import { deployed } from "../../../change/read";
-import { standingOf } from "../../../change/standing";
+import { deployedLayout } from "../../../change/standing";
 import { validate } from "../../../config/validate";
-import { describe } from "../../../plan/describe";
+import { describePlan } from "../../../plan/describe";
 import { checkDecisions } from "../plan/expected/decisions";
 import { plan, serversOf } from "../../../plan/plan";
 import { filesOf } from "../../../render/files";
@@ -33,7 +33,7 @@ test("whatever its name and slot, a witness comes and goes with no other change 
       assert.deepEqual([...found({ before, now }), ...found({ before: now, now: before })], []);
 
       const planned = plan(specOf(now));
-      const [old, bundles] = [bundlesOf(plan(specOf(before)), SAMPLES), bundlesOf(planned, SAMPLES)];
+      const [old, bundles] = [renderBundles(plan(specOf(before)), SAMPLES), renderBundles(planned, SAMPLES)];
       assert.deepEqual(
         Object.keys(bundles).filter((id) => !(id in old)),
         [`witness-${name!}`, `redis-${name!}`],
@@ -44,14 +44,14 @@ test("whatever its name and slot, a witness comes and goes with no other change 
           "/etc/nftables.conf",
         ]);
       assert.equal(planned.witness!.internal, planned.database!.places[slots[2]! - 1]);
-      assert.equal(standingOf(deployed(stateOf(planned))).datacenters[name!], slots[2]);
+      assert.equal(deployedLayout(deployed(stateOf(planned))).datacenters[name!], slots[2]);
       assert.equal(
         pin(new Document(), specOf(now)).getIn(["config", "ha-cluster:datacenters", name, "slot"]),
         slots[2],
       );
       assert.notEqual(planned.stores.find(({ founder }) => founder)!.datacenter, name);
       assert.deepEqual(checkDecisions(specOf(now), planned), []);
-      assert.match(describe(planned).ssh[planned.witness!.hostname]!, /^ssh -J /);
+      assert.match(describePlan(planned).ssh[planned.witness!.hostname]!, /^ssh -J /);
       assert.deepEqual(
         serversOf(planned).flatMap((node) => deployedWitness(filesOf(planned, node, SAMPLES))?.unit ?? []),
         [`${ENGINES[engine]!.witness.service}.service`],
