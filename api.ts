@@ -1,6 +1,6 @@
 import type { z } from "zod";
-import "./startup/ending";
-import type { stackFile } from "./config/shape/schema";
+import "./program/startup/ending";
+import type { stackFile } from "./core/config/schema/stackFile";
 import runProgram from "./index";
 import type { ClusterOutputs } from "./program/declareCluster";
 

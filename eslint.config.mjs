@@ -1,46 +1,48 @@
-import { readdirSync } from "node:fs";
+import { dirname, relative, resolve } from "node:path";
 import tseslint from "typescript-eslint";
 
-const FOLDERS = readdirSync(import.meta.dirname, { withFileTypes: true })
-  .filter((entry) => entry.isDirectory() && !/^[.]|^node_modules$/.test(entry.name))
-  .map(({ name }) => name);
-
-/** Those that know no Pulumi, from the ground up. */
-const PURE = [["base"], ["tiers"], ["config"], ["plan"], ["secrets"], ["render"], ["node"], ["change"]];
-
-/** A folder imports from the floors below its own alone, so that data goes one way: see docs/develop.md. */
-const FLOORS = [
-  ...PURE,
-  ["operate"],
-  ["backup", "drill", "preflight", "recover", "rotation"],
-  ["components", "verify"],
-  ["patch", "program"],
-  ["cli"],
+/** The layers of the product, from top to bottom. See docs/develop.md. */
+const LAYERS = [
+  "cli",
+  "operations",
+  "program",
+  "components",
+  "clients",
+  "core/diff",
+  "core/scripts",
+  "core/render",
+  "core/secrets",
+  "core/plan",
+  "core/config",
+  "core/tiers",
+  "core/base",
 ];
 
-function onFloor(folder, floor) {
-  const below = FLOORS.slice(0, floor).flat();
-  const others = FOLDERS.filter((each) => each !== folder && !below.includes(each));
-  // By depth, as `../backup/` may also be a room of this very folder.
-  return [0, 1, 2, 3].map((depth) => ({
-    files: [`${folder}/${"*/".repeat(depth)}*.ts`],
-    // The one door through which Pulumi tells what a stack file says.
-    ignores: ["config/pulumi.ts"],
-    rules: {
-      "no-restricted-imports": [
-        "error",
-        {
-          patterns: [
-            {
-              regex: `^([.][.]/){${depth + 1}}(${others.join("|")})/${floor < PURE.length ? "|^@pulumi/" : ""}`,
-              message: `Files in ${folder}/ know only the floors below: ${below.join(", ") || "there is none"}.`,
-            },
-          ],
-        },
-      ],
-    },
-  }));
+/** The index in LAYERS of the layer that contains a path, or -1. */
+function findLayer(path) {
+  return LAYERS.findIndex((layer) => `${relative(import.meta.dirname, path)}/`.startsWith(`${layer}/`));
 }
+
+/** A file may import only from its own layer and the layers below it. Files in core/ may not import Pulumi. */
+const layers = {
+  create(context) {
+    const own = findLayer(context.filename);
+    const check = ({ source }) => {
+      if (typeof source?.value !== "string") return;
+      const report = (message) => context.report({ node: source, message });
+      if (source.value.startsWith("@pulumi/") && LAYERS[own].startsWith("core/"))
+        report("core/ must not depend on Pulumi. Move this code to components/ or program/.");
+      if (source.value.startsWith(".") && findLayer(resolve(dirname(context.filename), source.value)) < own)
+        report(`${LAYERS[own]}/ may import only from these layers: ${LAYERS.slice(own).join(", ")}.`);
+    };
+    return {
+      ImportDeclaration: check,
+      ImportExpression: check,
+      ExportNamedDeclaration: check,
+      ExportAllDeclaration: check,
+    };
+  },
+};
 
 export default tseslint.config(
   { ignores: ["node_modules/", "dist/"] },
@@ -57,7 +59,11 @@ export default tseslint.config(
       "@typescript-eslint/restrict-template-expressions": ["error", { allowNumber: true }],
     },
   },
-  ...FLOORS.flatMap((folders, floor) => folders.flatMap((folder) => onFloor(folder, floor))),
+  {
+    files: LAYERS.map((layer) => `${layer}/**/*.ts`),
+    plugins: { layout: { rules: { layers } } },
+    rules: { "layout/layers": "error" },
+  },
   {
     // node:test returns promises that the runner itself awaits.
     files: ["test/**/*.ts"],
@@ -65,9 +71,9 @@ export default tseslint.config(
   },
   {
     files: ["test/**/*.ts"],
-    ignores: ["test/support/draws.ts"],
+    ignores: ["test/support/randomCases.ts"],
     rules: {
-      "no-restricted-imports": ["error", { name: "fast-check", message: "Take fc from test/support/draws.ts." }],
+      "no-restricted-imports": ["error", { name: "fast-check", message: "Take fc from test/support/randomCases.ts." }],
     },
   },
 );

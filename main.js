@@ -1,3 +1,3 @@
 // What `pulumi` runs.
-require("./startup");
+require("./program/startup");
 module.exports = require("./index.ts");

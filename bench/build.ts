@@ -1,5 +1,5 @@
 import { removeLeftovers } from "../test/lab/leftovers";
-import { resources } from "../test/lab/standing";
+import { resources } from "../test/lab/deployedResources";
 import { open, stackFile } from "../test/lab/support";
 import { temporaryFolder } from "../test/support/folder";
 import { spread } from "./report";

@@ -1,8 +1,8 @@
 import { readFileSync } from "node:fs";
 import { cpus, loadavg, totalmem } from "node:os";
 import { join } from "node:path";
-import { ROOT } from "../operate/lab/places";
-import { run } from "../operate/exec";
+import { ROOT } from "../clients/lab/paths";
+import { run } from "../clients/exec";
 
 /** Describes the hardware, system load and software versions that affect the results. */
 export async function facts(): Promise<Record<string, string>> {

@@ -3,15 +3,15 @@ import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { parseArgs } from "node:util";
-import { Lab } from "../operate/lab/lab";
-import { LAB_PASSPHRASE, ROOT, stackState } from "../operate/lab/places";
-import { labSetting } from "../harness/setting";
+import { Lab } from "../clients/lab/lab";
+import { LAB_PASSPHRASE, ROOT, stackState } from "../clients/lab/paths";
+import { labSetting } from "../harness/labSetting";
 import { StackFile } from "../harness/stackFile";
-import { faultByName, faults } from "../operate/faults";
-import { conduct } from "../operate/measure/conduct";
-import { figuresOf } from "../operate/measure/figures";
-import { protocolLimit } from "../operate/measure/promises";
-import { Stack } from "../operate/stack";
+import { faultByName, faults } from "../operations/faults";
+import { conduct } from "../operations/measure/runTrial";
+import { figuresOf } from "../operations/measure/figures";
+import { protocolLimit } from "../operations/measure/guarantees";
+import { Stack } from "../clients/pulumi/stack";
 import { failoverTable, type Measured } from "./failoverTable";
 
 const USAGE = `npm run bench:failover -- [--runs N] [--advert SECONDS,…] [--fault NAME,…] [--hold SECONDS] [--rate N] [--records DIR]

@@ -1,4 +1,4 @@
-import type { Figures } from "../operate/measure/figures";
+import type { Figures } from "../operations/measure/figures";
 
 /** One run of one fault. */
 export interface Measured {

@@ -1,7 +1,7 @@
 import "../harness/isolateEnvironment";
 import { join } from "node:path";
 import { parseArgs } from "node:util";
-import { ROOT } from "../operate/lab/places";
+import { ROOT } from "../clients/lab/paths";
 import { measureBuild } from "./build";
 import { facts } from "./facts";
 import { measurePlan, type PlanFigures } from "./plan";

@@ -1,13 +1,13 @@
 import { join } from "node:path";
-import { renderBundles } from "../change/files";
-import { readStackFile } from "../config/file";
-import { formatProblems } from "../config/problems";
+import { renderBundles } from "../core/diff/files";
+import { readStackFile } from "../core/config/readStackFile";
+import { formatProblems } from "../core/config/problems";
 import { temporaryFolder } from "../test/support/folder";
-import { ROOT } from "../operate/lab/places";
+import { ROOT } from "../clients/lab/paths";
 import { StackFile } from "../harness/stackFile";
-import { readNodeFiles } from "../node/files";
-import { run } from "../operate/exec";
-import { validateAndPlan } from "../plan/load";
+import { readNodeFiles } from "../core/scripts/readNodeFiles";
+import { run } from "../clients/exec";
+import { validateAndPlan } from "../core/plan/load";
 import { type Spread, spread } from "./report";
 import { sized } from "./stack";
 

@@ -1,10 +1,10 @@
 import { mkdirSync } from "node:fs";
 import { join } from "node:path";
 import { temporaryFolder } from "../test/support/folder";
-import { Lab } from "../operate/lab/lab";
-import { LAB_PASSPHRASE, ROOT } from "../operate/lab/places";
+import { Lab } from "../clients/lab/lab";
+import { LAB_PASSPHRASE, ROOT } from "../clients/lab/paths";
 import { StackFile } from "../harness/stackFile";
-import { Stack } from "../operate/stack";
+import { Stack } from "../clients/pulumi/stack";
 import { type Spread, spread } from "./report";
 import { sized } from "./stack";
 

@@ -8,7 +8,7 @@ export const SMALLEST = OTHERS + 3;
 
 const DATACENTERS = ["dc1", "dc2", "dc3"];
 
-/** The most application servers that one group may have in one datacenter. See config/shape/schema.ts. */
+/** The most application servers that one group may have in one datacenter. See core/config/schema/stackFile.ts. */
 const LARGEST = 20;
 
 /**

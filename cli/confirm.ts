@@ -1,5 +1,5 @@
 import { createInterface } from "node:readline/promises";
-import { interruption } from "../operate/interruption";
+import { interruption } from "../clients/interruption";
 
 export const CANCELLED = "Cancelled. Nothing was changed. Use --yes to run without the confirmation prompt.";
 

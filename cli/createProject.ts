@@ -3,10 +3,10 @@ import { existsSync, mkdirSync, readFileSync, rmSync, writeFileSync } from "node
 import { homedir } from "node:os";
 import { join } from "node:path";
 import { isMap, isScalar, parse, parseDocument, stringify, type YAMLMap } from "yaml";
-import { readStackFile } from "../config/file";
-import { formatProblems } from "../config/problems";
-import { PACKAGE_ROOT } from "../operate/project";
-import { Stack } from "../operate/stack";
+import { readStackFile } from "../core/config/readStackFile";
+import { formatProblems } from "../core/config/problems";
+import { PACKAGE_ROOT } from "../clients/project";
+import { Stack } from "../clients/pulumi/stack";
 import { SUBCOMMANDS } from "./program";
 import { errorMessage } from "./runCommand";
 

@@ -1,5 +1,5 @@
-import { columns } from "../operate/columns";
-import type { BackendStatus, BackupStatus, ClusterStatus } from "../verify/status";
+import { columns } from "../core/base/columns";
+import type { BackendStatus, BackupStatus, ClusterStatus } from "../operations/verify/status";
 
 /** Formats the output of `ha-cluster status`. */
 export function formatStatus(stackName: string, status: ClusterStatus, now: Date): string {

@@ -1,5 +1,5 @@
 import { type Command, InvalidArgumentError, Option } from "commander";
-import { Stack } from "../operate/stack";
+import { Stack } from "../clients/pulumi/stack";
 
 /** The options of every command that works on an existing stack. */
 export interface StackSelection {

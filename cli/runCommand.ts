@@ -1,4 +1,4 @@
-import { heed, Interrupted, signalled } from "../operate/interruption";
+import { heed, Interrupted, signalled } from "../clients/interruption";
 
 /**
  * Runs a command and sets the exit code that it returns. After a signal, exits with 128 plus the signal number.

@@ -1,7 +1,7 @@
-import { type Nodes, nodesOf, storesWithBackups } from "../backup/nodes";
-import { unlessInterrupted } from "../operate/interruption";
-import { deployedEngine } from "../tiers/database/engines";
-import { readDeployed, fleetOf } from "../operate/state/deployed";
+import { type Nodes, nodesOf, storesWithBackups } from "../operations/backup/nodes";
+import { unlessInterrupted } from "../clients/interruption";
+import { deployedEngine } from "../core/tiers/database/engines";
+import { readDeployed, fleetOf } from "../clients/pulumi/deployed";
 import { openSelectedStack, type StackSelection } from "./options";
 import { notDeployedMessage } from "./runCommand";
 

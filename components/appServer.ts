@@ -1,5 +1,5 @@
 import * as pulumi from "@pulumi/pulumi";
-import type { PlannedAppServer } from "../plan/plan";
+import type { PlannedAppServer } from "../core/plan/plan";
 import { internalServer, type InternalServerArgs } from "./internalServer";
 
 /** One application server. */

@@ -1,21 +1,21 @@
 import * as pulumi from "@pulumi/pulumi";
-import type { Secrets } from "../config/spec";
-import type { Change } from "../change/change";
-import { forgets } from "../change/logins";
-import { type RolloutRecord, mapTexts } from "../change/rollout";
-import type { NodeFiles } from "../node/files";
-import type { Plan } from "../plan/plan";
-import { SCRIPTS } from "../base/file";
-import { abridged, besideScripts } from "../render/bundle";
-import { filesOf } from "../render/files";
-import { shown } from "../render/scripts";
-import { secretsOf } from "../render/secrets";
-import { DerivedSecrets } from "../secrets/derive";
-import { known, type Releases } from "../tiers/app/release";
+import type { Secrets } from "../core/config/spec";
+import type { Change } from "../core/diff/change";
+import { forgets } from "../core/diff/logins";
+import { type RolloutRecord, mapTexts } from "../core/diff/rollout";
+import type { NodeFiles } from "../core/scripts/readNodeFiles";
+import type { Plan } from "../core/plan/plan";
+import { SCRIPTS } from "../core/base/file";
+import { abridged, besideScripts } from "../core/render/bundle";
+import { filesOf } from "../core/render/files";
+import { shown } from "../core/render/scripts";
+import { secretsOf } from "../core/render/secrets";
+import { DerivedSecrets } from "../core/secrets/derive";
+import { known, type Releases } from "../core/tiers/app/release";
 import { AppServer } from "./appServer";
-import { letPass, moveServers } from "./between";
+import { letPass, moveServers } from "./transitions";
 import type { Context, Gate } from "./context";
-import { leave, type StandingDoor } from "./farewell";
+import { leave, type StandingDoor } from "./decommission";
 import { DatabaseServer } from "./databaseServer";
 import { forgetKeys } from "./login";
 import { LoadBalancer } from "./loadBalancer";
@@ -26,7 +26,7 @@ import { acceptAll, acceptOne } from "./passwords";
 import { Protection } from "./protection";
 import { NodeScripts } from "./scripts";
 import { StoreServer } from "./storeServer";
-import { inTurn } from "./turns";
+import { inTurn } from "./rolloutOrder";
 import { Witness } from "./witness";
 
 export interface ClusterArgs {
@@ -35,15 +35,15 @@ export interface ClusterArgs {
   secrets: Secrets;
   nodeFiles: NodeFiles;
   change: Change;
-  /** What is noted in the state before anything is pushed; see change/rollout.ts. */
+  /** What is noted in the state before anything is pushed; see core/diff/rollout.ts. */
   begun: RolloutRecord;
-  /** By which the cluster's first root secret is known; see change/roots.ts. Absent as long as that is the one that it has. */
+  /** By which the cluster's first root secret is known; see core/diff/rootSecret.ts. Absent as long as that is the one that it has. */
   publicKey?: string | undefined;
-  /** Who has made each server's files what they are, by its id; see change/author.ts. */
+  /** Who has made each server's files what they are, by its id; see core/diff/author.ts. */
   signatures?: Readonly<Record<string, string>>;
   /** What applications run, by group, as far as the stack file says it. */
   releases?: Releases;
-  /** Whether this is a `pulumi up --target`; see base/switches.ts. */
+  /** Whether this is a `pulumi up --target`; see core/base/switches.ts. */
   inPart?: boolean;
   /** Whether `pulumi destroy` may delete it. */
   mayDestroy: boolean;

@@ -1,10 +1,10 @@
 import type * as pulumi from "@pulumi/pulumi";
-import type { ConfigFile } from "../base/file";
-import type { NodeFiles } from "../node/files";
-import type { Change } from "../change/change";
-import type { Plan, PlannedServer } from "../plan/plan";
-import type { DerivedSecrets } from "../secrets/derive";
-import type { Releases } from "../tiers/app/release";
+import type { ConfigFile } from "../core/base/file";
+import type { NodeFiles } from "../core/scripts/readNodeFiles";
+import type { Change } from "../core/diff/change";
+import type { Plan, PlannedServer } from "../core/plan/plan";
+import type { DerivedSecrets } from "../core/secrets/derive";
+import type { Releases } from "../core/tiers/app/release";
 import type { MachineSource } from "./machines/machine";
 import type { NodeScripts } from "./scripts";
 

@@ -1,7 +1,7 @@
 import * as pulumi from "@pulumi/pulumi";
-import { databaseOf } from "../tiers/database/cluster";
-import { engineOf } from "../tiers/database/engines";
-import type { PlannedDatabase } from "../plan/plan";
+import { databaseOf } from "../core/tiers/database/cluster";
+import { engineOf } from "../core/tiers/database/engines";
+import type { PlannedDatabase } from "../core/plan/plan";
 import { internalServer, type InternalServerArgs } from "./internalServer";
 
 /** One node of the cluster of databases. */

@@ -1,9 +1,9 @@
 import type * as pulumi from "@pulumi/pulumi";
-import type { InternalServer } from "../plan/plan";
+import type { InternalServer } from "../core/plan/plan";
 import type { Context, Gate } from "./context";
 import type { LoadBalancer } from "./loadBalancer";
 import type { Machine } from "./machines/machine";
-import { beforeStop } from "./farewell";
+import { beforeStop } from "./decommission";
 import { recognised } from "./login";
 import { push, type Push } from "./push";
 import type { Door } from "./machines/machine";

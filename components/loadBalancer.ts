@@ -1,9 +1,9 @@
 import * as pulumi from "@pulumi/pulumi";
-import { isTransitionDue, withRelaxedChecks } from "../change/healthTransition";
-import type { PlannedLoadBalancer } from "../plan/plan";
-import { bundle } from "../render/bundle";
+import { isTransitionDue, withRelaxedChecks } from "../core/diff/healthTransition";
+import type { PlannedLoadBalancer } from "../core/plan/plan";
+import { bundle } from "../core/render/bundle";
 import type { Context, Gate } from "./context";
-import { beforeStop } from "./farewell";
+import { beforeStop } from "./decommission";
 import { recognised } from "./login";
 import { preparePush, pushCommand } from "./push";
 import { ATTEMPTS, once } from "./remote";

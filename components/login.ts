@@ -1,12 +1,12 @@
 import * as pulumi from "@pulumi/pulumi";
 import { LogRequest, LogSeverity } from "@pulumi/pulumi/proto/engine_pb";
-import { type Login, userAndKeys } from "../change/logins";
-import { serversOf } from "../plan/plan";
+import { type Login, userAndKeys } from "../core/diff/logins";
+import { serversOf } from "../core/plan/plan";
 import type { Context } from "./context";
 import type { Door, Machine } from "./machines/machine";
-import { giveOwnHostKey } from "./machines/ownHostKey";
-import { forget, letIn, showAlone, showBeside, withKey } from "./told";
-import { reachedBy } from "../plan/servers";
+import { giveOwnHostKey } from "./machines/replaceFirstHostKey";
+import { forget, letIn, showAlone, showBeside, withKey } from "./oneTimeCommands";
+import { reachedBy } from "../core/plan/servers";
 
 /** The same gate, which opens only when the machine shows the host key of its door. */
 export function recognised(

@@ -1,22 +1,22 @@
 import * as pulumi from "@pulumi/pulumi";
-import { another } from "../change/secretVersions";
-import { jumpsOf, toldOfPasswords } from "../change/way";
-import { databaseOf } from "../tiers/database/cluster";
-import type { Version } from "../plan/versions";
+import { another } from "../core/diff/secretVersions";
+import { jumpsOf, toldOfPasswords } from "../core/diff/sshRoutes";
+import { databaseOf } from "../core/tiers/database/cluster";
+import type { Version } from "../core/plan/versions";
 import type { Context, Gate } from "./context";
-import type { StandingDoor } from "./farewell";
+import type { StandingDoor } from "./decommission";
 import type { LoadBalancer } from "./loadBalancer";
 import type { OpenStackMachines } from "./machines/openstack";
 import type { Door } from "./machines/machine";
-import { setPasswords } from "./told";
+import { setPasswords } from "./oneTimeCommands";
 import { limited, once } from "./remote";
-import { renderAccepted } from "../render/stores";
-import { storeOf } from "../tiers/store/stores";
-import type { PasswordStep } from "../change/deployed";
-import type { Pair } from "../change/matched";
-import { SCRIPTS } from "../base/file";
-import type { PlannedServer } from "../plan/plan";
-import { hasTls } from "../tiers/database/tls";
+import { renderAccepted } from "../core/render/stores";
+import { storeOf } from "../core/tiers/store/stores";
+import type { PasswordStep } from "../core/diff/deployed";
+import type { Pair } from "../core/diff/matched";
+import { SCRIPTS } from "../core/base/file";
+import type { PlannedServer } from "../core/plan/plan";
+import { hasTls } from "../core/tiers/database/tls";
 
 /**
  * Before applications are told another password of the databases, these accept it beside the one that applications have.

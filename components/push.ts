@@ -1,8 +1,8 @@
 import * as pulumi from "@pulumi/pulumi";
-import type { Change } from "../change/change";
-import type { Role } from "../plan/servers";
-import type { ConfigFile } from "../base/file";
-import { bundle } from "../render/bundle";
+import type { Change } from "../core/diff/change";
+import type { Role } from "../core/plan/servers";
+import type { ConfigFile } from "../core/base/file";
+import { bundle } from "../core/render/bundle";
 import type { Machine } from "./machines/machine";
 import { bring, type Delivery } from "./release";
 import { asRoot, ATTEMPTS, copy, limited, onceForAll, remote } from "./remote";
@@ -111,7 +111,7 @@ function bringScripts(
 ): pulumi.Resource {
   const { door } = args.machine;
   // Whoever reads the state learns who can log in: connections are encrypted there. It stands last, where earlier releases look
-  // for it, too. See change/server.ts.
+  // for it, too. See core/diff/parseServer.ts.
   const words = `${afterwards(args.change.othersAfter.scripts[name])} # as ${door.login ?? door.user}`;
   const source = args.scripts.file(words);
   const copied = copy(`${name}-copy`, { source, to: COPIED }, args.machine, { ...opts, dependsOn: gate });

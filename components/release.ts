@@ -1,5 +1,5 @@
 import * as pulumi from "@pulumi/pulumi";
-import type { Release } from "../tiers/app/release";
+import type { Release } from "../core/tiers/app/release";
 import type { Machine } from "./machines/machine";
 import { asRoot, ATTEMPTS, copy, INPUTS, limited, remote } from "./remote";
 

@@ -2,7 +2,7 @@ import * as command from "@pulumi/command";
 import * as pulumi from "@pulumi/pulumi";
 import type { Door, Machine } from "./machines/machine";
 
-/** Longer than any step of node/push/push.sh may take; without it a hung machine would hang `up` for ever. */
+/** Longer than any step of core/scripts/push/push.sh may take; without it a hung machine would hang `up` for ever. */
 const LIMIT_SECONDS = 900;
 
 /** How long a push that was told to stop may take for its way back, which restarts daemons, too. */

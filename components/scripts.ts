@@ -2,17 +2,17 @@ import { createHash } from "node:crypto";
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import * as pulumi from "@pulumi/pulumi";
-import { ownFolder } from "../operate/folder";
-import { type Plan, type PlannedServer, tierOf } from "../plan/plan";
-import type { Role } from "../plan/servers";
-import { SCRIPTS } from "../base/file";
-import { abridged, besideScripts } from "../render/bundle";
-import { type AllScripts, scriptsOf, selfExtracting, shown, versionOf } from "../render/scripts";
+import { ownFolder } from "../clients/privateFolder";
+import { type Plan, type PlannedServer, tierOf } from "../core/plan/plan";
+import type { Role } from "../core/plan/servers";
+import { SCRIPTS } from "../core/base/file";
+import { abridged, besideScripts } from "../core/render/bundle";
+import { type AllScripts, scriptsOf, selfExtracting, shown, versionOf } from "../core/render/scripts";
 
-/** Where a machine keeps what it knows of pushes; see node/push/common.sh. */
+/** Where a machine keeps what it knows of pushes; see core/scripts/push/common.sh. */
 const STATE = "/var/lib/ha-cluster";
 
-/** The scripts of node/ and tiers/, as the machines of one role and tier get them. */
+/** The scripts of core/scripts/ and core/tiers/, as the machines of one role and tier get them. */
 export class NodeScripts {
   readonly version: string;
   /** What stands beside them on a machine, by name. */

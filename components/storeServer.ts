@@ -1,5 +1,5 @@
 import * as pulumi from "@pulumi/pulumi";
-import type { PlannedStoreServer } from "../plan/plan";
+import type { PlannedStoreServer } from "../core/plan/plan";
 import { internalServer, type InternalServerArgs } from "./internalServer";
 
 /** One server of a store. */

@@ -1,5 +1,5 @@
 import * as pulumi from "@pulumi/pulumi";
-import type { WitnessServer } from "../plan/servers";
+import type { WitnessServer } from "../core/plan/servers";
 import { internalServer, type InternalServerArgs } from "./internalServer";
 
 /** The third vote beside two databases. */

@@ -1,7 +1,7 @@
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
-import { run } from "../operate/exec";
-import type { Stack } from "../operate/stack";
+import { run } from "../clients/exec";
+import type { Stack } from "../clients/pulumi/stack";
 import { parse } from "yaml";
 
 /** A certificate and its key, in the format of the stack file. */

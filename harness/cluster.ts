@@ -1,9 +1,9 @@
 import assert from "node:assert/strict";
-import { holds, SHOW_ADDRESSES } from "../operate/holders";
+import { holds, SHOW_ADDRESSES } from "../clients/vipHolders";
 import type { AppAnswer, HttpOptions } from "./http";
 import { fromClient } from "./http";
-import { Lab } from "../operate/lab/lab";
-import { until } from "../operate/poll";
+import { Lab } from "../clients/lab/lab";
+import { until } from "../clients/poll";
 
 export type Family = "ipv4" | "ipv6";
 export type Addresses = Record<Family, string>;

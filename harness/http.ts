@@ -1,5 +1,5 @@
-import { exec } from "../operate/exec";
-import type { Lab } from "../operate/lab/lab";
+import { exec } from "../clients/exec";
+import type { Lab } from "../clients/lab/lab";
 
 export interface Answer {
   status: number;

@@ -1,9 +1,9 @@
-import type { Stack } from "../operate/stack";
-import { until } from "../operate/poll";
-import type { Attempt } from "../operate/traffic/gap";
-import { type Target, Traffic } from "../operate/traffic/traffic";
+import type { Stack } from "../clients/pulumi/stack";
+import { until } from "../clients/poll";
+import type { Attempt } from "../operations/traffic/gap";
+import { type Target, Traffic } from "../operations/traffic/traffic";
 import type { Cluster, Family } from "./cluster";
-import { clientCommand } from "../operate/lab/lab";
+import { clientCommand } from "../clients/lab/lab";
 import { type Mastership, mastershipSince } from "./mastership";
 
 /** The client requests and VRRP state changes observed during one `pulumi up` or other change. */

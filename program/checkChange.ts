@@ -1,18 +1,18 @@
-import { type Change, computeChange, type Cloud, type Intent, matchServers } from "../change/change";
-import { checkPasswordRotation } from "../change/checks/secrets";
-import { checkZoneCapacity } from "../change/checks/zones";
-import { checkDiff } from "../change/refuse";
-import { activeSecretVersions } from "../change/secretVersions";
-import { checkRunHistory, type RunHistory } from "../components/author";
-import { checkCloudResources, findStoppedServers, queryImagesAndZones } from "../components/machines/ask";
-import { withNovaFaults } from "../components/machines/failures";
-import { inspectExistingHosts, checkExistingHosts } from "../components/machines/hosts";
-import { warnIrreversibleUpgrade } from "../components/machines/images";
-import { checkDepartingLoadBalancers } from "../components/machines/lost";
-import { warnAllocationPoolOverlap } from "../components/machines/pools";
-import { type NewAddress, newExternalAddresses } from "../components/machines/taken";
-import { checkCloudRole } from "../components/machines/unseen";
-import { firstOfEach } from "../config/problems";
+import { type Change, computeChange, type Cloud, type Intent, matchServers } from "../core/diff/change";
+import { checkPasswordRotation } from "../core/diff/checks/secrets";
+import { checkZoneCapacity } from "../core/diff/checks/zones";
+import { checkDiff } from "../core/diff/checkDiff";
+import { activeSecretVersions } from "../core/diff/secretVersions";
+import { checkRunHistory, type RunHistory } from "./checks/runHistory";
+import { checkCloudResources, findStoppedServers, queryImagesAndZones } from "./checks/cloudResources";
+import { withNovaFaults } from "./cloud/serverFailures";
+import { inspectExistingHosts, checkExistingHosts } from "./checks/existingHosts";
+import { warnIrreversibleUpgrade } from "./checks/images";
+import { checkDepartingLoadBalancers } from "./checks/departingLoadBalancers";
+import { warnAllocationPoolOverlap } from "./checks/allocationPools";
+import { type NewAddress, newExternalAddresses } from "./checks/takenAddresses";
+import { checkCloudRole } from "./cloud/probeAddresses";
+import { firstOfEach } from "../core/config/problems";
 import type { LoadedStack } from "./loadStack";
 import type { RunOptions } from "./options";
 import { failOn, failUpOn, warn } from "./report";
@@ -82,6 +82,7 @@ async function queryCloud({ plan, deployed }: LoadedStack, intent: Intent, optio
 
 /** The checks that connect to servers. A preview skips them, so it works without access to the servers. */
 async function checkServers({ spec, plan, secrets, deployed }: LoadedStack, change: Change): Promise<void> {
-  if (spec.machines.source === "existing") failOn(checkExistingHosts(await inspectExistingHosts(plan, secrets), plan, secrets, deployed));
+  if (spec.machines.source === "existing")
+    failOn(checkExistingHosts(await inspectExistingHosts(plan, secrets), plan, secrets, deployed));
   failOn(await checkDepartingLoadBalancers(change));
 }

@@ -1,24 +1,24 @@
 import * as pulumi from "@pulumi/pulumi";
-import { checkSshExposure, isNewCluster } from "../change/checks/access";
-import type { Deployed } from "../change/deployed";
-import { addressesInUse } from "../change/held";
-import { interruptedRunMessage } from "../change/refuse";
-import { withMigrationServers } from "../change/releases";
-import { withSecretVersions } from "../change/roots";
-import { deployedLayout } from "../change/standing";
-import { otherStackFiles, checkAmbiguousValues } from "../config/folder";
-import { checkUnencryptedSecrets, readPulumiConfig } from "../config/pulumi";
-import type { Secrets, Spec } from "../config/spec";
-import { type NodeFiles, readNodeFiles } from "../node/files";
-import { readReleases } from "../operate/readReleases";
-import { readState } from "../operate/state/read";
-import { checkTenants } from "../plan/lint/tenants";
-import { validateAndPlan } from "../plan/load";
-import type { Plan } from "../plan/plan";
-import { tenantsOf } from "../plan/tenants";
-import { filesOf } from "../render/files";
-import { checkRendered } from "../render/lint/lint";
-import { type Releases, withReleases } from "../tiers/app/release";
+import { checkSshExposure, isNewCluster } from "../core/diff/checks/access";
+import type { Deployed } from "../core/diff/deployed";
+import { addressesInUse } from "../core/diff/addressesInUse";
+import { interruptedRunMessage } from "../core/diff/checkDiff";
+import { withMigrationServers } from "../core/diff/releases";
+import { withSecretVersions } from "../core/diff/rootSecret";
+import { deployedLayout } from "../core/diff/deployedLayout";
+import { otherStackFiles, checkAmbiguousValues } from "../core/config/stackFiles";
+import { checkUnencryptedSecrets, readPulumiConfig } from "./readPulumiConfig";
+import type { Secrets, Spec } from "../core/config/spec";
+import { type NodeFiles, readNodeFiles } from "../core/scripts/readNodeFiles";
+import { readReleases } from "../clients/readReleases";
+import { readState } from "../clients/pulumi/readState";
+import { checkTenants } from "../core/plan/lint/tenants";
+import { validateAndPlan } from "../core/plan/load";
+import type { Plan } from "../core/plan/plan";
+import { tenantsOf } from "../core/plan/tenants";
+import { filesOf } from "../core/render/files";
+import { checkRendered } from "../core/render/lint/lint";
+import { type Releases, withReleases } from "../core/tiers/app/release";
 import type { RunOptions } from "./options";
 import { failOn, warn } from "./report";
 
@@ -59,7 +59,10 @@ export async function loadStack(options: RunOptions, givenConfig?: Record<string
   const { spec, secrets } = loaded;
 
   const { releases, ...releaseCheck } = await readReleases(spec, loaded.plan, folder, deployed);
-  const plan = withMigrationServers(withReleases(withSecretVersions(loaded.plan, secrets, deployed), releases), deployed);
+  const plan = withMigrationServers(
+    withReleases(withSecretVersions(loaded.plan, secrets, deployed), releases),
+    deployed,
+  );
 
   const otherStacks = tenantsOf(usesStackFile ? otherStackFiles(folder, name) : []);
   const thisStack = { file: `Pulumi.${name}.yaml`, cloud: options.cloudName, spec, plan };

@@ -1,8 +1,8 @@
 import * as pulumi from "@pulumi/pulumi";
-import { SWITCH_ALIASES, SWITCHES } from "../base/switches";
-import { cloudAccess, CloudSession } from "../operate/openstack/session";
+import { SWITCH_ALIASES, SWITCHES } from "../core/base/switches";
+import { cloudAccess, CloudSession } from "../clients/openstack/session";
 
-/** Everything that controls one run and is not cluster configuration. base/switches.ts describes each switch. */
+/** Everything that controls one run and is not cluster configuration. core/base/switches.ts describes each switch. */
 export interface RunOptions {
   isPreview: boolean;
   isRecoveryRun: boolean;

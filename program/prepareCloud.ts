@@ -1,11 +1,11 @@
-import { type Change, computeChange } from "../change/change";
-import { checkZoneCapacity } from "../change/checks/zones";
-import type { ZoneCapacity } from "../change/route";
-import { addPortAddresses } from "../components/machines/addresses";
-import { watchServerFailures } from "../components/machines/failures";
-import { probeZoneCapacity } from "../components/machines/room";
-import { probeAddresses } from "../components/machines/unseen";
-import { firstOfEach } from "../config/problems";
+import { type Change, computeChange } from "../core/diff/change";
+import { checkZoneCapacity } from "../core/diff/checks/zones";
+import type { ZoneCapacity } from "../core/diff/zoneMoves";
+import { addPortAddresses } from "./cloud/portAddresses";
+import { watchServerFailures } from "./cloud/serverFailures";
+import { probeZoneCapacity } from "./cloud/probeZoneCapacity";
+import { probeAddresses } from "./cloud/probeAddresses";
+import { firstOfEach } from "../core/config/problems";
 import type { CheckedDiff } from "./checkChange";
 import type { LoadedStack } from "./loadStack";
 import type { RunOptions } from "./options";
@@ -28,7 +28,8 @@ export async function prepareCloud(stack: LoadedStack, diff: CheckedDiff, option
   const { openCloudSession } = options;
   failOn(await probeAddresses(plan, diff.newAddresses, openCloudSession));
 
-  const changeWith = (rooms: ZoneCapacity): Change => computeChange(plan, deployed, diff.intent, { ...diff.cloud, rooms });
+  const changeWith = (rooms: ZoneCapacity): Change =>
+    computeChange(plan, deployed, diff.intent, { ...diff.cloud, rooms });
   const capacity = await probeZoneCapacity(deployed, plan.clusterName, changeWith, openCloudSession);
   const cloud = { ...diff.cloud, rooms: capacity.rooms };
   const change = changeWith(capacity.rooms);

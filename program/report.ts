@@ -1,6 +1,6 @@
 import * as pulumi from "@pulumi/pulumi";
-import { REFUSED } from "../change/takesBack";
-import { formatProblem, formatProblems, type Problem } from "../config/problems";
+import { REFUSED } from "../core/diff/checkOverwrite";
+import { formatProblem, formatProblems, type Problem } from "../core/config/problems";
 import type { RunOptions } from "./options";
 
 /** Ends the run with a list of the problems, if there are any. */

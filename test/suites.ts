@@ -1,6 +1,6 @@
 import { readdirSync, readFileSync } from "node:fs";
 import { basename, dirname, join } from "node:path";
-import { ROOT } from "../operate/lab/places";
+import { ROOT } from "../clients/lab/paths";
 import { removeLeftovers } from "./lab/leftovers";
 import type { Part } from "./parts";
 
@@ -23,7 +23,7 @@ function inBackground(part: Part): Part {
 
 /** Unit tests in these folders have no deadlines, so they can run at low priority. */
 function isPure(path: string): boolean {
-  return ["change", "config", "plan", "render", "rotation"].some(
+  return ["core/diff", "core/config", "core/plan", "core/render", "operations/rotation"].some(
     (folder) => dirname(path) === join(__dirname, "unit", folder),
   );
 }
@@ -67,7 +67,7 @@ export function defaultSuite(): Part[] {
   return [
     ...unitSuite(),
     inBackground({ name: "shell lint", command: [join(ROOT, "test", "shellcheck.sh")], count: "exit" }),
-    inBackground({ name: "lab: lint", command: [LAB_TESTS, "lint", join(ROOT, "tiers")], count: "exit" }),
+    inBackground({ name: "lab: lint", command: [LAB_TESTS, "lint", join(ROOT, "core", "tiers")], count: "exit" }),
     nodePart("golden files by daemons", testFiles("golden")),
     build,
     clusterPart("ipv6-rollout", { needs: build.name, needsIdleMachine: true }),
@@ -99,7 +99,7 @@ export function longSuite(): Part[] {
   const perFile = (folder: string, label: string): Part[] =>
     testFiles(folder).map((path) => nodePart(`${label}: ${basename(path, ".test.ts")}`, [path]));
   const propertyTests = [...testFiles("unit"), ...testFiles("engine")].filter((path) =>
-    readFileSync(path, "utf8").includes("support/draws"),
+    readFileSync(path, "utf8").includes("support/randomCases"),
   );
   const build = clusterPart("build", { prepare: removeLeftovers });
   const needs = build.name;

@@ -1,8 +1,8 @@
 import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { ROOT } from "../../operate/lab/places";
-import { exec, run } from "../../operate/exec";
+import { ROOT } from "../../clients/lab/paths";
+import { exec, run } from "../../clients/exec";
 import { type Target, type Targets, writeTree } from "./files";
 import { type Variant, vary } from "./variant";
 

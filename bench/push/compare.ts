@@ -1,9 +1,9 @@
 import { mkdirSync } from "node:fs";
 import { join } from "node:path";
-import { Lab } from "../../operate/lab/lab";
-import { LAB_PASSPHRASE, ROOT, stackState } from "../../operate/lab/places";
-import { Fleet } from "../../operate/fleet";
-import { Stack } from "../../operate/stack";
+import { Lab } from "../../clients/lab/lab";
+import { LAB_PASSPHRASE, ROOT, stackState } from "../../clients/lab/paths";
+import { Fleet } from "../../clients/ssh/fleet";
+import { Stack } from "../../clients/pulumi/stack";
 import { Ansible } from "./ansible";
 import { targets, type Targets } from "./files";
 import { expectFiles, settle } from "./machines";

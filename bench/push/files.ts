@@ -1,15 +1,15 @@
 import { chmodSync, mkdirSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
-import { formatProblems } from "../../config/problems";
-import { readNodeFiles } from "../../node/files";
-import type { Stack } from "../../operate/stack";
-import { validateAndPlan } from "../../plan/load";
-import { serversOf } from "../../plan/plan";
-import type { Role } from "../../plan/servers";
-import type { ConfigFile } from "../../base/file";
-import { filesOf } from "../../render/files";
-import { secretsOf } from "../../render/secrets";
-import { DerivedSecrets } from "../../secrets/derive";
+import { formatProblems } from "../../core/config/problems";
+import { readNodeFiles } from "../../core/scripts/readNodeFiles";
+import type { Stack } from "../../clients/pulumi/stack";
+import { validateAndPlan } from "../../core/plan/load";
+import { serversOf } from "../../core/plan/plan";
+import type { Role } from "../../core/plan/servers";
+import type { ConfigFile } from "../../core/base/file";
+import { filesOf } from "../../core/render/files";
+import { secretsOf } from "../../core/render/secrets";
+import { DerivedSecrets } from "../../core/secrets/derive";
 
 /** A server and all files that are pushed to it, including secrets. */
 export interface Target {

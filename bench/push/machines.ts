@@ -1,6 +1,6 @@
 import { createHash } from "node:crypto";
-import type { Fleet } from "../../operate/fleet";
-import { until } from "../../operate/poll";
+import type { Fleet } from "../../clients/ssh/fleet";
+import { until } from "../../clients/poll";
 import type { Target } from "./files";
 import { type Variant, vary } from "./variant";
 

@@ -1,5 +1,5 @@
-import type { ConfigFile } from "../../base/file";
-import { bundle, HEADER } from "../../render/bundle";
+import type { ConfigFile } from "../../core/base/file";
+import { bundle, HEADER } from "../../core/render/bundle";
 
 /** `base` is the unchanged configuration. The other variants are changes that both tools apply and revert. */
 export type Variant = "base" | "full" | "line";

@@ -1,6 +1,6 @@
 import type { Family } from "../../harness/cluster";
 import type { Rollout } from "../../harness/rollout";
-import { failuresOf, type Summary, summaryOf } from "../../operate/traffic/summary";
+import { failuresOf, type Summary, summaryOf } from "../../operations/traffic/summary";
 
 const COLUMNS = ["IPv4 HTTP", "IPv4 HTTPS", "IPv6 HTTP", "IPv6 HTTPS"] as const;
 

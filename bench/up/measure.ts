@@ -1,9 +1,9 @@
 import { chmodSync, mkdirSync, readFileSync, statSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import type { Resource } from "../../change/deployed";
+import type { Resource } from "../../core/diff/deployed";
 import { StackFile } from "../../harness/stackFile";
-import { LAB_PASSPHRASE, ROOT } from "../../operate/lab/places";
-import { Stack } from "../../operate/stack";
+import { LAB_PASSPHRASE, ROOT } from "../../clients/lab/paths";
+import { Stack } from "../../clients/pulumi/stack";
 import { temporaryFolder } from "../../test/support/folder";
 import { type Spread, spread } from "../report";
 import { sized } from "../stack";

@@ -1,8 +1,16 @@
 import { Argument } from "commander";
-import { entriesOf, newestOfEach, readSnapshots, snapshotCalled, storeIn, table, utc } from "../../backup/list";
-import { readChains, replayOf, stretches } from "../../backup/moments";
-import { about, must, type Nodes, the } from "../../backup/nodes";
-import { interruption, unlessInterrupted } from "../../operate/interruption";
+import {
+  entriesOf,
+  newestOfEach,
+  readSnapshots,
+  snapshotCalled,
+  storeIn,
+  table,
+  utc,
+} from "../../operations/backup/list";
+import { readChains, replayOf, stretches } from "../../operations/backup/pointInTime";
+import { about, must, type Nodes, the } from "../../operations/backup/nodes";
+import { interruption, unlessInterrupted } from "../../clients/interruption";
 import { addStackOptions, type StackSelection } from "../options";
 import { errorMessage, finish } from "../runCommand";
 import { type Subcommand, UsageError } from "../subcommand";

@@ -1,7 +1,7 @@
 import { spawn } from "node:child_process";
 import { once } from "node:events";
-import { answerWith, handOver } from "../../operate/interruption";
-import { IS_INSTALLED, PACKAGE_ROOT } from "../../operate/project";
+import { answerWith, handOver } from "../../clients/interruption";
+import { IS_INSTALLED, PACKAGE_ROOT } from "../../clients/project";
 import { finish } from "../runCommand";
 import type { Subcommand } from "../subcommand";
 

@@ -1,9 +1,9 @@
 import { resolve } from "node:path";
-import { findImportTarget, importDump, reopenDatabase } from "../../backup/importDump";
-import { checkDumpFile } from "../../backup/readDump";
-import { interruption, unlessInterrupted } from "../../operate/interruption";
-import { fleetOf, readDeployed } from "../../operate/state/deployed";
-import { OWN } from "../../tiers/database/users/users";
+import { findImportTarget, importDump, reopenDatabase } from "../../operations/backup/importDump";
+import { checkDumpFile } from "../../operations/backup/readDump";
+import { interruption, unlessInterrupted } from "../../clients/interruption";
+import { fleetOf, readDeployed } from "../../clients/pulumi/deployed";
+import { OWN } from "../../core/tiers/database/users/users";
 import { confirm } from "../confirm";
 import { addStackOptions, openSelectedStack, type StackSelection, yesOption } from "../options";
 import { finish, notDeployedMessage } from "../runCommand";

@@ -1,7 +1,7 @@
 import { existsSync } from "node:fs";
 import { basename, delimiter, join, relative } from "node:path";
-import { stackOf } from "../../config/folder";
-import { PACKAGE_ROOT } from "../../operate/project";
+import { stackOf } from "../../core/config/stackFiles";
+import { PACKAGE_ROOT } from "../../clients/project";
 import { createProject, type NewProject } from "../createProject";
 import { stackOption } from "../options";
 import { finish } from "../runCommand";

@@ -1,11 +1,11 @@
 import { Argument } from "commander";
-import type { Stack } from "../../operate/stack";
-import { adviseAfterRecovery } from "../../recover/adviseAfterRecovery";
-import { recoverDatabase, Undecided } from "../../recover/database";
-import { recover } from "../../recover/run";
-import { readDeployed, fleetOf } from "../../operate/state/deployed";
-import { Nova } from "../../operate/openstack/nova";
-import { openCloud } from "../../operate/openstack/session";
+import type { Stack } from "../../clients/pulumi/stack";
+import { adviseAfterRecovery } from "../../operations/recover/adviseAfterRecovery";
+import { recoverDatabase, Undecided } from "../../operations/recover/database";
+import { recover } from "../../operations/recover/run";
+import { readDeployed, fleetOf } from "../../clients/pulumi/deployed";
+import { Nova } from "../../clients/openstack/nova";
+import { openCloud } from "../../clients/openstack/session";
 import { confirm } from "../confirm";
 import { addStackOptions, openSelectedStack, type StackSelection, yesOption } from "../options";
 import { finish } from "../runCommand";

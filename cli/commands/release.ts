@@ -1,8 +1,8 @@
-import type { Fleet } from "../../operate/fleet";
-import { interruption, unlessInterrupted } from "../../operate/interruption";
-import { SCRIPTS } from "../../base/file";
-import { groupOf, type Running, runningOf, switchTo } from "../../tiers/app/running";
-import { type DeployedMachine, readDeployed, fleetOf } from "../../operate/state/deployed";
+import type { Fleet } from "../../clients/ssh/fleet";
+import { interruption, unlessInterrupted } from "../../clients/interruption";
+import { SCRIPTS } from "../../core/base/file";
+import { groupOf, type Running, runningOf, switchTo } from "../../core/tiers/app/runningRelease";
+import { type DeployedMachine, readDeployed, fleetOf } from "../../clients/pulumi/deployed";
 import { addStackOptions, openSelectedStack, type StackSelection } from "../options";
 import { finish } from "../runCommand";
 import type { Subcommand } from "../subcommand";

@@ -1,9 +1,9 @@
-import { exitCode, asTable } from "../../verify/report";
-import { handsOf } from "../../rotation/hands";
-import { madeAnew } from "../../rotation/turn";
-import { machineOf, objection, planned, replace } from "../../verify/replace";
-import { fleetOf } from "../../operate/state/deployed";
-import { verify } from "../../verify/verify";
+import { exitCode, asTable } from "../../operations/verify/report";
+import { handsOf } from "../../operations/rotation/actions";
+import { madeAnew } from "../../operations/rotation/drain";
+import { machineOf, objection, planned, replace } from "../../operations/verify/replace";
+import { fleetOf } from "../../clients/pulumi/deployed";
+import { verify } from "../../operations/verify/verify";
 import { CANCELLED, confirm } from "../confirm";
 import { addStackOptions, formerFlag, openSelectedStack, type StackSelection, yesOption } from "../options";
 import { errorMessage, finish } from "../runCommand";

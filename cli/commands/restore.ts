@@ -1,9 +1,9 @@
-import { snapshotCalled, snapshotsOf, storeIn, utc } from "../../backup/list";
-import { backupAt, readMoment } from "../../backup/moments";
-import { about, must, the } from "../../backup/nodes";
-import { isShut, reopen, restore } from "../../backup/restore";
-import { interruption, unlessInterrupted } from "../../operate/interruption";
-import { OWN } from "../../tiers/database/users/users";
+import { snapshotCalled, snapshotsOf, storeIn, utc } from "../../operations/backup/list";
+import { backupAt, readMoment } from "../../operations/backup/pointInTime";
+import { about, must, the } from "../../operations/backup/nodes";
+import { isShut, reopen, restore } from "../../operations/backup/restore";
+import { interruption, unlessInterrupted } from "../../clients/interruption";
+import { OWN } from "../../core/tiers/database/users/users";
 import { CANCELLED, confirm } from "../confirm";
 import { addStackOptions, formerFlag, type StackSelection, yesOption } from "../options";
 import { errorMessage, finish } from "../runCommand";

@@ -1,7 +1,7 @@
-import { SSH_FAILED } from "../../operate/fleet";
-import { answerWith } from "../../operate/interruption";
-import { runSshSession } from "../../operate/sshSession";
-import { readDeployed } from "../../operate/state/deployed";
+import { SSH_FAILED } from "../../clients/ssh/fleet";
+import { answerWith } from "../../clients/interruption";
+import { runSshSession } from "../../clients/ssh/sshSession";
+import { readDeployed } from "../../clients/pulumi/deployed";
 import { addStackOptions, openSelectedStack, type StackSelection } from "../options";
 import { notDeployedMessage } from "../runCommand";
 import { type Subcommand, UsageError } from "../subcommand";

@@ -1,6 +1,6 @@
-import { unlessInterrupted } from "../../operate/interruption";
-import { fleetOf, readDeployed } from "../../operate/state/deployed";
-import { gatherStatus } from "../../verify/status";
+import { unlessInterrupted } from "../../clients/interruption";
+import { fleetOf, readDeployed } from "../../clients/pulumi/deployed";
+import { gatherStatus } from "../../operations/verify/status";
 import { formatStatus } from "../formatStatus";
 import { addStackOptions, jsonOption, openSelectedStack, type StackSelection } from "../options";
 import { finish, notDeployedMessage } from "../runCommand";

@@ -1,8 +1,8 @@
-import type { Stack } from "../../operate/stack";
-import { repair } from "../../verify/repair";
-import { asJson, asTable, exitCode } from "../../verify/report";
-import { mended, repairable, type Timed } from "../../verify/rounds";
-import { verify } from "../../verify/verify";
+import type { Stack } from "../../clients/pulumi/stack";
+import { repair } from "../../operations/verify/repair";
+import { asJson, asTable, exitCode } from "../../operations/verify/report";
+import { mended, repairable, type Timed } from "../../operations/verify/repairRounds";
+import { verify } from "../../operations/verify/verify";
 import { addStackOptions, jsonOption, openSelectedStack, type StackSelection } from "../options";
 import { type Subcommand, UsageError } from "../subcommand";
 

@@ -1,9 +1,9 @@
 import * as pulumi from "@pulumi/pulumi";
-import type { ExistingHost, Login } from "../../config/hosts";
-import { hostOf, type Plan, type InternalServer, type PlannedLoadBalancer, serversOf } from "../../plan/plan";
-import { renderAdoption, renderAppAdoption } from "../../render/existing";
-import { filesOf } from "../../render/files";
-import type { Samples } from "../../tiers/app/samples";
+import type { ExistingHost, Login } from "../../core/config/hosts";
+import { hostOf, type Plan, type InternalServer, type PlannedLoadBalancer, serversOf } from "../../core/plan/plan";
+import { renderAdoption, renderAppAdoption } from "../../core/render/existing";
+import { filesOf } from "../../core/render/files";
+import type { Samples } from "../../core/tiers/app/samples";
 import type { Door, Machine, MachineSource } from "./machine";
 
 /** Hosts that somebody else built. Nothing is made in any cloud, nor is a provider asked. */

@@ -1,5 +1,5 @@
 import type * as pulumi from "@pulumi/pulumi";
-import type { InternalServer, PlannedLoadBalancer } from "../../plan/plan";
+import type { InternalServer, PlannedLoadBalancer } from "../../core/plan/plan";
 
 /** How a machine is reached; host keys are always verified, on the way too. */
 export interface Door {
@@ -7,7 +7,7 @@ export interface Door {
   /** 22 unless given. */
   port?: number;
   user: string;
-  /** How the state has who logs in, where that is more than the user; see change/logins.ts. */
+  /** How the state has who logs in, where that is more than the user; see core/diff/logins.ts. */
   login?: string;
   /** The machine's public host key, one line. */
   hostKey: string;
@@ -24,7 +24,7 @@ export interface Machine {
   door: Door;
   /** What a host that somebody else built has to be told before anything of it is replaced; absent where it is made. */
   adoption?: string;
-  /** Fingerprint of the host key that it booted with, where it may still show that; see ownHostKey.ts. */
+  /** Fingerprint of the host key that it booted with, where it may still show that; see replaceFirstHostKey.ts. */
   firstHostKey?: pulumi.Output<string | undefined>;
 }
 

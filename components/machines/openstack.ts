@@ -1,19 +1,19 @@
 import * as openstack from "@pulumi/openstack";
 import * as pulumi from "@pulumi/pulumi";
-import type { Change } from "../../change/change";
-import { loginOf, userAndKeys } from "../../change/logins";
-import { changesAddresses } from "../../change/moves";
-import { network, subnetOf } from "../../plan/addresses";
-import { type InternalServer, internalServersOf, type CloudPlan, type PlannedLoadBalancer } from "../../plan/plan";
-import type { Role, Server } from "../../plan/servers";
-import type { DerivedSecrets } from "../../secrets/derive";
-import { FIRST_HOST_KEY } from "../../plan/mark";
+import type { Change } from "../../core/diff/change";
+import { loginOf, userAndKeys } from "../../core/diff/logins";
+import { changesAddresses } from "../../core/diff/transitions";
+import { network, subnetOf } from "../../core/plan/addresses";
+import { type InternalServer, internalServersOf, type CloudPlan, type PlannedLoadBalancer } from "../../core/plan/plan";
+import type { Role, Server } from "../../core/plan/servers";
+import type { DerivedSecrets } from "../../core/secrets/derive";
+import { FIRST_HOST_KEY } from "../../core/plan/serverMetadata";
 import { Networks } from "../openstack/networks";
 import { SecurityGroups } from "../openstack/securityGroups";
 import { NovaServer, type PortArgs } from "../openstack/server";
 import type { Before, Door, Machine, MachineSource } from "./machine";
-import { type Zone, zoneOf } from "../../plan/firewall";
-import type { Pair } from "../../change/matched";
+import { type Zone, zoneOf } from "../../core/plan/firewall";
+import type { Pair } from "../../core/diff/matched";
 
 /** Machines that Nova makes, with the networks, security groups and keys they need. */
 export class OpenStackMachines implements MachineSource {
@@ -59,7 +59,7 @@ export class OpenStackMachines implements MachineSource {
             : []),
         ],
         allowedAddresses: node.externalPairs,
-        // What it has beside is given back in its turn; see addresses.ts for how it came.
+        // What it has beside is given back in its turn; see program/cloud/portAddresses.ts for how it came.
         waitsFor: changesAddresses(this.change.moves[node.id]) ? turn : [],
       },
       this.internalPort("lb-internal", node, node.internalPairs),
@@ -72,7 +72,7 @@ export class OpenStackMachines implements MachineSource {
     return this.machine(node, [this.internalPort(zoneOf(node), node, [])], door, before, parent);
   }
 
-  /** @param login who can log in, where that is not as the stack file says yet; see change/logins.ts */
+  /** @param login who can log in, where that is not as the stack file says yet; see core/diff/logins.ts */
   door(id: string, way: Pick<Door, "host" | "jump">, login = loginOf(this.plan)): Door {
     const { user, sshKey, hostKeys } = userAndKeys(login);
     const { publicKey: hostKey } = this.secrets.hostKey(id, hostKeys);

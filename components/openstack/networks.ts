@@ -1,10 +1,10 @@
 import * as openstack from "@pulumi/openstack";
 import * as pulumi from "@pulumi/pulumi";
-import { vipPort } from "../../change/deployed";
-import { contains, parseIp } from "../../config/ip";
-import { internalSubnets, network, subnetOf } from "../../plan/addresses";
-import type { CloudPlan } from "../../plan/plan";
-import { markOf } from "../../plan/mark";
+import { vipPort } from "../../core/diff/deployed";
+import { contains, parseIp } from "../../core/config/ip";
+import { internalSubnets, network, subnetOf } from "../../core/plan/addresses";
+import type { CloudPlan } from "../../core/plan/plan";
+import { markOf } from "../../core/plan/serverMetadata";
 import { SOON } from "./timeouts";
 
 export interface NetworksArgs {

@@ -1,8 +1,8 @@
 import * as openstack from "@pulumi/openstack";
 import * as pulumi from "@pulumi/pulumi";
-import { type Flow, type Sender, sendersOf, type Zone, zonesOf } from "../../plan/firewall";
-import type { CloudPlan } from "../../plan/plan";
-import { markOf } from "../../plan/mark";
+import { type Flow, type Sender, sendersOf, type Zone, zonesOf } from "../../core/plan/firewall";
+import type { CloudPlan } from "../../core/plan/plan";
+import { markOf } from "../../core/plan/serverMetadata";
 import { GONE_SOON } from "./timeouts";
 
 export interface SecurityGroupsArgs {

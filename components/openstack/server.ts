@@ -1,10 +1,10 @@
 import * as openstack from "@pulumi/openstack";
 import * as pulumi from "@pulumi/pulumi";
-import { loginOf } from "../../change/logins";
-import { CUSTOMER, FIRST_HOST_KEY, markOf, whose } from "../../plan/mark";
-import type { CloudPlan } from "../../plan/plan";
-import type { Server } from "../../plan/servers";
-import { fingerprint, type KeyPair } from "../../secrets/openssh";
+import { loginOf } from "../../core/diff/logins";
+import { CUSTOMER, FIRST_HOST_KEY, markOf, whose } from "../../core/plan/serverMetadata";
+import type { CloudPlan } from "../../core/plan/plan";
+import type { Server } from "../../core/plan/servers";
+import { fingerprint, type KeyPair } from "../../core/secrets/openssh";
 import { SOON } from "./timeouts";
 
 interface NovaServerArgs {
@@ -89,7 +89,7 @@ export class NovaServer extends pulumi.ComponentResource {
         configDrive: true,
         powerState: "active",
         userData: pulumi.secret(userData(args)),
-        // As the user data is encrypted in the state; see change/server.ts.
+        // As the user data is encrypted in the state; see core/diff/parseServer.ts.
         metadata: {
           sshUser: loginOf(args.plan),
           [CUSTOMER]: whose(args.plan),
@@ -100,7 +100,7 @@ export class NovaServer extends pulumi.ComponentResource {
         parent: this,
         // What is for new servers: it never replaces one that serves. A server group that somebody deleted is made anew, and
         // a zone may be called otherwise by its provider; whether a server would have to move is asked before (ask.ts). To one
-        // that stays, a port that was made anew is attached (verify/reattach.ts); made anew itself it gets what there is.
+        // that stays, a port that was made anew is attached (operations/verify/reattach.ts); made anew itself it gets what there is.
         ignoreChanges: [
           ...(args.anew ? [] : FOR_NEW_ONES),
           ...(args.held && !args.anew ? ["networks"] : []),

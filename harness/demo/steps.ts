@@ -1,4 +1,4 @@
-import { interruption, unlessInterrupted } from "../../operate/interruption";
+import { interruption, unlessInterrupted } from "../../clients/interruption";
 
 /** Runs the steps of the demo in sequence, and prints how long each took. */
 export class Steps {

@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
 import { chmodSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { run } from "../../operate/exec";
-import type { Lab } from "../../operate/lab/lab";
+import { run } from "../../clients/exec";
+import type { Lab } from "../../clients/lab/lab";
 import { Site } from "../node/harness/site";
 
 export const HOST = "www.example.com";

@@ -2,8 +2,8 @@ import assert from "node:assert/strict";
 import { mkdirSync, readdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { after, test } from "node:test";
-import { Stack } from "../../operate/stack";
-import { mendAttributes } from "../../recover/backend";
+import { Stack } from "../../clients/pulumi/stack";
+import { mendAttributes } from "../../operations/recover/backend";
 import { temporaryFolder } from "../support/folder";
 
 const folder = temporaryFolder();

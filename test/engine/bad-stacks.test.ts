@@ -3,10 +3,10 @@ import { copyFileSync, mkdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { after, before, describe, test } from "node:test";
 import { parse, stringify } from "yaml";
-import { Stack } from "../../operate/stack";
-import { tenth } from "../support/draws";
+import { Stack } from "../../clients/pulumi/stack";
+import { tenth } from "../support/randomCases";
 import { temporaryFolder } from "../support/folder";
-import { badStacks, basesOf, FOLDER } from "../unit/config/fixtures/bad-stacks";
+import { badStacks, basesOf, FOLDER } from "../unit/core/config/fixtures/bad-stacks";
 
 interface StackYaml {
   encryptionsalt: string;

@@ -2,8 +2,8 @@ import assert from "node:assert/strict";
 import { readFileSync, symlinkSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { after, test } from "node:test";
-import { ROOT } from "../../operate/lab/places";
-import { Stack } from "../../operate/stack";
+import { ROOT } from "../../clients/lab/paths";
+import { Stack } from "../../clients/pulumi/stack";
 import { temporaryFolder } from "../support/folder";
 
 /** What it is told to wait for never comes. */
@@ -17,7 +17,7 @@ after(() => folder.remove());
 
 test("a program that ends while it waits for something fails, and what it has not told of stays", async () => {
   const checkout = folder.path;
-  for (const name of ["node_modules", "startup"]) symlinkSync(join(ROOT, name), join(checkout, name));
+  for (const name of ["node_modules", "program"]) symlinkSync(join(ROOT, name), join(checkout, name));
   writeFileSync(join(checkout, "Pulumi.yaml"), readFileSync(join(ROOT, "Pulumi.yaml"), "utf8").split("\nconfig:")[0]!);
   writeFileSync(join(checkout, "main.js"), readFileSync(join(ROOT, "main.js")));
   writeFileSync(join(checkout, "index.ts"), PROGRAM);

@@ -2,9 +2,9 @@ import assert from "node:assert/strict";
 import { mkdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { after, before, test } from "node:test";
-import { parseStackFile } from "../../config/file";
-import { Stack } from "../../operate/stack";
-import { draws, fc } from "../support/draws";
+import { parseStackFile } from "../../core/config/readStackFile";
+import { Stack } from "../../clients/pulumi/stack";
+import { draws, fc } from "../support/randomCases";
 import { temporaryFolder } from "../support/folder";
 
 /* `npm run plan` reads a stack file by itself, `pulumi up` has the engine read it: what both take must mean the same. */

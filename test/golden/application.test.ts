@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { after, before, describe, test } from "node:test";
-import { until } from "../../operate/poll";
-import { plan } from "../../plan/plan";
+import { until } from "../../clients/poll";
+import { plan } from "../../core/plan/plan";
 import { findImage } from "../node/harness/image";
 import { dualStack, specOf } from "../support/specs";
 import { gunicorn } from "./releases/gunicorn";

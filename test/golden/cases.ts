@@ -1,7 +1,7 @@
 import { join } from "node:path";
-import { plan, type Plan } from "../../plan/plan";
-import type { ConfigFile } from "../../base/file";
-import { appServerFiles, databaseFiles, loadBalancerFiles } from "../../render/files";
+import { plan, type Plan } from "../../core/plan/plan";
+import type { ConfigFile } from "../../core/base/file";
+import { appServerFiles, databaseFiles, loadBalancerFiles } from "../../core/render/files";
 import {
   dualStack,
   elaborate,
@@ -15,7 +15,7 @@ import {
 } from "../support/specs";
 import { READERS } from "./releases/roots";
 import { SAMPLES } from "../support/samples";
-import { type Release, RELEASES } from "../../config/hosts";
+import { type Release, RELEASES } from "../../core/config/hosts";
 
 export interface GoldenCase {
   /** Name of the golden file. */

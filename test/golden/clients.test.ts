@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { after, before, describe, test } from "node:test";
-import { plan } from "../../plan/plan";
+import { plan } from "../../core/plan/plan";
 import { dualStack, existing, type Raw, specOf } from "../support/specs";
 import { Passage, VIP, VIP6 } from "./releases/passage";
 import { type Reader, READERS, readerRoots } from "./releases/roots";

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { after, before, describe, test } from "node:test";
 import { type GoldenCase, goldenCases } from "./cases";
-import { plant } from "./plant";
+import { plant } from "./installFiles";
 import { isReader, type Reader, readerRoots } from "./releases/roots";
 import type { Tree } from "./releases/tree";
 

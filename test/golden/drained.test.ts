@@ -3,12 +3,12 @@ import { spawnSync } from "node:child_process";
 import { mkdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { after, before, describe, test } from "node:test";
-import { ROOT } from "../../operate/lab/places";
-import { until } from "../../operate/poll";
+import { ROOT } from "../../clients/lab/paths";
+import { until } from "../../clients/poll";
 import { type Reader, READERS, readerRoots } from "./releases/roots";
 import { Tree } from "./releases/tree";
 
-const BALANCER = join(ROOT, "node", "balancer");
+const BALANCER = join(ROOT, "core", "scripts", "balancer");
 
 /** Whoever is drained has failed one check when it is looked at, and goes down with the third. */
 const HAPROXY = `global
@@ -44,7 +44,7 @@ describe("haproxy starts with the servers drained that an operator has drained, 
       after(() => tree.remove());
       mkdirSync(tree.locate("/run/haproxy"), { recursive: true });
       tree.write("/etc/haproxy/haproxy.cfg", HAPROXY);
-      tree.write("/here/ask.sh", readFileSync(join(ROOT, "node", "push", "ask.pl"), "utf8"), 0o755);
+      tree.write("/here/ask.sh", readFileSync(join(ROOT, "core", "scripts", "push", "ask.pl"), "utf8"), 0o755);
       tree.write("/var/lib/ha-cluster/drained", ["app2", "db1", "gone"].map((name) => `${name} now ann -\n`).join(""));
       const places = {
         STATE: tree.locate("/var/lib/ha-cluster"),

@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
 import { before, describe, test, type TestContext } from "node:test";
-import { withRelaxedChecks } from "../../change/healthTransition";
-import { until } from "../../operate/poll";
-import { plan, type Plan } from "../../plan/plan";
+import { withRelaxedChecks } from "../../core/diff/healthTransition";
+import { until } from "../../clients/poll";
+import { plan, type Plan } from "../../core/plan/plan";
 import { existing, specOf } from "../support/specs";
 import { Passage, VIP } from "./releases/passage";
 import { type Reader, READERS, readerRoots } from "./releases/roots";

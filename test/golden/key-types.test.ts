@@ -2,13 +2,13 @@ import assert from "node:assert/strict";
 import { X509Certificate } from "node:crypto";
 import { mkdirSync } from "node:fs";
 import { before, test } from "node:test";
-import { until } from "../../operate/poll";
-import { checkKeyType } from "../../plan/lint/checkKeyType";
-import { plan } from "../../plan/plan";
-import { loadBalancerFiles } from "../../render/files";
+import { until } from "../../clients/poll";
+import { checkKeyType } from "../../core/plan/lint/checkKeyType";
+import { plan } from "../../core/plan/plan";
+import { loadBalancerFiles } from "../../core/render/files";
 import { createCertificate, KEY_TYPES, type KeyType } from "../support/keyTypes";
 import { existing, specOf } from "../support/specs";
-import { plant } from "./plant";
+import { plant } from "./installFiles";
 import { VIP } from "./releases/passage";
 import { readerRoots } from "./releases/roots";
 

@@ -1,10 +1,10 @@
 import assert from "node:assert/strict";
 import { before, describe, test, type TestContext } from "node:test";
-import { until } from "../../operate/poll";
-import { METRICS_PORT } from "../../plan/haproxy";
-import { plan, type Plan } from "../../plan/plan";
-import { filesOf } from "../../render/files";
-import { checkRendered } from "../../render/lint/lint";
+import { until } from "../../clients/poll";
+import { METRICS_PORT } from "../../core/plan/haproxy";
+import { plan, type Plan } from "../../core/plan/plan";
+import { filesOf } from "../../core/render/files";
+import { checkRendered } from "../../core/render/lint/lint";
 import { appHost, existing, type Raw, specOf } from "../support/specs";
 import { Passage, VIP } from "./releases/passage";
 import { type Reader, READERS, readerRoots } from "./releases/roots";

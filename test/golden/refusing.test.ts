@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { plan } from "../../plan/plan";
-import { ROWS } from "../../plan/releases";
+import { plan } from "../../core/plan/plan";
+import { ROWS } from "../../core/plan/releases";
 import { dualStack, specOf } from "../support/specs";
 import { Passage, VIP } from "./releases/passage";
 import { type Reader, READERS, readerRoots } from "./releases/roots";

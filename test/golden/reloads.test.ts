@@ -5,14 +5,14 @@ import { mkdirSync, readFileSync } from "node:fs";
 import { connect } from "node:net";
 import { join } from "node:path";
 import { after, before, describe, test, type TestContext } from "node:test";
-import { ROOT } from "../../operate/lab/places";
-import { until } from "../../operate/poll";
-import { ROWS } from "../../plan/releases";
+import { ROOT } from "../../clients/lab/paths";
+import { until } from "../../clients/poll";
+import { ROWS } from "../../core/plan/releases";
 import type { Daemon } from "./releases/daemon";
 import { type Reader, READERS, readerRoots } from "./releases/roots";
 import { Tree } from "./releases/tree";
 
-const NODE = join(ROOT, "node");
+const NODE = join(ROOT, "core", "scripts");
 
 /** Keeps every connection waiting for a request, so that a worker that has one does not end. */
 const HAPROXY = `global
@@ -28,7 +28,7 @@ frontend web
     tcp-request content accept if { req.len gt 1000 }
 `;
 
-describe("a reload is seen by the functions of node/balancer, in each release's daemon", () => {
+describe("a reload is seen by the functions of core/scripts/balancer, in each release's daemon", () => {
   let roots: Record<Reader, string>;
   before(async () => {
     roots = await readerRoots();
@@ -158,7 +158,7 @@ interface Answer {
   said: string;
 }
 
-/** Calls functions of node/ as push.sh does, but for where the copy is. */
+/** Calls functions of core/scripts/ as push.sh does, but for where the copy is. */
 function haproxyAsk(tree: Tree, call: string): Answer {
   const places = {
     HAPROXY_MASTER: tree.locate("/run/haproxy-master.sock"),
@@ -170,7 +170,7 @@ function haproxyAsk(tree: Tree, call: string): Answer {
   return shell([sourced("push/common.sh"), sourced("balancer/haproxy.sh"), ...set, call]);
 }
 
-/** Whether node/ takes these words of the journal for the end of a reload: 0 or 1. */
+/** Whether core/scripts/ takes these words of the journal for the end of a reload: 0 or 1. */
 function keepalivedAsk(words: string): number {
   const { status } = shell(
     ["RUN=/run/ha-cluster", sourced("balancer/keepalived.sh"), "journal_after() { cat; }", "keepalived_reloaded any"],

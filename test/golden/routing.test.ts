@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { after, before, describe, test } from "node:test";
-import { type Plan, plan } from "../../plan/plan";
-import { ruleFor } from "../../plan/haproxy";
+import { type Plan, plan } from "../../core/plan/plan";
+import { ruleFor } from "../../core/plan/haproxy";
 import { type Raw, routed, specOf } from "../support/specs";
 import { Passage, VIP, VIP6 } from "./releases/passage";
 import { type Reader, READERS, readerRoots } from "./releases/roots";

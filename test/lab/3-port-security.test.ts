@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
 import { after, before, describe, test } from "node:test";
 import { fromClient } from "../../harness/http";
-import { until } from "../../operate/poll";
-import type { Stack } from "../../operate/stack";
+import { until } from "../../clients/poll";
+import type { Stack } from "../../clients/pulumi/stack";
 import { cluster, lab, open, stackFile, VIPS } from "./support";
 import { temporaryFolder } from "../support/folder";
 

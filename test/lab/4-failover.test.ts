@@ -1,20 +1,20 @@
 import assert from "node:assert/strict";
 import { join } from "node:path";
 import { after, before, describe, test, type TestContext } from "node:test";
-import { type LabSetting, labSetting } from "../../harness/setting";
-import { faultByName } from "../../operate/faults";
-import { conduct, type Trial } from "../../operate/measure/conduct";
-import { figuresOf } from "../../operate/measure/figures";
-import { healthOf } from "../../operate/measure/health";
-import { NO_REQUEST_FAILS, type Pledge, promises } from "../../operate/measure/promises";
-import { until } from "../../operate/poll";
-import type { Stack } from "../../operate/stack";
-import type { Attempt } from "../../operate/traffic/gap";
-import { failuresOf } from "../../operate/traffic/summary";
-import { listed } from "./standing";
+import { type LabSetting, labSetting } from "../../harness/labSetting";
+import { faultByName } from "../../operations/faults";
+import { conduct, type Trial } from "../../operations/measure/runTrial";
+import { figuresOf } from "../../operations/measure/figures";
+import { healthOf } from "../../operations/measure/health";
+import { NO_REQUEST_FAILS, type Pledge, promises } from "../../operations/measure/guarantees";
+import { until } from "../../clients/poll";
+import type { Stack } from "../../clients/pulumi/stack";
+import type { Attempt } from "../../operations/traffic/gap";
+import { failuresOf } from "../../operations/traffic/summary";
+import { listed } from "./deployedResources";
 import { cluster, lab, NAME, open, stackFile } from "./support";
 import { temporaryFolder } from "../support/folder";
-import { stolen, withReadings } from "../support/steal";
+import { stolen, withReadings } from "../support/cpuSteal";
 
 /**
  * New connections a second to each address; there are eight. Client, load balancers and applications share the tests' two cores: twice as many left

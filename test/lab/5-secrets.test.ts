@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
 import { after, before, describe, test } from "node:test";
-import { exec } from "../../operate/exec";
-import type { Stack } from "../../operate/stack";
-import { DerivedSecrets } from "../../secrets/derive";
+import { exec } from "../../clients/exec";
+import type { Stack } from "../../clients/pulumi/stack";
+import { DerivedSecrets } from "../../core/secrets/derive";
 import { cluster, lab, open, stackFile } from "./support";
 import { temporaryFolder } from "../support/folder";
 

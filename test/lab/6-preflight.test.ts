@@ -5,13 +5,13 @@ import { join } from "node:path";
 import { after, before, describe, test } from "node:test";
 import { stringify } from "yaml";
 import { StackFile } from "../../harness/stackFile";
-import { LAB_PASSPHRASE, ROOT } from "../../operate/lab/places";
-import { exec } from "../../operate/exec";
-import type { Outputs } from "../../operate/fleet";
-import { Stack } from "../../operate/stack";
-import type { HostFinding } from "../../preflight/host";
+import { LAB_PASSPHRASE, ROOT } from "../../clients/lab/paths";
+import { exec } from "../../clients/exec";
+import type { Outputs } from "../../clients/ssh/fleet";
+import { Stack } from "../../clients/pulumi/stack";
+import type { HostFinding } from "../../program/hosts/findings";
 import { temporaryFolder } from "../support/folder";
-import { digestsIn } from "../support/handmade";
+import { digestsIn } from "../support/handwrittenConfigs";
 import { cluster, INTERNAL_VIP, lab, open, stackFile, VIPS } from "./support";
 
 /** A stack that calls the load balancers of this cluster hosts of somebody else. */

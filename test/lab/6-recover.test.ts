@@ -1,11 +1,11 @@
 import assert from "node:assert/strict";
 import { after, before, describe, test } from "node:test";
 import { temporaryFolder } from "../support/folder";
-import { cutAndRecovered, everythingIsKnown, isBegun } from "./cut";
-import { DrawnCuts } from "./drawnCuts";
-import { servers } from "./standing";
+import { cutAndRecovered, everythingIsKnown, isBegun } from "./interruptRun";
+import { DrawnCuts } from "./randomInterruptions";
+import { servers } from "./deployedResources";
 import { cluster, NAME, open, stackFile } from "./support";
-import { unnoticed } from "./unnoticed";
+import { unnoticed } from "./withoutFailedRequests";
 
 const GROUPS = { api: { perDatacenter: 1 }, app: { runtime: "python", perDatacenter: 1 } };
 

@@ -3,9 +3,9 @@ import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { after, before, describe, test } from "node:test";
 import type { StackFile } from "../../harness/stackFile";
-import type { Stack } from "../../operate/stack";
+import type { Stack } from "../../clients/pulumi/stack";
 import { temporaryFolder } from "../support/folder";
-import { resources, servers } from "./standing";
+import { resources, servers } from "./deployedResources";
 import { lab, open, stackFile } from "./support";
 
 /** Says that it is of another release; nothing is ever made of it. */

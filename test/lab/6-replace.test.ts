@@ -1,10 +1,10 @@
 import assert from "node:assert/strict";
 import { after, before, describe, test } from "node:test";
-import type { Stack } from "../../operate/stack";
+import type { Stack } from "../../clients/pulumi/stack";
 import { temporaryFolder } from "../support/folder";
-import { onlyReplaced, servers } from "./standing";
+import { onlyReplaced, servers } from "./deployedResources";
 import { cluster, open, stackFile, verb } from "./support";
-import { unnoticed } from "./unnoticed";
+import { unnoticed } from "./withoutFailedRequests";
 
 describe("`npm run replace`", () => {
   const folder = temporaryFolder();

@@ -4,12 +4,12 @@ import { join } from "node:path";
 import { after, describe, test } from "node:test";
 import { fromClient } from "../../harness/http";
 import { type StackFile } from "../../harness/stackFile";
-import { ROOT } from "../../operate/lab/places";
+import { ROOT } from "../../clients/lab/paths";
 import { temporaryFolder } from "../support/folder";
 import { writeRelease } from "../support/releases";
-import { DrawnCuts } from "./drawnCuts";
+import { DrawnCuts } from "./randomInterruptions";
 import { cluster, lab, open, stackFile, verb } from "./support";
-import { unnoticed } from "./unnoticed";
+import { unnoticed } from "./withoutFailedRequests";
 
 describe("a rollout that clients don't notice", () => {
   const folder = temporaryFolder();
@@ -50,7 +50,7 @@ describe("a rollout that clients don't notice", () => {
   function changed(file: StackFile): StackFile {
     const release = join(folder.path, "shop");
     writeRelease(release, {
-      "sample.py": readFileSync(join(ROOT, "tiers/app/python/sample/wsgi.py"), "utf8"),
+      "sample.py": readFileSync(join(ROOT, "core/tiers/app/python/sample/wsgi.py"), "utf8"),
       "wsgi.py": `import sample
 def application(environ, start):
     if environ["PATH_INFO"] not in ("/release", "/ready"):

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { after, before, describe, test } from "node:test";
-import type { Stack } from "../../operate/stack";
-import { DrawnCuts } from "./drawnCuts";
+import type { Stack } from "../../clients/pulumi/stack";
+import { DrawnCuts } from "./randomInterruptions";
 import { lab, NAME, open, stackFile } from "./support";
 import { temporaryFolder } from "../support/folder";
 

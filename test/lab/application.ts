@@ -1,12 +1,12 @@
 import assert from "node:assert/strict";
 import type { TestContext } from "node:test";
-import { serversIn, SHOW_BACKENDS, showStickyWriter } from "../../operate/backends";
-import { until } from "../../operate/poll";
-import type { Stack } from "../../operate/stack";
-import { databaseBackendOf } from "../../tiers/database/engines";
-import { backendOf, STORES } from "../../tiers/store/stores";
-import { lostWrites } from "../witnesses/writes";
-import { servers } from "./standing";
+import { serversIn, SHOW_BACKENDS, showStickyWriter } from "../../clients/haproxyStats";
+import { until } from "../../clients/poll";
+import type { Stack } from "../../clients/pulumi/stack";
+import { databaseBackendOf } from "../../core/tiers/database/engines";
+import { backendOf, STORES } from "../../core/tiers/store/stores";
+import { lostWrites } from "../monitors/writes";
+import { servers } from "./deployedResources";
 import { cluster, lab, verb } from "./support";
 
 const TOLD = ["database", ...Object.keys(STORES)].join("|").toUpperCase();

@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
-import { run } from "../../operate/exec";
-import { until } from "../../operate/poll";
+import { run } from "../../clients/exec";
+import { until } from "../../clients/poll";
 import { lab, VIPS } from "./support";
 
 /** What somebody has done by hand, and where verify has to find it. */

@@ -1,7 +1,7 @@
 import { readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
-import { exec } from "../../operate/exec";
-import { until } from "../../operate/poll";
+import { exec } from "../../clients/exec";
+import { until } from "../../clients/poll";
 
 /** The engine that holds a stack's lock in a file backend. */
 export function engineOf(state: string, stack: string): number | undefined {

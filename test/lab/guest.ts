@@ -2,9 +2,9 @@ import { randomBytes } from "node:crypto";
 import { mkdirSync, rmSync } from "node:fs";
 import { join } from "node:path";
 import type { StackFile } from "../../harness/stackFile";
-import { Lab } from "../../operate/lab/lab";
-import { LAB_PASSPHRASE, stackState } from "../../operate/lab/places";
-import { Stack } from "../../operate/stack";
+import { Lab } from "../../clients/lab/lab";
+import { LAB_PASSPHRASE, stackState } from "../../clients/lab/paths";
+import { Stack } from "../../clients/pulumi/stack";
 import { lab, stackFile } from "./support";
 
 export const GUEST_VIP = { ipv4: "203.0.113.233", ipv6: "2001:db8:46:1ff::1" };

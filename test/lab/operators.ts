@@ -2,9 +2,9 @@ import assert from "node:assert/strict";
 import { mkdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { parse, stringify } from "yaml";
-import { run } from "../../operate/exec";
-import { LAB } from "../../operate/lab/lab";
-import type { Stack } from "../../operate/stack";
+import { run } from "../../clients/exec";
+import { LAB } from "../../clients/lab/lab";
+import type { Stack } from "../../clients/pulumi/stack";
 import { lab } from "./support";
 
 const PASSWORD = "only-ever-in-the-lab";

@@ -1,4 +1,4 @@
-import { exec } from "../../operate/exec";
+import { exec } from "../../clients/exec";
 import { lab } from "./support";
 
 /** A network that the provider of the tests' project gives beside the one that it has. */

@@ -3,9 +3,9 @@ import assert from "node:assert/strict";
 import { mkdirSync } from "node:fs";
 import { join } from "node:path";
 import { Cluster } from "../../harness/cluster";
-import { LAB_PASSPHRASE, ROOT, stackState } from "../../operate/lab/places";
-import { exec, type Result } from "../../operate/exec";
-import { Stack } from "../../operate/stack";
+import { LAB_PASSPHRASE, ROOT, stackState } from "../../clients/lab/paths";
+import { exec, type Result } from "../../clients/exec";
+import { Stack } from "../../clients/pulumi/stack";
 import { StackFile } from "../../harness/stackFile";
 
 /** The stack that the end-to-end tests build, change and remove, in the lab's project of the same name. */

@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
-import type { Result } from "../../operate/exec";
-import { until } from "../../operate/poll";
-import type { Stack } from "../../operate/stack";
-import type { Finding } from "../../verify/finding";
+import type { Result } from "../../clients/exec";
+import { until } from "../../clients/poll";
+import type { Stack } from "../../clients/pulumi/stack";
+import type { Finding } from "../../operations/verify/finding";
 import { watchedVerb } from "./support";
 
 export type Shown = Omit<Finding, "repair"> & { repairable: boolean };

@@ -2,16 +2,16 @@ import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { after, before, describe, test, type TestContext } from "node:test";
-import { advertsIn } from "../../change/adverts";
-import { exec, type Result } from "../../operate/exec";
-import { Lab } from "../../operate/lab/lab";
-import { until } from "../../operate/poll";
+import { advertsIn } from "../../core/diff/adverts";
+import { exec, type Result } from "../../clients/exec";
+import { Lab } from "../../clients/lab/lab";
+import { until } from "../../clients/poll";
 import { Provider, ROUTER, ROUTER_LEG } from "../lab/provider";
 import { CLIENT, cluster, lab, open, stackFile, VIPS } from "../lab/support";
-import { throughout } from "../lab/throughout";
+import { throughout } from "../lab/underLoad";
 import { advert, redirect, routerAdvertisement, sending, syn } from "../node/harness/forged";
 import { temporaryFolder } from "../support/folder";
-import { deploy, withdraw } from "../witnesses/release";
+import { deploy, withdraw } from "../monitors/release";
 
 const ATTACKER = { name: "attacker", ipv4: "203.0.113.236", ipv6: "2001:db8:46:300::1" };
 /** Clients behind the gateway, whose answers the attacker wants. */

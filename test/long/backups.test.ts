@@ -3,15 +3,15 @@ import { randomBytes } from "node:crypto";
 import { join } from "node:path";
 import { after, before, describe, test } from "node:test";
 import { fromClient } from "../../harness/http";
-import { until } from "../../operate/poll";
-import type { Stack } from "../../operate/stack";
-import { removeKeeper, startKeeper } from "../lab/keeper";
+import { until } from "../../clients/poll";
+import type { Stack } from "../../clients/pulumi/stack";
+import { removeKeeper, startKeeper } from "../lab/backupHost";
 import { cluster, done, INTERNAL_VIP, lab, open, stackFile, verb } from "../lab/support";
-import { unnoticed } from "../lab/unnoticed";
+import { unnoticed } from "../lab/withoutFailedRequests";
 import { Verifier } from "../lab/verifier";
 import { temporaryFolder } from "../support/folder";
-import { moment } from "../support/moment";
-import { utc } from "../../backup/list";
+import { moment } from "../support/nextSecond";
+import { utc } from "../../operations/backup/list";
 
 const REDIS = { downAfter: 3000 };
 

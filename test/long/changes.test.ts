@@ -2,12 +2,12 @@ import assert from "node:assert/strict";
 import { after, before, describe, test, type TestContext } from "node:test";
 import { fromClient } from "../../harness/http";
 import type { StackFile } from "../../harness/stackFile";
-import type { Stack } from "../../operate/stack";
+import type { Stack } from "../../clients/pulumi/stack";
 import { temporaryFolder } from "../support/folder";
 import { makeFlavor, removeFlavor } from "../lab/flavors";
-import { resources, servers } from "../lab/standing";
+import { resources, servers } from "../lab/deployedResources";
 import { cluster, lab, open, stackFile } from "../lab/support";
-import { unnoticed } from "../lab/unnoticed";
+import { unnoticed } from "../lab/withoutFailedRequests";
 
 const WIDE = "ha-cluster-test-wide";
 

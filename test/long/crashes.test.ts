@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { after, before, test } from "node:test";
-import { exec, run } from "../../operate/exec";
-import { until } from "../../operate/poll";
+import { exec, run } from "../../clients/exec";
+import { until } from "../../clients/poll";
 import { App } from "../node/harness/app";
 import { behind, connected, keptAlive } from "../node/harness/handovers";
 import { Client, VIPS, bootPair, untilDrained, untilMaster, vips } from "../node/harness/load-balancers";

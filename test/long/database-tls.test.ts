@@ -1,9 +1,9 @@
 import assert from "node:assert/strict";
 import { after, describe, test } from "node:test";
-import { cutShort, recovered } from "../lab/cut";
-import { drill } from "../lab/drilled";
+import { cutShort, recovered } from "../lab/interruptRun";
+import { drill } from "../lab/runDrill";
 import { INTERNAL_VIP, lab, NAME, open, stackFile } from "../lab/support";
-import { unnoticed } from "../lab/unnoticed";
+import { unnoticed } from "../lab/withoutFailedRequests";
 import { Verifier } from "../lab/verifier";
 import { temporaryFolder } from "../support/folder";
 

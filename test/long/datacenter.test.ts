@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { after, test } from "node:test";
-import { until } from "../../operate/poll";
+import { until } from "../../clients/poll";
 import { applicationIn, loseWritersDatacenter, withoutDatacenter } from "../lab/application";
 import { cluster, lab, open, stackFile } from "../lab/support";
 import { temporaryFolder } from "../support/folder";

@@ -1,10 +1,10 @@
 import assert from "node:assert/strict";
 import { after, before, describe, test } from "node:test";
 import { fromClient } from "../../harness/http";
-import { until } from "../../operate/poll";
-import type { Stack } from "../../operate/stack";
+import { until } from "../../clients/poll";
+import type { Stack } from "../../clients/pulumi/stack";
 import { temporaryFolder } from "../support/folder";
-import { onlyReplaced, servers } from "../lab/standing";
+import { onlyReplaced, servers } from "../lab/deployedResources";
 import { cluster, lab, NAME, open, stackFile, verb } from "../lab/support";
 
 describe("`npm run replace` of a database whose machine is dead", () => {

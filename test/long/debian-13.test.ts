@@ -3,10 +3,10 @@ import { after, before, describe, test } from "node:test";
 import type { StackFile } from "../../harness/stackFile";
 import { buildImage } from "../node/harness/image";
 import { temporaryFolder } from "../support/folder";
-import { servers } from "../lab/standing";
+import { servers } from "../lab/deployedResources";
 import { cluster, lab, open, stackFile, verb } from "../lab/support";
-import { throughout } from "../lab/throughout";
-import { deploy, withdraw } from "../witnesses/release";
+import { throughout } from "../lab/underLoad";
+import { deploy, withdraw } from "../monitors/release";
 
 const RELEASE = "debian-13";
 const MOVED = ["lb-dc1", "lb-dc2", "lb-dc3", "app-dc1-1", "app-dc2-1", "app-dc3-1"];

@@ -3,9 +3,9 @@ import { spawn } from "node:child_process";
 import { once } from "node:events";
 import { rmSync } from "node:fs";
 import { after, describe, test } from "node:test";
-import { Lab } from "../../operate/lab/lab";
-import { ROOT, stackState } from "../../operate/lab/places";
-import { until } from "../../operate/poll";
+import { Lab } from "../../clients/lab/lab";
+import { ROOT, stackState } from "../../clients/lab/paths";
+import { until } from "../../clients/poll";
 import { engineOf } from "../lab/engine";
 
 const CTRL_C = "\x03";

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { after, afterEach, describe, test } from "node:test";
-import { drill, drillWriter } from "../lab/drilled";
+import { drill, drillWriter } from "../lab/runDrill";
 import { lab, open, stackFile } from "../lab/support";
 import { temporaryFolder } from "../support/folder";
 

@@ -3,9 +3,9 @@ import { after, before, describe, test, type TestContext } from "node:test";
 import { Cluster } from "../../harness/cluster";
 import type { StackFile } from "../../harness/stackFile";
 import { Provider } from "../lab/provider";
-import { servers } from "../lab/standing";
+import { servers } from "../lab/deployedResources";
 import { cluster, lab, open, stackFile, verb, VIPS } from "../lab/support";
-import { unnoticed } from "../lab/unnoticed";
+import { unnoticed } from "../lab/withoutFailedRequests";
 import { temporaryFolder } from "../support/folder";
 
 interface Network {

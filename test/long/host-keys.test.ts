@@ -1,10 +1,10 @@
 import assert from "node:assert/strict";
 import { after, describe, test } from "node:test";
-import { DerivedSecrets } from "../../secrets/derive";
-import type { Stack } from "../../operate/stack";
-import { stackState } from "../../operate/lab/places";
-import { until } from "../../operate/poll";
-import { recovered } from "../lab/cut";
+import { DerivedSecrets } from "../../core/secrets/derive";
+import type { Stack } from "../../clients/pulumi/stack";
+import { stackState } from "../../clients/lab/paths";
+import { until } from "../../clients/poll";
+import { recovered } from "../lab/interruptRun";
 import { alive, childrenOf, engineOf } from "../lab/engine";
 import { lab, NAME, open, stackFile } from "../lab/support";
 import { temporaryFolder } from "../support/folder";

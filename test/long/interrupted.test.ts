@@ -1,10 +1,10 @@
 import assert from "node:assert/strict";
 import { after, before, describe, test } from "node:test";
 import type { StackFile } from "../../harness/stackFile";
-import { type Command, everythingIsKnown, hostsEnd, isBegun, isWriting } from "../lab/cut";
-import { DrawnCuts, type Point } from "../lab/drawnCuts";
+import { type Command, everythingIsKnown, hostsEnd, isBegun, isWriting } from "../lab/interruptRun";
+import { DrawnCuts, type Point } from "../lab/randomInterruptions";
 import { Guest, guestFile } from "../lab/guest";
-import { resources } from "../lab/standing";
+import { resources } from "../lab/deployedResources";
 import { temporaryFolder } from "../support/folder";
 
 const NAME = "interrupted";

@@ -4,7 +4,7 @@ import { appendFileSync } from "node:fs";
 import { join } from "node:path";
 import { after, test } from "node:test";
 import { fromClient } from "../../harness/http";
-import { run } from "../../operate/exec";
+import { run } from "../../clients/exec";
 import { childrenOf, engineOf } from "../lab/engine";
 import { cluster, lab, NAME, open, stackFile, verb } from "../lab/support";
 import { temporaryFolder } from "../support/folder";

@@ -3,9 +3,9 @@ import { after, describe, test } from "node:test";
 import { fromClient } from "../../harness/http";
 import type { StackFile } from "../../harness/stackFile";
 import { temporaryFolder } from "../support/folder";
-import { servers } from "../lab/standing";
+import { servers } from "../lab/deployedResources";
 import { cluster, INTERNAL_VIP, lab, open, stackFile, verb, VIPS } from "../lab/support";
-import { unnoticed } from "../lab/unnoticed";
+import { unnoticed } from "../lab/withoutFailedRequests";
 
 const OLD = "198.51.100.128/25";
 const LARGER = "198.51.100.0/24";

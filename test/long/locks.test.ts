@@ -2,12 +2,12 @@ import assert from "node:assert/strict";
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { after, before, describe, test } from "node:test";
-import { stackState } from "../../operate/lab/places";
-import { type Result } from "../../operate/exec";
-import { until } from "../../operate/poll";
-import type { Stack } from "../../operate/stack";
+import { stackState } from "../../clients/lab/paths";
+import { type Result } from "../../clients/exec";
+import { until } from "../../clients/poll";
+import type { Stack } from "../../clients/pulumi/stack";
 import { temporaryFolder } from "../support/folder";
-import { recovered } from "../lab/cut";
+import { recovered } from "../lab/interruptRun";
 import { killEngine } from "../lab/engine";
 import { cluster, lab, NAME, open, stackFile } from "../lab/support";
 

@@ -3,11 +3,11 @@ import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { after, before, describe, test } from "node:test";
 import { fromClient } from "../../harness/http";
-import { ROOT } from "../../operate/lab/places";
-import { until } from "../../operate/poll";
-import type { Stack } from "../../operate/stack";
+import { ROOT } from "../../clients/lab/paths";
+import { until } from "../../clients/poll";
+import type { Stack } from "../../clients/pulumi/stack";
 import { temporaryFolder } from "../support/folder";
-import { servers } from "../lab/standing";
+import { servers } from "../lab/deployedResources";
 import { cluster, lab, NAME, open, stackFile, verb } from "../lab/support";
 
 const LOST = "test-db-dc3";

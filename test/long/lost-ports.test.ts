@@ -1,12 +1,12 @@
 import assert from "node:assert/strict";
 import { after, before, describe, type TestContext, test } from "node:test";
-import { until } from "../../operate/poll";
-import type { Stack } from "../../operate/stack";
-import type { Finding } from "../../verify/finding";
+import { until } from "../../clients/poll";
+import type { Stack } from "../../clients/pulumi/stack";
+import type { Finding } from "../../operations/verify/finding";
 import { temporaryFolder } from "../support/folder";
-import { servers } from "../lab/standing";
+import { servers } from "../lab/deployedResources";
 import { cluster, lab, open, stackFile, verb } from "../lab/support";
-import { unnoticed } from "../lab/unnoticed";
+import { unnoticed } from "../lab/withoutFailedRequests";
 
 const ADDRESSES = cluster.addresses(["ipv4", "ipv6"]);
 const CLOSED = ["--no-security-group", "--disable-port-security"];

@@ -1,14 +1,14 @@
 import assert from "node:assert/strict";
 import { rmSync } from "node:fs";
 import { after, describe, test } from "node:test";
-import { stackState } from "../../operate/lab/places";
-import type { Stack } from "../../operate/stack";
-import { KINDS } from "../../recover/match";
-import { typeOf } from "../../operate/state/resources";
-import { everythingIsKnown, recovered } from "../lab/cut";
-import { resources } from "../lab/standing";
+import { stackState } from "../../clients/lab/paths";
+import type { Stack } from "../../clients/pulumi/stack";
+import { KINDS } from "../../operations/recover/match";
+import { typeOf } from "../../clients/pulumi/resources";
+import { everythingIsKnown, recovered } from "../lab/interruptRun";
+import { resources } from "../lab/deployedResources";
 import { NAME, open, stackFile, verb } from "../lab/support";
-import { unnoticed } from "../lab/unnoticed";
+import { unnoticed } from "../lab/withoutFailedRequests";
 import { temporaryFolder } from "../support/folder";
 
 /** What the state has of the cloud's, and under which ids. */

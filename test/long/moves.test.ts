@@ -3,9 +3,9 @@ import { after, describe, test } from "node:test";
 import { Cluster } from "../../harness/cluster";
 import type { StackFile } from "../../harness/stackFile";
 import { temporaryFolder } from "../support/folder";
-import { servers } from "../lab/standing";
+import { servers } from "../lab/deployedResources";
 import { cluster, INTERNAL_VIP, lab, open, stackFile, VIPS } from "../lab/support";
-import { unnoticed } from "../lab/unnoticed";
+import { unnoticed } from "../lab/withoutFailedRequests";
 
 const VIP = "198.51.100.130";
 

@@ -4,14 +4,14 @@ import { join } from "node:path";
 import { after, before, describe, test } from "node:test";
 import { Cluster } from "../../harness/cluster";
 import type { StackFile } from "../../harness/stackFile";
-import type { Stack } from "../../operate/stack";
-import { everythingIsKnown } from "../lab/cut";
+import type { Stack } from "../../clients/pulumi/stack";
+import { everythingIsKnown } from "../lab/interruptRun";
 import { Guest, GUEST_VIP, guestFile } from "../lab/guest";
 import { CLIENT, cluster, INTERNAL_VIP, lab, verb, VIPS } from "../lab/support";
-import { throughout } from "../lab/throughout";
+import { throughout } from "../lab/underLoad";
 import { temporaryFolder } from "../support/folder";
 import { CERTIFICATE } from "../support/specs";
-import { deploy, withdraw } from "../witnesses/release";
+import { deploy, withdraw } from "../monitors/release";
 
 const OTHER = "neighbour";
 

@@ -1,11 +1,11 @@
 import assert from "node:assert/strict";
 import { after, before, describe, test } from "node:test";
-import type { Stack } from "../../operate/stack";
-import { cutAndRecovered, everythingIsKnown, isLeaving, recovered } from "../lab/cut";
+import type { Stack } from "../../clients/pulumi/stack";
+import { cutAndRecovered, everythingIsKnown, isLeaving, recovered } from "../lab/interruptRun";
 import { upWhenTold } from "../lab/operators";
-import { servers } from "../lab/standing";
+import { servers } from "../lab/deployedResources";
 import { lab, NAME, open, stackFile, verb } from "../lab/support";
-import { unnoticed } from "../lab/unnoticed";
+import { unnoticed } from "../lab/withoutFailedRequests";
 import { temporaryFolder } from "../support/folder";
 
 const REMADE = `${NAME}-app-dc1-1`;

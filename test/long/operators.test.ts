@@ -2,11 +2,11 @@ import assert from "node:assert/strict";
 import { cpSync, symlinkSync } from "node:fs";
 import { join } from "node:path";
 import { after, before, describe, test } from "node:test";
-import { run } from "../../operate/exec";
-import { ROOT, stackState } from "../../operate/lab/places";
-import { Stack } from "../../operate/stack";
+import { run } from "../../clients/exec";
+import { ROOT, stackState } from "../../clients/lab/paths";
+import { Stack } from "../../clients/pulumi/stack";
 import { temporaryFolder } from "../support/folder";
-import { recovered } from "../lab/cut";
+import { recovered } from "../lab/interruptRun";
 import { anotherOperator, operatorLeaves, upWhenTold } from "../lab/operators";
 import { NAME, open, stackFile, verb } from "../lab/support";
 

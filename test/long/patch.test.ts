@@ -1,11 +1,11 @@
 import assert from "node:assert/strict";
 import { after, before, describe, test } from "node:test";
 import { localRepository } from "../../harness/packages";
-import type { Result } from "../../operate/exec";
-import type { Stack } from "../../operate/stack";
+import type { Result } from "../../clients/exec";
+import type { Stack } from "../../clients/pulumi/stack";
 import { temporaryFolder } from "../support/folder";
 import { cluster, lab, open, stackFile, verb } from "../lab/support";
-import { unnoticed } from "../lab/unnoticed";
+import { unnoticed } from "../lab/withoutFailedRequests";
 
 /** One server of each role, in the order of their turns. */
 const IN_TURN = ["test-lb-dc2", "test-db-dc2", "test-app-dc2-1"];

@@ -2,14 +2,14 @@ import assert from "node:assert/strict";
 import { after, before, describe, test } from "node:test";
 import { fromClient } from "../../harness/http";
 import type { StackFile } from "../../harness/stackFile";
-import { until } from "../../operate/poll";
-import type { Stack } from "../../operate/stack";
+import { until } from "../../clients/poll";
+import type { Stack } from "../../clients/pulumi/stack";
 import { makeFlavor, removeFlavor } from "../lab/flavors";
-import { servers } from "../lab/standing";
+import { servers } from "../lab/deployedResources";
 import { cluster, lab, NAME, open, stackFile, verb } from "../lab/support";
-import { throughout } from "../lab/throughout";
+import { throughout } from "../lab/underLoad";
 import { temporaryFolder } from "../support/folder";
-import { deploy, withdraw } from "../witnesses/release";
+import { deploy, withdraw } from "../monitors/release";
 
 const WIDE = "ha-cluster-test-wider";
 /** No hypervisor has room for it. */

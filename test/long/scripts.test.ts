@@ -2,13 +2,13 @@ import assert from "node:assert/strict";
 import { cpSync, readFileSync, symlinkSync, writeFileSync } from "node:fs";
 import { basename, join } from "node:path";
 import { after, before, describe, test } from "node:test";
-import { ROOT } from "../../operate/lab/places";
-import { drill } from "../lab/drilled";
+import { ROOT } from "../../clients/lab/paths";
+import { drill } from "../lab/runDrill";
 import { cluster, lab, open, stackFile } from "../lab/support";
-import { unnoticed } from "../lab/unnoticed";
+import { unnoticed } from "../lab/withoutFailedRequests";
 import { temporaryFolder } from "../support/folder";
 
-const SCRIPT = "node/keepalived/check-haproxy.sh";
+const SCRIPT = "core/scripts/keepalived/check-haproxy.sh";
 const GOOD = readFileSync(join(ROOT, SCRIPT), "utf8");
 
 describe("another version of the program", () => {
@@ -26,7 +26,7 @@ describe("another version of the program", () => {
   before(async () => {
     cpSync(ROOT, checkout, { recursive: true, filter: (path) => ![".git", "node_modules"].includes(basename(path)) });
     symlinkSync(join(ROOT, "node_modules"), join(checkout, "node_modules"));
-    writeFileSync(join(checkout, "node/push/common.sh"), "# of every role\n", { flag: "a" });
+    writeFileSync(join(checkout, "core/scripts/push/common.sh"), "# of every role\n", { flag: "a" });
     first = await scripts();
   });
   after(() => folder.remove());

@@ -3,17 +3,17 @@ import { copyFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { after, before, describe, test } from "node:test";
 import { encrypted, newKeyPair } from "../../harness/certificate";
-import { exec } from "../../operate/exec";
-import { Fleet, type Outputs } from "../../operate/fleet";
-import { clientCommand } from "../../operate/lab/lab";
-import { LAB_PASSPHRASE, ROOT } from "../../operate/lab/places";
-import { Stack } from "../../operate/stack";
-import { DerivedSecrets } from "../../secrets/derive";
+import { exec } from "../../clients/exec";
+import { Fleet, type Outputs } from "../../clients/ssh/fleet";
+import { clientCommand } from "../../clients/lab/lab";
+import { LAB_PASSPHRASE, ROOT } from "../../clients/lab/paths";
+import { Stack } from "../../clients/pulumi/stack";
+import { DerivedSecrets } from "../../core/secrets/derive";
 import { cluster, lab, NAME, open, stackFile, VIPS } from "../lab/support";
-import { throughout } from "../lab/throughout";
+import { throughout } from "../lab/underLoad";
 import { temporaryFolder } from "../support/folder";
 import { CERTIFICATE } from "../support/specs";
-import { deploy, withdraw } from "../witnesses/release";
+import { deploy, withdraw } from "../monitors/release";
 
 describe("another secret of those that operators give", () => {
   const folder = temporaryFolder();

@@ -1,20 +1,20 @@
 import assert from "node:assert/strict";
 import { randomBytes } from "node:crypto";
 import { after, before, describe, test } from "node:test";
-import type { Result } from "../../operate/exec";
-import { until } from "../../operate/poll";
-import { Fleet, type Outputs } from "../../operate/fleet";
-import { stackState } from "../../operate/lab/places";
-import type { Stack } from "../../operate/stack";
-import { DerivedSecrets } from "../../secrets/derive";
+import type { Result } from "../../clients/exec";
+import { until } from "../../clients/poll";
+import { Fleet, type Outputs } from "../../clients/ssh/fleet";
+import { stackState } from "../../clients/lab/paths";
+import type { Stack } from "../../clients/pulumi/stack";
+import { DerivedSecrets } from "../../core/secrets/derive";
 import { temporaryFolder } from "../support/folder";
-import { recovered } from "../lab/cut";
+import { recovered } from "../lab/interruptRun";
 import { killEngine } from "../lab/engine";
 import { upWhenTold } from "../lab/operators";
 import { cluster, INTERNAL_VIP, lab, NAME, open, stackFile, verb } from "../lab/support";
-import { LOAD, throughout } from "../lab/throughout";
-import { unnoticed } from "../lab/unnoticed";
-import { deploy, withdraw } from "../witnesses/release";
+import { LOAD, throughout } from "../lab/underLoad";
+import { unnoticed } from "../lab/withoutFailedRequests";
+import { deploy, withdraw } from "../monitors/release";
 
 /** A server is not recognised, or lets nobody in by this key. */
 const REFUSED = /Host key verification failed|Permission denied \(publickey/;

@@ -1,17 +1,17 @@
 import assert from "node:assert/strict";
 import { after, describe, test } from "node:test";
-import { healthOf } from "../../operate/measure/health";
+import { healthOf } from "../../operations/measure/health";
 import { applicationIn, loseWritersDatacenter } from "../lab/application";
-import { Fleet } from "../../operate/fleet";
-import { cutShort, recovered } from "../lab/cut";
-import { assertClosed, passwordsOfStore, upInSecret } from "../lab/closed";
-import { drillWriter } from "../lab/drilled";
-import { servers } from "../lab/standing";
+import { Fleet } from "../../clients/ssh/fleet";
+import { cutShort, recovered } from "../lab/interruptRun";
+import { assertClosed, passwordsOfStore, upInSecret } from "../lab/storeAccess";
+import { drillWriter } from "../lab/runDrill";
+import { servers } from "../lab/deployedResources";
 import { done, INTERNAL_VIP, lab, open, patient, stackFile, verb } from "../lab/support";
-import { unnoticed } from "../lab/unnoticed";
+import { unnoticed } from "../lab/withoutFailedRequests";
 import { Verifier } from "../lab/verifier";
 import { temporaryFolder } from "../support/folder";
-import { lostWrites, UNDER_WAY } from "../witnesses/writes";
+import { lostWrites, UNDER_WAY } from "../monitors/writes";
 
 describe("Redis in a cluster that runs", () => {
   const folder = temporaryFolder();

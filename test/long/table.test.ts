@@ -3,14 +3,14 @@ import { after, before, describe, test, type TestContext } from "node:test";
 import { Cluster } from "../../harness/cluster";
 import { fromClient } from "../../harness/http";
 import type { StackFile } from "../../harness/stackFile";
-import type { Result } from "../../operate/exec";
-import type { Stack } from "../../operate/stack";
+import type { Result } from "../../clients/exec";
+import type { Stack } from "../../clients/pulumi/stack";
 import { makeFlavor, removeFlavor } from "../lab/flavors";
-import { resources, servers } from "../lab/standing";
+import { resources, servers } from "../lab/deployedResources";
 import { CLIENT, cluster, lab, NAME, open, stackFile, verb } from "../lab/support";
-import { type Row, throughout } from "../lab/throughout";
+import { type Row, throughout } from "../lab/underLoad";
 import { temporaryFolder } from "../support/folder";
-import { deploy, withdraw } from "../witnesses/release";
+import { deploy, withdraw } from "../monitors/release";
 
 const WIDE = "ha-cluster-test-wide";
 /** No hypervisor has room for it. */

@@ -1,16 +1,16 @@
 import assert from "node:assert/strict";
 import { after, before, describe, test } from "node:test";
 import type { StackFile } from "../../harness/stackFile";
-import { stackState } from "../../operate/lab/places";
-import { Fleet } from "../../operate/fleet";
-import { until } from "../../operate/poll";
-import type { Stack } from "../../operate/stack";
+import { stackState } from "../../clients/lab/paths";
+import { Fleet } from "../../clients/ssh/fleet";
+import { until } from "../../clients/poll";
+import type { Stack } from "../../clients/pulumi/stack";
 import { temporaryFolder } from "../support/folder";
 import { killEngine } from "../lab/engine";
-import { servers } from "../lab/standing";
+import { servers } from "../lab/deployedResources";
 import { cluster, lab, NAME, open, stackFile } from "../lab/support";
-import { throughout } from "../lab/throughout";
-import { deploy, withdraw } from "../witnesses/release";
+import { throughout } from "../lab/underLoad";
+import { deploy, withdraw } from "../monitors/release";
 
 describe("another user who logs in", () => {
   const folder = temporaryFolder();

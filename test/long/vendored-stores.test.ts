@@ -1,17 +1,17 @@
 import assert from "node:assert/strict";
 import { after, describe, test } from "node:test";
-import { clientCommand } from "../../operate/lab/lab";
-import { assertClosed, passwordsOfStore, upInSecret } from "../lab/closed";
-import { drillWriter } from "../lab/drilled";
+import { clientCommand } from "../../clients/lab/lab";
+import { assertClosed, passwordsOfStore, upInSecret } from "../lab/storeAccess";
+import { drillWriter } from "../lab/runDrill";
 import { applicationIn, loseWritersDatacenter } from "../lab/application";
-import { servers } from "../lab/standing";
+import { servers } from "../lab/deployedResources";
 import { CLIENT, done, lab, open, patient, stackFile } from "../lab/support";
-import { unnoticed } from "../lab/unnoticed";
+import { unnoticed } from "../lab/withoutFailedRequests";
 import { Verifier } from "../lab/verifier";
 import { temporaryFolder } from "../support/folder";
-import { askElasticsearch, askMongodb } from "../vendors/ask";
+import { askElasticsearch, askMongodb } from "../vendors/queries";
 import { type Repository, serveRepository, VERSIONS } from "../vendors/repository";
-import { lostWrites } from "../witnesses/writes";
+import { lostWrites } from "../monitors/writes";
 
 const asApplication = applicationIn("dc1");
 

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { join } from "node:path";
 import { after, before, describe, test } from "node:test";
-import type { Stack } from "../../operate/stack";
+import type { Stack } from "../../clients/pulumi/stack";
 import { temporaryFolder } from "../support/folder";
 import { cluster, lab, open, stackFile, verb, VIPS } from "../lab/support";
 import { type Shown, Verifier } from "../lab/verifier";

@@ -3,15 +3,15 @@ import { after, before, describe, test } from "node:test";
 import { Cluster } from "../../harness/cluster";
 import { localRepository } from "../../harness/packages";
 import { applicationIn, withoutDatacenter } from "../lab/application";
-import { cutShort, recovered } from "../lab/cut";
-import { drill } from "../lab/drilled";
-import { onlyReplaced, servers } from "../lab/standing";
+import { cutShort, recovered } from "../lab/interruptRun";
+import { drill } from "../lab/runDrill";
+import { onlyReplaced, servers } from "../lab/deployedResources";
 import { cluster, done, lab, open, stackFile } from "../lab/support";
-import { unnoticed } from "../lab/unnoticed";
+import { unnoticed } from "../lab/withoutFailedRequests";
 import { Verifier } from "../lab/verifier";
 import { temporaryFolder } from "../support/folder";
 import { AT_RISK, WITH_WITNESS } from "../support/specs";
-import { lostWrites, UNDER_WAY } from "../witnesses/writes";
+import { lostWrites, UNDER_WAY } from "../monitors/writes";
 
 describe("a witness for two datacenters that run", () => {
   const folder = temporaryFolder();

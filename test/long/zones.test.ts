@@ -2,12 +2,12 @@ import assert from "node:assert/strict";
 import { after, before, describe, test } from "node:test";
 import { fromClient } from "../../harness/http";
 import type { StackFile } from "../../harness/stackFile";
-import type { Stack } from "../../operate/stack";
-import { resources, servers } from "../lab/standing";
+import type { Stack } from "../../clients/pulumi/stack";
+import { resources, servers } from "../lab/deployedResources";
 import { cluster, lab, open, stackFile, verb } from "../lab/support";
-import { throughout } from "../lab/throughout";
+import { throughout } from "../lab/underLoad";
 import { temporaryFolder } from "../support/folder";
-import { deploy, withdraw } from "../witnesses/release";
+import { deploy, withdraw } from "../monitors/release";
 
 /** Of the lab: `dc1` has two hypervisors, every other zone one, which the load balancer and the database there have for themselves. */
 const MOVING = ["lb-dc1", "db-dc1", "app-dc1-1", "lb-dc2", "db-dc2", "app-dc2-1"];

@@ -1,10 +1,10 @@
 import assert from "node:assert/strict";
 import { after, before, test } from "node:test";
-import { backupAt } from "../../backup/moments";
-import { about, must, the } from "../../backup/nodes";
-import { moment } from "../support/moment";
+import { backupAt } from "../../operations/backup/pointInTime";
+import { about, must, the } from "../../operations/backup/nodes";
+import { moment } from "../support/nextSecond";
 import { everyday } from "./backups/everyday";
-import { World } from "./backups/world";
+import { World } from "./backups/backupSite";
 import { assertDone } from "./harness/databases";
 import { Site } from "./harness/site";
 

@@ -2,12 +2,12 @@ import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { after, before, test } from "node:test";
-import { ROOT } from "../../operate/lab/places";
+import { ROOT } from "../../clients/lab/paths";
 import { Application, PASSWORD, appFiles, assertDone } from "./harness/application";
 import { edit, fixture, sampleApp } from "./harness/bundles";
 import { address, bootDatabase, databaseFiles, databaseSecrets, HOSTS, letFound, synced } from "./harness/databases";
 import type { Machine } from "./harness/machine";
-import { until } from "../../operate/poll";
+import { until } from "../../clients/poll";
 import { Site } from "./harness/site";
 
 interface Visit {
@@ -195,7 +195,7 @@ test("another password: nobody is refused while applications are told, and the o
   const [old, other] = [PASSWORD, "another1Password"];
   // What the old one has is more than derived ones may have: first such a one.
   const first = "thePassword1OfBefore";
-  const script = readFileSync(join(ROOT, "tiers", "database", "galera", "visitors", "passwords.sh"), "utf8");
+  const script = readFileSync(join(ROOT, "core", "tiers", "database", "galera", "visitors", "passwords.sh"), "utf8");
   const accept = async (...passwords: string[]): Promise<void> => {
     const { code, text } = await databases[1]!.run("sh -s -- app", `passwords='${passwords.join("\n")}'\n${script}`);
     assert.equal(code, 0, text);
@@ -233,7 +233,7 @@ test("another password: nobody is refused while applications are told, and the o
 });
 
 test("passwords that databases don't take are in no message", async () => {
-  const script = readFileSync(join(ROOT, "tiers", "database", "galera", "visitors", "passwords.sh"), "utf8");
+  const script = readFileSync(join(ROOT, "core", "tiers", "database", "galera", "visitors", "passwords.sh"), "utf8");
   const tell = (user: string, password: string) =>
     databases[1]!.run(`sh -s -- ${user}`, `passwords='${password}'\n${script}`);
   for (const [user, password, words] of [

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { spawn } from "node:child_process";
 import { after, before, test } from "node:test";
-import { until } from "../../operate/poll";
+import { until } from "../../clients/poll";
 import { App } from "./harness/app";
 import { edit } from "./harness/bundles";
 import {
@@ -13,7 +13,7 @@ import {
   untilMaster as untilMasterOf,
   vips,
 } from "./harness/load-balancers";
-import { kept } from "./harness/kept";
+import { kept } from "./harness/keepAliveClients";
 import type { Machine } from "./harness/machine";
 import { RENDERED_APP, RENDERED_VIPS, rendered } from "./harness/rendered";
 import type { Result } from "./harness/shell";

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { after, before, test } from "node:test";
-import { until } from "../../operate/poll";
-import { Asking, failsWith } from "./harness/asking";
+import { until } from "../../clients/poll";
+import { Asking, failsWith } from "./harness/requestLoop";
 import { edit } from "./harness/bundles";
 import {
   Client,

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { after, before, test } from "node:test";
-import { until } from "../../operate/poll";
+import { until } from "../../clients/poll";
 import { assertDone, certificate, secretsWith, untilMaster } from "./harness/load-balancers";
 import type { Machine } from "./harness/machine";
 import { EXTERNAL, rendered, RENDERED_VIPS } from "./harness/rendered";

@@ -2,15 +2,15 @@ import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { after, before, describe, test } from "node:test";
-import type { Newcomer } from "../../components/machines/ownHostKey";
-import { exec } from "../../operate/exec";
-import { ROOT } from "../../operate/lab/places";
-import { DerivedSecrets } from "../../secrets/derive";
-import { fingerprint } from "../../secrets/openssh";
+import type { Newcomer } from "../../components/machines/replaceFirstHostKey";
+import { exec } from "../../clients/exec";
+import { ROOT } from "../../clients/lab/paths";
+import { DerivedSecrets } from "../../core/secrets/derive";
+import { fingerprint } from "../../core/secrets/openssh";
 import type { Machine } from "./harness/machine";
 import { Site } from "./harness/site";
 
-const SCRIPT = readFileSync(join(ROOT, "node", "login", "host-key.sh"), "utf8");
+const SCRIPT = readFileSync(join(ROOT, "core", "scripts", "login", "host-key.sh"), "utf8");
 const SECRETS = new DerivedSecrets("of-the-tests-9xQ7-32-long-Lm4P-fGh2");
 const HOST = "127.0.0.1";
 
@@ -123,7 +123,7 @@ describe("a server's host key", () => {
         script: SCRIPT,
         ...changes,
       };
-      const call = `require("./components/machines/ownHostKey").giveOwnHostKey(${JSON.stringify(newcomer)}, { seconds: ${seconds} })`;
+      const call = `require("./components/machines/replaceFirstHostKey").giveOwnHostKey(${JSON.stringify(newcomer)}, { seconds: ${seconds} })`;
       const { stdout, stderr } = await exec(
         "ip",
         ["netns", "exec", machine.namespace, process.execPath, "--require", "tsx/cjs"],

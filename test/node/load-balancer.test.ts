@@ -14,8 +14,8 @@ import {
   vips,
 } from "./harness/load-balancers";
 import type { Machine } from "./harness/machine";
-import { until } from "../../operate/poll";
-import { type Scripts, selfExtracting, versionOf } from "../../render/scripts";
+import { until } from "../../clients/poll";
+import { type Scripts, selfExtracting, versionOf } from "../../core/render/scripts";
 import type { Result } from "./harness/shell";
 import { Site } from "./harness/site";
 

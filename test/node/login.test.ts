@@ -2,14 +2,14 @@ import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { after, before, describe, test } from "node:test";
-import { ROOT } from "../../operate/lab/places";
-import { DerivedSecrets } from "../../secrets/derive";
-import type { KeyPair } from "../../secrets/openssh";
+import { ROOT } from "../../clients/lab/paths";
+import { DerivedSecrets } from "../../core/secrets/derive";
+import type { KeyPair } from "../../core/secrets/openssh";
 import type { Machine } from "./harness/machine";
 import { Site } from "./harness/site";
 
-const SCRIPT = readFileSync(join(ROOT, "node", "login", "login.sh"), "utf8");
-const FORGET = join(ROOT, "node", "login", "forget.sh");
+const SCRIPT = readFileSync(join(ROOT, "core", "scripts", "login", "login.sh"), "utf8");
+const FORGET = join(ROOT, "core", "scripts", "login", "forget.sh");
 const KEY = "ssh-ed25519 AAAAC3NzaC1lZDI1NTE5AAAAIAABAgMEBQYHCAkKCwwNDg8QERITFBUWFxgZGhscHR4f cluster";
 const OTHER = "ssh-ed25519 AAAAC3NzaC1lZDI1NTE5AAAAIB8eHRwbGhkYFxYVFBMSERAPDg0MCwoJCAcGBQQDAgEA somebody";
 

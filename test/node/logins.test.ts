@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
 import { after, before, describe, test } from "node:test";
-import { bundle } from "../../render/bundle";
-import { loginFiles, SSHD_LIMITS } from "../../render/logins";
-import { updatesFiles } from "../../render/updates";
+import { bundle } from "../../core/render/bundle";
+import { loginFiles, SSHD_LIMITS } from "../../core/render/logins";
+import { updatesFiles } from "../../core/render/updates";
 import type { Machine } from "./harness/machine";
 import { Site } from "./harness/site";
 

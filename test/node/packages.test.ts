@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { after, before, test } from "node:test";
-import { until } from "../../operate/poll";
+import { until } from "../../clients/poll";
 import { assertDone, certificate, files, footprint, secretsWith } from "./harness/load-balancers";
 import type { Machine } from "./harness/machine";
 import { repacked } from "./harness/repository";

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { after, afterEach, before, test } from "node:test";
-import { lostWrites } from "../witnesses/writes";
+import { lostWrites } from "../monitors/writes";
 import { assertDone } from "./harness/databases";
 import { Redis } from "./harness/redis";
 import { Site } from "./harness/site";

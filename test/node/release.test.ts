@@ -2,8 +2,8 @@ import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { after, before, test } from "node:test";
 import { join } from "node:path";
-import { ROOT } from "../../operate/lab/places";
-import { until } from "../../operate/poll";
+import { ROOT } from "../../clients/lab/paths";
+import { until } from "../../clients/poll";
 import { type App, bootApp, filesBefore, GROUP, letServeSample, pushApp, STRANGER } from "./harness/apps";
 import { assertDone, assertRefused } from "./harness/databases";
 import type { Machine } from "./harness/machine";
@@ -83,7 +83,19 @@ const heal = (machine: Machine): Promise<string> => machine.output("systemctl st
 
 /** From a server of another group. */
 const asked = ({ internal }: App): Promise<Result> =>
-  run(["ip", "netns", "exec", stranger, "sh", join(ROOT, "node/push/ask.sh"), "http", internal, `${PORT}`, "/", "10"]);
+  run([
+    "ip",
+    "netns",
+    "exec",
+    stranger,
+    "sh",
+    join(ROOT, "core/scripts/push/ask.sh"),
+    "http",
+    internal,
+    `${PORT}`,
+    "/",
+    "10",
+  ]);
 
 test("a server without leave serves nobody while none of its group gives it a release, and says why", async () => {
   const refused = await pushApp(second, SECOND);
@@ -245,7 +257,10 @@ test("a machine as the version before pushed to it gets what is new, and its app
 });
 
 test("the release that the long tests deploy loads with the sample as it is", async () => {
-  for (const [name, folder] of Object.entries({ sample: "tiers/app/python/sample", wsgi: "test/witnesses/release" }))
+  for (const [name, folder] of Object.entries({
+    sample: "core/tiers/app/python/sample",
+    wsgi: "test/monitors/release",
+  }))
     assertDone(await second.run(`cat >/run/${name}.py`, readFileSync(join(ROOT, folder, "wsgi.py"), "utf8")));
   assertDone(await second.run("SERVER_NAME=a DATACENTER=b python3 -B /run/wsgi.py"));
 });

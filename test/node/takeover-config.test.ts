@@ -1,13 +1,13 @@
 import assert from "node:assert/strict";
 import { join } from "node:path";
 import { after, before, test } from "node:test";
-import { readToRun } from "../../node/files";
-import { ROOT } from "../../operate/lab/places";
-import { findLostRules } from "../../preflight/takeover/checkTakeover";
-import { type HostConfig, parseHostConfig } from "../../preflight/takeover/hostConfig";
-import { renderAdoption } from "../../render/existing";
-import { renderHaproxy } from "../../render/haproxy";
-import { renderKeepalived } from "../../render/keepalived";
+import { readToRun } from "../../core/scripts/readNodeFiles";
+import { ROOT } from "../../clients/lab/paths";
+import { findLostRules } from "../../program/hosts/takeover/checkTakeover";
+import { type HostConfig, parseHostConfig } from "../../program/hosts/takeover/hostConfig";
+import { renderAdoption } from "../../core/render/existing";
+import { renderHaproxy } from "../../core/render/haproxy";
+import { renderKeepalived } from "../../core/render/keepalived";
 import { Hosts, hostsPlan } from "./harness/hosts";
 import type { Machine } from "./harness/machine";
 import { Site } from "./harness/site";
@@ -21,7 +21,7 @@ let site: Site;
 let machine: Machine;
 
 async function readConfig(): Promise<HostConfig> {
-  const script = readToRun(join(ROOT, "node", "preflight", "load-balancer-config.sh"));
+  const script = readToRun(join(ROOT, "core", "scripts", "preflight", "load-balancer-config.sh"));
   const { code, stdout, stderr } = await machine.run("sh", script);
   assert.deepEqual([code, stderr], [0, ""]);
   return parseHostConfig(stdout)!;

@@ -1,9 +1,9 @@
 import assert from "node:assert/strict";
 import { after, before, test, type TestContext } from "node:test";
-import { until } from "../../operate/poll";
-import { engineOf } from "../../tiers/database/engines";
+import { until } from "../../clients/poll";
+import { engineOf } from "../../core/tiers/database/engines";
 import { AT_RISK, WITH_WITNESS } from "../support/specs";
-import { lostWrites } from "../witnesses/writes";
+import { lostWrites } from "../monitors/writes";
 import { ALL, type Fault, faultsOf } from "./harness/database-faults";
 import { assertDone } from "./harness/databases";
 import type { RenderedDatabases } from "./harness/rendered-databases";

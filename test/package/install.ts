@@ -1,7 +1,7 @@
 import { mkdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { exec, type Result, run } from "../../operate/exec";
-import { PACKAGE_ROOT } from "../../operate/project";
+import { exec, type Result, run } from "../../clients/exec";
+import { PACKAGE_ROOT } from "../../clients/project";
 import { allowScripts } from "../../package.json";
 
 const NPM_TIMEOUT_MS = 1_800_000;

@@ -1,24 +1,24 @@
 import assert from "node:assert/strict";
 import { randomBytes } from "node:crypto";
 import { after, before, describe, test } from "node:test";
-import { utc } from "../../backup/list";
+import { utc } from "../../operations/backup/list";
 import { fromClient } from "../../harness/http";
 import { applicationIn, loseWritersDatacenter } from "../lab/application";
 import { localRepository } from "../../harness/packages";
-import { Fleet } from "../../operate/fleet";
-import { healthOf } from "../../operate/measure/health";
-import { until } from "../../operate/poll";
-import { upInSecret } from "../lab/closed";
-import { drillWriter } from "../lab/drilled";
-import { removeKeeper, startKeeper } from "../lab/keeper";
+import { Fleet } from "../../clients/ssh/fleet";
+import { healthOf } from "../../operations/measure/health";
+import { until } from "../../clients/poll";
+import { upInSecret } from "../lab/storeAccess";
+import { drillWriter } from "../lab/runDrill";
+import { removeKeeper, startKeeper } from "../lab/backupHost";
 import { removeLeftovers } from "../lab/leftovers";
-import { servers } from "../lab/standing";
+import { servers } from "../lab/deployedResources";
 import { cluster, done, INTERNAL_VIP, lab, open, patient, stackFile, verb } from "../lab/support";
-import { unnoticed } from "../lab/unnoticed";
+import { unnoticed } from "../lab/withoutFailedRequests";
 import { Verifier } from "../lab/verifier";
 import { temporaryFolder } from "../support/folder";
-import { moment } from "../support/moment";
-import { lostWrites } from "../witnesses/writes";
+import { moment } from "../support/nextSecond";
+import { lostWrites } from "../monitors/writes";
 
 describe("a cluster with PostgreSQL", () => {
   const folder = temporaryFolder();

@@ -1,16 +1,16 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { computeChange } from "../../change/change";
-import type { Pending, Resource } from "../../change/deployed";
-import { deployedLayout } from "../../change/standing";
-import { checkDiff } from "../../change/refuse";
-import { withSecretVersions } from "../../change/roots";
-import { validate } from "../../config/validate";
-import { formatProblems, type Problem } from "../../config/problems";
-import { plan } from "../../plan/plan";
+import { computeChange } from "../../core/diff/change";
+import type { Pending, Resource } from "../../core/diff/deployed";
+import { deployedLayout } from "../../core/diff/deployedLayout";
+import { checkDiff } from "../../core/diff/checkDiff";
+import { withSecretVersions } from "../../core/diff/rootSecret";
+import { validate } from "../../core/config/validate";
+import { formatProblems, type Problem } from "../../core/config/problems";
+import { plan } from "../../core/plan/plan";
 import { dualStack, type Raw, specOf } from "./specs";
 import { stateOf } from "./state";
-import { deployed } from "../../change/read";
+import { deployed } from "../../core/diff/parseState";
 
 export const SECRETS = { root: "fGh2-of-the-tests-9xQ7-32-long-Lm4P", certificateKeys: {} };
 /** The same with all that a cluster may need, on machines of either source. */

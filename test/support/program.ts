@@ -7,8 +7,8 @@ import { join } from "node:path";
 import { text } from "node:stream/consumers";
 import { mock } from "node:test";
 import * as pulumi from "@pulumi/pulumi";
-import type { Pending, Resource } from "../../change/deployed";
-import { answerInvoke, session } from "./asked";
+import type { Pending, Resource } from "../../core/diff/deployed";
+import { answerInvoke, session } from "./mockCloud";
 import { temporaryFolder } from "./folder";
 import type { Raw } from "./specs";
 
@@ -43,7 +43,7 @@ export const FOREIGN_ADDRESS = "203.0.113.109";
 
 /**
  * Runs a Pulumi program in this process, against a mock engine and a mock OpenStack API on loopback that records every request.
- * The provider's functions answer from `cloud` in asked.ts. No server is reachable.
+ * The provider's functions answer from `cloud` in mockCloud.ts. No server is reachable.
  */
 export async function runProgram<T>(program: () => Promise<T>, scenario: Scenario): Promise<Outcome<T>> {
   const outcome: Outcome<T> = { requests: [], resources: [], warnings: [] };

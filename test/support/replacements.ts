@@ -1,11 +1,11 @@
-import { type Change, computeChange, type Cloud, everyServer, UNASKED } from "../../change/change";
-import type { Resource } from "../../change/deployed";
-import { checkDiff } from "../../change/refuse";
-import { plan } from "../../plan/plan";
+import { type Change, computeChange, type Cloud, everyServer, UNASKED } from "../../core/diff/change";
+import type { Resource } from "../../core/diff/deployed";
+import { checkDiff } from "../../core/diff/checkDiff";
+import { plan } from "../../core/plan/plan";
 import { SECRETS } from "./changes";
 import { dualStack, type Raw, specOf } from "./specs";
 import { stateOf } from "./state";
-import { deployed } from "../../change/read";
+import { deployed } from "../../core/diff/parseState";
 
 /** Of the plain dual stack: who there is. */
 export const ALL = everyServer(plan(specOf(dualStack()))).map(({ id }) => id);

@@ -1,6 +1,6 @@
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
-import type { Role } from "../../plan/servers";
+import type { Role } from "../../core/plan/servers";
 import { readScripts } from "../node/harness/bundles";
 
 /** Lays a role's scripts into a folder, as a machine has them; returns the shell's words that take in all its functions. */

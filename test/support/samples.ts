@@ -1,4 +1,4 @@
-import { samplePaths, type Samples } from "../../tiers/app/samples";
+import { samplePaths, type Samples } from "../../core/tiers/app/samples";
 
 export function samplesOf(text: string): Samples {
   return Object.fromEntries(samplePaths().map((path) => [path, text]));

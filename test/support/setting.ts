@@ -1,5 +1,5 @@
-import { renderBundles } from "../../change/files";
-import { plan, type Plan } from "../../plan/plan";
+import { renderBundles } from "../../core/diff/files";
+import { plan, type Plan } from "../../core/plan/plan";
 import { SAMPLES } from "./samples";
 import { dualStack, specOf } from "./specs";
 

@@ -1,8 +1,8 @@
 import "../../harness/isolateEnvironment";
-import { validate } from "../../config/validate";
-import { formatProblems } from "../../config/problems";
-import type { Spec } from "../../config/spec";
-import { Encrypted } from "../../base/encrypted";
+import { validate } from "../../core/config/validate";
+import { formatProblems } from "../../core/config/problems";
+import type { Spec } from "../../core/config/spec";
+import { Encrypted } from "../../core/base/encrypted";
 
 /** What a stack file says, as plain data. */
 export type Raw = Record<string, unknown>;

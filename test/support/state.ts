@@ -1,8 +1,8 @@
-import type { Resource } from "../../change/deployed";
-import { everyServer } from "../../change/change";
-import { renderBundles } from "../../change/files";
-import { internalSubnets } from "../../plan/addresses";
-import type { Plan } from "../../plan/plan";
+import type { Resource } from "../../core/diff/deployed";
+import { everyServer } from "../../core/diff/change";
+import { renderBundles } from "../../core/diff/files";
+import { internalSubnets } from "../../core/plan/addresses";
+import type { Plan } from "../../core/plan/plan";
 import { SAMPLES } from "./samples";
 
 const CLUSTER = "urn:pulumi:dev::ha-cluster::ha-cluster:index:Cluster";

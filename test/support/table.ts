@@ -1,8 +1,8 @@
 import { existsSync, mkdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { ROOT } from "../../operate/lab/places";
-import type { Failure } from "../../operate/traffic/summary";
-import type { Seen } from "../witnesses/lines";
+import { ROOT } from "../../clients/lab/paths";
+import type { Failure } from "../../operations/traffic/summary";
+import type { Seen } from "../monitors/lines";
 
 /** One change, and what clients noticed. Times in milliseconds, but for `seconds`. */
 export interface Result {

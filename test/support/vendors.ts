@@ -1,4 +1,4 @@
-import { STORES } from "../../tiers/store/stores";
+import { STORES } from "../../core/tiers/store/stores";
 
 /** It signs nothing. */
 export const PUBLIC_KEY = `-----BEGIN PGP PUBLIC KEY BLOCK-----

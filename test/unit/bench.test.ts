@@ -4,14 +4,14 @@ import { describe, test } from "node:test";
 import { vary, varyBundle } from "../../bench/push/variant";
 import { shown, spread, table } from "../../bench/report";
 import { groups, sized, SMALLEST } from "../../bench/stack";
-import { readStackFile } from "../../config/file";
-import { ROOT } from "../../operate/lab/places";
+import { readStackFile } from "../../core/config/readStackFile";
+import { ROOT } from "../../clients/lab/paths";
 import { StackFile } from "../../harness/stackFile";
-import { validateAndPlan } from "../../plan/load";
-import type { Plan } from "../../plan/plan";
-import type { ConfigFile } from "../../base/file";
-import { bundle } from "../../render/bundle";
-import { loadBalancerFiles } from "../../render/files";
+import { validateAndPlan } from "../../core/plan/load";
+import type { Plan } from "../../core/plan/plan";
+import type { ConfigFile } from "../../core/base/file";
+import { bundle } from "../../core/render/bundle";
+import { loadBalancerFiles } from "../../core/render/files";
 import { temporaryFolder } from "../support/folder";
 
 function planOf(servers: number): Plan {

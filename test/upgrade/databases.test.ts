@@ -3,7 +3,7 @@ import { test } from "node:test";
 import { fromClient } from "../../harness/http";
 import { removeLeftovers } from "../lab/leftovers";
 import { cluster, lab, open, stackFile } from "../lab/support";
-import { unnoticed } from "../lab/unnoticed";
+import { unnoticed } from "../lab/withoutFailedRequests";
 import { Verifier } from "../lab/verifier";
 import { buildImage } from "../node/harness/image";
 import { temporaryFolder } from "../support/folder";

@@ -1,14 +1,14 @@
 import assert from "node:assert/strict";
 import { describe, test } from "node:test";
-import { clientCommand } from "../../operate/lab/lab";
+import { clientCommand } from "../../clients/lab/lab";
 import { applicationIn } from "../lab/application";
-import { servers } from "../lab/standing";
+import { servers } from "../lab/deployedResources";
 import { CLIENT, open, patient, stackFile } from "../lab/support";
-import { unnoticed } from "../lab/unnoticed";
+import { unnoticed } from "../lab/withoutFailedRequests";
 import { Verifier } from "../lab/verifier";
 import { serveRepository } from "../vendors/repository";
-import { lostWrites } from "../witnesses/writes";
-import { earlier } from "./earlier";
+import { lostWrites } from "../monitors/writes";
+import { earlier } from "./checkOutRelease";
 
 const RELEASE = "1ccc81ab";
 const STORES = ["redis", "mongodb", "elasticsearch"];

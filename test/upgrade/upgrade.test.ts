@@ -1,12 +1,12 @@
 import assert from "node:assert/strict";
 import { before, describe, test } from "node:test";
 import { fromClient } from "../../harness/http";
-import type { Stack } from "../../operate/stack";
-import { servers } from "../lab/standing";
+import type { Stack } from "../../clients/pulumi/stack";
+import { servers } from "../lab/deployedResources";
 import { cluster, lab, NAME, open, stackFile } from "../lab/support";
-import { LOAD } from "../lab/throughout";
-import { unnoticed } from "../lab/unnoticed";
-import { earlier } from "./earlier";
+import { LOAD } from "../lab/underLoad";
+import { unnoticed } from "../lab/withoutFailedRequests";
+import { earlier } from "./checkOutRelease";
 
 const RESTART = /dc1 +app-dc1-1: .*; the application restarts\n(.*\n)* +customers: one server after the other is away/;
 

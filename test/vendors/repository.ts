@@ -1,8 +1,8 @@
 import { spawn } from "node:child_process";
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
-import { exec, run } from "../../operate/exec";
-import { until } from "../../operate/poll";
+import { exec, run } from "../../clients/exec";
+import { until } from "../../clients/poll";
 
 /** Those that build.sh has of each, the oldest one first. */
 export const VERSIONS = {

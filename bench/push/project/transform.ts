@@ -1,6 +1,6 @@
 import * as pulumi from "@pulumi/pulumi";
-import { readNodeFiles } from "../../../node/files";
-import { unabridged } from "../../../render/bundle";
+import { readNodeFiles } from "../../../core/scripts/readNodeFiles";
+import { unabridged } from "../../../core/render/bundle";
 import { type Variant, varyBundle } from "../variant";
 
 const { scripts } = readNodeFiles();

@@ -1,3 +1,3 @@
 // As ../../../main.js.
-require("../../../startup");
+require("../../../program/startup");
 module.exports = require("./program.ts");

@@ -1,12 +1,12 @@
 import * as pulumi from "@pulumi/pulumi";
-import { computeChange } from "../../../change/change";
-import { createRolloutRecord } from "../../../change/rollout";
+import { computeChange } from "../../../core/diff/change";
+import { createRolloutRecord } from "../../../core/diff/rollout";
 import { Cluster } from "../../../components/cluster";
-import { formatProblems } from "../../../config/problems";
-import { readPulumiConfig } from "../../../config/pulumi";
-import { readNodeFiles } from "../../../node/files";
-import { validateAndPlan } from "../../../plan/load";
-import { deployed } from "../../../change/read";
+import { formatProblems } from "../../../core/config/problems";
+import { readPulumiConfig } from "../../../program/readPulumiConfig";
+import { readNodeFiles } from "../../../core/scripts/readNodeFiles";
+import { validateAndPlan } from "../../../core/plan/load";
+import { deployed } from "../../../core/diff/parseState";
 
 const { plan, secrets, problems } = validateAndPlan(readPulumiConfig(), pulumi.getStack(), new Date());
 if (!plan) throw new pulumi.RunError(formatProblems(problems, "bench"));

@@ -1,6 +1,6 @@
 import { type ChildProcess, spawn } from "node:child_process";
-import type { Plan } from "../../../plan/plan";
-import { appServerFiles } from "../../../render/files";
+import type { Plan } from "../../../core/plan/plan";
+import { appServerFiles } from "../../../core/render/files";
 import type { Serve } from "./passage";
 import { SAMPLES } from "../../support/samples";
 

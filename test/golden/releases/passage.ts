@@ -2,11 +2,11 @@ import { type ChildProcess, spawn } from "node:child_process";
 import { once } from "node:events";
 import { mkdirSync } from "node:fs";
 import { join } from "node:path";
-import { ROOT } from "../../../operate/lab/places";
-import { until } from "../../../operate/poll";
-import type { Plan } from "../../../plan/plan";
-import { loadBalancerFiles } from "../../../render/files";
-import { plant } from "../plant";
+import { ROOT } from "../../../clients/lab/paths";
+import { until } from "../../../clients/poll";
+import type { Plan } from "../../../core/plan/plan";
+import { loadBalancerFiles } from "../../../core/render/files";
+import { plant } from "../installFiles";
 import type { Daemon } from "./daemon";
 import type { Tree } from "./tree";
 
@@ -120,7 +120,7 @@ export class Passage {
 
   /** For each server of a backend, these columns of haproxy's statistics, joined by a slash. */
   statistics(backend: string, ...columns: string[]): string[] {
-    const ask = join(ROOT, "node", "push", "ask.sh");
+    const ask = join(ROOT, "core", "scripts", "push", "ask.sh");
     const [names, ...servers] = this.haproxy
       .ask(`sh ${ask} unix ${this.tree.locate("/run/haproxy/admin.sock")} 'show stat -1 4 -1'`)
       .trim()

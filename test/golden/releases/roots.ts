@@ -1,7 +1,7 @@
 import { join } from "node:path";
-import { run } from "../../../operate/exec";
+import { run } from "../../../clients/exec";
 import { findImage } from "../../node/harness/image";
-import type { Release } from "../../../config/hosts";
+import type { Release } from "../../../core/config/hosts";
 
 /** The releases whose daemons read files here; Ubuntu's archive is not on Debian's mirrors. */
 export const READERS = ["debian-11", "debian-12", "debian-13"] as const satisfies readonly Release[];

@@ -1,9 +1,9 @@
 import assert from "node:assert/strict";
-import { holds, SHOW_ADDRESSES } from "../../../operate/holders";
-import { until } from "../../../operate/poll";
-import { footprint, type HandMade, theirHaproxy, theirKeepalived } from "../../support/handmade";
-import { MASTERS, movesIn } from "../../support/moves";
-import { CERTIFICATE, PRIVATE_KEY } from "../../unit/config/fixtures/pem";
+import { holds, SHOW_ADDRESSES } from "../../../clients/vipHolders";
+import { until } from "../../../clients/poll";
+import { footprint, type HandMade, theirHaproxy, theirKeepalived } from "../../support/handwrittenConfigs";
+import { MASTERS, movesIn } from "../../support/vipMoves";
+import { CERTIFICATE, PRIVATE_KEY } from "../../unit/core/config/fixtures/pem";
 import { INTERNAL_VIP, lab, VIPS } from "../support";
 
 /** A load balancer that a customer made with the openstack command, without this program. */

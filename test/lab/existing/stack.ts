@@ -2,11 +2,11 @@ import { readFileSync, writeFileSync } from "node:fs";
 import { randomBytes } from "node:crypto";
 import { join } from "node:path";
 import { stringify } from "yaml";
-import { LAB_PASSPHRASE, ROOT } from "../../../operate/lab/places";
+import { LAB_PASSPHRASE, ROOT } from "../../../clients/lab/paths";
 import { StackFile } from "../../../harness/stackFile";
-import { exec, type Result } from "../../../operate/exec";
-import { Stack } from "../../../operate/stack";
-import { STATS_PASSWORD } from "../../support/handmade";
+import { exec, type Result } from "../../../clients/exec";
+import { Stack } from "../../../clients/pulumi/stack";
+import { STATS_PASSWORD } from "../../support/handwrittenConfigs";
 import { INTERNAL_VIP, lab } from "../support";
 import { CERTIFICATE, HIDDEN, HOSTS, PRIVATE_KEY, USER, VIP, VRRP_PASSWORD, WEB } from "./hosts";
 

@@ -1,11 +1,11 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { must, the } from "../../../backup/nodes";
-import { until } from "../../../operate/poll";
+import { must, the } from "../../../operations/backup/nodes";
+import { until } from "../../../clients/poll";
 import { assertDone, assertRefused } from "../harness/databases";
 import { ROWS } from "./dialects";
-import { KEEPER, REPOSITORY } from "./kept";
-import { idIn, type World } from "./world";
+import { KEEPER, REPOSITORY } from "./backupHost";
+import { idIn, type World } from "./backupSite";
 
 /** Backups come to a cluster that runs, and bring back what was lost. One story: each test goes on from the one before. */
 export function everyday(world: () => World): void {

@@ -1,15 +1,15 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { snapshotsOf } from "../../../backup/list";
-import { must, type Node, type Nodes, nodesOf, the } from "../../../backup/nodes";
-import { isShut, reopen, restore } from "../../../backup/restore";
-import { until } from "../../../operate/poll";
-import { BACKUP_FACTS } from "../../../tiers/backup/files";
-import { storeOf } from "../../../tiers/store/stores";
+import { snapshotsOf } from "../../../operations/backup/list";
+import { must, type Node, type Nodes, nodesOf, the } from "../../../operations/backup/nodes";
+import { isShut, reopen, restore } from "../../../operations/backup/restore";
+import { until } from "../../../clients/poll";
+import { BACKUP_FACTS } from "../../../core/tiers/backup/files";
+import { storeOf } from "../../../core/tiers/store/stores";
 import { assertDone, assertRefused } from "../harness/databases";
 import { ALL, type StoreServers } from "../harness/stores";
-import { assertTakenInSecret, Kept, PASSWORD, REPOSITORY } from "./kept";
-import { daysAgo, idIn } from "./world";
+import { assertTakenInSecret, Kept, PASSWORD, REPOSITORY } from "./backupHost";
+import { daysAgo, idIn } from "./backupSite";
 
 /** What an application does with a store. */
 interface Contents {

@@ -1,14 +1,14 @@
 import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { after, before, test } from "node:test";
-import { newestOfEach } from "../../../backup/list";
-import { about, must, the } from "../../../backup/nodes";
-import { visitor } from "../../../node/files";
-import { until } from "../../../operate/poll";
-import { engineOf } from "../../../tiers/database/engines";
+import { newestOfEach } from "../../../operations/backup/list";
+import { about, must, the } from "../../../operations/backup/nodes";
+import { visitor } from "../../../core/scripts/readNodeFiles";
+import { until } from "../../../clients/poll";
+import { engineOf } from "../../../core/tiers/database/engines";
 import { assertDone } from "../harness/databases";
 import { Site } from "../harness/site";
-import { passwordOf, World } from "./world";
+import { passwordOf, World } from "./backupSite";
 
 const DENIED = /denied|must be owner/;
 const LOCKED = /account is locked|not permitted to log in/;

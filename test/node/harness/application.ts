@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
 import { address } from "./databases";
 import { letServeSample } from "./apps";
-import { until } from "../../../operate/poll";
-import { python } from "../../../tiers/app/python/python";
+import { until } from "../../../clients/poll";
+import { python } from "../../../core/tiers/app/python/python";
 import { fixture, sampleApp } from "./bundles";
 import type { Machine } from "./machine";
 import type { Result } from "./shell";

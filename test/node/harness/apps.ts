@@ -1,9 +1,9 @@
-import { plan, type PlannedAppServer } from "../../../plan/plan";
-import type { ConfigFile } from "../../../base/file";
-import { bundle } from "../../../render/bundle";
-import { appServerFiles, appServerSecretFiles } from "../../../render/files";
+import { plan, type PlannedAppServer } from "../../../core/plan/plan";
+import type { ConfigFile } from "../../../core/base/file";
+import { bundle } from "../../../core/render/bundle";
+import { appServerFiles, appServerSecretFiles } from "../../../core/render/files";
 import { dualStack, specOf } from "../../support/specs";
-import { readNodeFiles } from "../../../node/files";
+import { readNodeFiles } from "../../../core/scripts/readNodeFiles";
 import type { Machine } from "./machine";
 import type { Result } from "./shell";
 import type { Site } from "./site";

@@ -1,8 +1,8 @@
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
-import { readNodeFiles } from "../../../node/files";
-import type { Role } from "../../../plan/servers";
-import { type Scripts, scriptsOf } from "../../../render/scripts";
+import { readNodeFiles } from "../../../core/scripts/readNodeFiles";
+import type { Role } from "../../../core/plan/servers";
+import { type Scripts, scriptsOf } from "../../../core/render/scripts";
 
 const FIXTURES = join(__dirname, "../fixtures");
 

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test, type TestContext } from "node:test";
-import { lostWrites } from "../../witnesses/writes";
+import { lostWrites } from "../../monitors/writes";
 import { assertDone } from "./databases";
 import type { RenderedDatabases } from "./rendered-databases";
 

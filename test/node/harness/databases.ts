@@ -1,5 +1,5 @@
 import assert from "node:assert/strict";
-import { until } from "../../../operate/poll";
+import { until } from "../../../clients/poll";
 import { fixture } from "./bundles";
 import type { Machine } from "./machine";
 import type { Result } from "./shell";

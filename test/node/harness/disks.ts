@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import type { TestContext } from "node:test";
-import { until } from "../../../operate/poll";
+import { until } from "../../../clients/poll";
 import type { Machine } from "./machine";
 
 /** Of one client, one after the other: no two can share a flush. */

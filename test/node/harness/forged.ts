@@ -1,5 +1,5 @@
-import { type Ip, parseIp } from "../../../config/ip";
-import type { Heard } from "../../../change/adverts";
+import { type Ip, parseIp } from "../../../core/config/ip";
+import type { Heard } from "../../../core/diff/adverts";
 import type { Client } from "./load-balancers";
 import { type Result, run } from "./shell";
 

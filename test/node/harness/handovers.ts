@@ -1,7 +1,7 @@
 import { spawn } from "node:child_process";
 import { once } from "node:events";
-import { exec } from "../../../operate/exec";
-import { until } from "../../../operate/poll";
+import { exec } from "../../../clients/exec";
+import { until } from "../../../clients/poll";
 import { APP_ADDRESS } from "./app";
 import { edit } from "./bundles";
 import type { Client } from "./load-balancers";
@@ -15,7 +15,7 @@ export function behind(text: string): string {
       .replace("hard-stop-after 10s", "hard-stop-after 10m")
       .replaceAll(/ {4}http-request return status 200 .*\n/g, "    default_backend app\n"),
     "frontend http-in\n",
-    // As render/haproxy.ts has it: without it a reload closes a kept connection at any moment, also under a request.
+    // As core/render/haproxy.ts has it: without it a reload closes a kept connection at any moment, also under a request.
     `backend app\n    server app ${APP_ADDRESS}:8080\n\nfrontend http-in\n    option idle-close-on-response\n`,
   );
 }

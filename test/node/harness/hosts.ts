@@ -1,10 +1,10 @@
-import { holds, SHOW_ADDRESSES } from "../../../operate/holders";
+import { holds, SHOW_ADDRESSES } from "../../../clients/vipHolders";
 import { RELEASE } from "./image";
-import { until } from "../../../operate/poll";
-import { type Plan, plan, type PlannedLoadBalancer } from "../../../plan/plan";
-import { bundle } from "../../../render/bundle";
-import { renderAdoption } from "../../../render/existing";
-import { loadBalancerFiles, loadBalancerSecretFiles } from "../../../render/files";
+import { until } from "../../../clients/poll";
+import { type Plan, plan, type PlannedLoadBalancer } from "../../../core/plan/plan";
+import { bundle } from "../../../core/render/bundle";
+import { renderAdoption } from "../../../core/render/existing";
+import { loadBalancerFiles, loadBalancerSecretFiles } from "../../../core/render/files";
 import { dualStack, type Raw, specOf } from "../../support/specs";
 import { assertDone } from "./load-balancers";
 import type { Machine } from "./machine";

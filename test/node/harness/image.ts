@@ -1,9 +1,9 @@
 import { existsSync, readdirSync, statSync } from "node:fs";
 import { join } from "node:path";
-import { readNodeFiles } from "../../../node/files";
-import { run } from "../../../operate/exec";
-import { LAB } from "../../../operate/lab/lab";
-import { RUNTIMES } from "../../../tiers/app/runtimes";
+import { readNodeFiles } from "../../../core/scripts/readNodeFiles";
+import { run } from "../../../clients/exec";
+import { LAB } from "../../../clients/lab/lab";
+import { RUNTIMES } from "../../../core/tiers/app/runtimes";
 
 const FIRST = "debian-12";
 

@@ -1,13 +1,13 @@
 import assert from "node:assert/strict";
-import { holds, SHOW_ADDRESSES } from "../../../operate/holders";
-import { type Relay, relayEnd } from "../../../plan/relay";
-import { file } from "../../../base/file";
-import { bundle } from "../../../render/bundle";
-import { RECOVER_SERVICE } from "../../../render/recover";
-import { relayFiles } from "../../../render/relay";
+import { holds, SHOW_ADDRESSES } from "../../../clients/vipHolders";
+import { type Relay, relayEnd } from "../../../core/plan/relay";
+import { file } from "../../../core/base/file";
+import { bundle } from "../../../core/render/bundle";
+import { RECOVER_SERVICE } from "../../../core/render/recoverService";
+import { relayFiles } from "../../../core/render/relay";
 import { edit, fixture } from "./bundles";
 import type { Machine } from "./machine";
-import { until } from "../../../operate/poll";
+import { until } from "../../../clients/poll";
 import { type Result, must, run } from "./shell";
 import { Site } from "./site";
 

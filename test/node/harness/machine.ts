@@ -4,10 +4,10 @@ import { dirname, isAbsolute, join } from "node:path";
 import { readScripts } from "./bundles";
 import { limitCgroup, makeCgroup, removeCgroup, weighCgroup } from "./cgroup";
 import { findImage } from "./image";
-import type { ExecOptions } from "../../../operate/exec";
-import { ROOT } from "../../../operate/lab/places";
-import { until } from "../../../operate/poll";
-import type { Role } from "../../../plan/servers";
+import type { ExecOptions } from "../../../clients/exec";
+import { ROOT } from "../../../clients/lab/paths";
+import { until } from "../../../clients/poll";
+import type { Role } from "../../../core/plan/servers";
 import { type Result, may, must, run } from "./shell";
 
 const NSPAWN = join(ROOT, "lab", "cloudlab", "hypervisor", "nspawn.sh");
@@ -160,7 +160,7 @@ export class Machine {
     return this.script(["push.sh", role, bundle], text);
   }
 
-  /** The same of updates, see node/push/patch.sh. */
+  /** The same of updates, see core/scripts/push/patch.sh. */
   patch(role: string, ...words: string[]): Promise<Result> {
     return this.script(["patch.sh", role, ...words]);
   }

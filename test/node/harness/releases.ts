@@ -1,6 +1,6 @@
 import { readFileSync } from "node:fs";
-import { bundle } from "../../../render/bundle";
-import type { Release } from "../../../tiers/app/release";
+import { bundle } from "../../../core/render/bundle";
+import type { Release } from "../../../core/tiers/app/release";
 import { type App, appFiles, pushApp } from "./apps";
 import { assertDone } from "./databases";
 import type { Machine } from "./machine";

@@ -1,21 +1,27 @@
 import { readFileSync } from "node:fs";
-import { visitor } from "../../../node/files";
-import type { NodeState } from "../../../tiers/database/engine";
-import { SSH_FAILED } from "../../../operate/fleet";
-import { SHOW_BACKENDS, showStickyWriter } from "../../../operate/backends";
-import { until } from "../../../operate/poll";
-import { plan, type Plan, type InternalServer, internalServersOf, type PlannedLoadBalancer } from "../../../plan/plan";
-import { recoverDatabase } from "../../../recover/database";
-import { bundle } from "../../../render/bundle";
-import { databaseTlsFiles } from "../../../render/databaseTls";
-import { DerivedSecrets } from "../../../secrets/derive";
-import { databaseSecretFiles, filesOf } from "../../../render/files";
-import type { BackupSecrets } from "../../../tiers/backup/backup";
-import { accountOf, databaseBackendOf, engineOf, READERS_BACKEND } from "../../../tiers/database/engines";
+import { visitor } from "../../../core/scripts/readNodeFiles";
+import type { NodeState } from "../../../core/tiers/database/engine";
+import { SSH_FAILED } from "../../../clients/ssh/fleet";
+import { SHOW_BACKENDS, showStickyWriter } from "../../../clients/haproxyStats";
+import { until } from "../../../clients/poll";
+import {
+  plan,
+  type Plan,
+  type InternalServer,
+  internalServersOf,
+  type PlannedLoadBalancer,
+} from "../../../core/plan/plan";
+import { recoverDatabase } from "../../../operations/recover/database";
+import { bundle } from "../../../core/render/bundle";
+import { databaseTlsFiles } from "../../../core/render/databaseTls";
+import { DerivedSecrets } from "../../../core/secrets/derive";
+import { databaseSecretFiles, filesOf } from "../../../core/render/files";
+import type { BackupSecrets } from "../../../core/tiers/backup/backup";
+import { accountOf, databaseBackendOf, engineOf, READERS_BACKEND } from "../../../core/tiers/database/engines";
 import { SAMPLES } from "../../support/samples";
 import type { Raw } from "../../support/specs";
 import { assertDone } from "./databases";
-import { bootInner } from "./inner";
+import { bootInner } from "./internalBalancer";
 import type { Machine } from "./machine";
 import { renderedSpec } from "./rendered";
 import type { Result } from "./shell";

@@ -1,14 +1,14 @@
-import type { Spec } from "../../../config/spec";
-import { computeChange } from "../../../change/change";
-import { plan, type Plan, type PlannedLoadBalancer } from "../../../plan/plan";
-import type { ConfigFile } from "../../../base/file";
-import { bundle } from "../../../render/bundle";
-import { loadBalancerFiles } from "../../../render/files";
+import type { Spec } from "../../../core/config/spec";
+import { computeChange } from "../../../core/diff/change";
+import { plan, type Plan, type PlannedLoadBalancer } from "../../../core/plan/plan";
+import type { ConfigFile } from "../../../core/base/file";
+import { bundle } from "../../../core/render/bundle";
+import { loadBalancerFiles } from "../../../core/render/files";
 import { dualStack, type Raw, specOf } from "../../support/specs";
 import { stateOf } from "../../support/state";
 import { SAMPLES } from "../../support/samples";
-import { deployed } from "../../../change/read";
-import { filesBetween } from "../../../change/moves";
+import { deployed } from "../../../core/diff/parseState";
+import { filesBetween } from "../../../core/diff/transitions";
 
 /** The first server that the rendered files name for the application; there are no others. */
 export const RENDERED_APP = "198.51.100.223";

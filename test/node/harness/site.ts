@@ -1,7 +1,7 @@
 import { existsSync, mkdtempSync, readFileSync, readdirSync, renameSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { securePorts } from "./cloud-ports";
-import { tellLastWords } from "./last-words";
+import { tellLastWords } from "./failureLogs";
 import { Machine, killMachine } from "./machine";
 import { may, must } from "./shell";
 

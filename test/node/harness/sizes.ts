@@ -1,4 +1,4 @@
-import { until } from "../../../operate/poll";
+import { until } from "../../../clients/poll";
 import type { Machine } from "./machine";
 
 /** What `look` prints of the unit's process `$main` with so many cores and so much memory. */

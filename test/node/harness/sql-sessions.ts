@@ -1,6 +1,6 @@
 import { randomUUID } from "node:crypto";
-import { until } from "../../../operate/poll";
-import { accountOf } from "../../../tiers/database/engines";
+import { until } from "../../../clients/poll";
+import { accountOf } from "../../../core/tiers/database/engines";
 import type { Machine } from "./machine";
 import type { RenderedDatabases } from "./rendered-databases";
 import type { Site } from "./site";

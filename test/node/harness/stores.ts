@@ -1,26 +1,26 @@
 import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
-import { until } from "../../../operate/poll";
-import { SHOW_BACKENDS } from "../../../operate/backends";
-import { plan, type Plan } from "../../../plan/plan";
-import { bundle } from "../../../render/bundle";
-import { filesOf } from "../../../render/files";
-import { DerivedSecrets } from "../../../secrets/derive";
-import { passwordsOf, renderAccepted, type StorePasswords, storeSecretFiles } from "../../../render/stores";
-import { storeOf, variableOf } from "../../../tiers/store/stores";
+import { until } from "../../../clients/poll";
+import { SHOW_BACKENDS } from "../../../clients/haproxyStats";
+import { plan, type Plan } from "../../../core/plan/plan";
+import { bundle } from "../../../core/render/bundle";
+import { filesOf } from "../../../core/render/files";
+import { DerivedSecrets } from "../../../core/secrets/derive";
+import { passwordsOf, renderAccepted, type StorePasswords, storeSecretFiles } from "../../../core/render/stores";
+import { storeOf, variableOf } from "../../../core/tiers/store/stores";
 import { RISK } from "../../support/changes";
 import { SAMPLES } from "../../support/samples";
 import { assertDone } from "./databases";
-import { bootInner } from "./inner";
+import { bootInner } from "./internalBalancer";
 import type { Machine } from "./machine";
 import { renderedSpec } from "./rendered";
 import type { Result } from "./shell";
 import type { Site } from "./site";
-import type { BackupSecrets } from "../../../tiers/backup/backup";
+import type { BackupSecrets } from "../../../core/tiers/backup/backup";
 
 export const DERIVED = new DerivedSecrets("of the tests");
-const INSPECTS = join(__dirname, "../../../node/inspect/store.sh");
+const INSPECTS = join(__dirname, "../../../core/scripts/inspect/store.sh");
 
 export const ALL = [0, 1, 2];
 

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { localRepository } from "../../../harness/packages";
-import { lostWrites } from "../../witnesses/writes";
+import { lostWrites } from "../../monitors/writes";
 import { assertDone } from "./databases";
 import type { Machine } from "./machine";
 

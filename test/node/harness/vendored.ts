@@ -1,9 +1,9 @@
 import assert from "node:assert/strict";
 import { after, before, test, type TestContext } from "node:test";
-import { storeOf } from "../../../tiers/store/stores";
+import { storeOf } from "../../../core/tiers/store/stores";
 import { PUBLIC_KEY } from "../../support/vendors";
 import { type Repository, serveRepository, type Vendored, VERSIONS } from "../../vendors/repository";
-import { lostWrites } from "../../witnesses/writes";
+import { lostWrites } from "../../monitors/writes";
 import { assertDone } from "./databases";
 import { must } from "./shell";
 import { Site } from "./site";

@@ -4,15 +4,20 @@ import { join } from "node:path";
 import { Readable } from "node:stream";
 import { after, before, test } from "node:test";
 import { gzipSync } from "node:zlib";
-import { findImportTarget, importDump, type ImportOptions, reopenDatabase } from "../../../backup/importDump";
-import { must, the } from "../../../backup/nodes";
-import type { ScriptOptions } from "../../../operate/fleet";
-import { until } from "../../../operate/poll";
-import { internalServersOf } from "../../../plan/plan";
-import { filesOf } from "../../../render/files";
+import {
+  findImportTarget,
+  importDump,
+  type ImportOptions,
+  reopenDatabase,
+} from "../../../operations/backup/importDump";
+import { must, the } from "../../../operations/backup/nodes";
+import type { ScriptOptions } from "../../../clients/ssh/fleet";
+import { until } from "../../../clients/poll";
+import { internalServersOf } from "../../../core/plan/plan";
+import { filesOf } from "../../../core/render/files";
 import { temporaryFolder } from "../../support/folder";
 import { SAMPLES } from "../../support/samples";
-import { idIn, World } from "../backups/world";
+import { idIn, World } from "../backups/backupSite";
 import { assertDone } from "../harness/databases";
 import { Site } from "../harness/site";
 import { SOURCES } from "./sources";

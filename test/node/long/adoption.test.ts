@@ -1,11 +1,11 @@
 import assert from "node:assert/strict";
 import { after, before, test } from "node:test";
-import type { Plan, PlannedLoadBalancer } from "../../../plan/plan";
-import { until } from "../../../operate/poll";
-import { Traffic } from "../../../operate/traffic/traffic";
-import { renderAdoption } from "../../../render/existing";
-import { footprint, theirHaproxy, theirKeepalived } from "../../support/handmade";
-import { assertOnlyCut, MASTERS, movesIn } from "../../support/moves";
+import type { Plan, PlannedLoadBalancer } from "../../../core/plan/plan";
+import { until } from "../../../clients/poll";
+import { Traffic } from "../../../operations/traffic/traffic";
+import { renderAdoption } from "../../../core/render/existing";
+import { footprint, theirHaproxy, theirKeepalived } from "../../support/handwrittenConfigs";
+import { assertOnlyCut, MASTERS, movesIn } from "../../support/vipMoves";
 import { Hosts, hostsPlan, INTERNAL_VIP, NUMBERS, PASSWORD, VIP } from "../harness/hosts";
 import { Client } from "../harness/load-balancers";
 import { must } from "../harness/shell";

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { after, before, test } from "node:test";
-import { Asking, failsWith } from "../harness/asking";
+import { Asking, failsWith } from "../harness/requestLoop";
 import { edit } from "../harness/bundles";
 import { Client, assertDone, bootPair, certificate, files, secretsWith } from "../harness/load-balancers";
 import type { Machine } from "../harness/machine";

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { after, before, describe, test, type TestContext } from "node:test";
-import { until } from "../../../operate/poll";
+import { until } from "../../../clients/poll";
 import { edit } from "../harness/bundles";
 import { assertDone } from "../harness/databases";
 import type { Machine } from "../harness/machine";

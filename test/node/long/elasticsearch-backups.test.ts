@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { askElasticsearch } from "../../vendors/ask";
+import { askElasticsearch } from "../../vendors/queries";
 import { isBackedUp } from "../backups/stores";
-import { idIn } from "../backups/world";
+import { idIn } from "../backups/backupSite";
 import { assertDone } from "../harness/databases";
 import { vendored } from "../harness/vendored";
 

@@ -1,13 +1,13 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { until } from "../../../operate/poll";
-import { ELECTED_WATCH } from "../../../tiers/elected/elected";
-import { lostWrites } from "../../witnesses/writes";
+import { until } from "../../../clients/poll";
+import { ELECTED_WATCH } from "../../../core/tiers/elected/elected";
+import { lostWrites } from "../../monitors/writes";
 import { others } from "../harness/database-faults";
 import { assertDone } from "../harness/databases";
 import { assertFlushed, COMMITS } from "../harness/disks";
 import { storeFaults } from "../harness/store-faults";
-import { askElasticsearch } from "../../vendors/ask";
+import { askElasticsearch } from "../../vendors/queries";
 import { vendored } from "../harness/vendored";
 
 const { store, survivesUpgrades } = vendored("elasticsearch");

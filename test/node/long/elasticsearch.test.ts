@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { askElasticsearch } from "../../vendors/ask";
+import { askElasticsearch } from "../../vendors/queries";
 import { storeFaults } from "../harness/store-faults";
 import { vendored } from "../harness/vendored";
 

@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
 import { after, afterEach, before, test } from "node:test";
-import { until } from "../../../operate/poll";
-import { ELECTED_WATCH } from "../../../tiers/elected/elected";
-import { lostWrites } from "../../witnesses/writes";
+import { until } from "../../../clients/poll";
+import { ELECTED_WATCH } from "../../../core/tiers/elected/elected";
+import { lostWrites } from "../../monitors/writes";
 import { assertDone } from "../harness/databases";
 import type { Machine } from "../harness/machine";
 import { Redis } from "../harness/redis";

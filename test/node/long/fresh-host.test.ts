@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { after, before, test } from "node:test";
-import { until } from "../../../operate/poll";
+import { until } from "../../../clients/poll";
 import { Hosts, hostsPlan, INTERNAL_VIP, VIP } from "../harness/hosts";
 import { noteFootprint } from "../harness/footprint";
 import { bareImage } from "../harness/image";

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { after, before, test, type TestContext } from "node:test";
-import { until } from "../../../operate/poll";
-import { lostWrites } from "../../witnesses/writes";
+import { until } from "../../../clients/poll";
+import { lostWrites } from "../../monitors/writes";
 import { ALL, faultsOf, others } from "../harness/database-faults";
 import { assertDone, journal } from "../harness/databases";
 import { RenderedDatabases } from "../harness/rendered-databases";

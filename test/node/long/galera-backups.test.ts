@@ -1,3 +1,3 @@
-import { whole } from "../backups/whole";
+import { whole } from "../backups/fullSuite";
 
 whole("galera");

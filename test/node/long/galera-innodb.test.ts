@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { after, before, test } from "node:test";
-import { idIn, World } from "../backups/world";
+import { idIn, World } from "../backups/backupSite";
 import { assertDone, mainPid } from "../harness/databases";
 import { Site } from "../harness/site";
 

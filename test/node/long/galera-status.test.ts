@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
 import { after, before, test } from "node:test";
-import { readToRun, visitor } from "../../../node/files";
-import { galera } from "../../../tiers/database/galera/galera";
-import { until } from "../../../operate/poll";
+import { readToRun, visitor } from "../../../core/scripts/readNodeFiles";
+import { galera } from "../../../core/tiers/database/galera/galera";
+import { until } from "../../../clients/poll";
 import { ALL, faultsOf } from "../harness/database-faults";
 import { edit } from "../harness/bundles";
 import { assertDone, mainPid } from "../harness/databases";

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { after, before, test, type TestContext } from "node:test";
-import { lostWrites } from "../../witnesses/writes";
+import { lostWrites } from "../../monitors/writes";
 import { assertDone, mainPid } from "../harness/databases";
 import { RenderedDatabases } from "../harness/rendered-databases";
 import { Site } from "../harness/site";

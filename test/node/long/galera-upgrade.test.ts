@@ -1,10 +1,10 @@
 import assert from "node:assert/strict";
 import { describe, after, before, test, type TestContext } from "node:test";
-import { must, the } from "../../../backup/nodes";
-import { backupAt } from "../../../backup/moments";
-import { moment } from "../../support/moment";
-import { lostWrites } from "../../witnesses/writes";
-import { idIn, World } from "../backups/world";
+import { must, the } from "../../../operations/backup/nodes";
+import { backupAt } from "../../../operations/backup/pointInTime";
+import { moment } from "../../support/nextSecond";
+import { lostWrites } from "../../monitors/writes";
+import { idIn, World } from "../backups/backupSite";
 import { ALL, faultsOf } from "../harness/database-faults";
 import { assertDone } from "../harness/databases";
 import { buildImage } from "../harness/image";

@@ -1,13 +1,13 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { FIRST_VERSIONS } from "../../../config/spec";
-import { DerivedSecrets } from "../../../secrets/derive";
+import { FIRST_VERSIONS } from "../../../core/config/spec";
+import { DerivedSecrets } from "../../../core/secrets/derive";
 import { WITH_WITNESS } from "../../support/specs";
 import { ALL } from "../harness/database-faults";
 import { assertDone } from "../harness/databases";
 import { RenderedDatabases } from "../harness/rendered-databases";
 import { DATABASES, WITNESS, witnessCases } from "../witness-cases";
-import { until } from "../../../operate/poll";
+import { until } from "../../../clients/poll";
 
 const { cluster, on, powerOff, powerOn, keepsWrites, push, lostBy, common } = witnessCases(
   "galera",

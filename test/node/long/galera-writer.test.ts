@@ -1,9 +1,9 @@
 import assert from "node:assert/strict";
 import { after, before, test } from "node:test";
-import { serversIn, SHOW_BACKENDS, showStickyWriter } from "../../../operate/backends";
-import { until } from "../../../operate/poll";
-import { bundle } from "../../../render/bundle";
-import { loadBalancerFiles } from "../../../render/files";
+import { serversIn, SHOW_BACKENDS, showStickyWriter } from "../../../clients/haproxyStats";
+import { until } from "../../../clients/poll";
+import { bundle } from "../../../core/render/bundle";
+import { loadBalancerFiles } from "../../../core/render/files";
 import { App } from "../harness/app";
 import { assertDone } from "../harness/databases";
 import { beginAt, certificate, secretsWith, vips } from "../harness/load-balancers";

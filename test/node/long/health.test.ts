@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
 import { after, before, test } from "node:test";
-import { plan } from "../../../plan/plan";
-import { bundle } from "../../../render/bundle";
-import { HEALTH_FILE, HEALTH_SETTINGS_FILE, renderHealth, renderHealthSettings } from "../../../render/probes";
+import { plan } from "../../../core/plan/plan";
+import { bundle } from "../../../core/render/bundle";
+import { HEALTH_FILE, HEALTH_SETTINGS_FILE, renderHealth, renderHealthSettings } from "../../../core/render/probes";
 import { dualStack, specOf } from "../../support/specs";
 import { appFiles, bootApp, GROUP, letServeSample, pushApp } from "../harness/apps";
 import { assertDone } from "../harness/databases";

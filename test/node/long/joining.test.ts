@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { after, before, test } from "node:test";
-import { until } from "../../../operate/poll";
+import { until } from "../../../clients/poll";
 import {
   assertDone,
   bootDatabases,

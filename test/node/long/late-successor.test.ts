@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { after, before, test } from "node:test";
-import { until } from "../../../operate/poll";
-import type { Plan } from "../../../plan/plan";
+import { until } from "../../../clients/poll";
+import type { Plan } from "../../../core/plan/plan";
 import { Hosts, hostsPlan, VIP } from "../harness/hosts";
 import { Client, vips } from "../harness/load-balancers";
 import { must } from "../harness/shell";

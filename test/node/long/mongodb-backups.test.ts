@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { askMongodb } from "../../vendors/ask";
+import { askMongodb } from "../../vendors/queries";
 import { isBackedUp } from "../backups/stores";
-import { idIn } from "../backups/world";
+import { idIn } from "../backups/backupSite";
 import { vendored } from "../harness/vendored";
 
 const { store } = vendored("mongodb", { downAfter: 6000 });

@@ -1,9 +1,9 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { lostWrites } from "../../witnesses/writes";
+import { lostWrites } from "../../monitors/writes";
 import { assertFlushed, COMMITS } from "../harness/disks";
 import { storeFaults } from "../harness/store-faults";
-import { askMongodb } from "../../vendors/ask";
+import { askMongodb } from "../../vendors/queries";
 import { vendored } from "../harness/vendored";
 
 const { store, survivesUpgrades } = vendored("mongodb");

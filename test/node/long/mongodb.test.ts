@@ -1,9 +1,9 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { until } from "../../../operate/poll";
+import { until } from "../../../clients/poll";
 import type { Machine } from "../harness/machine";
 import { assertDone } from "../harness/databases";
-import { askMongodb } from "../../vendors/ask";
+import { askMongodb } from "../../vendors/queries";
 import { storeFaults } from "../harness/store-faults";
 import { DERIVED } from "../harness/stores";
 import { vendored } from "../harness/vendored";

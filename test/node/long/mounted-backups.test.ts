@@ -2,10 +2,10 @@ import assert from "node:assert/strict";
 import { mkdirSync } from "node:fs";
 import { join } from "node:path";
 import { after, before, test } from "node:test";
-import { must, the } from "../../../backup/nodes";
+import { must, the } from "../../../operations/backup/nodes";
 import { temporaryFolder } from "../../support/folder";
-import { PASSWORD } from "../backups/kept";
-import { World } from "../backups/world";
+import { PASSWORD } from "../backups/backupHost";
+import { World } from "../backups/backupSite";
 import { assertDone, assertRefused } from "../harness/databases";
 import { Site } from "../harness/site";
 

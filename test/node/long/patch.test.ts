@@ -1,10 +1,10 @@
 import assert from "node:assert/strict";
 import { after, before, test } from "node:test";
 import { localRepository } from "../../../harness/packages";
-import { until } from "../../../operate/poll";
-import { parseFacts, type Facts } from "../../../patch/facts";
-import { updatesFiles } from "../../../render/updates";
-import { bundle } from "../../../render/bundle";
+import { until } from "../../../clients/poll";
+import { parseFacts, type Facts } from "../../../operations/patch/facts";
+import { updatesFiles } from "../../../core/render/updates";
+import { bundle } from "../../../core/render/bundle";
 import { edit } from "../harness/bundles";
 import {
   assertDone,

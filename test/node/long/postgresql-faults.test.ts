@@ -1,9 +1,9 @@
 import assert from "node:assert/strict";
 import { after, before, test } from "node:test";
-import { until } from "../../../operate/poll";
+import { until } from "../../../clients/poll";
 import { survivesUpdates } from "../harness/updates";
 import { assertFlushed, COMMITS, ontoSmallDisk } from "../harness/disks";
-import { lostWrites } from "../../witnesses/writes";
+import { lostWrites } from "../../monitors/writes";
 import { ALL, faultsOf, others } from "../harness/database-faults";
 import { assertDone } from "../harness/databases";
 import { Postgres } from "../harness/postgresql";

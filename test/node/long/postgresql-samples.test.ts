@@ -1,11 +1,11 @@
 import assert from "node:assert/strict";
 import { after, before, test } from "node:test";
-import { readNodeFiles } from "../../../node/files";
-import { until } from "../../../operate/poll";
-import { bundle } from "../../../render/bundle";
-import { appServerFiles, appServerSecretFiles } from "../../../render/files";
-import { RUNTIMES } from "../../../tiers/app/runtimes";
-import { accountOf } from "../../../tiers/database/engines";
+import { readNodeFiles } from "../../../core/scripts/readNodeFiles";
+import { until } from "../../../clients/poll";
+import { bundle } from "../../../core/render/bundle";
+import { appServerFiles, appServerSecretFiles } from "../../../core/render/files";
+import { RUNTIMES } from "../../../core/tiers/app/runtimes";
+import { accountOf } from "../../../core/tiers/database/engines";
 import { bootApp, letServeSample } from "../harness/apps";
 import { assertDone } from "../harness/databases";
 import { Postgres } from "../harness/postgresql";

@@ -1,9 +1,9 @@
 import assert from "node:assert/strict";
 import { after, afterEach, before, test } from "node:test";
 import { readScripts } from "../harness/bundles";
-import { selfExtracting, versionOf } from "../../../render/scripts";
-import { until } from "../../../operate/poll";
-import { lostWrites } from "../../witnesses/writes";
+import { selfExtracting, versionOf } from "../../../core/render/scripts";
+import { until } from "../../../clients/poll";
+import { lostWrites } from "../../monitors/writes";
 import { assertDone, assertRefused, databaseFiles } from "../harness/databases";
 import { Postgres } from "../harness/postgresql";
 import { PASSWORD } from "../harness/rendered-databases";

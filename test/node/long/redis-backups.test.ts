@@ -1,10 +1,10 @@
 import assert from "node:assert/strict";
 import { after, before, test } from "node:test";
-import { must, the } from "../../../backup/nodes";
-import { until } from "../../../operate/poll";
-import { REPOSITORY } from "../backups/kept";
+import { must, the } from "../../../operations/backup/nodes";
+import { until } from "../../../clients/poll";
+import { REPOSITORY } from "../backups/backupHost";
 import { isBackedUp } from "../backups/stores";
-import { idIn } from "../backups/world";
+import { idIn } from "../backups/backupSite";
 import { Site } from "../harness/site";
 import { StoreServers } from "../harness/stores";
 

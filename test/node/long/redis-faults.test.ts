@@ -1,10 +1,10 @@
 import assert from "node:assert/strict";
 import { after, before, test } from "node:test";
-import { until } from "../../../operate/poll";
+import { until } from "../../../clients/poll";
 import { survivesUpdates } from "../harness/updates";
 import { assertFlushed, COMMITS } from "../harness/disks";
 import { storeFaults } from "../harness/store-faults";
-import { lostWrites, UNDER_WAY } from "../../witnesses/writes";
+import { lostWrites, UNDER_WAY } from "../../monitors/writes";
 import { assertDone } from "../harness/databases";
 import type { Machine } from "../harness/machine";
 import { Redis } from "../harness/redis";

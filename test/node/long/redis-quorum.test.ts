@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { after, before, test } from "node:test";
-import { until } from "../../../operate/poll";
-import { UNDER_WAY } from "../../witnesses/writes";
+import { until } from "../../../clients/poll";
+import { UNDER_WAY } from "../../monitors/writes";
 import { assertDone } from "../harness/databases";
 import { Redis } from "../harness/redis";
 import { Site } from "../harness/site";

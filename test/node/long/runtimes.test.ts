@@ -1,4 +1,4 @@
-import { RUNTIMES } from "../../../tiers/app/runtimes";
+import { RUNTIMES } from "../../../core/tiers/app/runtimes";
 import { tryRuntimes } from "../runtime-cases";
 
 tryRuntimes(Object.keys(RUNTIMES));

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { after, before, test } from "node:test";
-import { until } from "../../../operate/poll";
-import { theirHaproxy, theirKeepalived } from "../../support/handmade";
+import { until } from "../../../clients/poll";
+import { theirHaproxy, theirKeepalived } from "../../support/handwrittenConfigs";
 import { Hosts, hostsPlan, INTERNAL_VIP, PASSWORD, VIP } from "../harness/hosts";
 import { Client } from "../harness/load-balancers";
 import type { Machine } from "../harness/machine";

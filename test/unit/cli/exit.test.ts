@@ -3,7 +3,7 @@ import { join } from "node:path";
 import { PassThrough } from "node:stream";
 import { describe, test } from "node:test";
 import { confirm } from "../../../cli/confirm";
-import { exec } from "../../../operate/exec";
+import { exec } from "../../../clients/exec";
 
 const ROOT = join(__dirname, "..", "..", "..");
 

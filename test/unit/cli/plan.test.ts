@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { copyFileSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { after, before, describe, test } from "node:test";
-import { exec, type Result } from "../../../operate/exec";
+import { exec, type Result } from "../../../clients/exec";
 import { temporaryFolder } from "../../support/folder";
 
 const ROOT = join(__dirname, "..", "..", "..");

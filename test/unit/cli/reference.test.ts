@@ -4,8 +4,8 @@ import { basename, join } from "node:path";
 import { test } from "node:test";
 import { createProgram, SUBCOMMANDS } from "../../../cli/program";
 import { renderReference } from "../../../cli/renderReference";
-import { run } from "../../../operate/exec";
-import { PACKAGE_ROOT } from "../../../operate/project";
+import { run } from "../../../clients/exec";
+import { PACKAGE_ROOT } from "../../../clients/project";
 
 const NAMES = Object.keys(SUBCOMMANDS);
 

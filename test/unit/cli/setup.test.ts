@@ -5,7 +5,7 @@ import { constants } from "node:os";
 import { dirname, join } from "node:path";
 import type { Readable } from "node:stream";
 import { afterEach, beforeEach, describe, test } from "node:test";
-import { until } from "../../../operate/poll";
+import { until } from "../../../clients/poll";
 import { type Folder, temporaryFolder } from "../../support/folder";
 
 const SETUP = join(__dirname, "..", "..", "..", "cli", "setup.sh");

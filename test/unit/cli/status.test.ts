@@ -1,9 +1,9 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { formatStatus } from "../../../cli/formatStatus";
-import { type StatusObservations, summarizeStatus } from "../../../verify/status";
-import { at } from "../verify/fixtures/change";
-import { deployed, healthy, MASTER, NOW } from "../verify/fixtures/cluster";
+import { type StatusObservations, summarizeStatus } from "../../../operations/verify/status";
+import { at } from "../operations/verify/fixtures/change";
+import { deployed, healthy, MASTER, NOW } from "../operations/verify/fixtures/cluster";
 
 const CLUSTER = deployed();
 const DATABASES = ["dev-db-dc1", "dev-db-dc2", "dev-db-dc3"];

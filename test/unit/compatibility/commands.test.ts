@@ -3,7 +3,7 @@ import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { describe, test } from "node:test";
 import { parse, stringify } from "yaml";
-import { exec, type Result } from "../../../operate/exec";
+import { exec, type Result } from "../../../clients/exec";
 import { assertStillHas, type Config, listFields, releasedState, ROOT, STACKS } from "./released";
 import { Sandbox } from "./sandbox";
 

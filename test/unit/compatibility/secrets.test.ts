@@ -1,6 +1,6 @@
 import { hash } from "node:crypto";
 import { test } from "node:test";
-import { DerivedSecrets } from "../../../secrets/derive";
+import { DerivedSecrets } from "../../../core/secrets/derive";
 import { assertStillHas } from "./released";
 
 const ROOT_SECRET = "fGh2-of-the-tests-9xQ7-32-long-Lm4P";

@@ -1,9 +1,9 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { newSnapshotId } from "../../../backup/moments";
-import { restore } from "../../../backup/restore";
-import { noteOf, parseRunNote } from "../../../change/author";
-import { readNodeFiles } from "../../../node/files";
+import { newSnapshotId } from "../../../operations/backup/pointInTime";
+import { restore } from "../../../operations/backup/restore";
+import { noteOf, parseRunNote } from "../../../core/diff/author";
+import { readNodeFiles } from "../../../core/scripts/readNodeFiles";
 
 /* Servers keep the scripts of 1ccc81ab until the next `pulumi up`. The texts below are what those scripts print. */
 

@@ -1,14 +1,14 @@
 import assert from "node:assert/strict";
 import { before, describe, test } from "node:test";
 import * as pulumi from "@pulumi/pulumi";
-import { computeChange } from "../../../change/change";
-import { readNodeFiles } from "../../../node/files";
-import { plan } from "../../../plan/plan";
-import { type Release, withReleases } from "../../../tiers/app/release";
+import { computeChange } from "../../../core/diff/change";
+import { readNodeFiles } from "../../../core/scripts/readNodeFiles";
+import { plan } from "../../../core/plan/plan";
+import { type Release, withReleases } from "../../../core/tiers/app/release";
 import { ALL_SECRETS } from "../../support/changes";
 import { appHost, existing, specOf } from "../../support/specs";
 import { stateOfHosts } from "../../support/state";
-import { deployed } from "../../../change/read";
+import { deployed } from "../../../core/diff/parseState";
 
 const JUMP = {
   host: "203.0.113.9",

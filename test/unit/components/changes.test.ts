@@ -1,13 +1,13 @@
 import assert from "node:assert/strict";
 import { before, describe, test } from "node:test";
 import * as pulumi from "@pulumi/pulumi";
-import { computeChange } from "../../../change/change";
-import { readNodeFiles } from "../../../node/files";
-import { plan } from "../../../plan/plan";
-import { fingerprint } from "../../../secrets/openssh";
+import { computeChange } from "../../../core/diff/change";
+import { readNodeFiles } from "../../../core/scripts/readNodeFiles";
+import { plan } from "../../../core/plan/plan";
+import { fingerprint } from "../../../core/secrets/openssh";
 import { dualStack, specOf } from "../../support/specs";
 import { stateOf } from "../../support/state";
-import { deployed } from "../../../change/read";
+import { deployed } from "../../../core/diff/parseState";
 
 interface Connection {
   user: string;

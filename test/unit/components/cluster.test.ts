@@ -2,17 +2,17 @@ import assert from "node:assert/strict";
 import { basename } from "node:path";
 import { before, describe, test } from "node:test";
 import * as pulumi from "@pulumi/pulumi";
-import { computeChange } from "../../../change/change";
-import { renderBundles } from "../../../change/files";
-import { readNodeFiles } from "../../../node/files";
-import { sendersOf } from "../../../plan/firewall";
-import { plan } from "../../../plan/plan";
-import { abridged, isScript } from "../../../render/bundle";
-import { DerivedSecrets } from "../../../secrets/derive";
-import { ENGINES } from "../../../tiers/database/engines";
-import { RUNTIMES } from "../../../tiers/app/runtimes";
+import { computeChange } from "../../../core/diff/change";
+import { renderBundles } from "../../../core/diff/files";
+import { readNodeFiles } from "../../../core/scripts/readNodeFiles";
+import { sendersOf } from "../../../core/plan/firewall";
+import { plan } from "../../../core/plan/plan";
+import { abridged, isScript } from "../../../core/render/bundle";
+import { DerivedSecrets } from "../../../core/secrets/derive";
+import { ENGINES } from "../../../core/tiers/database/engines";
+import { RUNTIMES } from "../../../core/tiers/app/runtimes";
 import { BACKUP, dualStack, specOf } from "../../support/specs";
-import { deployed } from "../../../change/read";
+import { deployed } from "../../../core/diff/parseState";
 
 interface Seen {
   type: string;

@@ -1,12 +1,12 @@
 import assert from "node:assert/strict";
 import { before, describe, test } from "node:test";
 import * as pulumi from "@pulumi/pulumi";
-import { computeChange } from "../../../change/change";
-import { planHealthTransition } from "../../../change/healthTransition";
-import { deployed } from "../../../change/read";
-import { readNodeFiles } from "../../../node/files";
-import { plan, type Plan } from "../../../plan/plan";
-import { withReleases } from "../../../tiers/app/release";
+import { computeChange } from "../../../core/diff/change";
+import { planHealthTransition } from "../../../core/diff/healthTransition";
+import { deployed } from "../../../core/diff/parseState";
+import { readNodeFiles } from "../../../core/scripts/readNodeFiles";
+import { plan, type Plan } from "../../../core/plan/plan";
+import { withReleases } from "../../../core/tiers/app/release";
 import { ALL_SECRETS } from "../../support/changes";
 import { appHost, dualStack, existing, specOf } from "../../support/specs";
 import { stateOf, stateOfHosts } from "../../support/state";

@@ -1,11 +1,11 @@
 import assert from "node:assert/strict";
 import { before, describe, test } from "node:test";
 import * as pulumi from "@pulumi/pulumi";
-import { computeChange } from "../../../change/change";
-import { readNodeFiles } from "../../../node/files";
-import { plan } from "../../../plan/plan";
+import { computeChange } from "../../../core/diff/change";
+import { readNodeFiles } from "../../../core/scripts/readNodeFiles";
+import { plan } from "../../../core/plan/plan";
 import { dualStack, specOf } from "../../support/specs";
-import { deployed } from "../../../change/read";
+import { deployed } from "../../../core/diff/parseState";
 
 interface Resource {
   type: string;

@@ -2,15 +2,15 @@ import assert from "node:assert/strict";
 import { before, describe, test } from "node:test";
 import { setTimeout } from "node:timers/promises";
 import * as pulumi from "@pulumi/pulumi";
-import { computeChange } from "../../../change/change";
-import { readNodeFiles } from "../../../node/files";
-import { plan } from "../../../plan/plan";
-import { DerivedSecrets } from "../../../secrets/derive";
-import type { KeyPair } from "../../../secrets/openssh";
+import { computeChange } from "../../../core/diff/change";
+import { readNodeFiles } from "../../../core/scripts/readNodeFiles";
+import { plan } from "../../../core/plan/plan";
+import { DerivedSecrets } from "../../../core/secrets/derive";
+import type { KeyPair } from "../../../core/secrets/openssh";
 import { ALL_SECRETS } from "../../support/changes";
 import { dualStack, specOf } from "../../support/specs";
 import { stateOf } from "../../support/state";
-import { deployed } from "../../../change/read";
+import { deployed } from "../../../core/diff/parseState";
 
 /** Mocks stand for the engine only to see who is told what, and when. */
 describe("another password of the databases, another key of the program, and other host keys", () => {

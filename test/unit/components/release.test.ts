@@ -1,12 +1,12 @@
 import assert from "node:assert/strict";
 import { before, test } from "node:test";
 import * as pulumi from "@pulumi/pulumi";
-import { computeChange } from "../../../change/change";
-import { readNodeFiles } from "../../../node/files";
-import { plan } from "../../../plan/plan";
-import { type Packed, type Release, withReleases } from "../../../tiers/app/release";
+import { computeChange } from "../../../core/diff/change";
+import { readNodeFiles } from "../../../core/scripts/readNodeFiles";
+import { plan } from "../../../core/plan/plan";
+import { type Packed, type Release, withReleases } from "../../../core/tiers/app/release";
 import { dualStack, specOf } from "../../support/specs";
-import { deployed } from "../../../change/read";
+import { deployed } from "../../../core/diff/parseState";
 
 const SHOP = "releases/shop-0123456789ab";
 const API = "releases/api-0123456789ab";

@@ -4,8 +4,8 @@ import { createServer } from "node:http";
 import type { AddressInfo } from "node:net";
 import { join } from "node:path";
 import { test } from "node:test";
-import { exec, run } from "../../../operate/exec";
-import { ROOT } from "../../../operate/lab/places";
+import { exec, run } from "../../../clients/exec";
+import { ROOT } from "../../../clients/lab/paths";
 import { temporaryFolder } from "../../support/folder";
 
 test("a unit test sends no request to the cloud that the shell's OS_CLOUD names", async (t) => {
@@ -27,7 +27,7 @@ test("a unit test sends no request to the cloud that the shell's OS_CLOUD names"
   };
   writeFileSync(cloudsYaml, JSON.stringify({ clouds: { production: { auth } } }));
 
-  const file = join(ROOT, "test/unit/recover/run.test.ts");
+  const file = join(ROOT, "test/unit/operations/recover/run.test.ts");
   const env = {
     ...process.env,
     NODE_TEST_CONTEXT: undefined,

@@ -2,8 +2,8 @@ import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
-import { SWITCH_ALIASES, SWITCHES } from "../../../base/switches";
-import { ROOT } from "../../../operate/lab/places";
+import { SWITCH_ALIASES, SWITCHES } from "../../../core/base/switches";
+import { ROOT } from "../../../clients/lab/paths";
 import { readRunOptions } from "../../../program/options";
 
 test("a boolean switch is off when it is unset, empty, 0 or false", () => {

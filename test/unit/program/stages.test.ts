@@ -1,12 +1,12 @@
 import assert from "node:assert/strict";
 import { beforeEach, describe, test } from "node:test";
 import { stringify } from "yaml";
-import type { Resource } from "../../../change/deployed";
+import type { Resource } from "../../../core/diff/deployed";
 import program from "../../../index";
-import { plan } from "../../../plan/plan";
+import { plan } from "../../../core/plan/plan";
 import { loadStack } from "../../../program/loadStack";
 import { readRunOptions } from "../../../program/options";
-import { BOOKWORM, cloud, images, TRIXIE } from "../../support/asked";
+import { BOOKWORM, cloud, images, TRIXIE } from "../../support/mockCloud";
 import { RISK } from "../../support/changes";
 import { FOREIGN_ADDRESS, newPrivateKey, runProgram, type Scenario } from "../../support/program";
 import { dualStack, existing, type Raw, specOf } from "../../support/specs";

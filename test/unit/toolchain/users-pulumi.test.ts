@@ -4,7 +4,7 @@ import { mkdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { after, test } from "node:test";
 import { parse } from "yaml";
-import { ROOT } from "../../../operate/lab/places";
+import { ROOT } from "../../../clients/lab/paths";
 import { temporaryFolder } from "../../support/folder";
 
 const folder = temporaryFolder();

@@ -1,0 +1,88 @@
+import { type ChildProcess, spawn } from "node:child_process";
+import { once } from "node:events";
+import { rmSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { exec, run } from "../exec";
+import { SSH_FAILED } from "./fleet";
+import { ownFolder } from "../privateFolder";
+import { interruption } from "../interruption";
+import type { Reach } from "../pulumi/sshAccess";
+
+/** The agent drops the key after this time, even if this process is killed. The key is only needed to log in. */
+const KEY_LIFETIME_SECONDS = 120;
+
+export interface SshTarget {
+  server: string;
+  /** The remote command. Empty for a login shell. */
+  command: readonly string[];
+  /** The load balancers that can serve as the jump host if the usual one is down. */
+  jumpHosts: readonly string[];
+  forceTty?: boolean;
+}
+
+/**
+ * Runs ssh on this process's terminal, with pinned host keys. The private key is passed to a temporary ssh-agent and never
+ * written to a file.
+ *
+ * @returns the exit code of ssh
+ */
+export async function runSshSession(reach: Reach, target: SshTarget): Promise<number> {
+  const folder = ownFolder("ssh");
+  const socket = join(folder, "agent");
+  const agent = spawn("ssh-agent", ["-D", "-a", socket], { stdio: ["ignore", "pipe", "inherit"] });
+  try {
+    // The agent prints its settings as soon as it listens.
+    await Promise.race([once(agent.stdout, "data"), waitForExit(agent)]);
+    const env = { ...process.env, SSH_AUTH_SOCK: socket };
+    await run("ssh-add", ["-t", String(KEY_LIFETIME_SECONDS), "-"], { env, input: reach.sshPrivateKey });
+    const config = ["-F", writeSshConfig(folder, socket, reach.sshKnownHosts)];
+    const route = await findRoute(reach, target, config);
+    interruption.throwIfAborted();
+    const args = [...config, ...(target.forceTty ? ["-t"] : []), ...route, "--", ...target.command];
+    const ssh = spawn("ssh", args, { stdio: "inherit" });
+    interruption.addEventListener("abort", () => ssh.kill());
+    return await waitForExit(ssh);
+  } finally {
+    agent.kill();
+    rmSync(folder, { recursive: true, force: true });
+  }
+}
+
+async function waitForExit(child: ChildProcess): Promise<number> {
+  const [code] = (await once(child, "exit")) as [number | null];
+  return code ?? SSH_FAILED;
+}
+
+/** Returns the ssh arguments that reach the server: through its usual jump host or, if that fails, through another one. */
+async function findRoute({ ssh }: Reach, { server, jumpHosts }: SshTarget, config: string[]): Promise<string[]> {
+  const usual = ssh[server]!.split(" ").slice(1);
+  const jumpIndex = usual.indexOf("-J") + 1;
+  if (jumpIndex === 0) return usual;
+  const others = jumpHosts.flatMap((name) => ssh[name]?.split(" ").at(-1) ?? []);
+  for (const jumpHost of new Set([usual[jumpIndex]!, ...others])) {
+    interruption.throwIfAborted();
+    const route = usual.with(jumpIndex, jumpHost);
+    if ((await exec("ssh", [...config, ...route, "true"])).code !== SSH_FAILED) return route;
+  }
+  return usual;
+}
+
+/** ssh passes a configuration file on to the jump host's connection, but not command-line options. */
+function writeSshConfig(folder: string, agentSocket: string, knownHosts: readonly string[]): string {
+  const [configFile, knownHostsFile] = [join(folder, "config"), join(folder, "known_hosts")];
+  writeFileSync(knownHostsFile, `${knownHosts.join("\n")}\n`);
+  writeFileSync(
+    configFile,
+    `IdentityAgent "${agentSocket}"
+IdentityFile none
+UserKnownHostsFile "${knownHostsFile}"
+GlobalKnownHostsFile /dev/null
+StrictHostKeyChecking yes
+BatchMode yes
+LogLevel ERROR
+ConnectTimeout 10
+ServerAliveInterval 15
+`,
+  );
+  return configFile;
+}

@@ -1,0 +1,327 @@
+import type { Backup } from "../tiers/backup/backup";
+import { KEEP_DAYS } from "../tiers/backup/schema";
+import { engineOf } from "../tiers/database/engines";
+import { settingsIn } from "../tiers/database/schema";
+import type { Capacity } from "../tiers/app/capacity";
+import { runtimeOf } from "../tiers/app/runtimes";
+import { keyOf } from "./checks/authorizedKeys";
+import { tidyPath } from "./checks/routing";
+import { readDate, servingOf } from "./checks/quorum";
+import { routerIdsOf } from "./checks/vrrp";
+import { Encrypted, UNREADABLE } from "../base/encrypted";
+import { canonicalIp, containsNetwork, formatIp, formatNetwork, parseIp, parseNetwork, parseSpan } from "./ip";
+import { tidyPem } from "./pem";
+import { NOTHING_STANDS, placesOf, type Standing } from "./slots";
+import {
+  type HealthCheck,
+  MOST_DATACENTERS,
+  type Secrets,
+  type Service,
+  type Spec,
+  type Vip,
+  type Vrrp,
+  type Machines,
+} from "./spec";
+import { names, sortedEntries } from "./schema/draft";
+import type { StackFile } from "./schema/stackFile";
+import type { Access } from "../tiers/database/users/users";
+import type { ExistingHost, Login, Release } from "./hosts";
+
+/** Turns a stack file without problems into the spec: the defaults that depend on other keys, canonical forms, order. */
+export function buildSpec(file: StackFile, stack: string, standing: Standing = NOTHING_STANDS): Spec {
+  const places = placesOf(file, standing);
+  const customer = file.customer ?? standing.customer ?? stack;
+  const serving = servingOf(file.datacenters);
+  const all = sortedEntries(file.datacenters)
+    .map(([name, { availabilityZone = name }]) => ({ name, availabilityZone, slot: places.datacenters[name]! }))
+    .sort((a, b) => a.slot - b.slot);
+  const witness = all.find(({ name }) => !serving.includes(name));
+  const perDatacenter = <T extends string | number>(value: T | Record<string, T>, of = serving): Record<string, T> =>
+    Object.fromEntries(of.map((name) => [name, typeof value === "object" ? value[name]! : value]));
+  return {
+    customer,
+    clusterName: file.clusterName ?? customer,
+    machines: buildMachines(file.machines),
+    datacenters: all.filter((each) => each !== witness),
+    ...(witness && { witness }),
+    ...(file.quorumRisk && {
+      quorumRisk: { acceptedBy: file.quorumRisk.acceptedBy, on: readDate(file.quorumRisk.on)! },
+    }),
+    external: { ...buildExternal(file.external), ...(standing.pairs !== undefined && { mostPairs: standing.pairs }) },
+    internal: buildInternal(file.internal, standing),
+    vips: buildVips(file.vips),
+    services: sortedEntries(file.services).map(([name, service]) => buildService(name, service, file)),
+    clients: { ...file.clients, unlimited: canonicalRanges(file.clients.unlimited) },
+    certificates: sortedEntries(file.certificates).map(([name, { certificate }]) => ({
+      name,
+      certificate: tidyPem(certificate),
+    })),
+    loadBalancers: {
+      flavor: perDatacenter(file.loadBalancers.flavor),
+      image: file.loadBalancers.image ?? file.image,
+      packages: file.loadBalancers.packages,
+    },
+    appServers: sortedEntries(file.appServers).map(([name, group]) => ({
+      name,
+      serversNamed: group.serversNamed ?? name,
+      runtime: group.runtime,
+      capacity: buildCapacity(group),
+      port: group.port,
+      count: perDatacenter(group.perDatacenter),
+      slots: places.groups[name]!,
+      flavor: perDatacenter(group.flavor),
+      image: group.image ?? file.image,
+      ...(group.release !== undefined && { release: group.release }),
+      ...(group.keepReleases !== undefined && { keepReleases: group.keepReleases }),
+      ...(group.migrate !== undefined && { migrate: group.migrate }),
+      ...(group.readsPasswordFile && { readsPasswordFile: true }),
+      uses: [...new Set(group.uses)].sort(),
+      workers: sortedEntries(group.workers),
+      environment: sortedEntries(group.environment),
+      secrets: names(group.secrets).sort(),
+      addresses: sortedAddresses(group.addresses ?? []),
+      hosts: buildApplicationHosts(group.hosts),
+    })),
+    database: {
+      engine: file.database.engine,
+      port: file.database.port ?? engineOf(file.database).ports.clients.port,
+      ...(file.database.readPort !== undefined && { readPort: file.database.readPort }),
+      ...buildAccess(file.database),
+      settings: settingsIn(file.database),
+      flavor: perDatacenter(file.database.flavor, names(file.datacenters)),
+      image: file.database.image ?? file.image,
+    },
+    ...(file.backup && { backup: buildBackup(file.backup) }),
+    stores: sortedEntries(file.stores).map(([name, keys]) => {
+      const { flavor, image = file.image, ...settings } = keys!;
+      return { name, settings, flavor: perDatacenter(flavor, names(file.datacenters)), image };
+    }),
+    vrrp: buildVrrp(file),
+    ssh: {
+      user: file.ssh.user,
+      allowedFrom: canonicalRanges(file.ssh.allowedFrom),
+      authorizedKeys: sortedEntries(file.ssh.authorizedKeys).map(([name, line]) => ({ name, key: keyOf(line) })),
+    },
+    monitoring: { from: canonicalRanges(file.monitoring.from) },
+    interfaces: file.interfaces,
+    mayReplace: [...file.mayReplace].sort(),
+    mayDelete: [...file.mayDelete].sort(),
+    mayDestroy: file.mayDestroy !== undefined,
+    nameservers: file.nameservers.map(canonicalIp),
+    secretVersions: file.secretVersions,
+  };
+}
+
+export function buildSecrets(file: StackFile): Secrets {
+  const environments = Object.fromEntries(
+    sortedEntries(file.appServers).flatMap(([name, { secrets }]) => {
+      const variables = sortedEntries(secrets).map(
+        ([variable, value]) => [variable, readable(value).trimEnd()] as const,
+      );
+      return variables.length === 0 ? [] : [[name, Object.fromEntries(variables)] as const];
+    }),
+  );
+  const users = sortedEntries(file.database.users).map(
+    ([name, { password }]) => [name, readable(password).trim()] as const,
+  );
+  return {
+    ...(users.length > 0 && { userPasswords: Object.fromEntries(users) }),
+    root: readable(file.rootSecret),
+    ...(file.formerRootSecret !== undefined && { formerRoot: readable(file.formerRootSecret) }),
+    certificateKeys: Object.fromEntries(
+      sortedEntries(file.certificates).map(([name, { privateKey }]) => [name, tidyPem(readable(privateKey))]),
+    ),
+    ...(Object.keys(environments).length > 0 && { environments }),
+    ...(file.machines.privateKey !== undefined && { sshPrivateKey: tidyPem(readable(file.machines.privateKey)) }),
+    ...(file.vrrp.password !== undefined && { vrrpPassword: readable(file.vrrp.password).trim() }),
+    ...(file.backup && {
+      backup: {
+        password: readable(file.backup.password).trim(),
+        privateKey: file.backup.privateKey === undefined ? "" : tidyPem(readable(file.backup.privateKey)),
+      },
+    }),
+  };
+}
+
+function buildAccess({ databases, users: written }: StackFile["database"]): { access?: Access } {
+  const once = (...all: string[]): string[] => [...new Set(all)].sort();
+  const users = sortedEntries(written).map(([name, { reads, writes }]) => ({
+    name,
+    reads: once(...reads, ...writes),
+    writes: once(...writes),
+  }));
+  return databases.length + users.length === 0 ? {} : { access: { databases: once(...databases), users } };
+}
+
+function buildBackup(keys: StackFile["backup"] & {}): Backup {
+  const { host, port, user, hostKey, path, appendOnly, hour, everyHours, keepDays = KEEP_DAYS, logDays } = keys;
+  const way = host !== undefined && { ssh: { host, port, user: user!, hostKey: keyOf(hostKey!) } };
+  return { ...way, path, appendOnly, hour, everyHours, keepDays, logDays };
+}
+
+function buildCapacity(group: StackFile["appServers"][string]): Capacity {
+  const { capacity } = runtimeOf(group);
+  if (group.processes === undefined && group.threads === undefined) return capacity;
+  return { processes: group.processes ?? capacity.processes, threads: group.threads ?? capacity.threads };
+}
+
+/** Seconds between adverts: the default from measurements (docs/fail-over.md), and what VRRPv2 can do, which counts whole seconds. */
+const INTERVAL = { default: 0.3, version2: 1 };
+
+function buildVrrp({ vrrp, machines }: StackFile): Vrrp {
+  const { version, authentication, password, transport } = vrrp;
+  // Hand-made files are of version 2, and all load balancers have to speak the same while they are taken over.
+  const asBefore = machines.source === "existing" || version === 2 || password !== undefined;
+  const advertInterval = vrrp.advertInterval ?? (asBefore ? INTERVAL.version2 : INTERVAL.default);
+  const chosen = version ?? (Number.isInteger(advertInterval) ? 2 : 3);
+  return {
+    advertInterval,
+    routerIds: routerIdsOf(vrrp.firstRouterId, vrrp.routerIds),
+    version: chosen === 2 ? 2 : 3,
+    authentication: authentication && chosen === 2,
+    transport: transport === "multicast" ? "multicast" : "unicast",
+  };
+}
+
+function readable(secret: string | Encrypted): string {
+  return secret instanceof Encrypted ? UNREADABLE : secret;
+}
+
+function buildExternal({ network, ipv4, ipv6, reserveVips, vipRanges }: StackFile["external"]): Spec["external"] {
+  return {
+    network,
+    ipv4: {
+      cidr: canonicalNetwork(ipv4.cidr),
+      gateway: canonicalIp(ipv4.gateway),
+      ...(ipv4.loadBalancers && { loadBalancers: ownAddresses(ipv4.loadBalancers) }),
+      ...buildFormer(ipv4),
+    },
+    ...(ipv6 && {
+      ipv6: {
+        prefix: canonicalNetwork(ipv6.prefix),
+        gateway: canonicalIp(ipv6.gateway),
+        ...(ipv6.firstSubnet !== undefined && { firstSubnet: canonicalNetwork(ipv6.firstSubnet) }),
+        ...buildFormer(ipv6),
+      },
+    }),
+    reserveVips,
+    vipRanges: canonicalRanges(vipRanges),
+  };
+}
+
+/** As many as there can be slots; the provider may have given more. */
+function ownAddresses(spans: string[]): string[] {
+  const found: string[] = [];
+  for (const { family, first, last } of spans.map((text) => parseSpan(text)!))
+    for (let value = first; value <= last && found.length < MOST_DATACENTERS; value++)
+      found.push(formatIp({ family, value }));
+  return found;
+}
+
+function buildFormer({ former }: { former?: string | undefined }): { former?: string } {
+  return former === undefined ? {} : { former: canonicalNetwork(former) };
+}
+
+/** A network that doesn't contain what stands is refused elsewhere, whatever its addresses. */
+function buildInternal({ cidr, vip, builtAs }: StackFile["internal"], standing: Standing): Spec["internal"] {
+  const whole = parseNetwork(cidr)!;
+  const first = parseNetwork(builtAs ?? standing.internal ?? cidr);
+  return {
+    cidr: formatNetwork(whole),
+    builtAs: formatNetwork(first && containsNetwork(whole, first) ? first : whole),
+    vip: canonicalIp(vip),
+  };
+}
+
+function buildVips(vips: StackFile["vips"]): Vip[] {
+  const only = names(vips).length === 1;
+  const entries = sortedEntries(vips).map(([name, { ipv4, ipv6, primary, advertised }]): Vip => ({
+    name,
+    primary: primary ?? only,
+    advertised: advertised ?? primary ?? only,
+    ...(ipv4 !== undefined && { ipv4: canonicalIp(ipv4) }),
+    ...(ipv6 !== undefined && { ipv6: canonicalIp(ipv6) }),
+  }));
+  return [...entries.filter((vip) => vip.primary), ...entries.filter((vip) => !vip.primary)];
+}
+
+function buildService(name: string, service: StackFile["services"][string], file: StackFile): Service {
+  const given = typeof service.vips === "string" ? [service.vips] : (service.vips ?? names(file.vips));
+  const base = {
+    name,
+    vips: [...new Set(given)].sort(),
+    servers: service.servers ?? names(file.appServers)[0]!,
+    timeouts: service.timeouts ?? {},
+    ...(service.maxConnectionsPerServer !== undefined && { maxConnectionsPerServer: service.maxConnectionsPerServer }),
+  };
+  if (service.tcp !== undefined) return { ...base, kind: "tcp", port: service.tcp };
+  return {
+    ...base,
+    kind: "http",
+    ...(service.http !== undefined && { http: service.http }),
+    ...(service.https !== undefined && { https: { port: service.https, certificate: service.certificate! } }),
+    hosts: [...new Set((service.hosts ?? []).map((host) => host.toLowerCase()))].sort(),
+    paths: [...new Set((service.paths ?? []).map(tidyPath))].sort(),
+    redirect: service.redirect ?? false,
+    healthCheck: buildHealthCheck(service.healthCheck),
+    ...(service.maxUploadsPerClient !== undefined && { maxUploadsPerClient: service.maxUploadsPerClient }),
+    underscoresInHeaders: service.underscoresInHeaders ?? false,
+    trustedProxies: canonicalRanges(service.trustedProxies ?? []),
+  };
+}
+
+function buildHealthCheck(given: StackFile["services"][string]["healthCheck"] = {}): HealthCheck {
+  return typeof given === "string" ? { path: given } : given;
+}
+
+function sortedAddresses(texts: string[]): string[] {
+  const ips = texts.map((text) => parseIp(text)!);
+  return ips.sort((a, b) => (a.value < b.value ? -1 : 1)).map(formatIp);
+}
+
+function canonicalNetwork(text: string): string {
+  return formatNetwork(parseNetwork(text)!);
+}
+
+/** IPv4 first, by address, each once: the order of such a list means nothing. */
+function canonicalRanges(texts: string[]): string[] {
+  const ranges = texts.map((text) => parseNetwork(text)!);
+  ranges.sort(
+    (a, b) =>
+      a.family.localeCompare(b.family, "en") ||
+      (a.first < b.first ? -1 : a.first > b.first ? 1 : a.prefixLength - b.prefixLength),
+  );
+  return [...new Set(ranges.map(formatNetwork))];
+}
+
+type FileBalancer = NonNullable<StackFile["machines"]["loadBalancers"]>[string];
+
+type FileHosts = StackFile["appServers"][string]["hosts"];
+
+function buildMachines(machines: StackFile["machines"]): Machines {
+  const { source, configureIpv6, acceptLostRules, loadBalancers } = machines;
+  if (source !== "existing") return { source: "openstack" };
+  const hosts = sortedEntries(loadBalancers).map(([datacenter, balancer]) => {
+    const { ipv4, ipv6 } = balancer.external;
+    const external = { ipv4: canonicalIp(ipv4), ...(ipv6 !== undefined && { ipv6: canonicalIp(ipv6) }) };
+    return { ...buildHost({ ...balancer, datacenter }, external.ipv4), external };
+  });
+  return { source, configureIpv6, acceptLostRules, hosts };
+}
+
+function buildApplicationHosts(hosts: FileHosts): ExistingHost[] {
+  return sortedEntries(hosts).map(([hostname, host]) => buildHost({ ...host, hostname }, canonicalIp(host.internal)));
+}
+
+/** @param reached the address that SSH reaches it at unless it has one for that */
+function buildHost(host: Omit<FileBalancer, "external"> & { datacenter: string }, reached: string): ExistingHost {
+  const login = ({ user, port, hostKey }: Omit<Login, "host">) => ({ user, port, hostKey: hostKey.trim() });
+  return {
+    datacenter: host.datacenter,
+    hostname: host.hostname,
+    release: host.release as Release,
+    internal: canonicalIp(host.internal),
+    login: { host: host.address ?? reached, ...login(host) },
+    ...(host.jump && { jump: { host: host.jump.host, ...login(host.jump) } }),
+  };
+}

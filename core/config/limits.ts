@@ -1,0 +1,152 @@
+import { CST, type Document, isAlias, isCollection, isNode, isPair, isScalar, Lexer, Parser } from "yaml";
+import type { Problem } from "./problems";
+import type { Draft } from "./schema/draft";
+
+/** The limits of a stack file. Size, nodes and depth count each alias as the value that it stands for. */
+export const LIMITS = {
+  bytes: 1024 * 1024,
+  /** Keys, values, lists and maps. */
+  nodes: 20_000,
+  /** Lists and maps inside each other, including the top-level map. */
+  depth: 32,
+  aliases: 1000,
+  /** Planning compares each service with every other service, and each rule with every other rule. */
+  services: 1000,
+  /** Combinations of a host name and a path, over all services. */
+  routes: 5000,
+  /** The same, with the exact host names of a service counted as one: HAProxy matches them in a single rule. */
+  rules: 2000,
+} as const;
+
+/** A node takes at most this many tokens with its anchor, tag and punctuation. */
+const TOKENS_PER_NODE = 6;
+
+const WHOLE_FILE = "(stack file)";
+
+export const TOO_LARGE: Problem = {
+  path: WHOLE_FILE,
+  cause: `is larger than the limit of ${LIMITS.bytes / 1024 ** 2} MiB`,
+  mend: "check that this is the right file; put application data into the release, not into the stack file",
+};
+
+const TOO_MANY_NODES: Problem = {
+  path: WHOLE_FILE,
+  cause: `has more than the limit of ${LIMITS.nodes} keys and values`,
+  mend: "check that this is the right file, or split the cluster into several stacks",
+};
+
+const TOO_MANY_ALIASES: Problem = {
+  path: WHOLE_FILE,
+  cause: `has more than the limit of ${LIMITS.aliases} aliases (*name)`,
+  mend: "write some of the values out",
+};
+
+const ALIASES_TOO_LARGE: Problem = {
+  path: WHOLE_FILE,
+  cause: `has aliases (*name) that expand it beyond the limit of ${LIMITS.nodes} keys and values, or ${LIMITS.bytes / 1024 ** 2} MiB`,
+  mend: "use fewer aliases of large values, and avoid aliases of values that contain aliases",
+};
+
+export function lineAt(text: string, offset: number): string {
+  return `(line ${text.slice(0, offset).split("\n").length})`;
+}
+
+function tooDeep(text: string, offset: number): Problem {
+  return {
+    path: lineAt(text, offset),
+    cause: `nests lists and maps deeper than the limit of ${LIMITS.depth} levels`,
+    mend: "look for brackets that are not closed, or for indentation that grows with each line",
+  };
+}
+
+/** Rejects text that would take long to parse or overflow the parser's stack. It stops reading at the first excess. */
+export function checkTextLimits(text: string): Problem | undefined {
+  if (Buffer.byteLength(text) > LIMITS.bytes) return TOO_LARGE;
+  const parser = new Parser();
+  let tokens = 0;
+  for (const lexeme of new Lexer().lex(text)) {
+    Array.from(parser.next(lexeme));
+    // The stack also holds the document and the current scalar.
+    if (parser.stack.length > LIMITS.depth + 2) return tooDeep(text, parser.offset);
+    const type = CST.tokenType(lexeme);
+    if (type === "space" || type === "newline" || type === "comment") continue;
+    if (++tokens > LIMITS.nodes * TOKENS_PER_NODE) return TOO_MANY_NODES;
+  }
+  return undefined;
+}
+
+interface ExpandedSize {
+  nodes: number;
+  bytes: number;
+  depth: number;
+}
+
+const EMPTY: ExpandedSize = { nodes: 0, bytes: 0, depth: 0 };
+
+/** Applies the exact limits to a parsed document, without expanding its aliases. */
+export function checkDocumentLimits(document: Document, text: string): Problem | undefined {
+  const anchors = new Map<string, ExpandedSize>();
+  const written = { nodes: 0, aliases: 0 };
+  let tooDeepAt: number | undefined;
+
+  function measure(node: unknown, level: number): ExpandedSize {
+    if (!isNode(node)) return EMPTY;
+    written.nodes++;
+    let size: ExpandedSize = { nodes: 1, bytes: isScalar(node) ? Buffer.byteLength(node.source ?? "") : 0, depth: 0 };
+    if (isAlias(node)) {
+      written.aliases++;
+      size = anchors.get(node.source) ?? EMPTY;
+    } else if (isCollection(node)) {
+      size.depth = 1;
+      for (const child of node.items.flatMap((item) => (isPair(item) ? [item.key, item.value] : [item]))) {
+        const inner = measure(child, level + 1);
+        size.nodes += inner.nodes;
+        size.bytes += inner.bytes;
+        size.depth = Math.max(size.depth, inner.depth + 1);
+      }
+    }
+    if (level + size.depth > LIMITS.depth) tooDeepAt ??= node.range?.[0] ?? 0;
+    if (node.anchor !== undefined) anchors.set(node.anchor, size);
+    return size;
+  }
+
+  const expanded = measure(document.contents, 0);
+  if (written.aliases > LIMITS.aliases) return TOO_MANY_ALIASES;
+  if (written.nodes > LIMITS.nodes) return TOO_MANY_NODES;
+  if (expanded.nodes > LIMITS.nodes || expanded.bytes > LIMITS.bytes) return ALIASES_TOO_LARGE;
+  return tooDeepAt === undefined ? undefined : tooDeep(text, tooDeepAt);
+}
+
+/** Rejects more services, routes or routing rules than can be planned in seconds. */
+export function checkServiceLimits({ services = {} }: Draft): Problem | undefined {
+  const counts = { services: 0, routes: 0, rules: 0 };
+  for (const service of Object.values(services)) {
+    const { hosts = [], paths = [] } = service ?? {};
+    const wildcards = hosts.filter((host) => host?.startsWith("*")).length;
+    counts.services++;
+    counts.routes += (hosts.length || 1) * (paths.length || 1);
+    counts.rules += (wildcards + Number(hosts.length > wildcards) || 1) * (paths.length || 1);
+  }
+  const exceeded = SERVICE_LIMITS.find(({ limit }) => counts[limit] > LIMITS[limit]);
+  if (!exceeded) return undefined;
+  const { limit, unit, mend } = exceeded;
+  return { path: "services", cause: `has ${counts[limit]} ${unit}, and the limit is ${LIMITS[limit]}`, mend };
+}
+
+const SERVICE_LIMITS = [
+  {
+    limit: "services",
+    unit: "services",
+    mend: "merge services that use the same servers by listing several `hosts`, or split the cluster into several stacks",
+  },
+  {
+    limit: "routes",
+    unit: "combinations of a host name and a path",
+    mend: "use wildcards such as *.example.com, or fewer `paths`",
+  },
+  {
+    limit: "rules",
+    unit: "routing rules",
+    mend: "use fewer wildcards in `hosts` or fewer `paths`, or split the cluster into several stacks",
+  },
+] as const;

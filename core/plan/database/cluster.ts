@@ -1,0 +1,35 @@
+import { MOST_DATACENTERS, type Spec } from "../../config/spec";
+import { internalAddress } from "../addresses";
+import type { Server } from "../servers";
+import { engineOf } from "../../tiers/database/engines";
+import type { DatabaseCluster, DatabaseNode } from "../../tiers/database/cluster";
+import { OWN } from "../../tiers/database/users/users";
+import { allDatacenters } from "../../config/slots";
+
+export function planDatabase(spec: Spec, servers: Server[], witness?: Server): DatabaseCluster {
+  const node = ({ id, hostname, datacenter, internal }: Server): DatabaseNode => ({
+    id,
+    hostname,
+    name: `${spec.clusterName}-${id}`,
+    segment: allDatacenters(spec).find(({ name }) => name === datacenter)!.slot,
+    address: internal,
+  });
+  return {
+    engine: spec.database.engine,
+    name: spec.clusterName,
+    address: spec.internal.vip,
+    port: spec.database.port,
+    ...(spec.database.readPort !== undefined && { readPort: spec.database.readPort }),
+    statusPort: engineOf(spec.database).ports.status.port,
+    settings: spec.database.settings,
+    database: OWN,
+    user: OWN,
+    ...(spec.database.access && { access: spec.database.access }),
+    places: Array.from({ length: MOST_DATACENTERS }, (_, index) =>
+      internalAddress(spec, "database", { slot: index + 1, row: 0 }),
+    ),
+    nodes: servers.map(node),
+    ...(witness && { witness: node(witness) }),
+    ...(spec.backup && { backup: spec.backup }),
+  };
+}

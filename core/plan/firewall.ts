@@ -1,0 +1,191 @@
+import { formatNetwork, parseNetwork } from "../config/ip";
+import { RELEASE_PORT, type Spec } from "../config/spec";
+import type { DatabaseCluster } from "../tiers/database/cluster";
+import { engineOf, portsOf } from "../tiers/database/engines";
+import { METRICS_PORT, PEERS_PORT } from "./haproxy";
+import { RELAY_PORT } from "./relay";
+import { vipPairs } from "./addressPairs";
+import type { AppServer, DatabaseServer, Servers, StoreServer, WitnessServer } from "./servers";
+import { storeOf } from "../tiers/store/stores";
+import { AGENT_PORT } from "../tiers/app/agent";
+
+/** Where packets come in: each zone is one security group in the cloud, and one input rule set on the servers. */
+export type Zone = "lb-external" | "lb-internal" | "database" | "app" | `store-${string}`;
+
+export function zonesOf({ flows }: Firewall): Zone[] {
+  return Object.keys(flows) as Zone[];
+}
+
+/** Of a server that is on the internal network alone. */
+export function zoneOf(node: DatabaseServer | WitnessServer | StoreServer | AppServer): Zone {
+  return node.role === "store" ? `store-${node.store}` : node.role === "app-server" ? "app" : "database";
+}
+
+export interface Flow {
+  family: "ipv4" | "ipv6";
+  protocol: "tcp" | "udp" | "icmp" | "vrrp" | "any";
+  /** TCP and UDP only. */
+  port?: number;
+  /** Networks or single addresses; none means anybody. */
+  from: string[];
+  /**
+   * Set where `from` is all the addresses of a zone: a cloud names the group instead of each address. Never a gateway's: Neutron
+   * lets in what the ports of a group may send from, allowed address pairs as well, and a gateway passes on what anybody sends.
+   */
+  fromZone?: Exclude<Zone, "lb-internal">;
+  why: string;
+}
+
+/** Whom one rule of the cloud lets in: Neutron takes one sender a rule. Neither means anybody. */
+export interface Sender {
+  zone?: Zone;
+  cidr?: string;
+}
+
+export function sendersOf({ from, fromZone }: Flow): Sender[] {
+  if (fromZone !== undefined) return [{ zone: fromZone }];
+  return from.length === 0 ? [{}] : from.map((text) => ({ cidr: formatNetwork(parseNetwork(text)!) }));
+}
+
+export interface Firewall {
+  /** What each server itself lets in. */
+  flows: Record<Zone, Flow[]>;
+  /** What the cloud lets through to a port; a gateway's port also gets what it only passes on. */
+  cloudFlows: Record<Zone, Flow[]>;
+  /** Network whose packets the load balancers pass on and masquerade. */
+  masquerade: string;
+  /** On databases that believe whatever comes from each other's addresses. */
+  reserved?: Reserved;
+}
+
+/** TCP ports at these addresses, to which none but these users of a machine may speak. */
+export interface Reserved {
+  addresses: readonly string[];
+  ports: readonly number[];
+  users: readonly string[];
+}
+
+export const SSH_PORT = 22;
+
+export function planFirewall(spec: Spec, servers: Servers, database: DatabaseCluster | undefined): Firewall {
+  const balancers: Senders = { from: servers.balancers.map((node) => node.internal).sort() };
+  const voters = servers.databases.map((node) => node.internal).concat(database?.witness?.address ?? []);
+  const databases: Senders = { from: voters.sort(), fromZone: "database" };
+  const apps: Senders = { from: servers.apps.map((node) => node.internal).sort(), fromZone: "app" };
+  const internal: Senders = { from: [spec.internal.cidr] };
+  const tcp = (port: number, senders: Senders, why: string): Flow => ({
+    family: "ipv4",
+    protocol: "tcp",
+    port,
+    ...senders,
+    why,
+  });
+  const ping: Flow = { family: "ipv4", protocol: "icmp", ...internal, why: "ping and errors" };
+  const flows: Record<Zone, Flow[]> = {
+    "lb-external": externalFlows(spec, servers),
+    "lb-internal": [
+      { family: "ipv4", protocol: "vrrp", ...balancers, why: "VRRP between load balancers" },
+      { ...tcp(RELAY_PORT, balancers, "relay to a load balancer that drains"), protocol: "udp" },
+      ...(database && engineOf(database).writer === "sticky"
+        ? [tcp(PEERS_PORT, balancers, "haproxy peers, which share the database writer")]
+        : []),
+      ...(database ? portsOf(database) : []).map((port) => databaseFlow(port, spec.internal.cidr)),
+      ...spec.stores.map(({ name }) => tcp(storeOf(name).port, internal, `${name} frontend`)),
+      tcp(METRICS_PORT, internal, "Prometheus exporter"),
+      ping,
+    ],
+    database: database === undefined ? [] : databaseFlows(),
+    app: [
+      tcp(SSH_PORT, balancers, "SSH by way of a load balancer"),
+      ...[...new Set(servers.apps.map((node) => node.port))]
+        .sort((a, b) => a - b)
+        .map((port) => tcp(port, balancers, "application, from load balancers")),
+      tcp(AGENT_PORT, balancers, "whether load balancers are to drain it"),
+      tcp(RELEASE_PORT, apps, "an application server takes its release from another"),
+      ping,
+    ],
+  };
+  for (const { name } of spec.stores) flows[`store-${name}`] = storeFlows(name);
+  const gateway: Flow = { family: "ipv4", protocol: "any", ...internal, why: "by way of the gateway" };
+  const reserved = database && reservedOf(database);
+  const cloudFlows = { ...flows, "lb-internal": [gateway] };
+  return { masquerade: spec.internal.cidr, flows, cloudFlows, ...(reserved && { reserved }) };
+
+  function storeFlows(name: string): Flow[] {
+    const { title, port, peerPorts } = storeOf(name);
+    const from = servers.stores.filter(({ store }) => store === name).map((node) => node.internal);
+    return [
+      tcp(SSH_PORT, balancers, "SSH by way of a load balancer"),
+      tcp(port, balancers, `${title} by way of a load balancer`),
+      ...peerPorts.map((each) => tcp(each.port, { from, fromZone: `store-${name}` }, each.why)),
+      ping,
+    ];
+  }
+
+  function databaseFlows(): Flow[] {
+    const { clients, status, nodes } = engineOf(database!).ports;
+    return [
+      tcp(SSH_PORT, balancers, "SSH by way of a load balancer"),
+      tcp(clients.port, balancers, clients.why),
+      tcp(status.port, balancers, status.why),
+      tcp(status.port, databases, "a node asks the others before it restarts"),
+      ...nodes.map(({ port, protocol, why }) => ({ ...tcp(port, databases, why), protocol })),
+      ping,
+    ];
+  }
+}
+
+function reservedOf(database: DatabaseCluster): Reserved | undefined {
+  const { ports, trusted: users } = engineOf(database);
+  return users && { addresses: database.places, ports: [ports.status, ...ports.nodes].map(({ port }) => port), users };
+}
+
+/** @param cidr the internal network */
+export function databaseFlow(port: number, cidr: string): Flow {
+  return { family: "ipv4", protocol: "tcp", port, from: [cidr], why: "database frontend" };
+}
+
+type Senders = Pick<Flow, "from" | "fromZone">;
+
+function externalFlows(spec: Spec, servers: Servers): Flow[] {
+  const families = spec.external.ipv6 ? (["ipv4", "ipv6"] as const) : (["ipv4"] as const);
+  // Of a port that may send from a whole range, so may whoever Neutron knows by its group.
+  const named = vipPairs(spec).some((pair) => pair.includes("/")) ? {} : { fromZone: "lb-external" as const };
+  return families.flatMap((family) => [
+    { family, protocol: "icmp" as const, from: [], why: "ping and errors" },
+    {
+      family,
+      protocol: "vrrp" as const,
+      from: servers.balancers.map((node) => node.external[family]!).sort(),
+      ...named,
+      why: "VRRP between load balancers",
+    },
+    ...namedFlows(spec.ssh.allowedFrom, family, SSH_PORT, "SSH of the operators"),
+    ...namedFlows(spec.monitoring.from, family, METRICS_PORT, "Prometheus exporter"),
+    ...servicePorts(spec, family).map((port) => ({
+      family,
+      protocol: "tcp" as const,
+      port,
+      from: [],
+      why: "services on the VIPs",
+    })),
+  ]);
+}
+
+/** A port for the networks that the stack file names. */
+function namedFlows(networks: string[], family: "ipv4" | "ipv6", port: number, why: string): Flow[] {
+  const from = networks.filter((text) => parseNetwork(text)?.family === family);
+  if (from.length === 0) return [];
+  const anybody = from.some((text) => text.endsWith("/0"));
+  return [{ family, protocol: "tcp", port, from: anybody ? [] : from, why }];
+}
+
+/** Ports that at least one VIP of this family serves. */
+function servicePorts(spec: Spec, family: "ipv4" | "ipv6"): number[] {
+  const served = new Set(spec.vips.filter((vip) => vip[family] !== undefined).map((vip) => vip.name));
+  const ports = spec.services
+    .filter((service) => service.vips.some((name) => served.has(name)))
+    .flatMap((service) => (service.kind === "tcp" ? [service.port] : [service.http, service.https?.port]))
+    .filter((port): port is number => port !== undefined);
+  return [...new Set(ports)].sort((a, b) => a - b);
+}

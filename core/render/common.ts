@@ -1,0 +1,42 @@
+import { createHash } from "node:crypto";
+import { basename } from "node:path";
+import { SCRIPTS, type ConfigFile, file } from "../base/file";
+import { RECOVER_SERVICE } from "./recoverService";
+import { DRAIN_SERVICE, RELAY_SERVICE } from "./relay";
+import type { AllScripts, Owners } from "./scripts";
+import { updatesFiles } from "./updates";
+import { renderReleaseService } from "./app/files";
+import { sampleFiles, type Samples } from "../tiers/app/samples";
+import { RUNTIMES } from "../tiers/app/runtimes";
+import { BACKUP_UNITS } from "../tiers/backup/files";
+import { ENGINES } from "../tiers/database/engines";
+import { AGENT_UNIT } from "../tiers/app/agent";
+
+/**
+ * Texts that are the same in every cluster, by names that follow from them: they come with the scripts, and the state has them once and not
+ * twice for each machine; see {@link abridged}. Whoever has one by name is pushed to when it changes.
+ */
+export function commonTexts(samples: Samples): AllScripts {
+  const own: Record<string, ConfigFile[]> = {
+    "load-balancer": [
+      file("ha-cluster-recover.service", RECOVER_SERVICE),
+      file("ha-cluster-relay.service", RELAY_SERVICE),
+      file("ha-cluster-drain.service", DRAIN_SERVICE),
+    ],
+    database: [...BACKUP_UNITS],
+    "app-server": [file("app-release@.service", renderReleaseService(`${SCRIPTS}/give-release.sh`)), AGENT_UNIT],
+  };
+  for (const [name, { common, held, services }] of Object.entries(ENGINES))
+    own[`database/${name}`] = [...common, ...updatesFiles(held, services)];
+  for (const [name, { capacity, files }] of Object.entries(RUNTIMES))
+    own[`app-server/${name}`] = [...files(capacity), ...sampleFiles(name, samples)];
+  const owners: Owners = {};
+  for (const [owner, files] of Object.entries(own))
+    for (const name of files.map(nameOf)) owners[name] = [owners[name] ?? [], owner].flat().join();
+  const all = [...updatesFiles(), ...Object.values(own).flat()];
+  return { scripts: Object.fromEntries(all.map((each) => [nameOf(each), each.text])), owners };
+}
+
+function nameOf({ path, text }: ConfigFile): string {
+  return `${basename(path)}-${createHash("sha256").update(text).digest("hex").slice(0, 12)}`;
+}

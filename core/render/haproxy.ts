@@ -1,0 +1,353 @@
+import { type ConfigFile, file } from "../base/file";
+import type {
+  Backend,
+  Bind,
+  ConnectionLimits,
+  DialogueCheck,
+  Frontend,
+  Haproxy,
+  Rule,
+  UploadLimits,
+} from "../plan/haproxy";
+import type { ClientHeaders } from "../plan/headers";
+import { type HttpCheck, statusPattern } from "../plan/health";
+import type { HaproxyRelease } from "../plan/releases";
+import { Acls } from "./acls";
+import { localPeer, peersSection, stickyWriterRules } from "./stickyWriter";
+import { waiting, waitingGlobal } from "./requestQueue";
+
+/** haproxy's configuration manual, of the release that the machine has. */
+export function renderHaproxy(haproxy: Haproxy): string {
+  return [
+    global(haproxy),
+    defaults(haproxy),
+    ...(haproxy.peers ? [peersSection(haproxy.peers)] : []),
+    ...haproxy.frontends.map((front) => frontend(front, haproxy.release)),
+    ...haproxy.backends.map((back) => backend(back, haproxy)),
+    metrics(haproxy),
+  ].join("\n");
+}
+
+/** The crt-list files that haproxy.cfg refers to. */
+export function certificateLists({ frontends }: Haproxy): ConfigFile[] {
+  return frontends
+    .flatMap(({ binds }) => binds)
+    .flatMap(({ certificateList, otherCertificates = [] }) =>
+      certificateList === undefined
+        ? []
+        : [file(certificateList, otherCertificates.map((path) => `${path}\n`).join(""))],
+    );
+}
+
+function global({ release, timers, frontends, peers }: Haproxy): string {
+  const expose = release.exposeListeners ? " expose-fd listeners" : "";
+  const fdLimit = `    # maxconn follows from the machine's limit of open files, up to this; a fixed one would keep haproxy from starting
+    # where the limit is lower.
+    fd-hard-limit 50000
+`;
+  const hardStop = `    # A reload leaves the old process to finish its connections, but not for ever.
+    hard-stop-after ${duration(timers.hardStopAfter)}
+`;
+  const curves = `    # Every client has one of them (RFC 8446 section 9.1). With P-384, which some ask for first, a handshake costs three times as much.
+    ssl-default-bind-curves X25519:P-256
+`;
+  const tls = release.modernTls ? "ssl-min-ver TLSv1.2" : "no-sslv3 no-tlsv10 no-tlsv11";
+  return `global
+    log /dev/log local0
+${release.chroot ? "    chroot /var/lib/haproxy\n" : ""}    user haproxy
+    group haproxy
+    stats socket /run/haproxy/admin.sock user root group root mode 600 level admin${expose}
+    stats timeout 30s
+    # Over a reload whoever is down stays down until a check says otherwise; see haproxy-state.sh.
+    server-state-file /var/lib/ha-cluster/haproxy-servers
+${release.fdHardLimit ? fdLimit : "    maxconn 20000\n"}${release.hardStopAfter ? hardStop : ""}    ssl-default-bind-options ${tls} no-tls-tickets
+    ssl-default-bind-ciphers ECDHE+AESGCM:ECDHE+CHACHA20
+${release.defaultCurves ? curves : ""}${waitingGlobal({ frontends })}${peers ? localPeer(peers) : ""}`;
+}
+
+/** `abortonclose` is here because haproxy 2.6 ignores it unless the frontend inherits it too. TCP backends turn it off again. */
+function defaults({ timers, abortOnClose }: Haproxy): string {
+  return `defaults
+    log global
+    load-server-state-from-file global
+    option dontlognull
+    option redispatch
+${abortOnClose ? "    option abortonclose\n" : ""}    retries ${timers.retries}
+    timeout connect ${duration(timers.connect)}
+    timeout client ${duration(timers.client)}
+    timeout server ${duration(timers.server)}
+    timeout queue ${duration(timers.queue)}
+    timeout tunnel ${duration(timers.tunnel)}
+    timeout client-fin ${duration(timers.fin)}
+    timeout server-fin ${duration(timers.fin)}
+    timeout http-request ${duration(timers.httpRequest)}
+    timeout http-keep-alive ${duration(timers.httpKeepAlive)}
+    timeout check ${duration(timers.check)}
+    default-server inter ${duration(timers.inter)} fall ${timers.fall} rise ${timers.rise}
+`;
+}
+
+/** As an operator would write it: 500ms, 60s, 10m, 1h. */
+function duration(seconds: number): string {
+  if (!Number.isInteger(seconds)) return `${Math.round(seconds * 1000)}ms`;
+  if (seconds % 3600 === 0) return `${seconds / 3600}h`;
+  return seconds > 60 && seconds % 60 === 0 ? `${seconds / 60}m` : `${seconds}s`;
+}
+
+/**
+ * `http-server-close`: by default haproxy keeps idle connections to applications. A request on one that the application is just giving up
+ * (some do after 2 s, by themselves) is not answered, but cuts the client's kept connection.
+ *
+ * `idle-close-on-response`: a reload closes an idle connection with the next answer, not under a client about to ask.
+ */
+function frontend(front: Frontend, release: HaproxyRelease): string {
+  const http =
+    front.mode === "http"
+      ? `    option httplog
+${release.idleClose ? "    option idle-close-on-response\n" : ""}    option http-server-close
+`
+      : `    option tcplog
+`;
+  return `frontend ${front.name}
+    mode ${front.mode}
+${front.binds.map((each) => bind(each, release)).join("")}${front.limits ? limits(front.limits, release) : ""}${timeout("client", front.clientTimeout)}${clientKeepalive(front)}${http}${front.waitsFor ? waiting(front.waitsFor) : ""}${rules(front.rules, release)}`;
+}
+
+function clientKeepalive({ clientKeepalive: keepalive }: Frontend): string {
+  if (!keepalive) return "";
+  return `    option clitcpka
+    clitcpka-idle ${duration(keepalive.idle)}
+    clitcpka-intvl ${duration(keepalive.interval)}
+    clitcpka-cnt ${keepalive.probes}
+`;
+}
+
+/** Those of http-request first: haproxy applies them before any choice of a backend, and complains of others. */
+function rules(all: Rule[], release: HaproxyRelease): string {
+  const acls = new Acls();
+  const routed = all.some(({ match }) => match);
+  const chosen = routed
+    ? [...new Map(all.map((each) => [each.service, each])).values()].map((each) => ({
+        action: each.action,
+        condition: ` if { var(txn.service) -m str ${each.service} }`,
+      }))
+    : all.map(({ action, destinations }) => ({
+        action,
+        condition: destinations ? ` if ${at(destinations, acls)}` : "",
+      }));
+  const selection = routed ? choice(all, release, acls) : "";
+  return [
+    acls.declarations,
+    selection,
+    ...chosen.filter(({ action }) => "redirectToHttps" in action).map(rule),
+    ...chosen.filter(({ action }) => "backend" in action).map(rule),
+  ].join("");
+}
+
+function at({ addresses, port }: Rule["destinations"] & {}, acls: Acls): string {
+  return `${acls.anyOf("dst", addresses)} { dst_port ${port} }`;
+}
+
+/** The Host header without its port, and without the trailing dot of a fully qualified name. */
+const HOST_NAME = "hdr(host),field(1,:),regsub([.]$,)";
+
+/** The first that a request meets has it. `Host` may have a port; to every path a / is added, so that /api is not /apis. */
+function choice(all: Rule[], { httpReturn }: HaproxyRelease, acls: Acls): string {
+  const lines = all.map(({ service, destinations, match = {} }, index) => {
+    const { names, below, path } = match;
+    const conditions = [
+      ...(index === 0 ? [] : ["!{ var(txn.service) -m found }"]),
+      ...(destinations ? [at(destinations, acls)] : []),
+      ...(names ? [acls.anyOf(`${HOST_NAME} -i`, names)] : []),
+      ...(below === undefined ? [] : [`{ ${HOST_NAME} -i -m end ${below} }`]),
+      ...(path === undefined ? [] : [`{ path,regsub(/*$,/) -m beg ${path}/ }`]),
+    ];
+    return `    http-request set-var(txn.service) str(${service}) if ${conditions.join(" ")}\n`;
+  });
+  const nobody = httpReturn ? "return status 404" : "deny";
+  return `${lines.join("")}    http-request ${nobody} if !{ var(txn.service) -m found }\n`;
+}
+
+/**
+ * `transparent` lets haproxy bind a VIP that is on another machine (IP_TRANSPARENT, ip(7)), without the sysctl
+ * ip_nonlocal_bind. IPv6 stands without brackets, as every release of haproxy reads it (1.6 refuses brackets).
+ */
+function bind(
+  { address, port, certificate, otherCertificates = [], certificateList }: Bind,
+  { modernTls }: HaproxyRelease,
+): string {
+  const others =
+    certificateList === undefined
+      ? otherCertificates.map((path) => ` crt ${path}`).join("")
+      : ` crt-list ${certificateList}`;
+  const tls =
+    certificate === undefined ? "" : ` ssl crt ${certificate}${others}${modernTls ? " alpn h2,http/1.1" : ""}`;
+  return `    bind ${address}:${port} transparent${tls}\n`;
+}
+
+/** Who is refused counts in `haproxy_frontend_denied_connections_total`, and stands in no log. */
+function limits({ total, perClient, unlimited }: ConnectionLimits, { masksIpv6 }: HaproxyRelease): string {
+  const lines = [
+    `maxconn ${total}`,
+    "stick-table type ipv6 size 100k expire 1m store conn_cur",
+    ...unlimited.map((network) => `tcp-request connection accept if { src ${network} }`),
+    `tcp-request connection track-sc0 src${masksIpv6 ? ",ipmask(32,64)" : ""}`,
+    `tcp-request connection reject if { sc0_conn_cur gt ${perClient} }`,
+  ];
+  return lines.map((line) => `    ${line}\n`).join("");
+}
+
+/** Bytes that fit into haproxy's buffer (16 kB) together with the request's head. */
+const SMALL = 8192;
+
+/** In HTTP/2 nothing says of a GET whether more of it is to come: it is waited for, too, and what came then tells. Who is refused stands in the log. */
+function uploads({ perClient, unlimited }: UploadLimits): string {
+  const buffering = `    acl small req.hdr_val(content-length) le ${SMALL}
+    acl small method GET HEAD DELETE OPTIONS
+    http-request wait-for-body time 10s if small
+`;
+  if (perClient === undefined) return buffering;
+  const acls = new Acls();
+  const others = unlimited.length === 0 ? "" : ` !${acls.anyOf("src", unlimited)}`;
+  const track = "http-request track-sc1 src,ipmask(32,64) if";
+  return `    stick-table type ipv6 size 100k expire 1m store conn_cur
+${buffering}${acls.declarations}    ${track} !small${others}
+    ${track} { req.body_len gt ${SMALL} }${others}
+    http-request return status 429 if { sc1_conn_cur gt ${perClient} }
+`;
+}
+
+function rule({ condition, action }: Pick<Rule, "action"> & { condition: string }): string {
+  if ("redirectToHttps" in action) {
+    // A redirect keeps the port that the client came by, so that goes first. haproxy 1.8 and 2.0 read no ] inside %[…].
+    const port = action.redirectToHttps === 443 ? "" : `:${action.redirectToHttps}`;
+    return `    http-request set-header Host %[hdr(host),regsub(:\\\\d+$,)]${port}${condition}
+    http-request redirect scheme https code 301${condition}
+`;
+  }
+  const webSockets =
+    action.webSocketBackend === undefined
+      ? ""
+      : `    use_backend ${action.webSocketBackend}${condition || " if"} { req.hdr(upgrade) -i websocket }\n`;
+  return condition !== ""
+    ? `${webSockets}    use_backend ${action.backend}${condition}\n`
+    : `${webSockets}    default_backend ${action.backend}\n`;
+}
+
+function backend(back: Backend, { release, abortOnClose }: Haproxy): string {
+  // In plain TCP, a client may close its sending side and still expect a response.
+  const halfClose = abortOnClose && back.mode === "tcp" ? "    no option abortonclose\n" : "";
+  const servers = back.servers.map((server) => {
+    const most = server.most === undefined ? "" : ` maxconn ${server.most}`;
+    return `    server ${server.name} ${server.address}:${server.port} check${serverCheck(back)}${most}${server.backup ? " backup" : ""}\n`;
+  });
+  const retries = back.retries === undefined ? "" : `    retries ${back.retries}\n`;
+  const observe =
+    back.errorLimit === undefined
+      ? ""
+      : `    default-server observe layer4 error-limit ${back.errorLimit} on-error mark-down\n`;
+  return `backend ${back.name}
+    mode ${back.mode}
+${back.stickyWriter ? stickyWriterRules(back) : ""}${halfClose}${checkOptions(back, release)}${back.uploads ? uploads(back.uploads) : ""}${back.headers ? clientHeaders(back.headers) : ""}${timeout("server", back.serverTimeout)}${timeout("tunnel", back.tunnelTimeout)}${timeout("queue", back.queueTimeout)}${retries}${observe}${servers.join("")}`;
+}
+
+function serverCheck({ check, agent }: Backend): string {
+  if (agent) return ` agent-check agent-port ${agent.port} agent-inter ${duration(agent.inter)}`;
+  const cuts = "on-marked-down shutdown-sessions";
+  if (check.kind === "dialogue") return ` inter ${duration(check.inter)} rise 1 ${cuts}`;
+  if (check.kind !== "status") return "";
+  const fall = check.fall === undefined ? "" : ` fall ${check.fall}`;
+  return ` port ${check.port} inter ${duration(check.inter)} fastinter ${duration(check.fastInter)}${fall} ${cuts}`;
+}
+
+/** An application hears of the client what is said here alone; see core/plan/headers.ts. */
+function clientHeaders({ dropped, trustedProxies }: ClientHeaders): string {
+  const trusting = trustedProxies.length > 0;
+  const [unlessTold, unlessTrusted] = trusting
+    ? [" !{ req.hdr(X-Forwarded-Proto) -m found }", " unless trusted-proxy"]
+    : ["", ""];
+  const lines = [
+    ...trustedProxies.map((network) => `acl trusted-proxy src ${network}`),
+    ...dropped.map(({ name, expression }) => `http-request del-header ${name}${expression ? " -m reg" : ""}`),
+    `http-request del-header X-Forwarded-For${unlessTrusted}`,
+    `http-request del-header X-Forwarded-Proto${unlessTrusted}`,
+    `http-request set-header X-Forwarded-Proto https if { ssl_fc }${unlessTold}`,
+    `http-request set-header X-Forwarded-Proto http if !{ ssl_fc }${unlessTold}`,
+    "http-request set-header X-Real-IP %[src]",
+    ...(trusting
+      ? [
+          "http-request set-header X-Real-IP %[req.hdr_ip(X-Forwarded-For,-1)] if trusted-proxy { req.hdr_ip(X-Forwarded-For,-1) -m found }",
+        ]
+      : []),
+    "option forwardfor",
+  ];
+  return lines.map((line) => `    ${line}\n`).join("");
+}
+
+function timeout(side: "check" | "client" | "queue" | "server" | "tunnel", seconds: number | undefined): string {
+  return seconds === undefined ? "" : `    timeout ${side} ${duration(seconds)}\n`;
+}
+
+function checkOptions({ check }: Backend, { checkSend }: HaproxyRelease): string {
+  switch (check.kind) {
+    case "http":
+      return `    balance roundrobin
+${
+  checkSend
+    ? `    option httpchk
+    http-check send meth GET uri ${check.path} ver HTTP/1.1 hdr Host ${check.host}
+`
+    : `    option httpchk GET ${check.path} HTTP/1.1\\r\\nHost:\\ ${check.host}
+`
+}${expectedStatus(check)}${timeout("check", check.timeout)}    default-server inter ${duration(check.interval)} fall ${check.fall} rise ${check.rise}
+`;
+    case "status":
+      return `    option httpchk ${check.request}
+    http-check expect status 200
+`;
+    case "dialogue":
+      return `${timeout("check", check.timeout)}    option tcp-check\n${check.steps.map(dialogue).join("")}`;
+    case "tcp":
+      return `    balance leastconn
+`;
+    default:
+      return check satisfies never;
+  }
+}
+
+/** `rstatus`, because haproxy accepts a list of statuses only from 2.2. */
+function expectedStatus(check: HttpCheck): string {
+  if (check.accepts !== undefined) return `    http-check expect rstatus ${statusPattern(check)}\n`;
+  return check.status === undefined ? "" : `    http-check expect status ${check.status}\n`;
+}
+
+/** Without `min-recv` haproxy waits for more of an answer that does not fit, until `timeout check`. */
+function dialogue({ send, expect, binary }: DialogueCheck["steps"][number]): string {
+  const [sent, as] = binary ? [`send-binary ${send}`, "binary"] : [`send "${send}\\r\\n"`, "rstring"];
+  return [sent, ...expect.map((each) => `expect min-recv 1 ${as} ${each}`)]
+    .map((line) => `    tcp-check ${line}\n`)
+    .join("");
+}
+
+/** Outside haproxy itself looks who asks, too: on hosts that somebody else built the firewall is theirs. */
+function metrics({ release, metrics: { address, port, external, from } }: Haproxy): string {
+  const acls = new Acls();
+  const allowed = acls.anyOf("src", from);
+  const outside =
+    external.length === 0
+      ? ""
+      : `${external.map((each) => bind({ address: each, port }, release)).join("")}${acls.declarations}    tcp-request connection reject if { dst ${external.join(" ")} } !${allowed}
+`;
+  const otherwise = release.httpReturn ? "return status 404" : "deny";
+  const rules = release.prometheus
+    ? `    http-request use-service prometheus-exporter if { path /metrics }
+    http-request ${otherwise}
+`
+    : `    stats enable
+    stats uri /
+`;
+  return `frontend metrics
+    mode http
+    bind ${address}:${port}
+${outside}${rules}`;
+}

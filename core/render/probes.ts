@@ -1,0 +1,60 @@
+import type { Backend, Haproxy } from "../plan/haproxy";
+import type { HttpCheck } from "../plan/health";
+import type { PlannedAppServer } from "../plan/plan";
+import { HTTP_CHECK } from "../plan/timers";
+
+/**
+ * /etc/ha-cluster/probes: what core/scripts/balancer/probe.sh asks after a push, "ADDRESS PORT http|https|tcp [CERTIFICATE]". It asks from the loopback
+ * address, to which haproxy shows no metrics outside.
+ */
+export function renderProbes({ frontends, metrics: { address, port } }: Haproxy): string {
+  const lines = frontends.flatMap(({ mode, binds }) =>
+    binds.map((each) =>
+      [each.address, each.port, ...(each.certificate ? ["https", each.certificate] : [mode])].join(" "),
+    ),
+  );
+  return [...lines, `${address} ${port} http`].map((line) => `${line}\n`).join("");
+}
+
+export const HEALTH_FILE = "/etc/ha-cluster/health";
+export const HEALTH_SETTINGS_FILE = "/etc/ha-cluster/health-settings";
+
+/** The checks that load balancers run against an application server, one per line; see core/tiers/app/node/app-health.sh. */
+export function renderHealth(haproxy: Haproxy, node: PlannedAppServer): string {
+  return [...new Set(checksOf(haproxy, node).map(healthLine))].map((line) => `${line}\n`).join("");
+}
+
+export function healthLine(check: Backend["check"]): string {
+  return check.kind === "http" ? `http ${check.path} ${check.host} ${check.status ?? "any"}` : "tcp";
+}
+
+/**
+ * The largest value of each timer among a server's checks, and the hosts for which /healthz may also return 401, 403 or 404.
+ * This is a separate file because the scripts of earlier versions reject additional fields in {@link HEALTH_FILE}.
+ */
+export function renderHealthSettings(haproxy: Haproxy, node: PlannedAppServer): string {
+  const all = checksOf(haproxy, node);
+  const timers = all.map((check) => (check.kind === "http" ? check : HTTP_CHECK));
+  const largest = (key: keyof typeof HTTP_CHECK): number =>
+    timers.length === 0 ? HTTP_CHECK[key] : Math.max(...timers.map((each) => each[key]));
+  const checks = all.filter((check): check is HttpCheck => check.kind === "http");
+  const strict = checks.filter(({ accepts }) => accepts === undefined).map(healthLine);
+  const hosts = checks.filter((check) => !strict.includes(healthLine(check))).map(({ host }) => host);
+  return `INTERVAL=${largest("interval")}
+TIMEOUT=${largest("timeout")}
+RISE=${largest("rise")}
+FALL=${largest("fall")}
+DEFAULT_CHECK_HOSTS="${[...new Set(hosts)].join(" ")}"
+`;
+}
+
+/** Reads the hosts back from the text of {@link renderHealthSettings}. */
+export function defaultCheckHosts(settings: string): string[] {
+  return /^DEFAULT_CHECK_HOSTS="(.+)"$/m.exec(settings)?.[1]?.split(" ") ?? [];
+}
+
+function checksOf({ backends }: Haproxy, { internal }: PlannedAppServer): Backend["check"][] {
+  return backends
+    .filter(({ servers }) => servers.some(({ address }) => address === internal))
+    .map(({ check }) => check);
+}

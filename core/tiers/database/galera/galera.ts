@@ -1,0 +1,121 @@
+import type { Engine, UnreplicatedTable } from "../engine";
+import { SCRIPTS } from "../../../base/file";
+import { wholeNumber, yesNo } from "../../../base/fields";
+import { shellWords } from "../../../base/shell";
+import { NOTHING } from "../../daemon";
+import { TLS_KEY } from "../tls";
+import { MARIADB_DUMP } from "./dump";
+import { COMMON_FILES, CONFIG, galeraFiles, WITNESS } from "./files";
+import { accountsAstray } from "../users/users";
+
+const [STATE, READY, COMPONENT] = shellWords("core/tiers/database/galera/node/galera-history.sh", "GALERA_SYNCED") as [
+  string,
+  string,
+  string,
+];
+
+/** Whoever has none is told so by a number of zeros and hyphens. */
+const NO_CLUSTER = /^[0-]*$/;
+
+/** Galera's default `gcs.fc_limit`: with that many waiting, times the root of the cluster's size, a node has all others pause. */
+const FLOW_CONTROL_LIMIT = 16;
+
+/** MariaDB whose nodes certify each other's writes. */
+export const galera: Engine = {
+  title: "MariaDB",
+  connections: 151,
+  keys: {
+    tls: TLS_KEY,
+    enforceInnodb: { shape: yesNo(), effect: "reload", words: "nothing restarts; it applies to new connections" },
+    mariabackupAbove: {
+      shape: wholeNumber("a number of MiB", 0, 10_000_000, 1024),
+      effect: "reload",
+      words:
+        "nothing restarts; it counts for the next node that joins. mariadb-backup is installed: `npm run patch` first",
+    },
+  },
+  writer: "sticky",
+  reserved: /^(mysql|root|sys|(information|performance)_schema)$/,
+  variables: {},
+  ports: {
+    clients: { port: 3306, why: "MariaDB by way of a load balancer" },
+    status: { port: 9200, request: "GET /synced", reading: "GET /synced", why: "health check of Galera" },
+    nodes: [
+      { port: 4567, protocol: "tcp", why: "Galera group communication" },
+      { port: 4567, protocol: "udp", why: "Galera group communication" },
+      { port: 4568, protocol: "tcp", why: "Galera incremental state transfer" },
+      { port: 4444, protocol: "tcp", why: "Galera full state transfer" },
+    ],
+  },
+  files: galeraFiles,
+  common: COMMON_FILES,
+  restartsFor: (path) => path === CONFIG,
+  services: ["mariadb"],
+  daemons: [
+    { unit: "mariadb.service", runs: "always", reads: new RegExp(`^${CONFIG}$`), since: "main" },
+    { unit: "galera-status.socket", runs: "always", reads: /\/galera-status\.socket$/, since: "unit" },
+    { unit: "galera-boot.service", runs: "boot", reads: NOTHING, since: "unit" },
+  ],
+  // evs.inactive_timeout: by then the others have given it up, even if they disagreed.
+  failover: () => ({ seconds: 4, keepsAll: true }),
+  packages: ["mariadb-server", "galera-4"],
+  held: ["^mariadb-", "^galera-"],
+  upgrade: { from: "12", to: "13", guide: 'docs/change-a-cluster.md, "Debian 13 under Galera"' },
+  without: {
+    script: "galera-without.sh",
+    lost: "off",
+    costs:
+      "Whatever they acknowledged after this one had lost touch with them is missing; where all lost their power together, the writer's last transactions may be.",
+  },
+  witness: WITNESS,
+  dump: MARIADB_DUMP,
+  founding: "galera-founding.sh",
+  read: (said) => {
+    if (said.size === 0) return undefined;
+    const value = (name: string): string => said.get(`wsrep_${name}`) ?? "";
+    const wanted = [
+      { what: "its disk", expected: "with room", found: said.get("disk") ?? "with room" },
+      { what: "state", expected: STATE, found: value("local_state_comment") },
+      { what: "component", expected: COMPONENT, found: value("cluster_status") },
+    ];
+    const lacks = wanted.filter(({ expected, found }) => found !== expected);
+    if (lacks.length === 0 && value("ready") !== READY)
+      lacks.push({ what: "ready", expected: READY, found: value("ready") });
+    const cluster = value("cluster_state_uuid");
+    const waiting = Number(value("local_recv_queue"));
+    const [tls, version] = ["tls", "version"].map((each) => said.get(each));
+    const unreplicated = parseUnreplicatedTables(said.get("unreplicated") ?? "");
+    return {
+      lacks,
+      astray: [
+        ...accountsAstray(said),
+        ...(tls ? [{ what: "TLS", expected: "as pushed", found: tls }] : []),
+        ...(version ? [{ what: "its tables", expected: "of its own version", found: version }] : []),
+      ],
+      ...(waiting > FLOW_CONTROL_LIMIT * Math.sqrt(Number(value("cluster_size"))) && {
+        outlook: {
+          what: "replication",
+          expected: "keeps up",
+          found: `${waiting} transactions wait to be applied`,
+          mend: "all writes slow down to its pace: look at its load and its disk, and at what holds locks there (SHOW PROCESSLIST)",
+        },
+      }),
+      ...(unreplicated.length > 0 && { unreplicated }),
+      ...(!NO_CLUSTER.test(cluster) && { cluster }),
+      // A witness has no address for clients.
+      size: Number(value("cluster_size")) - Number(/^,|,,|,$/.test(value("incoming_addresses"))),
+    };
+  },
+};
+
+/** @param text from visitors/look.sh: ENGINE:ROWS:DATABASE:TABLE for each table, with the names in hexadecimal */
+function parseUnreplicatedTables(text: string): UnreplicatedTable[] {
+  return [...text.matchAll(/(\w+):(\d+):(\w+):(\w+)/g)].map(([, storage, rows, ...hex]) => {
+    const names = hex.map((each) => Buffer.from(each, "hex").toString());
+    const args = names.map((name) => (/^\w+$/.test(name) ? name : `'${name.replaceAll("'", `'\\''`)}'`)).join(" ");
+    const fix = args.endsWith("_unreplicated")
+      ? "this is the original of a converted table: merge any rows that you still need, then drop it"
+      : `do not use ALTER TABLE, which loses the rows. On this node, run: sudo ${SCRIPTS}/galera-convert.sh ${args}`;
+    return { name: names.join("."), storage: storage!, rows: Number(rows), fix: `${fix} (docs/storage-engines.md)` };
+  });
+}

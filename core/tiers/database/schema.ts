@@ -1,0 +1,32 @@
+import { z } from "zod";
+import type { KeyEffect } from "../../base/effect";
+import { fields, flavor, image, port, text } from "../../base/fields";
+import { ENGINES } from "./engines";
+import { ACCESS_KEYS } from "./users/schema";
+
+const KEYS = Object.values(ENGINES).flatMap(({ keys }) => Object.entries(keys));
+
+export const database = z
+  .strictObject({
+    engine: text("the name of a database engine", "galera").default("galera"),
+    port: port(3306).optional(),
+    readPort: port(3307).optional(),
+    ...ACCESS_KEYS,
+    flavor: flavor().default("m1.small"),
+    image: image().optional(),
+    ...(Object.fromEntries(KEYS.map(([key, { shape }]) => [key, shape.optional()])) as object),
+  })
+  .register(fields, { what: "a map that describes the database", example: "{ engine: galera }" })
+  .prefault({});
+
+/** What changing an engine's own key does to a cluster that runs. */
+export const ENGINE_EFFECTS: Record<string, KeyEffect> = Object.fromEntries(
+  KEYS.map(([key, { effect, words }]) => [`database.${key}`, { effect, words }]),
+);
+
+/** Of what a stack file says of the database, the keys that are some engine's own. */
+export function settingsIn(written: object): Record<string, unknown> {
+  return Object.fromEntries(
+    Object.entries(written).filter(([name, value]) => value !== undefined && KEYS.some(([key]) => key === name)),
+  );
+}

@@ -1,0 +1,37 @@
+import { readStackFile } from "../core/config/readStackFile";
+import { formatProblems } from "../core/config/problems";
+import { Fleet } from "../clients/ssh/fleet";
+import type { Setting } from "../operations/measure/runTrial";
+import { targetsOf, vipsOf } from "../operations/measure/targets";
+import type { Stack } from "../clients/pulumi/stack";
+import { validateAndPlan } from "../core/plan/load";
+import { labCloud } from "../operations/faults/labCloud";
+import { clientCommand, type Lab } from "../clients/lab/lab";
+
+export interface LabSetting extends Setting {
+  /** Seconds between VRRP advertisements. */
+  advertInterval: number;
+}
+
+/**
+ * Prepares a drill on a stack in the lab cloud. The caller must close the returned `fleet`.
+ *
+ * @param configFile the path of the stack file
+ * @param folder the directory to which the certificates that clients trust are written
+ */
+export async function labSetting(stack: Stack, lab: Lab, configFile: string, folder: string): Promise<LabSetting> {
+  const { raw, problems: unreadable } = readStackFile(configFile);
+  const { plan, problems } =
+    unreadable.length > 0 ? { problems: unreadable } : validateAndPlan(raw, stack.options.name, new Date());
+  if (!plan) throw new Error(formatProblems(problems, configFile));
+  const [fleet, cloud] = await Promise.all([Fleet.open(stack), labCloud(lab)]);
+  return {
+    fleet,
+    cloud,
+    vips: vipsOf(plan),
+    targets: targetsOf(plan, folder),
+    pings: [plan.external.ipv4.gateway, plan.internal.vip],
+    via: clientCommand,
+    advertInterval: plan.loadBalancers[0]!.syncGroup.instances[0]!.advertInterval,
+  };
+}

@@ -1,0 +1,163 @@
+import { randomBytes } from "node:crypto";
+import { pipeline, Readable } from "node:stream";
+import { createGzip } from "node:zlib";
+import { SCRIPTS } from "../../core/base/file";
+import { type Fleet, SSH_FAILED } from "../../clients/ssh/fleet";
+import type { Engine } from "../../core/tiers/database/engine";
+import { deployedEngine } from "../../core/tiers/database/engines";
+import { about, hasBackups, must, type Node, type Nodes, queryNodes, type Server, the } from "./nodes";
+import { checkDumpFile, readDump } from "./readDump";
+import { isShut, reopen } from "./restore";
+
+/** Exit code of `backup.sh import replace`: it failed, and the database has its previous data. */
+const DATA_UNCHANGED = 3;
+const PROGRESS_MS = 5000;
+
+export interface ImportTarget {
+  database: string;
+  engine: Engine;
+  nodes: Nodes;
+  hasBackups: boolean;
+}
+
+export interface ImportOptions {
+  replace: boolean;
+  skipEndCheck: boolean;
+  print: (text: string) => void;
+  /** Called before a database that is not empty is replaced. */
+  confirm: (warning: string) => Promise<boolean>;
+  /** Stops the import until applications are locked out. After that, the import runs to its end. */
+  signal: AbortSignal;
+}
+
+/** Queries the database servers, whether or not the stack has backups. */
+export async function findImportTarget(
+  fleet: Pick<Fleet, "run">,
+  machines: readonly Server[],
+  database: string,
+): Promise<ImportTarget> {
+  const servers = machines.filter(({ role }) => role === "database");
+  const deployed = deployedEngine(servers.flatMap(({ files }) => files));
+  if (!deployed) throw new Error("This stack has no database servers. Add `database` to it and run pulumi up.");
+  const outdated = "its scripts do not support imports yet. Run pulumi up first.";
+  const script = `[ -e ${SCRIPTS}/import.sh ] || { echo '${outdated}' >&2; exit 1; }; ${SCRIPTS}/backup.sh --engine ${deployed.name}`;
+  const nodes = about(database, await queryNodes(fleet, machines, servers, script));
+  return { database, engine: deployed.engine, nodes, hasBackups: servers.some(hasBackups) };
+}
+
+/** Loads a dump in place of a database, after a trial in a scratch instance. @throws with the state of the database and the next step */
+export async function importDump(file: string, target: ImportTarget, options: ImportOptions): Promise<void> {
+  const { database, nodes } = target;
+  const { print, signal } = options;
+  const writer = the("writer", nodes);
+  const id = randomBytes(4).toString("hex");
+  let isEmpty: boolean;
+  try {
+    isEmpty = await checkTarget(writer, target, options);
+    await uploadAndTry(file, id, target, options);
+    signal.throwIfAborted();
+  } catch (cause) {
+    await writer.ask(`import remove ${id}`);
+    signal.throwIfAborted();
+    throw new Error(`${(cause as Error).message}\nDatabase ${database} was not changed.`, { cause });
+  }
+
+  print(`Locking applications out of database ${database}`);
+  try {
+    await must(writer, "shut");
+    const disconnects = nodes.answered.map((node) => must(node, "disconnect"));
+    await Promise.allSettled(disconnects);
+    await Promise.all(disconnects);
+  } catch (error) {
+    await writer.ask(`import remove ${id}`);
+    throw await unlockAfterFailure((error as Error).message, target);
+  }
+  const { code, stderr } = await writer.ask(`import replace ${id}${isEmpty ? "" : " force"}`, { echo: byLine(print) });
+  if (code === DATA_UNCHANGED) throw await unlockAfterFailure(stderr.trim(), target);
+  if (code === SSH_FAILED)
+    throw new Error(
+      `Lost the connection to ${writer.name}. If the server is running, it finishes the import and lets applications in. ` +
+        "If they stay locked out, run the import again with --replace.",
+    );
+  if (code !== 0)
+    throw new Error(
+      `${stderr.trim()}\nDatabase ${database} may be incomplete, so applications stay locked out. Fix the cause and run the import again with --replace.`,
+    );
+  print(`Imported ${file} into database ${database}. Applications can connect again.`);
+}
+
+/** Lets applications in after an interrupted import. @returns a message */
+export async function reopenDatabase({ database, nodes }: ImportTarget): Promise<string> {
+  if (!isShut(nodes)) return `Applications are not locked out of database ${database}.`;
+  await reopen(nodes);
+  return `Applications can connect to database ${database} again.`;
+}
+
+/** @returns whether the database is empty @throws if it must not be replaced */
+async function checkTarget(writer: Node, target: ImportTarget, { replace, confirm }: ImportOptions): Promise<boolean> {
+  const count = Number(await must(writer, "import count"));
+  if (count === 0) return true;
+  const contents = `Database ${target.database} is not empty (tables, views and routines: ${count}).`;
+  if (!replace) throw new Error(`${contents} Add --replace to overwrite it.`);
+  const warning = [
+    ...target.nodes.silent,
+    `${contents} The import deletes its contents${target.hasBackups ? " after backing them up" : ", and this stack has no backups"}.`,
+    "Applications are locked out while the dump is loaded.",
+  ];
+  if (!(await confirm(warning.join("\n")))) throw new Error("The import was not confirmed. --yes skips the question.");
+  return false;
+}
+
+async function uploadAndTry(file: string, id: string, target: ImportTarget, options: ImportOptions): Promise<void> {
+  const { print, signal, skipEndCheck } = options;
+  const writer = the("writer", target.nodes);
+  const size = checkDumpFile(file);
+  const adapter = target.engine.dump.createAdapter(target.database);
+  let printedAt = Date.now();
+  const onProgress = (bytes: number): void => {
+    if (Date.now() < printedAt + PROGRESS_MS) return;
+    printedAt = Date.now();
+    print(`Upload: ${Math.round(bytes / 2 ** 20)} MiB${size > 0 ? ` (${Math.floor((100 * bytes) / size)}%)` : ""}`);
+  };
+  let readError: Error | undefined;
+  async function* read(): AsyncIterable<Buffer> {
+    try {
+      for await (const chunk of readDump(file, target.engine, adapter, { skipEndCheck, onProgress })) {
+        signal.throwIfAborted();
+        yield chunk;
+      }
+    } catch (error) {
+      readError = error as Error;
+      throw error;
+    }
+    for (const [change, count] of adapter.changes) print(`  ${change} (${count})`);
+  }
+  print(`Uploading ${file} to ${writer.name}`);
+  // After a read error the gzip stream has no trailer, so the server discards it.
+  const input = Readable.from(read(), { objectMode: false });
+  const { code, stderr } = await writer.ask(`import try ${id}`, {
+    input: pipeline(input, createGzip({ level: 1 }), () => undefined),
+    echo: byLine(print),
+  });
+  if (code !== 0) throw readError ?? new Error(stderr.trim() || `Lost the connection to ${writer.name}.`);
+}
+
+/** An earlier restore or import may have left the database incomplete. Then it stays locked. */
+async function unlockAfterFailure(cause: string, { database, nodes }: ImportTarget): Promise<Error> {
+  const isOpen = !isShut(nodes) && (await the("writer", nodes).ask("resume")).code === 0;
+  const access = isOpen
+    ? "Applications can connect again."
+    : `Applications stay locked out until an import succeeds, or until: ha-cluster import --reopen --database ${database}`;
+  return new Error(`${cause}\nDatabase ${database} has its previous data. ${access}`);
+}
+
+/** Prints the complete lines of a command's standard output. */
+function byLine(print: (line: string) => void): (text: string, stream: "stdout" | "stderr") => void {
+  let rest = "";
+  return (text, stream) => {
+    if (stream !== "stdout") return;
+    const lines = (rest + text).split("\n");
+    rest = lines.pop()!;
+    for (const line of lines) print(line);
+  };
+}

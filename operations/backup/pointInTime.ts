@@ -1,0 +1,126 @@
+import { shellConstant } from "../../core/base/shell";
+import { type Entry, entriesOf, readEntries, utc } from "./list";
+import { must, type Nodes, the, whyOf } from "./nodes";
+
+/**
+ * A base backup and the unbroken sequence of log segments that follows it. Times are seconds since the epoch. See
+ * core/tiers/backup/node/backup-logs.sh.
+ */
+export interface Chain extends Pick<Entry, "cluster" | "data"> {
+  base: string;
+  from: number;
+  until: number;
+  parts: { id: string; until: number }[];
+}
+
+export async function chainsOf(nodes: Nodes): Promise<Chain[]> {
+  return readChains(await entriesOf(nodes));
+}
+
+/** Parses the JSON of `restic snapshots` into log chains, oldest first. */
+export function readChains(json: string): Chain[] {
+  const all = readEntries(json);
+  return all
+    .filter(({ why }) => why === "base")
+    .flatMap(({ id: base, cluster, data }) => {
+      // A node that is interrupted before recording an upload sends the segment again. The next segment continues from
+      // the latest copy.
+      const sent = new Map(all.filter(({ tags }) => tags.base === base).map((each) => [Number(each.tags.part), each]));
+      const parts: Chain["parts"] = [];
+      for (let next = sent.get(1); next; next = sent.get(parts.length + 1))
+        parts.push({ id: next.id, until: Number(next.tags.until) });
+      const [from, until] = [Number(sent.get(1)?.tags.from), Number(parts.at(-1)?.until)];
+      return from <= until ? [{ base, cluster, data, from, until, parts }] : [];
+    })
+    .sort((a, b) => a.from - b.from);
+}
+
+/** Returns one line for each continuous period that is available for point-in-time recovery. */
+export function stretches(chains: readonly Chain[]): string[] {
+  const windows: Chain[] = [];
+  for (const chain of chains) {
+    const last = windows.findLast(({ data }) => data === chain.data);
+    if (last && chain.from <= last.until + 1) last.until = Math.max(last.until, chain.until);
+    else windows.push({ ...chain });
+  }
+  return windows.map(
+    ({ cluster, data, from, until }) =>
+      `any time from ${text(from)} to ${text(until)} of cluster ${cluster} (data ${data})`,
+  );
+}
+
+const text = (targetTime: number): string => utc(new Date(targetTime * 1000));
+
+/**
+ * Parses the value of `--at` into seconds since the epoch. The time zone is required, because the operator's zone may
+ * differ from that of the logs they are reading.
+ */
+export function readMoment(input: string): number {
+  const [, date, time, zone] = /^(\d{4}-\d\d-\d\d)[T ](\d\d:\d\d:\d\d) ?(Z|UTC|[+-]\d\d:\d\d)$/.exec(input) ?? [];
+  const local = `${date ?? ""}T${time ?? ""}`;
+  const timestamp = Date.parse(`${local}${zone?.replace("UTC", "Z") ?? ""}`);
+  // Date.parse accepts February 30 and rolls it over into March.
+  if (Number.isNaN(timestamp) || !new Date(`${local}Z`).toISOString().startsWith(local))
+    throw new Error(
+      `Invalid --at ${input}: expected a date, time and time zone, such as '2026-12-27 14:05:00 UTC' or 2026-12-27T15:05:00+01:00`,
+    );
+  return timestamp / 1000;
+}
+
+/** Finds the chain that covers the given time with the least log to replay. */
+export function chainWith(targetTime: number, chains: readonly Chain[]): Chain | undefined {
+  return chains.findLast(({ from, until }) => from <= targetTime && targetTime <= until);
+}
+
+/** Formats the arguments "SECOND BASE PART…" for backup.sh. */
+export function replayOf({ base, parts }: Chain, targetTime: number): string {
+  const needed = parts.slice(0, parts.findIndex(({ until }) => until >= targetTime) + 1);
+  return [targetTime, base, ...needed.map(({ id }) => id)].join(" ");
+}
+
+/**
+ * Creates a backup of the data as of the given time by replaying the log. The running databases are not changed.
+ *
+ * @param sourceDataId the data set ID of the source cluster, if that is not this cluster
+ * @returns the ID of the new backup
+ * @throws if no log covers that time, listing the available periods
+ */
+export async function backupAt(
+  nodes: Nodes,
+  targetTime: number,
+  sourceDataId: string | undefined,
+  log: (text: string) => void,
+): Promise<string> {
+  // The last few minutes of the log are not in the repository yet, and may be on a node that no longer takes backups.
+  for (const node of nodes.answered) {
+    const sent = await node.ask("send");
+    if (sent.code !== 0) log(`${node.name} failed to upload its latest log: ${whyOf(node, sent)}`);
+  }
+  const backupNode = nodes.answered.find(({ is }) => is.includes("taker")) ?? the("writer", nodes);
+  const [chains, dataId] = [await chainsOf(nodes), sourceDataId ?? (await must(backupNode, "data"))];
+  const chain = chainWith(
+    targetTime,
+    chains.filter(({ data }) => data === dataId),
+  );
+  if (!chain) {
+    const available =
+      stretches(chains).join("\n") || "none. Logs are kept according to `backup.logDays` (docs/backups.md).";
+    throw new Error(
+      `No log covers ${text(targetTime)} for data set ${dataId}. To use the log of another cluster, add --from with the ID of any of its backups. Available periods:\n${available}`,
+    );
+  }
+  log(`replaying the log of cluster ${chain.cluster} on ${backupNode.name}`);
+  const output = await must(backupNode, `moment ${chain.cluster} ${chain.data} ${replayOf(chain, targetTime)}`);
+  log(output);
+  return newSnapshotId(output);
+}
+
+const TAKEN_TOKEN = shellConstant("core/tiers/backup/node/backup-take.sh", "BACKUP_TAKEN_TOKEN");
+
+/** The id of the snapshot that `backup.sh` reports as taken. */
+export function newSnapshotId(output: string): string {
+  const [, id] = new RegExp(`\\b(\\w{8})${TAKEN_TOKEN}`).exec(output) ?? [];
+  if (id === undefined)
+    throw new Error("The server did not report the id of the new backup. To find it, run: ha-cluster backup list");
+  return id;
+}

@@ -1,0 +1,107 @@
+import { spawn } from "node:child_process";
+import { once } from "node:events";
+import { createReadStream, statSync } from "node:fs";
+import { pipeline, Readable } from "node:stream";
+import { createGunzip } from "node:zlib";
+import type { DumpAdapter, DumpFormat } from "../../core/tiers/database/dump";
+import type { Engine } from "../../core/tiers/database/engine";
+import { ENGINES } from "../../core/tiers/database/engines";
+
+type Chunks = AsyncIterable<Buffer>;
+
+const GZIP_MAGIC = "\x1f\x8b";
+const UNSUPPORTED_MAGIC = /^(PK\x03\x04|BZh\d|\xfd7zXZ|\x28\xb5\x2f\xfd|\xff\xfe|toc\.dat\0)/;
+
+export interface ReadOptions {
+  /** Accepts a dump without the dump program's end marker. */
+  skipEndCheck: boolean;
+  /** Called with the number of bytes of the file that have been read. */
+  onProgress: (bytes: number) => void;
+}
+
+/** @returns its size in bytes @throws unless it is a regular file or a pipe */
+export function checkDumpFile(file: string): number {
+  const stats = statSync(file, { throwIfNoEntry: false });
+  if (!stats) throw new Error(`Cannot read ${file}: the file does not exist.`);
+  if (stats.isDirectory()) throw new Error(`Cannot read ${file}: it is a directory. Dump the database to one file.`);
+  return stats.size;
+}
+
+/** Streams the adapted SQL of a dump file. @throws if the dump is truncated, damaged or refused */
+export async function* readDump(file: string, engine: Engine, adapter: DumpAdapter, options: ReadOptions): Chunks {
+  let [head, chunks] = await peek(readFile(file, options.onProgress));
+  if (head.startsWith(GZIP_MAGIC)) [head, chunks] = await peek(gunzip(file, chunks));
+  if (UNSUPPORTED_MAGIC.test(head))
+    throw new Error(`Cannot read ${file}: its format is not supported. Convert it to plain or gzipped SQL.`);
+  const isFrom = ({ header, archive }: DumpFormat) => header.test(head) || (archive && head.startsWith(archive.magic));
+  const origin = [engine, ...Object.values(ENGINES)].find(({ dump }) => isFrom(dump)) ?? engine;
+  if (origin !== engine)
+    throw new Error(
+      `${file} is a ${origin.title} dump, but this stack runs ${engine.title}. Check \`database.engine\`.`,
+    );
+  const { archive, programs } = engine.dump;
+  if (archive && head.startsWith(archive.magic)) chunks = convertArchive(file, archive, chunks);
+
+  for await (const chunk of chunks) yield Buffer.from(adapter.push(chunk.toString("latin1")), "latin1");
+  const rest = adapter.finish();
+  if (!adapter.hasEndMarker && !options.skipEndCheck)
+    throw new Error(
+      `${file} seems to be truncated: it lacks the closing comment that ${programs} writes. Create or copy it again. ` +
+        "If another program wrote it and you know that it is complete, add --skip-end-check.",
+    );
+  yield Buffer.from(rest, "latin1");
+}
+
+async function* readFile(file: string, onProgress: ReadOptions["onProgress"]): Chunks {
+  const stream = createReadStream(file, { highWaterMark: 1 << 20 });
+  for await (const chunk of stream as Chunks) {
+    onProgress(stream.bytesRead);
+    yield chunk;
+  }
+}
+
+/** @returns the start of the first chunk, and all chunks */
+async function peek(chunks: Chunks): Promise<[string, Chunks]> {
+  const iterator = chunks[Symbol.asyncIterator]();
+  const first = await iterator.next();
+  async function* all(): Chunks {
+    if (first.done) return;
+    yield first.value;
+    yield* { [Symbol.asyncIterator]: () => iterator };
+  }
+  return [first.done ? "" : first.value.toString("latin1", 0, 512), all()];
+}
+
+async function* gunzip(file: string, chunks: Chunks): Chunks {
+  try {
+    yield* pipeline(Readable.from(chunks), createGunzip({ chunkSize: 1 << 20 }), () => undefined) as Chunks;
+  } catch (cause) {
+    throw new Error(`${file} is truncated or damaged (gzip: ${(cause as Error).message}). Create or copy it again.`, {
+      cause,
+    });
+  }
+}
+
+async function* convertArchive(file: string, archive: NonNullable<DumpFormat["archive"]>, chunks: Chunks): Chunks {
+  const [program, ...args] = archive.command;
+  const child = spawn(program, args);
+  await once(child, "spawn").catch((cause: unknown) => {
+    throw new Error(`Cannot read ${file}: its format needs ${program} on this machine. Install ${archive.install}.`, {
+      cause,
+    });
+  });
+  const closed = once(child, "close");
+  let errors = "";
+  child.stderr.setEncoding("utf8").on("data", (text: string) => (errors += text));
+  // A read error ends the program's input early, which it reports.
+  pipeline(Readable.from(chunks), child.stdin, () => undefined);
+  try {
+    yield* child.stdout as Chunks;
+    if ((await closed)[0] !== 0)
+      throw new Error(
+        `Cannot read ${file}: ${errors.trim()}\nIt is truncated or damaged, or needs a newer ${program}.`,
+      );
+  } finally {
+    child.kill();
+  }
+}

@@ -1,0 +1,115 @@
+import { shellConstant } from "../../core/base/shell";
+import { SSH_FAILED } from "../../clients/ssh/fleet";
+import { must, type Nodes, the, whyOf } from "./nodes";
+
+/** The exit code of `backup.sh replace` when it fails before changing any data. */
+const UNTOUCHED = 3;
+
+/** Marks a scratch instance that does not fit on the disk. Older scripts and one store print "no room" instead of the code. */
+const DISK_FULL_MARKERS = [shellConstant("core/tiers/backup/node/backup-restore.sh", "SCRATCH_FULL_CODE"), "no room"];
+
+/**
+ * Replaces the database or store of `nodes` with a backup. All possible checks run before applications are locked out.
+ *
+ * @param untried only read the backup beforehand, instead of test-restoring it into a scratch instance
+ * @param discard do not back up the current data first
+ * @param signal aborts the restore until applications are locked out, and is ignored afterwards
+ * @throws with the state of the data and the next step
+ */
+export async function restore(
+  nodes: Nodes,
+  id: string,
+  {
+    untried,
+    discard,
+    say: log,
+    signal,
+  }: { untried: boolean; discard: boolean; say: (text: string) => void; signal: AbortSignal },
+): Promise<void> {
+  const writer = the("writer", nodes);
+  const target = nodes.store === undefined ? "database" : "store";
+  const retryCommand = `ha-cluster restore --from ${id}`;
+  /**
+   * Builds the error for a failure that changed no data. An earlier or concurrent restore may have left partial data,
+   * in which case applications stay locked out.
+   */
+  const abortUnchanged = async (cause: string): Promise<Error> => {
+    const resumed = isShut(nodes) ? undefined : await writer.ask("resume");
+    if (resumed?.code === 0) {
+      const message = `${cause}\nThe ${target} is unchanged.`;
+      return new Error(`${message} ${(await admit(nodes)) ?? "Applications can connect again."}`);
+    }
+    const status = resumed
+      ? `This restore changed nothing, but access could not be reopened: ${whyOf(writer, resumed)}\n`
+      : `The ${target} is unchanged. `;
+    return new Error(
+      `${cause}\n${status}Applications stay locked out until you run \`${retryCommand}\` or \`ha-cluster restore --reopen\`.`,
+    );
+  };
+
+  const testNode = untried ? writer : (nodes.answered.find(({ is }) => is.includes("taker")) ?? writer);
+  log(`${untried ? "reading" : "test-restoring"} backup ${id} on ${testNode.name}`);
+  await must(testNode, `${untried ? "read" : "try"} ${id}`).catch((error: unknown) => {
+    const { message } = error as Error;
+    const hint = DISK_FULL_MARKERS.some((marker) => message.includes(marker))
+      ? ` To restore without a scratch instance, run: ${retryCommand} --skip-test-restore`
+      : "";
+    throw new Error(`${message}\nNothing was changed.${hint}`);
+  });
+  signal.throwIfAborted();
+  log("locking out applications");
+  try {
+    await must(writer, "shut");
+    const disconnects = nodes.answered.map((node) => must(node, "disconnect"));
+    // Wait for every node, so that none is still locking out applications when an error reopens access.
+    await Promise.allSettled(disconnects);
+    await Promise.all(disconnects);
+  } catch (error) {
+    throw await abortUnchanged((error as Error).message);
+  }
+  log(discard ? "restoring" : `backing up the current ${target}, then restoring`);
+  const result = await writer.ask(`replace ${id}${discard ? " discard" : ""}`);
+  if (result.code === 0) {
+    log(result.stdout.trimEnd());
+    const stillLocked = await admit(nodes);
+    if (stillLocked !== undefined) throw new Error(stillLocked);
+    return;
+  }
+  const cause = whyOf(writer, result);
+  if (result.code === UNTOUCHED)
+    throw await abortUnchanged(
+      discard
+        ? cause
+        : `${cause}\nIf the current data cannot be backed up and you can afford to lose it, run: ${retryCommand} --discard`,
+    );
+  const delayNote = nodes.store === undefined ? "" : " ten minutes after the restore has finished";
+  if (result.code === SSH_FAILED)
+    throw new Error(
+      `${cause}\nRun \`ha-cluster verify\`${delayNote} to see whether applications are still locked out. If they stay locked out, run: ${retryCommand}`,
+    );
+  throw new Error(
+    `${cause}\nThe ${target} is only partly restored, so applications stay locked out. Fix the cause, then run: ${retryCommand}\nTo roll back instead, restore another backup from: ha-cluster backup list`,
+  );
+}
+
+/** Whether applications were locked out when the nodes were queried. */
+export function isShut(nodes: Nodes): boolean {
+  return (nodes.store === undefined ? [the("writer", nodes)] : nodes.answered).some(({ is }) => is.includes("shut"));
+}
+
+/** Lets applications connect again, regardless of the state of the data. Throws while a restore is running. */
+export async function reopen(nodes: Nodes): Promise<void> {
+  await must(the("writer", nodes), "open");
+  const stillLocked = await admit(nodes);
+  if (stillLocked !== undefined) throw new Error(stillLocked);
+}
+
+/** Reopens a store's replicas after its writer has reopened. Returns an error message if any stay locked. */
+async function admit({ store, answered }: Nodes): Promise<string | undefined> {
+  const replicas = store === undefined ? [] : answered.filter(({ is }) => !is.includes("writer"));
+  const stillLocked = await Promise.all(
+    replicas.map(async ({ name, ask }) => ((await ask("follow")).code === 0 ? [] : name)),
+  );
+  if (stillLocked.flat().length === 0) return undefined;
+  return `Applications are still locked out of ${stillLocked.flat().join(" and ")}. Each server reopens within ten minutes of becoming reachable, or when you run: ha-cluster restore --reopen`;
+}

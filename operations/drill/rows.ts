@@ -1,0 +1,60 @@
+import type { Figures } from "../measure/figures";
+import { duration } from "./markup";
+
+export interface Row {
+  what: string;
+  value: string;
+  /** A short explanation of the metric for first-time readers. */
+  meaning: string;
+}
+
+/** Formats the metrics of a drill as table rows. A metric that was not measured is shown as `–`. */
+export function rows(figures: Figures): Row[] {
+  const { ipv4, ipv6, writes } = figures;
+  const formatTime = (value: number | undefined): string => (value === undefined ? "–" : duration(value));
+  const formatFailures = (family: Figures["ipv4"]): string => (family ? `${family.failed} of ${family.sent}` : "–");
+  return [
+    ...(writes
+      ? [
+          {
+            what: "Gap writes",
+            value: formatTime(writes.longest),
+            meaning: "longest time without an acknowledged write",
+          },
+          {
+            what: "Lost writes",
+            value: `${writes.lost ?? "?"} of ${writes.acknowledged}`,
+            meaning:
+              writes.lost === undefined
+                ? "the writes could not be read back"
+                : "acknowledged, but missing after the drill",
+          },
+        ]
+      : []),
+    { what: "Gap IPv4", value: formatTime(ipv4?.longest), meaning: "longest time between two successful requests" },
+    { what: "Gap IPv6", value: formatTime(ipv6?.longest), meaning: "longest time between two successful requests" },
+    { what: "Failed IPv4", value: formatFailures(ipv4), meaning: "new connections, HTTP and HTTPS" },
+    { what: "Failed IPv6", value: formatFailures(ipv6), meaning: "new connections, HTTP and HTTPS" },
+    {
+      what: "Gap gateway",
+      value: formatTime(figures.gateway),
+      meaning: "longest outage of outbound pings from an internal server",
+    },
+    {
+      what: "Gap internal VIP",
+      value: formatTime(figures.internalVip),
+      meaning: "longest outage of pings to the internal VIP",
+    },
+    { what: "Two masters", value: formatTime(figures.twoMasters), meaning: "a VIP was on more than one load balancer" },
+    {
+      what: "IPv4/IPv6 split",
+      value: formatTime(figures.apart),
+      meaning: "IPv4 and IPv6 VIPs on different load balancers",
+    },
+    {
+      what: "Recovery",
+      value: formatTime(figures.heal),
+      meaning: "from reverting the fault until the cluster was healthy",
+    },
+  ];
+}

@@ -1,0 +1,98 @@
+import { type Fleet, SSH_FAILED } from "../../clients/ssh/fleet";
+import type { Fault, Field, Heal, Moments } from "./fault";
+import { HOME, prepareScript, startScript, stopScript, type Scripts } from "./unit";
+
+/** The delay between scheduling a fault and its simultaneous start on all servers. */
+const LEAD = 2.5;
+
+interface Definition {
+  name: string;
+  does: string;
+  kind: Fault["kind"];
+  hits: (context: Field) => string[];
+  /** Returns the shell scripts that inject and revert the fault, for each affected server. */
+  scripts: (context: Field) => Promise<Map<string, Scripts>> | Map<string, Scripts>;
+}
+
+/** Defines a fault that each affected server injects and reverts by itself, through a systemd unit. */
+export function onMachines({ scripts, ...fault }: Definition): Fault {
+  return {
+    ...fault,
+    async inject(context: Field, seconds: number): Promise<Heal> {
+      const scriptsByServer = await scripts(context);
+      const { fleet } = context;
+      const machines = [...scriptsByServer.keys()];
+      const revert = once(() => undo(fleet, machines, Date.now() / 1000 + seconds + 60));
+      try {
+        // Preparing can take seconds on a busy server, so choose the start time afterwards. All servers must be
+        // scheduled before then, because the fault on one server can block SSH access to the next.
+        await allEnded(
+          [...scriptsByServer].map(([machine, each]) => fleet.must(machine, prepareScript(each, seconds))),
+        );
+        const at = Date.now() / 1000 + LEAD;
+        await allEnded(machines.map((machine) => start(fleet, machine, at)));
+      } catch (error) {
+        await revert().catch(() => undefined);
+        throw error;
+      }
+      return revert;
+    },
+  };
+}
+
+async function start(fleet: Fleet, machine: string, at: number): Promise<void> {
+  const { code, stderr } = await fleet.run(machine, startScript(at), { seconds: 20 });
+  // The fault may already have cut the SSH connection. Whether it started is checked when it is reverted.
+  if (code === 0 || (code === SSH_FAILED && Date.now() / 1000 >= at)) return;
+  throw new Error(`the fault could not be started on ${machine}: ${stderr.trim()}`);
+}
+
+/**
+ * Like `Promise.all`, but waits for every step before rejecting. A pending step could otherwise start the fault after
+ * it was reverted.
+ */
+async function allEnded(steps: Promise<unknown>[]): Promise<void> {
+  await Promise.allSettled(steps);
+  await Promise.all(steps);
+}
+
+/** Assigns the same scripts to every server. */
+export function same(machines: readonly string[], scripts: Scripts): Map<string, Scripts> {
+  return new Map(machines.map((machine) => [machine, scripts]));
+}
+
+/** Reverts the fault on each server as soon as it is reachable, and returns the start and end times recorded there. */
+async function undo(fleet: Fleet, machines: readonly string[], deadline: number): Promise<Moments> {
+  const all = await Promise.all(machines.map((machine) => undoOn(fleet, machine, deadline)));
+  const times = all.filter((each) => each !== undefined);
+  if (times.length < all.length) {
+    const missing = machines.filter((_, index) => all[index] === undefined);
+    throw new Error(
+      `the fault never started on ${missing.join(", ")}. To see why, run there: journalctl -u ha-cluster-fault`,
+    );
+  }
+  return {
+    began: Math.min(...times.map(({ began }) => began)),
+    healed: Math.max(...times.map(({ healed }) => healed)),
+  };
+}
+
+async function undoOn(fleet: Fleet, machine: string, deadline: number): Promise<Moments | undefined> {
+  for (;;) {
+    const { code, stdout, stderr } = await fleet.run(machine, stopScript(), { seconds: 15 });
+    if (code === 0) {
+      const [began, healed] = stdout.trim().split(/\s+/).map(Number);
+      return Number.isFinite(began) && Number.isFinite(healed) ? { began: began!, healed: healed! } : undefined;
+    }
+    if (Date.now() / 1000 > deadline)
+      throw new Error(
+        `Cannot reach ${machine} to revert the fault: ${stderr.trim()}. The fault should have expired by itself; see ${HOME} on that server.`,
+      );
+    await new Promise((resolve) => setTimeout(resolve, 300));
+  }
+}
+
+function once<T>(action: () => Promise<T>): () => Promise<T> {
+  let result: Promise<T> | undefined;
+  return () => (result ??= action());
+}

@@ -1,0 +1,80 @@
+import { holds, SHOW_ADDRESSES } from "../../clients/vipHolders";
+import { SHOW_BACKENDS } from "../../clients/haproxyStats";
+import { ELECTED_BACKEND } from "../../core/tiers/database/engines";
+import type { Fleet } from "../../clients/ssh/fleet";
+import type { Vip } from "./record";
+import type { Role } from "../../core/plan/servers";
+
+/** The health of a cluster, as reported by its load balancers. */
+export interface Health {
+  /** The load balancer that holds all VIPs. Undefined unless there is exactly one. */
+  active?: string;
+  /** One message per problem. Empty if the cluster is healthy. */
+  problems: string[];
+}
+
+/**
+ * Prints the state of a load balancer. A store's writer backend only has to be up as a whole. In all other backends,
+ * every server must be up.
+ */
+const LOOK = `for file in /run/ha-cluster/group-*; do [ -e "$file" ] && echo "state $(cat "$file")"; done
+${SHOW_ADDRESSES} | grep -xF -f /etc/ha-cluster/vips
+/opt/ha-cluster/check-haproxy.sh && echo haproxy
+[ ! -e /run/ha-cluster/maintenance ] || echo maintenance
+[ ! -e /run/systemd/system/ha-cluster-fault.service ] || echo fault
+${SHOW_BACKENDS} |
+    awk '($2 == "BACKEND") == ($1 ~ /[.]writer$/) && $3 == "DOWN" { print "down " $1 "/" $2 }
+        $1 == "${ELECTED_BACKEND}" { print "elected" }'
+true`;
+
+export async function healthOf(fleet: Fleet, vips: readonly Vip[]): Promise<Health> {
+  const names = fleet.names("load-balancer");
+  const results = await Promise.all(names.map((name) => fleet.run(name, LOOK, { seconds: 15 })));
+  const outputs = results.map(({ code, stdout }) => (code === 0 ? stdout.trim().split("\n") : undefined));
+  const problems = names.flatMap((name, index) =>
+    outputs[index] ? problemsOf(name, outputs[index]) : [`${name} can't be reached: ${results[index]!.stderr.trim()}`],
+  );
+  const holders = vips.map(({ address }) => names.filter((_, index) => holds(outputs[index] ?? [], address)));
+  for (const [index, { address }] of vips.entries()) {
+    const owners = holders[index]!;
+    if (owners.length !== 1)
+      problems.push(`${address} is on ${owners.length === 0 ? "no load balancer" : owners.join(" and ")}`);
+  }
+  const firstOwner = holders[0]?.[0];
+  const hasSingleOwner = holders.every((owners) => owners.length === 1 && owners[0] === firstOwner);
+  if (!hasSingleOwner && holders.every((owners) => owners.length === 1))
+    problems.push("the VIPs are on different load balancers");
+  const masters = names.filter((_, index) => outputs[index]?.includes("state MASTER"));
+  if (hasSingleOwner && masters.join() !== firstOwner)
+    problems.push(
+      `${firstOwner ?? "no load balancer"} holds the VIPs, but the VRRP MASTER is ${masters.join(" and ") || "missing"}`,
+    );
+  problems.push(...(await ofPeers(fleet, "store")), ...(await ofPeers(fleet, "witness")));
+  if (outputs.some((lines) => lines?.includes("elected"))) problems.push(...(await ofPeers(fleet, "database")));
+  return { ...(hasSingleOwner && firstOwner !== undefined ? { active: firstOwner } : {}), problems };
+}
+
+/**
+ * Checks each server of a role directly. Load balancers only track the writer, so a fault could otherwise take down the
+ * last working replica.
+ */
+async function ofPeers(fleet: Fleet, role: Role): Promise<string[]> {
+  const problems = fleet.names(role).map(async (name) => {
+    const { code, stderr } = await fleet.run(name, `/opt/ha-cluster/patch.sh ${role} serves`, { seconds: 30 });
+    return code === 0 ? [] : [`${name} is not a healthy cluster member: ${stderr.trim()}`];
+  });
+  return (await Promise.all(problems)).flat();
+}
+
+function problemsOf(name: string, lines: readonly string[]): string[] {
+  const state = lines.find((line) => line.startsWith("state "))?.slice(6);
+  return [
+    ...(state === "MASTER" || state === "BACKUP" ? [] : [`keepalived on ${name} is in state ${state ?? "unknown"}`]),
+    ...(lines.includes("haproxy") ? [] : [`HAProxy on ${name} is not responding`]),
+    ...(lines.includes("maintenance") ? [`${name} is marked for maintenance (/run/ha-cluster/maintenance)`] : []),
+    ...(lines.includes("fault")
+      ? [`an earlier fault is still active on ${name}. To revert it, run there: systemctl stop ha-cluster-fault`]
+      : []),
+    ...lines.filter((line) => line.startsWith("down ")).map((line) => `${name} reports ${line.slice(5)} as down`),
+  ];
+}

@@ -1,0 +1,108 @@
+import type { Failover } from "../../core/tiers/failover";
+import type { Attempt } from "../traffic/gap";
+import type { Fault, Moments } from "../faults/fault";
+
+/** All observations of one drill as plain data, sufficient to evaluate it. Times are milliseconds since the epoch. */
+export interface Record extends Moments {
+  fault: Pick<Fault, "name" | "does" | "kind">;
+  /** The load balancer that was active before the fault. */
+  active: string;
+  /** The servers affected by the fault. */
+  hit: string[];
+  vips: Vip[];
+  /** Requests from outside. */
+  attempts: Attempt[];
+  /** Echo requests from an internal server; `url` is the address. */
+  pings: Attempt[];
+  /** Set only for faults that target a writer. */
+  writes?: Writes;
+  /** The samples of each load balancer, sorted by host name. */
+  lanes: Lane[];
+  /** When the observation ended. */
+  ended: number;
+  /** The longest delay of the traffic generator behind its schedule. Measured gaps may be off by this much. */
+  lag: number;
+}
+
+/** The results of test writes to the database or a store through the internal VIP. */
+export interface Writes {
+  tier: string;
+  promised: Failover;
+  /** In each attempt, `url` holds the written value. */
+  attempts: Attempt[];
+  /** The values read back after the drill. Absent if they could not be read. */
+  kept?: string[];
+}
+
+export interface Vip {
+  address: string;
+  kind: "ipv4" | "ipv6" | "internal";
+}
+
+export interface Lane {
+  machine: string;
+  samples: Sample[];
+}
+
+/** The state that a load balancer reported at one time. Valid until the next sample, or for at most {@link SILENT}. */
+export interface Sample {
+  at: number;
+  /** The keepalived state: MASTER, BACKUP, FAULT or STOP. "-" if keepalived has no state yet or is not running. */
+  state: string;
+  /** Whether HAProxy responded. */
+  haproxy: boolean;
+  /** VIPs on its interfaces. */
+  holds: string[];
+}
+
+/** A server with no sample for this long is off, paused or booting. Samples normally arrive five times a second. */
+export const SILENT = 1500;
+
+/** Returns the IP family of a URL whose host is an IP address. */
+export function familyOf(url: string): "ipv4" | "ipv6" {
+  return new URL(url).hostname.startsWith("[") ? "ipv6" : "ipv4";
+}
+
+/** Parses the output of holders.pl. `offset` is how many milliseconds the server's clock is ahead of the local one. */
+export function readSamples(text: string, offset: number): Sample[] {
+  return lines(text).flatMap(([at, state, haproxy, ...holds]) =>
+    state === undefined ? [] : [{ at: Number(at) - offset, state, haproxy: haproxy === "1", holds }],
+  );
+}
+
+/** Parses the output of pings.pl. */
+export function readPings(text: string, offset: number): Attempt[] {
+  return attemptsIn(lines(text), offset);
+}
+
+/** Parses the output of writes.sh. */
+export function readWrites(text: string, offset: number): Pick<Writes, "attempts" | "kept"> {
+  const all = lines(text);
+  const kept = all.at(-1)?.[0] === "kept" ? all.pop()!.slice(1) : undefined;
+  return { attempts: attemptsIn(all, offset), ...(kept && { kept }) };
+}
+
+function attemptsIn(rows: readonly string[][], offset: number): Attempt[] {
+  return rows.flatMap(([at, url, elapsed]) =>
+    elapsed === undefined
+      ? []
+      : [
+          {
+            url: url!,
+            at: Number(at) - offset,
+            late: 0,
+            milliseconds: elapsed === "-" ? 0 : Number(elapsed),
+            ok: elapsed !== "-",
+          },
+        ],
+  );
+}
+
+function lines(text: string): string[][] {
+  // A power loss may have truncated the last line.
+  const complete = text.slice(0, text.lastIndexOf("\n") + 1);
+  return complete
+    .split("\n")
+    .filter((line) => line !== "")
+    .map((line) => line.split(" "));
+}

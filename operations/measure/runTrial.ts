@@ -1,0 +1,207 @@
+import type { Cloud } from "../faults/cloud";
+import { datacenterOf, type Fault, type Field, type Heal, type Moments } from "../faults/fault";
+import type { Fleet } from "../../clients/ssh/fleet";
+import { until } from "../../clients/poll";
+import { type Target, Traffic, type TrafficOptions } from "../traffic/traffic";
+import { type Health, healthOf } from "./health";
+import { type Lane, type Record, SILENT, type Vip } from "./record";
+import { Watch } from "./watch";
+import { type DrilledTier, writerOf } from "./writes";
+
+/** The cluster to run a drill on, and how to measure it. */
+export interface Setting {
+  fleet: Fleet;
+  cloud?: Cloud;
+  vips: Vip[];
+  targets: Target[];
+  /** Wraps the traffic generator's command to run it on another host. By default it runs locally. */
+  via?: TrafficOptions["via"];
+  /** New connections per second to each target (default 50). This limits the resolution of the measured gaps. */
+  perSecond?: number;
+  /** The addresses that an internal server pings: an external one, and the gateway. */
+  pings: string[];
+  /** The database or store whose writer is targeted. Set only for faults of the kind `writer`. */
+  tier?: DrilledTier;
+  /** The duration of the fault in seconds. See {@link holdOf}. */
+  hold?: number;
+  /** Receives progress messages. */
+  say?: (text: string) => void;
+  /** Ends the drill early. The fault is still reverted. */
+  signal?: AbortSignal;
+}
+
+export interface Trial {
+  record: Record;
+  /** The health of the cluster after the drill. */
+  after: Health;
+}
+
+/** Thrown before any fault is injected if the cluster is already unhealthy. */
+export class Sick extends Error {
+  constructor(readonly problems: string[]) {
+    super(`The cluster is not healthy, so no fault was injected:\n${problems.map((each) => `  ${each}`).join("\n")}`);
+  }
+}
+
+/** How long the cluster may take to recover, and how long it is observed afterwards. */
+const RECOVERY = 90;
+const AFTERWARDS = 5;
+
+/**
+ * Returns the duration of the fault (default 10 s). Writer faults last longer than the guaranteed failover time,
+ * because a writer that returned sooner would not test the failover.
+ */
+export function holdOf({ hold = 10, tier }: Pick<Setting, "hold" | "tier">): number {
+  return tier ? Math.max(hold, Math.ceil(tier.promised.seconds) + 4) : hold;
+}
+
+/** Finds the active load balancer and the writer. @throws {@link Sick} if the cluster is unhealthy */
+export async function fieldOf({
+  fleet,
+  cloud,
+  vips,
+  tier,
+}: Pick<Setting, "fleet" | "cloud" | "vips" | "tier">): Promise<Field> {
+  const { active, problems } = await healthOf(fleet, vips);
+  if (active === undefined || problems.length > 0) throw new Sick(problems);
+  return { fleet, active, cloud, writer: tier && (await writerOf(fleet, active, tier)) };
+}
+
+/** Injects one fault, measures its effect, reverts it, and checks that the cluster recovers. */
+export async function conduct(setup: Setting, fault: Fault): Promise<Trial> {
+  const { fleet, vips, targets, tier, say: log = () => undefined } = setup;
+  const hold = holdOf(setup);
+  const context = await fieldOf(setup);
+  const { active } = context;
+  const affected = fault.hits(context);
+  const seconds = hold + RECOVERY + 120;
+  const pingSource = insideOf(fleet, affected);
+  const writing = tier && { tier, from: tier.servers.find((name) => ![...affected, pingSource].includes(name))! };
+  const watch = await Watch.start(fleet, { inside: pingSource, pings: setup.pings, writing, seconds });
+  const traffic = Traffic.start(targets, {
+    perSecond: setup.perSecond ?? 50,
+    ...(setup.via ? { via: setup.via } : {}),
+  });
+  try {
+    await until(
+      "every address to respond for one second",
+      () => Promise.resolve(lastErrors(traffic)),
+      () => traffic.steady(setup.perSecond ?? 50),
+      { seconds: 30 },
+    );
+    log(`${fault.name}: ${fault.does} (${context.writer?.machine ?? active})`);
+    const faultTimes = await during(fault, context, hold, setup.signal, log);
+    const after = await recovery(setup, watch, active, seconds);
+    const attempts = await traffic.stop();
+    const probeResults = await watch.stop();
+    const { name, does, kind } = fault;
+    const ended = Date.now();
+    const record = {
+      fault: { name, does, kind },
+      active,
+      hit: affected,
+      vips,
+      attempts,
+      ...probeResults,
+      ended,
+      lag: traffic.lag,
+    };
+    // The cloud carries out a request after a delay, so the server's last sample gives a more exact start time.
+    const began = (fault.needs === "cloud" && lastWord(probeResults.lanes, active, faultTimes)) || faultTimes.began;
+    return { record: { ...record, began, healed: faultTimes.healed }, after };
+  } catch (error) {
+    await traffic.stop().catch(() => undefined);
+    await watch.stop().catch(() => undefined);
+    const { problems: remainingProblems } = await healthy(fleet, vips);
+    log(
+      remainingProblems.length === 0
+        ? "The cluster is healthy."
+        : `The cluster has not recovered:\n${remainingProblems.join("\n")}`,
+    );
+    throw error;
+  }
+}
+
+/** Returns the time of a server's last sample before it stopped reporting during the fault. */
+function lastWord(lanes: readonly Lane[], machine: string, { began, healed }: Moments): number | undefined {
+  const { samples } = lanes.find((lane) => lane.machine === machine)!;
+  return samples.findLast(
+    ({ at }, index) => at >= began && at < healed && (samples[index + 1]?.at ?? Infinity) - at > SILENT,
+  )?.at;
+}
+
+/** Injects the fault for `hold` seconds or until interrupted, and always reverts it. */
+async function during(
+  fault: Fault,
+  context: Field,
+  hold: number,
+  signal: AbortSignal | undefined,
+  log: (text: string) => void,
+): Promise<Moments> {
+  signal?.throwIfAborted();
+  const revert: Heal = await fault.inject(context, hold);
+  try {
+    await pause(hold + 2.5, signal);
+  } finally {
+    log("Reverting the fault");
+    await revert();
+  }
+  return revert();
+}
+
+async function recovery(
+  { fleet, vips, say: log }: Setting,
+  watch: Watch,
+  active: string,
+  seconds: number,
+): Promise<Health> {
+  log?.("Waiting for the cluster to recover");
+  await until(
+    `${active} to be reachable again`,
+    () => fleet.run(active, "true", { seconds: 10 }),
+    ({ code }) => code === 0,
+    { seconds: RECOVERY },
+  );
+  await watch.again(active, seconds);
+  const last = await healthy(fleet, vips);
+  // A second VIP move or a stale neighbour cache entry takes a few seconds to show.
+  await pause(AFTERWARDS);
+  return last.problems.length > 0 ? last : healthOf(fleet, vips);
+}
+
+/** Waits until the cluster is healthy or the timeout expires, and returns the last health status. */
+async function healthy(fleet: Fleet, vips: readonly Vip[]): Promise<Health> {
+  let last: Health = { problems: [] };
+  await until(
+    "the cluster to be healthy",
+    async () => (last = await healthOf(fleet, vips)),
+    ({ problems }) => problems.length === 0,
+    { seconds: RECOVERY, every: 500 },
+  ).catch(() => undefined);
+  return last;
+}
+
+/** Chooses an internal server outside the affected datacenters, so that it and its jump host stay reachable. */
+function insideOf(fleet: Fleet, affected: readonly string[]): string | undefined {
+  const datacenters = new Set(affected.map((name) => datacenterOf(fleet, name)));
+  return [...fleet.names("app-server"), ...fleet.names("database")].find(
+    (name) => !datacenters.has(datacenterOf(fleet, name)),
+  );
+}
+
+function lastErrors(traffic: Traffic): string[] {
+  const failed = traffic.attempts.slice(-200).filter(({ ok }) => !ok);
+  return [...new Set(failed.map(({ url, error }) => `${url}: ${error ?? "failed"}`))];
+}
+
+function pause(seconds: number, signal?: AbortSignal): Promise<void> {
+  return new Promise((resolve, reject) => {
+    const timer = setTimeout(resolve, seconds * 1000);
+    const stop = (): void => {
+      clearTimeout(timer);
+      reject(new Error("The drill was interrupted. The fault was reverted."));
+    };
+    if (signal?.aborted) stop();
+    else signal?.addEventListener("abort", stop);
+  });
+}

@@ -1,0 +1,122 @@
+import { join } from "node:path";
+import { allToRun, visitor } from "../../core/scripts/readNodeFiles";
+import { serversIn, SHOW_BACKENDS, showStickyWriter } from "../../clients/haproxyStats";
+import type { Plan } from "../../core/plan/plan";
+import type { Daemon } from "../../core/tiers/daemon";
+import { databaseBackendOf, engineOf } from "../../core/tiers/database/engines";
+import type { Failover } from "../../core/tiers/failover";
+import { backendOf, storeOf } from "../../core/tiers/store/stores";
+import type { Writer } from "../faults/fault";
+import type { Fleet } from "../../clients/ssh/fleet";
+
+/** The database or store that a drill writes to while failing its writer. */
+export interface DrilledTier {
+  /** `database`, or a store's name. */
+  name: string;
+  /** Host names. */
+  servers: string[];
+  /** The name of the tier's HAProxy backend. */
+  backend: string;
+  address: string;
+  port: number;
+  daemons: Daemon[];
+  /** The path of the engine-specific part of the write probe. */
+  script: string;
+  promised: Failover;
+}
+
+/** The interval between test writes. Each write starts a new client process. */
+export const WRITES_EVERY = 200;
+
+/** Finds the database or store to drill. Throws if the stack has no such tier, or if failing its writer is unsafe. */
+export function drilledTier(plan: Plan, name: string): DrilledTier {
+  const all = [...ofDatabase(plan), ...ofStores(plan)];
+  const found = all.find((each) => each.name === name);
+  if (!found) {
+    const alternatives = all.map((each) => `--of ${each.name}`).join(" or ");
+    throw new Error(
+      `This stack has no ${name} writer to drill. ${alternatives === "" ? "Choose another --fault." : `Use ${alternatives}.`}`,
+    );
+  }
+  if (found.servers.length < 3 && !plan.witness)
+    throw new Error(
+      `No fault was injected: ${name} has only two servers, and one alone has no quorum to take over. Choose another --fault.`,
+    );
+  if (found.promised.resetBy !== undefined)
+    throw new Error(
+      `No fault was injected: with ${found.promised.resetBy}, a writer fault may reset the server, which a drill cannot revert. Choose another --fault.`,
+    );
+  return found;
+}
+
+/** Whether the server belongs to a store that may lose acknowledged writes in a failover. */
+export function mayLoseWrites({ stores }: Plan, server: string): boolean {
+  return stores.some(
+    ({ hostname, store, settings }) => hostname === server && !storeOf(store).failover?.(settings).keepsAll,
+  );
+}
+
+function ofDatabase({ database }: Plan): DrilledTier[] {
+  if (!database) return [];
+  const { daemons, failover } = engineOf(database);
+  return [
+    {
+      name: "database",
+      servers: database.nodes.map(({ hostname }) => hostname),
+      backend: databaseBackendOf(database),
+      address: database.address,
+      port: database.port,
+      daemons,
+      script: visitor(database.engine, "writes.sh"),
+      promised: failover(database.settings),
+    },
+  ];
+}
+
+function ofStores({ stores, internal }: Plan): DrilledTier[] {
+  return [...new Map(stores.map(({ store, settings }) => [store, settings]))].flatMap(([name, settings]) => {
+    const store = storeOf(name);
+    if (!store.failover) return [];
+    return {
+      name,
+      servers: stores.filter((each) => each.store === name).map(({ hostname }) => hostname),
+      backend: backendOf(name),
+      address: internal.vip,
+      port: store.port,
+      daemons: store.daemons,
+      script: visitor(name, "writes.sh"),
+      promised: store.failover(settings),
+    };
+  });
+}
+
+/**
+ * Finds the server to which a load balancer sends the tier's clients.
+ *
+ * @throws if there is no such server, or if a server that might have to take over is out of rotation
+ */
+export async function writerOf(fleet: Pick<Fleet, "must">, balancer: string, tier: DrilledTier): Promise<Writer> {
+  const servers = serversIn(await fleet.must(balancer, SHOW_BACKENDS))
+    .filter(({ backend }) => backend === tier.backend)
+    .map(({ server, status }) => ({ machine: server, status }));
+  const outOfRotation = servers.find(({ status }) => /^(DRAIN|MAINT)/.test(status));
+  if (outOfRotation)
+    throw new Error(
+      `No fault was injected: ${outOfRotation.machine} is out of rotation. To put it back, run: ha-cluster server ready ${outOfRotation.machine}`,
+    );
+  const up = servers.filter(({ status }) => status.startsWith("UP")).map(({ machine }) => machine);
+  const recorded = (await fleet.must(balancer, showStickyWriter(tier.backend))).trim();
+  const machine = up.includes(recorded) ? recorded : up[0];
+  if (machine === undefined)
+    throw new Error(
+      `No fault was injected: ${balancer} reports no writer for ${tier.name}. For the cause, run: ha-cluster verify`,
+    );
+  const services = tier.daemons.filter(({ unit, runs }) => runs === "always" && unit.endsWith(".service"));
+  return { machine, units: services.map(({ unit }) => unit) };
+}
+
+/** Returns the write probe's script, and its arguments after OUTPUT and SECONDS. See probes/writes.sh. */
+export function writesProbe({ script, address, port }: DrilledTier): { text: string; args: (string | number)[] } {
+  const text = allToRun([script, join(__dirname, "probes", "writes.sh")]).join("");
+  return { text, args: [WRITES_EVERY / 1000, address, port] };
+}

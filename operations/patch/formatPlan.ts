@@ -1,0 +1,94 @@
+import type { Role } from "../../core/plan/servers";
+import { type Facts, hasWork, type Reboot } from "./facts";
+import type { Server } from "./order";
+
+export interface Planned extends Server {
+  facts: Facts;
+}
+
+/** How many updates are listed per server without `--list`. The rest are only counted. */
+const NAMED = 6;
+
+/** Formats the plan that is shown before patching: what happens to each server, in order. */
+export function planWords(
+  servers: readonly Planned[],
+  active: string | undefined,
+  rebootPolicy: Reboot,
+  listAll: boolean,
+): string {
+  const affected = servers.filter(({ facts }) => hasWork(facts, rebootPolicy));
+  return [
+    ...servers.flatMap((server, index) =>
+      serverWords(server, index + 1, server.name === active, rebootPolicy, listAll),
+    ),
+    "",
+    ...(affected.length === 0
+      ? ["nothing to do"]
+      : [
+          `Servers are patched one at a time, in this order. The cluster must be healthy before each one, and the first failure stops the run.`,
+          `Impact on clients: ${notice(affected.map(({ role }) => role))}`,
+        ]),
+  ].join("\n");
+}
+
+function serverWords(
+  { name, facts }: Planned,
+  position: number,
+  active: boolean,
+  rebootPolicy: Reboot,
+  listAll: boolean,
+): string[] {
+  const { updates, held, half, stale, reboot } = facts;
+  const security = updates.filter((each) => each.security).length;
+  const indent = (text: string): string => `       ${text}`;
+  const lines = [
+    ...(updates.length === 0 ? [] : [indent(named(updates.map(updateWords), listAll))]),
+    ...(half.length === 0 ? [] : [indent(`partly installed by an earlier update: ${half.join(", ")}`)]),
+    ...(stale.length === 0 ? [] : [indent(`will restart to load updated files: ${stale.join(", ")}`)]),
+    ...held.map(({ name: what, installed, candidate, why }) =>
+      indent(`held back: ${what} ${installed}, although ${candidate} is available (${why})`),
+    ),
+    ...reboot.map((why) => indent(`reboot ${rebootPolicy === "never" ? "required, but skipped" : "required"}: ${why}`)),
+  ];
+  return [
+    `${String(position).padStart(3)}  ${name}${active ? " (active)" : ""}: ${summary(facts, security, rebootPolicy)}`,
+    ...lines,
+  ];
+}
+
+function summary(facts: Facts, security: number, rebootPolicy: Reboot): string {
+  if (!hasWork(facts, rebootPolicy)) return "nothing to do, skipped";
+  const { updates, reboot } = facts;
+  const count =
+    updates.length === 0
+      ? "no updates"
+      : `${updates.length} ${updates.length === 1 ? "update" : "updates"} (${security} security)`;
+  const willReboot = rebootPolicy === "always" || (rebootPolicy === "needed" && reboot.length > 0);
+  const rebootNote =
+    rebootPolicy === "needed" && updates.length > 0 ? "reboots if the updates require it" : "no reboot";
+  return `${count}; ${willReboot ? "REBOOTS" : rebootNote}`;
+}
+
+function updateWords({ name, from, to }: Facts["updates"][number]): string {
+  return from === undefined ? `${name} ${to} (new)` : `${name} ${from} → ${to}`;
+}
+
+function named(items: readonly string[], listAll: boolean): string {
+  if (listAll || items.length <= NAMED) return items.join(", ");
+  return `${items.slice(0, NAMED).join(", ")} and ${items.length - NAMED} more (--list)`;
+}
+
+const NOTICED: Record<Role, string | undefined> = {
+  "load-balancer":
+    "the active load balancer hands over its VIPs and drains for up to 60 s, so only longer downloads and WebSocket connections are dropped",
+  database: "when the database writer stops, its sessions end and clients must reconnect",
+  witness: undefined,
+  store:
+    "when the active server of a store stops, clients must reconnect; with two datacenters and no witness, a single-writer store is UNAVAILABLE while either server is down",
+  "app-server": undefined,
+};
+
+function notice(roles: readonly Role[]): string {
+  const items = [...new Set(roles)].flatMap((role) => NOTICED[role] ?? []);
+  return items.length === 0 ? "none, because the other servers keep serving" : items.join("; ");
+}

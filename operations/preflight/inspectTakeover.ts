@@ -1,0 +1,25 @@
+import type { Fleet } from "../../clients/ssh/fleet";
+import type { Plan } from "../../core/plan/plan";
+import type { HostFinding } from "../../program/hosts/findings";
+import { checkTakeover, type TakeoverHost } from "../../program/hosts/takeover/checkTakeover";
+import { readHostConfig } from "../../program/hosts/takeover/hostConfig";
+
+/** The findings of `preflight` about rules that a takeover of these load balancers would drop. */
+export async function inspectTakeover(fleet: Fleet, plan: Plan, names: readonly string[]): Promise<HostFinding[]> {
+  const findings: HostFinding[] = [];
+  const readable: TakeoverHost[] = [];
+  for (const name of names) {
+    const config = await readHostConfig(fleet, name);
+    if (!("error" in config)) readable.push({ name, config });
+    else
+      findings.push({
+        level: "problem",
+        host: name,
+        what: `has an HAProxy or keepalived configuration that cannot be read: ${config.error}`,
+        mend: "Fix this error on the host, and run preflight again.",
+      });
+  }
+  const loss = checkTakeover(plan, readable);
+  if (loss) findings.push({ level: "problem", host: loss.hosts.join(", "), what: loss.message, mend: loss.fix });
+  return findings;
+}

@@ -1,0 +1,135 @@
+import { parseIp } from "../../core/config/ip";
+import { CUSTOMER } from "../../core/plan/serverMetadata";
+import type { Rule } from "../../clients/openstack/neutron";
+import type { Inventory, Named } from "./inventory";
+
+export type Inputs = Readonly<Record<string, unknown>>;
+
+/** Finds the cloud objects that correspond to one type of Pulumi resource. */
+interface Kind {
+  /** The name of the resource type in messages. */
+  word: string;
+  /** Lists the IDs of all objects of this type. Returns undefined if the listing may be incomplete. */
+  ids: (cloud: Inventory) => string[] | undefined;
+  /** Returns the IDs of the objects that were created from these inputs. Names alone are not unique in OpenStack. */
+  find: (inputs: Inputs, cloud: Inventory) => string[];
+}
+
+/** The matcher for each Pulumi resource type token. */
+export const KINDS: Readonly<Record<string, Kind>> = {
+  "openstack:networking/network:Network": {
+    word: "network",
+    ids: ({ networks }) => networks.map(({ id }) => id),
+    find: (inputs, { networks }) => idsOf(networks.filter((each) => isMarked(inputs, each))),
+  },
+  "openstack:networking/subnet:Subnet": {
+    word: "subnet",
+    ids: ({ subnets }) => subnets.map(({ id }) => id),
+    find: (inputs, { subnets }) =>
+      idsOf(subnets.filter((each) => each.network_id === inputs.networkId && each.cidr === inputs.cidr)),
+  },
+  "openstack:networking/port:Port": {
+    word: "port",
+    ids: ({ ports }) => ports.map(({ id }) => id),
+    // An unrelated port may have the same name, or the same address in another network, but will not match on all
+    // three.
+    find: (inputs, { ports }) =>
+      idsOf(
+        ports.filter(
+          (each) =>
+            each.name === inputs.name &&
+            each.network_id === inputs.networkId &&
+            addressesOf(inputs).some((address) => each.fixed_ips.some((fixedIp) => same(fixedIp.ip_address, address))),
+        ),
+      ),
+  },
+  "openstack:networking/secGroup:SecGroup": {
+    word: "security group",
+    ids: ({ groups }) => groups.map(({ id }) => id),
+    find: (inputs, { groups }) => idsOf(groups.filter((each) => isMarked(inputs, each))),
+  },
+  "openstack:networking/secGroupRule:SecGroupRule": {
+    word: "security group rule",
+    ids: ({ rules }) => rules.map(({ id }) => id),
+    find: (inputs, { rules }) => idsOf(rules.filter((rule) => isRule(inputs, rule))),
+  },
+  "openstack:compute/serverGroup:ServerGroup": {
+    word: "server group",
+    ids: ({ serverGroups }) => serverGroups?.map(({ id }) => id),
+    // The name contains the cluster name, which is unique in the project.
+    find: (inputs, { serverGroups = [] }) => idsOf(serverGroups.filter(({ name }) => name === inputs.name)),
+  },
+  "openstack:compute/keypair:Keypair": {
+    word: "keypair",
+    // Only earlier releases created key pairs. They are private to their owner, so the listing may be incomplete.
+    ids: () => undefined,
+    find: (inputs, { keyPairs = [] }) =>
+      keyPairs
+        .filter(({ name, public_key }) => name === inputs.name && public_key.trim() === text(inputs.publicKey).trim())
+        .map(({ name }) => name),
+  },
+  "openstack:compute/instance:Instance": {
+    word: "server",
+    ids: ({ servers }) => servers.map(({ id }) => id),
+    find: findServer,
+  },
+};
+
+/**
+ * Finds the server that has the expected ports attached, since a port belongs to one server at a time. Falls back to
+ * servers that have no ports and carry this cluster's metadata.
+ */
+function findServer(inputs: Inputs, { servers, ports }: Inventory): string[] {
+  const named = servers.filter(({ name }) => name === inputs.name);
+  const customer = ((inputs.metadata ?? {}) as Record<string, unknown>)[CUSTOMER];
+  const wantedPorts = ((inputs.networks ?? []) as { port?: unknown }[]).map(({ port }) => port);
+  const portsOf = (server: string): string[] => ports.filter((each) => each.device_id === server).map(({ id }) => id);
+  const owners = named.filter(({ id }) => portsOf(id).some((port) => wantedPorts.includes(port)));
+  return idsOf(
+    owners.length > 0
+      ? owners
+      : named.filter(
+          ({ id, metadata }) => customer !== undefined && metadata[CUSTOMER] === customer && portsOf(id).length === 0,
+        ),
+  );
+}
+
+/** Matches on the name and on the description that identifies the cluster. Both are set when the object is created. */
+function isMarked(inputs: Inputs, { name, description = "" }: Named): boolean {
+  return name === inputs.name && text(inputs.description) !== "" && description === inputs.description;
+}
+
+/** Matches on all fields of a rule. Neutron rejects duplicate rules in a group, so at most one matches. */
+function isRule(inputs: Inputs, rule: Rule): boolean {
+  return (
+    rule.security_group_id === inputs.securityGroupId &&
+    rule.direction === inputs.direction &&
+    rule.ethertype === inputs.ethertype &&
+    (rule.protocol ?? "") === text(inputs.protocol) &&
+    (rule.port_range_min ?? undefined) === inputs.portRangeMin &&
+    (rule.port_range_max ?? undefined) === inputs.portRangeMax &&
+    (rule.remote_group_id ?? "") === text(inputs.remoteGroupId) &&
+    same(rule.remote_ip_prefix ?? "", text(inputs.remoteIpPrefix))
+  );
+}
+
+function addressesOf(inputs: Inputs): string[] {
+  return ((inputs.fixedIps ?? []) as { ipAddress?: unknown }[]).map(({ ipAddress }) => text(ipAddress));
+}
+
+/** Compares addresses or CIDRs by value, because Neutron normalizes IPv6 addresses to the short form. */
+function same(one: string, other: string): boolean {
+  const canonical = (value: string): string => {
+    const [address = "", length = ""] = value.split("/");
+    return `${parseIp(address)?.value ?? address}/${length}`;
+  };
+  return canonical(one) === canonical(other);
+}
+
+function idsOf(found: readonly { id: string }[]): string[] {
+  return found.map(({ id }) => id);
+}
+
+function text(value: unknown): string {
+  return typeof value === "string" ? value : "";
+}

@@ -1,0 +1,220 @@
+import type { Deployed, Versions } from "../../core/diff/deployed";
+import { loginOf, userAndKeys } from "../../core/diff/logins";
+import { withSecretVersions } from "../../core/diff/rootSecret";
+import { deployedLayout } from "../../core/diff/deployedLayout";
+import type { Fleet } from "../../clients/ssh/fleet";
+import type { Stack } from "../../clients/pulumi/stack";
+import { databaseOf } from "../../core/tiers/database/cluster";
+import { accountOf } from "../../core/tiers/database/engines";
+import { validateAndPlan } from "../../core/plan/load";
+import type { Plan } from "../../core/plan/plan";
+import { markOf, type Version, versionOf } from "../../core/plan/versions";
+import { appServerSecretFiles } from "../../core/render/files";
+import { PASSWORD_FILE, renderVrrpPassword } from "../../core/render/keepalived";
+import { DerivedSecrets } from "../../core/secrets/derive";
+import { deployed as machinesOf, type DeployedMachine, fleetOf } from "../../clients/pulumi/deployed";
+import { COMMAND, nameOf } from "../../clients/pulumi/resources";
+import type { Deployment, Resource } from "./state";
+import { deployed } from "../../core/diff/parseState";
+
+/*
+ * A restored state may predate a secret rotation, so ha-cluster would use an SSH key that servers no longer accept.
+ * Every version can be derived from the root secret, so the versions in use can be detected on the servers.
+ */
+
+/** Versions 1 to this number are tried, in addition to those in the state and the stack file. */
+const MOST = 20;
+
+/** sshd allows at most six authentication attempts by default (MaxAuthTries). */
+const TRIED = 5;
+
+/** The user that could log in to a server, and the concatenated contents of its files that hold secrets. */
+export interface Answer {
+  user: string;
+  text: string;
+}
+
+/** The logins and secret versions found on the servers, to be written to the state. */
+export interface Learnt {
+  /** The working login (see core/diff/logins.ts) by server ID, only for servers where it differs from the state. */
+  logins: Record<string, string>;
+  versions: Versions;
+}
+
+export interface Asked {
+  /** The deployment updated with the detected versions. Absent if the state is already correct. */
+  deployment?: Deployment;
+  /** Whether load balancers are reachable, but none accepted any of the SSH keys that were tried. */
+  lockedOut: boolean;
+}
+
+/** Detects which secret versions each server has. Changes nothing on the servers. */
+export async function askForVersions(
+  stack: Stack,
+  deployment: Deployment,
+  log: (line: string) => void,
+): Promise<Asked> {
+  const { resources = [] } = deployment;
+  const all = machinesOf(resources);
+  const machines = all.machines.filter(({ name }) => all.reach.ssh[name] !== undefined);
+  if (machines.length === 0) return { lockedOut: false };
+  const deployedState = deployed(resources);
+  const loaded = validateAndPlan(await stack.config(), stack.options.name, new Date(), deployedLayout(deployedState));
+  if (!loaded.plan) return { lockedOut: false };
+
+  const plan = withSecretVersions(loaded.plan, loaded.secrets, deployedState);
+  const secrets = DerivedSecrets.of(loaded.secrets, plan);
+  const keys = likely(plan.secretVersions.sshKey, deployedState.rollout.versions?.sshKey).slice(0, TRIED);
+  const answers = new Map<string, Answer>();
+  const refused = new Set<string>();
+  const [sshPrivateKey = "", ...otherKeys] = keys.map((version) => secrets.clientKey(version).privateKey);
+  // Try the SSH user from the state first, then the one from the stack file, which may have changed with the key.
+  for (const userReplacement of ["$&", `${plan.sshUser}@`]) {
+    const ssh = Object.fromEntries(
+      Object.entries(all.reach.ssh).map(
+        ([name, route]) => [name, route.replaceAll(/[^\s@]+@/g, userReplacement)] as const,
+      ),
+    );
+    const fleet = fleetOf({ ...all, reach: { ...all.reach, ssh, sshPrivateKey } }, { keys: otherKeys });
+    try {
+      const missing = machines.filter(({ id }) => !answers.has(id));
+      for (const { id, name, text } of await ask(fleet, missing, refused))
+        answers.set(id, { user: /([^\s@]+)@\S+$/.exec(ssh[name]!)![1]!, text });
+    } finally {
+      await fleet.close();
+    }
+  }
+  const balancers = machines.filter(({ role }) => role === "load-balancer").map(({ id }) => id);
+  const lockedOut = refused.size > 0 && !balancers.some((id) => answers.has(id));
+  if (lockedOut)
+    log(
+      `${[...refused].join(", ")}: SSH key versions ${keys.join(", ")} were all rejected. Set secretVersions.sshKey in the stack file to the version that the servers have, then rerun this command.`,
+    );
+  const detected = learntFrom(deployedState, plan, secrets, answers);
+  if (!detected) return { lockedOut };
+  const { sshKey, databasePassword, vrrpPassword } = detected.versions;
+  log(
+    `Secrets were rotated after this state was saved. The servers have SSH key version ${sshKey.join(" and ")}, database password version ${databasePassword.join(" and ")} and VRRP password version ${vrrpPassword.join(" and ")}. Updating the state. The next \`pulumi up\` reconfigures every server.`,
+  );
+  return { deployment: withLearnt(deployment, detected), lockedOut };
+}
+
+/** Reads the secret files of each reachable server. Adds load balancers that reject the SSH keys to `refused`. */
+async function ask(
+  fleet: Fleet,
+  machines: readonly DeployedMachine[],
+  refused: Set<string>,
+): Promise<{ id: string; name: string; text: string }[]> {
+  const result: { id: string; name: string; text: string }[] = [];
+  const files = [...appServerSecretFiles(undefined), { path: PASSWORD_FILE }].map(({ path }) => path);
+  const script = `home=$(getent passwd "\${SUDO_USER:-root}" | cut -d : -f 6)
+cat "$home/.ssh/authorized_keys" ${files.join(" ")} 2>/dev/null || :`;
+  const balancers = machines.filter(({ role }) => role === "load-balancer");
+  await Promise.all(
+    balancers.map(async ({ id, name }) => {
+      const { code, stdout, stderr } = await fleet.run(name, script);
+      if (code === 0) result.push({ id, name, text: stdout });
+      else if (stderr.includes("Permission denied")) refused.add(name);
+    }),
+  );
+  const reached = result.map(({ name }) => name);
+  const [jumpHost] = reached;
+  if (jumpHost === undefined) return result;
+  await Promise.all(
+    machines
+      .filter((each) => !balancers.includes(each))
+      .map(async ({ id, name }) => {
+        const { code, stdout } = await fleet.run(
+          name,
+          script,
+          reached.includes(fleet.jump(name) ?? "") ? {} : { by: jumpHost },
+        );
+        if (code === 0) result.push({ id, name, text: stdout });
+      }),
+  );
+  return result;
+}
+
+/** Lists the versions of a secret to try, most likely first. */
+function likely(wanted: Version, known: readonly Version[] = [1]): Version[] {
+  const mark = markOf(wanted);
+  // Versions of another root secret cannot be derived from the stack file.
+  const derivable = known.filter((version) => markOf(version) === mark);
+  return [
+    ...new Set([wanted, ...derivable, ...Array.from({ length: MOST }, (_, index) => versionOf(index + 1, mark))]),
+  ];
+}
+
+/**
+ * Finds the secret versions and logins that the servers have but the state lacks. Returns undefined if there are none.
+ *
+ * @param answers the secret files by server ID. Servers without an entry are ignored.
+ */
+export function learntFrom(
+  { servers, rollout }: Pick<Deployed, "servers" | "rollout">,
+  plan: Pick<Plan, "secretVersions" | "database">,
+  secrets: DerivedSecrets,
+  answers: ReadonlyMap<string, Answer>,
+): Learnt | undefined {
+  const database = databaseOf(plan);
+  const renderers: Partial<Record<keyof Versions, (version: Version) => string>> = {
+    sshKey: (version) => secrets.clientKey(version).publicKey.split(" ")[1]!,
+    databasePassword: (version) =>
+      appServerSecretFiles(accountOf(database, secrets.databasePassword(database.user, version)))[0]!.text,
+    vrrpPassword: (version) => renderVrrpPassword(secrets.vrrpPassword(version)),
+  };
+  const all = [...answers.values()].map(({ text }) => text).join("\n");
+  const findVersions = (kind: keyof Versions): { version: Version; text: string }[] =>
+    likely(plan.secretVersions[kind], rollout.versions?.[kind]).flatMap((version) => {
+      const text = renderers[kind]?.(version);
+      return text !== undefined && all.includes(text) ? [{ version, text }] : [];
+    });
+  const kinds = Object.keys(plan.secretVersions) as (keyof Versions)[];
+  const found = kinds.map((kind) => {
+    const [known, present] = [rollout.versions?.[kind] ?? [1], findVersions(kind).map(({ version }) => version)];
+    return { kind, known, now: present, isNew: present.some((version) => !known.includes(version)) };
+  });
+  const versions = Object.fromEntries(
+    found.map(({ kind, known, now: present, isNew }) => [kind, isNew ? present : known]),
+  ) as Versions;
+  const clientKeys = findVersions("sshKey");
+  const logins = Object.fromEntries(
+    servers.flatMap(({ id, user: login }): [string, string][] => {
+      const answer = answers.get(id);
+      const keys = clientKeys.filter(({ text }) => answer?.text.includes(text)).map(({ version }) => version);
+      if (!answer || keys.length === 0) return [];
+      const result = login === undefined ? undefined : userAndKeys(login);
+      if (result?.user === answer.user && keys.includes(result.sshKey)) return [];
+      const { hostKeys } = result ?? plan.secretVersions;
+      const secretVersions = { ...plan.secretVersions, sshKey: keys[0]!, hostKeys };
+      return [[id, loginOf({ sshUser: answer.user, secretVersions })]];
+    }),
+  );
+  return found.some(({ isNew }) => isNew) || Object.keys(logins).length > 0 ? { logins, versions } : undefined;
+}
+
+/**
+ * Records the detected versions as if a run that rotated them had been interrupted. Other changes since the state was
+ * saved are unknown, so this makes the next run reconfigure every server.
+ */
+export function withLearnt(deployment: Deployment, { logins, versions }: Learnt): Deployment {
+  const { resources = [] } = deployment;
+  const cluster = resources.find(({ type }) => type === "ha-cluster:index:Cluster");
+  const rolloutRecord = {
+    number: 0,
+    left: {},
+    steps: [],
+    made: [],
+    ...(cluster?.outputs?.["rollout"] as object | undefined),
+  };
+  const updateResource = (each: Resource): Resource => {
+    if (each === cluster) return { ...each, outputs: { ...each.outputs, rollout: { ...rolloutRecord, versions } } };
+    if (each.type === "ha-cluster:index:Protection")
+      return { ...each, outputs: { ...each.outputs, rollout: rolloutRecord.number - 1 } };
+    const login = each.type === COMMAND ? logins[/^(.+)-scripts$/.exec(nameOf(each.urn))?.[1] ?? ""] : undefined;
+    if (login === undefined) return each;
+    const create = String(each.inputs?.["create"]).replace(/(?: # as \S+)?$/, ` # as ${login}`);
+    return { ...each, inputs: { ...each.inputs, create } };
+  };
+  return { ...deployment, resources: resources.map(updateResource) };
+}

@@ -1,0 +1,143 @@
+import { createHash } from "node:crypto";
+import { HALF_RECOVERED } from "../../core/plan/serverMetadata";
+import { clear, COMMAND, INSTANCE, secret } from "../../clients/pulumi/resources";
+
+/** A resource in the output of `pulumi stack export`. Secrets and unknown fields are passed through unchanged. */
+export interface Resource {
+  urn: string;
+  type: string;
+  id?: string;
+  parent?: string;
+  provider?: string;
+  dependencies?: string[];
+  propertyDependencies?: Record<string, string[]>;
+  inputs?: Record<string, unknown>;
+  outputs?: Record<string, unknown>;
+  delete?: boolean;
+  initErrors?: string[];
+  pendingReplacement?: boolean;
+  [more: string]: unknown;
+}
+
+export interface Deployment {
+  resources?: Resource[];
+  pending_operations?: { type: string; resource: Resource }[];
+  [more: string]: unknown;
+}
+
+export interface Adopted {
+  /** The resource to add to the state. */
+  resource: Resource;
+  id: string;
+  /** The obsolete ID in the state, which no longer exists in the cloud. */
+  instead?: string;
+}
+
+/**
+ * Adds the resources found in the cloud to the deployment, marked as incomplete until a refresh has read them.
+ * Pending operations need not be removed here, because `pulumi stack import` drops them.
+ *
+ * @param planned the previewed resources, which supply any parents that the state lacks
+ */
+export function withAdopted(
+  deployment: Deployment,
+  adopted: readonly Adopted[],
+  planned: readonly Resource[] = [],
+): Deployment {
+  const newIds = new Map(adopted.flatMap(({ id, instead }) => (instead === undefined ? [] : [[instead, id] as const])));
+  const resources = (deployment.resources ?? []).map((each) => withIds(each, newIds));
+  for (const { resource, id } of adopted) {
+    for (const parent of ancestors(resource, planned))
+      if (!resources.some(({ urn }) => urn === parent.urn))
+        insert(resources, withKnown(parent, new Set(resources.map(({ urn }) => urn))));
+    const position = resources.findIndex((each) => each.urn === resource.urn && each.delete !== true);
+    const known = new Set(resources.map(({ urn }) => urn));
+    const rest = { ...(position < 0 ? withIds(resource, newIds) : resources[position]!) };
+    delete rest.pendingReplacement;
+    const outputs = rest.outputs ?? outputsFrom(rest);
+    const entry = withKnown({ ...rest, id, outputs: { ...outputs, id }, initErrors: [HALF_RECOVERED] }, known);
+    if (position < 0) insert(resources, entry);
+    else resources[position] = entry;
+  }
+  const pending = (deployment.pending_operations ?? []).map(({ type, resource }) => ({
+    type,
+    resource: withIds(resource, newIds),
+  }));
+  return { ...deployment, resources, pending_operations: pending };
+}
+
+/** Lists a resource's ancestors, outermost first. */
+function ancestors({ parent }: Resource, planned: readonly Resource[]): Resource[] {
+  const found = planned.find(({ urn }) => urn === parent);
+  return found === undefined ? [] : [...ancestors(found, planned), found];
+}
+
+/**
+ * Inserts a resource directly after its dependencies, because its dependents may already be in the state and must
+ * follow it.
+ */
+function insert(resources: Resource[], entry: Resource): void {
+  const { parent, provider, dependencies = [] } = entry;
+  const prerequisites = [parent, provider?.slice(0, provider.lastIndexOf("::")), ...dependencies];
+  const position = Math.max(...prerequisites.map((urn) => resources.findLastIndex((each) => each.urn === urn)));
+  resources.splice(position + 1, 0, entry);
+}
+
+/**
+ * Builds provisional outputs for the first refresh. Without any outputs, the provider would treat the inputs as unknown
+ * too.
+ */
+function outputsFrom({ type, inputs = {} }: Resource): Record<string, unknown> {
+  const known = withoutDefaults(inputs) as Record<string, unknown>;
+  const { userData } = known;
+  if (type !== INSTANCE || userData === undefined) return known;
+  const hash = createHash("sha1")
+    .update(String(clear(userData)))
+    .digest("hex");
+  return { ...known, userData: secret(hash) };
+}
+
+/**
+ * Replaces obsolete IDs in a resource. Commands keep the old ID, because they are not known to have run on the new
+ * server.
+ */
+function withIds(resource: Resource, newIds: ReadonlyMap<string, string>): Resource {
+  if (newIds.size === 0 || resource.type === COMMAND) return resource;
+  const { inputs, outputs } = resource;
+  return {
+    ...resource,
+    ...(inputs && { inputs: renamedIn(inputs, newIds) as Record<string, unknown> }),
+    ...(outputs && { outputs: renamedIn(outputs, newIds) as Record<string, unknown> }),
+  };
+}
+
+function renamedIn(value: unknown, newIds: ReadonlyMap<string, string>): unknown {
+  if (typeof value === "string") return newIds.get(value) ?? value;
+  if (Array.isArray(value)) return value.map((each) => renamedIn(each, newIds));
+  if (typeof value !== "object" || value === null) return value;
+  return Object.fromEntries(Object.entries(value).map(([key, each]) => [key, renamedIn(each, newIds)]));
+}
+
+/** Removes the `__defaults` keys, in which Pulumi records the inputs that it filled in. */
+function withoutDefaults(value: unknown): unknown {
+  if (Array.isArray(value)) return value.map(withoutDefaults);
+  if (typeof value !== "object" || value === null) return value;
+  return Object.fromEntries(
+    Object.entries(value).flatMap(([key, each]) => (key === "__defaults" ? [] : [[key, withoutDefaults(each)]])),
+  );
+}
+
+/** Drops dependencies on resources that are not in the state, which Pulumi would reject. The next run restores them. */
+function withKnown(resource: Resource, known: ReadonlySet<string>): Resource {
+  const { dependencies, propertyDependencies } = resource;
+  const keepKnown = (urns: readonly string[]): string[] => urns.filter((urn) => known.has(urn));
+  return {
+    ...resource,
+    ...(dependencies && { dependencies: keepKnown(dependencies) }),
+    ...(propertyDependencies && {
+      propertyDependencies: Object.fromEntries(
+        Object.entries(propertyDependencies).map(([key, urns]) => [key, keepKnown(urns)]),
+      ),
+    }),
+  };
+}

@@ -1,0 +1,52 @@
+import { nearest } from "../../core/config/schema/messages";
+import { deployedEngine } from "../../core/tiers/database/engines";
+import type { Deployed } from "../../clients/pulumi/deployed";
+
+export interface Named {
+  server: string;
+  /** The cloud ID of the server, or `-` if this stack does not manage it. */
+  machine: string;
+  /**
+   * Set for servers that cannot be drained, such as load balancers and members of a cluster that elects its writer.
+   * Explains why, and what to do instead.
+   */
+  instead?: string;
+}
+
+/**
+ * Resolves a name from the command line to a server in the HAProxy configuration.
+ *
+ * @param name a host name or server ID
+ * @param known the names of all servers in the HAProxy configuration
+ * @throws if HAProxy has no such server
+ */
+export function serverOf(name: string, { machines }: Pick<Deployed, "machines">, known: readonly string[]): Named {
+  const found = machines.find((each) => each.id === name || each.name === name);
+  const server = found?.name ?? name;
+  if (found?.role === "load-balancer")
+    return {
+      ...{ server, machine: "-" },
+      instead: `${server} is a load balancer and cannot be drained. It hands over its VIPs instead (docs/fail-over.md). To update and reboot it, run: ha-cluster patch --only ${found.id} --reboot always`,
+    };
+  if (found?.role === "store")
+    return {
+      ...{ server, machine: "-" },
+      instead: `${server} belongs to a store and cannot be drained, because the store manages its own failover. To update and reboot it, run: ha-cluster patch --only ${found.id} --reboot always`,
+    };
+  // The election ignores HAProxy's drain state, so it could pick a writer that receives no connections.
+  if (found && deployedEngine(found.files)?.engine.writer === "elected")
+    return {
+      ...{ server, machine: "-" },
+      instead: `${server} cannot be drained, because the database servers elect their writer and manage their own failover. To update and reboot it, run: ha-cluster patch --only ${found.id} --reboot always`,
+    };
+  if (known.includes(server)) return { server, machine: found?.server?.id ?? "-" };
+  if (found?.role === "witness") throw new Error(`${server} is a witness and receives no requests`);
+  if (found)
+    throw new Error(`${server} receives no requests from the load balancers, because no service uses its group`);
+  const suggestion = nearest(name, [
+    ...known,
+    ...machines.filter(({ role }) => role !== "load-balancer").map(({ id }) => id),
+  ]);
+  const hint = suggestion === undefined ? "" : ` Did you mean ${suggestion}?`;
+  throw new Error(`Unknown server ${name}.${hint} Available servers: ${known.join(", ")}`);
+}

@@ -1,0 +1,94 @@
+/** The status of one server in one HAProxy backend on one load balancer. */
+export interface Place {
+  backend: string;
+  server: string;
+  /**
+   * The HAProxy status: `UP`, `UP 1/2`, `DOWN`, `DRAIN`, `MAINT` or `no check`. `DRAIN 0%` means that the agent check
+   * set the weight to 0.
+   */
+  status: string;
+  /** The number of active and queued requests or connections. */
+  open: number;
+  /** Seconds since its status changed. */
+  since: number;
+  /** The result of the last health check, as reported by HAProxy. */
+  check: string;
+}
+
+/** The record that load balancers store when an operator drains a server. See core/scripts/balancer/rotation.sh. */
+export interface Drained {
+  server: string;
+  /** ISO 8601, to the second. */
+  since: string;
+  /** The operator who drained the server, such as `ann@admin1`. */
+  who: string;
+  /** The cloud ID of the server at the time it was drained, or `-` if unknown. */
+  machine: string;
+}
+
+export interface Rotation {
+  places: Place[];
+  drained: Drained[];
+  /** Connections still held by HAProxy processes from before a reload, by server name. */
+  earlier: Map<string, number>;
+}
+
+/**
+ * Parses the output of `rotation.sh show`.
+ *
+ * @throws if the output is truncated
+ */
+export function rotationOf(text: string): Rotation {
+  const lines = text.trimEnd().split("\n");
+  if (lines.at(-1) !== "@end") throw new Error("the output of rotation.sh is truncated");
+  const section = (name: string): string[] => {
+    const rest = lines.slice(lines.indexOf(`@${name}`) + 1);
+    return rest.slice(
+      0,
+      rest.findIndex((line) => line.startsWith("@")),
+    );
+  };
+  const [header = "", ...rows] = section("servers").filter((line) => line !== "");
+  const columns = header.replace(/^# /, "").split(",");
+  const entries = rows.map((row) => placeOf(columns, cellsOf(row)));
+  return {
+    places: entries,
+    // Ignore records of removed servers. The next push that changes the HAProxy configuration deletes them.
+    drained: section("drained")
+      .map(drainedOf)
+      .filter(({ server }) => entries.some((entry) => entry.server === server)),
+    earlier: new Map(section("earlier").map((line) => [line.split(" ")[0]!, Number(line.split(" ")[1])])),
+  };
+}
+
+/** Parses one line of a load balancer's list of drained servers. */
+export function drainedOf(line: string): Drained {
+  const [server = "", since = "", who = "", machine = "-"] = line.split(" ");
+  return { server, since, who, machine };
+}
+
+export function isUp({ status }: Place): boolean {
+  return /^(UP|no check)/.test(status);
+}
+
+/** Looks up columns by name, because new HAProxy versions add columns. */
+function placeOf(columns: readonly string[], cells: readonly string[]): Place {
+  const cell = (name: string): string => cells[columns.indexOf(name)] ?? "";
+  const checkDetails = [cell("check_status").replace(/^\* /, ""), cell("check_code"), cell("last_chk")];
+  return {
+    backend: cell("pxname"),
+    server: cell("svname"),
+    status:
+      cell("status").startsWith("UP") && cell("weight") === "0" ? "DRAIN 0%" : cell("status").replace(" (agent)", ""),
+    open: Number(cell("qcur")) + Number(cell("scur")),
+    since: Number(cell("lastchg")),
+    check: checkDetails.filter((word) => word !== "").join(" "),
+  };
+}
+
+/** Splits a CSV row. HAProxy quotes fields that may contain a comma. */
+function cellsOf(row: string): string[] {
+  return [...row.matchAll(/(?:^|,)(?:"((?:[^"]|"")*)"|([^,]*))/g)].map(
+    ([, quoted, plain]) => quoted?.replaceAll('""', '"') ?? plain ?? "",
+  );
+}

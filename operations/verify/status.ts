@@ -1,0 +1,154 @@
+import { showStickyWriter } from "../../clients/haproxyStats";
+import { holds } from "../../clients/vipHolders";
+import type { Fleet } from "../../clients/ssh/fleet";
+import type { Deployed } from "../../clients/pulumi/deployed";
+import { databaseBackendOf, deployedEngine } from "../../core/tiers/database/engines";
+import { deployedStore, hasOneUp } from "../../core/tiers/store/stores";
+import { endsOf } from "./checks/certificates";
+import { pushedLines } from "./checks/network";
+import { isMaster, type Look } from "./checks/vrrp";
+import { lookAtAll, type Unreached } from "./gather/machine";
+
+/** The output of `ha-cluster status --json`, documented in docs/monitor.md. */
+export interface ClusterStatus {
+  /** Each VIP with the reachable load balancers that hold it. There should be exactly one. */
+  vips: { address: string; holders: string[] }[];
+  /** The load balancer that `backends` and the database writer were read from: the active one, if it is reachable. */
+  reportedBy: string | null;
+  backends: BackendStatus[];
+  databases: DatabaseStatus[];
+  certificates: { name: string; expires: string; daysLeft: number }[];
+  backups: BackupStatus[];
+  unreachable: { server: string; reason: string }[];
+}
+
+export interface BackendStatus {
+  name: string;
+  /** Whether only one server is meant to be up, because the servers elect a writer. */
+  singleWriter: boolean;
+  /** `status` is HAProxy's: UP, DOWN, DRAIN or MAINT. */
+  servers: { name: string; status: string }[];
+}
+
+export interface DatabaseStatus {
+  server: string;
+  role: "writer" | "replica" | "witness" | "unknown";
+  /** `healthy`, or what is wrong with the node. */
+  state: string;
+}
+
+export interface BackupStatus {
+  /** `database`, `database NAME` for an additional database, or the name of a store. */
+  name: string;
+  /** When the newest backup was taken, in RFC 3339 format. Null if there is none, or if `error` is set. */
+  takenAt: string | null;
+  error?: string;
+}
+
+export interface StatusObservations {
+  looks: readonly Look[];
+  unreached: readonly Unreached[];
+  /** The database writer that the load balancer has recorded, if it chooses the writer itself. */
+  recordedWriter?: string;
+}
+
+const DAY_MS = 86_400_000;
+
+/** Inspects all servers over SSH. Unlike `verify`, it neither queries the cloud nor runs a Pulumi preview. */
+export async function gatherStatus(fleet: Fleet, deployed: Deployed): Promise<ClusterStatus> {
+  const provisioned = deployed.machines.filter(({ commands }) => Object.keys(commands).length > 0);
+  const observations = await lookAtAll(fleet, provisioned);
+  const [reporter, backend] = [chooseReporter(observations.looks), databaseBackend(deployed)];
+  const recorded = reporter && backend ? await fleet.run(reporter.machine.name, showStickyWriter(backend)) : undefined;
+  return summarizeStatus(deployed, { ...observations, recordedWriter: recorded?.stdout.trim() }, new Date());
+}
+
+export function summarizeStatus({ machines }: Deployed, observations: StatusObservations, now: Date): ClusterStatus {
+  const { looks, unreached, recordedWriter } = observations;
+  const vipLines = machines.flatMap((machine) => pushedLines(machine, "/etc/ha-cluster/vips"));
+  const reporter = chooseReporter(looks);
+  const backends = reporter ? listBackends(reporter) : [];
+  const findLook = (name: string): Look | undefined => looks.find(({ machine }) => machine.name === name);
+  const writer = findWriter(backends, databaseBackend({ machines }), recordedWriter);
+  return {
+    vips: [...new Set(vipLines.map(([, cidr]) => cidr!.split("/")[0]!))].map((address) => ({
+      address,
+      holders: looks.filter(({ facts }) => holds(facts.addresses, address)).map(({ machine }) => machine.name),
+    })),
+    reportedBy: reporter?.machine.name ?? null,
+    backends,
+    databases: machines
+      .filter(({ role }) => role === "database" || role === "witness")
+      .map(({ name, role }) => {
+        const state = describeDatabaseState(findLook(name));
+        if (role === "witness") return { server: name, role, state };
+        const isReplica = state === "healthy" && writer !== undefined;
+        return { server: name, role: name === writer ? "writer" : isReplica ? "replica" : "unknown", state };
+      }),
+    certificates: Object.entries(endsOf(machines)).map(([name, expires]) => ({
+      name,
+      expires,
+      daysLeft: Math.floor(Date.parse(expires) / DAY_MS) - Math.floor(now.getTime() / DAY_MS),
+    })),
+    backups: listBackups(looks),
+    unreachable: machines
+      .filter(({ name }) => !findLook(name))
+      .map(({ name }) => ({
+        server: name,
+        reason: unreached.find((server) => server.name === name)?.reason ?? "not provisioned yet; run pulumi up",
+      })),
+  };
+}
+
+function chooseReporter(looks: readonly Look[]): Look | undefined {
+  const candidates = looks.filter(({ facts }) => facts.backends.length > 0);
+  return candidates.find(isMaster) ?? candidates[0];
+}
+
+function listBackends({ facts }: Look): BackendStatus[] {
+  const servers = facts.backends.filter(({ server }) => server !== "BACKEND");
+  return [...new Set(servers.map(({ backend }) => backend))].map((name) => ({
+    name,
+    singleWriter: hasOneUp(name),
+    servers: servers.filter(({ backend }) => backend === name).map(({ server, status }) => ({ name: server, status })),
+  }));
+}
+
+/** The name of the HAProxy backend for database writes, if the cluster has a database. */
+function databaseBackend({ machines }: Pick<Deployed, "machines">): string | undefined {
+  const engine = deployedEngine(machines.flatMap(({ files }) => files))?.name;
+  return engine === undefined ? undefined : databaseBackendOf({ engine });
+}
+
+/** HAProxy sends writes to the recorded writer while that server is up, and otherwise to the first server that is up. */
+function findWriter(backends: BackendStatus[], backend?: string, recordedWriter?: string): string | undefined {
+  const up = backends.find(({ name }) => name === backend)?.servers.filter(({ status }) => status.startsWith("UP"));
+  return (up?.find(({ name }) => name === recordedWriter) ?? up?.[0])?.name;
+}
+
+function describeDatabaseState(look: Look | undefined): string {
+  if (!look) return "unreachable";
+  const { machine, facts } = look;
+  if (machine.role === "witness") return facts.store.join("; ") || "healthy";
+  const state = deployedEngine(machine.files)?.engine.read(facts.database);
+  if (!state) return "not responding";
+  return state.lacks.map(({ what, found }) => `${what}: ${found}`).join("; ") || "healthy";
+}
+
+/** Every node of a database or store reads the same repository, so the first node that can read it is used. */
+function listBackups(looks: readonly Look[]): BackupStatus[] {
+  const backups = new Map<string, BackupStatus>();
+  for (const { machine, facts } of looks.filter((look) => look.facts.backup.size > 0)) {
+    const tier = deployedStore(machine)?.title ?? "database";
+    const known = backups.get(tier);
+    if (known && known.error === undefined) continue;
+    const error = facts.backup.get("trouble") ?? known?.error ?? `the ${tier} is not responding`;
+    backups.set(tier, { name: tier, takenAt: null, error });
+    for (const [key, seconds] of facts.backup) {
+      if (!key.startsWith("newest")) continue;
+      const name = key.replace("newest", tier).replace("-", " ");
+      backups.set(name, { name, takenAt: Number(seconds) > 0 ? new Date(Number(seconds) * 1000).toISOString() : null });
+    }
+  }
+  return [...backups.values()];
+}

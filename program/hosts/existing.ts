@@ -1,0 +1,52 @@
+import { type ExistingMachines, RELEASE_PORT, type Secrets, type Spec } from "../../core/config/spec";
+import type { Outputs } from "../../clients/ssh/fleet";
+import { describePlan } from "../../core/plan/describe";
+import { unsaidTimeouts } from "../../core/plan/existing";
+import { hostOf, type Plan, serversOf } from "../../core/plan/plan";
+import type { Expected } from "./expected";
+import { AGENT_PORT } from "../../core/tiers/app/agent";
+import { runtimeOf } from "../../core/tiers/app/runtimes";
+
+/** What preflight asks of hosts that exist. */
+export function expectedOf(spec: Spec, machines: ExistingMachines, plan: Plan): Expected {
+  const addresses = (family: "ipv4" | "ipv6"): string[] =>
+    spec.vips.map((vip) => vip[family]).filter((address) => address !== undefined);
+  const vips = { ipv4: addresses("ipv4"), ipv6: addresses("ipv6"), internal: spec.internal.vip };
+  const { ipv4, ipv6, internal } = spec.vrrp.routerIds;
+  return {
+    hosts: machines.hosts.map((host) => ({
+      name: host.hostname,
+      external: host.external,
+      internal: host.internal,
+      interfaces: spec.interfaces,
+      release: host.release,
+    })),
+    applications: plan.appServers.map(({ hostname, internal, port, host, runtime }) => ({
+      ...{ name: hostname, internal, ports: [port, RELEASE_PORT, AGENT_PORT], release: host!.release },
+      folder: runtimeOf({ runtime }).folder,
+    })),
+    vips,
+    routerIds: [ipv4, ...(vips.ipv6.length > 0 ? [ipv6] : []), internal],
+    binds: plan.loadBalancers[0]?.haproxy.frontends.flatMap((frontend) => frontend.binds) ?? [],
+    timeouts: unsaidTimeouts(plan.loadBalancers[0]!.haproxy),
+    backends: spec.appServers.flatMap(({ addresses: servers, port }) => servers.map((address) => ({ address, port }))),
+  };
+}
+
+/** How to reach them before any push, in the same terms as the outputs say it after one. */
+export function reachOf(plan: Plan, secrets: Secrets): Outputs {
+  const logins = serversOf(plan).flatMap((node) => {
+    const { login, jump } = hostOf(node);
+    return jump ? [login, jump] : [login];
+  });
+  return {
+    ...describePlan(plan),
+    sshPrivateKey: secrets.sshPrivateKey ?? "",
+    sshKnownHosts: [...new Set(logins.map(({ host, port, hostKey }) => `${known(host, port)} ${hostKey}`))],
+  };
+}
+
+/** sshd(8), SSH_KNOWN_HOSTS FILE FORMAT. */
+function known(host: string, port: number): string {
+  return port === 22 ? host : `[${host}]:${port}`;
+}

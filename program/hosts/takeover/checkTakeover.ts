@@ -1,0 +1,96 @@
+import { createHash } from "node:crypto";
+import type { Plan } from "../../../core/plan/plan";
+import { findLostHaproxyRules } from "./compareHaproxy";
+import { findLostKeepalivedRules } from "./compareKeepalived";
+import type { HostConfig, LostRule } from "./hostConfig";
+import { redactDirective } from "./redactDirective";
+
+const HAPROXY_CONFIG = "/etc/haproxy/haproxy.cfg";
+
+export interface TakeoverHost {
+  name: string;
+  config: HostConfig;
+}
+
+/** The rules that a takeover would drop and that the stack file does not accept. */
+export interface UnacceptedLoss {
+  hosts: string[];
+  /** Completes a sentence that starts with the host names. */
+  message: string;
+  fix: string;
+}
+
+/** The rules that one load balancer would lose, without passwords. */
+export function findLostRules(plan: Plan, { name, config }: TakeoverHost): LostRule[] {
+  const node = plan.loadBalancers.find(({ hostname }) => hostname === name)!;
+  const vips = plan.vips.flatMap(({ ipv4, ipv6 }) => [ipv4, ipv6]).filter((address) => address !== undefined);
+  return [
+    ...findLostHaproxyRules(config, node.haproxy, vips),
+    ...findLostKeepalivedRules(config.keepalived, node.syncGroup),
+  ].map((rule) => ({ ...rule, section: redactDirective(rule.section), text: redactDirective(rule.text) }));
+}
+
+/**
+ * Compares the hosts' configuration with the plan and with `machines.acceptLostRules`.
+ *
+ * Each host has its own digest, so the acceptance stays valid for the remaining hosts when a run is interrupted.
+ */
+export function checkTakeover(plan: Plan, hosts: readonly TakeoverHost[]): UnacceptedLoss | undefined {
+  const accepted = plan.source === "existing" ? plan.acceptLostRules : [];
+  const losses = hosts
+    .map((host) => ({ ...host, rules: findLostRules(plan, host) }))
+    .filter(({ rules }) => rules.length > 0)
+    .map((loss) => ({ ...loss, digest: digestRules(loss.rules) }))
+    .sort((a, b) => a.name.localeCompare(b.name, "en", { numeric: true }));
+  const unaccepted = losses.filter(({ digest }) => !accepted.includes(digest));
+  if (unaccepted.length === 0) return undefined;
+
+  const digests = [...new Set(losses.map(({ digest }) => digest))];
+  const extraFiles = new Set(unaccepted.flatMap(({ config }) => config.haproxy.map(({ file }) => file)));
+  extraFiles.delete(HAPROXY_CONFIG);
+  const isOutdated = accepted.some((digest) => !digests.includes(digest));
+  return {
+    hosts: unaccepted.map(({ name }) => name),
+    message: [
+      `would lose these listeners and rules in the takeover${isOutdated ? " (this is not the list that the stack file accepts)" : ""}:`,
+      ...formatRules(unaccepted).map((line) => `      ${line}`),
+    ].join("\n"),
+    fix: [
+      "Add what you still need to the stack file, or move it into the application.",
+      ...(extraFiles.size === 0
+        ? []
+        : [
+            `Remove the -f options for ${[...extraFiles].join(", ")} from haproxy.service, which would otherwise load these files after the generated one.`,
+          ]),
+      "To accept the loss of everything listed, write this under ha-cluster:machines:",
+      `acceptLostRules: [${digests.join(", ")}]`,
+    ].join("\n      "),
+  };
+}
+
+/** Independent of files and line numbers. The prefix keeps YAML from reading it as a number. */
+function digestRules(rules: readonly LostRule[]): string {
+  return `rules-${createHash("sha256").update(rules.map(describeRule).sort().join("\n")).digest("hex").slice(0, 12)}`;
+}
+
+function describeRule({ section, text, reason }: LostRule): string {
+  return `${section === "" ? "" : `${section}: `}${text}${reason === undefined ? "" : ` (${reason})`}`;
+}
+
+/** Each rule once, with its locations. A location names its hosts unless it applies to all of them. */
+function formatRules(losses: readonly { name: string; rules: LostRule[] }[]): string[] {
+  const hostsByRule = new Map<string, Map<string, Set<string>>>();
+  for (const { name, rules } of losses)
+    for (const rule of rules) {
+      const [description, location] = [describeRule(rule), `${rule.file}:${rule.line}`];
+      const locations = hostsByRule.get(description) ?? new Map<string, Set<string>>();
+      locations.set(location, (locations.get(location) ?? new Set<string>()).add(name));
+      hostsByRule.set(description, locations);
+    }
+  return [...hostsByRule].map(([description, locations]) => {
+    const places = [...locations].map(([location, names]) =>
+      names.size === losses.length ? location : `${location} (${[...names].join(", ")})`,
+    );
+    return `${places.join(", ")}: ${description}`;
+  });
+}

@@ -1,0 +1,267 @@
+import { endpoint, formatIp, parseIp } from "../../../core/config/ip";
+import { type Backend, type Bind, type Frontend, type Haproxy, type Rule, ruleFor } from "../../../core/plan/haproxy";
+import { renderHaproxy } from "../../../core/render/haproxy";
+import { type HostConfig, type LostRule, splitConfigLines } from "./hostConfig";
+import {
+  effectiveDirectives,
+  type HaproxyDirective,
+  type HaproxySection,
+  parseHaproxy,
+  PROXY_KINDS,
+  settingOf,
+} from "./parseHaproxy";
+
+/** Process settings, local logging and tuning. The generated configuration has its own values for these. */
+const REPLACED = [
+  /^(daemon|master-worker|chroot|user|group|uid|gid|pidfile|node|description|quiet|ca-base|crt-base)( |$)/,
+  /^(maxconn|ulimit-n|nbproc|nbthread|cpu-map|spread-checks|hard-stop-after|tune\.ssl\.default-dh-param) /,
+  /^(log global$|log \/dev\/log |stats timeout |stats socket (\/var)?\/run\/haproxy\/admin\.sock( |$))/,
+  /^ssl-default-bind-options( (no-sslv3|no-tlsv1[01]|no-tls-tickets|ssl-min-ver TLSv1\.2))+$/,
+  /^ssl-default-bind-(ciphers|ciphersuites) (:?[\w+-]*(GCM|CHACHA20)[\w-]*)+$/,
+  /^(mode (http|tcp)$|retries |(con|cli|srv)timeout )/,
+  /^timeout (connect|queue|check|http-request|http-keep-alive|client-fin|server-fin) /,
+  /^option (httplog|tcplog|dontlognull|redispatch|httpclose|http-server-close|http-keep-alive|http-use-htx)$/,
+  // Every HTTP service sets these headers.
+  /^option forwardfor$/,
+  /^http-request (set|add)-header (X-Real-IP|X-Forwarded-For) %(\[src\]|ci)$/i,
+  /^http-request (set|add)-header X-Forwarded-Proto (https if \{ ssl_fc \}|http (if ! ?|unless )\{ ssl_fc \})$/i,
+];
+
+const FORWARDED_PROTO = /^(?:http-request (?:set|add)-header X-Forwarded-Proto|reqadd X-Forwarded-Proto:\\) (https?)$/i;
+const HTTPS_REDIRECT = /^(http-request )?redirect scheme https( code 30[12])?( (if ! ?|unless )\{ ssl_fc \})?$/;
+const KEPT_BIND_OPTIONS =
+  / (transparent|v4v6|v6only|ssl|crt \S*[^\s/]|alpn \S+|name \S+|no-sslv3|no-tlsv1[01]|no-tls-tickets|ssl-min-ver TLSv1\.2)(?= |$)/g;
+const CHECK_TIMING = / (check|(inter|fastinter|downinter|rise|fall) \S+)(?= |$)/g;
+/** Directives that only backends inherit from `defaults`. */
+const BACKEND_ONLY = /^(balance|default-server|option (httpchk|tcp-check)|http-check|timeout (server|tunnel))( |$)/;
+
+const MILLISECONDS: Record<string, number> = { us: 0.001, ms: 1, s: 1e3, m: 6e4, h: 36e5, d: 864e5 };
+
+/** A host name that no service has, for the route of requests that match no rule. */
+const OTHER_HOST = "other.invalid";
+
+interface PlannedListener {
+  frontend: Frontend;
+  bind: Bind;
+}
+
+interface Comparison {
+  existing: HaproxySection[];
+  generated: HaproxySection[];
+  planned: Haproxy;
+  vips: readonly string[];
+  stockFiles: readonly string[];
+}
+
+/**
+ * The directives of a host's HAProxy configuration that the planned one does not keep. Unknown directives count as lost.
+ *
+ * @param vips the external VIPs, on which a wildcard `bind` has to be served
+ */
+export function findLostHaproxyRules(config: HostConfig, planned: Haproxy, vips: readonly string[]): LostRule[] {
+  const existing = parseHaproxy(config.haproxy);
+  // Without a proxy HAProxy serves nothing. This covers the stock file of every release.
+  if (!existing.some(({ kind }) => PROXY_KINDS.includes(kind))) return [];
+  const generated = parseHaproxy(splitConfigLines("", renderHaproxy(planned)));
+  const comparison = { existing, generated, planned, vips, stockFiles: config.stockFiles };
+  return existing.flatMap((section) => {
+    const lost = section.directives.filter((each) => each.words[0] !== "acl" && !isKept(each, section, comparison));
+    // An ACL has no effect of its own. It is listed with the rules that use it.
+    const usedNames = lost.flatMap(({ words }) => words.slice(1).map((word) => word.replace(/^!/, "")));
+    const isUsedAcl = ({ words }: HaproxyDirective): boolean => words[0] === "acl" && usedNames.includes(words[1]!);
+    return section.directives
+      .filter((each) => lost.includes(each) || isUsedAcl(each))
+      .map((directive) => {
+        const { file, line, text, words } = directive;
+        const reason = words[0] === "bind" ? whyBindIsLost(directive, section, comparison) : undefined;
+        return { file, line, text, section: `${section.kind} ${section.name}`.trim(), ...(reason && { reason }) };
+      });
+  });
+}
+
+function isKept(directive: HaproxyDirective, section: HaproxySection, comparison: Comparison): boolean {
+  const { text, words } = directive;
+  const { existing, generated, stockFiles } = comparison;
+  if (section.kind === "global" || section.kind === "defaults" || PROXY_KINDS.includes(section.kind)) {
+    if (REPLACED.some((pattern) => pattern.test(text))) return true;
+    if (words[0] === "errorfile" && stockFiles.includes(words[2] ?? "")) return true;
+  }
+  if (section.kind === "global")
+    return generated.some(({ kind, directives }) => kind === "global" && directives.some((each) => each.text === text));
+  if (section.kind === "defaults")
+    return existing
+      .filter((each) => PROXY_KINDS.includes(each.kind) && effectiveDirectives(each).includes(directive))
+      .filter(({ kind }) => kind !== "frontend" || !BACKEND_ONLY.test(text))
+      .every((proxy) => isKeptInProxy(directive, proxy, comparison));
+  return PROXY_KINDS.includes(section.kind) && isKeptInProxy(directive, section, comparison);
+}
+
+function isKeptInProxy(directive: HaproxyDirective, proxy: HaproxySection, comparison: Comparison): boolean {
+  const { text, words } = directive;
+  const [keyword, argument = ""] = words;
+  const listeners = listenersOf(proxy, comparison);
+  const backends = backendsOf(proxy, comparison);
+  const generated = (kind: string, name: string): HaproxyDirective[] =>
+    effectiveDirectives(comparison.generated.find((each) => each.kind === kind && each.name === name)!);
+
+  if (keyword === "bind") return whyBindIsLost(directive, proxy, comparison) === undefined;
+  if (keyword === "default_backend" || keyword === "use_backend") return isRouteKept(words, proxy, comparison);
+  if (keyword === "server") return isServerKept(directive, proxy, backends);
+  if (keyword === "default-server" && text.replace(CHECK_TIMING, "") === keyword) return true;
+  if (keyword === "timeout" && ["client", "server", "tunnel"].includes(argument)) {
+    // A shorter timeout ends connections that work today. In TCP mode `timeout tunnel` supersedes the other two.
+    const [kind, targets] =
+      argument === "client" ? ["frontend", listeners.map(({ frontend }) => frontend)] : ["backend", backends];
+    return targets.every(({ name, mode }) => {
+      const planned = settingOf(generated(kind, name), `timeout ${mode === "tcp" ? "tunnel" : argument}`);
+      return milliseconds(words[2]) <= milliseconds(planned);
+    });
+  }
+  if (HTTPS_REDIRECT.test(text)) {
+    const plain = listeners.filter(({ frontend }) => frontend.scheme === "http");
+    return allOf(plain.flatMap(actionsOf), (action) => "redirectToHttps" in action);
+  }
+  const scheme = FORWARDED_PROTO.exec(text)?.[1];
+  if (scheme !== undefined) return allOf(listeners, ({ frontend }) => frontend.scheme === scheme);
+  if (/^(option httpchk( \S+){0,2}( HTTP\/1\.[01])?|http-check send( (meth|uri|ver) \S+)+)$/.test(text)) {
+    const path = healthCheckPath(proxy);
+    return allOf(backends, ({ check }) => check.kind === "http" && check.path === path);
+  }
+  const hasLine = (kind: string, name: string): boolean => generated(kind, name).some((each) => each.text === text);
+  return (
+    allOf(backends, ({ name }) => hasLine("backend", name)) ||
+    allOf(listeners, ({ frontend }) => hasLine("frontend", frontend.name))
+  );
+}
+
+function whyBindIsLost(directive: HaproxyDirective, proxy: HaproxySection, comparison: Comparison): string | undefined {
+  const [, , ...options] = directive.words;
+  const mode = settingOf(effectiveDirectives(proxy), "mode") ?? "tcp";
+  const endpoints = endpointsOf(directive, comparison);
+  if (endpoints.length === 0) return "no service listens there";
+  const missing = endpoints.filter((each) => findListener(each, comparison) === undefined);
+  if (missing.length > 0) return `no service listens on ${missing.map(endpoint).join(", ")}`;
+  for (const { frontend, bind } of endpoints.map((each) => findListener(each, comparison)!)) {
+    if (frontend.mode !== mode) return `the service uses mode ${frontend.mode}`;
+    const certificates = bind.certificate === undefined ? 0 : 1 + (bind.otherCertificates?.length ?? 0);
+    if (options.includes("ssl") !== certificates > 0) return `the service uses ${certificates > 0 ? "TLS" : "no TLS"}`;
+    if (options.filter((word) => word === "crt").length > certificates) return "the service has fewer certificates";
+  }
+  const otherOptions = ` ${options.join(" ")}`.replace(KEPT_BIND_OPTIONS, "").trim();
+  return otherOptions === "" ? undefined : "the port is kept, but not all of these options";
+}
+
+/** The addresses and ports of a `bind`. Empty if one of them is a port range, a socket path or a host name. */
+function endpointsOf({ words }: HaproxyDirective, { vips }: Comparison): Bind[] {
+  const parts = (words[1] ?? "").split(",").map((part): Bind[] => {
+    const [, family, address = "", port] = /^(?:(ipv[46])@)?\[?(.*?)\]?:(\d+)$/.exec(part) ?? [];
+    if (port === undefined) return [];
+    const isAnyIpv6 = address === "::" || (address === "" && family === "ipv6");
+    const ip = parseIp(address);
+    let addresses = ip ? [formatIp(ip)] : [];
+    if (isAnyIpv6) addresses = vips.filter((vip) => vip.includes(":") || !words.includes("v6only"));
+    else if (["", "*", "0.0.0.0"].includes(address)) addresses = vips.filter((vip) => !vip.includes(":"));
+    return addresses.map((each) => ({ address: each, port: Number(port) }));
+  });
+  return parts.some((part) => part.length === 0) ? [] : parts.flat();
+}
+
+function findListener({ address, port }: Bind, { planned }: Comparison): PlannedListener | undefined {
+  return planned.frontends
+    .flatMap((frontend) => frontend.binds.map((bind) => ({ frontend, bind })))
+    .find(({ bind }) => bind.address === address && bind.port === port);
+}
+
+/** The planned listeners that replace those of an existing proxy. */
+function listenersOf(proxy: HaproxySection, comparison: Comparison): PlannedListener[] {
+  return proxy.directives
+    .filter(({ words }) => words[0] === "bind")
+    .flatMap((bind) => endpointsOf(bind, comparison))
+    .flatMap((each) => findListener(each, comparison) ?? []);
+}
+
+/** The planned backends that get the requests of an existing proxy. Names differ, so backends are matched by their servers. */
+function backendsOf(proxy: HaproxySection, comparison: Comparison): Backend[] {
+  const { backends } = comparison.planned;
+  if (proxy.kind === "backend") return backends.filter((backend) => sharesServer(proxy, backend));
+  const routed = listenersOf(proxy, comparison).flatMap(actionsOf);
+  return backends.filter(({ name }) => routed.some((action) => "backend" in action && action.backend === name));
+}
+
+function actionsOf({ frontend, bind }: PlannedListener): Rule["action"][] {
+  return frontend.rules
+    .filter(({ destinations: only }) => !only || (only.port === bind.port && only.addresses.includes(bind.address)))
+    .map(({ action }) => action);
+}
+
+function sharesServer(proxy: HaproxySection, backend: Backend): boolean {
+  return proxy.directives.some(({ words }) => words[0] === "server" && hasServer(backend, words[2]));
+}
+
+function hasServer({ servers }: Backend, target: string | undefined): boolean {
+  return servers.some(({ address, port }) => `${address}:${port}` === target);
+}
+
+function isServerKept({ words }: HaproxyDirective, proxy: HaproxySection, backends: readonly Backend[]): boolean {
+  const weights = proxy.directives
+    .filter((each) => each.words[0] === "server")
+    .map(({ text }) => / weight (\d+)/.exec(text)?.[1]);
+  let options = ` ${words.slice(3).join(" ")}`.replace(CHECK_TIMING, "");
+  if (new Set(weights).size === 1) options = options.replace(/ weight \d+/, "");
+  return options.trim() === "" && backends.some((backend) => hasServer(backend, words[2]));
+}
+
+/** Whether the requests that a `use_backend` or `default_backend` selects still reach the servers of its backend. */
+function isRouteKept([, name, ...condition]: string[], proxy: HaproxySection, comparison: Comparison): boolean {
+  const target = comparison.existing.find((each) => each.kind !== "frontend" && each.name === name);
+  const requests = sampleRequests(condition, proxy);
+  if (!target || !requests) return false;
+  const actions = listenersOf(proxy, comparison).flatMap(({ frontend, bind }) =>
+    requests.map(({ host, path }) => ruleFor(frontend, bind, host, path)?.action),
+  );
+  const replacements = comparison.planned.backends.filter((backend) => sharesServer(target, backend));
+  return allOf(
+    actions,
+    (action) =>
+      action !== undefined && ("redirectToHttps" in action || replacements.some(({ name }) => name === action.backend)),
+  );
+}
+
+/** One request for each host and path prefix in a condition. Undefined if the condition tests anything else. */
+function sampleRequests(condition: string[], proxy: HaproxySection): { host: string; path: string }[] | undefined {
+  let requests = [{ host: OTHER_HOST, path: "/" }];
+  if (condition.length === 0) return requests;
+  if (condition[0] !== "if") return undefined;
+  for (const [, inline, name] of condition
+    .slice(1)
+    .join(" ")
+    .matchAll(/\{ (.*?) \}|(\S+)/g)) {
+    const named = proxy.directives.filter(({ words }) => words[0] === "acl" && words[1] === name);
+    const tests = inline === undefined ? named.map(({ words }) => words.slice(2).join(" ")) : [inline];
+    const values = tests.map((test) => {
+      const hosts = /^(?:req\.)?hdr\(host\)(?: -i)?((?: \w[\w.-]*)+)$/i.exec(test)?.[1];
+      const paths = /^(?:path_beg|path -m beg)((?: \/\S*)+)$/.exec(test)?.[1];
+      const each = (hosts ?? paths)?.trim().split(" ");
+      return each?.map((value) => (hosts === undefined ? { path: value } : { host: value }));
+    });
+    if (!allOf(values, (each) => each !== undefined)) return undefined;
+    requests = requests.flatMap((request) => values.flat().map((value) => ({ ...request, ...value })));
+  }
+  return requests;
+}
+
+function healthCheckPath(proxy: HaproxySection): string {
+  const checks = effectiveDirectives(proxy).filter(({ text }) => /^(option httpchk|http-check send)\b/.test(text));
+  return checks.at(-1)?.words.find((word) => word.startsWith("/")) ?? "/";
+}
+
+/** NaN for anything but a time value. */
+function milliseconds(time = ""): number {
+  const [, number, unit = "ms"] = /^(\d+)(us|ms|s|m|h|d)?$/.exec(time) ?? [];
+  return Number(number) === 0 ? Infinity : Number(number) * MILLISECONDS[unit]!;
+}
+
+/** Like `every`, but false for an empty list: a directive without a planned counterpart is lost. */
+function allOf<T>(items: readonly T[], predicate: (item: T) => boolean): boolean {
+  return items.length > 0 && items.every(predicate);
+}

@@ -1,0 +1,96 @@
+import { formatIp, parseIp } from "../../../core/config/ip";
+import type { SyncGroup, VrrpInstance } from "../../../core/plan/vrrp";
+import { renderKeepalived } from "../../../core/render/keepalived";
+import { type ConfigLine, type LostRule, splitConfigLines } from "./hostConfig";
+import { type KeepalivedStatement, parseKeepalived } from "./parseKeepalived";
+
+/** Names, priorities and gratuitous ARP tuning. The generated configuration has its own values for these. */
+const REPLACED =
+  /^(router_id|script_user|enable_script_security|vrrp_skip_check_adv_addr|(vrrp_)?g(arp|na)_\w+|state|priority)( |$)/;
+
+/** The usual tests for a running HAProxy. The generated configuration tracks HAProxy too. */
+const HAPROXY_TEST =
+  /^(script "?(\/[\w/]+\/)?(killall -0|pkill -0|pidof|pgrep( -x)?|systemctl is-active( --quiet| -q)?)|process) "?haproxy"?$/;
+
+const ADDRESS_LISTS = ["virtual_ipaddress", "virtual_ipaddress_excluded"];
+
+/** The statements of a host's keepalived configuration that the planned one does not keep. Unknown ones count as lost. */
+export function findLostKeepalivedRules(lines: readonly ConfigLine[], planned: SyncGroup): LostRule[] {
+  const existing = parseKeepalived(lines);
+  const generated = parseKeepalived(splitConfigLines("", renderKeepalived("", planned)));
+  const generatedLines = (header: string): string[] =>
+    generated.find(({ text }) => text === header)?.children.map(({ text }) => text) ?? [];
+  const haproxyTrackers = existing
+    .filter(({ words }) => words[0] === "vrrp_script" || words[0] === "vrrp_track_process")
+    .filter(({ children }) => children.some(({ text }) => HAPROXY_TEST.test(text)));
+
+  /** The lost statements in or below one statement of `global_defs`, a sync group or an instance. */
+  function findLost(statement: KeepalivedStatement, keptLines: string[], instance?: VrrpInstance): ConfigLine[] {
+    const { text, words, children } = statement;
+    const unless = (isKept: (words: string[]) => boolean): ConfigLine[] =>
+      children.filter((child) => !isKept(child.words)).map((child) => ({ ...child, text: `${text} ${child.text}` }));
+    switch (words[0]) {
+      case "group":
+        return [];
+      case "track_script":
+      case "track_process":
+        return unless(([name]) => haproxyTrackers.some((tracker) => tracker.words[1] === name));
+      case "track_interface":
+        return unless(([name]) => planned.instances.some((each) => each.interface === name));
+      case "virtual_ipaddress":
+      case "virtual_ipaddress_excluded":
+        return unless(([address, ...options]) =>
+          planned.instances
+            .flatMap(vipsOf)
+            .some(
+              (vip) => vip.address === addressOf(address) && ["", `dev ${vip.interface}`].includes(options.join(" ")),
+            ),
+        );
+      case "unicast_peer":
+        return unless(
+          ([peer]) =>
+            instance?.transport === "unicast" && [instance.sourceIp, ...instance.peers].includes(addressOf(peer)),
+        );
+      case "authentication":
+        return unless(([key, value]) => Boolean(instance?.authentication) && (key === "auth_pass" || value === "PASS"));
+      default:
+        return REPLACED.test(text) || keptLines.includes(text) ? [] : flatten(statement);
+    }
+  }
+
+  return existing.flatMap((block) => {
+    const within = (lost: ConfigLine[], section = block.text): LostRule[] =>
+      lost.map(({ file, line, text }) => ({ file, line, text, section }));
+    const compare = (header: string, instance?: VrrpInstance): LostRule[] =>
+      within(block.children.flatMap((child) => findLost(child, generatedLines(header), instance)));
+    const [keyword] = block.words;
+    if (haproxyTrackers.includes(block)) return [];
+    if (keyword === "global_defs") return compare(keyword);
+    if (keyword === "vrrp_sync_group") return compare(`${keyword} ${planned.name}`);
+    const instance = keyword === "vrrp_instance" ? findInstance(block, planned) : undefined;
+    if (instance) return compare(`vrrp_instance ${instance.name}`, instance);
+    return [...within([block], ""), ...within(block.children.flatMap(flatten))];
+  });
+}
+
+/** The planned instance that gets a VIP of an existing one. */
+function findInstance({ children }: KeepalivedStatement, planned: SyncGroup): VrrpInstance | undefined {
+  const addresses = children
+    .filter(({ words }) => ADDRESS_LISTS.includes(words[0]!))
+    .flatMap((list) => list.children.map(({ words }) => addressOf(words[0])));
+  return planned.instances.find((instance) => vipsOf(instance).some(({ address }) => addresses.includes(address)));
+}
+
+function vipsOf(instance: VrrpInstance): VrrpInstance["furtherAddresses"] {
+  return [instance.virtualAddress, ...instance.furtherAddresses, ...instance.excludedAddresses];
+}
+
+/** In canonical form, without a prefix length. */
+function addressOf(word = ""): string {
+  const ip = parseIp(word.replace(/\/\d+$/, ""));
+  return ip ? formatIp(ip) : word;
+}
+
+function flatten(statement: KeepalivedStatement): ConfigLine[] {
+  return [statement, ...statement.children.flatMap(flatten)];
+}

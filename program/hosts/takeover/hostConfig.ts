@@ -1,0 +1,52 @@
+import { join } from "node:path";
+import { readToRun } from "../../../core/scripts/readNodeFiles";
+import type { Fleet } from "../../../clients/ssh/fleet";
+
+const SCRIPT = join(__dirname, "..", "..", "..", "core", "scripts", "preflight", "load-balancer-config.sh");
+
+export interface ConfigLine {
+  file: string;
+  line: number;
+  text: string;
+}
+
+/** The configuration that a takeover would replace. It is empty on a host that was already taken over. Contains passwords. */
+export interface HostConfig {
+  haproxy: ConfigLine[];
+  keepalived: ConfigLine[];
+  /** Files of the haproxy package that were not edited. */
+  stockFiles: string[];
+}
+
+/** A directive whose effect the generated configuration does not keep. */
+export interface LostRule extends ConfigLine {
+  /** The header of the enclosing section, such as `frontend www`. Empty at the top level. */
+  section: string;
+  /** Why it is lost, where the directive alone does not show that. */
+  reason?: string;
+}
+
+/** Reads the configuration over SSH. An error never contains the script's standard output. */
+export async function readHostConfig(fleet: Fleet, host: string): Promise<HostConfig | { error: string }> {
+  const { code, stdout, stderr } = await fleet.run(host, readToRun(SCRIPT));
+  const config = code === 0 ? parseHostConfig(stdout) : undefined;
+  return config ?? { error: stderr.trim() || `the output is incomplete (exit code ${code})` };
+}
+
+/** Parses the output of core/scripts/preflight/load-balancer-config.sh. Returns undefined if it is truncated. */
+export function parseHostConfig(output: string): HostConfig | undefined {
+  const records = output.split("\n").map((record) => record.split("\t"));
+  const ofKind = (kind: string): string[][] => records.filter(([first]) => first === kind);
+  const linesOf = (daemon: string): ConfigLine[] =>
+    ofKind(daemon).map(([, file, line, ...text]) => ({ file: file!, line: Number(line), text: text.join("\t") }));
+  if (ofKind("end").length === 0) return undefined;
+  return {
+    haproxy: linesOf("haproxy"),
+    keepalived: linesOf("keepalived"),
+    stockFiles: ofKind("stock").map(([, file]) => file!),
+  };
+}
+
+export function splitConfigLines(file: string, text: string): ConfigLine[] {
+  return text.split("\n").map((each, index) => ({ file, line: index + 1, text: each }));
+}

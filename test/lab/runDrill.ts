@@ -1,0 +1,37 @@
+import assert from "node:assert/strict";
+import type { TestContext } from "node:test";
+import type { Result } from "../../clients/exec";
+import { STORES } from "../../core/tiers/store/stores";
+import { writerFaults } from "../../operations/faults/writer";
+import type { Stack } from "../../clients/pulumi/stack";
+import { temporaryFolder } from "../support/folder";
+import { watchedVerb } from "./support";
+
+/** `npm run drill` with few requests from outside. @param echo told everything as it is printed */
+export async function drill(
+  stack: Stack,
+  words: string[],
+  echo: (text: string) => void = () => undefined,
+): Promise<Result> {
+  const folder = temporaryFolder();
+  try {
+    return await watchedVerb("drill", stack, [...words, "--rate", "2", "--yes", "--out", folder.path], echo);
+  } finally {
+    folder.remove();
+  }
+}
+
+/** Each fault of a tier's writer is felt, and another one takes over while it lasts. How soon is told, and not judged. */
+export async function drillWriter(t: TestContext, stack: Stack, tier: string): Promise<void> {
+  for (const { name } of writerFaults) {
+    const { stdout, stderr } = await drill(stack, ["--fault", name, "--of", tier]);
+    const [, time, unit, lost] =
+      /^Gap writes +([\d.]+) (m?s) .*\nLost writes +(\d+ of [1-9]\d*)/m.exec(stdout) ?? assert.fail(stdout + stderr);
+    const gap = Number(time) / (unit === "ms" ? 1000 : 1);
+    t.diagnostic(`${tier}, ${name}: gap ${gap} s, ${lost!} lost`);
+    // Where any server takes writes, one whose connections are closed is hardly missed.
+    if (name !== "writer-killed" || STORES[tier]?.passes !== "all") assert.ok(gap > 0.8, stdout);
+    assert.ok(gap < Number(/^For (\d+) s/m.exec(stdout)![1]), stdout);
+    assert.doesNotMatch(stdout, /^FAILED(?!.* within \d)/m);
+  }
+}

@@ -1,0 +1,195 @@
+import assert from "node:assert/strict";
+import { after, before, test } from "node:test";
+import { backupAt, chainsOf, stretches } from "../../../operations/backup/pointInTime";
+import { about, must, the } from "../../../operations/backup/nodes";
+import { until } from "../../../clients/poll";
+import { lostWrites } from "../../monitors/writes";
+import { faultsOf } from "../harness/database-faults";
+import { assertDone } from "../harness/databases";
+import { Site } from "../harness/site";
+import { REPOSITORY } from "./backupHost";
+import { daysAgo, World } from "./backupSite";
+import { moment } from "../../support/nextSecond";
+
+const CHAIN = "/var/lib/ha-cluster/backup/chain";
+
+/** Takes the part of the log away with which a chain goes on. */
+const LOSES: Record<string, string> = {
+  galera: "mariadb -e 'FLUSH LOCAL BINARY LOGS' && rm $(ls /var/lib/mysql/ha-cluster-log.0* | tail -n 2 | head -n 1)",
+  // The first there is has the number 1.
+  postgresql: `sed -i 's/ [0-9]*$/ 0/' ${CHAIN}`,
+};
+
+/** A cluster that runs begins to keep its log, and is brought back to moments of it. One story. */
+export function moments(engine: string): void {
+  let site: Site;
+  let world: World;
+  let good: { second: number; everything: string };
+  before(async () => {
+    site = Site.open();
+    world = new World(site, engine);
+    world.has(["blog"], { author: { writes: ["blog"] } });
+    await world.build();
+  });
+  after(() => site.close());
+
+  const chains = async () => chainsOf(await world.nodes());
+  const taker = async () => the("taker", await world.nodes());
+  const at = async (second: number, database = "app", say: (text: string) => void = () => undefined) =>
+    backupAt(about(database, await world.nodes()), second, undefined, say);
+  const post = async (id: number) =>
+    assert.equal(await world.askAs("author", "blog", `INSERT INTO posts VALUES (${id})`), "");
+  async function postsAt(second: number): Promise<string> {
+    const id = await at(second, "blog");
+    await must(the("writer", about("blog", await world.nodes())), `beside ${id}`);
+    return (await world.askAs("author", `blog_${id}`, "SELECT id FROM posts ORDER BY 1")).replaceAll("\n", " ");
+  }
+  const { common, lostBy } = faultsOf(() => world.cluster, "");
+
+  test("it begins while clients write, and so does the first base", async (t) => {
+    await world.wants({ logDays: 2 });
+    const lost = await lostWrites(t, engine, world.cluster.client, async () => {
+      assertDone(await world.push());
+      await world.serves();
+      assert.equal(await world.tick(), "");
+    });
+    assert.equal(lost, 0);
+    assert.equal((await chains()).length, 1);
+    assert.match(await must(await taker(), "look"), /^log \d{10}$/m);
+  });
+
+  test("the second before a mistake comes back row by row, though no timer has sent it yet", async (t) => {
+    const { schema, everything } = world.dialect;
+    assert.equal(await world.ask(schema), "");
+    assert.equal(await world.tick(), "");
+    assert.equal(await world.ask("UPDATE orders SET words = 'the last' WHERE id = 7"), "");
+    if (engine === "galera") {
+      assert.match(await world.ask("SET timestamp = 2000000000"), /denied/);
+      // It names no database, and the log was last in the other.
+      assert.equal(await world.askAs("author", "blog", "ALTER DATABASE COLLATE utf8mb4_danish_ci"), "");
+    }
+    good = { everything: await world.ask(everything), second: await moment() };
+    assert.equal(await world.ask("DELETE FROM orders WHERE id > 5; DROP VIEW dear"), "");
+    await world.restore(await at(good.second, "app", (text) => t.diagnostic(text)));
+    assert.equal(await world.ask(everything), good.everything);
+    assert.equal(await world.machine(await taker()).output("ls /var/lib | grep scratch || :"), "");
+  });
+
+  test("a moment after that restore, in the midst of a transaction, has none of the transaction", async () => {
+    assert.equal(await world.askAs("author", "blog", "CREATE TABLE posts (id INT PRIMARY KEY)"), "");
+    await post(1);
+    await world.cluster.client("echo 'touch /run/is-open; while [ -e /run/is-open ]; do sleep 0.1; done' >/run/waits");
+    const open = world.askAs(
+      "author",
+      "blog",
+      "BEGIN; INSERT INTO posts VALUES (2);\n\\! sh /run/waits\nINSERT INTO posts VALUES (3); COMMIT;",
+    );
+    await until(
+      "the transaction",
+      () => world.cluster.client("ls /run"),
+      (said) => said.includes("is-open"),
+    );
+    const second = await moment();
+    await world.cluster.client("rm /run/is-open");
+    assert.equal(await open, "");
+    assert.equal(await postsAt(second), "1");
+  });
+
+  test("a moment that no log has is refused, with those that there are; so is a log with a flipped byte", async () => {
+    const { from } = (await chains())[0]!;
+    await assert.rejects(at(from - 1), /No log covers .*\nany time from/);
+    const second = await moment();
+    await world.keeper.output("touch /run/before");
+    await must(await taker(), "send");
+    const flip = (packs: string) =>
+      world.keeper.output(
+        `perl -e 'for (@ARGV) { open F, "+<", $_; seek F, 30, 0; read F, $b, 1; seek F, 30, 0; print F $b ^ "\\1" }' ${packs}`,
+      );
+    const packs = await world.keeper.output(`find ${REPOSITORY}/data -type f -newer /run/before | xargs`);
+    await flip(packs);
+    await assert.rejects(at(second), /logs.tar of \w+ can't be read/).finally(() => flip(packs));
+  });
+
+  test("the base of the next day follows without a gap; logs run out, and backups stay", async () => {
+    const { data } = (await chains())[0]!;
+    const forge = async (days: number) =>
+      /snapshot (\w+) saved/.exec(
+        (
+          await world.restic(
+            `backup --stdin --tag ha-cluster-logs,why=logs,data=${data} --time '${daysAgo(days)}'`,
+            "x",
+          )
+        ).text,
+      )![1]!;
+    const ids = [await forge(3.1), await forge(2.9), await world.forge("x", data, daysAgo(4))];
+    const node = await taker();
+    await world.machine(node).output(`awk '{ $3 -= 86400; print }' ${CHAIN} >/run/chain && cp /run/chain ${CHAIN}`);
+    await must(node, "now");
+    const all = await chains();
+    assert.deepEqual([all.length, stretches(all).length], [2, 1]);
+    const { stdout } = await world.restic("snapshots");
+    assert.deepEqual(
+      ids.map((id) => stdout.includes(id)),
+      [false, true, true],
+    );
+  });
+
+  test("where a part of the log is gone before it was sent, the chain ends and another begins", async () => {
+    await post(4);
+    const missed = await moment();
+    await world.machine(await taker()).output(LOSES[engine]!);
+    assert.equal(await world.tick(), "");
+    assert.equal(stretches(await chains()).length, 2);
+    await assert.rejects(at(missed), /No log covers/);
+  });
+
+  test("so it does where the repository has lost a part", async () => {
+    for (let parts = 1; parts < 3; parts++) assert.equal(await world.tick(), "");
+    const { base, parts } = (await chains()).at(-1)!;
+    assertDone(await world.restic(`forget ${parts[1]!.id}`));
+    assert.equal(await world.tick(), "");
+    assert.notEqual((await chains()).at(-1)!.base, base);
+  });
+
+  test("a base that has failed twice waits, although the chain before it goes on", async () => {
+    const machine = world.machine(await taker());
+    await machine.output(`cd $(dirname ${CHAIN})
+awk '{ $3 -= 86400; print }' chain >/run/chain && cp /run/chain chain && printf '\\n\\n' >bases`);
+    assert.match(await world.tick(), /two bases in a row came to nothing/);
+    await machine.output(`rm $(dirname ${CHAIN})/bases`);
+  });
+
+  test("a restore of a database that the stack file does not have shuts nobody out", async () => {
+    const { id } = (await world.snapshots())[0]!;
+    await assert.rejects(world.restore(id, { database: "shop" }), /has no database shop.*\nNothing was changed/);
+  });
+
+  for (const [index, name] of ["the writer loses its power", "all lose their power"].entries())
+    test(`${name}: no write is lost, and the log goes on`, async (t) => {
+      assert.equal(await lostBy(t, common[name]!), 0);
+      await world.stopTimers();
+      assert.equal(await world.tick(), "");
+      await post(5 + index);
+      assert.equal(await postsAt(await moment()), ["1 2 3 4 5", "1 2 3 4 5 6"][index]);
+    });
+
+  test("all machines are lost: a cluster that is built anew gets that second, row by row", async () => {
+    world.cluster.password = "ThePasswordOfAnotherRootSecret";
+    await world.cluster.foundAnew();
+    await world.stopTimers();
+    await world.serves();
+    await assert.rejects(at(good.second), /add --from/);
+    const { data } = (await world.snapshots()).find(({ why }) => why === "moment")!;
+    await world.restore(await backupAt(await world.nodes(), good.second, data, () => undefined));
+    assert.equal(await world.ask(world.dialect.everything), good.everything);
+  });
+
+  if (engine === "galera")
+    test("without `logDays` no binary log is left", async () => {
+      const logs = () => world.cluster.servers[0]!.output("ls /var/lib/mysql | grep ha-cluster-log || :");
+      assert.notEqual(await logs(), "");
+      await world.wants();
+      assertDone(await world.push([0]));
+      assert.equal(await logs(), "");
+    });
+}

@@ -1,0 +1,109 @@
+import assert from "node:assert/strict";
+import { type ChildProcess, spawn } from "node:child_process";
+import { once } from "node:events";
+import { join } from "node:path";
+import { after, before, describe, test } from "node:test";
+import { until } from "../../../clients/poll";
+import { App } from "../harness/app";
+import { type Talk, talk } from "../harness/handovers";
+import { Client, assertDone, certificate, secretsWith, untilMaster, vips } from "../harness/load-balancers";
+import type { Machine } from "../harness/machine";
+import { EXTERNAL, RENDERED_APP, RENDERED_VIPS, rendered } from "../harness/rendered";
+import { must, run } from "../harness/shell";
+import { Site } from "../harness/site";
+
+const HOSTS = ["203.0.113.48", "[2001:db8:40:67bb::1]"];
+const OWN = ["203.0.113.43", "2001:db8:40:b::1"];
+const OPERATOR = ["203.0.113.58", "2001:db8:40::90"];
+const BEHIND = "198.51.100.240";
+/** Also the load balancers' gateway, by whose silence one finds itself cut off. */
+const STRANGER = "203.0.113.62";
+
+/** The first words of an sshd; nothing where none come. */
+async function greeting(namespace: string, address: string, from = ""): Promise<string> {
+  const script = `import socket; print(socket.create_connection(("${address}", 22), 5, ${from && `("${from}", 0)`}).recv(7).decode())`;
+  return (await run(["ip", "netns", "exec", namespace, "python3", "-c", script])).stdout.trim();
+}
+
+describe("an active load balancer whose table of connections is full", () => {
+  let site: Site;
+  let lb1: Machine, lb2: Machine;
+  let client: Client;
+  let app: App;
+  let filler: ChildProcess | undefined;
+  let held: Talk[] = [];
+
+  before(async () => {
+    site = Site.open();
+    client = Client.on(site);
+    must("ip", "-n", `${site.name}-client`, "address", "add", `${STRANGER}/27`, "dev", "eth0");
+    must("ip", "-n", `${site.name}-client`, "address", "add", `${EXTERNAL.ipv6.gateway}/48`, "dev", "eth0", "nodad");
+    app = await App.on(site, RENDERED_APP);
+    const boot = (name: string) => site.boot(name, ["external", "internal"]);
+    [lb1, lb2] = await Promise.all([boot("lb1"), boot("lb2")]);
+    const behind = await site.boot("app1", ["internal"]);
+    await behind.output(`ip address add ${BEHIND}/26 dev eth0`);
+    for (const each of [lb1, behind])
+      await each.output("ssh-keygen -qA && systemctl reset-failed ssh && systemctl start ssh");
+    const secrets = secretsWith(await certificate(lb1, "www"));
+    const files = rendered({ ssh: { allowedFrom: [`${OPERATOR[0]!}/32`, `${OPERATOR[1]!}/128`] } });
+    for (const [index, machine] of [lb1, lb2].entries()) {
+      assertDone(await machine.push("load-balancer", "secrets", secrets));
+      assertDone(await machine.push("load-balancer", "files", files[index]!));
+      await untilMaster(lb1, RENDERED_VIPS);
+    }
+    held = HOSTS.map((host) => talk(host, (...command) => client.inside(...command)));
+    await untilReceived(1);
+    const fill = ["netns", "exec", lb1.namespace, "python3", join(__dirname, "..", "harness", "fill-table.py")];
+    filler = spawn("ip", fill, { stdio: ["pipe", "pipe", "inherit"] });
+    await once(filler.stdout!, "data", { signal: AbortSignal.timeout(120_000) });
+  });
+  after(() => {
+    for (const { end } of held) end();
+    filler?.stdin!.end();
+    app.stop();
+    site.close();
+  });
+
+  /** Bytes that lb1 has got by each of the connections that are held. */
+  async function received(): Promise<number[]> {
+    const shown = await lb1.output("ss -Htni state established sport = :80");
+    return [...shown.matchAll(/bytes_received:(\d+)/g)].map(([, bytes]) => Number(bytes));
+  }
+
+  const untilReceived = (bytes: number) =>
+    until("both connections to carry more", received, (each) => each.length === 2 && Math.min(...each) >= bytes, {
+      seconds: 30,
+    });
+
+  test("takes no new client", async () => {
+    await until(
+      "clients to get no answer",
+      () => Promise.all(HOSTS.map((host) => client.get(`http://${host}/`))),
+      (bodies) => bodies.join("") === "",
+      { seconds: 30 },
+    );
+  });
+
+  test("lets operators in and on to the servers behind it, and nobody else", async () => {
+    const outside = `${site.name}-client`;
+    for (const [index, address] of OWN.entries())
+      assert.equal(await greeting(outside, address, OPERATOR[index]), "SSH-2.0", address);
+    assert.equal(await greeting(lb1.namespace, BEHIND), "SSH-2.0");
+    assert.equal(await greeting(outside, OWN[0]!, STRANGER), "");
+  });
+
+  test("keeps the VIPs", async () => {
+    for (let round = 0; round < 4; round++) assertDone(await lb1.run("/opt/ha-cluster/check-network.sh"));
+    assert.deepEqual([await vips(lb1, RENDERED_VIPS), await vips(lb2, RENDERED_VIPS)], [RENDERED_VIPS, []]);
+  });
+
+  test("hands over when it is told to: new clients are served, and those that it has go on", async () => {
+    await lb1.output("touch /run/ha-cluster/maintenance");
+    await untilMaster(lb2, RENDERED_VIPS);
+    for (const host of HOSTS) assert.match(await client.get(`http://${host}/`, 10), /served/);
+    await untilReceived(Math.max(...(await received())) + 1_000_000);
+    for (const { end } of held) end();
+    for (const { outcome } of held) assert.match(await outcome, /^\d+$/);
+  });
+});

@@ -1,3 +1,0 @@
-import { moments } from "../backups/moments";
-
-moments("galera");

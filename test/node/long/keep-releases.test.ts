@@ -1,0 +1,63 @@
+import assert from "node:assert/strict";
+import { after, before, test } from "node:test";
+import { until } from "../../../clients/poll";
+import { bootApp, GROUP, letServeSample, pushApp } from "../harness/apps";
+import { assertDone } from "../harness/databases";
+import type { Machine } from "../harness/machine";
+import { ask, says } from "../harness/releases";
+import { Site } from "../harness/site";
+
+const [NODE] = GROUP;
+
+let site: Site;
+let app: Machine;
+
+async function bring(name: string, text = says(name)): Promise<void> {
+  const script = `cd && cat >wsgi.py && tar -czf release wsgi.py &&
+/opt/ha-cluster/bring-release.sh ${name} tar $(sha256sum <release | cut -c1-64) 8 release`;
+  assertDone(await app.run(script, text));
+}
+
+before(async () => {
+  site = Site.open();
+  app = await bootApp(site, "app1", NODE);
+  await letServeSample(app);
+  assertDone(await pushApp(app, NODE));
+});
+after(() => site.close());
+
+test("as many releases stay as `keepReleases` says, and the one that runs; nothing restarts for it", async () => {
+  const kept = async (told: { keepReleases?: number }): Promise<string> => {
+    assertDone(await pushApp(app, { ...NODE, ...told, release: "releases/a" }));
+    return app.output("cd /srv/app/releases && echo *");
+  };
+  const main = (): Promise<string> => app.output("systemctl show -p MainPID --value app");
+  for (const name of "abcdefghi") await bring(name);
+  assert.equal(await kept({ keepReleases: 7 }), "a c d e f g h i sample");
+  const before = await main();
+  assert.equal(await kept({}), "a e f g h i sample");
+  assert.equal(await kept({ keepReleases: 2 }), "a h i sample");
+  assert.deepEqual([await ask(app, NODE), await main()], ["a", before]);
+});
+
+test("of an application that prints three times what the journal may hold, the oldest lines go", async () => {
+  // The lab's machines give it 32 MiB.
+  const loud = `import os
+def application(environ, start):
+    if environ["PATH_INFO"] != "/healthz":
+        for _ in range(1000):
+            print(os.urandom(10000).hex())
+        print("said", environ["PATH_INFO"], flush=True)
+    start("200 OK", [])
+    return [b"loud"]
+`;
+  await bring("loud", loud);
+  assertDone(await pushApp(app, { ...NODE, release: "releases/loud" }));
+  const said = (): Promise<string> => app.output("journalctl -u app -o cat | grep ^said || :");
+  for (const round of "0123456789") {
+    assert.equal(await ask(app, NODE, `/${round}`), "loud");
+    await until("the journal has it", said, (lines) => lines.endsWith(`said /${round}`));
+  }
+  assert.doesNotMatch(await said(), /said \/0/);
+  assert.ok(parseInt(await app.output("du -sm /var/log")) < 64);
+});

@@ -1,0 +1,3 @@
+import { moments } from "../backups/pointInTime";
+
+moments("postgresql");

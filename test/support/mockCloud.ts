@@ -1,0 +1,167 @@
+import assert from "node:assert/strict";
+import * as pulumi from "@pulumi/pulumi";
+import { computeChange, matchServers } from "../../core/diff/change";
+import { type Resource, vipPort } from "../../core/diff/deployed";
+import type { Problem } from "../../core/config/problems";
+import { plan } from "../../core/plan/plan";
+import type { CloudSession } from "../../clients/openstack/session";
+import { dualStack, specOf } from "./specs";
+import { stateOf } from "./state";
+import { deployed } from "../../core/diff/parseState";
+
+/*
+ * A cloud that answers what is asked of it before anything is made, and what is said of its answers. The lab shows that a real one answers so
+ * (test/lab/6-refusals.test.ts).
+ */
+
+interface Image {
+  id: string;
+  properties?: Record<string, string>;
+}
+
+export const BOOKWORM = { os_distro: "debian", os_version: "12" };
+export const TRIXIE = { os_distro: "debian", os_version: "13" };
+const FLAVORS: Record<string, number> = { "m1.small": 10, "m1.tiny": 1, "m1.medium": 20 };
+
+export const SUBNETS = ["203.0.113.0/24", "2001:db8:45::/48"];
+
+export const cloud = {
+  images: {} as Record<string, Image>,
+  zones: ["dc1", "dc2", "dc3", "dc4"] as string[] | undefined,
+  subnets: SUBNETS,
+  /** By subnet. */
+  pools: {} as Record<string, { start: string; end: string }[]>,
+  /** What the provider says to every question, as long as it says so. */
+  shut: undefined as string | undefined,
+  servers: {} as Record<string, { availabilityZone: string; flavorName: string }>,
+  /** By address, the port that has it. */
+  ports: {} as Record<string, { id: string; name: string; deviceId: string }>,
+  /** What the project's quotas leave, by Nova's and Neutron's own words; without end unless given. */
+  left: {} as Record<string, number>,
+};
+
+/** Each with 5 used. */
+export const session = {
+  projectId: "p",
+  read: (service: string, path: string): Promise<object> => {
+    const used = 5;
+    const limit = (what: string): number => (cloud.left[what] === undefined ? -1 : cloud.left[what] + used);
+    if (path === "limits") {
+      const nova = [
+        ["maxTotalInstances", "totalInstancesUsed"],
+        ["maxTotalCores", "totalCoresUsed"],
+        ["maxTotalRAMSize", "totalRAMUsed"],
+        ["maxServerGroups", "totalServerGroupsUsed"],
+      ] as const;
+      const absolute = Object.fromEntries(nova.flatMap(([most, now]) => [[most, limit(most)] as const, [now, used]]));
+      const maxServerGroupMembers = cloud.left["maxServerGroupMembers"] ?? 10;
+      return Promise.resolve({ limits: { absolute: { ...absolute, maxServerGroupMembers } } });
+    }
+    assert.deepEqual([service, path], ["network", "v2.0/quotas/p/details.json"]);
+    const neutron = ["port", "network", "subnet", "security_group", "security_group_rule"];
+    const quota = neutron.map((what) => [what, { limit: limit(what), used: used - 1, reserved: 1 }]);
+    return Promise.resolve({ quota: Object.fromEntries(quota) as object });
+  },
+} as unknown as CloudSession;
+
+/** An error as the engine hands it on, in as many words as the provider takes. */
+export function asProvider(why: string): Error {
+  const details = `invocation of openstack:x/y:z returned an error: invoking openstack:x/y:z: 1 error occurred:\n\t* ${why}\n\n`;
+  return Object.assign(new Error(details), { details });
+}
+
+export function answerInvoke(token: string, inputs: Record<string, unknown>): object {
+  const name = String(inputs["name"]);
+  if (cloud.shut !== undefined) throw asProvider(cloud.shut);
+  const known = <T>(found: T | undefined): T => {
+    if (found === undefined) throw asProvider(`no ${name}`);
+    return found;
+  };
+  switch (token.split(":").at(-1)) {
+    case "getImage":
+      return known(cloud.images[name]);
+    case "getImageIds": {
+      const wanted = Object.entries((inputs["properties"] ?? {}) as Record<string, string>);
+      const alike = Object.values(cloud.images).filter(({ properties = {} }) =>
+        wanted.every(([key, value]) => properties[key] === value),
+      );
+      return { ids: alike.map(({ id }) => id) };
+    }
+    case "getAvailabilityZones":
+      return { names: known(cloud.zones) };
+    case "getInstanceV2":
+      return known(cloud.servers[String(inputs["id"])]);
+    case "getFlavor":
+      return { disk: known(FLAVORS[name]), vcpus: 2, ram: 1000 };
+    case "getSubnet":
+      assert.equal(inputs["networkId"], "id-of-external");
+      return {
+        id: known(cloud.subnets.find((each) => each === inputs["cidr"])),
+        allocationPools: cloud.pools[String(inputs["cidr"])] ?? [],
+      };
+    case "getPortIds": {
+      assert.equal(inputs["networkId"], "id-of-external");
+      const port = cloud.ports[String(inputs["fixedIp"])];
+      return { ids: port === undefined ? [] : [port.id] };
+    }
+    case "getPort":
+      return Object.values(cloud.ports).find(({ id }) => id === inputs["portId"])!;
+    case "getNetwork":
+      if (name === "nowhere") throw asProvider("Your query returned no results.");
+      return { id: `id-of-${name}` };
+    default:
+      throw new Error(`nobody asks for ${token}`);
+  }
+}
+
+/** Has the engine answer by {@link cloud}. */
+export const mocked = (): Promise<void> =>
+  pulumi.runtime.setMocks({
+    newResource: () => {
+      throw new Error("nothing is made");
+    },
+    call: ({ token, inputs }) => answerInvoke(token, inputs as Record<string, unknown>),
+  });
+
+/** All that is said against a change of the cluster that a stack file made. */
+export async function said(
+  changes: Parameters<typeof dualStack>[0],
+  state: Resource[] = standing(),
+  open = (): Promise<CloudSession> => Promise.resolve(session),
+  mayRepair: string[] = [],
+): Promise<Problem[]> {
+  const { queryImagesAndZones, checkCloudResources } = await import("../../program/checks/cloudResources");
+  const spec = specOf(dualStack(changes));
+  const planned = plan(spec);
+  const now = deployed(state);
+  const intent = { mayDelete: [], mayReplace: spec.mayReplace, mayRepair };
+  const { cloud: answers, problems } = await queryImagesAndZones(planned, matchServers(planned, now), intent);
+  return [
+    ...problems,
+    ...(await checkCloudResources(planned, now, computeChange(planned, now, intent, answers), open)),
+  ];
+}
+
+export function standing(): Resource[] {
+  return stateOf(plan(specOf(dualStack())));
+}
+
+/** Each image has what these properties say. */
+export function images(debian12: Image["properties"], next: Image["properties"]): void {
+  cloud.images = {
+    "debian-12": { id: "id-of-debian-12", ...(debian12 && { properties: debian12 }) },
+    next: { id: "id-of-next", ...(next && { properties: next }) },
+  };
+}
+
+export const paths = (problems: Problem[]): string[] => problems.map(({ path }) => path);
+
+/** The port that holds a VIP. */
+export function reservation(address: string): Resource {
+  const type = "openstack:networking/port:Port";
+  return {
+    urn: `urn:pulumi:dev::ha-cluster::x$${type}::${vipPort(address)}`,
+    type,
+    outputs: { networkId: "id-of-external" },
+  };
+}

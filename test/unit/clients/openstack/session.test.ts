@@ -1,0 +1,29 @@
+import assert from "node:assert/strict";
+import { once } from "node:events";
+import { createServer } from "node:http";
+import type { AddressInfo } from "node:net";
+import { test } from "node:test";
+import { CloudSession, httpStatusOf } from "../../../../clients/openstack/session";
+
+test("a token that has expired is exchanged for another, once; other refusals are said as they are", async (t) => {
+  let [issued, good, refusal] = [0, 1, 401];
+  const server = createServer(({ url: path, headers }, response) => {
+    const catalog = [{ type: "compute", endpoints: [{ interface: "public", url }] }];
+    if (path === "/v3/auth/tokens")
+      response.writeHead(201, { "X-Subject-Token": ++issued }).end(JSON.stringify({ token: { catalog } }));
+    else response.writeHead(Number(headers["x-auth-token"]) >= good ? 200 : refusal).end('{"message": "its words"}');
+  }).listen(0, "127.0.0.1");
+  t.after(() => server.close());
+  await once(server, "listening");
+  const url: string = `http://127.0.0.1:${(server.address() as AddressInfo).port}`;
+  const session = await CloudSession.open({ auth: { auth_url: url }, interface: "public" });
+  const ask = () => session.read("compute", "servers");
+  good = 2;
+  await ask().then(ask);
+  assert.equal(issued, 2);
+  good = Infinity;
+  await assert.rejects(ask(), /answers 401: its words/);
+  refusal = 403;
+  assert.equal(await ask().catch(httpStatusOf), 403);
+  assert.equal(issued, 3);
+});

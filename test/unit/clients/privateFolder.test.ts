@@ -1,0 +1,68 @@
+import assert from "node:assert/strict";
+import { spawn, spawnSync } from "node:child_process";
+import { once } from "node:events";
+import { mkdirSync, readdirSync, statSync, utimesSync } from "node:fs";
+import { join } from "node:path";
+import { after, test } from "node:test";
+import { until } from "../../../clients/poll";
+import { temporaryFolder } from "../../support/folder";
+
+/* The private key that logs in to every server stands in a file for ssh, as long as a verb runs. */
+
+const ROOT = join(__dirname, "..", "..", "..");
+const PROGRAM = `
+  const { heed } = require("./clients/interruption");
+  const { Fleet } = require("./clients/ssh/fleet");
+  heed();
+  Fleet.of({ sshPrivateKey: "key", sshKnownHosts: [], ssh: {}, servers: {} });
+  setInterval(() => {}, 1000);`;
+
+const folder = temporaryFolder();
+after(() => folder.remove());
+
+for (const signal of ["SIGINT", "SIGTERM", "SIGHUP"] as const) {
+  test(`a verb that ${signal} ends at once leaves no key behind`, async () => {
+    const env = { ...process.env, TMPDIR: folder.path };
+    const child = spawn(process.execPath, ["--import", "tsx", "--eval", PROGRAM], { cwd: ROOT, env, stdio: "ignore" });
+    const ended = once(child, "exit");
+    const keys = (): string[] => readdirSync(folder.path).filter((name) => name.startsWith("ha-cluster-fleet-"));
+    const [name] = await until(
+      "the key to be written",
+      () => Promise.resolve(keys()),
+      ({ length }) => length > 0,
+    );
+    assert.equal(statSync(join(folder.path, name!)).mode & 0o777, 0o700);
+    // The second one counts, and npm may double the first.
+    await until(
+      "its end",
+      () => Promise.resolve(child.kill(signal) && child.exitCode === null),
+      (runs) => !runs,
+    );
+    await ended;
+    assert.deepEqual(keys(), []);
+  });
+}
+
+test("what a killed one left goes an hour later, and nobody else's", () => {
+  const ended = spawnSync(process.execPath, ["--eval", ""]).pid;
+  const made = (name: string, hours: number): string => {
+    const path = join(folder.path, name);
+    mkdirSync(path);
+    const at = Date.now() / 1000 - hours * 3600;
+    utimesSync(path, at, at);
+    return name;
+  };
+  const go = [made(`ha-cluster-x-${ended}-abc123`, 2), made(`ha-cluster-x-${process.pid}-abc123`, 25)];
+  const stay = [
+    made(`ha-cluster-x-${ended}-def456`, 0.5),
+    made(`ha-cluster-x-${process.pid}-def456`, 2),
+    made("ha-cluster-x-Ghi789", 2),
+    made(`ha-cluster-y-${ended}-abc123`, 2),
+  ];
+  const env = { ...process.env, TMPDIR: folder.path };
+  const program = `require("./clients/privateFolder").ownFolder("x")`;
+  const { status } = spawnSync(process.execPath, ["--import", "tsx", "--eval", program], { cwd: ROOT, env });
+  assert.equal(status, 0);
+  const left = readdirSync(folder.path);
+  assert.deepEqual([go.filter((name) => left.includes(name)), stay.filter((name) => !left.includes(name))], [[], []]);
+});

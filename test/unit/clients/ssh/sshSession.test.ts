@@ -1,0 +1,100 @@
+import assert from "node:assert/strict";
+import { once } from "node:events";
+import { readdirSync, readFileSync, statSync } from "node:fs";
+import { type AddressInfo, connect } from "node:net";
+import { join } from "node:path";
+import { after, before, test } from "node:test";
+import { type ParsedKey, Server, utils } from "ssh2";
+import { runSshSession } from "../../../../clients/ssh/sshSession";
+import type { Reach } from "../../../../clients/pulumi/sshAccess";
+import { temporaryFolder } from "../../../support/folder";
+
+// OpenSSH's client and agent against one SSH server on loopback, which is both the jump host and the target.
+const newKey = () => utils.generateKeyPairSync("ecdsa", { bits: 256 });
+const [hostKey, clientKey] = [newKey(), newKey()];
+const folder = temporaryFolder();
+/** What the server saw, with the content of the client's temporary files at that time. */
+let sessions: { user: string; command: string; files: string }[] = [];
+let port: number;
+
+const server = new Server({ hostKeys: [hostKey.private] }, (client) => {
+  let user = "";
+  client.on("error", () => undefined);
+  client.on("authentication", (context) => {
+    user = context.username;
+    const expected = (utils.parseKey(clientKey.public) as ParsedKey).getPublicSSH();
+    if (context.method === "publickey" && context.key.data.equals(expected) && user !== "broken") context.accept();
+    else context.reject(["publickey"]);
+  });
+  client.on("tcpip", (accept) => {
+    const channel = accept();
+    channel.pipe(connect(port, "127.0.0.1").on("error", () => undefined)).pipe(channel);
+  });
+  client.on("session", (acceptSession) =>
+    acceptSession().on("exec", (accept, _, { command }) => {
+      sessions.push({ user, command, files: readTemporaryFiles() });
+      const channel = accept();
+      channel.exit(command === "true" ? 0 : 7);
+      channel.end();
+    }),
+  );
+});
+
+function readTemporaryFiles(): string {
+  return readdirSync(folder.path, { recursive: true, encoding: "utf8" })
+    .map((name) => join(folder.path, name))
+    .flatMap((path) => (statSync(path).isFile() ? readFileSync(path, "utf8") : []))
+    .join("\n");
+}
+
+function reach(pinnedKey = hostKey.public): Reach {
+  return {
+    ssh: {
+      "lb-1": `ssh broken@127.0.0.1:${port}`,
+      "lb-2": `ssh jump@127.0.0.1:${port}`,
+      direct: `ssh -p ${port} debian@127.0.0.1`,
+      internal: `ssh -J broken@127.0.0.1:${port} -p ${port} debian@127.0.0.1`,
+    },
+    sshPrivateKey: clientKey.private,
+    sshKnownHosts: [`[127.0.0.1]:${port} ${pinnedKey}`],
+  };
+}
+
+function ssh(name: string, pinnedKey?: string): Promise<number> {
+  sessions = [];
+  return runSshSession(reach(pinnedKey), { server: name, command: ["ls", "-l"], jumpHosts: ["lb-1", "lb-2"] });
+}
+
+before(async () => {
+  process.env.TMPDIR = folder.path;
+  await once(server.listen(0, "127.0.0.1"), "listening");
+  ({ port } = server.address() as AddressInfo);
+});
+after(() => {
+  server.close();
+  folder.remove();
+});
+
+test("runs the command and returns its exit code, without writing the private key to disk", async () => {
+  assert.equal(await ssh("direct"), 7);
+  assert.deepEqual(
+    sessions.map(({ user, command }) => [user, command]),
+    [["debian", "ls -l"]],
+  );
+  assert.match(sessions[0]!.files, /StrictHostKeyChecking yes/);
+  assert.doesNotMatch(sessions[0]!.files, /PRIVATE KEY/);
+  assert.deepEqual(readdirSync(folder.path), []);
+});
+
+test("uses another jump host if the usual one fails, and runs the command once", async () => {
+  assert.equal(await ssh("internal"), 7);
+  assert.deepEqual(
+    sessions.map(({ command }) => command),
+    ["true", "ls -l"],
+  );
+});
+
+test("refuses a server whose host key is not the pinned one", async () => {
+  assert.equal(await ssh("direct", newKey().public), 255);
+  assert.deepEqual(sessions, []);
+});

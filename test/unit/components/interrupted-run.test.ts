@@ -1,0 +1,132 @@
+import assert from "node:assert/strict";
+import { basename } from "node:path";
+import { before, describe, test } from "node:test";
+import * as pulumi from "@pulumi/pulumi";
+import { computeChange } from "../../../core/diff/change";
+import { COMMAND, nameOf } from "../../../core/diff/commands";
+import type { Resource } from "../../../core/diff/deployed";
+import { createRolloutRecord, type RolloutRecord } from "../../../core/diff/rollout";
+import { readNodeFiles } from "../../../core/scripts/readNodeFiles";
+import { plan, type Plan } from "../../../core/plan/plan";
+import { SCRIPTS } from "../../../core/base/file";
+import { shown } from "../../../core/render/scripts";
+import { ALL_SECRETS } from "../../support/changes";
+import { dualStack, existing, specOf } from "../../support/specs";
+import { stateOf } from "../../support/state";
+import { deployed } from "../../../core/diff/parseState";
+
+const seen: Resource[] = [];
+
+before(async () => {
+  await pulumi.runtime.setMocks({
+    newResource: ({ type, name, inputs }) => {
+      const given = inputs as Record<string, unknown>;
+      seen.push({ urn: `urn:pulumi:dev::ha-cluster::x$${type}::${name}`, type, inputs: given });
+      // As in stateOf: machines stay the same.
+      return { id: `id-of-${name}`, state: { ...given, name } };
+    },
+    call: ({ token, inputs }) => ({ ...(inputs as object), id: token }),
+  });
+});
+
+const COPY = "command:remote:CopyToRemote";
+
+/** What one run brings to machines, in its order, on what the state has. */
+async function run(planned: Plan, state: Resource[]): Promise<Resource[]> {
+  const standing = deployed(state);
+  const nodeFiles = readNodeFiles();
+  const change = computeChange(planned, standing);
+  const { Cluster } = await import("../../../components/cluster");
+  seen.length = 0;
+  await pulumi.runtime.runInPulumiStack(() => {
+    new Cluster("cluster", {
+      plan: planned,
+      nodeFiles,
+      change,
+      begun: createRolloutRecord(planned, change, standing, nodeFiles.samples),
+      mayDestroy: false,
+      secrets: ALL_SECRETS,
+    });
+    return Promise.resolve({});
+  });
+  await pulumi.runtime.disconnect();
+  return seen.filter(({ type }) => type === COMMAND || type === COPY);
+}
+
+function noted(number: number, ended: number): Resource[] {
+  const begun: RolloutRecord = { number, left: {}, steps: [], made: [] };
+  return Object.entries({ Cluster: begun, Protection: ended }).map(([name, rollout]) => ({
+    urn: `urn:pulumi:dev::ha-cluster::x::${name}`,
+    type: `ha-cluster:index:${name}`,
+    inputs: { ...shown(readNodeFiles(), SCRIPTS) },
+    outputs: { rollout },
+  }));
+}
+
+const texts = (all: Resource[]): Record<string, string> =>
+  Object.fromEntries(
+    all.filter(({ type }) => type === COMMAND).map((each) => [nameOf(each), String(each.inputs!["create"])]),
+  );
+
+/** Names of the files that are copied, which follow from their texts. */
+const copied = (all: Resource[]): Promise<string[]> =>
+  Promise.all(
+    all
+      .filter(({ type }) => type === COPY)
+      .map(async ({ inputs }) => basename(await (inputs!["source"] as pulumi.asset.FileAsset).path)),
+  );
+
+for (const [who, planned, machines, pushes] of [
+  ["servers that we made", plan(specOf(dualStack())), stateOf(plan(specOf(dualStack()))), ["scripts", "secrets"]],
+  ["hosts that somebody else built", plan(specOf(existing())), [], ["scripts", "adoption", "secrets"]],
+] as const) {
+  describe(`after a run that was cut, ${who}`, () => {
+    const others = machines.filter(({ type }) => type !== COMMAND);
+    let whole: Resource[], built: Resource[], cut: Resource[], through: Resource[];
+
+    before(async () => {
+      whole = await run(planned, [...others, ...noted(1, 1)]);
+      const state = (commands: Resource[]): Resource[] => [...others, ...commands];
+      built = await run(planned, [...state(whole), ...noted(1, 1)]);
+      cut = await run(planned, [...state(built), ...noted(7, 6)]);
+      through = await run(planned, [...state(cut), ...noted(8, 8)]);
+    });
+
+    test("everything is pushed to everybody once more, the files last", () => {
+      const [before, now] = [texts(built), texts(cut)];
+      assert.deepEqual(Object.keys(now).sort(), Object.keys(before).sort());
+      const ids = Object.keys(now).flatMap((name) => /^(.*)-config$/.exec(name)?.[1] ?? []);
+      assert.equal(ids.length, planned.loadBalancers.length + planned.databases.length + planned.appServers.length);
+      for (const id of ids) {
+        const names = [...pushes, "config"].map((what) => `${id}-${what}`);
+        for (const name of names) {
+          const said = name.endsWith("-scripts")
+            ? / # after: rollout 7 was cut # as \w+$/
+            : / # after: rollout 7 was cut$/;
+          assert.match(now[name]!, said, name);
+          assert.equal(now[name]!.replace(" # after: rollout 7 was cut", ""), before[name], "and nothing else of it");
+        }
+        assert.deepEqual(
+          Object.keys(now).filter((name) => names.includes(name)),
+          names,
+        );
+      }
+    });
+
+    test("scripts are copied once more as well: nobody knows what has arrived", async () => {
+      const [first, again, after, last] = await Promise.all([whole, built, cut, through].map(copied));
+      assert.ok(first!.length > 0);
+      assert.deepEqual(again, first);
+      after!.forEach((each, index) => assert.notEqual(each, again![index]));
+      assert.deepEqual(last, after);
+    });
+
+    test("without a cut there is nothing to do", () => {
+      const pushed = ([name]: [string, string]): boolean => !name.endsWith("-founding");
+      assert.deepEqual(Object.entries(texts(built)).filter(pushed), Object.entries(texts(whole)).filter(pushed));
+      for (const [name, text] of Object.entries(texts(built))) assert.doesNotMatch(text, /# after/, name);
+    });
+
+    test("the next one has nothing to do", () => assert.deepEqual(texts(through), texts(cut)));
+  });
+}

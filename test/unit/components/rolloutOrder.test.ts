@@ -1,0 +1,251 @@
+import assert from "node:assert/strict";
+import { describe, test } from "node:test";
+import type * as pulumi from "@pulumi/pulumi";
+import { computeChange } from "../../../core/diff/change";
+import type { Resource } from "../../../core/diff/deployed";
+import { deployedLayout } from "../../../core/diff/deployedLayout";
+import { inTurn } from "../../../components/rolloutOrder";
+import { validate } from "../../../core/config/validate";
+import { plan, serversOf } from "../../../core/plan/plan";
+import { draws, fc } from "../../support/randomCases";
+import { dualStack, AT_RISK, type Raw, specOf, WITH_WITNESS } from "../../support/specs";
+import { stateOf } from "../../support/state";
+import { deployed } from "../../../core/diff/parseState";
+
+const RISK = { acceptedBy: "J. Doe", on: "2026-11-22" };
+
+/** Who has to be done before each server is touched, by id; the way to it included. */
+function order(
+  before: Raw,
+  now: Raw,
+  state: (all: Resource[]) => Resource[] = (all) => all,
+  unwell: string[] = [],
+): Map<string, string[]> {
+  const standing = deployed(state(stateOf(plan(specOf(before)))));
+  const planned = plan(validate(now, "dev", deployedLayout(standing)).spec!);
+  const waits = new Map<string, string[]>();
+  const made = (id: string, gate: pulumi.Resource[], way: string[] = []): { done: pulumi.Resource } => {
+    waits.set(id, [...new Set([...(gate as unknown as string[]), ...way])].sort());
+    return { done: id as unknown as pulumi.Resource };
+  };
+  const { mayDelete, mayReplace } = specOf(now);
+  const change = computeChange(planned, standing, { mayDelete, mayReplace, mayRepair: [], unwell });
+  inTurn(planned, change, ["gone" as unknown as pulumi.Resource], {
+    pause: (gate) => (change.pause?.due === true ? [...gate, "pause" as unknown as pulumi.Resource] : gate),
+    balancer: (node, gate) => made(node.id, gate),
+    database: (node, jump, gate) => made(node.id, gate, [jump.done as unknown as string]),
+    store: (node, jump, gate) => made(node.id, gate, [jump.done as unknown as string]),
+    app: (node, jump, gate) => made(node.id, gate, jump ? [jump.done as unknown as string] : []),
+  });
+  return waits;
+}
+
+/** Everybody whom a server waits for, at whatever distance. */
+function allBefore(waits: Map<string, string[]>, id: string): Set<string> {
+  const found = new Set<string>();
+  const visit = (each: string): void => {
+    for (const other of waits.get(each) ?? []) {
+      if (found.has(other)) continue;
+      found.add(other);
+      visit(other);
+    }
+  };
+  visit(id);
+  return found;
+}
+
+describe("the order of a change", () => {
+  test("of each kind, whoever does not serve comes before all that do", () => {
+    const raw = dualStack({ stores: { redis: {} } });
+    const servers = serversOf(plan(specOf(raw)));
+    assert.equal(new Set(servers.map(({ role }) => role)).size, 4);
+    const property = fc.property(fc.subarray([...servers]), (unwell) => {
+      const waits = order(
+        raw,
+        raw,
+        undefined,
+        unwell.map(({ hostname }) => hostname),
+      );
+      for (const well of servers.filter((each) => !unwell.includes(each)))
+        for (const { id } of unwell.filter(({ role }) => role === well.role))
+          assert.ok(allBefore(waits, well.id).has(id), `${well.id} does not wait for ${id}`);
+    });
+    fc.assert(property, { numRuns: draws(15) });
+  });
+
+  test("a witness, and the servers beside it, come when all their peers know them", () => {
+    const stores = { redis: {} };
+    const waits = order(dualStack({ ...AT_RISK, stores }), dualStack({ ...WITH_WITNESS, stores }));
+    for (const id of ["db-dc1", "db-dc2", "redis-dc1", "redis-dc2", "lb-dc2"])
+      assert.ok(allBefore(waits, "witness-dc3").has(id), id);
+    for (const id of ["redis-dc1", "redis-dc2"]) assert.ok(allBefore(waits, "redis-dc3").has(id), id);
+  });
+
+  test("a witness that is lost or does not vote comes before the databases, unless one of these is unwell", () => {
+    const raw = dualStack(WITH_WITNESS);
+    const isFirst = (unwell: string[], state?: (all: Resource[]) => Resource[]): boolean =>
+      allBefore(order(raw, raw, state, unwell), "db-dc2").has("witness-dc3");
+    const cases = [[], ["dev-witness-dc3"], ["dev-witness-dc3", "dev-db-dc1"]];
+    assert.deepEqual(
+      cases.map((unwell) => isFirst(unwell)),
+      [false, true, false],
+    );
+    assert.ok(isFirst([], (all) => all.filter(({ urn }) => !urn.endsWith("Instance::witness-dc3"))));
+  });
+
+  test("applications wait for the databases where the file has others than their own, or users", () => {
+    const waitsFor = (now: Raw): boolean => allBefore(order(dualStack(), now), "app-dc3-1").has("db-dc1");
+    assert.deepEqual([dualStack(), dualStack({ database: { databases: ["blog"] } })].map(waitsFor), [false, true]);
+  });
+
+  test("a first build waits for nothing but the way to each server and the one before it of its role", () => {
+    const waits = order(dualStack(), dualStack(), () => []);
+    assert.deepEqual(Object.fromEntries(waits), {
+      "lb-dc3": ["gone"],
+      "lb-dc2": ["lb-dc3"],
+      "lb-dc1": ["lb-dc2"],
+      "db-dc3": ["gone", "lb-dc3"],
+      "db-dc2": ["db-dc3", "lb-dc2"],
+      "db-dc1": ["db-dc2", "lb-dc1"],
+      "app-dc3-1": ["gone", "lb-dc3"],
+      "app-dc2-1": ["app-dc3-1", "lb-dc2"],
+      "app-dc1-1": ["app-dc3-1", "lb-dc1"],
+    });
+  });
+
+  test("applications that are made come datacenter beside datacenter, after all that serve and the first of every group", () => {
+    const now = dualStack({ appServers: { app: { perDatacenter: 3 }, more: { perDatacenter: 2 } } });
+    const waits = order(dualStack(), now);
+    const apps = [...waits.keys()].filter((id) => /^(app|more)-/.test(id));
+    const leaders = [
+      "app-dc3-1",
+      "app-dc2-1",
+      "app-dc1-1",
+      ...plan(specOf(now))
+        .appServers.filter(({ founder }) => founder)
+        .map(({ id }) => id),
+    ];
+    assert.equal(apps.length, 15);
+    for (const [index, id] of apps.entries())
+      for (const earlier of apps.slice(0, index)) {
+        const alike = id.split("-")[1] === earlier.split("-")[1];
+        assert.equal(allBefore(waits, id).has(earlier), leaders.includes(earlier) || alike, `${id} after ${earlier}`);
+      }
+    for (const id of leaders) assert.ok(apps.indexOf(id) < new Set(leaders).size, id);
+  });
+
+  test("applications that may serve although the state knows none of their files come one after the other", () => {
+    const waits = order(dualStack(), dualStack(), (all) => all.filter(({ urn }) => !/::app-dc\d-1-config$/.test(urn)));
+    assert.ok(allBefore(waits, "app-dc1-1").has("app-dc2-1"));
+  });
+
+  test("a new datacenter comes when all that stand know of it", () => {
+    const two = dualStack({ datacenters: { dc1: {}, dc2: {} }, quorumRisk: RISK });
+    const waits = order(two, dualStack());
+    const known = ["lb-dc1", "lb-dc2", "db-dc1", "db-dc2"];
+    for (const id of known) assert.ok(allBefore(waits, "lb-dc3").has(id), id);
+    for (const id of [...known, "lb-dc3"]) assert.ok(allBefore(waits, "db-dc3").has(id), id);
+  });
+
+  test("a store serves through every load balancer before an application is told, and its lost server comes first", () => {
+    const stores = { redis: {} };
+    const comes = allBefore(order(dualStack(), dualStack({ stores })), "app-dc3-1");
+    for (const at of [1, 2, 3]) assert.ok(comes.has(`redis-dc${at}`) && comes.has(`lb-dc${at}`));
+    const lost = order(dualStack({ stores }), dualStack({ stores }), (all) =>
+      all.filter(({ urn }) => !urn.includes("::redis-dc1")),
+    );
+    assert.ok(allBefore(lost, "redis-dc3").has("redis-dc1") && allBefore(lost, "redis-dc2").has("redis-dc3"));
+    const resized = order(dualStack({ stores }), dualStack({ stores: { redis: { flavor: "m1.medium" } } }));
+    assert.ok(allBefore(resized, "redis-dc3").has("db-dc1"));
+  });
+
+  test("nobody waits in a circle, whichever load balancer was lost", () => {
+    for (const lost of ["dc1", "dc2", "dc3"]) {
+      const waits = order(dualStack(), dualStack(), (all) =>
+        all.filter(({ urn }) => !urn.endsWith(`::lb-${lost}`) && !urn.includes(`::lb-${lost}-`)),
+      );
+      for (const id of waits.keys()) assert.ok(!allBefore(waits, id).has(id), id);
+      assert.ok(allBefore(waits, `db-${lost}`).has(`lb-${lost}`));
+    }
+  });
+
+  test("while servers are stopped no two are changed side by side, of whatever role", () => {
+    for (const now of [
+      { loadBalancers: { flavor: "m1.medium" } },
+      { image: "debian-12-next", mayReplace: ["lb-dc2", "app-dc1-1"] },
+    ]) {
+      const waits = order(dualStack(), dualStack(now));
+      const ids = [...waits.keys()];
+      for (const [index, id] of ids.entries()) {
+        for (const earlier of ids.slice(0, index))
+          assert.ok(allBefore(waits, id).has(earlier), `${id} after ${earlier}`);
+      }
+    }
+  });
+
+  test("while the internal network gets another length, so that whoever is in what is new finds all others there", () => {
+    const internal = (cidr: string): Raw => ({ internal: { cidr, vip: "198.51.100.129" } });
+    const before = dualStack(internal("198.51.100.128/25"));
+    const now = dualStack({ ...internal("198.51.100.0/24"), appServers: { app: {}, more: { slots: [5] } } });
+    const waits = order(before, now);
+    const standing = [...waits.keys()].filter((id) => !id.startsWith("more"));
+    for (const id of standing) assert.ok(allBefore(waits, "more-dc3-1").has(id), id);
+    assert.ok(allBefore(waits, "db-dc3").has("lb-dc1"));
+    assert.ok(!allBefore(order(now, now), "db-dc3").has("lb-dc1"));
+  });
+
+  test("who moves to another zone waits for the one that leaves it, and no circle comes of it", () => {
+    const datacenters = {
+      dc1: { availabilityZone: "dc4" },
+      dc2: { availabilityZone: "dc1" },
+      dc3: { availabilityZone: "dc2" },
+    };
+    const waits = order(
+      dualStack(),
+      dualStack({ datacenters, mayReplace: ["lb-dc1", "lb-dc2", "lb-dc3", "db-dc1", "db-dc2", "db-dc3"] }),
+    );
+    for (const kind of ["lb", "db"]) {
+      assert.ok(allBefore(waits, `${kind}-dc3`).has(`${kind}-dc2`));
+      assert.ok(allBefore(waits, `${kind}-dc2`).has(`${kind}-dc1`));
+    }
+    for (const id of waits.keys()) assert.ok(!allBefore(waits, id).has(id), id);
+  });
+
+  test("while applications move to another port, they come last, after a pause", () => {
+    const waits = order(dualStack(), dualStack({ appServers: { app: { port: 9000 } } }));
+    assert.deepEqual(waits.get("app-dc3-1"), ["db-dc1", "lb-dc1", "lb-dc3", "pause"]);
+    assert.deepEqual(order(dualStack(), dualStack()).get("app-dc3-1"), ["gone", "lb-dc3"]);
+  });
+
+  test("whoever leaves for good has stopped serving before anybody forgets it", () => {
+    const waits = order(dualStack(), dualStack({ datacenters: { dc1: {}, dc2: {} }, quorumRisk: RISK }));
+    for (const id of waits.keys()) assert.ok(allBefore(waits, id).has("gone"), id);
+  });
+
+  test("who was sent away by a run that was cut comes back when all others know of it", () => {
+    for (const gone of ["dc1", "dc2", "dc3"]) {
+      const said = (all: Resource[]): Resource[] => [
+        ...all,
+        ...["lb", "db"].map((kind) => ({
+          urn: `urn:pulumi:dev::ha-cluster::x$command:remote:Command::${kind}-${gone}-farewell`,
+          type: "command:remote:Command",
+          inputs: { create: "farewell.sh # leaves" },
+        })),
+      ];
+      const waits = order(dualStack(), dualStack(), said);
+      const others = ["dc1", "dc2", "dc3"].filter((each) => each !== gone);
+      for (const other of others) {
+        for (const kind of ["lb", "db"]) assert.ok(allBefore(waits, `${kind}-${gone}`).has(`${kind}-${other}`), other);
+      }
+      for (const id of waits.keys()) assert.ok(!allBefore(waits, id).has(id), id);
+      const proved = order(dualStack(), dualStack(), (all) =>
+        said(all).map((each) =>
+          each.urn.endsWith(`-${gone}-config`)
+            ? { ...each, inputs: { ...each.inputs, create: "push # after: leaves" } }
+            : each,
+        ),
+      );
+      assert.deepEqual([...proved.keys()], [...order(dualStack(), dualStack()).keys()]);
+    }
+  });
+});

@@ -1,0 +1,57 @@
+import assert from "node:assert/strict";
+import { execFileSync } from "node:child_process";
+import { describe, test } from "node:test";
+import { Encrypted } from "../../../../core/base/encrypted";
+import { blocksOf, tidyPem } from "../../../../core/config/pem";
+import { validate } from "../../../../core/config/validate";
+import { goodStack } from "./fixtures/bad-stacks";
+import { CERTIFICATE, OTHER_CERTIFICATE, PRIVATE_KEY } from "./fixtures/pem";
+import { fc } from "../../../support/randomCases";
+
+const CHAIN = CERTIFICATE + OTHER_CERTIFICATE;
+
+describe("PEM text that means the same is put right", () => {
+  for (const [what, text] of [
+    ["as it should be", CHAIN],
+    ["of files without a last line break, glued together", CERTIFICATE.trim() + OTHER_CERTIFICATE.trim()],
+    ["folded by YAML", CHAIN.replaceAll("\n", " ")],
+    ["indented", CHAIN.replaceAll("\n", "\n    ")],
+    ["of another system's line breaks", CHAIN.replaceAll("\n", "\r\n")],
+  ] as const) {
+    test(what, () => assert.equal(tidyPem(text), CHAIN));
+  }
+  test("also a key's", () => assert.equal(tidyPem(PRIVATE_KEY.replaceAll("\n", " ")), PRIVATE_KEY));
+});
+
+test("a block that is not whole is told by its number", () => {
+  const faults = (text: string): string[] =>
+    blocksOf(tidyPem(text)).flatMap(({ fault }, index) => (fault === undefined ? [] : [`${index + 1} ${fault}`]));
+  const lines = OTHER_CERTIFICATE.trim().split("\n");
+  assert.deepEqual(faults(CHAIN), []);
+  assert.deepEqual(faults(CERTIFICATE + lines.slice(0, -1).join("\n")), ["2 lacks its line -----END CERTIFICATE-----"]);
+  assert.deepEqual(faults(lines.slice(0, -1).join("\n") + CERTIFICATE), ["1 lacks its line -----END CERTIFICATE-----"]);
+  assert.deepEqual(faults(CERTIFICATE + lines.slice(1).join("\n")), ["2 lacks its line -----BEGIN CERTIFICATE-----"]);
+  assert.deepEqual(faults(CERTIFICATE + OTHER_CERTIFICATE.replace("-----BEGIN", "—BEGIN")), [
+    "2 has —BEGIN CERTIFICATE----- in the place of -----BEGIN CERTIFICATE-----",
+  ]);
+});
+
+test("OpenSSL reads all certificates of a text that is taken, whatever happened to it", () => {
+  const damage = fc.record({
+    at: fc.nat(CHAIN.length),
+    cut: fc.integer({ min: 0, max: 40 }),
+    put: fc.constantFrom("", "\n", " ", "-", "\r\n", "-----\n", "\n# issued by\n"),
+  });
+  fc.assert(
+    fc.property(fc.array(damage, { maxLength: 2 }), fc.constantFrom("\n", "", " "), (all, between) => {
+      const whole = [CERTIFICATE, OTHER_CERTIFICATE].map((each) => each.trim()).join(between);
+      const certificate = all.reduce((now, { at, cut, put }) => now.slice(0, at) + put + now.slice(at + cut), whole);
+      const certificates = { www: { certificate, privateKey: new Encrypted() } };
+      const text = validate({ ...goodStack(), certificates }, "dev").spec?.certificates[0]?.certificate;
+      if (text === undefined) return;
+      const seen = execFileSync("sh", ["-c", "cat | openssl storeutl -noout /dev/stdin"], { input: text }).toString();
+      assert.match(seen, new RegExp(`Total found: ${text.match(/CERTIFICATE/g)!.length / 2}$`, "m"), text);
+    }),
+    { numRuns: 60 },
+  );
+});

@@ -1,0 +1,144 @@
+import assert from "node:assert/strict";
+import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
+import path from "node:path";
+import { afterEach, beforeEach, describe, test } from "node:test";
+import * as pulumi from "@pulumi/pulumi";
+import { Encrypted } from "../../../../core/base/encrypted";
+import { parseStackFile, readStackFile } from "../../../../core/config/readStackFile";
+import { checkAmbiguousValues } from "../../../../core/config/stackFiles";
+import { formatProblems } from "../../../../core/config/problems";
+import { readPulumiConfig } from "../../../../program/readPulumiConfig";
+
+describe("a stack file", () => {
+  test("gives the program's keys, with secrets as sentinels at any depth", () => {
+    const { raw, problems } = parseStackFile(`
+encryptionsalt: v1:abc
+config:
+  openstack:cloud: acme
+  ha-cluster:rootSecret: { secure: v1:abc }
+  ha-cluster:certificates: { www: { privateKey: { secure: v1:def }, certificate: x } }
+  ha-cluster:nameservers: [203.0.113.53]
+`);
+    assert.deepEqual(problems, []);
+    assert.deepEqual(raw, {
+      rootSecret: new Encrypted(),
+      certificates: { www: { privateKey: new Encrypted(), certificate: "x" } },
+      nameservers: ["203.0.113.53"],
+    });
+    assert.ok(raw["rootSecret"] instanceof Encrypted);
+  });
+
+  test("gives scalars right under a key as text, as the engine does, and others as they are", () => {
+    const { raw } = parseStackFile(
+      'config:\n  ha-cluster:image: 12\n  ha-cluster:customer: true\n  ha-cluster:vrrp: { advertInterval: 0.5 }\n  ha-cluster:nameservers: "[1]"\n',
+    );
+    assert.deepEqual(raw, { image: "12", customer: "true", vrrp: { advertInterval: 0.5 }, nameservers: [1] });
+  });
+
+  test("may use anchors and merge keys", () => {
+    const { raw } = parseStackFile("config:\n  ha-cluster:a: &a { x: 1 }\n  ha-cluster:b: { <<: *a, y: 2 }\n");
+    assert.deepEqual(raw["b"], { x: 1, y: 2 });
+  });
+
+  test("without configuration is empty, and validate says what is missing", () => {
+    for (const text of ["", "encryptionsalt: v1:abc\n", "config:\n"])
+      assert.deepEqual(parseStackFile(text), { raw: {}, readings: [], problems: [] });
+  });
+
+  for (const [what, text, expected] of [
+    ["a list", "config: [1]\n", "has no map under `config:`"],
+    ["an alias to itself", "config:\n  ha-cluster:a: &a [*a]\n", "has an alias"],
+    ["an alias to nothing", "config:\n  ha-cluster:a: *nothing\n", "has an alias"],
+  ] as const) {
+    test(`with ${what} is refused`, () => {
+      const { raw, problems } = parseStackFile(text);
+      assert.deepEqual(raw, {});
+      assert.equal(problems.length, 1);
+      assert.ok(problems[0]!.cause.includes(expected), problems[0]!.cause);
+    });
+  }
+
+  test("may have what looks old and is read by all alike, and a date where one belongs", () => {
+    const { problems } = parseStackFile(
+      `config:\n  ha-cluster:quorumRisk: { acceptedBy: yes, on: 2026-11-22 }\n  ha-cluster:x: [08, 0x1F, 0o51, 1:30, no, 1e3, "051", '1_000', !!str 051, 00]\n`,
+    );
+    assert.deepEqual(problems, []);
+  });
+
+  test("with a character that ends a line for some is refused", () => {
+    const { problems } = parseStackFile("config:\n  ha-cluster:image: debian # as before\u2028  ha-cluster:x: 1\n");
+    assert.deepEqual(
+      problems.map(({ path }) => path),
+      ["(line 2)"],
+    );
+  });
+
+  test("that the engine has read otherwise than others do is told from one that it has not read", () => {
+    const folder = mkdtempSync(path.join(tmpdir(), "ha-cluster-"));
+    try {
+      writeFileSync(
+        path.join(folder, "Pulumi.acme.yaml"),
+        "config:\n  ha-cluster:vrrp: { routerIds: { ipv4: 051 } }\n  ha-cluster:customer: 010\n",
+      );
+      const found = (config: Record<string, unknown>): string[] =>
+        checkAmbiguousValues(folder, "acme", config).map((problem) => problem.path);
+      assert.deepEqual(found({ customer: "8", vrrp: { routerIds: { ipv4: 41 } } }), [
+        "vrrp.routerIds.ipv4",
+        "customer",
+      ]);
+      assert.deepEqual(found({ customer: "acme", vrrp: { routerIds: { ipv4: 51 } } }), []);
+      assert.deepEqual(found({}), []);
+      assert.deepEqual(checkAmbiguousValues(folder, "other", { customer: "8" }), []);
+    } finally {
+      rmSync(folder, { recursive: true });
+    }
+  });
+
+  test("with a syntax error names the line, and quotes nothing of the file", () => {
+    const { problems } = parseStackFile('config:\n  ha-cluster:image: debian\n  ha-cluster:rootSecret: "hunter2\n');
+    assert.equal(problems.length, 1);
+    assert.match(problems[0]!.path, /^\(line \d\)$/);
+    assert.ok(!JSON.stringify(problems).includes("hunter2"));
+  });
+
+  test("that does not exist is a problem, not an exception", () => {
+    const { problems } = readStackFile(path.join(__dirname, "no-such-file.yaml"));
+    assert.match(
+      formatProblems(problems, "Pulumi.x.yaml"),
+      /^Pulumi\.x\.yaml: 1 problem, nothing was changed\n {2}\(stack file\)\n {4}can't be read: ENOENT\n/,
+    );
+  });
+});
+
+describe("the engine's configuration", () => {
+  const before = pulumi.runtime.allConfig() as Record<string, string>;
+
+  // The values are what engine 3.259.0 hands over for the YAML in the comments.
+  beforeEach(() => {
+    pulumi.runtime.setAllConfig({
+      "openstack:cloud": "acme",
+      "ha-cluster:customer": "acme", // acme
+      "ha-cluster:image": "12", // 12
+      "ha-cluster:nameservers": '["203.0.113.53"]', // [203.0.113.53]
+      "ha-cluster:vrrp": '{"advertInterval":0.5}', // { advertInterval: 0.5 }
+      "ha-cluster:vps": "{}", // {}, misspelt
+      "ha-cluster:rootSecret": "[no JSON", // "[no JSON"
+    });
+  });
+
+  afterEach(() => {
+    pulumi.runtime.setAllConfig(before);
+  });
+
+  test("is read whole, maps and lists as such, the rest as text", () => {
+    assert.deepEqual(readPulumiConfig(), {
+      customer: "acme",
+      image: "12",
+      nameservers: ["203.0.113.53"],
+      vrrp: { advertInterval: 0.5 },
+      vps: {},
+      rootSecret: "[no JSON",
+    });
+  });
+});

@@ -1,0 +1,26 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { isNewCluster, checkSshExposure } from "../../../../core/diff/checks/access";
+import { plan } from "../../../../core/plan/plan";
+import { dualStack, specOf } from "../../../support/specs";
+import { stateOf } from "../../../support/state";
+import { deployed } from "../../../../core/diff/parseState";
+
+test("SSH from everywhere has to be written", () => {
+  const made = { source: "openstack" as const };
+  for (const raw of [{}, { ssh: {} }, { ssh: { user: "ops" } }])
+    assert.deepEqual(
+      checkSshExposure(raw, made).map(({ path }) => path),
+      ["ssh.allowedFrom"],
+    );
+  for (const allowedFrom of [["0.0.0.0/0", "::/0"], ["203.0.113.0/24"]])
+    assert.deepEqual(checkSshExposure({ ssh: { allowedFrom } }, made), []);
+  assert.deepEqual(checkSshExposure({}, { source: "existing" }), []);
+});
+
+test("a stack whose servers are gone was built all the same", () => {
+  const all = stateOf(plan(specOf(dualStack())));
+  assert.ok(isNewCluster(deployed([])));
+  assert.ok(!isNewCluster(deployed(all)));
+  assert.ok(!isNewCluster(deployed(all.filter(({ type }) => type === "command:remote:Command"))));
+});

@@ -1,0 +1,80 @@
+import assert from "node:assert/strict";
+import { describe, test } from "node:test";
+import { computeChange } from "../../../../core/diff/change";
+import type { Deployed, Resource } from "../../../../core/diff/deployed";
+import { createRolloutRecord } from "../../../../core/diff/rollout";
+import { deployedLayout } from "../../../../core/diff/deployedLayout";
+import { Encrypted } from "../../../../core/base/encrypted";
+import { plan } from "../../../../core/plan/plan";
+import { validateAndPlan } from "../../../../core/plan/load";
+import { dualStack, existing, type Raw, specOf } from "../../../support/specs";
+import { stateOf, stateOfHosts } from "../../../support/state";
+import { CERTIFICATE, OTHER_CERTIFICATE } from "../config/fixtures/pem";
+import { SAMPLES } from "../../../support/samples";
+import { deployed } from "../../../../core/diff/parseState";
+
+/** When every certificate of the tests has expired. */
+const LATER = new Date("2200-01-01T00:00:00Z");
+
+function withCertificate(certificate: string): Raw {
+  return dualStack({ certificates: { www: { certificate, privateKey: new Encrypted() } } });
+}
+const FIRST = withCertificate(CERTIFICATE);
+const SECOND = withCertificate(OTHER_CERTIFICATE);
+
+/** What the state has once a run has begun with this file, or has ended. */
+function after(raw: Raw, before: Deployed, ended: boolean): Deployed {
+  const planned = plan(specOf(raw));
+  const rollout = createRolloutRecord(planned, computeChange(planned, before), before, SAMPLES);
+  const component = (name: string, noted: unknown): Resource => ({
+    urn: `urn:pulumi:dev::ha-cluster::x::${name}`,
+    type: `ha-cluster:index:${name}`,
+    outputs: { rollout: noted },
+  });
+  const number = ended ? rollout.number : rollout.number - 1;
+  const built = planned.source === "existing" ? stateOfHosts(planned) : stateOf(planned);
+  return deployed([...built, component("Cluster", rollout), component("Protection", number)]);
+}
+
+/** What is said of a certificate that has expired, and whether nothing else can be done for it. */
+function said(raw: Raw, standing: Deployed): [string, string[]] {
+  const { problems, warnings } = validateAndPlan(raw, "dev", LATER, deployedLayout(standing));
+  return problems.length > 0
+    ? ["refused", problems.map(({ cause }) => cause)]
+    : ["warned of", warnings.map(({ cause }) => cause)];
+}
+const EXPIRED = ["expired on 2126-10-29"];
+
+describe("a certificate that has expired", () => {
+  const nothing = deployed([]);
+  const built = after(FIRST, nothing, true);
+
+  test("is refused where nothing stands, or another one runs", () => {
+    assert.deepEqual(said(FIRST, nothing), ["refused", EXPIRED]);
+    assert.deepEqual(said(SECOND, built), ["refused", EXPIRED]);
+    assert.deepEqual(said(FIRST, after(SECOND, built, true)), ["refused", EXPIRED]);
+  });
+
+  test("blocks nothing where it runs", () => {
+    assert.deepEqual(said(FIRST, built), ["warned of", EXPIRED]);
+    assert.deepEqual(said(FIRST, after(FIRST, built, true)), ["warned of", EXPIRED]);
+  });
+
+  test("blocks nothing where it may still run, after a run with another one that was cut", () => {
+    const cut = after(SECOND, built, false);
+    assert.deepEqual(said(FIRST, cut), ["warned of", EXPIRED]);
+    assert.deepEqual(said(SECOND, cut), ["warned of", EXPIRED]);
+  });
+
+  test("blocks nothing where a release before has built the cluster, which noted none", () => {
+    assert.deepEqual(said(FIRST, deployed(stateOf(plan(specOf(FIRST))))), ["warned of", EXPIRED]);
+  });
+
+  test("blocks nothing on hosts that somebody else built, either", () => {
+    const hosts = existing("debian-12", {
+      certificates: { www: { certificate: CERTIFICATE, privateKey: new Encrypted() } },
+    });
+    assert.deepEqual(said(hosts, nothing), ["refused", EXPIRED]);
+    assert.deepEqual(said(hosts, after(hosts, nothing, true)), ["warned of", EXPIRED]);
+  });
+});

@@ -1,0 +1,93 @@
+import assert from "node:assert/strict";
+import { describe, test } from "node:test";
+import { noteOf, configAuthors } from "../../../../core/diff/author";
+import { checkOverwrite } from "../../../../core/diff/checkOverwrite";
+import type { Author } from "../../../../core/diff/deployed";
+
+const ANN: Author = {
+  who: "ann@admin1",
+  name: "Ann",
+  at: "2026-12-17T23:50:11Z",
+  commit: "1a2b3c4d5e6f",
+  changed: true,
+};
+const BOB = { who: "bob@admin2" };
+const NOTHING = { commit: false, file: false };
+const LAST = { number: 14, by: ANN, note: noteOf(14, ANN) };
+
+const paths = (...args: Parameters<typeof checkOverwrite>): string[] => checkOverwrite(...args).map(({ path }) => path);
+
+describe("a run that would take back what was pushed", () => {
+  test("is refused, with who, when, which commit, and how to go on", () => {
+    const [checkout, file] = checkOverwrite(LAST, BOB, { commit: true, file: true }, [], undefined);
+    assert.deepEqual([checkout?.path, file?.path], ["(checkout)", "(stack file)"]);
+    assert.match(
+      checkout!.cause,
+      /up 14, ann@admin1 \(Ann\) at 2026-12-17 23:50:11 UTC, commit 1a2b3c4d5e with changes$/,
+    );
+    assert.match(checkout!.mend, /HA_CLUSTER_OVERWRITE_RUN=14 pulumi up/);
+  });
+
+  test("goes through when that is meant, once", () => {
+    const lacking = { commit: true, file: true };
+    assert.deepEqual(paths(LAST, BOB, lacking, [], "14"), []);
+    assert.equal(paths({ ...LAST, number: 15 }, BOB, lacking, [], "14").length, 2);
+  });
+
+  test("one's own older checkout is too; not one that was amended, nor one's own older stack file", () => {
+    const [last, lacking] = [
+      { ...LAST, by: { ...ANN, committed: 100 } },
+      { commit: true, file: true },
+    ];
+    const from = (me: Pick<Author, "who">, committed: number, allowed?: string) =>
+      paths(last, { ...me, committed }, lacking, [], allowed);
+    assert.deepEqual(
+      [from(ANN, 99), from(ANN, 100), from(ANN, 101), from(ANN, 99, "14")],
+      [["(checkout)"], ["(checkout)"], [], []],
+    );
+    assert.deepEqual(from(BOB, 101), ["(checkout)", "(stack file)"]);
+  });
+
+  test("what an earlier release did is not in the way", () => {
+    assert.deepEqual(paths({ number: 14 }, BOB, { commit: true, file: true }, [LAST.note], undefined), []);
+  });
+
+  test("nor is what this checkout has", () => assert.deepEqual(paths(LAST, BOB, NOTHING, [LAST.note], undefined), []));
+});
+
+describe("a state that knows nothing of what was pushed last", () => {
+  const other = noteOf(15, { ...ANN, at: "2026-12-18T00:00:00Z" });
+
+  test("is told by the cloud", () => {
+    assert.deepEqual(paths(LAST, BOB, NOTHING, [other], undefined), ["(state)"]);
+    // Two states count for themselves.
+    assert.deepEqual(paths({ ...LAST, number: 99, note: noteOf(99, ANN) }, BOB, NOTHING, [other], undefined), [
+      "(state)",
+    ]);
+    assert.deepEqual(paths(LAST, BOB, { commit: true, file: true }, [other], "15"), []);
+  });
+
+  test("also of one's own runs, but for one that may have been cut as it began", () => {
+    assert.deepEqual(paths(LAST, ANN, NOTHING, [noteOf(16, ANN)], undefined), ["(state)"]);
+    assert.deepEqual(paths(LAST, ANN, NOTHING, [noteOf(16, ANN)], "16"), []);
+    assert.deepEqual(paths(LAST, ANN, NOTHING, [other], undefined), []);
+  });
+
+  test("one that never noted anything there, as there was no server yet, goes by the number", () => {
+    const first = { number: 1, by: ANN };
+    assert.deepEqual(paths(first, BOB, NOTHING, [noteOf(2, ANN)], undefined), ["(state)"]);
+    assert.deepEqual(paths({ ...first, number: 2 }, BOB, NOTHING, [noteOf(2, ANN)], undefined), []);
+  });
+
+  test("a server that could not be written to says nothing against it, nor do words of others", () =>
+    assert.deepEqual(paths(LAST, BOB, NOTHING, [other, LAST.note, "the old one"], undefined), []));
+});
+
+test("who has made a server's files stays, until somebody changes them", () => {
+  const before = { bundles: { a: "1", b: "1", c: "1" }, signed: { a: "bob@admin2" } };
+  assert.deepEqual(configAuthors({ a: "1", b: "1", c: "2", d: "1" }, before, { ...ANN, who: "ann o'k@admin1" }), {
+    a: "bob@admin2",
+    c: "ann_o_k@admin1:1a2b3c4d5e+",
+    d: "ann_o_k@admin1:1a2b3c4d5e+",
+  });
+});

@@ -1,0 +1,86 @@
+import assert from "node:assert/strict";
+import { describe, test } from "node:test";
+import { computeChange } from "../../../../core/diff/change";
+import type { Resource } from "../../../../core/diff/deployed";
+import { checkDiff } from "../../../../core/diff/checkDiff";
+import { plan } from "../../../../core/plan/plan";
+import { withReleases } from "../../../../core/tiers/app/release";
+import { ALL_SECRETS } from "../../../support/changes";
+import { appHost, existing, existingHosts, type Raw, specOf } from "../../../support/specs";
+import { stateOfHosts } from "../../../support/state";
+import { deployed } from "../../../../core/diff/parseState";
+
+/** What is refused where `before` stands, with its mend. */
+function refused(before: Raw, now: Raw): string[] {
+  const standing = deployed(stateOfHosts(plan(specOf(before))));
+  const planned = plan(specOf(now));
+  const change = computeChange(planned, standing);
+  return checkDiff(planned, { mayDelete: [] }, ALL_SECRETS, standing, change).map(
+    ({ path, cause, mend }) => `${path} ${cause} → ${mend}`,
+  );
+}
+
+const group = (name: string, hosts: Raw, changes: Raw = {}): Raw =>
+  existing("debian-12", { appServers: { [name]: { hosts, ...changes } } });
+
+describe("applications on hosts that somebody else built", () => {
+  test("hosts come and go, and a group changes over to them and back", () => {
+    const servers = existing();
+    for (const [before, now] of [
+      [existingHosts(), existingHosts()],
+      [servers, existingHosts()],
+      [existingHosts(), servers],
+      [existingHosts(), group("app", { web1: appHost(31), web4: appHost(34) })],
+    ] as const) {
+      assert.deepEqual(refused(before, now), []);
+    }
+  });
+
+  test("where load balancers ask them nothing changes while they serve", () => {
+    const [moved, ...others] = refused(group("app", { web1: appHost(31) }), group("app", { web1: appHost(41) }));
+    assert.match(moved!, /^appServers\.app\.hosts\.web1\.internal is 198\.51\.100\.41, .* at 198\.51\.100\.31/);
+    assert.deepEqual(others, []);
+    assert.match(
+      refused(existingHosts(), existingHosts({ port: 9000 }))[0]!,
+      /^appServers\.app\.port .* → write 8080; /,
+    );
+    assert.match(refused(existingHosts(), existingHosts({ runtime: "php" }))[0]!, /^appServers\.app\.runtime /);
+  });
+
+  test("a host that would be another one in the state is not taken over and given back in one run", () => {
+    const [before, hosts] = [group("app", { web1: appHost(31) }), { web1: appHost(31) }];
+    const services = { web: { http: 80, servers: "shop" } };
+    const [renamed] = refused(before, { ...group("shop", hosts), services });
+    assert.match(
+      renamed!,
+      /^appServers\.shop\.hosts\.web1 is app-web1 so far.* add `appServers\.shop\.serversNamed: app`/,
+    );
+    assert.deepEqual(refused(before, { ...group("shop", hosts, { serversNamed: "app" }), services }), []);
+    assert.match(
+      refused(before, group("app", { www1: appHost(31) }))[0]!,
+      /is app-web1 so far.* → first take the host out/,
+    );
+  });
+
+  test("a group is founded once, and a release brought once to each host", () => {
+    const release = "releases/shop-0123456789ab";
+    const planned = withReleases(plan(specOf(existingHosts())), { app: { from: "shop", path: release, files: "" } });
+    const brought = (id: string, hostKey: string): Resource => ({
+      urn: `urn:pulumi:dev::ha-cluster::x::${id}-release`,
+      type: "command:remote:Command",
+      inputs: { create: "/opt/ha-cluster/bring-release.sh shop-0123456789ab tar 5ha 12 FILE", triggers: [hostKey] },
+    });
+    const [{ host }] = planned.appServers as [(typeof planned.appServers)[number]];
+    const state = stateOfHosts(planned).map((each) => ({
+      ...each,
+      urn: each.urn.replace("::x::app", "::x$ha-cluster:index:AppServer$y::app"),
+    }));
+    const standing = deployed([
+      ...state,
+      brought("app-web1", host!.login.hostKey),
+      brought("app-web2", "ssh-ed25519 of another machine"),
+    ]);
+    assert.deepEqual(standing.foundedGroups, ["app"]);
+    assert.deepEqual(computeChange(planned, standing).supplied, ["app-web1"]);
+  });
+});

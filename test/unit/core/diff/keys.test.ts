@@ -1,0 +1,267 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { computeChange, NOTHING_MEANT } from "../../../../core/diff/change";
+import type { Resource } from "../../../../core/diff/deployed";
+import { renderBundles } from "../../../../core/diff/files";
+import { type Login, loginOf, userAndKeys } from "../../../../core/diff/logins";
+import { checkDiff } from "../../../../core/diff/checkDiff";
+import { createRolloutRecord, type RolloutRecord } from "../../../../core/diff/rollout";
+import { withSecretVersions } from "../../../../core/diff/rootSecret";
+import { summarizeDiff } from "../../../../core/diff/summarizeDiff";
+import { FIRST_VERSIONS } from "../../../../core/config/spec";
+import { FIRST_HOST_KEY } from "../../../../core/plan/serverMetadata";
+import { plan } from "../../../../core/plan/plan";
+import { DerivedSecrets } from "../../../../core/secrets/derive";
+import type { KeyKind } from "../../../../core/secrets/openssh";
+import { draws, fc } from "../../../support/randomCases";
+import { SECRETS } from "../../../support/changes";
+import { dualStack, specOf } from "../../../support/specs";
+import { stateOf } from "../../../support/state";
+import { SAMPLES } from "../../../support/samples";
+import { deployed } from "../../../../core/diff/parseState";
+
+const withKeys = (secretVersions: { sshKey?: number; hostKeys?: number }, user = "debian") =>
+  plan(specOf(dualStack({ ssh: { user }, secretVersions })));
+const BUILT = withKeys({});
+const IDS = [...BUILT.loadBalancers, ...BUILT.databases, ...BUILT.appServers].map(({ id }) => id);
+
+const ROOTS = [
+  "fGh2-of-the-tests-9xQ7-32-long-Lm4P",
+  "kT5w-another-of-the-tests-2Rz8-Yb6N",
+  "qV3d-a-third-of-the-tests-7Hs1-Jc9X",
+];
+const FIRST = DerivedSecrets.of({ root: ROOTS[0]! }, BUILT);
+
+/** What of the stack file is about keys. */
+interface File {
+  sshKey: number;
+  hostKeys: number;
+  user: string;
+  root: number;
+  former?: number | undefined;
+}
+
+interface Server {
+  /** `USER PUBLIC-KEY`. */
+  letsIn: Set<string>;
+  /** Its public host keys, by their kind. */
+  shows: Map<KeyKind, string>;
+}
+
+interface Step {
+  name: string;
+  id: string;
+  by: string;
+  text: string;
+  does?: (server: Server) => void;
+}
+
+/** Who lets whom in and shows what, and what the state knows of it. */
+class World {
+  readonly servers = new Map(
+    IDS.map((id): [string, Server] => {
+      const { kind, publicKey } = FIRST.hostKey(id);
+      return [id, { letsIn: new Set([`debian ${FIRST.clientKey().publicKey}`]), shows: new Map([[kind, publicKey]]) }];
+    }),
+  );
+  private readonly said = new Map<string, string>();
+  private begun: RolloutRecord = { number: 1, left: {}, steps: [], made: [] };
+  private ended = 1;
+
+  standing() {
+    const state = stateOf(BUILT).map((each): Resource => {
+      const text = this.said.get(each.urn.slice(each.urn.lastIndexOf("::") + 2));
+      return text === undefined ? each : { ...each, inputs: { ...each.inputs, create: text } };
+    });
+    const others = [...this.said].filter(([name]) => !name.endsWith("-scripts"));
+    const components = Object.entries({ Cluster: this.begun, Protection: this.ended }).map(([name, rollout]) => ({
+      urn: `urn:pulumi:dev::ha-cluster::x::${name}`,
+      type: `ha-cluster:index:${name}`,
+      outputs: { rollout, publicKey: FIRST.clientKey().publicKey },
+    }));
+    const commands = others.map(([name, create]) => ({
+      urn: `urn:pulumi:dev::ha-cluster::x$command:remote:Command::${name}`,
+      type: "command:remote:Command",
+      inputs: { create },
+    }));
+    return deployed([...state, ...commands, ...components]);
+  }
+
+  /** As components/ do it; it ends after so many steps, of the last of which the state may know nothing. */
+  up({ root, former, user, ...versions }: File, steps: number, known: boolean): boolean {
+    const standing = this.standing();
+    const secrets = { ...SECRETS, root: ROOTS[root]!, ...(former !== undefined && { formerRoot: ROOTS[former]! }) };
+    const now = withSecretVersions(withKeys(versions, user), secrets, standing);
+    const change = computeChange(now, standing);
+    if (checkDiff(now, { mayDelete: [] }, secrets, standing, change).length > 0) return false;
+    this.begun = createRolloutRecord(now, change, standing, SAMPLES);
+    const derived = DerivedSecrets.of(secrets, now);
+    const login = loginOf(now);
+    const who = (each: string): string => {
+      const { user: name, sshKey } = userAndKeys(each);
+      return `${name} ${derived.clientKey(sshKey).publicKey}`;
+    };
+    const all: Step[] = IDS.flatMap((id) => [
+      ...told(id, "login", change.logins[id], ({ letsIn }) => letsIn.add(who(login))),
+      ...told(id, "host-key", change.hostKeys[id], ({ shows }) => {
+        const { kind, publicKey } = derived.hostKey(id);
+        shows.set(kind, publicKey);
+      }),
+      { name: `${id}-scripts`, id, by: login, text: `sh # as ${login}` },
+    ]);
+    for (const id of IDS) {
+      const [forgetting, hiding] = [change.forgetting[id], change.hiding[id]];
+      all.push(
+        ...told(id, "old-key", forgetting && { ...forgetting, by: login }, ({ letsIn }) => {
+          const old = forgetting!.versions.map((version) => derived.clientKey(version).publicKey);
+          for (const each of letsIn) if (old.some((key) => each.endsWith(` ${key}`))) letsIn.delete(each);
+        }),
+        ...told(id, "old-host-key", hiding && { ...hiding, by: login }, ({ shows }) => {
+          for (const kind of shows.keys()) if (kind !== derived.hostKey(id).kind) shows.delete(kind);
+        }),
+      );
+    }
+    all.slice(0, steps).forEach(({ name, id, by, text, does }, index) => {
+      const { letsIn, shows } = this.servers.get(id)!;
+      const { kind, publicKey } = derived.hostKey(id, userAndKeys(by).hostKeys);
+      assert.ok(letsIn.has(who(by)), `${name}: ${by} is not let in`);
+      assert.equal(shows.get(kind), publicKey, `${name}: it is not recognised as ${by}`);
+      if (does) assert.notEqual(text, this.said.get(name), "Pulumi would not run it");
+      does?.({ letsIn, shows });
+      if (known || index + 1 < steps) this.said.set(name, text);
+    });
+    if (steps > all.length) this.ended = this.begun.number;
+    return true;
+  }
+
+  /** By as many runs as the refusals ask for: two root secrets at a time, and host keys of another kind each time. */
+  settle(file: File): void {
+    const roots = [0, 1, 2];
+    const done = (wanted: Partial<File>): boolean => this.up({ ...file, ...wanted }, Infinity, true);
+    const withAny = (root: number): boolean =>
+      roots.some((former) => [1, 2, 3, 4].some((hostKeys) => done({ root, former, hostKeys })));
+    assert.ok(roots.some(withAny) && withAny(file.root), "there is a way");
+    for (const hostKeys of [file.hostKeys, file.hostKeys + 1, file.hostKeys]) done({ hostKeys });
+  }
+}
+
+function told(id: string, what: string, found: Login | undefined, does: (server: Server) => void): Step[] {
+  return found?.due === true ? [{ name: `${id}-${what}`, id, by: found.by, text: `sh # ${found.words}`, does }] : [];
+}
+
+test("other keys get in by those before, wherever runs are cut, and at the end there are no others", () => {
+  const [version, root] = [fc.integer({ min: 1, max: 4 }), fc.constantFrom(0, 0, 1, 2)];
+  const file = fc.record({
+    sshKey: version,
+    hostKeys: version,
+    user: fc.constantFrom("debian", "ops"),
+    root,
+    former: fc.option(root, { nil: undefined }),
+  });
+  const run = fc.record({ file, steps: fc.integer({ min: 0, max: 50 }), known: fc.boolean() });
+  fc.assert(
+    fc.property(fc.array(run, { maxLength: 6 }), file, (runs, last) => {
+      const world = new World();
+      for (const { file: each, steps, known } of runs) world.up(each, steps, known);
+      world.settle(last);
+      const derived = new DerivedSecrets(ROOTS[last.root]!, { ...FIRST_VERSIONS, ...last });
+      for (const [id, { letsIn, shows }] of world.servers) {
+        assert.ok(letsIn.has(`${last.user} ${derived.clientKey().publicKey}`));
+        for (const each of letsIn) assert.ok(each.endsWith(derived.clientKey().publicKey), each);
+        assert.deepEqual([...shows.values()], [derived.hostKey(id).publicKey]);
+      }
+    }),
+    { numRuns: draws(8) },
+  );
+});
+
+test("a server that was to leave while the others got another key, and stays, forgets the old one too", () => {
+  const versions = { databasePassword: [1], vrrpPassword: [1], sshKey: [2] };
+  const last = { number: 7, left: {}, steps: [], made: [], versions };
+  const standing = deployed([
+    ...stateOf(BUILT).map((each): Resource => {
+      const isTold = each.urn.endsWith("-scripts") && !each.urn.endsWith("::db-dc3-scripts");
+      return isTold ? { ...each, inputs: { ...each.inputs, create: "sh # as debian/2" } } : each;
+    }),
+    ...Object.entries({ Cluster: last, Protection: 7 }).map(([name, rollout]) => ({
+      urn: `urn:pulumi:dev::ha-cluster::x::${name}`,
+      type: `ha-cluster:index:${name}`,
+      outputs: { rollout },
+    })),
+  ]);
+  const now = withKeys({ sshKey: 2 });
+  const change = computeChange(now, standing);
+  assert.deepEqual(change.forgetting["db-dc3"], { versions: [1], words: "without key 1", due: true });
+  assert.deepEqual(
+    createRolloutRecord(now, change, standing, SAMPLES).versions?.sshKey,
+    [1, 2],
+    "nor does the next run, if this is cut",
+  );
+});
+
+test("another key is told before", () => {
+  const standing = new World().standing();
+  const lines = summarizeDiff(
+    computeChange(withKeys({ sshKey: 2 }), standing),
+    standing,
+    renderBundles(BUILT, SAMPLES),
+  );
+  assert.equal(lines[0], "dc1  app-dc1-1: debian lets debian with key 2 in; nothing stops");
+  assert.deepEqual(lines.slice(-2), [
+    "ssh: when all servers let the new key in, none lets in key 1 any more",
+    "customers: nothing",
+  ]);
+});
+
+test("other host keys are told before, and refused where they would take each other's place", () => {
+  const standing = new World().standing();
+  const now = withKeys({ hostKeys: 2 });
+  const lines = summarizeDiff(computeChange(now, standing), standing, renderBundles(BUILT, SAMPLES));
+  assert.equal(lines[0], "dc1  app-dc1-1: shows host key 2 beside 1; nothing stops");
+  assert.deepEqual(lines.slice(-2), [
+    "ssh: when all servers show the new host key, none has host key 1 any more",
+    "customers: nothing",
+  ]);
+  const refused = (hostKeys: number) => {
+    const wanted = withKeys({ hostKeys });
+    return checkDiff(wanted, { mayDelete: [] }, SECRETS, standing, computeChange(wanted, standing));
+  };
+  assert.deepEqual([1, 2, 4].flatMap(refused), []);
+  const [problem, ...others] = refused(3);
+  assert.deepEqual([problem?.path, problem?.mend, others], ["secretVersions.hostKeys", "write 2", []]);
+});
+
+test("who was to leave when others got new keys, and stays as its deletion was cut, has the old ones no more", () => {
+  const versions = { databasePassword: [1], vrrpPassword: [1], sshKey: [2], hostKeys: [2] };
+  const begun: RolloutRecord = { number: 2, left: {}, steps: [], made: [], versions };
+  const notes = Object.entries({ Cluster: begun, Protection: 2 }).map(([name, rollout]) => ({
+    urn: `urn:pulumi:dev::ha-cluster::x::${name}`,
+    type: `ha-cluster:index:${name}`,
+    outputs: { rollout },
+  }));
+  const { forgetting, hiding } = computeChange(
+    withKeys({ sshKey: 2, hostKeys: 2 }),
+    deployed([...stateOf(BUILT), ...notes]),
+  );
+  assert.deepEqual(forgetting["db-dc1"], { versions: [1], words: "without key 1", due: true });
+  assert.deepEqual(hiding["db-dc1"], { versions: [1], words: "without host key 1", due: true });
+});
+
+test("the host key of user data is believed of those alone that nobody has logged in to, or that were rebuilt", () => {
+  const some = fc.subarray(IDS);
+  const property = fc.property(some, some, some, (have, fresh, rebuilt) => {
+    const state = stateOf(BUILT).map((each): Resource => {
+      const id = each.urn.split("::").at(-1)!;
+      if (!have.includes(id)) return each;
+      const outputs = { ...each.outputs, allMetadata: { [FIRST_HOST_KEY]: `of ${id}` } };
+      return { ...each, outputs, ...(fresh.includes(id) && { id: "another" }) };
+    });
+    const { firstHostKeys } = computeChange(BUILT, deployed(state), {
+      ...NOTHING_MEANT,
+      rebuilt: rebuilt.map((id) => `dev-${id}`),
+    });
+    const believed = have.filter((id) => [...fresh, ...rebuilt].includes(id));
+    assert.deepEqual(firstHostKeys, Object.fromEntries(believed.map((id) => [id, `of ${id}`])));
+  });
+  fc.assert(property, { numRuns: draws(20) });
+});

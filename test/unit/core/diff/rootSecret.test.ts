@@ -1,0 +1,98 @@
+import assert from "node:assert/strict";
+import { createDecipheriv, pbkdf2Sync, randomBytes } from "node:crypto";
+import { readFileSync } from "node:fs";
+import { join } from "node:path";
+import { describe, test } from "node:test";
+import { NOTHING_MEANT, computeChange } from "../../../../core/diff/change";
+import { checkDiff } from "../../../../core/diff/checkDiff";
+import { withSecretVersions, rootSecret } from "../../../../core/diff/rootSecret";
+import { DerivedSecrets } from "../../../../core/secrets/derive";
+import { LAB_PASSPHRASE, ROOT } from "../../../../clients/lab/paths";
+import { plan } from "../../../../core/plan/plan";
+import { draws, fc } from "../../../support/randomCases";
+import { dualStack, existing, specOf } from "../../../support/specs";
+import { stateOf } from "../../../support/state";
+import { deployed } from "../../../../core/diff/parseState";
+
+/** As Pulumi's passphrase provider encrypts it (sdk/go/common/resource/config/crypt.go): `v1:nonce:text`, PBKDF2 and AES-256-GCM. */
+function rootOfDev(): string {
+  const text = readFileSync(join(ROOT, "Pulumi.dev.yaml"), "utf8");
+  const [, salt] = /^encryptionsalt: v1:([^:]+):/m.exec(text)!;
+  const [, nonce, encrypted] = /rootSecret:\n +secure: v1:([^:]+):(\S+)/.exec(text)!;
+  const bytes = Buffer.from(encrypted!, "base64");
+  const key = pbkdf2Sync(LAB_PASSPHRASE, Buffer.from(salt!, "base64"), 1_000_000, 32, "sha256");
+  const decipher = createDecipheriv("aes-256-gcm", key, Buffer.from(nonce!, "base64"));
+  decipher.setAuthTag(bytes.subarray(-16));
+  return Buffer.concat([decipher.update(bytes.subarray(0, -16)), decipher.final()]).toString("utf8");
+}
+
+describe("the root secret of a new cluster", () => {
+  const [made, theirs] = [plan(specOf(dualStack())), plan(specOf(existing()))];
+  const refused = (root: string, planned = made, standing = deployed([])): string[] =>
+    checkDiff(planned, NOTHING_MEANT, { root, certificateKeys: {} }, standing, computeChange(planned, standing)).map(
+      ({ path, cause }) => `${path} ${cause}`,
+    );
+  const PHRASES = [
+    "correct horse battery staple acme",
+    "Correct-Horse-Battery-Staple-2026",
+    "de kat krabt de krullen van de trap",
+    "HORSE.BATTERY.STAPLE.CORRECT.ACME",
+    "v2.correct horse battery staple acme",
+  ];
+
+  test("is no phrase", () => {
+    for (const phrase of PHRASES) {
+      assert.match(refused(phrase).join(), /^rootSecret is made of words/);
+      assert.deepEqual(refused(phrase, theirs), [], "who may have a VRRP password of it since long");
+    }
+  });
+
+  test("is costly to guess and not that of stack dev, but where addresses are those of documentation", () => {
+    const root = rootOfDev();
+    assert.deepEqual(refused(root), []);
+    const elsewhere = {
+      ...made,
+      external: { ...made.external, ipv4: { ...made.external.ipv4, cidr: "192.0.3.0/24" } },
+    };
+    assert.match(refused(root, elsewhere).join(), /^rootSecret is that of stack dev/);
+    const random = randomBytes(33).toString("base64");
+    assert.deepEqual(refused(`v2.${random}`, elsewhere), []);
+    assert.match(refused(random, elsewhere).join(), /^rootSecret does not begin with `v2\.`/);
+  });
+
+  test("may be one where the cluster stands", () => {
+    for (const phrase of PHRASES) assert.deepEqual(refused(phrase, made, deployed(stateOf(made))), []);
+  });
+
+  test("is taken when it is random, however it is written", () => {
+    const letters = (all: string) => (bytes: Uint8Array) => [...bytes].map((each) => all[each % all.length]).join("");
+    const writings = [
+      (bytes: Uint8Array) => Buffer.from(bytes).toString("base64"),
+      (bytes: Uint8Array) => Buffer.from(bytes).toString("base64url"),
+      (bytes: Uint8Array) => Buffer.from(bytes).toString("hex"),
+      letters("abcdefghijklmnopqrstuvwxyz234567"),
+    ];
+    fc.assert(
+      fc.property(
+        fc.noShrink(fc.constant(null).map(() => randomBytes(33))),
+        fc.constantFrom(...writings),
+        (bytes, write) => {
+          assert.deepEqual(refused(write(bytes)), []);
+        },
+      ),
+      { numRuns: draws(100) },
+    );
+  });
+});
+
+test("no turnover to a weak root secret begins; one that servers may have is gone on with", () => {
+  const made = plan(specOf(dualStack()));
+  const secrets = { root: "correct horse battery staple acme", formerRoot: "the first", certificateKeys: {} };
+  const { publicKey } = new DerivedSecrets(secrets.formerRoot).clientKey();
+  const standing = { ...deployed(stateOf(made)), publicKey };
+  const next = withSecretVersions(made, secrets, standing);
+  const change = computeChange(next, standing);
+  assert.match(rootSecret(next, secrets, standing, change)[0]!.cause, /is made of words/);
+  const cut = { ...standing, rollout: { ...standing.rollout, versions: change.versions } };
+  assert.deepEqual(rootSecret(next, secrets, cut, change), []);
+});

@@ -1,0 +1,215 @@
+import assert from "node:assert/strict";
+import { describe, test } from "node:test";
+import { computeChange, NOTHING_MEANT, UNASKED } from "../../../../core/diff/change";
+import type { Resource } from "../../../../core/diff/deployed";
+import { checkPasswordRotation } from "../../../../core/diff/checks/secrets";
+import { renderBundles } from "../../../../core/diff/files";
+import { checkDiff } from "../../../../core/diff/checkDiff";
+import { createRolloutRecord, type RolloutRecord } from "../../../../core/diff/rollout";
+import { toldOfPasswords } from "../../../../core/diff/sshRoutes";
+import { summarizeDiff } from "../../../../core/diff/summarizeDiff";
+import { plan } from "../../../../core/plan/plan";
+import type { Version } from "../../../../core/plan/versions";
+import { SECRETS } from "../../../support/changes";
+import { fc } from "../../../support/randomCases";
+import { dualStack, existing, existingIpv4, ipv4Only, type Raw, specOf } from "../../../support/specs";
+import { stateOf } from "../../../support/state";
+import { SAMPLES } from "../../../support/samples";
+import { deployed } from "../../../../core/diff/parseState";
+
+const BUILT = plan(specOf(dualStack()));
+const MACHINES = stateOf(BUILT);
+const withPassword = (databasePassword: number) => plan(specOf(dualStack({ secretVersions: { databasePassword } })));
+
+const noted = (begun: RolloutRecord, ended: number): Resource[] =>
+  Object.entries({ Cluster: begun, Protection: ended }).map(([name, rollout]) => ({
+    urn: `urn:pulumi:dev::ha-cluster::x::${name}`,
+    type: `ha-cluster:index:${name}`,
+    outputs: { rollout },
+  }));
+
+const NOTHING: RolloutRecord = { number: 1, left: {}, steps: [], made: [] };
+
+/** Databases and applications, and what the state knows of them. */
+class World {
+  accepted: Version[] = [1];
+  readonly applications = [1, 1, 1];
+  private begun = NOTHING;
+  private ended = 1;
+  private readonly said: Record<string, string> = {};
+
+  private standing() {
+    const commands = Object.entries(this.said).map(([name, text]) => ({
+      urn: `urn:pulumi:dev::ha-cluster::x$command:remote:Command::${name}`,
+      type: "command:remote:Command",
+      inputs: { create: `sh # ${text}` },
+    }));
+    return deployed([...MACHINES, ...commands, ...noted(this.begun, this.ended)]);
+  }
+
+  /** As components/ do it; it ends after so many steps, of the last of which the state may know nothing. */
+  up(version: number, steps: number, known: boolean): void {
+    const now = withPassword(version);
+    const standing = this.standing();
+    const change = computeChange(now, standing);
+    if (checkDiff(now, { mayDelete: [] }, SECRETS, standing, change).length > 0) return;
+    this.begun = createRolloutRecord(now, change, standing, SAMPLES);
+    const { password } = change;
+    const tell = (step: "database-passwords" | "database-password", accepted: Version[]): void => {
+      if (password!.words[step] === this.said[step]) throw new Error(`Pulumi would not run ${step}`);
+      this.accepted = accepted;
+    };
+    const all: { does: () => void; knows?: () => void }[] = this.applications.map((_, index) => ({
+      does: () => (this.applications[index] = version),
+    }));
+    if (password?.due === true) {
+      for (const [step, versions] of [
+        ["database-passwords", password.versions],
+        ["database-password", password.versions.slice(-1)],
+      ] as const) {
+        const told = {
+          does: () => tell(step, versions),
+          knows: () => (this.said[step] = password.words[step]),
+        };
+        if (step === "database-passwords") all.unshift(told);
+        else all.push(told);
+      }
+    }
+    all.slice(0, steps).forEach(({ does, knows }, index) => {
+      does();
+      if (known || index + 1 < steps) knows?.();
+      for (const each of this.applications) assert.ok(this.accepted.includes(each), `${each} is refused`);
+    });
+    if (steps > all.length) this.ended = this.begun.number;
+  }
+}
+
+describe("another version of the databases' password", () => {
+  const run = fc.record({
+    version: fc.integer({ min: 1, max: 3 }),
+    steps: fc.integer({ min: 0, max: 7 }),
+    known: fc.boolean(),
+  });
+
+  test("locks no application out, wherever runs are cut, and leaves the last one alone", () => {
+    fc.assert(
+      fc.property(fc.array(run, { maxLength: 6 }), fc.integer({ min: 1, max: 3 }), (runs, last) => {
+        const world = new World();
+        for (const { version, steps, known } of runs) world.up(version, steps, known);
+        // Not straight to a third one; see checks/secrets.ts.
+        for (const version of [1, 2, 3, last]) world.up(version, Infinity, true);
+        assert.deepEqual([world.accepted, world.applications], [[last], [last, last, last]]);
+      }),
+    );
+  });
+
+  const cutAt = (versions: number[]) => {
+    const both = {
+      ...NOTHING,
+      number: 2,
+      versions: { databasePassword: versions, vrrpPassword: [1], sshKey: [1], hostKeys: [1] },
+    };
+    return deployed([...MACHINES, ...noted(both, 1)]);
+  };
+
+  test("a third one is refused while two are about", () => {
+    const refused = (wanted: number): string[] => {
+      const now = withPassword(wanted);
+      const standing = cutAt([1, 2]);
+      return checkDiff(now, { mayDelete: [] }, SECRETS, standing, computeChange(now, standing)).map(({ path }) => path);
+    };
+    assert.deepEqual([1, 2, 3].map(refused), [[], [], ["secretVersions.databasePassword"]]);
+  });
+
+  test("is told to a database that is there, by way of a load balancer that is", () => {
+    const [now, standing] = [withPassword(2), deployed(MACHINES)];
+    const told = (mayRepair: string[], off: string[]): (string | undefined)[] => {
+      const found = toldOfPasswords(computeChange(now, standing, { ...NOTHING_MEANT, mayRepair }, { ...UNASKED, off }));
+      return [found?.database.id, found?.way.id];
+    };
+    assert.deepEqual(told([], []), ["db-dc3", "lb-dc3"]);
+    assert.deepEqual(told(["dev-db-dc3"], []), ["db-dc2", "lb-dc2"]);
+    assert.deepEqual(told(["dev-lb-dc3"], ["db-dc3", "lb-dc2"]), ["db-dc2", "lb-dc1"]);
+  });
+
+  test("is refused while no database can be told: applications would come with what nobody accepts", () => {
+    const cables = MACHINES.filter(({ urn }) => !/Port::lb-.*-external$/.test(urn));
+    const refused = (version: number, resources: Resource[], off: string[] = []): string[] =>
+      checkPasswordRotation(
+        computeChange(withPassword(version), deployed(resources), NOTHING_MEANT, { ...UNASKED, off }),
+      ).map(({ path }) => path);
+    const why = ["secretVersions.databasePassword"];
+    assert.deepEqual(
+      [1, 2].map((version) => refused(version, cables)),
+      [[], why],
+    );
+    const databases = ["db-dc1", "db-dc2", "db-dc3"];
+    assert.deepEqual(
+      [databases, databases.slice(1)].map((off) => refused(2, MACHINES, off)),
+      [why, []],
+    );
+  });
+
+  test("stops nobody where applications read it from a file", () => {
+    const [built, standing] = [withPassword(2), deployed(MACHINES)];
+    const now = {
+      ...built,
+      appServers: built.appServers.map((node) => ({ ...node, readsPasswordFile: true as const })),
+    };
+    const lines = summarizeDiff(computeChange(now, standing), standing, renderBundles(BUILT, SAMPLES));
+    assert.match(lines[0]!, /the application reads it from its file$/);
+    assert.equal(lines.at(-1), "customers: nothing");
+  });
+
+  test("is told before", () => {
+    const [now, standing] = [withPassword(2), deployed(MACHINES)];
+    const lines = summarizeDiff(computeChange(now, standing), standing, renderBundles(BUILT, SAMPLES));
+    assert.deepEqual(lines, [
+      "dc1  app-dc1-1: is told another password of the databases; the application restarts",
+      "dc2  app-dc2-1: is told another password of the databases; the application restarts",
+      "dc3  app-dc3-1: is told another password of the databases; the application restarts",
+      "databases: accept the passwords of versions 1 and 2 until every application has that of 2, then that one alone",
+      "customers: one server after the other is away for a moment, the others serve",
+    ]);
+    const first = deployed([]);
+    assert.equal(computeChange(now, first).password, undefined);
+  });
+});
+
+describe("another version of the VRRP password", () => {
+  const refused = (raw: Raw, beside: Raw = {}): string[] => {
+    const before = plan(specOf(raw));
+    const now = plan(specOf({ ...raw, ...beside, secretVersions: { vrrpPassword: 2 } }));
+    const made = Object.entries(renderBundles(before, SAMPLES)).map(([id, stdin]) => ({
+      urn: `urn:pulumi:dev::ha-cluster::x$command:remote:Command::${id}-config`,
+      type: "command:remote:Command",
+      inputs: { stdin },
+    }));
+    const standing = deployed(before.source === "existing" ? made : stateOf(before));
+    return checkDiff(now, { mayDelete: [] }, SECRETS, standing, computeChange(now, standing)).map(({ path }) => path);
+  };
+
+  test("is refused where every instance has it", () => {
+    assert.deepEqual(refused(dualStack({ vrrp: { advertInterval: 1 } })), []);
+    assert.deepEqual(refused(ipv4Only({ vrrp: { advertInterval: 1 } })), []);
+    assert.deepEqual(refused(existing()), []);
+    assert.deepEqual(refused(existingIpv4()), ["secretVersions.vrrpPassword"]);
+  });
+
+  test("is refused where the instance that has none changes in the same run", () => {
+    const slow = { advertInterval: 1 };
+    const other = { vrrp: { ...slow, routerIds: { ipv4: 51, ipv6: 52, internal: 60 } } };
+    assert.ok(refused(ipv4Only({ vrrp: slow }), other).includes("secretVersions.vrrpPassword"));
+    assert.deepEqual(refused(dualStack({ vrrp: slow }), other), [], "there is another one");
+  });
+
+  test("is told before", () => {
+    const now = plan(specOf(dualStack({ secretVersions: { vrrpPassword: 2 } })));
+    const standing = deployed(MACHINES);
+    const [first] = summarizeDiff(computeChange(now, standing), standing, renderBundles(BUILT, SAMPLES));
+    assert.equal(
+      first,
+      "dc1  lb-dc1: gets another VRRP password; if it is active it hands the VIPs over first, and drains",
+    );
+  });
+});

@@ -1,0 +1,231 @@
+import assert from "node:assert/strict";
+import { describe, test } from "node:test";
+import { computeChange } from "../../../../core/diff/change";
+import type { Resource } from "../../../../core/diff/deployed";
+import { deployedLayout } from "../../../../core/diff/deployedLayout";
+import { renderBundles, changedFiles } from "../../../../core/diff/files";
+import { summarizeDiff } from "../../../../core/diff/summarizeDiff";
+import { validate } from "../../../../core/config/validate";
+import { plan } from "../../../../core/plan/plan";
+import { dualStack, ipv4Only, type Raw, specOf } from "../../../support/specs";
+import { stateOf } from "../../../support/state";
+import { SAMPLES } from "../../../support/samples";
+import { deployed } from "../../../../core/diff/parseState";
+
+const RISK = { acceptedBy: "J. Doe", on: "2026-11-22" };
+
+function told(now: Raw, before: Raw = dualStack(), state: (all: Resource[]) => Resource[] = (all) => all): string[] {
+  const standing = deployed(state(stateOf(plan(specOf(before)))));
+  const planned = plan(validate(now, "dev", deployedLayout(standing)).spec!);
+  return summarizeDiff(computeChange(planned, standing), standing, renderBundles(planned, SAMPLES));
+}
+
+describe("what a change does, in words", () => {
+  test("nothing", () => assert.deepEqual(told(dualStack()), []));
+
+  test("another sample restarts the applications that can't reload", () => {
+    const older = (all: Resource[]) =>
+      JSON.parse(
+        JSON.stringify(all).replaceAll(/(releases\/sample\/\S+ 0644 root:root\\n)/g, "$1older\\n"),
+      ) as Resource[];
+    const of = (runtime: string): string => {
+      const raw = dualStack({ appServers: { app: { runtime } } });
+      return told(raw, raw, older).join("\n");
+    };
+    assert.match(of("php"), /app-dc1-1: .* the application restarts/);
+    assert.match(of("python"), /app-dc1-1: .* nothing stops/);
+  });
+
+  test("an operator's key", () => {
+    const key = "ssh-ed25519 AAAAC3NzaC1lZDI1NTE5AAAAIAABAgMEBQYHCAkKCwwNDg8QERITFBUWFxgZGhscHR4f";
+    const lines = told(dualStack({ ssh: { authorizedKeys: { ann: key } } }));
+    assert.equal(
+      lines[0],
+      "dc1  app-dc1-1: authorized_keys.debian, sshd_config.d/10-ha-cluster.conf changed; nothing stops",
+    );
+    assert.equal(lines.length, 10);
+    for (const line of lines.slice(0, -1)) assert.match(line, /; nothing stops$/);
+  });
+
+  test("metrics shown outside", () => {
+    const lines = told(dualStack({ monitoring: { from: ["203.0.113.9"] } }));
+    assert.equal(
+      lines[0],
+      "dc1  lb-dc1: listeners, haproxy.cfg, nftables.conf changed; if it is active it hands the VIPs over first, and drains",
+    );
+    assert.deepEqual([lines.length, lines.at(-1)], [4, "customers: nothing"]);
+  });
+
+  test("another firewall", () => {
+    const lines = told(dualStack({ ssh: { allowedFrom: ["203.0.113.0/24"] } }));
+    assert.equal(lines[0], "dc1  lb-dc1: nftables.conf changed; nothing stops");
+  });
+
+  test("a first build", () => {
+    const lines = told(dualStack(), dualStack(), () => []);
+    assert.deepEqual(lines.slice(0, 3), ["dc1  app-dc1-1: made", "     db-dc1: made", "     lb-dc1: made"]);
+    assert.equal(lines.at(-1), "customers: nobody is served yet");
+  });
+
+  test("IPv6", () => {
+    const lines = told(dualStack(), ipv4Only());
+    assert.match(lines[0]!, /^dc1 {2}lb-dc1: .* changed; if it is active it hands the VIPs over first, and drains$/);
+    assert.equal(lines.length, 4);
+    assert.equal(lines.at(-1), "customers: nothing");
+  });
+
+  test("what both sides have to agree on", () => {
+    const lines = told(
+      dualStack({ database: { port: 3307 }, vrrp: { routerIds: { ipv4: 61, ipv6: 62, internal: 63 } } }),
+    );
+    assert.deepEqual(lines.slice(0, 2), [
+      "dc1  app-dc1-1: app.env changed; the application restarts",
+      "     lb-dc1: listeners, probes, relay.nft and 3 more changed; if it is active it hands the VIPs over first, and drains; in two steps, meanwhile the database also at 198.51.100.1:3306, INTERN as before",
+    ]);
+    assert.equal(lines.length, 7);
+    assert.equal(lines.at(-1), "customers: one server after the other is away for a moment, the others serve");
+  });
+
+  test("how many requests applications answer at a time, and who is told first", () => {
+    const more = dualStack({ appServers: { app: { processes: 8 } } });
+    const lines = told(more);
+    assert.equal(lines[0], "dc1  app-dc1-1: gunicorn.conf.py changed; the application restarts");
+    assert.equal(
+      lines.at(-2),
+      "app: 24 to 96 requests at a time: when all its servers answer them, load balancers send more",
+    );
+    assert.equal(
+      told(dualStack(), more).at(-2),
+      "app: 96 to 24 requests at a time: load balancers send fewer before its servers restart",
+    );
+  });
+
+  test("back, after a run that was cut: who may have other files than the state says", () => {
+    const pushed = (all: Resource[]): Resource[] => {
+      const before = plan(specOf(dualStack()));
+      const planned = plan(specOf(dualStack({ database: { port: 3307 } })));
+      const moves = computeChange(planned, deployed(all)).moves;
+      assert.deepEqual(Object.keys(moves).length, before.loadBalancers.length + before.appServers.length);
+      const urn = all
+        .find((each) => each.urn.endsWith("::lb-dc3-config"))!
+        .urn.replace("lb-dc3-config", "lb-dc3-between");
+      const stdin = renderBundles(before, SAMPLES)["lb-dc3"]!;
+      return [
+        ...all,
+        { urn, type: "command:remote:Command", inputs: { create: `push # ${moves["lb-dc3"]!.words}`, stdin } },
+      ];
+    };
+    assert.deepEqual(told(dualStack(), dualStack(), pushed), [
+      "dc3  lb-dc3: its files are pushed again, after what was cut (the database also at 198.51.100.1:3306); if it is active it hands the VIPs over first, and drains",
+      "customers: nothing",
+    ]);
+  });
+
+  test("a port that is gone, and what is left to do", () => {
+    const without = (all: Resource[]): Resource[] => all.filter(({ urn }) => !urn.endsWith("Port::db-dc2-internal"));
+    assert.deepEqual(told(dualStack(), dualStack(), without), [
+      "dc2  db-dc2: its internal port is made anew; `npm run verify -- --repair` attaches it, until then the server is cut off there",
+      "customers: nothing",
+    ]);
+  });
+
+  test("flavors", () => {
+    assert.deepEqual(
+      told(dualStack({ database: { flavor: { dc1: "m1.small", dc2: "m1.medium", dc3: "m1.small" } } })),
+      [
+        "dc2  db-dc2: STOPPED and started again, m1.small → m1.medium; one server at a time",
+        "customers: one server after the other is away for a moment, the others serve",
+      ],
+    );
+  });
+
+  test("a datacenter that leaves, with its data", () => {
+    const lines = told(dualStack({ datacenters: { dc1: {}, dc3: {} }, quorumRisk: RISK, mayDelete: ["db-dc2"] }));
+    assert.ok(lines.some((line) => line.endsWith("db-dc2: DELETED at the end, with its copy of the data")));
+    assert.ok(lines.some((line) => line.endsWith("lb-dc2: DELETED at the end")));
+    assert.ok(
+      lines.some((line) => /db-dc1: galera, \S+at-once\.cnf, nftables\.conf changed; nothing stops$/.test(line)),
+      lines.join("\n"),
+    );
+  });
+
+  test("headers that no longer reach applications, once", () => {
+    const underscores = { http: 80, https: 443, certificate: "www", underscoresInHeaders: true };
+    const lines = told(dualStack(), dualStack({ services: { web: underscores } }));
+    assert.equal(lines.filter((line) => line.startsWith("headers: names with an underscore")).length, 1);
+    assert.deepEqual(
+      told(dualStack({ services: { web: underscores } })).filter((line) => line.startsWith("headers: ")),
+      [],
+    );
+  });
+
+  test("a server more", () => {
+    const lines = told(dualStack({ appServers: { app: { perDatacenter: { dc1: 1, dc2: 2, dc3: 1 } } } }));
+    assert.ok(lines.includes("dc2  app-dc2-1: neighbours, nftables.conf changed; nothing stops"));
+    assert.ok(lines.includes("     app-dc2-2: made"));
+    assert.equal(lines.at(-1), "customers: nothing");
+  });
+});
+
+test("files that differ, came or went", () => {
+  const before = "==> /a 0644 root:root\n1\n==> /b 0644 root:root\n2\n==> end\n";
+  const after = "==> /a 0644 root:root\n1\n==> /b 0600 root:root\n2\n==> /c 0644 root:root\n==> end\n";
+  assert.deepEqual(changedFiles(before, after), ["/b", "/c"]);
+  assert.deepEqual(changedFiles(after, after), []);
+});
+
+describe("farewells", () => {
+  const resized = dualStack({ database: { flavor: { dc1: "m1.small", dc2: "m1.medium", dc3: "m1.small" } } });
+  const said = (why: string) => (all: Resource[]) => [
+    ...all,
+    {
+      urn: "urn:pulumi:dev::ha-cluster::x$command:remote:Command::db-dc2-farewell",
+      type: "command:remote:Command",
+      inputs: { create: `sudo -n timeout -k 10 300 /opt/ha-cluster/farewell.sh database # ${why}` },
+    },
+  ];
+  const farewells = (now: Raw, state: (all: Resource[]) => Resource[] = (all) => all): Record<string, string> => {
+    const standing = deployed(state(stateOf(plan(specOf(dualStack())))));
+    return computeChange(plan(specOf(now)), standing).farewells;
+  };
+
+  test("are said before a stop, and by nobody else", () => {
+    assert.deepEqual(farewells(resized), { "db-dc2": "m1.small to m1.medium" });
+    assert.deepEqual(farewells(dualStack()), {});
+  });
+
+  test("are left as they are afterwards", () => {
+    assert.deepEqual(farewells(dualStack(), said("m1.large to m1.small")), { "db-dc2": "m1.large to m1.small" });
+  });
+
+  test("are said by who leaves, and again when it stays and leaves anew", () => {
+    const two = dualStack({ datacenters: { dc1: {}, dc3: {} }, quorumRisk: RISK });
+    assert.equal(farewells(two)["db-dc2"], "leaves");
+    assert.deepEqual(farewells(dualStack(), said("leaves")), { "db-dc2": "leaves" });
+    assert.equal(farewells(two, said("leaves"))["db-dc2"], "leaves, again");
+  });
+
+  test("are not said again by who has left, once a peer's firewall may shut it out", () => {
+    const two = plan(specOf(dualStack({ datacenters: { dc1: {}, dc3: { slot: 3 } }, quorumRisk: RISK })));
+    const pushed = (id: string, inputs: object) => (each: Resource) =>
+      each.urn.endsWith(`::${id}-config`) ? { ...each, inputs: { ...each.inputs, ...inputs } } : each;
+    const forgets = (id: string) => pushed(id, { stdin: renderBundles(two, SAMPLES)[id] });
+    const next = (state: Resource[]): unknown[] => {
+      const { forgotten, farewells } = computeChange(two, deployed(state));
+      return [forgotten, farewells["db-dc2"]];
+    };
+    const built = stateOf(plan(specOf(dualStack())));
+    const left = said("leaves")(built);
+    assert.deepEqual(next(left.map(forgets("db-dc3"))), [["db-dc2"], "leaves"]);
+    assert.deepEqual(next(left.map(forgets("lb-dc3"))), [[], "leaves, again"]);
+    assert.deepEqual(next(built.map(forgets("db-dc3"))), [[], "leaves"]);
+    const served = pushed("db-dc2", { create: "push # after: leaves" });
+    assert.deepEqual(next(left.map(forgets("db-dc3")).map(served)), [[], "leaves, again"]);
+  });
+
+  test("are said again when the stop is tried again", () => {
+    const once = said("m1.small to m1.medium");
+    assert.deepEqual(farewells(resized, once), { "db-dc2": "m1.small to m1.medium, again" });
+    assert.deepEqual(farewells(resized, said("m1.small to m1.medium, again")), { "db-dc2": "m1.small to m1.medium" });
+  });
+});

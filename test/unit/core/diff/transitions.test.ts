@@ -1,0 +1,154 @@
+import assert from "node:assert/strict";
+import { describe, test } from "node:test";
+import { computeChange, NOTHING_MEANT } from "../../../../core/diff/change";
+import { renderBundles } from "../../../../core/diff/files";
+import { checkDiff } from "../../../../core/diff/checkDiff";
+import { Encrypted } from "../../../../core/base/encrypted";
+import { plan } from "../../../../core/plan/plan";
+import { refuses, SECRETS } from "../../../support/changes";
+import { CERTIFICATE, dualStack, existing, ipv4Only, specOf } from "../../../support/specs";
+import { SAMPLES } from "../../../support/samples";
+import { deployed } from "../../../../core/diff/parseState";
+
+const withOther = {
+  certificates: {
+    ...(dualStack()["certificates"] as object),
+    api: { certificate: CERTIFICATE, privateKey: new Encrypted() },
+  },
+  services: {
+    web: { http: 80, https: 443, certificate: "www", servers: "app", healthCheck: "/healthz" },
+    api: { https: 8443, certificate: "api", servers: "app" },
+  },
+};
+
+describe("what both sides have to agree on", () => {
+  for (const [what, key, changes] of [
+    ["another port of the database", "database.port", { database: { port: 3307 } }],
+    ["a port for readers", "database.readPort", { database: { readPort: 3307 } }],
+    ["another internal VIP", "internal.vip", { internal: { cidr: "198.51.100.0/24", vip: "198.51.100.2" } }],
+    ["other router ids", "vrrp.routerIds", { vrrp: { routerIds: { ipv4: 61, ipv6: 62, internal: 63 } } }],
+  ] as const) {
+    const one = { www: { ipv4: "203.0.113.100", ipv6: "2001:db8:45:67bb::1", primary: true } };
+    refuses(
+      `${what}, while a VIP comes`,
+      {
+        before: dualStack({ vips: one }),
+        now: dualStack({ ...changes, vips: { ...one, api: { ipv4: "203.0.113.101" } } }),
+      },
+      key,
+      /^can't be changed in the run in which `203\.0\.113\.101` comes: load balancers would need/,
+      /in two runs/,
+    );
+    refuses(
+      `${what}, while IPv6 comes`,
+      {
+        before: ipv4Only(),
+        now: dualStack(key === "vrrp.routerIds" ? { vrrp: { routerIds: { ipv4: 61, internal: 63 } } } : changes),
+      },
+      key,
+      /in which `2001:db8:45:67bb::1` and `external\.ipv6` come/,
+      /in two runs/,
+    );
+    refuses(
+      `${what}, while a certificate comes`,
+      {
+        now: dualStack({ ...changes, ...withOther }),
+      },
+      key,
+      /in which `certificates\.api` comes/,
+      /in two runs/,
+    );
+    refuses(
+      `${what}, while servers would be stopped`,
+      { now: dualStack({ ...changes, loadBalancers: { flavor: "m1.large" } }) },
+      "loadBalancers.flavor",
+      /would stop servers in the run in which others change together \(lb-dc\d: .+\)/,
+      /in two runs/,
+    );
+  }
+  refuses(
+    "readers where applications still write",
+    { now: dualStack({ database: { port: 3307, readPort: 3306 } }) },
+    "database.readPort",
+    /^3306 is where applications write until/,
+    /in two runs: first `database.port`/,
+  );
+  refuses(
+    "another transport in the run in which a certificate comes",
+    {
+      before: ipv4Only(),
+      now: ipv4Only({ ...withOther, vrrp: { transport: "multicast" } }),
+    },
+    "vrrp.transport",
+    /in which `certificates\.api` comes/,
+    /in two runs/,
+  );
+  refuses(
+    "another port of the database while an application may run that was never finished",
+    {
+      now: dualStack({ database: { port: 3307 } }),
+      state: (all) => all.filter(({ urn }) => !urn.endsWith("::app-dc1-1-config")),
+      pending: (all) =>
+        all.filter(({ urn }) => urn.endsWith("::app-dc1-1-config")).map((resource) => ({ type: "creating", resource })),
+    },
+    "database.port",
+    /can't be changed while `app-dc1-1` may run already, but was never finished/,
+    /first `pulumi up` with the file of before/,
+  );
+  refuses(
+    "router ids that some load balancers would not hear, when a run was cut",
+    {
+      before: ipv4Only(),
+      now: ipv4Only({ vrrp: { routerIds: { ipv4: 71, internal: 73 } } }),
+      state: (all) =>
+        all.map((each) => {
+          const { stdin } = each.inputs ?? {};
+          if (!each.urn.endsWith("::lb-dc3-config") || typeof stdin !== "string") return each;
+          return {
+            ...each,
+            inputs: { stdin: stdin.replace("router_id 51", "router_id 61").replace("router_id 53", "router_id 63") },
+          };
+        }),
+    },
+    "vrrp.routerIds",
+    /differ among each other since a run that was cut/,
+    /first `pulumi up` with the ids and the transport of that run, or with those from before it/,
+  );
+  const same = (text: string): string => text;
+  // Its IPv6 adverts have 64 hops left, which nobody hears who wants 255.
+  const former = (text: string): string => text.replaceAll(/^ +unicast_ttl 255\n/gm, "").replaceAll(" min_ttl 255", "");
+  for (const [title, routerIds, release, refused] of [
+    ["all router ids at once", { ipv4: 61, ipv6: 62, internal: 63 }, same, true],
+    ["two of three router ids", { ipv4: 61, ipv6: 62, internal: 13 }, same, false],
+    ["all but that of IPv6", { ipv4: 61, ipv6: 14, internal: 63 }, same, false],
+    [
+      "all but that of IPv6, in the update by which it hears the link alone",
+      { ipv4: 61, ipv6: 14, internal: 63 },
+      former,
+      true,
+    ],
+  ] as const) {
+    test(`on hosts that somebody else built, ${title}: ${refused ? "refused" : "goes"}`, () => {
+      const built = plan(specOf(existing()));
+      const state = Object.entries(renderBundles(built, SAMPLES)).map(([id, stdin]) => ({
+        urn: `urn:pulumi:dev::ha-cluster::x$command:remote:Command::${id}-config`,
+        type: "command:remote:Command",
+        inputs: { stdin: release(stdin) },
+      }));
+      const planned = plan(specOf(existing("debian-12", { vrrp: { routerIds, transport: "multicast" } })));
+      const standing = deployed(state);
+      const problems = checkDiff(planned, NOTHING_MEANT, SECRETS, standing, computeChange(planned, standing));
+      assert.deepEqual(
+        problems.map(({ path, mend }) => [path, mend]),
+        refused
+          ? [
+              [
+                "vrrp.routerIds",
+                "change at most two of them in one `pulumi up`, the last in the next; none in the first one after an update of ha-cluster",
+              ],
+            ]
+          : [],
+      );
+    });
+  }
+});

@@ -1,0 +1,62 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { deployedLayout } from "../../../../core/diff/deployedLayout";
+import { plan } from "../../../../core/plan/plan";
+import { validateAndPlan } from "../../../../core/plan/load";
+import { dualStack, type Raw, specOf } from "../../../support/specs";
+import { stateOf } from "../../../support/state";
+import { NOW } from "./break";
+import { deployed } from "../../../../core/diff/parseState";
+
+const RANGES = ["203.0.113.96/28", "2001:db8:45:67bb::/64"];
+
+/** VIPs with both families, of the ranges that the provider gave, or by addresses alone. */
+function withVips(count: number, vipRanges?: string[]): Raw {
+  const all = Array.from({ length: count }, (_, index) => ({
+    ipv4: `203.0.113.${97 + index}`,
+    ipv6: `2001:db8:45:67bb::${index + 1}`,
+    primary: index === 0,
+  }));
+  const { external } = dualStack() as { external: object };
+  return dualStack({
+    external: { ...external, vipRanges: vipRanges ?? RANGES },
+    vips: Object.fromEntries(all.map((vip, index) => [`v${index + 1}`, vip])),
+  });
+}
+
+const pairsOf = (raw: Raw): string[] => plan(specOf(raw)).loadBalancers[0]!.externalPairs;
+
+test("each VIP has a pair of its own as long as Neutron takes them all", () => {
+  const pairs = pairsOf(withVips(5));
+  assert.equal(pairs.length, 10);
+  assert.deepEqual(pairs.slice(4, 6), ["203.0.113.101", "2001:db8:45:67bb::1"]);
+});
+
+test("more of them have the pairs of their ranges, IPv6 first", () => {
+  assert.deepEqual(pairsOf(withVips(6)).slice(5), ["203.0.113.102", RANGES[1]]);
+  assert.deepEqual(pairsOf(withVips(10)), RANGES);
+  assert.deepEqual(validateAndPlan(withVips(10), "dev", NOW).problems, []);
+});
+
+test("where the provider gave addresses one by one, too many are refused by the name of Neutron's setting", () => {
+  const raw = withVips(6);
+  const addresses = Object.values(raw["vips"] as Record<string, { ipv4: string; ipv6: string }>);
+  const single = withVips(
+    6,
+    addresses.flatMap(({ ipv4, ipv6 }) => [ipv4, ipv6]),
+  );
+  const [problem, ...others] = validateAndPlan(single, "dev", NOW).problems;
+  assert.deepEqual(others, []);
+  assert.match(problem!.cause, /^6 VIPs need 12 allowed .*Neutron takes 10 \(its setting `max_allowed_address_pair`\)/);
+});
+
+test("a cluster that has more keeps them: its Neutron takes more", () => {
+  const before = plan({ ...specOf(withVips(6)) });
+  const state = stateOf(before).map((each) =>
+    each.urn.endsWith("-external")
+      ? { ...each, outputs: { ...each.outputs, allowedAddressPairs: Array.from({ length: 12 }, () => ({})) } }
+      : each,
+  );
+  const { plan: planned } = validateAndPlan(withVips(6), "dev", NOW, deployedLayout(deployed(state)));
+  assert.equal(planned!.loadBalancers[0]!.externalPairs.length, 12);
+});

@@ -1,0 +1,84 @@
+import type { Problem } from "../../../../../core/config/problems";
+import { RELEASE_PORT, type Spec } from "../../../../../core/config/spec";
+import { SSH_PORT, type Zone } from "../../../../../core/plan/firewall";
+import { METRICS_PORT, PEERS_PORT } from "../../../../../core/plan/haproxy";
+import {
+  checkOpenings,
+  isAskedFor,
+  type Members,
+  type Opening,
+  zoneMembers,
+} from "../../../../../core/plan/lint/firewall";
+import type { Plan } from "../../../../../core/plan/plan";
+import { RELAY_PORT } from "../../../../../core/plan/relay";
+import type { DatabaseCluster } from "../../../../../core/tiers/database/cluster";
+import { engineOf } from "../../../../../core/tiers/database/engines";
+import { storeOf } from "../../../../../core/tiers/store/stores";
+import { AGENT_PORT } from "../../../../../core/tiers/app/agent";
+
+/** Who may reach whom on the internal network, and pings and adverts outside. */
+export function checkFlows(spec: Spec, planned: Plan): Problem[] {
+  if (!planned.database) return [];
+  // A gateway's port passes on what is for others, so the cloud can't look closer there.
+  const gateway: Opening[] = [{ family: "ipv4", protocol: "any", from: [spec.internal.cidr], path: "internal.cidr" }];
+  const members = zoneMembers(planned);
+  const outside = (spec.external.ipv6 ? (["ipv4", "ipv6"] as const) : (["ipv4"] as const)).flatMap(
+    (family): Opening[] => [
+      { family, protocol: "icmp", from: [], path: `external.${family}` },
+      { family, protocol: "vrrp", from: members["lb-external"][family], path: "datacenters" },
+    ],
+  );
+  return [
+    ...checkOpenings(planned, "lb-external", outside, { among: (flow) => !isAskedFor(flow) }),
+    ...Object.entries(openings(spec, planned.database, members)).flatMap(([zone, wanted]) => [
+      ...checkOpenings(planned, zone as Zone, wanted, { inCloud: zone === "lb-internal" ? gateway : wanted }),
+    ]),
+  ];
+}
+
+function openings(spec: Spec, database: DatabaseCluster, members: Members): Record<string, Opening[]> {
+  const balancers = members["lb-internal"].ipv4;
+  const databases = members.database.ipv4;
+  const internal = [spec.internal.cidr];
+  const tcp = (path: string, port: number, from: string[]): Opening => ({
+    family: "ipv4",
+    protocol: "tcp",
+    port,
+    from,
+    path,
+  });
+  const ping: Opening = { family: "ipv4", protocol: "icmp", from: internal, path: "internal.cidr" };
+  const { clients, nodes } = engineOf(database).ports;
+  const ofStore = (name: string, path = `stores.${name}`): Opening[] => [
+    ...[SSH_PORT, storeOf(name).port].map((port) => tcp(path, port, balancers)),
+    ...storeOf(name).peerPorts.map(({ port }) => tcp(path, port, members[`store-${name}`]!.ipv4)),
+    ping,
+  ];
+  return {
+    ...Object.fromEntries(spec.stores.map(({ name }) => [`store-${name}`, ofStore(name)])),
+    "lb-internal": [
+      { family: "ipv4", protocol: "vrrp", from: balancers, path: "datacenters" },
+      { family: "ipv4", protocol: "udp", port: RELAY_PORT, from: balancers, path: "datacenters" },
+      ...(database.engine === "galera" ? [tcp("datacenters", PEERS_PORT, balancers)] : []),
+      tcp("database.port", spec.database.port, internal),
+      ...(spec.database.readPort === undefined ? [] : [tcp("database.readPort", spec.database.readPort, internal)]),
+      ...spec.stores.map(({ name }) => tcp(`stores.${name}`, storeOf(name).port, internal)),
+      tcp("loadBalancers", METRICS_PORT, internal),
+      ping,
+    ],
+    database: [
+      tcp("database", SSH_PORT, balancers),
+      tcp("database", clients.port, balancers),
+      tcp("database", database.statusPort, [...balancers, ...databases]),
+      ...nodes.map(({ port, protocol }) => ({ ...tcp("database.engine", port, databases), protocol })),
+      ping,
+    ],
+    app: [
+      tcp("appServers", SSH_PORT, balancers),
+      ...spec.appServers.map((group) => tcp(`appServers.${group.name}.port`, group.port, balancers)),
+      tcp("appServers", AGENT_PORT, balancers),
+      tcp("appServers", RELEASE_PORT, members.app.ipv4),
+      ping,
+    ],
+  };
+}

@@ -1,0 +1,57 @@
+import type { Problem } from "../../../../../core/config/problems";
+import type { Spec } from "../../../../../core/config/spec";
+import { contradiction } from "../../../../../core/plan/lint/report";
+import type { PlannedLoadBalancer } from "../../../../../core/plan/plan";
+import type { LoadBalancer } from "../../../../../core/plan/servers";
+import type { VrrpInstance } from "../../../../../core/plan/vrrp";
+
+const FILE = "core/plan/vrrp.ts";
+const PATH = "(keepalived)";
+
+/** The address a load balancer speaks VRRP from. */
+function ownAddress(node: LoadBalancer, name: VrrpInstance["name"]): string | undefined {
+  switch (name) {
+    case "EXTERN":
+      return node.external.ipv4;
+    case "EXTERN6":
+      return node.external.ipv6;
+    case "INTERN":
+      return node.internal;
+    default:
+      return name satisfies never;
+  }
+}
+
+export function* checkInstances(spec: Spec, node: PlannedLoadBalancer, balancers: LoadBalancer[]): Iterable<Problem> {
+  for (const instance of node.syncGroup.instances) {
+    const { name, sourceIp, transport, peers, interface: device } = instance;
+    const own = ownAddress(node, name);
+    if (sourceIp !== own) {
+      yield contradiction(
+        PATH,
+        `${name} sends from ${sourceIp}, but the server's own address is ${own ?? "none"}`,
+        FILE,
+      );
+    }
+    // keepalived drops adverts of an address that is not among unicast_peer, and both sides become master.
+    const others = balancers.filter((each) => each.id !== node.id).map((each) => ownAddress(each, name));
+    const meant = name === "EXTERN6" ? "unicast" : spec.vrrp.transport;
+    if (transport !== meant) yield contradiction(PATH, `${name} sends by ${transport}, and not by ${meant}`, FILE);
+    const missing = new Set(others);
+    const strangers = peers.filter((peer) => !missing.delete(peer));
+    if (missing.size > 0) {
+      yield contradiction(PATH, `${name} lacks the unicast peers ${[...missing].join(", ")}`, FILE);
+    }
+    if (strangers.length > 0) {
+      yield contradiction(
+        PATH,
+        `${name} has unicast peers that are no other load balancer: ${strangers.join(", ")}`,
+        FILE,
+      );
+    }
+    const right = name === "INTERN" ? node.internalInterface : node.externalInterface;
+    if (device !== right) {
+      yield contradiction(PATH, `${name} runs on the interface ${device}, but its network is on ${right}`, FILE);
+    }
+  }
+}

@@ -1,0 +1,66 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { NOTHING_STANDS, type Standing } from "../../../../core/config/slots";
+import { validateAndPlan } from "../../../../core/plan/load";
+import { renderNetworks } from "../../../../core/render/network";
+import { dualStack, existing, type Raw } from "../../../support/specs";
+import { NOW } from "./break";
+
+function said(raw: Raw, standing: Standing): [problems: string[], warnings: string[]] {
+  const { problems, warnings } = validateAndPlan(raw, "dev", NOW, standing);
+  const [found, warned] = [problems, warnings].map((all) => all.map(({ path, cause }) => `${path}: ${cause}`));
+  return [found!, warned!];
+}
+
+function withGateway(gateway: string, raw = dualStack()): Raw {
+  const { external } = raw as { external: { ipv6: object } };
+  return { ...raw, external: { ...external, ipv6: { ...external.ipv6, gateway } } };
+}
+
+const signedOn = (on: string): Raw =>
+  dualStack({ datacenters: { dc1: {}, dc2: {} }, quorumRisk: { acceptedBy: "J. Doe, Acme BV", on } });
+
+test("a signature that is yet to come accepts nothing; one that stands is told of it", () => {
+  const cause = /^quorumRisk\.on: 2099-01-01 is yet to come, and today is 2026-12-01/;
+  const [refused, beside] = said(signedOn("2099-01-01"), NOTHING_STANDS);
+  assert.match(refused.join("\n"), cause);
+  assert.deepEqual(beside, []);
+  const [none, warned] = said(signedOn("2099-01-01"), { ...NOTHING_STANDS, built: true });
+  assert.deepEqual(none, []);
+  assert.match(warned.join("\n"), cause);
+  assert.deepEqual(said(signedOn("2026-12-02"), NOTHING_STANDS), [[], []], "it is that day somewhere");
+});
+
+test("a gateway in the /64 of a server is refused, whichever server it is; not on hosts that exist", () => {
+  for (const [gateway, owner] of [
+    ["2001:db8:45:b::5", "lb-dc1"],
+    ["2001:db8:45:15::1", "db-dc1"],
+    ["2001:db8:45:1f::1", "app-dc1-1"],
+  ] as const) {
+    const [problem, ...others] = said(withGateway(gateway), NOTHING_STANDS)[0];
+    assert.match(
+      problem!,
+      new RegExp(`^external\\.ipv6\\.gateway: ${gateway} lies in .* belongs to server ${owner} alone`),
+    );
+    assert.deepEqual(others, []);
+    assert.equal(said(withGateway(gateway), { ...NOTHING_STANDS, built: true })[1].length, 1);
+  }
+  assert.deepEqual(said(withGateway("2001:db8:45:67a1::ff", existing()), NOTHING_STANDS), [[], []]);
+});
+
+test("a gateway that is known on its link only is taken, and pinged by way of that link", () => {
+  const raw = withGateway("fe80::1");
+  assert.deepEqual(said(raw, NOTHING_STANDS), [[], []]);
+  assert.match(
+    renderNetworks(validateAndPlan(raw, "dev", NOW).plan!.loadBalancers[0]!),
+    /^external-ipv6 \S+ fe80::1%eth0 /m,
+  );
+  const refused = said(withGateway("fe80::"), NOTHING_STANDS)[0];
+  assert.match(refused.join("\n"), /fe80:: is the routers' anycast address of fe80::\/64/);
+  const { external } = dualStack() as { external: { ipv4: object } };
+  const ipv4 = { ...external.ipv4, gateway: "169.254.0.1" };
+  assert.match(
+    said(dualStack({ external: { ...external, ipv4 } }), NOTHING_STANDS)[0].join("\n"),
+    /is a link-local address/,
+  );
+});

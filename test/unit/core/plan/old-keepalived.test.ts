@@ -1,0 +1,45 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { advertsOf } from "../../../../core/diff/adverts";
+import { warnTimers } from "../../../../core/plan/lint/timers";
+import { plan } from "../../../../core/plan/plan";
+import { fc } from "../../../support/randomCases";
+import { existing, specOf } from "../../../support/specs";
+import { RELEASES } from "../../../../core/config/hosts";
+
+const BEFORE_2 = ["ubuntu-16.04", "ubuntu-18.04"];
+
+for (const release of [...BEFORE_2, "ubuntu-20.04"])
+  test(`${release}: adverts stay the same, whichever VIPs have IPv6`, () => {
+    const names = ["www", "api", "mail"];
+    const groupWith = (dual: readonly string[]) => {
+      const vips = names.map((name, index): [string, object] => [
+        name,
+        {
+          primary: index === 0,
+          ipv4: `203.0.113.10${index}`,
+          ...(dual.includes(name) && { ipv6: `2001:db8:45:67bb::${index + 1}` }),
+        },
+      ]);
+      return plan(specOf(existing(release, { vips: Object.fromEntries(vips) }))).loadBalancers[0]!.syncGroup;
+    };
+    const all = advertsOf(groupWith(names));
+    fc.assert(
+      fc.property(fc.subarray(names, { minLength: 1 }), (dual) => {
+        const group = groupWith(dual);
+        assert.deepEqual(advertsOf(group), all);
+        assert.equal(group.instances[1]!.excludedAddresses.length, dual.length);
+      }),
+    );
+  });
+
+test("a handover with a gap is warned of, on the releases that have one", () => {
+  const warnings = (release: string) => [...warnTimers(plan(specOf(existing(release))))];
+  assert.deepEqual(
+    RELEASES.filter((release) => warnings(release).length > 0),
+    BEFORE_2,
+  );
+  const [warning] = warnings("ubuntu-16.04");
+  assert.equal(warning!.path, "machines.loadBalancers.dc3.release");
+  assert.match(warning!.cause, /keepalived 1\.2\.19, .* up to 3\.0 s$/);
+});

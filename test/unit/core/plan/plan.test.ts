@@ -1,0 +1,256 @@
+import assert from "node:assert/strict";
+import { describe, test } from "node:test";
+import { checkPlan } from "../../../../core/plan/lint/check";
+import { describePlan } from "../../../../core/plan/describe";
+import { type Plan, plan } from "../../../../core/plan/plan";
+import { dualStack, elaborate, existingElaborate, ipv4Only, type Raw, specOf } from "../../../support/specs";
+
+describe("plan", () => {
+  test("the same spec gives the same plan, byte for byte, whatever the order of its keys", () => {
+    const raw = dualStack();
+    const reversed = Object.fromEntries(Object.entries(raw).reverse());
+    assert.equal(JSON.stringify(plan(specOf(reversed))), JSON.stringify(plan(specOf(raw))));
+  });
+
+  test("one load balancer and one database server per datacenter, in its zone", () => {
+    const planned = plan(specOf(elaborate()));
+    for (const nodes of [planned.loadBalancers, planned.databases]) {
+      assert.deepEqual(nodes.map((node) => `${node.datacenter} ${node.availabilityZone}`).sort(), [
+        "ams ams-1",
+        "rtm rtm-1",
+      ]);
+    }
+  });
+
+  test("load balancers are changed lowest priority first", () => {
+    const priorities = plan(specOf(dualStack())).loadBalancers.map((node) => node.basePriority);
+    assert.deepEqual(priorities, [100, 114, 128]);
+  });
+
+  test("the first database server founds the cluster, and no other", () => {
+    assert.deepEqual(
+      plan(specOf(dualStack())).databases.map((node) => node.founder),
+      [true, false, false],
+    );
+  });
+
+  test("the ports' pairs are exactly the VIPs outside, and the gateway's inside", () => {
+    for (const node of plan(specOf(dualStack())).loadBalancers) {
+      assert.deepEqual(node.externalPairs, ["203.0.113.100", "2001:db8:45:67bb::1"]);
+      assert.deepEqual(node.internalPairs, ["198.51.100.1", "0.0.0.0/1", "128.0.0.0/2", "192.0.0.0/3"]);
+    }
+  });
+
+  test("before the rollout nothing anywhere is IPv6", () => {
+    assert.doesNotMatch(JSON.stringify(describePlan(plan(specOf(ipv4Only())))), /2001:|ipv6/);
+  });
+});
+
+test("what two datacenters cost is repeated in words, as far as the cluster has it", () => {
+  const two = { datacenters: { dc1: {}, dc2: {} }, quorumRisk: { acceptedBy: "J. Doe", on: "2026-11-22" } };
+  const said = (changes: object) => describePlan(plan(specOf(dualStack({ ...changes })))).quorumRisk;
+  assert.equal(said({}), undefined);
+  assert.match(said(two)!, /both sides have the VIPs; .*recover -- database\)\. Accepted by J\. Doe on 2026-11-22$/);
+  assert.match(
+    said({ ...two, stores: { redis: {} } })!,
+    /database\); Redis may stop until .* \(docs\/redis\.md\)\. Accepted/,
+  );
+});
+
+describe("connections", () => {
+  for (const [release, each] of [
+    ["debian-12", 6666],
+    ["ubuntu-18.04", 5333],
+  ] as const)
+    test(`strangers leave a fifth of them to the database and the metrics: ${release}`, () => {
+      const [node] = plan(specOf(existingElaborate(release))).loadBalancers;
+      const totals = node!.haproxy.frontends.map(({ limits }) => limits!.total);
+      assert.deepEqual(totals, [each, each, each]);
+    });
+
+  test("proxies that are trusted stand for many clients; the database's have no limit", () => {
+    const trusting = { http: 80, trustedProxies: ["198.51.100.0/24"] };
+    const raw = dualStack({ services: { web: trusting }, clients: { connections: 50, unlimited: ["192.0.2.1"] } });
+    const [web, database] = plan(specOf(raw)).loadBalancers[0]!.haproxy.frontends;
+    assert.deepEqual(web!.limits, { total: 20_000, perClient: 50, unlimited: ["192.0.2.1/32", "198.51.100.0/24"] });
+    assert.equal(database!.limits, undefined);
+  });
+
+  test("uploads per client are limited only on request, and small bodies are buffered only where connections are limited", () => {
+    const room = (planned: Plan): unknown => planned.loadBalancers[0]!.haproxy.backends[0]!.uploads;
+    const clients = { unlimited: ["192.0.2.1"] };
+    assert.deepEqual(room(plan(specOf(dualStack({ clients })))), { unlimited: ["192.0.2.1/32"] });
+    const services = { web: { http: 80, maxUploadsPerClient: 16 } };
+    assert.deepEqual(room(plan(specOf(dualStack({ services })))), { perClient: 16, unlimited: [] });
+    assert.equal(room(plan(specOf(existingElaborate("debian-12")))), undefined);
+  });
+});
+
+describe("VRRP", () => {
+  const [node] = plan(specOf(elaborate())).loadBalancers.slice(-1);
+
+  test("both families and the gateway are one sync group", () => {
+    assert.deepEqual(
+      node!.syncGroup.instances.map((each) => each.name),
+      ["EXTERN", "EXTERN6", "INTERN"],
+    );
+  });
+
+  test("the primary VIP alone is in the advert, the others are excluded", () => {
+    const [extern, extern6] = node!.syncGroup.instances;
+    assert.equal(extern!.virtualAddress.address, "203.0.113.100");
+    assert.deepEqual(
+      extern!.excludedAddresses.map((each) => each.address),
+      ["203.0.113.101", "203.0.113.102"],
+    );
+    assert.equal(extern6!.virtualAddress.address, "2001:db8:45:67bb::1");
+  });
+
+  test("a password only where the version has one", () => {
+    assert.deepEqual(
+      node!.syncGroup.instances.map((each) => [each.version, each.authentication]),
+      [
+        [2, true],
+        [3, false],
+        [3, false],
+      ],
+    );
+    const fraction = plan(specOf(dualStack())).loadBalancers[0]!.syncGroup.instances;
+    assert.deepEqual(
+      fraction.map((each) => [each.name, each.version, each.authentication]),
+      [
+        ["EXTERN", 3, false],
+        ["EXTERN6", 3, false],
+        ["INTERN", 3, false],
+      ],
+    );
+  });
+
+  test("some instance of a group hears the master in the middle of a rollout, whatever its timers", () => {
+    for (const raw of [dualStack(), ipv4Only(), elaborate(), ipv4Only({ vrrp: { advertInterval: 2 } })]) {
+      for (const { syncGroup } of plan(specOf(raw)).loadBalancers) {
+        assert.ok(syncGroup.instances.some(({ version, authentication }) => version === 3 && !authentication));
+      }
+    }
+  });
+
+  test("a healthy backup outranks a failing or demoted master, and no backup outranks a healthy master", () => {
+    const balancers = plan(specOf(dualStack())).loadBalancers;
+    const weight = Object.fromEntries(balancers[0]!.syncGroup.scripts.map((each) => [each.name, each.weight]));
+    const highest = Math.max(...balancers.map((each) => each.basePriority));
+    const lowest = Math.min(...balancers.map((each) => each.basePriority));
+    assert.ok(lowest + weight.master! > highest);
+    assert.ok(highest + weight.master! + weight.haproxy! < lowest);
+    assert.ok(highest + weight.master! + weight.network! < lowest);
+    assert.ok(highest + weight.master! + weight.maintenance! < lowest);
+  });
+
+  test("a backup that drains is behind every other healthy one, and before those that fail", () => {
+    const balancers = plan(specOf(dualStack())).loadBalancers;
+    const weight = Object.fromEntries(balancers[0]!.syncGroup.scripts.map((each) => [each.name, each.weight]));
+    const bases = balancers.map((each) => each.basePriority);
+    assert.ok(Math.max(...bases) + weight.draining! < Math.min(...bases));
+    assert.ok(Math.min(...bases) + weight.draining! > Math.max(...bases) + weight.haproxy!);
+  });
+});
+
+describe("firewall", () => {
+  const { flows, cloudFlows } = plan(specOf(elaborate())).firewall;
+
+  test("VRRP comes from load balancers alone, in both families", () => {
+    for (const flow of [...flows["lb-external"], ...flows["lb-internal"]].filter((each) => each.protocol === "vrrp")) {
+      assert.equal(flow.from.length, 2, `${flow.family} VRRP from ${flow.from.join(" ")}`);
+    }
+    assert.deepEqual(
+      flows["lb-external"].filter((each) => each.protocol === "vrrp").map((each) => each.family),
+      ["ipv4", "ipv6"],
+    );
+  });
+
+  test("a port is open in the families of the VIPs that serve it", () => {
+    const open = (family: string): (number | undefined)[] =>
+      flows["lb-external"]
+        .filter((each) => each.family === family && each.from.length === 0 && each.protocol === "tcp")
+        .map((each) => each.port);
+    assert.deepEqual(open("ipv4"), [80, 443, 5672, 8443]);
+    assert.deepEqual(open("ipv6"), [80, 443, 5672, 8443]);
+  });
+
+  test("SSH is open to those whom the stack names", () => {
+    const ssh = flows["lb-external"].filter((each) => each.port === 22);
+    assert.deepEqual(
+      ssh.map((each) => [each.family, each.from]),
+      [
+        ["ipv4", ["198.51.100.0/24"]],
+        ["ipv6", ["2001:db8:ffff::/48"]],
+      ],
+    );
+  });
+
+  test("metrics are shown outside to those whom the stack names, at addresses of their family", () => {
+    const open = (raw: Raw): [string, string[]][] =>
+      plan(specOf(raw))
+        .firewall.flows["lb-external"].filter((each) => each.port === 8404)
+        .map((each) => [each.family, each.from]);
+    const bound = (raw: Raw): string[] =>
+      plan(specOf(raw)).loadBalancers.find(({ id }) => id === "lb-dc1")!.haproxy.metrics.external;
+    const both = { monitoring: { from: ["203.0.113.9", "2001:db8:ffff::/48"] } };
+    const [ipv4, ipv6] = [
+      ["ipv4", ["203.0.113.9/32"]],
+      ["ipv6", ["2001:db8:ffff::/48"]],
+    ];
+    assert.deepEqual(open(dualStack(both)), [ipv4, ipv6]);
+    assert.deepEqual(bound(dualStack(both)), ["203.0.113.11", "2001:db8:45:b::1"]);
+    assert.deepEqual(open(ipv4Only(both)), [ipv4]);
+    assert.deepEqual(bound(ipv4Only(both)), ["203.0.113.11"]);
+    assert.deepEqual(bound(dualStack({ monitoring: { from: ["2001:db8:ffff::/48"] } })), ["2001:db8:45:b::1"]);
+    assert.deepEqual([...open(dualStack()), ...bound(dualStack())], []);
+  });
+
+  test("databases and applications take nothing from outside", () => {
+    for (const flow of [...flows.database, ...flows.app]) assert.ok(flow.from.length > 0, JSON.stringify(flow));
+  });
+
+  test("the cloud lets through what the gateway passes on", () => {
+    assert.deepEqual(
+      cloudFlows["lb-internal"].map((each) => [each.protocol, each.from]),
+      [["any", ["192.0.2.0/25"]]],
+    );
+  });
+});
+
+describe("what only the plan can see", () => {
+  const paths = (changes: Record<string, unknown>): string[] => {
+    const spec = specOf(dualStack(changes));
+    return checkPlan(spec, plan(spec), new Date("2026-12-01")).map((problem) => problem.path);
+  };
+
+  test("a good stack has no problem", () => assert.deepEqual(paths({}), []));
+
+  test("the internal VIP on a server's address", () => {
+    assert.deepEqual(paths({ internal: { cidr: "198.51.100.0/24", vip: "198.51.100.31" } }), ["internal.vip"]);
+  });
+
+  test("the gateway on a load balancer's address", () => {
+    const external = dualStack().external as object;
+    assert.deepEqual(paths({ external: { ...external, ipv4: { cidr: "203.0.113.0/24", gateway: "203.0.113.12" } } }), [
+      "external.ipv4.gateway",
+    ]);
+  });
+
+  test("VIPs on the load balancers' own addresses and in their own /64", () => {
+    const external = dualStack().external as object;
+    const wide = { ...external, vipRanges: ["203.0.113.0/27", "2001:db8:45:b::/64", "2001:db8:45:c::/64"] };
+    const vips = {
+      own: { ipv4: "203.0.113.11", ipv6: "2001:db8:45:b::1", primary: true },
+      near: { ipv4: "203.0.113.20", ipv6: "2001:db8:45:c::99" },
+    };
+    assert.deepEqual(paths({ external: wide, vips }), ["vips.own.ipv4", "vips.own.ipv6", "vips.near.ipv6"]);
+  });
+
+  test("more application servers than the internal network has room for", () => {
+    const internal = { cidr: "198.51.100.0/25", vip: "198.51.100.1" };
+    const group = { perDatacenter: 20 };
+    assert.deepEqual(paths({ internal, appServers: { app: group, other: group } }), ["internal.cidr"]);
+  });
+});

@@ -1,0 +1,74 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { NOTHING_STANDS } from "../../../../core/config/slots";
+import type { Spec } from "../../../../core/config/spec";
+import { checkPlan, warnPlan } from "../../../../core/plan/lint/check";
+import { plan } from "../../../../core/plan/plan";
+import { bySpecificity, example, isMet, type Match, matchesOf } from "../../../../core/plan/routing";
+import { fc } from "../../../support/randomCases";
+import { dualStack, specOf } from "../../../support/specs";
+import { frontend, NOW } from "./break";
+
+const match: fc.Arbitrary<Match> = fc.record(
+  {
+    names: fc.subarray(["a.org", "b.a.org", "c.b.a.org"], { minLength: 1 }),
+    path: fc.constantFrom("/x", "/x/y", "/xy"),
+  },
+  { requiredKeys: [] },
+);
+const below: fc.Arbitrary<Match> = fc
+  .tuple(match, fc.constantFrom(".a.org", ".b.a.org"))
+  .map(([{ path }, suffix]) => ({ below: suffix, ...(path !== undefined && { path }) }));
+
+test("whoever says more of a request comes first, in one order for all", () => {
+  fc.assert(
+    fc.property(fc.array(fc.oneof(match, below), { minLength: 2, maxLength: 8 }), (all) => {
+      const sorted = all.toSorted(bySpecificity);
+      for (const [index, one] of sorted.entries())
+        for (const later of sorted.slice(index + 1)) assert.ok(bySpecificity(one, later) <= 0);
+      for (const one of all) {
+        const { host, path } = example(one);
+        assert.ok(isMet(one, host, path), JSON.stringify(one));
+      }
+    }),
+  );
+  assert.deepEqual(
+    matchesOf({ hosts: ["*.a.org", "a.org", "b.org"], paths: ["/x", "/y"] })
+      .toSorted(bySpecificity)
+      .map(({ names, below: suffix, path }) => `${names?.join() ?? suffix!}${path!}`),
+    ["a.org,b.org/x", "a.org,b.org/y", ".a.org/x", ".a.org/y"],
+  );
+});
+
+const shared = (hosts = ["shop.example.com"]): Spec =>
+  specOf(
+    dualStack({
+      services: {
+        shop: { https: 443, certificate: "www", hosts },
+        web: { https: 443, certificate: "www" },
+      },
+    }),
+  );
+
+test("lint finds a rule that gives one service's requests to another", () => {
+  const spec = shared();
+  const planned = plan(spec);
+  assert.deepEqual(checkPlan(spec, planned, NOW), []);
+  frontend(planned, "lb-dc1", "https-in").rules.reverse();
+  const [problem] = checkPlan(spec, planned, NOW);
+  assert.equal(problem!.path, "services.shop.https");
+  assert.match(problem!.cause, /lb-dc1: leads to the backend web rather than to the backend shop/);
+});
+
+test("a certificate that is not for a service's names is pointed out", () => {
+  const causes = (hosts: string[]): string[] => {
+    const spec = shared(hosts);
+    return warnPlan(spec, plan(spec), NOW, NOTHING_STANDS)
+      .filter(({ path }) => path === "services.shop.hosts")
+      .map(({ cause }) => cause);
+  };
+  assert.deepEqual(causes(["www.example.com"]), []);
+  assert.deepEqual(causes(["*.example.com", "www.example.com"]), [
+    "the certificate `www` is not for *.example.com: browsers refuse it there",
+  ]);
+});

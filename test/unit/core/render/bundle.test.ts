@@ -1,0 +1,46 @@
+import assert from "node:assert/strict";
+import { describe, test } from "node:test";
+import { abridged, besideScripts, bundle, unabridged } from "../../../../core/render/bundle";
+import { fc } from "../../../support/randomCases";
+
+describe("bundle", () => {
+  test("files stand in the order of their paths, each under its header, and the end is marked", () => {
+    const text = bundle([
+      { path: "/etc/b", mode: "0600", text: "secret" },
+      { path: "/etc/a", mode: "0644", text: "one\ntwo\n" },
+    ]);
+    assert.equal(text, "==> /etc/a 0644 root:root\none\ntwo\n==> /etc/b 0600 root:root\nsecret\n==> end\n");
+  });
+
+  test("a file with line breaks of another system goes nowhere", () => {
+    const text = "#!/bin/sh\r\nexit 0\r\n";
+    assert.throws(
+      () => bundle([{ path: "/opt/ha-cluster/check.sh", mode: "0755", text }]),
+      /check\.sh has line breaks/,
+    );
+  });
+
+  test("a file that looks like two is refused", () => {
+    assert.throws(
+      () => bundle([{ path: "/etc/a", mode: "0644", text: "x\n==> /etc/shadow 0644 root:root\n" }]),
+      /\/etc\/a/,
+    );
+  });
+
+  test("without the texts that come with the scripts it is the same bundle, and has none of them", () => {
+    const texts = fc.array(fc.constantFrom("", "a", "b", "a\nb", "==", "b\na\n"), { minLength: 1, maxLength: 6 });
+    fc.assert(
+      fc.property(texts, fc.subarray(["a\n", "b\n", "a\nb\n"]), (all, common) => {
+        const scripts = common.map((text, index) => ({ path: `/opt/${index}.conf`, mode: "0755" as const, text }));
+        const known = besideScripts(bundle([...scripts, { path: "/opt/push.sh", mode: "0755", text: "a" }]));
+        assert.deepEqual(Object.values(known), common);
+        const whole = bundle(all.map((text, index) => ({ path: `/etc/${index}`, mode: "0644", text })));
+        const short = abridged(whole, known);
+        assert.equal(unabridged(short, known), whole);
+        const named = all.filter((text) => common.includes(text.endsWith("\n") ? text : `${text}\n`));
+        assert.equal(short.match(/^==> \S+ \S+ \S+ \d\.conf$/gm)?.length ?? 0, named.length);
+        assert.equal(unabridged(short, {}), short);
+      }),
+    );
+  });
+});

@@ -1,0 +1,75 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { RELEASES } from "../../../../core/config/hosts";
+import type { Problem } from "../../../../core/config/problems";
+import { plan, type Plan } from "../../../../core/plan/plan";
+import { filesOf } from "../../../../core/render/files";
+import { checkRendered } from "../../../../core/render/lint/lint";
+import { fc } from "../../../support/randomCases";
+import { SAMPLES } from "../../../support/samples";
+import {
+  AT_RISK,
+  dualStack,
+  elaborate,
+  existing,
+  existingHosts,
+  ipv4Only,
+  routed,
+  specOf,
+  WITH_WITNESS,
+} from "../../../support/specs";
+
+const PLANS = [
+  ...[dualStack(), ipv4Only(), elaborate(), routed(), existingHosts(), dualStack(AT_RISK)],
+  dualStack({ ...WITH_WITNESS, database: { engine: "postgresql", readPort: 5433 }, stores: { redis: {} } }),
+  existing("debian-12", { vrrp: { routerIds: { ipv4: 12, ipv6: 14, internal: 13 }, transport: "multicast" } }),
+  ...RELEASES.map((release) => existing(release)),
+].map((raw) => plan(specOf(raw)));
+
+function problemsWith(planned: Plan, edit: (text: string) => string): Problem[] {
+  return checkRendered(planned, (node) =>
+    filesOf(planned, node, SAMPLES).map((file) => ({ ...file, text: edit(file.text) })),
+  );
+}
+
+test("files say what was planned", () => {
+  for (const planned of PLANS) assert.deepEqual(problemsWith(planned, String), []);
+});
+
+test("a line that decides where packets go is not lost, doubled or given another number unseen", () => {
+  const decides =
+    /^ +(bind |server |virtual_router_id |priority |advert_int |\w+_src_ip |\d+[.:]|.* accept comment ).*\n/gm;
+  const edits = [() => "", (line: string) => line + line, (line: string) => line.replace(/\d/, "7$&")];
+  fc.assert(
+    fc.property(fc.constantFrom(...PLANS), fc.nat(), fc.constantFrom(...edits), (planned, at, edit) => {
+      const lines = [planned.loadBalancers[0]!, ...planned.databases.slice(0, 1)]
+        .flatMap((node) => filesOf(planned, node, SAMPLES))
+        .filter(({ path }) => /(haproxy\.cfg|keepalived\.conf|nftables\.conf)$/.test(path))
+        .flatMap(({ text }) => text.match(decides) ?? []);
+      const line = lines[at % lines.length]!;
+      assert.notDeepEqual(
+        problemsWith(planned, (text) => text.replace(line, edit)),
+        [],
+        line,
+      );
+    }),
+    { numRuns: 100 },
+  );
+});
+
+for (const [before, after, cause] of [
+  [/ ssl crt \S+/, "", /haproxy\.cfg does not say that frontend https-in binds \S+:443 with \/etc\/haproxy\/certs/],
+  [":8080 check", ":8080", /says that backend web never checks dev-app-dc1-1 at \S+, which was not planned/],
+  [/ backup$/m, "", /does not say that backend \S+ checks dev-db-dc2 at \S+, a backup/],
+  ["default_backend web", "default_backend other", /says that frontend http-in leads to other/],
+  ["        INTERN\n", "", /^lb-dc1, lb-dc2, lb-dc3: \S+ does not say that VG_1 has group INTERN$/],
+  ["policy drop", "policy accept", /says that the policy is accept/],
+  ['iifname "lo" accept', "accept", /says that every interface lets in any any from anybody/],
+  [/ip saddr \{.*\} tcp dport 22/, "meta nfproto ipv4 tcp dport 22", /lets in ipv4 tcp 22 from anybody, which/],
+] as const) {
+  test(`${String(before).trim()} becomes "${after}": the problem says what, where, and whose fault it is`, () => {
+    const problems = problemsWith(PLANS[0]!, (text) => text.replace(before, after));
+    assert.match(problems.map((problem) => problem.cause).join("\n"), cause);
+    for (const { mend } of problems) assert.match(mend, /not at fault: mend render\/\w+\.ts/);
+  });
+}

@@ -1,0 +1,73 @@
+import assert from "node:assert/strict";
+import { once } from "node:events";
+import { type AddressInfo, createServer, type Server, type Socket } from "node:net";
+import { join } from "node:path";
+import { after, afterEach, describe, test } from "node:test";
+import { exec } from "../../../../clients/exec";
+import { ROOT } from "../../../../clients/lab/paths";
+import { temporaryFolder } from "../../../support/folder";
+
+const ask = async (...args: (string | number)[]): Promise<[code: number, said: string]> => {
+  const { code, stdout, stderr } = await exec("sh", [join(ROOT, "core/scripts/push/ask.sh"), ...args.map(String)]);
+  return [code, (stdout + stderr).trim()];
+};
+
+describe("one question over a socket", () => {
+  const folder = temporaryFolder();
+  const servers: Server[] = [];
+  afterEach(() => servers.splice(0).forEach((server) => server.close()));
+  after(() => folder.remove());
+
+  async function listening(
+    where: { host: string } | { path: string },
+    meet: (socket: Socket) => void,
+  ): Promise<number> {
+    const server = createServer((socket) => meet(socket.on("error", () => undefined).resume()));
+    servers.push(server.listen("host" in where ? { ...where, port: 0 } : where));
+    await once(server, "listening");
+    return (server.address() as AddressInfo).port;
+  }
+
+  /** With who asks, and for what. */
+  const answer = (status: string) => (socket: Socket) =>
+    socket.once("data", (request) => {
+      const [line, host] = request.toString().split("\r\n");
+      socket.end(`HTTP/1.0 ${status}\r\n\r\n${socket.remoteAddress} ${line} ${host}`);
+    });
+  const LOOPBACK = { host: "127.0.0.1" };
+
+  test("unix: the answer, or why there is none", async () => {
+    const path = join(folder.path, "socket");
+    assert.deepEqual(await ask("unix", path, "show info"), [1, `cannot connect to ${path}: No such file or directory`]);
+    await listening({ path }, (socket) => socket.once("data", (line) => socket.end(`was asked: ${line.toString()}`)));
+    assert.deepEqual(await ask("unix", path, "show info", 30), [0, "was asked: show info"]);
+  });
+
+  test("http: the body, by address or by name; any other status than 200 fails", async () => {
+    const port = await listening(LOOPBACK, answer("200 OK"));
+    for (const host of ["127.0.0.1", "localhost"])
+      assert.deepEqual(await ask("http", host, port, "/a", 30), [0, `127.0.0.1 GET /a HTTP/1.0 Host: ${host}:${port}`]);
+    const [code, said] = await ask("http", "127.0.0.1", await listening(LOOPBACK, answer("503 Away")), "/", 30);
+    assert.deepEqual([code, said.slice(0, 17)], [1, "HTTP/1.0 503 Away"]);
+  });
+
+  test("status: asked from the address that is given, and from no other where that can't be had", async () => {
+    const from: unknown[] = [];
+    const port = await listening(LOOPBACK, (socket) => from.push(socket.remoteAddress, answer("404 No")(socket)));
+    assert.deepEqual(await ask("status", "127.0.0.1", port, "/", 30, "127.0.0.9"), [0, "404"]);
+    assert.equal(from[0], "127.0.0.9");
+    for (const source of ["198.51.100.254", "::1"])
+      assert.match((await ask("status", "127.0.0.1", port, "/", 30, source)).join(" "), /^1 none: cannot connect/);
+  });
+
+  test("a port that refuses is told from one that is open, and one that does not greet from one that does", async () => {
+    const [mute, greeting] = [await listening(LOOPBACK, () => 0), await listening(LOOPBACK, (s) => s.end("hello"))];
+    assert.deepEqual(await ask("tcp", "127.0.0.1", mute, 30), [0, "open"]);
+    assert.deepEqual(await ask("greets", "127.0.0.1", greeting, 30), [0, ""]);
+    assert.deepEqual(await ask("greets", "127.0.0.1", mute, 1), [1, ""]);
+    assert.match((await ask("http", "127.0.0.1", mute, "/", 1)).join(" "), /^1 no answer from .* within 1 s$/);
+    servers.pop()!.close();
+    assert.deepEqual(await ask("tcp", "127.0.0.1", greeting, 30), [0, "closed"]);
+    assert.match((await ask("http", "127.0.0.1", greeting, "/", 30))[1], /: Connection refused$/);
+  });
+});

@@ -1,0 +1,19 @@
+import assert from "node:assert/strict";
+import { execFileSync } from "node:child_process";
+import { join } from "node:path";
+import { test } from "node:test";
+import { ROOT } from "../../../../clients/lab/paths";
+import { plan } from "../../../../core/plan/plan";
+import { renderHaproxy } from "../../../../core/render/haproxy";
+import { dualStack, specOf } from "../../../support/specs";
+
+function fallSeconds(healthCheck: object): number {
+  const { haproxy } = plan(specOf(dualStack({ services: { web: { http: 80, healthCheck } } }))).loadBalancers[0]!;
+  const script = `. ${join(ROOT, "core/scripts/balancer/haproxy.sh")}; haproxy_fall_seconds`;
+  return Number(execFileSync("sh", ["-c", script], { input: renderHaproxy(haproxy), encoding: "utf8" }));
+}
+
+test("a push waits until a new health check can have marked its servers as down", () => {
+  assert.equal(fallSeconds({}), 2 * (1 + 4) + 1);
+  assert.equal(fallSeconds({ interval: 5, timeout: 10, fall: 3 }), 3 * (5 + 10) + 1);
+});

@@ -1,0 +1,161 @@
+import assert from "node:assert/strict";
+import { spawnSync, type SpawnSyncReturns } from "node:child_process";
+import { chmodSync, cpSync, existsSync, mkdirSync, rmSync, writeFileSync } from "node:fs";
+import { dirname, join } from "node:path";
+import { afterEach, beforeEach } from "node:test";
+import { readNodeFiles } from "../../../../core/scripts/readNodeFiles";
+import { type Folder, temporaryFolder } from "../../../support/folder";
+
+const { scripts } = readNodeFiles();
+export const UUID = "0e13acfc-e9be-11f1-9353-2bf8c9fdfd60";
+export const NODES = ["198.51.100.21", "198.51.100.22", "198.51.100.23"] as const;
+type Address = (typeof NODES)[number] | "198.51.100.24" | "198.51.100.25";
+
+/** Stand for what machines have: MariaDB runs where `says` has what it says of itself. */
+export const PROGRAMS = {
+  systemctl: "if [ -e $ROOT/says ]; then echo 4711; else echo 0; fi",
+  galera_recovery: "cat $ROOT/recovered",
+  mariadb: `cd $ROOT/var/lib/mysql && mkdir -p ha_cluster
+sed -n 's/^CREATE TABLE .* ha_cluster.\\(founded_[0-9_]*\\) .*/: >ha_cluster\\/\\1.frm/p' | sh
+cat $ROOT/says`,
+  "ask.sh": `[ "$1" = http ] || { echo closed; exit; }
+ROOT=\${ROOT%/*}/$2
+[ -e "$ROOT" ] || { echo "cannot connect: Connection refused" >&2; exit 1; }
+PATH=$ROOT/bin:$PATH "$ROOT/bin/galera-status.sh" answer </dev/null | sed '1,/^\\r$/d'`,
+};
+
+/** Exit code of a guard that has looked twice, and would go on waiting. */
+const WAITS = 124;
+
+let folder: Folder;
+beforeEach(() => void (folder = temporaryFolder()));
+afterEach(() => folder.remove());
+
+/** A database server whose paths are all in a folder of its own. */
+export class Node {
+  readonly root: string;
+
+  constructor(readonly address: Address) {
+    this.root = join(folder.path, address);
+    for (const name of Object.keys(scripts)) this.put(`bin/${name}`, this.script(name));
+    for (const [name, text] of Object.entries(PROGRAMS)) this.put(`bin/${name}`, `#!/bin/sh\n${text}\n`);
+    this.put("etc/ha-cluster/galera", `NODE=${address}\nNODES="${NODES.join(" ")}"\n`);
+    for (const path of ["run", "var/lib/ha-cluster"]) mkdirSync(join(this.root, path), { recursive: true });
+  }
+
+  /** Which waits for nobody. */
+  script(name: string): string {
+    return scripts[name]!.replace(/\/(var\/lib|run|etc)\//g, `${this.root}$&`)
+      .replace(/^([A-Z_]+_SECONDS)=\d+/gm, "$1=0")
+      .replace(/^ +sleep 1$/m, `[ -z "\${again-}" ] || exit ${WAITS}; again=yes`);
+  }
+
+  put(path: string, text: string): void {
+    const whole = join(this.root, path);
+    mkdirSync(dirname(whole), { recursive: true });
+    writeFileSync(whole, text);
+    if (path.startsWith("bin/")) chmodSync(whole, 0o755);
+  }
+
+  remove(path: string): void {
+    rmSync(join(this.root, path));
+  }
+
+  /** As MariaDB leaves it. */
+  stopped(seqno: number, { last = false } = {}): this {
+    rmSync(join(this.root, "says"), { force: true });
+    this.put("var/lib/mysql/grastate.dat", `uuid:    ${UUID}\nseqno:   ${seqno}\nsafe_to_bootstrap: ${+last}\n`);
+    return this;
+  }
+
+  /** Without its UUID in Galera's file, as in the midst of an ALTER TABLE; InnoDB knows it. */
+  died(seqno: number): this {
+    this.stopped(-1);
+    this.put("var/lib/mysql/grastate.dat", `uuid:    ${UUID.replace(/\w/g, "0")}\nseqno:   -1\nsafe_to_bootstrap: 1\n`);
+    this.put("recovered", `--wsrep_start_position=${UUID}:${seqno}\n`);
+    return this;
+  }
+
+  runs(seqno: number): this {
+    this.stopped(-1);
+    const values = {
+      local_state: 4,
+      ready: "ON",
+      cluster_status: "Primary",
+      cluster_state_uuid: UUID,
+      last_committed: seqno,
+    };
+    this.put(
+      "says",
+      Object.entries(values)
+        .map(([name, value]) => `wsrep_${name}\t${value}\n`)
+        .join(""),
+    );
+    return this;
+  }
+
+  /** By a power cut, in this view of the cluster; a node's id has how often it has started. */
+  lostPower(number: number, members: readonly Node[], starts = 0, seqno = 100): this {
+    const id = (node: Node, times: number): string =>
+      `${node.address.slice(-2)}d17e79-fdf9-11f1-${8000 + times}-ba473d5fb215`;
+    this.stopped(-1).put("recovered", `--wsrep_start_position=${UUID}:${seqno}\n`);
+    const lines = members.map((node) => `member: ${id(node, 0)} 0\n`).join("");
+    this.put(
+      "var/lib/mysql/gvwstate.dat",
+      `my_uuid: ${id(this, starts)}\n#vwbeg\nview_id: 3 ${id(members[0]!, 0)} ${number}\nbootstrap: 0\n${lines}#vwend\n`,
+    );
+    return this;
+  }
+
+  /** MariaDB is not started yet, for as long as the others are as they are. */
+  waits(): boolean {
+    return this.run("galera-guard.sh start").status === WAITS;
+  }
+
+  /** What it says while it waits, or `founds`. */
+  goesOn(): string {
+    const { status, stdout, stderr } = this.run("galera-guard.sh start");
+    return status === 0 && existsSync(join(this.root, "run/ha-cluster-founds")) ? "founds" : stdout + stderr;
+  }
+
+  /** As it does when it has waited long enough. */
+  saysWhatItHas(): void {
+    this.run(". common.sh; . galera-history.sh; history_recover_position");
+  }
+
+  /** The lines that this node's status service sends to other nodes, after the first one. */
+  statusLines(): string[] {
+    return this.run(`ask.sh http ${this.address}`).stdout.trimEnd().split("\n").slice(1);
+  }
+
+  /** Of the data that another one has. */
+  getsFoundings(from: Node): void {
+    cpSync(join(from.root, "var/lib/mysql/ha_cluster"), join(this.root, "var/lib/mysql/ha_cluster"), {
+      recursive: true,
+    });
+  }
+
+  /** What systemd runs around a start of MariaDB. */
+  start({ founds = false } = {}): string {
+    const guard = this.run("galera-guard.sh start", founds ? { _WSREP_NEW_CLUSTER: "--wsrep-new-cluster" } : {});
+    if (guard.status !== 0) return guard.stderr;
+    this.runs(0);
+    const started = this.run("galera-started.sh");
+    assert.equal(started.status, 0, started.stderr);
+    return "starts";
+  }
+
+  /** What it does at a boot, and why. */
+  decides(): string {
+    const { stdout, stderr } = this.run(
+      ". common.sh; . galera-history.sh; history_decide silent; echo $DECISION: $WHY",
+    );
+    return stdout + stderr;
+  }
+
+  private run(command: string, more: Record<string, string> = {}): SpawnSyncReturns<string> {
+    const bin = join(this.root, "bin");
+    const env = { ...process.env, HERE: bin, ROOT: this.root, PATH: `${bin}:${process.env["PATH"]!}`, ...more };
+    return spawnSync("sh", ["-euc", command], { encoding: "utf8", env });
+  }
+}

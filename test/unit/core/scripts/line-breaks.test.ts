@@ -1,0 +1,41 @@
+import assert from "node:assert/strict";
+import { execFileSync } from "node:child_process";
+import { copyFileSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { after, test } from "node:test";
+import { allToRun } from "../../../../core/scripts/readNodeFiles";
+import { temporaryFolder } from "../../../support/folder";
+
+/* keepalived can't run `#!/bin/sh\r`: each of its checks counts as failed, and nobody takes over any more. */
+
+const folder = temporaryFolder();
+after(() => folder.remove());
+const SCRIPT = join(folder.path, "check.sh");
+const TEXT = "#!/bin/sh\nexit 0\n";
+
+test("what has line breaks of another system is not sent, and one error names all of it", () => {
+  const others = ["a.sh", "b.sh"].map((name) => join(folder.path, name));
+  for (const path of others) writeFileSync(path, TEXT.replaceAll("\n", "\r\n"));
+  writeFileSync(SCRIPT, TEXT);
+  assert.deepEqual(allToRun([SCRIPT]), [TEXT]);
+  assert.throws(
+    () => allToRun([SCRIPT, ...others]),
+    /nothing was changed: \S*a\.sh and 1 more .* line breaks of Windows/,
+  );
+});
+
+test("a checkout has this system's line breaks, whatever the user has told git", () => {
+  const git = (...args: string[]): unknown =>
+    execFileSync("git", ["-c", "core.autocrlf=true", "-c", "user.name=x", "-c", "user.email=x@example.com", ...args], {
+      cwd: folder.path,
+      stdio: "pipe",
+    });
+  copyFileSync(join(__dirname, "..", "..", "..", "..", ".gitattributes"), join(folder.path, ".gitattributes"));
+  writeFileSync(SCRIPT, TEXT);
+  git("init", "--quiet");
+  git("add", ".gitattributes", "check.sh");
+  git("commit", "--quiet", "--message", "x");
+  rmSync(SCRIPT);
+  git("checkout", "check.sh");
+  assert.equal(readFileSync(SCRIPT, "utf8"), TEXT);
+});

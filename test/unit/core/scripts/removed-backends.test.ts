@@ -1,0 +1,74 @@
+import assert from "node:assert/strict";
+import { spawnSync } from "node:child_process";
+import { mkdirSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { after, test } from "node:test";
+import { ROOT } from "../../../../clients/lab/paths";
+import { temporaryFolder } from "../../../support/folder";
+
+const folder = temporaryFolder();
+after(() => folder.remove());
+
+const CLIENT = "203.0.113.9:50000";
+const [GONE, STAYS] = ["198.51.100.31:8080", "198.51.100.32:8080"];
+
+/** Where a machine has files of haproxy, and what stands for its commands. */
+const SCRIPT = `. ${join(ROOT, "core/scripts/push/common.sh")}
+. ${join(ROOT, "core/scripts/balancer/haproxy.sh")}
+HERE=$PWD INCOMING=$PWD HAPROXY_CONFIG=config KEPT_SECONDS=0 DRAIN_SECONDS=1
+haproxy_finish_forgotten`;
+
+/**
+ * What a push says that has haproxy ask one server less, and how often it looked.
+ *
+ * @param moments to whom workers from before the reload are connected when it looks first, and then; the last one stays
+ */
+function pushed(moments: string[][], { former = [GONE, STAYS], wayBack = "" } = {}): { said: string; looks: number } {
+  const write = (name: string, text: string): void => writeFileSync(join(folder.path, name), text, { mode: 0o755 });
+  const config = (servers: string[]): string => servers.map((each) => `    server app ${each} check\n`).join("");
+  const line = (peer: string, pid: number): string =>
+    `0 0 198.51.100.1:40000 ${peer} users:(("haproxy",pid=${pid},fd=9))\n`;
+  mkdirSync(join(folder.path, "bin"), { recursive: true });
+  write("old-config", config(former));
+  write("config", config([STAYS]));
+  write("old-trees", "old-\n");
+  write("ask.sh", "#!/bin/sh\necho Pid: 7\n");
+  write("looks", "");
+  for (const [index, peers] of moments.entries())
+    write(`moment${index}`, `Recv-Q Send-Q\n${line(STAYS, 7)}${peers.map((peer) => line(peer, 6)).join("")}`);
+  write(
+    "bin/ss",
+    `#!/bin/sh
+now=$(wc -l <looks)
+echo >>looks
+[ "$now" -lt ${moments.length} ] || now=${moments.length - 1}
+cat moment$now
+`,
+  );
+  const { stdout, stderr, status } = spawnSync("sh", ["-ec", `WAY_BACK=${wayBack}\n${SCRIPT}\nwc -l <looks`], {
+    cwd: folder.path,
+    encoding: "utf8",
+    env: { ...process.env, PATH: `${join(folder.path, "bin")}:${process.env["PATH"]!}` },
+  });
+  assert.equal(status, 0, stderr);
+  const lines = stdout.trimEnd().split("\n");
+  return { looks: Number(lines.pop()), said: lines.join("\n") };
+}
+
+test("a load balancer is done when nobody is connected any more to a server that it asks no longer", () => {
+  assert.deepEqual(pushed([[CLIENT, GONE], [CLIENT, GONE], [CLIENT, GONE], [CLIENT]]), { said: "", looks: 4 });
+  assert.deepEqual(pushed([[]]), { said: "", looks: 1 }, "no client is left who could have it asked again");
+  assert.deepEqual(pushed([[CLIENT, STAYS]]), { said: "", looks: 2 }, "the others may take their time");
+});
+
+test("what takes too long is told, with whom it concerns", () => {
+  const { said } = pushed([[CLIENT, GONE, CLIENT, GONE]]);
+  assert.equal(said, "haproxy: connections to servers that get no new ones (198.51.100.31), cut when those go: 2");
+});
+
+test("nobody waits where no server went, nor on the way back", () => {
+  const open = [[CLIENT, GONE]];
+  assert.equal(pushed(open, { former: [STAYS] }).looks, 0);
+  assert.equal(pushed(open, { former: ["198.51.100.32:9000"] }).looks, 0, "another port is no other server");
+  assert.equal(pushed(open, { wayBack: "yes" }).looks, 0);
+});

@@ -1,0 +1,81 @@
+import assert from "node:assert/strict";
+import { describe, test } from "node:test";
+import { renderBundles } from "../../../../core/diff/files";
+import { leastOf } from "../../../support/vendors";
+import { ENGINES } from "../../../../core/tiers/database/engines";
+import { RUNTIMES } from "../../../../core/tiers/app/runtimes";
+import { STORES } from "../../../../core/tiers/store/stores";
+import { readNodeFiles } from "../../../../core/scripts/readNodeFiles";
+import { plan, serversOf } from "../../../../core/plan/plan";
+import { type Role, ROLES } from "../../../../core/plan/servers";
+import { SCRIPTS } from "../../../../core/base/file";
+import { readShown, type Scripts, scriptsOf, shown, tiersOf } from "../../../../core/render/scripts";
+import { dualStack, specOf, WITH_WITNESS } from "../../../support/specs";
+
+const ALL = readNodeFiles();
+const KINDS = ROLES.flatMap((role): [Role, string?][] =>
+  role === "load-balancer" ? [[role]] : tiersOf(ALL, role).map((tier) => [role, tier]),
+);
+
+/** The files of such a machine. */
+function bundleOf(role: Role, tier = ""): string {
+  const database = { database: { engine: tier } };
+  const keys = {
+    "load-balancer": { stores: { redis: {} } },
+    database,
+    witness: { ...WITH_WITNESS, ...database },
+    store: { stores: { [tier]: role === "store" && leastOf(tier) } },
+    "app-server": { appServers: { app: { runtime: tier } } },
+  }[role];
+  const planned = plan(specOf(dualStack(keys)));
+  return renderBundles(planned, ALL.samples)[serversOf(planned).find((each) => each.role === role)!.id]!;
+}
+
+test("every tier has scripts of its own", () => {
+  const tiers = new Set(KINDS.flatMap(([, tier]) => tier ?? []));
+  assert.deepEqual(tiers, new Set(Object.keys({ ...ENGINES, ...RUNTIMES, ...STORES })));
+});
+
+/** Functions and constants. Not functions of a single word, which messages have too. */
+const DEFINED = /^ *(?:sub )?([a-z0-9]+_\w+)(?:\(\)| \{)|^([A-Z_]+)=/gm;
+const USED = /\b([a-z0-9]+_\w+)\b|\$\{?([A-Z_]+)/g;
+
+function found(pattern: RegExp, scripts: Scripts): Set<string> {
+  const code = Object.entries(scripts).flatMap(([name, text]) =>
+    name.endsWith(".sh") ? text.replaceAll(/(^| )# .*/gm, "") : [],
+  );
+  return new Set([...code.join("").matchAll(pattern)].map(([, first, second]) => first ?? second!));
+}
+
+for (const [role, tier] of KINDS)
+  describe(`the scripts of a ${role} of ${tier ?? "the core"}`, () => {
+    const own = scriptsOf(ALL, role, tier);
+    const files = bundleOf(role, tier);
+
+    test("use no function and no constant of another's, which would fail on a machine in mid-change", () => {
+      // Units give their scripts the lines of a file as variables.
+      const [anywhere, here] = [found(DEFINED, ALL.scripts), found(DEFINED, { ...own, "its bundle.sh": files })];
+      // Hooks that a tier may have.
+      for (const name of found(/command -v (\w+)/g, own)) here.add(name);
+      assert.ok(anywhere.size > here.size + 50);
+      assert.deepEqual(
+        [...found(USED, own)].filter((name) => anywhere.has(name) && !here.has(name)),
+        [],
+      );
+    });
+
+    test("are all that they and the machine's files name", () => {
+      const named = found(/(?:\$HERE|\/opt\/ha-cluster)\/([\w-]+\.(?:sh|pl|py))/g, { ...own, "its bundle.sh": files });
+      // The program and its verbs call these.
+      for (const name of ["push.sh", "upgrade.sh", "patch.sh", "farewell.sh"]) named.add(name);
+      assert.ok(named.size > 20);
+      assert.deepEqual(
+        [...named].filter((name) => !(name in own)),
+        [],
+      );
+    });
+
+    test("are known from the state", () => {
+      assert.deepEqual(scriptsOf(readShown(shown(ALL, SCRIPTS)), role, tier), own);
+    });
+  });

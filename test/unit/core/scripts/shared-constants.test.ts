@@ -1,0 +1,123 @@
+import assert from "node:assert/strict";
+import { once } from "node:events";
+import { writeFileSync } from "node:fs";
+import { type AddressInfo, createServer } from "node:net";
+import { join } from "node:path";
+import { after, test } from "node:test";
+import { newSnapshotId } from "../../../../operations/backup/pointInTime";
+import { restore } from "../../../../operations/backup/restore";
+import { readNodeFiles } from "../../../../core/scripts/readNodeFiles";
+import { exec, type Result } from "../../../../clients/exec";
+import { temporaryFolder } from "../../../support/folder";
+
+/* Each test feeds the output of one script to the code that acts on it. The commands that the scripts call are stubs. */
+
+const { scripts } = readNodeFiles();
+const folder = temporaryFolder();
+after(() => folder.remove());
+for (const [name, text] of Object.entries(scripts)) writeFileSync(join(folder.path, name), text, { mode: 0o755 });
+
+function shell(sourced: readonly string[], code: string): Promise<Result> {
+  const sources = ["common.sh", ...sourced].map((name) => `. "$HERE/${name}"`).join("\n");
+  const env = { ...process.env, HERE: folder.path, WORK: folder.path };
+  return exec("sh", ["-euc", `${sources}\nINCOMING=$WORK\n${code}`], { env, cwd: folder.path });
+}
+
+/** The one line of a script that uses the constant, for a producer that cannot run without a server. */
+function lineUsing(script: string, constant: string): string {
+  const lines = scripts[script]!.split("\n").filter((line) => line.includes(`$${constant}`));
+  assert.equal(lines.length, 1);
+  return lines[0]!;
+}
+
+test("a store waits for peers that are syncing, and not for peers that are down", async () => {
+  const verdict = async (stubs: string): Promise<number> => {
+    const facts = "store_fact() { case $1 in STORE) echo elasticsearch ;; PEERS) echo 192.0.2.1 ;; esac; }";
+    return (await shell(["role-store.sh"], `${facts}\n${stubs}\nstore_peers_will_serve`)).code;
+  };
+  const syncing = "elasticsearch_own() { :; }; elasticsearch_master() { :; }; elasticsearch_has_placed() { false; }";
+  assert.equal(await verdict(syncing), 1);
+  assert.equal(await verdict("elasticsearch_own() { false; }"), 2);
+  const [, mongodb] = /said\["secondary"\]\):\n +print\("(.*)"\)/.exec(scripts["mongodb.py"]!)!;
+  assert.equal(await verdict(`elasticsearch_lacks() { echo '${mongodb!}'; }`), 1);
+});
+
+test("promoting an Elasticsearch server reports the indices that lost a shard", async () => {
+  const { stdout } = await shell(
+    ["role-store.sh"],
+    `store_fact() { echo 192.0.2.1; }; store_disk_warns() { :; }; elasticsearch_master() { echo 192.0.2.1; }
+elasticsearch_is_member() { :; }; elasticsearch_leads_alone() { :; }
+elasticsearch_shards() { printf 'orders 0 UNASSIGNED\\ninvoices 0 STARTED\\n'; }
+elasticsearch_promotes`,
+  );
+  assert.match(stdout, /orders/);
+  assert.doesNotMatch(stdout, /invoices/);
+});
+
+test("a PostgreSQL node promotes its etcd member if that is a learner", async () => {
+  writeFileSync(join(folder.path, "postgresql-etcd.sh"), '#!/bin/sh\necho "etcd script: $1"\n');
+  const promotes = async (hasMajority: boolean): Promise<boolean> => {
+    const { stdout } = await shell(
+      ["engine-postgresql.sh"],
+      `mkdir -p stubs; printf '#!/bin/sh\\necho open\\n' >stubs/ask.sh; chmod +x stubs/ask.sh; cp postgresql-etcd.sh stubs; HERE=$PWD/stubs
+pg_fact() { echo 192.0.2.1; }; pg_part() { echo standby; }; etcd_agrees() { ${hasMajority}; }; etcd_members() { false; }
+wait_for() { shift; "$@"; }; pg_renew() { exit; }
+pg_wait`,
+    );
+    return stdout.includes("etcd script: vote");
+  };
+  assert.deepEqual([await promotes(true), await promotes(false)], [true, false]);
+});
+
+test("a probe that times out fails a push only if the service answered before", async (t) => {
+  const silent = createServer((socket) => socket.resume()).listen(0, "127.0.0.1");
+  t.after(() => silent.close());
+  await once(silent, "listening");
+  const { port } = silent.address() as AddressInfo;
+  const { stdout: timeout } = await shell([], `"$HERE/ask.sh" status 127.0.0.1 ${port} / 1 ''`);
+  const passes = async (answeredBefore: boolean): Promise<boolean> => {
+    const stubs = `probe_all() { echo '192.0.2.1 80 http ${timeout.trim()}'; }; answered_before() { ${answeredBefore}; }; before_was() { :; }; last_words() { :; }`;
+    return (await shell(["probe.sh"], `PROBES=$HERE/probe.sh; ${stubs}; probe_after`)).code === 0;
+  };
+  assert.deepEqual([await passes(false), await passes(true)], [true, false]);
+});
+
+test("the reason of a refused user change is shown, and other database output is not", async () => {
+  for (const script of ["users-galera.sh", "users-postgresql.sh"]) {
+    const refusal = scripts[script]!.split("\n").find((line) => line.includes("${USERS_REASON_PREFIX}"))!;
+    const { stderr } = await shell(
+      ["database-users.sh"],
+      `users_due() { echo remove login ann reports; }; pg_owner_of() { echo owner; }
+stub_users_remove() { echo 'IDENTIFIED BY hunter2'; ${refusal}; }
+users_mend stub`,
+    );
+    assert.ok(stderr.includes(/PREFIX\}([^$"]+)/.exec(refusal)![1]!), stderr);
+    assert.doesNotMatch(stderr, /hunter2/);
+  }
+});
+
+test("`restore` suggests --skip-test-restore when the scratch instance does not fit", async () => {
+  const stubs = "restore_free_kib() { echo 1000; }; restore_scratch_stop() { :; }";
+  for (const code of [
+    "SCRATCH=$WORK/absent; restore_scratch_room",
+    "SCRATCH=$WORK; scratch_watch; fail $(cat short)",
+  ]) {
+    const writer = { name: "db1", is: ["writer"], ask: () => shell(["backup-restore.sh"], `${stubs}\n${code}`) };
+    const options = { untried: false, discard: false, say: () => undefined, signal: new AbortController().signal };
+    await assert.rejects(restore({ answered: [writer], silent: [] }, "0123abcd", options), /--skip-test-restore/);
+  }
+});
+
+test("the id of a new backup is read from the line that the server prints", async () => {
+  const variables = "SNAPSHOT=0123abcd began=0 DUMPED= DATABASE=app; : >restic";
+  const { stdout } = await shell(
+    ["backup-take.sh"],
+    `${variables}\n${lineUsing("backup-take.sh", "BACKUP_TAKEN_TOKEN")}`,
+  );
+  assert.equal(newSnapshotId(stdout), "0123abcd");
+});
+
+test("the line that announces a reboot begins with the token that `patch` looks for", async () => {
+  const { stdout } = await shell([], `REBOOT_TOKEN=token why=\n${lineUsing("patch.sh", "REBOOT_TOKEN")}`);
+  assert.match(stdout, /^token/);
+});

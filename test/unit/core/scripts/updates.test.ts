@@ -1,0 +1,66 @@
+import assert from "node:assert/strict";
+import { spawnSync } from "node:child_process";
+import { readFileSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { after, test } from "node:test";
+import { ROOT } from "../../../../clients/lab/paths";
+import { updatesFiles } from "../../../../core/render/updates";
+import { temporaryFolder } from "../../../support/folder";
+
+const folder = temporaryFolder();
+after(() => folder.remove());
+const PATH = `${folder.path}:${process.env.PATH}`;
+
+/** What `update` has done, where apt's upgrade ends so. */
+function update(upgraded: boolean): string[] {
+  writeFileSync(join(folder.path, "apt-get"), '#!/bin/sh\necho "$*"\nexit 1\n', { mode: 0o755 });
+  const script = `INCOMING=/nowhere; . ${join(ROOT, "core", "scripts", "push", "updates.sh")}
+    for name in packages_forbid_own_starts make_packages_whole packages_allow_starts; do eval "$name() { :; }"; done
+    packages_apt() { echo "$*"; ${upgraded}; }
+    packages_fail() { echo failed; exit 1; }
+    update`;
+  const { status, stdout } = spawnSync("sh", ["-euc", script], { encoding: "utf8", env: { PATH } });
+  assert.equal(status, upgraded ? 0 : 1);
+  return stdout.trim().split("\n");
+}
+
+test("downloads go when they are installed, stay for the next try when they are not, and are no reason to fail", () => {
+  const upgrade = "-o Dir::Etc::preferences=/nowhere/preferences upgrade --with-new-pkgs";
+  assert.deepEqual(update(true), [upgrade, "clean"]);
+  assert.deepEqual(update(false), [upgrade, "failed"]);
+});
+
+/** All as version 1; nftables is held, and mariadb-server gone but for its settings. */
+const DPKG = `#!/bin/sh
+printf 'install installed %s\\n' keepalived haproxy haproxyctl galera-4 libssl3 libssl-dev
+echo hold installed nftables
+echo deinstall config-files mariadb-server
+`;
+
+/** There is a version 2 of all but galera-4, and somebody wants another libssl3 to be older. */
+const APT = `#!/bin/sh
+shift
+for name; do
+    case $name in galera-4) newest=1 ;; libssl3) newest=0 ;; *) newest=2 ;; esac
+    printf '%s:\\n  Installed: 1\\n  Candidate: %s\\n' $name $newest
+done
+`;
+
+test("an update waits where apt has a newer version of what unattended-upgrades leaves alone, and nobody says that the old one is meant", () => {
+  writeFileSync(join(folder.path, "dpkg-query"), DPKG, { mode: 0o755 });
+  writeFileSync(join(folder.path, "apt-cache"), APT, { mode: 0o755 });
+  writeFileSync(join(folder.path, "packages"), "keepalived 1\n");
+  const inspect = readFileSync(join(ROOT, "core", "scripts", "inspect", "inspect.sh"), "utf8");
+  const [defined] = /^due_updates\(\) \{[^]*?^\}$/m.exec(inspect)!;
+  const script = defined.replace("/etc/ha-cluster", folder.path).replace("/etc/apt/apt.conf.d", folder.path);
+  const waiting = (text: string): string => {
+    writeFileSync(join(folder.path, "52ha-cluster"), text);
+    const env = { PATH, WORK: folder.path };
+    const { stdout, stderr, status } = spawnSync("sh", ["-euc", `${script}\ndue_updates`], { encoding: "utf8", env });
+    assert.equal(status, 0, stderr);
+    return stdout;
+  };
+  const [unattended] = updatesFiles(["^libssl"]);
+  assert.equal(waiting(unattended!.text), "haproxy 2\nlibssl-dev 2\n");
+  assert.equal(waiting(""), "");
+});

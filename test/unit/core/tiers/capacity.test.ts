@@ -1,0 +1,83 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { requestsIn } from "../../../../core/diff/capacity";
+import { SAMPLES } from "../../../support/samples";
+import { commonTexts } from "../../../../core/render/common";
+import { validateAndPlan } from "../../../../core/plan/load";
+import { plan } from "../../../../core/plan/plan";
+import { abridged, bundle } from "../../../../core/render/bundle";
+import { FREE, requestsOf, SENDERS } from "../../../../core/tiers/app/capacity";
+import { RUNTIMES, runtimeFiles } from "../../../../core/tiers/app/runtimes";
+import { fc } from "../../../support/randomCases";
+import { appHost, dualStack, existing, specOf } from "../../../support/specs";
+
+test("however many services lead to a server, its health checks find a thread that is free", () => {
+  fc.assert(
+    fc.property(
+      fc.integer({ min: 1, max: 11 }),
+      fc.constantFrom(...Object.entries(RUNTIMES)),
+      (count, [runtime, { capacity }]) => {
+        const services = Object.fromEntries(
+          Array.from({ length: count }, (_, at) => [`web${at}`, { http: 8000 + at }]),
+        );
+        const spec = specOf(dualStack({ services, appServers: { app: { runtime } } }));
+        for (const { haproxy } of plan(spec).loadBalancers) {
+          const servers = haproxy.backends.flatMap((backend) => (backend.hasComputedLimit ? backend.servers : []));
+          const most = servers.filter(({ name }) => name === "dev-app-dc1-1").map((server) => server.most!);
+          assert.equal(most.length, count);
+          assert.ok(SENDERS * most.reduce((sum, each) => sum + each) + FREE <= requestsOf(capacity), String(most));
+        }
+      },
+    ),
+  );
+});
+
+test("whatever a runtime is told, its settings say it, and it is read from them again", () => {
+  for (const [runtime, { fixed }] of Object.entries(RUNTIMES)) {
+    for (const most of [4, 24, 400]) {
+      const written = fixed === "processes" ? { threads: most } : { processes: most };
+      const [node] = plan(specOf(dualStack({ appServers: { app: { runtime, ...written } } }))).appServers;
+      assert.deepEqual(requestsIn(node!, [bundle(runtimeFiles(node!))]), [requestsOf(node!.capacity)], runtime);
+      assert.equal(requestsOf(node!.capacity), fixed === undefined ? most * 12 : most);
+    }
+  }
+});
+
+test("settings of which the state has the name alone are the usual ones", () => {
+  for (const [runtime, { capacity }] of Object.entries(RUNTIMES)) {
+    const [node] = plan(specOf(dualStack({ appServers: { app: { runtime } } }))).appServers;
+    const named = abridged(bundle(runtimeFiles(node!)), commonTexts(SAMPLES).scripts);
+    assert.doesNotMatch(named, /workers|max_children|maxThreads/);
+    assert.deepEqual(requestsIn(node!, [named, ""]), [requestsOf(capacity), NaN], runtime);
+  }
+});
+
+test("processes follow the machine unless either number is written", () => {
+  const follows = (app: object): boolean => {
+    const [node] = plan(specOf(dualStack({ appServers: { app } }))).appServers;
+    return bundle(runtimeFiles(node!)).includes("app-processes.sh");
+  };
+  for (const runtime of ["python", "rails", "php"])
+    assert.deepEqual([{ runtime }, { runtime, processes: 24 }].map(follows), [true, false], runtime);
+  assert.equal(follows({ threads: 12 }), false);
+});
+
+test("a group's only server is tried again, and not taken out for refusing", () => {
+  const limits = [{ web1: appHost(221) }, { web1: appHost(221), web2: appHost(222) }].map((hosts) => {
+    const { loadBalancers } = plan(specOf(existing("debian-12", { appServers: { app: { hosts } } })));
+    return loadBalancers[0]!.haproxy.backends[0]!.errorLimit;
+  });
+  assert.deepEqual(limits, [undefined, 2]);
+});
+
+test("a warning says where applications may want more connections than the database takes", () => {
+  const warnings = (app: object): string[] =>
+    validateAndPlan(dualStack({ appServers: { app } }), "dev", new Date("2026-12-22T00:00:00Z")).warnings.map(
+      ({ path, cause }) => `${path}: ${cause}`,
+    );
+  assert.deepEqual(warnings({ perDatacenter: 20 }), [], "by default nobody is told what nobody changed");
+  assert.deepEqual(warnings({ processes: 4 }), []);
+  const [warning, ...others] = warnings({ processes: 5 });
+  assert.match(warning!, /^appServers\.app: all application servers answer 180 requests .* and MariaDB takes 151$/);
+  assert.deepEqual(others, []);
+});

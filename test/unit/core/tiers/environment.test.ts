@@ -1,0 +1,57 @@
+import assert from "node:assert/strict";
+import { describe, test } from "node:test";
+import { validate } from "../../../../core/config/validate";
+import { plan } from "../../../../core/plan/plan";
+import { environmentFiles, renderVariables } from "../../../../core/render/app/environment";
+import { fc } from "../../../support/randomCases";
+import { dualStack, specOf } from "../../../support/specs";
+
+const app = (keys: object): Record<string, unknown> => dualStack({ appServers: { app: keys } });
+
+describe("the customer's environment variables", () => {
+  test("every service of the application reads them, and those that are not there leave no trace", () => {
+    const paths = (keys: object): string[] =>
+      environmentFiles(plan(specOf(app(keys))).appServers[0]!).map(({ path }) => path.replace("/etc/", ""));
+    assert.deepEqual(paths({}), []);
+    assert.deepEqual(paths({ secrets: { KEY: "x" } }), ["systemd/system/app.service.d/environment.conf"]);
+    assert.deepEqual(paths({ runtime: "php", environment: { MODE: "x" } }), [
+      "systemd/system/app.service.d/environment.conf",
+      "systemd/system/app-php.service.d/environment.conf",
+      "ha-cluster/environment",
+    ]);
+  });
+
+  test("what systemd reads is what was written", () => {
+    // As systemd 252 reads what stands between double quotes (src/basic/env-file.c).
+    const read = (line: string): string => /^A="(.*)"\n$/.exec(line)![1]!.replaceAll(/\\(["\\`$])/g, "$1");
+    fc.assert(
+      fc.property(fc.string({ unit: fc.constantFrom('"', "\\", "`", "$", "'", " ", "a", "#", ";", "ä") }), (value) => {
+        const line = renderVariables([["A", value]]);
+        assert.equal(read(line), value);
+        assert.doesNotMatch(line.slice(3, -2), /(^|[^\\])(\\\\)*"/);
+      }),
+    );
+  });
+
+  test("each that can't be one is a problem, and no secret is shown", () => {
+    const { problems } = validate(
+      app({
+        environment: { "1ST": "x", LISTEN_PORT: "80", MODE: "x", EMPTY: "" },
+        secrets: { MODE: "hidden1", DATABASE_PASSWORD: "hidden2", KEY: "hidden3\nhidden4", GOOD: "hidden5\n" },
+      }),
+      "dev",
+    );
+    assert.deepEqual(
+      problems.map(({ path, cause }) => `${path}: ${cause}`),
+      [
+        "appServers.app.environment.1ST: is no name of an environment variable",
+        "appServers.app.environment.EMPTY: has no value; a setting of the application belongs here",
+        "appServers.app.environment.LISTEN_PORT: is what this program itself tells the application",
+        "appServers.app.secrets.DATABASE_PASSWORD: is what this program itself tells the application",
+        "appServers.app.secrets.KEY: has a line break or another control character, which an environment variable can't have here",
+        "appServers.app.secrets.MODE: is in `environment`, too",
+      ],
+    );
+    assert.doesNotMatch(JSON.stringify(problems), /hidden/);
+  });
+});

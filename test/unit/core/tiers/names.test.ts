@@ -1,0 +1,29 @@
+import assert from "node:assert/strict";
+import { spawnSync } from "node:child_process";
+import { test } from "node:test";
+import { RUNTIMES } from "../../../../core/tiers/app/runtimes";
+import { ENGINES } from "../../../../core/tiers/database/engines";
+import { STORES } from "../../../../core/tiers/store/stores";
+
+/** What tries or explains them, and the example of a stack file. */
+const MAY_NAME = ["test", "docs", "bench", "lab", "toolchain", "*.md", "Pulumi.*", "package-lock.json"];
+
+test("no file outside core/tiers/ names what an application, a database or a store runs on", () => {
+  assert.match(named(), /^core\/tiers\//m);
+  assert.equal(named("core/tiers"), "");
+});
+
+function named(...elsewhere: string[]): string {
+  const names = [...Object.keys(RUNTIMES), ...Object.keys({ ...ENGINES, ...STORES }), "mariadb", "mysql"].join("|");
+  const but = [...MAY_NAME, ...elsewhere].map((path) => `:!${path}`);
+  const { status, stdout, stderr } = spawnSync(
+    "git",
+    ["grep", "--untracked", "-inE", `\\b(${names})\\b`, "--", ...but],
+    {
+      cwd: `${__dirname}/../../../..`,
+      encoding: "utf8",
+    },
+  );
+  assert.ok(status === 0 || status === 1, stderr);
+  return stdout;
+}

@@ -1,0 +1,131 @@
+import assert from "node:assert/strict";
+import { execFileSync } from "node:child_process";
+import { describe, test } from "node:test";
+import { computeChange } from "../../../../core/diff/change";
+import { renderBundles, changedFiles, fileIn } from "../../../../core/diff/files";
+import { deployed } from "../../../../core/diff/parseState";
+import { summarizeDiff } from "../../../../core/diff/summarizeDiff";
+import { ROOT } from "../../../../clients/lab/paths";
+import { validateAndPlan } from "../../../../core/plan/load";
+import { plan } from "../../../../core/plan/plan";
+import { secretFilesOf } from "../../../../core/render/files";
+import { accountOf } from "../../../../core/tiers/database/engines";
+import { postgresql } from "../../../../core/tiers/database/postgresql/postgresql";
+import { found, RISK } from "../../../support/changes";
+import { draws, fc } from "../../../support/randomCases";
+import { SAMPLES } from "../../../support/samples";
+import { dualStack, type Raw, specOf } from "../../../support/specs";
+import { stateOf } from "../../../support/state";
+
+const stack = (keys: object = {}, rest: Raw = {}): Raw =>
+  dualStack({ database: { engine: "postgresql", ...keys }, ...rest });
+const TWO = { datacenters: { dc1: {}, dc2: {} }, quorumRisk: RISK, mayDelete: ["db-dc3"] };
+const pushed = (raw: Raw, id: string): string => renderBundles(plan(specOf(raw)), SAMPLES)[id]!;
+const keys = fc.record({ strict: fc.boolean(), leaderTtl: fc.integer({ min: 7, max: 120 }) }, { requiredKeys: [] });
+
+describe("PostgreSQL", () => {
+  test("makes a stack without a problem, at its own port unless another is written", () => {
+    assert.deepEqual(validateAndPlan(stack(), "dev", new Date()).problems, []);
+    assert.match(pushed(stack(), "app-dc1-1"), /^DATABASE_PORT=5432\nDATABASE_NAME=app\nDATABASE_ENGINE=postgresql$/m);
+    const haproxy = pushed(stack({ port: 6000 }), "lb-dc1");
+    assert.match(haproxy, /:6000 transparent\n[^]*nbsrv\(database\.writer\)/);
+    assert.match(haproxy, /httpchk OPTIONS \/primary\n[^]*:5432 check port 8008 inter 500ms .*shutdown-sessions/);
+  });
+
+  test("no cluster that stands gets another engine", () => {
+    for (const [before, now, runs] of [
+      [dualStack(), stack({ port: 3306 }), "galera"],
+      [stack(), dualStack({ database: { port: 5432 } }), "postgresql"],
+    ] as const) {
+      const [problem, ...others] = found({ before, now });
+      assert.deepEqual([problem?.path, others], ["database.engine", []]);
+      assert.match(problem!.mend, new RegExp(`^write ${runs};`));
+    }
+  });
+
+  test("a watchdog is nobody's who did not ask for it, and is said to restart the nodes", () => {
+    assert.match(pushed(stack(), "db-dc1"), /^watchdog:\n {2}mode: "off"\n/m);
+    assert.equal(pushed(stack({ watchdog: false }), "db-dc1"), pushed(stack(), "db-dc1"));
+    const now = pushed(stack({ watchdog: true }), "db-dc1");
+    assert.match(now, /^watchdog:\n {2}mode: automatic\n/m);
+    assert.deepEqual(changedFiles(pushed(stack(), "db-dc1"), now).map(postgresql.restartsFor), [true, true]);
+  });
+
+  test("no other key and no datacenter restarts a node, and Patroni can keep whatever times follow", () => {
+    fc.assert(
+      fc.property(keys, fc.boolean(), (written, two) => {
+        const now = pushed(stack(written, two && written.strict !== true ? TWO : {}), "db-dc1");
+        assert.deepEqual(changedFiles(pushed(stack(), "db-dc1"), now).filter(postgresql.restartsFor), []);
+        const [, strict, ttl, retry] =
+          /strict=(\w+) ttl=(\d+) loop_wait=1 retry_timeout=(\d+) \S+wal_sender_timeout=(?:\2)000"/.exec(now)!;
+        assert.deepEqual([strict, ttl], [String(written.strict ?? false), String(written.leaderTtl ?? 8)]);
+        assert.ok(Number(retry) >= 3 && 1 + 2 * Number(retry) <= Number(ttl));
+      }),
+      { numRuns: draws(20) },
+    );
+    assert.deepEqual(found({ before: stack(), now: stack({ strict: false }, TWO) }), []);
+    const { problems } = validateAndPlan(stack({ strict: true }, TWO), "dev", new Date());
+    assert.deepEqual(
+      problems.map(({ path }) => path),
+      ["database.strict"],
+    );
+    const [standing, planned] = [deployed(stateOf(plan(specOf(stack())))), plan(specOf(stack({ strict: true })))];
+    const told = summarizeDiff(computeChange(planned, standing), standing, renderBundles(planned, SAMPLES)).join("\n");
+    assert.match(told, /db-dc1: postgresql changed; nothing stops/);
+  });
+
+  test("applications are told the login that machines make for a password", () => {
+    const planned = plan(specOf(stack()));
+    const ofMachine = `pg_fact() { echo app; }; . core/tiers/database/postgresql/node/postgresql-account.sh; pg_login "$1"`;
+    const logins = ["One1", "Other2"].map((database) => {
+      const { user } = accountOf(planned.database!, database);
+      assert.equal(
+        execFileSync("sh", ["-c", ofMachine, "sh", database], { cwd: ROOT, encoding: "utf8" }),
+        `${user!}\n`,
+      );
+      const passwords = { database, vrrp: "", certificateKeys: {}, storePassword: () => "" };
+      const [secret] = secretFilesOf(planned, planned.appServers[0]!, passwords);
+      assert.equal(secret!.text, `DATABASE_USER=${user!}\nDATABASE_PASSWORD=${database}\n`);
+      return user;
+    });
+    assert.notEqual(logins[0], logins[1]);
+  });
+
+  test("each server has what its own engine needs, and holds back that alone", () => {
+    const held = (raw: Raw, id: string): string => fileIn(pushed(raw, id), "/etc/apt/apt.conf.d/52ha-cluster");
+    assert.match(held(stack(), "db-dc1"), /"\^postgresql";[^]*"\^etcd-";/);
+    assert.match(held(dualStack(), "db-dc1"), /"\^mariadb-";/);
+    assert.doesNotMatch(held(stack(), "db-dc1") + held(dualStack(), "lb-dc1"), /mariadb/);
+    assert.match(
+      pushed(stack(), "db-dc1"),
+      /dport \{ 8008, 5432, 2379, 2380 \} meta skuid != \{ "root", "postgres", "etcd" \} reject/,
+    );
+    assert.match(
+      pushed(stack({}, { appServers: { app: { runtime: "java" } } }), "app-dc1-1"),
+      /:\/usr\/share\/java\/postgresql\.jar /,
+    );
+  });
+
+  test("a node lacks what it says that it does", () => {
+    const read = (said: Record<string, string>) => postgresql.read(new Map(Object.entries(said)));
+    assert.equal(read({}), undefined);
+    for (const PostgreSQL of ["primary", "standby"])
+      assert.deepEqual(read({ PostgreSQL, etcd: "votes", cluster: "7", size: "2", lacking: "" }), {
+        lacks: [],
+        astray: [],
+        cluster: "7",
+        size: 2,
+      });
+    assert.equal(read({ PostgreSQL: "primary", etcd: "votes", lacking: "ttl=8" })?.astray[0]?.expected, "ttl=8");
+    assert.equal(read({ account: "its login is gone" })?.astray[0]?.found, "its login is gone");
+    assert.equal(read({ watchdog: "none" })?.outlook?.what, "watchdog");
+    assert.deepEqual(read({ PostgreSQL: "follows nobody", etcd: "has no majority", cluster: "" }), {
+      astray: [],
+      lacks: [
+        { what: "PostgreSQL", expected: "primary or standby", found: "follows nobody" },
+        { what: "etcd", expected: "votes", found: "has no majority" },
+      ],
+      size: 0,
+    });
+  });
+});

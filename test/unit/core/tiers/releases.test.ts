@@ -1,0 +1,188 @@
+import assert from "node:assert/strict";
+import { execFileSync } from "node:child_process";
+import { hash } from "node:crypto";
+import {
+  chmodSync,
+  mkdirSync,
+  mkdtempSync,
+  readdirSync,
+  readFileSync,
+  rmSync,
+  symlinkSync,
+  utimesSync,
+  writeFileSync,
+} from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { after, before, test } from "node:test";
+import { plan } from "../../../../core/plan/plan";
+import { type Read, readReleases, type Standing } from "../../../../clients/readReleases";
+import { describeReleaseChanges, known } from "../../../../core/tiers/app/release";
+import { dualStack, specOf } from "../../../support/specs";
+
+const NOBODY: Standing = { servers: [], releases: {}, brought: {} };
+
+let folder: string;
+before(() => (folder = mkdtempSync(join(tmpdir(), "releases-"))));
+after(() => rmSync(folder, { recursive: true, force: true }));
+
+function make(name: string, files: Record<string, string>): void {
+  for (const [path, text] of Object.entries(files)) {
+    const file = join(folder, name, path);
+    mkdirSync(join(file, ".."), { recursive: true });
+    writeFileSync(file, text);
+  }
+}
+
+function read(release: string, standing = NOBODY): Promise<Read> {
+  const spec = specOf(dualStack({ appServers: { app: { release } } }));
+  return readReleases(spec, plan(spec), folder, standing);
+}
+
+const pathOf = async (release: string): Promise<string> => (await read(release)).releases["app"]!.path;
+
+test("the same content has the same name, whoever built it, when, and of what", async () => {
+  const files = { "index.php": "<?php", "lib/a.php": "a", "bin/run": "#!/bin/sh" };
+  make("a/shop", files);
+  make("b/shop", { ...files, ".git/HEAD": "ref" });
+  for (const each of ["a", "b"]) chmodSync(join(folder, each, "shop/bin/run"), 0o755);
+  chmodSync(join(folder, "b/shop/index.php"), 0o600);
+  utimesSync(join(folder, "b/shop/index.php"), 1, 1);
+  execFileSync("tar", ["-czf", join(folder, "shop.tgz"), "-C", join(folder, "a/shop"), "."]);
+  const path = await pathOf("a/shop");
+  assert.match(path, /^releases\/shop-[0-9a-f]{12}$/);
+  assert.deepEqual([await pathOf("b/shop/"), await pathOf("./shop.tgz")], [path, path]);
+
+  // Servers take no path with a name that begins with a dot from each other.
+  make("-.shop", files);
+  assert.match(await pathOf("./-.shop"), /^releases\/shop-[0-9a-f]{12}$/);
+
+  chmodSync(join(folder, "b/shop/bin/run"), 0o644);
+  const others = [await pathOf("b/shop")];
+  make("b/shop", { "bin/run": "#!/bin/bash" });
+  others.push(await pathOf("b/shop"));
+  symlinkSync("index.php", join(folder, "b/shop/link"));
+  others.push(await pathOf("b/shop"));
+  assert.equal(new Set([path, ...others]).size, 4);
+});
+
+const [FILE, RUNS, LINK] = [0o100644, 0o100755, 0o120777];
+type Entry = [path: string, mode: number, text: string];
+
+function zip(name: string, entries: readonly Entry[]): void {
+  const script = `import json, sys, zipfile
+with zipfile.ZipFile(sys.argv[1], "w") as archive:
+    for path, mode, text in json.load(sys.stdin):
+        entry = zipfile.ZipInfo(path)
+        entry.external_attr = mode << 16
+        archive.writestr(entry, text, zipfile.ZIP_DEFLATED)`;
+  execFileSync("python3", ["-c", script, join(folder, name)], { input: JSON.stringify(entries) });
+}
+
+function unzip(name: string, into: string): void {
+  const script = join(__dirname, "../../../../core/tiers/app/node/unzip-release.py");
+  execFileSync("python3", [script, join(folder, name), join(folder, into)], { stdio: "pipe" });
+}
+
+test("a zip is known by what servers unpack of it, in whichever order it has that", async () => {
+  const entries: Entry[] = [
+    ["bin/", 0o40755, ""],
+    ["bin/run", RUNS, "#!/bin/sh"],
+    ["run", LINK, "bin/run"],
+    ["größe", FILE, "0".repeat(1_000_000)],
+  ];
+  zip("packed.war", entries);
+  zip("packed.zip", [...entries].reverse());
+  unzip("packed.war", "packed");
+  const { path, files, archive } = (await read("packed.war")).releases["app"]!;
+  assert.deepEqual([await pathOf("packed"), await pathOf("packed.zip")], [path, path]);
+  for (const line of [/^\w{12} runs bin\/run$/m, /^-> bin\/run run$/m, /^\w{12} größe$/m]) assert.match(files, line);
+  assert.equal(archive!.kib, 1000);
+});
+
+test("nothing of a zip is written through its links", () => {
+  mkdirSync(join(folder, "theirs"));
+  zip("through.zip", [
+    ["out", LINK, "../theirs"],
+    ["out/file", FILE, "x"],
+  ]);
+  assert.throws(() => unzip("through.zip", "through"), /NotADirectoryError/);
+  assert.deepEqual(readdirSync(join(folder, "theirs")), []);
+});
+
+test("a zip that an earlier version brought is no new release until it is another file", async () => {
+  zip("old.war", [["index.jsp", FILE, "1"]]);
+  const sum = hash("sha256", readFileSync(join(folder, "old.war")));
+  const path = `releases/old-${hash("sha256", `${sum} old.war\n`).slice(0, 12)}`;
+  const { releases } = await read("old.war", { ...NOBODY, releases: { app: { from: "old.war", path, files: "" } } });
+  assert.equal(releases["app"]!.path, path);
+  zip("old.war", [["index.jsp", FILE, "2"]]);
+  const next = await read("old.war", { ...NOBODY, releases: known(releases) });
+  assert.match(describeReleaseChanges(next.releases, known(releases))[0]!, /; changed index\.jsp$/);
+});
+
+test("says which files are others, and of a large release which folders", async () => {
+  make("site", { "index.php": "1", "old.php": "1", "lib/same.php": "1" });
+  const { releases } = await read("site");
+  const before = known(releases);
+  assert.deepEqual(describeReleaseChanges(releases, before), []);
+  rmSync(join(folder, "site/old.php"));
+  make("site", { "index.php": "2", "new.php": "2" });
+  const after = (await read("site")).releases;
+  assert.deepEqual(describeReleaseChanges(after, before), [
+    `app: its applications run ${after["app"]!.path} in the place of ${before["app"]!.path}; changed index.php; new new.php; gone old.php`,
+    "a release whose copy breaks off changes nothing on that server: `pulumi up` again",
+  ]);
+
+  const many = Object.fromEntries(Array.from({ length: 500 }, (_, at) => [`lib/part${at % 7}/${at}.php`, `${at}`]));
+  make("large", { "index.php": "1", ...many });
+  const large = (await read("large")).releases;
+  assert.ok(large["app"]!.files.split("\n").length < 10, large["app"]!.files);
+  make("large", { "lib/part3/3.php": "other" });
+  assert.match(describeReleaseChanges((await read("large")).releases, known(large))[0]!, /; changed lib\/part3\/…$/);
+});
+
+test("what can't be one is a problem with its key, and says what to write", async () => {
+  mkdirSync(join(folder, "nothing"));
+  make("", { "notes.txt": "x", "broken.tar.gz": "x", "broken.war": "x" });
+  zip("outside.zip", [["../index.php", FILE, "x"]]);
+  zip("windows.zip", [["lib\\a.php", FILE, "x"]]);
+  zip("empty.zip", []);
+  execFileSync("mkfifo", [join(folder, "large/pipe")]);
+  const cases: [string, RegExp][] = [
+    ["no-such", /"no-such" is not there \(.*\/no-such\)/],
+    ["nothing", /is empty/],
+    ["notes.txt", /is not a folder, or an archive/],
+    ["broken.tar.gz", /"broken\.tar\.gz" \S/],
+    ["broken.war", /can't be read as a zip: \S/],
+    ["outside.zip", /can't be read as a zip: invalid relative path/],
+    ["windows.zip", /can't be read as a zip: invalid characters/],
+    ["empty.zip", /is empty/],
+    ["large", /has "pipe", which is neither file, folder nor link/],
+  ];
+  for (const [release, cause] of cases) {
+    const { problems, releases } = await read(release);
+    assert.deepEqual([problems.length, Object.keys(releases)], [1, []], release);
+    assert.equal(problems[0]!.path, "appServers.app.release");
+    assert.match(problems[0]!.cause, cause);
+    assert.match(problems[0]!.mend, /write the path of a folder/);
+  }
+});
+
+test("who has not built it changes other things all the same, as long as every server has it", async () => {
+  const path = "releases/shop-0123456789ab";
+  const servers = ["app-dc1-1", "app-dc2-1", "lb-dc1"].map((id) => ({ id }));
+  const standing: Standing = {
+    servers,
+    releases: { app: { from: "../elsewhere", path, files: "" } },
+    brought: { "app-dc1-1": path, "app-dc2-1": path },
+  };
+  const kept = await read("../elsewhere", standing);
+  assert.deepEqual(kept.problems, []);
+  assert.deepEqual(kept.releases, { app: { from: "../elsewhere", path, files: "" } });
+  assert.match(kept.warnings[0]!.cause, new RegExp(`the servers keep ${path}`));
+
+  const half = await read("../elsewhere", { ...standing, brought: { "app-dc1-1": path } });
+  assert.match(half.problems[0]!.cause, /is not there .*, and app-dc2-1 lacks it$/);
+  assert.equal((await read("../mistyped", standing)).problems.length, 1);
+});

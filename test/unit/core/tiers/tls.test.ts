@@ -1,0 +1,163 @@
+import assert from "node:assert/strict";
+import { spawnSync } from "node:child_process";
+import { createPrivateKey, X509Certificate } from "node:crypto";
+import { writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { describe, test } from "node:test";
+import { computeChange } from "../../../../core/diff/change";
+import { describeTlsChange, tlsSteps } from "../../../../core/diff/checks/tls";
+import type { Resource } from "../../../../core/diff/deployed";
+import { renderBundles, changedFiles } from "../../../../core/diff/files";
+import { deployed } from "../../../../core/diff/parseState";
+import { summarizeDiff } from "../../../../core/diff/summarizeDiff";
+import { plan } from "../../../../core/plan/plan";
+import { ROLES } from "../../../../core/plan/servers";
+import { databaseTlsFiles } from "../../../../core/render/databaseTls";
+import { DerivedSecrets } from "../../../../core/secrets/derive";
+import { galera } from "../../../../core/tiers/database/galera/galera";
+import { TLS_STEPS } from "../../../../core/tiers/database/tls";
+import { found, refuses } from "../../../support/changes";
+import { draws, fc } from "../../../support/randomCases";
+import { temporaryFolder } from "../../../support/folder";
+import { SAMPLES } from "../../../support/samples";
+import { dualStack, type Raw, specOf } from "../../../support/specs";
+import { stateOf } from "../../../support/state";
+
+const at = (tls: string, rest: Raw = {}): Raw => dualStack({ database: { tls }, ...rest });
+const PLANS = TLS_STEPS.map((step) => plan(specOf(at(step))));
+const DERIVED = new DerivedSecrets("of the tests");
+
+describe("database.tls", () => {
+  test("takes one step in each run, and names the next", () => {
+    for (const [from, before] of TLS_STEPS.entries())
+      for (const [to, now] of TLS_STEPS.entries()) {
+        const next = found({ before: at(before), now: at(now) }).map(({ mend }) => /`tls: (\w+)`/.exec(mend)?.[1]);
+        assert.deepEqual(next, Math.abs(to - from) > 1 ? [TLS_STEPS[to > from ? from + 1 : from - 1]] : []);
+        assert.equal(describeTlsChange(PLANS[to]!, deployed(stateOf(PLANS[from]!))).length, from === to ? 0 : 1);
+      }
+    assert.deepEqual(found({ now: at("required"), state: () => [] }), []);
+  });
+
+  test("goes on or back, and no further, wherever a run was cut", () => {
+    const servers = ["db-dc1", "db-dc2", "db-dc3", "app-dc1-1", "app-dc2-1", "app-dc3-1"];
+    const pushed = new Map(stateOf(PLANS[2]!).map((each) => [each.urn, each]));
+    fc.assert(
+      fc.property(fc.subarray(servers, { minLength: 1, maxLength: 5 }), (done) => {
+        const state = (all: Resource[]) =>
+          all.map((each) => (done.some((id) => each.urn.endsWith(`::${id}-config`)) ? pushed.get(each.urn)! : each));
+        const allowed = TLS_STEPS.filter((step) => found({ before: at("offered"), now: at(step), state }).length === 0);
+        assert.deepEqual(allowed, ["offered", "used"]);
+      }),
+      { numRuns: draws(10), examples: [[servers.slice(0, 3)], [servers.slice(3)]] },
+    );
+  });
+
+  const password = { secretVersions: { databasePassword: 2 } };
+  const vip = { internal: { ...(dualStack().internal as object), vip: "198.51.100.2" } };
+  const anew = { ...password, image: "debian-12-next", mayReplace: ["db-dc1"] };
+  refuses("not with another password", { now: at("offered", password) }, "database.tls", /password/, /two runs/);
+  refuses("not with a move", { now: at("offered", vip) }, "database.tls", /before secrets/, /two runs/);
+  refuses("keeps the VIP", { before: at("used"), now: at("used", vip) }, "internal.vip", /certificate/, /offered/);
+  refuses(
+    "keeps its servers",
+    { before: at("used"), now: at("used", anew) },
+    "secretVersions.databasePassword",
+    /db-dc1.*trust/,
+    /two runs/,
+  );
+
+  test("has a preview say that databases restart for another password", () => {
+    for (const [index, step] of TLS_STEPS.entries()) {
+      const [standing, planned] = [deployed(stateOf(PLANS[index]!)), plan(specOf(at(step, password)))];
+      const told = summarizeDiff(computeChange(planned, standing), standing, renderBundles(planned, SAMPLES));
+      assert.equal(told.filter((line) => /other certificates.*restarts/.test(line)).length, step === "none" ? 0 : 3);
+    }
+  });
+
+  test("is not turned over while a database is off, or yet to come", () => {
+    const [standing, planned] = [deployed(stateOf(PLANS[2]!)), plan(specOf(at("used", password)))];
+    const change = computeChange(planned, standing);
+    for (const how of [{ away: ["db-dc2"] }, { kept: change.kept.filter(({ planned }) => planned.id !== "db-dc2") }])
+      assert.match(tlsSteps(planned, standing, { ...change, ...how })[0]!.cause, /and `db-dc2` would come/);
+  });
+
+  test("lets a database be made anew in a turning over that was cut, which could not end otherwise", () => {
+    const [standing, planned] = [deployed(stateOf(PLANS[2]!)), plan(specOf(at("used", anew)))];
+    standing.rollout.versions = { sshKey: [1], hostKeys: [1], vrrpPassword: [1], databasePassword: [1, 2] };
+    const change = computeChange(planned, standing, { mayDelete: [], mayReplace: ["db-dc1"], mayRepair: [] });
+    assert.deepEqual([change.replaced.length, tlsSteps(planned, standing, change)], [1, []]);
+  });
+
+  test("believes an operator who says that servers have what the file says, and the state is older", () => {
+    const [standing, planned] = [deployed(stateOf(PLANS[0]!)), PLANS[3]!];
+    const refused = (stands: string) => tlsSteps(planned, standing, computeChange(planned, standing), stands).length;
+    assert.deepEqual(TLS_STEPS.map(refused), [1, 1, 1, 0]);
+  });
+
+  test("lets those be, where they do no harm", () => {
+    assert.deepEqual(found({ before: at("offered"), now: at("offered", vip) }), []);
+    assert.deepEqual(found({ before: at("required"), now: at("required", password) }), []);
+  });
+
+  test("brings with each step what the docs say", () => {
+    const all = PLANS.map((each) => renderBundles(each, SAMPLES));
+    const having = (id: string, line: RegExp): string =>
+      TLS_STEPS.filter((_, step) => line.test(all[step]![id]!)).join();
+    assert.deepEqual(all[0], renderBundles(plan(specOf(dualStack())), SAMPLES));
+    assert.equal(having("db-dc1", /socket.ssl=yes[^]*^ssl-cert[^]*^encrypt = 4/m), "offered,used,required");
+    assert.equal(having("db-dc1", /socket.dynamic/), "offered");
+    assert.equal(having("db-dc1", /= mariabackup/), "used,required");
+    assert.equal(having("app-dc1-1", /^DATABASE_CA_FILE=/m), "used,required");
+    assert.equal(having("db-dc1", /secure_transport = 0/), "used");
+    assert.equal(having("db-dc1", /secure_transport = 1/), "required");
+    assert.deepEqual(changedFiles(all[2]!["db-dc1"]!, all[3]!["db-dc1"]!).filter(galera.restartsFor), []);
+  });
+
+  test("gives a key to databases and their witness alone", () => {
+    const given = (step: number) =>
+      ROLES.flatMap((role) =>
+        databaseTlsFiles(PLANS[step]!, role, DERIVED).map(
+          ({ mode, text }) => `${role} ${mode} ${text.split("BEGIN PRIVATE").length - 1}`,
+        ),
+      );
+    assert.deepEqual([given(0), given(1)], [[], ["database 0600 1", "witness 0600 1", "app-server 0644 0"]]);
+  });
+});
+
+describe("the databases' certificates", () => {
+  const VIP = "198.51.100.1";
+  const own = (text: string): string => text.slice(text.indexOf("-----BEGIN PRIVATE"));
+
+  test("are the same in every run, and their key is not the authority's", () => {
+    const text = DERIVED.databaseCertificates(VIP);
+    assert.equal(new DerivedSecrets("of the tests").databaseCertificates(VIP), text);
+    const key = createPrivateKey(own(text));
+    assert.deepEqual(
+      [own(text), text].map((each) => new X509Certificate(each).checkPrivateKey(key)),
+      [true, false],
+    );
+  });
+
+  test("are good at their address for whoever trusts one of their versions, also of a former root secret, by OpenSSL", (t) => {
+    const folder = temporaryFolder();
+    t.after(() => folder.remove());
+    const now = { sshKey: "1.a", hostKeys: "1.a", vrrpPassword: "1.a", databasePassword: "1.a" } as const;
+    const secrets = new DerivedSecrets("another one", now, "", "of the tests");
+    const isGood = (text: string, authority: string, address = VIP): boolean => {
+      writeFileSync(join(folder.path, "ca"), authority);
+      writeFileSync(join(folder.path, "chain"), own(text));
+      const words = `verify -x509_strict -purpose sslserver -verify_ip ${address} -CAfile ca -untrusted chain chain`;
+      return spawnSync("openssl", words.split(" "), { cwd: folder.path }).status === 0;
+    };
+    const version = fc.constantFrom(1, 2, "1.a" as const);
+    fc.assert(
+      fc.property(fc.uniqueArray(version, { minLength: 1, maxLength: 2 }), version, (versions, trusted) => {
+        const [text, authority] = [secrets.databaseCertificates(VIP, versions), secrets.databaseAuthority(trusted)];
+        assert.equal(isGood(text, authority), versions.includes(trusted));
+        assert.equal(text.includes(authority), versions.includes(trusted));
+      }),
+      { numRuns: draws(20) },
+    );
+    assert.ok(!isGood(secrets.databaseCertificates(VIP), secrets.databaseAuthority(), "198.51.100.2"));
+  });
+});

@@ -1,0 +1,110 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { fc } from "../../../support/randomCases";
+import { describeUserChanges } from "../../../../core/diff/databaseUsers";
+import { renderBundles, changedFiles } from "../../../../core/diff/files";
+import { checkUnencryptedSecrets } from "../../../../program/readPulumiConfig";
+import { validate } from "../../../../core/config/validate";
+import { plan } from "../../../../core/plan/plan";
+import { databaseSecretFiles } from "../../../../core/render/files";
+import { ENGINES } from "../../../../core/tiers/database/engines";
+import { USERS_FACTS } from "../../../../core/tiers/database/users/users";
+import { SAMPLES } from "../../../support/samples";
+import { dualStack, specOf } from "../../../support/specs";
+
+const password = "hidden-and-long-enough";
+const BLOG = { databases: ["blog"], users: { wp: { password, writes: ["blog"], reads: ["app"] } } };
+
+const read = (database: unknown) => validate(dualStack({ database }), "dev");
+const planned = (database: object) => plan(specOf(dualStack({ database })));
+const bundles = (database: object) => renderBundles(planned(database), SAMPLES);
+
+test("databases alone get a file for them, which restarts nothing; passwords are root's, and say for which users they are", () => {
+  const [without, now] = [bundles({}), bundles(BLOG)];
+  for (const [id, text] of Object.entries(now))
+    assert.deepEqual(changedFiles(without[id]!, text), id.startsWith("db-") ? [USERS_FACTS] : []);
+  assert.match(now["db-dc1"]!, /^DATABASES="blog"\nUSERS="wp"\nREADS_wp="app blog"\nWRITES_wp="blog"$/m);
+  assert.doesNotMatch(JSON.stringify([planned(BLOG), now]), /hidden-/);
+  const piped = read({ ...BLOG, users: { wp: { ...BLOG.users.wp, password: `${password}\n` } } });
+  const { mode, text } = databaseSecretFiles(planned(BLOG).database!, "", piped.secrets).at(-1)!;
+  const list = /^LIST=(\w+)$/m.exec(now["db-dc1"]!)![1]!;
+  assert.deepEqual([mode, text], ["0600", `PASSWORD_wp=${password}\nFOR=${list}\n`]);
+  assert.ok(!bundles({ ...BLOG, users: { wp: { password, reads: ["app", "blog"] } } })["db-dc1"]!.includes(list));
+});
+
+test("no name or password is taken that could end a word in shell or SQL, and no password is shown", () => {
+  const marks = fc.constantFrom(..."' \" ` \\ $ ; & | ( ) < > é".split(" "), " ", "\n");
+  fc.assert(
+    fc.property(marks, (mark) => {
+      const name = `a${mark}b`;
+      const { problems } = read({
+        databases: [name],
+        users: { [name]: { password: password + name, reads: ["app"] } },
+      });
+      assert.equal(problems.length, 3);
+      assert.doesNotMatch(JSON.stringify(problems), /hidden/);
+    }),
+  );
+  for (const users of [
+    password,
+    [password],
+    { wp: password },
+    { wp: { pasword: password } },
+    { wp: { password: [password] } },
+  ]) {
+    assert.notDeepEqual(read({ users }).problems, []);
+    assert.doesNotMatch(JSON.stringify([read({ users }).problems, read([{ users }]).problems]), /hidden/);
+  }
+});
+
+test("names that are taken are refused, and those that only look like them are not", () => {
+  const isRefused = (name: string): boolean => read({ databases: [name] }).problems.length > 0;
+  for (const name of "root sys template1 pg pg_x ha_cluster a_owner a_reader app_0123abcd".split(" "))
+    assert.ok(isRefused(name), name);
+  for (const name of ["rooted", "pgx", "owner", "app_cache", "a".repeat(32)]) assert.ok(!isRefused(name), name);
+  assert.ok(isRefused("a".repeat(33)));
+});
+
+test("a password has 16 to 128 characters", () => {
+  const problemsOf = (length: number) =>
+    read({ users: { wp: { password: "x".repeat(length), reads: ["app"] } } }).problems.length;
+  assert.deepEqual([15, 16, 128, 129].map(problemsOf), [1, 0, 0, 1]);
+});
+
+test("a password in the clear is refused", () => {
+  assert.deepEqual(
+    checkUnencryptedSecrets({ database: BLOG }).map(({ path }) => path),
+    ["database.users.wp.password"],
+  );
+  for (const users of [null, password]) assert.deepEqual(checkUnencryptedSecrets({ database: { users } }), []);
+});
+
+test("a preview says once what comes, changes and goes, as long as one node has yet to hear", () => {
+  const said = (before: object, now: object) =>
+    describeUserChanges(planned(now), { bundles: { ...bundles(before), "db-dc1": bundles(now)["db-dc1"]! } });
+  assert.deepEqual(said(BLOG, BLOG), []);
+  assert.deepEqual(describeUserChanges(planned(BLOG), { bundles: {} }), []);
+  assert.deepEqual(said({}, BLOG), [
+    "database.databases: blog is made, unless it is there",
+    "database.users.wp: writes blog and reads app; one of that name that was made by hand is taken over",
+  ]);
+  assert.deepEqual(said(BLOG, { ...BLOG, users: { wp: { password, reads: ["blog"] } } }), [
+    "database.users.wp: reads blog; until now it writes blog and reads app",
+  ]);
+  assert.deepEqual(said(BLOG, {}), [
+    "database.databases: blog keeps its data, and is backed up NO MORE",
+    "database.users.wp: is LOCKED, and its sessions end",
+  ]);
+});
+
+test("what a node says of them is drift, whatever the engine", () => {
+  for (const engine of Object.values(ENGINES)) {
+    assert.equal(engine.read(new Map([["users", "wp is locked"]]))?.astray[0]?.found, "wp is locked");
+    assert.equal(engine.read(new Map([["users", ""]]))?.astray.length, 0);
+    const both = engine.read(new Map(Object.entries({ users: "wp is locked", account: "it is gone" })))!;
+    assert.deepEqual(
+      both.astray.map(({ found }) => found),
+      ["it is gone", "wp is locked"],
+    );
+  }
+});

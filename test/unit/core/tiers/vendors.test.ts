@@ -1,0 +1,164 @@
+import assert from "node:assert/strict";
+import { describe, test } from "node:test";
+import { computeChange } from "../../../../core/diff/change";
+import { renderBundles } from "../../../../core/diff/files";
+import { deployed } from "../../../../core/diff/parseState";
+import { summarizeDiff } from "../../../../core/diff/summarizeDiff";
+import { formatProblems } from "../../../../core/config/problems";
+import { validateAndPlan } from "../../../../core/plan/load";
+import { plan } from "../../../../core/plan/plan";
+import { watchesOf } from "../../../../core/plan/writerWatches";
+import { passwordsOf } from "../../../../core/render/stores";
+import { mongodb } from "../../../../core/tiers/store/mongodb/mongodb";
+import { type Case, found, refuses, RISK } from "../../../support/changes";
+import { draws, fc } from "../../../support/randomCases";
+import { SAMPLES } from "../../../support/samples";
+import { AT_RISK, dualStack, type Raw, specOf } from "../../../support/specs";
+import { stateOf } from "../../../support/state";
+import { leastOf, PUBLIC_KEY } from "../../../support/vendors";
+
+const having = (name: string, keys: Raw = {}, beside: Raw = {}): Raw =>
+  dualStack({ stores: { [name]: { ...leastOf(name), ...keys } }, ...beside });
+
+function told(before: Raw, now: Raw): string {
+  const [standing, planned] = [deployed(stateOf(plan(specOf(before)))), plan(specOf(now))];
+  return summarizeDiff(computeChange(planned, standing), standing, renderBundles(planned, SAMPLES)).join("\n");
+}
+
+for (const name of ["elasticsearch", "mongodb"])
+  describe(name, () => {
+    const problems = (raw: Raw) => validateAndPlan(raw, "dev", new Date()).problems;
+    const paths = (raw: Raw): string[] => problems(raw).map(({ path }) => path.replace(`stores.${name}.`, ""));
+    const newer = `${leastOf(name)["version"]!}0`;
+
+    test("wants a version and a key, and says where that is", () => {
+      const bare = dualStack({ stores: { [name]: {} } });
+      assert.deepEqual(paths(bare).sort(), ["repositoryKey", "version"]);
+      assert.match(formatProblems(problems(bare), "test"), /signs the repository \(https:/);
+    });
+
+    test("refuses what would be another line, another series or a secret in a preview, and does not repeat it", () => {
+      const bad: Record<string, unknown[]> = {
+        version: ["9.0.1", `${newer}\n`, `${newer} hunter2`, `1${newer}`, 8],
+        repository: ["https://me:hunter2@example.com/apt", "ftp://example.com", "https://example.com\nTrusted: yes"],
+        repositoryKey: [
+          "hunter2",
+          PUBLIC_KEY.replaceAll("PUBLIC", "PRIVATE"),
+          PUBLIC_KEY + PUBLIC_KEY.replaceAll("PUBLIC", "PRIVATE") + PUBLIC_KEY,
+          `${PUBLIC_KEY}Trusted: yes`,
+        ],
+      };
+      for (const [key, values] of Object.entries(bad))
+        for (const value of values) {
+          assert.deepEqual(paths(having(name, { [key]: value })), [key], String(value));
+          assert.doesNotMatch(formatProblems(problems(having(name, { [key]: value })), "test"), /hunter2|PRIVATE/);
+        }
+    });
+
+    test("its key is one field of the source, also with a header and the line ends of Windows", () => {
+      const repositoryKey = PUBLIC_KEY.replace("\n", "\nVersion: GnuPG v2\n").replaceAll("\n", "\r\n");
+      const files = renderBundles(plan(specOf(having(name, { repositoryKey }))), SAMPLES)[`${name}-dc1`]!;
+      assert.match(files, /\nSigned-By:\n -----BEGIN.*\n Version: GnuPG v2\n \.\n( \S+\n)+ -----END.*\n==> /);
+    });
+
+    test("restarts for a version, and not for where it comes from", () => {
+      assert.match(told(having(name), having(name, { version: newer })), /-dc1: packages changed; \w+ restarts/);
+      assert.match(
+        told(having(name), having(name, { repository: "http://example.com" })),
+        /-dc1: .*sources changed; nothing stops/,
+      );
+    });
+
+    test("is said to stop with one of two datacenters", () => {
+      const two = { datacenters: { dc1: {}, dc2: {} }, quorumRisk: RISK };
+      assert.match(told(having(name, {}, two), having(name, { version: newer }, two)), /: STOPS while either/);
+      const turned = told(having(name, {}, two), having(name, {}, { ...two, secretVersions: { databasePassword: 2 } }));
+      assert.match(turned, /gets other passwords/);
+      assert.equal(/: STOPS while either/.test(turned), name === "mongodb", turned);
+    });
+
+    test("gets no other passwords while a server comes, leaves or is lost", () => {
+      const turned = { secretVersions: { databasePassword: 2 } };
+      const two = { datacenters: { dc1: {}, dc2: {} }, quorumRisk: RISK };
+      const refused = (each: Case): string =>
+        found(each)
+          .map(({ path, cause }) => `${path} ${cause}`)
+          .join();
+      const said = new RegExp(`^stores.${name} gets other passwords only while .*\`${name}-dc3\` does not$`);
+      const [before, now] = [having(name), having(name, {}, turned)];
+      assert.equal(refused({ before, now }), "");
+      assert.equal(refused({ before: dualStack(), now }), "");
+      assert.match(refused({ before: having(name, {}, two), now }), said);
+      assert.match(refused({ before, now: { ...now, ...two, mayDelete: ["db-dc3"] } }), said);
+      assert.match(
+        refused({ before, now, state: (all) => all.filter(({ urn }) => !urn.includes(`::${name}-dc3`)) }),
+        said,
+      );
+    });
+
+    test("an application has another user with another password, and can't name its own", () => {
+      const [user, password] = [`${name.toUpperCase()}_USER`, `${name.toUpperCase()}_PASSWORD`];
+      assert.deepEqual(passwordsOf([name], { storePassword: () => "abc" }), {
+        [user]: "app-ba7816bf",
+        [password]: "abc",
+      });
+      const appServers = { app: { uses: [name], environment: { [user]: "mine" } } };
+      assert.deepEqual(paths(having(name, {}, { appServers })), [`appServers.app.environment.${user}`]);
+    });
+  });
+
+test("an application of Redis may have a variable for a user", () => {
+  const appServers = { app: { uses: ["redis"], environment: { REDIS_USER: "default" } } };
+  assert.deepEqual(validateAndPlan(having("redis", {}, { appServers }), "dev", new Date()).problems, []);
+});
+
+test("MongoDB alone is said to restart for other passwords, and not for downAfter", () => {
+  const turned = (name: string): string =>
+    told(having(name), having(name, {}, { secretVersions: { databasePassword: 2 } }));
+  assert.match(turned("mongodb"), /mongodb-dc1: .*MongoDB restarts twice/);
+  assert.match(turned("elasticsearch"), /elasticsearch-dc1: .*nothing stops/);
+  assert.match(
+    told(having("mongodb"), having("mongodb", { downAfter: 5000 })),
+    /mongodb-dc1: store, ha-cluster-elected.service changed; nothing stops/,
+  );
+});
+
+test("the load balancers' question to MongoDB is as long as it says", () => {
+  const message = Buffer.from(mongodb.check[0]!.send, "hex");
+  assert.deepEqual([message.readInt32LE(0), message.readInt32LE(21)], [message.length, message.length - 21]);
+});
+
+refuses(
+  "Elasticsearch does not go back",
+  { before: having("elasticsearch", { version: "8.19.10" }), now: having("elasticsearch", { version: "8.19.9" }) },
+  "stores.elasticsearch.version",
+  /a server has 8.19.10/,
+  /write 8.19.10 or a higher one/,
+);
+
+test("whichever two versions, that is refused for the lower one alone, and MongoDB goes both ways", () => {
+  const refused = (name: string, from: string, to: string): boolean =>
+    found({ before: having(name, { version: from }), now: having(name, { version: to }) }).length > 0;
+  fc.assert(
+    fc.property(fc.nat(120), fc.nat(120), (from, to) => {
+      assert.equal(refused("elasticsearch", `8.19.${from}`, `8.19.${to}`), to < from);
+      assert.equal(refused("mongodb", `8.0.${from}`, `8.0.${to}`), false);
+    }),
+    { numRuns: draws(12), examples: [[7, 7]] },
+  );
+});
+
+test("Elasticsearch's servers hang up on the two others after a third of downAfter, 1 s at least; of two none does", () => {
+  for (const [downAfter, seconds] of [
+    [1000, 1],
+    [3000, 1],
+    [15_000, 5],
+  ]) {
+    const planned = plan(specOf(having("elasticsearch", { downAfter })));
+    const [first, ...others] = planned.stores;
+    const peers = others.map(({ internal }) => internal);
+    assert.deepEqual(watchesOf(planned, first!), [{ does: "hang up", port: 9300, peers, seconds }]);
+  }
+  const two = plan(specOf(having("elasticsearch", {}, AT_RISK)));
+  assert.deepEqual(watchesOf(two, two.stores[0]!), []);
+});

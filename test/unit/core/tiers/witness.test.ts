@@ -1,0 +1,87 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { Document } from "yaml";
+import { renderBundles, changedFiles } from "../../../../core/diff/files";
+import { pin } from "../../../../core/diff/pinSlots";
+import { deployed } from "../../../../core/diff/parseState";
+import { deployedLayout } from "../../../../core/diff/deployedLayout";
+import { validate } from "../../../../core/config/validate";
+import { describePlan } from "../../../../core/plan/describe";
+import { checkDecisions } from "../plan/expected/decisions";
+import { plan, serversOf } from "../../../../core/plan/plan";
+import { filesOf } from "../../../../core/render/files";
+import { ENGINES } from "../../../../core/tiers/database/engines";
+import { deployedWitness } from "../../../../core/tiers/database/witness";
+import { found, refuses } from "../../../support/changes";
+import { draws, fc } from "../../../support/randomCases";
+import { SAMPLES } from "../../../support/samples";
+import { AT_RISK, dualStack, specOf, WITH_WITNESS } from "../../../support/specs";
+import { stateOf } from "../../../support/state";
+
+test("whatever its name and slot, a witness comes and goes with no other change than who is known", () => {
+  const three = <T>(all: T[]) => fc.shuffledSubarray(all, { minLength: 3, maxLength: 3 });
+  const engines = fc.constantFrom(...Object.keys(ENGINES));
+  const property = fc.property(
+    three(["a", "b-1", "m", "z"]),
+    three([1, 2, 3]),
+    engines,
+    ([one, two, name], slots, engine) => {
+      const datacenters = { [one!]: { slot: slots[0] }, [two!]: { slot: slots[1] } };
+      const rest = { database: { engine }, stores: { redis: {} } };
+      const before = dualStack({ ...rest, ...AT_RISK, datacenters });
+      const now = dualStack({ ...rest, datacenters: { ...datacenters, [name!]: { witness: true } } });
+      assert.deepEqual([...found({ before, now }), ...found({ before: now, now: before })], []);
+
+      const planned = plan(specOf(now));
+      const [old, bundles] = [renderBundles(plan(specOf(before)), SAMPLES), renderBundles(planned, SAMPLES)];
+      assert.deepEqual(
+        Object.keys(bundles).filter((id) => !(id in old)),
+        [`witness-${name!}`, `redis-${name!}`],
+      );
+      for (const { id } of planned.databases)
+        assert.deepEqual(changedFiles(old[id]!, bundles[id]!).sort(), [
+          `/etc/ha-cluster/${engine}`,
+          "/etc/nftables.conf",
+        ]);
+      assert.equal(planned.witness!.internal, planned.database!.places[slots[2]! - 1]);
+      assert.equal(deployedLayout(deployed(stateOf(planned))).datacenters[name!], slots[2]);
+      assert.equal(
+        pin(new Document(), specOf(now)).getIn(["config", "ha-cluster:datacenters", name, "slot"]),
+        slots[2],
+      );
+      assert.notEqual(planned.stores.find(({ founder }) => founder)!.datacenter, name);
+      assert.deepEqual(checkDecisions(specOf(now), planned), []);
+      assert.match(describePlan(planned).ssh[planned.witness!.hostname]!, /^ssh -J /);
+      assert.deepEqual(
+        serversOf(planned).flatMap((node) => deployedWitness(filesOf(planned, node, SAMPLES))?.unit ?? []),
+        [`${ENGINES[engine]!.witness.service}.service`],
+      );
+    },
+  );
+  fc.assert(property, { numRuns: draws(8) });
+});
+
+test("it needs no address of the provider, and has a flavor of its own", () => {
+  const raw = dualStack({
+    datacenters: { a: { witness: true }, b: {}, c: {} },
+    database: { flavor: { a: "tiny", b: "large", c: "large" } },
+    appServers: { app: { perDatacenter: { b: 1, c: 2 } } },
+    mayReplace: ["witness-a"],
+  });
+  const external = structuredClone(raw.external) as { ipv4: object };
+  external.ipv4 = { ...external.ipv4, loadBalancers: ["203.0.113.11-203.0.113.12"] };
+  const { spec, problems } = validate({ ...raw, external }, "dev");
+  assert.deepEqual(problems, []);
+  assert.equal(plan(spec!).witness!.flavor, "tiny");
+});
+
+test("Galera's nodes count it, and it is no copy of the data", () => {
+  const size = (addresses: string) =>
+    ENGINES.galera!.read(new Map(Object.entries({ wsrep_cluster_size: "3", wsrep_incoming_addresses: addresses })))!
+      .size;
+  assert.deepEqual(["a,b,c", ",a,b", "a,,b", "a,b,"].map(size), [3, 2, 2, 2]);
+});
+
+const [witnessed, path] = [dualStack(WITH_WITNESS), "datacenters.dc3.witness"];
+refuses("a datacenter that becomes one", { now: witnessed }, path, /change places/, /two runs.*mayDelete: \[db-dc3]/);
+refuses("and the reverse", { before: witnessed, now: dualStack() }, path, /change places/, /\(with `quorumRisk`\)/);

@@ -1,0 +1,23 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { type Reading, stolen } from "../../support/cpuSteal";
+
+const read = (at: number, user: number, idle: number, steal: number): Reading => ({
+  at,
+  stat: `cpu  ${user} 0 0 ${idle} 0 0 0 ${steal} 77${user} 0\ncpu0 1 1 1 1 1 1 1 1 1 1\n`,
+});
+const READINGS = [read(0, 0, 0, 900), read(10, 300, 100, 900), read(20, 500, 200, 1000), read(30, 900, 200, 1000)];
+
+test("of the time that a hypervisor gave to others, that counts which was taken meanwhile", () => {
+  assert.equal(stolen(READINGS, 11, 19), 0.25);
+  assert.equal(stolen(READINGS, 11, 21), 0.125);
+});
+
+test("nothing is lost before or after that, nor where nobody looked", () => {
+  for (const [from, to] of [
+    [1, 9],
+    [21, 29],
+    [11, 31],
+  ] as const)
+    assert.equal(stolen(READINGS, from, to), 0);
+});

@@ -1,0 +1,196 @@
+import assert from "node:assert/strict";
+import { describe, test } from "node:test";
+import { newestOfEach, readSnapshots, snapshotCalled, snapshotsOf, table } from "../../../../operations/backup/list";
+import { type Nodes, nodesOf, the } from "../../../../operations/backup/nodes";
+import { restore } from "../../../../operations/backup/restore";
+import { BACKUP_FACTS } from "../../../../core/tiers/backup/files";
+
+const FILES = [{ path: BACKUP_FACTS, mode: "0644", owner: "root:root", text: "", part: "config" as const }];
+const MACHINES = [
+  ...["lb1", "lb2"].map((name) => ({ name, role: "load-balancer" as const, files: [] })),
+  ...["db1", "db2"].map((name) => ({ name, role: "database" as const, files: FILES })),
+  ...["r1", "r2"].map((name) => ({ name, role: "store" as const, files: [{ ...FILES[0]!, text: "ENGINE=redis\n" }] })),
+];
+
+/** @param answers by what is asked: a text is printed, a number is an exit code */
+async function fleet(
+  answers: Record<string, string | number>,
+  store?: string,
+): Promise<{ nodes: Nodes; asked: string[] }> {
+  const all: typeof answers = { "db1 part": "writer\n", "db2 part": "taker\n", ...answers };
+  const asked: string[] = [];
+  const run = (name: string, script: string, { by = "" } = {}) => {
+    const question = [name, ...script.split(" ").slice(1), ...(by ? ["by", by] : [])].join(" ");
+    asked.push(question);
+    const answer = all[question] ?? "";
+    return Promise.resolve(
+      typeof answer === "string"
+        ? { code: 0, stdout: answer, stderr: "" }
+        : { code: answer, stdout: "", stderr: "its words" },
+    );
+  };
+  const nodes = await nodesOf({ run }, MACHINES, store);
+  asked.length = 0;
+  return { nodes, asked };
+}
+
+describe("who is asked", () => {
+  test("a database whose load balancer is away, by way of another", async () => {
+    const { nodes, asked } = await fleet({ "db2 part": 255, "db2 part by lb1": 255, "db2 part by lb2": "taker" });
+    await the("taker", nodes).ask("now");
+    assert.deepEqual(asked, ["db2 now by lb2"]);
+  });
+
+  test("nobody, where the one with that part does not answer", async () => {
+    const { nodes } = await fleet({ "db1 part": 1 });
+    assert.throws(
+      () => the("writer", nodes),
+      /No reachable database server accepts writes.*\nCannot query db1: its words/,
+    );
+  });
+
+  test("for the list the next one, until all have failed", async () => {
+    assert.deepEqual(await snapshotsOf((await fleet({ "db1 list": 1, "db2 list": "null" })).nodes), []);
+    await assert.rejects(
+      snapshotsOf((await fleet({ "db1 list": 1, "db2 list": 1 })).nodes),
+      /db1: its words\ndb2: its words/,
+    );
+  });
+
+  test("nobody without `backup`", () =>
+    assert.rejects(nodesOf({ run: () => assert.fail("asked") }, MACHINES.slice(0, 2)), /has no backups/));
+});
+
+describe("a restore", () => {
+  const STEPS = ["db2 try x", "db1 shut", "db1 disconnect", "db2 disconnect", "db1 replace x"];
+  async function run(
+    answers: Record<string, string | number>,
+    { untried = false, discard = false, signal = new AbortController().signal } = {},
+  ) {
+    const { nodes, asked } = await fleet(answers);
+    const said = await restore(nodes, "x", { untried, discard, say: () => undefined, signal }).then(
+      () => "done",
+      String,
+    );
+    return { asked, said };
+  }
+
+  test("tries it on another node before it shuts out, and ends sessions on every node before it replaces", async () => {
+    assert.deepEqual(await run({}), { asked: STEPS, said: "done" });
+    assert.equal((await run({}, { discard: true })).asked.at(-1), "db1 replace x discard");
+    assert.deepEqual((await run({}, { untried: true })).asked, STEPS.with(0, "db1 read x"));
+  });
+
+  test("shuts nobody out for a backup that can't be read, nor after Ctrl-C", async () => {
+    assert.deepEqual(await run({ "db2 try x": 1 }), {
+      asked: ["db2 try x"],
+      said: "Error: its words\nNothing was changed.",
+    });
+    assert.deepEqual((await run({}, { signal: AbortSignal.abort() })).asked, ["db2 try x"]);
+  });
+
+  for (const [step, code, untouched] of [
+    ["db1 shut", 1, true],
+    ["db2 disconnect", 255, true],
+    ["db1 replace x", 3, true],
+    ["db1 replace x", 1, false],
+    ["db1 replace x", 255, false],
+  ] as const)
+    for (const shut of ["", "shut"])
+      test(`${step} ends with ${code}${shut && " after an earlier one"}: applications are let in only to a database that is whole`, async () => {
+        const { asked, said } = await run({ [step]: code, "db1 part": `writer\n${shut}` });
+        const opened = untouched && !shut;
+        assert.equal(asked.at(-1) === "db1 resume", opened);
+        assert.equal(asked.includes("db1 replace x"), step === "db1 replace x");
+        assert.match(said, opened ? /can connect again/ : /locked out.*ha-cluster restore --from x/);
+        assert.equal(said.includes("is unchanged"), untouched);
+      });
+
+  test("does not say that they are let in where that fails", async () => {
+    const { said } = await run({ "db1 replace x": 3, "db1 resume": 1 });
+    assert.match(said, /changed nothing, but access could not be reopened: its words\nApplications stay locked out/);
+    assert.doesNotMatch(said, /is unchanged/);
+  });
+});
+
+describe("the list", () => {
+  const one = (id: string, time: string, data: string, why: string, engine = "galera") => ({
+    ...{ id: id.repeat(64), time, hostname: "acme" },
+    tags: ["ha-cluster", `engine=${engine}`, `data=${data}`, `why=${why}`],
+  });
+  const snapshots = readSnapshots(
+    JSON.stringify([
+      one("c", "2026-12-26T05:00:00.123456789Z", "new", "restore"),
+      one("b", "2026-12-26T05:30:00+01:00", "old", "operator", "postgresql"),
+      one("a", "2026-12-25T03:00:00Z", "new", "schedule"),
+    ]),
+  );
+
+  test("has each cluster's by their time, in UTC", () => {
+    assert.equal(
+      table(snapshots),
+      `cluster acme (postgresql, data old)
+  bbbbbbbb  2026-12-26 04:30:00 UTC  manual
+
+cluster acme (galera, data new)
+  aaaaaaaa  2026-12-25 03:00:00 UTC  scheduled
+  cccccccc  2026-12-26 05:00:00 UTC  before a restore`,
+    );
+  });
+
+  test("knows a backup by its whole id, and of this engine alone", () => {
+    assert.equal(snapshotCalled("aaaaaaaa", snapshots, "galera").why, "schedule");
+    assert.throws(
+      () => snapshotCalled("latest", snapshots, "galera"),
+      /Backup latest does not exist\. Available backups:\n[^]*aaaaaaaa/,
+    );
+    assert.throws(
+      () => snapshotCalled("bbbbbbbb", snapshots, "galera"),
+      /is from postgresql, but this cluster runs galera/,
+    );
+  });
+});
+
+describe("a store", () => {
+  async function restored(answers: Record<string, string | number>): Promise<string> {
+    const { nodes, asked } = await fleet({ "r1 part": "writer", "r2 part": "taker", ...answers }, "redis");
+    const how = { untried: false, discard: false, say: () => undefined, signal: new AbortController().signal };
+    const said = await restore(nodes, "ID", how).then(() => "done", String);
+    return `${asked.join(", ")}: ${said}`;
+  }
+
+  test("is shut and opened server by server", async () =>
+    assert.equal(
+      await restored({}),
+      "r2 try ID, r1 shut, r1 disconnect, r2 disconnect, r1 replace ID, r2 follow: done",
+    ));
+
+  for (const [what, answers, words] of [
+    ["opens where nothing was touched", { "r1 replace ID": 3 }, /r1 resume, r2 follow: [^]*can connect again/],
+    ["stays shut where it is half loaded", { "r1 replace ID": 1 }, /replace ID: [^]*stay locked out/],
+    [
+      "stays shut where any server was before",
+      { "r2 part": "taker\nshut", "r1 replace ID": 3 },
+      /replace ID: [^]*stay locked out/,
+    ],
+    ["names a server that does not open", { "r2 follow": 255 }, /still locked out of r2\. .*--reopen/],
+    ["says when to look where the writer is lost sight of", { "r1 replace ID": 255 }, /ten minutes after/],
+  ] as const)
+    test(what, async () => assert.match(await restored(answers), words));
+
+  test("that has no backups names its key", () => assert.rejects(fleet({}, "mongodb"), /stores.mongodb.backup: true/));
+
+  test("has a newest backup of its own, whatever the databases' engine", () => {
+    const all = ["galera", "redis"].map((id) => ({
+      id,
+      engine: id,
+      data: id,
+      time: new Date(),
+      cluster: "",
+      why: "schedule",
+      database: "app",
+    }));
+    assert.deepEqual([...newestOfEach(all), ...newestOfEach(all, "redis"), ...newestOfEach(all, "mongodb")], all);
+    assert.equal(snapshotCalled("redis", all, "galera"), all[1]);
+  });
+});

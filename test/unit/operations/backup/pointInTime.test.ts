@@ -1,0 +1,142 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { fc } from "../../../support/randomCases";
+import { newestOfEach, readSnapshots, table } from "../../../../operations/backup/list";
+import {
+  backupAt,
+  chainWith,
+  readChains,
+  readMoment,
+  replayOf,
+  stretches,
+} from "../../../../operations/backup/pointInTime";
+import { about, type Nodes } from "../../../../operations/backup/nodes";
+
+function entry(id: string, second: number, tags: Record<string, string | number>, path = "/dump.sql") {
+  const written = Object.entries({ engine: "galera", data: "ours", ...tags }).map(([key, value]) => `${key}=${value}`);
+  return { id, time: new Date(second * 1000).toISOString(), hostname: "acme", paths: [path], tags: written };
+}
+
+/** A base, and a part for each of these ends. */
+function chain(base: string, from: number, ends: number[], tags = {}) {
+  const parts = ends.map((until, at) =>
+    entry(`${base}${at + 1}`, until, { why: "logs", base, part: at + 1, from, until, ...tags }),
+  );
+  return [entry(base, from, { why: "base", ...tags }), ...parts];
+}
+
+const chains = (...all: object[][]) => readChains(JSON.stringify(all.flat()));
+
+test("whatever is missing from a repository, a moment is replayed by all parts up to it, or not at all", () => {
+  const whole = chain("a", 10, [10, 12, 14, 16]);
+  fc.assert(
+    fc.property(fc.shuffledSubarray(whole), (there) => {
+      for (let second = 9; second <= 17; second++) {
+        const needed = whole.slice(0, 2 + Math.ceil((second - 10) / 2));
+        const can = second >= 10 && second <= 16 && needed.every((each) => there.includes(each));
+        const found = chainWith(second, chains(there));
+        assert.equal(
+          found && replayOf(found, second),
+          can ? [second, ...needed.map(({ id }) => id)].join(" ") : undefined,
+        );
+      }
+    }),
+  );
+});
+
+test("of a part that was sent twice the later one counts; of two bases the later one", () => {
+  const again = entry("again", 13, { why: "logs", base: "a", part: 2, from: 10, until: 13 });
+  const all = chains(chain("b", 15, [20]), [again], chain("a", 10, [10, 12, 16]));
+  assert.deepEqual(
+    [14, 15].map((second) => replayOf(chainWith(second, all)!, second)),
+    ["14 a a1 again a3", "15 b b1"],
+  );
+});
+
+test("stretches are joined where no second lies between, for each cluster", () => {
+  const all = chains(
+    chain("a", 10, [20]),
+    chain("b", 21, [30]),
+    chain("c", 22, [25]),
+    chain("d", 32, [40]),
+    chain("without a part", 60, []),
+    chain("e", 12, [50], { data: "theirs" }),
+  );
+  assert.deepEqual(
+    stretches(all).map((line) => line.replaceAll(/1970-01-01 00:00:| UTC| of cluster acme/g, "")),
+    [
+      "any time from 10 to 30 (data ours)",
+      "any time from 12 to 50 (data theirs)",
+      "any time from 32 to 40 (data ours)",
+    ],
+  );
+});
+
+test("a moment needs its zone, and has to be one", () => {
+  for (const given of [
+    "1970-01-01 00:01:00 UTC",
+    "1970-01-01T00:01:00Z",
+    "1970-01-01 01:01:00 +01:00",
+    "1969-12-31T23:31:00-00:30",
+  ])
+    assert.equal(readMoment(given), 60);
+  for (const given of ["2026-12-27 14:05:00", "2026-02-30 14:05:00 UTC", "2026-12-27 25:05:00 UTC", "14:05", ""])
+    assert.throws(() => readMoment(given), /expected a date, time and time zone/);
+});
+
+test("servers send the end of their logs first; another cluster's log fills no gap unasked", async () => {
+  const list = [
+    chain("a", 10, [20]),
+    chain("b", 15, [20], { data: "$(theirs)" }),
+    chain("c", 1, [20], { data: "third" }),
+  ];
+  const asked: string[] = [];
+  const answered = ["writer", "taker"].map((name) => ({
+    name,
+    is: [name],
+    ask: (words: string) => {
+      asked.push(`${name} ${words}`);
+      return Promise.resolve({
+        code: 0,
+        stderr: "",
+        stdout: words === "list" ? JSON.stringify(list.flat()) : words === "data" ? "ours" : "backup 0123abcd: taken",
+      });
+    },
+  }));
+  const at = (second: number, data?: string) => backupAt({ answered, silent: [] }, second, data, () => undefined);
+  assert.equal(await at(12), "0123abcd");
+  assert.deepEqual(asked, ["writer send", "taker send", "writer list", "taker data", "taker moment acme ours 12 a a1"]);
+  await at(15, "__theirs_");
+  assert.equal(asked.at(-1), "taker moment acme __theirs_ 15 b b1");
+  await assert.rejects(at(5), /No log covers 1970-01-01 00:00:05 UTC for data set ours.* --from.*\nany time/);
+});
+
+test("logs are no backups; of each database the newest is checked, and none that a restore has made", () => {
+  const snapshots = readSnapshots(
+    JSON.stringify([
+      entry("theirs", 1, { why: "schedule", data: "theirs" }, "/dump-shop.sql"),
+      entry("blog", 2, { why: "schedule" }, "/dump-blog.sql"),
+      ...["schedule", "operator", "restore", "moment"].map((why, at) => entry(why, 3 + at, { why })),
+      ...chain("a", 10, [20]),
+    ]),
+  );
+  assert.deepEqual(
+    newestOfEach(snapshots).map(({ id, database }) => `${id} ${database}`),
+    ["blog blog", "operator app"],
+  );
+  assert.match(table(snapshots), /UTC +blog +scheduled\n[^]* app +from the log$/);
+});
+
+test("nodes speak of one database: that another is shut says nothing of it", async () => {
+  const ask = (stdout: string) => Promise.resolve({ code: 0, stdout, stderr: "" });
+  const nodes: Nodes = { answered: [{ name: "db", is: ["shut", "shut blog"], ask }], silent: [] };
+  const of = (name: string) => about(name, nodes).answered[0]!;
+  assert.deepEqual(
+    ["app", "blog", "shop"].map((name) => of(name).is.includes("shut")),
+    [true, true, false],
+  );
+  assert.deepEqual(
+    [(await of("app").ask("open")).stdout, (await of("blog").ask("open")).stdout],
+    ["open", "--database blog open"],
+  );
+});

@@ -1,0 +1,130 @@
+import assert from "node:assert/strict";
+import { writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { Readable } from "node:stream";
+import { buffer } from "node:stream/consumers";
+import { after, test } from "node:test";
+import { gzipSync } from "node:zlib";
+import { readDump } from "../../../../operations/backup/readDump";
+import { ENGINES } from "../../../../core/tiers/database/engines";
+import { temporaryFolder } from "../../../support/folder";
+
+const folder = temporaryFolder();
+after(() => folder.remove());
+
+/** Also checks that line numbers are kept, and that the result does not depend on where a chunk ends. */
+function adapt(engine: string, dump: string): string {
+  const inChunks = (...chunks: string[]): string => {
+    const adapter = ENGINES[engine]!.dump.createAdapter("app");
+    return chunks.map((chunk) => adapter.push(chunk)).join("") + adapter.finish();
+  };
+  const output = inChunks(dump);
+  assert.equal(output.split("\n").length, dump.split("\n").length);
+  for (let at = 1; at < dump.length; at++)
+    assert.equal(inChunks(dump.slice(0, at), dump.slice(at)), output, `at ${at}`);
+  return output;
+}
+
+const squeeze = (text: string): string => text.replace(/\s+/g, " ").trim();
+
+async function read(engine: string, contents: string | Buffer, skipEndCheck = false): Promise<string> {
+  const file = join(folder.path, "dump");
+  writeFileSync(file, contents);
+  const adapter = ENGINES[engine]!.dump.createAdapter("app");
+  const chunks = readDump(file, ENGINES[engine]!, adapter, { skipEndCheck, onProgress: () => undefined });
+  return squeeze((await buffer(Readable.from(chunks))).toString());
+}
+
+const ALL_BYTES = String.fromCharCode(...Array(256).keys());
+
+test("MariaDB rows, defaults and comments stay byte-identical", () => {
+  const text = `'${ALL_BYTES.replace(/['\\]/g, "\\$&")}'';\nUSE x;\n) ENGINE=MyISAM DEFINER=a@b utf8mb4_0900_ai_ci'`;
+  const dump = `INSERT INTO t VALUES (_binary ${text},\\N),\n(-1,"a;\\"");
+CREATE TABLE t (\`utf8mb4_0900_ai_ci\` TEXT DEFAULT ${text}, engine TEXT, definer INT CHECK (definer = 1)) COMMENT=${text};\n`;
+  assert.equal(adapt("galera", dump), dump);
+});
+
+test("PostgreSQL rows and function bodies stay byte-identical", () => {
+  const dump = `COPY t (a) FROM stdin;\nGRANT ALL ON t TO x;\n\\\\.\n\\N\t'\xff\n\\.
+INSERT INTO t VALUES ('\\', E'\\';\n\\! x', '${ALL_BYTES.replace("'", "''")}');
+CREATE FUNCTION f() RETURNS void AS $_$ SELECT $$;\nGRANT ALL ON t TO x; $_$ /* a /* ' */ ; */ LANGUAGE sql;\n`;
+  assert.equal(adapt("postgresql", dump), dump);
+});
+
+const ADAPTED: [engine: string, dump: string, expected: string][] = [
+  [
+    "galera",
+    "CREATE TABLE t (a TEXT COLLATE utf8mb4_0900_bin) ENGINE=Aria COLLATE=utf8mb4_0900_as_cs PAGE_CHECKSUM=1 ROW_FORMAT=PAGE;",
+    "CREATE TABLE t (a TEXT COLLATE utf8mb4_nopad_bin) ENGINE=InnoDB COLLATE=utf8mb4_uca1400_nopad_as_cs ;",
+  ],
+  [
+    "galera",
+    "/*!50001 SET collation_connection = utf8mb4_0900_ai_ci */;",
+    "/*!50001 SET collation_connection = utf8mb4_uca1400_nopad_ai_ci */;",
+  ],
+  [
+    "galera",
+    `/*M!999999\\- enable the sandbox mode */\nSET @@SESSION.SQL_LOG_BIN= 0;\nSET @@GLOBAL.GTID_PURGED=/*!80000 '+'*/ 'a:1,\nb:2';
+CREATE DATABASE /*!32312 IF NOT EXISTS*/ \`shop\` /*!80016 DEFAULT ENCRYPTION='N' */;\nUSE \`shop\`;\nGRANT ALL ON *.* TO x;
+ALTER DATABASE \`shop\` CHARACTER SET latin1;`,
+    "ALTER DATABASE `app` CHARACTER SET latin1;",
+  ],
+  [
+    "galera",
+    "DELIMITER $$\nCREATE DEFINER='a'@'%' PROCEDURE p() BEGIN DO 1; # it's\nEND$$\nDELIMITER ;",
+    "DELIMITER $$ CREATE PROCEDURE p() BEGIN DO 1; # it's END$$ DELIMITER ;",
+  ],
+  [
+    "galera",
+    "USE shop; CREATE TABLE shop (i INT DEFAULT nextval(`shop`.`s`)); CREATE VIEW v AS SELECT shop.i, shop.shop.i FROM shop;",
+    "CREATE TABLE shop (i INT DEFAULT nextval(`app`.`s`));CREATE VIEW v AS SELECT shop.i, `app`.shop.i FROM shop;",
+  ],
+  [
+    "galera",
+    "CREATE PROCEDURE p() CREATE TEMPORARY TABLE t ENGINE=MEMORY SELECT engine = memory FROM cars;",
+    "CREATE PROCEDURE p() CREATE TEMPORARY TABLE t ENGINE=InnoDB SELECT engine = memory FROM cars;",
+  ],
+  ["galera", "CREATE SEQUENCE s;", "CREATE SEQUENCE s NOCACHE;"],
+  ["galera", "SET autocommit=0;", "SET autocommit=0; SET autocommit = 1, unique_checks = 1;"],
+  [
+    "postgresql",
+    `\\restrict abc\nSET transaction_timeout = 0;\nDROP TABLE t;\nCREATE DATABASE shop;\n\\connect shop\nCREATE TABLE t ();
+ALTER TABLE t OWNER TO "Shop Keeper";\nALTER TABLE t RENAME owner TO keeper;\nREVOKE ALL ON t FROM x;\n\\unrestrict abc`,
+    "CREATE TABLE t (); ALTER TABLE t RENAME owner TO keeper;",
+  ],
+];
+for (const [engine, dump, expected] of ADAPTED)
+  test(`${engine} adapts to: ${expected}`, () => assert.equal(squeeze(adapt(engine, `${dump}\n`)), expected));
+
+const REFUSED: [engine: string, dump: string, error: RegExp][] = [
+  ["galera", "DO 1;\n\\! id\n", /line 2 .*client command/],
+  ["galera", "SELECT 1 \\! id\n;", /client command/],
+  ["galera", "system id\nDO 1;", /"system" is a client command/],
+  ["galera", "source other.sql;", /"source" is a client command/],
+  ["galera", "USE a;\nUSE mysql;", /more than one database \(a and mysql\)/],
+  ["galera", "CREATE TABLE t (i INT) ENGINE=FEDERATED;", /ENGINE=FEDERATED cannot be converted/],
+  ["galera", "INSERT INTO t VALUES ('a;\n-- Dump completed", /truncated/],
+  ["galera", "DO 1;\n", /truncated.*--skip-end-check/],
+  ["galera", "-- Dump completed\nINSERT INTO t VALUES (1);\n", /truncated/],
+  ["galera", "", /truncated/],
+  ["galera", "--\n-- PostgreSQL database dump\n", /PostgreSQL dump, but this stack runs MariaDB/],
+  ["galera", "BZh91AY", /format is not supported/],
+  ["postgresql", "\\! id\n", /client command/],
+  ["postgresql", "SELECT 1 \\g | id\n", /client command/],
+  ["postgresql", "\\connect a\n\\connect postgres\n", /more than one database/],
+  ["postgresql", "COPY t FROM stdin;\n1\n-- PostgreSQL database dump complete\n", /truncated/],
+  ["postgresql", "PGDMP\x01", /pg_restore/],
+];
+for (const [engine, dump, error] of REFUSED)
+  test(`${engine} refuses ${JSON.stringify(dump)}`, () => assert.rejects(read(engine, dump), error));
+
+test("a gzipped dump is read, unless its trailer is missing", async () => {
+  const file = gzipSync("DO 1;\n-- Dump completed on 2026-01-01");
+  assert.equal(await read("galera", file), "DO 1;");
+  await assert.rejects(read("galera", file.subarray(0, -1)), /truncated or damaged/);
+});
+
+test("--skip-end-check accepts a dump without the closing comment, but not half a statement", async () => {
+  assert.equal(await read("galera", "DO 1;", true), "DO 1;");
+  await assert.rejects(read("galera", "DELETE FROM t", true), /ends inside a statement/);
+});

@@ -1,0 +1,114 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { renderBundles, changedFiles } from "../../../../core/diff/files";
+import { validate } from "../../../../core/config/validate";
+import { plan, serversOf } from "../../../../core/plan/plan";
+import { secretFilesOf } from "../../../../core/render/files";
+import { SAMPLES } from "../../../support/samples";
+import { BACKUP, dualStack, existing, specOf } from "../../../support/specs";
+import { galera } from "../../../../core/tiers/database/galera/galera";
+
+const planned = (keys: object = {}) => plan(specOf(dualStack({ backup: { ...BACKUP, ...keys } })));
+const SECRETS = { password: "hidden password", privateKey: "hidden key" };
+
+function secretsOf(keys: object = {}): Record<string, string> {
+  const all = planned(keys);
+  const passwords = { vrrp: "", database: "", storePassword: () => "", certificateKeys: {}, backup: SECRETS };
+  const files = serversOf(all).flatMap((node) =>
+    secretFilesOf(all, node, passwords).map(({ path, mode, text }) => [`${node.id} ${path} ${mode}`, text] as const),
+  );
+  return Object.fromEntries(files.filter(([name]) => name.includes("backup")));
+}
+
+test("databases alone get other files for `backup`, and its secrets, which are root's", () => {
+  const [without, now] = [renderBundles(plan(specOf(dualStack())), SAMPLES), renderBundles(planned(), SAMPLES)];
+  assert.deepEqual(
+    Object.keys(now)
+      .filter((id) => now[id] !== without[id])
+      .sort(),
+    ["db-dc1", "db-dc2", "db-dc3"],
+  );
+  const secrets = secretsOf();
+  for (const name of Object.keys(secrets)) assert.match(name, /^db-dc\d \/etc\/ha-cluster\/secrets\/\S+ 0600$/);
+  assert.equal(secrets["db-dc2 /etc/ha-cluster/secrets/backup-password 0600"], "PASSWORD=hidden password\n");
+  assert.equal(secrets["db-dc2 /etc/ha-cluster/secrets/backup-key 0600"], "hidden key\n");
+});
+
+test("a mounted folder needs no way there, and any part of one needs all of it", () => {
+  const none = { host: undefined, user: undefined, hostKey: undefined, privateKey: undefined, path: "/mnt/acme" };
+  const files = renderBundles(planned(none), SAMPLES)["db-dc1"]!;
+  assert.match(files, /^FOLDER=\/mnt\/acme$/m);
+  assert.doesNotMatch(files + Object.keys(secretsOf(none)).join(), /^HOST=|backup-(host-)?key/m);
+  assert.throws(() => planned({ ...none, path: "/usr/local/backups" }), /may not write/);
+  for (const key of ["host", "user", "hostKey", "privateKey"])
+    assert.throws(() => planned({ [key]: undefined }), new RegExp(`1 problem.*backup\\.${key}\\s+is missing`, "s"));
+});
+
+test("every key reaches the machines, and secrets are for another place just when the way there is another", () => {
+  const place = { host: "203.0.113.8", port: 23, user: "other", path: "elsewhere", appendOnly: true };
+  const hostKey = BACKUP.hostKey.replace(/f$/, "g");
+  const time = { hour: 4, everyHours: 6, keepDays: 7, logDays: 5 };
+  const placeIn = (text: string): string => /^PLACE=\w+$/m.exec(text)![0];
+  for (const [key, value] of Object.entries({ ...place, hostKey, ...time })) {
+    const files = renderBundles(planned({ [key]: value }), SAMPLES)["db-dc1"]!;
+    assert.match(files, new RegExp(`^(\\w+=|backup )${String(value)}$`, "m"), key);
+    const [before, now] = [secretsOf(), secretsOf({ [key]: value })].map((each) =>
+      placeIn(Object.values(each).join("")),
+    );
+    assert.equal(now, placeIn(files));
+    assert.equal(now === before, key in time, key);
+  }
+});
+
+test("a password is taken without the line break that a pipe gives it, and is never shown", () => {
+  const read = (password: string) => validate(dualStack({ backup: { ...BACKUP, password } }), "dev");
+  assert.equal(read("twenty characters, 1\n").secrets?.backup?.password, "twenty characters, 1");
+  for (const bad of ["hidden, and short", "hidden, and long enough\nin two lines"]) {
+    assert.deepEqual(
+      read(bad).problems.map(({ path }) => path),
+      ["backup.password"],
+    );
+    assert.doesNotMatch(JSON.stringify(read(bad).problems), /hidden/);
+  }
+});
+
+test("where somebody else runs the databases, `backup` is refused", () => {
+  const { problems } = validate(existing("debian-12", { backup: BACKUP }), "dev");
+  assert.deepEqual(
+    problems.map(({ path }) => path),
+    ["backup"],
+  );
+});
+
+test("Galera restarts when its log begins or ends, and not for another number of days; each commit syncs it", () => {
+  const [none, one, two] = [0, 1, 2].map((logDays) => renderBundles(planned({ logDays }), SAMPLES)["db-dc1"]!) as [
+    string,
+    string,
+    string,
+  ];
+  assert.doesNotMatch(none, /^(log_bin |LOG_DAYS)/m);
+  assert.match(one, /^log_bin = .*\nlog_slave_updates = ON\nsync_binlog = 1$/m);
+  assert.deepEqual(
+    [none, two].map((other) => changedFiles(one, other).some(galera.restartsFor)),
+    [true, false],
+  );
+});
+
+test("a store gets the way to the repository just when it asks for it, keeps no log, and makes no repository", () => {
+  const of = (backup: boolean) => {
+    const all = plan(specOf(dualStack({ backup: { ...BACKUP, logDays: 2 }, stores: { redis: { backup } } })));
+    const passwords = { vrrp: "", database: "", storePassword: () => "", certificateKeys: {}, backup: SECRETS };
+    return renderBundles(all, SAMPLES)["redis-dc1"]! + JSON.stringify(secretFilesOf(all, all.stores[0]!, passwords));
+  };
+  assert.doesNotMatch(of(false), /backup|hidden/);
+  assert.match(of(true), /^ENGINE=redis$[^]*^KEEP_DAYS=30\nMAKES=no$[^]*hidden key.*hidden password/m);
+});
+
+test("a store's backups need a place, of which one that is badly written is told once", () => {
+  const paths = (keys: object) =>
+    validate(dualStack({ ...keys, stores: { redis: { backup: true } } }), "dev").problems.map(({ path }) => path);
+  assert.deepEqual(
+    [paths({}), paths({ backup: 7 }), paths({ backup: BACKUP })],
+    [["stores.redis.backup"], ["backup"], []],
+  );
+});

@@ -1,0 +1,138 @@
+import assert from "node:assert/strict";
+import { spawn } from "node:child_process";
+import { once } from "node:events";
+import { existsSync, readFileSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { describe, test } from "node:test";
+import { holdOf } from "../../../../operations/measure/runTrial";
+import { figuresOf, writeFigures } from "../../../../operations/measure/figures";
+import { promises } from "../../../../operations/measure/guarantees";
+import { readWrites } from "../../../../operations/measure/record";
+import { drilledTier, mayLoseWrites, writerOf, writesProbe } from "../../../../operations/measure/writes";
+import { until } from "../../../../clients/poll";
+import { plan } from "../../../../core/plan/plan";
+import { fc } from "../../../support/randomCases";
+import { temporaryFolder } from "../../../support/folder";
+import { dualStack, type Raw, specOf } from "../../../support/specs";
+import { leastOf } from "../../../support/vendors";
+import { record } from "./record";
+
+const tierOf = (name: string, keys: Raw = {}) => drilledTier(plan(specOf(dualStack(keys))), name);
+
+describe("whose writer a drill meets", () => {
+  test("is promised what its keys say, and fails for longer than that", () => {
+    const tiers = [
+      tierOf("database", { database: { port: 3310 } }),
+      tierOf("database", { database: { engine: "postgresql", leaderTtl: 20 } }),
+      tierOf("redis", { stores: { redis: { downAfter: 5500 } } }),
+      ...["mongodb", "elasticsearch"].map((name) => tierOf(name, { stores: { [name]: leastOf(name) } })),
+    ];
+    assert.deepEqual(
+      tiers.map((tier) => [tier.backend, tier.port, tier.promised.seconds, tier.promised.keepsAll, holdOf({ tier })]),
+      [
+        ["database", 3310, 4, true, 10],
+        ["database.writer", 5432, 24, true, 28],
+        ["redis.writer", 6379, 8.5, false, 13],
+        ["mongodb.writer", 27017, 8, true, 12],
+        ["elasticsearch.all", 9200, 9, true, 13],
+      ],
+    );
+    for (const tier of tiers) assert.match(writesProbe(tier).text, /^writes_one\(\)[^]*^attempt\(\)/m);
+  });
+
+  test("is warned of where acknowledged writes may be lost, and nowhere else", () => {
+    const planned = plan(specOf(dualStack({ stores: { redis: {}, mongodb: leastOf("mongodb") } })));
+    const warned = ["redis", "mongodb", "db"].filter((each) => mayLoseWrites(planned, `dev-${each}-dc2`));
+    assert.deepEqual(warned, ["redis"]);
+  });
+
+  test("is refused where there is none, nobody could take over, or its machine would be reset", () => {
+    assert.throws(() => tierOf("reddis", { stores: { redis: {} } }), /Use --of database or --of redis\.$/);
+    const two = { datacenters: { dc1: {}, dc2: {} }, quorumRisk: { acceptedBy: "J. Doe", on: "2026-11-22" } };
+    assert.throws(() => tierOf("database", two), /no quorum/);
+    const database = { engine: "postgresql", watchdog: true };
+    assert.throws(() => tierOf("database", { database }), /database.watchdog, .* may reset/);
+  });
+
+  test("is the one in the stick table, or else the first that is up, unless a server is out of rotation", async () => {
+    let recorded = "";
+    const row = (backend: string, name: string, status: string) => `${backend} ${name} ${status}\n`;
+    const among = (...states: string[]) => {
+      const said =
+        row("database.readers", "db0", "UP") +
+        row("database", "BACKEND", "UP") +
+        states.map((each, at) => row("database", `db${at}`, each)).join("");
+      const must = (_: string, command: string) => Promise.resolve(command.includes("show table") ? recorded : said);
+      return writerOf({ must }, "lb", tierOf("database"));
+    };
+    assert.deepEqual(await among("DOWN", "UP 1/3", "UP"), { machine: "db1", units: ["mariadb.service"] });
+    recorded = "db1\n";
+    assert.equal((await among("UP", "UP", "UP")).machine, "db1");
+    assert.equal((await among("UP", "DOWN", "UP")).machine, "db0");
+    await assert.rejects(among("DOWN", "DOWN", "DOWN"), /reports no writer/);
+    await assert.rejects(among("UP", "DRAIN", "UP"), /db1 is out of rotation/);
+  });
+});
+
+describe("the writes of a drill", () => {
+  test("are lost if they were acknowledged and are not there, and not otherwise", () => {
+    fc.assert(
+      fc.property(fc.array(fc.record({ ok: fc.boolean(), there: fc.boolean() })), (all) => {
+        const lines = all.map(({ ok }, at) => `${at * 200} ${at} ${ok ? 5 : "-"}\n`).join("");
+        const kept = all.flatMap(({ there }, at) => (there ? at : [])).join(" ");
+        const { lost, acknowledged } = writeFigures(readWrites(`${lines}kept ${kept}\n`, 0), 0);
+        assert.equal(lost, all.filter(({ ok, there }) => ok && !there).length);
+        assert.equal(acknowledged, all.filter(({ ok }) => ok).length);
+      }),
+    );
+  });
+
+  function broken(text: string, keepsAll = true): string[] {
+    const seen = record({ writes: { tier: "database", promised: { seconds: 4, keepsAll }, ...readWrites(text, 0) } });
+    return promises({ record: seen, after: { problems: [] } }, figuresOf(seen), 0.3, 20)
+      .filter(({ held }) => !held)
+      .map(({ text }) => text.split(" ")[0]!);
+  }
+
+  test("are late by when they were acknowledged, also if they never go on, or the probe has died", () => {
+    assert.deepEqual(broken("16000 1 0\n19000 2 1400\nkept 1 2\n"), []);
+    assert.deepEqual(broken("16000 1 0\n19000 2 1401\nkept 1 2\n"), ["Writes"]);
+    assert.deepEqual(broken("19000 1 0\n29000 2 -\nkept 1\n"), ["Writes"]);
+    assert.deepEqual(broken("9000 1 0\nkept 1\n"), ["Writes"]);
+  });
+
+  test("are not kept when one is gone or none can be read, where that was promised", () => {
+    assert.deepEqual(broken("19000 1 0\nkept 2\n"), ["Every"]);
+    assert.deepEqual(broken("19000 1 0\n"), ["Every"]);
+    assert.deepEqual(broken("19000 1 0\nkept 2\n", false), []);
+  });
+
+  test("are read back and taken away by the probe when it is stopped", async (t) => {
+    const folder = temporaryFolder();
+    t.after(() => folder.remove());
+    const [script, seen] = [join(folder.path, "tier"), join(folder.path, "seen")];
+    writeFileSync(
+      script,
+      `writes_begin() { : >data; }
+writes_one() { case $1 in 2) false ;; 3) true ;; *) echo "$1" >>data ;; esac; }
+writes_kept() { if [ -e asked ]; then cat data; else : >asked && false; fi; }
+writes_end() { rm data; }\n`,
+    );
+    writeFileSync(seen, "");
+    const { text, args } = writesProbe({ ...tierOf("database"), script });
+    const probe = spawn("sh", ["-c", text, "probe", seen, "90", ...args.map(String)], { cwd: folder.path });
+    const ended = once(probe, "close");
+    const read = () => Promise.resolve(readWrites(readFileSync(seen, "utf8"), 0));
+    await until("four writes", read, ({ attempts }) => attempts.length >= 4, { seconds: 60 }).finally(() =>
+      probe.kill(),
+    );
+    await ended;
+    const writes = await read();
+    assert.deepEqual(
+      writes.attempts.filter(({ ok }) => !ok).map(({ url }) => url),
+      ["2"],
+    );
+    assert.equal(writeFigures(writes, 0).lost, 1);
+    assert.ok(!existsSync(join(folder.path, "data")));
+  });
+});

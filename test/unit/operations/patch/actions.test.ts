@@ -1,0 +1,65 @@
+import assert from "node:assert/strict";
+import { mkdirSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { after, describe, test } from "node:test";
+import { exec, type Result } from "../../../../clients/exec";
+import type { Fleet } from "../../../../clients/ssh/fleet";
+import { handsOf } from "../../../../operations/patch/actions";
+import { LIMITS, type Outcome, rollout } from "../../../../operations/patch/rollout";
+import type { Deployed } from "../../../../clients/pulumi/deployed";
+import { temporaryFolder } from "../../../support/folder";
+
+const folder = temporaryFolder();
+after(() => folder.remove());
+
+const NOTE = join(folder.path, "ha-cluster", "patch-ended");
+const LOST: Result = { code: 255, stdout: "", stderr: "Connection reset by peer\n" };
+
+/** One server with an update, on which an earlier run has ended well, and where `patch` is what becomes of this one. */
+async function patched(patch: () => Result, reached = true): Promise<Outcome> {
+  mkdirSync(join(folder.path, "ha-cluster"), { recursive: true });
+  writeFileSync(NOTE, "0\n");
+  const run = (_: string, script: string): Promise<Result> => {
+    if (script.endsWith(" serves")) return Promise.resolve({ code: 0, stdout: "", stderr: "" });
+    if (script.includes("patch.sh")) return Promise.resolve(patch());
+    return reached
+      ? exec("sh", ["-c", script.replaceAll("/run/ha-cluster", join(folder.path, "ha-cluster"))])
+      : Promise.resolve(LOST);
+  };
+  const hands = {
+    ...handsOf({ run } as unknown as Fleet, {} as Deployed, () => undefined),
+    health: () => Promise.resolve({ problems: [] }),
+  };
+  const { stdout } = await exec("cat", ["/proc/sys/kernel/random/boot_id"]);
+  const updates = [{ name: "libssl3", from: "1", to: "2", security: true }];
+  const facts = { boot: stdout.trim(), updates, held: [], half: [], stale: [], reboot: [] };
+  const server = { name: "acme-app-dc1-1", id: "app-dc1-1", role: "app-server" as const, facts };
+  return rollout([server], "never", { problems: [] }, hands, new AbortController().signal, { ...LIMITS, lost: 5 });
+}
+
+describe("a connection that is lost", () => {
+  test("before anything was begun: an earlier run's end is not this one's", async () => {
+    const { done, stopped } = await patched(() => LOST);
+    assert.deepEqual(done, []);
+    assert.match(stopped!.why, /^the connection was lost before the updates began: Connection reset by peer$/);
+  });
+
+  test("on the way: the end of the run counts, whenever it comes", async () => {
+    for (const [code, done] of [
+      [0, ["acme-app-dc1-1"]],
+      [1, []],
+    ] as const) {
+      const outcome = await patched(() => {
+        writeFileSync(NOTE, "");
+        setTimeout(() => writeFileSync(NOTE, `${code}\n`), 300);
+        return LOST;
+      });
+      assert.deepEqual(outcome.done, done);
+    }
+  });
+
+  test("from the beginning: nobody asks for anything more", async () => {
+    const { stopped } = await patched(() => assert.fail("it can't be reached"), false);
+    assert.match(stopped!.why, /^patching was not started: Connection reset by peer/);
+  });
+});

@@ -1,0 +1,60 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { judgeApplication } from "../../../../operations/preflight/applications";
+import type { AppHost } from "../../../../program/hosts/expected";
+import { parseFacts } from "../../../../program/hosts/facts";
+
+const HOST: AppHost = { name: "web1", internal: "198.51.100.31", ports: [8080, 9201], release: "debian-12" };
+
+const FRESH = `release debian-12
+clock 1000.5
+free / 5000
+address ens3 198.51.100.31/24
+listener 0.0.0.0:22 sshd
+listener 127.0.0.1:8080 other
+`;
+
+const found = (text: string, host = HOST): string[] =>
+  judgeApplication({ host, facts: parseFacts(text, 1_000_000, 1_001_000) }).map(({ what }) => what);
+
+test("a fresh host may have its own network configuration, and other services", () => {
+  assert.deepEqual(found(FRESH), []);
+});
+
+test("what a push would refuse is told before", () => {
+  assert.deepEqual(
+    found(`${FRESH.replace("debian-12", "debian-11").replace("5000", "100").replace(".31/24", ".32/24")}missing sftp
+missing python3
+listener *:8080 nginx
+listener 198.51.100.31:9201 exporter
+taken /srv/app
+`),
+    [
+      "runs debian-11, the stack file says debian-12",
+      "sshd offers no sftp, by which scripts are copied",
+      "python3 is missing",
+      "only 100 MiB are free on /",
+      "does not have 198.51.100.31",
+      "has /srv/app, which is the name of what would come there",
+      "nginx listens on *:8080, where the application or its release would",
+      "exporter listens on 198.51.100.31:9201, where the application or its release would",
+    ],
+  );
+});
+
+test("a cache is in the way of the runtime alone that writes there", () => {
+  const text = `${FRESH}cache /var/cache/app\ncache /var/cache/apt\n`;
+  assert.deepEqual(found(text), []);
+  assert.deepEqual(found(text, { ...HOST, folder: "/var/cache/app" }), [
+    "has /var/cache/app, which is the name of what would come there",
+  ]);
+});
+
+test("on a host that was taken over all that is ours", () => {
+  assert.deepEqual(found(`${FRESH}adopted yes\ntaken /srv/app\nlistener 198.51.100.31:8080 gunicorn\n`), []);
+});
+
+test("a host without sudo", () => {
+  const [finding] = judgeApplication({ host: HOST, unreachable: "sudo: a password is required" });
+  assert.match(finding!.mend, /NOPASSWD/);
+});

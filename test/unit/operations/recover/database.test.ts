@@ -1,0 +1,149 @@
+import assert from "node:assert/strict";
+import { describe, test } from "node:test";
+import { recoverDatabase } from "../../../../operations/recover/database";
+import { type CloudSession, CloudHttpError } from "../../../../clients/openstack/session";
+import { Nova } from "../../../../clients/openstack/nova";
+import { draws, fc } from "../../../support/randomCases";
+
+interface World {
+  /** What each says; a number is an exit code. */
+  says: (string | number)[];
+  /** Nova's; none where the server is gone. */
+  cloud?: (string | undefined)[] | Error;
+  named?: string[];
+  engine?: string;
+  agrees?: boolean;
+  /** The place of one that is no database. */
+  witness?: number;
+}
+
+async function run({ says, cloud = [], named = [], engine = "galera", agrees = true, witness }: World) {
+  const machines = says.map((_, at) => ({
+    ...{ id: `db-dc${at}`, name: `acme-db-dc${at}`, role: "database" as const, server: { id: `${at}`, urn: "" } },
+    files: [
+      {
+        path: `/etc/ha-cluster/${at === witness ? "witness" : engine}`,
+        mode: "644",
+        owner: "root:root",
+        text: `NODE=192.0.2.2${at}\nSERVICE=votes\n`,
+        part: "config" as const,
+      },
+    ],
+  }));
+  const told: string[] = [];
+  const said = await recoverDatabase(machines.toReversed(), {
+    fleet: {
+      run: (name, command) => {
+        const answer = says[Number(name.at(-1))]!;
+        if (!/ look$|^true$/.test(command)) told.push(`${name}${command.replace(/^\S+/, "")}`);
+        const code = typeof answer === "number" ? answer : 0;
+        return Promise.resolve({ code, stdout: told.length > 0 ? "goes on\n" : `${answer}\n`, stderr: "" });
+      },
+    },
+    statusOf: (at) =>
+      cloud instanceof Error
+        ? Promise.reject(cloud)
+        : Promise.resolve(Number(at) in cloud || says[Number(at)] === SILENT ? cloud[Number(at)] : "ACTIVE"),
+    named,
+    say: () => undefined,
+    agreed: () => Promise.resolve(agrees),
+  }).catch(String);
+  return { said, told };
+}
+
+const SILENT = 255;
+
+test("a server is gone where Nova knows neither its id nor its name, and not where it can't say", async () => {
+  const statusWhere = (code: number, servers: object[]) => {
+    const read = (_: string, path: string) =>
+      path === "servers/detail"
+        ? Promise.resolve({ servers })
+        : Promise.reject(new CloudHttpError(code, `/${path} of the cloud answers ${code}: no`));
+    return new Nova({ read } as unknown as CloudSession).statusOrNone("old", "db");
+  };
+  assert.equal(await statusWhere(404, [{ name: "other", status: "ACTIVE" }]), undefined);
+  assert.equal(await statusWhere(404, [{ name: "db", status: "ACTIVE" }]), "ACTIVE");
+  await assert.rejects(statusWhere(500, []), /answers 500/);
+});
+
+describe("recover database", () => {
+  test("a witness of etcd is stopped meanwhile; one that is silent has to be off, or named", async () => {
+    const goesOn = "acme-db-dc1 192.0.2.20";
+    assert.deepEqual((await run({ says: [SILENT, "has u", ""], witness: 2, engine: "postgresql" })).told, [
+      "acme-db-dc2 stop votes.service",
+      goesOn,
+      "acme-db-dc2 start --no-block votes.service",
+    ]);
+    assert.deepEqual((await run({ says: [SILENT, "has u", ""], witness: 2 })).told, [goesOn]);
+    const silent = (status: string, named: string[] = []) =>
+      run({
+        says: [SILENT, "has u", SILENT],
+        cloud: [undefined, "ACTIVE", status],
+        witness: 2,
+        engine: "postgresql",
+        named,
+      });
+    assert.match((await silent("ACTIVE")).said, /Nothing was changed[^]*dc2: ACTIVE/);
+    assert.deepEqual([(await silent("SHUTOFF")).told, (await silent("ACTIVE", ["db-dc2"])).told], [[goesOn], [goesOn]]);
+  });
+
+  test("goes on with whoever has the most: of the last founding, then by number, then the first, as the nodes would by themselves", async () => {
+    for (const [says, told] of [
+      [[SILENT, "has u 0 99", "has u 0 100"], "acme-db-dc2 192.0.2.20"],
+      [["has u 0 105", "has u 7 103", "nothing"], "acme-db-dc1 192.0.2.22"],
+      [[SILENT, "has u 0 9", "has u 0 9"], "acme-db-dc1 192.0.2.20"],
+      [[SILENT, "has u 0 9", SILENT], "acme-db-dc1 192.0.2.20 192.0.2.22"],
+    ] as const)
+      assert.deepEqual(await run({ says: [...says], cloud: ["SHUTOFF"] }), { said: "goes on", told: [told] });
+  });
+
+  const one = [SILENT, "has u 0 9"];
+  for (const [title, world, words] of [
+    ["one serves", { says: [SILENT, "serves", 1] }, /^acme-db-dc1 accepts writes, so no recovery is needed/],
+    ["the silent one runs", { says: one, cloud: ["ACTIVE"] }, /acme-db-dc0: ACTIVE\nPower them off.*--lost/],
+    [
+      "the cloud knows none of them",
+      { says: one, cloud: [undefined, undefined] },
+      /acme-db-dc1 is reachable, but OpenStack cannot find it/,
+    ],
+    [
+      "those that are off are a majority",
+      { says: [SILENT, ...one], cloud: ["SHUTOFF", "SHUTOFF"] },
+      /together they could form a quorum. Delete one/,
+    ],
+    ["the cloud is away", { says: one, cloud: new Error("no answer") }, /acme-db-dc0: no answer\n/],
+    ["off is not enough", { says: one, cloud: ["SHUTOFF"], engine: "postgresql" }, /dc0: SHUTOFF\nDelete them/],
+    [
+      "one that answers is named",
+      { says: one, named: ["db-dc1"] },
+      /--lost db-dc1 is not one of the unreachable database servers/,
+    ],
+    ["one can't say", { says: [1, "has u 0 9"] }, /acme-db-dc0 is reachable, but cannot report the state of its data/],
+    ["there are two clusters", { says: ["has u 0 9", "has v 0 1"] }, /data from different clusters/],
+    ["nobody has data", { says: [SILENT, "nothing"] }, /no reachable database server has data/],
+    ["the operator says no", { says: one, agrees: false }, /Nothing was changed: .*not confirmed.*--yes/],
+  ] as [string, World, RegExp][])
+    test(`touches nothing where ${title}`, async () => {
+      const { said, told } = await run(world);
+      assert.match(said, words);
+      assert.deepEqual(told, []);
+    });
+
+  test("goes on exactly where each silent one is off by the cloud's word, or the operator's", async () => {
+    const status = fc.constantFrom(undefined, "ACTIVE", "ERROR", "PAUSED", "SUSPENDED", "UNKNOWN", "SHUTOFF");
+    const lost = fc.record({ status, name: fc.constantFrom("", "db-dc", "acme-db-dc") });
+    await fc.assert(
+      fc.asyncProperty(fc.tuple(lost, lost), async (both) => {
+        const { told } = await run({
+          says: [SILENT, SILENT, "has u 0 9"],
+          cloud: both.map((each) => each.status),
+          named: both.flatMap(({ name }, at) => (name ? `${name}${at}` : [])),
+        });
+        const off = both.every(({ status, name }) => name !== "" || status === undefined || status === "SHUTOFF");
+        const majority = both.every(({ status, name }) => name === "" && status === "SHUTOFF");
+        assert.equal(told.length, Number(off && !majority));
+      }),
+      { numRuns: draws(200) },
+    );
+  });
+});

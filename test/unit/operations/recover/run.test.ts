@@ -1,0 +1,295 @@
+import assert from "node:assert/strict";
+import { spawn } from "node:child_process";
+import { copyFileSync } from "node:fs";
+import { hostname, userInfo } from "node:os";
+import { join } from "node:path";
+import { after, before, beforeEach, test } from "node:test";
+import { until } from "../../../../clients/poll";
+import { HALF_RECOVERED } from "../../../../core/plan/serverMetadata";
+import { OtherCloud } from "../../../../operations/recover/decide";
+import { holderOf } from "../../../../operations/recover/lock";
+import { KINDS } from "../../../../operations/recover/match";
+import { temporaryFolder } from "../../../support/folder";
+import { FakeCloud } from "./cloud";
+import { cutShort, type Fate, idsIn } from "./project";
+import { INSTANCE, State } from "./stack";
+
+/*
+ * In which order state and cloud are touched, and what is left when it doesn't come to its end. A real engine and a real cloud are
+ * in test/lab/6-recover.test.ts.
+ */
+
+const lockedBy = (who: string, pid: number): string =>
+  `error: the stack is currently locked by 1 lock(s).
+  file:///x.json: created by ${who} (pid ${pid}) at then`;
+const LOCKED = lockedBy("ann@elsewhere", 1);
+
+let cloud: FakeCloud;
+before(async () => {
+  cloud = await FakeCloud.start();
+});
+after(() => cloud.stop());
+
+function cut(fateOf: (name: string) => Fate): State {
+  const { deployment, cloud: inventory } = cutShort(2, fateOf);
+  cloud.inventory = inventory;
+  return new State(deployment, cloud);
+}
+
+const serversMade = (name: string): Fate => (/^app-\d$/.test(name) ? "made" : "done");
+
+const halves = ({ deployment }: State): number =>
+  deployment.resources!.filter(({ initErrors = [] }) => initErrors.includes(HALF_RECOVERED)).length;
+
+beforeEach(() => {
+  cloud.told.length = 0;
+  cloud.becomes = () => undefined;
+});
+
+test("what was made is taken in, read, and marked as found; servers that are being made are waited for", async () => {
+  const state = cut(serversMade);
+  for (const each of cloud.inventory.servers) each.status = "BUILD";
+  let asked = 0;
+  cloud.becomes = (server) => {
+    if (++asked > 4) server.status = "ACTIVE";
+  };
+  const { unclear, older, said } = await state.run();
+  assert.deepEqual([unclear, older], [false, false]);
+  assert.deepEqual(state.ran, ["import", "refresh", "preview"]);
+  assert.deepEqual(cloud.told, ["POST /servers/app-1-id/metadata ACTIVE", "POST /servers/app-2-id/metadata ACTIVE"]);
+  assert.equal(halves(state), 0);
+  assert.equal(said.length, 3);
+  assert.ok(said.includes("Waiting for Nova to build dev-app-1, dev-app-2"));
+});
+
+const serversIn = ({ deployment }: State): (string | undefined)[] =>
+  deployment.resources!.filter(({ type }) => type === INSTANCE).map(({ id }) => id);
+
+test("what Nova still deletes is waited for, and leaves the state with what is gone; what is merely not listed stays", async () => {
+  const state = cut(() => "done");
+  const [leaving, unlisted] = cloud.inventory.servers;
+  leaving!["OS-EXT-STS:task_state"] = "deleting";
+  const others = { ...leaving!, id: "others", name: "others" };
+  cloud.inventory.servers = [leaving!, others];
+  state.unlisted.add(unlisted!.id);
+  let asked = 0;
+  cloud.becomes = () => {
+    if (++asked === 3) cloud.inventory.servers = [others];
+  };
+  const { said, unclear } = await state.run();
+  assert.deepEqual(serversIn(state), [unlisted!.id]);
+  assert.deepEqual([unclear, state.ran, cloud.told], [false, ["import", "refresh", "preview"], []]);
+  assert.deepEqual(said.slice(0, 2), [
+    "Waiting for Nova to delete dev-app-1",
+    "Removed from the state because they no longer exist in the cloud: app-1. Run `pulumi up` to recreate those that the stack file declares.",
+  ]);
+});
+
+test("a server that Nova does not get rid of holds nothing else up", async (t) => {
+  const state = cut(() => "done");
+  cloud.inventory.servers[0]!["OS-EXT-STS:task_state"] = "deleting";
+  const now = Date.now();
+  let minutes = 0;
+  t.mock.method(Date, "now", () => now + minutes * 60_000);
+  cloud.becomes = () => {
+    minutes += 3;
+  };
+  const { said } = await state.run();
+  assert.match(said[1]!, /^Nova has not finished deleting dev-app-1\. Contact your cloud provider/);
+  assert.deepEqual(
+    [serversIn(state), state.ran],
+    [
+      ["app-1-id", "app-2-id"],
+      ["import", "preview"],
+    ],
+  );
+});
+
+test("while somebody is at work, neither state nor cloud is touched; what never ran goes only after that", async () => {
+  const state = cut(serversMade);
+  Object.assign(cloud.inventory.servers[0]!, { status: "ERROR", "OS-SRV-USG:launched_at": null });
+  state.locked = LOCKED;
+  const before = structuredClone(state.deployment);
+  await assert.rejects(state.run(), /^Error: ann on elsewhere \(pid 1\) .* cannot be checked from here/);
+  assert.deepEqual([state.deployment, cloud.told], [before, []]);
+
+  const { said } = await state.run(true);
+  assert.deepEqual(state.ran.slice(1), ["import", "cancel", "import", "refresh", "preview"]);
+  assert.deepEqual(cloud.told, ["DELETE /servers/app-1-id ERROR", "POST /servers/app-2-id/metadata ACTIVE"]);
+  assert.ok(said.includes("server dev-app-1: deleted app-1-id, which was in ERROR and had never booted"));
+  assert.deepEqual(
+    state.deployment.resources!.filter(({ type }) => type === INSTANCE).map(({ id }) => id),
+    ["app-2-id"],
+  );
+});
+
+test("of two at once the second ends before it touches a lock, which may be the first one's", async () => {
+  const state = cut(serversMade);
+  state.locked = LOCKED;
+  const [first, second] = await Promise.allSettled([state.run(true), state.run(true)]);
+  assert.equal(first.status, "fulfilled");
+  assert.match(
+    String((second as PromiseRejectedResult).reason),
+    /Another `ha-cluster recover` is running for stack dev/,
+  );
+  assert.equal(state.ran.filter((each) => each === "cancel").length, 1);
+  await state.run();
+});
+
+test("the lock of a run that lives is no --unlock's, and a state that changes meanwhile is left alone", async () => {
+  const state = cut(serversMade);
+  const folder = temporaryFolder();
+  const engine = join(folder.path, "pulumi");
+  copyFileSync("/bin/sleep", engine);
+  const child = spawn(engine, ["60"]);
+  try {
+    const lock = { user: userInfo().username, host: hostname(), pid: child.pid!, since: "" };
+    await until(
+      "it to run",
+      () => Promise.resolve(holderOf(lock)),
+      (holder) => holder === "works",
+    );
+    state.locked = lockedBy(`${lock.user}@${lock.host}`, lock.pid);
+    await assert.rejects(state.run(true), /is still running\. Wait for it to finish/);
+  } finally {
+    child.kill("SIGKILL");
+    folder.remove();
+  }
+  state.locked = undefined;
+  state.ran.length = 0;
+  state.quiet = 1;
+  await assert.rejects(state.run(), /state changed during the recovery/);
+  assert.deepEqual([state.ran, cloud.told], [[], []]);
+});
+
+test("where something is unclear, what was begun stays noted", async () => {
+  const state = cut(serversMade);
+  for (const port of cloud.inventory.ports) port.device_id = "";
+  cloud.inventory.servers.push({ ...cloud.inventory.servers[0]!, id: "other" });
+  const before = structuredClone(state.deployment);
+  const { unclear, said } = await state.run();
+  assert.deepEqual([unclear, state.deployment, state.ran], [true, before, []]);
+  assert.match(said.join("\n"), /^server app-1: several cloud resources match \(app-1-id, other\)/m);
+});
+
+test("cut before it has read what it took in, it does so the next time", async () => {
+  const state = cut(serversMade);
+  state.refreshes = false;
+  await assert.rejects(state.run(), /does not answer/);
+  assert.equal(halves(state), 2);
+  state.refreshes = true;
+  await state.run();
+  assert.equal(halves(state), 0);
+});
+
+test("what only the next run would make is found by its preview, without its secrets; without one somebody has to look", async () => {
+  const state = cut((name) => (name === "app-2" ? "made" : "done"));
+  const { resource } = state.deployment.pending_operations![0]!;
+  state.deployment.pending_operations = [];
+  state.wanted = undefined;
+  const blind = await state.run();
+  assert.deepEqual([blind.unclear, blind.said.length], [true, 1]);
+  assert.match(blind.said[0]!, /the file is no stack file/);
+
+  state.wanted = [{ ...resource, inputs: { ...resource.inputs, userData: "[secret]" } }];
+  const { older } = await state.run();
+  assert.equal(older, true);
+  const server = state.deployment.resources!.find(({ id }) => id === "app-2-id")!;
+  assert.doesNotMatch(JSON.stringify(server), /secret/);
+  assert.deepEqual(cloud.told, ["POST /servers/app-2-id/metadata ACTIVE"]);
+});
+
+test("of two that the next run would make one of, none is taken", async () => {
+  const state = cut((name) => (name === "app-2" ? "made" : "done"));
+  state.wanted = [state.deployment.pending_operations![0]!.resource];
+  state.deployment.pending_operations = [];
+  for (const port of cloud.inventory.ports) port.device_id = "";
+  cloud.inventory.servers.push({ ...cloud.inventory.servers.at(-1)!, id: "other" });
+  assert.equal((await state.run()).unclear, true);
+});
+
+test("in another cloud nothing is changed", async () => {
+  const state = cut(() => "done");
+  cloud.inventory = cutShort(0, () => "not begun").cloud;
+  await assert.rejects(state.run(), /Check OS_CLOUD, the region and the project/);
+  await assert.rejects(state.run(), OtherCloud);
+  assert.deepEqual([state.ran, cloud.told], [[], []]);
+});
+
+test("a state that was lost gets the provider, and by it all that the cloud has of the stack file's cluster", async () => {
+  const { cloud: inventory, resources } = cutShort(2, () => "done");
+  cloud.inventory = inventory;
+  const state = new State({ resources: [], pending_operations: [] }, cloud);
+  state.wanted = resources;
+  await state.run();
+  assert.deepEqual(state.deployment.resources, []);
+
+  state.lost = true;
+  const { unclear, older, said } = await state.run();
+  assert.deepEqual([unclear, older], [false, true]);
+  assert.deepEqual(
+    state.deployment.resources.flatMap(({ type, id }) => (type in KINDS ? [id] : [])).sort(),
+    idsIn(inventory),
+  );
+  assert.match(said[0]!, /^The Pulumi state is empty/);
+
+  const provider = { urn: "urn:provider", type: "pulumi:providers:openstack", id: "real" };
+  state.deployment.resources = [{ urn: "urn:root", type: "pulumi:pulumi:Stack" }, provider];
+  assert.equal((await state.run()).older, true, "cut after it had made the provider, it goes on");
+  const pushed = [{ urn: "urn:host", type: "command:remote:Command", id: "real" }];
+  state.deployment.resources = pushed;
+  await state.run();
+  assert.deepEqual(state.deployment.resources, pushed, "hosts that exist were pushed to, and have no cloud");
+
+  state.deployment.resources = [];
+  state.wanted = [];
+  assert.equal((await state.run()).older, false, "hosts that exist are no cloud's");
+});
+
+test("a server of which the preview leaves something open waits for the preview after its ports are known", async () => {
+  const { cloud: inventory, resources } = cutShort(2, () => "done");
+  cloud.inventory = inventory;
+  const state = new State({ resources: [], pending_operations: [] }, cloud);
+  state.lost = true;
+  const open = { port: "04da6b54-80e4-46f7-96ec-b56ff0331ba9" };
+  state.wanted = resources.map((each) => {
+    if (each.type !== INSTANCE || !each.urn.endsWith("::app-1")) return each;
+    return { ...each, inputs: { ...each.inputs, networks: [...(each.inputs!["networks"] as object[]), open] } };
+  });
+  await state.run();
+  const known = state.deployment.resources!.filter(({ type }) => type === INSTANCE).map(({ id }) => id);
+  assert.deepEqual(known, ["app-2-id"]);
+});
+
+test("nothing of any kind is taken in with an input that the preview leaves open", async () => {
+  const { cloud: inventory, resources } = cutShort(2, () => "done");
+  cloud.inventory = inventory;
+  const ids = ["04da6b54-80e4-46f7-96ec-b56ff0331ba9"];
+  for (const open of resources.filter(({ type }) => type in KINDS)) {
+    const state = new State({ resources: [], pending_operations: [] }, cloud);
+    state.lost = true;
+    state.wanted = resources.map((each) => (each === open ? { ...each, inputs: { ...each.inputs, ids } } : each));
+    assert.equal((await state.run()).older, true, "others are");
+    assert.ok(!state.deployment.resources!.some(({ urn }) => urn === open.urn), open.urn);
+  }
+});
+
+test("a cloud that does not answer is named, with why", async () => {
+  const state = cut(() => "done");
+  const away = { ...cloud.environment, OS_AUTH_URL: "http://127.0.0.1:2" };
+  await assert.rejects(
+    state.run(false, away),
+    /^Error: http:\/\/127\.0\.0\.1:2 of the cloud can't be asked: .*ECONNREFUSED/,
+  );
+});
+
+test("of a stack without a cloud only the lock goes", async () => {
+  for (const resources of [[], [{ urn: "urn:root", type: "pulumi:pulumi:Stack" }]]) {
+    const state = new State({ resources, pending_operations: [] }, cloud);
+    state.locked = LOCKED;
+    await assert.rejects(state.run(), /cannot be checked from here/);
+    await state.run(true);
+    assert.equal(state.locked, undefined);
+    assert.deepEqual(state.deployment.resources, resources);
+  }
+});

@@ -1,0 +1,82 @@
+import type { Result } from "../../../../clients/exec";
+import type { Stack } from "../../../../clients/pulumi/stack";
+import { recover, type Recovered } from "../../../../operations/recover/run";
+import type { Deployment, Resource } from "../../../../operations/recover/state";
+import type { FakeCloud } from "./cloud";
+
+export const INSTANCE = "openstack:compute/instance:Instance";
+
+/** What pulumi does to a state, as far as it is asked. */
+export class State {
+  readonly ran: string[] = [];
+  locked: string | undefined;
+  /** How often the state is read before somebody else changes it. */
+  quiet = Infinity;
+  wanted: Resource[] | undefined = [];
+  refreshes = true;
+  lost = false;
+  /** Ids of servers that the cloud knows when asked, and does not list. */
+  readonly unlisted = new Set<string | undefined>();
+
+  constructor(
+    public deployment: Deployment,
+    private readonly cloud: FakeCloud,
+  ) {}
+
+  async run(unlock = false, environment = this.cloud.environment): Promise<Recovered & { said: string[] }> {
+    const said: string[] = [];
+    const must = async (args: readonly string[], options?: { input?: string }): Promise<string> => {
+      const { code, stdout, stderr } = await this.pulumi(args, options);
+      if (code !== 0) throw new Error(stderr);
+      return stdout;
+    };
+    const stack = {
+      // Other checkouts may run this very test.
+      options: { name: `dev-${process.pid}`, environment },
+      env: {},
+      must,
+      up: (args: readonly string[]) => must(["up", ...args]),
+      pulumi: (args: readonly string[], options?: { input?: string }) => this.pulumi(args, options),
+    };
+    const recovered = await recover(stack as unknown as Stack, {
+      unlock,
+      lost: this.lost,
+      say: (line) => said.push(line),
+    });
+    return { ...recovered, said };
+  }
+
+  private pulumi(args: readonly string[], { input = "" } = {}): Promise<Result> {
+    const [verb, what] = args;
+    const done = (stdout = ""): Promise<Result> => Promise.resolve({ code: 0, stdout, stderr: "" });
+    const failed = (stderr: string): Promise<Result> => Promise.resolve({ code: 255, stdout: "", stderr });
+    if (what === "export" && --this.quiet < 0) this.deployment["metadata"] = { by: "another run" };
+    if (what === "export") return done(JSON.stringify({ version: 3, deployment: this.deployment }));
+    this.ran.push(verb === "stack" ? what! : verb!);
+    if (verb === "preview")
+      return this.wanted
+        ? done(JSON.stringify({ steps: this.wanted.map((each) => ({ op: "create", urn: each.urn, newState: each })) }))
+        : failed("the file is no stack file");
+    if (verb === "cancel") this.locked = undefined;
+    else if (this.locked !== undefined) return failed(this.locked);
+    else if (what === "import")
+      this.deployment = { ...(JSON.parse(input) as { deployment: Deployment }).deployment, pending_operations: [] };
+    else if (verb === "up") this.deployment.resources = [{ urn: args[2]!, type: args[2]!.split("::")[2]!, id: "real" }];
+    else if (verb === "refresh") {
+      if (!this.refreshes) return failed("the cloud does not answer");
+      this.deployment.resources = this.deployment.resources!.filter((each) => this.read(args, each));
+    }
+    return done();
+  }
+
+  /** @returns whether the cloud has it */
+  private read(args: readonly string[], each: Resource): boolean {
+    if (!args.includes(each.urn)) return true;
+    delete each.initErrors;
+    return (
+      each.type !== INSTANCE ||
+      this.unlisted.has(each.id) ||
+      this.cloud.inventory.servers.some(({ id }) => id === each.id)
+    );
+  }
+}

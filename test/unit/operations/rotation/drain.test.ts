@@ -1,0 +1,225 @@
+import assert from "node:assert/strict";
+import { describe, test } from "node:test";
+import { fc } from "../../../support/randomCases";
+import { drain, type Hands, look, madeAnew, ready } from "../../../../operations/rotation/drain";
+import type { Drained } from "../../../../operations/rotation/rotationState";
+import { table } from "../../../../operations/rotation/messages";
+
+const HEADER =
+  "# pxname,svname,qcur,qmax,scur,smax,slim,stot,bin,bout,dreq,dresp,ereq,econ,eresp,wretr,wredis,status,lastchg,check_status,check_code,last_chk,";
+const BALANCERS = ["lb-1", "lb-2", "lb-3"];
+const WISH: Drained = { server: "app-1", since: "2026-12-22T03:00:00Z", who: "ann@admin1", machine: "one" };
+/** Looks once. */
+const ONCE = { seconds: 0, force: false };
+
+/** haproxies that do as core/scripts/balancer/rotation.sh tells them. */
+class Fake {
+  readonly said: string[] = [];
+  readonly notes = new Map(BALANCERS.map((name) => [name, new Map<string, string>()]));
+  readonly down = new Set<string>();
+  readonly away = new Set<string>();
+  /** Of each server, by way of each load balancer. */
+  open = 0;
+  earlier = 0;
+  /** Told before each answer. */
+  before: (balancer: string, words: string) => void = () => undefined;
+  readonly controller = new AbortController();
+
+  constructor(private readonly servers: readonly string[] = ["app-1", "app-2"]) {}
+
+  readonly hands: Hands = {
+    balancers: BALANCERS,
+    say: (text) => this.said.push(text),
+    signal: this.controller.signal,
+    ask: (balancer, words) => {
+      this.before(balancer, words);
+      if (this.away.has(balancer)) return Promise.resolve({ code: 255, stdout: "", stderr: "No route to host\n" });
+      const [does, server = "", ...note] = words.split(" ");
+      const notes = this.notes.get(balancer)!;
+      if (does === "show") return Promise.resolve({ code: 0, stdout: this.show(notes), stderr: "" });
+      if (does === "ready") notes.delete(server);
+      else if (note[3] !== "force" && !this.servers.some((each) => each !== server && this.isUp(each, notes)))
+        return Promise.resolve({ code: 3, stdout: "", stderr: "no other server is up for web\n" });
+      else notes.set(server, [server, ...note.slice(0, 3)].join(" "));
+      return Promise.resolve({ code: 0, stdout: "", stderr: "" });
+    },
+  };
+
+  private isUp(server: string, notes: Map<string, string>): boolean {
+    return !this.down.has(server) && !notes.has(server);
+  }
+
+  private show(notes: Map<string, string>): string {
+    const rows = this.servers.map((server) => {
+      const [status, found] = this.down.has(server)
+        ? ["DOWN", '* L7STS,500,"wrong status, ""500"""']
+        : [notes.has(server) ? "DRAIN" : "UP", "L7OK,200,"];
+      return `web,${server},0,0,${this.open},0,,9,0,0,,0,,0,0,0,0,${status},240,${found},`;
+    });
+    const earlier = this.earlier === 0 ? [] : [`app-1 ${this.earlier}`];
+    return `${["@servers", HEADER, ...rows, "", "@drained", ...notes.values(), "@earlier", ...earlier, "@end"].join("\n")}\n`;
+  }
+
+  drained(server = "app-1"): string[] {
+    return BALANCERS.filter((name) => this.notes.get(name)!.has(server));
+  }
+}
+
+describe("ha-cluster server drain", () => {
+  test("tells every load balancer, waits for what is under way, and says how it ends", async () => {
+    const fake = new Fake();
+    fake.open = 2;
+    let shown = 0;
+    fake.before = (_, words) => {
+      if (words === "show" && ++shown > 6) fake.open = 0;
+    };
+    assert.equal(await drain([WISH], { ...ONCE, seconds: 5 }, fake.hands), true);
+    assert.deepEqual(fake.drained(), BALANCERS);
+    assert.ok(shown > 6);
+    assert.ok(fake.said.includes("app-1: all connections are closed"));
+    assert.match(fake.said.join("\n"), /^app-2 is now the only healthy server/m);
+  });
+
+  test("says who is still connected when the time is up, also to workers from before a reload", async () => {
+    const fake = new Fake();
+    fake.earlier = 3;
+    assert.equal(await drain([WISH], ONCE, fake.hands), false);
+    assert.match(fake.said.join("\n"), /open connections: 3 through lb-1, 3 through lb-2, 3 through lb-3/);
+    assert.deepEqual(fake.drained(), BALANCERS);
+  });
+
+  test("leaves the last one that is up, everywhere, unless it is forced", async () => {
+    const fake = new Fake();
+    fake.down.add("app-2");
+    assert.equal(await drain([WISH], ONCE, fake.hands), false);
+    assert.match(
+      fake.said.join("\n"),
+      /^app-1: not drained, because a backend would have no healthy server left:\nlb-1: no other server is up for web$/m,
+    );
+    assert.deepEqual(fake.drained(), []);
+    assert.equal(await drain([WISH], { ...ONCE, force: true }, fake.hands), true);
+    assert.deepEqual(fake.drained(), BALANCERS);
+  });
+
+  test("leaves somebody who answers, or nothing as it was, whoever goes and in whatever order", async () => {
+    const all = ["app-1", "app-2", "app-3"];
+    const some = fc.subarray(all, { minLength: 1 });
+    await fc.assert(
+      fc.asyncProperty(fc.subarray(all, { maxLength: 2 }), fc.array(some, { maxLength: 4 }), async (down, turns) => {
+        const fake = new Fake(all);
+        for (const server of down) fake.down.add(server);
+        const drained = (): string[] => all.filter((server) => fake.drained(server).length > 0);
+        for (const servers of turns) {
+          const before = drained();
+          const done = await drain(
+            servers.map((server) => ({ ...WISH, server })),
+            ONCE,
+            fake.hands,
+          );
+          assert.deepEqual(drained(), done ? all.filter((each) => [...before, ...servers].includes(each)) : before);
+          assert.ok(all.some((server) => !down.includes(server) && !drained().includes(server)));
+        }
+      }),
+    );
+  });
+
+  test("takes it back where it was told already when a later load balancer refuses", async () => {
+    const fake = new Fake();
+    fake.before = (balancer, words) => {
+      if (balancer === "lb-2" && words.startsWith("drain")) fake.down.add("app-2");
+    };
+    assert.equal(await drain([WISH], ONCE, fake.hands), false);
+    assert.deepEqual(fake.drained(), []);
+  });
+
+  test("names a load balancer out of reach and what follows; the same again tells it what the others know", async () => {
+    const fake = new Fake();
+    fake.away.add("lb-3");
+    assert.equal(await drain([WISH], ONCE, fake.hands), false);
+    assert.deepEqual(fake.drained(), ["lb-1", "lb-2"]);
+    assert.match(fake.said.join("\n"), /^lb-3: No route to host$/m);
+    assert.match(fake.said.join("\n"), /not updated still sends requests to the drained servers whenever it is active/);
+    fake.away.clear();
+    assert.equal(await drain([{ ...WISH, since: "later", who: "bob@admin2" }], ONCE, fake.hands), true);
+    assert.deepEqual(
+      BALANCERS.map((name) => fake.notes.get(name)!.get("app-1")),
+      BALANCERS.map(() => "app-1 2026-12-22T03:00:00Z ann@admin1 one"),
+    );
+  });
+
+  test("an interruption ends the wait, never the change", async () => {
+    const fake = new Fake();
+    fake.open = 1;
+    fake.before = (balancer, words) => {
+      if (balancer === "lb-1" && words.startsWith("drain")) fake.controller.abort();
+    };
+    assert.equal(await drain([WISH], { ...ONCE, seconds: 60 }, fake.hands), false);
+    assert.deepEqual(fake.drained(), BALANCERS);
+    assert.match(
+      fake.said.at(-1)!,
+      /^app-1: drained, even across restarts, until you run: ha-cluster server ready app-1$/,
+    );
+  });
+});
+
+describe("ha-cluster server ready", () => {
+  test("has all send it requests again, and says why one does not find it up", async () => {
+    const fake = new Fake();
+    await drain([WISH], ONCE, fake.hands);
+    assert.equal(await ready(["app-1"], 0, fake.hands), true);
+    assert.deepEqual(fake.drained(), []);
+    fake.down.add("app-1");
+    assert.equal(await ready(["app-1"], 0, fake.hands), false);
+    assert.match(fake.said.join("\n"), /^app-1: DOWN on lb-2 \(web\) for 4 min: L7STS 500 wrong status, "500"$/m);
+  });
+
+  test("names who was not told", async () => {
+    const fake = new Fake();
+    await drain([WISH], ONCE, fake.hands);
+    fake.away.add("lb-1");
+    assert.equal(await ready(["app-1"], 0, fake.hands), false);
+    assert.deepEqual(fake.drained(), ["lb-1"]);
+    assert.match(fake.said.join("\n"), /^lb-1: No route to host\. Drained servers stay drained on this load balancer/m);
+  });
+});
+
+test("ha-cluster server status: one line a server, then what is out of the ordinary", async () => {
+  const fake = new Fake();
+  await drain([WISH], ONCE, fake.hands);
+  fake.notes.get("lb-2")!.clear();
+  fake.away.add("lb-3");
+  fake.down.add("app-2");
+  fake.open = 4;
+  assert.equal(
+    table(await look(fake.hands), ["app-1", "app-2"]),
+    `       lb-1           lb-2          lb-3
+app-1  drain, 4 open  up, 4 open    unknown
+app-2  DOWN, 4 open   DOWN, 4 open  unknown
+
+app-1: drained by ann@admin1 since 2026-12-22 03:00:00 UTC. To put it back, run: ha-cluster server ready app-1
+app-1: not drained on lb-2. To fix that, run: ha-cluster server drain app-1
+app-2: DOWN on lb-1 (web) for 4 min: L7STS 500 wrong status, "500"
+app-2: DOWN on lb-2 (web) for 4 min: L7STS 500 wrong status, "500"
+
+Cannot query lb-3: No route to host`,
+  );
+});
+
+describe("a server that was made anew", () => {
+  test("learns who is drained, if it is a load balancer", async () => {
+    const fake = new Fake();
+    await drain([WISH], ONCE, fake.hands);
+    fake.notes.get("lb-2")!.clear();
+    await madeAnew({ name: "lb-2", role: "load-balancer" }, fake.hands);
+    assert.deepEqual(fake.drained(), BALANCERS);
+  });
+
+  test("is in rotation, if it took the place of one that was drained", async () => {
+    const fake = new Fake();
+    await drain([WISH], ONCE, fake.hands);
+    await madeAnew({ name: "app-2", role: "app-server" }, fake.hands);
+    assert.deepEqual(fake.drained(), BALANCERS);
+    await madeAnew({ name: "app-1", role: "app-server" }, fake.hands);
+    assert.deepEqual(fake.drained(), []);
+  });
+});

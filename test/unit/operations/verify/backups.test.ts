@@ -1,0 +1,88 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { judge } from "../../../../operations/verify/verify";
+import { at } from "./fixtures/change";
+import { deployed, healthy, NOW } from "./fixtures/cluster";
+import { checkBackups } from "../../../../operations/verify/checks/backups";
+
+const HOUR = 3600;
+
+/** @param said by the first database, beside what is well; by all, where `all` */
+function found(said: Record<string, string | number>, all = false): string[] {
+  const cluster = deployed();
+  const seen = healthy(cluster);
+  for (const name of ["dev-db-dc1", "dev-db-dc2", "dev-db-dc3"]) {
+    const facts = at(seen, name);
+    const { age = 0, logAge = 0, ...rest } = all || name === "dev-db-dc1" ? said : {};
+    const lines = {
+      timer: "enabled",
+      hours: 6,
+      omits: "",
+      newest: facts.clock.now - Number(age),
+      log: facts.clock.now - Number(logAge),
+      ...rest,
+    };
+    facts.backup = new Map(Object.entries(lines).map(([key, value]) => [key, String(value)]));
+  }
+  return judge(cluster, seen, NOW).map(({ check, what, severity, found, repair }) =>
+    [check, what, severity, found, repair?.kind ?? "by hand"].join(" | "),
+  );
+}
+
+test("a backup may be as old as the schedule has it, and two hours", () => {
+  assert.deepEqual(found({ age: 8 * HOUR }, true), []);
+  assert.deepEqual(found({ age: 8 * HOUR + 1 }, true), ["backups | newest backup | drift | 8 h old | by hand"]);
+  assert.deepEqual(found({ newest: 0 }, true), [
+    "backups | newest backup | warning | none of this cluster's data yet | by hand",
+  ]);
+});
+
+test("what keeps one database from taking backups is told, once", () => {
+  assert.deepEqual(found({ timer: "inactive" }), ["backups | timer | drift | inactive | push"]);
+  assert.deepEqual(found({ failed: "full" }), ["backups | last try | warning | full | by hand"]);
+  assert.deepEqual(found({ failed: "away", trouble: "away" }), ["backups | repository | drift | away | by hand"]);
+});
+
+test("Galera's unreplicated tables are left to the database check", () => {
+  assert.deepEqual(found({ omits: "a b" }, true), []);
+});
+
+test("a restore that keeps applications out is told once", () => {
+  assert.match(found({ shut: "yes" }, true).join("\n"), /^backups \| restore \| drift \| they are shut out.*by hand$/);
+});
+
+test("each database is asked for its own", () => {
+  assert.deepEqual(found({ "newest-blog": 0 }, true), [
+    "backups | newest backup of blog | warning | none of this cluster's data yet | by hand",
+  ]);
+});
+
+test("a log may wait an hour for a backup that is being taken, and after three it is drift", () => {
+  assert.deepEqual(found({ logAge: HOUR }, true), []);
+  assert.deepEqual(found({ logAge: 3 * HOUR }, true), ["backups | log | warning | 180 minutes ago | by hand"]);
+  assert.deepEqual(found({ logAge: 3 * HOUR + 1 }, true), ["backups | log | drift | 180 minutes ago | by hand"]);
+  assert.deepEqual(found({ log: 0 }, true), ["backups | log | warning | none of this cluster's data yet | by hand"]);
+});
+
+test("a store's backups are judged apart from the databases', once", () => {
+  const cluster = deployed();
+  const machine = cluster.machines.find(({ role }) => role === "database")!;
+  const facts = at(healthy(cluster), machine.name);
+  const look = (id: string, role: "database" | "store", age: number, omits = "") => ({
+    machine: { ...machine, id, name: id, role },
+    facts: {
+      ...facts,
+      backup: new Map(Object.entries({ timer: "enabled", hours: "6", omits, newest: `${facts.clock.now - age}` })),
+    },
+  });
+  const looks = [
+    look("db-dc1", "database", 0),
+    look("elasticsearch-dc1", "store", 0, "logs"),
+    look("redis-dc1", "store", 9 * HOUR),
+    look("redis-dc2", "store", 9 * HOUR),
+  ];
+  assert.deepEqual(
+    checkBackups(looks).map(({ where, found }) => `${where}: ${found}`),
+    ["elasticsearch-dc1: no backup has logs", "redis-dc1: 9 h old"],
+  );
+});

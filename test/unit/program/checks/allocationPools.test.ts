@@ -1,0 +1,32 @@
+import assert from "node:assert/strict";
+import { before, test } from "node:test";
+import { warnAllocationPoolOverlap } from "../../../../program/checks/allocationPools";
+import { plan } from "../../../../core/plan/plan";
+import { cloud, mocked, paths } from "../../../support/mockCloud";
+import { fc } from "../../../support/randomCases";
+import { dualStack, specOf } from "../../../support/specs";
+
+before(mocked);
+
+const planned = plan(specOf(dualStack()));
+
+test("a range is warned of when one of its addresses is in an allocation pool", () => {
+  const edge = fc.constantFrom(2, 95, 96, 111, 112, 254);
+  return fc.assert(
+    fc.asyncProperty(edge, edge, async (a, b) => {
+      const pool = Array.from({ length: Math.abs(a - b) + 1 }, (_, index) => Math.min(a, b) + index);
+      cloud.pools = { "203.0.113.0/24": [{ start: `203.0.113.${pool[0]!}`, end: `203.0.113.${pool.at(-1)!}` }] };
+      assert.deepEqual(
+        paths(await warnAllocationPoolOverlap(planned)),
+        pool.some((host) => host >= 96 && host <= 111) ? ["external.vipRanges"] : [],
+      );
+    }),
+  );
+});
+
+test("so is one of IPv6, by both their names", async () => {
+  cloud.pools = { "2001:db8:45::/48": [{ start: "2001:db8:45::2", end: "2001:db8:45:ffff::" }] };
+  const [warning, ...others] = await warnAllocationPoolOverlap(planned);
+  assert.match(warning!.cause, /^2001:db8:45:67bb::\/64 crosses .* 2001:db8:45::2-2001:db8:45:ffff::/);
+  assert.deepEqual(others, []);
+});

@@ -1,0 +1,246 @@
+import assert from "node:assert/strict";
+import { before, test } from "node:test";
+import * as pulumi from "@pulumi/pulumi";
+import type { Problem } from "../../../../core/config/problems";
+import { plan } from "../../../../core/plan/plan";
+import {
+  BOOKWORM,
+  cloud,
+  images,
+  mocked,
+  paths,
+  reservation,
+  said,
+  standing,
+  SUBNETS,
+  TRIXIE,
+} from "../../../support/mockCloud";
+import { dualStack, specOf } from "../../../support/specs";
+import { stateOf } from "../../../support/state";
+
+before(mocked);
+
+test("nothing is said against a file that changes nothing", async () => {
+  images(BOOKWORM, TRIXIE);
+  assert.deepEqual(await said({}), []);
+});
+
+test("a database skips no release, where images say what they hold", async () => {
+  images(BOOKWORM, { ...TRIXIE, os_version: "14" });
+  const [problem, ...others] = await said({ image: "next", mayReplace: ["db-dc3", "app-dc1-1", "lb-dc1"] });
+  assert.deepEqual(others, []);
+  assert.equal(problem!.path, "database.image");
+  assert.match(
+    problem!.cause,
+    /^next is debian 14, and dev-db-dc\d is of another release: db-dc3 could not take its data/,
+  );
+  images(BOOKWORM, BOOKWORM);
+  assert.deepEqual(await said({ image: "next", mayReplace: ["db-dc3"] }), []);
+  for (const [old, next] of [
+    [undefined, TRIXIE],
+    [BOOKWORM, undefined],
+    [{ ...BOOKWORM, os_version: "12.7" }, BOOKWORM],
+    [BOOKWORM, { ...BOOKWORM, os_version: "12.7" }],
+  ] as const) {
+    images(old, next);
+    assert.deepEqual(await said({ image: "next", mayReplace: ["db-dc3"] }), []);
+  }
+});
+
+test("only what Debian calls one release is one: 12 and 12.7, not Ubuntu's 22.04 and 22.10", async () => {
+  images({ os_distro: "ubuntu", os_version: "22.10" }, { os_distro: "ubuntu", os_version: "22.04" });
+  assert.deepEqual(paths(await said({ image: "next", mayReplace: ["db-dc3"] })), ["database.image"]);
+});
+
+test("one that was lost begins no upgrade, and a first build is free", async () => {
+  images(BOOKWORM, TRIXIE);
+  const lost = standing().filter(({ urn }) => !/::db-dc2(-config|-scripts)?$/.test(urn));
+  assert.deepEqual(paths(await said({ image: "next" }, lost)), ["database.image"]);
+  assert.deepEqual(await said({ database: { image: "debian-12" }, image: "next" }, lost), []);
+  assert.deepEqual(await said({ image: "next" }, []), []);
+});
+
+test("one that is of another release than the others may come back to theirs", async () => {
+  images(BOOKWORM, TRIXIE);
+  const astray = standing().map((each) =>
+    each.urn.endsWith(":Instance::db-dc3") ? { ...each, outputs: { ...each.outputs, imageId: "id-of-next" } } : each,
+  );
+  assert.deepEqual(await said({ mayReplace: ["db-dc3"] }, astray), []);
+});
+
+test("a load balancer goes to another release only without the versions of the old one", async () => {
+  images(BOOKWORM, TRIXIE);
+  const packages = { haproxy: "2.6.12-1", keepalived: "1:2.2.7-1" };
+  const pinned = stateOf(plan(specOf(dualStack({ loadBalancers: { packages } }))));
+  const asked = (loadBalancers: object, mayReplace = ["lb-dc3"]): Promise<Problem[]> =>
+    said({ loadBalancers: { image: "next", ...loadBalancers }, mayReplace }, pinned);
+  const [problem, ...others] = await asked({ packages });
+  assert.deepEqual(others, []);
+  assert.equal(problem!.path, "loadBalancers.packages");
+  assert.match(
+    problem!.cause,
+    /^next is debian 13, and `haproxy 2\.6\.12-1` and `keepalived 1:2\.2\.7-1` came with the release that dev-lb-dc3 is of$/,
+  );
+  assert.deepEqual(await asked({ packages }, []), [], "it stays on its own");
+  assert.deepEqual(await asked({}), []);
+  assert.deepEqual(await asked({ packages: { haproxy: "3.0.11-1", keepalived: "1:2.3.3-1" } }), []);
+  assert.deepEqual(await asked({ packages: { haproxy: "2.6.12" } }), [], "no version that they have begins so");
+  images(BOOKWORM, BOOKWORM);
+  assert.deepEqual(await asked({ packages }), []);
+});
+
+test("an image that isn't there stops only what would be made of it", async () => {
+  images(BOOKWORM, TRIXIE);
+  assert.deepEqual(await said({ image: "gone" }), []);
+  const [problem, ...others] = await said({ image: "gone", mayReplace: ["lb-dc1"] });
+  assert.deepEqual(others, []);
+  assert.equal(problem!.path, "image");
+  assert.match(problem!.cause, /^gone is no image of this cloud/);
+  assert.deepEqual(paths(await said({ database: { image: "gone" }, mayReplace: ["db-dc1"] })), ["database.image"]);
+});
+
+test("a zone that isn't there is said, unless zones may not be asked for", async () => {
+  images(BOOKWORM, TRIXIE);
+  const datacenters = { dc1: {}, dc2: {}, dc3: { availabilityZone: "nowhere" } };
+  const mayReplace = ["lb-dc3", "db-dc3", "app-dc3-1"];
+  cloud.servers = {};
+  for (const { urn, id } of standing()) {
+    const zone = /instance:Instance::.*(dc\d)/.exec(urn)?.[1];
+    if (zone !== undefined) cloud.servers[id!] = { availabilityZone: zone, flavorName: "m1.small" };
+  }
+  assert.deepEqual(paths(await said({ datacenters, mayReplace })), ["datacenters.dc3.availabilityZone"]);
+  cloud.zones = undefined;
+  assert.deepEqual(await said({ datacenters, mayReplace }), []);
+  cloud.zones = ["dc1", "dc2", "dc3", "dc4"];
+  cloud.servers = {};
+  const unasked = await said({ datacenters: { dc1: {}, dc2: {}, dc3: { availabilityZone: "dc4" } } });
+  assert.match(unasked[0]!.cause, /Nova can't be asked where dev-\S+ stands/);
+});
+
+test("a flavor with a smaller disk, or that isn't there, is refused before anybody says farewell", async () => {
+  images(BOOKWORM, TRIXIE);
+  const [smaller] = await said({ database: { flavor: "m1.tiny" } });
+  assert.equal(smaller!.path, "database.flavor");
+  assert.match(smaller!.cause, /m1\.tiny has a disk of 1 GiB, and dev-db-dc\d one of 10 GiB \(m1\.small\)/);
+  const [unknown] = await said({ loadBalancers: { flavor: "m9" } });
+  assert.match(unknown!.cause, /^m9 is no flavor of this cloud/);
+  assert.deepEqual(await said({ database: { flavor: "m1.medium" } }), []);
+});
+
+test("who is deleted by `npm run replace` can be made again of what the cloud still has", async () => {
+  images(BOOKWORM, TRIXIE);
+  const repaired = (changes: Parameters<typeof said>[0], state = standing()): Promise<Problem[]> =>
+    said(changes, state, undefined, ["dev-db-dc1"]);
+  assert.deepEqual(await repaired({}), []);
+  assert.deepEqual(paths(await repaired({ image: "next" })), ["database.image"], "of another release than its peers");
+  const old = { database: { flavor: "retired" } };
+  const built = stateOf(plan(specOf(dualStack(old))));
+  assert.deepEqual(await said(old, built), [], "nobody goes");
+  const [gone, ...others] = await repaired(old, built);
+  assert.deepEqual(others, []);
+  assert.match(gone!.cause, /^retired is no flavor of this cloud/);
+  assert.match(gone!.mend, /for dc1 alone, .*`openstack server delete dev-db-dc1`/);
+  cloud.images = {};
+  assert.match((await repaired({}))[0]!.cause, /^debian-12 is no image of this cloud/);
+  cloud.zones = ["dc2", "dc3"];
+  images(BOOKWORM, TRIXIE);
+  assert.deepEqual(paths(await repaired({})), ["datacenters.dc1.availabilityZone"]);
+  cloud.zones = ["dc1", "dc2", "dc3", "dc4"];
+});
+
+test("an external network or subnet that isn't there is refused", async () => {
+  images(BOOKWORM, TRIXIE);
+  const external = {
+    ipv4: { cidr: "203.0.113.0/24", gateway: "203.0.113.1" },
+    ipv6: { prefix: "2001:db8:46::/48", gateway: "2001:db8:46::1", former: "2001:db8:45::/48" },
+    vipRanges: ["203.0.113.96/28", "2001:db8:45:67bb::/64"],
+  };
+  const [problem, ...others] = await said({ external });
+  assert.deepEqual(others, []);
+  assert.equal(problem!.path, "external.ipv6.prefix");
+  assert.match(problem!.cause, /^2001:db8:46::\/48 is no subnet of external: /);
+  try {
+    cloud.subnets = [...SUBNETS, "2001:db8:46::/48"];
+    assert.deepEqual(await said({ external }), []);
+    cloud.subnets = [];
+    assert.deepEqual(paths(await said({}, [])), ["external.ipv4.cidr", "external.ipv6.prefix"]);
+  } finally {
+    cloud.subnets = SUBNETS;
+  }
+  const [network, ...more] = await said(
+    { external: { ...(dualStack()["external"] as object), network: "nowhere" } },
+    [],
+  );
+  assert.deepEqual(more, []);
+  assert.deepEqual(
+    [network!.path, network!.cause],
+    ["external.network", "nowhere is no network of this cloud: Your query returned no results."],
+  );
+});
+
+test("a cloud that lets nobody in, or isn't there, is said once, and not of an image", async () => {
+  images(BOOKWORM, TRIXIE);
+  try {
+    for (const why of ["Authentication failed", 'Post "http://x/v3": connection refused']) {
+      cloud.shut = `Error creating OpenStack image client: ${why}`;
+      for (const state of [[], standing()])
+        await assert.rejects(said({}, state), (error: Error) => {
+          assert.ok(error.message.startsWith(`the cloud can't be asked, and nothing was changed: ${why}. `));
+          return pulumi.RunError.isInstance(error);
+        });
+    }
+  } finally {
+    cloud.shut = undefined;
+  }
+});
+
+test("addresses that somebody has are named, each with its port, unless they are the cluster's", async () => {
+  images(BOOKWORM, BOOKWORM);
+  const [vip, vip6, own, later] = ["203.0.113.100", "2001:db8:45:67bb::1", "203.0.113.13", "203.0.113.110"];
+  cloud.ports = {
+    [vip]: { id: "p1", name: "somebody", deviceId: "" },
+    [vip6]: { id: "p2", name: "", deviceId: "machine-7" },
+    [own]: { id: "p3", name: "dev-lb-dc3-external", deviceId: "" },
+    [later]: { id: "p4", name: "", deviceId: "" },
+  };
+  try {
+    const first = await said({}, []);
+    assert.deepEqual(
+      first.map(({ path, cause }) => [path, cause]),
+      [
+        ["vips.www.ipv4", "203.0.113.100 is taken: port somebody (p1) has it, which is at no server"],
+        ["vips.www.ipv6", "2001:db8:45:67bb::1 is taken: port p2 of machine-7 has it"],
+        [
+          "external.ipv4.loadBalancers",
+          "203.0.113.13 is taken: port dev-lb-dc3-external (p3) has it, which is at no server",
+        ],
+      ],
+    );
+    assert.match(first[0]!.mend, /`openstack port delete p1`/);
+    assert.doesNotMatch(first[1]!.mend, /delete/);
+
+    const reserved = [...standing(), reservation(vip), reservation(vip6)];
+    assert.deepEqual(await said({}, reserved), []);
+    const { external } = dualStack() as { external: object };
+    assert.deepEqual(paths(await said({ external: { ...external, reserveVips: false } }, [])), [
+      "external.ipv4.loadBalancers",
+    ]);
+    const more = { vips: { www: { ipv4: vip, ipv6: vip6, primary: true }, api: { ipv4: later } } };
+    assert.deepEqual(paths(await said(more, reserved)), ["vips.api.ipv4"]);
+    // Its port is in the state, its server is not made yet.
+    const cut = reserved.filter(({ urn }) => !/Instance::lb-dc3|::lb-dc3-config/.test(urn));
+    assert.deepEqual(await said({}, cut), []);
+
+    // Those that stay, and what a run that was cut gave them already.
+    cloud.ports["203.0.113.14"] = { id: "p5", name: "", deviceId: "another" };
+    cloud.ports["203.0.113.15"] = { id: "p6", name: "", deviceId: "id-of-lb-dc2" };
+    const { ipv4 } = external as { ipv4: object };
+    const elsewhere = { external: { ...external, ipv4: { ...ipv4, loadBalancers: ["203.0.113.14-203.0.113.16"] } } };
+    assert.deepEqual(
+      (await said(elsewhere, reserved)).map(({ path, cause }) => [path, cause]),
+      [["external.ipv4.loadBalancers", "203.0.113.14 is taken: port p5 of another has it"]],
+    );
+  } finally {
+    cloud.ports = {};
+  }
+});

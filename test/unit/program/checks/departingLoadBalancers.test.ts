@@ -1,0 +1,91 @@
+import assert from "node:assert/strict";
+import { type AddressInfo, createServer } from "node:net";
+import { describe, test } from "node:test";
+import * as pulumi from "@pulumi/pulumi";
+import { type Change, computeChange, NOTHING_MEANT } from "../../../../core/diff/change";
+import { summarizeDiff } from "../../../../core/diff/summarizeDiff";
+import { leave } from "../../../../components/decommission";
+import { answer, checkDepartingLoadBalancers } from "../../../../program/checks/departingLoadBalancers";
+import type { Door } from "../../../../components/machines/machine";
+import { plan } from "../../../../core/plan/plan";
+import { RISK } from "../../../support/changes";
+import { dualStack, specOf } from "../../../support/specs";
+import { stateOf } from "../../../support/state";
+import { deployed } from "../../../../core/diff/parseState";
+
+/** What comes of it that dc3 leaves. */
+function changeWith(unheard: string[]): Change {
+  const standing = deployed(stateOf(plan(specOf(dualStack()))));
+  const planned = plan(specOf(dualStack({ datacenters: { dc1: {}, dc2: {} }, quorumRisk: RISK })));
+  return computeChange(planned, standing, { ...NOTHING_MEANT, unheard });
+}
+
+/** Who says farewell, and the way to each. */
+async function told(change: Change): Promise<Record<string, string>> {
+  const ways: Record<string, string> = {};
+  await pulumi.runtime.setMocks({
+    newResource: ({ name, inputs }) => {
+      const { connection } = inputs as { connection?: { value: { host: string; proxy?: { host: string } } } };
+      if (connection)
+        ways[name] = [connection.value.host, connection.value.proxy?.host ?? []].flat().join(" by way of ");
+      return { id: name, state: inputs as object };
+    },
+    call: ({ inputs }) => inputs as object,
+  });
+  await pulumi.runtime.runInPulumiStack(() => {
+    const door = (_: unknown, way: Pick<Door, "host" | "jump">): Door => ({ user: "debian", ...way }) as Door;
+    leave(change, door, { parent: new pulumi.ComponentResource("test:index:Parent", "parent") });
+    return Promise.resolve({});
+  });
+  await pulumi.runtime.disconnect();
+  return ways;
+}
+
+describe("a datacenter that leaves", () => {
+  const [balancer, database] = ["203.0.113.13", "198.51.100.23"];
+
+  test("says farewell, but for those of its servers that are lost", async () => {
+    const all = { "lb-dc3-farewell": balancer, "db-dc3-farewell": `${database} by way of ${balancer}` };
+    assert.deepEqual(await told(changeWith([])), all);
+    assert.deepEqual(await told(changeWith(["db-dc3"])), { "lb-dc3-farewell": balancer });
+    assert.deepEqual(await told(changeWith(["lb-dc3"])), { "db-dc3-farewell": `${database} by way of 203.0.113.12` });
+    assert.deepEqual(await told(changeWith(["lb-dc3", "db-dc3"])), {});
+  });
+
+  test("is told apart in the words of the change; who stays is not lost by a word", () => {
+    const change = changeWith(["db-dc3", "lb-dc1"]);
+    assert.deepEqual(change.away, ["db-dc3"]);
+    const lines = summarizeDiff(change, deployed(stateOf(plan(specOf(dualStack())))), {});
+    const line = "db-dc3: DELETED at the end, with its copy of the data; it is told nothing, as it is lost";
+    assert.ok(
+      lines.some((each) => each.endsWith(line)),
+      lines.join("\n"),
+    );
+  });
+
+  test("is refused while its load balancer is silent and nobody said that it is lost, or said so and it runs", async () => {
+    const lost = ["lb-dc3", "db-dc3"];
+    const problems = async (unheard: string[], answers: "open" | "refused" | "none"): Promise<string[]> =>
+      (await checkDepartingLoadBalancers(changeWith(unheard), () => Promise.resolve(answers))).map(
+        ({ path, cause, mend }) => `${path} ${cause} ${mend}`,
+      );
+    assert.deepEqual(await problems([], "open"), []);
+    assert.deepEqual(await problems(lost, "none"), []);
+    const [silent] = await problems([], "none");
+    assert.match(
+      silent!,
+      /^datacenters\.dc3 .*dev-lb-dc3 does not answer.*`HA_CLUSTER_LOST_SERVERS=db-dc3,lb-dc3 pulumi up`$/,
+    );
+    for (const answers of ["open", "refused"] as const)
+      assert.match((await problems(lost, answers))[0]!, /dev-lb-dc3 runs .*`openstack server stop dev-lb-dc3`$/);
+  });
+
+  test("a machine lets in, or refuses", async () => {
+    const server = createServer().listen(0, "127.0.0.1");
+    await new Promise((resolve) => server.once("listening", resolve));
+    const { port } = server.address() as AddressInfo;
+    assert.equal(await answer("127.0.0.1", port), "open");
+    await new Promise((resolve) => server.close(resolve));
+    assert.equal(await answer("127.0.0.1", port), "refused");
+  });
+});

@@ -1,0 +1,57 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { renderBundles } from "../../../../core/diff/files";
+import { checkExistingHosts, type Said } from "../../../../program/checks/existingHosts";
+import { splitConfigLines } from "../../../../program/hosts/takeover/hostConfig";
+import { plan } from "../../../../core/plan/plan";
+import { ALL_SECRETS } from "../../../support/changes";
+import { existing, existingIpv4, type Raw, specOf } from "../../../support/specs";
+import { SAMPLES } from "../../../support/samples";
+import { deployed } from "../../../../core/diff/parseState";
+
+/** Of hosts that were pushed to with this file. */
+function paths(raw: Raw, ...said: Partial<Said>[]): string[] {
+  const planned = plan(specOf(raw));
+  const pushed = Object.entries(renderBundles(planned, SAMPLES)).map(([id, stdin]) => ({
+    urn: `urn:pulumi:dev::ha-cluster::x$command:remote:Command::${id}-config`,
+    type: "command:remote:Command",
+    inputs: { stdin },
+  }));
+  const all = said.map((each, index) => ({ name: `lb${index + 1}`, refusesFiles: false, ...each }));
+  return checkExistingHosts(all, planned, ALL_SECRETS, deployed(pushed)).map(({ path, cause }) => `${path} ${cause}`);
+}
+
+const [OLD, NEW] = [{ vrrpPassword: "before" }, { vrrpPassword: ALL_SECRETS.vrrpPassword }];
+
+test("another VRRP password is refused where nobody would be heard without it, until all hosts have it", () => {
+  assert.match(
+    paths(existingIpv4(), NEW, OLD, OLD).join("\n"),
+    /^vrrp\.password is not the one that `lb2` and `lb3` have: /,
+  );
+  assert.deepEqual(paths(existingIpv4(), NEW, NEW, {}), []);
+  assert.deepEqual(paths(existing(), OLD, OLD, OLD), [], "IPv6 has an instance without a password");
+});
+
+test("a host that takes no files is told before anything is touched", () => {
+  const [said, ...more] = paths(existing(), NEW, { ...NEW, refusesFiles: true });
+  assert.match(said!, /^machines\.loadBalancers `lb2`: sshd offers no sftp/);
+  assert.deepEqual(more, []);
+});
+
+test("up refuses a takeover that would drop a rule", () => {
+  const haproxy = splitConfigLines("/etc/haproxy/haproxy.cfg", "frontend old\n  bind :9000");
+  const [problem, ...others] = paths(existing(), {}, { config: { haproxy, keepalived: [], stockFiles: [] } });
+  assert.match(problem!, /^machines\.acceptLostRules lb2 would lose .*\n.*haproxy\.cfg:2: frontend old: bind :9000/);
+  assert.deepEqual(others, []);
+});
+
+test("a configuration that cannot be read blocks a takeover, but not an update of a deployed host", () => {
+  const unreadable = { name: "lb1", refusesFiles: false, config: { error: "Connection refused" } };
+  const problems = checkExistingHosts([unreadable], plan(specOf(existing())), ALL_SECRETS, deployed([]));
+  assert.deepEqual(
+    problems.map(({ path }) => path),
+    ["machines.loadBalancers.dc1"],
+  );
+  assert.match(problems[0]!.cause, /Connection refused/);
+  assert.deepEqual(paths(existing(), unreadable), []);
+});

@@ -1,0 +1,62 @@
+import assert from "node:assert/strict";
+import { before, test } from "node:test";
+import { computeChange, NOTHING_MEANT } from "../../../../core/diff/change";
+import type { Resource } from "../../../../core/diff/deployed";
+import { deployed } from "../../../../core/diff/parseState";
+import { warnIrreversibleUpgrade } from "../../../../program/checks/images";
+import { plan } from "../../../../core/plan/plan";
+import { BOOKWORM, images, mocked, paths, said, standing, TRIXIE } from "../../../support/mockCloud";
+import { dualStack, specOf } from "../../../support/specs";
+import { stateOf } from "../../../support/state";
+
+before(mocked);
+
+const ALL = ["db-dc1", "db-dc2", "db-dc3"];
+
+const upgraded = (ids: readonly string[]): Resource[] =>
+  standing().map((each) =>
+    ids.some((id) => each.urn.endsWith(`:Instance::${id}`))
+      ? { ...each, outputs: { ...each.outputs, imageId: "id-of-next" } }
+      : each,
+  );
+
+test("however far an upgrade has come, a lost database can be made anew: never older than another, nor the first newer one unasked", async () => {
+  images({ ...BOOKWORM, os_version: "12.7" }, { ...TRIXIE, os_version: "13.1" });
+  for (const newer of [[], ["db-dc3"], ["db-dc1", "db-dc3"]])
+    for (const mayReplace of [[], ["db-dc2"]]) {
+      const lost = upgraded(newer).filter(({ urn }) => !/::db-dc2(-config|-scripts)?$/.test(urn));
+      const isMade = async (image: string) => (await said({ database: { image }, mayReplace }, lost)).length === 0;
+      assert.deepEqual(
+        [await isMade("debian-12"), await isMade("next")],
+        [newer.length === 0, newer.length + mayReplace.length > 0],
+        JSON.stringify({ newer, mayReplace }),
+      );
+    }
+});
+
+test("Galera goes to Debian 13, and two don't come back; PostgreSQL and stores stay", async () => {
+  images(BOOKWORM, TRIXIE);
+  assert.deepEqual(await said({ image: "next", mayReplace: ALL }), []);
+  assert.deepEqual(paths(await said({ mayReplace: ALL }, upgraded(ALL.slice(1)))), ["database.image"]);
+  for (const [keys, id, path] of [
+    [{ database: { engine: "postgresql" } }, "db-dc3", "database.image"],
+    [{ stores: { redis: {} } }, "redis-dc3", "stores.redis.image"],
+  ] as const) {
+    const state = stateOf(plan(specOf(dualStack(keys))));
+    assert.deepEqual(paths(await said({ ...keys, image: "next", mayReplace: [id] }, state)), [path]);
+  }
+});
+
+test("an upgrade is said to go one way; a newer build is not", async () => {
+  const planned = plan(specOf(dualStack({ image: "next" })));
+  const change = computeChange(planned, deployed(standing()), { ...NOTHING_MEANT, mayReplace: ALL });
+  images(BOOKWORM, TRIXIE);
+  assert.match(
+    (await warnIrreversibleUpgrade(planned, change))[0]!.cause,
+    /^next has a newer MariaDB: .* only a backup leads back$/,
+  );
+  for (const release of [BOOKWORM, TRIXIE]) {
+    images(release, release);
+    assert.deepEqual(await warnIrreversibleUpgrade(planned, change), []);
+  }
+});

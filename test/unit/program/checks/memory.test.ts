@@ -1,0 +1,20 @@
+import assert from "node:assert/strict";
+import { before, test } from "node:test";
+import { BOOKWORM, images, mocked, said, TRIXIE } from "../../../support/mockCloud";
+
+before(mocked);
+
+test("processes that can't fit into the flavor are refused, with as many as can", async () => {
+  images(BOOKWORM, TRIXIE);
+  const problems = (runtime: string, capacity: object): ReturnType<typeof said> =>
+    said({ appServers: { app: { runtime, port: 8080, ...capacity } } }, []);
+  assert.deepEqual(await problems("python", { processes: 43 }), []);
+  assert.deepEqual(await problems("python", { processes: 44 }), [
+    {
+      path: "appServers.app.processes",
+      cause: "44 processes need 1012 MiB of memory with the smallest application, and m1.small has 1000",
+      mend: "write 43 at most, or fewer for an application that needs more than 23 MiB in each; or a larger `appServers.app.flavor`",
+    },
+  ]);
+  assert.deepEqual(await problems("java", { threads: 400 }), []);
+});

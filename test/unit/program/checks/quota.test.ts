@@ -1,0 +1,86 @@
+import assert from "node:assert/strict";
+import { before, test } from "node:test";
+import {
+  BOOKWORM,
+  cloud,
+  images,
+  mocked,
+  paths,
+  reservation,
+  said,
+  standing,
+  TRIXIE,
+} from "../../../support/mockCloud";
+
+before(mocked);
+
+/** What a first build of `dualStack` needs, and the words of its key. */
+const FIRST_BUILD: Record<string, [count: number, path: string]> = {
+  maxTotalInstances: [9, "(quota of instances)"],
+  maxTotalCores: [18, "(quota of cores)"],
+  maxTotalRAMSize: [9000, "(quota of MiB of memory)"],
+  maxServerGroups: [3, "(quota of server groups)"],
+  port: [14, "(quota of ports)"],
+  network: [1, "(quota of networks)"],
+  subnet: [1, "(quota of subnets)"],
+  security_group: [4, "(quota of security groups)"],
+  security_group_rule: [45, "(quota of security group rules)"],
+};
+
+test("what the project has no room for is said before anything is made, and to the last one there is room", async () => {
+  images(BOOKWORM, TRIXIE);
+  try {
+    cloud.left = Object.fromEntries(Object.entries(FIRST_BUILD).map(([what, [count]]) => [what, count]));
+    assert.deepEqual(await said({}, []), []);
+    for (const [what, [count, path]] of Object.entries(FIRST_BUILD)) {
+      cloud.left = { [what]: count - 1 };
+      const [problem, ...others] = await said({}, []);
+      assert.deepEqual([problem!.path, ...others], [path]);
+      assert.equal(
+        problem!.cause,
+        `${count} are to come, and the project may have ${count - 1} more of its ${count + 4}`,
+      );
+    }
+    cloud.left = Object.fromEntries(Object.keys(FIRST_BUILD).map((what) => [what, 0]));
+    assert.deepEqual(await said({}), [], "nothing is made");
+    delete cloud.left["maxServerGroups"];
+    const lost = standing().filter(({ urn }) => !/Instance::db-dc2|::db-dc2-config/.test(urn));
+    const held = ["203.0.113.100", "2001:db8:45:67bb::1"].map(reservation);
+    assert.deepEqual(
+      paths(await said({}, [...lost, ...held])),
+      ["instances", "cores", "MiB of memory"].map((what) => `(quota of ${what})`),
+      "its port is there still",
+    );
+  } finally {
+    cloud.left = {};
+  }
+});
+
+test("a store that comes to a cluster needs a security group of its own", async () => {
+  images(BOOKWORM, TRIXIE);
+  try {
+    cloud.left = { security_group: 0, network: 0 };
+    assert.deepEqual(paths(await said({ stores: { redis: {} } })), ["(quota of security groups)"]);
+  } finally {
+    cloud.left = {};
+  }
+});
+
+test("a server group takes no more servers than its quota says, however many are there already", async () => {
+  images(BOOKWORM, TRIXIE);
+  const with11 = { appServers: { app: { runtime: "python", port: 8080, perDatacenter: { dc1: 4, dc2: 4, dc3: 3 } } } };
+  const with10 = { appServers: { app: { runtime: "python", port: 8080, perDatacenter: { dc1: 4, dc2: 3, dc3: 3 } } } };
+  assert.deepEqual(await said(with10), []);
+  const [problem, ...others] = await said(with11);
+  assert.deepEqual(others, []);
+  assert.equal(problem!.path, "appServers.app");
+  assert.match(problem!.cause, /^11 servers would be in one server group, and the project may have 10 in each$/);
+});
+
+test("quotas that can't be asked for are no reason against anything, and a flavor that isn't there is", async () => {
+  images(BOOKWORM, TRIXIE);
+  assert.deepEqual(await said({}, [], () => Promise.reject(new Error("no way in"))), []);
+  assert.deepEqual(paths(await said({ appServers: { app: { runtime: "python", port: 8080, flavor: "m9" } } }, [])), [
+    "appServers.app.flavor",
+  ]);
+});

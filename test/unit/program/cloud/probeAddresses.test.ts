@@ -1,0 +1,175 @@
+import assert from "node:assert/strict";
+import { before, beforeEach, test } from "node:test";
+import * as pulumi from "@pulumi/pulumi";
+import { matchServers } from "../../../../core/diff/change";
+import { newExternalAddresses } from "../../../../program/checks/takenAddresses";
+import { checkCloudRole, probeAddresses } from "../../../../program/cloud/probeAddresses";
+import type { Problem } from "../../../../core/config/problems";
+import { plan } from "../../../../core/plan/plan";
+import { type CloudSession, CloudHttpError } from "../../../../clients/openstack/session";
+import { dualStack, specOf } from "../../../support/specs";
+import { stateOf } from "../../../support/state";
+import { deployed } from "../../../../core/diff/parseState";
+
+/*
+ * Addresses of a network that other projects share, of which Neutron tells nothing but a refusal. A real one answers in
+ * test/long/neighbours.test.ts.
+ */
+
+/** The addresses of each port that this project sees, by its id. */
+let ports: Record<string, string[]>;
+let asked: { addresses: string[]; pairs: string[] }[];
+let takesAnyGroup: boolean;
+/** By address, what Neutron says against it. */
+let against: Record<string, string>;
+
+before(() =>
+  pulumi.runtime.setMocks({
+    newResource: () => {
+      throw new Error("nothing is made");
+    },
+    call: ({ inputs }) => ({ id: `id-of-${(inputs as { name: string }).name}` }),
+  }),
+);
+beforeEach(() => {
+  ports = {};
+  takesAnyGroup = false;
+  asked = [];
+  against = {};
+});
+
+interface Body {
+  port: {
+    security_groups: string[];
+    network_id: string;
+    fixed_ips: { ip_address: string }[];
+    allowed_address_pairs?: { ip_address: string }[];
+  };
+}
+
+const holders = (address: string): string[][] => Object.values(ports).filter((each) => each.includes(address));
+
+const session = {
+  roles: ["reader", "member"],
+  read: (_: string, path: string) => {
+    const [, address] = /\?network_id=id-of-external&fixed_ips=ip_address=(.+)$/.exec(decodeURIComponent(path))!;
+    return Promise.resolve({ ports: holders(address!) });
+  },
+  call: (_: string, path: string, method: string, { body }: { body?: Body } = {}): Promise<unknown> => {
+    if (method === "DELETE") return Promise.resolve(Reflect.deleteProperty(ports, path.replace("v2.0/ports/", "")));
+    const { port } = body!;
+    assert.deepEqual([method, port.network_id], ["POST", "id-of-external"]);
+    const addresses = port.fixed_ips.map(({ ip_address }) => ip_address);
+    asked.push({ addresses, pairs: (port.allowed_address_pairs ?? []).map(({ ip_address }) => ip_address) });
+    const [why] = [
+      ...addresses.flatMap((each) => against[each] ?? holders(each).map(() => "already allocated")),
+      ...(takesAnyGroup ? [] : port.security_groups.map((id) => `answers 404: Security group ${id} does not exist`)),
+    ];
+    if (why !== undefined)
+      return Promise.reject(new CloudHttpError(Number(/answers (\d+)/.exec(why)?.[1] ?? 409), why));
+    const id = `p${asked.length}`;
+    ports[id] = addresses;
+    return Promise.resolve(Response.json({ port: { id } }));
+  },
+} as unknown as CloudSession;
+
+async function said(
+  changes = {},
+  state = stateOf(plan(specOf(dualStack()))),
+  open = (): Promise<CloudSession> => Promise.resolve(session),
+): Promise<Problem[]> {
+  const planned = plan(specOf(dualStack(changes)));
+  const now = deployed(state);
+  return probeAddresses(planned, newExternalAddresses(planned, now, matchServers(planned, now)), open);
+}
+
+const VIPS = ["203.0.113.100", "2001:db8:45:67bb::1"];
+const OWN = [11, 12, 13].flatMap((host) => [`203.0.113.${host}`, `2001:db8:45:${host.toString(16)}::1`]);
+
+test("a first build asks once for all its addresses, as the ports will have them, and nothing stays", async () => {
+  for (takesAnyGroup of [false, true]) {
+    asked = [];
+    assert.deepEqual(await said({}, []), []);
+    assert.deepEqual(
+      asked.map(({ addresses, pairs }) => [addresses.sort(), pairs]),
+      [[[...VIPS, ...OWN].sort(), VIPS]],
+    );
+    assert.deepEqual(ports, {});
+  }
+});
+
+test("every address that somebody has is told at once, by its key, and so is what the provider doesn't allow", async () => {
+  against = {
+    "203.0.113.100": "/v2.0/ports of the cloud answers 409: IP address 203.0.113.100 already allocated in subnet x",
+    "203.0.113.12": "/v2.0/ports of the cloud answers 403: disallowed by policy",
+  };
+  const problems = await said({}, []);
+  assert.deepEqual(
+    problems.map(({ path, cause }) => [path, cause]),
+    [
+      ["vips.www.ipv4", "203.0.113.100 is taken, by somebody whom this project can't see"],
+      [
+        "external.ipv4.loadBalancers",
+        "Neutron does not give 203.0.113.12: /v2.0/ports of the cloud answers 403: disallowed by policy",
+      ],
+    ],
+  );
+  for (const { addresses, pairs } of asked.slice(1)) assert.deepEqual(pairs, VIPS.includes(addresses[0]!) ? [] : VIPS);
+  assert.deepEqual(ports, {});
+});
+
+test("what is the same at every address is said once, with its own mend; addresses that are taken are all named", async () => {
+  const mends = async (why: string): Promise<string[]> => {
+    against = Object.fromEntries([...VIPS, ...OWN].map((address) => [address, why]));
+    return (await said({}, [])).map(({ mend }) => mend);
+  };
+  assert.match(
+    (await mends("/v2.0/ports of the cloud answers 403: disallowed by policy")).join("\n"),
+    /^.*role member.*$/,
+  );
+  assert.match((await mends("/v2.0/ports of the cloud answers 503")).join("\n"), /^.*whether Neutron works.*$/);
+  assert.equal((await mends("already allocated")).length, 8);
+});
+
+test("an address of a port that this project sees is no stranger's", async () => {
+  ports = { own: ["203.0.113.100"] };
+  assert.deepEqual(await said({}, []), []);
+  assert.deepEqual(Object.keys(ports), ["own"]);
+});
+
+test("nobody asks for what the cluster has, nor where the cloud can't be asked", async () => {
+  const none = (): Promise<CloudSession> => Promise.reject(new Error("no way in"));
+  assert.deepEqual(await said({ external: { ...(dualStack()["external"] as object), reserveVips: false } }), []);
+  assert.deepEqual(asked, []);
+  assert.deepEqual(await said({}, [], none), []);
+});
+
+test("who may only read is told so, though Neutron would give them ports", async () => {
+  const reader = Object.create(session, { roles: { value: ["reader"] } }) as CloudSession;
+  const addresses = [{ path: "vips.www.ipv4", address: VIPS[0]! }];
+  assert.deepEqual(await checkCloudRole({ source: "openstack" }, addresses, () => Promise.resolve(session)), []);
+  const [problem] = await checkCloudRole({ source: "openstack" }, addresses, () => Promise.resolve(reader));
+  assert.match(`${problem!.cause}; ${problem!.mend}`, /role reader alone; .*role member/);
+});
+
+test("another address of a server that stands may be taken, but needs no room for a port", async () => {
+  const moves = [{ path: "external.ipv4.loadBalancers", address: "203.0.113.50", machine: "stands" }];
+  for (const [why, problems] of Object.entries({ "answers 409: Quota exceeded": 0, "already allocated": 1 })) {
+    against = { "203.0.113.50": why };
+    assert.equal(
+      (await probeAddresses(plan(specOf(dualStack())), moves, () => Promise.resolve(session))).length,
+      problems,
+    );
+  }
+});
+
+test("a port that was made after all, and stays, ends the run and is named", async () => {
+  takesAnyGroup = true;
+  const call: CloudSession["call"] = (...args) =>
+    args[2] === "DELETE" ? Promise.reject(new Error("answers 503")) : session.call(...args);
+  const failing = Object.create(session, { call: { value: call } }) as CloudSession;
+  await assert.rejects(
+    said({}, [], () => Promise.resolve(failing)),
+    /503\): openstack port delete p1$/,
+  );
+});

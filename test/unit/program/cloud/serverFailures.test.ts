@@ -1,0 +1,35 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { computeChange } from "../../../../core/diff/change";
+import { deployed } from "../../../../core/diff/parseState";
+import { watchServerFailures } from "../../../../program/cloud/serverFailures";
+import type { Problem } from "../../../../core/config/problems";
+import { type CloudSession, CloudHttpError } from "../../../../clients/openstack/session";
+import { plan } from "../../../../core/plan/plan";
+import { dualStack, specOf } from "../../../support/specs";
+
+test("Nova is asked on after a bad answer, tells of a server once, and is left alone when the login is refused", async (t) => {
+  // The watch keeps no program from its end.
+  const deadline = setTimeout(() => undefined, 60_000);
+  t.after(() => clearTimeout(deadline));
+  const servers = ["dev-lb-dc1", "other"].map((name) => ({
+    id: name,
+    name,
+    fault: { message: "No valid host was found." },
+  }));
+  const statuses = [503, 200, 200, 401];
+  const read = (): Promise<unknown> => {
+    const status = statuses.shift();
+    return status === 200 ? Promise.resolve({ servers }) : Promise.reject(new CloudHttpError(status!, "failed"));
+  };
+  const told: Problem[] = [];
+  const change = computeChange(plan(specOf(dualStack())), deployed([]));
+  await watchServerFailures(
+    change,
+    () => Promise.resolve({ read } as unknown as CloudSession),
+    (news) => told.push(...news),
+  );
+  assert.deepEqual(statuses, []);
+  assert.equal(told.length, 1);
+  assert.match(`${told[0]!.cause} ${told[0]!.mend}`, /can't make dev-lb-dc1 .*No valid host.* the zone has no room/);
+});

@@ -1,0 +1,23 @@
+import { join } from "node:path";
+import { after, before } from "node:test";
+import { run } from "../../clients/exec";
+import { ROOT } from "../../clients/lab/paths";
+import { removeLeftovers } from "../lab/leftovers";
+import { temporaryFolder } from "../support/folder";
+
+/** For the suite that calls it: that commit with its packages, a folder for stack files, and an empty project. */
+export function earlier(release: string): { checkout: string; folder: string } {
+  const folder = temporaryFolder();
+  const checkout = join(folder.path, release);
+  before(async () => {
+    await removeLeftovers();
+    await run("git", ["worktree", "add", "--quiet", "--detach", checkout, release], { cwd: ROOT });
+    await run("npm", ["ci", "--silent", "--no-audit", "--no-fund"], { cwd: checkout, timeout: 300_000 });
+  });
+  after(async () => {
+    folder.remove();
+    await run("git", ["worktree", "prune"], { cwd: ROOT });
+    await removeLeftovers();
+  });
+  return { checkout, folder: folder.path };
+}
