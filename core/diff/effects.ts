@@ -214,7 +214,7 @@ export const EFFECTS: Record<string, KeyEffect> = {
   "ssh.authorizedKeys.<name>": {
     effect: "reload",
     words:
-      "every server lets it in, or does no longer; [who is logged in stays so](turn-over-secrets.md#operators-come-and-go)",
+      "every server lets it in, or does no longer; [who is logged in stays so](turn-over-secrets.md#add-or-remove-an-operators-ssh-key)",
   },
   "monitoring.from": {
     effect: "handover",
@@ -237,17 +237,17 @@ export const EFFECTS: Record<string, KeyEffect> = {
   "secretVersions.databasePassword": {
     effect: "restart",
     words:
-      "databases and stores accept both passwords; applications are told the new one, one after the other; then those refuse the old one. With `database.tls` certificates go with it, and databases restart. [In one run](turn-over-secrets.md#another-password)",
+      "databases and stores accept both passwords; applications are told the new one, one after the other; then those refuse the old one. With `database.tls` certificates go with it, and databases restart. [In one run](turn-over-secrets.md#rotate-the-database-password)",
   },
   "secretVersions.sshKey": {
     effect: "reload",
     words:
-      "each server lets the new key in, by the old one's login; when all do, each forgets the old one. [In one run](turn-over-secrets.md#another-key-of-the-program)",
+      "each server lets the new key in, by the old one's login; when all do, each forgets the old one. [In one run](turn-over-secrets.md#rotate-the-deployment-ssh-key)",
   },
   "secretVersions.hostKeys": {
     effect: "reload",
     words:
-      "each server shows the new one beside the old one; when all do, the old ones go. [In one run](turn-over-secrets.md#other-host-keys)",
+      "each server shows the new one beside the old one; when all do, the old ones go. [In one run](turn-over-secrets.md#rotate-the-host-keys)",
   },
   "secretVersions.vrrpPassword": {
     effect: "handover",
@@ -257,7 +257,7 @@ export const EFFECTS: Record<string, KeyEffect> = {
   rootSecret: {
     effect: "restart",
     words:
-      "every secret is made anew, as by another number of each in `secretVersions`. Refused unless `formerRootSecret` has the old one. [In one run](turn-over-secrets.md#another-root-secret)",
+      "every secret is made anew, as by another number of each in `secretVersions`. Refused unless `formerRootSecret` has the old one. [In one run](turn-over-secrets.md#rotate-the-root-secret)",
   },
   formerRootSecret: { effect: "nothing", words: "by itself" },
 };

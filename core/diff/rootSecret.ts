@@ -68,7 +68,7 @@ export function rootSecret(
       {
         path: "rootSecret",
         cause: "is not the one that this cluster has: its servers have keys of another one, and none could be reached",
-        mend: 'put that one back (`git log -p` of the stack file has its line, maybe after `git pull`); or, if all secrets are to be made of this one, write that one beside it, as `formerRootSecret`: docs/turn-over-secrets.md, "Another root secret"',
+        mend: 'put that one back (`git log -p` of the stack file has its line, maybe after `git pull`); or, if all secrets are to be made of this one, write that one beside it, as `formerRootSecret`: docs/turn-over-secrets.md, "Rotate the root secret"',
       },
     ];
   if (others.length > 1)

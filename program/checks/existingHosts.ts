@@ -64,7 +64,7 @@ export function checkExistingHosts(said: readonly Said[], plan: Plan, secrets: S
           {
             path: "vrrp.password",
             cause: `is not the one that ${listNames(others.map(({ name }) => name))} ${others.length === 1 ? "has" : "have"}: half-way through load balancers would not hear each other, as all instances have it, and two would have the VIPs`,
-            mend: 'first give it to all hosts in the same moment: docs/turn-over-secrets.md, "Another VRRP password"',
+            mend: 'first give it to all hosts in the same moment: docs/turn-over-secrets.md, "Rotate the VRRP password"',
           },
         ]),
   ];

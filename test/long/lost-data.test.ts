@@ -14,9 +14,9 @@ const LOST = "test-db-dc3";
 const LEFT = ["test-db-dc1", "test-db-dc2"] as const;
 const SECTION = /docs\/recover-a-database\.md[^\n]*, "No database runs"/;
 
-/** "Start with the newest" of docs/recover-a-database.md, as it stands there; on every one, then on the newest, then on the others. */
+/** The commands under "Bootstrap from the newest node" in docs/recover-a-database.md, grouped by the nodes that run them. */
 function steps(): { every: string; newest: string; others: string } {
-  const [, block] = /^\*\*Start with the newest\*\*.*\n\n```\n([^]*?)```/m.exec(
+  const [, block] = /^### Bootstrap from the newest node\n[^]*?^```\n([^]*?)```/m.exec(
     readFileSync(join(ROOT, "docs", "recover-a-database.md"), "utf8"),
   )!;
   const lines = block!.split("\n").map((line) => line.replace(/ +# .*/, ""));
@@ -68,13 +68,14 @@ describe("data that only a choice could lose", () => {
   /** As recover-a-database.md has it, on those that are left. */
   async function startWithTheNewest(): Promise<void> {
     const { every, newest, others } = steps();
-    const found: { name: string; seqno: number }[] = [];
+    const found: { name: string; uuid: string; seqno: number }[] = [];
     for (const name of LEFT) {
       const said = await lab.on(name, `${every} 2>&1`);
-      found.push({ name, seqno: Number(/--wsrep_start_position=[\w-]+:(\d+)/.exec(said)?.[1] ?? assert.fail(said)) });
+      const [, uuid, seqno] = /--wsrep_start_position=([\w-]+):(\d+)/.exec(said) ?? assert.fail(said);
+      found.push({ name, uuid: uuid!, seqno: Number(seqno) });
     }
-    const first = found.reduce((most, each) => (each.seqno >= most.seqno ? each : most)).name;
-    await lab.on(first, newest);
+    const { name: first, uuid } = found.reduce((most, each) => (each.seqno >= most.seqno ? each : most));
+    await lab.on(first, newest.replace("UUID", uuid));
     for (const name of LEFT.filter((each) => each !== first)) await lab.on(name, others);
   }
 

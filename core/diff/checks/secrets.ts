@@ -104,7 +104,7 @@ export function vrrpPassword(
       path: another ? "rootSecret" : "secretVersions.vrrpPassword",
       cause:
         "can't be changed in this run, as the VRRP password changes with it: half-way through load balancers would not hear each other, as no instance without a password stays as it is, and two would have the VIPs",
-      mend: `${another ? "put the former one back" : `write ${versions.vrrpPassword[0]!} again`}; then change it in a run of its own. With IPv4 alone on hosts that somebody else built all instances have it: docs/turn-over-secrets.md, "Another VRRP password"`,
+      mend: `${another ? "put the former one back" : `write ${versions.vrrpPassword[0]!} again`}; then change it in a run of its own. With IPv4 alone on hosts that somebody else built all instances have it: docs/turn-over-secrets.md, "Rotate the VRRP password"`,
     },
   ];
 }

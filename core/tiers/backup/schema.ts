@@ -44,7 +44,7 @@ export const BACKUP_EFFECTS: Record<string, KeyEffect> = {
   },
   "backup.password": {
     effect: "reload",
-    words: "the repository learns it, and [opens by the one before as well](backups.md#another-password)",
+    words: "the repository learns it, and [opens by the one before as well](backups.md#rotate-the-backup-credentials)",
   },
   "backup.appendOnly": TRIED,
   "backup.hour": { effect: "reload", words: "" },

@@ -42,7 +42,7 @@ export const ACCESS_EFFECTS: Record<string, KeyEffect> = {
   "database.users.<name>.password": {
     effect: "reload",
     words:
-      "the one before is refused at once: [without a failed request](databases-and-users.md#another-password). A user that leaves is locked, and its sessions end",
+      "the one before is refused at once: [without a failed request](databases-and-users.md#change-a-users-password). A user that leaves is locked, and its sessions end",
   },
   "database.users.<name>.reads": AT_LOGIN,
   "database.users.<name>.writes": AT_LOGIN,
