@@ -3,74 +3,80 @@ import { NAMESPACE, structured } from "../core/config/engineValues";
 import type { Problem } from "../core/config/problems";
 
 /**
- * All configuration of the stack's `ha-cluster:*` keys, without the namespace, secrets decrypted, as `validate` takes it.
- * `pulumi.Config` could only ask for keys it knows, so that a misspelt one would go unseen.
+ * Returns all `ha-cluster:*` configuration in the form that `validate` expects: without the namespace, and with secrets
+ * decrypted. `pulumi.Config` can only look up known keys, so it would not detect a misspelled one.
  */
 export function readPulumiConfig(): Record<string, unknown> {
-  const ours = Object.entries(pulumi.runtime.allConfig() as Record<string, string>).filter(([key]) =>
+  const ownEntries = Object.entries(pulumi.runtime.allConfig() as Record<string, string>).filter(([key]) =>
     key.startsWith(NAMESPACE),
   );
-  return Object.fromEntries(ours.map(([key, text]) => [key.slice(NAMESPACE.length), structured(text)]));
+  return Object.fromEntries(ownEntries.map(([key, text]) => [key.slice(NAMESPACE.length), structured(text)]));
 }
 
 interface Group {
   secrets?: object;
 }
 
-/** Secrets that the stack file holds in the clear: a structured key is secret as a whole as soon as a part of it is. */
+/**
+ * Reports secrets that are stored unencrypted. Pulumi marks a whole top-level key as secret if any value in it is
+ * encrypted, so this only detects keys with no encrypted value at all.
+ */
 export function checkUnencryptedSecrets(raw: Record<string, unknown>): Problem[] {
   const certificates = Object.keys(mapAt(raw, "certificates")).map((name) => ({
     path: `certificates.${name}.privateKey`,
-    cause: "the private key stands in the clear in the stack file",
-    mend: `replace it by \`pulumi config set --secret --path 'ha-cluster:certificates.${name}.privateKey' <KEY.pem\`, and the certificate by one with a new key`,
+    cause: "the private key is stored unencrypted in the stack file",
+    mend: `get a certificate with a new key, and store the key with \`pulumi config set --secret --path 'ha-cluster:certificates.${name}.privateKey' <KEY.pem\``,
   }));
-  const single = (key: string, part: string, what: string, afterwards: string): Problem[] =>
-    Object.hasOwn(mapAt(raw, key), part) ? [inTheClear(`${key}.${part}`, what, afterwards)] : [];
-  const settings = Object.entries(mapAt(raw, "appServers")).flatMap(([group, { secrets = {} }]: [string, Group]) =>
+  const checkKey = (key: string, part: string, secretName: string, advice: string): Problem[] =>
+    Object.hasOwn(mapAt(raw, key), part) ? [inTheClear(`${key}.${part}`, secretName, advice)] : [];
+  const appSecrets = Object.entries(mapAt(raw, "appServers")).flatMap(([group, { secrets = {} }]: [string, Group]) =>
     Object.keys(secrets).map((name) => ({
       path: `appServers.${group}.secrets.${name}`,
-      cause: "the secret stands in the clear in the stack file",
-      mend: `replace it by \`pulumi config set --secret --path 'ha-cluster:appServers.${group}.secrets.${name}' <FILE\`, with a new one; what is no secret belongs into \`environment\``,
+      cause: "the secret is stored unencrypted in the stack file",
+      mend: `store a new value with \`pulumi config set --secret --path 'ha-cluster:appServers.${group}.secrets.${name}' <FILE\`, or move it to \`environment\` if it is not a secret`,
     })),
   );
   const { users }: { users?: unknown } = mapAt(raw, "database");
   return [
     ...Object.keys(users instanceof Object ? users : {}).map((name) =>
-      inTheClear(`database.users.${name}.password`, "password", "with a new one"),
+      inTheClear(`database.users.${name}.password`, "password", "using a new password"),
     ),
     ...certificates,
-    ...settings,
-    ...single("machines", "privateKey", "private key", "with a new key that the hosts accept in the old one's place"),
+    ...appSecrets,
+    ...checkKey("machines", "privateKey", "private key", "using a new key that replaces the old one on the hosts"),
     ...(Object.hasOwn(raw, "formerRootSecret") && !isConfigSecret("formerRootSecret")
       ? [
           {
             path: "formerRootSecret",
-            cause: "the former root secret stands in the clear in the stack file",
-            mend: "`pulumi config set --secret ha-cluster:formerRootSecret` replaces it",
+            cause: "the previous root secret is stored unencrypted in the stack file",
+            mend: "encrypt it with `pulumi config set --secret ha-cluster:formerRootSecret`",
           },
         ]
       : []),
-    ...single("backup", "privateKey", "private key", "with a new key that its host accepts in the old one's place"),
-    ...single("backup", "password", "password", "with a new one"),
-    ...single("vrrp", "password", "password", "which every host on the network sees anyway"),
+    ...checkKey("backup", "privateKey", "private key", "using a new key that replaces the old one on the backup host"),
+    ...checkKey("backup", "password", "password", "using a new password"),
+    ...checkKey("vrrp", "password", "password", "keeping the same password, which VRRP sends unencrypted anyway"),
   ];
 }
 
-function inTheClear(path: string, what: string, afterwards: string): Problem {
+function inTheClear(path: string, secretName: string, advice: string): Problem {
   return {
     path,
-    cause: `the ${what} stands in the clear in the stack file`,
-    mend: `replace it by \`pulumi config set --secret --path ha-cluster:${path} <FILE\`, ${afterwards}`,
+    cause: `the ${secretName} is stored unencrypted in the stack file`,
+    mend: `set it again with \`pulumi config set --secret --path ha-cluster:${path} <FILE\`, ${advice}`,
   };
 }
 
-/** The map under a key that the stack file has in the clear. */
+/** Returns the map under a top-level key if it is unencrypted, otherwise an empty map. */
 function mapAt(raw: Record<string, unknown>, key: string): object {
   const value = raw[key];
   return typeof value !== "object" || value === null || isConfigSecret(key) ? {} : value;
 }
 
-/** @pulumi/pulumi exports this without declaring it; without it nothing tells a secret value from a plain one. */
+/**
+ * @pulumi/pulumi exports `isConfigSecret` without a type declaration. It is the only way to tell whether a value was
+ * encrypted.
+ */
 const runtime: unknown = pulumi.runtime;
 
 function isConfigSecret(key: string): boolean {

@@ -5,22 +5,26 @@ import { stackFile } from "./schema/stackFile";
 import { pathText, type PathPart } from "./schema/messages";
 
 /*
- * Pulumi's engine reads numbers and dates of YAML 1.1 beside those of 1.2 (gopkg.in/yaml.v3): 051 is 41 to it, and 51 to most
- * other programs, `npm run plan` among them.
+ * Pulumi (gopkg.in/yaml.v3) accepts the number and date formats of YAML 1.1 as well as 1.2. It parses 051 as 41, while
+ * most other parsers, including that of `ha-cluster plan`, return 51.
  */
 
-/** A value of the stack file of which two programs make two things. */
+/** A value in the stack file that Pulumi and other YAML parsers interpret differently. */
 export interface TwoReadings {
   path: PathPart[];
   problem: Problem;
-  /** What the engine makes of it. */
+  /** The value as Pulumi parses it. */
   engine: unknown;
 }
 
-/** The one place for a date: both readings are the same day there. */
+/** The only key that takes a date. Both interpretations give the same day, so it is not reported. */
 const DATE = "quorumRisk.on";
 
-/** @param node what the file has under the key `path`, which is without the namespace */
+/**
+ * Finds ambiguous values in a YAML node, recursively.
+ *
+ * @param path the node's key path, without the namespace
+ */
 export function* twoReadings(node: unknown, path: PathPart[]): Generator<TwoReadings> {
   if (isAlias(node)) return;
   if (isMap(node)) {
@@ -36,54 +40,61 @@ export function* twoReadings(node: unknown, path: PathPart[]): Generator<TwoRead
   } else if (isSeq(node)) {
     for (const [index, item] of node.items.entries()) yield* twoReadings(item, [...path, index]);
   } else {
-    // Right under a key, the engine makes a text of whatever it is.
+    // Pulumi converts every top-level scalar to a string.
     yield* readingsOf(node, path, path.length === 1);
   }
 }
 
 function keyWithoutText(path: PathPart[]): TwoReadings {
-  const mend = "write a name and a colon before every value; look for a stray `~`, `null`, `?` or `[`";
-  return { path, engine: undefined, problem: { path: pathText(path), cause: "has a key that is no text", mend } };
+  const mend = "put a name and a colon before every value; look for a stray `~`, `null`, `?` or `[`";
+  return { path, engine: undefined, problem: { path: pathText(path), cause: "has a key that is not a string", mend } };
 }
 
-function* readingsOf(node: unknown, path: PathPart[], isText: boolean): Generator<TwoReadings> {
+function* readingsOf(node: unknown, path: PathPart[], expectsString: boolean): Generator<TwoReadings> {
   if (!isScalar(node)) return;
-  const at = pathText(path);
+  const keyPath = pathText(path);
   const { source, value, tag } = node;
   if (tag !== undefined && tag !== "tag:yaml.org,2002:str") {
-    const cause = `has the tag ${tag.replace("tag:yaml.org,2002:", "!!")}, which not every program reads in the same way`;
+    const cause = `has the tag ${tag.replace("tag:yaml.org,2002:", "!!")}, which YAML parsers interpret differently`;
     yield {
       path,
       engine: undefined,
-      problem: { path: at, cause, mend: "write the value without it, a text in quotes" },
+      problem: { path: keyPath, cause, mend: "remove the tag, and put the value in quotes if it is a string" },
     };
     return;
   }
   if (source === undefined || node.type !== Scalar.PLAIN || tag !== undefined) return;
   const engine = asEngine(source) ?? value;
-  const same = engine === value && (!isText || typeof value !== "number" || String(value) === source);
-  if ((same && value !== Infinity && value !== -Infinity) || (at === DATE && typeof engine === "string")) return;
-  yield { path, engine, problem: { path: at, ...words(source, value, engine, isSecret(path)) } };
+  const isUnambiguous = engine === value && (!expectsString || typeof value !== "number" || String(value) === source);
+  if ((isUnambiguous && value !== Infinity && value !== -Infinity) || (keyPath === DATE && typeof engine === "string"))
+    return;
+  yield { path, engine, problem: { path: keyPath, ...words(source, value, engine, isSecret(path)) } };
 }
 
 function words(source: string, value: unknown, engine: unknown, secret: boolean): Omit<Problem, "path"> {
   if (secret) {
     return {
-      cause: "is one thing to Pulumi, and another to other programs that read YAML",
-      mend: "put a text in quotes, and write a number without zeros in front",
+      cause: "is parsed differently by Pulumi and by other YAML parsers",
+      mend: "put strings in quotes, and write numbers without leading zeros",
     };
   }
-  const shown = (read: unknown): string =>
-    typeof read === "string" ? `the text ${JSON.stringify(read)}` : `${read as number}`;
+  const formatValue = (parsed: unknown): string =>
+    typeof parsed === "string" ? `the string ${JSON.stringify(parsed)}` : `${parsed as number}`;
   if (engine === value)
-    return { cause: `${source} is the number ${shown(value)}, and a text belongs here`, mend: `write "${source}"` };
+    return {
+      cause: `${source} is parsed as the number ${formatValue(value)}; expected a string`,
+      mend: `put it in quotes: "${source}"`,
+    };
   return {
-    cause: `${source} is ${shown(engine)} to Pulumi, and ${shown(value)} to other programs that read YAML`,
-    mend: `write ${typeof engine === "number" ? `${engine}, which \`pulumi up\` has made of it so far, or what you mean instead; ` : ""}a text in quotes: "${source}"`,
+    cause: `Pulumi parses ${source} as ${formatValue(engine)}, but other YAML parsers as ${formatValue(value)}`,
+    mend: `${typeof engine === "number" ? `write ${engine} (the value that \`pulumi up\` has used so far) or the number that you intended; ` : ""}if it is a string, put it in quotes: "${source}"`,
   };
 }
 
-/** Whoever mistypes a secret's key has a secret at a key that nobody knows. */
+/**
+ * Whether a value must not be printed. An unknown key in a hidden map counts, because it may be a misspelled secret
+ * key.
+ */
 function isSecret(path: PathPart[]): boolean {
   const field = fieldAt(stackFile, path);
   return field ? (field.secret ?? field.hidden ?? false) : isHidden(stackFile, path);
@@ -91,7 +102,7 @@ function isSecret(path: PathPart[]): boolean {
 
 const MOMENT = /^(\d{4})-(\d\d?)-(\d\d?)([Tt ].*)?$/;
 
-/** What the engine makes of a plain scalar, where it is a number or a moment to it. */
+/** Parses an unquoted scalar as Pulumi does. Returns `undefined` unless Pulumi treats it as a number or a timestamp. */
 function asEngine(source: string): number | string | undefined {
   const [, year, month = "", day = "", time] = MOMENT.exec(source) ?? [];
   if (year !== undefined)

@@ -27,17 +27,23 @@ import type { StackFile } from "./schema/stackFile";
 import type { Access } from "../tiers/database/users/users";
 import type { ExistingHost, Login, Release } from "./hosts";
 
-/** Turns a stack file without problems into the spec: the defaults that depend on other keys, canonical forms, order. */
-export function buildSpec(file: StackFile, stack: string, standing: Standing = NOTHING_STANDS): Spec {
-  const places = placesOf(file, standing);
-  const customer = file.customer ?? standing.customer ?? stack;
+/**
+ * Builds the spec from a valid stack file: applies the defaults that depend on other keys, normalizes addresses and
+ * sorts lists.
+ */
+export function buildSpec(file: StackFile, stack: string, deployed: Standing = NOTHING_STANDS): Spec {
+  const slots = placesOf(file, deployed);
+  const customer = file.customer ?? deployed.customer ?? stack;
   const serving = servingOf(file.datacenters);
   const all = sortedEntries(file.datacenters)
-    .map(([name, { availabilityZone = name }]) => ({ name, availabilityZone, slot: places.datacenters[name]! }))
+    .map(([name, { availabilityZone = name }]) => ({ name, availabilityZone, slot: slots.datacenters[name]! }))
     .sort((a, b) => a.slot - b.slot);
   const witness = all.find(({ name }) => !serving.includes(name));
-  const perDatacenter = <T extends string | number>(value: T | Record<string, T>, of = serving): Record<string, T> =>
-    Object.fromEntries(of.map((name) => [name, typeof value === "object" ? value[name]! : value]));
+  const perDatacenter = <T extends string | number>(
+    value: T | Record<string, T>,
+    datacenterNames = serving,
+  ): Record<string, T> =>
+    Object.fromEntries(datacenterNames.map((name) => [name, typeof value === "object" ? value[name]! : value]));
   return {
     customer,
     clusterName: file.clusterName ?? customer,
@@ -47,8 +53,8 @@ export function buildSpec(file: StackFile, stack: string, standing: Standing = N
     ...(file.quorumRisk && {
       quorumRisk: { acceptedBy: file.quorumRisk.acceptedBy, on: readDate(file.quorumRisk.on)! },
     }),
-    external: { ...buildExternal(file.external), ...(standing.pairs !== undefined && { mostPairs: standing.pairs }) },
-    internal: buildInternal(file.internal, standing),
+    external: { ...buildExternal(file.external), ...(deployed.pairs !== undefined && { mostPairs: deployed.pairs }) },
+    internal: buildInternal(file.internal, deployed),
     vips: buildVips(file.vips),
     services: sortedEntries(file.services).map(([name, service]) => buildService(name, service, file)),
     clients: { ...file.clients, unlimited: canonicalRanges(file.clients.unlimited) },
@@ -68,7 +74,7 @@ export function buildSpec(file: StackFile, stack: string, standing: Standing = N
       capacity: buildCapacity(group),
       port: group.port,
       count: perDatacenter(group.perDatacenter),
-      slots: places.groups[name]!,
+      slots: slots.groups[name]!,
       flavor: perDatacenter(group.flavor),
       image: group.image ?? file.image,
       ...(group.release !== undefined && { release: group.release }),
@@ -144,19 +150,19 @@ export function buildSecrets(file: StackFile): Secrets {
 }
 
 function buildAccess({ databases, users: written }: StackFile["database"]): { access?: Access } {
-  const once = (...all: string[]): string[] => [...new Set(all)].sort();
+  const sortUnique = (...all: string[]): string[] => [...new Set(all)].sort();
   const users = sortedEntries(written).map(([name, { reads, writes }]) => ({
     name,
-    reads: once(...reads, ...writes),
-    writes: once(...writes),
+    reads: sortUnique(...reads, ...writes),
+    writes: sortUnique(...writes),
   }));
-  return databases.length + users.length === 0 ? {} : { access: { databases: once(...databases), users } };
+  return databases.length + users.length === 0 ? {} : { access: { databases: sortUnique(...databases), users } };
 }
 
 function buildBackup(keys: StackFile["backup"] & {}): Backup {
   const { host, port, user, hostKey, path, appendOnly, hour, everyHours, keepDays = KEEP_DAYS, logDays } = keys;
-  const way = host !== undefined && { ssh: { host, port, user: user!, hostKey: keyOf(hostKey!) } };
-  return { ...way, path, appendOnly, hour, everyHours, keepDays, logDays };
+  const sshDestination = host !== undefined && { ssh: { host, port, user: user!, hostKey: keyOf(hostKey!) } };
+  return { ...sshDestination, path, appendOnly, hour, everyHours, keepDays, logDays };
 }
 
 function buildCapacity(group: StackFile["appServers"][string]): Capacity {
@@ -165,14 +171,17 @@ function buildCapacity(group: StackFile["appServers"][string]): Capacity {
   return { processes: group.processes ?? capacity.processes, threads: group.threads ?? capacity.threads };
 }
 
-/** Seconds between adverts: the default from measurements (docs/fail-over.md), and what VRRPv2 can do, which counts whole seconds. */
+/**
+ * Default VRRP advertisement intervals in seconds. 0.3 is based on measurements (docs/fail-over.md); VRRPv2 supports
+ * only whole seconds.
+ */
 const INTERVAL = { default: 0.3, version2: 1 };
 
 function buildVrrp({ vrrp, machines }: StackFile): Vrrp {
   const { version, authentication, password, transport } = vrrp;
-  // Hand-made files are of version 2, and all load balancers have to speak the same while they are taken over.
-  const asBefore = machines.source === "existing" || version === 2 || password !== undefined;
-  const advertInterval = vrrp.advertInterval ?? (asBefore ? INTERVAL.version2 : INTERVAL.default);
+  // Hand-written configurations use VRRPv2, and all load balancers must use the same version during a takeover.
+  const needsVersion2 = machines.source === "existing" || version === 2 || password !== undefined;
+  const advertInterval = vrrp.advertInterval ?? (needsVersion2 ? INTERVAL.version2 : INTERVAL.default);
   const chosen = version ?? (Number.isInteger(advertInterval) ? 2 : 3);
   return {
     advertInterval,
@@ -209,7 +218,7 @@ function buildExternal({ network, ipv4, ipv6, reserveVips, vipRanges }: StackFil
   };
 }
 
-/** As many as there can be slots; the provider may have given more. */
+/** Expands the ranges to one address per possible datacenter slot. Any further addresses are unused. */
 function ownAddresses(spans: string[]): string[] {
   const found: string[] = [];
   for (const { family, first, last } of spans.map((text) => parseSpan(text)!))
@@ -222,23 +231,23 @@ function buildFormer({ former }: { former?: string | undefined }): { former?: st
   return former === undefined ? {} : { former: canonicalNetwork(former) };
 }
 
-/** A network that doesn't contain what stands is refused elsewhere, whatever its addresses. */
-function buildInternal({ cidr, vip, builtAs }: StackFile["internal"], standing: Standing): Spec["internal"] {
-  const whole = parseNetwork(cidr)!;
-  const first = parseNetwork(builtAs ?? standing.internal ?? cidr);
+/** Falls back to `cidr` if it does not contain the deployed network. A later check rejects that change. */
+function buildInternal({ cidr, vip, builtAs }: StackFile["internal"], deployed: Standing): Spec["internal"] {
+  const current = parseNetwork(cidr)!;
+  const first = parseNetwork(builtAs ?? deployed.internal ?? cidr);
   return {
-    cidr: formatNetwork(whole),
-    builtAs: formatNetwork(first && containsNetwork(whole, first) ? first : whole),
+    cidr: formatNetwork(current),
+    builtAs: formatNetwork(first && containsNetwork(current, first) ? first : current),
     vip: canonicalIp(vip),
   };
 }
 
 function buildVips(vips: StackFile["vips"]): Vip[] {
-  const only = names(vips).length === 1;
+  const isOnlyVip = names(vips).length === 1;
   const entries = sortedEntries(vips).map(([name, { ipv4, ipv6, primary, advertised }]): Vip => ({
     name,
-    primary: primary ?? only,
-    advertised: advertised ?? primary ?? only,
+    primary: primary ?? isOnlyVip,
+    advertised: advertised ?? primary ?? isOnlyVip,
     ...(ipv4 !== undefined && { ipv4: canonicalIp(ipv4) }),
     ...(ipv6 !== undefined && { ipv6: canonicalIp(ipv6) }),
   }));
@@ -246,10 +255,10 @@ function buildVips(vips: StackFile["vips"]): Vip[] {
 }
 
 function buildService(name: string, service: StackFile["services"][string], file: StackFile): Service {
-  const given = typeof service.vips === "string" ? [service.vips] : (service.vips ?? names(file.vips));
+  const configured = typeof service.vips === "string" ? [service.vips] : (service.vips ?? names(file.vips));
   const base = {
     name,
-    vips: [...new Set(given)].sort(),
+    vips: [...new Set(configured)].sort(),
     servers: service.servers ?? names(file.appServers)[0]!,
     timeouts: service.timeouts ?? {},
     ...(service.maxConnectionsPerServer !== undefined && { maxConnectionsPerServer: service.maxConnectionsPerServer }),
@@ -270,8 +279,8 @@ function buildService(name: string, service: StackFile["services"][string], file
   };
 }
 
-function buildHealthCheck(given: StackFile["services"][string]["healthCheck"] = {}): HealthCheck {
-  return typeof given === "string" ? { path: given } : given;
+function buildHealthCheck(configured: StackFile["services"][string]["healthCheck"] = {}): HealthCheck {
+  return typeof configured === "string" ? { path: configured } : configured;
 }
 
 function sortedAddresses(texts: string[]): string[] {
@@ -283,7 +292,7 @@ function canonicalNetwork(text: string): string {
   return formatNetwork(parseNetwork(text)!);
 }
 
-/** IPv4 first, by address, each once: the order of such a list means nothing. */
+/** Normalizes a list of networks whose order is irrelevant: removes duplicates and sorts by address, IPv4 first. */
 function canonicalRanges(texts: string[]): string[] {
   const ranges = texts.map((text) => parseNetwork(text)!);
   ranges.sort(
@@ -313,15 +322,18 @@ function buildApplicationHosts(hosts: FileHosts): ExistingHost[] {
   return sortedEntries(hosts).map(([hostname, host]) => buildHost({ ...host, hostname }, canonicalIp(host.internal)));
 }
 
-/** @param reached the address that SSH reaches it at unless it has one for that */
-function buildHost(host: Omit<FileBalancer, "external"> & { datacenter: string }, reached: string): ExistingHost {
+/** @param defaultAddress the address for SSH if the host has no `address` key */
+function buildHost(
+  host: Omit<FileBalancer, "external"> & { datacenter: string },
+  defaultAddress: string,
+): ExistingHost {
   const login = ({ user, port, hostKey }: Omit<Login, "host">) => ({ user, port, hostKey: hostKey.trim() });
   return {
     datacenter: host.datacenter,
     hostname: host.hostname,
     release: host.release as Release,
     internal: canonicalIp(host.internal),
-    login: { host: host.address ?? reached, ...login(host) },
+    login: { host: host.address ?? defaultAddress, ...login(host) },
     ...(host.jump && { jump: { host: host.jump.host, ...login(host.jump) } }),
   };
 }

@@ -1,9 +1,9 @@
-/** Before the keys of this program. */
+/** The prefix of ha-cluster's keys in the Pulumi configuration. */
 export const NAMESPACE = "ha-cluster:";
 
 /**
- * The engine hands maps and lists over as JSON, and everything else as it stands: `1` right under a key is the text "1",
- * the same as `"1"`, while inside a map both keep their types (seen with 3.259.0).
+ * Parses a configuration value from Pulumi, which passes maps and lists as JSON and everything else as a string. At the
+ * top level, `1` and `"1"` both arrive as the string "1"; inside a map they keep their types (seen with 3.259.0).
  */
 export function structured(text: string): unknown {
   if (!/^[[{]/.test(text)) return text;

@@ -1,13 +1,13 @@
-/** How SSH reaches a machine; its host key is known beforehand. */
+/** The SSH connection settings of a host, including its pinned host key. */
 export interface Login {
   host: string;
   port: number;
   user: string;
-  /** One line, type and key. */
+  /** The public host key on one line: key type and base64 data. */
   hostKey: string;
 }
 
-/** What somebody else built, and this program takes over. */
+/** A host that was not created by ha-cluster, and that ha-cluster takes over. */
 export interface ExistingHost {
   datacenter: string;
   hostname: string;
@@ -21,7 +21,7 @@ export interface ExistingBalancer extends ExistingHost {
   external: { ipv4: string; ipv6?: string };
 }
 
-/** Operating systems, by the ID and VERSION_ID of their os-release(5). */
+/** The supported OS releases, as ID-VERSION_ID from os-release(5). */
 export const RELEASES = [
   "ubuntu-16.04",
   "ubuntu-18.04",

@@ -2,7 +2,7 @@ import { Address4, Address6 } from "ip-address";
 
 export type Family = "ipv4" | "ipv6";
 
-/** An address as a number with its family, so that arithmetic and comparison need no special cases. */
+/** An IP address as an integer with its family, so that IPv4 and IPv6 share the same arithmetic. */
 export interface Ip {
   family: Family;
   value: bigint;
@@ -17,7 +17,7 @@ export interface Network {
 
 const WIDTH: Record<Family, number> = { ipv4: 32, ipv6: 128 };
 
-/** Parses one address without prefix length or zone id; `undefined` when it is none. */
+/** Parses an address without a prefix length or zone ID. Returns `undefined` if it is invalid. */
 export function parseIp(text: string): Ip | undefined {
   if (text.includes("/") || text.includes("%")) return undefined;
   if (Address4.isValid(text)) return { family: "ipv4", value: new Address4(text).bigInt() };
@@ -25,7 +25,7 @@ export function parseIp(text: string): Ip | undefined {
   return undefined;
 }
 
-/** Parses `address/length`; a bare address is a network of one. Host bits are kept out of `first`. */
+/** Parses `address/length` and clears the host bits. An address without a length is a /32 or /128. */
 export function parseNetwork(text: string): Network | undefined {
   const [address = "", length, ...rest] = text.split("/");
   const ip = parseIp(address);
@@ -38,14 +38,14 @@ export function parseNetwork(text: string): Network | undefined {
   return { family: ip.family, first: (ip.value >> hostBits) << hostBits, prefixLength };
 }
 
-/** Addresses that follow one another, by the first and the last. */
+/** An inclusive range of consecutive addresses. */
 export interface Span {
   family: Family;
   first: bigint;
   last: bigint;
 }
 
-/** Parses an address, `first-last`, or a network; `undefined` when it is none of them, or ends before it begins. */
+/** Parses an address, `first-last`, or a network. Returns `undefined` for invalid text or a reversed range. */
 export function parseSpan(text: string): Span | undefined {
   const network = parseNetwork(text);
   if (network) return { family: network.family, first: network.first, last: network.first + networkSize(network) - 1n };
@@ -61,7 +61,7 @@ export function formatIp(ip: Ip): string {
     : Address6.fromBigInt(ip.value).correctForm();
 }
 
-/** @param text an address without a fault */
+/** Returns the canonical form of an address, which must be valid. */
 export function canonicalIp(text: string): string {
   return formatIp(parseIp(text)!);
 }
@@ -78,7 +78,7 @@ export function contains(network: Network, ip: Ip): boolean {
   return network.family === ip.family && ip.value >= network.first && ip.value < network.first + networkSize(network);
 }
 
-/** Whether `inner` lies wholly in `outer`. */
+/** Whether `outer` contains all of `inner`. */
 export function containsNetwork(outer: Network, inner: Network): boolean {
   return (
     outer.family === inner.family &&
@@ -92,8 +92,8 @@ export function overlaps(a: Network, b: Network): boolean {
 }
 
 /**
- * A network, and what it grows by: each time the other half of the next larger one. The same whether it grows in one step or
- * in several, so that whoever is in one of them stays there.
+ * Yields a network, then each subnet that doubles it: the other half of the next larger network. The subnets are the
+ * same whether the network is enlarged in one step or several, so a server never changes subnet.
  */
 export function* growth(first: Network): Generator<Network> {
   yield first;

@@ -1,42 +1,45 @@
-/** With typographic dashes, which some programs make of hyphens. */
+/** Matches a BEGIN or END line, even if an editor has replaced its hyphens with typographic dashes. */
 const MARKER = /[-–—]+ ?(BEGIN|END) ([A-Z0-9 ]+?) ?[-–—]+/g;
 
-/** A whole block of base64, wherever its lines begin and end. */
+/** Matches a complete PEM block, regardless of its line breaks. */
 const BLOCK = /(-----BEGIN ([A-Z0-9 ]+)-----)([A-Za-z0-9+/=\s]*)(-----END \2-----)/g;
 
 /**
- * PEM text with its lines where OpenSSL looks for them, and one line break at the end. `cat` glues files together whose last line
- * has none, `pulumi config set` takes the last one away, and YAML folds lines unless told otherwise.
+ * Normalizes the line breaks of PEM text for OpenSSL, and ends it with one newline. This repairs three common faults:
+ * `cat` joins files that have no final newline, `pulumi config set` strips the final newline, and YAML folds lines by
+ * default.
  */
 export function tidyPem(text: string): string {
-  const apart = text
+  const separated = text
     .replaceAll(/\r\n?/g, "\n")
     .replaceAll(/^[^\S\n]+(?=-----BEGIN )/gm, "")
     .replaceAll(/(?<=\S)[^\S\n]*(?=-----BEGIN [A-Z0-9 ]+-----)/g, "\n")
     .replaceAll(/(-----END [A-Z0-9 ]+-----)[^\S\n]*(?=\S)/g, "$1\n");
-  const tidied = apart.replaceAll(BLOCK, (_, begin: string, __, body: string, end: string) =>
+  const normalized = separated.replaceAll(BLOCK, (_, begin: string, __, body: string, end: string) =>
     [begin, ...body.split(/\s+/).flatMap(wrapped), end].join("\n"),
   );
-  return `${tidied.trim()}\n`;
+  return `${normalized.trim()}\n`;
 }
 
-/** OpenSSL 1.0 reads no line of more than 254 characters. */
+/** Wraps a long base64 line, because OpenSSL 1.0 cannot read lines of more than 254 characters. */
 function wrapped(line: string): string[] {
   return line.length <= 76 ? [line].filter(Boolean) : line.match(/.{1,64}/g)!;
 }
 
-/** One block of a PEM text, or what is wrong with it. */
+/** A PEM block, or a description of why it is malformed. */
 export type Block = { label: string; pem: string; fault?: undefined } | { fault: string };
 
-/** All blocks up to the first that is not whole: OpenSSL would take two for one, or leave some out, without a word. */
+/**
+ * Splits PEM text into blocks, stopping at the first malformed one. OpenSSL would silently merge or skip such blocks.
+ */
 export function blocksOf(text: string): Block[] {
   const blocks: Block[] = [];
   let open: { label: string; from: number } | undefined;
   for (const { 0: line, 1: kind = "", 2: label = "", index } of text.matchAll(MARKER)) {
-    const right = `-----${kind} ${label}-----`;
-    if (line !== right) {
+    const expected = `-----${kind} ${label}-----`;
+    if (line !== expected) {
       if (!label.endsWith("CERTIFICATE")) continue;
-      return [...blocks, { fault: `has ${line} in the place of ${right}` }];
+      return [...blocks, { fault: `has ${line} instead of ${expected}` }];
     }
     if (kind === "BEGIN") {
       if (open) break;
@@ -44,12 +47,14 @@ export function blocksOf(text: string): Block[] {
     } else if (open?.label !== label) {
       return [
         ...blocks,
-        { fault: open ? `begins as ${open.label} and ends as ${label}` : `lacks its line -----BEGIN ${label}-----` },
+        {
+          fault: open ? `begins as ${open.label} and ends as ${label}` : `is missing the line -----BEGIN ${label}-----`,
+        },
       ];
     } else {
       blocks.push({ label, pem: text.slice(open.from, index + line.length) });
       open = undefined;
     }
   }
-  return open ? [...blocks, { fault: `lacks its line -----END ${open.label}-----` }] : blocks;
+  return open ? [...blocks, { fault: `is missing the line -----END ${open.label}-----` }] : blocks;
 }

@@ -1,19 +1,19 @@
-/** One thing wrong with a stack's configuration, in the words an operator needs at 3 a.m. */
+/** A configuration error or warning: its location, its cause and its fix. */
 export interface Problem {
   /**
-   * Where: the key as it stands in the stack file, without the namespace, e.g. `vips.www.ipv6` or `nameservers[0]`;
-   * in parentheses when it is not at a key, e.g. `(line 12)`.
+   * The key in the stack file without the namespace, e.g. `vips.www.ipv6` or `nameservers[0]`. Any other location is in
+   * parentheses, e.g. `(line 12)`.
    */
   path: string;
   /** What is wrong, with the offending value unless it is a secret. */
   cause: string;
-  /** What to write instead. */
+  /** How to fix the problem. The field name is part of the JSON output. */
   mend: string;
 }
 
-/** All problems as one message, sorted by path so that the same file always gives the same text. */
+/** Formats all problems as one report, sorted by path so that the same file always produces the same text. */
 export function formatProblems(problems: readonly Problem[], source: string): string {
-  // The language is fixed, since the order would otherwise depend on the machine's.
+  // Use a fixed locale, so that the order is the same on every machine.
   const sorted = [...problems].sort(
     (a, b) => a.path.localeCompare(b.path, "en", { numeric: true }) || a.cause.localeCompare(b.cause, "en"),
   );
@@ -29,12 +29,12 @@ export function containsProblemReport(text: string): boolean {
   return text.includes(REPORT_HEADER_END);
 }
 
-/** One problem, indented, or a warning. */
+/** Formats one error or warning as three indented lines: path, cause and fix. */
 export function formatProblem({ path, cause, mend }: Problem): string {
   return `  ${path.startsWith("(") ? "" : "ha-cluster:"}${path}\n    ${cause}\n    → ${mend}`;
 }
 
-/** One problem for each path: of servers that have the same cause in the file, the first is enough. */
+/** Keeps only the first problem of each path. Several servers often report the same problem for one key. */
 export function firstOfEach(problems: readonly Problem[]): Problem[] {
   const first = new Map<string, Problem>();
   for (const each of problems) if (!first.has(each.path)) first.set(each.path, each);

@@ -7,34 +7,36 @@ import type { Problem } from "./problems";
 import { type TwoReadings, twoReadings } from "./ambiguousYaml";
 import { checkWhitespace } from "./whitespace";
 
-/** YAML's usual mistakes in words. The library's own messages may quote the file, and with it a secret. */
+/**
+ * Our own messages for common YAML syntax errors. The library's messages can quote the file, and so reveal a secret.
+ */
 const MISTAKES: Partial<Record<ErrorCode, [cause: string, mend: string]>> = {
   BAD_INDENT: [
-    "is indented in a way that fits nothing above it",
-    "indent the keys of one map by the same number of spaces; close quotes and brackets of the lines above",
+    "has indentation that does not match the lines above",
+    "indent all keys of a map by the same number of spaces, and check the lines above for unclosed quotes and brackets",
   ],
   TAB_AS_INDENT: ["is indented with a tab", "indent with spaces"],
-  DUPLICATE_KEY: ["has a key that its map has already", "keep one of the two, or give one of them another name"],
+  DUPLICATE_KEY: ["has a duplicate key", "remove or rename one of the two keys"],
   MISSING_CHAR: [
-    "lacks a character that closes or separates something",
-    "look for a missing quote, bracket, comma or colon, here or above",
+    "is missing a closing or separating character",
+    "look for a missing quote, bracket, comma or colon on this line or above",
   ],
   BAD_SCALAR_START: ["has a value that begins with a special character", "put the value in quotes"],
-  BLOCK_AS_IMPLICIT_KEY: ["has a second colon", "put a value with a colon and a space in quotes"],
+  BLOCK_AS_IMPLICIT_KEY: ["has a second colon", "quote any value that contains a colon followed by a space"],
   MULTILINE_IMPLICIT_KEY: [
-    "has a key that goes on over several lines",
-    "look for a missing colon or quote, here or above",
+    "has a key that spans several lines",
+    "look for a missing colon or quote on this line or above",
   ],
-  MULTIPLE_DOCS: ["begins a second document", "remove the line `---`; a stack file is one document"],
+  MULTIPLE_DOCS: ["starts a second YAML document", "remove the `---` line; a stack file must be a single document"],
 };
 
-/** What a stack file says, as far as it could be read. */
+/** The contents of a stack file, and any problems found while parsing it. */
 export interface Read {
   /** The keys `ha-cluster:*`, without the namespace. */
   raw: Record<string, unknown>;
-  /** `openstack:cloud`. */
+  /** The value of `openstack:cloud`. */
   cloud?: string;
-  /** Values that the engine reads otherwise than this does; each is a problem, too. */
+  /** Values that Pulumi parses differently from this parser. Each is also listed in `problems`. */
   readings: TwoReadings[];
   problems: Problem[];
   /** Set if the file was not read because it exceeds one of the {@link LIMITS}. */
@@ -42,8 +44,8 @@ export interface Read {
 }
 
 /**
- * Reads the configuration out of a `Pulumi.<stack>.yaml`, without an engine, as `validate` takes it. What is `{secure: …}`
- * becomes {@link Encrypted}.
+ * Reads `Pulumi.<stack>.yaml` without running Pulumi, in the form that `validate` expects. Each `{secure: …}` value
+ * becomes an {@link Encrypted} placeholder.
  */
 export function readStackFile(path: string): Read {
   let content: Buffer;
@@ -51,8 +53,8 @@ export function readStackFile(path: string): Read {
     content = readAtMost(path, LIMITS.bytes + 1);
   } catch (error) {
     return fileProblem(
-      `can't be read: ${(error as NodeJS.ErrnoException).code ?? "unknown error"}`,
-      "give the path of a stack file, for example Pulumi.dev.yaml",
+      `cannot be read: ${(error as NodeJS.ErrnoException).code ?? "unknown error"}`,
+      "pass the path of a stack file, for example Pulumi.dev.yaml",
     );
   }
   return content.length > LIMITS.bytes ? overLimit(TOO_LARGE) : parseStackFile(content.toString());
@@ -80,8 +82,8 @@ export function parseStackFile(text: string): Read {
   const whitespace = checkWhitespace(text);
   if (whitespace) return { ...NOTHING, problems: [whitespace] };
   const lineCounter = new LineCounter();
-  const breaks = /[\u0085\u2028\u2029]/.exec(text);
-  if (breaks) return { ...NOTHING, problems: [lineBreak(text.slice(0, breaks.index))] };
+  const lineBreakMatch = /[\u0085\u2028\u2029]/.exec(text);
+  if (lineBreakMatch) return { ...NOTHING, problems: [lineBreak(text.slice(0, lineBreakMatch.index))] };
   // Pulumi's own YAML library resolves merge keys.
   const document = parseDocument(text, { lineCounter, prettyErrors: false, merge: true, uniqueKeys: false });
   const documentExcess = checkDocumentLimits(document, text);
@@ -98,16 +100,13 @@ export function parseStackFile(text: string): Read {
     );
   }
   if (typeof config !== "object" || config === null || Array.isArray(config) || config instanceof Encrypted) {
-    return fileProblem(
-      "has no map under `config:`",
-      "write `config:` and the keys `ha-cluster:…`, indented, on the lines below",
-    );
+    return fileProblem("has no map under `config:`", "add `config:`, followed by the indented `ha-cluster:…` keys");
   }
-  const ours = Object.entries(config).filter(([key]) => key.startsWith(NAMESPACE));
+  const ownEntries = Object.entries(config).filter(([key]) => key.startsWith(NAMESPACE));
   const cloud: unknown = (config as Record<string, unknown>)["openstack:cloud"];
   const readings = readingsIn(document);
   return {
-    raw: Object.fromEntries(ours.map(([key, value]) => [key.slice(NAMESPACE.length), likeEngine(value)])),
+    raw: Object.fromEntries(ownEntries.map(([key, value]) => [key.slice(NAMESPACE.length), likeEngine(value)])),
     ...(typeof cloud === "string" && { cloud }),
     readings,
     problems: readings.map(({ problem }) => problem),
@@ -145,12 +144,12 @@ function readingsIn(document: Document): TwoReadings[] {
   });
 }
 
-/** Of YAML 1.1, which reads on after it. */
+/** Reports a character that is a line break only in YAML 1.1 (U+0085, U+2028 or U+2029). */
 function lineBreak(before: string): Problem {
   return {
     path: `(line ${before.split("\n").length})`,
-    cause: "has an invisible character that ends a line for Pulumi, and does not for other programs",
-    mend: "write the line again: such characters come with text that was copied from a document",
+    cause: "contains an invisible character that Pulumi treats as a line break, but other YAML parsers do not",
+    mend: "retype the line; such characters usually come from text copied from a document",
   };
 }
 
@@ -160,7 +159,7 @@ function fileProblem(cause: string, mend: string): Read {
 
 type SyntaxFault = { code: ErrorCode; pos: [number, number] };
 
-/** One problem per line: what else the parser says of it follows from the first, or from a tab. */
+/** Reports one syntax error per line: a tab if there is one, otherwise the first. The others are follow-up errors. */
 function syntaxProblems(errors: SyntaxFault[], lines: LineCounter): Problem[] {
   const byLine = new Map<number, SyntaxFault>();
   for (const error of errors) {
@@ -172,24 +171,27 @@ function syntaxProblems(errors: SyntaxFault[], lines: LineCounter): Problem[] {
 
 function syntaxProblem(line: number, error: SyntaxFault): Problem {
   const [cause, mend] = MISTAKES[error.code] ?? [
-    "is not YAML",
-    "look for a missing quote, bracket or colon, here or above",
+    "is not valid YAML",
+    "look for a missing quote, bracket or colon on this line or above",
   ];
   return { path: `(line ${line})`, cause: `${cause} (${error.code})`, mend };
 }
 
-/** Puts {@link Encrypted} where the file has `{secure: …}`. */
-function withSentinels(value: unknown, around: unknown[]): unknown {
+/** Replaces each `{secure: …}` with an {@link Encrypted} placeholder. */
+function withSentinels(value: unknown, ancestors: unknown[]): unknown {
   if (typeof value !== "object" || value === null) return value;
-  if (around.includes(value)) throw new ReferenceError("a YAML alias that contains itself");
-  const inside = [...around, value];
-  if (Array.isArray(value)) return value.map((item) => withSentinels(item, inside));
+  if (ancestors.includes(value)) throw new ReferenceError("a YAML alias that contains itself");
+  const ancestorsOfChildren = [...ancestors, value];
+  if (Array.isArray(value)) return value.map((item) => withSentinels(item, ancestorsOfChildren));
   const entries = Object.entries(value);
   if (entries.length === 1 && entries[0]![0] === "secure" && typeof entries[0]![1] === "string") return new Encrypted();
-  return Object.fromEntries(entries.map(([key, item]) => [key, withSentinels(item, inside)]));
+  return Object.fromEntries(entries.map(([key, item]) => [key, withSentinels(item, ancestorsOfChildren)]));
 }
 
-/** The engine keeps a value right under a key as text, even if it looks like a number (seen with 3.259.0). */
+/**
+ * Converts a top-level value as Pulumi does: a scalar becomes a string, even if it looks like a number (seen with
+ * 3.259.0).
+ */
 function likeEngine(value: unknown): unknown {
   if (value === null) return "";
   return typeof value === "object" ? value : structured(`${value as string | number | boolean}`);

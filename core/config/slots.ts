@@ -2,27 +2,30 @@ import { sortedEntries } from "./schema/draft";
 import type { StackFile } from "./schema/stackFile";
 import { BLOCK, type Datacenter, MOST_DATACENTERS, type Spec } from "./spec";
 
-/** What a stack that was built already keeps unless its file says otherwise; {@link NOTHING_STANDS} before. */
+/**
+ * The properties of a deployed cluster that are kept unless the stack file overrides them. A new stack uses {@link
+ * NOTHING_STANDS}.
+ */
 export interface Standing {
-  /** The customer's name that its servers have. */
+  /** The customer name in the names of the deployed servers. */
   customer?: string;
-  /** What its internal network was built as. */
+  /** The internal network that the cluster was first deployed with. */
   internal?: string;
   /** Slot by datacenter. */
   datacenters: Record<string, number>;
-  /** Slots by what a group's servers are called. */
+  /** The slots of each application group, keyed by the group's `serversNamed`. */
   groups: Record<string, number[]>;
-  /** Whether anything was built at all; absent where that is not known. */
+  /** Whether any resource has been deployed; undefined if unknown. */
   built?: boolean;
-  /** Allowed address pairs that a port has, where Neutron took more than it does by itself. */
+  /** The number of allowed address pairs on a deployed port, if it exceeds Neutron's default limit. */
   pairs?: number;
-  /** Digests of the certificates that it may serve; absent where that is not known, and any may be one of them. */
+  /** Digests of the certificates that may be in service. If undefined, any certificate may be. */
   certificates?: readonly string[];
 }
 
 export const NOTHING_STANDS: Standing = { datacenters: {}, groups: {}, built: false, certificates: [] };
 
-/** Nobody has asked, or nobody could be asked. */
+/** Used when the deployed state was not read, or could not be read. */
 export const NOTHING_KNOWN: Standing = { datacenters: {}, groups: {} };
 
 export interface Places {
@@ -31,12 +34,13 @@ export interface Places {
 }
 
 /**
- * Who stands where. A slot comes from the file; else from what stands; else it is the lowest that nobody has or, of
- * somebody who leaves, had: an address is free only when its server is gone, which comes last in a run. Without a state,
- * groups that services use come before those that none does, so that one that is added for later moves nobody.
+ * Assigns slots, which determine server addresses, to datacenters and application groups. A slot comes from the stack
+ * file, or else from the deployed state, or else is the lowest free one. Slots of entries being removed are avoided,
+ * because their servers are deleted only at the end of the update. Groups that a service uses are assigned first, so
+ * that without a state, adding an unused group does not move the others.
  */
-export function placesOf({ datacenters, appServers, services }: StackFile, standing: Standing): Places {
-  // A witness last: the load balancers' addresses go by slots.
+export function placesOf({ datacenters, appServers, services }: StackFile, deployed: Standing): Places {
+  // Assign the witness last, because the load balancers' addresses are indexed by slot.
   const inOrder = sortedEntries(datacenters).sort(
     ([, a], [, b]) => Number(a.witness === true) - Number(b.witness === true),
   );
@@ -45,75 +49,78 @@ export function placesOf({ datacenters, appServers, services }: StackFile, stand
       given: slot === undefined ? [] : [slot],
       wanted: 1,
     })),
-    mapped(standing.datacenters, (slot) => [slot]),
+    mapped(deployed.datacenters, (slot) => [slot]),
     MOST_DATACENTERS,
   );
   return {
     datacenters: mapped(slots, ([slot]) => slot!),
     groups: assign(
       mapped(usedFirst(appServers, services), ({ slots: given = [], perDatacenter: count }) => {
-        const most = typeof count === "number" ? count : Math.max(1, ...Object.values(count));
-        return { given, wanted: Math.ceil(most / BLOCK) };
+        const maxPerDatacenter = typeof count === "number" ? count : Math.max(1, ...Object.values(count));
+        return { given, wanted: Math.ceil(maxPerDatacenter / BLOCK) };
       }),
       {
-        // Also of groups that leave: their addresses are free at the end only.
-        ...standing.groups,
-        ...mapped(appServers, ({ serversNamed }, name) => standing.groups[serversNamed ?? name] ?? []),
+        // Include groups that are being removed: their addresses stay in use until the end of the update.
+        ...deployed.groups,
+        ...mapped(appServers, ({ serversNamed }, name) => deployed.groups[serversNamed ?? name] ?? []),
       },
       Infinity,
     ),
   };
 }
 
-/** By name, so that the file's own order, which the engine does not keep, means nothing. */
+/**
+ * Orders groups that a service uses before the others, each sorted by name. Pulumi does not preserve the order in the
+ * file.
+ */
 function usedFirst(groups: StackFile["appServers"], services: StackFile["services"]): StackFile["appServers"] {
   const used = new Set(Object.values(services).map(({ servers }) => servers));
   const sorted = sortedEntries(groups);
-  const [first, then] = [sorted.filter(([name]) => used.has(name)), sorted.filter(([name]) => !used.has(name))];
-  return Object.fromEntries([...first, ...then]);
+  const [first, unused] = [sorted.filter(([name]) => used.has(name)), sorted.filter(([name]) => !used.has(name))];
+  return Object.fromEntries([...first, ...unused]);
 }
 
-function mapped<T, R>(map: Record<string, T>, change: (value: T, name: string) => R): Record<string, R> {
-  return Object.fromEntries(Object.entries(map).map(([name, value]) => [name, change(value, name)]));
+function mapped<T, R>(map: Record<string, T>, transform: (value: T, name: string) => R): Record<string, R> {
+  return Object.fromEntries(Object.entries(map).map(([name, value]) => [name, transform(value, name)]));
 }
 
 interface Wish {
-  /** What the file says. */
+  /** The slots set in the stack file. */
   given: number[];
-  /** How many it needs; it keeps more if it has more. */
+  /** The number of slots required. Any extra slots that are already assigned are kept. */
   wanted: number;
 }
 
 function assign(
-  wishes: Record<string, Wish>,
-  standing: Record<string, number[]>,
+  requests: Record<string, Wish>,
+  deployed: Record<string, number[]>,
   highest: number,
 ): Record<string, number[]> {
-  const taken = new Set(Object.values(wishes).flatMap(({ given }) => given));
-  const occupied = new Set(Object.values(standing).flat());
-  const found: Record<string, number[]> = {};
-  for (const [name, { given }] of Object.entries(wishes)) {
-    const kept = (standing[name] ?? []).slice(given.length).filter((slot) => !taken.has(slot));
-    found[name] = [...given, ...kept];
+  const taken = new Set(Object.values(requests).flatMap(({ given }) => given));
+  const occupied = new Set(Object.values(deployed).flat());
+  const assigned: Record<string, number[]> = {};
+  for (const [name, { given }] of Object.entries(requests)) {
+    const kept = (deployed[name] ?? []).slice(given.length).filter((slot) => !taken.has(slot));
+    assigned[name] = [...given, ...kept];
     for (const slot of kept) taken.add(slot);
   }
-  const free = (avoided: ReadonlySet<number>): number | undefined => {
+  const findFreeSlot = (avoided: ReadonlySet<number>): number | undefined => {
     for (let slot = 1; slot <= highest; slot++) if (!taken.has(slot) && !avoided.has(slot)) return slot;
     return undefined;
   };
-  for (const [name, { wanted }] of Object.entries(wishes)) {
-    const slots = found[name]!;
+  for (const [name, { wanted }] of Object.entries(requests)) {
+    const slots = assigned[name]!;
     while (slots.length < wanted) {
-      // More datacenters than there can be: refused elsewhere.
-      const slot = free(occupied) ?? free(new Set()) ?? slots.length + 1;
+      // The last fallback applies only with too many datacenters, which validation rejects.
+      const slot = findFreeSlot(occupied) ?? findFreeSlot(new Set()) ?? slots.length + 1;
       slots.push(slot);
       taken.add(slot);
     }
   }
-  return found;
+  return assigned;
 }
 
-/** A witness too, as the last. */
+/** Returns all datacenters, with the witness last if there is one. */
 export function allDatacenters({ datacenters, witness }: Spec): Datacenter[] {
   return witness ? [...datacenters, witness] : datacenters;
 }

@@ -3,22 +3,25 @@ import type { Backup, BackupSecrets } from "../tiers/backup/backup";
 import type { ExistingBalancer, ExistingHost } from "./hosts";
 import type { Access } from "../tiers/database/users/users";
 
-/** What a valid stack file says, with every default filled in and every address in canonical form. */
+/** A validated stack configuration, with all defaults filled in and all addresses in canonical form. */
 export interface Spec {
-  /** Prefix of the names that servers and networks have in the cloud; the stack's first name unless said otherwise. */
+  /** The prefix of server and network names in the cloud. Defaults to the stack's name at its first deployment. */
   customer: string;
-  /** What can't be renamed is called after it for life: server groups, the cluster of databases. */
+  /**
+   * Names the resources that cannot be renamed: server groups and the database cluster. Cannot be changed after
+   * creation.
+   */
   clusterName: string;
   machines: Machines;
-  /** By slot. Three; two only with a {@link witness}, or {@link quorumRisk}. */
+  /** Sorted by slot. There are three, or two with a {@link witness} or an accepted {@link quorumRisk}. */
   datacenters: Datacenter[];
-  /** A third one, which votes and serves no clients. */
+  /** A third datacenter that counts towards quorum but serves no clients. */
   witness?: Datacenter;
-  /** Who accepted, for the customer, that two datacenters have no quorum, and when. */
+  /** Who accepted, and when, the risk that two datacenters lose quorum if one fails. */
   quorumRisk?: { acceptedBy: string; on: string };
   external: External;
   internal: Internal;
-  /** The primary first, the others by name. */
+  /** The primary VIP first, then the others sorted by name. */
   vips: Vip[];
   /** Sorted by name. */
   services: Service[];
@@ -28,7 +31,10 @@ export interface Spec {
   loadBalancers: {
     flavor: PerDatacenter<string>;
     image: string;
-    /** Versions as Debian writes them; without one, what is installed stays, and what is missing comes as the archive has it. */
+    /**
+     * Pinned Debian package versions. Without a pin, an installed package is kept and a missing one gets the current
+     * version.
+     */
     packages: { haproxy?: string; keepalived?: string };
   };
   /** Sorted by name. */
@@ -39,105 +45,120 @@ export interface Spec {
   stores: StoreSpec[];
   vrrp: Vrrp;
   ssh: { user: string; allowedFrom: string[]; authorizedKeys: AuthorizedKey[] };
-  /** Networks that may read haproxy's metrics at the load balancers' external addresses. */
+  /** Networks that may read HAProxy's metrics on the load balancers' external addresses. */
   monitoring: { from: string[] };
   interfaces: { external: string; internal: string; server: string };
-  /** Ids of servers that may be made anew for another image or zone, one after the other. */
+  /** IDs of servers that may be recreated, one at a time, to change their image or zone. */
   mayReplace: string[];
-  /** Ids of servers with data whose deletion is meant. */
+  /** IDs of servers with data whose deletion the user has confirmed. */
   mayDelete: string[];
-  /** Whether all of it may be deleted by `pulumi destroy`. */
+  /** Whether `pulumi destroy` may delete the cluster. */
   mayDestroy: boolean;
-  /** Name servers for /etc/resolv.conf; none keeps what each machine has. */
+  /** Name servers for /etc/resolv.conf. If empty, each server keeps its own. */
   nameservers: string[];
   secretVersions: SecretVersions;
 }
 
-/** From 1: another version makes another secret of the same root. */
+/**
+ * Version numbers of the derived secrets, starting at 1. Changing one derives a new secret from the same root secret.
+ */
 export interface SecretVersions {
   databasePassword: number;
   vrrpPassword: number;
-  /** By which the program itself logs in. */
+  /** The SSH key that ha-cluster logs in with. */
   sshKey: number;
-  /** By which it recognises servers. */
+  /** The servers' SSH host keys. */
   hostKeys: number;
 }
 
 export const FIRST_VERSIONS: SecretVersions = { databasePassword: 1, vrrpPassword: 1, sshKey: 1, hostKeys: 1 };
 
-/** Where the machines come from: made in OpenStack, or load balancers that somebody else built. */
+/** The source of the servers: created in OpenStack, or existing hosts. */
 export type Machines = { source: "openstack" } | ExistingMachines;
 
 export interface ExistingMachines {
   source: "existing";
-  /** Whether the hosts get their own IPv6 addresses from this program, or have them already. */
+  /** Whether ha-cluster configures the hosts' own IPv6 addresses. False if they are already configured. */
   configureIpv6: boolean;
-  /** Digests of the lists of rules that the takeover may drop. */
+  /** Digests of the lists of existing rules that the user allows the takeover to drop. */
   acceptLostRules: string[];
-  /** By the names of their datacenters. */
+  /** Sorted by datacenter name. */
   hosts: ExistingBalancer[];
 }
 
-/** Of an operator, who logs in by it as `ssh.user`. */
+/** An operator's public SSH key for logging in as `ssh.user`. */
 export interface AuthorizedKey {
   name: string;
-  /** Type and key, without a comment. */
+  /** The key type and base64 data, without a comment. */
   key: string;
 }
 
-/** A value per datacenter name; complete. */
+/** A value for every datacenter, keyed by its name. */
 export type PerDatacenter<T> = Record<string, T>;
 
-/** As many datacenters as a cluster can have. */
 export const MOST_DATACENTERS = 3;
 
-/** Allowed address pairs of a port that Neutron takes, unless its operator sets `max_allowed_address_pair` higher. */
+/** Neutron's default limit of allowed address pairs per port (`max_allowed_address_pair`). */
 export const MOST_PAIRS = 10;
 
-/** A slot of a group of application servers has places for so many of them in each datacenter. */
+/** The number of application servers per datacenter that fit in one slot of a group. */
 export const BLOCK = 10;
 
-/** Where an application server gives its running release to the others of its group; on the internal network. Also in node/app. */
+/**
+ * The internal port on which an application server offers its current release to the rest of its group. Also set in
+ * core/tiers/app/node/take-release.sh.
+ */
 export const RELEASE_PORT = 9201;
 
 export interface Datacenter {
   name: string;
   availabilityZone: string;
-  /** 1 to 3, for life: addresses, priorities and order follow from it, and from no neighbour. */
+  /**
+   * 1 to 3; cannot be changed after creation. Determines addresses, priorities and order, independently of other
+   * datacenters.
+   */
   slot: number;
 }
 
 /**
- * `loadBalancers` are their own addresses, by slot, and `firstSubnet` is the /64 of the one in slot 1, after which those of all
- * servers are counted; where the provider gave them. `former` is a network in which VIPs may still have addresses, and servers
- * have none.
+ * The external network. If the provider assigned addresses, `loadBalancers` lists them by slot, and `firstSubnet` is
+ * the /64 of the load balancer in slot 1, from which all other servers' subnets are counted. `former` is a previous
+ * network that may still contain VIPs, but no server addresses.
  */
 export interface External {
   /** Name of the provider's network that the load balancers' external ports are on. */
   network: string;
   ipv4: { cidr: string; gateway: string; loadBalancers?: string[]; former?: string };
-  /** Absent until the IPv6 rollout. */
+  /** Undefined if the cluster has no IPv6. */
   ipv6?: { prefix: string; gateway: string; firstSubnet?: string; former?: string };
-  /** Whether Neutron holds the VIPs by ports of this cluster; false where the provider does so by its own. */
+  /**
+   * Whether the cluster reserves its VIPs with Neutron ports. False if the provider reserves them with its own ports.
+   */
   reserveVips: boolean;
-  /** Ranges that the hypervisor's ACL lets VIPs use, both families. */
+  /** The IPv4 and IPv6 ranges that the hypervisor's ACL allows for VIPs. */
   vipRanges: string[];
-  /** As many allowed address pairs as Neutron was seen to take, if that is more than {@link MOST_PAIRS}. */
+  /** The number of allowed address pairs that Neutron is known to accept, if that is more than {@link MOST_PAIRS}. */
   mostPairs?: number;
 }
 
 export interface Internal {
   cidr: string;
-  /** Servers' addresses are counted from its first, for life. The same as {@link cidr} if it never grew. */
+  /**
+   * The original network, from whose start server addresses are always counted. Equal to {@link cidr} unless that was
+   * enlarged.
+   */
   builtAs: string;
   vip: string;
 }
 
 export interface Vip {
   name: string;
-  /** The one that stays in `virtual_ipaddress` for life; see core/plan/. */
+  /** Whether this is the primary VIP, which is permanently in keepalived's `virtual_ipaddress`. */
   primary: boolean;
-  /** Whether its IPv4 address is part of the adverts, as the primary's is, and so stays for life too. */
+  /**
+   * Whether the IPv4 address is in the VRRP advertisements, like the primary's. Such an address cannot be changed
+   * later.
+   */
   advertised: boolean;
   ipv4?: string;
   ipv6?: string;
@@ -150,27 +171,27 @@ interface ServiceBase {
   /** Name of the group of application servers. */
   servers: string;
   timeouts: Timeouts;
-  /** From one load balancer. Unless given, it is computed from the threads of the servers, where those are known. */
+  /** The limit per load balancer. The default is computed from the servers' thread count, if that is known. */
   maxConnectionsPerServer?: number | "unlimited";
 }
 
-/** Seconds; haproxy's own timers unless given. */
+/** Timeouts in seconds. An unset timeout keeps its value from the defaults of the HAProxy configuration. */
 export interface Timeouts {
-  /** Until the next part of an answer; HTTP only. */
+  /** The maximum wait for the next part of a response; HTTP only. */
   server?: number;
-  /** On a WebSocket, or a connection in plain TCP, on which nobody speaks. */
+  /** The idle timeout of a WebSocket or plain TCP connection. */
   tunnel?: number;
-  /** For a free connection slot on a server. */
+  /** The maximum wait for a free connection slot on a server. */
   queue?: number;
 }
 
-/** What every application server is asked for again and again. */
+/** The HTTP health check that load balancers send to each application server. */
 export interface HealthCheck {
-  /** Unless given, /healthz. Without `path` and `status`, 401, 403 and 404 also count as healthy. */
+  /** Defaults to /healthz. If neither `path` nor `status` is set, 401, 403 and 404 also count as healthy. */
   path?: string;
-  /** The Host header; unless given, the name that clients ask for. */
+  /** The Host header. Defaults to the host name that clients request. */
   host?: string;
-  /** What it has to answer; unless given, any status from 200 to 399. */
+  /** The expected status code. By default, any status from 200 to 399. */
   status?: number;
   /** Seconds between two checks. The defaults of these four keys are in core/plan/timers.ts. */
   interval?: number;
@@ -182,23 +203,26 @@ export interface HealthCheck {
   fall?: number;
 }
 
-/** HTTP in the clear, HTTPS terminated at the load balancer, or both. */
+/** A service with plain HTTP, HTTPS terminated at the load balancer, or both. */
 export interface HttpService extends ServiceBase {
   kind: "http";
   http?: number;
   https?: { port: number; certificate: string };
-  /** Names that clients ask for, in small letters, `*.` for all below one; sorted. None takes all that no other service does. */
+  /**
+   * Host names to match, in lowercase and sorted; `*.` matches subdomains. If empty, matches any host that no other
+   * service does.
+   */
   hosts: string[];
-  /** Each with all below it; sorted. None takes all that no other service does. */
+  /** Path prefixes to match, sorted. If empty, matches any path that no other service does. */
   paths: string[];
-  /** Answers HTTP with a redirect to HTTPS. */
+  /** Whether HTTP requests are redirected to HTTPS. */
   redirect: boolean;
   healthCheck: HealthCheck;
   /** Concurrent large request bodies from one client; further ones get a 429. No limit unless given. */
   maxUploadsPerClient?: number;
-  /** Whether headers whose names are not letters, digits and hyphens alone reach the application. */
+  /** Whether headers are forwarded if their names have characters other than letters, digits and hyphens. */
   underscoresInHeaders: boolean;
-  /** Networks of proxies in front that say who the client is. */
+  /** Networks of upstream proxies that are trusted to report the client's address. */
   trustedProxies: string[];
 }
 
@@ -209,11 +233,11 @@ export interface TcpService extends ServiceBase {
 
 export type Service = HttpService | TcpService;
 
-/** What one client may take of the load balancers: an IPv4 address, or a /64 of IPv6. */
+/** Per-client limits on the load balancers. A client is an IPv4 address or an IPv6 /64. */
 export interface ClientLimits {
-  /** Open at a time, by each of HTTP, HTTPS and the ports in plain TCP. */
+  /** The maximum number of concurrent connections, counted separately for HTTP, HTTPS and plain TCP. */
   connections: number;
-  /** Networks where many share an address, which may open as many as they like. */
+  /** Networks that are exempt from the connection limit, for example because many users share an address. */
   unlimited: string[];
   /** Whether an HTTP request is aborted when its client closes the connection. */
   abortOnClose: boolean;
@@ -227,44 +251,48 @@ export interface Certificate {
 
 export interface AppServers {
   name: string;
-  /** Its first name, which is part of its servers' names for life. */
+  /** The group's original name, which is part of its server names and cannot be changed after creation. */
   serversNamed: string;
-  /** What applications run on: a folder of core/tiers/app. */
+  /** The name of the application runtime, such as `php` or `java`. */
   runtime: string;
-  /** How many requests each server answers at a time; of those that somebody else runs it means nothing. */
+  /** How many concurrent requests each server handles. Unused for unmanaged servers. */
   capacity: Capacity;
   /** Port the application listens on, on the internal network. */
   port: number;
-  /** Of machines that are made; see {@link addresses} and {@link hosts} for those that exist. */
+  /** The number of servers to create. Existing servers are listed in {@link addresses} or {@link hosts}. */
   count: PerDatacenter<number>;
-  /** Where its servers have their places, ten of each datacenter in a slot, in order. For life. */
+  /** The group's address slots in order, each for ten servers per datacenter. Cannot be changed after creation. */
   slots: number[];
   flavor: PerDatacenter<string>;
   image: string;
-  /** Path of a folder or an archive with the application, from the stack file's folder; absent where releases are brought by hand. */
+  /** The application's folder or archive, relative to the stack file. Undefined if releases are deployed manually. */
   release?: string;
-  /** Shell command that is run once for each release, on one server, in its folder, before any server runs it. */
+  /**
+   * A shell command that runs once per release, in the release folder on one server, before the release is activated.
+   */
   migrate?: string;
-  /** How many releases stay on a server; five unless said here. */
+  /** How many releases each server keeps. Defaults to five. */
   keepReleases?: number;
-  /** The application reads the databases' password from a file whenever it connects, and so needs no restart for another one. */
+  /**
+   * Set if the application rereads the database password file for each connection, so that a rotation needs no restart.
+   */
   readsPasswordFile?: true;
-  /** Names of the stores that it is told of, sorted. */
+  /** The sorted names of the stores whose connection settings the application receives. */
   uses: string[];
-  /** Shell commands that run beside the application on each server, in its folder; sorted by name. */
+  /** Background commands that run in the release folder on each server, sorted by name. */
   workers: [name: string, command: string][];
   /** Environment variables of the application, sorted by name. */
   environment: [name: string, value: string][];
-  /** Names of those that are in {@link Secrets}; sorted. */
+  /** The sorted names of the secret environment variables. Their values are in {@link Secrets}. */
   secrets: string[];
-  /** IPv4 addresses of servers that somebody else runs, in order; none of them is touched. */
+  /** The sorted IPv4 addresses of unmanaged servers, which ha-cluster never changes. */
   addresses: string[];
-  /** That somebody else built and this program runs the application on, sorted by name. */
+  /** Existing hosts that ha-cluster deploys the application to, sorted by name. */
   hosts: ExistingHost[];
 }
 
 export interface StoreSpec {
-  /** A folder of core/tiers/store, which knows what its settings are. */
+  /** The kind of store, such as `redis`. Its module defines the valid `settings`. */
   name: string;
   settings: Record<string, unknown>;
   flavor: Record<string, string>;
@@ -272,47 +300,50 @@ export interface StoreSpec {
 }
 
 export interface Database {
-  /** What it is: a folder of core/tiers/database. */
+  /** The database engine: `galera` or `postgresql`. */
   engine: string;
   /** Port of the frontend on the internal VIP. */
   port: number;
-  /** Of another one there, which spreads clients that only read over all nodes. */
+  /** The port of a second frontend on the internal VIP, which balances read-only clients across all nodes. */
   readPort?: number;
   access?: Access;
-  /** The engine's own keys, as far as they are written. */
+  /** The engine-specific keys that the stack file sets. */
   settings: Record<string, unknown>;
   flavor: PerDatacenter<string>;
   image: string;
 }
 
 export interface Vrrp {
-  /** Seconds between adverts. */
+  /** Seconds between VRRP advertisements. */
   advertInterval: number;
-  /** Of IPv4; IPv6 is always 3. Unless set, 2 for whole seconds and 3 for fractions. */
+  /** The VRRP version for IPv4; IPv6 always uses 3. Defaults to 2 for a whole-second interval, otherwise 3. */
   version: 2 | 3;
-  /** Whether IPv4 adverts carry a password: version 2 only, as version 3 has none (RFC 5798 section 9). */
+  /**
+   * Whether IPv4 advertisements include a password. Version 2 only; version 3 has no authentication (RFC 5798 section
+   * 9).
+   */
   authentication: boolean;
-  /** Of IPv4; IPv6 is always unicast. */
+  /** The transport for IPv4; IPv6 always uses unicast. */
   transport: "unicast" | "multicast";
-  /** virtual_router_id of each instance, 1 to 255; different on one network. */
+  /** The virtual_router_id of each instance: 1 to 255, and unique within a network. */
   routerIds: { ipv4: number; ipv6: number; internal: number };
 }
 
-/** What must never be printed. Kept apart from {@link Spec} so that a plan can be shown to anybody. */
+/** Values that must never be printed. They are separate from {@link Spec} so that a plan is safe to share. */
 export interface Secrets {
   /** At least 32 characters; every other secret of the stack is derived from it. */
   root: string;
-  /** What it was before, while another one takes its place. */
+  /** The previous root secret, during a rotation. */
   formerRoot?: string;
   /** PEM private keys by certificate name. */
   certificateKeys: Record<string, string>;
-  /** Environment variables of applications, by group and name; absent where there are none. */
+  /** The applications' secret environment variables, by group and name. Undefined if there are none. */
   environments?: Record<string, Record<string, string>>;
-  /** Logs in to machines that exist; absent where machines are made. */
+  /** The SSH key for existing hosts. Undefined if the servers are created in OpenStack. */
   sshPrivateKey?: string;
-  /** Of VRRPv2, at most 8 characters; absent where it is derived from the root secret. */
+  /** The VRRPv2 password, at most 8 characters. Undefined if it is derived from the root secret. */
   vrrpPassword?: string;
   backup?: BackupSecrets;
-  /** Of `database.users`, by name; absent where there are none. */
+  /** The passwords of `database.users`, by user name. Undefined if there are no users. */
   userPasswords?: Record<string, string>;
 }

@@ -3,7 +3,7 @@ import { join } from "node:path";
 import { type Read, readStackFile } from "./readStackFile";
 import type { Problem } from "./problems";
 
-/** A stack file by its name without the folder. */
+/** A parsed stack file, with its base name and its stack name. */
 export interface NamedFile extends Read {
   file: string;
   stack: string;
@@ -19,7 +19,10 @@ export function stackOf(file: string): string | undefined {
   return hasYamlExtension(file) ? /^Pulumi\.(.+)\.\w+$/.exec(file)?.[1] : undefined;
 }
 
-/** The files that other stacks than this one have in a project's folder, by name; another folder's are examples, or drafts. */
+/**
+ * Reads the files of all other stacks in a project folder, sorted by name. Returns none for a folder without
+ * Pulumi.yaml, whose files are only examples or drafts.
+ */
 export function otherStackFiles(folder: string, stack: string): NamedFile[] {
   if (!existsSync(join(folder, "Pulumi.yaml"))) return [];
   // Pulumi only uses the stack files that have the extension of the project file.
@@ -33,10 +36,11 @@ export function otherStackFiles(folder: string, stack: string): NamedFile[] {
 }
 
 /**
- * What the stack's own file has in a form that the engine read otherwise than other programs do. By now only its reading is left.
- * A file that exceeds a limit cannot be checked, and is reported as a problem.
+ * Reports values that Pulumi parsed differently from other YAML parsers. It rereads the stack file, because the program
+ * only receives Pulumi's result. A file that exceeds a limit cannot be checked, and is reported as a problem.
  *
- * @param config what the engine has read, maybe from another file (`--config-file`), of which nothing is known here
+ * @param config the configuration from Pulumi. It may come from another file (`--config-file`), so a value is reported
+ * only if it matches.
  */
 export function checkAmbiguousValues(folder: string, stack: string, config: Record<string, unknown>): Problem[] {
   const file = join(folder, `Pulumi.${stack}.yaml`);
@@ -45,7 +49,7 @@ export function checkAmbiguousValues(folder: string, stack: string, config: Reco
   if (exceedsLimit) return problems;
   return readings.flatMap(({ path, engine, problem }) => {
     const found = path.reduce<unknown>(
-      (at, part) => (at as Record<string | number, unknown> | undefined)?.[part],
+      (parent, part) => (parent as Record<string | number, unknown> | undefined)?.[part],
       config,
     );
     return found === engine || String(engine) === found ? [problem] : [];

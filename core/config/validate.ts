@@ -25,26 +25,26 @@ export type Validated =
   { spec: Spec; secrets: Secrets; problems: [] } | { spec?: undefined; secrets?: undefined; problems: Problem[] };
 
 /**
- * Turns a stack's raw configuration, keyed without the namespace, into the spec, or says everything that is wrong with it
- * at once. Pure: neither the clock, nor the disk, nor Pulumi.
+ * Validates a stack's raw configuration (keys without the namespace), and returns either the spec or all problems. It
+ * does not use the clock, the disk or Pulumi.
  *
- * @param stack the stack's name, which stands in for the customer's unless `customer` is set
- * @param standing what was built already, and keeps its name and places unless the file says otherwise
+ * @param stack the stack name, which is the default for `customer`
+ * @param deployed the names and slots of the deployed cluster, which are kept unless the stack file overrides them
  */
-export function validate(raw: Record<string, unknown>, stack: string, standing: Standing = NOTHING_STANDS): Validated {
-  const { draft, stackFile, problems: ofShape } = readShape(raw);
+export function validate(raw: Record<string, unknown>, stack: string, deployed: Standing = NOTHING_STANDS): Validated {
+  const { draft, stackFile, problems: schemaProblems } = readShape(raw);
   const excess = checkServiceLimits(draft);
   if (excess) return { problems: [excess] };
-  const slots = stackFile && placesOf(stackFile, standing).datacenters;
-  const places =
+  const slots = stackFile && placesOf(stackFile, deployed).datacenters;
+  const slotProblems =
     slots &&
     checkOwnPlaces(
       stackFile.external,
       Object.fromEntries(servingOf(draft.datacenters).map((name) => [name, slots[name]!])),
     );
-  const problems = inOrder([...ofShape, ...checkAll(draft, raw, standing, stack), ...(places ?? [])]);
+  const problems = inOrder([...schemaProblems, ...checkAll(draft, raw, deployed, stack), ...(slotProblems ?? [])]);
   if (!stackFile || problems.length > 0) return { problems };
-  return { spec: buildSpec(stackFile, stack, standing), secrets: buildSecrets(stackFile), problems: [] };
+  return { spec: buildSpec(stackFile, stack, deployed), secrets: buildSecrets(stackFile), problems: [] };
 }
 
 function* checkAll(
@@ -75,7 +75,7 @@ function* checkAll(
   yield* checkIntent(draft, stack);
 }
 
-/** By path, each once; not by locale, which differs from machine to machine. */
+/** Removes duplicates and sorts by path. The order does not depend on the machine's locale. */
 function inOrder(problems: Problem[]): Problem[] {
   const byKey = new Map(problems.map((problem) => [`${problem.path}\0${problem.cause}`, problem]));
   return [...byKey].sort(([a], [b]) => (a < b ? -1 : 1)).map(([, problem]) => problem);

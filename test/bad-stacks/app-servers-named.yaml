@@ -1,5 +1,5 @@
-# expect: appServers.api.serversNamed | "Api" can't be a name here
-# expect: appServers.batch.serversNamed | `db` is reserved: servers called db-… are the cluster's own
-# expect: appServers.web | would have a server app-dc1-1, a name that appServers.app uses too
+# expect: appServers.api.serversNamed | "Api" is not a valid name
+# expect: appServers.batch.serversNamed | `db` is reserved: ha-cluster names its own servers db-…
+# expect: appServers.web | would create server app-dc1-1, but appServers.app already uses that name
 config:
   ha-cluster:appServers: { app: {}, web: { serversNamed: app }, batch: { serversNamed: db }, api: { serversNamed: Api } }

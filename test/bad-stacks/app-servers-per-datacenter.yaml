@@ -1,5 +1,5 @@
-# expect: appServers.app.perDatacenter | says nothing for `dc3`
-# expect: appServers.app.perDatacenter.dc4 | "dc4" is no datacenter of this stack
+# expect: appServers.app.perDatacenter | has no entry for `dc3`
+# expect: appServers.app.perDatacenter.dc4 | "dc4" is not listed in `datacenters`
 # expect: appServers.app.flavor.dc0 | did you mean `dc1`?
 # expect: appServers.batch.perDatacenter | 21 is not a number of servers (a whole number from 1 to 20)
 config:

@@ -1,10 +1,10 @@
 # A private key, one that is cut, options, two lines, one key twice, a name that would be another line.
-# expect: ssh.authorizedKeys.ann | make a new pair
-# expect: ssh.authorizedKeys.bob | not a whole one
-# expect: ssh.authorizedKeys.carl | remove it: begin with ssh-ed25519
+# expect: ssh.authorizedKeys.ann | use the line from `~/.ssh/id_ed25519.pub`, or one line of the output of `ssh-add -L`. Generate a new key pair first, because anyone who has read this file has the private key
+# expect: ssh.authorizedKeys.bob | is not a complete public SSH key
+# expect: ssh.authorizedKeys.carl | remove that text, so that the value starts with ssh-ed25519
 # expect: ssh.authorizedKeys.dora | has more than one line
-# expect: ssh.authorizedKeys.fred | is the key of `erin` as well
-# expect: ssh.authorizedKeys["gus\nroot"] | can't be the name of a key
+# expect: ssh.authorizedKeys.fred | is the same key as `erin`
+# expect: ssh.authorizedKeys["gus\nroot"] | "gus\nroot" is not a valid key name
 config:
   ha-cluster:ssh:
     authorizedKeys:

@@ -1,11 +1,11 @@
-# expect: backup.host | has a colon, but databases speak IPv4 alone
-# expect: backup.user | can't be the name of a user
-# expect: backup.hostKey | is no public host key
-# expect: backup.path | has something else than letters
-# expect: backup.password | is not one line of 20 characters or more
-# expect: backup.privateKey | can't be read as a private key
-# expect: backup.everyHours | 5 does not divide a day
-# expect: backup.keepDays | means nothing with `appendOnly`
+# expect: backup.host | "2001:db8::9" contains a colon, but the database servers only have IPv4
+# expect: backup.user | "Acme BV" is not a valid user name
+# expect: backup.hostKey | "SHA256:abc" is not a public SSH host key
+# expect: backup.path | "/srv/a;b" may contain only letters, digits and `_ . / -`, and must not start with a dot or a hyphen
+# expect: backup.password | must be a single line of at least 20 characters, because anyone with a copy of the backups can guess passwords offline
+# expect: backup.privateKey | is not a private key in OpenSSH or PEM format
+# expect: backup.everyHours | 5 is not a divisor of 24 hours
+# expect: backup.keepDays | has no effect with `appendOnly`, because the servers cannot delete backups
 # expect: backup.logDays | -1 is not
 config:
   ha-cluster:backup:

@@ -1,5 +1,5 @@
 # The key was made for this file, belongs to nothing, and protects nothing.
-# expect: certificates.www.privateKey | does not belong to the first certificate
+# expect: certificates.www.privateKey | does not match the first certificate in `certificate`
 config:
   ha-cluster:certificates:
     www:

@@ -1,4 +1,4 @@
-# expect: certificates.www.certificate | block 1 can't be read as a certificate
+# expect: certificates.www.certificate | block 1 is not a valid certificate
 # expect: certificates.old.certificate | does not begin with -----BEGIN CERTIFICATE-----
 config:
   ha-cluster:certificates:

@@ -1,4 +1,4 @@
-# expect: certificates.www.privateKey | is missing; the certificate's private key, as a secret, belongs here
+# expect: certificates.www.privateKey | is missing; expected the certificate's private key (a secret)
 # expect: certificates.www.privateKey | pulumi config set --secret --path ha-cluster:certificates.www.privateKey
 config:
   ha-cluster:certificates:

@@ -1,3 +1,3 @@
-# expect: customer | "Acme B.V." can't be a customer's name
+# expect: customer | "Acme B.V." is not a valid customer name
 config:
   ha-cluster:customer: Acme B.V.

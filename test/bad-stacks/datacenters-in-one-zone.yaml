@@ -1,4 +1,4 @@
-# expect: datacenters.dc3.availabilityZone | "ams-2" is the zone of `dc2` too
+# expect: datacenters.dc3.availabilityZone | "ams-2" is already the zone of `dc2`, so both datacenters would fail together
 config:
   ha-cluster:datacenters:
     dc1: { availabilityZone: ams-1 }

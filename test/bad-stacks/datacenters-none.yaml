@@ -1,3 +1,3 @@
-# expect: datacenters | are none
+# expect: datacenters | is empty
 config:
   ha-cluster:datacenters: {}

@@ -1,4 +1,4 @@
-# expect: datacenters | is one only, so its loss would be the loss of everything
+# expect: datacenters | has only one entry, so the cluster would not survive a datacenter failure
 config:
   ha-cluster:datacenters:
     dc1: { availabilityZone: ams-1 }

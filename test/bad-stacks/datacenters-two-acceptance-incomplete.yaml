@@ -1,5 +1,5 @@
-# expect: quorumRisk.acceptedBy | is missing; the person who accepted the risk
-# expect: quorumRisk.on | "22-11-2026" is no date
+# expect: quorumRisk.acceptedBy | is missing; expected the person who accepted the risk for the customer
+# expect: quorumRisk.on | "22-11-2026" is not a valid date
 config:
   ha-cluster:datacenters:
     dc1: { availabilityZone: ams-1 }

@@ -1,3 +1,3 @@
-# expect: database.strict | is a key of `postgresql`, and the engine is galera
+# expect: database.strict | applies only to `postgresql`, but the engine is galera
 config:
   ha-cluster:database: { strict: false }

@@ -2,7 +2,7 @@
 # expect: machines.loadBalancers.dc1.external.ipv4 | 192.0.2.11 is outside its network 203.0.113.0/24
 # expect: machines.loadBalancers.dc1.external.ipv6 | 2001:db8:99::1 is outside its network 2001:db8:45::/48
 # expect: machines.loadBalancers.dc2.internal | 198.51.101.12 is outside its network 198.51.100.0/24
-# expect: machines.loadBalancers.dc3.external.ipv4 | 203.0.113.12 is the address of `machines.loadBalancers.dc2.external.ipv4` too
+# expect: machines.loadBalancers.dc3.external.ipv4 | 203.0.113.12 is already the address of `machines.loadBalancers.dc2.external.ipv4`
 # expect: machines.loadBalancers.dc3.address | has brackets or a port
 config:
   ha-cluster:machines:

@@ -1,10 +1,10 @@
 # An application on servers that somebody else runs, machines to be made among hosts, and two groups whose hosts would be one in the state.
-# expect: appServers.app.addresses | leave one of the two; for both make two groups
-# expect: appServers.app.perDatacenter | this program makes none
-# expect: appServers.app.environment.LISTEN_PORT | is what this program itself tells the application
-# expect: appServers.app-web | would have a server app-web-1, a name that appServers.app uses too
-# expect: appServers.batch.runtime | describe the servers under `hosts` instead of `addresses`
-# expect: appServers.batch.release | `addresses` names servers that somebody else runs
+# expect: appServers.app.addresses | remove one of the two keys, or split the servers into two groups
+# expect: appServers.app.perDatacenter | applies only to servers that ha-cluster creates, but `machines.source` is `existing`
+# expect: appServers.app.environment.LISTEN_PORT | is reserved: ha-cluster sets this variable for the application
+# expect: appServers.app-web | would create server app-web-1, but appServers.app already uses that name
+# expect: appServers.batch.runtime | remove it, or list the servers under `hosts` instead of `addresses`
+# expect: appServers.batch.release | applies only when ha-cluster deploys the application, but `addresses` lists unmanaged servers
 config:
   ha-cluster:services:
     web: { http: 80, servers: app }

@@ -1,5 +1,5 @@
 # A datacenter without a host, and a host in a datacenter that there isn't.
-# expect: machines.loadBalancers | says nothing for `dc3`
+# expect: machines.loadBalancers | has no entry for `dc3`
 # expect: machines.loadBalancers.dc33 | did you mean `dc3`?
 config:
   ha-cluster:machines:

@@ -1,7 +1,7 @@
 # A line of known_hosts, a private key, and a key that is cut.
-# expect: machines.loadBalancers.dc1.hostKey | remove it: begin with ssh-ed25519
+# expect: machines.loadBalancers.dc1.hostKey | remove that text, so that the value starts with ssh-ed25519
 # expect: machines.loadBalancers.dc2.hostKey | is a private key
-# expect: machines.loadBalancers.dc3.hostKey | is no public host key
+# expect: machines.loadBalancers.dc3.hostKey | "ssh-ed25519 AAAAC3NzaC1lZDI1NTE5" is not a public SSH host key
 config:
   ha-cluster:machines:
     source: existing

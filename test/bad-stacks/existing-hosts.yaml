@@ -1,13 +1,13 @@
 # Hosts that can't be reached, or that two have.
 # expect: appServers.app.hosts.web1.datacenter | did you mean `dc1`?
-# expect: appServers.app.hosts.web1.release | no release that this program knows there; `debian-12` and `debian-13` are
-# expect: appServers.app.hosts.web2.internal | 198.51.100.11 is the address of `machines.loadBalancers.dc1.internal` too
+# expect: appServers.app.hosts.web1.release | "ubuntu-24.04" is not a supported OS release for this host; supported: `debian-12` and `debian-13`
+# expect: appServers.app.hosts.web2.internal | 198.51.100.11 is already the address of `machines.loadBalancers.dc1.internal`
 # expect: appServers.app.hosts.web3.internal | is the load balancers' internal VIP
-# expect: appServers.app.hosts.web3.user | can't be the name of a user
-# expect: appServers.app.hosts["web 4"] | can't be a host's name
+# expect: appServers.app.hosts.web3.user | "Ops" is not a valid user name
+# expect: appServers.app.hosts["web 4"] | "web 4" is not a valid host name
 # expect: appServers.app.hosts["web 4"].hostKey | is missing
-# expect: appServers.batch.hosts | is empty, so nobody would answer
-# expect: appServers.shop.hosts.lb1 | "lb1" is the name of `machines.loadBalancers.dc1` too
+# expect: appServers.batch.hosts | is empty, so the group has no servers
+# expect: appServers.shop.hosts.lb1 | "lb1" is already the name of `machines.loadBalancers.dc1`
 # expect: appServers.shop.hosts.lb1.jump.user | is missing
 config:
   ha-cluster:services:

@@ -1,5 +1,5 @@
 # The network has IPv6, but a host has no address of its own in it.
-# expect: machines.loadBalancers.dc2.external.ipv6 | is missing, and the external network has IPv6
+# expect: machines.loadBalancers.dc2.external.ipv6 | is missing; it is required because the external network has IPv6
 config:
   ha-cluster:machines:
     source: existing

@@ -1,10 +1,10 @@
 # Names that can't be any, and a release that is not known.
-# expect: machines.loadBalancers.dc1.hostname | can't be a host's name
+# expect: machines.loadBalancers.dc1.hostname | "lb 1" is not a valid host name
 # expect: machines.loadBalancers.dc1.release | did you mean `ubuntu-16.04`?
-# expect: machines.loadBalancers.dc2.user | can't be the name of a user
-# expect: machines.loadBalancers.dc3.hostname | is the name of `machines.loadBalancers.dc2` too
-# expect: machines.loadBalancers.dc3.release | write ID and VERSION_ID of the host's /etc/os-release
-# expect: machines.loadBalancers.dc3.jump.host | is neither an address nor a host's name
+# expect: machines.loadBalancers.dc2.user | "Root" is not a valid user name
+# expect: machines.loadBalancers.dc3.hostname | "lb2" is already the name of `machines.loadBalancers.dc2`
+# expect: machines.loadBalancers.dc3.release | use ID-VERSION_ID from the host's /etc/os-release, for example ubuntu-16.04
+# expect: machines.loadBalancers.dc3.jump.host | "ops@bastion" is not a valid IP address or host name
 config:
   ha-cluster:machines:
     source: existing

@@ -1,16 +1,16 @@
 # Keys that describe machines to be made, on machines that exist.
-# expect: image | this program makes none
-# expect: database | this program makes none
-# expect: ssh | this program makes none
-# expect: interfaces.server | this program makes none
-# expect: external.network | this program makes none
-# expect: external.reserveVips | this program makes none
-# expect: external.ipv4.loadBalancers | this program makes none
-# expect: external.ipv6.firstSubnet | this program makes none
-# expect: secretVersions.databasePassword | this program makes none
-# expect: secretVersions.sshKey | this program makes none
-# expect: secretVersions.hostKeys | this program makes none
-# expect: appServers.app.perDatacenter | this program makes none
+# expect: image | applies only to servers that ha-cluster creates, but `machines.source` is `existing`
+# expect: database | applies only to servers that ha-cluster creates, but `machines.source` is `existing`
+# expect: ssh | applies only to servers that ha-cluster creates, but `machines.source` is `existing`
+# expect: interfaces.server | applies only to servers that ha-cluster creates, but `machines.source` is `existing`
+# expect: external.network | applies only to servers that ha-cluster creates, but `machines.source` is `existing`
+# expect: external.reserveVips | applies only to servers that ha-cluster creates, but `machines.source` is `existing`
+# expect: external.ipv4.loadBalancers | applies only to servers that ha-cluster creates, but `machines.source` is `existing`
+# expect: external.ipv6.firstSubnet | applies only to servers that ha-cluster creates, but `machines.source` is `existing`
+# expect: secretVersions.databasePassword | applies only to servers that ha-cluster creates, but `machines.source` is `existing`
+# expect: secretVersions.sshKey | applies only to servers that ha-cluster creates, but `machines.source` is `existing`
+# expect: secretVersions.hostKeys | applies only to servers that ha-cluster creates, but `machines.source` is `existing`
+# expect: appServers.app.perDatacenter | applies only to servers that ha-cluster creates, but `machines.source` is `existing`
 # expect: appServers.app.flavor | remove it
 config:
   ha-cluster:image: debian-12

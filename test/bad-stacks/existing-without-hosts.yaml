@@ -1,7 +1,7 @@
 # Machines that exist, and nothing said of them.
-# expect: machines.loadBalancers | is missing; the hosts belong here, one per datacenter
-# expect: machines.privateKey | is missing; the private key that logs in to the hosts belongs here
-# expect: appServers.app.addresses | is missing; with machines that exist, the servers' addresses belong here
+# expect: machines.loadBalancers | is missing; expected one existing load balancer per datacenter
+# expect: machines.privateKey | is missing; expected the private SSH key for logging in to the hosts
+# expect: appServers.app.addresses | is missing; with `machines.source: existing`, each group needs `addresses` or `hosts`
 config:
   ha-cluster:machines: { source: existing }
   ha-cluster:appServers: { app: { port: 8080 } }

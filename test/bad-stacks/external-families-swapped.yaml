@@ -1,5 +1,5 @@
-# expect: external.ipv4.cidr | "2001:db8:45::/48" is IPv6, but an IPv4 network belongs here
-# expect: external.ipv6.prefix | "203.0.113.0/24" is IPv4, but an IPv6 network belongs here
+# expect: external.ipv4.cidr | "2001:db8:45::/48" is IPv6; expected an IPv4 network
+# expect: external.ipv6.prefix | "203.0.113.0/24" is IPv4; expected an IPv6 network
 config:
   ha-cluster:external:
     ipv4: { cidr: "2001:db8:45::/48", gateway: 203.0.113.1 }

@@ -1,5 +1,5 @@
-# expect: external.ipv4.former | 203.0.113.0/25 overlaps 203.0.113.0/24, which the load balancers have now
-# expect: external.ipv6.former | /64 is outside /16 to /56
+# expect: external.ipv4.former | 203.0.113.0/25 overlaps the current external network 203.0.113.0/24
+# expect: external.ipv6.former | the prefix length must be /16 to /56, not /64: each server needs its own /64 from this prefix
 # expect: external.vipRanges[1] | 192.0.2.96/28 is outside the external network 203.0.113.0/24
 config:
   ha-cluster:external:

@@ -1,5 +1,5 @@
 # expect: external.ipv4.gateway | 203.0.113.255 is the broadcast address of 203.0.113.0/24
-# expect: external.ipv6.gateway | 2001:db8:45:: is the routers' anycast address of 2001:db8:45::/48
+# expect: external.ipv6.gateway | 2001:db8:45:: is the subnet-router anycast address of 2001:db8:45::/48
 config:
   ha-cluster:external:
     ipv4: { cidr: 203.0.113.0/24, gateway: 203.0.113.255 }

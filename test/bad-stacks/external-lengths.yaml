@@ -1,5 +1,5 @@
-# expect: external.ipv4.cidr | /27 is outside /16 to /26
-# expect: external.ipv6.prefix | /64 is outside /16 to /56: every server gets a /64 of its own out of it
+# expect: external.ipv4.cidr | the prefix length must be /16 to /26, not /27: a smaller network has too few addresses for the servers and VIPs, and a larger one is probably a typo
+# expect: external.ipv6.prefix | the prefix length must be /16 to /56, not /64: each server needs its own /64 from this prefix
 config:
   ha-cluster:external:
     ipv4: { cidr: 203.0.113.96/27, gateway: 203.0.113.97 }

@@ -1,5 +1,5 @@
-# expect: external.ipv4.loadBalancers | has 2 addresses, and so none for `dc3`, in slot 3
-# expect: external.ipv6.firstSubnet | 2001:db8:45:a::/63 is no /64
+# expect: external.ipv4.loadBalancers | has only 2 addresses, which leaves none for `dc3` (slot 3)
+# expect: external.ipv6.firstSubnet | 2001:db8:45:a::/63 is not a /64
 config:
   ha-cluster:external:
     ipv4: { cidr: 203.0.113.0/24, gateway: 203.0.113.1, loadBalancers: [203.0.113.18-203.0.113.19] }

@@ -2,7 +2,7 @@
 # expect: external.ipv4.loadBalancers[1] | "203.0.113.20-203.0.113.18" ends before it begins
 # expect: external.ipv4.loadBalancers[2] | 192.0.2.0/30 is outside the external network 203.0.113.0/24
 # expect: external.ipv4.loadBalancers[3] | overlaps 203.0.113.1-203.0.113.2
-# expect: external.ipv4.loadBalancers[4] | "2001:db8:45::b" is IPv6, but an IPv4 network belongs here
+# expect: external.ipv4.loadBalancers[4] | "2001:db8:45::b" is IPv6; expected an IPv4 network
 # expect: external.ipv4.loadBalancers[5] | is the broadcast address
 # expect: external.ipv6.firstSubnet | 2001:db8:46:b::/64 is outside the external prefix 2001:db8:45::/48
 config:

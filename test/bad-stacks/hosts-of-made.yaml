@@ -1,5 +1,5 @@
 # A host that exists among machines that are made.
-# expect: appServers.app.hosts | are made
+# expect: appServers.app.hosts | applies only to existing hosts, but `machines.source` is `openstack`
 config:
   ha-cluster:appServers:
     app:

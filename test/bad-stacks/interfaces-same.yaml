@@ -1,3 +1,3 @@
-# expect: interfaces.internal | "eth0" is the external interface too
+# expect: interfaces.internal | "eth0" is already the external interface
 config:
   ha-cluster:interfaces: { external: eth0, internal: eth0 }

@@ -1,7 +1,7 @@
 # Hosts and addresses that exist, but machines are to be made.
-# expect: machines.loadBalancers | `machines.source` is `openstack`: they are made
-# expect: machines.privateKey | remove it, or write `source: existing`
-# expect: appServers.app.addresses | remove it, or write `source: existing`
+# expect: machines.loadBalancers | applies only to existing hosts, but `machines.source` is `openstack`
+# expect: machines.privateKey | remove it, or set `source: existing`
+# expect: appServers.app.addresses | remove it, or set `source: existing`
 config:
   ha-cluster:machines:
     privateKey: { secure: "v1:AAAAAAAAAAAAAAAA:AAAA" }

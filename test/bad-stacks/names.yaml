@@ -1,6 +1,6 @@
-# expect: datacenters.DC1 | "DC1" can't be a name here
-# expect: vips.w_w_w | "w_w_w" can't be a name here
-# expect: services["web.shop"] | "web.shop" can't be a name here
+# expect: datacenters.DC1 | "DC1" is not a valid name
+# expect: vips.w_w_w | "w_w_w" is not a valid name
+# expect: services["web.shop"] | "web.shop" is not a valid name
 config:
   ha-cluster:datacenters: { DC1: {}, dc2: {}, dc3: {} }
   ha-cluster:vips:

@@ -1,3 +1,3 @@
-# expect: loadBalancers.packages.haproxy | "latest" can't be the version of a Debian package
+# expect: loadBalancers.packages.haproxy | "latest" is not a valid Debian package version
 config:
   ha-cluster:loadBalancers: { packages: { haproxy: latest } }

@@ -1,10 +1,10 @@
-# expect: services.git.tcp | 22 is taken on every load balancer, by SSH
-# expect: services.web.http | 8404 is taken on every load balancer, by haproxy's metrics
-# expect: services.web2.https | 443 is the service's port for HTTP too
-# expect: database.port | 22 is taken on every load balancer, by SSH
-# expect: database.readPort | 8404 is taken on every load balancer, by haproxy's metrics
-# expect: appServers.app.port | 22 is the SSH server's port on every machine
-# expect: appServers.api.port | 9201 is the port on which application servers give each other their release
+# expect: services.git.tcp | 22 is already used by SSH on every load balancer
+# expect: services.web.http | 8404 is already used by HAProxy's metrics endpoint on every load balancer
+# expect: services.web2.https | 443 is already the service's HTTP port
+# expect: database.port | 22 is already used by SSH on every load balancer
+# expect: database.readPort | 8404 is already used by HAProxy's metrics endpoint on every load balancer
+# expect: appServers.app.port | 22 is already used by SSH on every server
+# expect: appServers.api.port | 9201 is already used to copy releases between application servers
 config:
   ha-cluster:services:
     git: { vips: [www], tcp: 22, servers: app }

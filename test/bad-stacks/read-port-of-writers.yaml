@@ -1,3 +1,3 @@
-# expect: database.readPort | 3306 is the port of those who write
+# expect: database.readPort | 3306 is already the read-write port (`database.port`)
 config:
   ha-cluster:database: { readPort: 3306 }

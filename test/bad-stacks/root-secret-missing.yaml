@@ -1,4 +1,4 @@
-# expect: rootSecret | is missing; the stack's root secret belongs here
+# expect: rootSecret | is missing; expected the stack's root secret
 # expect: rootSecret | pulumi config set --secret ha-cluster:rootSecret
 config:
   ha-cluster:rootSecret:

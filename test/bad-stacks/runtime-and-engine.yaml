@@ -1,5 +1,5 @@
-# expect: appServers.app.runtime | "perl" is not supported by this release; `java`, `php`, `python` and `rails` are
-# expect: database.engine | "oracle" is not supported by this release; `galera` and `postgresql` are
+# expect: appServers.app.runtime | "perl" is not supported by this version of ha-cluster; supported: `java`, `php`, `python` and `rails`
+# expect: database.engine | "oracle" is not supported by this version of ha-cluster; supported: `galera` and `postgresql`
 config:
   ha-cluster:appServers: { app: { runtime: perl } }
   ha-cluster:database: { engine: oracle }

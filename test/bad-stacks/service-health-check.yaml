@@ -1,8 +1,8 @@
 # expect: services.api.healthCheck.hots | did you mean `host`?
-# expect: services.api.healthCheck.status | 42 is not the status of an answer
-# expect: services.mail.healthCheck.host | "http://www" can't be the host of a URL
-# expect: services.mail.healthCheck.path | "healthz" can't be the path of a URL
-# expect: services.web.healthCheck | "healthz" can't be the path of a URL
+# expect: services.api.healthCheck.status | 42 is not an HTTP status code (a whole number from 200 to 599)
+# expect: services.mail.healthCheck.host | "http://www" is not a valid Host header
+# expect: services.mail.healthCheck.path | "healthz" is not a valid URL path
+# expect: services.web.healthCheck | "healthz" is not a valid URL path
 config:
   ha-cluster:services:
     api: { vips: [www], http: 82, servers: app, healthCheck: { hots: www.example.com, status: 42 } }

@@ -1,4 +1,4 @@
-# expect: services.web.http | belongs to HTTP, but this service is plain TCP
+# expect: services.web.http | applies only to HTTP, but this is a TCP service (`tcp`)
 config:
   ha-cluster:services:
     web: { vips: [www], http: 80, tcp: 5672, servers: app }

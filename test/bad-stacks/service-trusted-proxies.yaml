@@ -1,4 +1,4 @@
-# expect: services.web.trustedProxies[0] | is everybody, so any client could say that it is another one
+# expect: services.web.trustedProxies[0] | trusts every address, so any client could spoof its IP address
 # expect: services.web.trustedProxies[1] | "203.0.113.9/24" is not a network
 config:
   ha-cluster:services:

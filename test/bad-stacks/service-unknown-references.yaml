@@ -1,5 +1,5 @@
 # expect: services.web.vips[0] | did you mean `www`?
-# expect: services.web.certificate | "ww" is not under `certificates`
+# expect: services.web.certificate | "ww" is not defined in `certificates`
 # expect: services.web.servers | did you mean `app`?
 config:
   ha-cluster:services:

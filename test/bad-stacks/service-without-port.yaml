@@ -1,4 +1,4 @@
-# expect: services.web | listens on no port
+# expect: services.web | has no port to listen on
 config:
   ha-cluster:services:
     web: { servers: app }

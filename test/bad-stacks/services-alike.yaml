@@ -1,7 +1,7 @@
-# expect: services.shop.hosts[0] | "shop" can't be the name of a host
-# expect: services.shop.hosts[1] | "https://shop.example.com" can't be the name of a host
-# expect: services.shop.paths[0] | "api" can't be the beginning of a URL's path
-# expect: services.web.http | 80 is the port of `services.blog.http` already, on VIP `mail`, `www`
+# expect: services.shop.hosts[0] | "shop" is not a valid host name
+# expect: services.shop.hosts[1] | "https://shop.example.com" is not a valid host name
+# expect: services.shop.paths[0] | "api" is not a valid URL path prefix
+# expect: services.web.http | port 80 is already used by `services.blog.http` on VIP `mail`, `www`
 config:
   ha-cluster:services:
     blog: { http: 80, servers: app, hosts: [a.example.com, b.example.com], paths: [/x, /y/] }

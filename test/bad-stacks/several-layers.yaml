@@ -1,9 +1,9 @@
 # A problem of shape in one key does not hide what is wrong with the others.
-# expect: datacenters | no majority is left
+# expect: datacenters | has only two entries. If one datacenter or the link between them fails, the database loses quorum and rejects writes until an operator decides which side continues
 # expect: vips.www.ipv4 | is outside every range
-# expect: services.web.http | is the text "80"
+# expect: services.web.http | is the string "80"; expected a port (a whole number from 1 to 65535)
 # expect: rootSecret | has 6 characters
-# expect: vrrp.routerIds.internal | 51 is the router id of `ipv4` too
+# expect: vrrp.routerIds.internal | 51 is already the router ID of `ipv4`
 config:
   ha-cluster:datacenters: { dc1: {}, dc2: {} }
   ha-cluster:vips:

@@ -1,11 +1,11 @@
 # expect: stores.reddis | did you mean `redis`
 # expect: stores.redis.downAfter | 1 is not a number of milliseconds
-# expect: stores.redis.cache | a yes/no value belongs here
-# expect: stores.redis.backup | a yes/no value belongs here
-# expect: database.port | 6379 is the port of Redis on the internal VIP
-# expect: appServers.app.uses[1] | "valkey" is not among `stores`
-# expect: appServers.app.environment.REDIS_HOST | is what this program itself tells an application that uses `redis`
-# expect: mayDelete[0] | `stores` still has it
+# expect: stores.redis.cache | is the string "lru"; expected a yes/no value
+# expect: stores.redis.backup | is the string "daily"; expected a yes/no value
+# expect: database.port | 6379 is already used by Redis on the internal VIP
+# expect: appServers.app.uses[1] | "valkey" is not defined in `stores`
+# expect: appServers.app.environment.REDIS_HOST | is reserved: ha-cluster sets this variable for applications that use `redis`
+# expect: mayDelete[0] | allows deleting redis, but it is still listed in `stores`
 config:
   ha-cluster:stores: { redis: { downAfter: 1, cache: lru, backup: daily }, reddis: {} }
   ha-cluster:database: { port: 6379 }

@@ -1,6 +1,6 @@
 # expect: vip | did you mean `vips`?
 # expect: external.ipv4.gatway | did you mean `gateway`?
-# expect: external.ipv4.mtu | remove it; known here: `cidr`, `former`, `gateway` and `loadBalancers`
+# expect: external.ipv4.mtu | remove it, or use one of the valid keys: `cidr`, `former`, `gateway` and `loadBalancers`
 # expect: vips.www.ip6 | did you mean `ipv6`?
 # expect: services.web.vip | did you mean `vips`?
 # expect: datacenters.dc1.zone | did you mean `availabilityZone`?

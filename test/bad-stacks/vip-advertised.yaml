@@ -1,6 +1,6 @@
 # The primary VIP is always in the adverts, and one without IPv4 never.
-# expect: vips.www.advertised | the primary VIP is always in the adverts
-# expect: vips.mail.advertised | the VIP has none
+# expect: vips.www.advertised | is false, but the primary VIP is always included in VRRP advertisements
+# expect: vips.mail.advertised | applies only to an IPv4 address, but this VIP has none
 config:
   ha-cluster:vips:
     www: { ipv4: 203.0.113.100, primary: true, advertised: false }

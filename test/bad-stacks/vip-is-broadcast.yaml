@@ -1,5 +1,5 @@
 # expect: vips.www.ipv4 | 203.0.113.255 is the broadcast address of 203.0.113.0/24
-# expect: vips.www.ipv6 | 2001:db8:45:67bb:: is the routers' anycast address of 2001:db8:45:67bb::/64
+# expect: vips.www.ipv6 | 2001:db8:45:67bb:: is the subnet-router anycast address of 2001:db8:45:67bb::/64
 config:
   ha-cluster:vips:
     www: { ipv4: 203.0.113.255, ipv6: "2001:db8:45:67bb::" }

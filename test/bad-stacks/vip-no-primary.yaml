@@ -1,4 +1,4 @@
-# expect: vips | none of `mail` and `www` is the primary one
+# expect: vips | none of `mail` and `www` is marked as primary
 config:
   ha-cluster:vips:
     www: { ipv4: 203.0.113.100 }

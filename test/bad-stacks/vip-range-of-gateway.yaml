@@ -1,4 +1,4 @@
-# expect: external.vipRanges[2] | 2001:db8:45::/64 holds the provider's gateway 2001:db8:45::1
+# expect: external.vipRanges[2] | 2001:db8:45::/64 contains the provider's gateway 2001:db8:45::1
 config:
   ha-cluster:external:
     ipv4: { cidr: 203.0.113.0/24, gateway: 203.0.113.1 }

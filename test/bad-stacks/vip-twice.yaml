@@ -1,5 +1,5 @@
 # The same address, written in two ways.
-# expect: vips.www.ipv6 | 2001:db8:45:67bb::1 is the address of `vips.mail.ipv6` already
+# expect: vips.www.ipv6 | 2001:db8:45:67bb::1 is already the address of `vips.mail.ipv6`
 config:
   ha-cluster:vips:
     mail: { ipv4: 203.0.113.101, ipv6: "2001:DB8:45:67BB:0:0:0:0001" }

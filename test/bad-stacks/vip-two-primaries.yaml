@@ -1,4 +1,4 @@
-# expect: vips.www.primary | `mail` is the primary VIP already
+# expect: vips.www.primary | `mail` is already the primary VIP
 config:
   ha-cluster:vips:
     www: { ipv4: 203.0.113.100, primary: true }

@@ -4,7 +4,7 @@
 # expect: vips.c.ipv4 | "169.254.1.1" is a link-local address
 # expect: vips.c.ipv6 | "fe80::1" is a link-local address
 # expect: vips.d.ipv6 | "ff02::12" is a multicast address
-# expect: vips.e.ipv4 | "0.0.0.0" means “this network”
+# expect: vips.e.ipv4 | "0.0.0.0" is in the reserved range 0.0.0.0/8
 # expect: vips.e.ipv6 | "::" is the unspecified address
 config:
   ha-cluster:vips:

@@ -1,3 +1,3 @@
-# expect: vrrp.routerIds.internal | 62 is the router id of `ipv6` too
+# expect: vrrp.routerIds.internal | 62 is already the router ID of `ipv6`
 config:
   ha-cluster:vrrp: { firstRouterId: 61, routerIds: { internal: 62 } }

@@ -1,6 +1,6 @@
 # Settings of hand-made files that don't go together.
-# expect: vrrp.version | VRRP version 2 counts in whole seconds
-# expect: vrrp.password | adverts carry none
+# expect: vrrp.version | VRRP version 2 supports only whole seconds, but `advertInterval` is 0.5 s
+# expect: vrrp.password | is set, but VRRP authentication is off: it requires version 2, a whole-second `advertInterval` and `authentication: true`
 # expect: vrrp.transport | did you mean `multicast`?
 config:
   ha-cluster:vrrp:

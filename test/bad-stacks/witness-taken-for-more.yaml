@@ -1,6 +1,6 @@
-# expect: appServers.app.perDatacenter.dc3 | is a witness, and has no such servers
+# expect: appServers.app.perDatacenter.dc3 | "dc3" is a witness datacenter, which has no servers of this kind
 # expect: database.strict | with two datacenters every write would wait
-# expect: quorumRisk | also where one is a witness
+# expect: quorumRisk | is not needed: three datacenters keep quorum when one fails, even if one of them is a witness
 config:
   ha-cluster:datacenters: { dc1: {}, dc2: {}, dc3: { witness: true } }
   ha-cluster:quorumRisk: { acceptedBy: "J. Doe, Acme BV", on: 2026-11-22 }

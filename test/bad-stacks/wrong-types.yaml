@@ -1,11 +1,11 @@
-# expect: services.web.http | is the text "80"; a port
-# expect: services.web.http | write it without quotes: `http: 80`
-# expect: services.web.redirect | is the text "yes"; a yes/no value belongs here
+# expect: services.web.http | is the string "80"; expected a port (a whole number from 1 to 65535)
+# expect: services.web.http | remove the quotes: `http: 80`
+# expect: services.web.redirect | is the string "yes"; expected a yes/no value
 # expect: external.vipRanges | make it a list
-# expect: datacenters.dc1.availabilityZone | write it in quotes if you mean it: `availabilityZone: "1"`
+# expect: datacenters.dc1.availabilityZone | put it in quotes to make it a string: `availabilityZone: "1"`
 # expect: datacenters.dc2 | has no value
-# expect: vips.www | is the text "203.0.113.100"; a map with the VIP's addresses belongs here
-# expect: nameservers | is a map; a list of IPv4 addresses belongs here
+# expect: vips.www | is the string "203.0.113.100"; expected a map with the VIP's addresses
+# expect: nameservers | is a map; expected a list of IPv4 addresses
 config:
   ha-cluster:services:
     web: { vips: [www], http: "80", servers: app, redirect: "yes" }

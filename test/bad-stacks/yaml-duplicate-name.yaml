@@ -1,4 +1,4 @@
-# expect: (line 6) | has a key that its map has already
+# expect: (line 6) | has a duplicate key (DUPLICATE_KEY)
 config:
   ha-cluster:vips:
     www: { ipv4: 203.0.113.100 }

@@ -7,13 +7,16 @@ import { checkFree, checkHostname, checkReach, type Taken } from "./host";
 
 type DraftGroup = NonNullable<NonNullable<Draft["appServers"]>[string]>;
 
-/** What applications run on: the packages of core/tiers/app are those of Debian 12 and 13. */
+/** OS releases supported on application hosts. The runtimes use the packages of Debian 12 and 13. */
 const RELEASES = ["debian-12", "debian-13"];
 
 const EXAMPLE =
-  'write for example `addresses: [198.51.100.31, 198.51.100.32]`; or, to have this program run the application on them, `hosts: { web1: { datacenter: dc1, internal: 198.51.100.31, user: ops, hostKey: "ssh-ed25519 AAAA…" } }`';
+  'list the servers, for example `addresses: [198.51.100.31, 198.51.100.32]`. To have ha-cluster deploy the application to them, use `hosts: { web1: { datacenter: dc1, internal: 198.51.100.31, user: ops, hostKey: "ssh-ed25519 AAAA…" } }` instead';
 
-/** Servers behind load balancers that exist: somebody else runs them, or this program runs the application on them. */
+/**
+ * Validates the application servers behind existing load balancers. A group lists either unmanaged servers
+ * (`addresses`) or hosts that ha-cluster deploys the application to (`hosts`).
+ */
 export function* checkBehind({ appServers, datacenters, internal }: Draft, taken: Taken): Generator<Problem> {
   for (const [name, group] of sortedEntries(appServers)) {
     if (!group) continue;
@@ -22,15 +25,16 @@ export function* checkBehind({ appServers, datacenters, internal }: Draft, taken
       if (isGiven(group, "addresses")) {
         yield {
           path,
-          cause: "names servers that somebody else runs, and `hosts` those that this program runs the application on",
-          mend: "leave one of the two; for both make two groups",
+          cause:
+            "cannot be combined with `hosts`: `addresses` lists unmanaged servers, and `hosts` lists servers that ha-cluster deploys to",
+          mend: "remove one of the two keys, or split the servers into two groups",
         };
       }
       yield* checkHosts(name, group, names(datacenters), internal?.vip, taken);
     } else if (!isGiven(group, "addresses")) {
       yield {
         path,
-        cause: "is missing; with machines that exist, the servers' addresses belong here",
+        cause: "is missing; with `machines.source: existing`, each group needs `addresses` or `hosts`",
         mend: EXAMPLE,
       };
     } else {
@@ -48,7 +52,11 @@ function* checkHosts(
 ): Generator<Problem> {
   if (hosts && names(hosts).length === 0) {
     const path = pathText(["appServers", group, "hosts"]);
-    yield { path, cause: "is empty, so nobody would answer", mend: "describe the hosts, by their names" };
+    yield {
+      path,
+      cause: "is empty, so the group has no servers",
+      mend: "add an entry for each host, keyed by its host name",
+    };
   }
   for (const [hostname, host] of sortedEntries(hosts)) {
     const path = pathText(["appServers", group, "hosts", hostname]);
@@ -61,23 +69,23 @@ function* checkHosts(
       yield {
         path: `${path}.internal`,
         cause: `${vip} is the load balancers' internal VIP`,
-        mend: "write the host's own address, as `ip address` on the host shows it",
+        mend: "use the host's own address, as shown by `ip address` on the host",
       };
     }
     const { datacenter } = host;
     if (datacenter === undefined || datacenters.length === 0 || datacenters.includes(datacenter)) continue;
-    const meant = nearest(datacenter, datacenters);
+    const suggestion = nearest(datacenter, datacenters);
     yield {
       path: `${path}.datacenter`,
-      cause: `${quote(datacenter)} is no datacenter of this stack`,
-      mend: meant === undefined ? `name one of ${listNames(datacenters)}` : `did you mean \`${meant}\`?`,
+      cause: `${quote(datacenter)} is not listed in \`datacenters\``,
+      mend: suggestion === undefined ? `use one of ${listNames(datacenters)}` : `did you mean \`${suggestion}\`?`,
     };
   }
 }
 
 function* checkAddresses(path: string, { addresses }: DraftGroup): Generator<Problem> {
   if (addresses?.length === 0) {
-    yield { path, cause: "is empty, so nobody would answer", mend: "list the IPv4 addresses of the servers" };
+    yield { path, cause: "is empty, so the group has no servers", mend: "list the IPv4 addresses of the servers" };
   }
   const seen = new Set<string>();
   for (const [index, text] of (addresses ?? []).entries()) {
@@ -85,7 +93,7 @@ function* checkAddresses(path: string, { addresses }: DraftGroup): Generator<Pro
     if (!ip) continue;
     const address = formatIp(ip);
     if (seen.has(address)) {
-      yield { path: `${path}[${index}]`, cause: `${address} comes twice`, mend: "remove one of them" };
+      yield { path: `${path}[${index}]`, cause: `${address} is listed twice`, mend: "remove the duplicate" };
     }
     seen.add(address);
   }

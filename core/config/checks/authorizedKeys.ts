@@ -3,7 +3,7 @@ import { type Draft, sortedEntries } from "../schema/draft";
 import { pathText, quote } from "../schema/messages";
 import { isKey } from "./login";
 
-/** That sshd takes of every release that we know, security keys (FIDO) among them; not DSA. */
+/** Key types that sshd accepts on every supported OS release, including FIDO security keys. DSA is not accepted. */
 const TYPES = [
   "ssh-ed25519",
   "sk-ssh-ed25519@openssh.com",
@@ -14,7 +14,7 @@ const TYPES = [
   "ssh-rsa",
 ];
 
-/** No message has the value: it may be a private key. */
+/** Validates `ssh.authorizedKeys`. Messages never include the value, because it could be a private key. */
 export function* checkAuthorizedKeys({ ssh }: Draft): Generator<Problem> {
   const owners = new Map<string, string>();
   for (const [name, line] of sortedEntries(ssh?.authorizedKeys)) {
@@ -22,8 +22,8 @@ export function* checkAuthorizedKeys({ ssh }: Draft): Generator<Problem> {
     if (!/^[A-Za-z0-9][A-Za-z0-9._-]{0,31}$/.test(name)) {
       yield {
         path,
-        cause: `${quote(name)} can't be the name of a key`,
-        mend: "use letters, digits, dots, hyphens and underscores, 32 characters at most, for example ann-laptop",
+        cause: `${quote(name)} is not a valid key name`,
+        mend: "use at most 32 letters, digits, dots, hyphens and underscores, for example ann-laptop",
       };
     }
     if (line === undefined) continue;
@@ -36,33 +36,36 @@ export function* checkAuthorizedKeys({ ssh }: Draft): Generator<Problem> {
     if (owner !== undefined) {
       yield {
         path,
-        cause: `is the key of \`${owner}\` as well`,
-        mend: "remove one of the two: taken away from one, it would still let in the other",
+        cause: `is the same key as \`${owner}\``,
+        mend: "remove one of the two entries; otherwise revoking one of them would not revoke access",
       };
     }
     owners.set(keyOf(line), name);
   }
 }
 
-/** Type and key of a sound line, without its comment. */
+/** Returns the key type and base64 data of a valid public key line, without its comment. */
 export function keyOf(line: string): string {
   return line.trim().split(/\s+/, 2).join(" ");
 }
 
 function faultOf(text: string): Omit<Problem, "path"> | undefined {
-  const mend = "write the one line of `~/.ssh/id_ed25519.pub`, or one that `ssh-add -L` prints";
+  const mend = "use the line from `~/.ssh/id_ed25519.pub`, or one line of the output of `ssh-add -L`";
   if (text.includes("PRIVATE KEY")) {
     return {
-      cause: "is a private key; the public one belongs here",
-      mend: `${mend}; and make a new pair, as whoever has read this file has the old one`,
+      cause: "is a private key; expected a public key",
+      mend: `${mend}. Generate a new key pair first, because anyone who has read this file has the private key`,
     };
   }
   if (text.trim().includes("\n"))
-    return { cause: "has more than one line", mend: "give every key a name and a line of its own" };
+    return { cause: "has more than one line", mend: "add each key as a separate entry with its own name" };
   const words = text.trim().split(/\s+/);
-  const at = words.findIndex((word, index) => TYPES.includes(word) && isKey(word, words[index + 1]));
-  if (at === 0) return undefined;
-  if (at > 0)
-    return { cause: "has something in front of the key, as options", mend: `remove it: begin with ${words[at]!}` };
-  return { cause: "is no public SSH key, or not a whole one", mend };
+  const typeIndex = words.findIndex((word, index) => TYPES.includes(word) && isKey(word, words[index + 1]));
+  if (typeIndex === 0) return undefined;
+  if (typeIndex > 0)
+    return {
+      cause: "has options or other text before the key type",
+      mend: `remove that text, so that the value starts with ${words[typeIndex]!}`,
+    };
+  return { cause: "is not a complete public SSH key", mend };
 }

@@ -7,10 +7,11 @@ const SHORTEST_PASSWORD = 20;
 const HOURS = [1, 2, 3, 4, 6, 8, 12, 24];
 
 const OF_HOST = {
-  host: "the name or IPv4 address of the host that keeps backups",
-  user: "the name of a user there",
-  hostKey: "that host's public key, `ssh-ed25519 AAAA…`",
-  privateKey: "the key that logs in there: `pulumi config set --secret --path ha-cluster:backup.privateKey <key`",
+  host: "the host name or IPv4 address of the backup host",
+  user: "the user name on the backup host",
+  hostKey: "the public SSH host key of the backup host, `ssh-ed25519 AAAA…`",
+  privateKey:
+    "the private SSH key for the backup host: `pulumi config set --secret --path ha-cluster:backup.privateKey <key`",
 };
 
 export function* checkBackup(draft: Draft): Generator<Problem> {
@@ -19,48 +20,52 @@ export function* checkBackup(draft: Draft): Generator<Problem> {
     if (keys && "backup" in keys && keys.backup === true)
       yield {
         path: `stores.${name}.backup`,
-        cause: "asks for backups, and the file does not say where they go",
-        mend: "write `ha-cluster:backup` as docs/backups.md has it, or remove this",
+        cause: "enables backups, but no backup destination is configured",
+        mend: "add `ha-cluster:backup` (see docs/backups.md), or remove this key",
       };
   if (!backup) return;
   const { host, path, password, everyHours } = backup;
   yield* checkWay(backup);
-  yield* checkLogin("backup", backup, "write the user as whom databases log in there; it needs no sudo");
+  yield* checkLogin(
+    "backup",
+    backup,
+    "use the account that the database servers log in to on the backup host; it does not need sudo",
+  );
   yield* checkKey(["backup", "privateKey"], backup.privateKey);
   if (host?.includes(":"))
     yield {
       path: "backup.host",
-      cause: `${quote(host)} has a colon, but databases speak IPv4 alone`,
-      mend: "write its IPv4 address or its name, and a port as `backup.port`",
+      cause: `${quote(host)} contains a colon, but the database servers only have IPv4`,
+      mend: "use an IPv4 address or a host name, and set the port in `backup.port`",
     };
-  // It goes through the shell of that host.
+  // The path is interpreted by the shell on the backup host.
   if (path !== undefined && !/^[\w/][\w./-]*$/.test(path))
     yield {
       path: "backup.path",
-      cause: `${quote(path)} has something else than letters, digits, and \`_ . / -\`, or begins with a dot or a hyphen`,
-      mend: "write for example /srv/backups/acme, or backups/acme for a folder in the home of `backup.user`",
+      cause: `${quote(path)} may contain only letters, digits and \`_ . / -\`, and must not start with a dot or a hyphen`,
+      mend: "use a path such as /srv/backups/acme, or backups/acme for a folder in the home directory of `backup.user`",
     };
   if (typeof password === "string" && (password.trim().length < SHORTEST_PASSWORD || password.trim().includes("\n")))
     yield {
       path: "backup.password",
-      cause: `is not one line of ${SHORTEST_PASSWORD} characters or more; whoever gets the backups can try passwords for ever`,
-      mend: "`openssl rand -base64 24 | tee PASSWORD | pulumi config set --secret --path ha-cluster:backup.password`, and keep PASSWORD elsewhere too",
+      cause: `must be a single line of at least ${SHORTEST_PASSWORD} characters, because anyone with a copy of the backups can guess passwords offline`,
+      mend: "run `openssl rand -base64 24 | tee PASSWORD | pulumi config set --secret --path ha-cluster:backup.password`, and store the file PASSWORD in a safe place",
     };
   if (everyHours !== undefined && !HOURS.includes(everyHours))
     yield {
       path: "backup.everyHours",
-      cause: `${everyHours} does not divide a day`,
-      mend: `write one of ${HOURS.join(", ")}`,
+      cause: `${everyHours} is not a divisor of 24 hours`,
+      mend: `use one of ${HOURS.join(", ")}`,
     };
   if (backup.appendOnly === true && backup.keepDays !== undefined)
     yield {
       path: "backup.keepDays",
-      cause: "means nothing with `appendOnly`: servers can't remove a backup then",
-      mend: 'remove it, and have that host do so: docs/backups.md, "Backups that an intruder cannot delete"',
+      cause: "has no effect with `appendOnly`, because the servers cannot delete backups",
+      mend: "remove it, and prune old backups on the backup host (see docs/backups.md)",
     };
 }
 
-/** By SSH, with all that this takes; or to a mounted folder, with none of it. */
+/** Checks the destination: either SSH with all four SSH settings, or a mounted folder with none of them. */
 function* checkWay(backup: Draft["backup"] & {}): Generator<Problem> {
   const keys = Object.keys(OF_HOST) as (keyof typeof OF_HOST)[];
   const missing = keys.filter((key) => !isGiven(backup, key));
@@ -68,28 +73,32 @@ function* checkWay(backup: Draft["backup"] & {}): Generator<Problem> {
     for (const key of missing)
       yield {
         path: `backup.${key}`,
-        cause: "is missing, and other keys say that backups go by SSH",
-        mend: `write ${OF_HOST[key]}`,
+        cause: "is missing; it is required for backups over SSH, which other `backup` keys select",
+        mend: `set it to ${OF_HOST[key]}`,
       };
     return;
   }
-  const instead = "or write `host`, `user`, `hostKey` and `privateKey` (docs/backups.md)";
+  const sshHint = "or set `host`, `user`, `hostKey` and `privateKey` to back up over SSH (see docs/backups.md)";
   if (backup.path?.startsWith("/") === false)
     yield {
       path: "backup.path",
-      cause: `${quote(backup.path)} does not begin with /, and without \`host\` it is a folder that the servers have mounted`,
-      mend: `write for example /mnt/backups/acme, ${instead}`,
+      cause: `${quote(backup.path)} must be an absolute path: without \`host\`, it names a folder that is mounted on the servers`,
+      mend: `use a path such as /mnt/backups/acme, ${sshHint}`,
     };
   if (/^\/+(usr|etc|boot|dev|tmp|var\/tmp)(\/|$)/.test(backup.path ?? ""))
     yield {
       path: "backup.path",
-      cause: `${quote(backup.path!)} is where the service that takes backups may not write`,
-      mend: "mount it below /mnt or /srv",
+      cause: `${quote(backup.path!)} is in a directory that the backup service is not allowed to write to`,
+      mend: "mount the backup folder under /mnt or /srv",
     };
-  for (const [key, usual] of [
+  for (const [key, defaultValue] of [
     ["port", 22],
     ["appendOnly", false],
   ] as const)
-    if ((backup[key] ?? usual) !== usual)
-      yield { path: `backup.${key}`, cause: "means nothing for a mounted folder", mend: `remove it, ${instead}` };
+    if ((backup[key] ?? defaultValue) !== defaultValue)
+      yield {
+        path: `backup.${key}`,
+        cause: "has no effect when backups go to a mounted folder",
+        mend: `remove it, ${sshHint}`,
+      };
 }

@@ -4,31 +4,36 @@ import type { Problem } from "../problems";
 import { names, type Draft } from "../schema/draft";
 import { pathText } from "../schema/messages";
 
-/** Processes and threads of a group, as far as somebody wrote them: what has run for long by default goes on. */
+/**
+ * Validates `processes` and `threads` of an application group. Groups that set neither are not checked, so that
+ * existing clusters with the defaults stay valid.
+ */
 export function* checkCapacity(name: string, { appServers, services }: Draft): Generator<Problem> {
   const group = appServers?.[name];
   const runtime = RUNTIMES[group?.runtime ?? ""];
-  const written = (["processes", "threads"] as const).filter((key) => group?.[key] !== undefined);
-  if (!group || !runtime || written.length === 0) return;
+  const explicitKeys = (["processes", "threads"] as const).filter((key) => group?.[key] !== undefined);
+  if (!group || !runtime || explicitKeys.length === 0) return;
   const { capacity, fixed } = runtime;
-  if (fixed && written.includes(fixed)) {
+  if (fixed && explicitKeys.includes(fixed)) {
     const other = fixed === "threads" ? "processes" : "threads";
     yield {
       path: pathText(["appServers", name, fixed]),
-      cause: `means nothing to ${group.runtime!}, which answers each request in ${other === "threads" ? "a thread of one process" : "a process of its own"}`,
-      mend: `remove it, and write \`${other}\`: how many requests a server answers at a time`,
+      cause: `has no effect with runtime ${group.runtime!}, which handles each request in ${other === "threads" ? "a thread of a single process" : "a separate process"}`,
+      mend: `remove it, and set \`${other}\` to the number of concurrent requests per server`,
     };
     return;
   }
   const { processes = capacity.processes, threads = capacity.threads } = group;
   const requests = requestsOf({ processes, threads });
-  const only = names(appServers).length === 1;
-  const leading = Object.values(services ?? {}).filter((each) => (each?.servers ?? (only && name)) === name);
-  const least = leastFor(Math.max(1, leading.length));
-  if (requests >= least) return;
+  const isOnlyGroup = names(appServers).length === 1;
+  const groupServices = Object.values(services ?? {}).filter(
+    (each) => (each?.servers ?? (isOnlyGroup && name)) === name,
+  );
+  const minimum = leastFor(Math.max(1, groupServices.length));
+  if (requests >= minimum) return;
   yield {
-    path: pathText(["appServers", name, written[0]!]),
-    cause: `is too few: a server would answer ${requests} at a time (${processes} × ${threads}), and health checks of load balancers would wait behind requests`,
-    mend: `write processes and threads that multiplied are ${least} at least: two for health checks, and two for each service that leads there`,
+    path: pathText(["appServers", name, explicitKeys[0]!]),
+    cause: `is too low: each server would handle only ${requests} concurrent requests (${processes} × ${threads}), so health checks would queue behind client requests`,
+    mend: `raise processes × threads to at least ${minimum}: two for health checks, plus two for each service that uses this group`,
   };
 }

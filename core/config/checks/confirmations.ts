@@ -5,7 +5,7 @@ import { appServerIds, otherServerIds } from "./names";
 import { STORES } from "../../tiers/store/stores";
 import { servingOf } from "./quorum";
 
-/** Lines that allow what can't be undone: each names what it is about. */
+/** Validates `mayDelete`, `mayReplace` and `mayDestroy`, which confirm irreversible changes by naming their target. */
 export function* checkIntent(draft: Draft, stack: string): Generator<Problem> {
   yield* checkDeletions(draft);
   yield* checkReplacements(draft);
@@ -14,13 +14,13 @@ export function* checkIntent(draft: Draft, stack: string): Generator<Problem> {
   if (mayDestroy !== undefined && mayDestroy !== cluster) {
     yield {
       path: "mayDestroy",
-      cause: `names ${quote(mayDestroy)}, but this cluster is ${quote(cluster)}`,
-      mend: `write \`${cluster}\` if this cluster shall be destroyed, or remove the line`,
+      cause: `is ${quote(mayDestroy)}, but the name of this cluster is ${quote(cluster)}`,
+      mend: `set it to \`${cluster}\` to allow destroying this cluster, or remove it`,
     };
   }
 }
 
-/** Databases and stores, and none that the file keeps. */
+/** `mayDelete` may list only database servers and stores that have been removed from the stack file. */
 function* checkDeletions({ mayDelete, datacenters, stores }: Draft): Generator<Problem> {
   for (const [index, id] of (mayDelete ?? []).entries()) {
     const name = /^db-(.+)$/.exec(id ?? "")?.[1];
@@ -30,40 +30,40 @@ function* checkDeletions({ mayDelete, datacenters, stores }: Draft): Generator<P
       if (names(stores).includes(id))
         yield {
           path,
-          cause: `allows the deletion of ${id}, but \`stores\` still has it`,
-          mend: `remove the line; it is for the run in which \`${id}\` leaves`,
+          cause: `allows deleting ${id}, but it is still listed in \`stores\``,
+          mend: `remove this entry; it is only needed for the update that removes \`${id}\``,
         };
     } else if (name === undefined) {
       yield {
         path,
-        cause: `${quote(id)} is no database server, and no store; other servers go when the file no longer has them`,
-        mend: "name a database server by its id, for example db-dc3, or remove the line",
+        cause: `${quote(id)} is not a database server or a store; other servers are deleted without confirmation when you remove them from the stack file`,
+        mend: "use the ID of a database server, for example db-dc3, or remove this entry",
       };
     } else if (servingOf(datacenters).includes(name)) {
       yield {
         path,
-        cause: `allows the deletion of ${id}, but \`datacenters\` still has ${quote(name)}`,
-        mend: `remove the line; it is for the run in which \`${name}\` leaves`,
+        cause: `allows deleting ${id}, but ${quote(name)} is still listed in \`datacenters\``,
+        mend: `remove this entry; it is only needed for the update that removes \`${name}\``,
       };
     }
   }
 }
 
-/** Servers that the file has. */
+/** `mayReplace` may list only servers that the stack file defines. */
 function* checkReplacements({ mayReplace, datacenters, appServers, stores }: Draft): Generator<Problem> {
   if (!datacenters) return;
-  const edge = [...otherServerIds({ datacenters, stores }).keys()];
-  const apps = sortedEntries(appServers).flatMap(([group, servers]) =>
+  const nonAppIds = [...otherServerIds({ datacenters, stores }).keys()];
+  const appIds = sortedEntries(appServers).flatMap(([group, servers]) =>
     appServerIds(group, servers, servingOf(datacenters)),
   );
-  const ids = [...edge, ...apps];
+  const ids = [...nonAppIds, ...appIds];
   for (const [index, id] of (mayReplace ?? []).entries()) {
     if (id === undefined || ids.includes(id)) continue;
-    const meant = nearest(id, ids);
+    const suggestion = nearest(id, ids);
     yield {
       path: `mayReplace[${index}]`,
-      cause: `${quote(id)} is no server of this file`,
-      mend: meant === undefined ? "name a server by its id, for example lb-dc1" : `did you mean \`${meant}\`?`,
+      cause: `${quote(id)} is not a server of this stack`,
+      mend: suggestion === undefined ? "use a server ID, for example lb-dc1" : `did you mean \`${suggestion}\`?`,
     };
   }
 }

@@ -6,7 +6,7 @@ import { listNames, pathText } from "../schema/messages";
 import { checkDatabaseUsers } from "./databaseUsers";
 import { servingOf } from "./quorum";
 
-/** What other keys ask of the database's engine. */
+/** Validates the settings that depend on the database engine. */
 export function* checkDatabase({ database, appServers, datacenters }: Draft): Generator<Problem> {
   yield* checkDatabaseUsers({ database });
   const [name, engine] = Object.entries(ENGINES).find(([each]) => each === database?.engine) ?? [];
@@ -15,32 +15,32 @@ export function* checkDatabase({ database, appServers, datacenters }: Draft): Ge
   if (database.readPort === port)
     yield {
       path: "database.readPort",
-      cause: `${port} is the port of those who write (\`database.port\`)`,
-      mend: `choose another one, for example ${port === 65535 ? port - 1 : port + 1}`,
+      cause: `${port} is already the read-write port (\`database.port\`)`,
+      mend: `choose a different port, for example ${port === 65535 ? port - 1 : port + 1}`,
     };
   for (const key of Object.keys(settingsIn(database)).filter((each) => !(each in engine.keys))) {
-    const whose = Object.keys(ENGINES).filter((each) => key in ENGINES[each]!.keys);
+    const supportingEngines = Object.keys(ENGINES).filter((each) => key in ENGINES[each]!.keys);
     yield {
       path: `database.${key}`,
-      cause: `is a key of ${listNames(whose)}, and the engine is ${name!}`,
-      mend: `remove it; or, for a cluster that is yet to be built, write \`engine: ${whose[0]!}\``,
+      cause: `applies only to ${listNames(supportingEngines)}, but the engine is ${name!}`,
+      mend: `remove it, or set \`engine: ${supportingEngines[0]!}\` if the cluster has not been deployed yet`,
     };
   }
   for (const [key, value] of Object.entries(settingsIn(database))) {
-    const why = engine.keys[key]?.needsThree;
-    if (why !== undefined && value === true && servingOf(datacenters).length === 2)
+    const reason = engine.keys[key]?.needsThree;
+    if (reason !== undefined && value === true && servingOf(datacenters).length === 2)
       yield {
         path: `database.${key}`,
-        cause: `with two datacenters ${why}`,
-        mend: "remove it, or have three with a database each",
+        cause: `with two datacenters ${reason}`,
+        mend: "remove it, or use three datacenters that each have a database server",
       };
   }
-  for (const [group, keys] of sortedEntries(appServers)) {
-    if (keys?.readsPasswordFile !== true || !engine.loginOf) continue;
+  for (const [group, groupSettings] of sortedEntries(appServers)) {
+    if (groupSettings?.readsPasswordFile !== true || !engine.loginOf) continue;
     yield {
       path: pathText(["appServers", group, "readsPasswordFile"]),
-      cause: `${engine.title} has another user for each password, which an application that reads the password alone would miss`,
-      mend: "remove it: the application restarts for another password, one server after the other",
+      cause: `${engine.title} gets a new user name with each password rotation, so rereading only the password is not enough`,
+      mend: "remove it; a password rotation then restarts the application, one server at a time",
     };
   }
 }

@@ -4,11 +4,13 @@ import type { Problem } from "../problems";
 import { type Draft, sortedEntries } from "../schema/draft";
 import { listNames, pathText, quote } from "../schema/messages";
 
-/** Names and passwords go into shell and SQL as they are. */
+/**
+ * Names and passwords are inserted into shell commands and SQL without escaping, so their characters are restricted.
+ */
 const NAME = /^[a-z][a-z0-9_]{0,31}$/;
 const PASSWORD = /^[\w+/=.,:@%^*~!?#-]{16,128}$/;
 
-/** Roles that stand for rights; logins of the application, and what was restored beside. */
+/** Names that ha-cluster generates: privilege roles, the application's logins, and databases restored as a copy. */
 const OURS = /^ha_cluster|_(owner|reader|[0-9a-f]{8})$/;
 
 export function* checkDatabaseUsers({ database }: Draft): Generator<Problem> {
@@ -23,27 +25,36 @@ export function* checkDatabaseUsers({ database }: Draft): Generator<Problem> {
     if (typeof user.password === "string" && !PASSWORD.test(user.password.trim()))
       yield {
         path: `${path}.password`,
-        cause: "is not 16 to 128 letters, digits and `_ + / = . , : @ % ^ * ~ ! ? # -`",
-        mend: `\`openssl rand -hex 16 | pulumi config set --secret --path ha-cluster:${path}.password\``,
+        cause: "must be 16 to 128 characters from letters, digits and `_ + / = . , : @ % ^ * ~ ! ? # -`",
+        mend: `run \`openssl rand -hex 16 | pulumi config set --secret --path ha-cluster:${path}.password\``,
       };
     if (user.reads?.length === 0 && user.writes?.length === 0)
-      yield { path, cause: "may use no database", mend: `write for example \`reads: [${OWN}]\`, or remove the user` };
+      yield {
+        path,
+        cause: "has no access to any database",
+        mend: `grant access, for example \`reads: [${OWN}]\`, or remove the user`,
+      };
     for (const key of ["reads", "writes"] as const)
       for (const [index, each] of (user[key] ?? []).entries())
         if (listed && each !== undefined && !known.includes(each))
           yield {
             path: `${path}.${key}[${index}]`,
-            cause: `there is no database ${quote(each)}, only ${listNames(known)}`,
-            mend: "name one of them, or add it to `database.databases`",
+            cause: `database ${quote(each)} is not defined; the stack has ${listNames(known)}`,
+            mend: "use a defined database, or add this one to `database.databases`",
           };
   }
 }
 
 function* checkName(path: string, name: string, example: string): Generator<Problem> {
-  const mend = `choose another name, for example ${example}`;
-  if (name === OWN) yield { path, cause: `${OWN} is the application's, and always there`, mend: "remove it" };
+  const mend = `choose a different name, for example ${example}`;
+  if (name === OWN)
+    yield { path, cause: `${OWN} is reserved for the application and is always created`, mend: "remove it" };
   else if (!NAME.test(name))
-    yield { path, cause: `${quote(name)} is not a small letter and at most 31 more, digits or underscores`, mend };
+    yield {
+      path,
+      cause: `${quote(name)} must start with a lowercase letter and have at most 32 lowercase letters, digits and underscores`,
+      mend,
+    };
   else if ([OURS, ...Object.values(ENGINES).map(({ reserved }) => reserved)].some((each) => each.test(name)))
-    yield { path, cause: `${quote(name)} is a name that a database server or ha-cluster needs for itself`, mend };
+    yield { path, cause: `${quote(name)} is reserved by the database server or by ha-cluster`, mend };
 }

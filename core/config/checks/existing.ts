@@ -11,7 +11,7 @@ import { RELEASES } from "../hosts";
 
 type DraftHost = NonNullable<NonNullable<NonNullable<Draft["machines"]>["loadBalancers"]>[string]>;
 
-/** Hosts that somebody else built: load balancers, and the servers behind them. */
+/** Validates the load balancers and application servers of a stack with `machines.source: existing`. */
 export function* checkExisting(
   draft: Draft,
   external: ExternalNetworks,
@@ -23,8 +23,8 @@ export function* checkExisting(
   if (!isGiven(machines, "loadBalancers")) {
     yield {
       path: "machines.loadBalancers",
-      cause: "is missing; the hosts belong here, one per datacenter",
-      mend: 'write for example `dc1: { hostname: lb1, external: { ipv4: 203.0.113.11 }, internal: 198.51.100.11, user: ubuntu, hostKey: "ssh-ed25519 AAAA…" }`',
+      cause: "is missing; expected one existing load balancer per datacenter",
+      mend: 'add the hosts, for example `dc1: { hostname: lb1, external: { ipv4: 203.0.113.11 }, internal: 198.51.100.11, user: ubuntu, hostKey: "ssh-ed25519 AAAA…" }`',
     };
   }
   yield* checkDatacenters(draft);
@@ -39,24 +39,24 @@ export function* checkExisting(
   yield* checkBehind(draft, taken);
 }
 
-/** Each datacenter has one host, and no host is anywhere else. */
+/** Checks that every datacenter has a load balancer, and that every load balancer is in a listed datacenter. */
 function* checkDatacenters({ machines, datacenters }: Draft): Generator<Problem> {
   if (!datacenters || !machines?.loadBalancers) return;
   const known = names(datacenters);
   for (const name of names(machines.loadBalancers).filter((each) => !known.includes(each))) {
-    const meant = nearest(name, known);
+    const suggestion = nearest(name, known);
     yield {
       path: pathText(["machines", "loadBalancers", name]),
-      cause: `${quote(name)} is no datacenter of this stack`,
-      mend: meant === undefined ? `name one of ${listNames(known)}` : `did you mean \`${meant}\`?`,
+      cause: `${quote(name)} is not listed in \`datacenters\``,
+      mend: suggestion === undefined ? `use one of ${listNames(known)}` : `did you mean \`${suggestion}\`?`,
     };
   }
   const missing = known.filter((name) => !Object.hasOwn(machines.loadBalancers!, name));
   if (missing.length > 0) {
     yield {
       path: "machines.loadBalancers",
-      cause: `says nothing for ${listNames(missing)}`,
-      mend: "describe the load balancer of every datacenter",
+      cause: `has no entry for ${listNames(missing)}`,
+      mend: "add a load balancer for every datacenter",
     };
   }
 }
@@ -78,18 +78,18 @@ function* checkAddresses(
     );
   }
   yield* checkOwnAddress(`${path}.internal`, host.internal, "ipv4", internal, taken);
-  const given = isGiven(host.external, "ipv6");
-  if (given && !external.hasIpv6) {
+  const hasIpv6Address = isGiven(host.external, "ipv6");
+  if (hasIpv6Address && !external.hasIpv6) {
     yield {
       path: `${path}.external.ipv6`,
       cause: "is an IPv6 address, but the external network has no IPv6",
-      mend: "add `external.ipv6` with `prefix` and `gateway`, or remove this address until the IPv6 rollout",
+      mend: "add `external.ipv6` with `prefix` and `gateway`, or remove this address until you enable IPv6",
     };
-  } else if (!given && host.external && external.networks.ipv6) {
+  } else if (!hasIpv6Address && host.external && external.networks.ipv6) {
     yield {
       path: `${path}.external.ipv6`,
-      cause: "is missing, and the external network has IPv6",
-      mend: `write the host's own IPv6 address, the first of a /64 of ${formatNetwork(external.networks.ipv6)} that is its alone`,
+      cause: "is missing; it is required because the external network has IPv6",
+      mend: `set it to the host's IPv6 address: the first address of a /64 in ${formatNetwork(external.networks.ipv6)} that no other host uses`,
     };
   }
 }
@@ -116,6 +116,6 @@ function* checkInside(path: string, ip: Ip, network: Network | undefined): Gener
   yield {
     path,
     cause: `${formatIp(ip)} is outside its network ${formatNetwork(network)}`,
-    mend: `write the host's own address inside ${formatNetwork(network)}, as \`ip address\` on the host shows it`,
+    mend: `use the host's own address in ${formatNetwork(network)}, as shown by \`ip address\` on the host`,
   };
 }

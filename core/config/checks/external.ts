@@ -16,16 +16,19 @@ import type { Problem } from "../problems";
 import { isGiven, type Draft } from "../schema/draft";
 import { listNames } from "../schema/messages";
 
-/** What could be read of `external`, for the checks that build on it. */
+/** The parts of `external` that parsed successfully, for the checks that depend on them. */
 export interface ExternalNetworks {
   networks: Partial<Record<Family, Network>>;
-  /** Where VIPs may be as well; false if it could not be read, so that nobody can say that an address is outside. */
+  /**
+   * The previous networks, which may still contain VIPs. `false` if the value is invalid; containment checks are then
+   * skipped.
+   */
   former: Partial<Record<Family, Network | false>>;
   gateways: Partial<Record<Family, Ip>>;
   ranges: Network[];
-  /** False if a range could not be read, so that nobody can say that an address is outside all of them. */
+  /** False if `vipRanges` is missing, empty or has an invalid entry. VIPs are then not checked against the ranges. */
   rangesComplete: boolean;
-  /** Whether there is an `external.ipv6` at all, readable or not. */
+  /** Whether `external.ipv6` is set, even to an invalid value. */
   hasIpv6: boolean;
 }
 
@@ -45,7 +48,7 @@ export function* checkExternal(draft: Draft): Generator<Problem, ExternalNetwork
   yield* checkOwn(external?.ipv4?.loadBalancers, ipv4, gateways.ipv4);
   yield* checkFirstSubnet(external?.ipv6?.firstSubnet, ipv6);
   const hasIpv6 = external === undefined || isGiven(external, "ipv6");
-  const found: ExternalNetworks = {
+  const parsed: ExternalNetworks = {
     networks,
     former,
     gateways,
@@ -56,72 +59,75 @@ export function* checkExternal(draft: Draft): Generator<Problem, ExternalNetwork
   if (external?.vipRanges?.length === 0) {
     yield {
       path: "external.vipRanges",
-      cause: "is empty, so no VIP could be used",
-      mend: "list the ranges that the hypervisor's ACL lets VIPs use, for example [203.0.113.96/28]",
+      cause: "is empty, so there is no address range for VIPs",
+      mend: "list the ranges that the hypervisor's ACL allows for VIPs, for example [203.0.113.96/28]",
     };
-    found.rangesComplete = false;
+    parsed.rangesComplete = false;
   }
   for (const [index, text] of (external?.vipRanges ?? []).entries()) {
     const path = `external.vipRanges[${index}]`;
     const range = yield* readRange(path, text);
     if (!range) {
-      found.rangesComplete = false;
+      parsed.rangesComplete = false;
       continue;
     }
-    found.ranges.push(range);
-    yield* checkRange(path, range, found);
+    parsed.ranges.push(range);
+    yield* checkRange(path, range, parsed);
   }
-  return found;
+  return parsed;
 }
 
-/** Shortest and longest. */
+/** The minimum and maximum prefix length of an external network. */
 const LENGTHS: Record<Family, readonly [number, number]> = { ipv4: [16, 26], ipv6: [16, 56] };
 
 const WHY_LENGTH: Record<Family, string> = {
-  ipv4: "the cluster's servers and VIPs need room, and a larger network is a slip of the pen",
-  ipv6: "every server gets a /64 of its own out of it",
+  ipv4: "a smaller network has too few addresses for the servers and VIPs, and a larger one is probably a typo",
+  ipv6: "each server needs its own /64 from this prefix",
 };
 
 function* checkNetwork(
   path: string,
   text: string | undefined,
   family: Family,
-  [shortest, longest]: readonly [number, number],
+  [minLength, maxLength]: readonly [number, number],
 ): Generator<Problem, Network | undefined> {
   const network = yield* readNetwork(path, text, family);
-  if (network && (network.prefixLength < shortest || network.prefixLength > longest)) {
+  if (network && (network.prefixLength < minLength || network.prefixLength > maxLength)) {
     yield {
       path,
-      cause: `/${network.prefixLength} is outside /${shortest} to /${longest}: ${WHY_LENGTH[family]}`,
-      mend: `give a network with a length from ${shortest} to ${longest}`,
+      cause: `the prefix length must be /${minLength} to /${maxLength}, not /${network.prefixLength}: ${WHY_LENGTH[family]}`,
+      mend: `use a network with a prefix length from ${minLength} to ${maxLength}`,
     };
-    // What lies in or outside a network that will be another one is no use to anybody.
+    // The user has to change this network, so skip the checks of addresses against it.
     return undefined;
   }
   return network;
 }
 
-/** What a provider takes back has its addresses for as long as somebody asks for them, beside the one that it gave. */
+/**
+ * Validates `former`, the previous network during a renumbering. Its VIPs stay in service together with those of the
+ * new network for as long as clients use them.
+ */
 function* checkFormer(
   path: string,
-  given: { former?: string | undefined } | undefined,
+  configured: { former?: string | undefined } | undefined,
   network: Network | undefined,
   family: Family,
   lengths: readonly [number, number],
 ): Generator<Problem, Network | false | undefined> {
-  if (given === undefined || !isGiven(given, "former")) return undefined;
-  const former = yield* checkNetwork(path, given.former, family, lengths);
+  if (configured === undefined || !isGiven(configured, "former")) return undefined;
+  const former = yield* checkNetwork(path, configured.former, family, lengths);
   if (former && network && overlaps(former, network)) {
     yield {
       path,
-      cause: `${formatNetwork(former)} overlaps ${formatNetwork(network)}, which the load balancers have now`,
-      mend: "write the network that they had before, or remove the line once no VIP is in it",
+      cause: `${formatNetwork(former)} overlaps the current external network ${formatNetwork(network)}`,
+      mend: "set it to the previous external network, or remove it when no VIP uses that network any more",
     };
   }
   return former ?? false;
 }
 
-/** Where routers have their own addresses, of which many providers give `fe80::1` as the gateway. */
+/** The IPv6 link-local subnet. Many providers use `fe80::1` as the gateway. */
 const LINK = parseNetwork("fe80::/64")!;
 
 function* checkGateway(
@@ -140,21 +146,21 @@ function* checkGateway(
     yield {
       path,
       cause: `${formatIp(gateway)} is outside the external network ${formatNetwork(network)}`,
-      mend: `write the provider's gateway inside ${formatNetwork(network)}`,
+      mend: `use the provider's gateway address in ${formatNetwork(network)}`,
     };
   }
   yield* reservedInNetwork(path, gateway, network);
   return gateway;
 }
 
-/** What the provider gave this customer, where others are in the same network. */
+/** Validates the load balancer addresses that the provider assigned in a network shared with other customers. */
 function* checkOwn(
-  given: readonly (string | undefined)[] | undefined,
+  configured: readonly (string | undefined)[] | undefined,
   network: Network | undefined,
   gateway: Ip | undefined,
 ): Generator<Problem> {
-  const before: (Span & { text: string })[] = [];
-  for (const [index, text] of (given ?? []).entries()) {
+  const earlierSpans: (Span & { text: string })[] = [];
+  for (const [index, text] of (configured ?? []).entries()) {
     const path = `external.ipv4.loadBalancers[${index}]`;
     const span = yield* readSpan(path, text);
     if (!span) continue;
@@ -163,21 +169,29 @@ function* checkOwn(
       yield {
         path,
         cause: `${text!} is outside the external network ${formatNetwork(network)}`,
-        mend: `write addresses inside ${formatNetwork(network)}`,
+        mend: `use addresses in ${formatNetwork(network)}`,
       };
       continue;
     }
     if (network) for (const ip of ends) yield* reservedInNetwork(path, ip, network);
     if (gateway && gateway.value >= span.first && gateway.value <= span.last) {
-      yield { path, cause: `${formatIp(gateway)} is the provider's gateway`, mend: "leave that address out" };
+      yield {
+        path,
+        cause: `${formatIp(gateway)} is the provider's gateway`,
+        mend: "remove the gateway address from the list",
+      };
     }
-    const twice = before.find(({ first, last }) => first <= span.last && span.first <= last);
-    if (twice) yield { path, cause: `${text!} overlaps ${twice.text}`, mend: "write every address once" };
-    before.push({ ...span, text: text! });
+    const overlapping = earlierSpans.find(({ first, last }) => first <= span.last && span.first <= last);
+    if (overlapping)
+      yield { path, cause: `${text!} overlaps ${overlapping.text}`, mend: "list each address only once" };
+    earlierSpans.push({ ...span, text: text! });
   }
 }
 
-/** Each datacenter's slot needs an address of its own; called when the whole file has its shape. */
+/**
+ * Checks that `external.ipv4.loadBalancers` has an address for each datacenter's slot. Runs only after the whole file
+ * has passed schema validation.
+ */
 export function* checkOwnPlaces(
   { ipv4 }: { ipv4: { loadBalancers?: string[] | undefined } },
   slots: Record<string, number>,
@@ -185,12 +199,12 @@ export function* checkOwnPlaces(
   const spans = ipv4.loadBalancers?.map((text) => parseSpan(text));
   if (!spans?.every((span) => span !== undefined)) return;
   const count = spans.reduce((sum, { first, last }) => sum + last - first + 1n, 0n);
-  const without = Object.entries(slots).filter(([, slot]) => BigInt(slot) > count);
-  if (without.length === 0) return;
+  const unassigned = Object.entries(slots).filter(([, slot]) => BigInt(slot) > count);
+  if (unassigned.length === 0) return;
   yield {
     path: "external.ipv4.loadBalancers",
-    cause: `has ${count} ${count === 1n ? "address" : "addresses"}, and so none for ${listNames(without.map(([name]) => name))}, in slot ${without.map(([, slot]) => slot).join(" and ")}`,
-    mend: `write ${Math.max(...Object.values(slots))} addresses, in the order of the datacenters' slots, as the provider gave them`,
+    cause: `has only ${count} ${count === 1n ? "address" : "addresses"}, which leaves none for ${listNames(unassigned.map(([name]) => name))} (slot ${unassigned.map(([, slot]) => slot).join(" and ")})`,
+    mend: `list ${Math.max(...Object.values(slots))} addresses assigned by the provider, in the order of the datacenters' slots`,
   };
 }
 
@@ -199,12 +213,16 @@ function* checkFirstSubnet(text: string | undefined, prefix: Network | undefined
   const subnet = yield* readNetwork(path, text, "ipv6");
   if (!subnet) return;
   if (subnet.prefixLength !== 64) {
-    yield { path, cause: `${formatNetwork(subnet)} is no /64`, mend: "give the first /64 that servers may have" };
+    yield {
+      path,
+      cause: `${formatNetwork(subnet)} is not a /64`,
+      mend: "use the first /64 that is available for servers",
+    };
   } else if (prefix && !containsNetwork(prefix, subnet)) {
     yield {
       path,
       cause: `${formatNetwork(subnet)} is outside the external prefix ${formatNetwork(prefix)}`,
-      mend: `give a /64 inside ${formatNetwork(prefix)}`,
+      mend: `use a /64 in ${formatNetwork(prefix)}`,
     };
   }
 }
@@ -214,12 +232,12 @@ function* checkRange(
   range: Network,
   { networks, former, gateways, hasIpv6 }: ExternalNetworks,
 ): Generator<Problem> {
-  const shown = formatNetwork(range);
+  const rangeText = formatNetwork(range);
   const network = networks[range.family];
   if (range.family === "ipv6" && !hasIpv6) {
     yield {
       path,
-      cause: `${shown} is outside the external network, which has no IPv6`,
+      cause: `${rangeText} is outside the external network, which has no IPv6`,
       mend: "add `external.ipv6`, or remove this range",
     };
     return;
@@ -227,17 +245,17 @@ function* checkRange(
   if (range.family === "ipv6" && range.prefixLength < 64) {
     yield {
       path,
-      cause: `${shown} is larger than a /64`,
-      mend: "give a /64 that belongs to the VIPs alone, or a part of one",
+      cause: `${rangeText} is larger than a /64`,
+      mend: "use a /64 that is reserved for VIPs, or a part of one",
     };
   }
-  const before = former[range.family];
-  if (!network || before === false || (before && containsNetwork(before, range))) return;
+  const formerNetwork = former[range.family];
+  if (!network || formerNetwork === false || (formerNetwork && containsNetwork(formerNetwork, range))) return;
   if (!containsNetwork(network, range)) {
     yield {
       path,
-      cause: `${shown} is outside the external network ${formatNetwork(network)}`,
-      mend: `give a range inside ${formatNetwork(network)}`,
+      cause: `${rangeText} is outside the external network ${formatNetwork(network)}`,
+      mend: `use a range in ${formatNetwork(network)}`,
     };
     return;
   }
@@ -245,8 +263,8 @@ function* checkRange(
   if (range.family === "ipv6" && gateway && contains(range, gateway)) {
     yield {
       path,
-      cause: `${shown} holds the provider's gateway ${formatIp(gateway)}`,
-      mend: "give VIPs a range of their own, in another /64 of the prefix",
+      cause: `${rangeText} contains the provider's gateway ${formatIp(gateway)}`,
+      mend: "use a different /64 of the prefix for the VIPs",
     };
   }
 }

@@ -4,7 +4,7 @@ import type { Problem } from "../problems";
 import { listNames, nearest, quote } from "../schema/messages";
 import { checkLogin } from "./login";
 
-/** Whose each address and name is, by the path that says so. */
+/** The addresses and host names seen so far, each with the path of its first use. Used to detect duplicates. */
 export interface Taken {
   addresses: Map<string, string>;
   hostnames: Map<string, string>;
@@ -19,9 +19,9 @@ interface DraftReach {
 }
 
 /**
- * How a host that somebody else built is reached, and what runs there.
+ * Validates the SSH settings and the OS release of an existing host.
  *
- * @param releases that suit
+ * @param releases the OS releases supported for this host's role
  */
 export function* checkReach(path: string, host: DraftReach, releases: readonly string[]): Generator<Problem> {
   yield* checkLogin(path, { ...host, host: undefined });
@@ -29,18 +29,22 @@ export function* checkReach(path: string, host: DraftReach, releases: readonly s
   if (address !== undefined) yield* readHost(`${path}.address`, address, address.includes(":") ? "ipv6" : "ipv4");
   if (jump) yield* checkLogin(`${path}.jump`, jump);
   if (release === undefined || releases.includes(release)) return;
-  const meant = nearest(release, releases);
+  const suggestion = nearest(release, releases);
   yield {
     path: `${path}.release`,
-    cause: `${quote(release)} is no release that this program knows there; ${listNames(releases)} are`,
+    cause: `${quote(release)} is not a supported OS release for this host; supported: ${listNames(releases)}`,
     mend:
-      meant === undefined
-        ? `write ID and VERSION_ID of the host's /etc/os-release, with a hyphen between, for example ${releases[0]!}`
-        : `did you mean \`${meant}\`?`,
+      suggestion === undefined
+        ? `use ID-VERSION_ID from the host's /etc/os-release, for example ${releases[0]!}`
+        : `did you mean \`${suggestion}\`?`,
   };
 }
 
-/** @param owner path of the host that is called so */
+/**
+ * Checks that a host name is valid and unique.
+ *
+ * @param owner the path of the host's entry in the stack file
+ */
 export function* checkHostname(
   path: string,
   owner: string,
@@ -51,13 +55,17 @@ export function* checkHostname(
   if (!/^[A-Za-z0-9]([A-Za-z0-9.-]{0,61}[A-Za-z0-9])?$/.test(hostname)) {
     yield {
       path,
-      cause: `${quote(hostname)} can't be a host's name`,
-      mend: "write the name as in the host's /etc/hostname: letters, digits, dots and hyphens, 63 characters at most",
+      cause: `${quote(hostname)} is not a valid host name`,
+      mend: "use the name from the host's /etc/hostname: at most 63 letters, digits, dots and hyphens",
     };
   }
   const other = hostnames.get(hostname);
   if (other !== undefined) {
-    yield { path, cause: `${quote(hostname)} is the name of \`${other}\` too`, mend: "give every host its own name" };
+    yield {
+      path,
+      cause: `${quote(hostname)} is already the name of \`${other}\``,
+      mend: "give each host a unique name",
+    };
   }
   hostnames.set(hostname, other ?? owner);
 }
@@ -66,7 +74,7 @@ export function* checkFree(path: string, ip: Ip, { addresses }: Taken): Generato
   const address = formatIp(ip);
   const owner = addresses.get(address);
   if (owner !== undefined) {
-    yield { path, cause: `${address} is the address of \`${owner}\` too`, mend: "give every host its own address" };
+    yield { path, cause: `${address} is already the address of \`${owner}\``, mend: "give each host a unique address" };
   }
   addresses.set(address, owner ?? path);
 }

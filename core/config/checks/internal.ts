@@ -12,35 +12,35 @@ import {
 import type { Problem } from "../problems";
 import type { Draft } from "../schema/draft";
 
-/** Longest prefix with room for the servers, whose addresses start at the 11th of the network. */
+/** The longest prefix that leaves enough addresses for the servers, which start at the network's 11th address. */
 const LONGEST_PREFIX = 25;
 
 /**
- * Returns the internal network, if it could be read.
+ * Validates `internal`, and returns the internal network if it parses.
  *
- * @param standing what it was built as, where it was
+ * @param deployedCidr the network that the cluster was first deployed with; undefined for a new cluster
  */
 export function* checkInternal(
   draft: Draft,
   [external, former]: readonly (Network | false | undefined)[],
-  standing: string | undefined,
+  deployedCidr: string | undefined,
 ): Generator<Problem, Network | undefined> {
   const path = "internal.cidr";
   const network = yield* readLarge(path, draft.internal?.cidr);
-  for (const [outside, key] of [
+  for (const [externalNetwork, key] of [
     [external, "external.ipv4.cidr"],
     [former, "external.ipv4.former"],
   ] as const) {
-    if (!network || !outside || !overlaps(network, outside)) continue;
+    if (!network || !externalNetwork || !overlaps(network, externalNetwork)) continue;
     yield {
       path,
-      cause: `${formatNetwork(network)} overlaps the external network ${formatNetwork(outside)}`,
-      mend: `give an internal network that shares no address with ${key}`,
+      cause: `${formatNetwork(network)} overlaps the external network ${formatNetwork(externalNetwork)}`,
+      mend: `use an internal network that does not overlap ${key}`,
     };
   }
   const builtAs =
     (yield* checkBuiltAs(draft.internal?.builtAs, network)) ??
-    (standing === undefined ? undefined : parseNetwork(standing));
+    (deployedCidr === undefined ? undefined : parseNetwork(deployedCidr));
   yield* checkInternalVip(draft.internal?.vip, network, builtAs);
   return network;
 }
@@ -50,8 +50,8 @@ function* readLarge(path: string, text: string | undefined): Generator<Problem, 
   if (network && network.prefixLength > LONGEST_PREFIX) {
     yield {
       path,
-      cause: `/${network.prefixLength} is too small for the servers' addresses, which start at the 11th`,
-      mend: `give a network with a length of ${LONGEST_PREFIX} or less, for example 198.51.100.0/24`,
+      cause: `/${network.prefixLength} is too small for the servers, whose addresses start at the network's 11th address`,
+      mend: `use a prefix length of ${LONGEST_PREFIX} or less, for example 198.51.100.0/24`,
     };
   }
   return network;
@@ -62,12 +62,12 @@ function* checkBuiltAs(
   network: Network | undefined,
 ): Generator<Problem, Network | undefined> {
   const path = "internal.builtAs";
-  const first = yield* readLarge(path, text);
-  if (!first || !network || containsNetwork(network, first)) return first;
+  const original = yield* readLarge(path, text);
+  if (!original || !network || containsNetwork(network, original)) return original;
   yield {
     path,
-    cause: `${formatNetwork(first)} is not inside ${formatNetwork(network)}, which can't have grown from it`,
-    mend: "write the network that the cluster was built with, or remove the line: what stands keeps its place by itself",
+    cause: `${formatNetwork(original)} is not inside ${formatNetwork(network)}; \`internal.cidr\` must contain the original network`,
+    mend: "set it to the network that the cluster was first deployed with, or remove it: deployed servers keep their addresses without it",
   };
   return undefined;
 }
@@ -84,23 +84,23 @@ function* checkInternalVip(
     yield {
       path,
       cause: `${formatIp(vip)} is outside the internal network ${formatNetwork(network)}`,
-      mend: `write an address inside ${formatNetwork(network)}, for example its first`,
+      mend: `use an address in ${formatNetwork(network)}, for example the first host address`,
     };
   }
   yield* reservedInNetwork(path, vip, network);
-  // Neutron's subnets are the network as it was built, and what it grew by.
+  // Neutron has one subnet for the original network and one for each extension. Each has its own reserved addresses.
   for (const subnet of growth(builtAs ?? network)) {
     if (!containsNetwork(network, subnet)) break;
     if (subnet.prefixLength !== network.prefixLength) yield* reservedInNetwork(path, vip, subnet);
   }
 }
 
-/** Who may ssh, who may read metrics, and the servers' name servers. */
+/** Validates the addresses in `ssh.allowedFrom`, `monitoring.from` and `nameservers`. */
 export function* checkAccess(draft: Draft): Generator<Problem> {
   if (draft.ssh?.allowedFrom?.length === 0) {
     yield {
       path: "ssh.allowedFrom",
-      cause: "is empty, so nobody could reach the cluster, not even this program",
+      cause: "is empty, which would block all SSH access, including that of ha-cluster",
       mend: "list the networks that operators connect from, for example [203.0.113.0/24]",
     };
   }

@@ -5,7 +5,9 @@ import type { Draft } from "../schema/draft";
 import { setSecret } from "../schema/issues";
 import { pathText, quote } from "../schema/messages";
 
-/** Types of host keys that today's sshd and the SSH client of the push both speak (RFC 8709, RFC 5656, RFC 8332). */
+/**
+ * Host key types supported by both current sshd and the SSH client that deploys files (RFC 8709, RFC 5656, RFC 8332).
+ */
 const KEY_TYPES = ["ssh-ed25519", "ecdsa-sha2-nistp256", "ecdsa-sha2-nistp384", "ecdsa-sha2-nistp521", "ssh-rsa"];
 
 interface DraftLogin {
@@ -14,24 +16,28 @@ interface DraftLogin {
   hostKey?: string;
 }
 
-/** What is needed to log in to a host, or to the jump host on the way. @param whom the mend of a user */
+/**
+ * Validates the SSH login settings of a host or a jump host.
+ *
+ * @param userHint the fix to suggest for an invalid user name
+ */
 export function* checkLogin(
   path: string,
   { host, user, hostKey }: DraftLogin,
-  whom = "write a user that may become root with sudo and without a password, or root",
+  userHint = "use root, or a user with passwordless sudo",
 ): Generator<Problem> {
   if (host !== undefined && !/^[A-Za-z0-9:]([A-Za-z0-9.:-]{0,251}[A-Za-z0-9:])?$/.test(host)) {
     yield {
       path: `${path}.host`,
-      cause: `${quote(host)} is neither an address nor a host's name`,
-      mend: "write the address alone, for example 203.0.113.9; user and port have keys of their own",
+      cause: `${quote(host)} is not a valid IP address or host name`,
+      mend: "use only the address, for example 203.0.113.9; set the user in `user` and the port in `port`",
     };
   }
   if (user !== undefined && !/^[a-z_][a-z0-9_-]{0,31}$/.test(user)) {
     yield {
       path: `${path}.user`,
-      cause: `${quote(user)} can't be the name of a user`,
-      mend: whom,
+      cause: `${quote(user)} is not a valid user name`,
+      mend: userHint,
     };
   }
   if (hostKey !== undefined) yield* checkHostKey(`${path}.hostKey`, hostKey);
@@ -39,9 +45,9 @@ export function* checkLogin(
 
 function* checkHostKey(path: string, text: string): Generator<Problem> {
   const mend =
-    "write what `ssh-keyscan -t ed25519 HOST` prints after the host's name, once you have compared it on the host itself";
+    "run `ssh-keyscan -t ed25519 HOST`, verify the key on the host itself, and use the text after the host name";
   if (text.includes("PRIVATE KEY")) {
-    yield { path, cause: "is a private key; the host's public key belongs here", mend };
+    yield { path, cause: "is a private key; expected the host's public key", mend };
     return;
   }
   const words = text.trim().split(/\s+/);
@@ -49,15 +55,18 @@ function* checkHostKey(path: string, text: string): Generator<Problem> {
   if (at > 0 && isKey(words[at]!, words[at + 1])) {
     yield {
       path,
-      cause: `has ${quote(words.slice(0, at).join(" "))} before the key, as in known_hosts`,
-      mend: `remove it: begin with ${words[at]}`,
+      cause: `has ${quote(words.slice(0, at).join(" "))} before the key type, like a line of known_hosts`,
+      mend: `remove that text, so that the value starts with ${words[at]}`,
     };
   } else if (at !== 0 || !isKey(words[0]!, words[1])) {
-    yield { path, cause: `${quote(text)} is no public host key`, mend };
+    yield { path, cause: `${quote(text)} is not a public SSH host key`, mend };
   }
 }
 
-/** RFC 4253 section 6.6: fields after four bytes with their length each, of which the first is its own type. */
+/**
+ * Whether the base64 data is a public key of the given type. A key is a sequence of fields, each preceded by a
+ * four-byte length, and the first field is the key type (RFC 4253 section 6.6).
+ */
 export function isKey(type: string, base64: string | undefined): boolean {
   const blob = Buffer.from(base64 ?? "", "base64");
   const fields: string[] = [];
@@ -70,14 +79,16 @@ export function isKey(type: string, base64: string | undefined): boolean {
   return at === blob.length && fields[0] === type && fields.slice(1).join("").length >= 32;
 }
 
-export function* checkPrivateKey(machines: NonNullable<Draft["machines"]>, given: boolean): Generator<Problem> {
+export function* checkPrivateKey(machines: NonNullable<Draft["machines"]>, isSet: boolean): Generator<Problem> {
   const parts = ["machines", "privateKey"];
-  const cause = "is missing; the private key that logs in to the hosts belongs here";
-  if (given) yield* checkKey(parts, machines.privateKey);
+  const cause = "is missing; expected the private SSH key for logging in to the hosts";
+  if (isSet) yield* checkKey(parts, machines.privateKey);
   else yield { path: pathText(parts), cause, mend: setSecret(parts) };
 }
 
-/** No message here may contain the key, nor an error's text: OpenSSL's may quote its input. */
+/**
+ * Validates a private SSH key. Messages must not include the key, or OpenSSL's error text, which can quote its input.
+ */
 export function* checkKey(parts: string[], privateKey: string | Encrypted | undefined): Generator<Problem> {
   const [path, mend] = [pathText(parts), setSecret(parts)];
   if (privateKey === undefined || privateKey instanceof Encrypted) return;
@@ -87,12 +98,12 @@ export function* checkKey(parts: string[], privateKey: string | Encrypted | unde
     case "passphrase":
       yield {
         path,
-        cause: "is protected by a passphrase, which nobody can type during an update",
-        mend: "make a key of its own for this program with `ssh-keygen -t ed25519 -N ''`, and put its public half on the hosts",
+        cause: "is protected by a passphrase, which cannot be entered during an update",
+        mend: "create a dedicated key with `ssh-keygen -t ed25519 -N ''`, and install its public key on the hosts",
       };
       return;
     case "none":
-      yield { path, cause: "can't be read as a private key, neither in OpenSSH's form nor in PEM", mend };
+      yield { path, cause: "is not a private key in OpenSSH or PEM format", mend };
       return;
   }
 }
@@ -111,7 +122,7 @@ function kindOf(text: string): "usable" | "passphrase" | "none" {
   }
 }
 
-/** PROTOCOL.key in OpenSSH's source: a magic word, then the name of the cipher. */
+/** The format starts with a magic string, followed by the cipher name. See PROTOCOL.key in the OpenSSH source. */
 function kindOfOpenssh(blob: Buffer): "usable" | "passphrase" | "none" {
   const magic = "openssh-key-v1\0";
   if (blob.length < 64 || blob.toString("latin1", 0, magic.length) !== magic) return "none";

@@ -4,7 +4,7 @@ import { listNames, nearest, pathText, quote, type PathPart } from "../schema/me
 
 const SOURCES = ["existing", "openstack"];
 
-/** Keys that describe machines to be made. */
+/** Keys that apply only when ha-cluster creates the servers in OpenStack. */
 const ONLY_MADE: PathPart[][] = [
   ["clusterName"],
   ["database"],
@@ -29,7 +29,7 @@ const ONLY_MADE: PathPart[][] = [
 ];
 const ONLY_MADE_PER_GROUP = ["flavor", "image", "perDatacenter", "readsPasswordFile", "slots", "uses"];
 
-/** Keys that describe an application which this program runs. */
+/** Group keys that apply only when ha-cluster deploys the application. */
 const ONLY_RUN = [
   "environment",
   "keepReleases",
@@ -42,7 +42,7 @@ const ONLY_RUN = [
   "workers",
 ];
 
-/** Keys that describe machines which exist. */
+/** Keys that apply only to existing hosts. */
 const ONLY_EXISTING: PathPart[][] = [
   ["machines", "privateKey"],
   ["machines", "configureIpv6"],
@@ -52,9 +52,9 @@ const ONLY_EXISTING: PathPart[][] = [
 const ONLY_EXISTING_PER_GROUP = ["addresses", "hosts"];
 
 /**
- * Reports keys that mean nothing with the machines' source: whoever wrote them expects something of them.
+ * Reports keys that have no effect with the configured `machines.source`, so that they are not silently ignored.
  *
- * @param raw the stack file as it stands, since the draft has defaults for keys that nobody wrote
+ * @param raw the configuration as written; the draft also contains defaults for absent keys
  */
 export function* checkSource(
   { machines, appServers, datacenters }: Draft,
@@ -63,40 +63,42 @@ export function* checkSource(
   const source = machines?.source;
   if (source === undefined) return;
   if (!SOURCES.includes(source)) {
-    const meant = nearest(source, SOURCES);
+    const suggestion = nearest(source, SOURCES);
     yield {
       path: "machines.source",
-      cause: `${quote(source)} is no source of machines; ${listNames(SOURCES)} are`,
-      mend: meant === undefined ? `write one of ${listNames(SOURCES)}` : `did you mean \`${meant}\`?`,
+      cause: `${quote(source)} is not a supported machine source; supported: ${listNames(SOURCES)}`,
+      mend: suggestion === undefined ? `use one of ${listNames(SOURCES)}` : `did you mean \`${suggestion}\`?`,
     };
     return;
   }
   const groups = names(appServers);
-  const perGroup = (keys: string[], of = groups): PathPart[][] =>
-    of.flatMap((group) => keys.map((key): PathPart[] => ["appServers", group, key]));
-  const existing = source === "existing";
-  const superfluous = existing
+  const perGroup = (keys: string[], groupNames = groups): PathPart[][] =>
+    groupNames.flatMap((group) => keys.map((key): PathPart[] => ["appServers", group, key]));
+  const usesExistingHosts = source === "existing";
+  const inapplicable = usesExistingHosts
     ? [
         ...ONLY_MADE,
         ...perGroup(ONLY_MADE_PER_GROUP),
         ...names(datacenters).map((name) => ["datacenters", name, "witness"]),
       ]
     : [...ONLY_EXISTING, ...perGroup(ONLY_EXISTING_PER_GROUP)];
-  for (const path of superfluous.filter((path) => isWritten(raw, path))) {
+  for (const path of inapplicable.filter((path) => isWritten(raw, path))) {
     yield {
       path: pathText(path),
-      cause: existing
-        ? "describes machines to be made, but `machines.source` is `existing`: this program makes none"
-        : "describes machines that exist, but `machines.source` is `openstack`: they are made",
-      mend: existing ? "remove it" : "remove it, or write `source: existing`",
+      cause: usesExistingHosts
+        ? "applies only to servers that ha-cluster creates, but `machines.source` is `existing`"
+        : "applies only to existing hosts, but `machines.source` is `openstack`",
+      mend: usesExistingHosts ? "remove it" : "remove it, or set `source: existing`",
     };
   }
-  const theirs = existing ? groups.filter((group) => !isWritten(raw, ["appServers", group, "hosts"])) : [];
-  for (const path of perGroup(ONLY_RUN, theirs).filter((each) => isWritten(raw, each))) {
+  const unmanagedGroups = usesExistingHosts
+    ? groups.filter((group) => !isWritten(raw, ["appServers", group, "hosts"]))
+    : [];
+  for (const path of perGroup(ONLY_RUN, unmanagedGroups).filter((each) => isWritten(raw, each))) {
     yield {
       path: pathText(path),
-      cause: "describes an application that this program runs, but `addresses` names servers that somebody else runs",
-      mend: "remove it, or describe the servers under `hosts` instead of `addresses`",
+      cause: "applies only when ha-cluster deploys the application, but `addresses` lists unmanaged servers",
+      mend: "remove it, or list the servers under `hosts` instead of `addresses`",
     };
   }
 }

@@ -9,11 +9,11 @@ import { listNames, nearest, pathText, quote, type PathPart } from "../schema/me
 import { servingOf } from "./quorum";
 import { AGENT_PORT } from "../../tiers/app/agent";
 
-/** Ports that application servers themselves listen on. */
+/** Ports that are already in use on every application server, each with its error message. */
 const TAKEN = new Map([
-  [22, "is the SSH server's port on every machine"],
-  [AGENT_PORT, "is the port on which load balancers ask whether to drain a server"],
-  [RELEASE_PORT, "is the port on which application servers give each other their release"],
+  [22, "is already used by SSH on every server"],
+  [AGENT_PORT, "is already used by the HAProxy agent check, which drains application servers"],
+  [RELEASE_PORT, "is already used to copy releases between application servers"],
 ]);
 
 export function* checkMachines(draft: Draft): Generator<Problem> {
@@ -33,7 +33,7 @@ export function* checkMachines(draft: Draft): Generator<Problem> {
     yield {
       path: "appServers",
       cause: "is empty; a cluster needs at least one group of application servers",
-      mend: "write for example `app: { perDatacenter: 1 }`",
+      mend: "add a group, for example `app: { perDatacenter: 1 }`",
     };
   }
   for (const [name, group] of sortedEntries(draft.appServers)) {
@@ -45,33 +45,33 @@ export function* checkMachines(draft: Draft): Generator<Problem> {
     for (const worker of names(group?.workers).filter((each) => !/^[a-z0-9]([a-z0-9-]{0,30}[a-z0-9])?$/.test(each))) {
       yield {
         path: pathText(["appServers", name, "workers", worker]),
-        cause: "can't be part of a service's name",
-        mend: "write small letters, digits and hyphens, for example queue",
+        cause: "is not a valid worker name; it becomes part of a systemd unit name",
+        mend: "use at most 32 lowercase letters, digits and hyphens, for example queue",
       };
     }
     for (const key of ["migrate", "workers"] as const) {
       if (group?.[key] === undefined || group.release !== undefined) continue;
       yield {
         path: pathText(["appServers", name, key]),
-        cause: "is run in the folder of the group's `release`, and there is none",
-        mend: "add `release`, the path of the application, or remove this",
+        cause: "requires `release`, because it runs in the release folder",
+        mend: "set `release` to the path of the application, or remove this key",
       };
     }
     const port = group?.port;
-    const user = port === undefined ? undefined : TAKEN.get(port);
-    if (user !== undefined) {
+    const conflict = port === undefined ? undefined : TAKEN.get(port);
+    if (conflict !== undefined) {
       yield {
         path: pathText(["appServers", name, "port"]),
-        cause: `${port} ${user}`,
-        mend: "choose another port, for example 8080",
+        cause: `${port} ${conflict}`,
+        mend: "choose a different port, for example 8080",
       };
     }
   }
 }
 
-/** What the program itself tells applications; see core/render/app/files.ts. */
+/** Environment variables that ha-cluster sets for every application. */
 const TOLD = /^(LISTEN_(ADDRESS|PORT)|SERVER_NAME|DATACENTER|RELEASE)$/;
-/** Only where the database is the program's as well. */
+/** Variables that ha-cluster sets only if it also manages the database. */
 const TOLD_OF_DATABASE = /^DATABASE_/;
 
 function* checkEnvironment(name: string, group: NonNullable<Draft["appServers"]>[string]): Generator<Problem> {
@@ -81,76 +81,83 @@ function* checkEnvironment(name: string, group: NonNullable<Draft["appServers"]>
       if (!/^[A-Za-z_][A-Za-z0-9_]*$/.test(variable)) {
         yield {
           path,
-          cause: "is no name of an environment variable",
-          mend: "write letters, digits and `_`, and no digit first",
+          cause: "is not a valid environment variable name",
+          mend: "use letters, digits and `_`, and do not start with a digit",
         };
       } else if (TOLD.test(variable) || (TOLD_OF_DATABASE.test(variable) && !isGiven(group ?? {}, "hosts"))) {
-        yield { path, cause: "is what this program itself tells the application", mend: "choose another name" };
+        yield {
+          path,
+          cause: "is reserved: ha-cluster sets this variable for the application",
+          mend: "choose a different name",
+        };
       } else if (key === "secrets" && Object.hasOwn(group?.environment ?? {}, variable)) {
-        yield { path, cause: "is in `environment`, too", mend: "leave one of the two" };
+        yield { path, cause: "is also set in `environment`", mend: "remove it from either `environment` or `secrets`" };
       }
       if (key === "secrets" && typeof value === "string" && /\p{Cc}/u.test(value.trimEnd())) {
         yield {
           path,
-          cause: "has a line break or another control character, which an environment variable can't have here",
-          mend: "encode it (base64), and have the application decode it",
+          cause: "contains a line break or another control character, which is not supported in environment variables",
+          mend: "encode the value as base64, and decode it in the application",
         };
       }
     }
   }
 }
 
-/** A map per datacenter names each that has such servers, and nothing else. */
+/** Checks that a per-datacenter map has an entry for each datacenter with such servers, and no other entries. */
 function* checkPerDatacenter(
   path: PathPart[],
   value: unknown,
   datacenters: string[] | undefined,
-  having = datacenters ?? [],
+  required = datacenters ?? [],
 ): Generator<Problem> {
   if (typeof value !== "object" || value === null || !datacenters) return;
   for (const name of names(value as Record<string, unknown>)) {
     if (datacenters.includes(name)) {
-      if (!having.includes(name))
+      if (!required.includes(name))
         yield {
           path: pathText([...path, name]),
-          cause: `${quote(name)} is a witness, and has no such servers`,
+          cause: `${quote(name)} is a witness datacenter, which has no servers of this kind`,
           mend: "remove it",
         };
       continue;
     }
-    const meant = nearest(name, datacenters);
+    const suggestion = nearest(name, datacenters);
     yield {
       path: pathText([...path, name]),
-      cause: `${quote(name)} is no datacenter of this stack`,
-      mend: meant === undefined ? `name one of ${listNames(datacenters)}` : `did you mean \`${meant}\`?`,
+      cause: `${quote(name)} is not listed in \`datacenters\``,
+      mend: suggestion === undefined ? `use one of ${listNames(datacenters)}` : `did you mean \`${suggestion}\`?`,
     };
   }
-  const missing = having.filter((name) => !Object.hasOwn(value, name));
+  const missing = required.filter((name) => !Object.hasOwn(value, name));
   if (missing.length > 0) {
     yield {
       path: pathText(path),
-      cause: `says nothing for ${listNames(missing)}`,
-      mend: "name every datacenter, or write one value for all of them",
+      cause: `has no entry for ${listNames(missing)}`,
+      mend: "add an entry for every datacenter, or use a single value for all of them",
     };
   }
 }
 
-/** deb-version(7); it becomes a word of apt's command line. */
+/** Checks the syntax of deb-version(7). The version is passed to apt on the command line. */
 function* checkVersion(path: string, version: string | undefined): Generator<Problem> {
   if (version === undefined || /^(\d+:)?\d[A-Za-z0-9.+~-]*$/.test(version)) return;
   yield {
     path,
-    cause: `${quote(version)} can't be the version of a Debian package`,
-    mend: "write one that `apt-cache policy` shows on a load balancer, for example 2.6.12-1+deb12u3",
+    cause: `${quote(version)} is not a valid Debian package version`,
+    mend: "use a version that `apt-cache policy` lists on a load balancer, for example 2.6.12-1+deb12u3",
   };
 }
 
 function* checkSupported(path: string, value: string | undefined, supported: readonly string[]): Generator<Problem> {
   if (value === undefined || supported.includes(value)) return;
-  const meant = nearest(value, supported);
+  const suggestion = nearest(value, supported);
   yield {
     path,
-    cause: `${quote(value)} is not supported by this release; ${listNames(supported)} ${supported.length > 1 ? "are" : "is"}`,
-    mend: meant === undefined ? `write ${supported.join(" or ")}, or leave the line out` : `did you mean \`${meant}\`?`,
+    cause: `${quote(value)} is not supported by this version of ha-cluster; supported: ${listNames(supported)}`,
+    mend:
+      suggestion === undefined
+        ? `use ${supported.join(" or ")}, or remove the key to use the default`
+        : `did you mean \`${suggestion}\`?`,
   };
 }

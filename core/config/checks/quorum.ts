@@ -9,7 +9,9 @@ export function* checkDatacenters(draft: Draft): Generator<Problem> {
   yield* checkAcceptance(draft.quorumRisk);
 }
 
-/** Names of those that have a load balancer, a database and applications: all but a witness. */
+/**
+ * Returns the names of the datacenters with a load balancer, a database and application servers: all except a witness.
+ */
 export function servingOf(datacenters: Draft["datacenters"]): string[] {
   return names(datacenters).filter((name) => datacenters![name]?.witness !== true);
 }
@@ -20,41 +22,41 @@ function* checkWitnesses({ datacenters }: Draft): Generator<Problem> {
   if (witness === undefined || serving.length >= 2) return;
   yield {
     path: `datacenters.${witness}.witness`,
-    cause: `leaves ${serving.length === 0 ? "no datacenter" : `\`${serving[0]!}\` alone`} to serve clients and keep the database`,
-    mend: "remove it: a witness is the third beside two that do",
+    cause: `leaves ${serving.length === 0 ? "no datacenter" : `only \`${serving[0]!}\``} to serve clients and store the database`,
+    mend: "remove it; a witness can only be added to two full datacenters",
   };
 }
 
 function* checkCount(draft: Draft): Generator<Problem> {
   if (!draft.datacenters) return;
   const count = names(draft.datacenters).length;
-  const accepted = isGiven(draft, "quorumRisk");
-  if (count === 2 && !accepted) {
+  const isRiskAccepted = isGiven(draft, "quorumRisk");
+  if (count === 2 && !isRiskAccepted) {
     yield {
       path: "datacenters",
       cause:
-        "are two: when one is lost, or the link between them, no majority is left, the database stops accepting writes in both " +
-        "and an operator must decide by hand which side goes on",
-      mend: 'add a third, if only as `{ witness: true }`, or have the customer accept the risk: `ha-cluster:quorumRisk: { acceptedBy: "name and company", on: year-month-day }`',
+        "has only two entries. If one datacenter or the link between them fails, the database loses quorum and rejects writes " +
+        "until an operator decides which side continues",
+      mend: 'add a third datacenter (`{ witness: true }` is enough), or record that the customer accepts the risk: `ha-cluster:quorumRisk: { acceptedBy: "name and company", on: YYYY-MM-DD }`',
     };
   } else if (count < 2) {
     yield {
       path: "datacenters",
-      cause: count === 0 ? "are none" : "is one only, so its loss would be the loss of everything",
-      mend: "write three datacenters, for example `{ dc1: {}, dc2: {}, dc3: {} }`",
+      cause: count === 0 ? "is empty" : "has only one entry, so the cluster would not survive a datacenter failure",
+      mend: "list three datacenters, for example `{ dc1: {}, dc2: {}, dc3: {} }`",
     };
   } else if (count > 3) {
     yield {
       path: "datacenters",
-      cause: `are ${count}, but a cluster has three`,
-      mend: "keep three; put the others in a stack of their own",
+      cause: `has ${count} entries, but a cluster supports at most three datacenters`,
+      mend: "keep three, and move the others to a separate stack",
     };
   }
-  if (count === 3 && accepted) {
+  if (count === 3 && isRiskAccepted) {
     yield {
       path: "quorumRisk",
-      cause: `is superfluous: three datacenters have a quorum${servingOf(draft.datacenters).length < 3 ? ", also where one is a witness" : ""}`,
-      mend: "remove it, so that nobody thinks the risk is still there",
+      cause: `is not needed: three datacenters keep quorum when one fails${servingOf(draft.datacenters).length < 3 ? ", even if one of them is a witness" : ""}`,
+      mend: "remove it, because the risk no longer applies",
     };
   }
 }
@@ -69,8 +71,8 @@ function* checkZones(draft: Draft): Generator<Problem> {
     if (owner !== undefined) {
       yield {
         path: `datacenters.${name}.availabilityZone`,
-        cause: `${quote(zone)} is the zone of \`${owner}\` too, so both would fail together`,
-        mend: "give every datacenter an availability zone of its own",
+        cause: `${quote(zone)} is already the zone of \`${owner}\`, so both datacenters would fail together`,
+        mend: "give each datacenter a different availability zone",
       };
     }
     owners.set(zone, owner ?? name);
@@ -81,20 +83,20 @@ function* checkAcceptance(risk: Draft["quorumRisk"]): Generator<Problem> {
   if (risk?.on !== undefined && readDate(risk.on) === undefined) {
     yield {
       path: "quorumRisk.on",
-      cause: `${quote(risk.on)} is no date`,
-      mend: "write year-month-day, for example 2026-11-22",
+      cause: `${quote(risk.on)} is not a valid date`,
+      mend: "use the format YYYY-MM-DD, for example 2026-11-22",
     };
   }
 }
 
 /**
- * The date as `2026-11-22`, or `undefined` if it is none. Without quotes in the YAML, Pulumi's engine takes it for a moment
- * and hands it on as `2026-11-22 00:00:00 +0000 UTC` (seen with 3.259.0); it even writes it back to the file so.
+ * Returns the date as `2026-11-22`, or `undefined` if it is invalid. Pulumi parses an unquoted YAML date as a timestamp
+ * and passes it on as `2026-11-22 00:00:00 +0000 UTC` (seen with 3.259.0). It also writes that form back to the file.
  */
 export function readDate(text: string): string | undefined {
   const date = /^(\d{4}-\d{2}-\d{2})( 00:00:00 \+0000 UTC)?$/.exec(text)?.[1];
   if (date === undefined) return undefined;
   // Date rolls 30 February over to March instead of refusing it.
-  const moment = new Date(`${date}T00:00:00Z`);
-  return !Number.isNaN(moment.getTime()) && moment.toISOString().startsWith(date) ? date : undefined;
+  const timestamp = new Date(`${date}T00:00:00Z`);
+  return !Number.isNaN(timestamp.getTime()) && timestamp.toISOString().startsWith(date) ? date : undefined;
 }

@@ -4,7 +4,6 @@ import { quote } from "../schema/messages";
 
 type DraftService = NonNullable<NonNullable<Draft["services"]>[string]>;
 
-/** Without a slash at its end. */
 export function tidyPath(path: string): string {
   return path.replace(/\/+$/, "");
 }
@@ -14,21 +13,24 @@ export function* checkRouting(path: (key: string) => string, service: DraftServi
     if (host === undefined || /^(\*\.)?[a-z0-9_-]{1,63}(\.[a-z0-9_-]{1,63})+$/i.test(host)) continue;
     yield {
       path: `${path("hosts")}[${index}]`,
-      cause: `${quote(host)} can't be the name of a host`,
-      mend: "write the name that clients ask for, without a port, for example shop.example.com, or *.example.com for all below one",
+      cause: `${quote(host)} is not a valid host name`,
+      mend: "use the host name that clients request, without a port, for example shop.example.com, or *.example.com for all subdomains",
     };
   }
   for (const [index, each] of (service.paths ?? []).entries()) {
     if (each === undefined || /^(\/[A-Za-z0-9._~-]+)+\/*$/.test(each)) continue;
     yield {
       path: `${path("paths")}[${index}]`,
-      cause: `${quote(each)} can't be the beginning of a URL's path`,
-      mend: "write for example /api, which stands for all below it as well; a service without `paths` has all that no other one has",
+      cause: `${quote(each)} is not a valid URL path prefix`,
+      mend: "use a prefix such as /api, which also matches the paths below it; a service without `paths` gets all requests that no other service matches",
     };
   }
 }
 
-/** Whether some request would be both services'. A whole name and a part of one are told apart, and so are a path and one above it. */
+/**
+ * Whether two services match the same requests with equal priority. An exact host name and a wildcard do not conflict,
+ * and neither do a path and its parent, because the more specific one wins.
+ */
 export function overlap(one: DraftService, other: DraftService): boolean {
   return (
     shareEntry(one.hosts, other.hosts, (host) => host.toLowerCase()) && shareEntry(one.paths, other.paths, tidyPath)

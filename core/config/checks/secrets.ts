@@ -9,11 +9,14 @@ import { pathText } from "../schema/messages";
 const SHORTEST_ROOT = 32;
 const FEWEST_CHARACTERS = 8;
 
-/** The mend of a bad one. */
+/** The suggested fix for an unusable root secret. */
 export const NEW_ROOT =
-  "make a new one with `echo v2.$(openssl rand -base64 33) | pulumi config set --secret ha-cluster:rootSecret`";
+  "generate a new root secret with `echo v2.$(openssl rand -base64 33) | pulumi config set --secret ha-cluster:rootSecret`";
 
-/** No message of this file may contain a value, nor an error's text: OpenSSL's may quote its input. */
+/**
+ * Validates the root secret and the certificates. Messages must not include a value, or OpenSSL's error text, which can
+ * quote its input.
+ */
 export function* checkSecrets(draft: Draft): Generator<Problem> {
   yield* checkRoot(draft.rootSecret);
   for (const [name, pair] of sortedEntries(draft.certificates)) {
@@ -24,8 +27,8 @@ export function* checkSecrets(draft: Draft): Generator<Problem> {
     if (certificate && key && !certificate.checkPrivateKey(key)) {
       yield {
         path: pathText([...path, "privateKey"]),
-        cause: "does not belong to the first certificate of `certificate`",
-        mend: "set the key that the certificate was made with; put the server's own certificate first and its chain after it",
+        cause: "does not match the first certificate in `certificate`",
+        mend: "set the private key that the certificate was issued for, and put the server certificate before its chain",
       };
     }
   }
@@ -37,22 +40,22 @@ function* checkRoot(root: string | Encrypted | undefined): Generator<Problem> {
   if (root.length < SHORTEST_ROOT) {
     yield {
       path,
-      cause: `has ${root.length} characters, but every secret of the stack is derived from it: it needs ${SHORTEST_ROOT} or more`,
+      cause: `has ${root.length} characters, but needs at least ${SHORTEST_ROOT}, because the stack's other secrets are derived from it`,
       mend: NEW_ROOT,
     };
   } else if (isRepetition(root) || isSequence(root) || new Set(root).size < FEWEST_CHARACTERS) {
     yield {
       path,
-      cause: "is easy to guess: a repetition, a sequence, or very few different characters",
+      cause: "is easy to guess: it is a repeated pattern, is a sequence, or has too few distinct characters",
       mend: NEW_ROOT,
     };
   }
 }
 
-/** Whether the text is a shorter one over and over, the last time perhaps cut off. */
+/** Whether the text repeats a shorter pattern. The last repetition may be incomplete. */
 function isRepetition(text: string): boolean {
-  const longest = Math.floor(text.length / 2);
-  return Array.from({ length: longest }, (_, index) => index + 1).some(
+  const maxPeriod = Math.floor(text.length / 2);
+  return Array.from({ length: maxPeriod }, (_, index) => index + 1).some(
     (period) => text.slice(period) === text.slice(0, -period),
   );
 }
@@ -66,14 +69,14 @@ function isSequence(text: string): boolean {
   return steps.filter((step) => Math.abs(step) <= 1).length > steps.length * 0.75;
 }
 
-/** Reads a certificate and its chain; returns the first, which is the server's own. */
+/** Parses a certificate chain and returns its first certificate, which is the server certificate. */
 function* readChain(path: string, text: string | undefined): Generator<Problem, X509Certificate | undefined> {
   if (text === undefined) return undefined;
   if (text.includes("PRIVATE KEY-----")) {
     yield {
       path,
-      cause: "contains a private key; certificates are shown in plans and in logs",
-      mend: "leave certificates only, set the key as the secret `privateKey`, and think of this key as known to others",
+      cause: "contains a private key, but certificates are not secret and appear in plans and logs",
+      mend: "keep only certificates here and set the key as the secret `privateKey`; treat this key as compromised",
     };
     return undefined;
   }
@@ -81,7 +84,7 @@ function* readChain(path: string, text: string | undefined): Generator<Problem, 
     yield {
       path,
       cause: "does not begin with -----BEGIN CERTIFICATE-----",
-      mend: "write `certificate: |` and the PEM text, indented, on the lines below",
+      mend: "write `certificate: |`, followed by the indented PEM text on the next lines",
     };
     return undefined;
   }
@@ -93,7 +96,7 @@ function* readChain(path: string, text: string | undefined): Generator<Problem, 
     yield {
       path,
       cause: `block ${index + 1} ${faultOf(block)}`,
-      mend: "copy the PEM text again, whole, from -----BEGIN to -----END; check it with `openssl x509 -noout -text`",
+      mend: "copy the complete PEM text again, from -----BEGIN to -----END, and check it with `openssl x509 -noout -text`",
     };
   }
   return chain[0];
@@ -105,7 +108,7 @@ function isCertificate({ label }: { label: string }): boolean {
 
 function faultOf(block: Block): string {
   if (block.fault !== undefined) return block.fault;
-  return isCertificate(block) ? "can't be read as a certificate" : `is a ${block.label}, and no CERTIFICATE`;
+  return isCertificate(block) ? "is not a valid certificate" : `is a ${block.label}, not a CERTIFICATE`;
 }
 
 function parseCertificate(pem: string): X509Certificate | undefined {
@@ -122,14 +125,14 @@ function* readKey(path: string[], text: string | Encrypted | undefined): Generat
     yield {
       path: pathText(path),
       cause: "is protected by a passphrase, which the load balancers don't have",
-      mend: "take the passphrase off with `openssl pkey`, and set the result with `pulumi config set --secret`",
+      mend: "remove the passphrase with `openssl pkey`, and set the result with `pulumi config set --secret`",
     };
     return undefined;
   }
   try {
     return createPrivateKey(tidyPem(text));
   } catch {
-    yield { path: pathText(path), cause: "can't be read as a private key in PEM form", mend: setSecret(path) };
+    yield { path: pathText(path), cause: "is not a private key in PEM format", mend: setSecret(path) };
     return undefined;
   }
 }

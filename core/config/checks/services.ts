@@ -6,15 +6,15 @@ import { listNames, nearest, pathText, quote } from "../schema/messages";
 
 type DraftService = NonNullable<NonNullable<Draft["services"]>[string]>;
 
-/** Ports that the load balancers themselves listen on. */
+/** Ports that are already in use on every load balancer, each with its user. */
 const TAKEN = new Map([
   [22, "SSH"],
-  [8404, "haproxy's metrics"],
+  [8404, "HAProxy's metrics endpoint"],
 ]);
 
 const PORT_KEYS = ["http", "https", "tcp"] as const;
 
-/** All other keys are HTTP's. */
+/** The service keys that are valid for a TCP service. All others apply only to HTTP. */
 const TCP_KEYS = ["maxConnectionsPerServer", "servers", "tcp", "timeouts", "vips"];
 
 export function* checkServices(draft: Draft): Generator<Problem> {
@@ -24,7 +24,7 @@ export function* checkServices(draft: Draft): Generator<Problem> {
     yield {
       path: "services",
       cause: "is empty; a cluster needs at least one service",
-      mend: "write for example `web: { http: 80, servers: app }`",
+      mend: "add a service, for example `web: { http: 80, servers: app }`",
     };
   }
   for (const [name, service] of services) {
@@ -38,26 +38,26 @@ export function* checkServices(draft: Draft): Generator<Problem> {
   }
 }
 
-/** Either HTTP, HTTPS or both, or plain TCP. */
+/** Checks that a service is either HTTP and/or HTTPS, or plain TCP, and has only the keys of its protocol. */
 function* checkKind(path: string, service: DraftService): Generator<Problem> {
   const [http, https, tcp] = [isGiven(service, "http"), isGiven(service, "https"), isGiven(service, "tcp")];
   if (!http && !https && !tcp) {
-    yield { path, cause: "listens on no port", mend: "write `http`, `https` or both, or `tcp`, each with its port" };
+    yield { path, cause: "has no port to listen on", mend: "set a port in `http`, `https` or both, or in `tcp`" };
     return;
   }
   if (tcp) {
     for (const key of names(service).filter((each) => !TCP_KEYS.includes(each))) {
       yield {
         path: `${path}.${key}`,
-        cause: "belongs to HTTP, but this service is plain TCP (`tcp`)",
-        mend: `remove \`${key}\`, or make a second service of it`,
+        cause: "applies only to HTTP, but this is a TCP service (`tcp`)",
+        mend: `remove \`${key}\`, or move it to a separate HTTP service`,
       };
     }
     if (isGiven(service.timeouts, "server")) {
       yield {
         path: `${path}.timeouts.server`,
-        cause: "is for answers in HTTP, but this service is plain TCP (`tcp`)",
-        mend: "write `tunnel`: how long a connection may be silent",
+        cause: "applies only to HTTP responses, but this is a TCP service (`tcp`)",
+        mend: "use `tunnel` to set the idle timeout of a TCP connection",
       };
     }
     return;
@@ -65,33 +65,33 @@ function* checkKind(path: string, service: DraftService): Generator<Problem> {
   if (https && !isGiven(service, "certificate")) {
     yield {
       path: `${path}.certificate`,
-      cause: "is missing; HTTPS needs one",
-      mend: "name a certificate of `certificates`, for example `certificate: www`",
+      cause: "is missing; HTTPS requires a certificate",
+      mend: "set it to the name of an entry in `certificates`, for example `certificate: www`",
     };
   }
   if (service.redirect === true && !(http && https)) {
     yield {
       path: `${path}.redirect`,
-      cause: `leads from HTTP to HTTPS, but the service has no \`${http ? "https" : "http"}\``,
+      cause: `redirects HTTP to HTTPS, but the service has no \`${http ? "https" : "http"}\` port`,
       mend: `add \`${http ? "https: 443" : "http: 80"}\`, or remove \`redirect\``,
     };
   }
 }
 
-function* checkHealth(at: string, given: DraftService["healthCheck"]): Generator<Problem> {
-  const { path, host } = typeof given === "string" ? { path: given } : (given ?? {});
+function* checkHealth(keyPath: string, configured: DraftService["healthCheck"]): Generator<Problem> {
+  const { path, host } = typeof configured === "string" ? { path: configured } : (configured ?? {});
   if (path !== undefined && !/^\/[A-Za-z0-9._~/?=&%+,:@-]{0,200}$/.test(path)) {
     yield {
-      path: typeof given === "string" ? at : `${at}.path`,
-      cause: `${quote(path)} can't be the path of a URL`,
-      mend: "write a path that begins with /, without spaces or quotes, for example /healthz",
+      path: typeof configured === "string" ? keyPath : `${keyPath}.path`,
+      cause: `${quote(path)} is not a valid URL path`,
+      mend: "use a path that starts with / and has no spaces or quotes, for example /healthz",
     };
   }
   if (host !== undefined && !/^([A-Za-z0-9._-]{1,253}|\[[0-9A-Fa-f:.]+\])(:\d{1,5})?$/.test(host)) {
     yield {
-      path: `${at}.host`,
-      cause: `${quote(host)} can't be the host of a URL`,
-      mend: "write the name that clients ask for, for example www.example.com",
+      path: `${keyPath}.host`,
+      cause: `${quote(host)} is not a valid Host header`,
+      mend: "use the host name that clients request, for example www.example.com",
     };
   }
 }
@@ -102,8 +102,8 @@ function* checkProxies(path: string, { trustedProxies = [] }: DraftService): Gen
     if (network?.prefixLength !== 0) continue;
     yield {
       path: `${path}[${index}]`,
-      cause: "is everybody, so any client could say that it is another one",
-      mend: "list the networks that the proxies in front connect from, as their operator publishes them",
+      cause: "trusts every address, so any client could spoof its IP address",
+      mend: "list only the networks that your proxies connect from, as published by their operator",
     };
   }
 }
@@ -120,8 +120,8 @@ function* checkReferences(path: (key: string) => string, service: DraftService, 
   if (vips?.length === 0) {
     yield {
       path: path("vips"),
-      cause: "is empty, so nobody could reach the service",
-      mend: "name at least one VIP, or leave the line out to mean all of them",
+      cause: "is empty, so the service would be unreachable",
+      mend: "list at least one VIP, or remove the key to use all VIPs",
     };
   }
   for (const [index, name] of (vips ?? []).entries()) {
@@ -137,8 +137,8 @@ function* checkReferences(path: (key: string) => string, service: DraftService, 
   if (!isGiven(service, "servers") && draft.appServers && names(draft.appServers).length > 1) {
     yield {
       path: path("servers"),
-      cause: "is missing, and there is more than one group to choose from",
-      mend: `name one of ${listNames(names(draft.appServers))}`,
+      cause: "is missing; it is required when `appServers` has more than one group",
+      mend: `use one of ${listNames(names(draft.appServers))}`,
     };
   }
 }
@@ -146,29 +146,29 @@ function* checkReferences(path: (key: string) => string, service: DraftService, 
 function* checkReference(path: string, name: string | undefined, map: string, known: Names): Generator<Problem> {
   if (name === undefined || !known || Object.hasOwn(known, name)) return;
   const candidates = names(known);
-  // A stack without any VIP or group is reported as that, once.
+  // An empty `vips` or `appServers` has its own error, so do not also report each reference to it.
   if (candidates.length === 0 && map !== "certificates") return;
-  const meant = nearest(name, candidates);
+  const suggestion = nearest(name, candidates);
   yield {
     path,
-    cause: `${quote(name)} is not under \`${map}\``,
+    cause: `${quote(name)} is not defined in \`${map}\``,
     mend:
-      meant !== undefined
-        ? `did you mean \`${meant}\`?`
+      suggestion !== undefined
+        ? `did you mean \`${suggestion}\`?`
         : candidates.length > 0
-          ? `name one of ${listNames(candidates)}`
+          ? `use one of ${listNames(candidates)}`
           : `add it under \`${map}\``,
   };
 }
 
 export function* checkPorts(draft: Draft): Generator<Problem> {
-  const owners: Owners = new Map();
+  const listeners: Owners = new Map();
   for (const [name, service] of sortedEntries(draft.services)) {
     if (!service) continue;
     if (service.http !== undefined && service.http === service.https) {
       yield {
         path: `services.${name}.https`,
-        cause: `${service.https} is the service's port for HTTP too`,
+        cause: `${service.https} is already the service's HTTP port`,
         mend: "give HTTP and HTTPS different ports, usually 80 and 443",
       };
     }
@@ -177,7 +177,7 @@ export function* checkPorts(draft: Draft): Generator<Problem> {
       if (port === undefined || (key === "https" && port === service.http)) continue;
       const path = `services.${name}.${key}`;
       yield* checkTaken(path, port);
-      yield* checkClash({ path, key, service }, port, vipsOf(service, draft), owners);
+      yield* checkClash({ path, key, service }, port, vipsOf(service, draft), listeners);
     }
   }
   for (const key of ["port", "readPort"] as const) {
@@ -189,41 +189,46 @@ export function* checkPorts(draft: Draft): Generator<Problem> {
 function* checkTaken(path: string, port: number): Generator<Problem> {
   const user = TAKEN.get(port);
   if (user !== undefined)
-    yield { path, cause: `${port} is taken on every load balancer, by ${user}`, mend: "choose another port" };
+    yield { path, cause: `${port} is already used by ${user} on every load balancer`, mend: "choose a different port" };
 }
 
-/** Who listens where. */
+/** A port that a service listens on, with the key that sets it. */
 interface Owner {
   path: string;
   key: (typeof PORT_KEYS)[number];
   service: DraftService;
 }
 
-/** By VIP and port. */
+/** Listeners, keyed by `VIP:port`. */
 type Owners = Map<string, Owner[]>;
 
-/** Services of HTTP may share a port, if requests tell them apart. One message per pair of services, however many VIPs they share. */
-function* checkClash(one: Owner, port: number, vips: string[], owners: Owners): Generator<Problem> {
+/**
+ * Reports port conflicts. HTTP services may share a port if their `hosts` or `paths` differ. Each pair of services is
+ * reported once, however many VIPs they share.
+ */
+function* checkClash(listener: Owner, port: number, vips: string[], listeners: Owners): Generator<Problem> {
   const clashes = new Map<Owner, string[]>();
   for (const vip of vips) {
-    const others = owners.get(`${vip}:${port}`) ?? [];
-    owners.set(`${vip}:${port}`, [...others, one]);
-    const clash = others.find(({ key, service }) => key !== one.key || key === "tcp" || overlap(service, one.service));
+    const others = listeners.get(`${vip}:${port}`) ?? [];
+    listeners.set(`${vip}:${port}`, [...others, listener]);
+    const clash = others.find(
+      ({ key, service }) => key !== listener.key || key === "tcp" || overlap(service, listener.service),
+    );
     if (clash) clashes.set(clash, [...(clashes.get(clash) ?? []), vip]);
   }
   for (const [{ path, key }, shared] of clashes) {
-    const apart = key === one.key && key !== "tcp" ? ", or tell them apart by `hosts` or `paths`" : "";
+    const routingHint = key === listener.key && key !== "tcp" ? ", or give them different `hosts` or `paths`" : "";
     yield {
-      path: one.path,
-      cause: `${port} is the port of \`${path}\` already, on VIP ${shared.map((vip) => `\`${vip}\``).join(", ")}`,
-      mend: `give one of them another port, or another VIP${apart}`,
+      path: listener.path,
+      cause: `port ${port} is already used by \`${path}\` on VIP ${shared.map((vip) => `\`${vip}\``).join(", ")}`,
+      mend: `move one of the services to a different port or VIP${routingHint}`,
     };
   }
 }
 
-/** The VIPs a service listens on, as far as they are known; all of them unless it says otherwise. */
+/** Returns the names of the VIPs that a service listens on, skipping invalid entries. The default is all VIPs. */
 function vipsOf(service: DraftService, draft: Draft): string[] {
   if (!isGiven(service, "vips")) return names(draft.vips);
-  const given = typeof service.vips === "string" ? [service.vips] : (service.vips ?? []);
-  return [...new Set(given.filter((name): name is string => name !== undefined))].sort();
+  const configured = typeof service.vips === "string" ? [service.vips] : (service.vips ?? []);
+  return [...new Set(configured.filter((name): name is string => name !== undefined))].sort();
 }

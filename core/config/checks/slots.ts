@@ -2,7 +2,7 @@ import type { Problem } from "../problems";
 import { sortedEntries, type Draft } from "../schema/draft";
 import { pathText } from "../schema/messages";
 
-/** A slot is one datacenter's, or one group's. */
+/** Checks that no two datacenters, and no two application groups, have the same slot. */
 export function* checkPlaces({ datacenters, appServers }: Draft): Generator<Problem> {
   yield* checkTwice(
     sortedEntries(datacenters).map(([name, datacenter]) => ({
@@ -22,16 +22,16 @@ export function* checkPlaces({ datacenters, appServers }: Draft): Generator<Prob
   );
 }
 
-function* checkTwice(given: { path: string; owner: string; slot?: number }[]): Generator<Problem> {
+function* checkTwice(entries: { path: string; owner: string; slot?: number }[]): Generator<Problem> {
   const owners = new Map<number, string>();
-  for (const { path, owner, slot } of given) {
+  for (const { path, owner, slot } of entries) {
     if (slot === undefined) continue;
     const other = owners.get(slot);
     if (other !== undefined) {
       yield {
         path,
-        cause: `${slot} is a slot of \`${other}\` too, so that two servers would have the same address`,
-        mend: "leave what stands where it is, and give the other a number that nobody has, or no slot at all",
+        cause: `slot ${slot} is already used by \`${other}\`, so two servers would get the same address`,
+        mend: "keep the slot of the deployed servers; give the other entry an unused slot, or omit its slot",
       };
     }
     owners.set(slot, other ?? owner);

@@ -3,38 +3,40 @@ import type { Problem } from "../problems";
 import { type Draft, names, sortedEntries } from "../schema/draft";
 import { listNames, pathText, quote } from "../schema/messages";
 
-/** Stores against the rest of the file: ports of the internal VIP, and the groups that use them. */
+/** Checks the stores for port conflicts on the internal VIP, and validates the application groups that use them. */
 export function* checkStores({ stores, database, appServers }: Draft): Generator<Problem> {
   if (!stores) return;
   for (const { port, title } of names(stores).map(storeOf)) {
     for (const key of (["port", "readPort"] as const).filter((each) => database?.[each] === port))
       yield {
         path: `database.${key}`,
-        cause: `${port} is the port of ${title} on the internal VIP`,
-        mend: "choose another port",
+        cause: `${port} is already used by ${title} on the internal VIP`,
+        mend: "choose a different port",
       };
   }
-  for (const [group, keys] of sortedEntries(appServers)) {
-    for (const [index, name] of (keys?.uses ?? []).entries()) {
+  for (const [group, groupSettings] of sortedEntries(appServers)) {
+    for (const [index, name] of (groupSettings?.uses ?? []).entries()) {
       if (name === undefined) continue;
       if (!names(stores).includes(name)) {
         yield {
           path: pathText(["appServers", group, "uses", index]),
-          cause: `${quote(name)} is not among \`stores\``,
+          cause: `${quote(name)} is not defined in \`stores\``,
           mend: Object.hasOwn(STORES, name)
             ? `add \`ha-cluster:stores: { ${name}: {} }\``
-            : `this release has ${listNames(Object.keys(STORES))}`,
+            : `use a supported store: ${listNames(Object.keys(STORES))}`,
         };
         continue;
       }
       const user = storeOf(name).userPerPassword ? (["USER"] as const) : [];
-      const told = (["HOST", "PORT", "PASSWORD", ...user] as const).map((what) => variableOf(name, what));
+      const reservedVariables = (["HOST", "PORT", "PASSWORD", ...user] as const).map((suffix) =>
+        variableOf(name, suffix),
+      );
       for (const key of ["environment", "secrets"] as const)
-        for (const variable of names(keys?.[key]).filter((each) => told.includes(each)))
+        for (const variable of names(groupSettings?.[key]).filter((each) => reservedVariables.includes(each)))
           yield {
             path: pathText(["appServers", group, key, variable]),
-            cause: `is what this program itself tells an application that uses \`${name}\``,
-            mend: "remove it, or choose another name",
+            cause: `is reserved: ha-cluster sets this variable for applications that use \`${name}\``,
+            mend: "remove it, or choose a different name",
           };
     }
   }

@@ -14,7 +14,7 @@ export function* checkVips(draft: Draft, external: ExternalNetworks): Generator<
     yield {
       path: "vips",
       cause: "is empty; a cluster needs at least one VIP",
-      mend: "write for example `www: { ipv4: 203.0.113.100 }`",
+      mend: "add a VIP, for example `www: { ipv4: 203.0.113.100 }`",
     };
     return;
   }
@@ -24,7 +24,7 @@ export function* checkVips(draft: Draft, external: ExternalNetworks): Generator<
   for (const [name, vip] of vips) {
     if (!vip) continue;
     if (!isGiven(vip, "ipv4") && !isGiven(vip, "ipv6")) {
-      yield { path: `vips.${name}`, cause: "has no address", mend: "write `ipv4`, `ipv6`, or both" };
+      yield { path: `vips.${name}`, cause: "has no address", mend: "set `ipv4`, `ipv6` or both" };
     }
     for (const family of ["ipv4", "ipv6"] as const) {
       const path = `vips.${name}.${family}`;
@@ -36,8 +36,8 @@ export function* checkVips(draft: Draft, external: ExternalNetworks): Generator<
       if (owner !== undefined) {
         yield {
           path,
-          cause: `${address} is the address of \`${owner}\` already`,
-          mend: "give every VIP an address of its own",
+          cause: `${address} is already the address of \`${owner}\``,
+          mend: "give each VIP a unique address",
         };
       } else {
         owners.set(address, path);
@@ -46,55 +46,59 @@ export function* checkVips(draft: Draft, external: ExternalNetworks): Generator<
   }
 }
 
-/** The primary is the VIP that VRRP is built around: there is one, known for certain, and it has IPv4. */
+/**
+ * Checks that exactly one VIP is primary and that it has an IPv4 address. The VRRP instance is based on that address.
+ */
 function* checkPrimary(vips: [string, DraftVip | undefined][]): Generator<Problem> {
-  const [only, ...others] = vips;
-  if (only && others.length === 0) {
-    const [name, vip] = only;
+  const [firstVip, ...others] = vips;
+  if (firstVip && others.length === 0) {
+    const [name, vip] = firstVip;
     if (vip?.primary === false) {
       yield {
         path: `vips.${name}.primary`,
-        cause: "is false, but the only VIP is the primary one",
-        mend: "remove the line",
+        cause: "is false, but a cluster's only VIP is always primary",
+        mend: "remove the key",
       };
     }
     yield* primaryNeedsIpv4(name, vip);
     return;
   }
-  const unreadable = vips.some(([, vip]) => !vip || (isGiven(vip, "primary") && vip.primary === undefined));
+  const hasInvalidEntry = vips.some(([, vip]) => !vip || (isGiven(vip, "primary") && vip.primary === undefined));
   const primaries = vips.filter(([, vip]) => vip?.primary === true);
-  if (primaries.length === 0 && !unreadable) {
+  if (primaries.length === 0 && !hasInvalidEntry) {
     yield {
       path: "vips",
-      cause: `none of ${listNames(vips.map(([name]) => name))} is the primary one`,
-      mend: "write `primary: true` at one of them: VRRP is built around it, and to clients it means nothing",
+      cause: `none of ${listNames(vips.map(([name]) => name))} is marked as primary`,
+      mend: "set `primary: true` on one VIP; VRRP advertises its address, and the choice does not affect clients",
     };
   }
   for (const [name, vip] of primaries) yield* primaryNeedsIpv4(name, vip);
   for (const [name] of primaries.slice(1)) {
     yield {
       path: `vips.${name}.primary`,
-      cause: `\`${primaries[0]![0]}\` is the primary VIP already`,
-      mend: "write `primary: true` at one VIP only",
+      cause: `\`${primaries[0]![0]}\` is already the primary VIP`,
+      mend: "set `primary: true` on only one VIP",
     };
   }
 }
 
-/** The primary is always in the adverts; another one needs an address to be there with. */
+/**
+ * Validates `advertised`. The primary VIP is always in the VRRP advertisements; other VIPs need an IPv4 address for it.
+ */
 function* checkAdvertised(vips: [string, DraftVip | undefined][]): Generator<Problem> {
   for (const [name, vip] of vips) {
     const primary = vip?.primary ?? vips.length === 1;
     if (vip?.advertised === false && primary) {
       yield {
         path: `vips.${name}.advertised`,
-        cause: "is false, but the primary VIP is always in the adverts",
-        mend: "remove the line",
+        cause: "is false, but the primary VIP is always included in VRRP advertisements",
+        mend: "remove the key",
       };
     } else if (vip?.advertised === true && !isGiven(vip, "ipv4")) {
       yield {
         path: `vips.${name}.advertised`,
-        cause: "is about the IPv4 address, but the VIP has none",
-        mend: "remove the line, or add `ipv4`",
+        cause: "applies only to an IPv4 address, but this VIP has none",
+        mend: "remove the key, or add `ipv4`",
       };
     }
   }
@@ -105,7 +109,7 @@ function* primaryNeedsIpv4(name: string, vip: DraftVip | undefined): Generator<P
   yield {
     path: `vips.${name}.ipv4`,
     cause: "is missing; the primary VIP needs an IPv4 address",
-    mend: "add an IPv4 address out of external.vipRanges, for example `ipv4: 203.0.113.100`",
+    mend: "add an IPv4 address from external.vipRanges, for example `ipv4: 203.0.113.100`",
   };
 }
 
@@ -119,20 +123,20 @@ function* checkPlace(path: string, ip: Ip, external: ExternalNetworks): Generato
     };
     return;
   }
-  const now = external.networks[ip.family];
+  const current = external.networks[ip.family];
   const former = external.former[ip.family];
-  const network = former && contains(former, ip) ? former : now;
+  const network = former && contains(former, ip) ? former : current;
   if (former !== false && network && !contains(network, ip)) {
     yield {
       path,
       cause: `${address} is outside the external network ${formatNetwork(network)}`,
-      mend: `write an address inside ${formatNetwork(network)}, out of external.vipRanges`,
+      mend: `use an address from external.vipRanges in ${formatNetwork(network)}`,
     };
     return;
   }
   const gateway = external.gateways[ip.family];
   if (gateway?.value === ip.value) {
-    yield { path, cause: `${address} is the provider's gateway`, mend: "write an address that nothing else has" };
+    yield { path, cause: `${address} is the provider's gateway`, mend: "use an unused address" };
   }
   const link =
     ip.family === "ipv6" ? { family: ip.family, first: (ip.value >> 64n) << 64n, prefixLength: 64 } : network;
@@ -150,10 +154,10 @@ function* checkRanges(path: string, ip: Ip, external: ExternalNetworks): Generat
     cause:
       ranges.length === 0
         ? `external.vipRanges has no ${familyName[ip.family]} range, so the hypervisor's ACL would drop ${formatIp(ip)}`
-        : `${formatIp(ip)} is outside every range that the hypervisor's ACL lets VIPs use (${ranges.map(formatNetwork).join(", ")})`,
+        : `${formatIp(ip)} is outside every range that the hypervisor's ACL allows for VIPs (${ranges.map(formatNetwork).join(", ")})`,
     mend:
       example === undefined
-        ? `have the provider allow a range, and add it to external.vipRanges`
-        : `take an address of external.vipRanges, for example ${example}, or have the provider allow this one`,
+        ? "ask the provider to allow a range, and add it to external.vipRanges"
+        : `use an address from external.vipRanges, for example ${example}, or ask the provider to allow this address`,
   };
 }

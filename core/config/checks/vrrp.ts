@@ -13,39 +13,45 @@ export function* checkVrrp(draft: Draft): Generator<Problem> {
   yield* checkVersion(vrrp);
   yield* checkPassword(vrrp);
   if (vrrp?.transport !== undefined && !TRANSPORTS.includes(vrrp.transport)) {
-    const meant = nearest(vrrp.transport, TRANSPORTS);
+    const suggestion = nearest(vrrp.transport, TRANSPORTS);
     yield {
       path: "vrrp.transport",
-      cause: `${quote(vrrp.transport)} is no way for adverts to travel; ${listNames(TRANSPORTS)} are`,
-      mend: meant === undefined ? "write unicast, or leave the line out" : `did you mean \`${meant}\`?`,
+      cause: `${quote(vrrp.transport)} is not a supported VRRP transport; supported: ${listNames(TRANSPORTS)}`,
+      mend: suggestion === undefined ? "use unicast, or remove the key" : `did you mean \`${suggestion}\`?`,
     };
   }
 }
 
 type RouterIds = Record<"ipv4" | "ipv6" | "internal", number>;
 
-/** Those that are not written follow the first. */
-export function routerIdsOf(first: number, written: { [Instance in keyof RouterIds]?: number | undefined }): RouterIds {
-  const { ipv4 = first, ipv6 = first + 1, internal = first + 2 } = written;
+/** Returns the virtual router ID of each VRRP instance. IDs that are not set count up from `first`. */
+export function routerIdsOf(
+  first: number,
+  configured: { [Instance in keyof RouterIds]?: number | undefined },
+): RouterIds {
+  const { ipv4 = first, ipv6 = first + 1, internal = first + 2 } = configured;
   return { ipv4, ipv6, internal };
 }
 
-/** An id belongs to one network: on hosts that exist, the internal one may have an id that an external one has too. */
+/**
+ * Checks that router IDs are unique. VRRP only requires this per network, so on existing hosts the internal instance
+ * may reuse the ID of an external one.
+ */
 function* checkRouterIds({ vrrp, machines }: Draft): Generator<Problem> {
   const owners = new Map<number, string>();
   const external = ["ipv4", "ipv6"] as const;
-  const together = machines?.source === "existing" ? external : ([...external, "internal"] as const);
-  const { firstRouterId: first, routerIds: written } = vrrp ?? {};
-  for (const instance of together) {
-    const follows = first !== undefined && !isGiven(written, instance);
-    const id = follows ? routerIdsOf(first, {})[instance] : written?.[instance];
+  const instances = machines?.source === "existing" ? external : ([...external, "internal"] as const);
+  const { firstRouterId: first, routerIds: configured } = vrrp ?? {};
+  for (const instance of instances) {
+    const usesDefault = first !== undefined && !isGiven(configured, instance);
+    const id = usesDefault ? routerIdsOf(first, {})[instance] : configured?.[instance];
     if (id === undefined) continue;
     const owner = owners.get(id);
     if (owner !== undefined) {
       yield {
         path: `vrrp.routerIds.${instance}`,
-        cause: `${id} is the router id of \`${owner}\` too`,
-        mend: "give each of the instances an id of its own, which no other VRRP router on the network has",
+        cause: `${id} is already the router ID of \`${owner}\``,
+        mend: "give each VRRP instance an ID that no other VRRP router on the network uses",
       };
     }
     owners.set(id, owner ?? instance);
@@ -59,23 +65,27 @@ function* checkVersion(vrrp: DraftVrrp): Generator<Problem> {
   if (vrrp?.version === 2 && interval !== undefined && !Number.isInteger(interval)) {
     yield {
       path: "vrrp.version",
-      cause: `VRRP version 2 counts in whole seconds, but the interval is ${interval} s`,
-      mend: "write `version: 3`, or leave the line out",
+      cause: `VRRP version 2 supports only whole seconds, but \`advertInterval\` is ${interval} s`,
+      mend: "set `version: 3`, or remove the key",
     };
   }
 }
 
-/** RFC 2338 section 5.3.6: keepalived cuts a longer one off, and a hand-made file may rely on that. */
+/**
+ * The limit of RFC 2338 section 5.3.6. keepalived truncates longer passwords, and a hand-written configuration may rely
+ * on that.
+ */
 const LONGEST_PASSWORD = 8;
 
 function* checkPassword(vrrp: DraftVrrp): Generator<Problem> {
   if (!vrrp || !isGiven(vrrp, "password")) return;
   const path = "vrrp.password";
-  const fraction = vrrp.advertInterval !== undefined && !Number.isInteger(vrrp.advertInterval);
-  if (vrrp.authentication === false || vrrp.version === 3 || fraction) {
+  const isFractional = vrrp.advertInterval !== undefined && !Number.isInteger(vrrp.advertInterval);
+  if (vrrp.authentication === false || vrrp.version === 3 || isFractional) {
     yield {
       path,
-      cause: "is set, but adverts carry none: version 3 has no authentication, nor has `authentication: false`",
+      cause:
+        "is set, but VRRP authentication is off: it requires version 2, a whole-second `advertInterval` and `authentication: true`",
       mend: "remove it",
     };
   }
@@ -85,13 +95,13 @@ function* checkPassword(vrrp: DraftVrrp): Generator<Problem> {
   if (text.length > LONGEST_PASSWORD) {
     yield {
       path,
-      cause: `has ${text.length} characters, but VRRP sends ${LONGEST_PASSWORD}: keepalived cuts the rest off`,
-      mend: `give the first ${LONGEST_PASSWORD} characters`,
+      cause: `has ${text.length} characters, but VRRP uses only ${LONGEST_PASSWORD}; keepalived ignores the rest`,
+      mend: `set it to the first ${LONGEST_PASSWORD} characters`,
     };
   } else if (!/^[A-Za-z0-9_.,:;+*/=@%^~-]+$/.test(text)) {
     yield {
       path,
-      cause: "is empty, or has a character that keepalived's configuration gives a meaning to",
+      cause: "is empty, or contains a character that is special in keepalived.conf",
       mend: setSecret(["vrrp", "password"]),
     };
   }
@@ -102,21 +112,21 @@ function* checkInterval(seconds: number): Generator<Problem> {
   if (seconds < 0.1 || seconds > 10) {
     yield {
       path,
-      cause: `${seconds} s is outside 0.1 s to 10 s`,
-      mend: "write 1, or a fraction such as 0.2 for a faster failover",
+      cause: `${seconds} s is outside the allowed range of 0.1 s to 10 s`,
+      mend: "use 1, or a fraction such as 0.2 for faster failover",
     };
   } else if (seconds >= 1 && !Number.isInteger(seconds)) {
     yield {
       path,
-      cause: `${seconds} s is neither a fraction of a second nor whole seconds`,
-      mend: `write whole seconds, for example ${Math.round(seconds)}, or less than 1`,
+      cause: `${seconds} s is not allowed: an interval above 1 s must be a whole number of seconds`,
+      mend: `use a whole number, for example ${Math.round(seconds)}, or a value below 1`,
     };
   } else if (Math.abs(seconds * 100 - Math.round(seconds * 100)) > 1e-9) {
     // VRRPv3 sends the interval in hundredths of a second: RFC 5798 section 5.2.7.
     yield {
       path,
-      cause: `${seconds} s is not a whole number of hundredths of a second`,
-      mend: `write ${Math.round(seconds * 100) / 100}`,
+      cause: `${seconds} s is not a multiple of 0.01 s`,
+      mend: `use ${Math.round(seconds * 100) / 100}`,
     };
   }
 }

@@ -6,8 +6,8 @@ import { stackFile, type StackFile } from "./stackFile";
 import { pathText, type PathPart } from "./messages";
 
 /**
- * A stack file as far as it is usable: with fixed defaults, without unknown keys, and `undefined` for what is missing or
- * of the wrong type. A broken entry keeps its key, so that what refers to it by name is not reported on top.
+ * The usable part of a stack file: constant defaults are filled in, unknown keys are removed, and missing or mistyped
+ * values are `undefined`. An invalid entry keeps its key, so that references to it cause no follow-up errors.
  */
 export type Draft = Partially<StackFile>;
 
@@ -19,7 +19,7 @@ type Partially<T> = T extends Encrypted
       ? { [Key in keyof T]?: Partially<T[Key]> }
       : T;
 
-/** `stackFile` only when the shape has no problem. */
+/** The result of schema validation. `stackFile` is set only if there are no problems. */
 export interface Shape {
   draft: Draft;
   stackFile?: StackFile;
@@ -27,10 +27,10 @@ export interface Shape {
 }
 
 export function readShape(raw: unknown): Shape {
-  const impossible: ShapeFinding[] = [];
-  const draft = copy(raw, [], impossible);
+  const forbiddenKeys: ShapeFinding[] = [];
+  const draft = copy(raw, [], forbiddenKeys);
   const parsed = stackFile.safeParse(draft);
-  const findings = [...impossible, ...(parsed.error?.issues ?? []).flatMap((issue) => explain(issue, draft))];
+  const findings = [...forbiddenKeys, ...(parsed.error?.issues ?? []).flatMap((issue) => explain(issue, draft))];
   for (const finding of findings) prune(draft, finding);
   fillDefaults(stackFile, draft);
   return {
@@ -40,38 +40,38 @@ export function readShape(raw: unknown): Shape {
   };
 }
 
-/** A misspelt key is one mistake, not two: the key that it was meant to be is not reported as missing. */
+/** Reports a misspelled key only once, by dropping the "is missing" error for the suggested key. */
 function withoutEchoes(findings: ShapeFinding[]): ShapeFinding[] {
-  const meant = new Set(
+  const suggestedPaths = new Set(
     findings.flatMap((finding) =>
       finding.meant === undefined ? [] : [pathText([...finding.path.slice(0, -1), finding.meant])],
     ),
   );
-  return findings.filter((finding) => finding.kind !== "missing" || !meant.has(finding.problem.path));
+  return findings.filter((finding) => finding.kind !== "missing" || !suggestedPaths.has(finding.problem.path));
 }
 
-/** A deep copy to prune; leaves out `__proto__` as a key, which zod would skip in silence. */
-function copy(value: unknown, path: PathPart[], impossible: ShapeFinding[]): unknown {
-  if (Array.isArray(value)) return value.map((item, index) => copy(item, [...path, index], impossible));
+/** Makes a deep copy for pruning. Reports and omits any `__proto__` key, which zod would skip silently. */
+function copy(value: unknown, path: PathPart[], forbiddenKeys: ShapeFinding[]): unknown {
+  if (Array.isArray(value)) return value.map((item, index) => copy(item, [...path, index], forbiddenKeys));
   if (!isMap(value)) return value;
   const result: Record<string, unknown> = {};
   for (const [key, item] of Object.entries(value)) {
-    if (key === "__proto__") impossible.push(unknownKey(path, key));
-    else if (item !== undefined) result[key] = copy(item, [...path, key], impossible);
+    if (key === "__proto__") forbiddenKeys.push(unknownKey(path, key));
+    else if (item !== undefined) result[key] = copy(item, [...path, key], forbiddenKeys);
   }
   return result;
 }
 
 function prune(draft: unknown, finding: ShapeFinding): void {
   if (finding.kind === "missing") return;
-  let holder: unknown = draft;
+  let parent: unknown = draft;
   for (const part of finding.path.slice(0, -1)) {
-    if (typeof holder !== "object" || holder === null) return;
-    holder = (holder as Record<PathPart, unknown>)[part];
+    if (typeof parent !== "object" || parent === null) return;
+    parent = (parent as Record<PathPart, unknown>)[part];
   }
   const last = finding.path.at(-1);
-  if (typeof holder !== "object" || holder === null || last === undefined) return;
-  const values = holder as Record<PathPart, unknown>;
+  if (typeof parent !== "object" || parent === null || last === undefined) return;
+  const values = parent as Record<PathPart, unknown>;
   if (finding.kind === "unknown") Reflect.deleteProperty(values, last);
   else values[last] = undefined;
 }
@@ -80,7 +80,7 @@ function isMap(value: unknown): value is Record<string, unknown> {
   return typeof value === "object" && value !== null && !Array.isArray(value) && !(value instanceof Encrypted);
 }
 
-/** The entries of a map in the order of their names, so that messages have the same order whatever the file's. */
+/** Returns the entries of a map sorted by key, so that results do not depend on the order in the file. */
 export function sortedEntries<T>(map: Record<string, T> | undefined): [name: string, value: T][] {
   return Object.entries(map ?? {}).sort(([a], [b]) => (a < b ? -1 : 1));
 }
@@ -89,7 +89,7 @@ export function names(map: Record<string, unknown> | undefined): string[] {
   return Object.keys(map ?? {}).sort();
 }
 
-/** Whether a key is there at all, even with a value that can't be used. */
+/** Whether the key is present, even if its value is invalid. */
 export function isGiven<T extends object>(map: T | undefined, key: keyof T): boolean {
   return map !== undefined && Object.hasOwn(map, key);
 }

@@ -3,8 +3,8 @@ import { fields, type Field } from "../../base/fields";
 import type { PathPart } from "./messages";
 
 /*
- * Reads the schema as data: which keys there are at a path, what belongs there, which default a key has.
- * zod describes `def` for this use: https://zod.dev/packages/core
+ * Inspects the zod schema: the keys at a path, their descriptions and their defaults. zod documents `def` for this
+ * purpose: https://zod.dev/packages/core
  */
 
 type Def =
@@ -20,7 +20,7 @@ function def(schema: z.ZodType): Def {
   return schema.def as unknown as Def;
 }
 
-/** The schema without `optional` and `default` around it. */
+/** Removes the `optional` and `default` wrappers from a schema. */
 function unwrap(schema: z.ZodType): z.ZodType {
   const inner = def(schema);
   return "innerType" in inner ? unwrap(inner.innerType) : schema;
@@ -43,19 +43,19 @@ function child(schema: z.ZodType, part: PathPart): z.ZodType | undefined {
 }
 
 export function schemaAt(schema: z.ZodType, path: readonly PathPart[]): z.ZodType | undefined {
-  return path.reduce<z.ZodType | undefined>((at, part) => {
-    const next = at && child(at, part);
+  return path.reduce<z.ZodType | undefined>((current, part) => {
+    const next = current && child(current, part);
     return next && unwrap(next);
   }, unwrap(schema));
 }
 
-/** What belongs at a path, in words; `undefined` where the schema ends. */
+/** Returns the description of the field at a path, or `undefined` if there is none. */
 export function fieldAt(schema: z.ZodType, path: readonly PathPart[]): Field | undefined {
   const found = schemaAt(schema, path);
   return found && fields.get(found);
 }
 
-/** Whether the value at a path, or anything around it, must not be shown. */
+/** Whether the value at a path, or one of its parents, is secret or hidden and must not be printed. */
 export function isHidden(schema: z.ZodType, path: readonly PathPart[]): boolean {
   return path.some((_, depth) => {
     const field = fieldAt(schema, path.slice(0, depth + 1));
@@ -63,14 +63,14 @@ export function isHidden(schema: z.ZodType, path: readonly PathPart[]): boolean 
   });
 }
 
-/** Of alternatives, the map with fixed keys. */
+/** Returns the object alternative of a union, or the schema itself if it has none. */
 function mapAmong(schema: z.ZodType): z.ZodType {
   const inner = def(schema);
   if (inner.type !== "union") return schema;
   return inner.options.find((option) => def(option).type === "object") ?? schema;
 }
 
-/** The fixed keys of the map at a path; `undefined` where its keys are names that the operator chooses. */
+/** Returns the allowed keys of the map at a path, or `undefined` if the user chooses the keys. */
 export function knownKeys(schema: z.ZodType, path: readonly PathPart[]): string[] | undefined {
   const found = schemaAt(schema, path);
   if (!found) return undefined;
@@ -78,7 +78,10 @@ export function knownKeys(schema: z.ZodType, path: readonly PathPart[]): string[
   return inner.type === "object" ? Object.keys(inner.shape).sort() : undefined;
 }
 
-/** Puts the defaults of absent keys into a stack file that has faults; a key that is there but broken stays broken. */
+/**
+ * Fills in the defaults of absent keys in a stack file that may be invalid. Keys with invalid values are left
+ * unchanged.
+ */
 export function fillDefaults(schema: z.ZodType, value: unknown): void {
   if (typeof value !== "object" || value === null) return;
   const inner = def(unwrap(schema));
@@ -94,12 +97,12 @@ export function fillDefaults(schema: z.ZodType, value: unknown): void {
   }
 }
 
-/** Every key that holds a value, with its fixed default; names that the operator chooses are `<name>`. */
+/** Lists every leaf key with its constant default. User-chosen names appear as `<name>`. */
 export function allKeys(schema: z.ZodType, prefix = ""): { key: string; fallback?: unknown }[] {
-  const either = unwrap(schema);
-  const map = mapAmong(either);
-  if (map !== either) return [{ key: prefix }, ...allKeys(map, prefix)];
-  const inner = def(either);
+  const unwrapped = unwrap(schema);
+  const map = mapAmong(unwrapped);
+  if (map !== unwrapped) return [{ key: prefix }, ...allKeys(map, prefix)];
+  const inner = def(unwrapped);
   if (inner.type === "record") return allKeys(inner.valueType, `${prefix}.<name>`);
   if (inner.type !== "object") return [{ key: prefix }];
   return Object.entries(inner.shape).flatMap(([key, field]) => {

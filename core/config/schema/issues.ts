@@ -6,12 +6,12 @@ import { fieldAt, isHidden, knownKeys } from "./introspect";
 import { stackFile } from "./stackFile";
 import { describe, listNames, nearest, pathText, type PathPart } from "./messages";
 
-/** A problem of shape, and which part of the file can't be used because of it. */
+/** A schema violation, with the path of the value that it makes unusable. */
 export interface ShapeFinding {
   kind: "unknown" | "missing" | "wrong";
   path: PathPart[];
   problem: Problem;
-  /** Of an unknown key: the key that was probably meant. */
+  /** For an unknown key, the key that the user probably intended. */
   meant?: string;
 }
 
@@ -27,7 +27,8 @@ function translate(issue: Issue, prefix: readonly PathPart[], raw: unknown): Sha
     case "unrecognized_keys":
       return issue.keys.map((key) => unknownKey(path, key));
     case "invalid_union": {
-      // The alternative that got furthest is the one the operator meant: a map with one bad value is a bad map, not a bad text.
+      // Report the alternative that matched deepest: a map with one invalid value is an invalid map, not an invalid
+      // string.
       const deepest = issue.errors.find((issues) =>
         issues.some((inner) => inner.path.length > 0 || inner.code === "unrecognized_keys"),
       );
@@ -46,7 +47,7 @@ function translate(issue: Issue, prefix: readonly PathPart[], raw: unknown): Sha
   }
 }
 
-/** A key that the schema has no place for. */
+/** Builds the error for an unknown key, with a suggestion if a similar key exists. */
 export function unknownKey(parent: readonly PathPart[], key: string): ShapeFinding {
   const path = [...parent, key];
   const known = knownKeys(stackFile, parent) ?? [];
@@ -57,56 +58,65 @@ export function unknownKey(parent: readonly PathPart[], key: string): ShapeFindi
     meant,
     problem: {
       path: pathText(path),
-      cause: "is no key that this program knows",
-      mend: meant === undefined ? `remove it; known here: ${listNames(known)}` : `did you mean \`${meant}\`?`,
+      cause: "is not a known key",
+      mend:
+        meant === undefined
+          ? `remove it, or use one of the valid keys: ${listNames(known)}`
+          : `did you mean \`${meant}\`?`,
     },
   };
 }
 
 function missingOrWrongType(path: PathPart[], raw: unknown): ShapeFinding {
-  const field = fieldAt(stackFile, path) ?? { what: "something else", example: "…" };
+  const field = fieldAt(stackFile, path) ?? { what: "a different value", example: "…" };
+  const expected = field.what.replace(/,$/, "");
   const key = path.at(-1);
   const namespace = path.length === 1 ? "ha-cluster:" : "";
   const line = typeof key === "string" ? `${namespace}${key}: ${field.example}` : field.example;
   const { present, value } = lookUp(raw, path);
-  const at = { path: pathText(path) || "(stack file)" };
+  const location = { path: pathText(path) || "(stack file)" };
   if (!present) {
-    const howTo = field.secret === true ? setSecret(path) : `write for example \`${line}\``;
-    return { kind: "missing", path, problem: { ...at, cause: `is missing; ${field.what} belongs here`, mend: howTo } };
+    const hint = field.secret === true ? setSecret(path) : `add it, for example \`${line}\``;
+    return { kind: "missing", path, problem: { ...location, cause: `is missing; expected ${expected}`, mend: hint } };
   }
   if (value === null || value === undefined || value === "") {
     return {
       kind: "wrong",
       path,
-      problem: { ...at, cause: `has no value; ${field.what} belongs here`, mend: `write for example \`${line}\`` },
+      problem: {
+        ...location,
+        cause: `has no value; expected ${expected}`,
+        mend: `set a value, for example \`${line}\``,
+      },
     };
   }
-  const cause = `is ${describe(value, !isHidden(stackFile, path))}; ${field.what} belongs here`;
-  return { kind: "wrong", path, problem: { ...at, cause, mend: mendType(value, line, key, field.example) } };
+  const cause = `is ${describe(value, !isHidden(stackFile, path))}; expected ${expected}`;
+  return { kind: "wrong", path, problem: { ...location, cause, mend: mendType(value, line, key, field.example) } };
 }
 
 function mendType(value: unknown, line: string, key: PathPart | undefined, example: string): string {
-  const as = (text: string) => (typeof key === "string" ? `\`${key}: ${text}\`` : `\`${text}\``);
-  const otherwise = `write for example \`${line}\``;
-  if (value instanceof Encrypted) return `it is no secret: set it again without --secret, for example \`${line}\``;
+  const formatLine = (text: string) => (typeof key === "string" ? `\`${key}: ${text}\`` : `\`${text}\``);
+  const genericHint = `use for example \`${line}\``;
+  if (value instanceof Encrypted)
+    return `this key is not a secret; set it again without --secret, for example \`${line}\``;
   if (/^\d+$/.test(example)) {
     return typeof value === "string" && /^\d+(\.\d+)?$/.test(value)
-      ? `write it without quotes: ${as(String(Number(value)))}`
-      : otherwise;
+      ? `remove the quotes: ${formatLine(String(Number(value)))}`
+      : genericHint;
   }
   if (example === "true") {
-    return value === "yes" || value === "no" ? `write ${as(String(value === "yes"))}` : otherwise;
+    return value === "yes" || value === "no" ? `use ${formatLine(String(value === "yes"))}` : genericHint;
   }
   if (example.startsWith("["))
-    return typeof value === "string" ? `make it a list: put [ and ] around it, for example \`${line}\`` : otherwise;
-  if (example.startsWith("{")) return otherwise;
-  // A text is wanted. YAML reads `1` as a number, and `a: b` or a trailing colon as a map.
+    return typeof value === "string" ? `enclose it in [ and ] to make it a list, for example \`${line}\`` : genericHint;
+  if (example.startsWith("{")) return genericHint;
+  // A string is expected. YAML parses `1` as a number, and `a: b` or a trailing colon as a map.
   if (typeof value === "number" || typeof value === "boolean")
-    return `write it in quotes if you mean it: ${as(`"${value}"`)}`;
-  return otherwise;
+    return `put it in quotes to make it a string: ${formatLine(`"${value}"`)}`;
+  return genericHint;
 }
 
-/** How to set a secret so that it is never on a command line. */
+/** Returns a hint for setting a secret from a file, which keeps the value off the command line. */
 export function setSecret(path: readonly PathPart[]): string {
   const nested = path.length > 1 ? "--path " : "";
   return `set it with \`pulumi config set --secret ${nested}ha-cluster:${pathText(path)} < FILE\``;

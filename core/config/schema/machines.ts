@@ -19,15 +19,20 @@ const balancer = z
       '{ hostname: lb1, external: { ipv4: 203.0.113.11 }, internal: 198.51.100.11, user: ubuntu, hostKey: "ssh-ed25519 AAAA…" }',
   });
 
-/** Where the machines come from, and, of those that exist already, who they are. */
+/**
+ * The schema of `machines`: whether servers are created in OpenStack or already exist, and the existing load balancers.
+ */
 export const machines = z
   .strictObject({
-    source: text("where the machines come from", "existing").default("openstack"),
-    privateKey: secret("the private key for SSH, as a secret,", "{ secure: … }").optional(),
+    source: text("the source of the servers (`openstack` or `existing`)", "existing").default("openstack"),
+    privateKey: secret("the private SSH key (a secret)", "{ secure: … }").optional(),
     configureIpv6: yesNo().default(true),
     acceptLostRules: z
-      .array(matching(/^rules-[0-9a-f]{12}$/, "a digest that `npm run preflight` printed", "rules-3fa9c1d2e4b5"))
-      .register(fields, { what: "a list of digests that `npm run preflight` printed", example: "[rules-3fa9c1d2e4b5]" })
+      .array(matching(/^rules-[0-9a-f]{12}$/, "a digest printed by `ha-cluster preflight`", "rules-3fa9c1d2e4b5"))
+      .register(fields, {
+        what: "a list of digests printed by `ha-cluster preflight`",
+        example: "[rules-3fa9c1d2e4b5]",
+      })
       .default([]),
     loadBalancers: z
       .record(z.string(), balancer)
@@ -38,7 +43,7 @@ export const machines = z
       .optional(),
   })
   .register(fields, {
-    what: "a map that says where the machines come from",
+    what: "a map that selects OpenStack or existing hosts",
     example: "{ source: openstack }",
     hidden: true,
   })

@@ -3,7 +3,7 @@ import { Encrypted } from "../../base/encrypted";
 
 export type PathPart = string | number;
 
-/** The way `pulumi config set --path` writes a key: `external.vipRanges[1]`, `vips["a.b"].ipv4`. */
+/** Formats a key path in the syntax of `pulumi config set --path`: `external.vipRanges[1]`, `vips["a.b"].ipv4`. */
 export function pathText(parts: readonly PathPart[]): string {
   return parts.reduce<string>((text, part) => {
     if (typeof part === "number") return `${text}[${part}]`;
@@ -14,47 +14,47 @@ export function pathText(parts: readonly PathPart[]): string {
 
 const LONGEST_QUOTE = 60;
 
-/** A value as it may be shown: one line, in quotes, cut when long. */
+/** Formats a value for a message: quoted, on one line, and truncated if long. */
 export function quote(text: string): string {
   const shown = text.length > LONGEST_QUOTE ? `${text.slice(0, LONGEST_QUOTE)}…` : text;
   return JSON.stringify(shown);
 }
 
-/** What kind of thing a value is, with the value itself if `show` and if it is short. */
+/** Describes the type of a value for a message, and includes a scalar value if `show` is true. */
 export function describe(value: unknown, show: boolean): string {
   if (value instanceof Encrypted) return "an encrypted value";
   if (Array.isArray(value)) return "a list";
   switch (typeof value) {
     case "string":
-      return show ? `the text ${quote(value)}` : "a text";
+      return show ? `the string ${quote(value)}` : "a string";
     case "number":
       return show ? `the number ${value}` : "a number";
     case "boolean":
-      return show ? `the yes/no value ${value}` : "a yes/no value";
+      return show ? `the boolean ${value}` : "a boolean";
     default:
       return "a map";
   }
 }
 
-/** The candidate that was most probably meant, or `undefined` when none is near. */
+/** Returns the candidate most similar to a misspelled name, or `undefined` if none is close. */
 export function nearest(written: string, candidates: Iterable<string>): string | undefined {
-  const folded = written.toLowerCase();
+  const lowercase = written.toLowerCase();
   let best: { candidate: string; distance: number } | undefined;
   for (const candidate of [...candidates].sort()) {
-    const away = distance(folded, candidate.toLowerCase());
+    const editDistance = distance(lowercase, candidate.toLowerCase());
     if (
-      away <= Math.max(2, Math.floor(candidate.length / 3)) &&
-      away * 2 <= candidate.length &&
-      away < (best?.distance ?? Infinity)
+      editDistance <= Math.max(2, Math.floor(candidate.length / 3)) &&
+      editDistance * 2 <= candidate.length &&
+      editDistance < (best?.distance ?? Infinity)
     ) {
-      best = { candidate, distance: away };
+      best = { candidate, distance: editDistance };
     }
   }
-  if (best || folded.length < 3) return best?.candidate;
-  return [...candidates].sort().find((candidate) => candidate.toLowerCase().includes(folded));
+  if (best || lowercase.length < 3) return best?.candidate;
+  return [...candidates].sort().find((candidate) => candidate.toLowerCase().includes(lowercase));
 }
 
-/** `a`, `b` and `c`. */
+/** Formats names as a sorted list for a message: `a`, `b` and `c`. */
 export function listNames(names: Iterable<string>): string {
   const quoted = [...names].sort().map((name) => `\`${name}\``);
   const last = quoted.pop();

@@ -8,8 +8,8 @@ const healthCheck = z
     text("the path of the health check", "/healthz"),
     z.strictObject({
       path: text("the path of the health check", "/healthz").optional(),
-      host: text("the host name that the health check asks for", "www.example.com").optional(),
-      status: wholeNumber("the status of an answer", 200, 599, 200).optional(),
+      host: text("the Host header of the health check", "www.example.com").optional(),
+      status: wholeNumber("an HTTP status code", 200, 599, 200).optional(),
       interval: wholeNumber("a number of seconds", 1, 30, 5).optional(),
       timeout: wholeNumber("a number of seconds", 1, 30, 10).optional(),
       rise: wholeNumber("a number of checks", 1, 5, 3).optional(),
@@ -17,7 +17,7 @@ const healthCheck = z
     }),
   ])
   .register(fields, {
-    what: "the path of the health check, or a map with `path`, `host`, `status`, `interval`, `timeout`, `rise` and `fall`,",
+    what: "the path of the health check, or a map with `path`, `host`, `status`, `interval`, `timeout`, `rise` and `fall`",
     example: "/healthz",
   });
 
@@ -28,7 +28,7 @@ export const services = z
       .strictObject({
         vips: z
           .union([text("the name of a VIP", "www"), z.array(text("the name of a VIP", "www"))])
-          .register(fields, { what: "the name of a VIP, or a list of such names,", example: "[www]" })
+          .register(fields, { what: "a VIP name or a list of VIP names", example: "[www]" })
           .optional(),
         http: port(80).optional(),
         https: port(443).optional(),
@@ -55,7 +55,7 @@ export const services = z
           .optional(),
         maxConnectionsPerServer: z
           .union([wholeNumber("a number of connections", 1, 20_000, 200), z.literal("unlimited")])
-          .register(fields, { what: "a number of connections from 1 to 20000, or `unlimited`,", example: "200" })
+          .register(fields, { what: "a number of connections from 1 to 20000, or `unlimited`", example: "200" })
           .optional(),
         maxUploadsPerClient: wholeNumber("a number of uploads", 1, 20_000, 16).optional(),
         underscoresInHeaders: yesNo().optional(),

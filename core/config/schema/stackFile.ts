@@ -9,8 +9,8 @@ import { services } from "./services";
 import { stores } from "../../tiers/store/schema";
 
 /*
- * The shape of a stack file: keys, types, ranges of numbers and fixed defaults. Whatever needs two keys, or the meaning of a
- * text, is in checks/. Defaults that depend on other keys are in build.ts.
+ * The schema of a stack file: keys, types, numeric ranges and constant defaults. Rules that involve several keys or
+ * parse a string are in checks/. Defaults that depend on other keys are in build.ts.
  */
 
 const datacenters = z
@@ -19,7 +19,7 @@ const datacenters = z
     z
       .strictObject({
         availabilityZone: text("the name of an availability zone", "ams-1").optional(),
-        slot: wholeNumber("a slot", 1, MOST_DATACENTERS, 1).optional(),
+        slot: wholeNumber("a datacenter slot", 1, MOST_DATACENTERS, 1).optional(),
         witness: yesNo().optional(),
       })
       .register(fields, {
@@ -35,7 +35,7 @@ const quorumRisk = z
     on: text("the date of the acceptance", "2026-11-22"),
   })
   .register(fields, {
-    what: "the acceptance of the quorum risk",
+    what: "a record of who accepted the two-datacenter quorum risk, and when",
     example: '{ acceptedBy: "J. Doe, Acme BV", on: 2026-11-22 }',
   });
 
@@ -71,7 +71,7 @@ const external = z
     reserveVips: yesNo().default(true),
     vipRanges: z
       .array(text("a range of addresses", "203.0.113.96/28"))
-      .register(fields, { what: "a list of the ranges that VIPs may be taken from", example: "[203.0.113.96/28]" }),
+      .register(fields, { what: "a list of address ranges for VIPs", example: "[203.0.113.96/28]" }),
   })
   .register(fields, {
     what: "the external network",
@@ -82,7 +82,7 @@ const internal = z
   .strictObject({
     cidr: text("an IPv4 network", "198.51.100.0/24"),
     vip: text("an IPv4 address of the internal network", "198.51.100.1"),
-    builtAs: text("the IPv4 network that it was built as", "198.51.100.0/25").optional(),
+    builtAs: text("the IPv4 network that the cluster was first deployed with", "198.51.100.0/25").optional(),
   })
   .register(fields, { what: "the internal network", example: "{ cidr: 198.51.100.0/24, vip: 198.51.100.1 }" });
 
@@ -106,7 +106,7 @@ const certificates = z
     z
       .strictObject({
         certificate: block("a certificate in PEM form", "`|` and the PEM text, indented, on the lines below"),
-        privateKey: secret("the certificate's private key, as a secret,", "{ secure: … }"),
+        privateKey: secret("the certificate's private key (a secret)", "{ secure: … }"),
       })
       .register(fields, {
         what: "a map with `certificate` and `privateKey`",
@@ -130,7 +130,7 @@ const clients = z
       .default([]),
     abortOnClose: yesNo().default(true),
   })
-  .register(fields, { what: "a map of limits that clients have", example: "{ connections: 1000 }" })
+  .register(fields, { what: "a map of per-client limits", example: "{ connections: 1000 }" })
   .prefault({});
 
 const loadBalancers = z
@@ -148,27 +148,27 @@ const loadBalancers = z
   .register(fields, { what: "a map with the load balancers' flavor", example: "{ flavor: m1.small }" })
   .prefault({});
 
-const routerId = (example: number) => wholeNumber("a virtual router id", 1, 255, example).optional();
+const routerId = (example: number) => wholeNumber("a virtual router ID", 1, 255, example).optional();
 
 const vrrp = z
   .strictObject({
     advertInterval: z.number().register(fields, { what: "a number of seconds", example: "0.3" }).optional(),
-    firstRouterId: wholeNumber("a virtual router id", 1, 253, 51).default(51),
+    firstRouterId: wholeNumber("a virtual router ID", 1, 253, 51).default(51),
     routerIds: z
       .strictObject({ ipv4: routerId(51), ipv6: routerId(52), internal: routerId(53) })
-      .register(fields, { what: "a map of virtual router ids", example: "{ ipv4: 51, ipv6: 52, internal: 53 }" })
+      .register(fields, { what: "a map of virtual router IDs", example: "{ ipv4: 51, ipv6: 52, internal: 53 }" })
       .prefault({}),
     version: wholeNumber("a VRRP version", 2, 3, 2).optional(),
     authentication: yesNo().default(true),
-    password: secret("the VRRP password, as a secret,", "{ secure: … }").optional(),
-    transport: text("how adverts travel", "unicast").default("unicast"),
+    password: secret("the VRRP password (a secret)", "{ secure: … }").optional(),
+    transport: text("the VRRP transport (`unicast` or `multicast`)", "unicast").default("unicast"),
   })
   .register(fields, { what: "a map of VRRP settings", example: "{ advertInterval: 0.3 }", hidden: true })
   .prefault({});
 
 const ssh = z
   .strictObject({
-    user: text("the name of the image's user", "debian").default("debian"),
+    user: text("the name of the image's default user", "debian").default("debian"),
     allowedFrom: z
       .array(text("a network", "203.0.113.0/24"))
       .register(fields, { what: "a list of networks", example: '[0.0.0.0/0, "::/0"]' })
@@ -188,7 +188,7 @@ const monitoring = z
       .register(fields, { what: "a list of networks", example: '[203.0.113.9, "2001:db8:9::/64"]' })
       .default([]),
   })
-  .register(fields, { what: "a map that says who monitors the cluster", example: "{ from: [203.0.113.9] }" })
+  .register(fields, { what: "a map of monitoring settings", example: "{ from: [203.0.113.9] }" })
   .prefault({});
 
 const networkInterface = (example: string) => text("the name of a network interface", example).default(example);
@@ -214,13 +214,13 @@ const secretVersions = z
     sshKey: secretVersion(),
     hostKeys: secretVersion(),
   })
-  .register(fields, { what: "a map of the versions that secrets have", example: "{ databasePassword: 2 }" })
+  .register(fields, { what: "a map of secret version numbers", example: "{ databasePassword: 2 }" })
   .prefault({});
 
 export const stackFile = z
   .strictObject({
     customer: text("the customer's name", "acme").optional(),
-    clusterName: text("the cluster's first name", "acme").optional(),
+    clusterName: text("the name that the cluster was created with", "acme").optional(),
     machines,
     datacenters,
     quorumRisk: quorumRisk.optional(),
@@ -245,19 +245,19 @@ export const stackFile = z
       .register(fields, { what: "a list of IPv4 addresses", example: "[203.0.113.53]" })
       .default([]),
     mayDelete: z
-      .array(text("the id of a server", "db-dc3"))
+      .array(text("a server ID", "db-dc3"))
       .register(fields, { what: "a list of servers that may be deleted", example: "[db-dc3]" })
       .default([]),
     mayReplace: z
-      .array(text("the id of a server", "lb-dc1"))
-      .register(fields, { what: "a list of servers that may be made anew", example: "[lb-dc1]" })
+      .array(text("a server ID", "lb-dc1"))
+      .register(fields, { what: "a list of servers that may be recreated", example: "[lb-dc1]" })
       .default([]),
     mayDestroy: text("the cluster's name", "acme").optional(),
     secretVersions,
     rootSecret: secret("the stack's root secret", "{ secure: … }"),
-    formerRootSecret: secret("the root secret that it was before, as a secret,", "{ secure: … }").optional(),
+    formerRootSecret: secret("the previous root secret", "{ secure: … }").optional(),
   })
   .register(fields, { what: "a map of settings", example: "datacenters: …" });
 
-/** A stack file whose shape is right, with the fixed defaults. */
+/** A stack file that passed schema validation, with constant defaults filled in. */
 export type StackFile = z.output<typeof stackFile>;

@@ -23,16 +23,22 @@ describe("PEM text that means the same is put right", () => {
   test("also a key's", () => assert.equal(tidyPem(PRIVATE_KEY.replaceAll("\n", " ")), PRIVATE_KEY));
 });
 
-test("a block that is not whole is told by its number", () => {
+test("a malformed block is reported with its number", () => {
   const faults = (text: string): string[] =>
     blocksOf(tidyPem(text)).flatMap(({ fault }, index) => (fault === undefined ? [] : [`${index + 1} ${fault}`]));
   const lines = OTHER_CERTIFICATE.trim().split("\n");
   assert.deepEqual(faults(CHAIN), []);
-  assert.deepEqual(faults(CERTIFICATE + lines.slice(0, -1).join("\n")), ["2 lacks its line -----END CERTIFICATE-----"]);
-  assert.deepEqual(faults(lines.slice(0, -1).join("\n") + CERTIFICATE), ["1 lacks its line -----END CERTIFICATE-----"]);
-  assert.deepEqual(faults(CERTIFICATE + lines.slice(1).join("\n")), ["2 lacks its line -----BEGIN CERTIFICATE-----"]);
+  assert.deepEqual(faults(CERTIFICATE + lines.slice(0, -1).join("\n")), [
+    "2 is missing the line -----END CERTIFICATE-----",
+  ]);
+  assert.deepEqual(faults(lines.slice(0, -1).join("\n") + CERTIFICATE), [
+    "1 is missing the line -----END CERTIFICATE-----",
+  ]);
+  assert.deepEqual(faults(CERTIFICATE + lines.slice(1).join("\n")), [
+    "2 is missing the line -----BEGIN CERTIFICATE-----",
+  ]);
   assert.deepEqual(faults(CERTIFICATE + OTHER_CERTIFICATE.replace("-----BEGIN", "—BEGIN")), [
-    "2 has —BEGIN CERTIFICATE----- in the place of -----BEGIN CERTIFICATE-----",
+    "2 has —BEGIN CERTIFICATE----- instead of -----BEGIN CERTIFICATE-----",
   ]);
 });
 

@@ -74,21 +74,21 @@ describe("certificates", () => {
     refused(
       withPair(OTHER_CERTIFICATE + CERTIFICATE, PRIVATE_KEY),
       "certificates.www.privateKey",
-      /does not belong to the first certificate/,
+      /does not match the first certificate/,
     );
   });
   test("with another key are refused", () => {
     const { privateKey } = generateKeyPairSync("ec", { namedCurve: "prime256v1" });
     const pem = privateKey.export({ type: "pkcs8", format: "pem" });
-    refused(withPair(CERTIFICATE, pem), "certificates.www.privateKey", /does not belong/);
+    refused(withPair(CERTIFICATE, pem), "certificates.www.privateKey", /does not match/);
   });
   test("whose chain is damaged are refused", () => {
     const damaged = CERTIFICATE + OTHER_CERTIFICATE.replace(/\n.{20}/, "\n");
-    refused(withPair(damaged, new Encrypted()), "certificates.www.certificate", /block 2 can't be read/);
+    refused(withPair(damaged, new Encrypted()), "certificates.www.certificate", /block 2 is not a valid certificate/);
   });
   test("that end too early are refused", () => {
     const cut = CERTIFICATE.slice(0, CERTIFICATE.indexOf("-----END"));
-    refused(withPair(cut, new Encrypted()), "certificates.www.certificate", /block 1 lacks its line -----END/);
+    refused(withPair(cut, new Encrypted()), "certificates.www.certificate", /block 1 is missing the line -----END/);
   });
   test("whose key has a passphrase are refused", () => {
     const key = createPrivateKey(PRIVATE_KEY).export({
@@ -100,7 +100,7 @@ describe("certificates", () => {
     refused(withPair(CERTIFICATE, key), "certificates.www.privateKey", /is protected by a passphrase/);
   });
   test("whose key is none are refused", () => {
-    refused(withPair(CERTIFICATE, "/etc/ssl/www.key"), "certificates.www.privateKey", /can't be read as a private key/);
+    refused(withPair(CERTIFICATE, "/etc/ssl/www.key"), "certificates.www.privateKey", /is not a private key/);
   });
 });
 
@@ -138,7 +138,7 @@ describe("the private key of machines that exist", () => {
   });
   test("that is none is refused", () => {
     for (const text of ["/root/.ssh/id_ed25519", "", seeded.slice(0, 120)])
-      refused(withKey(text), "machines.privateKey", /can't be read as a private key/);
+      refused(withKey(text), "machines.privateKey", /is not a private key/);
   });
 });
 

@@ -106,7 +106,7 @@ config:
     const { problems } = readStackFile(path.join(__dirname, "no-such-file.yaml"));
     assert.match(
       formatProblems(problems, "Pulumi.x.yaml"),
-      /^Pulumi\.x\.yaml: 1 problem, nothing was changed\n {2}\(stack file\)\n {4}can't be read: ENOENT\n/,
+      /^Pulumi\.x\.yaml: 1 problem, nothing was changed\n {2}\(stack file\)\n {4}cannot be read: ENOENT\n/,
     );
   });
 });

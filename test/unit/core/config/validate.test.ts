@@ -183,7 +183,7 @@ describe("the customer's name", () => {
       problems.map(({ path }) => path),
       ["customer"],
     );
-    assert.match(problems[0]!.cause, /"My_Stack" can't take its place/);
+    assert.match(problems[0]!.cause, /"My_Stack", is not a valid customer name/);
   });
   test("that is given but broken is not replaced by the stack's", () => {
     assert.deepEqual(pathsOf({ ...shortest(), customer: ["acme"] }, "My_Stack"), ["customer"]);
@@ -223,7 +223,10 @@ describe("shape", () => {
       nested(value),
     ]);
     for (const { cause, mend } of stacks.flatMap((raw) => validate(raw, "dev").problems)) {
-      assert.doesNotMatch(`${cause} ${mend}`, /Invalid|expected|received|undefined|\[object|NaN|Unrecognized/);
+      assert.doesNotMatch(
+        `${cause} ${mend}`,
+        /Invalid|Too small|Too big|: expected|received|undefined|\[object|NaN|Unrecognized/,
+      );
     }
   });
   test("a line break in a text is refused", () => {
@@ -238,7 +241,7 @@ describe("shape", () => {
       problems.map(({ path }) => path),
       ["image"],
     );
-    assert.match(problems[0]!.mend, /it is no secret: set it again without --secret/);
+    assert.match(problems[0]!.mend, /this key is not a secret; set it again without --secret/);
   });
   test("`__proto__` is a name like any other, and no good one", () => {
     const raw = {

@@ -105,7 +105,7 @@ function rawOf(file: File): Raw {
 function specOf(file: File, standing: Standing): Spec | undefined {
   const { spec, problems } = validate(rawOf(file), "dev", standing);
   // Two names may give one server, which is refused.
-  if (!spec && problems.every(({ cause }) => /a name that .* uses too/.test(cause))) return undefined;
+  if (!spec && problems.every(({ cause }) => /but .* already uses that name/.test(cause))) return undefined;
   if (!spec) throw new Error(formatProblems(problems, "test"));
   return spec;
 }

@@ -56,7 +56,7 @@ test("a gateway that is known on its link only is taken, and pinged by way of th
     /^external-ipv6 \S+ fe80::1%eth0 /m,
   );
   const refused = said(withGateway("fe80::"), NOTHING_STANDS)[0];
-  assert.match(refused.join("\n"), /fe80:: is the routers' anycast address of fe80::\/64/);
+  assert.match(refused.join("\n"), /fe80:: is the subnet-router anycast address of fe80::\/64/);
   const { external } = dualStack() as { external: { ipv4: object } };
   const ipv4 = { ...external.ipv4, gateway: "169.254.0.1" };
   assert.match(

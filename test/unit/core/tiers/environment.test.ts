@@ -44,12 +44,12 @@ describe("the customer's environment variables", () => {
     assert.deepEqual(
       problems.map(({ path, cause }) => `${path}: ${cause}`),
       [
-        "appServers.app.environment.1ST: is no name of an environment variable",
+        "appServers.app.environment.1ST: is not a valid environment variable name",
         "appServers.app.environment.EMPTY: has no value; a setting of the application belongs here",
-        "appServers.app.environment.LISTEN_PORT: is what this program itself tells the application",
-        "appServers.app.secrets.DATABASE_PASSWORD: is what this program itself tells the application",
-        "appServers.app.secrets.KEY: has a line break or another control character, which an environment variable can't have here",
-        "appServers.app.secrets.MODE: is in `environment`, too",
+        "appServers.app.environment.LISTEN_PORT: is reserved: ha-cluster sets this variable for the application",
+        "appServers.app.secrets.DATABASE_PASSWORD: is reserved: ha-cluster sets this variable for the application",
+        "appServers.app.secrets.KEY: contains a line break or another control character, which is not supported in environment variables",
+        "appServers.app.secrets.MODE: is also set in `environment`",
       ],
     );
     assert.doesNotMatch(JSON.stringify(problems), /hidden/);

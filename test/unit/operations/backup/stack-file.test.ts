@@ -39,7 +39,7 @@ test("a mounted folder needs no way there, and any part of one needs all of it",
   const files = renderBundles(planned(none), SAMPLES)["db-dc1"]!;
   assert.match(files, /^FOLDER=\/mnt\/acme$/m);
   assert.doesNotMatch(files + Object.keys(secretsOf(none)).join(), /^HOST=|backup-(host-)?key/m);
-  assert.throws(() => planned({ ...none, path: "/usr/local/backups" }), /may not write/);
+  assert.throws(() => planned({ ...none, path: "/usr/local/backups" }), /not allowed to write/);
   for (const key of ["host", "user", "hostKey", "privateKey"])
     assert.throws(() => planned({ [key]: undefined }), new RegExp(`1 problem.*backup\\.${key}\\s+is missing`, "s"));
 });
