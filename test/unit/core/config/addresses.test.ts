@@ -50,7 +50,7 @@ describe("one address", () => {
   test("mapped", () => refused(readHost("x", "::ffff:203.0.113.9", "ipv6"), "IPv4-mapped", "203.0.113.9"));
   test("mapped, in hexadecimal", () =>
     refused(readHost("x", "::ffff:cb00:7109", "ipv6"), "IPv4-mapped", "203.0.113.9"));
-  test("mapped, where IPv4 belongs", () =>
+  test("IPv4-mapped, where IPv4 is expected", () =>
     refused(readHost("x", "::ffff:203.0.113.9", "ipv4"), "IPv4-mapped", "203.0.113.9"));
   test("of the other family", () =>
     refused(readHost("x", "2001:db8::1", "ipv4"), "is IPv6; expected an IPv4 address", "203.0.113.100"));

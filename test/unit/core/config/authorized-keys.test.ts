@@ -28,7 +28,7 @@ const key = fc.oneof(
 
 const problems = (ann: string): unknown[] => [...checkAuthorizedKeys({ ssh: { authorizedKeys: { ann } } })];
 
-test("every whole public key is taken, with a comment or without; none of which the end was cut", () => {
+test("accepts complete public keys with or without a comment, and rejects truncated ones", () => {
   fc.assert(
     fc.property(
       key,
@@ -44,7 +44,7 @@ test("every whole public key is taken, with a comment or without; none of which 
   );
 });
 
-test("a key is on every server, by its name, and nothing is there without one", () => {
+test("each key is installed on every server under its name, and nothing is installed without keys", () => {
   const key = "ssh-ed25519 AAAAC3NzaC1lZDI1NTE5AAAAIAABAgMEBQYHCAkKCwwNDg8QERITFBUWFxgZGhscHR4f";
   const files = (ssh: object): string[] => loginFiles(plan(specOf(dualStack({ ssh })))).map(({ text }) => text);
   assert.deepEqual(files({}), []);

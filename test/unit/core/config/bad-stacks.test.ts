@@ -3,12 +3,12 @@ import { describe, test } from "node:test";
 import { validate } from "../../../../core/config/validate";
 import { badStacks, existingStack, goodStack } from "./fixtures/bad-stacks";
 
-test("the good stacks, which the bad ones change, have no problem", () => {
+test("the base stacks that the invalid ones modify are valid", () => {
   assert.deepEqual(validate(goodStack(), "dev").problems, []);
   assert.deepEqual(validate(existingStack(), "dev").problems, []);
 });
 
-describe("every bad stack file is answered by what its comment says, and by nothing else", () => {
+describe("each invalid stack file reports the problems in its `# expect` lines, and no others", () => {
   const stacks = badStacks();
   assert.ok(stacks.length >= 28, `only ${stacks.length} bad stack files found`);
   for (const { name, raw, problems: ofFile, expected } of stacks) {

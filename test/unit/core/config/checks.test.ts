@@ -8,7 +8,7 @@ import { pathsOf, shortest, specOf } from "./fixtures/stacks";
 describe("VRRP's advert interval", () => {
   const paths = (advertInterval: unknown) => pathsOf({ ...shortest(), vrrp: { advertInterval } });
   for (const good of [0.1, 0.25, 0.29, 0.99, 1, 2, 10])
-    test(`${good} is taken`, () => assert.deepEqual(paths(good), []));
+    test(`${good} is accepted`, () => assert.deepEqual(paths(good), []));
   for (const bad of [0, 0.05, 0.123, 1.5, 11, -1, "1", Number.NaN]) {
     test(`${JSON.stringify(bad)} is refused`, () => assert.deepEqual(paths(bad), ["vrrp.advertInterval"]));
   }
@@ -16,12 +16,12 @@ describe("VRRP's advert interval", () => {
 
 describe("virtual router ids", () => {
   const ids = (vrrp: object) => specOf({ ...shortest(), vrrp }).vrrp.routerIds;
-  test("follow the first, unless they are written", () => {
+  test("count up from the first unless they are set", () => {
     assert.deepEqual(ids({}), { ipv4: 51, ipv6: 52, internal: 53 });
     assert.deepEqual(ids({ firstRouterId: 253 }), { ipv4: 253, ipv6: 254, internal: 255 });
     assert.deepEqual(ids({ firstRouterId: 61, routerIds: { ipv6: 52 } }), { ipv4: 61, ipv6: 52, internal: 63 });
   });
-  test("are compared also where another is unreadable, and not with it", () => {
+  test("are checked for duplicates even if another ID is invalid", () => {
     const paths = (vrrp: object) => pathsOf({ ...shortest(), vrrp });
     assert.deepEqual(paths({ firstRouterId: 0 }), ["vrrp.firstRouterId"]);
     assert.deepEqual(paths({ firstRouterId: 254 }), ["vrrp.firstRouterId"]);
@@ -43,30 +43,30 @@ describe("services", () => {
   test("clash if both are on all VIPs", () => {
     assert.deepEqual(paths({ a: { http: 80 }, b: { tcp: 80 } }), ["services.b.tcp"]);
   });
-  test("with a broken list of VIPs are not thought to be on all of them", () => {
+  test("with an invalid VIP list are not assumed to listen on all VIPs", () => {
     assert.deepEqual(paths({ a: { http: 80 }, b: { http: 80, vips: 7 } }), ["services.b.vips"]);
   });
   test("may leave a certificate unused, with or without HTTPS", () => {
     assert.deepEqual(paths({ a: { http: 80 } }), []);
     assert.deepEqual(paths({ a: { http: 80, certificate: "www" } }), []);
   });
-  test("redirect with both ports is taken, without HTTP refused", () => {
+  test("accept a redirect with both ports, and reject one without HTTP", () => {
     assert.deepEqual(paths({ a: { http: 80, https: 443, certificate: "www", redirect: true } }), []);
     assert.deepEqual(paths({ a: { https: 443, certificate: "www", redirect: true } }), ["services.a.redirect"]);
   });
-  test("must say which group if there is more than one", () => {
+  test("must name a group if there is more than one", () => {
     const appServers = { app: {}, batch: {} };
     assert.deepEqual(paths({ a: { http: 80 } }, { appServers }), ["services.a.servers"]);
     assert.deepEqual(paths({ a: { http: 80, servers: "batch" } }, { appServers }), []);
   });
-  test("must not be on no VIP at all", () => {
+  test("must have at least one VIP", () => {
     assert.deepEqual(paths({ a: { http: 80, vips: [] } }), ["services.a.vips"]);
   });
-  test("plain TCP must not be called like haproxy's own frontends", () => {
+  test("of type TCP cannot use the names of the generated HAProxy frontends", () => {
     assert.deepEqual(paths({ https: { tcp: 5000 } }), ["services.https"]);
     assert.deepEqual(paths({ https: { https: 443, certificate: "www" } }), []);
   });
-  test("names that every JavaScript object has are unknown like any other", () => {
+  test("treat inherited JavaScript property names as undefined references", () => {
     assert.deepEqual(paths({ a: { http: 80, vips: ["constructor"], servers: "toString" } }), [
       "services.a.servers",
       "services.a.vips[0]",
@@ -77,26 +77,26 @@ describe("services", () => {
 describe("VIPs", () => {
   const paths = (vips: unknown) => pathsOf({ ...goodStack(), vips, services: { web: { http: 80 } } });
 
-  test("the only one need not say that it is the primary, and can't deny it", () => {
+  test("a single VIP is primary by default, and cannot be set to non-primary", () => {
     assert.deepEqual(paths({ www: { ipv4: "203.0.113.100" } }), []);
     assert.deepEqual(paths({ www: { ipv4: "203.0.113.100", primary: false } }), ["vips.www.primary"]);
   });
-  test("others than the primary may have IPv6 alone", () => {
+  test("non-primary VIPs may be IPv6-only", () => {
     assert.deepEqual(
       paths({ www: { ipv4: "203.0.113.100", primary: true }, six: { ipv6: "2001:db8:45:67bb::6" } }),
       [],
     );
   });
-  test("an unreadable `primary` is not reported as none", () => {
+  test("an invalid `primary` value is not also reported as a missing primary", () => {
     assert.deepEqual(paths({ a: { ipv4: "203.0.113.100", primary: "ja" }, b: { ipv4: "203.0.113.101" } }), [
       "vips.a.primary",
     ]);
   });
-  test("an unreadable range does not make VIPs fall outside", () => {
+  test("an invalid range does not cause VIPs to be reported as out of range", () => {
     const external = { ipv4: { cidr: "203.0.113.0/24", gateway: "203.0.113.1" }, vipRanges: ["203.0.113.96/99"] };
     assert.deepEqual(pathsOf({ ...shortest(), external }), ["external.vipRanges[0]"]);
   });
-  test("no range at all is reported once", () => {
+  test("an empty range list is reported once", () => {
     const external = { ipv4: { cidr: "203.0.113.0/24", gateway: "203.0.113.1" }, vipRanges: [] };
     assert.deepEqual(pathsOf({ ...shortest(), external }), ["external.vipRanges"]);
   });
@@ -111,7 +111,7 @@ describe("VIPs", () => {
 });
 
 describe("ssh", () => {
-  test("from nowhere is refused", () => {
+  test("with an empty `allowedFrom` is rejected", () => {
     assert.deepEqual(pathsOf({ ...shortest(), ssh: { allowedFrom: [] } }), ["ssh.allowedFrom"]);
   });
 });

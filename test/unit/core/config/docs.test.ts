@@ -9,7 +9,7 @@ import { validate } from "../../../../core/config/validate";
 
 const DOCS = path.join(__dirname, "../../../../docs");
 
-test("the example is a good stack, and has every key but those of special moments, and `backup`", () => {
+test("the example stack is valid and has every key except one-off keys and `backup`", () => {
   const { raw, problems } = readStackFile(path.join(DOCS, "examples/Pulumi.acme.yaml"));
   assert.deepEqual(problems, []);
   const { spec, problems: found } = validate(raw, "acme");
@@ -32,7 +32,7 @@ test("the example is a good stack, and has every key but those of special moment
 });
 
 for (const name of ["existing", "hosts"])
-  test(`the example ${name} is a good stack of hosts that exist`, () => {
+  test(`the example ${name} is a valid stack for existing hosts`, () => {
     const { raw, problems } = readStackFile(path.join(DOCS, `examples/Pulumi.${name}.yaml`));
     assert.deepEqual(problems, []);
     const { spec, problems: found } = validate(raw, "acme");

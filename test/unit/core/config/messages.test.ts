@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { describe, test } from "node:test";
 import { listNames, nearest, pathText, quote } from "../../../../core/config/schema/messages";
 
-test("a path is written as `pulumi config set --path` wants it", () => {
+test("key paths use the syntax of `pulumi config set --path`", () => {
   assert.equal(pathText(["external", "vipRanges", 1]), "external.vipRanges[1]");
   assert.equal(pathText(["services", "web.shop", "http"]), 'services["web.shop"].http');
   assert.equal(pathText([]), "");
@@ -28,7 +28,7 @@ test("names are listed as in a sentence", () => {
   assert.equal(listNames([]), "none");
 });
 
-test("a long value is cut, and stays on one line", () => {
+test("a long value is truncated and stays on one line", () => {
   assert.equal(quote("a\nb"), '"a\\nb"');
   assert.equal(quote("x".repeat(100)).length, 63);
 });

@@ -10,7 +10,7 @@ import { fc } from "../../../support/randomCases";
 
 const CHAIN = CERTIFICATE + OTHER_CERTIFICATE;
 
-describe("PEM text that means the same is put right", () => {
+describe("line breaks in PEM certificates are normalized", () => {
   for (const [what, text] of [
     ["as it should be", CHAIN],
     ["of files without a last line break, glued together", CERTIFICATE.trim() + OTHER_CERTIFICATE.trim()],
@@ -20,7 +20,8 @@ describe("PEM text that means the same is put right", () => {
   ] as const) {
     test(what, () => assert.equal(tidyPem(text), CHAIN));
   }
-  test("also a key's", () => assert.equal(tidyPem(PRIVATE_KEY.replaceAll("\n", " ")), PRIVATE_KEY));
+  test("line breaks in PEM keys are normalized", () =>
+    assert.equal(tidyPem(PRIVATE_KEY.replaceAll("\n", " ")), PRIVATE_KEY));
 });
 
 test("a malformed block is reported with its number", () => {
@@ -42,7 +43,7 @@ test("a malformed block is reported with its number", () => {
   ]);
 });
 
-test("OpenSSL reads all certificates of a text that is taken, whatever happened to it", () => {
+test("OpenSSL reads every certificate of any damaged text that validation accepts", () => {
   const damage = fc.record({
     at: fc.nat(CHAIN.length),
     cut: fc.integer({ min: 0, max: 40 }),

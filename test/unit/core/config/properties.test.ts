@@ -56,7 +56,7 @@ function assertSound(raw: unknown): void {
   formatProblems(result.problems, "Pulumi.dev.yaml");
 }
 
-test("whatever JSON comes in, validate answers", () => {
+test("validate returns a result for arbitrary JSON", () => {
   fc.assert(
     fc.property(
       fc.oneof(json, fc.dictionary(fc.constantFrom(...Object.keys(good), "__proto__", "vip"), json)),
@@ -66,7 +66,7 @@ test("whatever JSON comes in, validate answers", () => {
   );
 });
 
-test("whatever is damaged in a good stack, validate answers", () => {
+test("validate returns a result for any corruption of a valid stack", () => {
   fc.assert(fc.property(damaged, assertSound), { numRuns: 500 });
 });
 

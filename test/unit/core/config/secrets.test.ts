@@ -34,7 +34,7 @@ describe("the root secret", () => {
     ["hexadecimal", randomBytes(24).toString("hex")],
     ["words", "battery staple horse correct lake"],
   ] as const) {
-    test(`of ${what} is taken`, () => assert.deepEqual(withRoot(good), []));
+    test(`of ${what} is accepted`, () => assert.deepEqual(withRoot(good), []));
   }
   for (const [what, weak] of [
     ["one character", "x".repeat(40)],
@@ -52,7 +52,7 @@ describe("the root secret", () => {
 });
 
 describe("certificates", () => {
-  test("with their key are taken, and end up apart", () => {
+  test("with their key are accepted, and the key is kept out of the spec", () => {
     const raw = {
       ...goodStack(),
       rootSecret: randomBytes(33).toString("base64"),
@@ -64,12 +64,12 @@ describe("certificates", () => {
     assert.deepEqual(spec.certificates, [{ name: "www", certificate: CERTIFICATE }]);
     assert.ok(!JSON.stringify(spec).includes("PRIVATE KEY"));
   });
-  test("with a key that can't be decrypted here are taken", () => {
+  test("with a key that can't be decrypted here are accepted", () => {
     const { secrets, problems } = validate(goodStack(), "dev");
     assert.deepEqual(problems, []);
     assert.deepEqual(secrets!.root, UNREADABLE);
   });
-  test("with a chain are taken, the server's own first", () => {
+  test("with a chain are accepted if the server certificate is first", () => {
     assert.deepEqual(withPair(CERTIFICATE + OTHER_CERTIFICATE, PRIVATE_KEY), []);
     refused(
       withPair(OTHER_CERTIFICATE + CERTIFICATE, PRIVATE_KEY),
@@ -77,7 +77,7 @@ describe("certificates", () => {
       /does not match the first certificate/,
     );
   });
-  test("with another key are refused", () => {
+  test("with a mismatched key are rejected", () => {
     const { privateKey } = generateKeyPairSync("ec", { namedCurve: "prime256v1" });
     const pem = privateKey.export({ type: "pkcs8", format: "pem" });
     refused(withPair(CERTIFICATE, pem), "certificates.www.privateKey", /does not match/);
@@ -86,7 +86,7 @@ describe("certificates", () => {
     const damaged = CERTIFICATE + OTHER_CERTIFICATE.replace(/\n.{20}/, "\n");
     refused(withPair(damaged, new Encrypted()), "certificates.www.certificate", /block 2 is not a valid certificate/);
   });
-  test("that end too early are refused", () => {
+  test("that are truncated are rejected", () => {
     const cut = CERTIFICATE.slice(0, CERTIFICATE.indexOf("-----END"));
     refused(withPair(cut, new Encrypted()), "certificates.www.certificate", /block 1 is missing the line -----END/);
   });
@@ -99,12 +99,12 @@ describe("certificates", () => {
     });
     refused(withPair(CERTIFICATE, key), "certificates.www.privateKey", /is protected by a passphrase/);
   });
-  test("whose key is none are refused", () => {
+  test("with an invalid key are rejected", () => {
     refused(withPair(CERTIFICATE, "/etc/ssl/www.key"), "certificates.www.privateKey", /is not a private key/);
   });
 });
 
-describe("the private key of machines that exist", () => {
+describe("the private key for existing hosts", () => {
   const withKey = (privateKey: unknown): Problem[] => {
     const raw = existingStack();
     return validate({ ...raw, machines: { ...(raw.machines as object), privateKey } }, "dev").problems;
@@ -123,7 +123,7 @@ describe("the private key of machines that exist", () => {
     ["in PEM", pem("pkcs8")],
     ["in the PEM of RSA", pem("pkcs1")],
   ] as const) {
-    test(`${what} is taken`, () => assert.deepEqual(withKey(key), []));
+    test(`${what} is accepted`, () => assert.deepEqual(withKey(key), []));
   }
   test("with a passphrase is refused, in either form", () => {
     refused(withKey(pem("pkcs8", "x")), "machines.privateKey", /is protected by a passphrase/);
@@ -136,7 +136,7 @@ describe("the private key of machines that exist", () => {
       rmSync(folder, { recursive: true });
     }
   });
-  test("that is none is refused", () => {
+  test("that is not a key is rejected", () => {
     for (const text of ["/root/.ssh/id_ed25519", "", seeded.slice(0, 120)])
       refused(withKey(text), "machines.privateKey", /is not a private key/);
   });
@@ -145,10 +145,10 @@ describe("the private key of machines that exist", () => {
 describe("the VRRP password", () => {
   const withPassword = (password: unknown): Problem[] =>
     validate({ ...goodStack(), vrrp: { password } }, "dev").problems;
-  test("of up to eight characters is taken", () => {
+  test("of up to eight characters is accepted", () => {
     for (const good of ["hunter2", "hunter2\n", "12345678"]) assert.deepEqual(withPassword(good), []);
   });
-  test("that is longer than what is sent, or that keepalived would read otherwise, is refused", () => {
+  test("that is too long or has characters special to keepalived is rejected", () => {
     refused(withPassword("123456789"), "vrrp.password", /has 9 characters/);
     for (const bad of ["", "a b", "a#b", "a{b", 'a"b']) refused(withPassword(bad), "vrrp.password", /is empty, or/);
   });

@@ -11,7 +11,7 @@ import { formatProblems } from "../../../../core/config/problems";
 import { readPulumiConfig } from "../../../../program/readPulumiConfig";
 
 describe("a stack file", () => {
-  test("gives the program's keys, with secrets as sentinels at any depth", () => {
+  test("yields the ha-cluster keys, with placeholders for secrets at any depth", () => {
     const { raw, problems } = parseStackFile(`
 encryptionsalt: v1:abc
 config:
@@ -29,7 +29,7 @@ config:
     assert.ok(raw["rootSecret"] instanceof Encrypted);
   });
 
-  test("gives scalars right under a key as text, as the engine does, and others as they are", () => {
+  test("yields top-level scalars as strings, like Pulumi, and keeps the types of nested ones", () => {
     const { raw } = parseStackFile(
       'config:\n  ha-cluster:image: 12\n  ha-cluster:customer: true\n  ha-cluster:vrrp: { advertInterval: 0.5 }\n  ha-cluster:nameservers: "[1]"\n',
     );
@@ -41,7 +41,7 @@ config:
     assert.deepEqual(raw["b"], { x: 1, y: 2 });
   });
 
-  test("without configuration is empty, and validate says what is missing", () => {
+  test("without configuration is empty, and validate reports the missing keys", () => {
     for (const text of ["", "encryptionsalt: v1:abc\n", "config:\n"])
       assert.deepEqual(parseStackFile(text), { raw: {}, readings: [], problems: [] });
   });
@@ -59,14 +59,14 @@ config:
     });
   }
 
-  test("may have what looks old and is read by all alike, and a date where one belongs", () => {
+  test("may contain values that YAML 1.1 and 1.2 parse alike, and a date where one is expected", () => {
     const { problems } = parseStackFile(
       `config:\n  ha-cluster:quorumRisk: { acceptedBy: yes, on: 2026-11-22 }\n  ha-cluster:x: [08, 0x1F, 0o51, 1:30, no, 1e3, "051", '1_000', !!str 051, 00]\n`,
     );
     assert.deepEqual(problems, []);
   });
 
-  test("with a character that ends a line for some is refused", () => {
+  test("with a YAML 1.1 line break character is rejected", () => {
     const { problems } = parseStackFile("config:\n  ha-cluster:image: debian # as before\u2028  ha-cluster:x: 1\n");
     assert.deepEqual(
       problems.map(({ path }) => path),
@@ -74,7 +74,7 @@ config:
     );
   });
 
-  test("that the engine has read otherwise than others do is told from one that it has not read", () => {
+  test("is reported as ambiguous only if Pulumi actually loaded that file", () => {
     const folder = mkdtempSync(path.join(tmpdir(), "ha-cluster-"));
     try {
       writeFileSync(
@@ -111,7 +111,7 @@ config:
   });
 });
 
-describe("the engine's configuration", () => {
+describe("the configuration from Pulumi", () => {
   const before = pulumi.runtime.allConfig() as Record<string, string>;
 
   // The values are what engine 3.259.0 hands over for the YAML in the comments.
@@ -131,7 +131,7 @@ describe("the engine's configuration", () => {
     pulumi.runtime.setAllConfig(before);
   });
 
-  test("is read whole, maps and lists as such, the rest as text", () => {
+  test("is read completely, with maps and lists parsed and other values as strings", () => {
     assert.deepEqual(readPulumiConfig(), {
       customer: "acme",
       image: "12",

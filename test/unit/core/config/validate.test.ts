@@ -79,7 +79,7 @@ test("everything left out has a default", () => {
   });
 });
 
-test("adverts go out every second where VRRPv2 is asked for, which knows no fractions", () => {
+test("the advertisement interval defaults to one second with VRRPv2", () => {
   for (const vrrp of [{ version: 2 }, { password: new Encrypted() }]) {
     assert.deepEqual(specOf({ ...shortest(), vrrp }).vrrp, {
       advertInterval: 1,
@@ -92,7 +92,7 @@ test("adverts go out every second where VRRPv2 is asked for, which knows no frac
   assert.equal(specOf(existing()).vrrp.advertInterval, 1);
 });
 
-test("validate leaves its input alone", () => {
+test("validate does not modify its input", () => {
   const raw = shortest();
   validate(raw, "dev");
   assert.deepEqual(raw, shortest());
@@ -114,7 +114,7 @@ describe("canonical form", () => {
     assert.equal(spec.vips[0]!.ipv6, "2001:db8:45:67bb::1");
   });
 
-  test("what has no order is sorted, the primary VIP first", () => {
+  test("unordered lists are sorted, with the primary VIP first", () => {
     const spec = specOf({
       ...shortest(),
       datacenters: { ghi: {}, abc: {}, def: {} },
@@ -138,7 +138,7 @@ describe("canonical form", () => {
     );
   });
 
-  test("a value per datacenter is completed, or taken as written", () => {
+  test("a single value applies to every datacenter, and a per-datacenter map is kept", () => {
     const spec = specOf({
       ...shortest(),
       appServers: { app: { perDatacenter: { dc3: 3, dc1: 1, dc2: 2 }, flavor: "big" } },
@@ -157,27 +157,28 @@ describe("canonical form", () => {
 describe("two datacenters", () => {
   const two = (quorumRisk: unknown) => ({ ...shortest(), datacenters: { dc1: {}, dc2: {} }, quorumRisk });
 
-  test("are taken with the customer's acceptance", () => {
+  test("are accepted with the customer's acceptance", () => {
     const risk = { acceptedBy: "J. Doe, Acme BV", on: "2026-11-22" };
     assert.deepEqual(specOf(two(risk)).quorumRisk, risk);
   });
 
-  test("a date without quotes arrives from the engine as a moment", () => {
+  test("accept an unquoted date, which Pulumi passes as a timestamp", () => {
     const risk = { acceptedBy: "J. Doe, Acme BV", on: "2026-11-22 00:00:00 +0000 UTC" };
     assert.equal(specOf(two(risk)).quorumRisk!.on, "2026-11-22");
   });
 
   for (const on of ["2026-02-30", "2026-13-01", "22/11/2026", "yesterday", "2026-11-22T10:00:00Z"]) {
-    test(`${on} is no date`, () => assert.deepEqual(pathsOf(two({ acceptedBy: "J. Doe", on })), ["quorumRisk.on"]));
+    test(`${on} is not a valid date`, () =>
+      assert.deepEqual(pathsOf(two({ acceptedBy: "J. Doe", on })), ["quorumRisk.on"]));
   }
 });
 
 describe("the customer's name", () => {
-  test("is the stack's unless given", () => {
+  test("defaults to the stack name", () => {
     assert.equal(specOf(shortest(), "acme").customer, "acme");
     assert.equal(specOf({ ...shortest(), customer: "acme" }, "My_Stack").customer, "acme");
   });
-  test("must be given if the stack's does not do", () => {
+  test("is required if the stack name is not a valid customer name", () => {
     const { problems } = validate(shortest(), "My_Stack");
     assert.deepEqual(
       problems.map(({ path }) => path),
@@ -185,7 +186,7 @@ describe("the customer's name", () => {
     );
     assert.match(problems[0]!.cause, /"My_Stack", is not a valid customer name/);
   });
-  test("that is given but broken is not replaced by the stack's", () => {
+  test("does not fall back to the stack name if it is invalid", () => {
     assert.deepEqual(pathsOf({ ...shortest(), customer: ["acme"] }, "My_Stack"), ["customer"]);
   });
   test("makes host names too long", () => {
@@ -199,8 +200,8 @@ describe("the customer's name", () => {
   });
 });
 
-describe("shape", () => {
-  test("every missing key is named, with what belongs there", () => {
+describe("schema validation", () => {
+  test("reports every missing key with its expected value", () => {
     assert.deepEqual(pathsOf({}), [
       "appServers",
       "datacenters",
@@ -211,7 +212,7 @@ describe("shape", () => {
       "vips",
     ]);
   });
-  test("no message is one of the schema library's", () => {
+  test("never shows zod's own messages", () => {
     const wrong = [null, "", "x", 1, true, [], [[]], { x: 1 }, new Encrypted()];
     const fields = [...Object.keys(goodStack()), "quorumRisk"];
     const nested = (value: unknown) => ({
@@ -229,13 +230,13 @@ describe("shape", () => {
       );
     }
   });
-  test("a line break in a text is refused", () => {
+  test("rejects a line break in a string", () => {
     assert.deepEqual(pathsOf({ ...shortest(), image: "debian\n12", database: { flavor: "a\u2028b" } }), [
       "database.flavor",
       "image",
     ]);
   });
-  test("an encrypted value is refused where none belongs", () => {
+  test("rejects an encrypted value for a key that is not a secret", () => {
     const { problems } = validate({ ...shortest(), image: new Encrypted() }, "dev");
     assert.deepEqual(
       problems.map(({ path }) => path),
@@ -243,14 +244,14 @@ describe("shape", () => {
     );
     assert.match(problems[0]!.mend, /this key is not a secret; set it again without --secret/);
   });
-  test("`__proto__` is a name like any other, and no good one", () => {
+  test("rejects `__proto__` as a key", () => {
     const raw = {
       ...shortest(),
       vips: JSON.parse('{"www": {"ipv4": "203.0.113.100"}, "__proto__": {"ipv4": "203.0.113.101"}}') as unknown,
     };
     assert.deepEqual(pathsOf(raw), ["vips.__proto__"]);
   });
-  test("a misspelt key is one problem, not also a missing one", () => {
+  test("reports a misspelled key once, not also as missing", () => {
     const { rootSecret, ...rest } = shortest();
     assert.deepEqual(pathsOf({ ...rest, rootSecert: rootSecret }), ["rootSecert"]);
   });
