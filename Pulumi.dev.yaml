@@ -1,5 +1,5 @@
-# Stack dev: three datacenters of the embedded cloud (npm run lab -- up). Its secrets are worth nothing: the passphrase is
-# "lab". A real stack file has the same keys; docs/configuration.md explains each.
+# The demo stack: three datacenters in the lab cloud (npm run lab -- up). docs/configuration.md describes every key.
+# Do not reuse these secrets. They are public, because the passphrase is "lab".
 encryptionsalt: v1:9VLpDYquDnk=:v1:PC4ZJoje+on/SZp8:Ifjpk4zqGQIUTmo/ylvoWQoCl7ivjQ==
 config:
   openstack:cloud: lab-dev

@@ -1,42 +1,41 @@
-# A production cluster for customer Acme, over three availability zones of an OpenStack cloud.
+# A production cluster for the customer Acme, in three availability zones of an OpenStack cloud.
 #
-# To make it yours:
-#   1. copy it next to Pulumi.yaml as Pulumi.<customer>.yaml, and create the stack: `pulumi stack init <customer>`,
-#      with PULUMI_CONFIG_PASSPHRASE_FILE set (docs/build-a-cluster.md)
-#   2. change the addresses and names below to those that your provider gave you
-#   3. set the secrets, which replaces the two placeholders `secure: v1:…` by what only your stack can decrypt:
-#        echo v2.$(openssl rand -base64 33) | pulumi config set --secret ha-cluster:rootSecret
-#        pulumi config set --secret --path ha-cluster:certificates.www.privateKey < www.key
-#   4. look at it: `npm run plan -- acme` needs no cloud, `pulumi preview --diff` changes nothing
+# To use this example:
+#   1. In a new project folder, run: ha-cluster init --stack NAME --from PATH/Pulumi.acme.yaml
+#   2. Replace the addresses and names with your provider's.
+#   3. Set the secrets that are shown as `secure: "v1:…"` below. `init` generates the root secret, and prints the commands
+#      for the others.
+#   4. Run `ha-cluster plan`, then follow docs/build-a-cluster.md.
 #
-# Every key, with its meaning, default and limits: docs/configuration.md
+# docs/configuration.md describes every key.
 config:
-  # Which cloud of clouds.yaml to build in.
+  # The entry of your clouds.yaml to deploy to.
   openstack:cloud: acme
 
-  # Prefix of every name in the cloud. Without this line: the stack's name.
+  # The prefix of all cloud resource names. Defaults to the stack name.
   ha-cluster:customer: acme
 
-  # Load balancers that somebody else built are taken over with `source: existing`: see Pulumi.existing.yaml.
+  # To take over existing load balancers, use `source: existing`. See Pulumi.existing.yaml.
   ha-cluster:machines: { source: openstack }
 
-  # Three, so that a majority is left when one is lost. Each gets a load balancer, a database server and application servers.
+  # Each datacenter gets a load balancer, a database server and application servers.
+  # With three datacenters, a majority survives the loss of one.
   ha-cluster:datacenters:
     dc1: { availabilityZone: ams-1 }
     dc2: { availabilityZone: ams-2 }
     dc3: { availabilityZone: rtm-1 }
 
-  # The network that the internet reaches. Leave out `ipv6`, and the IPv6 address of the VIPs, until the IPv6 rollout.
+  # The provider's public network. For an IPv4-only cluster, leave out the IPv6 values here and under `vips`.
   ha-cluster:external:
     network: external
     ipv4: { cidr: 203.0.113.0/24, gateway: 203.0.113.1 }
-    ipv6: { prefix: "2001:db8:45::/48", gateway: "2001:db8:45::1" } # every server gets a /64 of it
-    vipRanges: [203.0.113.96/28, "2001:db8:45:67bb::/64"] # what the hypervisor's ACL lets VIPs use
+    ipv6: { prefix: "2001:db8:45::/48", gateway: "2001:db8:45::1" } # each server gets a /64 of this prefix
+    vipRanges: [203.0.113.96/28, "2001:db8:45:67bb::/64"] # the ranges in which the provider allows VIPs
 
-  # The network between the servers. Its VIP is their gateway, and the database's address.
+  # The private network between the servers. Its VIP is their gateway and the address of the database.
   ha-cluster:internal: { cidr: 198.51.100.0/24, vip: 198.51.100.1 }
 
-  # The addresses that the customer puts in DNS. VRRP is built around the primary one.
+  # The public addresses to put in DNS. VRRP advertisements carry the primary VIP.
   ha-cluster:vips:
     www: { ipv4: 203.0.113.100, ipv6: "2001:db8:45:67bb::1", primary: true }
     queue: { ipv4: 203.0.113.101 }
@@ -47,17 +46,17 @@ config:
       http: 80
       https: 443
       certificate: www
-      redirect: true # HTTP answers with a redirect to HTTPS
+      redirect: true # redirect HTTP requests to HTTPS
       # healthCheck: /healthz # set this if the application has a health endpoint
       servers: app
     queue: { vips: [queue], tcp: 5672, servers: worker }
   ha-cluster:clients:
-    connections: 1000 # of one address at a time
-    unlimited: [192.0.2.0/28] # the customer's office, where all share one
+    connections: 1000 # concurrent connections per client address
+    unlimited: [192.0.2.0/28] # exempt from the limit, such as an office behind NAT
 
   ha-cluster:certificates:
     www:
-      # Self-signed, for www.acme.example: put yours here, followed by its chain.
+      # A self-signed example for www.acme.example. Replace it with your certificate, followed by its chain.
       certificate: |
         -----BEGIN CERTIFICATE-----
         MIIBqjCCAVCgAwIBAgIUSnexhSy8oZN3N48s7E6yljx2Al0wCgYIKoZIzj0EAwIw
@@ -72,7 +71,7 @@ config:
         -----END CERTIFICATE-----
       privateKey: { secure: "v1:…" }
 
-  # Servers. A flavor or a number is one value for all datacenters, or a map with one for each.
+  # `flavor` and `perDatacenter` take one value for all datacenters, or a map with a value for each.
   ha-cluster:loadBalancers: { flavor: m1.small }
   ha-cluster:appServers:
     app: { runtime: python, port: 8080, perDatacenter: 2, flavor: m1.medium }
@@ -81,22 +80,22 @@ config:
     engine: galera
     port: 3306
     flavor: { dc1: m1.large, dc2: m1.large, dc3: m1.medium }
-  # ha-cluster:backup wants a host of yours: docs/backups.md. Without it there are none.
-  ha-cluster:stores: {} # { redis: {} } adds three servers: docs/redis.md
+  # There are no backups until you add ha-cluster:backup. See docs/backups.md.
+  ha-cluster:stores: {} # { redis: {} } adds three Redis servers; see docs/redis.md
   ha-cluster:image: debian-12
   ha-cluster:nameservers: [203.0.113.53, 203.0.113.54]
 
-  # Where operators connect from.
+  # The SSH user, and the networks that may connect over SSH.
   ha-cluster:ssh:
     user: debian
     allowedFrom: [203.0.113.224/28, "2001:db8:45:aaaa::/64"]
-    # authorizedKeys: { ann: ssh-ed25519 AAAA… }    # operators' own keys, beside the cluster's
-  # Where Prometheus reads the load balancers' metrics from.
+    # authorizedKeys: { ann: ssh-ed25519 AAAA… }    # operators' keys, in addition to the cluster's key
+  # The addresses that may read the load balancers' metrics, such as your Prometheus server.
   ha-cluster:monitoring: { from: [203.0.113.225] }
   ha-cluster:interfaces: { external: eth0, internal: eth1, server: eth0 }
 
-  # A failover takes about three intervals. The ids must be unlike those of any other VRRP router on the external network.
+  # A failover takes about three intervals. No other VRRP router on the external network may use these IDs.
   ha-cluster:vrrp: { advertInterval: 0.3, routerIds: { ipv4: 51, ipv6: 52, internal: 53 } }
 
-  # Every other secret of the stack is derived from this one.
+  # The cluster's SSH keys and passwords are derived from the root secret.
   ha-cluster:rootSecret: { secure: "v1:…" }

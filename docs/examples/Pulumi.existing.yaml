@@ -1,18 +1,14 @@
-# IPv6 on load balancers that somebody else built: three hosts of Ubuntu 16.04 with hand-made keepalived and haproxy files.
+# Takes over three Ubuntu 16.04 load balancers with hand-written keepalived and HAProxy files, and adds IPv6.
 #
-# To make it yours:
-#   1. copy it next to Pulumi.yaml as Pulumi.<customer>.yaml, and create the stack: `pulumi stack init <customer>`,
-#      with PULUMI_CONFIG_PASSPHRASE_FILE set (docs/build-a-cluster.md)
-#   2. write what the hosts have: their addresses, host keys, release, and the VRRP settings of their keepalived.conf.
-#      Leave out what is marked (rollout) until the hosts have been taken over on IPv4
-#   3. set the secrets:
-#        echo v2.$(openssl rand -base64 33) | pulumi config set --secret ha-cluster:rootSecret
-#        pulumi config set --secret --path ha-cluster:machines.privateKey < ~/.ssh/ha-cluster
-#        pulumi config set --secret --path ha-cluster:vrrp.password < FILE     # auth_pass of their keepalived.conf
-#        pulumi config set --secret --path ha-cluster:certificates.www.privateKey < www.key
-#   4. `npm run plan -- <customer>`, then docs/roll-out-ipv6.md, "On a cluster that already runs"
+# To use this example:
+#   1. In a new project folder, run: ha-cluster init --stack NAME --from PATH/Pulumi.existing.yaml
+#   2. Enter the hosts' addresses, host keys and release, and the VRRP settings from their keepalived.conf.
+#      Leave out the values marked (rollout) until the hosts have been taken over.
+#   3. Set the secrets that are shown as `secure: "v1:…"` below. `init` generates the root secret, and prints the commands
+#      for the others.
+#   4. Follow docs/roll-out-ipv6.md, "On a cluster that already runs".
 #
-# Every key, with its meaning, default and limits: docs/configuration.md
+# docs/configuration.md describes every key.
 config:
   ha-cluster:customer: acme
   ha-cluster:datacenters: { dc1: {}, dc2: {}, dc3: {} }
@@ -20,8 +16,8 @@ config:
   ha-cluster:machines:
     source: existing
     privateKey: { secure: "v1:…" }
-    # The takeover replaces haproxy.cfg and keepalived.conf. `npm run preflight` lists the rules that would be lost, and prints
-    # the value that accepts the loss. Until it is set here, `pulumi up` changes nothing.
+    # The takeover replaces haproxy.cfg and keepalived.conf. `ha-cluster preflight` lists the rules that would be lost, and prints
+    # the value that accepts the loss. Until that value is set here, `pulumi up` changes nothing.
     # acceptLostRules: [rules-3fa9c1d2e4b5]
     loadBalancers:
       dc1:
@@ -38,7 +34,7 @@ config:
         internal: 198.51.100.12
         user: ops
         hostKey: "ssh-ed25519 AAAAC3NzaC1lZDI1NTE5AAAAIAABAgMEBQYHCAkKCwwNDg8QERITFBUWFxgZGhscHR4f"
-      dc3: # is not reachable from here but by way of another host
+      dc3: # reachable only through a jump host
         hostname: lb3
         release: ubuntu-16.04
         external: { ipv4: 203.0.113.13, ipv6: "2001:db8:45:67a3::1" } # ipv6: (rollout)
@@ -58,31 +54,31 @@ config:
   ha-cluster:internal: { cidr: 198.51.100.0/24, vip: 198.51.100.1 }
   ha-cluster:interfaces: { external: eth0, internal: eth1 }
 
-  # `advertised`: the hand-made virtual_ipaddress has both VIPs, and all load balancers have to agree on what it has.
+  # The existing keepalived.conf lists both VIPs in virtual_ipaddress, so the second VIP needs `advertised: true`.
   ha-cluster:vips:
     www: { ipv4: 203.0.113.100, ipv6: "2001:db8:45:67bb::1", primary: true } # ipv6: (rollout)
     mail: { ipv4: 203.0.113.101, advertised: true }
 
-  # As in the hand-made files.
+  # These settings must match the existing keepalived.conf.
   ha-cluster:vrrp:
     advertInterval: 1
-    routerIds: { ipv4: 12, ipv6: 14, internal: 13 } # ipv6: any that is free
+    routerIds: { ipv4: 12, ipv6: 14, internal: 13 } # for ipv6, choose any unused ID
     password: { secure: "v1:…" }
-    transport: multicast # the files have no unicast_peer
+    transport: multicast # because the existing files have no unicast_peer
 
   ha-cluster:services:
     web: { vips: [www], http: 80, https: 443, certificate: www, servers: app, healthCheck: /healthz }
     mail: { vips: [mail], tcp: 25, servers: mail }
 
-  # Addresses of servers that are not this program's. To have it run the application on hosts of yours, write `hosts` in their place:
-  # docs/build-a-cluster.md, "On hosts that you have"; Pulumi.hosts.yaml beside this file does so.
+  # Backend servers that ha-cluster does not manage. To have ha-cluster run the application, use `hosts` instead of
+  # `addresses`, as in Pulumi.hosts.yaml.
   ha-cluster:appServers:
     app: { port: 8080, addresses: [198.51.100.31, 198.51.100.32, 198.51.100.33] }
     mail: { port: 25, addresses: [198.51.100.41, 198.51.100.42] }
 
   ha-cluster:certificates:
     www:
-      # Self-signed, for www.acme.example: put yours here, followed by its chain.
+      # A self-signed example for www.acme.example. Replace it with your certificate, followed by its chain.
       certificate: |
         -----BEGIN CERTIFICATE-----
         MIIBqjCCAVCgAwIBAgIUSnexhSy8oZN3N48s7E6yljx2Al0wCgYIKoZIzj0EAwIw
@@ -97,5 +93,5 @@ config:
         -----END CERTIFICATE-----
       privateKey: { secure: "v1:…" }
 
-  # What is not given above is derived from this one.
+  # Secrets that are not set above are derived from the root secret.
   ha-cluster:rootSecret: { secure: "v1:…" }

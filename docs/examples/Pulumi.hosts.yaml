@@ -1,17 +1,13 @@
-# An application on hosts that you have: load balancers that somebody else built, with keepalived and haproxy, and behind them fresh hosts of
-# Debian 12 that this program runs the application on.
+# Runs an application on existing Debian 12 hosts, behind existing keepalived and HAProxy load balancers.
 #
-# To make it yours:
-#   1. copy it next to Pulumi.yaml as Pulumi.<customer>.yaml, and create the stack: `pulumi stack init <customer>`,
-#      with PULUMI_CONFIG_PASSPHRASE_FILE set (docs/build-a-cluster.md)
-#   2. write what the hosts have: addresses, host keys, release, and the VRRP settings of their keepalived.conf
-#   3. set the secrets:
-#        echo v2.$(openssl rand -base64 33) | pulumi config set --secret ha-cluster:rootSecret
-#        pulumi config set --secret --path ha-cluster:machines.privateKey < ~/.ssh/ha-cluster
-#        pulumi config set --secret --path ha-cluster:appServers.app.secrets.DATABASE_PASSWORD < FILE
-#   4. `npm run preflight -- --stack <customer>`, then `pulumi up`: docs/build-a-cluster.md, "On hosts that you have"
+# To use this example:
+#   1. In a new project folder, run: ha-cluster init --stack NAME --from PATH/Pulumi.hosts.yaml
+#   2. Enter the hosts' addresses, host keys and release, and the VRRP settings from their keepalived.conf.
+#   3. Set the secrets that are shown as `secure: "v1:…"` below. `init` generates the root secret, and prints the commands
+#      for the others.
+#   4. Run `ha-cluster preflight`, then `pulumi up`. See docs/build-a-cluster.md, "On hosts that you have".
 #
-# Every key, with its meaning, default and limits: docs/configuration.md
+# docs/configuration.md describes every key.
 config:
   ha-cluster:customer: globex
   ha-cluster:datacenters: { dc1: {}, dc2: {}, dc3: {} }
@@ -52,7 +48,7 @@ config:
   ha-cluster:appServers:
     app:
       runtime: python
-      # release: ./shop          # a folder or an archive; without it a sample answers
+      # release: ./shop          # a folder or an archive; defaults to a sample application
       environment: { DATABASE_HOST: 192.0.2.50, DATABASE_PORT: "3306", DATABASE_NAME: app, DATABASE_USER: app }
       secrets: { DATABASE_PASSWORD: { secure: "v1:…" } }
       hosts:
@@ -61,7 +57,7 @@ config:
           internal: 192.0.2.31
           user: ops
           hostKey: "ssh-ed25519 AAAAC3NzaC1lZDI1NTE5AAAAIAABAgMEBQYHCAkKCwwNDg8QERITFBUWFxgZGhscHR4f"
-          # From here by way of a host that both can reach.
+          # SSH connections to this host go through a jump host.
           jump:
             host: 203.0.113.9
             user: ops
@@ -76,5 +72,5 @@ config:
             user: ops
             hostKey: "ssh-ed25519 AAAAC3NzaC1lZDI1NTE5AAAAIAABAgMEBQYHCAkKCwwNDg8QERITFBUWFxgZGhscHR4f"
 
-  # What is not given above is derived from this one.
+  # Secrets that are not set above are derived from the root secret.
   ha-cluster:rootSecret: { secure: "v1:…" }
