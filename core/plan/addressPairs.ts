@@ -3,9 +3,9 @@ import { MOST_PAIRS, type Spec } from "../config/spec";
 import { network } from "./addresses";
 
 /**
- * What a load balancer's external port may send from besides its own addresses: the VIPs, by family, so that a preview of the IPv6
- * rollout shows pairs that come after those that are there. Where these are more than Neutron takes, the ranges that the provider
- * has given: IPv6's first, as a /64 for VIPs is nobody else's.
+ * The allowed address pairs of a load balancer's external port: the VIPs, IPv4 first, so that adding IPv6 only appends
+ * pairs in the preview. If the VIPs exceed Neutron's limit, the provider's ranges replace them. IPv6 ranges are tried
+ * first, because a /64 for VIPs is not shared with other customers.
  */
 export function vipPairs({ vips, external }: Pick<Spec, "vips" | "external">): string[] {
   const pairs: Record<Family, string[]> = { ipv4: [], ipv6: [] };
@@ -19,7 +19,7 @@ export function vipPairs({ vips, external }: Pick<Spec, "vips" | "external">): s
   return [...pairs.ipv4, ...pairs.ipv6];
 }
 
-/** Whether an address, or a range, is in another range. */
+/** Whether `inner`, an address or a range, is contained in `range`. */
 export function isIn(range: string, inner: string): boolean {
   const ip = parseIp(inner);
   return ip ? contains(network(range), ip) : containsNetwork(network(range), network(inner));

@@ -16,15 +16,19 @@ import { type AppServers, BLOCK, MOST_DATACENTERS, type Spec } from "../config/s
 import type { Role } from "./servers";
 
 /**
- * Where each role's addresses start inside a network. A server's offset follows from the slot of its datacenter and from its
- * row (of application servers: the slot of its group and its number), so that no neighbour that comes or goes moves it.
+ * The offset of each role's first address in a network. A server's offset depends only on its datacenter's slot and its
+ * row, so adding or removing another server never changes it. An application server's row depends on its group's slots
+ * and its number.
  */
 const FIRST = { "load-balancer": 11, database: 21, witness: 21, "app-server": 31 };
 
-/** Of each row of stores: what is free between those. */
+/** The first offset of each row of store servers. These rows use the gaps between the other roles. */
 const STORE_ROWS = [14, 17, 24, 27];
 
-/** A server's place: its datacenter's slot, from 1, and among those of its role there, from 0. */
+/**
+ * A server's position: the slot of its datacenter (from 1), and its row among that datacenter's servers of its role
+ * (from 0).
+ */
 export interface Place {
   slot: number;
   row: number;
@@ -34,22 +38,27 @@ function offset(role: Role, { slot, row }: Place): bigint {
   return BigInt((role === "store" ? STORE_ROWS[row]! : FIRST[role] + row * MOST_DATACENTERS) + slot - 1);
 }
 
-/** The reverse: whose place an address is in an internal network that grew from this one, or didn't yet. */
+/**
+ * The inverse of {@link internalAddress}. `builtAs` is the internal network's original range, which may have been
+ * enlarged since.
+ */
 export function placeOf(role: keyof typeof FIRST, ip: Ip, builtAs: Network): Place | undefined {
-  let before = 0n;
+  let skipped = 0n;
   for (const subnet of growth(builtAs)) {
-    if (contains(subnet, ip)) return placeAt(role, before + ip.value - subnet.first);
-    before += hosts(subnet);
+    if (contains(subnet, ip)) return placeAt(role, skipped + ip.value - subnet.first);
+    skipped += hosts(subnet);
   }
   return undefined;
 }
 
 function placeAt(role: keyof typeof FIRST, offset: bigint): Place | undefined {
-  const away = Number(offset) - FIRST[role];
-  return away < 0 ? undefined : { slot: (away % MOST_DATACENTERS) + 1, row: Math.floor(away / MOST_DATACENTERS) };
+  const distance = Number(offset) - FIRST[role];
+  return distance < 0
+    ? undefined
+    : { slot: (distance % MOST_DATACENTERS) + 1, row: Math.floor(distance / MOST_DATACENTERS) };
 }
 
-/** The row of a group's server, by its number from 0. */
+/** The row of a group's application server. `index` counts the group's servers in one datacenter from 0. */
 export function rowOf({ slots }: Pick<AppServers, "slots">, index: number): number {
   return (slots[Math.floor(index / BLOCK)]! - 1) * BLOCK + (index % BLOCK);
 }
@@ -59,17 +68,17 @@ export function internalAddress(spec: Spec, role: Role, place: Place): string {
 }
 
 /**
- * What Neutron's network consists of: a subnet can't grow, and takes no server along when it is replaced. So the first stays,
- * and further ones come beside it.
+ * The Neutron subnets of the internal network. A subnet cannot be enlarged, and servers cannot stay attached when it is
+ * replaced. So the first subnet is kept, and a larger network adds further subnets.
  */
 export function internalSubnets(internal: Spec["internal"]): string[] {
   return subnetsOf(internal).map(formatNetwork);
 }
 
-/** The one of {@link internalSubnets} that an address is in. */
+/** Returns the entry of {@link internalSubnets} that contains the address. */
 export function subnetOf(internal: Spec["internal"], ip: string): string {
   const found = internalSubnets(internal).find((each) => contains(network(each), parseIp(ip)!));
-  if (found === undefined) throw new Error(`${ip} is outside ${internal.cidr}`);
+  if (found === undefined) throw new Error(`${ip} is outside the internal network ${internal.cidr}`);
   return found;
 }
 
@@ -83,23 +92,29 @@ function subnetsOf({ cidr, builtAs }: Spec["internal"]): Network[] {
   return found;
 }
 
-/** Counted through the subnets; Neutron gives the first and the last address of each to nobody. */
+/**
+ * The usable address at this offset, counted across the subnets. Neutron assigns neither the first nor the last address
+ * of a subnet.
+ */
 function nthHost(internal: Spec["internal"], offset: bigint): Ip {
-  let left = offset;
+  let remaining = offset;
   for (const subnet of subnetsOf(internal)) {
-    if (left <= hosts(subnet)) return nthIp(subnet, left);
-    left -= hosts(subnet);
+    if (remaining <= hosts(subnet)) return nthIp(subnet, remaining);
+    remaining -= hosts(subnet);
   }
-  // There is no room for it: checkAddresses says so of whatever is no longer inside.
+  // The network is too small. Return an address outside it, which checkAddresses then reports.
   const whole = network(internal.cidr);
-  return nthIp(whole, hosts(whole) + left);
+  return nthIp(whole, hosts(whole) + remaining);
 }
 
 function hosts(subnet: Network): bigint {
   return networkSize(subnet) - 2n;
 }
 
-/** The load balancer's own addresses: IPv4 as the provider gave them, or counted in the subnet; IPv6 the first of its own /64. */
+/**
+ * A load balancer's own external addresses. IPv4 is the address that the provider assigned, or else is computed from
+ * the server's offset. IPv6 is the first address of the server's /64.
+ */
 export function externalAddress(spec: Spec, place: Place): { ipv4: string; ipv6?: string } {
   const { cidr, loadBalancers } = spec.external.ipv4;
   const ipv4 = loadBalancers?.[place.slot - 1] ?? formatIp(nthIp(network(cidr), offset("load-balancer", place)));
@@ -108,8 +123,8 @@ export function externalAddress(spec: Spec, place: Place): { ipv4: string; ipv6?
 }
 
 /**
- * Every server's own /64 of the external prefix. Unless the provider said which is the first, they are numbered like IPv4
- * addresses; /64 number 0 is the provider's.
+ * The server's own /64 in the external prefix. Without `firstSubnet`, the /64s are numbered by the same offsets as the
+ * IPv4 addresses, and /64 number 0 belongs to the provider.
  */
 export function serverSubnet({ external }: Spec, role: Role, place: Place): string | undefined {
   if (!external.ipv6) return undefined;
@@ -121,6 +136,6 @@ export function serverSubnet({ external }: Spec, role: Role, place: Place): stri
 
 export function network(text: string): Network {
   const parsed = parseNetwork(text);
-  if (!parsed) throw new Error(`not a network: ${text}`);
+  if (!parsed) throw new Error(`Invalid network address: ${text}`);
   return parsed;
 }

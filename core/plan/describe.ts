@@ -5,16 +5,16 @@ import type { Login } from "../config/hosts";
 import { type AppServer, reachedBy, type Server } from "./servers";
 import { storeOf } from "../tiers/store/stores";
 
-/** What an operator asks of a cluster: where it answers, who is who, how to get there. */
+/** The summary of a cluster for operators: its addresses, its servers, and how to log in to them. */
 export interface Description {
   vips: Record<string, { ipv4?: string; ipv6?: string }>;
   urls: string[];
   servers: Record<string, ServerDescription>;
-  /** Per load balancer, `address:port` of everything that haproxy binds. */
+  /** For each load balancer, every `address:port` that haproxy binds. */
   listeners: Record<string, string[]>;
-  /** Per server, the command that logs in. */
+  /** For each server, the SSH command that logs in to it. */
   ssh: Record<string, string>;
-  /** Of two datacenters: what the customer has accepted, in words. */
+  /** With two datacenters: a description of the risk that the customer has accepted. */
   quorumRisk?: string;
 }
 
@@ -46,28 +46,31 @@ export function describePlan(plan: Plan): Description {
   };
 }
 
+/** The text is a stack output. */
 function riskOf({ database, stores }: Plan, { acceptedBy, on }: NonNullable<Plan["quorumRisk"]>): string {
-  const voting = [...new Set(stores.map(({ store }) => store))].filter((name) => storeOf(name).needsMajority);
-  const costs = [
+  const storesNeedingQuorum = [...new Set(stores.map(({ store }) => store))].filter(
+    (name) => storeOf(name).needsMajority,
+  );
+  const consequences = [
     "when the link between them is cut, both sides have the VIPs",
     ...(database
       ? [
           "without either, or that link, the database takes no writes until an operator says which side goes on (npm run recover -- database)",
         ]
       : []),
-    ...voting.map(
+    ...storesNeedingQuorum.map(
       (name) => `${storeOf(name).title} may stop until both are back, or an operator gives one up (docs/${name}.md)`,
     ),
   ];
-  return `two datacenters have no majority: ${costs.join("; ")}. Accepted by ${acceptedBy} on ${on}`;
+  return `two datacenters have no majority: ${consequences.join("; ")}. Accepted by ${acceptedBy} on ${on}`;
 }
 
 function urls(plan: Plan): string[] {
   const frontends = plan.loadBalancers[0]?.haproxy.frontends ?? [];
   return frontends.flatMap(({ scheme, binds }) => {
     if (scheme === undefined) return [];
-    const standard = scheme === "http" ? 80 : 443;
-    return binds.map(({ address, port }) => `${scheme}://${host(address)}${port === standard ? "" : `:${port}`}/`);
+    const defaultPort = scheme === "http" ? 80 : 443;
+    return binds.map(({ address, port }) => `${scheme}://${host(address)}${port === defaultPort ? "" : `:${port}`}/`);
   });
 }
 
@@ -90,7 +93,7 @@ function sshCommand(plan: Plan, server: Server & Pick<AppServer, "host">): strin
     : `ssh -J ${plan.sshUser}@${balancer.external.ipv4} ${plan.sshUser}@${server.internal}`;
 }
 
-/** As ssh(1) takes it, with an option where the port is not SSH's own. */
+/** The destination arguments for ssh(1), with `-p` unless the port is 22. */
 function destination({ user, host: name, port }: Login): string {
   return `${port === 22 ? "" : `-p ${port} `}${user}@${name}`;
 }

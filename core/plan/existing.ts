@@ -6,7 +6,7 @@ import type { AppServer, BackendServer, LoadBalancer, Server } from "./servers";
 import { basePriority } from "./vrrp";
 import { storeOf, variableOf } from "../tiers/store/stores";
 
-/** Load balancers that somebody else built, with the addresses they have; by the slots of their datacenters. */
+/** The load balancers on existing hosts, with the hosts' own addresses, in the order of their datacenters' slots. */
 export function existingBalancers(spec: Spec, machines: ExistingMachines): LoadBalancer[] {
   const hosts = new Map(machines.hosts.map((host) => [host.datacenter, host]));
   return spec.datacenters.map(({ name, availabilityZone, slot }) => {
@@ -30,7 +30,10 @@ export function existingBalancers(spec: Spec, machines: ExistingMachines): LoadB
   });
 }
 
-/** Seconds that haproxy's file will have where the stack file says none; hand-made ones may be longer, and are to be kept. */
+/**
+ * The default timeouts, in seconds, that haproxy.cfg will use because the stack file sets none. A host's hand-written
+ * configuration may have longer ones, which a takeover must not shorten.
+ */
 export function unsaidTimeouts({ backends, timers }: Haproxy): { server?: number; tunnel?: number } {
   return {
     ...(backends.some(({ mode, serverTimeout }) => mode === "http" && serverTimeout === undefined) && {
@@ -44,14 +47,16 @@ function ownSubnet({ external: { ipv6 } }: ExistingBalancer): { ipv6Subnet?: str
   return ipv6 === undefined ? {} : { ipv6Subnet: formatNetwork(parseNetwork(`${ipv6}/64`)!) };
 }
 
-/** Servers behind them that somebody else runs, called after their group. */
+/** Backend servers that ha-cluster does not manage. They are named after their group. */
 export function existingBackends(spec: Spec): BackendServer[] {
   return spec.appServers.flatMap(({ name, serversNamed, port, addresses }) =>
     addresses.map((internal, index) => ({ group: name, hostname: `${serversNamed}-${index + 1}`, internal, port })),
   );
 }
 
-/** Hosts that somebody else built and that run an application of ours: who they are for life follows from their names alone. */
+/**
+ * The application servers on existing hosts. Their ids cannot be changed after creation, so they depend only on names.
+ */
 export function existingApps(spec: Spec): AppServer[] {
   const zones = new Map(spec.datacenters.map(({ name, availabilityZone }) => [name, availabilityZone]));
   return spec.appServers.flatMap((group) =>
@@ -69,7 +74,7 @@ export function existingApps(spec: Spec): AppServer[] {
   );
 }
 
-/** What every server of a group runs. */
+/** The application settings that all servers of a group share. */
 export function applicationOf({ internal }: Spec, group: AppServers): Omit<AppServer, "role" | "host" | keyof Server> {
   return {
     group: group.name,

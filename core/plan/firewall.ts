@@ -9,34 +9,39 @@ import type { AppServer, DatabaseServer, Servers, StoreServer, WitnessServer } f
 import { storeOf } from "../tiers/store/stores";
 import { AGENT_PORT } from "../tiers/app/agent";
 
-/** Where packets come in: each zone is one security group in the cloud, and one input rule set on the servers. */
+/** A firewall zone: one security group in the cloud, and one set of input rules on the servers. */
 export type Zone = "lb-external" | "lb-internal" | "database" | "app" | `store-${string}`;
 
 export function zonesOf({ flows }: Firewall): Zone[] {
   return Object.keys(flows) as Zone[];
 }
 
-/** Of a server that is on the internal network alone. */
+/** The firewall zone of a server that is only on the internal network. */
 export function zoneOf(node: DatabaseServer | WitnessServer | StoreServer | AppServer): Zone {
   return node.role === "store" ? `store-${node.store}` : node.role === "app-server" ? "app" : "database";
 }
 
+/** A firewall rule that allows incoming traffic. */
 export interface Flow {
   family: "ipv4" | "ipv6";
   protocol: "tcp" | "udp" | "icmp" | "vrrp" | "any";
   /** TCP and UDP only. */
   port?: number;
-  /** Networks or single addresses; none means anybody. */
+  /** The allowed sources, as networks or single addresses. An empty list allows any source. */
   from: string[];
   /**
-   * Set where `from` is all the addresses of a zone: a cloud names the group instead of each address. Never a gateway's: Neutron
-   * lets in what the ports of a group may send from, allowed address pairs as well, and a gateway passes on what anybody sends.
+   * Set if `from` lists all addresses of a zone, so that the cloud rule can name the security group instead of each
+   * address.
+   *
+   * Never the zone of the gateways. Neutron allows every source address that the group's ports may use, including their
+   * allowed address pairs, and a gateway forwards packets from any source.
    */
   fromZone?: Exclude<Zone, "lb-internal">;
+  /** The rule's description. It is stored in the security group and in nftables.conf. */
   why: string;
 }
 
-/** Whom one rule of the cloud lets in: Neutron takes one sender a rule. Neither means anybody. */
+/** The source of one security group rule; Neutron accepts one per rule. Without either field, any source is allowed. */
 export interface Sender {
   zone?: Zone;
   cidr?: string;
@@ -48,17 +53,17 @@ export function sendersOf({ from, fromZone }: Flow): Sender[] {
 }
 
 export interface Firewall {
-  /** What each server itself lets in. */
+  /** The rules of the servers' own nftables. */
   flows: Record<Zone, Flow[]>;
-  /** What the cloud lets through to a port; a gateway's port also gets what it only passes on. */
+  /** The rules of the cloud's security groups. A gateway's port must also allow the traffic that it forwards. */
   cloudFlows: Record<Zone, Flow[]>;
-  /** Network whose packets the load balancers pass on and masquerade. */
+  /** The network whose packets the load balancers forward and masquerade. */
   masquerade: string;
-  /** On databases that believe whatever comes from each other's addresses. */
+  /** Set for database engines whose nodes trust every connection from another node's address. */
   reserved?: Reserved;
 }
 
-/** TCP ports at these addresses, to which none but these users of a machine may speak. */
+/** TCP ports at these addresses to which only the listed local users may connect. */
 export interface Reserved {
   addresses: readonly string[];
   ports: readonly number[];
@@ -149,15 +154,15 @@ type Senders = Pick<Flow, "from" | "fromZone">;
 
 function externalFlows(spec: Spec, servers: Servers): Flow[] {
   const families = spec.external.ipv6 ? (["ipv4", "ipv6"] as const) : (["ipv4"] as const);
-  // Of a port that may send from a whole range, so may whoever Neutron knows by its group.
-  const named = vipPairs(spec).some((pair) => pair.includes("/")) ? {} : { fromZone: "lb-external" as const };
+  // If a port may send from a whole range, a rule that names its security group would allow that whole range.
+  const sourceZone = vipPairs(spec).some((pair) => pair.includes("/")) ? {} : { fromZone: "lb-external" as const };
   return families.flatMap((family) => [
     { family, protocol: "icmp" as const, from: [], why: "ping and errors" },
     {
       family,
       protocol: "vrrp" as const,
       from: servers.balancers.map((node) => node.external[family]!).sort(),
-      ...named,
+      ...sourceZone,
       why: "VRRP between load balancers",
     },
     ...namedFlows(spec.ssh.allowedFrom, family, SSH_PORT, "SSH of the operators"),
@@ -172,12 +177,12 @@ function externalFlows(spec: Spec, servers: Servers): Flow[] {
   ]);
 }
 
-/** A port for the networks that the stack file names. */
+/** Opens a port to the networks that the stack file lists. */
 function namedFlows(networks: string[], family: "ipv4" | "ipv6", port: number, why: string): Flow[] {
   const from = networks.filter((text) => parseNetwork(text)?.family === family);
   if (from.length === 0) return [];
-  const anybody = from.some((text) => text.endsWith("/0"));
-  return [{ family, protocol: "tcp", port, from: anybody ? [] : from, why }];
+  const allowsAnySource = from.some((text) => text.endsWith("/0"));
+  return [{ family, protocol: "tcp", port, from: allowsAnySource ? [] : from, why }];
 }
 
 /** Ports that at least one VIP of this family serves. */

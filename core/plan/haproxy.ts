@@ -8,7 +8,7 @@ import type { DialogueStep } from "../tiers/store/store";
 export interface Haproxy {
   frontends: Frontend[];
   backends: Backend[];
-  /** What the daemon of this machine understands. */
+  /** The features of this server's haproxy version. */
   release: HaproxyRelease;
   metrics: Metrics;
   timers: HaproxyTimers;
@@ -25,7 +25,10 @@ export interface Peers {
   members: { name: string; address: string; port: number }[];
 }
 
-/** Prometheus exporter, on the load balancer's own addresses: the internal one, and `external` ones for `from` alone. */
+/**
+ * The Prometheus exporter. It listens on the internal `address`, and on the `external` addresses for the networks in
+ * `from` only.
+ */
 export interface Metrics {
   address: string;
   port: number;
@@ -39,28 +42,28 @@ export interface Frontend {
   /** Only in mode http. */
   scheme?: "http" | "https";
   binds: Bind[];
-  /** Seconds; the timers' own unless said here. */
+  /** In seconds. Overrides the value in {@link Haproxy.timers}. */
   clientTimeout?: number;
-  /** While this backend has no server, new clients are kept waiting for so long instead of being refused. */
+  /** While this backend has no server, new clients wait for up to `seconds` instead of being refused. */
   waitsFor?: { backend: string; seconds: number };
   /** Closes the connections of clients that have died, so that the server releases their locks. */
   clientKeepalive?: TcpKeepalive;
-  /** Of those that strangers reach. */
+  /** Only on public frontends. */
   limits?: ConnectionLimits;
   /**
-   * Applied in order; a rule without `destinations` takes everything that is left. Where services share an address and port every rule has a
-   * `match`, and what meets none gets a 404.
+   * Applied in order. A rule without `destinations` matches all remaining requests. If services share an address and
+   * port, every rule has a `match`, and a request that matches none gets a 404.
    */
   rules: Rule[];
 }
 
-/** Connections that are open at a time. */
+/** Limits on concurrent connections. */
 export interface ConnectionLimits {
-  /** Of all clients; later ones wait. */
+  /** For all clients together. Further connections wait. */
   total: number;
-  /** Of one client: an IPv4 address, or a /64 of IPv6; later ones are refused. */
+  /** For one client, which is an IPv4 address or an IPv6 /64. Further connections are refused. */
   perClient: number;
-  /** Networks in which a client may have more. */
+  /** Networks that are exempt from `perClient`. */
   unlimited: string[];
 }
 
@@ -69,7 +72,7 @@ export interface Bind {
   port: number;
   /** Path of the PEM file with certificate, chain and key. */
   certificate?: string;
-  /** Of those for other names, which a client says in its first message (SNI). */
+  /** Paths of the certificates for other host names, which the client selects with SNI. */
   otherCertificates?: string[];
   /** Path of a crt-list file with `otherCertificates`, if they are too many for the bind line. */
   certificateList?: string;
@@ -89,7 +92,7 @@ export interface Rule {
 export interface UploadLimits {
   /** Concurrent larger bodies from one client. No limit unless given. */
   perClient?: number;
-  /** Networks in which a client may have more. */
+  /** Networks that are exempt from `perClient`. */
   unlimited: string[];
 }
 
@@ -99,33 +102,36 @@ export interface Backend {
   check: HttpCheck | { kind: "tcp" } | StatusCheck | DialogueCheck;
   /** Only in mode http. */
   headers?: ClientHeaders;
-  /** Where it is known how many requests servers take. */
+  /** Set if the servers have a connection limit, or the service limits uploads. */
   uploads?: UploadLimits;
-  /** Seconds; the timers' own unless said here. */
+  /** This and the next two timeouts are in seconds, and override the values in {@link Haproxy.timers}. */
   serverTimeout?: number;
   tunnelTimeout?: number;
   queueTimeout?: number;
   /** Set if the servers' `most` is computed from their threads. */
   hasComputedLimit?: true;
-  /** The timers' own unless said here. */
+  /** Overrides the value in {@link Haproxy.timers}. */
   retries?: number;
-  /** After so many connections in a row that failed a server counts as down, before any health check says so. */
+  /** A server is marked down after this many consecutive failed connections, without waiting for a health check. */
   errorLimit?: number;
   /** All load balancers send every connection to the same server, until that server fails. There is no failback. */
   stickyWriter?: boolean;
-  /** Where servers are asked for their weight, and every how many seconds. */
+  /** The agent check that reports a server's weight: its port, and its interval in seconds. */
   agent?: { port: number; inter: number };
   servers: {
     name: string;
     address: string;
     port: number;
     backup: boolean;
-    /** Requests that it gets at a time; the others wait for it. No limit unless said here. */
+    /** The server's `maxconn`: further requests wait in the queue. No limit if absent. */
     most?: number;
   }[];
 }
 
-/** Of a service beside the one that is asked for. Seconds; `fastInter` from the first answer that is not the expected one. */
+/**
+ * An HTTP check of a separate status service. Intervals are in seconds; `fastInter` applies after the first unexpected
+ * response.
+ */
 export interface StatusCheck {
   kind: "status";
   port: number;
@@ -133,25 +139,26 @@ export interface StatusCheck {
   request: string;
   inter: number;
   fastInter: number;
-  /** The timers' own unless said here. */
+  /** Overrides the value in {@link Haproxy.timers}. */
   fall?: number;
 }
 
-/** In a server's own protocol. It is up with its first good answer. */
+/** A `tcp-check` in the server's own protocol. One successful check marks the server up. */
 export interface DialogueCheck {
   kind: "dialogue";
   steps: DialogueStep[];
   /** Seconds. */
   inter: number;
-  /** Seconds for its answers, where not as many as other checks have. */
+  /** Overrides `timeout check`, in seconds. */
   timeout?: number;
 }
 
-/** What becomes of a request; nothing where it gets a 404. */
+/** Returns the rule that handles a request, or undefined if the request gets a 404. */
 export function ruleFor({ rules }: Frontend, bind: Bind, host: string, path: string): Rule | undefined {
   return rules.find(
-    ({ destinations: only, match = {} }) =>
-      (!only || (only.port === bind.port && only.addresses.includes(bind.address))) && isMet(match, host, path),
+    ({ destinations: destination, match = {} }) =>
+      (!destination || (destination.port === bind.port && destination.addresses.includes(bind.address))) &&
+      isMet(match, host, path),
   );
 }
 
@@ -180,7 +187,7 @@ export function certificatePath(name: string): string {
 
 export const DATABASE_FRONTEND = "database-in";
 
-/** Whether it is where applications look for the database. */
+/** Whether this is the frontend through which applications reach the database writer. */
 export function isDatabaseFrontend({ name }: Frontend): boolean {
   return name === DATABASE_FRONTEND;
 }

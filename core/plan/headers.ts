@@ -1,32 +1,36 @@
 import type { HttpService } from "../config/spec";
 import type { HaproxyRelease } from "./releases";
 
-/** What becomes of those headers of a request that say who the client is. */
+/** How haproxy treats the request headers that identify the client. */
 export interface ClientHeaders {
-  /** Names that end here: one each, or a regular expression for many. */
+  /** The headers to delete, each given by its name or by a regular expression. */
   dropped: { name: string; expression: boolean }[];
-  /** Networks of proxies in front, whose X-Forwarded-For and X-Forwarded-Proto count. */
+  /** The networks of upstream proxies whose X-Forwarded-For and X-Forwarded-Proto are trusted. */
   trustedProxies: string[];
 }
 
-/** What haproxy says itself. */
+/** The headers that haproxy sets itself. */
 const OURS = ["x-forwarded-for", "x-forwarded-proto", "x-real-ip"];
 
-/** What applications would believe a proxy, and haproxy never says; `proxy` is httpoxy (CVE-2016-5385). */
+/**
+ * Headers that applications trust as coming from a proxy, but that haproxy never sets. `proxy` is httpoxy
+ * (CVE-2016-5385).
+ */
 const NOBODYS = [
   "client-ip",
   "forwarded",
   "proxy",
   "x-client-ip",
-  ...["host", "port", "prefix", "protocol", "scheme", "server", "ssl"].map((what) => `x-forwarded-${what}`),
+  ...["host", "port", "prefix", "protocol", "scheme", "server", "ssl"].map((suffix) => `x-forwarded-${suffix}`),
 ];
 
-/** With an underscore some application servers take them for the path that the application is at. */
+/** Spelled with an underscore, some application servers read these as the path at which the application is mounted. */
 const PLACES = ["path-info", "script-name"];
 
 /**
- * To an application `X_Real_IP` is the same header as `X-Real-IP` (RFC 3875 section 4.1.18 makes one variable of both), so the
- * other spellings end here as well; with them all names that are not letters, digits and hyphens, unless the service wants them.
+ * Applications cannot tell `X_Real_IP` from `X-Real-IP`, because RFC 3875 section 4.1.18 maps both to one variable. So
+ * the spellings with underscores are deleted too. Unless the service sets `underscoresInHeaders`, so is every header
+ * whose name contains anything but letters, digits and hyphens.
  */
 export function planHeaders(service: HttpService, { deleteByExpression }: HaproxyRelease): ClientHeaders {
   const { trustedProxies, underscoresInHeaders } = service;
@@ -35,14 +39,17 @@ export function planHeaders(service: HttpService, { deleteByExpression }: Haprox
     const names = [...known.flatMap(otherSpellings), ...NOBODYS];
     return { trustedProxies, dropped: names.sort().map((name) => ({ name, expression: false })) };
   }
-  const others = `^(?=.*_)(${known.join("|").replaceAll("-", "[-_]")})$`;
-  const expressions = [underscoresInHeaders ? others : "[^A-Za-z0-9-]", `^(${NOBODYS.join("|")})$`];
+  const underscorePattern = `^(?=.*_)(${known.join("|").replaceAll("-", "[-_]")})$`;
+  const expressions = [underscoresInHeaders ? underscorePattern : "[^A-Za-z0-9-]", `^(${NOBODYS.join("|")})$`];
   return { trustedProxies, dropped: expressions.map((name) => ({ name, expression: true })) };
 }
 
-/** With an underscore in the place of at least one hyphen. */
+/** All spellings of the name in which at least one hyphen is replaced by an underscore. */
 function otherSpellings(name: string): string[] {
   const [first, ...rest] = name.split("-");
-  const all = rest.reduce((begun, part) => begun.flatMap((each) => [`${each}-${part}`, `${each}_${part}`]), [first!]);
+  const all = rest.reduce(
+    (prefixes, part) => prefixes.flatMap((each) => [`${each}-${part}`, `${each}_${part}`]),
+    [first!],
+  );
   return all.filter((each) => each !== name);
 }

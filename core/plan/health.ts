@@ -17,23 +17,26 @@ export function statusPattern({ accepts, status }: HttpCheck): string {
   return status === undefined ? "^[23]" : `^${status}`;
 }
 
-/** Applications may answer only to names that they know, so it asks for one that clients ask for. */
+/**
+ * Plans a service's health check. It sends a Host header that clients use too, because applications may reject unknown
+ * hosts.
+ */
 export function planCheck(spec: Spec, service: HttpService): HttpCheck {
   const certificate = spec.certificates.find(({ name }) => name === service.https?.certificate)?.certificate;
-  const named = certificate === undefined ? undefined : firstName(certificate);
-  const asked = service.hosts.find((host) => !host.startsWith("*"));
+  const certificateHost = certificate === undefined ? undefined : firstName(certificate);
+  const serviceHost = service.hosts.find((host) => !host.startsWith("*"));
   const { path, status } = service.healthCheck;
   return {
     kind: "http",
     path: "/healthz",
-    host: asked ?? named ?? firstAddress(spec, service),
+    host: serviceHost ?? certificateHost ?? firstAddress(spec, service),
     ...HTTP_CHECK,
     ...service.healthCheck,
     ...(path === undefined && status === undefined && { accepts: "default" }),
   };
 }
 
-/** The first name that a certificate in PEM form is for; none if it can't be read. */
+/** The first DNS name of a PEM certificate, with `www` for a wildcard. Undefined if it has none or cannot be parsed. */
 export function firstName(certificate: string): string | undefined {
   try {
     const names = new X509Certificate(certificate).subjectAltName ?? "";

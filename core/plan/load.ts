@@ -10,21 +10,21 @@ export type Loaded =
   | { plan?: undefined; spec?: undefined; secrets?: undefined; problems: Problem[]; warnings: [] };
 
 /**
- * From what a stack says to its plan, or every reason why there is none.
+ * Validates a stack's configuration. Returns the plan, or all problems that prevent one.
  *
- * @param now decides which certificates are valid; a plan itself never depends on it
- * @param standing what was built already, see {@link validate}
+ * @param now the time at which certificates must be valid; the plan itself never depends on it
+ * @param deployed the deployed state, see {@link validate}
  */
 export function validateAndPlan(
   raw: Record<string, unknown>,
   stack: string,
   now: Date,
-  standing: Standing = NOTHING_KNOWN,
+  deployed: Standing = NOTHING_KNOWN,
 ): Loaded {
-  const { spec, secrets, problems } = validate(raw, stack, standing);
+  const { spec, secrets, problems } = validate(raw, stack, deployed);
   if (!spec) return { problems, warnings: [] };
   const planned = plan(spec);
-  const found = checkPlan(spec, planned, now, standing);
-  if (found.length > 0) return { problems: found, warnings: [] };
-  return { plan: planned, spec, secrets, problems: [], warnings: warnPlan(spec, planned, now, standing) };
+  const planProblems = checkPlan(spec, planned, now, deployed);
+  if (planProblems.length > 0) return { problems: planProblems, warnings: [] };
+  return { plan: planned, spec, secrets, problems: [], warnings: warnPlan(spec, planned, now, deployed) };
 }

@@ -1,12 +1,12 @@
 import type { Spec } from "../config/spec";
 import type { LoadBalancer } from "./servers";
 
-/** A network as a load balancer sees it: who should answer a ping there. */
+/** A network that a load balancer is attached to, with the addresses that should answer its pings. */
 export interface NeighbouringNetwork {
   name: "external-ipv4" | "external-ipv6" | "internal";
   /** The load balancer's own address. */
   source: string;
-  /** None on the internal network, whose gateway is the internal VIP. */
+  /** Absent on the internal network, whose gateway is the internal VIP. */
   gateway?: string;
   /** The other load balancers. */
   peers: string[];

@@ -16,16 +16,19 @@ import { storeOf } from "../tiers/store/stores";
 import { planDatabase } from "./database/cluster";
 import { allDatacenters } from "../config/slots";
 
-/** Everything decided before a resource exists: same spec, same plan, byte for byte. It holds no secret. */
+/**
+ * Everything that is decided before any resource is created. The same spec always gives the same plan. It contains no
+ * secrets.
+ */
 export type Plan = CloudPlan | HostsPlan;
 
-/** Of machines that OpenStack makes. */
+/** The plan of a cluster whose servers are created in OpenStack. */
 export interface CloudPlan extends AnyPlan {
   source: "openstack";
   database: DatabaseCluster;
 }
 
-/** Of hosts that exist, behind which somebody else runs the database. */
+/** The plan of a cluster on existing hosts. ha-cluster does not manage its database. */
 interface HostsPlan extends AnyPlan {
   source: "existing";
   database?: never;
@@ -35,14 +38,16 @@ interface HostsPlan extends AnyPlan {
 
 interface AnyPlan {
   customer: string;
-  /** What can't be renamed is called after it for life. */
+  /** Used in the names of resources that cannot be renamed, so it cannot be changed after creation. */
   clusterName: string;
   quorumRisk?: NonNullable<Spec["quorumRisk"]>;
   sshUser: string;
-  /** Of operators, who log in as that user. */
+  /** The public keys of the operators, who log in as `sshUser`. */
   authorizedKeys: AuthorizedKey[];
   nameservers: string[];
-  /** For a cluster that stands see core/diff/rootSecret.ts. */
+  /**
+   * The versions from the stack file. For a deployed cluster, `withSecretVersions` adds the root secret's fingerprint.
+   */
   secretVersions: WantedVersions;
   external: Spec["external"];
   internal: Spec["internal"];
@@ -50,27 +55,35 @@ interface AnyPlan {
   certificates: Spec["certificates"];
   /** Versions that the load balancers' packages must have, sorted by name. */
   packages: { name: string; version: string }[];
-  /** In the order of a rollout: lowest base priority first, so that the usual master is changed last. */
+  /** In rollout order: lowest base priority first, so that the usual master is changed last. */
   loadBalancers: PlannedLoadBalancer[];
-  /** In the order of a rollout, which follows the load balancers they are reached by; the first founds the cluster. */
+  /**
+   * In rollout order, which is that of the load balancers they are reached through. The first node bootstraps the
+   * cluster.
+   */
   databases: PlannedDatabase[];
   witness?: WitnessServer;
-  /** In the order of a rollout, store by store, those beside a witness last; the first of each founds it. */
+  /**
+   * In rollout order, with the servers in the witness datacenter last. The first server of each store bootstraps it.
+   */
   stores: PlannedStoreServer[];
-  /** In the order of a rollout; the first of each group founds it. */
+  /** In rollout order. The first server of each group bootstraps the group. */
   appServers: PlannedAppServer[];
-  /** What may come in where; both the cloud's security groups and each server's nftables are made of it. */
+  /** The allowed incoming traffic. Both the security groups and each server's nftables rules are generated from it. */
   firewall: Firewall;
 }
 
 export interface PlannedLoadBalancer extends LoadBalancer {
-  /** Addresses on the external network that it has beside its own, in a transition. */
+  /** Previous external addresses that the load balancer keeps during a transition. */
   formerly?: OwnAddress[];
   syncGroup: SyncGroup;
   haproxy: Haproxy;
   relay: Relay;
   networks: NeighbouringNetwork[];
-  /** Addresses that the hypervisor's ACL must let this server use besides its own. */
+  /**
+   * The allowed address pairs of the external and internal ports: source addresses that the server may use besides its
+   * own.
+   */
   externalPairs: string[];
   internalPairs: string[];
 }
@@ -81,23 +94,28 @@ export interface OwnAddress {
 }
 
 export interface PlannedDatabase extends DatabaseServer {
-  /** Whether it founds the cluster in the first build of a stack; later all are alike. */
+  /**
+   * Whether this node bootstraps the database cluster when the stack is first deployed. It has no effect afterwards.
+   */
   founder: boolean;
 }
 
-/** On the internal network alone. */
+/** A server that is only on the internal network. */
 export type InternalServer = PlannedDatabase | WitnessServer | PlannedStoreServer | PlannedAppServer;
 
 export type PlannedServer = PlannedLoadBalancer | InternalServer;
 
-/** In the order of a rollout. */
+/** Lists all servers in rollout order. */
 export function serversOf(
   plan: Pick<Plan, "loadBalancers" | "databases" | "witness" | "stores" | "appServers">,
 ): PlannedServer[] {
   return [...plan.loadBalancers, ...internalServersOf(plan)];
 }
 
-/** The folder in core/tiers/ of what a server runs; load balancers are the core, and have none. */
+/**
+ * The name of the runtime, store or database engine that a server runs, which is also its folder in core/tiers/.
+ * Undefined for load balancers.
+ */
 export function tierOf({ database }: Plan, node: PlannedServer): string | undefined {
   if (node.role === "load-balancer") return undefined;
   return node.role === "app-server" ? node.runtime : node.role === "store" ? node.store : database!.engine;
@@ -109,18 +127,21 @@ export function internalServersOf(
   return [...plan.databases, ...(plan.witness ? [plan.witness] : []), ...plan.stores, ...plan.appServers];
 }
 
-/** What is known of a server that somebody else built. */
+/** Returns the existing host of a server. Throws if the server is a cloud server. */
 export function hostOf(node: { id: string; host?: ExistingHost }): ExistingHost {
-  if (!node.host) throw new Error(`${node.id} is not among the hosts that exist`);
+  if (!node.host) throw new Error(`${node.id} is not an existing host`);
   return node.host;
 }
 
-/** Of machines that are made, whatever the image is called: Debian 12, and 13, which reads all that 12 does. */
+/**
+ * The OS release assumed for cloud servers, whatever their image. Debian 13 accepts every configuration written for
+ * Debian 12.
+ */
 const MADE_RELEASE = "debian-12";
 
 /**
- * What a gateway's port may send from, as it passes on packets of any sender: all of IPv4 but multicast and above, which
- * Neutron refuses in allowed address pairs.
+ * The allowed address pairs of a gateway's port, which forwards packets from any source. They cover all of IPv4 below
+ * the multicast range, because Neutron rejects multicast and higher addresses.
  */
 export const ANY_SENDER = ["0.0.0.0/1", "128.0.0.0/2", "192.0.0.0/3"];
 
@@ -166,7 +187,7 @@ export function plan(spec: Spec): Plan {
     }),
     databases: databases.toReversed().map((node, index) => ({ ...node, founder: index === 0 })),
     ...(witness && { witness }),
-    // Who founds a store is its first writer.
+    // The server that bootstraps a store is its first writer, so it should not be in the witness datacenter.
     stores: planStoreServers(
       spec,
       stores.toReversed().sort((a, b) => Number("jump" in a) - Number("jump" in b)),
@@ -209,7 +230,10 @@ function witnessServer(spec: Spec, datacenter: Datacenter): WitnessServer {
   };
 }
 
-/** Beside a witness as well: a store acknowledges what two of its servers have, so a third that only votes would not keep it going. */
+/**
+ * The witness datacenter gets a full store server too. A store acknowledges a write once two servers have it, so a
+ * member that only votes would not keep it available.
+ */
 function storeServers(spec: Spec): StoreServer[] {
   return spec.stores.flatMap((store) =>
     allDatacenters(spec).map((datacenter) => {

@@ -32,7 +32,7 @@ export function planHaproxy(
   database: DatabaseCluster | undefined,
 ): Haproxy {
   const release = ROWS[node.release].haproxy;
-  const answers = spec.services.map(({ timeouts }) => timeouts.server ?? 0);
+  const serverTimeouts = spec.services.map(({ timeouts }) => timeouts.server ?? 0);
   const backends = spec.services.flatMap((service) => serviceBackends(spec, service, servers, release));
   const peers = database && planPeers(database, node, servers.balancers);
   return {
@@ -50,11 +50,11 @@ export function planHaproxy(
       ...spec.stores.map((store) => storeBackend(store, servers)),
     ],
     metrics: planMetrics(spec, node),
-    timers: { ...HAPROXY_TIMERS, hardStopAfter: Math.max(HAPROXY_TIMERS.hardStopAfter, ...answers) },
+    timers: { ...HAPROXY_TIMERS, hardStopAfter: Math.max(HAPROXY_TIMERS.hardStopAfter, ...serverTimeouts) },
   };
 }
 
-/** Outside in the families alone in which somebody may ask. */
+/** The exporter listens on an external address only if `monitoring.from` has a network of that address family. */
 function planMetrics({ monitoring: { from } }: Spec, { internal, external }: LoadBalancer): Metrics {
   const ipv4 = from.some((network) => parseNetwork(network)!.family === "ipv4");
   const ipv6 = from.some((network) => parseNetwork(network)!.family === "ipv6");
@@ -66,21 +66,23 @@ function planMetrics({ monitoring: { from } }: Spec, { internal, external }: Loa
   };
 }
 
-/** As many connections as haproxy has room for in all: half of `fd-hard-limit`, or its `maxconn`. */
+/** haproxy's total connection capacity: half of `fd-hard-limit`, or else the global `maxconn`. */
 const ROOM = { byDescriptors: 25_000, byNumber: 20_000 };
 
-/** Strangers may fill four fifths of the room, each frontend its share: the database and the metrics are never shut out. */
+/**
+ * The public frontends share 80% of the capacity equally, so that connections remain for the database and the metrics.
+ */
 function limited(spec: Spec, frontends: Omit<Frontend, "limits">[], { fdHardLimit }: HaproxyRelease): Frontend[] {
-  const room = fdHardLimit ? ROOM.byDescriptors : ROOM.byNumber;
+  const capacity = fdHardLimit ? ROOM.byDescriptors : ROOM.byNumber;
   const limits: ConnectionLimits = {
-    total: Math.floor((room * 0.8) / frontends.length),
+    total: Math.floor((capacity * 0.8) / frontends.length),
     perClient: spec.clients.connections,
     unlimited: unlimitedOf(spec),
   };
   return frontends.map((front) => ({ ...front, limits }));
 }
 
-/** Where many clients share an address. */
+/** The networks that are exempt from per-client limits, because many clients share one address there. */
 function unlimitedOf({ clients, services }: Spec): string[] {
   const proxies = services.flatMap((service) => (service.kind === "http" ? service.trustedProxies : []));
   return [...new Set([...clients.unlimited, ...proxies])].sort();
@@ -130,12 +132,12 @@ function httpFrontends(spec: Spec, backends: Backend[]): Frontend[] {
   return frontends;
 }
 
-/** Whose certificate clients get that ask for a name which nobody has. */
+/** Sorts services without `hosts` first, so that their certificate is the default for unknown host names. */
 function takesAllFirst(a: HttpService, b: HttpService): number {
   return Number(a.hosts.length > 0) - Number(b.hosts.length > 0);
 }
 
-/** Each address and port once, with the certificates of all who share it. */
+/** Merges binds with the same address and port into one that has all their certificates. */
 function shared(binds: Bind[]): Bind[] {
   const found = new Map<string, Bind>();
   for (const bind of binds) {
@@ -156,7 +158,7 @@ function shared(binds: Bind[]): Bind[] {
 /** haproxy reads at most 64 words per line, and each certificate takes two. */
 const MAX_INLINE_CERTIFICATES = 20;
 
-/** Clients of a frontend wait for the slowest of its services. */
+/** Raises a frontend's client timeout to the longest server timeout of its services. */
 function patience(services: HttpService[]): Pick<Frontend, "clientTimeout"> {
   const longest = Math.max(...services.map(({ timeouts }) => timeouts.server ?? 0));
   return longest > HAPROXY_TIMERS.client ? { clientTimeout: longest } : {};
@@ -168,14 +170,15 @@ function rules(
   port: (service: HttpService) => number,
   action: (service: HttpService) => Rule["action"],
 ): Rule[] {
-  const routed = services.some(({ hosts, paths }) => hosts.length + paths.length > 0);
-  if (services.length === 1 && !routed) return [{ service: services[0]!.name, action: action(services[0]!) }];
+  const routesByHostOrPath = services.some(({ hosts, paths }) => hosts.length + paths.length > 0);
+  if (services.length === 1 && !routesByHostOrPath)
+    return [{ service: services[0]!.name, action: action(services[0]!) }];
   const all = services.map((service) => ({
     service: service.name,
     destinations: { addresses: vipAddresses(spec, service), port: port(service) },
     action: action(service),
   }));
-  if (!routed) return all;
+  if (!routesByHostOrPath) return all;
   return all
     .flatMap((rule, index) => matchesOf(services[index]!).map((match) => ({ ...rule, match })))
     .sort((a, b) => bySpecificity(a.match, b.match));
@@ -246,10 +249,12 @@ function uploads(
 }
 
 /**
- * A server that is to stop says so by its agent, and then refuses connections, for load balancers that have not heard it.
+ * A server that is about to stop reports this through its agent. It then refuses connections, in case a load balancer
+ * missed the report.
  *
- * While the others have all that they take, one that refuses connections is the only one with room: it gets every retry, and all of the
- * queue. So it has to be down before a request's retries are used up. A single one is better tried again.
+ * If the other servers are at their connection limit, only the refusing server has free slots, so it gets every retry
+ * and the whole queue. It must therefore be marked down before a request runs out of retries. With a single server,
+ * retrying it is better.
  */
 function givingWay(apps: BackendServer[]): Pick<Backend, "errorLimit" | "agent"> {
   const managed = apps.filter(({ capacity }) => capacity !== undefined);

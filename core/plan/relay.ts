@@ -2,29 +2,32 @@ import { parseIp } from "../config/ip";
 import type { Bind, Haproxy } from "./haproxy";
 import type { LoadBalancer } from "./servers";
 
-/** UDP, between the load balancers' internal addresses: VXLAN (RFC 7348), and "I am draining". */
+/** UDP ports on the load balancers' internal addresses, for the VXLAN tunnel (RFC 7348) and for drain announcements. */
 export const RELAY_PORT = 4789;
 export const DRAIN_PORT = 8405;
 
 /**
- * How a load balancer that has the VIPs passes packets of TCP connections it doesn't know to one that drains: the one that
- * had the VIPs until a moment ago, and still answers the connections it accepted.
+ * The relay keeps connections alive when the VIPs move. The new master forwards packets of TCP connections that it has
+ * no state for to the draining former master, which still serves the connections that it accepted.
  */
 export interface Relay {
   self: RelayEnd;
   peers: RelayEnd[];
   externalInterface: string;
   internalInterface: string;
-  /** What haproxy listens on at VIPs, by family. */
+  /** The VIP addresses and ports that haproxy listens on, by address family. */
   services: Record<"ipv4" | "ipv6", Bind[]>;
 }
 
-/** A machine's end of the VXLAN; all else follows from its internal address, so that no neighbour that comes or goes changes it. */
+/**
+ * A load balancer's VXLAN endpoint. It is derived from the internal address only, so adding or removing a peer never
+ * changes it.
+ */
 export interface RelayEnd {
   internal: string;
   mac: string;
   linkLocal: string;
-  /** Of connections whose answers go back by way of this machine. */
+  /** The conntrack mark of connections whose replies are sent back through this load balancer. */
   mark: string;
 }
 
@@ -46,14 +49,14 @@ export function planRelay(node: LoadBalancer, balancers: LoadBalancer[], haproxy
   };
 }
 
-/** For the machine with this internal address. */
+/** Derives the VXLAN endpoint of the load balancer with this internal address. */
 export function relayEnd(internal: string): RelayEnd {
   const address = parseIp(internal);
-  if (!address) throw new Error(`not an address: ${internal}`);
+  if (!address) throw new Error(`Invalid IP address: ${internal}`);
   const hex = address.value.toString(16).padStart(8, "0");
   return {
     internal,
-    // Locally administered.
+    // 02 marks a locally administered MAC address.
     mac: `02:00:${hex.match(/../g)!.join(":")}`,
     linkLocal: `fe80::${hex.slice(0, 4)}:${hex.slice(4)}`.replace(/:0{1,3}/g, ":"),
     mark: `0x${hex}`,

@@ -1,70 +1,86 @@
 import type { Release } from "../config/hosts";
 
-/** What a release's keepalived understands; keepalived.conf(5) of that release, tried with its daemon. */
+/** The features of an OS release's keepalived, taken from its keepalived.conf(5) and tested with its daemon. */
 export interface KeepalivedRelease {
   version: string;
-  /** `keepalived -t` reads a file without running it (from 2.0.19). */
+  /** `keepalived -t` validates a configuration without running it (from 2.0.19). */
   configTest: boolean;
-  /** Its journal says "Reload complete" (from 2.2); before, nobody can tell how a reload ended, and it is restarted instead. */
+  /**
+   * Logs "Reload complete" (from 2.2). Older versions do not report the result of a reload, so they are restarted
+   * instead.
+   */
   reloadReport: boolean;
-  /** `script_user` and `enable_script_security`; without them later releases complain (`-t` fails), and earlier ones don't know them. */
+  /** Supports `script_user` and `enable_script_security`. Versions that support them fail `-t` without them. */
   scriptSecurity: boolean;
-  /** `vrrp_garp_master_refresh`. */
+  /** Supports `vrrp_garp_master_refresh`. */
   garpRefresh: boolean;
   /**
-   * `track_script` in a sync group. Before 2.0 it is ignored there, in silence by 1.2: each instance tracks instead, with
-   * `global_tracking` in the group, without which weights count for nothing in a group.
+   * Supports `track_script` in a sync group (from 2.0). Older versions ignore it there, 1.2 silently. For those, each
+   * instance tracks the scripts, and the group needs `global_tracking` for the weights to have any effect.
    */
   groupTracking: boolean;
   /** An instance needs `native_ipv6` before its unicast peers may be IPv6 addresses. */
   nativeIpv6: boolean;
   /**
-   * IPv6 adverts carry a link-local address and no VIP, so that VIPs come and go beside them. 2.0 insists on it; earlier ones may flap while
-   * adverts differ, whereas from 2.1 on a sync group holds as long as one instance is heard. It needs no place in a hypervisor's ACL:
-   * keepalived sets a /128 as deprecated, and nothing is sent from it.
+   * IPv6 adverts carry a link-local address instead of a VIP, so that VIPs can be added and removed without changing
+   * the adverts. keepalived 2.0 requires this, and older versions may flap while adverts differ. From 2.1, a sync group
+   * is stable as long as one instance receives adverts. The address needs no allowed address pair: keepalived adds a
+   * /128 as deprecated, so it is never used as a source.
    */
   linkLocalFirst: boolean;
-  /** A backup sets the VIPs when it tells the master to give them up (from 2.0); before, it does one to three adverts later. */
+  /**
+   * A backup adds the VIPs as soon as it preempts the master (from 2.0). Older versions add them one to three adverts
+   * later.
+   */
   takesOverAtOnce: boolean;
-  /** Answers at the VIPs of an instance of version 3 that doesn't say `accept` (from 1.3); before, it has iptables drop what comes there. */
+  /**
+   * A VRRPv3 instance accepts traffic to its VIPs without `accept` (from 1.3). Older versions drop that traffic with
+   * iptables.
+   */
   acceptsByDefault: boolean;
-  /** The package's unit is Debian's own. Upstream's says `KillMode=process`: the VIPs stay with the children of one that was killed. */
+  /**
+   * The package ships Debian's systemd unit. The upstream unit has `KillMode=process`, so the children of a killed
+   * keepalived keep the VIPs.
+   */
   ownUnit: boolean;
-  /** `unicast_ttl`, and `min_ttl` of a unicast peer (from 2.1); before, IPv6 adverts leave by unicast with the host's own hop limit. */
+  /**
+   * Supports `unicast_ttl` and a unicast peer's `min_ttl` (from 2.1). Older versions send IPv6 unicast adverts with the
+   * host's default hop limit.
+   */
   unicastTtl: boolean;
 }
 
-/** What a release's haproxy understands; configuration manual of that version. */
+/** The features of an OS release's haproxy, taken from the configuration manual of that version. */
 export interface HaproxyRelease {
   version: string;
-  /** `haproxy -c -dW` takes warnings for errors. */
+  /** `haproxy -c -dW` treats warnings as errors. */
   strictCheck: boolean;
-  /** The package's unit runs a master that answers on /run/haproxy-master.sock. */
+  /** The package's systemd unit runs a master process that listens on /run/haproxy-master.sock. */
   masterSocket: boolean;
-  /** The package's unit has /dev/log in /var/lib/haproxy as well: haproxy can lock itself in there, and its log still arrives. */
+  /** The package's systemd unit provides /dev/log in /var/lib/haproxy, so haproxy can chroot there and still log. */
   chroot: boolean;
-  /** `expose-fd listeners` on the statistics socket: a reload loses no connection. */
+  /** Supports `expose-fd listeners` on the stats socket, so that a reload loses no connection. */
   exposeListeners: boolean;
   hardStopAfter: boolean;
-  /** `fd-hard-limit`; without it maxconn has to be a number. */
+  /** Supports `fd-hard-limit`. Without it, `maxconn` must be set to a fixed number. */
   fdHardLimit: boolean;
-  /** `ssl-min-ver` and `alpn h2`. */
+  /** Supports `ssl-min-ver` and `alpn h2`. */
   modernTls: boolean;
-  /** `ssl-default-bind-curves` (from 2.2). */
+  /** Supports `ssl-default-bind-curves` (from 2.2). */
   defaultCurves: boolean;
-  /** The Prometheus exporter; without it the metrics port has haproxy's own statistics. */
+  /** Includes the Prometheus exporter. Without it, the metrics port serves haproxy's stats page. */
   prometheus: boolean;
-  /** `http-request return`. */
+  /** Supports `http-request return`. */
   httpReturn: boolean;
-  /** `option idle-close-on-response` (from 2.4). */
+  /** Supports `option idle-close-on-response` (from 2.4). */
   idleClose: boolean;
-  /** `http-check send` (from 2.2). Until 2.6 headers may also follow the version that `option httpchk` says. */
+  /** Supports `http-check send` (from 2.2). Until 2.6, headers may also follow the HTTP version in `option httpchk`. */
   checkSend: boolean;
-  /** `ipmask` has a mask for IPv6 too (from 1.9). */
+  /** `ipmask` accepts a second mask for IPv6 (from 1.9). */
   masksIpv6: boolean;
-  /** `http-request del-header … -m reg` (from 2.4); before, it deletes headers by their whole names alone. */
+  /** Supports `http-request del-header … -m reg` (from 2.4). Older versions delete headers only by exact name. */
   deleteByExpression: boolean;
-  /** `http-request wait-for-body` (from 2.4). */
+  /** Supports `http-request wait-for-body` (from 2.4). */
   waitsForBody: boolean;
 }
 
@@ -105,7 +121,7 @@ const HAPROXY_2_6: Omit<HaproxyRelease, "version"> = {
   masksIpv6: true,
 };
 
-/** What each release has in its archive, and how that differs from the newest. */
+/** The keepalived and haproxy versions that each OS release ships, and their features. */
 export const ROWS: Record<Release, ReleaseRow> = {
   "ubuntu-16.04": {
     keepalived: {

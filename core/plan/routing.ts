@@ -1,16 +1,18 @@
 import type { HttpService } from "../config/spec";
 
-/** Which requests a service answers of several that share an address and port. What is absent is no condition. */
+/**
+ * Selects a service's requests when several services share an address and port. An absent field matches every request.
+ */
 export interface Match {
   /** Host names, without a port. */
   names?: string[];
-  /** Any name below this one, which begins with a dot. */
+  /** A domain suffix with its leading dot. Matches all subdomains. */
   below?: string;
-  /** This path, and all below it. */
+  /** Matches this path and every path below it. */
   path?: string;
 }
 
-/** One for each way in which a request may be a service's. */
+/** Lists the conditions that select a service. A request must satisfy one of them. */
 export function matchesOf({ hosts, paths }: Pick<HttpService, "hosts" | "paths">): Match[] {
   const names = hosts.filter((host) => !host.startsWith("*"));
   const byHost: Match[] = [
@@ -21,24 +23,24 @@ export function matchesOf({ hosts, paths }: Pick<HttpService, "hosts" | "paths">
   return paths.length === 0 ? all : all.flatMap((match) => paths.map((path) => ({ ...match, path })));
 }
 
-/** Whoever says more of a request comes first: a whole name before a part of one, then the longer path. */
+/** Sorts the most specific match first: exact host names before wildcards, then longer paths before shorter ones. */
 export function bySpecificity(a: Match, b: Match): number {
   const host = ({ names, below = "" }: Match): number => (names ? Infinity : below.length);
   const [x, y] = [host(a), host(b)];
   return x === y ? (b.path ?? "").length - (a.path ?? "").length : y > x ? 1 : -1;
 }
 
-/** As haproxy decides it; see core/render/haproxy.ts. */
-export function isMet({ names, below, path }: Match, host: string, asked: string): boolean {
+/** Evaluates a match in the same way as the rules in the rendered haproxy.cfg. */
+export function isMet({ names, below, path }: Match, host: string, requestPath: string): boolean {
   const name = host.toLowerCase().replace(/\.$/, "");
   return (
     (names?.includes(name) ?? true) &&
     (below === undefined || name.endsWith(below)) &&
-    (path === undefined || `${asked}/`.startsWith(`${path}/`))
+    (path === undefined || `${requestPath}/`.startsWith(`${path}/`))
   );
 }
 
-/** A request that meets it, and as a rule no other one that says more. */
+/** A sample request that satisfies the match, and normally no more specific one. */
 export function example({ names, below, path }: Match): { host: string; path: string } {
   return { host: names?.[0] ?? (below === undefined ? "" : `any-other-name${below}`), path: path ?? "/" };
 }

@@ -1,11 +1,11 @@
 import type { ExistingBalancer, ExistingHost, Release } from "../config/hosts";
 import type { Capacity } from "../tiers/app/capacity";
 
-/** In the order of a rollout. */
+/** The server roles, in rollout order. */
 export const ROLES = ["load-balancer", "database", "witness", "store", "app-server"] as const;
 export type Role = (typeof ROLES)[number];
 
-/** By the types of their components, which stand in the URN of all that belongs to a server. */
+/** Maps each component type to its role. The type appears in the URN of every resource that belongs to a server. */
 export const COMPONENTS: Readonly<Record<string, Role>> = {
   "ha-cluster:index:LoadBalancer": "load-balancer",
   "ha-cluster:index:DatabaseServer": "database",
@@ -14,37 +14,40 @@ export const COMPONENTS: Readonly<Record<string, Role>> = {
   "ha-cluster:index:AppServer": "app-server",
 };
 
-/** Whether such a server comes and goes with its datacenter, and never otherwise. */
+/** Whether a server of this role is added and removed only together with its datacenter. */
 export function isOfDatacenter({ role }: { role: Role }): boolean {
   return role === "load-balancer" || role === "database" || role === "witness";
 }
 
-/** The datacenter by whose load balancer it is reached. */
+/** The datacenter whose load balancer is the SSH jump host for this server. */
 export function reachedBy({ datacenter, jump }: Pick<Server, "datacenter" | "jump">): string {
   return jump ?? datacenter;
 }
 
-export function byRole<T>(of: (role: Role) => T): Record<Role, T> {
-  return Object.fromEntries(ROLES.map((role) => [role, of(role)])) as Record<Role, T>;
+export function byRole<T>(valueFor: (role: Role) => T): Record<Role, T> {
+  return Object.fromEntries(ROLES.map((role) => [role, valueFor(role)])) as Record<Role, T>;
 }
 
-/** One machine of the cluster. `id` is its identity in Pulumi's state; `hostname` is only what people read. */
+/** One server of the cluster. `id` identifies it in the Pulumi state; `hostname` is only for display. */
 export interface Server {
   id: string;
   hostname: string;
   role: Role;
   datacenter: string;
-  /** Where that is a witness, and has no load balancer: one that has. */
+  /**
+   * Only in the witness datacenter, which has no load balancer: the datacenter whose load balancer is the SSH jump
+   * host.
+   */
   jump?: string;
   availabilityZone: string;
-  /** Absent on hosts that somebody else built. */
+  /** Absent on existing hosts. */
   flavor?: string;
-  /** Name of the image that it is made of; absent on hosts that somebody else built. */
+  /** The name of the server's image. Absent on existing hosts. */
   image?: string;
   /** Its IPv4 address on the internal network. */
   internal: string;
   internalInterface: string;
-  /** The /64 of the external prefix that is this server's own; used by load balancers, reserved for the others. */
+  /** The server's own /64 in the external prefix. Load balancers use theirs; for other servers it is only reserved. */
   ipv6Subnet?: string;
 }
 
@@ -54,9 +57,9 @@ export interface LoadBalancer extends Server {
   external: { ipv4: string; ipv6?: string };
   basePriority: number;
   release: Release;
-  /** What is known of it where somebody else built it; absent where the machine is made. */
+  /** Set for an existing host, and absent for a cloud server. */
   host?: ExistingBalancer;
-  /** Whether its IPv6 address is set by us; somebody else's host may have it already. */
+  /** Whether ha-cluster configures the IPv6 address. An existing host may already have it. */
   configureIpv6: boolean;
 }
 
@@ -64,50 +67,53 @@ export interface DatabaseServer extends Server {
   role: "database";
 }
 
-/** Has the address and the vote of a third database, and none of the data. */
+/** A quorum member that takes the address and the vote of a third database node, but stores no data. */
 export interface WitnessServer extends Server {
   role: "witness";
 }
 
 export interface StoreServer extends Server {
   role: "store";
-  /** A folder of core/tiers/store. */
+  /** The name of the store, which is a folder in core/tiers/store. */
   store: string;
   settings: Record<string, unknown>;
 }
 
-/** What a service's requests end at, whoever runs it. */
+/** A server that receives a service's requests, whether or not ha-cluster manages it. */
 export interface BackendServer {
   group: string;
   hostname: string;
   internal: string;
   port: number;
-  /** Absent where somebody else runs it: nobody knows how much it takes at a time. */
+  /** Absent for an unmanaged server, whose concurrency is unknown. */
   capacity?: Capacity;
   runtime?: string;
 }
 
 export interface AppServer extends Server, BackendServer {
   role: "app-server";
-  /** What the servers of its group are called, whatever the group is. */
+  /** The prefix of the server names in this group. It stays the same when the group is renamed. */
   serversNamed: string;
   runtime: string;
   capacity: Capacity;
   /** Shell command that one server of the group runs in each new release. */
   migrate?: string;
-  /** How many releases stay on a server; five unless said here. */
+  /** The number of releases to keep on the server. The default is five. */
   keepReleases?: number;
-  /** The application reads the databases' password from a file whenever it connects, and so needs no restart for another one. */
+  /**
+   * The application reads the database password from a file for each connection, so a password rotation needs no
+   * restart.
+   */
   readsPasswordFile?: true;
-  /** Names of the stores that it is told of, sorted. */
+  /** The stores whose connection settings the application receives, sorted by name. */
   uses: string[];
-  /** Shell commands that run beside the application, by name. */
+  /** Shell commands that run as background workers, by name. */
   workers: [name: string, command: string][];
-  /** Environment variables of the application, beside what every one is told. */
+  /** The application's environment variables, in addition to the standard ones. */
   environment: [name: string, value: string][];
-  /** Whether there are secret ones, too. */
+  /** Whether the application also has secret environment variables. */
   hasSecrets: boolean;
-  /** What is known of it where somebody else built it; absent where the machine is made. */
+  /** Set for an existing host, and absent for a cloud server. */
   host?: ExistingHost;
 }
 

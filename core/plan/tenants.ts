@@ -4,20 +4,22 @@ import type { Spec } from "../config/spec";
 import { validate } from "../config/validate";
 import { type Plan, plan } from "./plan";
 
-/** A customer of the provider, by its stack file: what it has may be nobody else's. */
+/**
+ * One customer of the provider, as described by its stack file. Its addresses must not conflict with another
+ * customer's.
+ */
 export interface Tenant {
-  /** Its name without the folder; messages name it. */
+  /** The stack file's name without its folder, for messages. */
   file: string;
-  /** `openstack:cloud`; the environment says it where the file doesn't. */
+  /** The value of `openstack:cloud`. If it is absent, the cloud comes from the environment. */
   cloud?: string;
   spec: Spec;
   plan: Plan;
 }
 
 /**
- * What stands of them is not known, only what their files say.
- *
- * @returns also what to say of files that can't be compared: theirs is no reason to refuse this one
+ * Plans the other customers from their stack files only; their deployed state is not read. An invalid file causes a
+ * warning, because it must not block this stack.
  */
 export function tenantsOf(files: readonly NamedFile[]): { tenants: Tenant[]; warnings: Problem[] } {
   const tenants: Tenant[] = [];
@@ -30,8 +32,8 @@ export function tenantsOf(files: readonly NamedFile[]): { tenants: Tenant[]; war
     }
     warnings.push({
       path: `(${file})`,
-      cause: `can't be compared with this stack, so that nobody knows whether both have the same addresses: it has problems of its own, the first at ${problems[0]!.path}`,
-      mend: `\`npm run plan -- ${stack} --file-only\` shows them`,
+      cause: `cannot be checked for address conflicts with this stack, because it has errors; the first is at ${problems[0]!.path}`,
+      mend: `run \`ha-cluster plan --stack ${stack} --file-only\` to list them`,
     });
   }
   return { tenants, warnings };

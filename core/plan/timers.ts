@@ -3,23 +3,23 @@ export interface HaproxyTimers {
   connect: number;
   client: number;
   server: number;
-  /** For a server that has time for one more request. */
+  /** How long a request waits for a free connection slot on a server. */
   queue: number;
-  /** For a connection on which nobody speaks: WebSockets, and all of plain TCP. */
+  /** The inactivity timeout of WebSockets and of all plain TCP connections. */
   tunnel: number;
-  /** For one whose other side has said that it will say no more. */
+  /** The inactivity timeout of a half-closed connection. */
   fin: number;
   httpRequest: number;
   httpKeepAlive: number;
-  /** For the answer to a health check; the connection before it has the shorter of `connect` and `inter`. */
+  /** How long a health check waits for the response. Connecting is limited to the shorter of `connect` and `inter`. */
   check: number;
-  /** From the end of one health check to the beginning of the next. */
+  /** The pause between the end of one health check and the start of the next. */
   inter: number;
   fall: number;
   rise: number;
-  /** How often a connection to a server is tried again; the last time with another server (`option redispatch`). */
+  /** The number of connection retries. The last one goes to another server (`option redispatch`). */
   retries: number;
-  /** What a reload leaves to the old process. */
+  /** How long the old process may keep running after a reload. */
   hardStopAfter: number;
 }
 
@@ -51,7 +51,10 @@ export const HTTP_CHECK = {
   fall: HAPROXY_TIMERS.fall,
 };
 
-/** Connections to the database stay open without traffic: pools keep them, and a query may take its time. */
+/**
+ * Seconds for which a database connection may be idle. It is long, because pools keep connections open and queries can
+ * be slow.
+ */
 export const DATABASE_IDLE = 600;
 
 /** TCP keepalive, see tcp(7): the first probe after `idle` seconds, then one every `interval` seconds, `probes` in total. */
@@ -65,16 +68,22 @@ export interface TcpKeepalive {
 export const DATABASE_KEEPALIVE: TcpKeepalive = { idle: 15, interval: 5, probes: 3 };
 
 /**
- * Of databases of which all may write. `inter` is also what a check's connection may take, so one that is silent goes after 1.9 to 2.4 s:
- * not before its peers give it up.
+ * The health check timers for databases in which every node accepts writes. `inter` also limits the time to connect, so
+ * an unreachable node is marked down after 1.9 to 2.4 s, which is no sooner than its peers evict it.
  */
 export const DATABASE_CHECK = { inter: 0.5, fastInter: 0.2, fall: 3 };
 
-/** Where nodes elect their writer, each says no until it is: nobody writes until that is seen. */
+/**
+ * The health check timers for databases that elect their writer. Only the writer passes, so writes resume only after a
+ * check detects the new one.
+ */
 export const ELECTED_CHECK = { inter: 0.5, fastInter: 0.2 };
 
-/** Seconds between two checks of a store's server, and for which a client waits while there is none: about one failover. */
+/**
+ * In seconds: the check interval of a store server, and how long a client waits while no server is up (about one
+ * failover).
+ */
 export const STORE_TIMERS = { inter: 0.2, wait: 3 };
 
-/** keepalived's track scripts, in seconds. keepalived starts no second run of a script while one is under way. */
+/** The timers of keepalived's track scripts, in seconds. keepalived does not start a script that is still running. */
 export const SCRIPT_TIMERS = { interval: 1, timeout: 2 };

@@ -7,32 +7,40 @@ import type { VrrpInstance } from "./vrrp";
 import { portsOf } from "../tiers/database/engines";
 import { isOfStore } from "../tiers/store/stores";
 
-/** What the adverts of a VRRP instance say, and by what another one recognises them. */
+/** The settings that identify a VRRP instance's adverts to its peers. */
 export interface Advert {
   routerId: number;
   addresses: string[];
   transport: VrrpInstance["transport"];
 }
 
-/** What load balancers do beside, or otherwise than, what is planned, until everybody else has been told of the plan. */
+/**
+ * Temporary deviations from the plan, which the load balancers keep until all other servers have the new configuration.
+ */
 export interface Transition {
-  /** Where applications may still look for the database. */
+  /** Previous database endpoints that applications may still use. */
   endpoints: Bind[];
-  /** Where they may still look for its readers, if those are to be elsewhere, nowhere, or somewhere at last. The writer answers there. */
+  /**
+   * Previous read endpoints that applications may still use while the read port is changed, removed or added. The
+   * writer serves them.
+   */
   readers?: Bind[];
-  /** Internal VIPs that servers may still have as their gateway. */
+  /** Previous internal VIPs that servers may still use as their gateway. */
   gateways: string[];
-  /** By instance; of the others as planned. */
+  /** Advert settings by instance name. Instances that are not listed advertise as planned. */
   adverts: Record<string, Advert>;
-  /** Where applications are asked that have not moved to their planned port yet, by their addresses. */
+  /** By server address, the previous port of each application that has not moved to its planned port yet. */
   ports: Record<string, number>;
-  /** How many requests applications get from each that do not answer as many as planned yet, by their addresses. */
+  /**
+   * By server address, the `maxconn` on each load balancer for applications that have not reached their planned
+   * capacity yet.
+   */
   shares: Record<string, number>;
-  /** By load balancers' ids, what they may have on the external network beside the planned addresses. */
+  /** By load balancer id, the previous external addresses that it keeps in addition to the planned ones. */
   formerly: Record<string, OwnAddress[]>;
 }
 
-/** The plan, and a load balancer of it, as they are in a transition. */
+/** Returns the plan and one of its load balancers with the transition applied. */
 export function inTransition(
   plan: Plan,
   node: PlannedLoadBalancer,
@@ -45,10 +53,10 @@ export function inTransition(
     if (!portsOf(database!).includes(port))
       flows["lb-internal"] = [...flows["lb-internal"], databaseFlow(port, firewall.masquerade)];
   }
-  const held = [...new Set([...gateways, ...endpoints.map(({ address }) => address)])];
+  const retainedVips = [...new Set([...gateways, ...endpoints.map(({ address }) => address)])];
   const formerBinds = (frontend: Frontend): Bind[] => {
     if (isDatabaseFrontend(frontend)) return endpoints;
-    const vips = isOfStore(frontend.name) ? held.filter((address) => address !== plan.internal.vip) : [];
+    const vips = isOfStore(frontend.name) ? retainedVips.filter((address) => address !== plan.internal.vip) : [];
     return vips.map((address) => ({ ...frontend.binds[0]!, address }));
   };
   const haproxy = {
@@ -77,7 +85,7 @@ export function inTransition(
       syncGroup: {
         ...node.syncGroup,
         instances: node.syncGroup.instances.map((instance) =>
-          advertising(instance, adverts[instance.name], instance.name === "INTERN" ? held : []),
+          advertising(instance, adverts[instance.name], instance.name === "INTERN" ? retainedVips : []),
         ),
       },
     },
@@ -85,8 +93,9 @@ export function inTransition(
 }
 
 /**
- * By the same names as those of the planned addresses: a network is whole while anybody answers by either, and those that were
- * told first have no neighbours in the new one yet.
+ * The monitored networks of the previous addresses. They have the same names as the planned ones, and a network counts
+ * as up if a peer answers on either. This is needed because the first load balancer to move has no peers on the new
+ * addresses yet.
  */
 function formerNetworks(id: string, formerly: Transition["formerly"]): NeighbouringNetwork[] {
   const isIpv6 = (address: string): boolean => address.includes(":");
@@ -100,19 +109,29 @@ function formerNetworks(id: string, formerly: Transition["formerly"]): Neighbour
   }));
 }
 
-/** @param further addresses that it holds beside its own */
-function advertising(instance: VrrpInstance, advert: Advert | undefined, further: readonly string[]): VrrpInstance {
+/**
+ * Returns the instance with the advert settings of the transition.
+ *
+ * @param extraAddresses addresses that the instance holds in addition to the planned ones
+ */
+function advertising(
+  instance: VrrpInstance,
+  advert: Advert | undefined,
+  extraAddresses: readonly string[],
+): VrrpInstance {
   const { virtualAddress: own, furtherAddresses, excludedAddresses } = instance;
   const planned = [own, ...furtherAddresses, ...excludedAddresses].map(({ address }) => address);
-  const said = advert?.addresses ?? [own, ...furtherAddresses].map(({ address }) => address);
+  const advertised = advert?.addresses ?? [own, ...furtherAddresses].map(({ address }) => address);
   const vip = (address: string): VrrpInstance["virtualAddress"] => ({ ...own, address });
-  const [first, ...others] = said;
+  const [first, ...others] = advertised;
   return {
     ...instance,
     routerId: advert?.routerId ?? instance.routerId,
     transport: advert?.transport ?? instance.transport,
     virtualAddress: vip(first!),
     furtherAddresses: others.map(vip),
-    excludedAddresses: [...new Set([...planned, ...further])].filter((address) => !said.includes(address)).map(vip),
+    excludedAddresses: [...new Set([...planned, ...extraAddresses])]
+      .filter((address) => !advertised.includes(address))
+      .map(vip),
   };
 }

@@ -1,15 +1,15 @@
 import type { SecretVersions } from "../config/spec";
 
 /**
- * Which one it is of a kind of secret: the number in the stack file, and behind a dot, unless it is made of the cluster's first root
- * secret, a mark of the one that it is made of.
+ * The version of a secret: the number from the stack file. If the secret is not derived from the cluster's first root
+ * secret, a dot and the fingerprint of its root secret follow.
  */
 export type Version = number | `${number}.${string}`;
 
 export type WantedVersions = Record<keyof SecretVersions, Version>;
 
-export function versionOf(number: number, mark: string | undefined): Version {
-  return mark === undefined ? number : `${number}.${mark}`;
+export function versionOf(number: number, rootFingerprint: string | undefined): Version {
+  return rootFingerprint === undefined ? number : `${number}.${rootFingerprint}`;
 }
 
 export function numberOf(version: Version): number {
@@ -20,7 +20,7 @@ export function markOf(version: Version): string | undefined {
   return typeof version === "number" ? undefined : version.slice(version.indexOf(".") + 1);
 }
 
-/** As it stands in a longer text. */
+/** Parses a version from its text form. */
 export function versionIn(text: string): Version {
   return /^\d+$/.test(text) ? Number(text) : (text as Version);
 }

@@ -9,7 +9,7 @@ export interface SyncGroup {
   name: "VG_1";
   instances: VrrpInstance[];
   scripts: TrackScript[];
-  /** What the daemon of this machine understands. */
+  /** The features of this server's keepalived version. */
   release: KeepalivedRelease;
 }
 
@@ -22,22 +22,25 @@ export interface VrrpInstance {
   /** Seconds. */
   advertInterval: number;
   sourceIp: string;
-  /** How its adverts travel; a node of one kind hears none of the other. */
+  /** How adverts are sent. Unicast and multicast instances do not receive each other's adverts. */
   transport: "unicast" | "multicast";
-  /** Whose adverts it hears by unicast. */
+  /** The addresses of the unicast peers. */
   peers: string[];
-  /** Of them, those that it hears from this very link alone: what a router has passed on is not theirs, whatever its source. */
+  /**
+   * The peers whose adverts are accepted only from the local link. A routed advert is dropped, whatever its source
+   * address.
+   */
   near: string[];
   /**
-   * With {@link furtherAddresses}, what adverts carry: the same for life, since keepalived 2.0 to 2.2 make a second master
-   * when the number differs between nodes.
+   * The adverts carry this address and {@link furtherAddresses}. They cannot be changed after creation, because
+   * keepalived 2.0 to 2.2 elect a second master if the number of addresses differs between nodes.
    */
   virtualAddress: VirtualAddress;
-  /** Only where hand-made files have more than one. */
+  /** Only for existing hosts whose hand-written configuration advertised several addresses. */
   furtherAddresses: VirtualAddress[];
-  /** Further VIPs, which may come and go: they are not part of the advert. */
+  /** VIPs that are not part of the advert, and so can be added and removed. */
   excludedAddresses: VirtualAddress[];
-  /** VRRPv2 only; the password itself comes from a file of its own. */
+  /** VRRPv2 only. The password is stored in a separate file. */
   authentication: boolean;
 }
 
@@ -62,16 +65,18 @@ export interface TrackScript {
 }
 
 /**
- * Mastership is sticky: the master's own priority is raised by `sticky`, so that a load balancer that comes back does not
- * take the VIPs again; `haproxy` and `network` outweigh it, and a handover by weight has no gap (a fault has). `maintenance`
- * outweighs whatever priority another keepalived may have, also one that isn't ours (keepalived keeps the sum above 0).
- * `draining` is for backups alone: behind every other healthy one, before those that fail.
+ * The weights of the track scripts. `sticky` raises the master's priority, so that a returning load balancer does not
+ * take the VIPs back. `haproxy` and `network` outweigh it; a handover by weight has no gap, unlike one through the
+ * FAULT state. `maintenance` outweighs the priority of any other keepalived, including an unmanaged one (keepalived
+ * keeps the sum above 0). `draining` applies only to backups, and ranks them below all healthy load balancers but above
+ * failing ones.
  */
 const WEIGHT = { sticky: 50, haproxy: -80, network: -80, maintenance: -200, draining: -42 };
 
 /**
- * 128, 114, 100: smaller differences than any weight. They break ties, and keep two backups from taking over at once: each waits
- * longer by its skew, (256 - priority) / 256 of an advert interval (RFC 5798 section 6.1), 16 ms apart at 0.3 s.
+ * Returns 128, 114 or 100. The differences are smaller than any weight. They break ties, and keep two backups from
+ * taking over at once: each waits an extra skew time of (256 - priority) / 256 advert intervals (RFC 5798 section 6.1),
+ * which is 16 ms apart at 0.3 s.
  */
 export function basePriority(slot: number): number {
   return 128 - 14 * (slot - 1);
@@ -90,14 +95,14 @@ export function planVrrp(spec: Spec, node: LoadBalancer, balancers: LoadBalancer
       script("network", WEIGHT.network, 3),
       script("maintenance", WEIGHT.maintenance, 1),
       script("master", WEIGHT.sticky, 1),
-      // On machines that somebody else built there is no relay, and nobody drains.
+      // Existing hosts have no relay, so they never drain.
       ...(spec.machines.source === "openstack" ? [script("draining", WEIGHT.draining, 1)] : []),
     ],
     release: ROWS[node.release].keepalived,
   };
 }
 
-/** `count` is both: how many failures in a row, and how many successes, change the verdict. */
+/** `count` is both `fall` and `rise`: the number of consecutive results that change the script's state. */
 function script(name: string, weight: number, count: number): TrackScript {
   return { name, script: `${SCRIPTS}/check-${name}.sh`, weight, ...SCRIPT_TIMERS, fall: count, rise: count };
 }
@@ -124,16 +129,17 @@ function external4(spec: Spec, node: LoadBalancer, balancers: LoadBalancer[]): V
 }
 
 /**
- * Version 3 on machines that are made, whose backups take over the master's interval (RFC 5798 section 6.4.2). In the middle of
- * a rollout a backup of version 2 drops adverts with another interval, version or password, and becomes a second master; but
- * not while one instance of its group still hears the master. Machines that exist speak as their hand-made files did.
+ * The internal instance uses VRRPv3 on cloud servers, because a v3 backup adopts the master's interval (RFC 5798
+ * section 6.4.2). During a rollout, a v2 backup drops adverts with a different interval, version or password. It would
+ * become a second master, unless another instance of its sync group still receives the master's adverts. Existing hosts
+ * keep the version of their hand-written configuration.
  */
 function internal(spec: Spec, node: LoadBalancer, balancers: LoadBalancer[]): VrrpInstance {
   const device = spec.interfaces.internal;
-  const made = spec.machines.source === "openstack";
+  const isCloudServer = spec.machines.source === "openstack";
   return {
     ...ofIpv4(spec, node, balancers, (each) => each.internal),
-    ...(made ? { version: 3 as const, authentication: false } : {}),
+    ...(isCloudServer ? { version: 3 as const, authentication: false } : {}),
     name: "INTERN",
     interface: device,
     routerId: spec.vrrp.routerIds.internal,
@@ -162,12 +168,15 @@ function ofIpv4(
     sourceIp: address(node),
     transport: vrrp.transport,
     peers: others(node, balancers).map(address).sort(),
-    // Every release sends 255 by IPv4.
+    // Every keepalived version sends IPv4 adverts with a TTL of 255.
     near: ROWS[node.release].keepalived.unicastTtl ? others(node, balancers).map(address).sort() : [],
   };
 }
 
-/** Always unicast: without a source of its own, keepalived would take a link-local address that peers don't expect. */
+/**
+ * The IPv6 instance always uses unicast. Without an explicit source, keepalived would use a link-local address that the
+ * peers do not expect.
+ */
 function external6(spec: Spec, node: LoadBalancer, balancers: LoadBalancer[]): VrrpInstance[] {
   const device = spec.interfaces.external;
   const vips = spec.vips.flatMap(({ ipv6 }) =>
@@ -176,7 +185,7 @@ function external6(spec: Spec, node: LoadBalancer, balancers: LoadBalancer[]): V
   const sourceIp = node.external.ipv6;
   if (vips.length === 0 || sourceIp === undefined) return [];
   const routerId = spec.vrrp.routerIds.ipv6;
-  // All of them alike, as adverts have to be.
+  // If one load balancer needs the link-local address, all use it, because their adverts must match.
   const linkLocalFirst = balancers.some((each) => ROWS[each.release].keepalived.linkLocalFirst);
   const linkLocal = { address: `fe80::5:${routerId.toString(16)}`, prefixLength: 128, interface: device };
   const [first, ...excluded] = linkLocalFirst ? [linkLocal, ...vips] : vips;

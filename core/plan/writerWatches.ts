@@ -4,7 +4,10 @@ import type { Watch } from "../tiers/elected/elected";
 import { storeOf } from "../tiers/store/stores";
 import type { Plan, PlannedDatabase, PlannedStoreServer } from "./plan";
 
-/** One at most; none where load balancers choose the writer. */
+/**
+ * Plans the watchdog that speeds up a server's writer failover. Returns at most one, and none if the load balancers
+ * choose the writer.
+ */
 export function watchesOf(plan: Plan, node: PlannedDatabase | PlannedStoreServer): Watch[] {
   const cluster = databaseOf(plan);
   const [failover, members] =
@@ -12,7 +15,7 @@ export function watchesOf(plan: Plan, node: PlannedDatabase | PlannedStoreServer
       ? [storeOf(node.store).failover?.(node.settings), node.peers]
       : [engineOf(cluster).failover(cluster.settings), cluster.nodes.map(({ address }) => address)];
   const peers = members.filter((each) => each !== node.internal);
-  // Of two, the one that is left may not have the vote.
+  // With only two members, the remaining one may have no quorum.
   if (failover?.hangsUp && peers.length > 1) return [{ does: "hang up", peers, ...failover.hangsUp }];
   if (failover?.yieldsAfter === undefined) return [];
   const balancers = plan.loadBalancers.map(({ internal }) => internal);

@@ -75,7 +75,7 @@ test("and one that has the addresses of another stack's file beside it", async (
   assert.notEqual(code, 0);
   assert.match(
     stdout + stderr,
-    /ha-cluster:vips\.www\.ipv4\n\s+203\.0\.113\.180 is `vips\.www\.ipv4` of Pulumi\.dev\.yaml as well\n/,
+    /ha-cluster:vips\.www\.ipv4\n\s+203\.0\.113\.180 is also `vips\.www\.ipv4` of Pulumi\.dev\.yaml\n/,
   );
 });
 

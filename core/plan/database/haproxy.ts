@@ -4,7 +4,7 @@ import { DATABASE_CHECK, DATABASE_IDLE, DATABASE_KEEPALIVE, ELECTED_CHECK, STORE
 import type { DatabaseCluster } from "../../tiers/database/cluster";
 import { databaseBackendOf, engineOf, READERS_BACKEND } from "../../tiers/database/engines";
 
-/** No service has a colon in its name. */
+/** The colon avoids a clash with a service's frontend, because service names cannot contain one. */
 const READERS_FRONTEND = "database:readers-in";
 
 export function databaseFrontends(database: DatabaseCluster): Frontend[] {
@@ -27,10 +27,13 @@ export function databaseFrontends(database: DatabaseCluster): Frontend[] {
   ];
 }
 
-/** One writer, the others stand by: where all may write, one of two that change the same row fails at commit. */
+/**
+ * One node is the writer and the others are backups. With several writers, one of two transactions that change the same
+ * row would fail at commit.
+ */
 export function databaseBackends(database: DatabaseCluster): Backend[] {
   const { writer, ports } = engineOf(database);
-  const backend = (name: string, check: Omit<StatusCheck, "kind" | "port">, standsBy: boolean): Backend => ({
+  const backend = (name: string, check: Omit<StatusCheck, "kind" | "port">, hasSingleWriter: boolean): Backend => ({
     name,
     mode: "tcp",
     check: { kind: "status", port: database.statusPort, ...check },
@@ -40,7 +43,7 @@ export function databaseBackends(database: DatabaseCluster): Backend[] {
       name: node.hostname,
       address: node.address,
       port: ports.clients.port,
-      backup: standsBy && index > 0,
+      backup: hasSingleWriter && index > 0,
     })),
   });
   const { request, reading } = ports.status;
@@ -48,7 +51,8 @@ export function databaseBackends(database: DatabaseCluster): Backend[] {
   return [
     {
       ...backend(databaseBackendOf(database), { request, ...timers }, true),
-      // A client would be tried with the former writer for three seconds, and then be cut with that one's sessions.
+      // With retries, haproxy would try the former writer for three seconds, and then close the client's connection
+      // together with that node's sessions.
       ...(writer === "elected" && { retries: 0 }),
       ...(writer === "sticky" && { stickyWriter: true }),
     },

@@ -4,7 +4,7 @@ import type { Spec } from "../../config/spec";
 import { network } from "../addresses";
 import { internalServersOf, type Plan, serversOf } from "../plan";
 
-/** What only shows once the servers have their addresses: clashes with them, and networks too small for them. */
+/** Finds conflicts with the addresses assigned to the servers, and networks that are too small for the servers. */
 export function checkAddresses(spec: Spec, planned: Plan): Problem[] {
   return [...clashes(spec, planned), ...room(spec, planned), ...subnets(spec, planned)];
 }
@@ -18,7 +18,7 @@ function clashes(spec: Spec, planned: Plan): Problem[] {
   for (const node of serversOf(planned)) {
     owners.set(node.internal, node.id);
   }
-  const given: [path: string, address: string | undefined, what: string][] = [
+  const configured: [path: string, address: string | undefined, what: string][] = [
     ["external.ipv4.gateway", spec.external.ipv4.gateway, "the provider's gateway"],
     ["external.ipv6.gateway", spec.external.ipv6?.gateway, "the provider's gateway"],
     ["internal.vip", spec.internal.vip, "the internal VIP"],
@@ -27,23 +27,23 @@ function clashes(spec: Spec, planned: Plan): Problem[] {
       [`vips.${vip.name}.ipv6`, vip.ipv6, "a VIP"],
     ]),
   ];
-  const kept = planned.stores.find(({ places }) => places.includes(spec.internal.vip));
-  const problems: Problem[] = given.flatMap(([path, address, what]) => {
+  const reservingStore = planned.stores.find(({ places }) => places.includes(spec.internal.vip));
+  const problems: Problem[] = configured.flatMap(([path, address, what]) => {
     const owner = address === undefined ? undefined : owners.get(address);
     if (owner === undefined) return [];
     return [
       {
         path,
-        cause: `${address} is the address that server ${owner} has of its own`,
-        mend: `choose another address for ${what}; \`npm run plan\` lists the servers' addresses`,
+        cause: `${address} is already the address of server ${owner}`,
+        mend: `choose a different address for ${what}; \`ha-cluster plan\` lists the servers' addresses`,
       },
     ];
   });
-  if (kept && !owners.has(spec.internal.vip))
+  if (reservingStore && !owners.has(spec.internal.vip))
     problems.push({
       path: "internal.vip",
-      cause: `${spec.internal.vip} is where the servers of ${kept.store} look for the one of a third datacenter`,
-      mend: "choose another address for the internal VIP, in a run before the one that brings the store",
+      cause: `${spec.internal.vip} is reserved for the ${reservingStore.store} server of a third datacenter`,
+      mend: "choose a different internal VIP and run `pulumi up`, then add the store in a second run",
     });
   spec.vips.forEach((vip) => {
     const address = vip.ipv6 === undefined ? undefined : parseIp(vip.ipv6);
@@ -54,15 +54,15 @@ function clashes(spec: Spec, planned: Plan): Problem[] {
     if (owner) {
       problems.push({
         path: `vips.${vip.name}.ipv6`,
-        cause: `${vip.ipv6} lies in ${owner.ipv6Subnet}, the /64 that belongs to server ${owner.id} alone`,
-        mend: "take VIPs from a further /64 of the prefix, and list it in external.vipRanges",
+        cause: `${vip.ipv6} is in ${owner.ipv6Subnet}, the /64 reserved for server ${owner.id}`,
+        mend: "choose VIPs from an unused /64 of the prefix, and list that /64 in external.vipRanges",
       });
     }
   });
   return problems;
 }
 
-/** What lies behind the first /64 that the provider gave is the customer's for as long as the prefix is. */
+/** Checks that the servers' /64s, which are counted from `firstSubnet`, all fit into the prefix. */
 function subnets({ external: { ipv6 } }: Spec, planned: Plan): Problem[] {
   if (ipv6?.firstSubnet === undefined) return [];
   const prefix = network(ipv6.prefix);
@@ -74,8 +74,8 @@ function subnets({ external: { ipv6 } }: Spec, planned: Plan): Problem[] {
   return [
     {
       path: "external.ipv6.firstSubnet",
-      cause: `leaves ${ipv6.prefix} no /64 for ${outside.length} of the servers: ${first.id} would have ${first.ipv6Subnet!}`,
-      mend: "give an earlier /64 of the prefix, or have the provider give a larger one",
+      cause: `leaves no /64 in ${ipv6.prefix} for ${outside.length} of the servers: ${first.id} would get ${first.ipv6Subnet!}`,
+      mend: "set a lower /64 of the prefix, or ask the provider for a larger prefix",
     },
   ];
 }
@@ -91,8 +91,8 @@ function room(spec: Spec, planned: Plan): Problem[] {
   return [
     {
       path: "internal.cidr",
-      cause: `${spec.internal.cidr} has no room for the servers: the last would be ${formatIp(last)}`,
-      mend: "give a larger internal network, or fewer application servers (appServers.*.perDatacenter)",
+      cause: `${spec.internal.cidr} is too small for the servers: the last address would be ${formatIp(last)}`,
+      mend: "set a larger internal network, or fewer application servers (appServers.*.perDatacenter)",
     },
   ];
 }

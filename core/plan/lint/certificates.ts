@@ -8,45 +8,50 @@ import { contradiction } from "./report";
 
 const DAY = 24 * 60 * 60 * 1000;
 
-/** Days before its end from which a certificate is pointed out; Let's Encrypt's clients renew 30 days before. */
+/** A certificate causes a warning this many days before it expires. Let's Encrypt clients renew 30 days before. */
 export const RENEW_BEFORE = 21;
 
 type Known = Pick<Standing, "certificates">;
 
-/** Every certificate that a service shows can be accepted by a browser at the moment `now`, unless it runs already. */
-export function* checkCertificates(spec: Spec, planned: Plan, now: Date, known: Known): Iterable<Problem> {
-  const delivered = new Map(planned.certificates.map(({ name, certificate }) => [name, certificate]));
-  const given = new Map(spec.certificates.map(({ name, certificate }) => [name, certificate]));
+/**
+ * Checks that browsers accept every certificate in use at the time `now`. Deployed certificates only cause warnings.
+ */
+export function* checkCertificates(spec: Spec, planned: Plan, now: Date, deployed: Known): Iterable<Problem> {
+  const plannedPems = new Map(planned.certificates.map(({ name, certificate }) => [name, certificate]));
+  const configuredPems = new Map(spec.certificates.map(({ name, certificate }) => [name, certificate]));
   for (const [name, services] of shown(spec)) {
-    if (delivered.has(name) && delivered.get(name) === given.get(name)) continue;
+    if (plannedPems.has(name) && plannedPems.get(name) === configuredPems.get(name)) continue;
     yield contradiction(
       `${services[0]!}.certificate`,
-      `the certificate ${name} goes to no load balancer`,
+      `the certificate ${name} is not deployed to any load balancer`,
       "core/plan/plan.ts",
     );
   }
   for (const { path, certificate } of used(spec, planned)) {
     const keyProblem = checkKeyType(certificatesOf(certificate)[0]!);
     // Refused without the deployed state too: clients cannot connect, so no working service depends on such a key.
-    if (keyProblem?.isUnusable && !known.certificates?.includes(digestOf(certificate)))
+    if (keyProblem?.isUnusable && !deployed.certificates?.includes(digestOf(certificate)))
       yield { path, cause: keyProblem.cause, mend: KEY_TYPE_FIX };
-    if (mayRun(certificate, known)) continue;
+    if (mayRun(certificate, deployed)) continue;
     for (const { cause, mend } of faultsOf(certificatesOf(certificate), now)) yield { path, cause, mend };
   }
 }
 
-/** Certificates that end soon or lack an issuer, and what is wrong with those that run: without them, nothing else could be mended. */
-export function* warnCertificates(spec: Spec, planned: Plan, now: Date, known: Known): Iterable<Problem> {
+/**
+ * Warns about certificates that expire soon or lack an issuer, and about defects of deployed certificates. Those
+ * defects are not errors, because they would block every other fix.
+ */
+export function* warnCertificates(spec: Spec, planned: Plan, now: Date, deployed: Known): Iterable<Problem> {
   for (const { path, certificate } of used(spec, planned)) {
     const chain = certificatesOf(certificate);
-    const faults = mayRun(certificate, known) ? [...faultsOf(chain, now)] : [];
+    const faults = mayRun(certificate, deployed) ? [...faultsOf(chain, now)] : [];
     for (const { cause, mend } of faults) yield { path, cause, mend };
     const keyProblem = checkKeyType(chain[0]!);
     if (keyProblem) yield { path, cause: keyProblem.cause, mend: KEY_TYPE_FIX };
-    const end = endOf(chain);
-    const days = Math.floor((end - now.getTime()) / DAY);
+    const expiry = endOf(chain);
+    const days = Math.floor((expiry - now.getTime()) / DAY);
     if (days >= 0 && days < RENEW_BEFORE)
-      yield { path, cause: `expires on ${day(end)}, in ${days} days`, mend: `renew it now: ${AGAIN}` };
+      yield { path, cause: `expires on ${day(expiry)}, in ${days} days`, mend: `renew it now: ${AGAIN}` };
     const missing = faults.length === 0 && missingIssuer(chain);
     if (missing) yield { path, ...missing };
   }
@@ -54,12 +59,14 @@ export function* warnCertificates(spec: Spec, planned: Plan, now: Date, known: K
     if (service.kind !== "http" || !service.https) continue;
     const { certificate: name } = service.https;
     const [first] = certificatesOf(spec.certificates.find((each) => each.name === name)?.certificate ?? "");
-    const foreign = service.hosts.filter((host) => first && !first.checkHost(host.replace("*", "any-other-name")));
-    if (foreign.length === 0) continue;
+    const uncoveredHosts = service.hosts.filter(
+      (host) => first && !first.checkHost(host.replace("*", "any-other-name")),
+    );
+    if (uncoveredHosts.length === 0) continue;
     yield {
       path: `services.${service.name}.hosts`,
-      cause: `the certificate \`${name}\` is not for ${foreign.join(", ")}: browsers refuse it there`,
-      mend: "get one that names them, or make a service of its own for them, with a certificate of its own",
+      cause: `the certificate \`${name}\` is not valid for ${uncoveredHosts.join(", ")}, so browsers reject it`,
+      mend: "get a certificate that covers these hosts, or move them to a separate service with its own certificate",
     };
   }
 }
@@ -68,7 +75,7 @@ function mayRun(certificate: string, { certificates }: Known): boolean {
   return certificates === undefined || certificates.includes(digestOf(certificate));
 }
 
-/** The services of each certificate; one that none uses is kept for later, and may be as it likes. */
+/** Maps each certificate to the services that use it. Unused certificates are not checked. */
 function shown(spec: Spec): Map<string, string[]> {
   const services = new Map<string, string[]>();
   for (const service of spec.services) {

@@ -2,9 +2,9 @@ import { createHash, X509Certificate } from "node:crypto";
 import { createSecureContext, rootCertificates } from "node:tls";
 import type { Problem } from "../../config/problems";
 
-/** What is wrong with a certificate and those after it, whatever it is for. */
+/** A defect of a certificate chain that does not depend on the service that uses it. */
 export interface Fault extends Omit<Problem, "path"> {
-  /** Whether it keeps clients of every kind away. */
+  /** Set if every kind of client rejects the chain. */
   grave?: true;
 }
 
@@ -12,52 +12,55 @@ export interface Fault extends Omit<Problem, "path"> {
 const SERVER_AUTH = "1.3.6.1.5.5.7.3.1";
 const ANY_PURPOSE = "2.5.29.37.0";
 
-/** Debian's, and what browsers ask for: keys and signatures that take 2^112 tries (SSL_CTX_set_security_level(3)). */
+/**
+ * OpenSSL security level 2, which Debian and browsers require: 112 bits of security (SSL_CTX_set_security_level(3)).
+ */
 const LEVEL = "DEFAULT@SECLEVEL=2";
 
-export const AGAIN = "get one from your certificate authority, and set it and its key as docs/configuration.md says";
+export const AGAIN =
+  "request it from your certificate authority, and set the certificate and its key as described in docs/configuration.md";
 
-/** The certificates of a PEM text, which may have a key as well. */
+/** Parses the certificates in a PEM text, and ignores any private key. */
 export function certificatesOf(pem: string): X509Certificate[] {
   const found = pem.match(/-----BEGIN CERTIFICATE-----[\s\S]*?-----END CERTIFICATE-----/g) ?? [];
   return found.map((each) => new X509Certificate(each));
 }
 
-/** By which a text of certificates is known again. */
+/** The digest that identifies a PEM text in the deployed state. */
 export function digestOf(pem: string): string {
   return createHash("sha256").update(pem).digest("hex");
 }
 
-/** Why clients refuse it at the moment `now`, or load balancers. */
+/** Lists the reasons why clients or load balancers reject the chain at the time `now`. */
 export function* faultsOf(chain: readonly X509Certificate[], now: Date): Generator<Fault> {
-  const broken = chain.findIndex((each, index) => index + 1 < chain.length && !issued(chain[index + 1]!, each));
-  if (broken >= 0) {
+  const brokenIndex = chain.findIndex((each, index) => index + 1 < chain.length && !issued(chain[index + 1]!, each));
+  if (brokenIndex >= 0) {
     yield {
-      cause: `block ${broken + 2} (${subject(chain[broken + 1]!)}) did not issue block ${broken + 1} (${subject(chain[broken]!)}), so clients can't follow the chain`,
-      mend: "put the server's own certificate first, and after each certificate the one that issued it",
+      cause: `block ${brokenIndex + 2} (${subject(chain[brokenIndex + 1]!)}) did not issue block ${brokenIndex + 1} (${subject(chain[brokenIndex]!)}), so clients cannot verify the chain`,
+      mend: "put the server certificate first, and follow each certificate with its issuer",
       grave: true,
     };
-    // What the first block lacks is not worth a word as long as it may be the wrong one.
+    // The first block may not be the server certificate, so further checks would be misleading.
     return;
   }
   yield* namesOf(chain[0]!);
   for (const [index, each] of chain.entries()) {
-    const which = index === 0 ? "" : `block ${index + 1} (${subject(each)}) `;
-    yield* datesOf(each, which, now);
+    const blockLabel = index === 0 ? "" : `block ${index + 1} (${subject(each)}) `;
+    yield* datesOf(each, blockLabel, now);
     const weakness = weaknessOf(each);
     if (weakness === undefined) continue;
     yield {
-      cause: `${which}${weakness}: browsers refuse it, and so does Debian's OpenSSL`,
-      mend: `get one with a key of ECDSA P-256 or RSA 2048, signed with SHA-256: ${AGAIN}`,
+      cause: `${blockLabel}${weakness}, so browsers and Debian's OpenSSL reject it`,
+      mend: `get a certificate with an ECDSA P-256 or RSA 2048 key, signed with SHA-256: ${AGAIN}`,
     };
   }
 }
 
 /**
- * That the last certificate's issuer is neither there nor known to everybody. Nobody can tell a chain that was cut short from one of an
- * authority of the customer's own, whose clients know it.
+ * Reports a chain whose last issuer is neither included nor a well-known root. This can only be a warning: an
+ * incomplete chain looks the same as one from a private CA that the clients trust.
  *
- * @param roots that clients have
+ * @param roots the root certificates that clients trust
  */
 export function missingIssuer(
   chain: readonly X509Certificate[],
@@ -67,12 +70,12 @@ export function missingIssuer(
   if (issued(last, last) || roots.some((root) => issued(new X509Certificate(root), last))) return undefined;
   const url = /CA Issuers - URI:(\S+)/.exec(last.infoAccess ?? "")?.[1];
   return {
-    cause: `ends with block ${chain.length} (${subject(last)}), and whoever issued it (${lastLine(last.issuer)}) is not there: browsers often find it by themselves, curl, phones and other servers don't`,
-    mend: `write the issuer's certificate after it${url === undefined ? "" : `, from ${url} (\`openssl x509 -inform der\` makes PEM of it)`}; of an authority of your own, its root`,
+    cause: `ends with block ${chain.length} (${subject(last)}), whose issuer (${lastLine(last.issuer)}) is missing: browsers often download a missing issuer, but curl, phones and other servers do not`,
+    mend: `append the issuer's certificate${url === undefined ? "" : ` from ${url} (\`openssl x509 -inform der\` converts it to PEM)`}; for a private CA, append its root certificate`,
   };
 }
 
-/** When the first of a chain ends, in milliseconds since 1970. */
+/** The earliest expiry time in the chain, in milliseconds since 1970. */
 export function endOf(chain: readonly X509Certificate[]): number {
   return Math.min(...chain.map((each) => Date.parse(each.validTo)));
 }
@@ -84,35 +87,36 @@ function issued(issuer: X509Certificate, certificate: X509Certificate): boolean 
 function* namesOf(certificate: X509Certificate): Generator<Fault> {
   if (!/\b(DNS|IP Address):/.test(certificate.subjectAltName ?? "")) {
     yield {
-      cause:
-        "names no host: it has no DNS name or address as subjectAltName, and browsers ignore the common name (RFC 9525)",
-      mend: `get one for the service's names: ${AGAIN}`,
+      cause: "has no DNS name or IP address in subjectAltName, and browsers ignore the common name (RFC 9525)",
+      mend: `get a certificate for the service's host names: ${AGAIN}`,
     };
   }
-  // Without the extension it is good for any purpose; the types of Node do not know that it may be absent.
+  // A certificate without the extension is valid for any purpose. Node's types omit that it can be undefined.
   const purposes = certificate.keyUsage as string[] | undefined;
   if (purposes && !purposes.includes(SERVER_AUTH) && !purposes.includes(ANY_PURPOSE)) {
     yield {
-      cause: "is not meant for servers: its extended key usage lacks serverAuth, so clients refuse it",
-      mend: `get one for a server: ${AGAIN}`,
+      cause: "is not a server certificate: its extended key usage lacks serverAuth, so clients reject it",
+      mend: `get a server certificate: ${AGAIN}`,
     };
   }
 }
 
-function* datesOf(certificate: X509Certificate, which: string, now: Date): Generator<Fault> {
+function* datesOf(certificate: X509Certificate, blockLabel: string, now: Date): Generator<Fault> {
   const [from, to] = [Date.parse(certificate.validFrom), Date.parse(certificate.validTo)];
   if (to < now.getTime()) {
-    yield { cause: `${which}expired on ${day(to)}`, mend: `renew it: ${AGAIN}`, grave: true };
+    yield { cause: `${blockLabel}expired on ${day(to)}`, mend: `renew it: ${AGAIN}`, grave: true };
   } else if (from > now.getTime()) {
     yield {
-      cause: `${which}is not valid before ${new Date(from).toISOString()}, and now it is ${now.toISOString()}`,
-      mend: "set this machine's clock, or wait with this certificate and set the one before it again",
+      cause: `${blockLabel}is not valid before ${new Date(from).toISOString()}, and the current time is ${now.toISOString()}`,
+      mend: "correct this machine's clock, or keep the previous certificate until this one is valid",
       grave: true,
     };
   }
 }
 
-/** In the words of OpenSSL, which loads it as haproxy does. A root's own signature means nothing, and is not looked at. */
+/**
+ * Loads the certificate with OpenSSL, as haproxy does, and explains a failure. OpenSSL ignores a root's own signature.
+ */
 function weaknessOf(certificate: X509Certificate): string | undefined {
   try {
     createSecureContext({ cert: certificate.toString(), ciphers: LEVEL });
@@ -120,8 +124,8 @@ function weaknessOf(certificate: X509Certificate): string | undefined {
   } catch (error) {
     const { code } = error as NodeJS.ErrnoException;
     if (code === "ERR_SSL_EE_KEY_TOO_SMALL") return "has a key that is too short";
-    if (code === "ERR_SSL_CA_MD_TOO_WEAK") return "is signed with SHA-1 or something weaker";
-    return `can't be used (${code ?? "unknown"})`;
+    if (code === "ERR_SSL_CA_MD_TOO_WEAK") return "is signed with SHA-1 or a weaker hash";
+    return `cannot be loaded (${code ?? "unknown"})`;
   }
 }
 

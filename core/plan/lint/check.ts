@@ -13,31 +13,32 @@ import { checkVips } from "./vips";
 import { checkVrrp } from "./vrrp";
 
 /**
- * What only shows once there is a plan: clashes with the servers' addresses, and layers that do not agree. Each layer is
- * compared with what the stack file says, and nothing that the plan decided is derived again. core/render/lint goes on from here to the files.
+ * Finds the errors that need a plan: conflicts with the servers' addresses, and parts of the plan that disagree. Each
+ * part is compared with the stack file; the plan's own decisions are not computed a second time. `checkRendered` then
+ * compares the rendered files with the plan.
  *
- * @param now moment that certificates must be valid at
- * @param standing whose certificates are no reason to change nothing
+ * @param now the time at which certificates must be valid
+ * @param deployed the deployed state; defects of certificates that are already deployed do not block a run
  */
-export function checkPlan(spec: Spec, planned: Plan, now: Date, standing = NOTHING_STANDS): Problem[] {
+export function checkPlan(spec: Spec, planned: Plan, now: Date, deployed = NOTHING_STANDS): Problem[] {
   return [
     ...checkAddresses(spec, planned),
     ...checkVips(spec, planned),
     ...checkVrrp(spec, planned),
     ...checkListeners(spec, planned),
     ...checkFirewall(spec, planned),
-    ...checkCertificates(spec, planned, now, standing),
+    ...checkCertificates(spec, planned, now, deployed),
     ...checkTimers(planned),
-    ...(standing.built === false ? checkBeforeBuilding(spec, planned, now) : []),
+    ...(deployed.built === false ? checkBeforeBuilding(spec, planned, now) : []),
   ];
 }
 
-/** What works today, but should not be left as it is. */
-export function warnPlan(spec: Spec, planned: Plan, now: Date, standing: Standing): Problem[] {
+/** Finds problems that do not block a run, but should be fixed. */
+export function warnPlan(spec: Spec, planned: Plan, now: Date, deployed: Standing): Problem[] {
   return [
-    ...warnCertificates(spec, planned, now, standing),
+    ...warnCertificates(spec, planned, now, deployed),
     ...warnTimers(planned),
     ...warnConnections(planned),
-    ...(standing.built === false ? [] : checkBeforeBuilding(spec, planned, now)),
+    ...(deployed.built === false ? [] : checkBeforeBuilding(spec, planned, now)),
   ];
 }

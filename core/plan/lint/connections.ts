@@ -5,16 +5,19 @@ import { runtimeOf } from "../../tiers/app/runtimes";
 import { engineOf } from "../../tiers/database/engines";
 import type { Plan } from "../plan";
 
-/** Applications that were told to answer more requests than there are connections to the database. */
+/**
+ * Warns if `processes` or `threads` were set so that the applications can need more connections than the database
+ * accepts.
+ */
 export function* warnConnections({ appServers, database }: Plan): Iterable<Problem> {
-  const told = appServers.find((node) => !isUsual(node.capacity, runtimeOf(node)));
-  if (!told || !database) return;
+  const customized = appServers.find((node) => !isUsual(node.capacity, runtimeOf(node)));
+  if (!customized || !database) return;
   const requests = appServers.reduce((sum, { capacity }) => sum + requestsOf(capacity), 0);
   const { connections, title } = engineOf(database);
   if (requests <= connections) return;
   yield {
-    path: pathText(["appServers", told.group]),
-    cause: `all application servers answer ${requests} requests at a time, each of which may hold a connection to the database, and ${title} takes ${connections}`,
-    mend: "write fewer `processes` or `threads`, or see to it that applications share connections (a pool), or that each database takes more (`max_connections`)",
+    path: pathText(["appServers", customized.group]),
+    cause: `the application servers together handle ${requests} concurrent requests, each of which may hold a database connection, but ${title} accepts only ${connections}`,
+    mend: "lower `processes` or `threads`, use a connection pool, or raise the database's `max_connections`",
   };
 }

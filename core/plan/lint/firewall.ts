@@ -9,19 +9,19 @@ import { contradiction, groupBy } from "./report";
 const FILE = "core/plan/firewall.ts";
 const ANYBODY = "anybody";
 
-/** What must come in, and nothing else may. */
+/** Incoming traffic that the firewall must allow. All other traffic must be blocked. */
 export interface Opening {
   family: Family;
   protocol: Flow["protocol"];
   port?: number;
   from: string[];
-  /** The key of the stack file that asks for it. */
+  /** The stack key that requires this traffic. */
   path: string;
 }
 
-/** From outside both firewalls, the machines' and the cloud's, let in what the stack file says, and nothing else. */
+/** Checks that nftables and the security groups allow exactly the external traffic that the stack file requires. */
 export function* checkFirewall(spec: Spec, planned: Plan): Iterable<Problem> {
-  // Of hosts that exist, the firewall is somebody else's.
+  // ha-cluster does not manage the firewall of existing hosts.
   if (planned.source === "existing") return;
   yield* checkOpenings(planned, "lb-external", outside(spec), { among: isAskedFor });
   if (planned.firewall.masquerade !== spec.internal.cidr) {
@@ -30,21 +30,21 @@ export function* checkFirewall(spec: Spec, planned: Plan): Iterable<Problem> {
   }
 }
 
-/** By a key of the stack file; pings and adverts are the plan's decision. */
+/** Whether a stack key requires this rule. The ICMP and VRRP rules are added by the plan itself. */
 export function isAskedFor({ protocol }: Flow): boolean {
   return protocol !== "icmp" && protocol !== "vrrp";
 }
 
-/** Whether both firewalls of a zone let in these, and nothing else. */
+/** Checks that both firewalls of a zone allow exactly the given traffic. */
 export function* checkOpenings(
   planned: Plan,
   zone: Zone,
-  wanted: Opening[],
-  { inCloud = wanted, among = () => true }: { inCloud?: Opening[]; among?: (flow: Flow) => boolean },
+  required: Opening[],
+  { inCloud = required, among = () => true }: { inCloud?: Opening[]; among?: (flow: Flow) => boolean },
 ): Iterable<Problem> {
   const { flows, cloudFlows } = planned.firewall;
   const members = zoneMembers(planned);
-  yield* checkZone(`the servers' firewall (${zone})`, flows[zone]?.filter(among) ?? [], wanted, (flow) => flow.from);
+  yield* checkZone(`the servers' firewall (${zone})`, flows[zone]?.filter(among) ?? [], required, (flow) => flow.from);
   yield* checkZone(
     `the cloud's security group (${zone})`,
     cloudFlows[zone]?.filter(among) ?? [],
@@ -57,7 +57,7 @@ export function* checkOpenings(
 export type Members = Record<Zone, Record<Family, string[]>>;
 
 export function zoneMembers({ loadBalancers, databases, witness, stores, appServers }: Plan): Members {
-  const inside = (nodes: { internal: string }[]): Record<Family, string[]> => ({
+  const internalAddresses = (nodes: { internal: string }[]): Record<Family, string[]> => ({
     ipv4: nodes.map((node) => node.internal),
     ipv6: [],
   });
@@ -66,14 +66,17 @@ export function zoneMembers({ loadBalancers, databases, witness, stores, appServ
       ipv4: loadBalancers.map((node) => node.external.ipv4),
       ipv6: loadBalancers.flatMap((node) => node.external.ipv6 ?? []),
     },
-    "lb-internal": inside(loadBalancers),
-    database: inside(witness ? [...databases, witness] : databases),
-    app: inside(appServers),
-    ...Object.fromEntries([...groupBy(stores, zoneOf)].map(([zone, nodes]) => [zone, inside(nodes)])),
+    "lb-internal": internalAddresses(loadBalancers),
+    database: internalAddresses(witness ? [...databases, witness] : databases),
+    app: internalAddresses(appServers),
+    ...Object.fromEntries([...groupBy(stores, zoneOf)].map(([zone, nodes]) => [zone, internalAddresses(nodes)])),
   };
 }
 
-/** What Neutron lets in besides, by the name of a group whose ports may send for others: allowed address pairs that are ranges. */
+/**
+ * The extra sources that Neutron allows when a rule names this zone's security group: its allowed address pairs that
+ * are ranges.
+ */
 function passedOn({ loadBalancers }: Plan, zone: Zone): string[] {
   if (zone !== "lb-external" && zone !== "lb-internal") return [];
   const pairs = loadBalancers.flatMap((node) => (zone === "lb-internal" ? node.internalPairs : node.externalPairs));
@@ -84,13 +87,13 @@ function outside(spec: Spec): Opening[] {
   const families: Family[] = spec.external.ipv6 ? ["ipv4", "ipv6"] : ["ipv4"];
   return families.flatMap((family): Opening[] => {
     const served = new Set(spec.vips.filter((vip) => vip[family] !== undefined).map((vip) => vip.name));
-    const named = (path: string, port: number, networks: string[]): Opening[] => {
+    const allowNetworks = (path: string, port: number, networks: string[]): Opening[] => {
       const from = networks.filter((text) => parseNetwork(text)?.family === family);
       return from.length === 0 ? [] : [{ family, protocol: "tcp", port, from, path }];
     };
     return [
-      ...named("ssh.allowedFrom", SSH_PORT, spec.ssh.allowedFrom),
-      ...named("monitoring.from", METRICS_PORT, spec.monitoring.from),
+      ...allowNetworks("ssh.allowedFrom", SSH_PORT, spec.ssh.allowedFrom),
+      ...allowNetworks("monitoring.from", METRICS_PORT, spec.monitoring.from),
       ...spec.services
         .filter((service) => service.vips.some((name) => served.has(name)))
         .flatMap(ports)
@@ -109,51 +112,51 @@ function ports(service: Service): { path: string; port: number }[] {
 }
 
 function* checkZone(
-  where: string,
+  firewallName: string,
   flows: Flow[],
-  wanted: Opening[],
-  senders: (flow: Flow) => readonly string[],
+  required: Opening[],
+  sources: (flow: Flow) => readonly string[],
 ): Iterable<Problem> {
   const open = new Map<string, Set<string>>();
-  for (const flow of flows) admit(open, flow, senders(flow));
+  for (const flow of flows) admit(open, flow, sources(flow));
   const needed = new Map<string, Set<string>>();
   const paths = new Map<string, string>();
-  for (const opening of wanted) {
+  for (const opening of required) {
     admit(needed, opening, opening.from);
     if (!paths.has(label(opening))) paths.set(label(opening), opening.path);
   }
-  for (const [what, from] of needed) {
-    const admitted = open.get(what);
-    const path = paths.get(what)!;
-    if (!admitted) {
-      yield contradiction(path, `${where} does not let in ${what}, from ${[...from].join(", ")}`, FILE);
+  for (const [traffic, from] of needed) {
+    const allowed = open.get(traffic);
+    const path = paths.get(traffic)!;
+    if (!allowed) {
+      yield contradiction(path, `${firewallName} does not allow ${traffic} from ${[...from].join(", ")}`, FILE);
       continue;
     }
-    const kept = [...from].filter((sender) => !admitted.has(sender));
-    const strangers = [...admitted].filter((sender) => !from.has(sender));
-    if (strangers.length > 0) {
-      const cause = `${where} lets in ${what} from ${strangers.join(", ")}, but only ${[...from].join(", ")} may`;
+    const blocked = [...from].filter((sender) => !allowed.has(sender));
+    const unexpected = [...allowed].filter((sender) => !from.has(sender));
+    if (unexpected.length > 0) {
+      const cause = `${firewallName} allows ${traffic} from ${unexpected.join(", ")}, but should allow it from ${[...from].join(", ")} only`;
       yield contradiction(path, cause, FILE);
-    } else if (kept.length > 0) {
-      yield contradiction(path, `${where} does not let in ${what} from ${kept.join(", ")}`, FILE);
+    } else if (blocked.length > 0) {
+      yield contradiction(path, `${firewallName} does not allow ${traffic} from ${blocked.join(", ")}`, FILE);
     }
   }
-  for (const what of open.keys()) {
-    if (!needed.has(what))
-      yield contradiction("(firewall)", `${where} lets in ${what}, which nothing here serves`, FILE);
+  for (const traffic of open.keys()) {
+    if (!needed.has(traffic))
+      yield contradiction("(firewall)", `${firewallName} allows ${traffic}, which no service needs`, FILE);
   }
 }
 
-/** Whoever admits anybody names nobody else. */
+/** Records the allowed sources of a protocol and port. "Any source" replaces all individual sources. */
 function admit(
   openings: Map<string, Set<string>>,
   flow: Omit<Opening, "path" | "from">,
   from: readonly string[],
 ): void {
-  const senders = openings.get(label(flow)) ?? new Set();
-  const all = [...senders, ...from];
-  const anybody = from.length === 0 || all.some((sender) => sender === ANYBODY || sender.endsWith("/0"));
-  openings.set(label(flow), new Set(anybody ? [ANYBODY] : all));
+  const sources = openings.get(label(flow)) ?? new Set();
+  const all = [...sources, ...from];
+  const allowsAnySource = from.length === 0 || all.some((sender) => sender === ANYBODY || sender.endsWith("/0"));
+  openings.set(label(flow), new Set(allowsAnySource ? [ANYBODY] : all));
 }
 
 function label({ family, protocol, port }: Omit<Opening, "path" | "from">): string {

@@ -8,26 +8,29 @@ import { contradiction, onEach, repeated } from "./report";
 import { databaseBackendOf, READERS_BACKEND } from "../../tiers/database/engines";
 import { backendOf, storeOf } from "../../tiers/store/stores";
 
-/** What haproxy must listen for, and what becomes of it. */
+/** A port that haproxy must listen on, and where its requests must go. */
 interface Listener {
   path: string;
   port: number;
-  /** All VIPs of it, both families. */
+  /** The IPv4 and IPv6 addresses of all its VIPs. */
   addresses: string[];
   mode: Frontend["mode"];
   scheme?: Frontend["scheme"];
   certificate?: string;
   action: Rule["action"];
-  /** Which requests there are its own. */
+  /** The requests on this port that belong to the service. */
   matches: Match[];
 }
 
 const FILE = "core/plan/planHaproxy.ts";
 
-/** Every service is bound on every address of every VIP that it names, and leads to its own backend; nothing else is bound. */
+/**
+ * Checks that each service is bound on every address of its VIPs and routed to its backend, and that nothing else is
+ * bound.
+ */
 export function* checkListeners(spec: Spec, planned: Plan): Iterable<Problem> {
   const addresses = new Map(spec.vips.map((vip) => [vip.name, [vip.ipv4, vip.ipv6].filter((ip) => ip !== undefined)]));
-  const wanted: Listener[] = [
+  const required: Listener[] = [
     ...spec.services.flatMap((service) =>
       listenersOf(
         service,
@@ -43,7 +46,7 @@ export function* checkListeners(spec: Spec, planned: Plan): Iterable<Problem> {
     ...spec.stores.map(({ name }) => internalListener(spec, `stores.${name}`, storeOf(name).port, backendOf(name))),
   ];
   yield* onEach(planned, function* (node) {
-    yield* checkBinds(node.haproxy, wanted);
+    yield* checkBinds(node.haproxy, required);
     yield* checkMetrics(spec, node);
   });
 }
@@ -67,42 +70,42 @@ function listenersOf(service: Service, addresses: string[]): Listener[] {
   }
   if (https) {
     const certificate = certificatePath(https.certificate);
-    const how = { mode: "http", scheme: "https", certificate, action: toServers, matches } as const;
-    listeners.push({ path: `${path}.https`, port: https.port, addresses, ...how });
+    const tlsSettings = { mode: "http", scheme: "https", certificate, action: toServers, matches } as const;
+    listeners.push({ path: `${path}.https`, port: https.port, addresses, ...tlsSettings });
   }
   return listeners;
 }
 
-function* checkBinds({ frontends }: Haproxy, wanted: Listener[]): Iterable<Problem> {
+function* checkBinds({ frontends }: Haproxy, required: Listener[]): Iterable<Problem> {
   const bound = frontends.flatMap((frontend) => frontend.binds.map((bind) => ({ frontend, bind })));
   const binds = new Map(bound.map((each) => [endpoint(each.bind), each]));
-  const left = new Map(binds);
-  for (const listener of wanted) {
+  const unclaimed = new Map(binds);
+  for (const listener of required) {
     for (const address of listener.addresses) {
       const key = endpoint({ address, port: listener.port });
       const found = binds.get(key);
-      left.delete(key);
+      unclaimed.delete(key);
       if (found) yield* checkBind(found.frontend, found.bind, listener);
       else yield contradiction(listener.path, `haproxy has no bind for ${key}, so it refuses connections there`, FILE);
     }
   }
-  for (const [key, { frontend }] of left) {
-    yield contradiction("(haproxy)", `${frontend.name} binds ${key}, which no service accounts for`, FILE);
+  for (const [key, { frontend }] of unclaimed) {
+    yield contradiction("(haproxy)", `${frontend.name} binds ${key}, which no service uses`, FILE);
   }
-  // haproxy takes both, and the kernel shares the connections out between them.
+  // haproxy accepts a duplicate bind, and the kernel then distributes connections between the two sockets.
   for (const key of repeated(bound.map(({ bind }) => endpoint(bind)))) {
     yield contradiction("(haproxy)", `${key} is bound twice`, FILE);
   }
 }
 
-/** No message names the address, so that one mistake on several VIPs is one problem. */
+/** The messages omit the address, so that the same mistake on several VIPs is reported once. */
 function* checkBind(frontend: Frontend, bind: Bind, listener: Listener): Iterable<Problem> {
   const { path, mode, scheme, certificate } = listener;
   if (frontend.mode !== mode || frontend.scheme !== scheme) {
-    const [is, wants] = [frontend, listener].map((each) => each.scheme ?? each.mode);
+    const [actual, expected] = [frontend, listener].map((each) => each.scheme ?? each.mode);
     yield contradiction(
       path,
-      `is bound in the frontend ${frontend.name}, which speaks ${is} rather than ${wants}`,
+      `is bound in the frontend ${frontend.name}, which uses ${actual} rather than ${expected}`,
       FILE,
     );
   }
@@ -110,10 +113,11 @@ function* checkBind(frontend: Frontend, bind: Bind, listener: Listener): Iterabl
     const cause = `is bound with the certificate ${bind.certificate ?? "(none)"} rather than ${certificate ?? "none"}`;
     yield contradiction(path, cause, FILE);
   }
-  for (const { host, path: asked } of listener.matches.map(example)) {
-    const rule = ruleFor(frontend, bind, host, asked);
-    const [leads, should] = [rule?.action, listener.action].map(describe);
-    if (leads !== should) yield contradiction(path, `leads to ${leads} rather than to ${should}`, FILE);
+  for (const { host, path: requestPath } of listener.matches.map(example)) {
+    const rule = ruleFor(frontend, bind, host, requestPath);
+    const [actualTarget, expectedTarget] = [rule?.action, listener.action].map(describe);
+    if (actualTarget !== expectedTarget)
+      yield contradiction(path, `is routed to ${actualTarget} rather than to ${expectedTarget}`, FILE);
   }
 }
 
@@ -122,25 +126,29 @@ function describe(action: Rule["action"] | undefined): string {
   return "backend" in action ? `the backend ${action.backend}` : `a redirect to port ${action.redirectToHttps}`;
 }
 
-/** The exporter asks for no password: outside it is for those alone whom the stack file names. */
+/** The exporter has no authentication, so only the networks in `monitoring.from` may reach it on external addresses. */
 function* checkMetrics({ monitoring }: Spec, { haproxy, internal, external }: PlannedLoadBalancer): Iterable<Problem> {
-  const { address, port, external: outside, from } = haproxy.metrics;
+  const { address, port, external: externalBinds, from } = haproxy.metrics;
   if (port !== METRICS_PORT) {
-    yield contradiction("(haproxy)", `the metrics are bound on port ${port}, but ${METRICS_PORT} is open`, FILE);
+    yield contradiction(
+      "(haproxy)",
+      `the metrics are bound on port ${port}, but the firewall opens port ${METRICS_PORT}`,
+      FILE,
+    );
   }
   if (address !== internal) {
     const cause = `the metrics are bound on ${address}, not on the internal address ${internal}`;
     yield contradiction("(haproxy)", cause, FILE);
   }
-  const wanted = Object.values(external).filter((own) =>
+  const required = Object.values(external).filter((own) =>
     monitoring.from.some((network) => network.includes(":") === own.includes(":")),
   );
-  if (outside.join(" ") !== wanted.join(" ")) {
-    const cause = `the metrics are bound outside on ${outside.join(", ") || "nothing"} rather than on ${wanted.join(", ") || "nothing"}`;
+  if (externalBinds.join(" ") !== required.join(" ")) {
+    const cause = `the metrics are bound externally on ${externalBinds.join(", ") || "nothing"} rather than on ${required.join(", ") || "nothing"}`;
     yield contradiction("monitoring.from", cause, FILE);
   }
   if (from.join(" ") !== monitoring.from.join(" ")) {
-    const cause = `haproxy shows its metrics to ${from.join(", ") || "nobody"} rather than to ${monitoring.from.join(", ") || "nobody"}`;
+    const cause = `haproxy serves its metrics to ${from.join(", ") || "nobody"} rather than to ${monitoring.from.join(", ") || "nobody"}`;
     yield contradiction("monitoring.from", cause, FILE);
   }
 }

@@ -6,24 +6,27 @@ import { type Plan, serversOf } from "../plan";
 
 const DAY = 24 * 60 * 60 * 1000;
 
-/** What a cluster is not built with. One that stands goes on with it: it works, and to change it may need others. */
+/**
+ * Problems that block only the creation of a cluster. For a deployed cluster they are warnings, because it works and
+ * the fix may depend on other people.
+ */
 export function* checkBeforeBuilding(spec: Spec, planned: Plan, now: Date): Iterable<Problem> {
   yield* checkSignature(spec, now);
   yield* checkGateway(spec, planned);
 }
 
-/** By a day, as it may be tomorrow already where it was signed. */
+/** Rejects an acceptance date in the future. One day is tolerated for time zones. */
 function* checkSignature({ quorumRisk }: Spec, now: Date): Iterable<Problem> {
   if (quorumRisk === undefined || Date.parse(quorumRisk.on) <= now.getTime() + DAY) return;
   yield {
     path: "quorumRisk.on",
-    cause: `${quorumRisk.on} is yet to come, and today is ${now.toISOString().slice(0, 10)}: nobody has accepted anything then`,
-    mend: "write the day on which the risk was accepted; if it is right, set this machine's clock",
+    cause: `${quorumRisk.on} is in the future: today is ${now.toISOString().slice(0, 10)}`,
+    mend: "set the date on which the risk was accepted; if that date is right, correct this machine's clock",
   };
 }
 
 function* checkGateway({ external: { ipv6 } }: Spec, planned: Plan): Iterable<Problem> {
-  // Hosts that exist share a /64 with their gateway as they like.
+  // Existing hosts may share a /64 with their gateway.
   if (ipv6 === undefined || planned.source === "existing") return;
   const gateway = parseIp(ipv6.gateway)!;
   const servers = serversOf(planned);
@@ -36,7 +39,7 @@ function* checkGateway({ external: { ipv6 } }: Spec, planned: Plan): Iterable<Pr
   if (!owner) return;
   yield {
     path: "external.ipv6.gateway",
-    cause: `${ipv6.gateway} lies in ${owner.ipv6Subnet!}, the /64 that belongs to server ${owner.id} alone`,
-    mend: "ask the provider which /64s are yours, and write the first of them as external.ipv6.firstSubnet",
+    cause: `${ipv6.gateway} is in ${owner.ipv6Subnet!}, the /64 reserved for server ${owner.id}`,
+    mend: "ask the provider which /64s are yours, and set external.ipv6.firstSubnet to the first of them",
   };
 }

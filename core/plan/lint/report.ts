@@ -1,12 +1,19 @@
 import type { Problem } from "../../config/problems";
 import type { Plan, PlannedLoadBalancer } from "../plan";
 
-/** A problem of the plan itself: two layers that were made from one stack file do not agree. */
+/**
+ * An internal error: two things that were generated from the same stack file disagree. `file` is the source file to
+ * fix.
+ */
 export function contradiction(path: string, cause: string, file: string): Problem {
-  return { path, cause, mend: `the stack file is not at fault: mend ${file}, and don't push this plan` };
+  return {
+    path,
+    cause,
+    mend: `this is a bug in ha-cluster, not in the stack file: fix ${file}, and do not deploy this plan`,
+  };
 }
 
-/** Looks at every load balancer; what is wrong on several in the same way is one problem that names them. */
+/** Runs a check on every load balancer. Identical problems are merged into one that lists the affected servers. */
 export function onEach(
   { loadBalancers }: Pick<Plan, "loadBalancers">,
   check: (node: PlannedLoadBalancer) => Iterable<Problem>,
@@ -15,8 +22,8 @@ export function onEach(
   for (const node of loadBalancers) {
     for (const problem of check(node)) {
       const key = `${problem.path}\0${problem.cause}`;
-      const known = found.get(key) ?? { problem, on: new Set() };
-      found.set(key, { ...known, on: known.on.add(node.id) });
+      const entry = found.get(key) ?? { problem, on: new Set() };
+      found.set(key, { ...entry, on: entry.on.add(node.id) });
     }
   }
   return [...found.values()].map(({ problem, on }) => ({
@@ -25,12 +32,12 @@ export function onEach(
   }));
 }
 
-/** The values of a list that stand there more than once. */
+/** Returns the values that occur more than once. */
 export function repeated<T>(values: Iterable<T>): T[] {
   const seen = new Set<T>();
-  const again = new Set<T>();
-  for (const value of values) (seen.has(value) ? again : seen).add(value);
-  return [...again];
+  const duplicates = new Set<T>();
+  for (const value of values) (seen.has(value) ? duplicates : seen).add(value);
+  return [...duplicates];
 }
 
 export function groupBy<T, Key>(items: Iterable<T>, key: (item: T) => Key): Map<Key, T[]> {

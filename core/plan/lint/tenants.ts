@@ -4,10 +4,10 @@ import { network } from "../addresses";
 import { serversOf } from "../plan";
 import type { Tenant } from "../tenants";
 
-/** What belongs to one customer alone, and the key that gives it. */
+/** An address or subnet that only one customer may use. `path` is the stack key that assigns it. */
 interface Holding {
   path: string;
-  /** Whose it is within the stack, where the key doesn't say it. */
+  /** The id of the server that owns it, unless the key already identifies the owner. */
   of?: string;
 }
 
@@ -19,12 +19,12 @@ interface Subnet extends Holding {
   subnet: Network;
 }
 
-/** Where the files are of clusters whose networks have nothing to do with each other. */
-const ELSEWHERE = "files of clusters on another provider's network belong into a checkout of their own";
+/** Ends each hint, because a conflict is a false alarm if the two clusters are on unrelated networks. */
+const ELSEWHERE = "if the clusters are on different providers' networks, keep their stack files in separate folders";
 
-/** What a stack has of the provider's network already. */
+/** What a deployed stack already uses on the provider's network. */
 export interface Held {
-  /** Whether anything was pushed to a load balancer of it. */
+  /** Whether any of its load balancers has been configured. */
   built: boolean;
   /** Its VIPs and its load balancers' own addresses. */
   addresses: ReadonlySet<string>;
@@ -33,39 +33,46 @@ export interface Held {
 export const NOTHING_HELD: Held = { built: false, addresses: new Set() };
 
 interface Clash extends Problem {
-  /** Whether this stack has it for longer than this file says so: who came later is to give way, and this may be the one before. */
+  /**
+   * Whether this stack already uses the contested name or address. The stack that came later has to change, which may
+   * be the other one.
+   */
   before: boolean;
 }
 
 /**
- * What two customers have both, and only one can: refused before anything is made, as Neutron's answer would come in the
- * middle. Of what this stack has already it is a warning: another file, which may be a draft, keeps nobody from running.
+ * Finds names and addresses that two customers both claim. They are refused before anything is created, because Neutron
+ * would only reject them in the middle of a run. If this stack already uses them, the conflict is a warning: the other
+ * file may be a draft, and must not block a running cluster.
  */
 export function checkTenants(
   own: Tenant,
   others: readonly Tenant[],
-  held: Held,
+  inUse: Held,
 ): { problems: Problem[]; warnings: Problem[] } {
-  const clashes = others.flatMap((other) => [
-    ...names(own, other, held),
+  const conflicts = others.flatMap((other) => [
+    ...names(own, other, inUse),
     ...(onOneNetwork(own, other)
       ? [
-          ...addresses(own, other, held),
-          ...subnets(own, other, held),
-          ...ranges(own, other, held),
-          ...routers(own, other, held),
+          ...addresses(own, other, inUse),
+          ...subnets(own, other, inUse),
+          ...ranges(own, other, inUse),
+          ...routers(own, other, inUse),
         ]
       : []),
   ]);
-  const those = (wanted: boolean): Problem[] =>
-    clashes.filter(({ before }) => before === wanted).map(({ path, cause, mend }) => ({ path, cause, mend }));
-  return { problems: those(false), warnings: those(true) };
+  const select = (isInUse: boolean): Problem[] =>
+    conflicts.filter(({ before }) => before === isInUse).map(({ path, cause, mend }) => ({ path, cause, mend }));
+  return { problems: select(false), warnings: select(true) };
 }
 
-/** The embedded cloud is a provider of its own, whatever the addresses; any other clouds may be projects of one. */
+/**
+ * The embedded lab cloud is a separate provider, whatever its addresses. Any other two clouds may be projects of one
+ * provider.
+ */
 function onOneNetwork(own: Tenant, other: Tenant): boolean {
-  const embedded = ({ cloud }: Tenant): boolean => cloud?.startsWith("lab-") ?? false;
-  if (embedded(own) !== embedded(other)) return false;
+  const isLabCloud = ({ cloud }: Tenant): boolean => cloud?.startsWith("lab-") ?? false;
+  if (isLabCloud(own) !== isLabCloud(other)) return false;
   return !made(own) || !made(other) || own.spec.external.network === other.spec.external.network;
 }
 
@@ -73,7 +80,7 @@ function made({ spec }: Tenant): boolean {
   return spec.machines.source === "openstack";
 }
 
-/** Neutron and Nova let two of a kind have one name, but no user two key pairs. */
+/** Neutron and Nova allow duplicate names, except for the key pairs of one user. */
 function names(own: Tenant, other: Tenant, { built }: Held): Clash[] {
   if (!made(own) || !made(other) || own.cloud !== other.cloud) return [];
   const { customer, clusterName } = own.spec;
@@ -81,8 +88,8 @@ function names(own: Tenant, other: Tenant, { built }: Held): Clash[] {
     return [
       {
         path: clusterName === customer ? "customer" : "clusterName",
-        cause: `is ${clusterName} in ${other.file} too, in the same project (openstack:cloud): servers, groups and the key pair of both would have the same names`,
-        mend: "give each cluster a name or a project of its own",
+        cause: `is also ${clusterName} in ${other.file}, which uses the same project (openstack:cloud): the servers, groups and key pairs of both clusters would have the same names`,
+        mend: "give each cluster its own name or its own project",
         before: built,
       },
     ];
@@ -90,14 +97,14 @@ function names(own: Tenant, other: Tenant, { built }: Held): Clash[] {
   return [
     {
       path: "customer",
-      cause: `is ${customer} in ${other.file} too, in the same project (openstack:cloud): servers of both have the same names`,
-      mend: "nothing breaks of that; one that is not built yet may have another name",
+      cause: `is also ${customer} in ${other.file}, which uses the same project (openstack:cloud): the servers of both clusters have the same names`,
+      mend: "this is harmless; to avoid confusion, set a different `customer` in a stack that is not deployed yet",
       before: true,
     },
   ];
 }
 
-function addresses(own: Tenant, other: Tenant, held: Held): Clash[] {
+function addresses(own: Tenant, other: Tenant, inUse: Held): Clash[] {
   const theirs = new Map(addressesOf(other).map((each) => [each.address, each]));
   return addressesOf(own).flatMap(({ address, path, of }) => {
     const owner = theirs.get(address);
@@ -105,57 +112,57 @@ function addresses(own: Tenant, other: Tenant, held: Held): Clash[] {
     return [
       {
         path,
-        cause: `${whose(of)}${address} is ${described(owner, other)} as well`,
-        mend: `give one of them another address; ${ELSEWHERE}`,
-        before: held.addresses.has(address),
+        cause: `${whose(of)}${address} is also ${described(owner, other)}`,
+        mend: `change the address in one of the two files; ${ELSEWHERE}`,
+        before: inUse.addresses.has(address),
       },
     ];
   });
 }
 
-/** By each pair of stacks once, as whoever has the same prefix shares them all. */
-function subnets(own: Tenant, other: Tenant, held: Held): Clash[] {
+/** Reports overlapping /64s once per pair of stacks, because stacks with the same prefix overlap in all of them. */
+function subnets(own: Tenant, other: Tenant, inUse: Held): Clash[] {
   const [ours, theirs] = [subnetsOf(own), subnetsOf(other)];
-  const inPlace = own.plan.loadBalancers.every(
-    ({ external: { ipv6 } }) => ipv6 !== undefined && held.addresses.has(ipv6),
+  const subnetsInUse = own.plan.loadBalancers.every(
+    ({ external: { ipv6 } }) => ipv6 !== undefined && inUse.addresses.has(ipv6),
   );
-  const both = ours.flatMap((one) =>
+  const overlapping = ours.flatMap((one) =>
     theirs.filter((each) => overlaps(one.subnet, each.subnet)).map((each) => ({ one, each })),
   );
-  const [first] = both;
+  const [first] = overlapping;
   if (first) {
     const { one, each } = first;
     return [
       {
         path: one.path,
-        cause: `${whose(one.of)}${formatNetwork(one.subnet)} is ${described(each, other)} as well${both.length > 1 ? `, and so are ${both.length - 1} more` : ""}`,
-        mend: `give one of the customers other /64s (external.ipv6.firstSubnet); ${ELSEWHERE}`,
-        before: inPlace,
+        cause: `${whose(one.of)}${formatNetwork(one.subnet)} is also ${described(each, other)}${overlapping.length > 1 ? `, and ${overlapping.length - 1} more /64s overlap` : ""}`,
+        mend: `assign different /64s to one of the customers (external.ipv6.firstSubnet); ${ELSEWHERE}`,
+        before: subnetsInUse,
       },
     ];
   }
-  const inside = (holder: Tenant, of: readonly Subnet[]) =>
-    addressesOf(holder).flatMap((each) => {
+  const findContained = (tenant: Tenant, of: readonly Subnet[]) =>
+    addressesOf(tenant).flatMap((each) => {
       const found = of.find(({ subnet }) => contains(subnet, parseIp(each.address)!));
       return found ? [{ each, found }] : [];
     });
   return [
-    ...inside(own, theirs).map(({ each: { address, path, of }, found }) => ({
+    ...findContained(own, theirs).map(({ each: { address, path, of }, found }) => ({
       path,
-      cause: `${whose(of)}${address} lies in ${formatNetwork(found.subnet)}, ${described(found, other)}`,
-      mend: `take addresses from a /64 that is nobody's; ${ELSEWHERE}`,
-      before: held.addresses.has(address),
+      cause: `${whose(of)}${address} is in ${formatNetwork(found.subnet)}, which is ${described(found, other)}`,
+      mend: `choose addresses from an unused /64; ${ELSEWHERE}`,
+      before: inUse.addresses.has(address),
     })),
-    ...inside(other, ours).map(({ each, found }) => ({
+    ...findContained(other, ours).map(({ each, found }) => ({
       path: found.path,
-      cause: `${whose(found.of)}${formatNetwork(found.subnet)} holds ${each.address}, ${described(each, other)}`,
-      mend: `give the servers other /64s (external.ipv6.firstSubnet); ${ELSEWHERE}`,
-      before: inPlace,
+      cause: `${whose(found.of)}${formatNetwork(found.subnet)} contains ${each.address}, which is ${described(each, other)}`,
+      mend: `assign different /64s to the servers (external.ipv6.firstSubnet); ${ELSEWHERE}`,
+      before: subnetsInUse,
     })),
   ];
 }
 
-/** Both may take a VIP from there; nothing is lost as long as one of them does not. */
+/** Overlapping VIP ranges let both customers choose the same VIP. Nothing fails until they do. */
 function ranges(own: Tenant, other: Tenant, { built }: Held): Clash[] {
   return own.spec.external.vipRanges.flatMap((range, index) => {
     const theirs = other.spec.external.vipRanges.findIndex((each) => overlaps(network(range), network(each)));
@@ -164,24 +171,27 @@ function ranges(own: Tenant, other: Tenant, { built }: Held): Clash[] {
       {
         path: `external.vipRanges[${index}]`,
         cause: `${range} overlaps ${other.spec.external.vipRanges[theirs]!}, \`external.vipRanges[${theirs}]\` of ${other.file}`,
-        mend: `write into each file what the provider allows this customer alone; ${ELSEWHERE}`,
+        mend: `list in each file only the ranges that the provider reserved for that customer; ${ELSEWHERE}`,
         before: built,
       },
     ];
   });
 }
 
-/** Adverts by unicast reach nobody but the peers; by multicast everybody on the network, whoever has that id. */
+/**
+ * Unicast adverts reach only the peers. Multicast adverts reach every VRRP router on the network that has the same
+ * router id.
+ */
 function routers(own: Tenant, other: Tenant, { built }: Held): Clash[] {
   const external = ({ spec }: Tenant): Network => network(spec.external.ipv4.cidr);
-  const spoken = [own, other].some(({ spec }) => spec.vrrp.transport === "multicast");
+  const usesMulticast = [own, other].some(({ spec }) => spec.vrrp.transport === "multicast");
   const { ipv4 } = own.spec.vrrp.routerIds;
-  if (!spoken || ipv4 !== other.spec.vrrp.routerIds.ipv4 || !overlaps(external(own), external(other))) return [];
+  if (!usesMulticast || ipv4 !== other.spec.vrrp.routerIds.ipv4 || !overlaps(external(own), external(other))) return [];
   return [
     {
       path: "vrrp.routerIds.ipv4",
-      cause: `${ipv4} is \`vrrp.routerIds.ipv4\` of ${other.file} too, and one of the two speaks multicast: they would take each other's adverts for their own`,
-      mend: `give one of them another id, or have both speak unicast (vrrp.transport); ${ELSEWHERE}`,
+      cause: `${ipv4} is also \`vrrp.routerIds.ipv4\` of ${other.file}, and at least one of the clusters uses multicast: their VRRP adverts would interfere`,
+      mend: `change the id in one of the two files, or use unicast in both (vrrp.transport); ${ELSEWHERE}`,
       before: built,
     },
   ];
@@ -192,7 +202,7 @@ function whose(of: string | undefined): string {
 }
 
 function described({ path, of }: Holding, { file }: Tenant): string {
-  return of === undefined ? `\`${path}\` of ${file}` : `${of}'s in ${file} (\`${path}\`)`;
+  return of === undefined ? `\`${path}\` of ${file}` : `assigned to ${of} in ${file} (\`${path}\`)`;
 }
 
 function addressesOf({ spec, plan }: Tenant): Address[] {
@@ -215,7 +225,7 @@ function addressesOf({ spec, plan }: Tenant): Address[] {
   return [...vips, ...own];
 }
 
-/** The /64s that servers have for themselves; hosts that somebody else built may share one. */
+/** The /64s reserved for individual servers. Existing hosts may share one. */
 function subnetsOf({ plan }: Tenant): Subnet[] {
   return serversOf(plan).flatMap(({ id, ipv6Subnet }): Subnet[] =>
     ipv6Subnet === undefined ? [] : [{ subnet: network(ipv6Subnet), path: "external.ipv6.firstSubnet", of: id }],

@@ -8,49 +8,52 @@ import { contradiction, onEach } from "./report";
 
 const FILE = "core/plan/timers.ts";
 
-/** Seconds within which any one fault is noticed: about as long as somebody waits for a page. */
+/** Any single failure must be detected within this many seconds, which is about as long as a user waits for a page. */
 export const GOAL = 10;
 
-/** Seconds that haproxy's socket may be without an answer while a reload hands it from one worker to the next. */
+/** Seconds for which haproxy's socket may not respond while a reload hands it to the new worker. */
 export const RELOAD = 1;
 
-/** A relation between timers, and why it has to hold. */
+/** A constraint between timers, with the reason for it. */
 interface Rule<T> {
   name: string;
   why: string;
-  /** Seconds; the first must not exceed the second. */
+  /** Returns a duration and its limit, in seconds, each followed by its label for the message. */
   most: (timers: T) => [seconds: number, what: string, limit: number, limitWhat: string];
 }
 
-/** keepalived.conf(5), vrrp_script: `interval` counts from one start to the next, and a run that still lasts is not started again. */
+/**
+ * See `vrrp_script` in keepalived.conf(5): `interval` counts from start to start, and a script that is still running is
+ * not started again.
+ */
 const SCRIPT_RULES: Rule<TrackScript>[] = [
   {
-    name: "a run skips one turn at most",
-    why: "keepalived starts no second run of a script while one is under way, so a long one hides what happens meanwhile",
+    name: "a script run skips at most one interval",
+    why: "keepalived does not start a script that is still running, so a long run delays the detection of a failure",
     most: ({ timeout, interval }) => [timeout, "timeout", 2 * interval, "2 × interval"],
   },
   {
-    name: "a fault moves the VIPs within the goal",
-    why: "while a script hangs, clients of the load balancer get no answer",
+    name: "a failure moves the VIPs within the detection limit",
+    why: "clients of the load balancer get no response while a script hangs",
     most: ({ timeout, interval, fall }) => [
       interval + fall * Math.max(timeout, interval),
       "interval + fall × timeout",
       GOAL,
-      "the goal",
+      "the detection limit",
     ],
   },
 ];
 
-/** For the script that asks haproxy alone. */
+/** These apply only to the track script that checks haproxy. */
 const HAPROXY_SCRIPT_RULES: Rule<TrackScript & { backend: HaproxyTimers }>[] = [
   {
-    name: "a reload is no fault",
-    why: "otherwise every push of haproxy.cfg moves the VIPs",
+    name: "a reload does not count as a failure",
+    why: "otherwise every change to haproxy.cfg moves the VIPs",
     most: ({ fall, interval }) => [RELOAD, "a reload", (fall - 1) * interval, "(fall - 1) × interval of the script"],
   },
   {
-    name: "a server goes before a load balancer does",
-    why: "a pause that hits both must cost one server, not all connections",
+    name: "a backend server is marked down before a load balancer fails over",
+    why: "a stall that affects both must remove one server, not drop all connections",
     most: ({ backend, fall, interval }) => [
       backend.fall * backend.inter,
       "haproxy's fall × inter",
@@ -61,23 +64,29 @@ const HAPROXY_SCRIPT_RULES: Rule<TrackScript & { backend: HaproxyTimers }>[] = [
 ];
 
 /**
- * haproxy's configuration manual, `timeout check`: a check's connection has the shorter of `timeout connect` and `inter`, its
- * answer has `timeout check`, and `inter` passes before the next one. So `timeout connect` may be longer than `inter`.
+ * See `timeout check` in the HAProxy configuration manual. A check may take the shorter of `timeout connect` and
+ * `inter` to connect, and `timeout check` to respond. The next check starts `inter` later. So `timeout connect` may
+ * exceed `inter`.
  */
 const HAPROXY_RULES: Rule<HaproxyTimers>[] = [
   {
-    name: "a check ends before the verdict of a refused one",
-    why: "haproxy starts no second check of a server while one is under way",
+    name: "a check times out within the time needed to mark a refusing server down",
+    why: "haproxy does not start a second check of a server while one is running",
     most: ({ check, inter, fall }) => [check, "timeout check", fall * inter, "fall × inter"],
   },
   {
-    name: "a server that hangs goes within the goal",
-    why: "until then it gets its share of the requests",
-    most: ({ check, inter, fall }) => [fall * (inter + check), "fall × (inter + timeout check)", GOAL, "the goal"],
+    name: "a hanging server is marked down within the detection limit",
+    why: "it receives its share of the requests until then",
+    most: ({ check, inter, fall }) => [
+      fall * (inter + check),
+      "fall × (inter + timeout check)",
+      GOAL,
+      "the detection limit",
+    ],
   },
   {
-    name: "a request outlives the server that it met first",
-    why: "the last retry goes to another server (option redispatch), which has to be known as down by then",
+    name: "retries last until the failed server is marked down",
+    why: "the last retry goes to another server (option redispatch), so the failed server must be marked down by then",
     most: ({ fall, inter, connect, retries }) => [
       fall * (inter + Math.min(connect, inter)),
       "fall × (inter + the check's connection)",
@@ -86,30 +95,30 @@ const HAPROXY_RULES: Rule<HaproxyTimers>[] = [
     ],
   },
   {
-    name: "a request is read before its client is given up",
-    why: "`timeout client` would otherwise end it without the answer 408",
+    name: "the request timeout expires before the client timeout",
+    why: "`timeout client` would otherwise close the connection without a 408 response",
     most: ({ httpRequest, client }) => [httpRequest, "timeout http-request", client, "timeout client"],
   },
   {
     name: "an idle connection is kept no longer than a busy one",
-    why: "`timeout client` ends it anyway",
+    why: "`timeout client` closes it anyway",
     most: ({ httpKeepAlive, client }) => [httpKeepAlive, "timeout http-keep-alive", client, "timeout client"],
   },
 ];
 
-/** A connection from the frontend that takes it to the backend that it leads to. */
+/** The timeouts of a connection from a frontend to one of its backends. */
 interface Passage {
   client: number;
   server: number;
-  /** Of all servers that the frontend leads to. */
+  /** The longest `timeout server` among the frontend's backends. */
   slowest: number;
   hardStopAfter: number;
 }
 
 const PASSAGE_RULES: Rule<Passage>[] = [
   {
-    name: "a reload cuts nothing that its timeouts allow",
-    why: "the old process ends after hard-stop-after, with the connections that it still has",
+    name: "a reload closes no connection before its timeout",
+    why: "the old process exits after hard-stop-after and closes its remaining connections",
     most: ({ client, server, hardStopAfter }) => [
       Math.max(client, server),
       "the longer of timeout client and timeout server",
@@ -118,36 +127,36 @@ const PASSAGE_RULES: Rule<Passage>[] = [
     ],
   },
   {
-    name: "a client waits as long as its server may take",
-    why: "haproxy's manual wants both alike: the shorter one ends a connection that the other one still allows",
+    name: "the client timeout covers the server timeout",
+    why: "the HAProxy manual recommends equal values, because the shorter timeout closes the connection",
     most: ({ client, server }) => [server, "timeout server", client, "timeout client"],
   },
   {
-    name: "a server is kept as long as its client",
-    why: "haproxy's manual wants both alike: the shorter one ends a connection that the other one still allows",
+    name: "the server timeout covers the client timeout",
+    why: "the HAProxy manual recommends equal values, because the shorter timeout closes the connection",
     most: ({ client, slowest }) => [client, "timeout client", slowest, "the longest timeout server behind it"],
   },
 ];
 
 const DATABASE_RULES: Rule<StatusCheck & { timers: HaproxyTimers }>[] = [
   {
-    name: "a doubtful database is looked at more often",
-    why: "fastinter replaces inter from the first answer that is not the expected one",
+    name: "a failing database is checked more often",
+    why: "fastinter replaces inter after the first unexpected response",
     most: ({ inter, fastInter }) => [fastInter, "fastinter", inter, "inter"],
   },
   {
-    name: "a database that hangs goes within the goal",
+    name: "a hanging database is marked down within the detection limit",
     why: "all writes go to it until then",
     most: ({ inter, fastInter, timers, fall = timers.fall }) => [
       inter + timers.check + (fall - 1) * (fastInter + timers.check),
       "inter + timeout check + (fall - 1) × (fastinter + timeout check)",
       GOAL,
-      "the goal",
+      "the detection limit",
     ],
   },
 ];
 
-/** Timers of different daemons that work against each other. */
+/** Checks that the timers of keepalived and haproxy are consistent with each other. */
 export function* checkTimers(planned: Plan): Iterable<Problem> {
   yield* onEach(planned, function* ({ syncGroup, haproxy }) {
     for (const script of syncGroup.scripts) {
@@ -166,9 +175,9 @@ export function* checkTimers(planned: Plan): Iterable<Problem> {
 
 function* check<T>(rules: Rule<T>[], where: string, timers: T): Iterable<Problem> {
   for (const { name, why, most } of rules) {
-    const [seconds, what, limit, limitWhat] = most(timers);
+    const [seconds, label, limit, limitLabel] = most(timers);
     if (seconds <= limit) continue;
-    const cause = `${where} breaks “${name}”: ${what} (${seconds} s) exceeds ${limitWhat} (${limit} s); ${why}`;
+    const cause = `${where} violates the rule “${name}”: ${label} (${seconds} s) exceeds ${limitLabel} (${limit} s); ${why}`;
     yield contradiction("(timers)", cause, FILE);
   }
 }
@@ -188,27 +197,32 @@ function passages({ frontends, backends, timers }: Haproxy): [where: string, pas
   });
 }
 
-/** A choice of timers that works, but makes a lost load balancer last longer than any other fault. */
+/**
+ * Warns about settings that work, but make a load balancer failover slower than the recovery from any other failure.
+ */
 export function* warnTimers({ loadBalancers }: Plan): Iterable<Problem> {
-  const late = loadBalancers.find(({ syncGroup }) => !syncGroup.release.takesOverAtOnce);
-  if (late) {
-    const { release, instances } = late.syncGroup;
+  const slowNode = loadBalancers.find(({ syncGroup }) => !syncGroup.release.takesOverAtOnce);
+  if (slowNode) {
+    const { release, instances } = slowNode.syncGroup;
     yield {
-      path: pathText(["machines", "loadBalancers", late.datacenter, "release"]),
-      cause: `${late.release} has keepalived ${release.version}, which takes over in two steps: a push bridges that, but at a handover by hand nobody has the VIPs for up to ${(3 * instances[0]!.advertInterval).toFixed(1)} s`,
-      mend: "mark it for maintenance when few clients come; from Ubuntu 20.04 on there is no such gap",
+      path: pathText(["machines", "loadBalancers", slowNode.datacenter, "release"]),
+      cause: `${slowNode.release} has keepalived ${release.version}, which takes over the VIPs in two steps: \`pulumi up\` bridges the gap, but a manual handover leaves the VIPs unreachable for up to ${(3 * instances[0]!.advertInterval).toFixed(1)} s`,
+      mend: "put the load balancer into maintenance only when traffic is low, or upgrade to Ubuntu 20.04 or later, which has no such gap",
     };
   }
   const slowest = Math.max(...loadBalancers.map(downAfter));
   if (slowest <= GOAL) return;
   yield {
     path: "vrrp.advertInterval",
-    cause: `the loss of a load balancer is noticed only after ${slowest.toFixed(1)} s, three adverts and the skew; what health checks find, within ${GOAL} s`,
-    mend: "write 1 or 2, or a fraction such as 0.2 for a faster failover",
+    cause: `a failed load balancer is detected only after ${slowest.toFixed(1)} s (three advert intervals plus the skew time), whereas health checks detect other failures within ${GOAL} s`,
+    mend: "set it to 1 or 2, or to a fraction such as 0.2 for a faster failover",
   };
 }
 
-/** Seconds without an advert until this backup takes over: RFC 3768 section 6.1, RFC 5798 section 6.1 (Master_Down_Interval). */
+/**
+ * Master_Down_Interval (section 6.1 of RFC 3768 and RFC 5798): the seconds without an advert after which this backup
+ * takes over.
+ */
 function downAfter({ syncGroup }: PlannedLoadBalancer): number {
   const each = syncGroup.instances.map(({ priority, advertInterval, version }) => {
     const skew = ((256 - priority) / 256) * (version === 2 ? 1 : advertInterval);

@@ -17,25 +17,28 @@ interface VipAddress {
 const INSTANCE: Record<Family, VrrpInstance["name"]> = { ipv4: "EXTERN", ipv6: "EXTERN6" };
 const LENGTH: Record<Family, number> = { ipv4: 32, ipv6: 128 };
 
-/** What Neutron refuses the load balancers' ports for. */
+/** Checks that the load balancers' ports stay within Neutron's limit on allowed address pairs. */
 function* checkQuota({ external, vips }: Spec, { source, loadBalancers: [node] }: Plan): Iterable<Problem> {
-  const [most, pairs] = [external.mostPairs ?? MOST_PAIRS, node?.externalPairs.length ?? 0];
-  if (source === "existing" || pairs <= most) return;
+  const [maxPairs, pairs] = [external.mostPairs ?? MOST_PAIRS, node?.externalPairs.length ?? 0];
+  if (source === "existing" || pairs <= maxPairs) return;
   yield {
     path: "vips",
-    cause: `${vips.length} VIPs need ${pairs} allowed address pairs on a port, and Neutron takes ${most} (its setting \`max_allowed_address_pair\`)`,
-    mend: "have the provider give you a whole range in the place of single addresses, and write it in external.vipRanges: a range is one pair",
+    cause: `${vips.length} VIPs need ${pairs} allowed address pairs on a port, but Neutron allows ${maxPairs} (its setting \`max_allowed_address_pair\`)`,
+    mend: "ask the provider for an address range instead of single addresses, and list it in external.vipRanges: a range counts as one pair",
   };
 }
 
-/** Every VIP may leave every load balancer's port, and is in one VRRP instance there; nothing else may or is. */
+/**
+ * Checks that on each load balancer the allowed address pairs and the VRRP instances contain every VIP, and nothing
+ * else.
+ */
 export function* checkVips(spec: Spec, planned: Plan): Iterable<Problem> {
   for (const key of ["external", "internal", "vips"] as const) {
     if (JSON.stringify(planned[key]) === JSON.stringify(spec[key])) continue;
-    yield contradiction(key, "the plan has not what the stack file says", "core/plan/plan.ts");
+    yield contradiction(key, "the plan differs from the stack file", "core/plan/plan.ts");
   }
   yield* checkQuota(spec, planned);
-  const outside = spec.vips.flatMap((vip) =>
+  const externalVips = spec.vips.flatMap((vip) =>
     (["ipv4", "ipv6"] as const).flatMap((family): VipAddress[] =>
       vip[family] === undefined
         ? []
@@ -49,80 +52,80 @@ export function* checkVips(spec: Spec, planned: Plan): Iterable<Problem> {
           ],
     ),
   );
-  const inside: VipAddress = {
+  const internalVip: VipAddress = {
     path: "internal.vip",
     address: spec.internal.vip,
     instance: "INTERN",
     prefixLength: LENGTH.ipv4,
   };
-  const passedOn = ANY_SENDER.map((address) => ({ path: "internal.cidr", address }));
+  const forwardedRanges = ANY_SENDER.map((address) => ({ path: "internal.cidr", address }));
   yield* onEach(planned, function* (node) {
-    yield* checkPairs("external", node.externalPairs, outside, spec.external.vipRanges);
-    yield* checkPairs("internal", node.internalPairs, [inside, ...passedOn]);
-    yield* checkInstances(node, [...outside, inside]);
+    yield* checkPairs("external", node.externalPairs, externalVips, spec.external.vipRanges);
+    yield* checkPairs("internal", node.internalPairs, [internalVip, ...forwardedRanges]);
+    yield* checkInstances(node, [...externalVips, internalVip]);
   });
 }
 
 function* checkPairs(
   port: string,
   pairs: readonly string[],
-  wanted: { path: string; address: string }[],
+  required: { path: string; address: string }[],
   ranges: readonly string[] = [],
 ): Iterable<Problem> {
   const file = "core/plan/addressPairs.ts";
-  const given = new Set(pairs);
-  for (const { path, address } of wanted) {
+  const unclaimed = new Set(pairs);
+  for (const { path, address } of required) {
     const range = pairs.find((pair) => ranges.includes(pair) && isIn(pair, address));
-    if (given.delete(range ?? address) || range !== undefined) continue;
-    const cause = `${address} is no allowed address pair of the ${port} port, so the hypervisor drops what it sends`;
+    if (unclaimed.delete(range ?? address) || range !== undefined) continue;
+    const cause = `${address} is not an allowed address pair of the ${port} port, so the hypervisor drops packets from it`;
     yield contradiction(path, cause, file);
   }
-  for (const address of given) {
-    const cause = `the ${port} port may send from ${address}, which no VIP accounts for`;
+  for (const address of unclaimed) {
+    const cause = `the ${port} port may send from ${address}, which is not a VIP`;
     yield contradiction("(allowed address pairs)", cause, file);
   }
-  // Neutron refuses the port as a whole.
+  // Neutron rejects a port with a duplicate pair.
   for (const address of repeated(pairs)) {
-    yield contradiction("(allowed address pairs)", `${address} stands twice at the ${port} port`, file);
+    yield contradiction("(allowed address pairs)", `${address} is listed twice on the ${port} port`, file);
   }
 }
 
-function* checkInstances(node: PlannedLoadBalancer, wanted: VipAddress[]): Iterable<Problem> {
+function* checkInstances(node: PlannedLoadBalancer, required: VipAddress[]): Iterable<Problem> {
   const file = "core/plan/vrrp.ts";
-  const missing = new Map(wanted.map((vip) => [vip.address, vip]));
-  const taken = new Set<string>();
+  const missing = new Map(required.map((vip) => [vip.address, vip]));
+  const seen = new Set<string>();
   for (const { name, virtualAddress, furtherAddresses, excludedAddresses } of node.syncGroup.instances) {
     const device = name === "INTERN" ? node.internalInterface : node.externalInterface;
-    for (const { address, prefixLength, interface: on } of [
+    for (const { address, prefixLength, interface: actualDevice } of [
       virtualAddress,
       ...furtherAddresses,
       ...excludedAddresses,
     ]) {
-      // keepalived 2.0 wants a link-local address before global ones; it is nobody's VIP.
+      // keepalived 2.0 requires a link-local address before the global ones. That address is not a VIP.
       if (address.startsWith("fe80:") && address === virtualAddress.address) continue;
       const vip = missing.get(address);
       missing.delete(address);
-      if (taken.has(address)) {
+      if (seen.has(address)) {
         yield contradiction("(keepalived)", `${address} is a virtual address twice, the second time in ${name}`, file);
       } else if (!vip) {
-        yield contradiction("(keepalived)", `${name} has the virtual address ${address}, which is no VIP`, file);
+        yield contradiction("(keepalived)", `${name} has the virtual address ${address}, which is not a VIP`, file);
       } else if (vip.instance !== name) {
         yield contradiction(
           vip.path,
           `${address} is in the VRRP instance ${name}, but belongs in ${vip.instance}`,
           file,
         );
-      } else if (prefixLength !== vip.prefixLength || on !== device) {
-        const cause = `${address} is set as /${prefixLength} on ${on}, but belongs as /${vip.prefixLength} on ${device}`;
+      } else if (prefixLength !== vip.prefixLength || actualDevice !== device) {
+        const cause = `${address} is set as /${prefixLength} on ${actualDevice}, but should be /${vip.prefixLength} on ${device}`;
         yield contradiction(vip.path, cause, file);
       }
-      taken.add(address);
+      seen.add(address);
     }
   }
   for (const { path, address, instance } of missing.values()) {
     yield contradiction(
       path,
-      `${address} is in no VRRP instance (it belongs in ${instance}), so nobody answers for it`,
+      `${address} is not in any VRRP instance (it belongs in ${instance}), so it is unreachable`,
       file,
     );
   }

@@ -7,7 +7,7 @@ import { contradiction, groupBy, onEach } from "./report";
 const FILE = "core/plan/vrrp.ts";
 const PATH = "(keepalived)";
 
-/** Whether the load balancers' VRRP instances understand each other, and elect one master for all of them. */
+/** Checks that the load balancers' VRRP instances are compatible, and that they all elect the same master. */
 export function* checkVrrp(spec: Spec, planned: Plan): Iterable<Problem> {
   yield* onEach(planned, (node) => node.syncGroup.instances.flatMap((each) => [...checkVersion(spec, each)]));
   yield* checkAgreement(planned);
@@ -15,22 +15,29 @@ export function* checkVrrp(spec: Spec, planned: Plan): Iterable<Problem> {
   yield* checkPriorities(planned);
 }
 
-/** Adverts go out in whole seconds in version 2 (RFC 3768 section 5.3.7), in 12 bits of hundredths in version 3 (RFC 5798 section 5.2.7). */
+/**
+ * The advert interval is in whole seconds in version 2 (RFC 3768 section 5.3.7), and a 12-bit number of centiseconds in
+ * version 3 (RFC 5798 section 5.2.7).
+ */
 function* checkVersion(spec: Spec, { name, version, advertInterval, authentication }: VrrpInstance): Iterable<Problem> {
   if (version === 2 && name === "EXTERN6") {
-    yield contradiction(PATH, `${name} uses VRRPv2, which has no IPv6 (RFC 3768)`, FILE);
+    yield contradiction(PATH, `${name} uses VRRPv2, which does not support IPv6 (RFC 3768)`, FILE);
   } else if (version === 2 && !(Number.isInteger(advertInterval) && advertInterval >= 1 && advertInterval <= 255)) {
-    yield contradiction(PATH, `${name} uses VRRPv2, which can't advertise every ${advertInterval} s`, FILE);
+    yield contradiction(PATH, `${name} uses VRRPv2, which cannot advertise every ${advertInterval} s`, FILE);
   } else if (version === 3 && !(advertInterval >= 0.01 && advertInterval <= 40.95)) {
-    yield contradiction(PATH, `${name} uses VRRPv3, which can't advertise every ${advertInterval} s`, FILE);
+    yield contradiction(PATH, `${name} uses VRRPv3, which cannot advertise every ${advertInterval} s`, FILE);
   }
   if (authentication !== (version === 2 && spec.vrrp.authentication)) {
-    const cause = authentication ? "VRRPv3 with a password, which it has not" : "VRRPv2 without a password";
+    const cause = authentication
+      ? "VRRPv3 with a password, which that version does not support"
+      : "VRRPv2 without a password";
     yield contradiction(PATH, `${name} uses ${cause} (RFC 5798 section 9)`, FILE);
   }
 }
 
-/** What adverts carry: one that differs is thrown away by the others, or makes a second master. */
+/**
+ * The fields of an advert. If one differs between load balancers, the advert is discarded or a second master appears.
+ */
 const CARRIED: [what: string, value: (instance: VrrpInstance) => string | number][] = [
   ["virtual_router_id", (each) => each.routerId],
   ["VRRP version", (each) => each.version],
@@ -47,15 +54,19 @@ function* checkAgreement({ loadBalancers, source }: Plan): Iterable<Problem> {
     loadBalancers.flatMap(({ id, syncGroup }) => syncGroup.instances.map((instance) => ({ id, instance }))),
     ({ instance }) => instance.name,
   );
-  for (const [name, everywhere] of members) {
-    for (const [what, value] of CARRIED) {
-      const values = groupBy(everywhere, ({ instance }) => value(instance));
+  for (const [name, instances] of members) {
+    for (const [field, value] of CARRIED) {
+      const values = groupBy(instances, ({ instance }) => value(instance));
       if (values.size < 2) continue;
-      const shown = [...values].map(([text, on]) => `${text} on ${on.map(({ id }) => id).join(", ")}`);
-      yield contradiction(PATH, `${name} has not the same ${what} everywhere: ${shown.join("; ")}`, FILE);
+      const descriptions = [...values].map(([text, on]) => `${text} on ${on.map(({ id }) => id).join(", ")}`);
+      yield contradiction(
+        PATH,
+        `${name} has a different ${field} on some load balancers: ${descriptions.join("; ")}`,
+        FILE,
+      );
     }
   }
-  // keepalived 1.2 elects no master at all when two instances of a sync group share one.
+  // keepalived 1.2 elects no master if two instances of a sync group share a router id.
   const ids = groupBy(
     [...members].flatMap(([name, all]) =>
       [...new Set(all.map(({ instance }) => instance.routerId))].map((id) => ({ name, id })),
@@ -67,13 +78,17 @@ function* checkAgreement({ loadBalancers, source }: Plan): Iterable<Problem> {
     const differing = names.some(
       (name) => new Set(members.get(name)!.map(({ instance }) => instance.routerId)).size > 1,
     );
-    // Hand-made files may have it so where two instances are on different networks, and core/config/ has looked at that.
+    // Existing hosts may share an id between instances on different networks. The stack file validation checks that
+    // case.
     if (names.length < 2 || differing || source === "existing") continue;
     yield contradiction("vrrp.routerIds", `${names.join(" and ")} share the virtual_router_id ${id}`, FILE);
   }
 }
 
-/** The address in virtual_ipaddress stays for the cluster's life, so it is that of the VIP which does. */
+/**
+ * The address in virtual_ipaddress cannot be changed after creation, so it must be the primary VIP, which is permanent
+ * too.
+ */
 function* checkPrimary(spec: Spec, { loadBalancers }: Plan): Iterable<Problem> {
   const primary = spec.vips.find((vip) => vip.primary);
   const advertised = loadBalancers.flatMap(({ syncGroup }) =>
@@ -81,11 +96,14 @@ function* checkPrimary(spec: Spec, { loadBalancers }: Plan): Iterable<Problem> {
   );
   const [only, ...others] = new Set(advertised);
   if (!primary || only === undefined || others.length > 0 || only === primary.ipv4) return;
-  const cause = `EXTERN advertises ${only}, but the primary VIP is ${primary.ipv4 ?? "without IPv4"}`;
+  const cause = `EXTERN advertises ${only}, but the primary VIP is ${primary.ipv4 ?? "IPv6-only"}`;
   yield contradiction(`vips.${primary.name}.primary`, cause, FILE);
 }
 
-/** keepalived.conf(5), `priority` and `weight`: from 1 to 254, and 255 is the owner's, which never steps back. */
+/**
+ * The range of `priority` plus `weight` in keepalived.conf(5). 255 is reserved for the address owner, which never
+ * yields.
+ */
 const [LOWEST, HIGHEST] = [1, 254];
 
 function* checkPriorities({ loadBalancers }: Plan): Iterable<Problem> {
@@ -93,12 +111,16 @@ function* checkPriorities({ loadBalancers }: Plan): Iterable<Problem> {
     const differing = syncGroup.instances.filter((each) => each.priority !== basePriority);
     if (differing.length === 0) continue;
     const names = differing.map((each) => `${each.name} ${each.priority}`).join(", ");
-    yield contradiction(PATH, `${id}: its base priority is ${basePriority}, but not that of ${names}`, FILE);
+    yield contradiction(
+      PATH,
+      `${id}: the base priority is ${basePriority}, but these instances differ: ${names}`,
+      FILE,
+    );
   }
   for (const [priority, equal] of groupBy(loadBalancers, (node) => node.basePriority)) {
     if (equal.length < 2) continue;
     const ids = equal.map(({ id }) => id).join(", ");
-    yield contradiction(PATH, `${ids} have the same priority ${priority}, so no master is certain`, FILE);
+    yield contradiction(PATH, `${ids} have the same priority ${priority}, so the election is ambiguous`, FILE);
   }
   const bases = loadBalancers.map((node) => node.basePriority);
   const [lowest, highest] = [Math.min(...bases), Math.max(...bases)];
@@ -106,26 +128,27 @@ function* checkPriorities({ loadBalancers }: Plan): Iterable<Problem> {
 }
 
 /**
- * A healthy master stays when one with a higher base priority returns; one whose haproxy fails, or which is to hand over, gives
- * way even to the lowest. keepalived.conf(5): a positive weight counts while the script succeeds, a negative one while it fails.
+ * A healthy master must keep the VIPs when a load balancer with a higher base priority returns. A master that fails a
+ * check or is handing over must lose them even to the lowest priority. In keepalived.conf(5), a positive weight applies
+ * while the script succeeds, and a negative weight while it fails.
  */
 function* checkWeights({ scripts }: SyncGroup, lowest: number, highest: number): Iterable<Problem> {
   const sticky = scripts.reduce((sum, { weight }) => sum + Math.max(0, weight), 0);
   if (lowest + sticky <= highest) {
     yield contradiction(
       PATH,
-      `a master of ${lowest} + ${sticky} loses the VIPs to a healthy backup of ${highest}`,
+      `a master with priority ${lowest} + ${sticky} loses the VIPs to a healthy backup with priority ${highest}`,
       FILE,
     );
   }
-  // A master is not asked whether it drains.
+  // The `draining` check applies only to backups.
   for (const { name, weight } of scripts.filter((each) => each.weight < 0 && each.name !== "draining")) {
     if (highest + sticky + weight < lowest) continue;
-    const cause = `a master of ${highest} + ${sticky} keeps the VIPs although its check ${name} fails (${weight})`;
-    yield contradiction(PATH, `${cause}: a backup has ${lowest}`, FILE);
+    const cause = `a master with priority ${highest} + ${sticky} keeps the VIPs although its check ${name} fails (weight ${weight})`;
+    yield contradiction(PATH, `${cause}: a backup has priority ${lowest}`, FILE);
   }
-  // A failure may well end at the lower limit, which is below every healthy one.
+  // A failed check may clamp a priority to the lower limit. That is harmless while every healthy priority is above it.
   if (lowest > LOWEST && highest + sticky <= HIGHEST) return;
-  const cause = `priorities go from ${lowest} to ${highest + sticky}, but keepalived cuts them to ${LOWEST} to ${HIGHEST}`;
+  const cause = `priorities range from ${lowest} to ${highest + sticky}, but keepalived limits them to the range ${LOWEST} to ${HIGHEST}`;
   yield contradiction(PATH, cause, FILE);
 }

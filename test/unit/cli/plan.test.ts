@@ -35,7 +35,7 @@ describe("`npm run plan`", () => {
     assert.equal(refused.code, 1);
     assert.match(
       refused.stderr,
-      /ha-cluster:vips\.www\.ipv4\n\s+203\.0\.113\.100 is `vips\.www\.ipv4` of Pulumi\.acme\.yaml as well\n/,
+      /ha-cluster:vips\.www\.ipv4\n\s+203\.0\.113\.100 is also `vips\.www\.ipv4` of Pulumi\.acme\.yaml\n/,
     );
     const alone = await plan(second, "--alone");
     assert.equal(alone.code, 0, alone.stderr);
@@ -67,6 +67,6 @@ describe("`npm run plan`", () => {
     writeFileSync(second, "config:\n  ha-cluster:vips: {}\n");
     const { code, stderr } = await plan(join(folder.path, "Pulumi.acme.yaml"));
     assert.equal(code, 0, stderr);
-    assert.match(stderr, /\(Pulumi\.globex\.yaml\)\n\s+can't be compared with this stack/);
+    assert.match(stderr, /\(Pulumi\.globex\.yaml\)\n\s+cannot be checked for address conflicts with this stack/);
   });
 });

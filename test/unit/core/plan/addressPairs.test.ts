@@ -47,7 +47,10 @@ test("where the provider gave addresses one by one, too many are refused by the 
   );
   const [problem, ...others] = validateAndPlan(single, "dev", NOW).problems;
   assert.deepEqual(others, []);
-  assert.match(problem!.cause, /^6 VIPs need 12 allowed .*Neutron takes 10 \(its setting `max_allowed_address_pair`\)/);
+  assert.match(
+    problem!.cause,
+    /^6 VIPs need 12 allowed .*Neutron allows 10 \(its setting `max_allowed_address_pair`\)/,
+  );
 });
 
 test("a cluster that has more keeps them: its Neutron takes more", () => {

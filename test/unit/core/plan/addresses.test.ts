@@ -71,7 +71,7 @@ describe("addresses that the provider gave", () => {
     assert.equal(problem!.path, "external.ipv6.firstSubnet");
     assert.match(
       problem!.cause,
-      /^leaves 2001:db8:45:6700::\/56 no \/64 for 1 of the servers: app-dc3-1 would have 2001:db8:45:6800::\/64$/,
+      /^leaves no \/64 in 2001:db8:45:6700::\/56 for 1 of the servers: app-dc3-1 would get 2001:db8:45:6800::\/64$/,
     );
   });
 });

@@ -36,7 +36,7 @@ describe("certificates", () => {
 
   test("not yet valid", () => only(dualStack(), BEFORE, /not valid before 2026-11-22T19:21:41/));
 
-  test("no name of a host", () => only(withCertificate(NAMELESS), NOW, /names no host/));
+  test("no name of a host", () => only(withCertificate(NAMELESS), NOW, /has no DNS name or IP address/));
 
   test("for clients alone", () => only(withCertificate(CLIENT), NOW, /lacks serverAuth/));
 
@@ -62,7 +62,7 @@ describe("certificates", () => {
     dualStack(),
     (plan) => plan.certificates.pop(),
     "services.web.certificate",
-    /the certificate www goes to no load balancer/,
+    /the certificate www is not deployed to any load balancer/,
   );
 });
 
@@ -82,7 +82,7 @@ describe("warnings", () => {
 
   test("an issuer that clients would have to find by themselves, and where it is", () => {
     const [cut, ...others] = warnings(withCertificate(LEAF), NOW);
-    assert.match(cut!, /ends with block 1 \(CN=www\.example\.com\), .*\(CN=Example Intermediate\) is not there/);
+    assert.match(cut!, /ends with block 1 \(CN=www\.example\.com\), .*\(CN=Example Intermediate\) is missing/);
     assert.deepEqual(others, []);
     assert.deepEqual(warnings(withCertificate(LEAF + INTERMEDIATE + ROOT), NOW), []);
     const chain = certificatesOf(LEAF + INTERMEDIATE);

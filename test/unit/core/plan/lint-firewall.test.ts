@@ -26,21 +26,21 @@ describe("the firewall of the load balancers", () => {
     dualStack(),
     (plan) => close(plan, "flows", "lb-external", { family: "ipv6", port: 443 }),
     "services.web.https",
-    /the servers' firewall \(lb-external\) does not let in ipv6 tcp 443, from anybody/,
+    /the servers' firewall \(lb-external\) does not allow ipv6 tcp 443 from anybody/,
   );
   breaking(
     "a service's port is closed in the cloud",
     dualStack(),
     (plan) => close(plan, "cloudFlows", "lb-external", { family: "ipv6", port: 443 }),
     "services.web.https",
-    /the cloud's security group \(lb-external\) does not let in ipv6 tcp 443/,
+    /the cloud's security group \(lb-external\) does not allow ipv6 tcp 443/,
   );
   breaking(
     "a service's port is open to some",
     dualStack(),
     (plan) => (flow(plan, "flows", "lb-external", { family: "ipv4", port: 80 }).from = ["203.0.113.0/24"]),
     "services.web.http",
-    /lets in ipv4 tcp 80 from 203\.0\.113\.0\/24, but only anybody may/,
+    /allows ipv4 tcp 80 from 203\.0\.113\.0\/24, but should allow it from anybody only/,
   );
   breaking(
     "a port that no service has is open",
@@ -54,49 +54,49 @@ describe("the firewall of the load balancers", () => {
         why: "forgotten",
       }),
     "(firewall)",
-    /the servers' firewall \(lb-external\) lets in ipv4 tcp 8080, which nothing here serves/,
+    /the servers' firewall \(lb-external\) allows ipv4 tcp 8080, which no service needs/,
   );
   breaking(
     "VRRP from a load balancer is left out",
     dualStack(),
     (plan) => flow(plan, "flows", "lb-external", { family: "ipv6", protocol: "vrrp" }).from.pop(),
     "datacenters",
-    /does not let in ipv6 vrrp from 2001:db8:45:d::1/,
+    /does not allow ipv6 vrrp from 2001:db8:45:d::1/,
   );
   breaking(
     "VRRP inside is left out",
     dualStack(),
     (plan) => close(plan, "flows", "lb-internal", { protocol: "vrrp" }),
     "datacenters",
-    /\(lb-internal\) does not let in ipv4 vrrp/,
+    /\(lb-internal\) does not allow ipv4 vrrp/,
   );
   breaking(
     "VRRP from anybody",
     dualStack(),
     (plan) => (flow(plan, "flows", "lb-external", { family: "ipv4", protocol: "vrrp" }).from = []),
     "datacenters",
-    /lets in ipv4 vrrp from anybody, but only/,
+    /allows ipv4 vrrp from anybody, but should allow it from .* only/,
   );
   breaking(
     "VRRP from another group of the cloud",
     dualStack(),
     (plan) => (flow(plan, "cloudFlows", "lb-external", { family: "ipv4", protocol: "vrrp" }).fromZone = "app"),
     "datacenters",
-    /the cloud's security group \(lb-external\) lets in ipv4 vrrp from 198\.51\.100\.33/,
+    /the cloud's security group \(lb-external\) allows ipv4 vrrp from 198\.51\.100\.33/,
   );
   breaking(
     "SSH from anybody",
     elaborate(),
     (plan) => (flow(plan, "flows", "lb-external", { family: "ipv4", port: 22 }).from = []),
     "ssh.allowedFrom",
-    /tcp 22 from anybody, but only 198\.51\.100\.0\/24 may/,
+    /tcp 22 from anybody, but should allow it from 198\.51\.100\.0\/24 only/,
   );
   breaking(
     "metrics for anybody",
     elaborate(),
     (plan) => (flow(plan, "cloudFlows", "lb-external", { family: "ipv6", port: 8404 }).from = []),
     "monitoring.from",
-    /tcp 8404 from anybody, but only 2001:db8:ffff::\/48 may/,
+    /tcp 8404 from anybody, but should allow it from 2001:db8:ffff::\/48 only/,
   );
   breaking(
     "the database's frontend is closed",
@@ -110,7 +110,7 @@ describe("the firewall of the load balancers", () => {
     dualStack(),
     (plan) => close(plan, "cloudFlows", "lb-internal", { protocol: "any" }),
     "internal.cidr",
-    /does not let in ipv4 any/,
+    /does not allow ipv4 any/,
   );
   breaking(
     "masquerades another network",
@@ -131,7 +131,7 @@ describe("the firewall of the servers behind them", () => {
     elaborate(),
     (plan) => close(plan, "flows", "app", { port: 9000 }),
     "appServers.backend.port",
-    /the servers' firewall \(app\) does not let in ipv4 tcp 9000/,
+    /the servers' firewall \(app\) does not allow ipv4 tcp 9000/,
   );
   breaking(
     "a load balancer may not ask an application",
@@ -145,14 +145,14 @@ describe("the firewall of the servers behind them", () => {
     dualStack(),
     (plan) => close(plan, "cloudFlows", "app", { port: 9201 }),
     "appServers",
-    /cloud's security group \(app\) does not let in ipv4 tcp 9201, from 198\.51\.100\.3[123]/,
+    /cloud's security group \(app\) does not allow ipv4 tcp 9201 from 198\.51\.100\.3[123]/,
   );
   breaking(
     "MariaDB is closed in the cloud",
     dualStack(),
     (plan) => close(plan, "cloudFlows", "database", { port: 3306 }),
     "database",
-    /cloud's security group \(database\) does not let in ipv4 tcp 3306/,
+    /cloud's security group \(database\) does not allow ipv4 tcp 3306/,
   );
   breaking(
     "the health check of the database is closed to load balancers",
@@ -166,7 +166,7 @@ describe("the firewall of the servers behind them", () => {
     dualStack(),
     (plan) => Object.assign(flow(plan, "cloudFlows", "database", { port: 22 }), { fromZone: "lb-internal" }),
     "database",
-    /cloud's security group \(database\) lets in ipv4 tcp 22 from 0\.0\.0\.0\/1, 128\.0\.0\.0\/2, 192\.0\.0\.0\/3, but only/,
+    /cloud's security group \(database\) allows ipv4 tcp 22 from 0\.0\.0\.0\/1, 128\.0\.0\.0\/2, 192\.0\.0\.0\/3, but should allow it from .* only/,
   );
   breaking(
     "the nodes can't reach each other",
@@ -180,6 +180,6 @@ describe("the firewall of the servers behind them", () => {
     dualStack(),
     (plan) => flow(plan, "flows", "database", { port: 3306 }).from.push("198.51.100.31"),
     "database",
-    /tcp 3306 from 198\.51\.100\.31, but only/,
+    /tcp 3306 from 198\.51\.100\.31, but should allow it from .* only/,
   );
 });

@@ -51,14 +51,14 @@ describe("VIPs in haproxy's binds", () => {
     dualStack(),
     (plan) => (frontend(plan, "lb-dc1", "https-in").scheme = "http"),
     "services.web.https",
-    /https-in, which speaks http rather than https/,
+    /https-in, which uses http rather than https/,
   );
   breaking(
     "a frontend of the wrong mode",
     elaborate(),
     (plan) => (frontend(plan, "lb-ams", "queue-in").mode = "http"),
     "services.queue.tcp",
-    /speaks http rather than tcp/,
+    /uses http rather than tcp/,
   );
   breaking(
     "metrics for everybody",
@@ -72,21 +72,21 @@ describe("VIPs in haproxy's binds", () => {
     dualStack(),
     (plan) => (balancer(plan, "lb-dc1").haproxy.metrics.port = 8405),
     "(haproxy)",
-    /bound on port 8405, but 8404 is open/,
+    /bound on port 8405, but the firewall opens port 8404/,
   );
   breaking(
     "metrics outside that nobody asked for",
     dualStack(),
     (plan) => balancer(plan, "lb-dc1").haproxy.metrics.external.push("203.0.113.11"),
     "monitoring.from",
-    /bound outside on 203\.0\.113\.11 rather than on nothing/,
+    /bound externally on 203\.0\.113\.11 rather than on nothing/,
   );
   breaking(
     "metrics for others than those who may",
     elaborate(),
     (plan) => (balancer(plan, "lb-ams").haproxy.metrics.from = ["0.0.0.0/0"]),
     "monitoring.from",
-    /shows its metrics to 0\.0\.0\.0\/0 rather than to 203\.0\.113\.9/,
+    /serves its metrics to 0\.0\.0\.0\/0 rather than to 203\.0\.113\.9/,
   );
 });
 
@@ -96,7 +96,7 @@ describe("the way from a bind to a backend", () => {
     elaborate(),
     (plan) => (frontend(plan, "lb-ams", "https-in").rules[0]!.action = { backend: "web" }),
     "services.api.https",
-    /leads to the backend web rather than to the backend api/,
+    /is routed to the backend web rather than to the backend api/,
   );
   breaking(
     "leads nowhere",
@@ -104,7 +104,7 @@ describe("the way from a bind to a backend", () => {
     (plan) =>
       drop(frontend(plan, "lb-ams", "https-in").rules, ({ action }) => "backend" in action && action.backend === "api"),
     "services.api.https",
-    /leads to nothing/,
+    /is routed to nothing/,
   );
   breaking(
     "forgets a VIP",
@@ -112,7 +112,7 @@ describe("the way from a bind to a backend", () => {
     (plan) =>
       drop(frontend(plan, "lb-ams", "https-in").rules[1]!.destinations!.addresses, (each) => each === "203.0.113.102"),
     "services.web.https",
-    /leads to nothing/,
+    /is routed to nothing/,
   );
   breaking(
     "redirects to the wrong port",

@@ -28,12 +28,17 @@ describe("timers", () => {
     }
   });
 
-  keepalived("a script that outlasts its turn", "maintenance", { timeout: 3 }, /“a run skips one turn at most”/);
+  keepalived(
+    "a script that outlasts its turn",
+    "maintenance",
+    { timeout: 3 },
+    /“a script run skips at most one interval”/,
+  );
   keepalived(
     "a verdict beyond the goal",
     "maintenance",
     { fall: 5 },
-    /“a fault moves the VIPs within the goal”: .* \(11 s\) exceeds the goal \(10 s\)/,
+    /“a failure moves the VIPs within the detection limit”: .* \(11 s\) exceeds the detection limit \(10 s\)/,
   );
   breaking(
     "a reload that counts as a fault",
@@ -44,10 +49,18 @@ describe("timers", () => {
       Object.assign(balancer(plan, "lb-dc2").haproxy.timers, { inter: 0.5, check: 1 });
     },
     "(timers)",
-    /lb-dc2: keepalived's script haproxy breaks “a reload is no fault”: a reload \(1 s\) exceeds .* \(0 s\)/,
+    /lb-dc2: keepalived's script haproxy violates the rule “a reload does not count as a failure”: a reload \(1 s\) exceeds .* \(0 s\)/,
   );
-  haproxy("servers that go after the load balancer", { inter: 1.5 }, /“a server goes before a load balancer does”/);
-  haproxy("a check beyond its verdict", { check: 3 }, /“a check ends before the verdict of a refused one”/);
+  haproxy(
+    "servers that go after the load balancer",
+    { inter: 1.5 },
+    /“a backend server is marked down before a load balancer fails over”/,
+  );
+  haproxy(
+    "a check beyond its verdict",
+    { check: 3 },
+    /“a check times out within the time needed to mark a refusing server down”/,
+  );
   breaking(
     "a server that hangs beyond the goal",
     dualStack(),
@@ -56,23 +69,23 @@ describe("timers", () => {
       Object.assign(script(plan, "lb-dc2", "haproxy"), { fall: 4 });
     },
     "(timers)",
-    /“a server that hangs goes within the goal”/,
+    /“a hanging server is marked down within the detection limit”/,
   );
   haproxy(
     "retries that end before the server is down",
     { retries: 1 },
-    /“a request outlives the server that it met first”/,
+    /“retries last until the failed server is marked down”/,
   );
   haproxy(
     "a request that is given up unread",
     { httpRequest: 61 },
-    /“a request is read before its client is given up”/,
+    /“the request timeout expires before the client timeout”/,
   );
   haproxy("an idle connection kept too long", { httpKeepAlive: 61 }, /“an idle connection is kept no longer/);
   haproxy(
     "a reload that cuts connections",
     { hardStopAfter: 300 },
-    /to backend database breaks “a reload cuts nothing/,
+    /to backend database violates the rule “a reload closes no connection/,
   );
 
   breaking(
@@ -80,34 +93,34 @@ describe("timers", () => {
     dualStack({ services: { web: { http: 80 } } }),
     (plan) => Object.assign(balancer(plan, "lb-dc2").haproxy.timers, { server: 90 }),
     "(timers)",
-    /http-in to backend web breaks “a client waits/,
+    /http-in to backend web violates the rule “the client timeout covers/,
   );
   breaking(
     "the database's clients cut before a long query ends",
     dualStack(),
     (plan) => delete frontend(plan, "lb-dc2", "database-in").clientTimeout,
     "(timers)",
-    /database-in to backend database breaks “a client waits as long as its server may take”: timeout server \(600 s\) exceeds timeout client \(60 s\)/,
+    /database-in to backend database violates the rule “the client timeout covers the server timeout”: timeout server \(600 s\) exceeds timeout client \(60 s\)/,
   );
   breaking(
     "the database's servers cut before their clients",
     dualStack(),
     (plan) => delete backend(plan, "lb-dc2", "database").serverTimeout,
     "(timers)",
-    /“a server is kept as long as its client”/,
+    /“the server timeout covers the client timeout”/,
   );
   breaking(
     "a doubtful database looked at less often",
     dualStack(),
     (plan) => Object.assign(backend(plan, "lb-dc2", "database").check, { fastInter: 0.6 }),
     "(timers)",
-    /“a doubtful database is looked at more often”/,
+    /“a failing database is checked more often”/,
   );
   breaking(
     "a database that hangs beyond the goal",
     dualStack(),
     (plan) => Object.assign(backend(plan, "lb-dc2", "database").check, { inter: 8 }),
     "(timers)",
-    /“a database that hangs goes within the goal”/,
+    /“a hanging database is marked down within the detection limit”/,
   );
 });

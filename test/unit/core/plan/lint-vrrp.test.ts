@@ -10,7 +10,7 @@ describe("VIPs in the allowed address pairs", () => {
     dualStack(),
     (plan) => drop(balancer(plan, "lb-dc2").externalPairs, (pair) => pair === V6),
     "vips.www.ipv6",
-    /^lb-dc2: 2001:db8:45:67bb::1 is no allowed address pair of the external port/,
+    /^lb-dc2: 2001:db8:45:67bb::1 is not an allowed address pair of the external port/,
   );
   breaking(
     "what is missing everywhere is one problem",
@@ -24,14 +24,14 @@ describe("VIPs in the allowed address pairs", () => {
     dualStack(),
     (plan) => balancer(plan, "lb-dc1").externalPairs.push("203.0.113.109"),
     "(allowed address pairs)",
-    /203\.0\.113\.109, which no VIP accounts for/,
+    /203\.0\.113\.109, which is not a VIP/,
   );
   breaking(
     "one twice",
     dualStack(),
     (plan) => balancer(plan, "lb-dc1").externalPairs.push("203.0.113.100"),
     "(allowed address pairs)",
-    /stands twice/,
+    /is listed twice/,
   );
   breaking(
     "the internal VIP is missing",
@@ -55,7 +55,7 @@ describe("VIPs as the whole plan has them", () => {
     dualStack(),
     (plan) => delete plan.vips[0]!.ipv6,
     "vips",
-    /not what the stack file says/,
+    /differs from the stack file/,
   );
 });
 
@@ -65,14 +65,14 @@ describe("VIPs in keepalived", () => {
     elaborate(),
     (plan) => drop(instance(plan, "lb-ams", "EXTERN").excludedAddresses, ({ address }) => address === "203.0.113.102"),
     "vips.legacy.ipv4",
-    /lb-ams: 203\.0\.113\.102 is in no VRRP instance/,
+    /lb-ams: 203\.0\.113\.102 is not in any VRRP instance/,
   );
   breaking(
     "an instance is missing",
     dualStack(),
     (plan) => drop(balancer(plan, "lb-dc3").syncGroup.instances, ({ name }) => name === "EXTERN6"),
     "vips.www.ipv6",
-    /in no VRRP instance \(it belongs in EXTERN6\)/,
+    /not in any VRRP instance \(it belongs in EXTERN6\)/,
   );
   breaking(
     "one too many",
@@ -84,7 +84,7 @@ describe("VIPs in keepalived", () => {
         interface: "eth0",
       }),
     "(keepalived)",
-    /203\.0\.113\.109, which is no VIP/,
+    /203\.0\.113\.109, which is not a VIP/,
   );
   breaking(
     "one twice",
@@ -111,14 +111,14 @@ describe("VIPs in keepalived", () => {
     dualStack(),
     (plan) => (instance(plan, "lb-dc1", "EXTERN").virtualAddress.prefixLength = 24),
     "vips.www.ipv4",
-    /set as \/24 on eth0, but belongs as \/32 on eth0/,
+    /set as \/24 on eth0, but should be \/32 on eth0/,
   );
   breaking(
     "on the other interface",
     dualStack(),
     (plan) => (instance(plan, "lb-dc1", "EXTERN6").virtualAddress.interface = "eth1"),
     "vips.www.ipv6",
-    /on eth1, but belongs as \/128 on eth0/,
+    /on eth1, but should be \/128 on eth0/,
   );
 });
 
@@ -174,14 +174,14 @@ describe("VRRP between the load balancers", () => {
       balancer(plan, "lb-ams").syncGroup.instances.push({ ...extern, virtualAddress: moved, excludedAddresses: [] });
     },
     "(keepalived)",
-    /EXTERN has not the same virtual_ipaddress everywhere/,
+    /EXTERN has a different virtual_ipaddress on some load balancers/,
   );
   breaking(
     "a router id that differs",
     dualStack(),
     (plan) => (instance(plan, "lb-dc2", "EXTERN6").routerId = 51),
     "(keepalived)",
-    /EXTERN6 has not the same virtual_router_id everywhere: 52 on lb-dc3, lb-dc1; 51 on lb-dc2/,
+    /EXTERN6 has a different virtual_router_id on some load balancers: 52 on lb-dc3, lb-dc1; 51 on lb-dc2/,
   );
   breaking(
     "a router id that two instances share",
@@ -195,14 +195,14 @@ describe("VRRP between the load balancers", () => {
     dualStack(),
     (plan) => (instance(plan, "lb-dc2", "EXTERN").advertInterval = 2),
     "(keepalived)",
-    /not the same advert interval/,
+    /a different advert interval/,
   );
   breaking(
     "a virtual_ipaddress that differs",
     elaborate(),
     (plan) => swapPrimary(plan, "lb-ams"),
     "(keepalived)",
-    /not the same virtual_ipaddress everywhere/,
+    /a different virtual_ipaddress on some load balancers/,
   );
   breaking(
     "a virtual_ipaddress that is not the primary VIP's",
@@ -216,7 +216,7 @@ describe("VRRP between the load balancers", () => {
     dualStack(),
     (plan) => plan.loadBalancers.forEach(({ id }) => Object.assign(instance(plan, id, "EXTERN"), { version: 2 })),
     "(keepalived)",
-    /VRRPv2, which can't advertise every 0\.3 s/,
+    /VRRPv2, which cannot advertise every 0\.3 s/,
   );
   breaking(
     "IPv6 in version 2",
@@ -226,7 +226,7 @@ describe("VRRP between the load balancers", () => {
         Object.assign(instance(plan, id, "EXTERN6"), { version: 2, authentication: true }),
       ),
     "(keepalived)",
-    /VRRPv2, which has no IPv6/,
+    /VRRPv2, which does not support IPv6/,
   );
   breaking(
     "a password in version 3",
@@ -250,7 +250,7 @@ describe("VRRP priorities", () => {
     dualStack(),
     (plan) => (instance(plan, "lb-dc1", "EXTERN6").priority = 109),
     "(keepalived)",
-    /lb-dc1: its base priority is 128, but not that of EXTERN6 109/,
+    /lb-dc1: the base priority is 128, but these instances differ: EXTERN6 109/,
   );
   breaking(
     "two load balancers with the same",
@@ -268,7 +268,7 @@ describe("VRRP priorities", () => {
     dualStack(),
     (plan) => (script(plan, "lb-dc1", "master").weight = 10),
     "(keepalived)",
-    /a master of 100 \+ 10 loses the VIPs/,
+    /a master with priority 100 \+ 10 loses the VIPs/,
   );
   breaking(
     "a failure that does not move the VIPs",
@@ -286,7 +286,7 @@ describe("VRRP priorities", () => {
         for (const each of node.syncGroup.instances) each.priority = node.basePriority;
       }),
     "(keepalived)",
-    /priorities go from 210 to 288/,
+    /priorities range from 210 to 288/,
   );
 });
 

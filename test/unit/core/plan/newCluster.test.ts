@@ -21,7 +21,7 @@ const signedOn = (on: string): Raw =>
   dualStack({ datacenters: { dc1: {}, dc2: {} }, quorumRisk: { acceptedBy: "J. Doe, Acme BV", on } });
 
 test("a signature that is yet to come accepts nothing; one that stands is told of it", () => {
-  const cause = /^quorumRisk\.on: 2099-01-01 is yet to come, and today is 2026-12-01/;
+  const cause = /^quorumRisk\.on: 2099-01-01 is in the future: today is 2026-12-01/;
   const [refused, beside] = said(signedOn("2099-01-01"), NOTHING_STANDS);
   assert.match(refused.join("\n"), cause);
   assert.deepEqual(beside, []);
@@ -40,7 +40,7 @@ test("a gateway in the /64 of a server is refused, whichever server it is; not o
     const [problem, ...others] = said(withGateway(gateway), NOTHING_STANDS)[0];
     assert.match(
       problem!,
-      new RegExp(`^external\\.ipv6\\.gateway: ${gateway} lies in .* belongs to server ${owner} alone`),
+      new RegExp(`^external\\.ipv6\\.gateway: ${gateway} is in .* reserved for server ${owner}\\b`),
     );
     assert.deepEqual(others, []);
     assert.equal(said(withGateway(gateway), { ...NOTHING_STANDS, built: true })[1].length, 1);

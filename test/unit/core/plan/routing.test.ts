@@ -57,7 +57,7 @@ test("lint finds a rule that gives one service's requests to another", () => {
   frontend(planned, "lb-dc1", "https-in").rules.reverse();
   const [problem] = checkPlan(spec, planned, NOW);
   assert.equal(problem!.path, "services.shop.https");
-  assert.match(problem!.cause, /lb-dc1: leads to the backend web rather than to the backend shop/);
+  assert.match(problem!.cause, /lb-dc1: is routed to the backend web rather than to the backend shop/);
 });
 
 test("a certificate that is not for a service's names is pointed out", () => {
@@ -69,6 +69,6 @@ test("a certificate that is not for a service's names is pointed out", () => {
   };
   assert.deepEqual(causes(["www.example.com"]), []);
   assert.deepEqual(causes(["*.example.com", "www.example.com"]), [
-    "the certificate `www` is not for *.example.com: browsers refuse it there",
+    "the certificate `www` is not valid for *.example.com, so browsers reject it",
   ]);
 });

@@ -147,7 +147,7 @@ describe("stack files of customers on one network", () => {
     const cause = (wanted: string): string => problems.find(({ path }) => path === wanted)!.cause;
     assert.match(
       cause("external.ipv6.firstSubnet"),
-      /^lb-dc3's 2001:db8:45:d::\/64 is lb-dc3's in Pulumi\.two\.yaml \(`external\.ipv6\.firstSubnet`\) as well, and so are 8 more$/,
+      /^lb-dc3's 2001:db8:45:d::\/64 is also assigned to lb-dc3 in Pulumi\.two\.yaml \(`external\.ipv6\.firstSubnet`\), and 8 more \/64s overlap$/,
     );
     assert.equal(
       cause("external.vipRanges[1]"),
@@ -183,7 +183,7 @@ describe("stack files of customers on one network", () => {
       tenant({ ...rawOf(given(number)), customer: "acme" }, name, cloud);
     const [problem, ...others] = refused(named(1, "one"), named(2, "two"));
     assert.deepEqual([problem!.path, others], ["customer", []]);
-    assert.match(problem!.cause, /^is acme in Pulumi\.two\.yaml too, in the same project/);
+    assert.match(problem!.cause, /^is also acme in Pulumi\.two\.yaml, which uses the same project/);
     const renamed = (number: number, clusterName: string): Tenant =>
       tenant({ ...rawOf(given(number)), customer: "acme", clusterName }, clusterName);
     const alike = checkTenants(renamed(1, "web"), [renamed(2, "shop")], NOTHING_HELD);
@@ -276,7 +276,7 @@ test("a folder's other stacks are read, whatever is wrong with one of them", () 
       warnings.map(({ path, mend }) => [path, mend]),
       ["bad", "folder", "tab"].map((name) => [
         `(Pulumi.${name}.yaml)`,
-        `\`npm run plan -- ${name} --file-only\` shows them`,
+        `run \`ha-cluster plan --stack ${name} --file-only\` to list them`,
       ]),
     );
   } finally {

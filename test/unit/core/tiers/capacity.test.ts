@@ -78,6 +78,9 @@ test("a warning says where applications may want more connections than the datab
   assert.deepEqual(warnings({ perDatacenter: 20 }), [], "by default nobody is told what nobody changed");
   assert.deepEqual(warnings({ processes: 4 }), []);
   const [warning, ...others] = warnings({ processes: 5 });
-  assert.match(warning!, /^appServers\.app: all application servers answer 180 requests .* and MariaDB takes 151$/);
+  assert.match(
+    warning!,
+    /^appServers\.app: the application servers together handle 180 concurrent requests, .* but MariaDB accepts only 151$/,
+  );
   assert.deepEqual(others, []);
 });
