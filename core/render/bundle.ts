@@ -4,8 +4,8 @@ import type { ConfigFile } from "../base/file";
 export const HEADER = "==> ";
 
 /**
- * Files as one plain text that core/scripts/push/push.sh reads on stdin, and of which `pulumi preview --diff` shows the very lines that
- * change. The last line tells a whole bundle from one that a broken connection cut.
+ * Joins files into one plain text, which push.sh reads on stdin and in which `pulumi preview --diff` shows exactly the
+ * changed lines. The last line distinguishes a complete bundle from one truncated by a broken connection.
  */
 export function bundle(files: readonly ConfigFile[]): string {
   const sorted = [...files].sort((a, b) => (a.path < b.path ? -1 : 1));
@@ -13,10 +13,10 @@ export function bundle(files: readonly ConfigFile[]): string {
 }
 
 /**
- * The same bundle without the texts that come with the scripts, which the state and a preview have once and not for each machine: their
- * files' headers end with the name of the script's neighbour that has it.
+ * Replaces the file contents that are shipped with the scripts by references, so that the state and the preview contain
+ * them once instead of once per server. The header of such a file ends with the name of the shared text.
  *
- * @param texts by those names
+ * @param texts the shared texts by name
  */
 export function abridged(text: string, texts: Readonly<Record<string, string>>): string {
   const names = new Map(Object.entries(texts).map(([name, each]) => [each, name]));
@@ -25,24 +25,27 @@ export function abridged(text: string, texts: Readonly<Record<string, string>>):
     .join("");
 }
 
-/** The reverse. A text that is not among these stays a name. */
+/** The inverse of {@link abridged}. A reference to an unknown text is left as it is. */
 export function unabridged(text: string, texts: Readonly<Record<string, string>>): string {
   return text.replaceAll(/^(==> \S+ \S+ \S+) (\S+)\n/gm, (line, header: string, name: string) =>
     texts[name] === undefined ? line : `${header}\n${texts[name]}`,
   );
 }
 
-/** Of sh, or of Perl for what needs a socket or a system call: perl-base is part of every Debian and Ubuntu. Of python3 where a tier needs a library. */
+/**
+ * Scripts are written in sh, in Perl if they need a socket or a system call (every Debian and Ubuntu has perl-base), or
+ * in Python if a tier needs a library.
+ */
 export function isScript(name: string): boolean {
   return /\.(sh|pl|py)$/.test(name);
 }
 
-/** What {@link abridged} takes, of a bundle that the scripts themselves are: all of them by name that are no script. */
+/** Returns the shared texts for {@link abridged}: all files in the scripts bundle that are not scripts, by name. */
 export function besideScripts(scripts: string): Record<string, string> {
   return Object.fromEntries(Object.entries(textsByName(scripts)).filter(([name]) => !isScript(name)));
 }
 
-/** Of a bundle whose files are all in one directory. */
+/** Maps file names to contents, for a bundle whose files are all in one directory. */
 export function textsByName(text: string): Record<string, string> {
   return Object.fromEntries(
     sections(text).flatMap(([header, body]) => {
@@ -52,7 +55,7 @@ export function textsByName(text: string): Record<string, string> {
   );
 }
 
-/** Header and text of each file, and of the end. */
+/** Splits a bundle into the header and content of each file. The last entry is the end marker. */
 function sections(text: string): [header: string, body: string][] {
   return text.split(/^(?===> )/m).map((section) => {
     const end = section.indexOf("\n");
@@ -63,7 +66,9 @@ function sections(text: string): [header: string, body: string][] {
 function section(file: ConfigFile): string {
   const text = file.text.endsWith("\n") ? file.text : `${file.text}\n`;
   if (text.includes("\r"))
-    throw new Error(`${file.path} has line breaks of another system, which its readers take for a part of the line`);
+    throw new Error(
+      `${file.path} contains carriage returns, which would be read as part of the line: use Unix line endings`,
+    );
   if (text.split("\n").some((line) => line.startsWith(HEADER))) {
     throw new Error(`${file.path} has a line that starts with "${HEADER}", which separates the files of a bundle`);
   }

@@ -13,11 +13,12 @@ import { ENGINES } from "../tiers/database/engines";
 import { AGENT_UNIT } from "../tiers/app/agent";
 
 /**
- * Texts that are the same in every cluster, by names that follow from them: they come with the scripts, and the state has them once and not
- * twice for each machine; see {@link abridged}. Whoever has one by name is pushed to when it changes.
+ * The file contents that are the same in every cluster, each named after its digest. They are shipped with the scripts,
+ * so the state stores them once instead of twice per server; see {@link abridged}. A changed text gets a new name,
+ * which triggers a push to the servers that use it.
  */
 export function commonTexts(samples: Samples): AllScripts {
-  const own: Record<string, ConfigFile[]> = {
+  const filesByOwner: Record<string, ConfigFile[]> = {
     "load-balancer": [
       file("ha-cluster-recover.service", RECOVER_SERVICE),
       file("ha-cluster-relay.service", RELAY_SERVICE),
@@ -27,13 +28,13 @@ export function commonTexts(samples: Samples): AllScripts {
     "app-server": [file("app-release@.service", renderReleaseService(`${SCRIPTS}/give-release.sh`)), AGENT_UNIT],
   };
   for (const [name, { common, held, services }] of Object.entries(ENGINES))
-    own[`database/${name}`] = [...common, ...updatesFiles(held, services)];
+    filesByOwner[`database/${name}`] = [...common, ...updatesFiles(held, services)];
   for (const [name, { capacity, files }] of Object.entries(RUNTIMES))
-    own[`app-server/${name}`] = [...files(capacity), ...sampleFiles(name, samples)];
+    filesByOwner[`app-server/${name}`] = [...files(capacity), ...sampleFiles(name, samples)];
   const owners: Owners = {};
-  for (const [owner, files] of Object.entries(own))
+  for (const [owner, files] of Object.entries(filesByOwner))
     for (const name of files.map(nameOf)) owners[name] = [owners[name] ?? [], owner].flat().join();
-  const all = [...updatesFiles(), ...Object.values(own).flat()];
+  const all = [...updatesFiles(), ...Object.values(filesByOwner).flat()];
   return { scripts: Object.fromEntries(all.map((each) => [nameOf(each), each.text])), owners };
 }
 

@@ -7,7 +7,10 @@ import { DATABASE_CA_FILE } from "./app/environment";
 
 type DatabaseCertificates = Pick<DerivedSecrets, "databaseAuthority" | "databaseCertificates">;
 
-/** What `database.tls` adds to the secrets of a server. The authority is none, but follows from the root secret, which a plan does not know. */
+/**
+ * The files that `database.tls` adds to a server's secrets. The CA certificate is public, but is derived from the root
+ * secret, which the plan does not contain.
+ */
 export function databaseTlsFiles({ database }: Plan, role: Role, secrets: DatabaseCertificates): ConfigFile[] {
   if (!database || !hasTls(database, "offered")) return [];
   if (role === "database" || role === "witness")

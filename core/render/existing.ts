@@ -11,7 +11,10 @@ import { loadBalancerStanzas, renderAddresses, renderStanzas } from "./network";
 import { AGENT_PORT } from "../tiers/app/agent";
 import { runtimeOf } from "../tiers/app/runtimes";
 
-/** What is ours on a host that somebody else built: no firewall, no kernel settings, none of the interfaces that are there. */
+/**
+ * The files that ha-cluster manages on an existing host. They exclude the firewall, the kernel settings and the host's
+ * own interfaces.
+ */
 const OURS = [
   "/etc/ha-cluster/listeners",
   "/etc/ha-cluster/networks",
@@ -23,14 +26,10 @@ const OURS = [
 
 const ADDRESSES = "/etc/ha-cluster/addresses";
 
-/** A name without a dot: `source-directory` takes no other (interfaces(5)). */
+/** The name has no dot, because `source-directory` skips such files (interfaces(5)). */
 export const OWN_INTERFACES = "/etc/network/interfaces.d/ha-cluster";
 
-/**
- * The files of a load balancer that somebody else built.
- *
- * @param files all that a machine of our own would get
- */
+/** Selects the files for a load balancer on an existing host.¶¶@param files all files that a cloud server would get */
 export function existingFiles(plan: Plan, node: PlannedLoadBalancer, files: readonly ConfigFile[]): ConfigFile[] {
   const stanzas = node.configureIpv6
     ? loadBalancerStanzas(plan, node).filter(({ address }) => address === node.external.ipv6)
@@ -45,10 +44,13 @@ export function existingFiles(plan: Plan, node: PlannedLoadBalancer, files: read
   ];
 }
 
-/** For core/scripts/adopt/adopt.sh: what the host has to be, what its daemons understand, and every path that will be ours. */
+/**
+ * Renders the input of adopt.sh: the expected OS release, the features of its daemons, and every path that ha-cluster
+ * will manage.
+ */
 export function renderAdoption(plan: Plan, node: PlannedLoadBalancer): string {
   const { keepalived, haproxy } = ROWS[node.release];
-  const yes = (value: boolean): string => (value ? "yes" : "no");
+  const yesOrNo = (value: boolean): string => (value ? "yes" : "no");
   const paths = [
     ...OURS,
     ...(node.configureIpv6 && node.external.ipv6 !== undefined ? [ADDRESSES, OWN_INTERFACES] : []),
@@ -57,20 +59,20 @@ export function renderAdoption(plan: Plan, node: PlannedLoadBalancer): string {
     ...plan.certificates.map(({ name }) => certificatePath(name)),
   ];
   return `RELEASE=${node.release}
-KEEPALIVED_TEST=${yes(keepalived.configTest)}
-KEEPALIVED_RELOAD=${yes(keepalived.reloadReport)}
-LATE_SUCCESSOR=${yes(plan.loadBalancers.some(({ syncGroup }) => !syncGroup.release.takesOverAtOnce))}
-HAPROXY_STRICT=${yes(haproxy.strictCheck)}
-HAPROXY_MASTER=${yes(haproxy.masterSocket)}
+KEEPALIVED_TEST=${yesOrNo(keepalived.configTest)}
+KEEPALIVED_RELOAD=${yesOrNo(keepalived.reloadReport)}
+LATE_SUCCESSOR=${yesOrNo(plan.loadBalancers.some(({ syncGroup }) => !syncGroup.release.takesOverAtOnce))}
+HAPROXY_STRICT=${yesOrNo(haproxy.strictCheck)}
+HAPROXY_MASTER=${yesOrNo(haproxy.masterSocket)}
 ${Object.entries(unsaidTimeouts(node.haproxy))
   .map(([name, seconds]) => `TIMEOUT_${name}=${seconds}\n`)
   .join("")}${renderOurs(paths)}`;
 }
 
 /**
- * The same of a host that runs an application.
+ * Renders the input of adopt.sh for an existing host that runs an application.
  *
- * @param files all that it gets, but for secrets
+ * @param files all files that the host gets, except secrets
  */
 export function renderAppAdoption(node: PlannedAppServer, files: readonly ConfigFile[]): string {
   const { host, internal, port } = node;

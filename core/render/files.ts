@@ -71,9 +71,7 @@ const CONNECTION_TABLE = file(
   `[Service]\nExecStartPost=-${SCRIPTS}/connection-table.sh\n`,
 );
 
-/**
- * Everything that ha-cluster puts on a server, but for secrets.
- */
+/** Renders all files that ha-cluster installs on a server, except secrets. */
 export function filesOf(plan: Plan, node: PlannedServer, samples: Samples): ConfigFile[] {
   switch (node.role) {
     case "load-balancer":
@@ -94,7 +92,11 @@ export function filesOf(plan: Plan, node: PlannedServer, samples: Samples): Conf
   }
 }
 
-/** But for those of databaseTls.ts. @param passwords in the clear, as the keys of certificates are, by name */
+/**
+ * Renders a server's secret files, except those of {@link databaseTlsFiles}.
+ *
+ * @param passwords the passwords, and the private keys by certificate name, in plain text
+ */
 export function secretFilesOf(
   plan: Plan,
   node: PlannedServer,
@@ -170,7 +172,7 @@ export function loadBalancerFiles(plan: Plan, node: PlannedLoadBalancer): Config
   return node.host ? existingFiles(plan, node, files) : files;
 }
 
-/** What sets up the network at the next boot; see core/scripts/system/boot-network.sh. */
+/** The files that configure the network at the next boot; see boot-network.sh. */
 function bootFiles({ nameservers }: Plan, stanzas: readonly Stanza[]): ConfigFile[] {
   return [
     file("/etc/network/interfaces", renderInterfaces(stanzas, nameservers)),
@@ -178,7 +180,7 @@ function bootFiles({ nameservers }: Plan, stanzas: readonly Stanza[]): ConfigFil
   ];
 }
 
-/** Lines "NAME VERSION"; see core/scripts/push/packages.sh. */
+/** Renders one line "NAME VERSION" per pinned package; see packages.sh. */
 function renderPackages(plan: Plan): string {
   return plan.packages.map(({ name, version }) => `${name} ${version}\n`).join("");
 }
@@ -194,18 +196,16 @@ export function databaseFiles(plan: Plan, node: PlannedDatabase): ConfigFile[] {
   ];
 }
 
-/**
- * @param former ports by which somebody may still ask for it
- */
+/** @param previousPorts ports that load balancers may still connect to, which are redirected to the current port */
 export function appServerFiles(
   plan: Plan,
   node: PlannedAppServer,
   samples: Samples,
-  former: readonly number[] = [],
+  previousPorts: readonly number[] = [],
 ): ConfigFile[] {
-  const redirects = former.map((from) => ({ from, to: node.port }));
+  const redirects = previousPorts.map((from) => ({ from, to: node.port }));
   return [
-    // The rest of a host that somebody else built is theirs.
+    // On an existing host, ha-cluster manages only the application.
     ...(node.host ? [] : internalServerFiles(plan, node, { redirects })),
     file("/etc/systemd/system/app.service", renderAppUnit(node, plan.database)),
     APP_SUPERVISION,
@@ -242,7 +242,11 @@ function internalServerFiles(plan: Plan, node: InternalServer, extras?: Extras):
   ];
 }
 
-/** @param users of those that are trusted, where it has not all: nft refuses a name that it does not know */
+/**
+ * The base files of a database node or witness.
+ *
+ * @param users the trusted users that exist on this server, if it lacks some: nft rejects an unknown user name
+ */
 function voterFiles(plan: Plan, node: InternalServer, users?: string[]): ConfigFile[] {
   const { reserved } = plan.firewall;
   return internalServerFiles(plan, node, reserved && { reserved: { ...reserved, ...(users && { users }) } });
@@ -261,7 +265,7 @@ function heldBack(plan: Plan, node: InternalServer): ConfigFile[] {
   );
 }
 
-/** What a load balancer must keep to itself. */
+/** A load balancer's secret files: the VRRP password, and the certificates with their private keys. */
 export function loadBalancerSecretFiles(plan: Plan, vrrpPassword: string, keys: Record<string, string>): ConfigFile[] {
   return [
     secretFile(PASSWORD_FILE, renderVrrpPassword(vrrpPassword)),
@@ -271,24 +275,25 @@ export function loadBalancerSecretFiles(plan: Plan, vrrpPassword: string, keys: 
   ];
 }
 
-/** Those of the stack file that databases have. */
+/** The secrets from the stack file that database servers receive. */
 export type DatabaseSecrets = Pick<Secrets, "backup" | "userPasswords">;
 
 export function databaseSecretFiles(
   { backup, access }: DatabaseCluster,
   password: string,
-  { backup: ofBackup, userPasswords }: DatabaseSecrets = {},
+  { backup: backupSecrets, userPasswords }: DatabaseSecrets = {},
 ): ConfigFile[] {
   return [
     secretFile("/etc/ha-cluster/secrets/database", `DATABASE_PASSWORD=${password}\n`),
-    ...(backup && ofBackup ? backupSecretFiles(backup, ofBackup) : []),
+    ...(backup && backupSecrets ? backupSecretFiles(backup, backupSecrets) : []),
     ...usersSecretFiles(access, userPasswords),
   ];
 }
 
 /**
- * @param account at the databases; absent where they are somebody else's, and the file, which services read everywhere, has nothing
- * @param environment secret variables of the application, by name
+ * @param account the database login; without one (an unmanaged database) the file is empty, but must exist because the
+ * units read it
+ * @param environment the application's secret variables, by name
  */
 export function appServerSecretFiles(
   account: Account | undefined,

@@ -16,7 +16,7 @@ import { Acls } from "./acls";
 import { localPeer, peersSection, stickyWriterRules } from "./stickyWriter";
 import { waiting, waitingGlobal } from "./requestQueue";
 
-/** haproxy's configuration manual, of the release that the machine has. */
+/** Renders haproxy.cfg for the haproxy version of the server. */
 export function renderHaproxy(haproxy: Haproxy): string {
   return [
     global(haproxy),
@@ -87,7 +87,7 @@ ${abortOnClose ? "    option abortonclose\n" : ""}    retries ${timers.retries}
 `;
 }
 
-/** As an operator would write it: 500ms, 60s, 10m, 1h. */
+/** Formats a duration for haproxy.cfg: 500ms, 60s, 10m, 1h. */
 function duration(seconds: number): string {
   if (!Number.isInteger(seconds)) return `${Math.round(seconds * 1000)}ms`;
   if (seconds % 3600 === 0) return `${seconds / 3600}h`;
@@ -95,10 +95,12 @@ function duration(seconds: number): string {
 }
 
 /**
- * `http-server-close`: by default haproxy keeps idle connections to applications. A request on one that the application is just giving up
- * (some do after 2 s, by themselves) is not answered, but cuts the client's kept connection.
+ * `http-server-close`: by default, haproxy reuses idle connections to applications. If the application closes one just
+ * as a request is sent (some do after 2 s), the request gets no response and the client's keep-alive connection is
+ * closed.
  *
- * `idle-close-on-response`: a reload closes an idle connection with the next answer, not under a client about to ask.
+ * `idle-close-on-response`: after a reload, an idle connection is closed with its next response, not while the client
+ * may be sending a request.
  */
 function frontend(front: Frontend, release: HaproxyRelease): string {
   const http =
@@ -122,11 +124,14 @@ function clientKeepalive({ clientKeepalive: keepalive }: Frontend): string {
 `;
 }
 
-/** Those of http-request first: haproxy applies them before any choice of a backend, and complains of others. */
+/**
+ * The `http-request` rules come first. haproxy applies them before it selects a backend, and warns about any other
+ * order.
+ */
 function rules(all: Rule[], release: HaproxyRelease): string {
   const acls = new Acls();
-  const routed = all.some(({ match }) => match);
-  const chosen = routed
+  const routesByHostOrPath = all.some(({ match }) => match);
+  const actions = routesByHostOrPath
     ? [...new Map(all.map((each) => [each.service, each])).values()].map((each) => ({
         action: each.action,
         condition: ` if { var(txn.service) -m str ${each.service} }`,
@@ -135,12 +140,12 @@ function rules(all: Rule[], release: HaproxyRelease): string {
         action,
         condition: destinations ? ` if ${at(destinations, acls)}` : "",
       }));
-  const selection = routed ? choice(all, release, acls) : "";
+  const selection = routesByHostOrPath ? choice(all, release, acls) : "";
   return [
     acls.declarations,
     selection,
-    ...chosen.filter(({ action }) => "redirectToHttps" in action).map(rule),
-    ...chosen.filter(({ action }) => "backend" in action).map(rule),
+    ...actions.filter(({ action }) => "redirectToHttps" in action).map(rule),
+    ...actions.filter(({ action }) => "backend" in action).map(rule),
   ].join("");
 }
 
@@ -151,7 +156,10 @@ function at({ addresses, port }: Rule["destinations"] & {}, acls: Acls): string 
 /** The Host header without its port, and without the trailing dot of a fully qualified name. */
 const HOST_NAME = "hdr(host),field(1,:),regsub([.]$,)";
 
-/** The first that a request meets has it. `Host` may have a port; to every path a / is added, so that /api is not /apis. */
+/**
+ * Selects the service by the first matching rule. `Host` may include a port. A slash is appended to the path, so that
+ * /api does not match /apis.
+ */
 function choice(all: Rule[], { httpReturn }: HaproxyRelease, acls: Acls): string {
   const lines = all.map(({ service, destinations, match = {} }, index) => {
     const { names, below, path } = match;
@@ -164,13 +172,14 @@ function choice(all: Rule[], { httpReturn }: HaproxyRelease, acls: Acls): string
     ];
     return `    http-request set-var(txn.service) str(${service}) if ${conditions.join(" ")}\n`;
   });
-  const nobody = httpReturn ? "return status 404" : "deny";
-  return `${lines.join("")}    http-request ${nobody} if !{ var(txn.service) -m found }\n`;
+  const unmatchedAction = httpReturn ? "return status 404" : "deny";
+  return `${lines.join("")}    http-request ${unmatchedAction} if !{ var(txn.service) -m found }\n`;
 }
 
 /**
- * `transparent` lets haproxy bind a VIP that is on another machine (IP_TRANSPARENT, ip(7)), without the sysctl
- * ip_nonlocal_bind. IPv6 stands without brackets, as every release of haproxy reads it (1.6 refuses brackets).
+ * `transparent` lets haproxy bind a VIP that is currently on another server (IP_TRANSPARENT, ip(7)), without the sysctl
+ * ip_nonlocal_bind. IPv6 addresses have no brackets, because haproxy 1.6 rejects them and every version accepts this
+ * form.
  */
 function bind(
   { address, port, certificate, otherCertificates = [], certificateList }: Bind,
@@ -185,7 +194,7 @@ function bind(
   return `    bind ${address}:${port} transparent${tls}\n`;
 }
 
-/** Who is refused counts in `haproxy_frontend_denied_connections_total`, and stands in no log. */
+/** Refused connections are counted in `haproxy_frontend_denied_connections_total`, but not logged. */
 function limits({ total, perClient, unlimited }: ConnectionLimits, { masksIpv6 }: HaproxyRelease): string {
   const lines = [
     `maxconn ${total}`,
@@ -197,10 +206,13 @@ function limits({ total, perClient, unlimited }: ConnectionLimits, { masksIpv6 }
   return lines.map((line) => `    ${line}\n`).join("");
 }
 
-/** Bytes that fit into haproxy's buffer (16 kB) together with the request's head. */
+/** The largest request body, in bytes, that fits into haproxy's 16 kB buffer together with the headers. */
 const SMALL = 8192;
 
-/** In HTTP/2 nothing says of a GET whether more of it is to come: it is waited for, too, and what came then tells. Who is refused stands in the log. */
+/**
+ * An HTTP/2 GET does not announce whether a body follows, so haproxy waits for it too and then checks the length
+ * received. Refused requests are logged.
+ */
 function uploads({ perClient, unlimited }: UploadLimits): string {
   const buffering = `    acl small req.hdr_val(content-length) le ${SMALL}
     acl small method GET HEAD DELETE OPTIONS
@@ -219,7 +231,8 @@ ${buffering}${acls.declarations}    ${track} !small${others}
 
 function rule({ condition, action }: Pick<Rule, "action"> & { condition: string }): string {
   if ("redirectToHttps" in action) {
-    // A redirect keeps the port that the client came by, so that goes first. haproxy 1.8 and 2.0 read no ] inside %[…].
+    // A redirect keeps the port of the Host header, so the port is replaced first. haproxy 1.8 and 2.0 cannot parse ]
+    // inside %[…].
     const port = action.redirectToHttps === 443 ? "" : `:${action.redirectToHttps}`;
     return `    http-request set-header Host %[hdr(host),regsub(:\\\\d+$,)]${port}${condition}
     http-request redirect scheme https code 301${condition}
@@ -238,8 +251,8 @@ function backend(back: Backend, { release, abortOnClose }: Haproxy): string {
   // In plain TCP, a client may close its sending side and still expect a response.
   const halfClose = abortOnClose && back.mode === "tcp" ? "    no option abortonclose\n" : "";
   const servers = back.servers.map((server) => {
-    const most = server.most === undefined ? "" : ` maxconn ${server.most}`;
-    return `    server ${server.name} ${server.address}:${server.port} check${serverCheck(back)}${most}${server.backup ? " backup" : ""}\n`;
+    const maxconn = server.most === undefined ? "" : ` maxconn ${server.most}`;
+    return `    server ${server.name} ${server.address}:${server.port} check${serverCheck(back)}${maxconn}${server.backup ? " backup" : ""}\n`;
   });
   const retries = back.retries === undefined ? "" : `    retries ${back.retries}\n`;
   const observe =
@@ -253,17 +266,17 @@ ${back.stickyWriter ? stickyWriterRules(back) : ""}${halfClose}${checkOptions(ba
 
 function serverCheck({ check, agent }: Backend): string {
   if (agent) return ` agent-check agent-port ${agent.port} agent-inter ${duration(agent.inter)}`;
-  const cuts = "on-marked-down shutdown-sessions";
-  if (check.kind === "dialogue") return ` inter ${duration(check.inter)} rise 1 ${cuts}`;
+  const closeSessions = "on-marked-down shutdown-sessions";
+  if (check.kind === "dialogue") return ` inter ${duration(check.inter)} rise 1 ${closeSessions}`;
   if (check.kind !== "status") return "";
   const fall = check.fall === undefined ? "" : ` fall ${check.fall}`;
-  return ` port ${check.port} inter ${duration(check.inter)} fastinter ${duration(check.fastInter)}${fall} ${cuts}`;
+  return ` port ${check.port} inter ${duration(check.inter)} fastinter ${duration(check.fastInter)}${fall} ${closeSessions}`;
 }
 
-/** An application hears of the client what is said here alone; see core/plan/headers.ts. */
+/** Ensures that applications receive only the client identity that haproxy sets; see {@link ClientHeaders}. */
 function clientHeaders({ dropped, trustedProxies }: ClientHeaders): string {
-  const trusting = trustedProxies.length > 0;
-  const [unlessTold, unlessTrusted] = trusting
+  const hasTrustedProxies = trustedProxies.length > 0;
+  const [unlessForwarded, unlessTrusted] = hasTrustedProxies
     ? [" !{ req.hdr(X-Forwarded-Proto) -m found }", " unless trusted-proxy"]
     : ["", ""];
   const lines = [
@@ -271,10 +284,10 @@ function clientHeaders({ dropped, trustedProxies }: ClientHeaders): string {
     ...dropped.map(({ name, expression }) => `http-request del-header ${name}${expression ? " -m reg" : ""}`),
     `http-request del-header X-Forwarded-For${unlessTrusted}`,
     `http-request del-header X-Forwarded-Proto${unlessTrusted}`,
-    `http-request set-header X-Forwarded-Proto https if { ssl_fc }${unlessTold}`,
-    `http-request set-header X-Forwarded-Proto http if !{ ssl_fc }${unlessTold}`,
+    `http-request set-header X-Forwarded-Proto https if { ssl_fc }${unlessForwarded}`,
+    `http-request set-header X-Forwarded-Proto http if !{ ssl_fc }${unlessForwarded}`,
     "http-request set-header X-Real-IP %[src]",
-    ...(trusting
+    ...(hasTrustedProxies
       ? [
           "http-request set-header X-Real-IP %[req.hdr_ip(X-Forwarded-For,-1)] if trusted-proxy { req.hdr_ip(X-Forwarded-For,-1) -m found }",
         ]
@@ -321,7 +334,7 @@ function expectedStatus(check: HttpCheck): string {
   return check.status === undefined ? "" : `    http-check expect status ${check.status}\n`;
 }
 
-/** Without `min-recv` haproxy waits for more of an answer that does not fit, until `timeout check`. */
+/** Without `min-recv`, haproxy waits until `timeout check` for more data after a response that does not match. */
 function dialogue({ send, expect, binary }: DialogueCheck["steps"][number]): string {
   const [sent, as] = binary ? [`send-binary ${send}`, "binary"] : [`send "${send}\\r\\n"`, "rstring"];
   return [sent, ...expect.map((each) => `expect min-recv 1 ${as} ${each}`)]
@@ -329,19 +342,22 @@ function dialogue({ send, expect, binary }: DialogueCheck["steps"][number]): str
     .join("");
 }
 
-/** Outside haproxy itself looks who asks, too: on hosts that somebody else built the firewall is theirs. */
+/**
+ * haproxy itself checks the source of external requests too, because ha-cluster does not manage the firewall of
+ * existing hosts.
+ */
 function metrics({ release, metrics: { address, port, external, from } }: Haproxy): string {
   const acls = new Acls();
   const allowed = acls.anyOf("src", from);
-  const outside =
+  const externalBinds =
     external.length === 0
       ? ""
       : `${external.map((each) => bind({ address: each, port }, release)).join("")}${acls.declarations}    tcp-request connection reject if { dst ${external.join(" ")} } !${allowed}
 `;
-  const otherwise = release.httpReturn ? "return status 404" : "deny";
+  const unmatchedAction = release.httpReturn ? "return status 404" : "deny";
   const rules = release.prometheus
     ? `    http-request use-service prometheus-exporter if { path /metrics }
-    http-request ${otherwise}
+    http-request ${unmatchedAction}
 `
     : `    stats enable
     stats uri /
@@ -349,5 +365,5 @@ function metrics({ release, metrics: { address, port, external, from } }: Haprox
   return `frontend metrics
     mode http
     bind ${address}:${port}
-${outside}${rules}`;
+${externalBinds}${rules}`;
 }

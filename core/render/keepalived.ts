@@ -1,10 +1,13 @@
 import { SCRIPTS } from "../base/file";
 import type { SyncGroup, TrackScript, VirtualAddress, VrrpInstance } from "../plan/vrrp";
 
-/** Holds the `authentication` block, apart from keepalived.conf so that a preview can show the latter. */
+/**
+ * Contains the `authentication` block. It is a separate file, so that a preview can show keepalived.conf without the
+ * password.
+ */
 export const PASSWORD_FILE = "/etc/keepalived/password.conf";
 
-/** keepalived.conf(5). */
+/** Renders keepalived.conf(5). */
 export function renderKeepalived(hostname: string, group: SyncGroup): string {
   return [
     globalDefinitions(hostname, group),
@@ -79,7 +82,10 @@ ${excluded(vrrp.excludedAddresses)}}
 `;
 }
 
-/** Every router takes one off 255 (RFC 5798 section 5.1.1.3); keepalived itself looks at that by multicast alone. */
+/**
+ * Adverts are sent with a TTL of 255, which every router decrements (RFC 5798 section 5.1.1.3). By default, keepalived
+ * checks the TTL only for multicast.
+ */
 function travelling({ sourceIp, transport, peers, near }: VrrpInstance, { release }: SyncGroup): string {
   if (transport === "multicast") return `    mcast_src_ip ${sourceIp}\n`;
   return `${release.unicastTtl ? "    unicast_ttl 255\n" : ""}    unicast_src_ip ${sourceIp}
@@ -108,24 +114,27 @@ function lines(indent: number, texts: readonly string[]): string {
   return texts.map((text) => " ".repeat(indent) + text).join("\n");
 }
 
-/** A keepalived that was killed leaves its VIPs behind, and they would answer beside the new master's. */
+/**
+ * The drop-in removes the VIPs that a killed keepalived leaves behind, which would otherwise conflict with the new
+ * master.
+ */
 export function renderKeepalivedDropIn({ release }: SyncGroup): string {
-  // systemd before 230 reads the limit there, and later ones still do.
-  const upstreams = `StartLimitInterval=0
+  // systemd before 230 reads the start limit from [Service], and later versions still accept it there.
+  const upstreamUnitOverrides = `StartLimitInterval=0
 KillMode=control-group
 `;
   return `[Unit]
 StartLimitIntervalSec=0
 
 [Service]
-${release.ownUnit ? "" : upstreams}ExecStartPre=${SCRIPTS}/drop-vips.sh
+${release.ownUnit ? "" : upstreamUnitOverrides}ExecStartPre=${SCRIPTS}/drop-vips.sh
 ExecStopPost=${SCRIPTS}/drop-vips.sh
 Restart=on-failure
 RestartSec=1
 `;
 }
 
-/** The file that {@link PASSWORD_FILE} names; `password` has at most 8 characters, more are cut off (RFC 2338). */
+/** Renders {@link PASSWORD_FILE}. Only the first 8 characters of the password are used (RFC 2338). */
 export function renderVrrpPassword(password: string): string {
   return `authentication {
     auth_type PASS

@@ -1,12 +1,16 @@
 import type { Plan } from "../plan/plan";
 import { type ConfigFile, file } from "../base/file";
 
-/** The first setting that sshd reads is in force, and providers' images bring some of their own (`50-cloud-init.conf`). */
+/**
+ * The name sorts early, because sshd uses the first value it reads and cloud images ship their own files
+ * (`50-cloud-init.conf`).
+ */
 const SETTING = "/etc/ssh/sshd_config.d/10-ha-cluster.conf";
 
 /**
- * Lets operators log in by their own keys, in a file of root's: what a user has in `authorized_keys`, the program's own key
- * among it, nobody touches. Not below /etc/ha-cluster, which may be closed to the user as whom sshd reads it.
+ * Installs the operators' SSH keys in a separate root-owned file. The user's `authorized_keys`, which holds
+ * ha-cluster's own key, is never modified. The file is outside /etc/ha-cluster, because sshd reads it as the login
+ * user, who may have no access there.
  */
 export function loginFiles({ sshUser, authorizedKeys }: Pick<Plan, "sshUser" | "authorizedKeys">): ConfigFile[] {
   if (authorizedKeys.length === 0) return [];
@@ -17,9 +21,9 @@ export function loginFiles({ sshUser, authorizedKeys }: Pick<Plan, "sshUser" | "
 }
 
 /**
- * Pushes get in while somebody holds sshd's door: connections that have not logged in yet are dropped at random from the first number of
- * MaxStartups on (10 by default), and nobody may have so many from one place, the /64 of an IPv6 address. The second is far above what a
- * `verify` of a large cluster opens at once by way of one load balancer.
+ * Keeps SSH available for pushes during a connection flood. sshd drops unauthenticated connections at random above the
+ * first number of MaxStartups (10 by default), so one source (an IPv4 address or an IPv6 /64) is limited to fewer than
+ * that. The per-source limit is still far above what `verify` opens through one load balancer in a large cluster.
  */
 export const SSHD_LIMITS = file(
   "/etc/ssh/sshd_config.d/11-ha-cluster-limits.conf",

@@ -3,7 +3,7 @@ import type { Plan, PlannedLoadBalancer } from "../plan/plan";
 import type { Server } from "../plan/servers";
 import { DATABASE_KEEPALIVE } from "../plan/timers";
 
-/** One address of a machine as interfaces(5) and core/scripts/system/network.sh want it. */
+/** One address of a server, with the fields that interfaces(5) and network.sh need. */
 export interface Stanza {
   device: string;
   address: string;
@@ -11,7 +11,7 @@ export interface Stanza {
   gateway?: string;
 }
 
-/** A VIP is never among them: it is keepalived's alone. */
+/** A load balancer's static addresses. They never include a VIP, because only keepalived manages those. */
 export function loadBalancerStanzas(plan: Plan, node: PlannedLoadBalancer): Stanza[] {
   const { ipv4, ipv6 } = plan.external;
   const device = node.externalInterface;
@@ -64,12 +64,14 @@ iface lo inet loopback
   ].join("\n");
 }
 
-/** /etc/resolv.conf, resolv.conf(5): in force at once, whatever else minds interfaces. */
+/**
+ * Renders /etc/resolv.conf, see resolv.conf(5). It takes effect immediately, whichever service manages the interfaces.
+ */
 export function renderNameServers(nameservers: readonly string[]): string {
   return nameservers.map((address) => `nameserver ${address}\n`).join("");
 }
 
-/** Without `auto`: for interfaces that another file brings up. */
+/** Renders stanzas without `auto`, for interfaces that another file brings up. */
 export function renderStanzas(stanzas: readonly Stanza[]): string {
   return stanzas.map((each) => stanza(each, "")).join("");
 }
@@ -80,12 +82,12 @@ function stanza({ device, address, prefixLength: length, gateway }: Stanza, dns:
 ${gateway === undefined ? "" : `    gateway ${gateway}\n`}${dns}`;
 }
 
-/** The same for core/scripts/system/network.sh, which brings a running machine there without taking an interface down. */
+/** Renders the addresses for network.sh, which applies them to a running server without taking an interface down. */
 export function renderAddresses(stanzas: readonly Stanza[]): string {
   return stanzas.map((each) => `${each.device} ${each.address}/${each.prefixLength} ${each.gateway ?? "-"}\n`).join("");
 }
 
-/** Every VIP that keepalived may put on this machine, for core/scripts/keepalived/drop-vips.sh. */
+/** Lists every VIP that keepalived may add to this server, for drop-vips.sh. */
 export function renderVips(node: PlannedLoadBalancer): string {
   return node.syncGroup.instances
     .flatMap((instance) => [instance.virtualAddress, ...instance.furtherAddresses, ...instance.excludedAddresses])
@@ -93,20 +95,21 @@ export function renderVips(node: PlannedLoadBalancer): string {
     .join("");
 }
 
-/** Who should answer a ping, for core/scripts/keepalived/check-network.sh. */
+/** Lists the addresses that check-network.sh pings. */
 export function renderNetworks({ networks, externalInterface }: PlannedLoadBalancer): string {
-  // Every link has addresses of fe80::/10, so ping has to be told which one is meant.
-  const onLink = (gateway: string): string =>
+  // fe80::/10 exists on every link, so ping needs the interface name.
+  const withInterface = (gateway: string): string =>
     gateway.startsWith("fe80:") ? `${gateway}%${externalInterface}` : gateway;
   return networks
-    .map(({ name, source, gateway = "-", peers }) => `${[name, source, onLink(gateway), ...peers].join(" ")}\n`)
+    .map(({ name, source, gateway = "-", peers }) => `${[name, source, withInterface(gateway), ...peers].join(" ")}\n`)
     .join("");
 }
 
 /**
- * sysctl.d(5), for machines of every role: what neighbours on the link say changes no route and no address. By patterns, as
- * `all` alone has no say in IPv6; later interfaces follow `default`. Routers' own word to the daemons of a provider's image
- * (systemd-networkd) is dropped by the firewall.
+ * The sysctl.d(5) settings of every server, which keep other hosts on the link from changing its routes or addresses.
+ * They use patterns, because setting `all` has no effect for IPv6; interfaces added later inherit `default`. Userspace
+ * daemons in a provider's image (systemd-networkd) ignore these settings, so the firewall drops router advertisements
+ * too.
  */
 export const NEIGHBOURS_UNHEARD = `# A router that advertises itself would get all replies, before the gateway of /etc/network/interfaces.
 net.ipv6.conf.*.accept_ra = 0
@@ -117,15 +120,18 @@ net.ipv4.conf.*.accept_redirects = 0
 net.ipv6.conf.*.accept_redirects = 0
 `;
 
-/** The same of a load balancer. No `ip_nonlocal_bind`: haproxy binds `transparent`. */
+/**
+ * The kernel settings of a load balancer. `ip_nonlocal_bind` is not needed, because haproxy binds with `transparent`.
+ */
 export const FORWARDING = `# A load balancer is the internal network's gateway. First, as the kernel then sets others anew.
 net.ipv4.ip_forward = 1
 ${NEIGHBOURS_UNHEARD}`;
 
 /**
- * The same of an application server. A client that waits for an answer sends nothing, and so would learn only after two hours that its load
- * balancer has died (tcp(7)). For sockets with SO_KEEPALIVE, which the common drivers of databases set. No sooner than a request is given up anyway:
- * after a handover a probe also ends a call to the outside, whose answer would still have come by the former gateway.
+ * The kernel settings of an application server. A client that waits for a response sends nothing, so by default it
+ * detects a dead load balancer only after two hours (tcp(7)). The setting affects sockets with SO_KEEPALIVE, which
+ * common database drivers set. It is no shorter than the request timeout: after a handover, a probe also resets
+ * outbound connections whose response would still have arrived through the former gateway.
  */
 export const PROBING = `${NEIGHBOURS_UNHEARD}# The load balancer that has taken over answers a probe with a reset.
 net.ipv4.tcp_keepalive_time = 60
@@ -146,6 +152,6 @@ net.ipv4.tcp_retries2 = 6
 
 function prefixLength(text: string): number {
   const network = parseNetwork(text);
-  if (!network) throw new Error(`not a network: ${text}`);
+  if (!network) throw new Error(`Invalid network address: ${text}`);
   return network.prefixLength;
 }

@@ -1,20 +1,20 @@
 import { type Flow, type Reserved, SSH_PORT } from "../plan/firewall";
 import { DRAIN_PORT, RELAY_PORT } from "../plan/relay";
 
-/** Input rules of one interface; without `device`, of all. */
+/** The input rules of one interface, or of all interfaces if `device` is absent. */
 export interface InputRules {
   device?: string;
   flows: readonly Flow[];
 }
 
-/** A load balancer's second job: gateway of the internal network. */
+/** The settings with which a load balancer acts as the gateway of the internal network. */
 export interface Gateway {
   internal: string;
   external: string;
   masquerade: string;
 }
 
-/** Connections to one port that another one answers. */
+/** Redirects incoming connections from one local port to another. */
 export interface Redirect {
   from: number;
   to: number;
@@ -27,8 +27,8 @@ export interface Extras {
 }
 
 /**
- * /etc/nftables.conf, nft(8). The table is ours alone, and is replaced in one transaction: what others made of their own
- * tables stays, and no packet meets half a rule set.
+ * Renders /etc/nftables.conf, see nft(8). It replaces only ha-cluster's own table, in one transaction. Other tables are
+ * kept, and no packet sees a partial rule set.
  */
 export function renderNftables(inputs: readonly InputRules[], { gateway, redirects, reserved }: Extras = {}): string {
   return `#!/usr/sbin/nft -f
@@ -49,9 +49,10 @@ ${output(reserved)}${redirects ? redirectChains(redirects) : ""}${gateway ? gate
 }
 
 /**
- * The kernel's table of connections fills where there are many, and then nobody gets another one. By themselves those that are over
- * stay for 120 s, though each request makes two of them on a load balancer; and what never comes further than a SYN, as from a
- * forged source, for 60. Not of what a gateway passes on: there the table also keeps ports apart.
+ * Shorter conntrack timeouts, because a full conntrack table blocks all new connections. By default, a closed
+ * connection stays for 120 s, and each request creates two on a load balancer. A connection that never gets past the
+ * SYN, for example from a forged source, stays for 60 s. Forwarded traffic keeps the defaults, because NAT relies on
+ * the entries to keep ports apart.
  */
 const TIMEOUTS = `    ct timeout tcp4 { protocol tcp; l3proto ip; policy = { syn_recv : 10, time_wait : 10 }; }
     ct timeout tcp6 { protocol tcp; l3proto ip6; policy = { syn_recv : 10, time_wait : 10 }; }
@@ -62,8 +63,8 @@ const SOON_FORGOTTEN = `        ct state new meta nfproto ipv4 meta l4proto tcp 
 `;
 
 /**
- * What has to go on when the table is full, and so takes no room in it: adverts, SSH to this machine and by way of it, and a drain.
- * Nothing that the gateway passes on, which is masqueraded by that table.
+ * Exempts from conntrack the traffic that must work even when the table is full: VRRP adverts, SSH to and through this
+ * server, and draining. Forwarded traffic is never exempt, because masquerading needs conntrack.
  */
 function untracked({ external, masquerade: internal }: Gateway): string {
   const drain = `ip daddr ${internal} udp dport { ${RELAY_PORT}, ${DRAIN_PORT} } notrack`;
@@ -88,19 +89,23 @@ const SSH_GOES_ON = `        # SSH that is under way, also that of a push which 
         ct state untracked tcp flags & (syn | ack) != syn accept
 `;
 
-/** Adverts. `npm run verify` asks for the counters. */
+/** Drops VRRP adverts that were routed. `ha-cluster verify` reads the counters. */
 const FROM_OFF_THE_LINK = `        # From off the link, whatever its source says: routers leave less than 255.
         meta l4proto vrrp ip ttl != 255 counter drop
         meta l4proto vrrp ip6 hoplimit != 255 counter drop
 `;
 
-/** Not those by multicast, by which other clusters on a provider's network speak to each other. */
+/**
+ * Counts and drops unicast adverts from unknown senders. Multicast adverts are not counted, because other clusters on
+ * the provider's network use them.
+ */
 const FROM_STRANGERS = `        meta l4proto vrrp meta pkttype host counter drop
 `;
 
 /**
- * The cloud tells a server its user data to whoever asks from there, the first key of its sshd among them: cloud-init is root.
- * TCP alone, as some clouds have their name and time servers at these addresses.
+ * Restricts the cloud's metadata service to root, which cloud-init runs as. The service gives any local process the
+ * user data, including the initial SSH host key. Only TCP is blocked, because some clouds serve DNS and NTP at these
+ * addresses.
  */
 function output(reserved: Reserved | undefined): string {
   return `    chain output {
@@ -112,14 +117,14 @@ ${reserved ? reservedRule(reserved) : ""}    }
 }
 
 function reservedRule({ addresses, ports, users }: Reserved): string {
-  const who = users.map((user) => `"${user}"`).join(", ");
-  return `        ip daddr { ${addresses.join(", ")} } tcp dport { ${ports.join(", ")} } meta skuid != { ${who} } reject with tcp reset\n`;
+  const userList = users.map((user) => `"${user}"`).join(", ");
+  return `        ip daddr { ${addresses.join(", ")} } tcp dport { ${ports.join(", ")} } meta skuid != { ${userList} } reject with tcp reset\n`;
 }
 
 /**
- * What comes in has its new port by the time that the input chain sees it. Afterwards the kernel still knows redirected
- * connections for a while, and drops a connection to the new port that would have the same source port as one of them,
- * unless NAT of what comes in is on, which then gives it another one.
+ * The input chain sees a redirected connection with its new port. After a redirect is removed, conntrack keeps its
+ * entries for a while, and drops a direct connection to the new port that has the same source port as one of them. The
+ * empty input NAT chain lets the kernel assign a different source port instead.
  */
 function redirectChains(redirects: readonly Redirect[]): string {
   const chain = `    chain prerouting {

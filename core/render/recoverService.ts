@@ -1,6 +1,6 @@
 import { SCRIPTS } from "../base/file";
 
-/** systemd.service(5): before anything reads the files that a push may have left half done. */
+/** The systemd unit that rolls back an interrupted push at boot, before any service reads the half-updated files. */
 export const RECOVER_SERVICE = `[Unit]
 Description=Takes a push back that a power cut interrupted
 DefaultDependencies=no

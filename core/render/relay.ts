@@ -3,16 +3,19 @@ import { DRAIN_PORT, RELAY_PORT, type Relay } from "../plan/relay";
 import { SCRIPTS, type ConfigFile, file } from "../base/file";
 import { confined } from "../base/confinement";
 
-/** The VXLAN device of core/scripts/keepalived/relay.sh. */
+/** The VXLAN device that relay.sh creates. */
 const RELAY_DEVICE = "ha-relay";
 
-/** Packet marks: to be delivered here, also while the VIP is elsewhere; to be relayed; an answer of a peer, to be sent on to its client. */
+/**
+ * Packet marks. `deliver`: deliver locally, even while the VIP is elsewhere. `relay`: forward to the peers. `answer`: a
+ * peer's reply, to be forwarded to its client.
+ */
 const MARK = { deliver: "0x68610001", relay: "0x68610002", answer: "0x68610003" };
 
-/** How long a draining machine is believed without a further word; it says so five times a second. */
+/** How long a load balancer counts as draining after its last announcement. It sends five announcements per second. */
 const DRAINING_SECONDS = 3;
 
-/** All that a load balancer needs to relay and to drain. */
+/** The files that a load balancer needs for relaying and draining. */
 export function relayFiles(relay: Relay): ConfigFile[] {
   return [
     file("/etc/ha-cluster/relay", renderSettings(relay)),
@@ -24,7 +27,7 @@ export function relayFiles(relay: Relay): ConfigFile[] {
   ];
 }
 
-/** /etc/ha-cluster/relay for core/scripts/keepalived/relay.sh and core/scripts/keepalived/drain.sh. */
+/** Renders /etc/ha-cluster/relay for relay.sh and drain.sh. */
 function renderSettings(relay: Relay): string {
   return `INTERNAL=${relay.self.internal}
 MAC=${relay.self.mac}
@@ -42,12 +45,13 @@ function renderPeers(relay: Relay): string {
 }
 
 /**
- * /etc/ha-cluster/relay.nft, loaded by core/scripts/keepalived/relay.sh once the device is there. Three tables, as `dup` is not to be had in the
- * family inet. `dup` and not a route: the VIP is a local address, and the local table comes first.
+ * Renders /etc/ha-cluster/relay.nft, which relay.sh loads once the device exists. It has three tables, because the inet
+ * family does not support `dup`. A route cannot replace `dup`: the VIP is a local address, and the local routing table
+ * takes precedence.
  */
 function renderRules(relay: Relay): string {
   const { ipv4, ipv6 } = relay.services;
-  const byPeer = `ct mark set ether saddr map { ${relay.peers.map(({ mac, mark }) => `${mac} : ${mark}`).join(", ")} }`;
+  const markByPeer = `ct mark set ether saddr map { ${relay.peers.map(({ mac, mark }) => `${mac} : ${mark}`).join(", ")} }`;
   return `#!/usr/sbin/nft -f
 table inet ha_cluster_relay
 delete table inet ha_cluster_relay
@@ -67,8 +71,8 @@ ${answers("ip", ipv4)}${answers("ip6", ipv6)}${services("ip", ipv4)}${services("
     chain service {
         # Answers go back the way that the client's last packet came: port security in a cloud drops them where it has not seen what
         # they acknowledge. By 255 hops a peer says that it sends them on; one with older files does not.
-        iifname "${RELAY_DEVICE}" ip ttl 255 ${byPeer}
-        iifname "${RELAY_DEVICE}" ip6 hoplimit 255 ${byPeer}
+        iifname "${RELAY_DEVICE}" ip ttl 255 ${markByPeer}
+        iifname "${RELAY_DEVICE}" ip6 hoplimit 255 ${markByPeer}
         iifname != "${RELAY_DEVICE}" ct mark set 0
         # Relayed to this machine: what it knows, and nothing is relayed twice.
         iifname "${RELAY_DEVICE}" ct state established,related meta mark set ${MARK.deliver} accept
@@ -119,22 +123,25 @@ const addresses = (binds: readonly Bind[]): string => [...new Set(binds.map(({ a
 
 const pairs = (binds: readonly Bind[]): string => binds.map(({ address, port }) => `${address} . ${port}`).join(", ");
 
-/** What a peer that drains answers to its clients. */
+/** Marks the replies that a draining peer sends to its clients. */
 function answers(family: "ip" | "ip6", binds: readonly Bind[]): string {
   if (binds.length === 0) return "";
   return `        iifname "${RELAY_DEVICE}" ${family} saddr . tcp sport { ${pairs(binds)} } meta mark set ${MARK.answer} accept\n`;
 }
 
-/** This kernel's own word that an answer is too big for the tunnel: its TCP has to hear it, wherever the VIP is. */
+/**
+ * Delivers the kernel's own ICMP error that a reply is too big for the tunnel. The local TCP stack must receive it,
+ * wherever the VIP is.
+ */
 function tooBig(family: "ip" | "ip6", message: string, binds: readonly Bind[]): string {
   if (binds.length === 0) return "";
   return `        ${family} daddr { ${addresses(binds)} } ${message} meta mark set ${MARK.deliver}\n`;
 }
 
 /**
- * Linux adds an IPv6 address at once and its local route by a worker (addrconf_dad_work), which a busy machine keeps waiting. If in
- * between it asks for a neighbour's MAC, it does so from the VIP, drops the answer, and asks again after a second (RFC 4861,
- * RETRANS_TIMER).
+ * Linux adds an IPv6 address at once, but its local route later in a worker (addrconf_dad_work), which is slow on a
+ * busy server. A neighbour solicitation in that gap is sent from the VIP. Without this rule, the reply is dropped and
+ * the kernel retries only after a second (RFC 4861, RETRANS_TIMER).
  */
 function neighbours(binds: readonly Bind[]): string {
   if (binds.length === 0) return "";
@@ -157,8 +164,8 @@ table ${family} ha_cluster_relay {
 }
 
 /**
- * Sets the relay up at boot; a push does so itself. PartOf (systemd.unit(5)): nftables.service flushes all rules when it stops, and
- * Debian restarts it with every upgrade of the package.
+ * Sets up the relay at boot; a push sets it up directly. `PartOf` (systemd.unit(5)) is needed because nftables.service
+ * flushes all rules when it stops, and Debian restarts it on every package upgrade.
  */
 export const RELAY_SERVICE = `[Unit]
 Description=Relay to load balancers that drain
@@ -176,7 +183,10 @@ ExecStop=${SCRIPTS}/relay.sh down
 WantedBy=multi-user.target
 `;
 
-/** Started by a push, or by keepalived's check that finds an operator's mark. Stops after haproxy, which waits for it. */
+/**
+ * Started by a push, or by keepalived's check when an operator marks the server for maintenance. It stops after
+ * haproxy, which waits for the drain.
+ */
 export const DRAIN_SERVICE = `[Unit]
 Description=Tells the other load balancers that this one drains
 Before=haproxy.service
@@ -187,8 +197,9 @@ ExecStopPost=/bin/rm -f /run/ha-cluster/draining
 ${confined()}`;
 
 /**
- * A stop, or a restart by a package upgrade, leaves connections that are being drained their time. And by default systemd gives up on a
- * haproxy that dies five times within 10 s. No `RestartSec`: one that dies once is back after a tenth of a second.
+ * Lets draining connections finish when haproxy is stopped, or restarted by a package upgrade. Also disables systemd's
+ * start limit, which gives up after five crashes in 10 s. `RestartSec` keeps its default, so a crashed haproxy is back
+ * after 0.1 s.
  */
 const HAPROXY_DROP_IN = `[Unit]
 StartLimitIntervalSec=0

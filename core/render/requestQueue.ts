@@ -1,9 +1,12 @@
 import type { Frontend, Haproxy } from "../plan/haproxy";
 import { type ConfigFile, file } from "../base/file";
 
-/* Clients that come while a backend has no server are kept until it has one. */
+/* Holds new client connections while a backend has no server, until one is available. */
 
-/** haproxy reads it when it is reloaded, which a change of this file alone does not bring about: another text wants another name. */
+/**
+ * haproxy reads this file only on a reload, and a change to this file alone triggers none. Rename the file whenever its
+ * content changes.
+ */
 const ACTION = file(
   "/etc/haproxy/wait.lua",
   `-- haproxy looks at a condition anew only when the client says more, or at the end of inspect-delay.
@@ -20,14 +23,14 @@ export function waitingFiles({ frontends }: Pick<Haproxy, "frontends">): ConfigF
   return frontends.some(({ waitsFor }) => waitsFor) ? [ACTION] : [];
 }
 
-/** Lines of `global`. */
+/** Renders the lines for the `global` section. */
 export function waitingGlobal(haproxy: Pick<Haproxy, "frontends">): string {
   return waitingFiles(haproxy)
     .map(({ path }) => `    lua-load ${path}\n`)
     .join("");
 }
 
-/** Lines of a frontend. An action may wait within `inspect-delay` alone. */
+/** Renders the lines for a frontend. A Lua action can only wait within `inspect-delay`. */
 export function waiting({ backend, seconds }: Frontend["waitsFor"] & {}): string {
   return `    tcp-request inspect-delay ${seconds + 1}s
     tcp-request content lua.wait_for_server ${backend} ${seconds} if { nbsrv(${backend}) eq 0 }

@@ -2,10 +2,13 @@ import { createHash } from "node:crypto";
 import type { Role } from "../plan/servers";
 import { bundle, textsByName } from "./bundle";
 
-/** The scripts of core/scripts/ by their names. */
+/** The contents of the server scripts, by file name. */
 export type Scripts = Record<string, string>;
 
-/** Who alone has a script, by its name: `ROLE` or `ROLE/TIER`, several with commas. All machines have those that are not here. */
+/**
+ * Maps a script's name to the servers that get it: `ROLE` or `ROLE/TIER`, separated by commas. All servers get the
+ * unlisted scripts.
+ */
 export type Owners = Partial<Record<string, string>>;
 
 /** The scripts of all roles. */
@@ -15,42 +18,44 @@ export interface AllScripts {
 }
 
 /**
- * What a machine of that role and tier has, and no more: a change of another one's scripts does not touch it.
+ * Selects the scripts for one role and tier, so that a change to any other script does not affect the server.
  *
- * @param tier its folder; without it, those of all tiers of the role
+ * @param tier the tier's folder name; if absent, the scripts of all the role's tiers are included
  */
 export function scriptsOf(all: AllScripts, role: Role, tier?: string): Scripts {
-  const own = [undefined, ...(tier === undefined ? tiersOf(all, role) : [tier])];
+  const selectedTiers = [undefined, ...(tier === undefined ? tiersOf(all, role) : [tier])];
   return Object.fromEntries(
-    Object.entries(all.scripts).filter(([name]) => tiersIn(all.owners[name], role).some((each) => own.includes(each))),
+    Object.entries(all.scripts).filter(([name]) =>
+      tiersIn(all.owners[name], role).some((each) => selectedTiers.includes(each)),
+    ),
   );
 }
 
-/** Those of a role that have scripts of their own. */
+/** Lists the tiers of a role that have their own scripts. */
 export function tiersOf({ owners }: AllScripts, role: Role): string[] {
   return [...new Set(Object.values(owners).flatMap((each) => tiersIn(each, role)))].filter(
     (each) => each !== undefined,
   );
 }
 
-/** Among a script's owners; `undefined` is the whole role. */
+/** Lists the tiers of a role among a script's owners. `undefined` stands for the whole role. */
 function tiersIn(owners: string | undefined, role: Role): (string | undefined)[] {
-  // A witness asks the databases as they ask each other.
-  const wanted = role === "witness" ? "database" : role;
-  return (owners ?? wanted)
+  // A witness queries the database nodes with the same scripts that the nodes use.
+  const ownerRole = role === "witness" ? "database" : role;
+  return (owners ?? ownerRole)
     .split(",")
     .map((each) => each.split("/"))
-    .filter(([each]) => each === wanted)
+    .filter(([each]) => each === ownerRole)
     .map(([, tier]) => tier);
 }
 
 const MARK = "HA-CLUSTER-END-OF-SCRIPT";
 
-/** What an operator reads in a preview, once for all machines; `npm run verify` takes the texts from there. */
+/** The scripts as a preview shows them, once for all servers. `ha-cluster verify` reads their contents from here. */
 export interface Shown {
-  /** A line for each script with what its text comes to, so that it is clear whose lines have changed, and with its owner. */
+  /** One line per script with its digest, name and owners, so that a preview shows which scripts changed. */
   names: string;
-  /** All texts, as {@link bundle} has them. */
+  /** The contents of all scripts, in the format of {@link bundle}. */
   texts: string;
 }
 
@@ -67,29 +72,32 @@ export function shown({ scripts, owners }: AllScripts, directory: string): Shown
   };
 }
 
-/** The reverse. Earlier releases name no owners, as all their machines have everything. */
+/** The inverse of {@link shown}. Earlier versions record no owners, because all their servers have every script. */
 export function readShown({ names, texts }: Shown): AllScripts {
   const owned = [...names.matchAll(/^\S+ (\S+) (\S+)$/gm)].map(([, name, role]) => [name!, role] as const);
   return { scripts: textsByName(texts), owners: Object.fromEntries(owned) };
 }
 
-/** Of all texts and names, by which machines, state and operators call them; core/scripts/push/upgrade.sh finds the same. */
+/**
+ * The version that identifies a set of scripts: a digest of all names and contents. upgrade.sh computes the same value.
+ */
 export function versionOf(scripts: Scripts): string {
   const lines = namesOf(scripts).map((name) => `${sum(withNewline(scripts[name]!))}  ${name}\n`);
   return sum(lines.join("")).slice(0, 12);
 }
 
 /**
- * A machine's scripts as one shell script that stages them beside `directory` and has them take their place there; its arguments are those
- * of core/scripts/push/upgrade.sh. It needs nothing but sh on the machine. The braces make it all or nothing: a shell takes the end of a text that
- * was cut on its way for the end of a here-document, and would stage half a script.
+ * Packs a server's scripts into one shell script, which stages them next to `directory` and then swaps them in. It
+ * takes the arguments of upgrade.sh and needs only sh. The braces make the shell read the whole text first. Otherwise
+ * it would treat a truncated transfer as the end of a here-document, and stage a partial script.
  *
- * @param state where pushes lock each other out
+ * @param state the directory of the lock file that serializes pushes
  */
 export function selfExtracting(scripts: Scripts, directory: string, state: string): string {
   const names = namesOf(scripts);
   for (const name of names) {
-    if (scripts[name]!.split("\n").includes(MARK)) throw new Error(`${name} has a line ${MARK}`);
+    if (scripts[name]!.split("\n").includes(MARK))
+      throw new Error(`${name} has a line ${MARK}, which is reserved as the here-document delimiter`);
   }
   return `{
 set -eu
@@ -126,7 +134,7 @@ function sum(text: string): string {
   return createHash("sha256").update(text).digest("hex");
 }
 
-/** The end mark of a here-document stands on a line of its own. */
+/** Ensures a final newline, because the delimiter of a here-document must be on its own line. */
 function withNewline(text: string): string {
   return text.endsWith("\n") ? text : `${text}\n`;
 }

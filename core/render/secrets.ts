@@ -5,12 +5,12 @@ import type { DerivedSecrets } from "../secrets/derive";
 import { databaseTlsFiles } from "./databaseTls";
 import { secretFilesOf } from "./files";
 
-/** All that a server's push of secrets carries, in the clear. @param given by the stack file */
-export function secretsOf(plan: Plan, node: PlannedServer, given: Secrets, derived: DerivedSecrets): ConfigFile[] {
+/** Renders all secret files of a server, in plain text.¶¶@param configured the secrets from the stack file */
+export function secretsOf(plan: Plan, node: PlannedServer, configured: Secrets, derived: DerivedSecrets): ConfigFile[] {
   return [
     ...secretFilesOf(plan, node, {
-      ...given,
-      vrrp: given.vrrpPassword ?? derived.vrrpPassword(),
+      ...configured,
+      vrrp: configured.vrrpPassword ?? derived.vrrpPassword(),
       database: plan.database ? derived.databasePassword(plan.database.user) : "",
       storePassword: derived.storePassword.bind(derived),
     }),

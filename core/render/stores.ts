@@ -31,7 +31,7 @@ export function storeBackupFiles({ database }: Plan, { store, settings }: Planne
   return backupFiles({ backup: { ...database.backup, logDays: 0 }, engine: store, name: database.name }, false);
 }
 
-/** For which it restarts. */
+/** The configuration files whose change restarts the store. */
 export function ownFiles({ store, settings, internal, places }: PlannedStoreServer): ConfigFile[] {
   const { vendor } = storeOf(store);
   return [
@@ -46,22 +46,22 @@ export function storeSecretFiles(
   { database }: Plan,
   { store: name, settings }: PlannedStoreServer,
   secrets: StorePasswords,
-  ofBackup?: BackupSecrets,
+  backupSecrets?: BackupSecrets,
 ): ConfigFile[] {
   const text = `CLIENT_PASSWORD=${secrets.storePassword(name, "clients")}\nPEER_PASSWORD=${secrets.storePassword(name, "peers")}\n`;
   return [
     secretFile(STORE_SECRETS, storeOf(name).passwords ? text : ""),
-    ...(database?.backup && ofBackup && settings["backup"] === true
-      ? backupSecretFiles(database.backup, ofBackup)
+    ...(database?.backup && backupSecrets && settings["backup"] === true
+      ? backupSecretFiles(database.backup, backupSecrets)
       : []),
   ];
 }
 
-/** What node/store-passwords.sh reads: what a server accepts beside its own. */
+/** Renders the input of store-passwords.sh: the passwords that a server accepts in addition to its own. */
 export function renderAccepted(name: string, secrets: StorePasswords, versions: readonly Version[]): string {
-  const of = (whose: "clients" | "peers"): string =>
-    versions.map((version) => secrets.storePassword(name, whose, version)).join(" ");
-  return `OTHER_CLIENT_PASSWORDS="${of("clients")}"\nOTHER_PEER_PASSWORDS="${of("peers")}"\n`;
+  const passwordsFor = (audience: "clients" | "peers"): string =>
+    versions.map((version) => secrets.storePassword(name, audience, version)).join(" ");
+  return `OTHER_CLIENT_PASSWORDS="${passwordsFor("clients")}"\nOTHER_PEER_PASSWORDS="${passwordsFor("peers")}"\n`;
 }
 
 /** The secret variables of an application that uses these stores. */
@@ -71,8 +71,10 @@ export function passwordsOf(uses: readonly string[], secrets: StorePasswords): R
       .filter((name) => storeOf(name).passwords)
       .flatMap((name): [string, string][] => {
         const password = secrets.storePassword(name, "clients");
-        const told: [string, string] = [variableOf(name, "PASSWORD"), password];
-        return storeOf(name).userPerPassword ? [[variableOf(name, "USER"), userOf(password)], told] : [told];
+        const passwordVariable: [string, string] = [variableOf(name, "PASSWORD"), password];
+        return storeOf(name).userPerPassword
+          ? [[variableOf(name, "USER"), userOf(password)], passwordVariable]
+          : [passwordVariable];
       }),
   );
 }

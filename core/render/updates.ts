@@ -1,24 +1,28 @@
 import { type ConfigFile, file } from "../base/file";
 
 /**
- * Keeps what updates a machine by itself from what serves: a daemon that restarts on two machines at once is an outage, and
- * `npm run patch` updates them one machine at a time. Files that nothing reads where there is no such program.
+ * Excludes the serving daemons from automatic upgrades and restarts. Restarting a daemon on two servers at once is an
+ * outage, so `ha-cluster patch` upgrades them one server at a time. The files have no effect without
+ * unattended-upgrades and needrestart.
  *
- * To restart nftables.service empties the whole ruleset, the relay's tables with it.
+ * nftables is excluded because restarting it flushes the whole ruleset, including the relay's tables.
  *
- * @param runtime what the machine's application, database or store runs on, as regular expressions for packages
- * @param own services of its database or store
+ * @param packages regular expressions for the packages of the server's runtime, database or store
+ * @param services the services of its database or store
  */
-export function updatesFiles(runtime: readonly string[] = [], own: readonly string[] = []): ConfigFile[] {
+export function updatesFiles(packages: readonly string[] = [], services: readonly string[] = []): ConfigFile[] {
   return [
-    file("/etc/apt/apt.conf.d/52ha-cluster", renderUnattended(runtime)),
-    file("/etc/needrestart/conf.d/ha-cluster.conf", renderNeedrestart(own)),
+    file("/etc/apt/apt.conf.d/52ha-cluster", renderUnattended(packages)),
+    file("/etc/needrestart/conf.d/ha-cluster.conf", renderNeedrestart(services)),
   ];
 }
 
-/** Read after 50unattended-upgrades. Its list is of regular expressions, each tried from the start of a package's name. */
-function renderUnattended(runtime: readonly string[]): string {
-  const held = ["^keepalived$", "^haproxy$", "^nftables$", ...runtime];
+/**
+ * apt reads this file after 50unattended-upgrades. Each entry is a regular expression, matched from the start of a
+ * package name.
+ */
+function renderUnattended(packages: readonly string[]): string {
+  const held = ["^keepalived$", "^haproxy$", "^nftables$", ...packages];
   return `// ha-cluster: npm run patch updates these, and reboots, one machine at a time.
 Unattended-Upgrade::Package-Blacklist {
 ${held.map((expression) => `    "${expression}";\n`).join("")}};
@@ -26,9 +30,9 @@ Unattended-Upgrade::Automatic-Reboot "false";
 `;
 }
 
-/** Perl; 0: never restarted. */
-function renderNeedrestart(own: readonly string[]): string {
-  const names = ["keepalived", "haproxy", "app(-.+)?", "nftables", ...own];
+/** needrestart's configuration is Perl. The value 0 means that a service is never restarted. */
+function renderNeedrestart(services: readonly string[]): string {
+  const names = ["keepalived", "haproxy", "app(-.+)?", "nftables", ...services];
   return `# ha-cluster: npm run patch restarts these, one machine at a time.
 $nrconf{override_rc}{qr(^(${names.join("|")})(\\.service)?$)} = 0;
 `;

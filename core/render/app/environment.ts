@@ -4,19 +4,23 @@ import { runtimeFiles } from "../../tiers/app/runtimes";
 import { workerFiles } from "./workers";
 
 const ENVIRONMENT = "/etc/ha-cluster/environment";
-/** What this program itself tells the application and nobody else. */
+/** The secrets that ha-cluster itself passes to the application, such as the database password. */
 export const SECRET_SETTINGS = "/etc/ha-cluster/secrets/app.env";
 export const SECRET_ENVIRONMENT = "/etc/ha-cluster/secrets/environment";
-/** Not in /etc/ha-cluster, which is root's alone. */
+/** Outside /etc/ha-cluster, which only root can read. */
 export const DATABASE_PASSWORD_FILE = "/etc/app-database-password";
 export const DATABASE_CA_FILE = "/etc/app-database-ca.pem";
 
-/** The customer's own variables, and what has all services of the application read them; nothing where there are none. */
+/**
+ * The customer's environment variables, and the drop-ins that load them into every unit of the application. Empty if
+ * none are needed.
+ */
 export function environmentFiles(node: PlannedAppServer): ConfigFile[] {
   const { environment, hasSecrets } = node;
   const files = [...(environment.length > 0 ? [ENVIRONMENT] : []), ...(hasSecrets ? [SECRET_ENVIRONMENT] : [])];
   const lines = files.map((path) => `EnvironmentFile=${path}\n`);
-  // It would work until the password is another one, and fail then on all servers at once.
+  // An application that still used the variable would work until the password is rotated, and then fail on all servers
+  // at once.
   if (node.readsPasswordFile) lines.push("UnsetEnvironment=DATABASE_PASSWORD\n");
   if (lines.length === 0) return [];
   const dropIn = `[Service]\n${lines.join("")}`;
@@ -27,8 +31,9 @@ export function environmentFiles(node: PlannedAppServer): ConfigFile[] {
 }
 
 /**
- * What each service of the application may take; nothing restarts for it. The share is of the machine's cgroup limit, else of its memory
- * (systemd.resource-control(5)): who leaks is ended before sshd or the journal go short. The name sorts first, so that an operator's own limits win.
+ * The resource limits of each unit of the application. Changing them restarts nothing. The percentage refers to the
+ * server's cgroup limit or else its memory (systemd.resource-control(5)), so a leaking process is killed before sshd or
+ * the journal run out of memory. The file name sorts first, so that an operator's own drop-ins override it.
  */
 export function limitFiles(node: PlannedAppServer): ConfigFile[] {
   return unitsOf(node).map((unit) =>
@@ -41,7 +46,7 @@ function unitsOf(node: PlannedAppServer): string[] {
   return ["/etc/systemd/system/app.service", ...paths.filter((path) => path.endsWith(".service"))];
 }
 
-/** In the quotes of systemd.exec(5), `EnvironmentFile=`. */
+/** Quotes the variables for `EnvironmentFile=`, see systemd.exec(5). */
 export function renderVariables(variables: readonly (readonly [name: string, value: string])[]): string {
   return variables.map(([name, value]) => `${name}="${value.replaceAll(/["\\`$]/g, "\\$&")}"\n`).join("");
 }

@@ -10,7 +10,7 @@ import { runtimeOf } from "../../tiers/app/runtimes";
 import { hasTls } from "../../tiers/database/tls";
 import { AGENT_UNIT } from "../../tiers/app/agent";
 
-/** systemd unit of the application. Its description tells the machine's scripts the runtime; see node/role-app-server.sh. */
+/** Renders the application's systemd unit. role-app-server.sh reads the runtime from its description. */
 export function renderAppUnit(app: PlannedAppServer, database?: DatabaseCluster): string {
   const { unit = "", type, start } = runtimeOf(app).service;
   return `[Unit]
@@ -35,8 +35,8 @@ WantedBy=multi-user.target
 }
 
 /**
- * What systemd itself does with a daemon that runs: no reason to restart it. One process that the kernel ends for want of memory is made
- * anew by its parent; by default systemd would end all of them.
+ * A separate drop-in, because systemd applies it to a running service without a restart. If the kernel kills one
+ * process for lack of memory, its parent replaces it. By default, systemd would stop the whole service.
  */
 export const APP_SUPERVISION = file(
   "/etc/systemd/system/app.service.d/supervision.conf",
@@ -45,7 +45,10 @@ OOMPolicy=continue
 `,
 );
 
-/** Environment of the application, but for its password. Of a database that somebody else runs it is told by the customer's own variables. */
+/**
+ * Renders the application's environment, without secrets. The settings of an unmanaged database come from the
+ * customer's own variables.
+ */
 export function renderAppEnvironment(app: PlannedAppServer, database: DatabaseCluster | undefined): string {
   return `LISTEN_ADDRESS=${app.internal}
 LISTEN_PORT=${app.port}
@@ -61,7 +64,7 @@ function renderDatabase(cluster: DatabaseCluster): string {
     DATABASE_PORT: cluster.port,
     ...(cluster.readPort !== undefined && { DATABASE_READ_PORT: cluster.readPort }),
     DATABASE_NAME: cluster.database,
-    // Else it comes with the password.
+    // If the engine derives the login name, that name is stored with the password instead.
     ...(!loginOf && { DATABASE_USER: cluster.user }),
     ...(hasTls(cluster, "used") && { DATABASE_CA_FILE }),
     ...variables,
@@ -71,20 +74,23 @@ function renderDatabase(cluster: DatabaseCluster): string {
     .join("");
 }
 
-/** Internal addresses of the other servers of its group: who is asked for the running release, and who is given it. */
+/** Lists the internal addresses of the group's other servers, which exchange the running release with this one. */
 export function renderNeighbours(app: PlannedAppServer): string {
   return app.neighbours.map((address) => `${address}\n`).join("");
 }
 
-/** What a server is told to run and to keep, and, of a group one, to do before; see node/follow-release.sh. */
+/**
+ * The files that set which release to run, how many to keep, and, on one server per group, the migration command. See
+ * follow-release.sh.
+ */
 export function releaseFiles({ release, migrates, migrate, keepReleases }: PlannedAppServer): ConfigFile[] {
-  const kept = keepReleases === undefined ? [] : [file(KEEP_FILE, `${keepReleases}\n`)];
-  if (release === undefined) return kept;
-  const first = migrates ? [file(MIGRATE_FILE, `${migrate}\n`)] : [];
-  return [file(RELEASE_FILE, `${release}\n`), ...first, ...kept];
+  const keepFiles = keepReleases === undefined ? [] : [file(KEEP_FILE, `${keepReleases}\n`)];
+  if (release === undefined) return keepFiles;
+  const migrationFiles = migrates ? [file(MIGRATE_FILE, `${migrate}\n`)] : [];
+  return [file(RELEASE_FILE, `${release}\n`), ...migrationFiles, ...keepFiles];
 }
 
-/** What speaks to neighbours and to load balancers for the application. */
+/** The units that serve the release to the group's other servers, and the agent that reports to the load balancers. */
 export function helpingUnits(app: PlannedAppServer): ConfigFile[] {
   return [
     file("/etc/systemd/system/app-release.socket", renderReleaseSocket(app)),
@@ -93,7 +99,7 @@ export function helpingUnits(app: PlannedAppServer): ConfigFile[] {
   ];
 }
 
-/** The limits keep askers that never come to their end from keeping the others away. */
+/** The connection limits keep stalled clients from blocking the others. */
 function renderReleaseSocket(app: PlannedAppServer): string {
   return `[Unit]
 Description=Running release, for the other servers of the group
@@ -112,12 +118,18 @@ WantedBy=sockets.target
 `;
 }
 
-/** What the firewall does on machines that are made. A push asks by the server's own address. */
+/**
+ * Replaces the firewall rule that cloud servers have. The server's own address is allowed because a push connects from
+ * it.
+ */
 function renderAllowed({ internal, neighbours }: PlannedAppServer): string {
   return `IPAddressDeny=any\nIPAddressAllow=${[internal, ...neighbours].join(" ")}\n`;
 }
 
-/** As root, who can read a release whoever owns its files; but it can do nothing else, and sees no secret. */
+/**
+ * The service runs as root, so that it can read a release whoever owns the files. It has no other capability and cannot
+ * read the secrets.
+ */
 export function renderReleaseService(script: string): string {
   return `[Unit]
 Description=Running release, for another server of the group

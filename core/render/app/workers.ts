@@ -3,7 +3,10 @@ import { type ConfigFile, file } from "../../base/file";
 import { confined } from "../../base/confinement";
 import { CURRENT_RELEASE } from "../../tiers/app/runtime";
 
-/** Beside the application, in its release's folder: what works through a queue, say. node/workers.sh starts them. */
+/**
+ * The units of the background workers, such as queue consumers. They run in the release's folder, and workers.sh starts
+ * them.
+ */
 export function workerFiles({ workers }: PlannedAppServer): ConfigFile[] {
   return workers.map(([name, command]) =>
     file(
@@ -31,7 +34,7 @@ WantedBy=multi-user.target
   );
 }
 
-/** As systemd.service(5) takes a command's word: `%` and `$` are special even in quotes. */
-function quoted(word: string): string {
-  return `"${word.replaceAll(/["\\]/g, "\\$&").replaceAll("%", "%%").replaceAll("$", "$$$$")}"`;
+/** Quotes one argument of a command line for systemd.service(5). `%` and `$` are special even inside quotes. */
+function quoted(argument: string): string {
+  return `"${argument.replaceAll(/["\\]/g, "\\$&").replaceAll("%", "%%").replaceAll("$", "$$$$")}"`;
 }

@@ -3,12 +3,12 @@ import { type Bind, metricsBinds } from "../../plan/haproxy";
 import type { Plan, PlannedServer } from "../../plan/plan";
 import type { VirtualAddress } from "../../plan/vrrp";
 
-/* What the plan has decided for a server, in the sentences that parse.ts makes of its files. */
+/* Lists a server's planned settings as sentences, which are compared with the sentences parsed from its rendered files. */
 
 export function meantHaproxy(node: PlannedServer): string[] {
   if (node.role !== "load-balancer") return [];
   const { frontends, backends, metrics } = node.haproxy;
-  const bound = ({ address, port, certificate, otherCertificates = [], certificateList }: Bind): string =>
+  const describeBind = ({ address, port, certificate, otherCertificates = [], certificateList }: Bind): string =>
     [
       `binds ${address}:${port}`,
       ...(certificate === undefined
@@ -17,15 +17,15 @@ export function meantHaproxy(node: PlannedServer): string[] {
     ].join(" with ");
   return [
     ...frontends.flatMap(({ name, mode, binds, rules }) => {
-      const led = rules
+      const routes = rules
         .flatMap(({ action }) => ("backend" in action ? [action.backend, action.webSocketBackend ?? []].flat() : []))
-        .map((backend) => `leads to ${backend}`);
-      return of(`frontend ${name}`, [`speaks ${mode}`, ...binds.map(bound), ...new Set(led)]);
+        .map((backend) => `routes to ${backend}`);
+      return of(`frontend ${name}`, [`has mode ${mode}`, ...binds.map(describeBind), ...new Set(routes)]);
     }),
-    ...of("frontend metrics", ["speaks http", ...metricsBinds(metrics).map(bound)]),
+    ...of("frontend metrics", ["has mode http", ...metricsBinds(metrics).map(describeBind)]),
     ...backends.flatMap(({ name, mode, servers }) =>
       of(`backend ${name}`, [
-        `speaks ${mode}`,
+        `has mode ${mode}`,
         ...servers.map(
           (each) => `checks ${each.name} at ${each.address}:${each.port}${each.backup ? ", a backup" : ""}`,
         ),
@@ -36,7 +36,7 @@ export function meantHaproxy(node: PlannedServer): string[] {
 
 export function meantVrrp(node: PlannedServer): string[] {
   if (node.role !== "load-balancer") return [];
-  const shown = (vip: VirtualAddress): string => `${vip.address}/${vip.prefixLength} dev ${vip.interface}`;
+  const formatVip = (vip: VirtualAddress): string => `${vip.address}/${vip.prefixLength} dev ${vip.interface}`;
   return node.syncGroup.instances.flatMap((each) => [
     `${node.syncGroup.name} has group ${each.name}`,
     ...of(`${each.name} has`, [
@@ -48,25 +48,25 @@ export function meantVrrp(node: PlannedServer): string[] {
       ...(each.transport === "unicast"
         ? [`unicast_src_ip ${each.sourceIp}`, ...of("unicast_peer", each.peers)]
         : [`mcast_src_ip ${each.sourceIp}`]),
-      ...of("virtual_ipaddress", [each.virtualAddress, ...each.furtherAddresses].map(shown)),
-      ...of("virtual_ipaddress_excluded", each.excludedAddresses.map(shown)),
+      ...of("virtual_ipaddress", [each.virtualAddress, ...each.furtherAddresses].map(formatVip)),
+      ...of("virtual_ipaddress_excluded", each.excludedAddresses.map(formatVip)),
     ]),
   ]);
 }
 
-/** Of hosts that exist, the firewall is somebody else's. */
+/** Empty for existing hosts, whose firewall ha-cluster does not manage. */
 export function meantFlows(node: PlannedServer, { source, firewall: { flows } }: Plan): string[] {
   if (source === "existing") return [];
-  const admits = ({ family, protocol, port, from }: Flow): string =>
-    `lets in ${family} ${protocol}${port === undefined ? "" : ` ${port}`} from ${from.join(", ") || "anybody"}`;
+  const describeRule = ({ family, protocol, port, from }: Flow): string =>
+    `allows ${family} ${protocol}${port === undefined ? "" : ` ${port}`} from ${from.join(", ") || "anybody"}`;
   return [
     "the policy is drop",
     ...(node.role === "load-balancer"
       ? [
-          ...of(node.externalInterface, flows["lb-external"].map(admits)),
-          ...of(node.internalInterface, flows["lb-internal"].map(admits)),
+          ...of(node.externalInterface, flows["lb-external"].map(describeRule)),
+          ...of(node.internalInterface, flows["lb-internal"].map(describeRule)),
         ]
-      : of("every interface", flows[zoneOf(node)]!.map(admits))),
+      : of("every interface", flows[zoneOf(node)]!.map(describeRule))),
   ];
 }
 

@@ -12,17 +12,17 @@ const FILES = [
 ];
 
 /**
- * Reads the files back that decide where packets go, and holds them against the plan: a bind, a peer or a rule too many or too few is valid to
- * the daemon's own check. What is wrong on several servers in the same way is one problem.
+ * Parses the rendered haproxy, keepalived and nftables files and compares them with the plan. The daemons' own syntax
+ * checks accept a missing or extra bind, peer or rule. The same mistake on several servers is reported once.
  */
 export function checkRendered(plan: Plan, filesOf: (node: PlannedServer) => ConfigFile[]): Problem[] {
   const found = serversOf(plan).flatMap((node) => {
     const files = filesOf(node);
     return FILES.flatMap(({ daemon, path, meant, read }) => {
-      const [wanted, said] = [meant(node, plan), read(files.find((each) => each.path === path)?.text ?? "")];
+      const [expected, actual] = [meant(node, plan), read(files.find((each) => each.path === path)?.text ?? "")];
       return [
-        ...without(wanted, said).map((fact) => `${path} does not say that ${fact}`),
-        ...without(said, wanted).map((fact) => `${path} says that ${fact}, which was not planned`),
+        ...without(expected, actual).map((fact) => `${path} lacks a planned setting: ${fact}`),
+        ...without(actual, expected).map((fact) => `${path} has an unplanned setting: ${fact}`),
       ].map((cause) => ({ id: node.id, daemon, cause }));
     });
   });
@@ -32,8 +32,8 @@ export function checkRendered(plan: Plan, filesOf: (node: PlannedServer) => Conf
   });
 }
 
-/** What stands twice has to be taken twice. */
-function without(facts: string[], taken: string[]): string[] {
-  const left = groupBy(taken, (fact) => fact);
-  return facts.filter((fact) => left.get(fact)?.pop() === undefined);
+/** The multiset difference: a fact that occurs twice must be removed twice. */
+function without(facts: string[], removed: string[]): string[] {
+  const counts = groupBy(removed, (fact) => fact);
+  return facts.filter((fact) => counts.get(fact)?.pop() === undefined);
 }

@@ -1,23 +1,23 @@
-/* What a file of ours says, as sentences; see expected.ts. They know the layout of core/render/, not all that the daemons take. */
+/* Parses rendered files into sentences for comparison with the plan. Only the layout that ha-cluster renders is supported. */
 
-/** Frontends with their binds, certificates and backends, and the servers of these. */
+/** Lists the frontends with their binds, certificates and backends, and the backends with their servers. */
 export function readHaproxy(text: string): string[] {
   return matches(text, /^((?:front|back)end \S+)\n((?: .*\n)*)/gm).flatMap(([section, body]) =>
     [
-      ...matches(body, /^ +mode (\S+)/gm).map(([mode]) => `speaks ${mode}`),
-      ...matches(body, /^ +bind (\S+)(.*)/gm).map(([at, options]) =>
-        [`binds ${at}`, ...matches(options, / crt(?:-list)? (\S+)/g).flat()].join(" with "),
+      ...matches(body, /^ +mode (\S+)/gm).map(([mode]) => `has mode ${mode}`),
+      ...matches(body, /^ +bind (\S+)(.*)/gm).map(([address, options]) =>
+        [`binds ${address}`, ...matches(options, / crt(?:-list)? (\S+)/g).flat()].join(" with "),
       ),
-      ...new Set(matches(body, /^ +(?:use|default)_backend (\S+)/gm).map(([name]) => `leads to ${name}`)),
-      ...matches(body, /^ +server (\S+) (\S+)(.*)/gm).map(([name, at, options]) => {
+      ...new Set(matches(body, /^ +(?:use|default)_backend (\S+)/gm).map(([name]) => `routes to ${name}`)),
+      ...matches(body, /^ +server (\S+) (\S+)(.*)/gm).map(([name, address, options]) => {
         const has = (word: string): boolean => options.split(" ").includes(word);
-        return `${has("check") ? "checks" : "never checks"} ${name} at ${at}${has("backup") ? ", a backup" : ""}`;
+        return `${has("check") ? "checks" : "never checks"} ${name} at ${address}${has("backup") ? ", a backup" : ""}`;
       }),
     ].map((fact) => `${section} ${fact}`),
   );
 }
 
-/** The sync group's members, and what each VRRP instance advertises, and to whom. */
+/** Lists the sync group's members, and the addresses and peers of each VRRP instance. */
 export function readKeepalived(text: string): string[] {
   return matches(text, /^vrrp_(?:instance|sync_group) (\S+) \{\n([^]*?)^\}/gm).flatMap(([name, body]) =>
     [
@@ -29,10 +29,10 @@ export function readKeepalived(text: string): string[] {
   );
 }
 
-/** Answers, loopback, neighbour discovery: on every machine. */
+/** The rules that every server has, whatever the plan: replies, loopback and neighbour discovery. */
 const NO_FLOW = /^(ct state (established|untracked)|iifname "lo"$|icmpv6 type )/;
 
-/** What the input chain lets in. */
+/** Lists the traffic that the input chain allows. */
 export function readNftables(text: string): string[] {
   return matches(text, /hook input priority filter; policy (\w+);\n([^]*?)^ +\}/gm).flatMap(([policy, body]) => [
     `the policy is ${policy}`,
@@ -45,15 +45,15 @@ export function readNftables(text: string): string[] {
           : /ip saddr|nfproto ipv4/.test(rule)
             ? "ipv4"
             : "any";
-        const what =
+        const protocol =
           (/(\w+) dport (.+)/.exec(rule) ?? /l4proto (?:ipv6-)?(.+)/.exec(rule))?.slice(1).join(" ") ?? "any";
         const from = /saddr (?:\{ (.*?) \}|(\S+))/.exec(rule)?.slice(1).join("") ?? "anybody";
-        return `${device} lets in ${family} ${what} from ${from}`;
+        return `${device} allows ${family} ${protocol} from ${from}`;
       }),
   ]);
 }
 
-/** The groups of each match; up to three. */
+/** Returns the capture groups of each match, up to three. */
 function matches(text: string, pattern: RegExp): [string, string, string][] {
   return [...text.matchAll(pattern)].map((match) => match.slice(1) as [string, string, string]);
 }

@@ -16,7 +16,7 @@ describe("bundle", () => {
     const text = "#!/bin/sh\r\nexit 0\r\n";
     assert.throws(
       () => bundle([{ path: "/opt/ha-cluster/check.sh", mode: "0755", text }]),
-      /check\.sh has line breaks/,
+      /check\.sh contains carriage returns/,
     );
   });
 

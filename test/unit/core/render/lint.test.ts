@@ -58,18 +58,26 @@ test("a line that decides where packets go is not lost, doubled or given another
 });
 
 for (const [before, after, cause] of [
-  [/ ssl crt \S+/, "", /haproxy\.cfg does not say that frontend https-in binds \S+:443 with \/etc\/haproxy\/certs/],
-  [":8080 check", ":8080", /says that backend web never checks dev-app-dc1-1 at \S+, which was not planned/],
-  [/ backup$/m, "", /does not say that backend \S+ checks dev-db-dc2 at \S+, a backup/],
-  ["default_backend web", "default_backend other", /says that frontend http-in leads to other/],
-  ["        INTERN\n", "", /^lb-dc1, lb-dc2, lb-dc3: \S+ does not say that VG_1 has group INTERN$/],
-  ["policy drop", "policy accept", /says that the policy is accept/],
-  ['iifname "lo" accept', "accept", /says that every interface lets in any any from anybody/],
-  [/ip saddr \{.*\} tcp dport 22/, "meta nfproto ipv4 tcp dport 22", /lets in ipv4 tcp 22 from anybody, which/],
+  [
+    / ssl crt \S+/,
+    "",
+    /haproxy\.cfg lacks a planned setting: frontend https-in binds \S+:443 with \/etc\/haproxy\/certs/,
+  ],
+  [":8080 check", ":8080", /has an unplanned setting: backend web never checks dev-app-dc1-1 at \S+$/m],
+  [/ backup$/m, "", /lacks a planned setting: backend \S+ checks dev-db-dc2 at \S+, a backup/],
+  ["default_backend web", "default_backend other", /has an unplanned setting: frontend http-in routes to other/],
+  ["        INTERN\n", "", /^lb-dc1, lb-dc2, lb-dc3: \S+ lacks a planned setting: VG_1 has group INTERN$/],
+  ["policy drop", "policy accept", /has an unplanned setting: the policy is accept/],
+  ['iifname "lo" accept', "accept", /has an unplanned setting: every interface allows any any from anybody/],
+  [
+    /ip saddr \{.*\} tcp dport 22/,
+    "meta nfproto ipv4 tcp dport 22",
+    /unplanned setting: .* allows ipv4 tcp 22 from anybody/,
+  ],
 ] as const) {
   test(`${String(before).trim()} becomes "${after}": the problem says what, where, and whose fault it is`, () => {
     const problems = problemsWith(PLANS[0]!, (text) => text.replace(before, after));
     assert.match(problems.map((problem) => problem.cause).join("\n"), cause);
-    for (const { mend } of problems) assert.match(mend, /not at fault: mend render\/\w+\.ts/);
+    for (const { mend } of problems) assert.match(mend, /not in the stack file: fix render\/\w+\.ts/);
   });
 }
