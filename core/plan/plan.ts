@@ -296,17 +296,17 @@ function server(
 }
 
 export interface PlannedAppServer extends AppServer {
-  /** Whether it may serve the sample in the first build of its group; later it takes its release from the others, like all. */
+  /** Whether this server may start with the sample application when its group is created. Later it copies from its peers. */
   founder: boolean;
-  /** Whether it does what a new release needs once (`migrate`), before any server of its group runs that. */
+  /** Whether this server runs the `migrate` command for each new release, before any server of the group starts it. */
   migrates: boolean;
-  /** Internal addresses of the other servers of its group, in the order in which it asks them. */
+  /** The internal addresses of the group's other servers, in the order in which they are tried for a release. */
   neighbours: string[];
-  /** Path of the release that it is told to run, below /srv/app; absent where releases are brought by hand. */
+  /** The path of the release to run, relative to /srv/app. Absent if releases are deployed manually. */
   release?: string;
 }
 
-/** @param servers in the order of a rollout */
+/** @param servers in rollout order */
 function planAppServers(servers: readonly AppServer[]): PlannedAppServer[] {
   const groups = new Map<string, AppServer[]>(servers.map(({ group }) => [group, []]));
   for (const node of servers) groups.get(node.group)!.push(node);
@@ -322,23 +322,23 @@ function planAppServers(servers: readonly AppServer[]): PlannedAppServer[] {
 }
 
 export interface PlannedStoreServer extends StoreServer {
-  /** Whether it may begin without data in the first build of its store. */
+  /** Whether this server may start without data when its store is first deployed. */
   founder: boolean;
   /** Internal addresses of the other servers of its store. */
   peers: string[];
-  /** Those of all datacenters that there can be, its own as well: nobody has to restart for one that comes or goes. */
+  /** The store's address in every possible datacenter, so that adding or removing a datacenter needs no restart. */
   places: string[];
 }
 
-/** @param servers in the order of a rollout */
+/** @param servers in rollout order */
 function planStoreServers(spec: Spec, servers: readonly StoreServer[]): PlannedStoreServer[] {
   return servers.map((node) => {
-    const alike = servers.filter(({ store }) => store === node.store);
+    const members = servers.filter(({ store }) => store === node.store);
     const { row } = storeOf(node.store);
     return {
       ...node,
-      founder: alike[0] === node,
-      peers: alike.filter((each) => each !== node).map(({ internal }) => internal),
+      founder: members[0] === node,
+      peers: members.filter((each) => each !== node).map(({ internal }) => internal),
       places: Array.from({ length: MOST_DATACENTERS }, (_, index) =>
         internalAddress(spec, "store", { slot: index + 1, row }),
       ),

@@ -4,8 +4,8 @@ import type { PlannedAppServer } from "../plan/plan";
 import { HTTP_CHECK } from "../plan/timers";
 
 /**
- * /etc/ha-cluster/probes: what core/scripts/balancer/probe.sh asks after a push, "ADDRESS PORT http|https|tcp [CERTIFICATE]". It asks from the loopback
- * address, to which haproxy shows no metrics outside.
+ * Lists the listeners that probe.sh tests after a push, as "ADDRESS PORT http|https|tcp [CERTIFICATE]". The external
+ * metrics addresses are omitted, because they reject the loopback address that the probes come from.
  */
 export function renderProbes({ frontends, metrics: { address, port } }: Haproxy): string {
   const lines = frontends.flatMap(({ mode, binds }) =>
