@@ -26,19 +26,19 @@ function withVips(count: number, vipRanges?: string[]): Raw {
 
 const pairsOf = (raw: Raw): string[] => plan(specOf(raw)).loadBalancers[0]!.externalPairs;
 
-test("each VIP has a pair of its own as long as Neutron takes them all", () => {
+test("each VIP has its own address pair while they fit Neutron's limit", () => {
   const pairs = pairsOf(withVips(5));
   assert.equal(pairs.length, 10);
   assert.deepEqual(pairs.slice(4, 6), ["203.0.113.101", "2001:db8:45:67bb::1"]);
 });
 
-test("more of them have the pairs of their ranges, IPv6 first", () => {
+test("above the limit, ranges replace the VIPs, IPv6 first", () => {
   assert.deepEqual(pairsOf(withVips(6)).slice(5), ["203.0.113.102", RANGES[1]]);
   assert.deepEqual(pairsOf(withVips(10)), RANGES);
   assert.deepEqual(validateAndPlan(withVips(10), "dev", NOW).problems, []);
 });
 
-test("where the provider gave addresses one by one, too many are refused by the name of Neutron's setting", () => {
+test("too many VIPs without a range are refused, and the error names Neutron's setting", () => {
   const raw = withVips(6);
   const addresses = Object.values(raw["vips"] as Record<string, { ipv4: string; ipv6: string }>);
   const single = withVips(
@@ -53,7 +53,7 @@ test("where the provider gave addresses one by one, too many are refused by the 
   );
 });
 
-test("a cluster that has more keeps them: its Neutron takes more", () => {
+test("a deployed cluster that already exceeds the default limit keeps its pairs", () => {
   const before = plan({ ...specOf(withVips(6)) });
   const state = stateOf(before).map((each) =>
     each.urn.endsWith("-external")

@@ -6,7 +6,7 @@ import { type Plan, plan, serversOf } from "../../../../core/plan/plan";
 import { fc } from "../../../support/randomCases";
 import { dualStack, specOf } from "../../../support/specs";
 
-describe("addresses that the provider gave", () => {
+describe("addresses assigned by the provider", () => {
   const given = (loadBalancers: string[], firstSubnet: string, changes = {}): Plan => {
     const { ipv4, ipv6, vipRanges } = dualStack().external as { ipv4: object; ipv6: object; vipRanges: string[] };
     return plan(
@@ -19,13 +19,13 @@ describe("addresses that the provider gave", () => {
     );
   };
 
-  test("are what the defaults would be, if they are: nobody has to write them", () => {
+  test("give the same plan as the defaults when they equal the defaults", () => {
     const written = given(["203.0.113.11-203.0.113.13"], "2001:db8:45:b::/64");
     const { external } = plan(specOf(dualStack()));
     assert.deepEqual({ ...written, external }, plan(specOf(dualStack())));
   });
 
-  test("go by the slots, in the order in which they are written, each range from its first", () => {
+  test("are assigned to the slots in the listed order, from the start of each range", () => {
     const spans = fc.shuffledSubarray(
       ["203.0.113.20", "203.0.113.30-203.0.113.31", "203.0.113.40/31", "203.0.113.50-203.0.113.59"],
       { minLength: 3 },
@@ -57,7 +57,7 @@ describe("addresses that the provider gave", () => {
     );
   });
 
-  test("have room for every server", () => {
+  test("must be enough for all servers", () => {
     const { ipv4, vipRanges } = dualStack().external as { ipv4: object; vipRanges: string[] };
     const ipv6 = { prefix: "2001:db8:45:6700::/56", gateway: "2001:db8:45:6700::1" };
     const problems = (firstSubnet: string) => {
@@ -85,7 +85,7 @@ describe("addresses", () => {
   const withCounts = (app: object, worker: object): Plan =>
     plan(specOf(dualStack({ appServers: { app: { perDatacenter: app }, worker: { perDatacenter: worker } } })));
 
-  test("no two servers share an address or a /64, and all lie in their networks", () => {
+  test("no two servers share an address or a /64, and all addresses are inside their networks", () => {
     const internal = parseNetwork("198.51.100.0/24")!;
     fc.assert(
       fc.property(counts, counts, (app, worker) => {
@@ -97,7 +97,7 @@ describe("addresses", () => {
     );
   });
 
-  test("a further application server moves no other, up to ten per datacenter", () => {
+  test("adding an application server changes no other address, up to ten per datacenter", () => {
     fc.assert(
       fc.property(fc.integer({ min: 1, max: 9 }), (count) => {
         const one = { dc1: 1, dc2: 1, dc3: 1 };
@@ -110,7 +110,7 @@ describe("addresses", () => {
     );
   });
 
-  test("a third datacenter moves no server of the first two", () => {
+  test("adding a third datacenter changes no address in the first two", () => {
     const risk = { acceptedBy: "J. Doe", on: "2026-11-22" };
     const two = serversOf(plan(specOf(dualStack({ datacenters: { dc1: {}, dc2: {} }, quorumRisk: risk }))));
     const three = new Map(serversOf(plan(specOf(dualStack()))).map((node) => [node.id, node.internal]));

@@ -27,7 +27,7 @@ function only(raw: Raw, now: Date, cause: RegExp): void {
 }
 
 describe("certificates", () => {
-  test("one with its chain is right", () => {
+  test("a certificate with its chain is accepted", () => {
     assert.deepEqual(problemsOf(withCertificate(LEAF + INTERMEDIATE)), []);
     assert.deepEqual(problemsOf(withCertificate(LEAF + INTERMEDIATE + ROOT)), []);
   });
@@ -36,9 +36,9 @@ describe("certificates", () => {
 
   test("not yet valid", () => only(dualStack(), BEFORE, /not valid before 2026-11-22T19:21:41/));
 
-  test("no name of a host", () => only(withCertificate(NAMELESS), NOW, /has no DNS name or IP address/));
+  test("no host name in subjectAltName", () => only(withCertificate(NAMELESS), NOW, /has no DNS name or IP address/));
 
-  test("for clients alone", () => only(withCertificate(CLIENT), NOW, /lacks serverAuth/));
+  test("a client-only certificate", () => only(withCertificate(CLIENT), NOW, /lacks serverAuth/));
 
   test("chain in the wrong order", () => {
     const cause = /block 2 \(CN=.*\) did not issue block 1 \(CN=.*\)/;
@@ -52,7 +52,7 @@ describe("certificates", () => {
     only(withCertificate(SHA1), NOW, /^is signed with SHA-1/);
   });
 
-  test("one that no service shows may be as it likes", () => {
+  test("an unused certificate is not checked", () => {
     const services = { web: { http: 80 } };
     assert.deepEqual(problemsOf({ ...withCertificate(NAMELESS), services }), []);
   });
@@ -73,14 +73,14 @@ describe("warnings", () => {
     return warnings.map(({ path, cause }) => `${path}: ${cause}`);
   };
 
-  test("none of a good stack", () => assert.deepEqual(warnings(dualStack(), NOW), []));
+  test("a valid stack has no warnings", () => assert.deepEqual(warnings(dualStack(), NOW), []));
 
   test("a certificate that expires soon", () => {
     assert.deepEqual(warnings(dualStack(), SOON), ["certificates.www.certificate: expires on 2046-11-17, in 9 days"]);
     assert.deepEqual(warnings(dualStack(), new Date("2046-10-27T00:00:00Z")), []);
   });
 
-  test("an issuer that clients would have to find by themselves, and where it is", () => {
+  test("a missing issuer, with the URL to download it from", () => {
     const [cut, ...others] = warnings(withCertificate(LEAF), NOW);
     assert.match(cut!, /ends with block 1 \(CN=www\.example\.com\), .*\(CN=Example Intermediate\) is missing/);
     assert.deepEqual(others, []);
@@ -91,14 +91,14 @@ describe("warnings", () => {
     assert.match(missingIssuer(certificatesOf(OFFERED))!.mend, /from http:\/\/ca\.example\/issuer\.der/);
   });
 
-  test("adverts so slow that a lost load balancer lasts longer than any other fault", () => {
+  test("an advert interval that makes failover slower than the detection limit", () => {
     const [warning, ...others] = warnings(dualStack({ vrrp: { advertInterval: 4 } }), NOW);
     assert.match(warning!, /^vrrp\.advertInterval: .* only after 14\.4 s/);
     assert.deepEqual(others, []);
     assert.deepEqual(warnings(dualStack({ vrrp: { advertInterval: 2 } }), NOW), []);
   });
 
-  test("none beside a problem", () => {
+  test("no warnings are reported together with an error", () => {
     const raw = dualStack({ vrrp: { advertInterval: 4 } });
     const { problems, warnings: beside } = validateAndPlan(raw, "dev", AFTER, NOTHING_STANDS);
     assert.deepEqual([problems.map(({ path }) => path), beside], [["certificates.www.certificate"], []]);

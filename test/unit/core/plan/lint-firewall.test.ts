@@ -121,8 +121,8 @@ describe("the firewall of the load balancers", () => {
   );
 });
 
-describe("the firewall of the servers behind them", () => {
-  test("lets in what each engine, its readers and a store need, and no more", () => {
+describe("the firewall of the internal servers", () => {
+  test("allows exactly what each database engine, its read port and a store need", () => {
     for (const engine of Object.keys(ENGINES))
       assert.deepEqual(problemsOf(dualStack({ database: { engine, readPort: 6000 }, stores: { redis: {} } })), []);
   });

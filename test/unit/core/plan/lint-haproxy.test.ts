@@ -90,7 +90,7 @@ describe("VIPs in haproxy's binds", () => {
   );
 });
 
-describe("the way from a bind to a backend", () => {
+describe("routing from a bind to a backend", () => {
   breaking(
     "leads to another service",
     elaborate(),

@@ -22,7 +22,7 @@ function keepalived(title: string, name: string, changes: Partial<TrackScript>, 
 }
 
 describe("timers", () => {
-  test("today's are right", () => {
+  test("the default timers satisfy all rules", () => {
     for (const raw of [dualStack(), ipv4Only(), elaborate()]) {
       assert.deepEqual([...checkTimers(plan(specOf(raw)))], []);
     }

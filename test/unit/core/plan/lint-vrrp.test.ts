@@ -49,7 +49,7 @@ describe("VIPs in the allowed address pairs", () => {
   );
 });
 
-describe("VIPs as the whole plan has them", () => {
+describe("the plan's list of VIPs", () => {
   breaking(
     "not those of the stack file",
     dualStack(),

@@ -20,7 +20,7 @@ function withGateway(gateway: string, raw = dualStack()): Raw {
 const signedOn = (on: string): Raw =>
   dualStack({ datacenters: { dc1: {}, dc2: {} }, quorumRisk: { acceptedBy: "J. Doe, Acme BV", on } });
 
-test("a signature that is yet to come accepts nothing; one that stands is told of it", () => {
+test("a future acceptance date is an error for a new cluster, and a warning for a deployed one", () => {
   const cause = /^quorumRisk\.on: 2099-01-01 is in the future: today is 2026-12-01/;
   const [refused, beside] = said(signedOn("2099-01-01"), NOTHING_STANDS);
   assert.match(refused.join("\n"), cause);
@@ -31,7 +31,7 @@ test("a signature that is yet to come accepts nothing; one that stands is told o
   assert.deepEqual(said(signedOn("2026-12-02"), NOTHING_STANDS), [[], []], "it is that day somewhere");
 });
 
-test("a gateway in the /64 of a server is refused, whichever server it is; not on hosts that exist", () => {
+test("a gateway in any server's /64 is refused, except on existing hosts", () => {
   for (const [gateway, owner] of [
     ["2001:db8:45:b::5", "lb-dc1"],
     ["2001:db8:45:15::1", "db-dc1"],
@@ -48,7 +48,7 @@ test("a gateway in the /64 of a server is refused, whichever server it is; not o
   assert.deepEqual(said(withGateway("2001:db8:45:67a1::ff", existing()), NOTHING_STANDS), [[], []]);
 });
 
-test("a gateway that is known on its link only is taken, and pinged by way of that link", () => {
+test("a link-local gateway is accepted, and pinged through the external interface", () => {
   const raw = withGateway("fe80::1");
   assert.deepEqual(said(raw, NOTHING_STANDS), [[], []]);
   assert.match(

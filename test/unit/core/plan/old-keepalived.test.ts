@@ -33,7 +33,7 @@ for (const release of [...BEFORE_2, "ubuntu-20.04"])
     );
   });
 
-test("a handover with a gap is warned of, on the releases that have one", () => {
+test("releases with a gap in the handover cause a warning", () => {
   const warnings = (release: string) => [...warnTimers(plan(specOf(existing(release))))];
   assert.deepEqual(
     RELEASES.filter((release) => warnings(release).length > 0),

@@ -27,26 +27,26 @@ describe("plan", () => {
     assert.deepEqual(priorities, [100, 114, 128]);
   });
 
-  test("the first database server founds the cluster, and no other", () => {
+  test("only the first database server bootstraps the cluster", () => {
     assert.deepEqual(
       plan(specOf(dualStack())).databases.map((node) => node.founder),
       [true, false, false],
     );
   });
 
-  test("the ports' pairs are exactly the VIPs outside, and the gateway's inside", () => {
+  test("the allowed address pairs are the VIPs on the external port, and the gateway's ranges on the internal port", () => {
     for (const node of plan(specOf(dualStack())).loadBalancers) {
       assert.deepEqual(node.externalPairs, ["203.0.113.100", "2001:db8:45:67bb::1"]);
       assert.deepEqual(node.internalPairs, ["198.51.100.1", "0.0.0.0/1", "128.0.0.0/2", "192.0.0.0/3"]);
     }
   });
 
-  test("before the rollout nothing anywhere is IPv6", () => {
+  test("an IPv4-only stack has no IPv6 in its plan", () => {
     assert.doesNotMatch(JSON.stringify(describePlan(plan(specOf(ipv4Only())))), /2001:|ipv6/);
   });
 });
 
-test("what two datacenters cost is repeated in words, as far as the cluster has it", () => {
+test("the quorum risk of two datacenters lists only the consequences that apply to the cluster", () => {
   const two = { datacenters: { dc1: {}, dc2: {} }, quorumRisk: { acceptedBy: "J. Doe", on: "2026-11-22" } };
   const said = (changes: object) => describePlan(plan(specOf(dualStack({ ...changes })))).quorumRisk;
   assert.equal(said({}), undefined);
@@ -68,7 +68,7 @@ describe("connections", () => {
       assert.deepEqual(totals, [each, each, each]);
     });
 
-  test("proxies that are trusted stand for many clients; the database's have no limit", () => {
+  test("trusted proxies and database connections are exempt from the per-client limit", () => {
     const trusting = { http: 80, trustedProxies: ["198.51.100.0/24"] };
     const raw = dualStack({ services: { web: trusting }, clients: { connections: 50, unlimited: ["192.0.2.1"] } });
     const [web, database] = plan(specOf(raw)).loadBalancers[0]!.haproxy.frontends;
@@ -96,7 +96,7 @@ describe("VRRP", () => {
     );
   });
 
-  test("the primary VIP alone is in the advert, the others are excluded", () => {
+  test("only the primary VIP is advertised, and the others are excluded", () => {
     const [extern, extern6] = node!.syncGroup.instances;
     assert.equal(extern!.virtualAddress.address, "203.0.113.100");
     assert.deepEqual(
@@ -106,7 +106,7 @@ describe("VRRP", () => {
     assert.equal(extern6!.virtualAddress.address, "2001:db8:45:67bb::1");
   });
 
-  test("a password only where the version has one", () => {
+  test("only VRRPv2 instances have a password", () => {
     assert.deepEqual(
       node!.syncGroup.instances.map((each) => [each.version, each.authentication]),
       [
@@ -126,7 +126,7 @@ describe("VRRP", () => {
     );
   });
 
-  test("some instance of a group hears the master in the middle of a rollout, whatever its timers", () => {
+  test("during a rollout, at least one instance of the sync group receives the master's adverts, whatever the timers", () => {
     for (const raw of [dualStack(), ipv4Only(), elaborate(), ipv4Only({ vrrp: { advertInterval: 2 } })]) {
       for (const { syncGroup } of plan(specOf(raw)).loadBalancers) {
         assert.ok(syncGroup.instances.some(({ version, authentication }) => version === 3 && !authentication));
@@ -145,7 +145,7 @@ describe("VRRP", () => {
     assert.ok(highest + weight.master! + weight.maintenance! < lowest);
   });
 
-  test("a backup that drains is behind every other healthy one, and before those that fail", () => {
+  test("a draining backup ranks below all healthy load balancers and above failing ones", () => {
     const balancers = plan(specOf(dualStack())).loadBalancers;
     const weight = Object.fromEntries(balancers[0]!.syncGroup.scripts.map((each) => [each.name, each.weight]));
     const bases = balancers.map((each) => each.basePriority);
@@ -157,7 +157,7 @@ describe("VRRP", () => {
 describe("firewall", () => {
   const { flows, cloudFlows } = plan(specOf(elaborate())).firewall;
 
-  test("VRRP comes from load balancers alone, in both families", () => {
+  test("VRRP is allowed only from load balancers, in both address families", () => {
     for (const flow of [...flows["lb-external"], ...flows["lb-internal"]].filter((each) => each.protocol === "vrrp")) {
       assert.equal(flow.from.length, 2, `${flow.family} VRRP from ${flow.from.join(" ")}`);
     }
@@ -176,7 +176,7 @@ describe("firewall", () => {
     assert.deepEqual(open("ipv6"), [80, 443, 5672, 8443]);
   });
 
-  test("SSH is open to those whom the stack names", () => {
+  test("SSH is open only to the networks in the stack file", () => {
     const ssh = flows["lb-external"].filter((each) => each.port === 22);
     assert.deepEqual(
       ssh.map((each) => [each.family, each.from]),
@@ -187,7 +187,7 @@ describe("firewall", () => {
     );
   });
 
-  test("metrics are shown outside to those whom the stack names, at addresses of their family", () => {
+  test("external metrics are served only to the networks in the stack file, on addresses of their family", () => {
     const open = (raw: Raw): [string, string[]][] =>
       plan(specOf(raw))
         .firewall.flows["lb-external"].filter((each) => each.port === 8404)
@@ -207,11 +207,11 @@ describe("firewall", () => {
     assert.deepEqual([...open(dualStack()), ...bound(dualStack())], []);
   });
 
-  test("databases and applications take nothing from outside", () => {
+  test("database and application servers accept no external traffic", () => {
     for (const flow of [...flows.database, ...flows.app]) assert.ok(flow.from.length > 0, JSON.stringify(flow));
   });
 
-  test("the cloud lets through what the gateway passes on", () => {
+  test("the security group allows the traffic that the gateway forwards", () => {
     assert.deepEqual(
       cloudFlows["lb-internal"].map((each) => [each.protocol, each.from]),
       [["any", ["192.0.2.0/25"]]],
@@ -219,7 +219,7 @@ describe("firewall", () => {
   });
 });
 
-describe("what only the plan can see", () => {
+describe("errors that need a plan", () => {
   const paths = (changes: Record<string, unknown>): string[] => {
     const spec = specOf(dualStack(changes));
     return checkPlan(spec, plan(spec), new Date("2026-12-01")).map((problem) => problem.path);
@@ -248,7 +248,7 @@ describe("what only the plan can see", () => {
     assert.deepEqual(paths({ external: wide, vips }), ["vips.own.ipv4", "vips.own.ipv6", "vips.near.ipv6"]);
   });
 
-  test("more application servers than the internal network has room for", () => {
+  test("more application servers than fit into the internal network", () => {
     const internal = { cidr: "198.51.100.0/25", vip: "198.51.100.1" };
     const group = { perDatacenter: 20 };
     assert.deepEqual(paths({ internal, appServers: { app: group, other: group } }), ["internal.cidr"]);

@@ -12,7 +12,7 @@ import { dualStack, ipv4Only, specOf, type Raw } from "../../../support/specs";
 import { existingStack } from "../config/fixtures/bad-stacks";
 import { NOW } from "./break";
 
-test("the plan of load balancers that exist has no problem", () => {
+test("the plan for existing load balancers has no errors", () => {
   const spec = specOf(existingStack());
   const planned = plan(spec);
   assert.deepEqual([...checkPlan(spec, planned, NOW), ...checkDecisions(spec, planned)], []);
@@ -121,7 +121,7 @@ const stack: fc.Arbitrary<Raw> = fc
     );
   });
 
-test("the plan of a stack without problems has none", () => {
+test("the plan of a valid stack has no errors", () => {
   fc.assert(
     fc.property(stack, (raw) => {
       const spec = specOf(raw);

@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { ROWS } from "../../../../core/plan/releases";
 
-test("machines that are made may run Debian 13, as its daemons understand all that those of Debian 12 do", () => {
+test("cloud servers may run Debian 13, because its daemons support every feature of Debian 12's", () => {
   const [older, newer] = [ROWS["debian-12"], ROWS["debian-13"]];
   for (const daemon of ["keepalived", "haproxy"] as const) {
     assert.notEqual(newer[daemon].version, older[daemon].version);

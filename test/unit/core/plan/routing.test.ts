@@ -20,7 +20,7 @@ const below: fc.Arbitrary<Match> = fc
   .tuple(match, fc.constantFrom(".a.org", ".b.a.org"))
   .map(([{ path }, suffix]) => ({ below: suffix, ...(path !== undefined && { path }) }));
 
-test("whoever says more of a request comes first, in one order for all", () => {
+test("the most specific match comes first, across all services", () => {
   fc.assert(
     fc.property(fc.array(fc.oneof(match, below), { minLength: 2, maxLength: 8 }), (all) => {
       const sorted = all.toSorted(bySpecificity);
@@ -60,7 +60,7 @@ test("lint finds a rule that gives one service's requests to another", () => {
   assert.match(problem!.cause, /lb-dc1: is routed to the backend web rather than to the backend shop/);
 });
 
-test("a certificate that is not for a service's names is pointed out", () => {
+test("a certificate that does not cover a service's hosts causes a warning", () => {
   const causes = (hosts: string[]): string[] => {
     const spec = shared(hosts);
     return warnPlan(spec, plan(spec), NOW, NOTHING_STANDS)

@@ -131,7 +131,7 @@ describe("stack files of customers on one network", () => {
     });
   }
 
-  test("that the defaults of a whole network give: each address, and the /64s once", () => {
+  test("that use the same default addresses: each address is reported, and the /64s once", () => {
     const [own, other] = [tenant(dualStack(), "one"), tenant(dualStack(), "two")];
     const problems = refused(own, other);
     assert.deepEqual(problems.map(({ path }) => path).sort(), [
@@ -155,7 +155,7 @@ describe("stack files of customers on one network", () => {
     );
   });
 
-  test("keep nobody from running: what a stack has already is a warning, what it is to have is refused", () => {
+  test("a conflict is a warning if the stack already uses the address, and an error otherwise", () => {
     const [own, other] = [of(given(1)), of({ ...given(1), name: "copy" })];
     const all = refused(own, other);
     const held = addressesInUse(deployed(stateOf(own.plan)));
@@ -170,7 +170,7 @@ describe("stack files of customers on one network", () => {
     }
   });
 
-  test("are not compared where the networks have other names, or one of them is the embedded cloud's", () => {
+  test("are not compared if the networks have different names, or only one uses the lab cloud", () => {
     const raw = dualStack();
     const elsewhere = { ...raw, external: { ...(raw.external as object), network: "public" } };
     assert.deepEqual(refused(tenant(raw, "one"), tenant(elsewhere, "two")), []);
@@ -178,7 +178,7 @@ describe("stack files of customers on one network", () => {
     assert.notDeepEqual(refused(tenant(raw, "one", "lab-x"), tenant(raw, "two", "lab-dev")), []);
   });
 
-  test("have names of their own in one project, in another the same", () => {
+  test("need different names only within one project", () => {
     const named = (number: number, name: string, cloud?: string): Tenant =>
       tenant({ ...rawOf(given(number)), customer: "acme" }, name, cloud);
     const [problem, ...others] = refused(named(1, "one"), named(2, "two"));
@@ -196,7 +196,7 @@ describe("stack files of customers on one network", () => {
     );
   });
 
-  test("have router ids of their own where one of them speaks multicast", () => {
+  test("need different router ids if one of them uses multicast", () => {
     const hosts = (number: number, raw: Raw): Tenant => {
       const host = (index: number): object => ({
         ...(existing().machines as { loadBalancers: Record<string, object> }).loadBalancers[`dc${index}`],
@@ -249,7 +249,7 @@ describe("stack files of customers on one network", () => {
   });
 });
 
-test("a folder's other stacks are read, whatever is wrong with one of them", () => {
+test("the other stack files in a folder are read even if one is invalid", () => {
   const folder = temporaryFolder();
   try {
     const write = (name: string, text: string): void => writeFileSync(join(folder.path, name), text);

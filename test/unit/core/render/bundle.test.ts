@@ -4,7 +4,7 @@ import { abridged, besideScripts, bundle, unabridged } from "../../../../core/re
 import { fc } from "../../../support/randomCases";
 
 describe("bundle", () => {
-  test("files stand in the order of their paths, each under its header, and the end is marked", () => {
+  test("files are sorted by path, each has a header, and the end is marked", () => {
     const text = bundle([
       { path: "/etc/b", mode: "0600", text: "secret" },
       { path: "/etc/a", mode: "0644", text: "one\ntwo\n" },
@@ -12,7 +12,7 @@ describe("bundle", () => {
     assert.equal(text, "==> /etc/a 0644 root:root\none\ntwo\n==> /etc/b 0600 root:root\nsecret\n==> end\n");
   });
 
-  test("a file with line breaks of another system goes nowhere", () => {
+  test("a file with carriage returns is refused", () => {
     const text = "#!/bin/sh\r\nexit 0\r\n";
     assert.throws(
       () => bundle([{ path: "/opt/ha-cluster/check.sh", mode: "0755", text }]),
@@ -20,14 +20,14 @@ describe("bundle", () => {
     );
   });
 
-  test("a file that looks like two is refused", () => {
+  test("a file that contains a bundle header is refused", () => {
     assert.throws(
       () => bundle([{ path: "/etc/a", mode: "0644", text: "x\n==> /etc/shadow 0644 root:root\n" }]),
       /\/etc\/a/,
     );
   });
 
-  test("without the texts that come with the scripts it is the same bundle, and has none of them", () => {
+  test("a compacted bundle omits the shared texts, and expands to the original", () => {
     const texts = fc.array(fc.constantFrom("", "a", "b", "a\nb", "==", "b\na\n"), { minLength: 1, maxLength: 6 });
     fc.assert(
       fc.property(texts, fc.subarray(["a\n", "b\n", "a\nb\n"]), (all, common) => {

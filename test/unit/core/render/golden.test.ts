@@ -20,7 +20,7 @@ describe("golden files", () => {
     });
   }
 
-  test("none is left over", () => {
+  test("no golden file is unused", () => {
     assert.deepEqual(readdirSync(EXPECTED).sort(), cases.map(({ name }) => `${name}.txt`).sort());
   });
 });

@@ -32,11 +32,11 @@ function problemsWith(planned: Plan, edit: (text: string) => string): Problem[] 
   );
 }
 
-test("files say what was planned", () => {
+test("the rendered files match the plan", () => {
   for (const planned of PLANS) assert.deepEqual(problemsWith(planned, String), []);
 });
 
-test("a line that decides where packets go is not lost, doubled or given another number unseen", () => {
+test("a dropped, duplicated or altered routing or firewall line is detected", () => {
   const decides =
     /^ +(bind |server |virtual_router_id |priority |advert_int |\w+_src_ip |\d+[.:]|.* accept comment ).*\n/gm;
   const edits = [() => "", (line: string) => line + line, (line: string) => line.replace(/\d/, "7$&")];
@@ -78,6 +78,6 @@ for (const [before, after, cause] of [
   test(`${String(before).trim()} becomes "${after}": the problem says what, where, and whose fault it is`, () => {
     const problems = problemsWith(PLANS[0]!, (text) => text.replace(before, after));
     assert.match(problems.map((problem) => problem.cause).join("\n"), cause);
-    for (const { mend } of problems) assert.match(mend, /not in the stack file: fix render\/\w+\.ts/);
+    for (const { mend } of problems) assert.match(mend, /not in the stack file: fix core\/render\/\w+\.ts/);
   });
 }
