@@ -7,16 +7,16 @@ import type { Deployed } from "../../clients/pulumi/deployed";
 import type { Step } from "../../clients/pulumi/previewSteps";
 import { COMMAND, INSTANCE, machineOf, roleOf, typeOf } from "../../clients/pulumi/resources";
 
-/** What a run of Pulumi does to one server. */
+/** The effect of a Pulumi run on one server. */
 export interface Consequence {
   name: string;
   role: Role;
   does: "delete" | "replace" | "make" | "resize" | "push";
 }
 
-/** Those of a preview's steps that servers feel, each server once. */
+/** Reduces the steps of a preview to one effect per affected server, sorted by server name. */
 export function consequences(steps: readonly Step[], { machines }: Deployed): Consequence[] {
-  const felt = new Map<string, Consequence>();
+  const byServer = new Map<string, Consequence>();
   for (const { op, urn, diffReasons = [] } of steps) {
     const role = roleOf(urn);
     const resized = op === "update" && typeOf(urn) === INSTANCE && diffReasons.includes("flavorName");
@@ -24,10 +24,10 @@ export function consequences(steps: readonly Step[], { machines }: Deployed): Co
     if (role === undefined || does === undefined) continue;
     const id = machineOf({ urn, type: typeOf(urn) });
     const name = machines.find((machine) => machine.id === id)?.name ?? id;
-    const before = felt.get(id)?.does;
-    felt.set(id, { name, role, does: before === undefined ? does : stronger(before, does) });
+    const previous = byServer.get(id)?.does;
+    byServer.set(id, { name, role, does: previous === undefined ? does : stronger(previous, does) });
   }
-  return [...felt.values()].sort((a, b) => (a.name < b.name ? -1 : 1));
+  return [...byServer.values()].sort((a, b) => (a.name < b.name ? -1 : 1));
 }
 
 function effect(op: string, type: string): Consequence["does"] | undefined {
@@ -44,69 +44,77 @@ function stronger(a: Consequence["does"], b: Consequence["does"]): Consequence["
   return (["delete", "make", "resize", "push"] as const).find((does) => both.has(does))!;
 }
 
-/** In words, before it is done: what is stopped, deleted or made anew, and every database that is touched. */
+/**
+ * Describes the planned effects: which servers are stopped, deleted or recreated, and which databases are redeployed.
+ */
 export function announced(consequences: readonly Consequence[], findings: readonly Finding[]): string[] {
   return consequences.flatMap(({ name, role, does }) => {
     switch (does) {
       case "delete":
-        return [`${name} is deleted, with everything on its disk`];
+        return [`${name} will be deleted, with everything on its disk`];
       case "replace":
-        return [`${name} is deleted, with everything on its disk, and made anew`];
+        return [`${name} will be deleted, with everything on its disk, and recreated`];
       case "make":
-        return [`${name} is made anew: it is gone`];
+        return [`${name} is missing and will be created`];
       case "resize":
-        return [`${name} is stopped, and gets another flavor`];
+        return [`${name} will be stopped and resized to another flavor`];
       case "push":
-        return role === "database" ? [`${name} is pushed to: ${pushed(name, findings)}`] : [];
+        return role === "database" ? [`${name} will be redeployed: ${pushed(name, findings)}`] : [];
       default:
         return does satisfies never;
     }
   });
 }
 
-/** What a push does to a database. */
+/** Describes how redeploying affects the database on this server. */
 function pushed(name: string, findings: readonly Finding[]): string {
-  const own = findings.filter(({ where }) => where === name);
-  if (own.some(({ check, found }) => check === "databases" && found.endsWith(SILENT))) return "it is started";
-  const files = own.filter(({ check }) => check === "files").map(({ what }) => what);
-  if (files.includes(DISK)) return "it copies all data from another";
+  const serverFindings = findings.filter(({ where }) => where === name);
+  if (serverFindings.some(({ check, found }) => check === "databases" && found.endsWith(SILENT)))
+    return "the database will be started";
+  const files = serverFindings.filter(({ check }) => check === "files").map(({ what }) => what);
+  if (files.includes(DISK)) return "the database will copy all data from another node";
   const restarts = Object.values(ENGINES).some(({ restartsFor }) => files.some(restartsFor));
-  return restarts ? "it is restarted" : "it goes on, if it is synced";
+  return restarts ? "the database will be restarted" : "the database keeps running if it is synced";
 }
 
-/** Why this must not be done, or not without being asked for; undefined where it may. */
+/**
+ * Returns the reason to refuse the planned repair, or undefined if it is safe.
+ *
+ * @param dataRisk why the authoritative copy of the data is unclear, if it is
+ */
 export function objection(
   consequences: readonly Consequence[],
   copies: readonly Copy[],
-  why: string | undefined,
+  dataRisk: string | undefined,
   { replaceServers }: { replaceServers: boolean },
 ): string | undefined {
   const resized = consequences.filter(({ does }) => does === "resize");
   if (resized.length > 0)
     return refused(
-      `${names(resized)} would be stopped, and lose the flavor that somebody gave it`,
-      "Write that flavor into the stack file, then pulumi up --refresh; or have it back by pulumi refresh, then pulumi up",
+      `${names(resized)} would be stopped and resized, because the flavor was changed outside Pulumi`,
+      "To keep the new flavor, put it into the stack file and run `pulumi up --refresh`. To revert it, run `pulumi refresh`, then `pulumi up`",
     );
   const databases = consequences.filter(({ role }) => role === "database");
-  const ends = (each: Consequence): boolean => each.does === "delete" || each.does === "replace";
-  const lost = databases.filter(ends);
-  if (lost.length > 0) return refused(`${names(lost)} would be deleted, with its data`, LOST_DATABASE);
-  if (why !== undefined && databases.length > 0) {
-    return refused(`${why}, and ${names(databases)} would be pushed to`, LOST_DATABASES);
+  const deletesServer = (each: Consequence): boolean => each.does === "delete" || each.does === "replace";
+  const deleted = databases.filter(deletesServer);
+  if (deleted.length > 0) return refused(`${names(deleted)} would be deleted, with its data`, LOST_DATABASE);
+  if (dataRisk !== undefined && databases.length > 0) {
+    return refused(`${dataRisk}, and ${names(databases)} would be redeployed`, LOST_DATABASES);
   }
-  const alone = databases.find(
+  const withoutDonor = databases.find(
     ({ name, does }) => does === "make" && !copies.some((copy) => copy.synced && copy.name !== name),
   );
-  if (alone) return refused(`${alone.name} would be made anew, and no other database is synced`, LOST_DATABASES);
-  const servers = consequences.filter((each) => each.role !== "database" && ends(each));
+  if (withoutDonor)
+    return refused(`${withoutDonor.name} would be recreated while no other database is synced`, LOST_DATABASES);
+  const servers = consequences.filter((each) => each.role !== "database" && deletesServer(each));
   if (servers.length === 0 || replaceServers) return undefined;
-  return refused(`${names(servers)} would be deleted`, `if that is meant: ${REPAIR} --replace-servers`);
+  return refused(`${names(servers)} would be deleted`, `To allow that, run: ${REPAIR} --replace-servers`);
 }
 
-function refused(what: string, way: string): string {
-  return `nothing repaired, nothing touched: ${what}. ${way}`;
+function refused(reason: string, hint: string): string {
+  return `Repair refused, and nothing was changed: ${reason}. ${hint}`;
 }
 
-function names(all: readonly Consequence[]): string {
-  return all.map(({ name }) => name).join(", ");
+function names(effects: readonly Consequence[]): string {
+  return effects.map(({ name }) => name).join(", ");
 }

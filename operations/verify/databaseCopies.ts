@@ -2,28 +2,28 @@ import { deployedEngine } from "../../core/tiers/database/engines";
 import type { Deployed } from "../../clients/pulumi/deployed";
 import type { Look } from "./checks/vrrp";
 
-/** What is known of the data on one database server. */
+/** The replication state of one database server. */
 export interface Copy {
   name: string;
-  /** Whether the machine could be looked at. */
+  /** Whether the server could be inspected. */
   seen: boolean;
   synced: boolean;
-  /** Id of the cluster whose data it has. */
+  /** The ID of the database cluster that the server's data belongs to. */
   cluster?: string;
-  /** How many nodes it writes together with. */
+  /** The number of nodes in the cluster, as reported by this node. */
   size: number;
 }
 
-/** Of every database that ever got its configuration. */
+/** Returns the state of every database server whose configuration has been deployed. */
 export function copiesOf({ machines }: Deployed, looks: readonly Look[]): Copy[] {
   return machines
     .filter(({ role, commands }) => role === "database" && commands.config !== undefined)
     .map(({ name, files }) => {
-      const said = looks.find(({ machine }) => machine.name === name)?.facts.database;
-      const state = said && deployedEngine(files)?.engine.read(said);
+      const status = looks.find(({ machine }) => machine.name === name)?.facts.database;
+      const state = status && deployedEngine(files)?.engine.read(status);
       return {
         name,
-        seen: said !== undefined,
+        seen: status !== undefined,
         synced: state?.lacks.length === 0,
         ...(state?.cluster !== undefined && { cluster: state.cluster }),
         size: state?.size ?? 0,
@@ -31,20 +31,23 @@ export function copiesOf({ machines }: Deployed, looks: readonly Look[]): Copy[]
     });
 }
 
-/** Why nobody but a person may choose whose data goes on; undefined where that is clear. */
+/**
+ * Explains why an operator must decide which copy of the data is authoritative. Returns undefined if there is no doubt.
+ */
 export function doubt(copies: readonly Copy[]): string | undefined {
   if (copies.length === 0) return undefined;
   const synced = copies.filter((each) => each.synced);
   if (synced.length === 0)
-    return copies.some(({ seen }) => seen) ? "no database is synced" : "no database can be asked";
+    return copies.some(({ seen }) => seen) ? "no database is synced" : "no database is reachable";
   const clusters = [...new Set(copies.flatMap(({ cluster }) => cluster ?? []))];
   if (clusters.length > 1) {
-    const held = clusters.map((id) => `${namesOf(copies.filter(({ cluster }) => cluster === id))} in ${id}`);
-    return `the databases are in ${clusters.length} clusters: ${held.join("; ")}`;
+    const memberships = clusters.map((id) => `${namesOf(copies.filter(({ cluster }) => cluster === id))} in ${id}`);
+    return `the databases are in ${clusters.length} clusters: ${memberships.join("; ")}`;
   }
-  // Every node of a component of n is 1/n of it. A node that joins is counted by some before others.
+  // Estimate the number of partitions: each node of an n-node partition counts as 1/n. The sum can be fractional,
+  // because nodes notice a joining node at different times.
   const components = synced.reduce((sum, { size }) => sum + 1 / Math.max(size, 1), 0);
-  if (components >= 1.5) return `databases write apart from each other: ${namesOf(synced)}`;
+  if (components >= 1.5) return `the databases accept writes in separate partitions (split brain): ${namesOf(synced)}`;
   return undefined;
 }
 

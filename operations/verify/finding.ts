@@ -1,17 +1,17 @@
 import type { Part } from "../../clients/pulumi/pushedFiles";
 
-/** How `--repair` mends a finding; without one, a person has to. */
+/** How `--repair` fixes a finding. A finding without a repair needs manual action. */
 export type Repair =
   | { kind: "push"; part: Part }
-  /** All three parts, onto an empty disk. */
+  /** Deploy scripts, secrets and configuration to a server with an empty disk. */
   | { kind: "push-all" }
-  /** The cloud, by `pulumi up --refresh`. */
+  /** Restore cloud resources with `pulumi up --refresh`. */
   | { kind: "refresh" }
-  /** A maintenance mark, which is no file of a push, on the machine itself. */
+  /** Remove the maintenance marker from the server. A deployment does not manage that file. */
   | { kind: "unmark" }
-  /** Ports, to the server that lost them; `anew` where Pulumi has to make one first. */
+  /** Reattach ports to their server. `anew` means that Pulumi must recreate a port first. */
   | { kind: "attach"; anew: boolean }
-  /** A rule that is not Pulumi's, by Neutron's API. */
+  /** Delete a security group rule that Pulumi does not manage, through the Neutron API. */
   | { kind: "delete-rule"; id: string };
 
 export const CHECKS = [
@@ -39,7 +39,7 @@ export const CHECKS = [
 
 export type Check = (typeof CHECKS)[number];
 
-/** Drift of these means that a server may not be able to serve alone. */
+/** Drift in one of these checks means that the server may be unable to carry the service alone. */
 export const SERVING: readonly Check[] = [
   "reachability",
   "daemons",
@@ -51,42 +51,42 @@ export const SERVING: readonly Check[] = [
   "stores",
 ];
 
-/** One difference between what was deployed and what is. It never holds a secret. */
+/** One difference between the deployed and the actual state. It never contains a secret. */
 export interface Finding {
   check: Check;
-  /** A machine's host name, a URL, `cloud` or `stack`. */
+  /** A server's host name, a URL, `cloud` or `stack`. */
   where: string;
-  /** The file, unit, address, port or rule. */
+  /** The affected file, unit, address, port or rule. */
   what: string;
-  /** `drift` is to be mended, `warning` to be known, `unknown` could not be looked at. */
+  /** `drift` must be fixed, `warning` is informational, and `unknown` means that the check could not run. */
   severity: "drift" | "warning" | "unknown";
   expected: string;
   found: string;
-  /** What a person does about it. */
+  /** How to fix the finding. The field name is part of the JSON output. */
   mend: string;
   repair?: Repair;
 }
 
-/** What a run is called that did not come to its end, though it brought nothing that the stack file hasn't now. */
+/** The `what` of a finding about an interrupted `pulumi up` that leaves nothing but unchanged files to redeploy. */
 export const LAST_RUN = "last pulumi up";
 
-/** What state and cloud not knowing each other is called; see operations/recover/. */
+/** The `what` of a finding about a Pulumi state that does not match the cloud. `ha-cluster recover run` fixes that. */
 export const STATE = "state";
 
-/** The `what` of a finding about a whole server in the cloud. */
+/** The `what` of a finding about a cloud server as a whole. */
 export const SERVER = "server";
 
-/** The `what` of a finding about a server that has lost everything that was pushed to it. */
+/** The `what` of a finding about a server that has lost all deployed files. */
 export const DISK = "disk";
 
-export const REPAIR = "npm run verify -- --repair";
+export const REPAIR = "ha-cluster verify --repair";
 
-/** Where it says what a person has to decide before a database server is made anew, or databases are started. */
-export const LOST_DATABASE = 'docs/recover-a-database.md: "A database server is lost"';
+/** Hints for the cases in which an operator must decide before a database server is recreated or started. */
+export const LOST_DATABASE = "See docs/recover-a-database.md";
 export const LOST_DATABASES =
-  'If no database accepts writes, start any stopped database servers, then run `ha-cluster recover database`. See docs/recover-a-database.md, "No database runs"';
+  "If no database accepts writes, start any stopped database servers, then run `ha-cluster recover database`. See docs/recover-a-database.md";
 
-/** What a push of this part to this machine mends. */
+/** Creates a drift finding that `--repair` fixes by redeploying `part` to the server. */
 export function pushable(part: Part, finding: Omit<Finding, "severity" | "mend" | "repair">): Finding {
   return { ...finding, severity: "drift", mend: REPAIR, repair: { kind: "push", part } };
 }

@@ -6,20 +6,20 @@ import { type Deployed, type DeployedMachine, readDeployed, fleetOf } from "../.
 import { openCloud } from "../../clients/openstack/session";
 import { Nova } from "../../clients/openstack/nova";
 
-/** A server, and the ports that it should have, in the order of its interfaces. */
+/** A server and the ports that it should have, in interface order. */
 export interface Reattached {
   name: string;
   server: string;
   ports: readonly string[];
 }
 
-/** Longer than any server takes to boot, and to be asked. */
+/** How long to wait for a server to boot and accept SSH connections. */
 const BOOT_SECONDS = 300;
 
 /**
- * The config drive of a server is as old as the server, and cloud-init fails at each boot because it misses the hardware address
- * of the port that was lost, although it is told to leave the network alone (stages.py, _find_networking_config): but for this file,
- * which has it not even read of networks.
+ * Stops cloud-init from failing after a port was recreated. The config drive still lists the MAC address of the old
+ * port, so cloud-init fails at every boot even with network configuration disabled (stages.py,
+ * _find_networking_config). The `upgraded-network` file makes it skip reading the network data.
  */
 const LEAVES_NETWORKS_ALONE = `if [ -d /var/lib/cloud/data ]; then
     : >/var/lib/cloud/data/upgraded-network
@@ -27,112 +27,115 @@ const LEAVES_NETWORKS_ALONE = `if [ -d /var/lib/cloud/data ]; then
     systemctl reset-failed cloud-init-local.service cloud-init.service 2>/dev/null || :
 fi`;
 
-/** Longer than Nova gives a server to stop by itself. */
+/** Longer than Nova's timeout for a graceful shutdown. */
 const POWER_SECONDS = 300;
 
 /**
- * Gives a server its ports back, while it is off: it finds all its interfaces under their first names when it starts, as
- * these follow from the order in which Nova has the ports. To a running one Nova adds a port behind the others, under the
- * next name that is free, and nobody would configure it. What is there and comes behind one that is missing is taken off for that.
+ * Stops a server, attaches its missing ports and starts it again. Interface names follow the order of the ports in
+ * Nova, so every port after the first missing one is detached and attached again. A port attached to a running server
+ * would get the next free interface name, which nothing configures.
  *
- * Cut anywhere, the next one goes on.
+ * It is safe to run this again after an interruption at any point.
  *
- * @throws with the cloud's words; once it is off the server is started even so, with what it has
+ * @throws the cloud's error. If attaching or detaching fails, the server is still started with the ports that it has.
  */
 export async function reattach(
   { name, server, ports }: Reattached,
   nova: Pick<Nova, "status" | "start" | "stop" | "portsOf" | "attach" | "detach">,
-  every = 500,
+  intervalMs = 500,
 ): Promise<void> {
-  const status = (wanted: string): Promise<string> =>
+  const waitForStatus = (wanted: string): Promise<string> =>
     until(
       `${name} to be ${wanted}`,
       () => nova.status(server),
-      (is) => is === wanted,
-      { seconds: POWER_SECONDS, every },
+      (actual) => actual === wanted,
+      { seconds: POWER_SECONDS, every: intervalMs },
     );
-  const there = (port: string, wanted: boolean): Promise<string[]> =>
+  const waitForPort = (port: string, wanted: boolean): Promise<string[]> =>
     until(
-      `port ${port} to ${wanted ? "come to" : "leave"} ${name}`,
+      `port ${port} to be ${wanted ? "attached to" : "detached from"} ${name}`,
       () => nova.portsOf(server),
       (all) => all.includes(port) === wanted,
-      { every },
+      { every: intervalMs },
     );
 
-  const now = await nova.status(server);
-  if (now !== "ACTIVE" && now !== "SHUTOFF")
-    throw new Error(`${name} is ${now}: it can be given a port only when it is ACTIVE or SHUTOFF`);
-  if (now === "ACTIVE") await nova.stop(server);
-  await status("SHUTOFF");
+  const initialStatus = await nova.status(server);
+  if (initialStatus !== "ACTIVE" && initialStatus !== "SHUTOFF")
+    throw new Error(`Cannot attach ports to ${name}: its status is ${initialStatus}, but must be ACTIVE or SHUTOFF`);
+  if (initialStatus === "ACTIVE") await nova.stop(server);
+  await waitForStatus("SHUTOFF");
   try {
-    const has = await nova.portsOf(server);
-    const missing = ports.findIndex((port) => !has.includes(port));
-    const behind = missing === -1 ? [] : ports.slice(missing);
-    for (const port of behind) {
-      if (!has.includes(port)) continue;
+    const attached = await nova.portsOf(server);
+    const firstMissing = ports.findIndex((port) => !attached.includes(port));
+    const toAttach = firstMissing === -1 ? [] : ports.slice(firstMissing);
+    for (const port of toAttach) {
+      if (!attached.includes(port)) continue;
       await nova.detach(server, port);
-      await there(port, false);
+      await waitForPort(port, false);
     }
-    for (const port of behind) {
+    for (const port of toAttach) {
       await nova.attach(server, port);
-      await there(port, true);
+      await waitForPort(port, true);
     }
   } finally {
     await nova.start(server);
   }
-  await status("ACTIVE");
+  await waitForStatus("ACTIVE");
 }
 
 /**
- * Gives servers the ports that the state has for them, one after the other: each is back before the next is stopped, or has
- * failed, when a load balancer or an application server goes without.
+ * Attaches the ports recorded in the Pulumi state, one server at a time. Each server must be reachable again before the
+ * next is stopped. A failure on a database server ends the loop; other failures do not.
  *
- * @throws when a port was not made after all, with the cloud's words, or when one is not reached afterwards
+ * @throws if a port was not created, a cloud request fails, or a server is unreachable afterwards
  */
 export async function giveBack(stack: Stack, names: readonly string[]): Promise<void> {
   const deployed = await readDeployed(stack);
   const nova = new Nova(await openCloud(stack, deployed));
   const fleet = fleetOf(deployed);
   try {
-    const failed: unknown[] = [];
+    const errors: unknown[] = [];
     for (const name of names) {
       interruption.throwIfAborted();
       const machine = deployed.machines.find((each) => each.name === name)!;
       try {
         await reattach(withPorts(machine), nova);
         await until(
-          `${name}, which has its ports again, to be reached`,
+          `${name} to become reachable after its ports were reattached`,
           () => reachedBy(fleet, name, deployed),
           (reached) => reached,
           { seconds: BOOT_SECONDS, every: 1000 },
         );
       } catch (error) {
-        failed.push(error);
-        // A database is stopped only while all others are there.
+        errors.push(error);
+        // Never stop a database server while another one is down.
         if (machine.role === "database") break;
       }
     }
-    if (failed.length > 0)
-      throw new Error(failed.map((each) => (each instanceof Error ? each.message : String(each))).join("\n"));
+    if (errors.length > 0)
+      throw new Error(errors.map((each) => (each instanceof Error ? each.message : String(each))).join("\n"));
   } finally {
     await fleet.close();
   }
 }
 
 function withPorts({ name, server, ports }: DeployedMachine): Reattached {
-  const unknown = ports.filter(({ urn }) => urn === undefined).map((port) => port.name);
-  if (server === undefined || unknown.length > 0)
+  const untracked = ports.filter(({ urn }) => urn === undefined).map((port) => port.name);
+  if (server === undefined || untracked.length > 0)
     throw new Error(
-      `${name} can't be given its ports: ${server === undefined ? "the server" : unknown.join(", ")} is not in Pulumi's state`,
+      `Cannot attach ports to ${name}: ${server === undefined ? "the server" : untracked.join(", ")} is not in Pulumi's state`,
     );
   return { name, server: server.id, ports: ports.map(({ id }) => id) };
 }
 
-/** By its own load balancer, or by another one where that is away. */
+/**
+ * Runs the cloud-init workaround through the usual jump host, then through each load balancer, until one attempt
+ * succeeds.
+ */
 async function reachedBy(fleet: Fleet, name: string, { machines }: Deployed): Promise<boolean> {
-  const others = machines.filter(({ role }) => role === "load-balancer").map((each) => ({ by: each.name }));
-  for (const way of [{}, ...(fleet.jump(name) === undefined ? [] : others)]) {
-    if ((await fleet.run(name, LEAVES_NETWORKS_ALONE, { seconds: 90, ...way })).code === 0) return true;
+  const jumpOptions = machines.filter(({ role }) => role === "load-balancer").map((each) => ({ by: each.name }));
+  for (const route of [{}, ...(fleet.jump(name) === undefined ? [] : jumpOptions)]) {
+    if ((await fleet.run(name, LEAVES_NETWORKS_ALONE, { seconds: 90, ...route })).code === 0) return true;
   }
   return false;
 }

@@ -14,90 +14,99 @@ import { giveBack } from "./reattach";
 import type { Verdict } from "./verify";
 import { ROLES } from "../../core/plan/servers";
 
-/** What has to be done, without a run of Pulumi where there is nothing for it. */
+/** The actions of one repair round. */
 export interface Repairs {
-  /** Rules to delete. */
+  /** IDs of the security group rules to delete. */
   rules: string[];
-  /** Machines that have a maintenance mark. */
+  /** Servers whose maintenance marker must be removed. */
   marked: string[];
-  /** Options of `pulumi up`; absent when it is not needed. */
+  /** Arguments for `pulumi up`. Undefined if no Pulumi run is needed. */
   up?: string[];
-  /** Machines that get their ports back, in this order: load balancers first, by way of which the others are reached. */
+  /**
+   * Servers whose ports must be reattached. Load balancers come first, because they are the jump hosts for the others.
+   */
   attach: string[];
 }
 
 /**
- * One `pulumi up` mends cloud and machines: replacing a Command runs its push again, in the program's own order (load
- * balancers one at a time, after a handover; of each kind first who does not serve), and has no other effect, as none of these has a `delete`.
+ * Plans one `pulumi up` that repairs both cloud resources and servers. Replacing a Command resource reruns its
+ * deployment step in the program's usual order: load balancers one at a time after a handover, and servers that are not
+ * serving first. It has no other effect, because these Commands have no `delete` script.
  *
- * Where a machine lacks a port, all pushes wait for the next round: they would fail on it, and by way of it.
+ * If a server lacks a port, all redeployments wait for the next round. They would fail on that server and on those that
+ * use it as a jump host.
  */
 export function planRepairs(findings: readonly Finding[], { machines }: Deployed): Repairs {
   const rules: string[] = [];
   const marked: string[] = [];
   const replaced = new Set<string>();
   let refresh = false;
-  const apart = new Set<string>();
-  const anew = new Set<string>();
+  const detached = new Set<string>();
+  const needsNewPort = new Set<string>();
   for (const { repair, where } of findings) {
     if (repair?.kind === "delete-rule") rules.push(repair.id);
     if (repair?.kind === "unmark") marked.push(where);
     if (repair?.kind === "refresh" || (repair?.kind === "attach" && repair.anew)) refresh = true;
-    if (repair?.kind === "attach") apart.add(where);
-    if (repair?.kind === "attach" && repair.anew) anew.add(where);
+    if (repair?.kind === "attach") detached.add(where);
+    if (repair?.kind === "attach" && repair.anew) needsNewPort.add(where);
     if (repair?.kind !== "push" && repair?.kind !== "push-all") continue;
     const { commands = {}, copy } = machines.find(({ name }) => name === where) ?? {};
     const urns = repair.kind === "push" ? [commands[repair.part]] : Object.values(commands);
-    // Scripts are taken from there, and it may be gone as well.
+    // The scripts are installed from the uploaded copy, which may be missing too.
     if (urns.includes(commands.scripts)) urns.push(copy);
     for (const urn of urns) if (urn !== undefined) replaced.add(urn);
   }
   const attach = machines
-    .filter(({ name }) => apart.has(name))
+    .filter(({ name }) => detached.has(name))
     .sort((a, b) => ROLES.indexOf(a.role) - ROLES.indexOf(b.role))
     .map(({ name }) => name);
   if (attach.length > 0) replaced.clear();
-  if (attach.length > 0 && isAhead(findings)) return portsAlone({ rules, marked, attach }, machines, anew);
+  if (attach.length > 0 && isAhead(findings)) return portsAlone({ rules, marked, attach }, machines, needsNewPort);
   if (!refresh && replaced.size === 0) return { rules, marked, attach };
   const options = [...replaced].sort().flatMap((urn) => ["--replace", urn]);
   return { rules, marked, attach, up: [...(refresh ? ["--refresh"] : []), ...options] };
 }
 
-/** Whether `pulumi up` would do more than mend what was found: the stack file has moved on, or the last run was cut. */
+/**
+ * Whether `pulumi up` would do more than repair, because the stack file has changed or the last run was interrupted.
+ */
 function isAhead(findings: readonly Finding[]): boolean {
   return findings.some(({ check, severity }) => check === "stack" && severity === "warning");
 }
 
 /**
- * Where `pulumi up` has more to do it pushes to everybody, and would fail on those that are cut off: only ports are made. Those
- * that the state has forgotten come first, as a refresh takes no target that is not in it.
+ * Plans a run that only creates ports. With pending changes, a full `pulumi up` would deploy to all servers and fail on
+ * the disconnected ones. Ports that are missing from the state come first, because a refresh cannot target them.
  */
 function portsAlone(
   { rules, marked, attach }: Repairs,
   machines: readonly DeployedMachine[],
-  anew: ReadonlySet<string>,
+  needsNewPort: ReadonlySet<string>,
 ): Repairs {
-  const lost = machines.filter(({ name }) => anew.has(name));
-  const forgotten = lost.filter(({ ports }) => ports.some(({ urn }) => urn === undefined));
-  const made = forgotten.length > 0 ? forgotten : lost;
-  const later = lost.filter((each) => !made.includes(each)).map(({ name }) => name);
-  const targets = made.flatMap(portUrns).flatMap((urn) => ["--target", urn]);
-  const up = [...(forgotten.length > 0 ? [] : ["--refresh"]), ...targets];
+  const lost = machines.filter(({ name }) => needsNewPort.has(name));
+  const untracked = lost.filter(({ ports }) => ports.some(({ urn }) => urn === undefined));
+  const targeted = untracked.length > 0 ? untracked : lost;
+  const deferred = lost.filter((each) => !targeted.includes(each)).map(({ name }) => name);
+  const targets = targeted.flatMap(portUrns).flatMap((urn) => ["--target", urn]);
+  const up = [...(untracked.length > 0 ? [] : ["--refresh"]), ...targets];
   return {
-    ...{ rules, marked, attach: attach.filter((name) => !later.includes(name)) },
+    ...{ rules, marked, attach: attach.filter((name) => !deferred.includes(name)) },
     ...(targets.length > 0 && { up }),
   };
 }
 
 function portUrns({ name, server, ports }: DeployedMachine): string[] {
-  const siblings = server?.urn.replace(INSTANCE, PORT) ?? "";
-  return ports.map((port) => `${siblings}${port.name.slice(name.length)}`);
+  const urnPrefix = server?.urn.replace(INSTANCE, PORT) ?? "";
+  return ports.map((port) => `${urnPrefix}${port.name.slice(name.length)}`);
 }
 
-/** A reason why nothing may be repaired now: `pulumi up` would roll out more than what is missing. Lost ports need no such run. */
+/**
+ * Returns the reason to refuse a repair that would also roll out pending changes. Missing ports can be repaired
+ * regardless.
+ */
 export function refusal(findings: readonly Finding[]): string | undefined {
   const reason = describeStackMismatch(findings, "a repair");
-  return reason === undefined ? undefined : `nothing repaired: ${reason}`;
+  return reason === undefined ? undefined : `Repair refused: ${reason}`;
 }
 
 /** How the stack file or the state differs from the deployed cluster, if that rules out the action. */
@@ -105,43 +114,44 @@ export function describeStackMismatch(
   findings: readonly Finding[],
   action: "a repair" | "a replacement",
 ): string | undefined {
-  const ahead = findings.filter(({ check, what }) => check === "stack" && what !== LAST_RUN);
-  const stack = ahead.find(({ what }) => what === STATE) ?? ahead[0];
+  const mismatches = findings.filter(({ check, what }) => check === "stack" && what !== LAST_RUN);
+  const stack = mismatches.find(({ what }) => what === STATE) ?? mismatches[0];
   if (!stack) return undefined;
-  if (stack.severity === "warning" && findings.some(({ repair: way }) => way?.kind === "attach")) return undefined;
-  if (stack.what === STATE) return `${stack.mend} comes first: ${stack.found}`;
+  if (stack.severity === "warning" && findings.some(({ repair: method }) => method?.kind === "attach"))
+    return undefined;
+  if (stack.what === STATE) return `run ${stack.mend} first: ${stack.found}`;
   return stack.severity === "unknown"
-    ? `whether the stack file is as deployed can't be seen: ${stack.found}`
-    : `the stack file or the program has moved on since the last deployment, or that did not come to its end (${stack.found}), and ${action} would roll that out too. Look at it first: pulumi preview --diff, then pulumi up`;
+    ? `cannot compare the stack file with the deployed cluster: ${stack.found}`
+    : `the stack file or the program has changed since the last deployment, or that deployment did not finish (${stack.found}), and ${action} would roll out those changes too. Review them with pulumi preview --diff, then run pulumi up`;
 }
 
-/** What a repair leaves alone, for a person to decide. */
+/** Explains why the repair skips the databases, if an operator must decide about their data. */
 export function leftAlone({ deployed, seen }: Verdict): string | undefined {
-  const why = doubt(copiesOf(deployed, seen.looks));
-  return why === undefined ? undefined : `no database is touched: ${why}. ${LOST_DATABASES}`;
+  const reason = doubt(copiesOf(deployed, seen.looks));
+  return reason === undefined ? undefined : `The databases will not be repaired: ${reason}. ${LOST_DATABASES}`;
 }
 
 export interface RepairOptions extends ExecOptions {
-  /** Whether servers without data may be deleted and made anew. */
+  /** Whether servers that hold no data may be deleted and recreated. */
   replaceServers: boolean;
-  /** Told what is stopped, deleted or made anew, before it is. */
+  /** Prints which servers will be stopped, deleted or recreated, before that happens. */
   say: (text: string) => void;
 }
 
 /**
- * Looks first at what `pulumi up` would do, with the very options that it is given then.
+ * Runs one repair round. It first previews `pulumi up` with the same arguments and checks that the effects are safe.
  *
- * @throws with a reason before anything is touched; with Pulumi's words when `up` fails: what was repaired until then stays
+ * @throws before any change if the repair is unsafe, or with Pulumi's error if `up` fails. Completed repairs are kept.
  */
 export async function repair(stack: Stack, verdict: Verdict, options: RepairOptions): Promise<void> {
   const { findings, deployed, seen } = verdict;
   const { rules, marked, up, attach } = planRepairs(findings, deployed);
   if (up !== undefined) {
     const copies = copiesOf(deployed, seen.looks);
-    const felt = consequences(await readPlanned(stack, up, stack.env), deployed);
-    for (const line of announced(felt, findings)) options.say(`repair: ${line}`);
-    const why = objection(felt, copies, doubt(copies), options);
-    if (why !== undefined) throw new Error(why);
+    const effects = consequences(await readPlanned(stack, up, stack.env), deployed);
+    for (const line of announced(effects, findings)) options.say(`repair: ${line}`);
+    const reason = objection(effects, copies, doubt(copies), options);
+    if (reason !== undefined) throw new Error(reason);
   }
   for (const name of attach) options.say(`repair: ${given(name, findings)}`);
   if (rules.length > 0) {
@@ -160,31 +170,34 @@ export async function repair(stack: Stack, verdict: Verdict, options: RepairOpti
   if (attach.length > 0) await giveBack(stack, attach);
 }
 
-/** Whether its server does not do its work. One that only runs on older files does, and restarts when all others do. */
-function isOutage({ check, expected, repair: way }: Finding): boolean {
-  if (way === undefined) return false;
-  return way.kind === "push-all" || check === "databases" || check === "stores" || expected === ACTIVE;
+/**
+ * Whether the finding means that its server is not serving. A server that runs with outdated files still serves, and
+ * restarts in the normal order.
+ */
+function isOutage({ check, expected, repair: method }: Finding): boolean {
+  if (method === undefined) return false;
+  return method.kind === "push-all" || check === "databases" || check === "stores" || expected === ACTIVE;
 }
 
-/** What the program can't see itself, as variables of its environment. */
+/** Returns environment variables that pass the Pulumi program what it cannot detect itself. */
 export function toldOf(
   findings: readonly Finding[],
   { up = [], attach }: Pick<Repairs, "up" | "attach">,
 ): Record<string, string> {
-  const rebuilt = findings.filter(({ repair: way }) => way?.kind === "push-all");
-  const unwell = findings.filter(isOutage);
-  const names = (some: readonly Finding[]): string => [...new Set(some.map(({ where }) => where))].join(",");
+  const rebuilt = findings.filter(({ repair: method }) => method?.kind === "push-all");
+  const outages = findings.filter(isOutage);
+  const names = (subset: readonly Finding[]): string => [...new Set(subset.map(({ where }) => where))].join(",");
   return {
     ...(up.includes("--target") && { [SWITCHES.targetedRun]: "1" }),
     ...(attach.length === 0 && rebuilt.length > 0 && { [SWITCHES.rebuiltServers]: names(rebuilt) }),
-    ...(unwell.length > 0 && { [SWITCHES.unhealthyServers]: names(unwell) }),
+    ...(outages.length > 0 && { [SWITCHES.unhealthyServers]: names(outages) }),
   };
 }
 
-/** In words, before it is done. */
+/** Describes the planned reattachment of a server's ports. */
 function given(name: string, findings: readonly Finding[]): string {
-  const own = findings.filter(({ where, repair: way }) => where === name && way?.kind === "attach");
-  const anew = own.some(({ repair: way }) => way?.kind === "attach" && way.anew);
-  const ports = own.map(({ what }) => what).join(", ");
-  return `${name} is stopped, gets ${ports}${anew ? ", made anew with the addresses that it had," : ""} and is started again; its disk stays`;
+  const portFindings = findings.filter(({ where, repair: method }) => where === name && method?.kind === "attach");
+  const needsNewPort = portFindings.some(({ repair: method }) => method?.kind === "attach" && method.anew);
+  const ports = portFindings.map(({ what }) => what).join(", ");
+  return `${name} will be stopped to attach ${ports}${needsNewPort ? " (recreated with the same addresses)" : ""} and then started again; its disk is kept`;
 }

@@ -2,39 +2,45 @@ import { leftAlone, refusal } from "./repair";
 import { exitCode } from "./report";
 import type { Verdict } from "./verify";
 
-/** A verdict, and how long it took. */
+/** The result of a verification and its duration. */
 export interface Timed {
   verdict: Verdict;
   seconds: number;
 }
 
-/** What repairs are made with. */
+/** The operations that the repair loop calls. */
 export interface Hands {
   look: () => Promise<Timed>;
   repair: (verdict: Verdict) => Promise<void>;
-  /** Told why something was not repaired, and what failed. */
+  /** Prints refusals and errors. */
   say: (text: string) => void;
 }
 
-/** A machine that could not be reached, for a rule that was missing, shows its own drift only when that is mended. */
+/**
+ * Several rounds may be needed. For example, drift on a server only shows after the missing rule that blocked SSH is
+ * restored.
+ */
 const ROUNDS = 3;
 
-/** A repaired cluster comes to rest: health checks rise, a database catches up. */
+/** Time for a repaired cluster to settle: health checks must pass and databases must catch up. */
 const SETTLE_SECONDS = 30;
 
 export function repairable({ verdict }: Timed): boolean {
   return verdict.findings.some((finding) => finding.repair !== undefined);
 }
 
-/** Repairs until nothing is left that can be, or one fails; with what is left. */
+/**
+ * Repairs until no repairable finding is left, a round fails, or the round limit is reached. Returns the last
+ * verification.
+ */
 export async function mended(
-  found: Timed,
+  initial: Timed,
   { look, repair, say }: Hands,
   settleSeconds = SETTLE_SECONDS,
 ): Promise<{ last: Timed; failed: boolean }> {
-  let last = found;
-  const left = leftAlone(found.verdict);
-  if (left !== undefined) say(left);
+  let last = initial;
+  const skipped = leftAlone(initial.verdict);
+  if (skipped !== undefined) say(skipped);
   for (let round = 0; round < ROUNDS && repairable(last); round++) {
     const refused = refusal(last.verdict.findings);
     if (refused !== undefined) {
@@ -45,7 +51,7 @@ export async function mended(
       await repair(last.verdict);
     } catch (error) {
       say(error instanceof Error ? error.message : String(error));
-      // The next look may find all well: a push may fail after it has mended what was wrong.
+      // Verify again, because a deployment step can fail after it has fixed the drift.
       return { last: await look(), failed: true };
     }
     last = await settled(look, settleSeconds);
@@ -54,9 +60,9 @@ export async function mended(
 }
 
 async function settled(look: Hands["look"], seconds: number): Promise<Timed> {
-  const end = Date.now() + seconds * 1000;
+  const deadline = Date.now() + seconds * 1000;
   for (;;) {
-    const left = await look();
-    if (exitCode(left.verdict.findings) !== 1 || Date.now() >= end) return left;
+    const result = await look();
+    if (exitCode(result.verdict.findings) !== 1 || Date.now() >= deadline) return result;
   }
 }

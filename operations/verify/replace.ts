@@ -16,82 +16,95 @@ import { datacenterOf } from "../../core/diff/checks/departures";
 import { hasOneUp, storeName } from "../../core/tiers/store/stores";
 import type { Author } from "../../core/diff/deployed";
 
-/** Longer than farewell.sh may take; see components/remote.ts. */
+/** Slightly longer than the time limit of the decommission script, farewell.sh. */
 const FAREWELL_SECONDS = 310;
 
-/** By host name or id. @throws with all names */
+/**
+ * Finds the server to replace by host name or ID.
+ *
+ * @throws if it is unknown, is missing from the state, or is an existing host
+ */
 export function machineOf(name: string, { machines }: Deployed): DeployedMachine {
   const found = machines.find((each) => each.name === name || each.id === name);
-  if (!found) throw new Error(`no server ${name}; there are ${machines.map((each) => each.name).join(", ")}`);
+  if (!found)
+    throw new Error(`Unknown server ${name}. The servers are: ${machines.map((each) => each.name).join(", ")}`);
   if (!found.ours || !found.server)
     throw new Error(
       found.ours
-        ? `${found.name} is not in the state: pulumi up makes it`
-        : `${found.name} was built by somebody else: replace it there, then write its new host key into the stack file`,
+        ? `${found.name} is not in the Pulumi state. Run pulumi up to create it`
+        : `${found.name} is an existing host, which ha-cluster cannot recreate. Reinstall it yourself, then put its new host key into the stack file`,
     );
   return found;
 }
 
-/** Why the others can't do without it now; undefined where they can. Pure. */
+/** Returns the reason why the server cannot be replaced safely now, or undefined if it can. Has no side effects. */
 export function objection(
   target: DeployedMachine,
   verdict: Verdict,
-  { unheard = false }: { unheard?: boolean } = {},
+  { unheard: skipDecommission = false }: { unheard?: boolean } = {},
 ): string | undefined {
   const { deployed, seen, findings } = verdict;
   const [lock] = seen.drift instanceof Error ? locksIn(seen.drift.message) : [];
   if (lock)
-    return `${lock.user} on ${lock.host} has had the stack's lock since ${lock.since}: wait for that run's end; if it is gone: npm run recover -- run`;
-  // What a run that was cut left undone is done with it: else a server that died in the midst of that could never be replaced.
-  const ahead = describeStackMismatch(
+    return `the stack has been locked by ${lock.user} on ${lock.host} since ${lock.since}. Wait for that run to finish. If it is no longer running, run: ha-cluster recover run`;
+  // The replacement also completes an interrupted run. Otherwise a server that died during that run could never be
+  // replaced.
+  const stackMismatch = describeStackMismatch(
     isCut(deployed) ? findings.filter(({ check, severity }) => check !== "stack" || severity !== "warning") : findings,
     "a replacement",
   );
-  const port = findings.find(({ where, repair: way }) => where === target.name && way?.kind === "attach");
-  if (port !== undefined && !unheard)
-    return `${port.what} of ${target.name} is ${port.found}, and it can have it again as it stands: npm run verify -- --repair. If that fails, as its hypervisor is dead: --skip-decommission`;
-  if (ahead !== undefined) return ahead;
+  const port = findings.find(({ where, repair: method }) => where === target.name && method?.kind === "attach");
+  if (port !== undefined && !skipDecommission)
+    return `${port.what} of ${target.name} is ${port.found}. To restore the port without replacing the server, run: ha-cluster verify --repair. If that fails because the hypervisor is down, use --skip-decommission`;
+  if (stackMismatch !== undefined) return stackMismatch;
   const jump = target.role === "load-balancer" ? undefined : jumpOf(target, deployed);
   if (jump !== undefined && !seen.looks.some(({ machine }) => machine.name === jump.name))
-    return `${jump.name} is away, by way of which ${target.name} is reached and pushed to: heal or replace that first`;
+    return `${jump.name}, the jump host for ${target.name}, is unreachable. Repair or replace it first`;
   if (target.role === "database") {
     const joining = deployed.machines.filter(
       (each) => each.role === "database" && each.name !== target.name && each.server && !each.commands.config,
     );
-    if (joining.length > 0 && !unheard)
-      return `${joining.map(({ name }) => name).join(", ")} was made anew, and not pushed to since: pulumi up first. If that fails as ${target.name} is lost for good: --skip-decommission`;
+    if (joining.length > 0 && !skipDecommission)
+      return `${joining.map(({ name }) => name).join(", ")} was recreated but is not configured yet. Run pulumi up first. If that fails because ${target.name} is permanently lost, use --skip-decommission`;
     const copies = copiesOf(deployed, seen.looks);
-    const [own, others] = [true, false].map((is) => copies.filter(({ name }) => (name === target.name) === is)) as [
-      Copy[],
-      Copy[],
-    ];
-    const why = doubt(others);
-    if (why !== undefined) return `${why}. ${LOST_DATABASES}`;
-    const behind = others.filter(({ synced }) => !synced).map(({ name }) => name);
-    const witnessed = seen.looks.some(({ machine, facts }) => machine.role === "witness" && facts.store.length === 0);
-    if (others.length === 1 && !witnessed && !unheard && own.some((each) => !each.seen) && writeWithMore(others))
-      return `${target.name} runs and can't be told, and ${others[0]!.name} alone is no majority unless it is: bring SSH back first. With --skip-decommission nobody writes until you say whose data go on (docs/recover-a-database.md, "Two datacenters only")`;
-    // Of two that are lost one has to go first. One that serves nobody is missed by nobody.
-    if (behind.length > 0 && !unheard && own.some((each) => !each.seen) && writeWithMore(others))
-      return `${target.name} can't be asked, and the databases that write count one more, without which they may stop. See whether that is ${behind.join(" or ")}, and heal it first; if ${target.name} is off for good: --skip-decommission`;
-    return behind.length === 0 || !own.some(({ synced }) => synced)
+    const [own, others] = [true, false].map((isTarget) =>
+      copies.filter(({ name }) => (name === target.name) === isTarget),
+    ) as [Copy[], Copy[]];
+    const reason = doubt(others);
+    if (reason !== undefined) return `${reason}. ${LOST_DATABASES}`;
+    const unsynced = others.filter(({ synced }) => !synced).map(({ name }) => name);
+    const hasHealthyWitness = seen.looks.some(
+      ({ machine, facts }) => machine.role === "witness" && facts.store.length === 0,
+    );
+    if (
+      others.length === 1 &&
+      !hasHealthyWitness &&
+      !skipDecommission &&
+      own.some((each) => !each.seen) &&
+      writeWithMore(others)
+    )
+      return `${target.name} is running but unreachable over SSH, so it cannot leave the cluster cleanly, and ${others[0]!.name} would lose quorum. Restore SSH access first. With --skip-decommission, writes stop until you choose which node's data to keep (see docs/recover-a-database.md)`;
+    // If two nodes are lost, one of them has to be replaced first. Removing a node that is not serving does no harm.
+    if (unsynced.length > 0 && !skipDecommission && own.some((each) => !each.seen) && writeWithMore(others))
+      return `${target.name} is unreachable, and the synced databases count one more member, without which they may lose quorum. Check whether that member is ${unsynced.join(" or ")}, and repair it first. If ${target.name} is permanently down, use --skip-decommission`;
+    return unsynced.length === 0 || !own.some(({ synced }) => synced)
       ? undefined
-      : `${behind.join(", ")} ${behind.length === 1 ? "is" : "are"} not synced: heal that first, then replace ${target.name}`;
+      : `${unsynced.join(", ")} ${unsynced.length === 1 ? "is" : "are"} not synced. Fix that first, then replace ${target.name}`;
   }
   if (target.role === "witness") {
-    const behind = copiesOf(deployed, seen.looks).find(({ synced }) => !synced);
-    if (behind === undefined || unheard) return undefined;
-    return `${behind.name} is not synced, and one database alone is no majority: heal that first. If ${target.name} has no vote anyway: --skip-decommission`;
+    const unsynced = copiesOf(deployed, seen.looks).find(({ synced }) => !synced);
+    if (unsynced === undefined || skipDecommission) return undefined;
+    return `${unsynced.name} is not synced, and a single database has no quorum. Fix that first. If ${target.name} is not voting anyway, use --skip-decommission`;
   }
-  // Where a whole group is down, nobody misses it.
+  // A server that receives no requests can always be replaced, even if its whole group is down.
   if (target.role === "app-server" && !isAsked(target.name, seen.looks)) return undefined;
   const kind = kindOf(target, deployed);
-  const alike = deployed.machines.filter((each) => each.name !== target.name && kindOf(each, deployed) === kind);
+  const peers = deployed.machines.filter((each) => each.name !== target.name && kindOf(each, deployed) === kind);
   const drained = drainedOn(seen.looks).map(({ server }) => server);
-  const faultOf = ({ name, commands }: DeployedMachine): string | undefined => {
-    if (commands.config === undefined) return "was never pushed to";
+  const describeFault = ({ name, commands }: DeployedMachine): string | undefined => {
+    if (commands.config === undefined) return "was never configured";
     if (drained.includes(name)) return "is drained";
-    if (!seen.looks.some(({ machine }) => machine.name === name)) return "could not be looked at";
+    if (!seen.looks.some(({ machine }) => machine.name === name)) return "could not be inspected";
     const drift = findings.find(
       (each) =>
         each.where === name &&
@@ -99,46 +112,52 @@ export function objection(
         (SERVING.includes(each.check) || each.repair?.kind === "push-all"),
     );
     if (drift) return `${drift.what}: ${drift.found}`;
-    return isAsked(name, seen.looks) ? undefined : "no load balancer finds it up";
+    return isAsked(name, seen.looks) ? undefined : "is not UP on any load balancer";
   };
-  const well = alike.filter((each) => faultOf(each) === undefined);
-  const unwell = alike.filter((each) => !well.includes(each));
-  const why = unwell.map((each) => `\n    ${each.name}: ${faultOf(each)!}`).join("");
-  if (target.role === "store" && well.length > 0 && unwell.length > 0 && !unheard)
-    return `${unwell.map(({ name }) => name).join(", ")} is not well, and one server alone is no majority: heal that first. If ${target.name} serves nobody either: --skip-decommission${why}`;
-  if (well.length > 0) return undefined;
+  const healthy = peers.filter((each) => describeFault(each) === undefined);
+  const unhealthy = peers.filter((each) => !healthy.includes(each));
+  const reason = unhealthy.map((each) => `\n    ${each.name}: ${describeFault(each)!}`).join("");
+  if (target.role === "store" && healthy.length > 0 && unhealthy.length > 0 && !skipDecommission)
+    return `${unhealthy.map(({ name }) => name).join(", ")} is unhealthy, and a single server has no quorum. Fix that first. If ${target.name} is not serving either, use --skip-decommission${reason}`;
+  if (healthy.length > 0) return undefined;
   if (target.role === "store")
-    return `no other server of its store is well: heal one first (npm run verify -- --repair). If all but one are lost for good: docs/${storeName(target)}.md${why}`;
-  return `no other ${target.role === "load-balancer" ? "load balancer" : "server of its group"} is well: heal one first (npm run verify -- --repair)${drained.length > 0 ? `, or take back who is drained (npm run server -- status)` : ""}${why}`;
+    return `no other server of this store is healthy. Repair one first (ha-cluster verify --repair). If all but one are permanently lost, see docs/${storeName(target)}.md${reason}`;
+  return `no other ${target.role === "load-balancer" ? "load balancer" : "server of its group"} is healthy. Repair one first (ha-cluster verify --repair)${drained.length > 0 ? ", or put a drained server back into rotation (see ha-cluster server status)" : ""}${reason}`;
 }
 
-/** Whether databases are synced with others than these. */
+/** Whether a synced node reports more cluster members than there are synced nodes in `copies`. */
 function writeWithMore(copies: readonly Copy[]): boolean {
   const synced = copies.filter((each) => each.synced);
   return synced.some(({ size }) => size > synced.length);
 }
 
-/** Whether a load balancer sends it requests, as far as any has it among its servers. */
+/** Whether any load balancer sends requests to the server. Also true if the server is in no load-balanced backend. */
 function isAsked(name: string, looks: Seen["looks"]): boolean {
-  const places = looks
+  const entries = looks
     .flatMap(({ facts }) => facts.backends)
     .filter(({ backend, server }) => server === name && !hasOneUp(backend));
-  return places.length === 0 || places.some(({ status }) => /^(UP|no check)/.test(status));
+  return entries.length === 0 || entries.some(({ status }) => /^(UP|no check)/.test(status));
 }
 
-/** Servers of one kind stand in for each other: those of a role, of a group. Both a group's name and a datacenter's may have hyphens. */
+/**
+ * Returns a key shared by interchangeable servers: the role, the store or the application group. Group and datacenter
+ * names may both contain hyphens.
+ */
 function kindOf({ id, role }: DeployedMachine, { machines }: Deployed): string {
   if (role === "store") return `store ${storeName({ id })}`;
   if (role !== "app-server") return role;
   const datacenters = machines
     .filter((each) => each.role === "load-balancer")
     .map((each) => each.id.slice("lb-".length));
-  // One may end with another's name, as north-east does.
+  // Try the longest name first, because one name may end with another, as "north-east" ends with "east".
   const own = datacenters.sort((a, b) => b.length - a.length).find((name) => new RegExp(`-${name}-\\d+$`).test(id));
   return own === undefined ? id : id.slice(0, id.lastIndexOf(`-${own}-`));
 }
 
-/** The load balancer of its datacenter; beside a witness, the one that it was reached by. */
+/**
+ * Returns the load balancer in the server's datacenter. If there is none, as at a witness site, returns the jump host
+ * of its SSH command.
+ */
 function jumpOf(
   { id, name, role }: DeployedMachine,
   { machines, reach: { ssh } }: Deployed,
@@ -151,26 +170,33 @@ function jumpOf(
   return own ?? balancers.find((each) => ssh[each.name] === `ssh ${/ -J (\S+)/.exec(ssh[name] ?? "")?.[1] ?? ""}`);
 }
 
-/** What it does, before it is done. */
+/**
+ * Previews the replacement and describes its effects.
+ *
+ * @throws if other servers would be created, deleted or resized too
+ */
 export async function planned(stack: Stack, target: DeployedMachine, deployed: Deployed): Promise<string[]> {
-  const felt = consequences(await readPlanned(stack, options(target), env(stack, target)), deployed);
+  const effects = consequences(await readPlanned(stack, options(target), env(stack, target)), deployed);
   const { last } = deployed;
-  // What a run was cut in is not to be taken back for it.
-  const alone = isCut(deployed) ? ["push", "resize"] : ["push"];
-  const others = felt.filter(({ name, does }) => name !== target.name && !alone.includes(does));
-  if (others.length > 0) throw new Error(`it would not be alone: ${announced(others, []).join("; ")}`);
+  // Allow the resizes of an interrupted run, so that the operator need not revert them first.
+  const allowedActions = isCut(deployed) ? ["push", "resize"] : ["push"];
+  const others = effects.filter(({ name, does }) => name !== target.name && !allowedActions.includes(does));
+  if (others.length > 0)
+    throw new Error(`The replacement would also affect other servers: ${announced(others, []).join("; ")}`);
   return [
-    ...announced(felt, []),
-    ...(last && isCut(deployed) ? [`pulumi up ${last.number} did not come to its end, and goes on with it`] : []),
+    ...announced(effects, []),
+    ...(last && isCut(deployed) ? [`pulumi up ${last.number} did not finish; the replacement will complete it`] : []),
     ...(last &&
     isCut(deployed) &&
     !isAsThen(await authorOf(findProjectFolder(), `Pulumi.${stack.options.name}.yaml`), last.by)
-      ? ["stack file or program is another than that run's, and comes too: pulumi preview --diff shows it"]
+      ? [
+          "the stack file or the program may have changed since that run, and those changes will be deployed too; see pulumi preview --diff",
+        ]
       : []),
   ];
 }
 
-/** Whether the same would be rolled out. */
+/** Whether two runs use the same stack file and commit, with no uncommitted changes. */
 function isAsThen(now: Author, then: Author): boolean {
   return now.file === then.file && now.commit === then.commit && now.changed !== true && then.changed !== true;
 }
@@ -180,15 +206,15 @@ function isCut({ last }: Deployed): boolean {
 }
 
 export interface Steps extends ExecOptions {
-  /** Whether it goes as it is, told or not. */
+  /** Whether to delete the server without decommissioning it (`--skip-decommission`). */
   unheard: boolean;
   say: (text: string) => void;
 }
 
 /**
- * The server says farewell if it still can; then one `pulumi up` deletes it, makes it anew and pushes to it.
+ * Decommissions the server if possible, then deletes, recreates and configures it in one `pulumi up`.
  *
- * @throws with what failed, and what that leaves
+ * @throws with the cause and the steps to recover
  */
 export async function replace(
   stack: Stack,
@@ -196,34 +222,38 @@ export async function replace(
   { deployed }: Verdict,
   steps: Steps,
 ): Promise<void> {
-  const { say, unheard, ...exec } = steps;
-  const told = unheard ? false : await tell(target, deployed, say);
+  const { say, unheard: skipDecommission, ...exec } = steps;
+  const wasDecommissioned = skipDecommission ? false : await tell(target, deployed, say);
   try {
     await stack.up(options(target), { ...exec, env: env(stack, target) });
   } catch (error) {
-    const left = told
-      ? `${target.name} has said farewell: if it is still the old one, npm run verify -- --repair has it serve again; if it is gone, pulumi up makes it`
-      : `npm run verify says what is there; if it is gone, pulumi up makes it`;
-    throw new Error(`${error instanceof Error ? error.message : String(error)}\n${left}`);
+    const hint = wasDecommissioned
+      ? `${target.name} was decommissioned. If the old server still exists, run ha-cluster verify --repair to put it back into service. If it was deleted, run pulumi up to create it`
+      : "Run ha-cluster verify to see the current state. If the server was deleted, run pulumi up to create it";
+    throw new Error(`${error instanceof Error ? error.message : String(error)}\n${hint}`);
   }
 }
 
-/** Whether it has said farewell. @throws when it could, and the others can't do without it, or it failed at that */
+/**
+ * Runs the decommission script on the server. Returns false if the server is unreachable or lacks the script.
+ *
+ * @throws if the script fails, or refuses because the remaining servers cannot keep the service up
+ */
 async function tell(target: DeployedMachine, deployed: Deployed, say: (text: string) => void): Promise<boolean> {
   const fleet = fleetOf(deployed, { ownSession: true });
   try {
     const { code } = await fleet.run(target.name, "test -x /opt/ha-cluster/farewell.sh", { seconds: 20 });
     if (code === 0) {
-      say(`${target.name} hands over and stops serving`);
-      const farewell = `timeout -k 10 300 /opt/ha-cluster/farewell.sh ${target.role}`;
-      const said = await fleet.run(target.name, farewell, { seconds: FAREWELL_SECONDS });
-      if (said.code === 0) return true;
+      say(`decommissioning ${target.name}: it hands over and stops serving`);
+      const command = `timeout -k 10 300 /opt/ha-cluster/farewell.sh ${target.role}`;
+      const result = await fleet.run(target.name, command, { seconds: FAREWELL_SECONDS });
+      if (result.code === 0) return true;
       throw new Error(
-        `${said.stderr.trim()}\n${target.name} serves as before. If it is too broken to say farewell, and the others do without it: --skip-decommission`,
+        `${result.stderr.trim()}\n${target.name} is still in service. If it is too broken to be decommissioned and the other servers can take over, use --skip-decommission`,
       );
     }
     say(
-      `${target.name} can't be told (${code === 1 ? "its scripts are gone" : "not reached by SSH"}), and goes as it is`,
+      `${target.name} cannot be decommissioned (${code === 1 ? "its scripts are missing" : "unreachable over SSH"}) and will be deleted as it is`,
     );
     return false;
   } finally {
@@ -235,7 +265,7 @@ function options({ server }: DeployedMachine): string[] {
   return ["--replace", server!.urn];
 }
 
-/** Without its name the program would keep it as it is. */
+/** The Pulumi program only replaces a server that is named in this variable. */
 function env(stack: Stack, { name }: DeployedMachine): NodeJS.ProcessEnv {
   return { ...stack.env, [SWITCHES.serversToReplace]: name };
 }

@@ -4,14 +4,14 @@ import { endsOf } from "./checks/certificates";
 import { CHECKS, type Finding } from "./finding";
 import type { Verdict } from "./verify";
 
-/** 0 fine, 1 drift found, 2 something could not be looked at. Warnings are fine, but for `strict`: 3. */
+/** Returns 1 for drift, 2 if a check could not run, 3 for warnings in `strict` mode, and otherwise 0. */
 export function exitCode(findings: readonly Finding[], strict = false): 0 | 1 | 2 | 3 {
   if (findings.some(({ severity }) => severity === "drift")) return 1;
   if (findings.some(({ severity }) => severity === "unknown")) return 2;
   return strict && findings.length > 0 ? 3 : 0;
 }
 
-/** For programs; docs/recover.md says what each field is. Fields may come, none goes. */
+/** Formats the output of `--json`, documented in docs/recover.md. Fields may be added but never removed. */
 export function asJson(stack: string, { deployed, findings }: Verdict, strict = false): string {
   const shown = findings.map(({ repair, ...finding }) => ({ ...finding, repairable: repair !== undefined }));
   return JSON.stringify(
@@ -30,18 +30,18 @@ export function asJson(stack: string, { deployed, findings }: Verdict, strict = 
   );
 }
 
-/** For people: what was looked at, then a table of what is not as it should be. */
+/** Formats a summary of the checks, followed by a table of the findings. */
 export function asTable(stack: string, { deployed, findings }: Verdict, seconds: number): string {
-  const wrong = CHECKS.filter((check) => findings.some((each) => each.check === check));
-  const fine = CHECKS.filter((check) => !wrong.includes(check));
+  const withFindings = CHECKS.filter((check) => findings.some((each) => each.check === check));
+  const passed = CHECKS.filter((check) => !withFindings.includes(check));
   const count = (severity: Finding["severity"]): number => findings.filter((each) => each.severity === severity).length;
-  const ends = Object.entries(endsOf(deployed.machines)).map(([name, end]) => `${name} until ${end}`);
+  const expiries = Object.entries(endsOf(deployed.machines)).map(([name, end]) => `${name} expires ${end}`);
   const summary = [
-    `stack ${stack}: ${deployed.machines.length} machines, ${deployed.urls?.length ?? 0} URLs, looked at in ${seconds.toFixed(1)} s`,
+    `stack ${stack}: ${deployed.machines.length} machines, ${deployed.urls?.length ?? 0} URLs, checked in ${seconds.toFixed(1)} s`,
     ...(deployed.last ? [`last pulumi up: ${deployed.last.number}, ${saidOf(deployed.last.by)}`] : []),
-    ...(ends.length > 0 ? [`certificates: ${ends.join(", ")}`] : []),
+    ...(expiries.length > 0 ? [`certificates: ${expiries.join(", ")}`] : []),
     ...(deployed.quorumRisk === undefined ? [] : [deployed.quorumRisk]),
-    `as deployed: ${fine.join(", ") || "nothing"}`,
+    `checks passed: ${passed.join(", ") || "none"}`,
   ];
   if (findings.length === 0) return summary.join("\n");
   const rows = findings.map(({ severity, where, what, expected, found, mend }) => [
@@ -53,10 +53,10 @@ export function asTable(stack: string, { deployed, findings }: Verdict, seconds:
   ]);
   return [
     ...summary,
-    `not so: ${wrong.join(", ")}`,
+    `checks with findings: ${withFindings.join(", ")}`,
     "",
     ...columns([["", "WHERE", "WHAT", "STATE", "WHAT TO DO"], ...rows]),
     "",
-    `${count("drift")} drifts, ${count("warning")} warnings, ${count("unknown")} that could not be looked at`,
+    `${count("drift")} drifts, ${count("warning")} warnings, ${count("unknown")} not checked`,
   ].join("\n");
 }

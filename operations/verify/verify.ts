@@ -27,17 +27,17 @@ import { Neutron, type Port, type Rule } from "../../clients/openstack/neutron";
 import { Nova, type Server } from "../../clients/openstack/nova";
 import { type Answer, ask, askFrom, hasNoWay } from "./gather/endpoints";
 
-/** Everything that was seen; what could not be is an error in its place. */
+/** Everything observed about the cluster. A query that failed is represented by its error. */
 export interface Seen {
   looks: Look[];
   unreached: Unreached[];
   answers: Answer[];
   drift: Step[] | Error;
-  /** Absent where no OpenStack provider was deployed, as the next two are. */
+  /** `rules`, `servers` and `ports` are undefined if the stack has no OpenStack provider. */
   rules?: Rule[] | Error;
   servers?: Server[] | Error;
   ports?: Port[] | Error;
-  /** What the cloud has under another id than the state, or what the state was about to get; see operations/recover/. */
+  /** Cloud resources that the state lacks or records under another ID. `ha-cluster recover run` adopts them. */
   unknown?: string[] | Error;
   ahead: Step[] | Error;
 }
@@ -48,16 +48,16 @@ export interface Verdict {
   findings: Finding[];
 }
 
-/** Looks at everything, and judges. */
+/** Inspects the cluster and compares it with the deployed state. */
 export async function verify(stack: Stack): Promise<Verdict> {
   const deployed = await readDeployed(stack);
   if (deployed.machines.length === 0) {
-    throw new Error(`stack ${stack.options.name} has no machines yet: pulumi up builds its cluster`);
+    throw new Error(`Stack ${stack.options.name} has no machines yet. Run pulumi up to create the cluster`);
   }
   const fleet = fleetOf(deployed);
   try {
     const seen = await gather(stack, fleet, deployed);
-    // What was cut by a signal has been seen as lost.
+    // After a signal, aborted queries would be reported as unreachable servers.
     interruption.throwIfAborted();
     return { deployed, seen, findings: judge(deployed, seen, new Date()) };
   } finally {
@@ -67,30 +67,32 @@ export async function verify(stack: Stack): Promise<Verdict> {
 
 async function gather(stack: Stack, fleet: Fleet, deployed: Deployed): Promise<Seen> {
   const { machines, urls = [], cloud } = deployed;
-  const pushed = machines.filter(({ commands }) => Object.keys(commands).length > 0);
-  // Before all else: beside two engines and a login for each server, a busy machine is too late for the answers that it has got.
+  const provisioned = machines.filter(({ commands }) => Object.keys(commands).length > 0);
+  // Probe the URLs first. Two Pulumi previews and an SSH login per server can load this machine enough to cause false
+  // timeouts.
   const direct = await Promise.all(urls.map((url) => ask(url, serverName(url, deployed))));
-  const looking = lookAtAll(fleet, pushed);
-  const [first, answers, drift, asked, ahead] = await Promise.all([
-    looking,
+  const inspection = lookAtAll(fleet, provisioned);
+  const [first, answers, drift, cloudFacts, pendingSteps] = await Promise.all([
+    inspection,
     Promise.all(
       direct.map(async (answer) => {
         const { url } = answer;
-        const other = hasNoWay(answer) ? backupOf((await looking).looks) : undefined;
-        return other === undefined ? answer : askFrom(fleet, other, url, serverName(url, deployed));
+        const backup = hasNoWay(answer) ? backupOf((await inspection).looks) : undefined;
+        return backup === undefined ? answer : askFrom(fleet, backup, url, serverName(url, deployed));
       }),
     ),
     settled(readDrift(stack)),
     cloud.used ? askCloud(stack, deployed) : {},
     settled(readAhead(stack)),
   ]);
-  // Beside the engines even two logins may not be greeted in time: that a machine is lost is only said without them.
-  const late = first.unreached.some(({ reason }) => reason.includes("timed out during banner exchange"));
-  const seen = late ? await lookAtAll(fleet, pushed) : first;
-  return { ...seen, answers, drift, ...asked, ahead };
+  // The load of the Pulumi previews can make SSH time out. Retry now that they have finished, before reporting a server
+  // as unreachable.
+  const hadSshTimeout = first.unreached.some(({ reason }) => reason.includes("timed out during banner exchange"));
+  const seen = hadSshTimeout ? await lookAtAll(fleet, provisioned) : first;
+  return { ...seen, answers, drift, ...cloudFacts, ahead: pendingSteps };
 }
 
-/** A load balancer that has no VIPs. */
+/** Returns the name of a load balancer that is not the VRRP master. */
 function backupOf(looks: readonly Look[]): string | undefined {
   return looks.find((look) => look.machine.role === "load-balancer" && !isMaster(look))?.machine.name;
 }
@@ -122,29 +124,30 @@ function settled<T>(promise: Promise<T>): Promise<T | Error> {
   return promise.catch((error: unknown) => (error instanceof Error ? error : new Error(String(error))));
 }
 
-/** A name that the certificate is for, so that haproxy serves it. */
+/** Returns a DNS name from the URL's certificate. Sent as SNI, it makes HAProxy serve that certificate. */
 function serverName(url: string, { machines }: Deployed): string | undefined {
   const names = certificateOf(url, machines)?.subjectAltName ?? "";
   return /DNS:([^,\s*]+)/.exec(names)?.[1];
 }
 
-/** All findings, in the order of the checks, then by place. Pure. */
+/** Runs all checks on the observations. Findings are sorted by check, then by location. Has no side effects. */
 export function judge(deployed: Deployed, seen: Seen, now: Date): Finding[] {
   const { machines } = deployed;
   const broken = brokenMachines(deployed, seen);
-  const whole = new Set([...broken].filter(([, each]) => each.whole).map(([name]) => name));
+  const fullyBroken = new Set([...broken].filter(([, each]) => each.whole).map(([name]) => name));
   const ports = listed(seen.ports);
-  const cut = new Set(ports ? cutOff(machines, ports) : []);
-  const looks = seen.looks.filter(({ machine }) => !whole.has(machine.name) && !cut.has(machine.name));
-  const missed = seen.unreached.filter(({ name }) => !whole.has(name) && !cut.has(name));
-  // Of one that never got its configuration, only what it did get can be judged.
-  const finished = looks.filter(({ machine }) => machine.commands.config !== undefined);
-  const balancers = finished.filter(({ machine }) => machine.role === "load-balancer");
-  const complete = !machines.some(
-    ({ name, role }) => role === "load-balancer" && (cut.has(name) || missed.some((each) => each.name === name)),
+  const disconnected = new Set(ports ? cutOff(machines, ports) : []);
+  const looks = seen.looks.filter(({ machine }) => !fullyBroken.has(machine.name) && !disconnected.has(machine.name));
+  const unreachable = seen.unreached.filter(({ name }) => !fullyBroken.has(name) && !disconnected.has(name));
+  // Servers that were never configured are only checked for the files that they did receive.
+  const configured = looks.filter(({ machine }) => machine.commands.config !== undefined);
+  const balancers = configured.filter(({ machine }) => machine.role === "load-balancer");
+  const allBalancersInspected = !machines.some(
+    ({ name, role }) =>
+      role === "load-balancer" && (disconnected.has(name) || unreachable.some((each) => each.name === name)),
   );
   const copies = copiesOf(deployed, looks);
-  const said = new Set([
+  const reportedUrns = new Set([
     ...(ports ? saidOfPorts(machines, ports) : []),
     ...machines.flatMap(({ name, server }) => (broken.get(name)?.finding.what === SERVER ? (server?.urn ?? []) : [])),
   ]);
@@ -152,10 +155,10 @@ export function judge(deployed: Deployed, seen: Seen, now: Date): Finding[] {
   const findings = [
     ...loss,
     ...[...broken.values()].map(({ finding }) => finding),
-    ...missed.map(checkUnreached),
-    ...machines.filter(({ name }) => !whole.has(name)).flatMap(checkFinished),
+    ...unreachable.map(checkUnreached),
+    ...machines.filter(({ name }) => !fullyBroken.has(name)).flatMap(checkFinished),
     ...looks.flatMap(({ machine, facts }) => checkFiles(machine, facts)),
-    ...finished.flatMap(({ machine, facts }) => [
+    ...configured.flatMap(({ machine, facts }) => [
       ...checkDaemons(machine, facts),
       ...checkStores(machine, facts),
       ...checkFirewall(machine, facts),
@@ -168,19 +171,19 @@ export function judge(deployed: Deployed, seen: Seen, now: Date): Finding[] {
     ]),
     ...balancers.flatMap(({ machine, facts }) => [
       ...checkListeners(machine, facts),
-      ...checkBackends(machine, facts, new Set([...whole, ...cut])),
+      ...checkBackends(machine, facts, new Set([...fullyBroken, ...disconnected])),
     ]),
     ...checkWriters(balancers),
     ...checkDrained(balancers, machines),
-    ...checkVrrp(finished, complete),
-    ...checkDatabases(finished, absentDatabases(deployed, seen)),
-    ...checkBackups(finished),
-    ...checkVersions(finished),
+    ...checkVrrp(configured, allBalancersInspected),
+    ...checkDatabases(configured, absentDatabases(deployed, seen)),
+    ...checkBackups(configured),
+    ...checkVersions(configured),
     ...checkScripts(looks, deployed.scripts),
     ...checkCertificates(machines, now),
     ...checkAnswers(seen.answers, machines),
     ...(deployed.urls === undefined ? [unknownUrls()] : []),
-    ...orUnseen("cloud", "cloud", "resources", seen.drift, (steps) => checkDrift(steps, said)),
+    ...orUnseen("cloud", "cloud", "resources", seen.drift, (steps) => checkDrift(steps, reportedUrns)),
     ...unseenOfCloud(seen),
     ...checkRules(listed(seen.rules) ?? [], deployed.cloud),
     ...checkProbes(listed(seen.servers) ?? [], new Set(machines.map(({ name }) => name))),
@@ -191,7 +194,7 @@ export function judge(deployed: Deployed, seen: Seen, now: Date): Finding[] {
     ),
   ];
   const rank = (check: Check): number => CHECKS.indexOf(check);
-  // What is lost is why all else is wrong.
+  // A mismatch between the cloud and the state comes first, because it causes all other findings.
   const isLoss = (each: Finding): number => Number(loss.includes(each));
   return stateFirst(leaveData(findings, deployed, doubt(copies))).sort(
     (a, b) =>
@@ -223,44 +226,45 @@ function brokenMachines({ machines }: Deployed, seen: Seen): Map<string, Broken>
   );
 }
 
-/** Databases that the others must do without, for a reason of their own. */
-function absentDatabases(deployed: Deployed, { looks, unreached: missed }: Seen): number {
+/** Counts the databases whose absence from the cluster is explained by a finding of their own. */
+function absentDatabases(deployed: Deployed, { looks, unreached: unreachable }: Seen): number {
   const synced = copiesOf(deployed, looks).filter((copy) => copy.synced);
-  const unseen = missed.filter(({ jump }) => jump !== undefined).map(({ name }) => name);
+  const notInspected = unreachable.filter(({ jump }) => jump !== undefined).map(({ name }) => name);
   return deployed.machines.filter(
-    ({ name, role }) => role === "database" && !synced.some((copy) => copy.name === name) && !unseen.includes(name),
+    ({ name, role }) =>
+      role === "database" && !synced.some((copy) => copy.name === name) && !notInspected.includes(name),
   ).length;
 }
 
-/** What else differs does so from a state that is not true. */
+/** If the Pulumi state is wrong, the other findings are unreliable, so every hint says to fix the state first. */
 function stateFirst(findings: Finding[]): Finding[] {
   const state = findings.find(({ what }) => what === STATE);
   if (!state) return findings;
   return findings.map((each) => (each === state ? each : { ...each, mend: `first ${state.mend}; then ${each.mend}` }));
 }
 
-/** No push goes to a database while it might choose whose data goes on. */
-function leaveData(findings: Finding[], { machines }: Deployed, why: string | undefined): Finding[] {
-  if (why === undefined) return findings;
+/** Disables automatic repair of databases while a redeployment could decide which copy of the data survives. */
+function leaveData(findings: Finding[], { machines }: Deployed, dataRisk: string | undefined): Finding[] {
+  if (dataRisk === undefined) return findings;
   const databases = new Set(machines.filter(({ role }) => role === "database").map(({ name }) => name));
   return findings.map((finding) => {
     const { repair, ...rest } = finding;
     if (!databases.has(finding.where) || repair === undefined) return finding;
-    return { ...rest, mend: `${why}. ${LOST_DATABASES}` };
+    return { ...rest, mend: `${dataRisk}. ${LOST_DATABASES}` };
   });
 }
 
 function unknownUrls(): Finding {
   return {
-    ...{ check: "outside", where: "stack", what: "URLs", severity: "unknown", expected: "among the stack's outputs" },
-    ...{ found: "none: the first pulumi up was killed before it wrote them", mend: "pulumi up" },
+    ...{ check: "outside", where: "stack", what: "URLs", severity: "unknown", expected: "listed in the stack outputs" },
+    ...{ found: "missing, because the first pulumi up was killed before it saved them", mend: "pulumi up" },
   };
 }
 
-/** Once for all that could not be asked for the same reason. */
+/** Reports failed cloud queries, with one finding per distinct error. */
 function unseenOfCloud({ rules, servers, ports, unknown }: Seen): Finding[] {
-  const asked = Object.entries({ "rules made by hand": rules, servers, ports, state: unknown });
-  const errors = asked.flatMap(([what, seen]) =>
+  const queries = Object.entries({ "rules made by hand": rules, servers, ports, state: unknown });
+  const errors = queries.flatMap(([what, seen]) =>
     seen instanceof Error && !(seen instanceof OtherCloud) ? [{ what, message: seen.message }] : [],
   );
   return [...new Set(errors.map(({ message }) => message))].flatMap((message) => {
@@ -274,11 +278,19 @@ function orUnseen<T>(
   where: string,
   what: string,
   seen: T | Error,
-  judgeSeen: (seen: T) => Finding[],
+  evaluate: (seen: T) => Finding[],
 ): Finding[] {
-  if (!(seen instanceof Error)) return judgeSeen(seen);
-  const expected = "looked at";
+  if (!(seen instanceof Error)) return evaluate(seen);
+  const expected = "the check can run";
   return [
-    { check, where, what, severity: "unknown", expected, found: seen.message, mend: "mend that, then verify again" },
+    {
+      check,
+      where,
+      what,
+      severity: "unknown",
+      expected,
+      found: seen.message,
+      mend: "fix this error, then run ha-cluster verify again",
+    },
   ];
 }

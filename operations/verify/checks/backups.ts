@@ -3,26 +3,29 @@ import { type Finding, pushable } from "../finding";
 import type { Look } from "./vrrp";
 import { deployedStore } from "../../../core/tiers/store/stores";
 
-/** For a backup to be taken, and tried again. */
+/** Extra time for a backup to finish or to be retried. */
 const GRACE_HOURS = 2;
 
-/** The log is sent every ten minutes, but not while a backup is taken. */
+/** The transaction log is uploaded every ten minutes, except while a backup is running. */
 const LOG_MINUTES = 60;
 
-const NOW = "npm run backup -- now";
+const NOW = "ha-cluster backup now";
 
-/** Every server of the databases, and of each store that has backups, could take a backup, and the newest one is as young as the schedule has it; see `look` in backup.sh. */
+/**
+ * Checks that every database and store server with backups can take one, and that the newest backup is on schedule. The
+ * facts come from `look` in backup.sh.
+ */
 export function checkBackups(looks: readonly Look[]): Finding[] {
-  const asked = looks.filter(({ facts }) => facts.backup.size > 0);
-  const stores = new Set(asked.map(({ machine }) => deployedStore(machine)));
-  return [...stores].flatMap((store) => ofAlike(asked.filter(({ machine }) => deployedStore(machine) === store)));
+  const withBackups = looks.filter(({ facts }) => facts.backup.size > 0);
+  const stores = new Set(withBackups.map(({ machine }) => deployedStore(machine)));
+  return [...stores].flatMap((store) => ofAlike(withBackups.filter(({ machine }) => deployedStore(machine) === store)));
 }
 
-function ofAlike(asked: readonly Look[]): Finding[] {
-  // What holds for all of them is told once.
-  const first = (key: string): Look[] => asked.filter(({ facts }) => facts.backup.has(key)).slice(0, 1);
+function ofAlike(withBackups: readonly Look[]): Finding[] {
+  // Findings that apply to the whole tier are reported for one server only.
+  const first = (key: string): Look[] => withBackups.filter(({ facts }) => facts.backup.has(key)).slice(0, 1);
   return [
-    ...asked.flatMap(ofNode),
+    ...withBackups.flatMap(ofNode),
     ...first("shut").map(shutOut),
     ...first("omits").flatMap(omitted),
     ...first("newest").flatMap((look) =>
@@ -33,17 +36,24 @@ function ofAlike(asked: readonly Look[]): Finding[] {
 }
 
 function ofNode({ machine: { name: where }, facts: { backup } }: Look): Finding[] {
-  const about = { check: "backups", where } as const;
+  const base = { check: "backups", where } as const;
   const [timer = "unknown", trouble, failed] = ["timer", "trouble", "failed"].map((key) => backup.get(key));
   const findings: Finding[] = [];
   if (timer !== "enabled")
-    findings.push(pushable("config", { ...about, what: "timer", expected: "active and enabled", found: timer }));
+    findings.push(pushable("config", { ...base, what: "timer", expected: "active and enabled", found: timer }));
   if (trouble !== undefined) {
-    const mend = `mend that place, or \`backup\` in the stack file (docs/backups.md); then ${NOW}`;
-    findings.push({ ...about, what: "repository", severity: "drift", expected: "opens", found: trouble, mend });
+    const hint = `fix the repository, or the \`backup\` setting in the stack file (see docs/backups.md), then run ${NOW}`;
+    findings.push({
+      ...base,
+      what: "repository",
+      severity: "drift",
+      expected: "accessible",
+      found: trouble,
+      mend: hint,
+    });
   } else if (failed !== undefined) {
-    const mend = `it is tried again within the hour; ${NOW} does so at once`;
-    findings.push({ ...about, what: "last try", severity: "warning", expected: "done", found: failed, mend });
+    const hint = `the backup is retried within an hour; to retry now, run ${NOW}`;
+    findings.push({ ...base, what: "last try", severity: "warning", expected: "succeeded", found: failed, mend: hint });
   }
   return findings;
 }
@@ -51,20 +61,22 @@ function ofNode({ machine: { name: where }, facts: { backup } }: Look): Finding[
 function omitted({ machine, facts: { backup } }: Look): Finding[] {
   const tables = backup.get("omits");
   if (!tables) return [];
-  const about = { check: "backups", where: machine.name, severity: "warning" } as const;
+  const base = { check: "backups", where: machine.name, severity: "warning" } as const;
   if (deployedStore(machine)) {
-    const mend = 'keep what they are made of; see docs/backups.md, "Stores"';
-    return [{ ...about, what: "contents", expected: "all is backed up", found: `no backup has ${tables}`, mend }];
+    const hint = "keep the source data needed to rebuild them; see docs/backups.md";
+    return [
+      { ...base, what: "contents", expected: "everything is backed up", found: `backups omit ${tables}`, mend: hint },
+    ];
   }
   const { replicates } = deployedEngine(machine.files)!.engine;
   if (replicates === undefined) return [];
   return [
     {
-      ...about,
+      ...base,
       what: "tables",
       expected: "all are replicated",
-      found: `the rows of ${tables} are on the writer alone`,
-      mend: `${replicates}; else a backup, and a failover, has them empty`,
+      found: `the rows of ${tables} exist only on the writer`,
+      mend: `${replicates}; otherwise these tables are empty in backups and after a failover`,
     },
   ];
 }
@@ -75,41 +87,45 @@ function shutOut({ machine, facts }: Look): Finding {
     where: machine.name,
     what: "restore",
     severity: "drift",
-    expected: "applications are let in",
-    found: `they are shut out by a restore that is under way, or has not come to its end (${facts.backup.get("shut")!})`,
-    mend: "npm run restore -- --from ID, once more; or, for the database as it is, npm run restore -- --reopen",
+    expected: "applications can connect",
+    found: `applications are locked out by a running or unfinished restore (${facts.backup.get("shut")!})`,
+    mend: "run ha-cluster restore --from ID again, or keep the current data with ha-cluster restore --reopen",
   };
 }
 
-/** @param key `newest` for the application's database, `newest-NAME` for another */
+/**
+ * Checks the age of the newest backup.
+ *
+ * @param key `newest` for the application's database, or `newest-NAME` for an additional one
+ */
 function ofNewest({ machine, facts: { backup, clock } }: Look, key: string): Finding[] {
-  const [newest, every] = [Number(backup.get(key)), Number(backup.get("hours"))];
-  const about = {
+  const [newest, intervalHours] = [Number(backup.get(key)), Number(backup.get("hours"))];
+  const base = {
     check: "backups",
     where: machine.name,
     what: key.replace("newest", "newest backup").replace("-", " of "),
     mend: NOW,
   } as const;
-  const expected = `of the last ${every} h`;
-  if (newest === 0) return [{ ...about, severity: "warning", expected, found: "none of this cluster's data yet" }];
+  const expected = `at most ${intervalHours} h old`;
+  if (newest === 0) return [{ ...base, severity: "warning", expected, found: "this cluster has no backup yet" }];
   const hours = (clock.now - newest) / 3600;
-  if (hours <= every + GRACE_HOURS) return [];
-  return [{ ...about, severity: "drift", expected, found: `${Math.floor(hours)} h old` }];
+  if (hours <= intervalHours + GRACE_HOURS) return [];
+  return [{ ...base, severity: "drift", expected, found: `${Math.floor(hours)} h old` }];
 }
 
 function ofLog({ machine, facts: { backup, clock } }: Look): Finding[] {
-  const sent = Number(backup.get("log"));
-  const minutes = (clock.now - sent) / 60;
+  const uploadedAt = Number(backup.get("log"));
+  const minutes = (clock.now - uploadedAt) / 60;
   if (minutes <= LOG_MINUTES) return [];
-  const found = sent === 0 ? "none of this cluster's data yet" : `${Math.floor(minutes)} minutes ago`;
-  const severity = sent > 0 && minutes > LOG_MINUTES + GRACE_HOURS * 60 ? "drift" : "warning";
+  const found = uploadedAt === 0 ? "this cluster has not uploaded a log yet" : `${Math.floor(minutes)} minutes ago`;
+  const severity = uploadedAt > 0 && minutes > LOG_MINUTES + GRACE_HOURS * 60 ? "drift" : "warning";
   return [
     {
       check: "backups",
       where: machine.name,
       what: "log",
       severity,
-      expected: "sent every 10 minutes",
+      expected: "uploaded every 10 minutes",
       found,
       mend: NOW,
     },

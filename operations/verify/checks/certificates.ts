@@ -5,18 +5,21 @@ import type { Finding } from "../finding";
 import type { DeployedMachine } from "../../../clients/pulumi/deployed";
 import type { PushedFile } from "../../../clients/pulumi/pushedFiles";
 
-/** Days before the end from which a certificate is a drift: {@link RENEW_BEFORE} leaves two weeks to act, this one to hurry. */
+/**
+ * A certificate that expires in fewer days than this counts as drift. The warning starts earlier, at {@link
+ * RENEW_BEFORE} days.
+ */
 const FAIL_DAYS = 7;
 
 const DAY = 86_400_000;
 
-/** haproxy's PEM files: certificate, chain, private key. */
+/** Returns HAProxy's PEM files, each with a certificate, its chain and its private key. */
 export function certificateFiles(machines: readonly DeployedMachine[]): PushedFile[] {
   const files = machines.flatMap(({ files: all }) => all.filter(({ path }) => /^\/etc\/haproxy\/certs\//.test(path)));
   return [...new Map(files.map((file) => [file.path, file])).values()];
 }
 
-/** The days on which those that can be read end, by their names in the stack file. */
+/** Returns the expiry date of each readable certificate, keyed by its name in the stack file. */
 export function endsOf(machines: readonly DeployedMachine[]): Record<string, string> {
   return Object.fromEntries(
     certificateFiles(machines).flatMap((file): [string, string][] => {
@@ -26,36 +29,36 @@ export function endsOf(machines: readonly DeployedMachine[]): Record<string, str
   );
 }
 
-/** Of what was deployed: the key fits, clients take it, and there is time left. */
+/** Checks that each deployed certificate matches its key, is acceptable to clients and does not expire soon. */
 export function checkCertificates(machines: readonly DeployedMachine[], now: Date): Finding[] {
   return certificateFiles(machines).flatMap((file) => checkCertificate(file, now));
 }
 
 function checkCertificate(file: PushedFile, now: Date): Finding[] {
-  const finding = (severity: Finding["severity"], expected: string, found: string, mend?: string): Finding => ({
+  const finding = (severity: Finding["severity"], expected: string, found: string, hint?: string): Finding => ({
     check: "certificates",
     where: "stack",
     what: nameOf(file),
     severity,
     expected,
     found,
-    mend: mend ?? 'put a new one into the stack file, then pulumi up (docs/recover.md: "A certificate has expired")',
+    mend: hint ?? "put a new certificate into the stack file, then run pulumi up (see docs/recover.md)",
   });
   const chain = readable(file);
-  if (!chain) return [finding("drift", "a certificate and its private key", "can't be read")];
+  if (!chain) return [finding("drift", "a certificate and its private key", "unreadable")];
   const findings = fits(chain[0]!, file.text)
     ? []
-    : [finding("drift", "the certificate's own private key", "the key of another one")];
+    : [finding("drift", "the certificate's own private key", "the key of a different certificate")];
   const faults = [...faultsOf(chain, now)];
   for (const { cause, grave } of faults)
-    findings.push(finding(grave ? "drift" : "warning", "a certificate that clients take", cause));
+    findings.push(finding(grave ? "drift" : "warning", "a certificate that clients accept", cause));
   const days = Math.floor((endOf(chain) - now.getTime()) / DAY);
   if (days >= 0 && days < RENEW_BEFORE) {
     const found = `expires on ${day(endOf(chain))}, in ${days} days`;
-    findings.push(finding(days < FAIL_DAYS ? "drift" : "warning", `${RENEW_BEFORE} days left and more`, found));
+    findings.push(finding(days < FAIL_DAYS ? "drift" : "warning", `at least ${RENEW_BEFORE} days left`, found));
   }
   const missing = faults.length === 0 && missingIssuer(chain);
-  if (missing) findings.push(finding("warning", "a whole chain", missing.cause, missing.mend));
+  if (missing) findings.push(finding("warning", "a complete chain", missing.cause, missing.mend));
   return findings;
 }
 

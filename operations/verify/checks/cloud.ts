@@ -5,19 +5,23 @@ import type { Rule } from "../../../clients/openstack/neutron";
 import { PROBE, type Server } from "../../../clients/openstack/nova";
 import { COMMAND, COPY, nameOf, typeOf } from "../../../clients/pulumi/resources";
 
-/** Earlier releases made one. It belongs to the operator whose `up` that was: to all others it looks gone, and no server misses it. */
+/**
+ * Earlier releases created a key pair. Only the user who created it can see it, and no server needs it, so it is not
+ * checked.
+ */
 const KEY_PAIR = "openstack:compute/keypair:Keypair";
 
 /**
- * Resources of the cloud that differ from what was deployed: pairs, addresses, rules, power states and all else.
+ * Reports cloud resources that differ from the deployed state, such as address pairs, addresses, rules and power
+ * states.
  *
- * @param said URNs of those that there is a finding of already
+ * @param reportedUrns resources to skip because they already have a finding
  */
-export function checkDrift(steps: readonly Step[], said: ReadonlySet<string>): Finding[] {
+export function checkDrift(steps: readonly Step[], reportedUrns: ReadonlySet<string>): Finding[] {
   return steps
-    .filter(({ urn }) => typeOf(urn).startsWith("openstack:") && typeOf(urn) !== KEY_PAIR && !said.has(urn))
+    .filter(({ urn }) => typeOf(urn).startsWith("openstack:") && typeOf(urn) !== KEY_PAIR && !reportedUrns.has(urn))
     .flatMap((step) => {
-      const about = {
+      const base = {
         check: "cloud",
         where: "cloud",
         severity: "drift",
@@ -25,10 +29,10 @@ export function checkDrift(steps: readonly Step[], said: ReadonlySet<string>): F
         repair: { kind: "refresh" },
       } as const;
       const what = `${typeOf(step.urn).split(":").at(-1)!} ${nameOf(step.urn)}`;
-      if (step.op === "delete") return [{ ...about, what, expected: "there, as deployed", found: "gone" }];
+      if (step.op === "delete") return [{ ...base, what, expected: "present", found: "missing" }];
       const keys = step.diffReasons ?? [];
       return (keys.length === 0 ? ["properties"] : keys).map((key) => ({
-        ...about,
+        ...base,
         what: `${what} ${key}`,
         expected: shown(step.oldState?.outputs?.[key]),
         found: shown(step.newState?.outputs?.[key]),
@@ -36,10 +40,10 @@ export function checkDrift(steps: readonly Step[], said: ReadonlySet<string>): F
     });
 }
 
-/** Rules in our security groups that somebody else made: they let in what the plan does not. */
-export function checkRules(rules: readonly Rule[], { groups, rules: ours }: Deployed["cloud"]): Finding[] {
+/** Reports rules that were added to the cluster's security groups outside Pulumi. They allow unplanned traffic. */
+export function checkRules(rules: readonly Rule[], { groups, rules: managedRuleIds }: Deployed["cloud"]): Finding[] {
   return rules
-    .filter((rule) => !ours.has(rule.id) && !isDefaultEgress(rule))
+    .filter((rule) => !managedRuleIds.has(rule.id) && !isDefaultEgress(rule))
     .map((rule) => ({
       check: "cloud",
       where: "cloud",
@@ -47,13 +51,14 @@ export function checkRules(rules: readonly Rule[], { groups, rules: ours }: Depl
       severity: "drift",
       expected: "only rules that were deployed",
       found: describeRule(rule, groups),
-      mend: `${REPAIR} deletes it; if it is meant, put it into the stack`,
+      mend: `${REPAIR} deletes the rule; to keep this access, configure it in the stack file`,
       repair: { kind: "delete-rule", id: rule.id },
     }));
 }
 
 /**
- * What an `up` made to find out whether a zone has room, and was killed before it deleted it: it takes the place that it asked for.
+ * Reports capacity probe servers left behind by a killed `pulumi up`. They use up the capacity that they were testing
+ * for.
  */
 export function checkProbes(servers: readonly Server[], hostnames: ReadonlySet<string>): Finding[] {
   return servers
@@ -63,13 +68,13 @@ export function checkProbes(servers: readonly Server[], hostnames: ReadonlySet<s
       where: "cloud",
       what: `server ${name}`,
       severity: "drift",
-      expected: "gone",
-      found: "left of a `pulumi up` that asked whether a zone has room, and was killed",
+      expected: "deleted",
+      found: "a zone capacity probe left behind by a killed `pulumi up`",
       mend: `openstack server delete ${id}`,
     }));
 }
 
-/** Neutron itself lets everything out of a new group, by one rule per family. */
+/** Neutron adds one allow-all egress rule per address family to every new security group. */
 function isDefaultEgress(rule: Rule): boolean {
   return (
     rule.direction === "egress" &&
@@ -83,52 +88,58 @@ function describeRule(rule: Rule, groups: Deployed["cloud"]["groups"]): string {
   const { port_range_min: first, port_range_max: last } = rule;
   const ports = first === null ? "" : first === last || last === null ? ` ${first}` : ` ${first}-${last}`;
   const group = rule.remote_group_id;
-  const sender = group === null ? (rule.remote_ip_prefix ?? "anybody") : `group ${groups.get(group) ?? group}`;
+  const sender = group === null ? (rule.remote_ip_prefix ?? "anywhere") : `group ${groups.get(group) ?? group}`;
   const direction = rule.direction === "ingress" ? "from" : "to";
   return `${rule.ethertype} ${rule.protocol ?? "any"}${ports} ${direction} ${sender} (${rule.id})`;
 }
 
-/** @param reason why the cloud and the state do not match; see operations/recover/decide.ts */
+/**
+ * Reports a cloud that does not match the Pulumi state at all.
+ *
+ * @param reason the explanation from recover/decide.ts
+ */
 export function checkLoss(reason: string): Finding {
   return {
-    ...{ check: "stack", where: "stack", what: STATE, severity: "drift", expected: "what the cloud has" },
+    ...{ check: "stack", where: "stack", what: STATE, severity: "drift", expected: "matches the cloud" },
     found: reason,
-    mend: "pulumi up --refresh, if it is the right cloud",
+    mend: "pulumi up --refresh (after checking that this is the right cloud)",
   };
 }
 
-/** What stands is then not what the state has: each repair would be by what was, and be refused by the cloud. */
+/** Reports an outdated Pulumi state. Repairs based on it would be rejected by the cloud. */
 export function checkState(lines: readonly string[]): Finding[] {
   if (lines.length === 0) return [];
-  const found = `a run was cut or is at work, or it is older than the cloud: ${lines.slice(0, 3).join("; ")}${lines.length > 3 ? ` and ${lines.length - 3} more` : ""}`;
-  const about = { check: "stack", where: "stack", what: STATE, severity: "drift" } as const;
-  return [{ ...about, expected: "what the cloud has", found, mend: "npm run recover -- run" }];
+  const found = `a run was interrupted or is still in progress, or the state is outdated: ${lines.slice(0, 3).join("; ")}${lines.length > 3 ? ` and ${lines.length - 3} more` : ""}`;
+  const base = { check: "stack", where: "stack", what: STATE, severity: "drift" } as const;
+  return [{ ...base, expected: "matches the cloud", found, mend: "ha-cluster recover run" }];
 }
 
-/** What the next `pulumi up` would change, and a repair would roll out along with it. */
+/** Reports the changes that the next `pulumi up` would make. A repair would roll them out too. */
 export function checkAhead(steps: readonly Step[]): Finding[] {
   if (steps.length === 0) return [];
-  const about = { check: "stack", where: "stack", severity: "warning" } as const;
-  // What scripts are copied with has the same words; others of a new version show in the Command that installs them.
+  const base = { check: "stack", where: "stack", severity: "warning" } as const;
+  // Ignore the script uploads. A new script version also shows in the Command that installs the scripts.
   const pushes = steps.filter(({ urn }) => typeOf(urn) !== COPY);
   if (pushes.length > 0 && pushes.every(isAgain)) {
-    const found = `it was cut, and nobody knows which machines it came to; what was deployed is pushed to them again (${pushes.length} pushes)`;
-    return [{ ...about, what: LAST_RUN, expected: "it came to its end", found, mend: "pulumi up" }];
+    const found = `interrupted, and it is unknown which servers it reached; the next run redeploys the same files (${pushes.length} steps)`;
+    return [{ ...base, what: LAST_RUN, expected: "finished", found, mend: "pulumi up" }];
   }
   const names = steps.map(({ urn }) => nameOf(urn)).sort();
   const more = names.length > 5 ? ` and ${names.length - 5} more` : "";
   return [
     {
-      ...about,
+      ...base,
       what: "stack file and program",
       expected: "as deployed",
-      found: `${steps.every(({ op }) => op === "create") ? "never made:" : "another state for"} ${names.slice(0, 5).join(", ")}${more}`,
-      mend: "pulumi preview --diff, then pulumi up; everything else here is compared with what was deployed",
+      found: `${steps.every(({ op }) => op === "create") ? "not created yet:" : "pending changes to"} ${names.slice(0, 5).join(", ")}${more}`,
+      mend: "run pulumi preview --diff, then pulumi up; all other findings compare against the last deployment",
     },
   ];
 }
 
-/** A push of what is deployed already: only the words differ that say after what it is pushed; see core/diff/pushTriggers.ts. */
+/**
+ * Whether the step redeploys unchanged files: only the `# after:` comment of its command differs (see change/after.ts).
+ */
 function isAgain({ urn, diffReasons = [], oldState, newState }: Step): boolean {
   const [before, after] = [oldState, newState].map((state) =>
     String(state?.inputs?.["create"]).replace(/ # after: .*?(?= # as \S+$|$)/, ""),
@@ -141,7 +152,7 @@ function isAgain({ urn, diffReasons = [], oldState, newState }: Step): boolean {
   );
 }
 
-/** Of lists of addresses, the addresses. */
+/** Formats a resource property for display. Address objects are reduced to their IP address. */
 function shown(value: unknown): string {
   if (Array.isArray(value)) return value.length === 0 ? "none" : value.map(shown).join(", ");
   if (typeof value === "object" && value !== null) {

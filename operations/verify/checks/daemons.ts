@@ -19,7 +19,9 @@ const FIREWALL_DAEMON: Daemon = {
   with: FIREWALL,
 };
 
-/** One that reads the databases' password from a file goes on when the variable is another one. */
+/**
+ * An application that reads the database password from a file needs no restart when only the password variable changes.
+ */
 function application(files: DeployedMachine["files"]): Daemon {
   const reads = files.some(({ path }) => path === DATABASE_PASSWORD_FILE)
     ? /\/(app\.service|ha-cluster\/app\.env|environment)$/
@@ -54,24 +56,27 @@ const DAEMONS: Record<Role, Daemon[]> = {
   ],
 };
 
-/** What is expected of a daemon that runs always, in systemd's word. */
+/** The systemd state expected of a long-running daemon. */
 export const ACTIVE = "active";
 
-/** The kernel gives files' times by its ticks, and processes' starts in hundredths of a second. */
+/** Tolerance for comparing times: file times have the resolution of a kernel tick, and process start times of 10 ms. */
 const GRAIN_SECONDS = 0.1;
 
-/** All that may run on a machine of this role; see {@link Daemon.with}. */
+/**
+ * Lists every daemon that may run on the server. {@link Daemon.with} limits some to servers that have a certain file.
+ */
 export function daemonsOf({ id, role, files }: Pick<DeployedMachine, "id" | "role" | "files">): Daemon[] {
   const workers = files.flatMap(({ path }): Daemon[] => {
     const [, unit] = /^\/etc\/systemd\/system\/(app-worker-[^/]+\.service)$/.exec(path) ?? [];
     return unit === undefined ? [] : [{ unit, runs: "always", reads: NOTHING, since: "main" }];
   });
   const tier = deployedStore({ id, role }) ?? deployedEngine(files)?.engine;
-  const own = role === "app-server" ? [application(files)] : (tier?.daemons ?? [deployedWitness(files) ?? []].flat());
-  return [...own, ...DAEMONS[role], ...workers];
+  const roleDaemons =
+    role === "app-server" ? [application(files)] : (tier?.daemons ?? [deployedWitness(files) ?? []].flat());
+  return [...roleDaemons, ...DAEMONS[role], ...workers];
 }
 
-/** Daemons run, will after the next boot, and on the files that are on the disk. */
+/** Checks that each daemon is running, is enabled at boot, and has loaded the current version of its files. */
 export function checkDaemons(machine: DeployedMachine, facts: MachineFacts): Finding[] {
   return daemonsOf(machine)
     .filter((daemon) => daemon.with === undefined || owns(machine, daemon.with))
@@ -79,29 +84,35 @@ export function checkDaemons(machine: DeployedMachine, facts: MachineFacts): Fin
 }
 
 function checkDaemon(machine: DeployedMachine, facts: MachineFacts, daemon: Daemon): Finding[] {
-  const config = (finding: { expected: string; found: string }): Finding =>
+  const createFinding = (finding: { expected: string; found: string }): Finding =>
     pushable("config", { check: "daemons", where: machine.name, what: daemon.unit, ...finding });
   const unit = facts.units.get(daemon.unit);
-  if (!unit?.loaded) return [config({ expected: "installed", found: "not installed" })];
+  if (!unit?.loaded) return [createFinding({ expected: "installed", found: "not installed" })];
   const findings: Finding[] = [];
   if (unit.enabled !== "enabled") {
-    findings.push(config({ expected: "enabled, so that it starts at boot", found: unit.enabled }));
+    findings.push(createFinding({ expected: "enabled, so that it starts at boot", found: unit.enabled }));
   }
   if (unit.needsDaemonReload) {
-    findings.push(config({ expected: "systemd runs the unit's file", found: "systemd has not read the changed file" }));
+    findings.push(
+      createFinding({
+        expected: "systemd has loaded the current unit file",
+        found: "the unit file changed without a daemon-reload",
+      }),
+    );
   }
   if (daemon.runs === "boot") return findings;
-  if (unit.active !== ACTIVE) return [...findings, config({ expected: ACTIVE, found: unit.active })];
+  if (unit.active !== ACTIVE) return [...findings, createFinding({ expected: ACTIVE, found: unit.active })];
 
-  const read = readAt(daemon, unit, facts);
-  if (read === undefined) return [...findings, config({ expected: "answers", found: "active, and does not answer" })];
+  const loadedAt = readAt(daemon, unit, facts);
+  if (loadedAt === undefined)
+    return [...findings, createFinding({ expected: "responding", found: "active but not responding" })];
   for (const { path } of machine.files.filter((file) => daemon.reads.test(file.path))) {
     const file = facts.files.get(path);
-    if (file?.state !== "present" || file.changed <= read + GRAIN_SECONDS) continue;
+    if (file?.state !== "present" || file.changed <= loadedAt + GRAIN_SECONDS) continue;
     findings.push(
-      config({
-        expected: `runs on ${path} of ${time(file.changed)}`,
-        found: `has read its files at ${time(read)}, before that`,
+      createFinding({
+        expected: `has loaded ${path}, changed at ${time(file.changed)}`,
+        found: `last loaded its files at ${time(loadedAt)}`,
       }),
     );
   }

@@ -4,26 +4,29 @@ import type { Finding } from "../finding";
 import type { DeployedMachine } from "../../../clients/pulumi/deployed";
 import type { Look } from "./vrrp";
 
-/** Servers that an operator took out of rotation: to be known, and drift only where load balancers differ, or it is another server by now. */
+/**
+ * Reports drained servers as warnings. It is drift if the load balancers disagree, or if the server was recreated after
+ * the drain.
+ */
 export function checkDrained(balancers: readonly Look[], machines: readonly DeployedMachine[]): Finding[] {
   return drainedOn(balancers).map((drained) => {
     const { server, machine } = drained;
-    const now = machines.find(({ name }) => name === server)?.server?.id ?? machine;
-    const others = balancers
+    const currentId = machines.find(({ name }) => name === server)?.server?.id ?? machine;
+    const notDrainedOn = balancers
       .filter(({ facts }) => !facts.drained.some((each) => each.server === server))
       .map((look) => look.machine.name);
-    const about = { check: "backends", where: server, what: "rotation", expected: "gets requests" } as const;
-    const back = `${command("ready", server)} takes it back`;
+    const base = { check: "backends", where: server, what: "rotation", expected: "in rotation" } as const;
+    const readyHint = `${command("ready", server)} puts it back into rotation`;
     const found = drainedBy(drained);
-    if (now !== machine)
-      return { ...about, severity: "drift", found: `${found}, and made anew after that`, mend: back };
-    if (others.length === 0) return { ...about, severity: "warning", found, mend: back };
-    const mend = `${command("drain", server)} tells ${others.join(", ")}; ${back}`;
-    return { ...about, severity: "drift", found: `${found}, but ${others.join(", ")} does not know`, mend };
+    if (currentId !== machine)
+      return { ...base, severity: "drift", found: `${found}, and recreated since`, mend: readyHint };
+    if (notDrainedOn.length === 0) return { ...base, severity: "warning", found, mend: readyHint };
+    const hint = `${command("drain", server)} drains it on ${notDrainedOn.join(", ")} too; ${readyHint}`;
+    return { ...base, severity: "drift", found: `${found}, but not on ${notDrainedOn.join(", ")}`, mend: hint };
   });
 }
 
-/** Each server once; none that has left. */
+/** Lists each drained server once, omitting servers that are no longer in any backend. */
 export function drainedOn(balancers: readonly Look[]): Drained[] {
   const all = balancers.flatMap(({ facts: { drained, backends } }) =>
     drained.filter(({ server }) => backends.some((each) => each.server === server)),

@@ -5,37 +5,37 @@ import type { DeployedMachine } from "../../../clients/pulumi/deployed";
 import { type Answer, hasNoWay } from "../gather/endpoints";
 import { certificateFiles } from "./certificates";
 
-/** Every URL answers, and with the certificate that was deployed. */
+/** Checks that every URL responds and serves the deployed certificate. */
 export function checkAnswers(answers: readonly Answer[], machines: readonly DeployedMachine[]): Finding[] {
   return answers.flatMap((answer) => checkAnswer(answer, machines));
 }
 
 function checkAnswer(answer: Answer, machines: readonly DeployedMachine[]): Finding[] {
   const { url, status, error, fingerprint, from } = answer;
-  const about = { check: "outside", where: url, what: "answer" } as const;
-  const asked = from === undefined ? "" : `, asked from ${from}`;
+  const base = { check: "outside", where: url, what: "answer" } as const;
+  const origin = from === undefined ? "" : `, requested from ${from}`;
   if (error !== undefined) {
-    const unknown = hasNoWay(answer);
+    const isLocalProblem = hasNoWay(answer);
     return [
       {
-        ...about,
-        severity: unknown ? "unknown" : "drift",
-        expected: "an answer",
-        found: unknown ? `this machine can't reach the address (${error})` : `${error}${asked}`,
-        mend: unknown
-          ? "run verify where the address can be reached"
-          : "mend the findings of load balancers and cloud first",
+        ...base,
+        severity: isLocalProblem ? "unknown" : "drift",
+        expected: "a response",
+        found: isLocalProblem ? `this machine can't reach the address (${error})` : `${error}${origin}`,
+        mend: isLocalProblem
+          ? "run ha-cluster verify on a machine that can reach this address"
+          : "fix the load balancer and cloud findings first",
       },
     ];
   }
   if (status === undefined || status >= 500) {
     return [
       {
-        ...about,
+        ...base,
         severity: "drift",
-        expected: "below 500",
-        found: `${status ?? "nothing"}${asked}`,
-        mend: "look at the backends",
+        expected: "an HTTP status below 500",
+        found: `${status ?? "nothing"}${origin}`,
+        mend: "check the backend servers",
       },
     ];
   }
@@ -43,17 +43,17 @@ function checkAnswer(answer: Answer, machines: readonly DeployedMachine[]): Find
   if (certificate === undefined || certificate.fingerprint256 === fingerprint) return [];
   return [
     {
-      ...about,
+      ...base,
       what: "certificate",
       severity: "drift",
       expected: `SHA-256 ${certificate.fingerprint256.slice(0, 23)}…`,
       found: fingerprint === undefined ? "none" : `SHA-256 ${fingerprint.slice(0, 23)}…`,
-      mend: "mend the findings of the load balancers first",
+      mend: "fix the load balancer findings first",
     },
   ];
 }
 
-/** The certificate that haproxy was told to serve there. */
+/** Returns the certificate that the deployed haproxy.cfg assigns to the URL's address and port. */
 export function certificateOf(url: string, machines: readonly DeployedMachine[]): X509Certificate | undefined {
   if (!url.startsWith("https:")) return undefined;
   const { hostname, port } = new URL(url);

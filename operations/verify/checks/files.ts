@@ -5,30 +5,30 @@ import type { DeployedMachine } from "../../../clients/pulumi/deployed";
 import type { FileFacts, MachineFacts } from "../gather/facts";
 import type { PushedFile } from "../../../clients/pulumi/pushedFiles";
 
-/** Every file is there as it was pushed, and nothing else where only pushed files belong. */
+/** Checks that every deployed file is unchanged, and that the scripts folder contains no other files. */
 export function checkFiles(machine: DeployedMachine, facts: MachineFacts): Finding[] {
-  const pushed = new Set(machine.files.map(({ path }) => path));
-  // Of an older version than the last run's nobody has the texts any more.
-  const known = machine.files.some(({ part }) => part === "scripts");
+  const deployedPaths = new Set(machine.files.map(({ path }) => path));
+  // The state only has the script contents of the last run's version. Older scripts are compared by version hash.
+  const hasScriptContents = machine.files.some(({ part }) => part === "scripts");
   return [
     ...machine.files.flatMap((file) =>
       checkFile(machine.name, file, facts.files.get(file.path) ?? { state: "absent" }),
     ),
-    ...(known ? [] : checkVersion(machine, facts)),
-    ...(known ? facts.scripts : [])
+    ...(hasScriptContents ? [] : checkVersion(machine, facts)),
+    ...(hasScriptContents ? facts.scripts : [])
       .map((name) => `${SCRIPTS}/${name}`)
-      .filter((path) => !pushed.has(path))
+      .filter((path) => !deployedPaths.has(path))
       .map((path) =>
         pushable("scripts", {
           check: "files",
           where: machine.name,
           what: path,
-          expected: "only scripts that were pushed",
-          found: "a file from elsewhere",
+          expected: "only deployed scripts",
+          found: "an unknown file",
         }),
       ),
     ...facts.ownedMissing
-      .filter((path) => !pushed.has(path) && dirname(path) !== SCRIPTS)
+      .filter((path) => !deployedPaths.has(path) && dirname(path) !== SCRIPTS)
       .map((path) => missing(machine.name, path, "config")),
     ...(facts.interrupted === undefined ? [] : [interrupted(machine.name, facts.interrupted)]),
   ];
@@ -36,11 +36,11 @@ export function checkFiles(machine: DeployedMachine, facts: MachineFacts): Findi
 
 function checkVersion({ name, scripts }: DeployedMachine, { version }: MachineFacts): Finding[] {
   if (scripts === undefined || version === scripts) return [];
-  const about = { check: "files", where: name, what: SCRIPTS } as const;
-  return [pushable("scripts", { ...about, expected: `scripts ${scripts}`, found: `others (${version})` })];
+  const base = { check: "files", where: name, what: SCRIPTS } as const;
+  return [pushable("scripts", { ...base, expected: `scripts ${scripts}`, found: `different scripts (${version})` })];
 }
 
-/** Of what the last deployment brought, that which never came to its end; nothing of it was seen on the machine. */
+/** Reports the parts that the last deployment did not finish on this server. It uses only the Pulumi state. */
 export function checkFinished(machine: DeployedMachine): Finding[] {
   const parts = (["scripts", "secrets", "config"] as const).filter((part) => machine.commands[part] === undefined);
   if (parts.length === 0) return [];
@@ -50,7 +50,7 @@ export function checkFinished(machine: DeployedMachine): Finding[] {
       where: machine.name,
       what: parts.join(", "),
       severity: "drift",
-      expected: "pushed by the last deployment",
+      expected: "installed by the last deployment",
       found: "never finished",
       mend: "pulumi up",
     },
@@ -58,17 +58,17 @@ export function checkFinished(machine: DeployedMachine): Finding[] {
 }
 
 function checkFile(where: string, file: PushedFile, facts: FileFacts): Finding[] {
-  const about = { check: "files", where, what: file.path } as const;
+  const base = { check: "files", where, what: file.path } as const;
   if (facts.state === "absent") return [missing(where, file.path, file.part)];
   if (facts.state === "other") {
-    return [pushable(file.part, { ...about, expected: "a file", found: "a link, a directory or a device" })];
+    return [pushable(file.part, { ...base, expected: "a file", found: "a link, a directory or a device" })];
   }
   const findings: Finding[] = [];
-  if (!facts.same) findings.push(pushable(file.part, { ...about, ...difference(file, facts.text) }));
+  if (!facts.same) findings.push(pushable(file.part, { ...base, ...difference(file, facts.text) }));
   if (facts.mode !== file.mode || facts.owner !== file.owner) {
     findings.push(
       pushable(file.part, {
-        ...about,
+        ...base,
         expected: `mode ${file.mode}, owner ${file.owner}`,
         found: `mode ${facts.mode}, owner ${facts.owner}`,
       }),
@@ -78,7 +78,7 @@ function checkFile(where: string, file: PushedFile, facts: FileFacts): Finding[]
 }
 
 function missing(where: string, path: string, part: PushedFile["part"]): Finding {
-  return pushable(part, { check: "files", where, what: path, expected: "the file that was pushed", found: "missing" });
+  return pushable(part, { check: "files", where, what: path, expected: "the deployed file", found: "missing" });
 }
 
 function interrupted(where: string, bundle: string): Finding {
@@ -86,15 +86,15 @@ function interrupted(where: string, bundle: string): Finding {
     check: "files",
     where,
     what: `push of ${bundle}`,
-    expected: "came to its end",
-    found: "was killed half-way; the next push takes it back first",
+    expected: "finished",
+    found: "killed partway; the next deployment rolls it back first",
   });
 }
 
-/** The first line that differs; of a secret, nothing. */
+/** Describes the first line that differs. The content of a secret file is never shown. */
 function difference(file: PushedFile, text: string | undefined): { expected: string; found: string } {
   if (file.part === "secrets" || text === undefined) {
-    return { expected: "the content that was pushed (secret)", found: "other content" };
+    return { expected: "the deployed content (secret)", found: "different content" };
   }
   const [expected, found] = [file.text.split("\n"), text.split("\n")];
   const at = expected.findIndex((line, index) => line !== found[index]);

@@ -5,68 +5,76 @@ import type { MachineFacts } from "../gather/facts";
 import type { Unreached } from "../gather/machine";
 import type { Server } from "../../../clients/openstack/nova";
 
-/** A machine of which there is one thing to say. */
+/** A server with a fault that affects it as a whole. */
 export interface Broken {
   finding: Finding;
-  /** Whether all else that is wrong with it comes of that. */
+  /** Whether this fault explains everything else that is wrong with the server, so that other findings are omitted. */
   whole: boolean;
 }
 
 /**
- * What is wrong with a machine as a whole: one cause, where its files, daemons and addresses would be dozens.
+ * Detects a fault of the whole server, to report one cause instead of dozens of findings about files, daemons and
+ * addresses.
  *
- * @param server what Nova says of it; absent where it can't be asked, or has none
- * @param facts absent where it could not be looked at
- * @param unreached then why not, in the words of ssh
+ * @param server the server as reported by Nova; undefined if Nova is unreachable or does not have it
+ * @param facts undefined if the server could not be inspected
+ * @param sshError the reason why it could not be inspected
  */
 export function checkMachine(
   machine: DeployedMachine,
   server?: Server,
   facts?: MachineFacts,
-  unreached = "",
+  sshError = "",
 ): Broken | undefined {
   const { name, role, commands, ports, ours } = machine;
-  const pushed = Object.keys(commands).length > 0;
-  const drift = (what: string, expected: string, found: string, mend: string): Finding => ({
-    ...{ check: what === DISK ? "files" : "cloud", where: name, what, severity: "drift", expected, found, mend },
+  const wasProvisioned = Object.keys(commands).length > 0;
+  const drift = (what: string, expected: string, found: string, hint: string): Finding => ({
+    ...{ check: what === DISK ? "files" : "cloud", where: name, what, severity: "drift", expected, found, mend: hint },
   });
   if (ours && machine.server === undefined) {
-    if (pushed) return { finding: drift(SERVER, "in Pulumi's state", "not there", forgotten(machine)), whole: !facts };
-    const found = ports.length === 0 ? "not made" : "not made, only its ports";
-    return { finding: drift(SERVER, "made by the last deployment", found, "pulumi up"), whole: true };
+    if (wasProvisioned)
+      return { finding: drift(SERVER, "in Pulumi's state", "missing", forgotten(machine)), whole: !facts };
+    const found = ports.length === 0 ? "not created" : "not created; only its ports exist";
+    return { finding: drift(SERVER, "created by the last deployment", found, "pulumi up"), whole: true };
   }
   if (server?.status === "ERROR") {
-    const found = `in ERROR: ${server.fault?.message ?? "the cloud says no more"}`;
-    return { finding: drift(SERVER, "ACTIVE", found, revive(machine, pushed)), whole: !facts };
+    const found = `in ERROR: ${server.fault?.message ?? "the cloud reports no cause"}`;
+    return { finding: drift(SERVER, "ACTIVE", found, revive(machine, wasProvisioned)), whole: !facts };
   }
-  if (!pushed) {
-    const found = ours ? "made, but never pushed to" : "never pushed to";
+  if (!wasProvisioned) {
+    const found = ours ? "created but never configured" : "never configured";
     const finding: Finding = {
       ...{ check: "files", where: name, what: "push", severity: "drift" },
-      ...{ expected: "pushed to by the last deployment", found, mend: "pulumi up" },
+      ...{ expected: "configured by the last deployment", found, mend: "pulumi up" },
     };
     return { finding, whole: true };
   }
-  if (!(facts ? isEmpty(machine, facts) : wasRebuilt(machine, server, unreached))) return undefined;
-  const sign = facts
-    ? "nothing that was pushed is there"
-    : "its host key is gone, and Nova has launched it since the last push";
-  const found = `it has an empty disk: ${sign} (rebuilt, or evacuated?)`;
-  const mend = role === "database" ? `${REPAIR}: it joins anew and copies the data from another` : REPAIR;
-  const finding = drift(DISK, "what was pushed", found, mend);
+  if (!(facts ? isEmpty(machine, facts) : wasRebuilt(machine, server, sshError))) return undefined;
+  const evidence = facts
+    ? "all deployed files are missing"
+    : "its host key has changed, and Nova has relaunched it since the last deployment";
+  const found = `the disk is empty, probably after a rebuild or an evacuation: ${evidence}`;
+  const hint = role === "database" ? `${REPAIR}: the node rejoins and copies the data from another node` : REPAIR;
+  const finding = drift(DISK, "the deployed files", found, hint);
   return { finding: { ...finding, repair: { kind: "push-all" } }, whole: true };
 }
 
-/** Then the host key of its user data is believed once more. Only by Nova's word: whoever has read that key could show it, too. */
-function wasRebuilt({ pushedAt = "" }: DeployedMachine, server: Server | undefined, unreached: string): boolean {
+/**
+ * Whether Nova relaunched the server after the last deployment. The initial host key from its user data is then trusted
+ * again. Only Nova's data counts as evidence, because anyone who has read that key could present it.
+ */
+function wasRebuilt({ pushedAt = "" }: DeployedMachine, server: Server | undefined, sshError: string): boolean {
   return (
-    unreached.includes("Host key verification failed") &&
+    sshError.includes("Host key verification failed") &&
     server?.metadata?.[FIRST_HOST_KEY] !== undefined &&
     Date.parse(`${server["OS-SRV-USG:launched_at"]}Z`) > Date.parse(pushedAt)
   );
 }
 
-/** Where only pushes write. Elsewhere an image has files of its own by the same names, e.g. /etc/nftables.conf. */
+/**
+ * Folders that only deployments write to. Elsewhere the image may have files of the same name, such as
+ * /etc/nftables.conf.
+ */
 const OURS = /^\/(opt|etc)\/ha-cluster\//;
 
 function isEmpty({ files }: DeployedMachine, facts: MachineFacts): boolean {
@@ -77,35 +85,39 @@ function isEmpty({ files }: DeployedMachine, facts: MachineFacts): boolean {
 }
 
 function forgotten({ name, role }: DeployedMachine): string {
-  const first = `openstack server show ${name}: one that is there has to go first`;
-  return role === "database" ? `${first}, with its data: ${LOST_DATABASE}` : `${first}; pulumi up makes it anew`;
+  const first = `check with openstack server show ${name}, and delete the server if it exists`;
+  return role === "database"
+    ? `${first}, which destroys its data. ${LOST_DATABASE}`
+    : `${first}; then pulumi up recreates it`;
 }
 
-/** A server that never got anything has nothing to lose. */
-function revive({ id, name, role }: DeployedMachine, pushed: boolean): string {
-  const anew = `pulumi up --replace '**:Instance::${id}'`;
-  if (!pushed) return `mend the cause, then ${anew}`;
-  const reset = `openstack server reboot --hard ${name}`;
-  return `${reset}; if that fails, ${role === "database" ? LOST_DATABASE : anew}`;
+/**
+ * Returns the hint for a server in ERROR. A server that was never configured has no data and can simply be recreated.
+ */
+function revive({ id, name, role }: DeployedMachine, wasProvisioned: boolean): string {
+  const replaceCommand = `pulumi up --replace '**:Instance::${id}'`;
+  if (!wasProvisioned) return `fix the cause, then run ${replaceCommand}`;
+  const rebootCommand = `openstack server reboot --hard ${name}`;
+  return `${rebootCommand}; if that fails: ${role === "database" ? LOST_DATABASE : replaceCommand}`;
 }
 
 export function checkUnreached({ name, reason, jump }: Unreached): Finding {
-  const about = {
+  const base = {
     check: "reachability",
     where: name,
     what: "SSH",
-    expected: "reached, by the deployed host key",
+    expected: "reachable, with the deployed host key",
   } as const;
   if (jump !== undefined) {
-    const found = `can't be asked: its jump host ${jump} is away, and so is every other load balancer`;
-    return { ...about, severity: "unknown", found, mend: `mend ${jump} first` };
+    const found = `not checked: its jump host ${jump} and all other load balancers are unreachable`;
+    return { ...base, severity: "unknown", found, mend: `repair ${jump} first` };
   }
   return {
-    ...about,
+    ...base,
     severity: "drift",
     found: reason,
     mend: reason.includes("Permission denied")
-      ? "npm run recover -- run: it finds out by which key of this program the server lets it in"
-      : "is it on (openstack server list)? docs/recover.md: a machine is lost, host key mismatch",
+      ? "ha-cluster recover run, which detects which of the stack's SSH keys the server accepts"
+      : "check that the server is running (openstack server list); for a lost server or a host key mismatch, see docs/recover.md",
   };
 }

@@ -8,12 +8,15 @@ const LISTENERS = "/etc/ha-cluster/listeners";
 const SYSCTL = "/etc/sysctl.d/50-ha-cluster.conf";
 export const FIREWALL = "/etc/nftables.conf";
 
-/** Of a host that somebody else built, firewall and kernel settings are theirs. */
+/**
+ * Whether ha-cluster deploys this file to the server. On existing hosts, the firewall and the sysctls belong to the
+ * operator.
+ */
 export function owns(machine: DeployedMachine, path: string): boolean {
   return machine.files.some((file) => file.path === path);
 }
 
-/** The fields of each line of a file that was pushed. */
+/** Splits each line of a deployed file into its space-separated fields. */
 export function pushedLines(machine: DeployedMachine, path: string): string[][] {
   const text = machine.files.find((file) => file.path === path)?.text ?? "";
   return text
@@ -22,34 +25,38 @@ export function pushedLines(machine: DeployedMachine, path: string): string[][] 
     .map((line) => line.split(" "));
 }
 
-/** Values by names, or by patterns of names. */
+/** Returns the deployed sysctl values by name. A name may contain wildcards. */
 export function pushedSysctls(machine: DeployedMachine): Map<string, string> {
   const settings = pushedLines(machine, SYSCTL).filter(([, equals]) => equals === "=");
   return new Map(settings.map(([name, , value]) => [name!, value!]));
 }
 
-/** Addresses, default routes and kernel settings in force, not only in files. */
+/** Checks the addresses, default routes and sysctls that are in effect in the kernel. */
 export function checkNetwork(machine: DeployedMachine, facts: MachineFacts): Finding[] {
-  const config = (what: string, expected: string, found: string): Finding =>
+  const createFinding = (what: string, expected: string, found: string): Finding =>
     pushable("config", { check: "network", where: machine.name, what, expected, found });
   const findings: Finding[] = [];
   for (const [device, address, gateway] of pushedLines(machine, ADDRESSES)) {
-    if (!facts.addresses.has(`${device} ${address}`)) findings.push(config(address!, `on ${device}`, "missing"));
+    if (!facts.addresses.has(`${device} ${address}`)) findings.push(createFinding(address!, `on ${device}`, "missing"));
     if (gateway !== "-" && !facts.routes.has(`${device} ${gateway}`)) {
-      findings.push(config("default route", `via ${gateway} on ${device}`, "missing"));
+      findings.push(createFinding("default route", `via ${gateway} on ${device}`, "missing"));
     }
   }
   for (const [name, value] of pushedSysctls(machine)) {
-    // A pattern that fits nothing: a kernel without IPv6.
+    // A wildcard matches nothing on a kernel without IPv6, which is not drift.
     const found = facts.sysctls.get(name) ?? (name.includes("*") ? value : "unknown");
-    if (found !== value) findings.push(config(name, value, found));
+    if (found !== value) findings.push(createFinding(name, value, found));
   }
   if (machine.role !== "load-balancer") return findings;
 
-  if (owns(machine, SYSCTL)) findings.push(...checkNonlocalBind(facts, config));
+  if (owns(machine, SYSCTL)) findings.push(...checkNonlocalBind(facts, createFinding));
   for (const line of facts.strayVips) {
     const [file = "", number = "", text = ""] = line.split(/:(\d+):/);
-    const finding = config(file, "no VIP: they are keepalived's alone", `line ${number}: ${text.trim()}`);
+    const finding = createFinding(
+      file,
+      "no VIP, because only keepalived may assign them",
+      `line ${number}: ${text.trim()}`,
+    );
     findings.push(byHand(finding, `remove the line from ${file} on ${machine.name}`));
   }
   return findings;
@@ -57,30 +64,34 @@ export function checkNetwork(machine: DeployedMachine, facts: MachineFacts): Fin
 
 function checkNonlocalBind(
   facts: MachineFacts,
-  config: (what: string, expected: string, found: string) => Finding,
+  createFinding: (what: string, expected: string, found: string) => Finding,
 ): Finding[] {
   const findings: Finding[] = [];
   for (const name of ["net.ipv4.ip_nonlocal_bind", "net.ipv6.ip_nonlocal_bind"]) {
     const value = facts.sysctls.get(name);
     if (value === undefined || value === "0") continue;
-    const finding = config(name, "0 (haproxy binds transparent)", value);
-    const by = facts.sysctlFiles.find((line) => line.includes(name));
-    findings.push(by === undefined ? finding : byHand(finding, `remove the line from ${by}, then sysctl -w ${name}=0`));
+    const finding = createFinding(name, "0 (haproxy uses transparent binds)", value);
+    const sourceLine = facts.sysctlFiles.find((line) => line.includes(name));
+    findings.push(
+      sourceLine === undefined
+        ? finding
+        : byHand(finding, `remove the line from ${sourceLine}, then sysctl -w ${name}=0`),
+    );
   }
   return findings;
 }
 
-/** A file that is not ours is never changed by a push. */
-function byHand({ check, where, what, severity, expected, found }: Finding, mend: string): Finding {
-  return { check, where, what, severity, expected, found, mend };
+/** Replaces the automatic repair with a manual hint, because deployments never change files that they do not manage. */
+function byHand({ check, where, what, severity, expected, found }: Finding, hint: string): Finding {
+  return { check, where, what, severity, expected, found, mend: hint };
 }
 
-/** The loaded rules are those that the file makes. */
+/** Checks that the loaded nftables rules match /etc/nftables.conf. */
 export function checkFirewall(machine: DeployedMachine, facts: MachineFacts): Finding[] {
   if (facts.firewall.length === 0 || !owns(machine, FIREWALL)) return [];
-  const side = (sign: string): string[] =>
+  const linesWithPrefix = (sign: string): string[] =>
     facts.firewall.filter((line) => line.startsWith(sign)).map((line) => line.slice(1).trim());
-  const [missing, added] = [side("<"), side(">")];
+  const [missing, added] = [linesWithPrefix("<"), linesWithPrefix(">")];
   return [
     pushable("config", {
       check: "firewall",
@@ -97,7 +108,7 @@ function shortened(lines: readonly string[]): string {
   return `${lines[0]!}${more}`;
 }
 
-/** haproxy listens on exactly what the plan says, also where the VIP is not. */
+/** Checks that HAProxy listens on exactly the planned endpoints, even on a load balancer that holds no VIP. */
 export function checkListeners(machine: DeployedMachine, facts: MachineFacts): Finding[] {
   const expected = pushedLines(machine, LISTENERS).map(([address, port]) =>
     endpoint({ address: address!, port: Number(port) }),
@@ -105,37 +116,39 @@ export function checkListeners(machine: DeployedMachine, facts: MachineFacts): F
   const findings: Finding[] = [];
   const finding = (what: string, wanted: string, found: string): Finding =>
     pushable("config", { check: "listeners", where: machine.name, what, expected: wanted, found });
-  for (const place of expected) {
-    const programs = facts.listeners.filter((each) => each.endpoint === place).map((each) => each.program);
+  for (const listener of expected) {
+    const programs = facts.listeners.filter((each) => each.endpoint === listener).map((each) => each.program);
     if (!programs.includes("haproxy")) {
-      findings.push(finding(place, "haproxy listens", programs[0] === undefined ? "nobody" : `${programs[0]} listens`));
+      findings.push(
+        finding(listener, "haproxy listens", programs[0] === undefined ? "nothing listens" : `${programs[0]} listens`),
+      );
     }
   }
-  for (const { endpoint: place, program } of facts.listeners) {
-    if (program === "haproxy" && !expected.includes(place)) {
-      findings.push(finding(place, "haproxy does not listen", "haproxy listens"));
+  for (const { endpoint: listener, program } of facts.listeners) {
+    if (program === "haproxy" && !expected.includes(listener)) {
+      findings.push(finding(listener, "haproxy does not listen", "haproxy listens"));
     }
   }
   return unique(findings);
 }
 
-/** haproxy has one socket per thread on each place. */
+/** Removes duplicate findings, which occur because HAProxy has one socket per thread on each endpoint. */
 function unique(findings: Finding[]): Finding[] {
   return [...new Map(findings.map((each) => [each.what, each])).values()];
 }
 
-/** Share of the kernel's table of connections from which on it is warned of: when it is full, no client gets a new one. */
+/** Warn when the conntrack table is this full. A full table rejects all new connections. */
 const MANY_CONNECTIONS = 0.8;
 
 export function checkConnections({ name }: DeployedMachine, { sysctls }: MachineFacts): Finding[] {
-  const [count, most] = ["count", "max"].map((each) => Number(sysctls.get(`net.netfilter.nf_conntrack_${each}`) ?? 0));
-  if (!most || count! < MANY_CONNECTIONS * most) return [];
+  const [count, limit] = ["count", "max"].map((each) => Number(sysctls.get(`net.netfilter.nf_conntrack_${each}`) ?? 0));
+  if (!limit || count! < MANY_CONNECTIONS * limit) return [];
   return [
     {
       ...{ check: "network", where: name, what: "table of connections", severity: "warning" },
       expected: `less than ${MANY_CONNECTIONS * 100} % full`,
-      found: `${count!} of ${most}`,
-      mend: `/proc/net/nf_conntrack on ${name} shows whose they are; room until the next boot: sysctl net.netfilter.nf_conntrack_max=${2 * most}; for good: more memory`,
+      found: `${count!} of ${limit}`,
+      mend: `see /proc/net/nf_conntrack on ${name} for the sources; raise the limit until the next boot with sysctl net.netfilter.nf_conntrack_max=${2 * limit}, or permanently by adding memory`,
     },
   ];
 }

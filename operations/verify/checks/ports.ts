@@ -4,31 +4,36 @@ import { type Step } from "../../../clients/pulumi/previewSteps";
 import type { Port } from "../../../clients/openstack/neutron";
 import { machineOf, PORT, typeOf } from "../../../clients/pulumi/resources";
 
-/** What a port that is gone has in its place, and whether its server can have it back. */
+/** Reports Neutron ports that are missing, replaced, detached or absent from the Pulumi state. */
 export function checkPorts(machines: readonly DeployedMachine[], ports: readonly Port[]): Finding[] {
   return machines.flatMap((machine) =>
     machine.ports.flatMap((port) => {
-      const there = ports.find(({ id }) => id === port.id);
-      if (!there) return [lost(machine, port, ports)];
-      if (port.urn === undefined) return [forgotten(machine, there)];
-      return machine.server === undefined ? [] : checkPlace(machine, machine.server.id, there);
+      const actual = ports.find(({ id }) => id === port.id);
+      if (!actual) return [lost(machine, port, ports)];
+      if (port.urn === undefined) return [forgotten(machine, actual)];
+      return machine.server === undefined ? [] : checkPlace(machine, machine.server.id, actual);
     }),
   );
 }
 
-/** What Pulumi's own look at the cloud says of such ports and their servers, which is the same once more. */
+/**
+ * Returns the URNs of missing ports and of servers with port findings, so that the Pulumi refresh does not report them
+ * again.
+ */
 export function saidOfPorts(machines: readonly DeployedMachine[], ports: readonly Port[]): Set<string> {
   return new Set(
     machines
       .filter((machine) => isCutOff(machine, ports) || machine.ports.some((port) => isLost(port, ports)))
-      .flatMap(({ server, ports: own }) => [
-        ...own.filter((port) => isLost(port, ports)).flatMap(({ urn }) => urn ?? []),
+      .flatMap(({ server, ports: deployedPorts }) => [
+        ...deployedPorts.filter((port) => isLost(port, ports)).flatMap(({ urn }) => urn ?? []),
         ...(server ? [server.urn] : []),
       ]),
   );
 }
 
-/** Of what the next `pulumi up` would do, the ports that it would make: a refresh has forgotten them, and there is a finding of each. */
+/**
+ * Whether the step creates a missing port that a refresh has removed from the state. Such a port already has a finding.
+ */
 export function isForgotten({ op, urn }: Step, machines: readonly DeployedMachine[], ports: readonly Port[]): boolean {
   const type = typeOf(urn);
   if (op !== "create" || type !== PORT) return false;
@@ -36,7 +41,7 @@ export function isForgotten({ op, urn }: Step, machines: readonly DeployedMachin
   return machine?.ports.some((port) => port.urn === undefined && isLost(port, ports)) === true;
 }
 
-/** Names of those to which a port is missing: whatever else is wrong with them may come of that. */
+/** Returns the names of the servers that lack a port. That may cause any other problem on those servers. */
 export function cutOff(machines: readonly DeployedMachine[], ports: readonly Port[]): string[] {
   return machines.filter((machine) => isCutOff(machine, ports)).map(({ name }) => name);
 }
@@ -44,8 +49,8 @@ export function cutOff(machines: readonly DeployedMachine[], ports: readonly Por
 function isCutOff(machine: DeployedMachine, ports: readonly Port[]): boolean {
   const { server } = machine;
   return machine.ports.some((port) => {
-    const there = ports.find(({ id }) => id === port.id) ?? inItsPlace(machine, port, ports);
-    return there === undefined || (server !== undefined && there.device_id !== server.id);
+    const actual = ports.find(({ id }) => id === port.id) ?? inItsPlace(machine, port, ports);
+    return actual === undefined || (server !== undefined && actual.device_id !== server.id);
   });
 }
 
@@ -55,36 +60,37 @@ function isLost({ id }: DeployedPort, ports: readonly Port[]): boolean {
 
 function lost(machine: DeployedMachine, port: DeployedPort, ports: readonly Port[]): Finding {
   const { name, server, commands } = machine;
-  const other = inItsPlace(machine, port, ports);
-  const found = other ? `another one is in its place (${other.id})` : "gone";
-  const finding = about(name, port.name, port.id === "" ? "there" : `the one that was deployed (${port.id})`, found);
-  if (other) {
-    const off = server && other.device_id === server.id ? `openstack server remove port ${name} ${other.id}; ` : "";
-    const cuts = off === "" ? "" : " (it is cut off until then)";
+  const substitute = inItsPlace(machine, port, ports);
+  const found = substitute ? `replaced by another port (${substitute.id})` : "missing";
+  const finding = about(name, port.name, port.id === "" ? "present" : `the deployed port (${port.id})`, found);
+  if (substitute) {
+    const detachCommand =
+      server && substitute.device_id === server.id ? `openstack server remove port ${name} ${substitute.id}; ` : "";
+    const disconnectNote = detachCommand === "" ? "" : " (the server is disconnected until then)";
     return {
       ...finding,
-      mend: `${off}openstack port delete ${other.id}; ${REPAIR} brings back the one that was${cuts}`,
+      mend: `${detachCommand}openstack port delete ${substitute.id}; then ${REPAIR} recreates the original port${disconnectNote}`,
     };
   }
-  // One that was never pushed to has nothing to keep, and one that is gone gets its ports when it is made.
+  // An unconfigured server has nothing to preserve, and a missing server gets its ports when it is created.
   if (server === undefined || commands.config === undefined)
     return { ...finding, mend: "pulumi up --refresh", repair: { kind: "refresh" } };
   return { ...finding, mend: `${REPAIR}: ${back(name)}`, repair: { kind: "attach", anew: true } };
 }
 
-/** One that keeps its address from being had again, or that the server has instead. */
+/** Finds an unmanaged port that holds this port's address, or that is attached to the server in its place. */
 function inItsPlace(
-  { server, ports: own }: DeployedMachine,
+  { server, ports: deployedPorts }: DeployedMachine,
   port: DeployedPort,
   ports: readonly Port[],
 ): Port | undefined {
-  const strange = ports.filter(({ id }) => !own.some((each) => each.id === id));
+  const unmanaged = ports.filter(({ id }) => !deployedPorts.some((each) => each.id === id));
   return (
-    strange.find(
+    unmanaged.find(
       ({ network_id, fixed_ips }) =>
         network_id === port.network && fixed_ips.some((each) => port.addresses.includes(each.ip_address)),
     ) ??
-    strange.find(
+    unmanaged.find(
       ({ device_id, network_id }) =>
         device_id === server?.id && (port.network === undefined || network_id === port.network),
     )
@@ -96,13 +102,13 @@ function about(where: string, port: string, expected: string, found: string): Om
 }
 
 function back(name: string): string {
-  return `${name} gets it back, and is stopped and started for that; its disk stays`;
+  return `stops ${name}, attaches the port and starts the server again; its disk is kept`;
 }
 
 function forgotten({ name }: DeployedMachine, { id, name: port }: Port): Finding {
   return {
     ...about(name, port, `in Pulumi's state (${id})`, "only in the cloud"),
-    mend: `an older state has it (pulumi stack import): without it pulumi up would make another port for ${name}, whose address it has`,
+    mend: `import an older state that contains the port (pulumi stack import); otherwise pulumi up would try to create a second port with the same address for ${name}`,
   };
 }
 
@@ -115,8 +121,8 @@ function checkPlace(
   const finding = about(
     name,
     port,
-    `at ${name} (${server})`,
-    device_id === "" ? "at no server" : `at device ${device_id}`,
+    `attached to ${name} (${server})`,
+    device_id === "" ? "detached" : `attached to device ${device_id}`,
   );
   if (device_id !== "" || commands.config === undefined)
     return [

@@ -9,9 +9,9 @@ import type { Look } from "./vrrp";
 import { hasOneUp } from "../../../core/tiers/store/stores";
 
 /**
- * Every load balancer's haproxy finds every server behind it healthy.
+ * Checks that HAProxy on this load balancer reports every backend server as UP.
  *
- * @param broken names of servers that can't be, for a reason that is told
+ * @param broken servers to skip because another finding explains why they are down
  */
 export function checkBackends(machine: DeployedMachine, facts: MachineFacts, broken: ReadonlySet<string>): Finding[] {
   const drained = new Set(facts.drained.map(({ server }) => server));
@@ -26,34 +26,37 @@ export function checkBackends(machine: DeployedMachine, facts: MachineFacts, bro
       expected: "UP",
       found: status,
       mend: /^(DRAIN(?! 0%)|MAINT)/.test(status)
-        ? `somebody told haproxy so: ${command("ready", server)}`
-        : `look at ${server}: systemctl --failed; its own findings, if any, are mended first`,
+        ? `the state was set manually in haproxy; to undo that, run ${command("ready", server)}`
+        : `fix any findings for ${server} first, then check systemctl --failed on it`,
     }));
 }
 
-/** Each server of a store, and a witness, does its part, and each load balancer finds one writer where a store has one. */
+/**
+ * Checks the health of store servers and witnesses, and that a load balancer sees exactly one writer per single-writer
+ * backend.
+ */
 export function checkStores(
   { name: where, role }: DeployedMachine,
   { store, storeWarnings, backends }: MachineFacts,
 ): Finding[] {
-  const about = { check: role === "witness" ? "databases" : "stores", where } as const;
+  const base = { check: role === "witness" ? "databases" : "stores", where } as const;
   const writers = writersIn(backends).flatMap(({ what, up }): Finding[] => {
     if (up.length === 1) return [];
     const found = up.join(" and ") || "none";
-    const mend = "its servers' own findings, if any, are mended first; do they reach each other?";
-    return [{ ...about, check: "backends", what, severity: "drift", expected: "one server UP", found, mend }];
+    const hint = "fix any findings for the servers of this backend first, then check that they can reach each other";
+    return [{ ...base, check: "backends", what, severity: "drift", expected: "one server UP", found, mend: hint }];
   });
   return [
-    ...store.map((found) => pushable("config", { ...about, what: "its part", expected: "done", found })),
+    ...store.map((found) => pushable("config", { ...base, what: "its part", expected: "healthy", found })),
     ...storeWarnings.map((line): Finding => {
-      const [found = "", mend = ""] = line.split(" => ");
-      return { ...about, what: "its outlook", severity: "warning", expected: "to go on serving", found, mend };
+      const [found = "", hint = ""] = line.split(" => ");
+      return { ...base, what: "its outlook", severity: "warning", expected: "keeps serving", found, mend: hint };
     }),
     ...writers,
   ];
 }
 
-/** Of each backend whose servers elect their writer, those that have told haproxy that they are it. */
+/** Lists the servers that HAProxy sees as the writer, for each backend whose servers elect one. */
 function writersIn(backends: MachineFacts["backends"]): { what: string; up: string[] }[] {
   const up = backends.filter(({ server, status }) => server !== "BACKEND" && /^UP\b/.test(status));
   return [...new Set(backends.map(({ backend }) => backend))]
@@ -61,30 +64,30 @@ function writersIn(backends: MachineFacts["backends"]): { what: string; up: stri
     .map((what) => ({ what, up: up.filter(({ backend }) => backend === what).map(({ server }) => server) }));
 }
 
-/** Load balancers that find one writer find the same: where datacenters are apart, each may see one that believes to be it. */
+/** Checks that all load balancers see the same writer. During a partition, each datacenter may have its own. */
 export function checkWriters(balancers: readonly Look[]): Finding[] {
-  const seen = balancers.flatMap(({ machine, facts }) =>
+  const writers = balancers.flatMap(({ machine, facts }) =>
     writersIn(facts.backends).flatMap(({ what, up }) =>
       up.length === 1 ? { by: machine.name, what, writer: up[0]! } : [],
     ),
   );
-  return seen.flatMap(({ by, what, writer }): Finding[] => {
-    const first = seen.find((each) => each.what === what)!;
+  return writers.flatMap(({ by, what, writer }): Finding[] => {
+    const first = writers.find((each) => each.what === what)!;
     if (first.writer === writer) return [];
     const expected = `${first.writer} UP, as on ${first.by}`;
-    const mend =
-      "verify again, as a failover may have been under way. If it stays, two take writes: do they reach each other?";
-    return [{ check: "backends", where: by, what, severity: "drift", expected, found: writer, mend }];
+    const hint =
+      "verify again, because a failover may have been in progress. If this persists, two servers accept writes: check that they can reach each other";
+    return [{ check: "backends", where: by, what, severity: "drift", expected, found: writer, mend: hint }];
   });
 }
 
-/** Of a database on a machine that is there. */
+/** The end of the `found` text for a database that does not respond on a reachable server. */
 export const SILENT = "does not answer";
 
 /**
- * Each database is synced, and all of them are one cluster.
+ * Checks that every database is synced and that all of them form one cluster.
  *
- * @param absent how many others are not synced, for a reason that is told of each
+ * @param absent the number of nodes that are not synced and have a finding of their own
  */
 export function checkDatabases(looks: readonly Look[], absent: number): Finding[] {
   const nodes = looks.flatMap(({ machine, facts }) => {
@@ -97,28 +100,29 @@ export function checkDatabases(looks: readonly Look[], absent: number): Finding[
 function checkNode(
   where: string,
   { engine: { title, read, ports }, facts }: { engine: Engine; facts: { text: string } },
-  said: ReadonlyMap<string, string>,
+  status: ReadonlyMap<string, string>,
   absent: number,
 ): Finding[] {
-  const about = { check: "databases", where } as const;
-  const state = read(said);
-  const lacks = state?.lacks ?? [{ what: title, expected: "answers", found: `${title} ${SILENT}` }];
-  if (!state || lacks.length > 0) return lacks.map((each) => pushable("config", { ...about, ...each }));
-  const all = (/^NODES="(.*)"$/m.exec(facts.text)?.[1] ?? "").split(" ").length;
-  const own = state.astray.map((each) => pushable("config", { ...about, ...each }));
-  if (state.outlook) own.push({ ...about, severity: "warning", ...state.outlook });
-  if (state.size === all || (state.size < all && state.size >= all - absent)) return own;
-  const between = [...new Set(ports.nodes.map(({ port }) => port))].sort((a, b) => a - b);
-  // It does its part: a push of it would change nothing.
+  const base = { check: "databases", where } as const;
+  const state = read(status);
+  const problems = state?.lacks ?? [{ what: title, expected: "responding", found: `${title} ${SILENT}` }];
+  if (!state || problems.length > 0) return problems.map((each) => pushable("config", { ...base, ...each }));
+  const expectedSize = (/^NODES="(.*)"$/m.exec(facts.text)?.[1] ?? "").split(" ").length;
+  const findings = state.astray.map((each) => pushable("config", { ...base, ...each }));
+  if (state.outlook) findings.push({ ...base, severity: "warning", ...state.outlook });
+  if (state.size === expectedSize || (state.size < expectedSize && state.size >= expectedSize - absent))
+    return findings;
+  const clusterPorts = [...new Set(ports.nodes.map(({ port }) => port))].sort((a, b) => a - b);
+  // This node is healthy, so redeploying it would not help.
   return [
-    ...own,
+    ...findings,
     {
-      ...about,
+      ...base,
       what: "nodes in the cluster",
       severity: "drift",
-      expected: String(all),
+      expected: String(expectedSize),
       found: String(state.size),
-      mend: `mend the databases that are missing from it; do they reach each other (ports ${between.join(", ")})?`,
+      mend: `repair the databases that are missing from the cluster, and check that the nodes can reach each other (ports ${clusterPorts.join(", ")})`,
     },
   ];
 }

@@ -6,57 +6,63 @@ import type { MachineFacts, SpaceFacts } from "../gather/facts";
 import type { Look } from "./vrrp";
 import { deployedStore } from "../../../core/tiers/store/stores";
 
-/** A full disk keeps a push, a database and a journal from being written: drift below this share, a warning below twice. */
+/**
+ * Less free space than this fraction is drift, and less than twice as much is a warning. A full disk breaks
+ * deployments, databases and logging.
+ */
 export const FREE_SPACE = 0.05;
 
-/** Logs can be compared and certificates judged within a second. */
+/** The tolerated clock difference. One second is enough to correlate logs and validate certificates. */
 export const CLOCK_SECONDS = 1;
 
 export function checkDisk(machine: DeployedMachine, facts: MachineFacts): Finding[] {
-  const find = (kind: string, { mount, total, free }: SpaceFacts): Finding[] => {
-    const share = total === 0 ? 1 : free / total;
-    if (share >= 2 * FREE_SPACE) return [];
+  const checkMount = (kind: string, { mount, total, free }: SpaceFacts): Finding[] => {
+    const freeRatio = total === 0 ? 1 : free / total;
+    if (freeRatio >= 2 * FREE_SPACE) return [];
     return [
       {
         check: "disk",
         where: machine.name,
         what: `${mount} (${kind})`,
-        severity: share < FREE_SPACE ? "drift" : "warning",
+        severity: freeRatio < FREE_SPACE ? "drift" : "warning",
         expected: `at least ${FREE_SPACE * 100} % free`,
-        found: `${(share * 100).toFixed(1)} % free`,
-        mend: `make room on ${machine.name}: du -xh --max-depth=2 ${mount} | sort -h | tail; journalctl --vacuum-size=200M`,
+        found: `${(freeRatio * 100).toFixed(1)} % free`,
+        mend: `free up space on ${machine.name}: du -xh --max-depth=2 ${mount} | sort -h | tail; journalctl --vacuum-size=200M`,
       },
     ];
   };
-  return [...facts.disk.flatMap((each) => find("space", each)), ...facts.inodes.flatMap((each) => find("files", each))];
+  return [
+    ...facts.disk.flatMap((each) => checkMount("space", each)),
+    ...facts.inodes.flatMap((each) => checkMount("files", each)),
+  ];
 }
 
 /**
- * Only what is certain counts: the machine looked at its clock at some time between question and answer, so a
- * difference shows as far as it is larger than that.
+ * Checks the server's clock. It was read at an unknown time during the SSH round trip, so only an offset beyond that
+ * interval counts.
  */
 export function checkClock(machine: DeployedMachine, facts: MachineFacts): Finding[] {
-  const { clock, asked, sync } = facts;
+  const { clock, asked: localTimes, sync } = facts;
   const findings: Finding[] = [];
-  const ahead = clock.now - asked.after;
-  const behind = asked.before - clock.now;
-  const about = { check: "clock", where: machine.name, what: "clock" } as const;
+  const ahead = clock.now - localTimes.after;
+  const behind = localTimes.before - clock.now;
+  const base = { check: "clock", where: machine.name, what: "clock" } as const;
   if (Math.max(ahead, behind) > CLOCK_SECONDS) {
-    const apart = `${Math.max(ahead, behind).toFixed(1)} s ${ahead > 0 ? "ahead of" : "behind"} this machine's`;
+    const offset = `${Math.max(ahead, behind).toFixed(1)} s ${ahead > 0 ? "ahead of" : "behind"} the local clock`;
     findings.push({
-      ...about,
+      ...base,
       severity: "drift",
-      expected: `within ${CLOCK_SECONDS} s of this machine's`,
-      found: `at least ${apart}`,
-      mend: "timedatectl; systemctl restart systemd-timesyncd (or chrony) on whichever is wrong",
+      expected: `within ${CLOCK_SECONDS} s of the local clock`,
+      found: `at least ${offset}`,
+      mend: "check timedatectl on both machines, then run systemctl restart systemd-timesyncd (or chrony) on the one that is wrong",
     });
   }
-  // A container's clock is its host's.
+  // A container uses its host's clock.
   if (!sync.container && !sync.synchronized) {
     findings.push({
-      ...about,
+      ...base,
       severity: "warning",
-      expected: "kept by NTP",
+      expected: "synchronized by NTP",
       found: "not synchronized",
       mend: `apt-get install systemd-timesyncd on ${machine.name}, and let it reach a time server`,
     });
@@ -64,7 +70,7 @@ export function checkClock(machine: DeployedMachine, facts: MachineFacts): Findi
   return findings;
 }
 
-/** Units that systemd gave up. Those of daemons that are pushed have findings of their own. */
+/** Reports failed systemd units, except those of deployed daemons, which have their own check. */
 export function checkUnits(machine: DeployedMachine, facts: MachineFacts): Finding[] {
   return facts.failedUnits
     .filter((unit) => !facts.units.has(unit))
@@ -75,52 +81,57 @@ export function checkUnits(machine: DeployedMachine, facts: MachineFacts): Findi
       severity: "warning",
       expected: "not failed",
       found: "failed",
-      mend: `journalctl -u ${unit} on ${machine.name}; mend it, or systemctl reset-failed ${unit}`,
+      mend: `check journalctl -u ${unit} on ${machine.name}; fix the cause, or run systemctl reset-failed ${unit}`,
     }));
 }
 
-/** What waits for `npm run patch`. Hosts that somebody else built are updated by their owners. */
+/**
+ * Reports pending updates and reboots for `ha-cluster patch`. Existing hosts are skipped, because their owners update
+ * them.
+ */
 export function checkUpdates({ name, ours }: DeployedMachine, { updates, reboot }: MachineFacts): Finding[] {
   if (!ours) return [];
-  const about = { check: "updates", where: name, severity: "warning", mend: "npm run patch" } as const;
+  const base = { check: "updates", where: name, severity: "warning", mend: "ha-cluster patch" } as const;
   const newer = [...updates].map((each) => each.join(" ")).join(", ");
   return [
-    ...(newer === "" ? [] : [{ ...about, what: "packages", expected: "the newest", found: `there is ${newer}` }]),
+    ...(newer === ""
+      ? []
+      : [{ ...base, what: "packages", expected: "up to date", found: `updates available: ${newer}` }]),
     ...(reboot.length === 0
       ? []
-      : [{ ...about, what: "reboot", expected: "none due", found: `asked for by ${reboot.join(", ")}` }]),
+      : [{ ...base, what: "reboot", expected: "no reboot required", found: `required by ${reboot.join(", ")}` }]),
   ];
 }
 
-/** Whose versions are compared between machines that stand in for each other. */
+/** Lists the packages whose versions must match between interchangeable servers. */
 export function comparedPackages({ id, role, files }: Pick<DeployedMachine, "id" | "role" | "files">): string[] {
   if (role === "load-balancer") return ["keepalived", "haproxy", "nftables"];
   return (deployedStore({ id, role }) ?? deployedEngine(files)?.engine)?.packages ?? [];
 }
 
-/** The same packages on machines that stand in for each other. */
+/** Checks that interchangeable servers have the same package versions. */
 export function checkVersions(looks: readonly Look[]): Finding[] {
   const compared = looks.map((look) => ({ ...look, packages: comparedPackages(look.machine) }));
   return [...new Set(compared.flatMap(({ packages }) => packages))].flatMap((name) => {
     const versions = compared
       .filter(({ packages }) => packages.includes(name))
       .map(({ machine, facts }) => ({ where: machine.name, version: facts.packages.get(name) ?? "not installed" }));
-    const usual = mostFrequent(versions.map(({ version }) => version));
+    const commonVersion = mostFrequent(versions.map(({ version }) => version));
     return versions
-      .filter(({ version }) => version !== usual)
+      .filter(({ version }) => version !== commonVersion)
       .map(({ where, version }): Finding => ({
         check: "versions",
         where,
         what: name,
         severity: "drift",
-        expected: `${usual}, as on the others`,
+        expected: `${commonVersion}, as on the other servers`,
         found: version,
-        mend: `apt-get update; apt-get install ${name}=${usual} on ${where}, one machine at a time`,
+        mend: `apt-get update; apt-get install ${name}=${commonVersion} on ${where}, one machine at a time`,
       }));
   });
 }
 
-/** An upgrade that was cut, or refused, leaves the machines after that one with the version before. */
+/** Reports servers with outdated scripts, which an interrupted or refused upgrade leaves behind. */
 export function checkScripts(looks: readonly Look[], newest: Record<Role, string[]> | undefined): Finding[] {
   return looks.flatMap(({ machine: { name, role, scripts } }): Finding[] =>
     newest === undefined || newest[role].includes(scripts ?? "")
@@ -128,8 +139,8 @@ export function checkScripts(looks: readonly Look[], newest: Record<Role, string
       : [
           {
             ...{ check: "versions", where: name, what: "scripts", severity: "warning" },
-            expected: "the newest that were deployed",
-            found: scripts ?? "those of an earlier release",
+            expected: "the most recently deployed version",
+            found: scripts ?? "a version from an earlier release",
             mend: "pulumi up",
           },
         ],

@@ -4,22 +4,24 @@ import type { DeployedMachine } from "../../../clients/pulumi/deployed";
 import type { MachineFacts } from "../gather/facts";
 import { pushedLines } from "./network";
 
+/** A deployed server and the facts collected from it. */
 export interface Look {
   machine: DeployedMachine;
   facts: MachineFacts;
 }
 
 /**
- * One master, with every VIP of both families and the gateway on it; no VIP anywhere else; no maintenance mark left.
+ * Checks that there is one VRRP master, that it alone holds all VIPs including the gateway, and that no maintenance
+ * marker is left.
  *
- * @param complete whether every load balancer could be looked at: the master may be the one that could not.
+ * @param allInspected whether every load balancer was inspected. If not, the master may be an unreachable one.
  */
-export function checkVrrp(looks: readonly Look[], complete: boolean): Finding[] {
+export function checkVrrp(looks: readonly Look[], allInspected: boolean): Finding[] {
   const balancers = looks.filter(({ machine }) => machine.role === "load-balancer");
   const groups = unique(balancers.flatMap(({ facts }) => [...facts.marks.keys()].filter((name) => isGroup(name))));
   return [
-    ...groups.flatMap((group) => checkMasters(balancers, group, complete)),
-    ...checkVips(balancers, complete),
+    ...groups.flatMap((group) => checkMasters(balancers, group, allInspected)),
+    ...checkVips(balancers, allInspected),
     ...balancers.flatMap(({ machine, facts }) => [...checkMarks(machine, facts), ...checkStrangers(machine, facts)]),
   ];
 }
@@ -30,11 +32,11 @@ export function isMaster({ facts }: Look): boolean {
   return [...facts.marks].some(([mark, state]) => isGroup(mark) && state === "MASTER");
 }
 
-function checkMasters(balancers: readonly Look[], group: string, complete: boolean): Finding[] {
+function checkMasters(balancers: readonly Look[], group: string, allInspected: boolean): Finding[] {
   const masters = balancers
     .filter(({ facts }) => facts.marks.get(group) === "MASTER")
     .map(({ machine }) => machine.name);
-  if (masters.length === 1 || (masters.length === 0 && !complete)) return [];
+  if (masters.length === 1 || (masters.length === 0 && !allInspected)) return [];
   return [
     {
       check: "vrrp",
@@ -43,27 +45,27 @@ function checkMasters(balancers: readonly Look[], group: string, complete: boole
       severity: "drift",
       expected: "one master",
       found: masters.length === 0 ? "none" : `${masters.length} masters`,
-      mend: "do the load balancers reach each other by VRRP (protocol 112)? journalctl -u keepalived on each",
+      mend: "check that the load balancers can reach each other over VRRP (IP protocol 112), and see journalctl -u keepalived on each",
     },
   ];
 }
 
-function checkVips(balancers: readonly Look[], complete: boolean): Finding[] {
+function checkVips(balancers: readonly Look[], allInspected: boolean): Finding[] {
   const vips = new Set(balancers.flatMap(({ machine }) => vipsOf(machine)));
   return [...vips].flatMap((vip) => {
     const holders = balancers.filter(({ facts }) => holds(facts.addresses, vip));
     const [device, address] = vip.split(" ");
-    const strays = holders.filter((look) => !isMaster(look));
-    const findings = strays.map(({ machine }) =>
+    const backupHolders = holders.filter((look) => !isMaster(look));
+    const findings = backupHolders.map(({ machine }) =>
       pushable("config", {
         check: "vrrp",
         where: machine.name,
         what: address!,
-        expected: "on the master alone",
+        expected: "only on the master",
         found: `on ${device} of a backup`,
       }),
     );
-    if (holders.length > strays.length) return findings;
+    if (holders.length > backupHolders.length) return findings;
     const master = balancers.find(isMaster)?.machine.name;
     if (master !== undefined) {
       findings.push(
@@ -75,7 +77,7 @@ function checkVips(balancers: readonly Look[], complete: boolean): Finding[] {
           found: "missing",
         }),
       );
-    } else if (complete && strays.length === 0) {
+    } else if (allInspected && backupHolders.length === 0) {
       findings.push({
         check: "vrrp",
         where: "load balancers",
@@ -98,15 +100,15 @@ function checkMarks(machine: DeployedMachine, facts: MachineFacts): Finding[] {
       where: machine.name,
       what: "/run/ha-cluster/maintenance",
       severity: "drift",
-      expected: "no mark, unless somebody is at work on this machine",
-      found: "marked: it gives its VIPs away",
+      expected: "no maintenance marker, unless maintenance is in progress",
+      found: "marked for maintenance, so it gives up its VIPs",
       mend: `rm /run/ha-cluster/maintenance on ${machine.name}, or ${REPAIR}`,
       repair: { kind: "unmark" },
     },
   ];
 }
 
-/** They change nothing, as long as the firewall is there. */
+/** Reports VRRP advertisements from unknown senders. They are harmless as long as the firewall drops them. */
 function checkStrangers({ name }: DeployedMachine, { droppedAdverts }: MachineFacts): Finding[] {
   if (droppedAdverts <= 0) return [];
   return [
@@ -116,13 +118,13 @@ function checkStrangers({ name }: DeployedMachine, { droppedAdverts }: MachineFa
       what: "adverts of strangers",
       severity: "warning",
       expected: "none",
-      found: `${droppedAdverts} came while it was looked at, and were dropped`,
-      mend: `a load balancer that the last \`pulumi up\` did not reach, or somebody who means to take the VIPs: tcpdump -eni any 'ip proto 112 or ip6 proto 112' on ${name} shows who; tell the provider`,
+      found: `${droppedAdverts} VRRP advertisements from unknown senders were dropped during the check`,
+      mend: `the sender is a load balancer that the last \`pulumi up\` did not reach, or a host trying to take over the VIPs; identify it with tcpdump -eni any 'ip proto 112 or ip6 proto 112' on ${name}, and report a foreign host to your provider`,
     },
   ];
 }
 
-/** `DEVICE ADDRESS/LENGTH` */
+/** Returns the server's VIPs as `DEVICE ADDRESS/LENGTH`. */
 function vipsOf(machine: DeployedMachine): string[] {
   return pushedLines(machine, "/etc/ha-cluster/vips").map((fields) => fields.join(" "));
 }

@@ -4,21 +4,21 @@ import type { Duplex } from "node:stream";
 import { connect, TLSSocket } from "node:tls";
 import type { Fleet } from "../../../clients/ssh/fleet";
 
-/** What a client gets from one URL. */
+/** The result of one request to a URL. */
 export interface Answer {
   url: string;
-  /** The load balancer that was the client, as this machine can't be. */
+  /** The load balancer that sent the request, if the local machine has no route to the URL. */
   from?: string;
   status?: number;
-  /** SHA-256 of the certificate that was served. */
+  /** The SHA-256 fingerprint of the served certificate. */
   fingerprint?: string;
-  /** Code of what went wrong, as Node.js has it, e.g. ECONNREFUSED. */
+  /** The Node.js error code, such as ECONNREFUSED. */
   error?: string;
 }
 
 const LIMIT_MS = 5000;
 
-/** This machine has no way to that family of addresses: nothing is said about the cluster. */
+/** These errors mean that the local machine cannot use the address family. They are not a fault of the cluster. */
 const NO_WAY_THERE = new Set(["ENETUNREACH", "EADDRNOTAVAIL", "EAFNOSUPPORT"]);
 
 export function hasNoWay({ error, from }: Answer): boolean {
@@ -26,21 +26,24 @@ export function hasNoWay({ error, from }: Answer): boolean {
 }
 
 /**
- * Asks once, over a connection of its own. Certificates are compared with the deployed one, not trusted: many are signed
- * by an authority that this machine does not know.
+ * Sends one request over a new connection. The certificate is not validated, because its CA is often unknown to this
+ * machine. The caller compares it with the deployed certificate instead.
  *
  * @param serverName sent in the TLS handshake (SNI)
- * @param way the connection to use instead of one from this machine
+ * @param tunnel a stream to use instead of a direct connection
  */
-export function ask(url: string, serverName?: string, way?: Duplex): Promise<Answer> {
+export function ask(url: string, serverName?: string, tunnel?: Duplex): Promise<Answer> {
   return new Promise((resolve) => {
-    const secure = { rejectUnauthorized: false, ...(serverName !== undefined && { servername: serverName }) };
-    const options = way === undefined ? { agent: false } : { createConnection: () => way };
-    const secured = way === undefined ? options : { createConnection: () => connect({ socket: way, ...secure }) };
-    const request = url.startsWith("https:") ? https.get(url, { ...secure, ...secured }) : http.get(url, options);
-    // Not the option "timeout", which only a socket of this machine's has.
-    const late = Object.assign(new Error("timeout"), { code: "ETIMEDOUT" });
-    const limit = setTimeout(() => request.destroy(late), LIMIT_MS);
+    const tlsOptions = { rejectUnauthorized: false, ...(serverName !== undefined && { servername: serverName }) };
+    const options = tunnel === undefined ? { agent: false } : { createConnection: () => tunnel };
+    const tlsConnection =
+      tunnel === undefined ? options : { createConnection: () => connect({ socket: tunnel, ...tlsOptions }) };
+    const request = url.startsWith("https:")
+      ? https.get(url, { ...tlsOptions, ...tlsConnection })
+      : http.get(url, options);
+    // The `timeout` option only works with a real socket, not with a tunnel.
+    const timeoutError = Object.assign(new Error("timeout"), { code: "ETIMEDOUT" });
+    const timer = setTimeout(() => request.destroy(timeoutError), LIMIT_MS);
     request.on("response", (response) => {
       const answer: Answer = { url, status: response.statusCode ?? 0 };
       if (response.socket instanceof TLSSocket) {
@@ -50,11 +53,14 @@ export function ask(url: string, serverName?: string, way?: Duplex): Promise<Ans
       resolve(answer);
     });
     request.on("error", (error: NodeJS.ErrnoException) => resolve({ url, error: error.code ?? error.message }));
-    request.on("close", () => clearTimeout(limit));
+    request.on("close", () => clearTimeout(timer));
   });
 }
 
-/** The same from a load balancer. It must be one without VIPs: what a machine hears of itself is not what others hear. */
+/**
+ * Probes a URL from a load balancer. It must hold no VIPs, because a request to a local address does not test the
+ * network path.
+ */
 export async function askFrom(fleet: Fleet, name: string, url: string, serverName?: string): Promise<Answer> {
   const { hostname, port, protocol } = new URL(url);
   const endpoint = {

@@ -1,70 +1,70 @@
 import { type Drained, drainedOf } from "../../rotation/rotationState";
 import { type ServerStatus, statusOf } from "../../../clients/haproxyStats";
 
-/** What was seen on one machine; see core/scripts/inspect/inspect.sh for each section. */
+/** The facts collected from one server. inspect.sh prints one section for each. */
 export interface MachineFacts {
   name: string;
-  /** This machine's clock right before and right after the look, in seconds since 1970. */
+  /** The local time just before and after the inspection, in Unix seconds. */
   asked: { before: number; after: number };
-  /** The machine's own, at the start of the look. */
+  /** The server's time and uptime at the start of the inspection. */
   clock: { now: number; uptime: number };
-  /** Whether it is a container, whose clock is its host's, and whether something keeps the clock. */
+  /** Whether the server is a container, which uses its host's clock, and whether its clock is synchronized. */
   sync: { container: boolean; synchronized: boolean };
   files: Map<string, FileFacts>;
-  /** Names in /opt/ha-cluster. */
+  /** The file names in /opt/ha-cluster. */
   scripts: string[];
-  /** Of all that is there; see core/render/scripts.ts. */
+  /** The version hash of the installed scripts, as computed in render/scripts.ts. */
   version: string;
-  /** Files that pushes put there and that are missing. */
+  /** Previously deployed files that are now missing. */
   ownedMissing: string[];
-  /** Bundle of a push that was killed and not yet taken back. */
+  /** The bundle of a deployment step that was killed and has not been rolled back yet. */
   interrupted?: string;
-  /** First lines of the files in /run/ha-cluster. */
+  /** The first line of each marker file in /run/ha-cluster, by file name. */
   marks: Map<string, string>;
   units: Map<string, UnitFacts>;
-  /** When processes started, in seconds since 1970. */
+  /** Process start times by PID, in Unix seconds. */
   started: Map<number, number>;
   failedUnits: string[];
-  /** Free and whole space, in KiB and in inodes. */
+  /** Free and total capacity per mount: `disk` in KiB, `inodes` as counts. */
   disk: SpaceFacts[];
   inodes: SpaceFacts[];
-  /** Kernel settings that were pushed, and what is never to be set; by a pattern's name all different values. */
+  /** Current values of the deployed and the forbidden sysctls. A wildcard name maps to all its distinct values. */
   sysctls: Map<string, string>;
-  /** `DEVICE ADDRESS/LENGTH` and `DEVICE GATEWAY`. */
+  /** Addresses as `DEVICE ADDRESS/LENGTH`, and default routes as `DEVICE GATEWAY`. */
   addresses: Set<string>;
   routes: Set<string>;
-  /** Lines of diff between the file's rules and the loaded ones. */
+  /** The diff between the rules in /etc/nftables.conf and the loaded rules. */
   firewall: string[];
   packages: Map<string, string>;
-  /** Newer versions of those that unattended-upgrades leaves alone. */
+  /** Available updates of the packages that unattended-upgrades skips. */
   updates: Map<string, string>;
-  /** Packages that ask for a reboot. */
+  /** Packages that require a reboot. */
   reboot: string[];
-  /** Load balancers only. */
+  /** The PID of the HAProxy worker. Load balancers only. */
   worker?: number;
-  /** VRRP adverts that the firewall dropped while the machine was looked at. */
+  /** The number of VRRP advertisements that the firewall dropped during the inspection. */
   droppedAdverts: number;
   listeners: { endpoint: string; program: string }[];
   backends: ServerStatus[];
-  /** Whom an operator took out of rotation here. */
+  /** The servers that an operator has drained on this load balancer. */
   drained: Drained[];
-  /** `FILE:LINE:TEXT` that name a VIP in the operating system's own network configuration. */
+  /** Lines of the operating system's network configuration that contain a VIP, as `FILE:LINE:TEXT`. */
   strayVips: string[];
   sysctlFiles: string[];
-  /** Databases only: what the node says of itself. */
+  /** The status values reported by the database node. Database servers only. */
   database: Map<string, string>;
-  /** Databases with backups only: what it says of those. */
+  /** The backup status reported by the server. Empty if backups are not configured. */
   backup: Map<string, string>;
-  /** Of stores and a witness: why the server does not do its part. */
+  /** Health problems of a store server or a witness. */
   store: string[];
-  /** Likewise: what will keep it from that, and after ` => ` what to do. */
+  /** Problems that will make the store server or witness fail later, as `PROBLEM => HINT`. */
   storeWarnings: string[];
 }
 
 export type FileFacts =
   | { state: "absent" }
   | { state: "other" }
-  /** `text` where the content differs and is no secret; `changed` in seconds since 1970. */
+  /** `text` is set if the content differs and is not secret. `changed` is in Unix seconds. */
   | { state: "present"; mode: string; owner: string; changed: number; same: boolean; text?: string };
 
 export interface UnitFacts {
@@ -73,7 +73,7 @@ export interface UnitFacts {
   enabled: string;
   needsDaemonReload: boolean;
   mainPid: number;
-  /** Start or latest reload, in seconds since 1970. */
+  /** The time of the start or the latest reload, in Unix seconds. */
   changed: number;
 }
 
@@ -83,21 +83,21 @@ export interface SpaceFacts {
   free: number;
 }
 
-/** @throws when the answer was cut. */
-export function parseFacts(name: string, output: string, asked: MachineFacts["asked"]): MachineFacts {
+/** Parses the output of inspect.sh. Throws if the output is truncated. */
+export function parseFacts(name: string, output: string, localTimes: MachineFacts["asked"]): MachineFacts {
   const sections = sectionsOf(output);
-  if (!sections.has("end")) throw new Error("the answer was cut off");
+  if (!sections.has("end")) throw new Error("the inspection output was truncated");
   const lines = (section: string): string[] => (sections.get(section) ?? []).filter((line) => line !== "");
-  const words = (section: string): string[][] => lines(section).map((line) => line.split(/\s+/));
+  const fields = (section: string): string[][] => lines(section).map((line) => line.split(/\s+/));
   const pairs = (section: string): Map<string, string> =>
-    new Map(words(section).map(([key, ...rest]) => [key!, rest.join(" ")]));
-  const [now = NaN, uptime = NaN] = words("clock")[0]?.map(Number) ?? [];
+    new Map(fields(section).map(([key, ...rest]) => [key!, rest.join(" ")]));
+  const [now = NaN, uptime = NaN] = fields("clock")[0]?.map(Number) ?? [];
   const booted = now - uptime;
   const interrupted = lines("interrupted")[0];
   const worker = lines("worker")[0];
   return {
     name,
-    asked,
+    asked: localTimes,
     clock: { now, uptime },
     sync: { container: lines("sync")[0] !== "none", synchronized: lines("sync").includes("yes") },
     files: fileFacts(sections.get("files") ?? []),
@@ -107,22 +107,22 @@ export function parseFacts(name: string, output: string, asked: MachineFacts["as
     ...(interrupted === undefined ? {} : { interrupted }),
     marks: pairs("marks"),
     units: unitFacts(sections.get("units") ?? [], booted),
-    started: new Map(words("started").map(([pid, seconds]) => [Number(pid), booted + Number(seconds)])),
+    started: new Map(fields("started").map(([pid, seconds]) => [Number(pid), booted + Number(seconds)])),
     failedUnits: lines("failed"),
-    disk: words("disk").map(space),
-    inodes: words("inodes").map(space),
+    disk: fields("disk").map(space),
+    inodes: fields("inodes").map(space),
     sysctls: pairs("sysctls"),
     addresses: new Set(lines("addresses")),
     routes: new Set(lines("routes")),
     firewall: lines("firewall"),
     packages: new Map(
-      words("packages").flatMap(([key, version, status]) => (status === "installed" ? [[key!, version!]] : [])),
+      fields("packages").flatMap(([key, version, status]) => (status === "installed" ? [[key!, version!]] : [])),
     ),
     updates: pairs("updates"),
     reboot: lines("reboot"),
     ...(worker === undefined ? {} : { worker: Number(worker) }),
-    droppedAdverts: words("dropped").reduce((_, [before, now]) => Number(now) - Number(before), 0),
-    listeners: words("listeners").map(([endpoint, program]) => ({ endpoint: endpoint!, program: program ?? "" })),
+    droppedAdverts: fields("dropped").reduce((_, [before, now]) => Number(now) - Number(before), 0),
+    listeners: fields("listeners").map(([endpoint, program]) => ({ endpoint: endpoint!, program: program ?? "" })),
     backends: lines("backends").map(statusOf),
     drained: lines("drained").map(drainedOf),
     strayVips: lines("strays"),
@@ -164,7 +164,7 @@ function fileFacts(lines: readonly string[]): Map<string, FileFacts> {
   return files;
 }
 
-/** Blocks of `systemctl show`, with an empty line between them. */
+/** Parses the output of `systemctl show`, which separates units with an empty line. */
 function unitFacts(lines: readonly string[], booted: number): Map<string, UnitFacts> {
   const blocks = lines.join("\n").split(/\n\n+/);
   return new Map(

@@ -14,7 +14,7 @@ import { comparedPackages } from "../checks/system";
 import type { DeployedMachine } from "../../../clients/pulumi/deployed";
 import { type MachineFacts, parseFacts } from "./facts";
 
-/** Long enough for a machine under load; one that hangs is a finding, not a reason to wait. */
+/** Long enough for a server under load. A server that hangs longer is reported as unreachable. */
 const LIMIT_SECONDS = 30;
 
 const NODE = join(__dirname, "..", "..", "..", "core", "scripts");
@@ -22,11 +22,13 @@ const NODE = join(__dirname, "..", "..", "..", "core", "scripts");
 export interface Unreached {
   name: string;
   reason: string;
-  /** Its usual jump host, where that can't be reached either, and no other one could be asked. */
+  /** The server's usual jump host. Set only if that host and all other load balancers are unreachable. */
   jump?: string;
 }
 
-/** All machines at once; then, by way of another load balancer, those whose own is away. */
+/**
+ * Inspects all servers in parallel. Servers whose jump host is unreachable are retried through another load balancer.
+ */
 export async function lookAtAll(
   fleet: Fleet,
   machines: readonly DeployedMachine[],
@@ -34,43 +36,43 @@ export async function lookAtAll(
   const first = await Promise.all(machines.map(async (machine) => ({ machine, facts: await lookAt(fleet, machine) })));
   const looks: Look[] = first.flatMap(({ machine, facts }) => (typeof facts === "string" ? [] : [{ machine, facts }]));
   const unreached: Unreached[] = [];
-  const missed = new Map(
+  const failures = new Map(
     first.flatMap(({ machine, facts }) => (typeof facts === "string" ? [[machine.name, facts] as const] : [])),
   );
   const other = looks.find(({ machine }) => machine.role === "load-balancer")?.machine.name;
   await Promise.all(
     machines
-      .filter(({ name }) => missed.has(name))
+      .filter(({ name }) => failures.has(name))
       .map(async (machine) => {
         const { name } = machine;
-        const reason = missed.get(name)!;
+        const reason = failures.get(name)!;
         const jump = fleet.jump(name);
-        if (jump === undefined || !missed.has(jump)) return unreached.push({ name, reason });
+        if (jump === undefined || !failures.has(jump)) return unreached.push({ name, reason });
         if (other === undefined) return unreached.push({ name, reason, jump });
         const facts = await lookAt(fleet, machine, other);
         if (typeof facts !== "string") return looks.push({ machine, facts });
-        return unreached.push({ name, reason: `${facts} (by way of ${other}, as ${jump} is away)` });
+        return unreached.push({ name, reason: `${facts} (tried through ${other}, because ${jump} is unreachable)` });
       }),
   );
   return { looks, unreached };
 }
 
 /**
- * One look at a machine, in one round trip; a text says why there was none.
+ * Inspects a server in one SSH round trip. Returns its facts, or an error message.
  *
- * @param by the load balancer to jump by instead of the usual one
+ * @param by the load balancer to use as the jump host instead of the usual one
  */
 export async function lookAt(fleet: Fleet, machine: DeployedMachine, by?: string): Promise<MachineFacts | string> {
-  const look = async (): Promise<Result & { before: number; after: number }> => {
+  const inspect = async (): Promise<Result & { before: number; after: number }> => {
     const before = Date.now() / 1000;
-    const way = by === undefined ? {} : { by };
-    const result = await fleet.run(machine.name, "sh", { input: script(machine), seconds: LIMIT_SECONDS, ...way });
+    const route = by === undefined ? {} : { by };
+    const result = await fleet.run(machine.name, "sh", { input: script(machine), seconds: LIMIT_SECONDS, ...route });
     return { ...result, before, after: Date.now() / 1000 };
   };
-  let answer = await look();
-  // All machines at once may be more than a busy jump host greets in time.
-  if (answer.code === SSH_FAILED) answer = await look();
-  const { code, stdout, stderr, before, after } = answer;
+  let attempt = await inspect();
+  // Retry once, because a busy jump host may time out when all connections open at the same time.
+  if (attempt.code === SSH_FAILED) attempt = await inspect();
+  const { code, stdout, stderr, before, after } = attempt;
   if (code === 0) {
     try {
       return parseFacts(machine.name, stdout, { before, after });
@@ -78,11 +80,11 @@ export async function lookAt(fleet: Fleet, machine: DeployedMachine, by?: string
       return (error as Error).message;
     }
   }
-  const said = stderr.trim().split("\n").at(-1);
-  return said === undefined || said === "" ? `ssh ended with ${code}` : said;
+  const lastError = stderr.trim().split("\n").at(-1);
+  return lastError === undefined || lastError === "" ? `ssh exited with code ${code}` : lastError;
 }
 
-/** The look itself, with what it needs to know of this machine in front; it reaches no command line. */
+/** Builds the inspection script for a server. It is sent on stdin, so its contents appear on no command line. */
 export function script(machine: DeployedMachine): string {
   const wanted = machine.files.map(({ path, text, part }) => {
     const sum = createHash("sha256").update(text).digest("hex");
@@ -90,7 +92,7 @@ export function script(machine: DeployedMachine): string {
   });
   const units = daemonsOf(machine).map(({ unit }) => unit);
   const engine = deployedEngine(machine.files)?.name;
-  const ofRole = join(NODE, "inspect", `${machine.role}.sh`);
+  const roleScript = join(NODE, "inspect", `${machine.role}.sh`);
   return [
     `show_addresses() { ${SHOW_ADDRESSES}; }`,
     `status_lines() { ${STATUS_LINES}; }`,
@@ -101,7 +103,7 @@ export function script(machine: DeployedMachine): string {
     `WANTED=${quote(wanted.join("\n"))}`,
     `LOOK=${quote(engine === undefined ? "" : readToRun(visitor(engine, "look.sh")))}`,
     readToRun(join(NODE, "inspect", "inspect.sh")),
-    existsSync(ofRole) ? readToRun(ofRole) : "",
+    existsSync(roleScript) ? readToRun(roleScript) : "",
     "sections\n",
   ].join("\n");
 }
