@@ -5,14 +5,14 @@ import type { HostFacts } from "../../program/hosts/facts";
 import { covers, type HostFinding, reached, usable } from "../../program/hosts/findings";
 import { factsOf } from "./inspectHosts";
 
-/** What was seen on a host that is to run an application. */
+/** The inspection result of an existing host that will run an application. */
 export interface AppLook {
   host: AppHost;
   unreachable?: string;
   facts?: HostFacts;
 }
 
-/** Packages of a runtime, and a few releases. */
+/** The required tools, and enough disk space for a runtime's packages and a few releases. */
 const NEEDED = { tools: ["systemctl", "ss", "ip", "perl", "python3", "sftp"], mib: 500 };
 
 export function lookAtApplications(fleet: Fleet, hosts: readonly AppHost[]): Promise<AppLook[]> {
@@ -21,24 +21,30 @@ export function lookAtApplications(fleet: Fleet, hosts: readonly AppHost[]): Pro
   );
 }
 
-/** The first push refuses the same (core/tiers/app/node/found-app-server.sh). */
-export function judgeApplication(look: AppLook): HostFinding[] {
-  const { host, facts } = look;
-  if (!facts) return reached(look);
-  const found = usable(host, facts, NEEDED);
-  const problem = (what: string, mend: string): void =>
-    void found.push({ level: "problem", host: host.name, what, mend });
+/** Checks that a host can run its application. The first deployment repeats these checks in found-app-server.sh. */
+export function judgeApplication(inspection: AppLook): HostFinding[] {
+  const { host, facts } = inspection;
+  if (!facts) return reached(inspection);
+  const findings = usable(host, facts, NEEDED);
+  const problem = (what: string, hint: string): void =>
+    void findings.push({ level: "problem", host: host.name, what, mend: hint });
   if (!Object.values(facts.addresses).some((all) => all.some((each) => each.split("/")[0] === host.internal)))
-    problem(`does not have ${host.internal}`, "write the address that the host has as its `internal`");
-  // What is there and listens is ours.
-  if (facts.adopted) return found;
-  for (const place of [...facts.taken, ...facts.caches.filter((path) => path === host.folder)])
-    problem(`has ${place}, which is the name of what would come there`, "move it away, or take another host");
+    problem(
+      `does not have the address ${host.internal}`,
+      "set the host's `internal` in the stack file to its actual address",
+    );
+  // On an adopted host, the existing files and listeners belong to ha-cluster.
+  if (facts.adopted) return findings;
+  for (const conflict of [...facts.taken, ...facts.caches.filter((path) => path === host.folder)])
+    problem(
+      `already has ${conflict}, which the deployment would create`,
+      "move it out of the way, or use another host",
+    );
   for (const { address, port, process } of facts.listeners)
     if (host.ports.includes(port) && covers(address, host.internal))
       problem(
-        `${process} listens on ${endpoint({ address, port })}, where the application or its release would`,
+        `${process} listens on ${endpoint({ address, port })}, which the application or its helper services need`,
         `stop ${process}${port === host.ports[0] ? ", or choose another port for the group" : ""}`,
       );
-  return found;
+  return findings;
 }

@@ -10,144 +10,151 @@ import type { Look } from "./inspectHosts";
 const NEEDED = { tools: ["systemctl", "ss", "ip", "perl", "openssl", "sftp"], mib: 200 };
 const CLOCK_LIMIT_MS = 1000;
 
-/** @param applications hosts that are to run one */
+/**
+ * Evaluates the inspected hosts and the VRRP test packets.
+ *
+ * @param applications the hosts that will run an application
+ */
 export function judgeHosts(
   expected: Expected,
-  looks: readonly Look[],
+  inspections: readonly Look[],
   sent: readonly Packet[],
   applications: readonly AppLook[] = [],
 ): HostFinding[] {
   return [
-    ...looks.flatMap((look) => [
-      ...reached(look),
-      ...(look.facts
+    ...inspections.flatMap((inspection) => [
+      ...reached(inspection),
+      ...(inspection.facts
         ? [
-            ...usable(look.host, look.facts, NEEDED),
-            ...machine(look.host, look.facts),
-            ...addresses(expected, look.host, look.facts),
-            ...strangers(expected, look.host, look.facts),
-            ...timeouts(expected, look.host, look.facts),
+            ...usable(inspection.host, inspection.facts, NEEDED),
+            ...machine(inspection.host, inspection.facts),
+            ...addresses(expected, inspection.host, inspection.facts),
+            ...strangers(expected, inspection.host, inspection.facts),
+            ...timeouts(expected, inspection.host, inspection.facts),
           ]
         : []),
-      ...look.silent.map((backend) => ({
+      ...inspection.silent.map((backend) => ({
         level: "problem" as const,
-        host: look.host.name,
-        what: `the backend ${backend} does not answer it`,
-        mend: "open the way between the two: routes, the firewalls of both, the cloud's security groups",
+        host: inspection.host.name,
+        what: `cannot connect to the backend ${backend}`,
+        mend: "check the routes, the firewalls of both hosts and the cloud's security groups",
       })),
     ]),
     ...applications.flatMap(judgeApplication),
-    ...clocks([...looks, ...applications]),
-    ...foreignRouters(expected, looks),
-    ...lost(looks, sent),
+    ...clocks([...inspections, ...applications]),
+    ...foreignRouters(expected, inspections),
+    ...lost(inspections, sent),
   ];
 }
 
 function machine(host: Host, facts: HostFacts): HostFinding[] {
-  const found: HostFinding[] = [];
-  const problem = (what: string, mend: string): void =>
-    void found.push({ level: "problem", host: host.name, what, mend });
-  const warning = (what: string, mend: string): void =>
-    void found.push({ level: "warning", host: host.name, what, mend });
+  const findings: HostFinding[] = [];
+  const problem = (what: string, hint: string): void =>
+    void findings.push({ level: "problem", host: host.name, what, mend: hint });
+  const warning = (what: string, hint: string): void =>
+    void findings.push({ level: "warning", host: host.name, what, mend: hint });
 
   for (const name of facts.missingInterfaces)
     problem(
       `has no interface ${name}`,
-      "name the host's own interfaces in ha-cluster:interfaces; `ip link` lists them",
+      "set ha-cluster:interfaces to the host's interface names; `ip link` lists them",
     );
   if (facts.nonlocalBind)
     warning(
       "has net.ipv4.ip_nonlocal_bind set",
-      "not needed: haproxy binds transparently; remove it when ha-cluster serves",
+      "haproxy uses transparent binds and does not need it; remove the setting after the takeover",
     );
   if (facts.unattended.length > 0)
     warning(
       `lets unattended-upgrades update ${facts.unattended.join(" and ")}`,
-      `it restarts them, maybe on two hosts at once: list them in Unattended-Upgrade::Package-Blacklist, and update one host at a time`,
+      "an update restarts the daemons, possibly on two hosts at once: add them to Unattended-Upgrade::Package-Blacklist, and update one host at a time",
     );
   const mtus = new Set(Object.values(facts.mtu));
   if (mtus.size > 1)
     warning(
-      `has interfaces of different MTU: ${Object.entries(facts.mtu)
+      `has interfaces with different MTUs: ${Object.entries(facts.mtu)
         .map(([name, mtu]) => `${name} ${mtu}`)
         .join(", ")}`,
-      "make them equal, or large answers hang where ICMP is filtered",
+      "use the same MTU on both, or large responses will hang where ICMP is filtered",
     );
-  return found;
+  return findings;
 }
 
 function addresses({ vips, binds }: Expected, host: Host, facts: HostFacts): HostFinding[] {
-  const found: HostFinding[] = [];
-  const problem = (what: string, mend: string): void =>
-    void found.push({ level: "problem", host: host.name, what, mend });
-  const on = (name: string, address: string): boolean =>
+  const findings: HostFinding[] = [];
+  const problem = (what: string, hint: string): void =>
+    void findings.push({ level: "problem", host: host.name, what, mend: hint });
+  const hasAddress = (name: string, address: string): boolean =>
     (facts.addresses[name] ?? []).some((each) => each.split("/")[0] === address);
   const { external, internal } = host.interfaces;
   for (const [name, address] of [
     [external, host.external.ipv4],
     [internal, host.internal],
   ] as const)
-    if (!facts.missingInterfaces.includes(name) && !on(name, address))
-      problem(`does not have ${address} on ${name}`, "write the address and the interface that the host has");
+    if (!facts.missingInterfaces.includes(name) && !hasAddress(name, address))
+      problem(`does not have ${address} on ${name}`, "correct the host's address or interface in the stack file");
   if (vips.ipv6.length > 0 && facts.ipv6Disabled)
-    problem("has IPv6 switched off", "set net.ipv6.conf.all.disable_ipv6=0 in sysctl.d");
-  if (host.external.ipv6 !== undefined && !on(external, host.external.ipv6) && !facts.sourcesInterfaces)
+    problem("has IPv6 disabled", "set net.ipv6.conf.all.disable_ipv6=0 in sysctl.d");
+  if (host.external.ipv6 !== undefined && !hasAddress(external, host.external.ipv6) && !facts.sourcesInterfaces)
     problem(
-      `does not have ${host.external.ipv6} yet, and no ifupdown that reads /etc/network/interfaces.d`,
-      "add the line `source /etc/network/interfaces.d/*` to /etc/network/interfaces; or, with netplan, say, give the host that address there, and write `configureIpv6: false` under machines",
+      `does not have ${host.external.ipv6} yet, and does not load /etc/network/interfaces.d through ifupdown`,
+      "add the line `source /etc/network/interfaces.d/*` to /etc/network/interfaces; or configure the address yourself, for example with netplan, and set `configureIpv6: false` under machines",
     );
-  if (host.external.ipv6 !== undefined && !on(external, host.external.ipv6))
-    found.push({
+  if (host.external.ipv6 !== undefined && !hasAddress(external, host.external.ipv6))
+    findings.push({
       level: "warning",
       host: host.name,
-      what: `does not have ${host.external.ipv6} yet: nothing over IPv6 could be tried`,
-      mend: "run preflight again after the push that brings the address, before the VIPs get IPv6 addresses",
+      what: `does not have ${host.external.ipv6} yet, so IPv6 was not tested`,
+      mend: "run preflight again after the deployment that adds the address, and before you give the VIPs IPv6 addresses",
     });
   for (const bind of binds)
     for (const { address, port, process } of facts.listeners)
       if (port === bind.port && process !== "haproxy" && covers(address, bind.address))
         problem(
-          `${process} listens on ${endpoint({ address, port })}, where haproxy has to bind ${endpoint(bind)}`,
-          `stop ${process}, or let it listen on the host's own address alone`,
+          `${process} listens on ${endpoint({ address, port })}, but haproxy must bind ${endpoint(bind)}`,
+          `stop ${process}, or bind it to the host's own address only`,
         );
-  return found;
+  return findings;
 }
 
-/** On machines that are made, firewall and kernel settings see to these; here they are the operator's. */
+/**
+ * Warns about forged router and VRRP advertisements. ha-cluster blocks them on servers that it creates; on existing
+ * hosts, the operator must.
+ */
 function strangers({ hosts }: Expected, host: Host, { obeysRouters, routesByRouter }: HostFacts): HostFinding[] {
   const name = host.interfaces.external;
   const file = "/etc/sysctl.d/60-neighbours.conf";
-  const found: HostFinding[] = [];
-  const warning = (what: string, mend: string): void =>
-    void found.push({ level: "warning", host: host.name, what, mend });
+  const findings: HostFinding[] = [];
+  const warning = (what: string, hint: string): void =>
+    void findings.push({ level: "warning", host: host.name, what, mend: hint });
   if (host.external.ipv6 !== undefined && obeysRouters.includes(name))
     warning(
-      `believes router advertisements on ${name}: whoever sends one there gets all IPv6 replies`,
-      `${routesByRouter.includes(name) ? "its default route comes by them: configure address and gateway first, then " : ""}echo 'net.ipv6.conf.${name}.accept_ra = 0' >>${file}; sysctl -p ${file}`,
+      `accepts router advertisements on ${name}, so any sender on that network can redirect all IPv6 replies`,
+      `${routesByRouter.includes(name) ? "its default route comes from them: configure a static address and gateway first, then " : ""}echo 'net.ipv6.conf.${name}.accept_ra = 0' >>${file}; sysctl -p ${file}`,
     );
-  const old = hosts.filter(({ release }) => release !== undefined && !ROWS[release].keepalived.unicastTtl);
-  if (old.length > 0)
+  const outdated = hosts.filter(({ release }) => release !== undefined && !ROWS[release].keepalived.unicastTtl);
+  if (outdated.length > 0)
     warning(
-      `would believe VRRP from behind a router that names a host as its source: keepalived before 2.1 on ${old.map((each) => each.name).join(", ")} neither looks for that nor lets others do so`,
+      `would accept VRRP packets with a forged source from beyond a router: keepalived before 2.1 on ${outdated.map((each) => each.name).join(", ")} cannot check the TTL and prevents the other hosts from doing so`,
       `on all hosts first: echo 'net.ipv6.conf.${name}.hop_limit = 255' >>${file}; sysctl -p ${file}. Then on each, and at boot: iptables -I INPUT -p 112 -m ttl ! --ttl-eq 255 -j DROP; ip6tables -I INPUT -p 112 -m hl ! --hl-eq 255 -j DROP`,
     );
-  return found;
+  return findings;
 }
 
-/** The first push refuses the same (core/scripts/adopt/adopt.sh). */
+/** Reports HAProxy timeouts that the takeover would shorten. The first deployment repeats this check in adopt.sh. */
 function timeouts(expected: Expected, host: Host, facts: HostFacts): HostFinding[] {
-  return Object.entries(expected.timeouts).flatMap(([name, ours]) => {
-    const theirs = facts.timeouts[name] ?? 0;
-    if (theirs <= ours) return [];
-    const what = `its haproxy waits up to ${theirs} s (timeout ${name}), ours would wait ${ours} s`;
-    const mend = `write timeouts: { ${name}: ${theirs} } under each service that needs it, and ${ours} under the others`;
-    return [{ level: "problem", host: host.name, what, mend }];
+  return Object.entries(expected.timeouts).flatMap(([name, planned]) => {
+    const current = facts.timeouts[name] ?? 0;
+    if (current <= planned) return [];
+    const what = `its haproxy has timeout ${name} set to ${current} s, but the new configuration would use ${planned} s`;
+    const hint = `set timeouts: { ${name}: ${current} } on each service that needs it, and ${planned} on the others`;
+    return [{ level: "problem", host: host.name, what, mend: hint }];
   });
 }
 
-/** The median of the hosts is the time; ours may be wrong. */
-function clocks(looks: readonly { host: { name: string }; facts?: HostFacts }[]): HostFinding[] {
-  const known = looks.flatMap(({ host, facts }) => (facts ? [{ host, facts }] : []));
+/** Compares each host's clock with the median of all hosts, because the local clock may be wrong. */
+function clocks(inspections: readonly { host: { name: string }; facts?: HostFacts }[]): HostFinding[] {
+  const known = inspections.flatMap(({ host, facts }) => (facts ? [{ host, facts }] : []));
   const sorted = known.map(({ facts }) => facts.clockAhead).sort((a, b) => a - b);
   const median = sorted[Math.floor(sorted.length / 2)];
   if (median === undefined) return [];
@@ -156,59 +163,68 @@ function clocks(looks: readonly { host: { name: string }; facts?: HostFacts }[])
     .map(({ host, facts }) => ({
       level: "problem",
       host: host.name,
-      what: `its clock is ${((facts.clockAhead - median) / 1000).toFixed(1)} s away from the other hosts'`,
+      what: `its clock differs from the other hosts by ${((facts.clockAhead - median) / 1000).toFixed(1)} s`,
       mend: "install and start chrony or systemd-timesyncd: certificates, logs and databases depend on it",
     }));
 }
 
-/** Somebody else's VRRP on the segment: the same VRID there means the same virtual MAC and adverts that look like ours. */
-function foreignRouters({ hosts, routerIds }: Expected, looks: readonly Look[]): HostFinding[] {
-  const ours = new Set(hosts.flatMap((host) => [host.external.ipv4, host.external.ipv6, host.internal]));
+/**
+ * Reports foreign VRRP routers that use one of the cluster's VRIDs. They share its virtual MAC address, and their
+ * advertisements look like the cluster's.
+ */
+function foreignRouters({ hosts, routerIds }: Expected, inspections: readonly Look[]): HostFinding[] {
+  const clusterAddresses = new Set(hosts.flatMap((host) => [host.external.ipv4, host.external.ipv6, host.internal]));
   const seen = new Map<string, HostFinding>();
-  for (const { host, heard } of looks)
+  for (const { host, heard } of inspections)
     for (const { interface: name, source, routerId } of heard?.adverts ?? [])
-      if (!ours.has(source) && routerIds.includes(routerId) && !linkLocalOfOurs(source))
+      if (!clusterAddresses.has(source) && routerIds.includes(routerId) && !linkLocalOfOurs(source))
         seen.set(`${host.name} ${routerId} ${source}`, {
           level: "problem",
           host: host.name,
-          what: `VRID ${routerId} is in use on ${name} by ${source}, which is none of the cluster's hosts`,
-          mend: "choose other numbers in ha-cluster:vrrp.routerIds; they must be unique on the segment",
+          what: `VRID ${routerId} is in use on ${name} by ${source}, which is not one of the cluster's hosts`,
+          mend: "choose different IDs in ha-cluster:vrrp.routerIds; they must be unique on the network segment",
         });
   return [...seen.values()];
 }
 
-/** IPv6 adverts without a stated source come from link-local addresses, which name no host. */
+/**
+ * IPv6 advertisements without a configured source come from a link-local address, which cannot be attributed to a host.
+ */
 function linkLocalOfOurs(source: string): boolean {
   return source.toLowerCase().startsWith("fe80:");
 }
 
-/** Packets that did not arrive; the ones from VIPs only where the same way works from the host's own address. */
-function lost(looks: readonly Look[], sent: readonly Packet[]): HostFinding[] {
-  const heard = new Map(looks.map((look) => [look.host.name, look.heard]));
-  // A firewall may well let VRRP in from the hosts' own addresses alone: of a VIP, it is enough that the packet came.
+/**
+ * Reports test packets that did not arrive. A lost packet from a VIP is only reported if the path works from the host's
+ * own address.
+ */
+function lost(inspections: readonly Look[], sent: readonly Packet[]): HostFinding[] {
+  const captures = new Map(inspections.map((inspection) => [inspection.host.name, inspection.heard]));
+  // A firewall may accept VRRP only from the hosts' own addresses, so a packet from a VIP only has to reach the
+  // interface.
   const arrived = ({ to, vip, word }: Packet): boolean =>
-    heard.get(to.name)?.[vip ? "seen" : "passed"].has(word) ?? false;
-  const listening = sent.filter(
-    (packet) => heard.get(packet.to.name) !== undefined && heard.get(packet.from.name) !== undefined,
+    captures.get(to.name)?.[vip ? "seen" : "passed"].has(word) ?? false;
+  const testable = sent.filter(
+    (packet) => captures.get(packet.to.name) !== undefined && captures.get(packet.from.name) !== undefined,
   );
-  const own = listening.filter((packet) => !packet.vip && !arrived(packet));
-  const broken = new Set(own.map((packet) => way(packet)));
+  const lostFromHosts = testable.filter((packet) => !packet.vip && !arrived(packet));
+  const brokenPaths = new Set(lostFromHosts.map((packet) => way(packet)));
   const byVip = new Map<string, Packet[]>();
-  for (const packet of listening.filter((each) => each.vip && !arrived(each) && !broken.has(way(each)))) {
+  for (const packet of testable.filter((each) => each.vip && !arrived(each) && !brokenPaths.has(way(each)))) {
     const key = `${packet.from.name} ${packet.source}`;
     byVip.set(key, [...(byVip.get(key) ?? []), packet]);
   }
   return [
-    ...own.map(({ from, to, source, target, path }) => ({
+    ...lostFromHosts.map(({ from, to, source, target, path }) => ({
       level: "problem" as const,
       host: from.name,
       what: `VRRP does not reach ${to.name} on the ${path} network (${source} to ${target}): both would become master`,
-      mend: `let IP protocol 112 pass from ${source}: in ${to.name}'s firewall, the cloud's security groups, the network between`,
+      mend: `allow IP protocol 112 from ${source} in ${to.name}'s firewall, the cloud's security groups and the network in between`,
     })),
     ...[...byVip.values()].map(([packet]) => ({
       level: "problem" as const,
       host: packet!.from.name,
-      what: `must not send from ${packet!.source} (${packet!.path}): the VIP would be dead on it`,
+      what: `is not allowed to send from ${packet!.source} (${packet!.path}), so the VIP would not work on this host`,
       mend: `add ${packet!.source}, or its range, to the allowed address pairs of the host's port (the hypervisor's ACL)`,
     })),
   ];

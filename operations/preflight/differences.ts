@@ -7,22 +7,22 @@ import type { ConfigFile } from "../../core/base/file";
 import { filesOf, secretFilesOf } from "../../core/render/files";
 import type { Samples } from "../../core/tiers/app/samples";
 
-/** The functions that a push itself uses; they hide passwords before anything leaves the host. */
+/** The diff functions that deployments use too. They redact passwords before any output leaves the host. */
 const DIFFERENCES = join(__dirname, "..", "..", "core", "scripts", "adopt", "differences.sh");
 
-/** What the first push changes in the files of one host. */
+/** The changes that the first deployment makes to the files of one host. */
 export interface Differences {
   host: string;
-  /** Unified diffs, and a line for each secret and each mode or owner; empty where nothing changes. */
+  /** Unified diffs, plus one line per secret file and per change of mode or owner. Empty if nothing changes. */
   text: string;
-  /** Why it could not be looked at. */
+  /** Why the host could not be inspected. */
   unreachable?: string;
 }
 
-/** Runs a script on a host and gives what it prints; rejects with the reason where that fails. */
+/** Runs a script on a host and returns its output. Rejects if the script fails. */
 export type Ask = (script: string, input?: string) => Promise<string>;
 
-/** Reads the files of one host, and writes none. */
+/** Compares the files of one host with the planned files, without changing the host. */
 export async function differences(
   fleet: Fleet,
   plan: Plan,
@@ -31,16 +31,16 @@ export async function differences(
   samples: Samples,
 ): Promise<Differences> {
   const host = node.hostname;
-  const ask: Ask = async (script, input = "") => {
+  const runScript: Ask = async (script, input = "") => {
     const { code, stdout, stderr } = await fleet.run(host, script, { input });
-    if (code !== 0) throw new Error(stderr.trim() || `ssh ended with ${code}`);
+    if (code !== 0) throw new Error(stderr.trim() || `ssh exited with code ${code}`);
     return stdout;
   };
-  // Of these only the paths count: what is in them stays here.
-  const nothing = { vrrp: "", database: "", storePassword: () => "", certificateKeys: {} };
-  const paths = secretFilesOf(plan, node, nothing).map(({ path }) => path);
+  // Render the secret files with empty secrets, because only their paths are needed.
+  const emptySecrets = { vrrp: "", database: "", storePassword: () => "", certificateKeys: {} };
+  const paths = secretFilesOf(plan, node, emptySecrets).map(({ path }) => path);
   try {
-    const text = await textOf(ask, filesOf(plan, node, samples), paths);
+    const text = await textOf(runScript, filesOf(plan, node, samples), paths);
     return { host, text: hide(text, secrets.vrrpPassword) };
   } catch (error) {
     return { host, text: "", unreachable: error instanceof Error ? error.message : String(error) };
@@ -48,18 +48,27 @@ export async function differences(
 }
 
 /**
- * Each file found against its new text, one after the other: no more than a connection takes at once (sshd's MaxSessions).
+ * Diffs the files one at a time, to stay within sshd's limit of sessions per connection (MaxSessions).
  *
- * @param secretPaths are named and not looked into
+ * @param secretPaths files that are listed without comparing their content
  */
-export async function textOf(ask: Ask, files: readonly ConfigFile[], secretPaths: readonly string[]): Promise<string> {
+export async function textOf(
+  runScript: Ask,
+  files: readonly ConfigFile[],
+  secretPaths: readonly string[],
+): Promise<string> {
   let text = "";
   for (const { path, mode, text: content } of files)
-    text += await ask(`${readToRun(DIFFERENCES)}\nrights ${path} ${mode}\ndifference ${path}`, content);
-  return text + (await ask(`${readToRun(DIFFERENCES)}\n${secretPaths.map((path) => `secret ${path}`).join("\n")}`));
+    text += await runScript(`${readToRun(DIFFERENCES)}\nrights ${path} ${mode}\ndifference ${path}`, content);
+  return (
+    text + (await runScript(`${readToRun(DIFFERENCES)}\n${secretPaths.map((path) => `secret ${path}`).join("\n")}`))
+  );
 }
 
-/** A password that the stack knows, wherever it is; a shorter one may be any word (see redact in core/scripts/push/common.sh). */
+/**
+ * Masks every occurrence of a known password. Short passwords are skipped because they may be ordinary words, as in
+ * `redact` in common.sh.
+ */
 function hide(text: string, password: string | undefined): string {
   return password === undefined || password.length < 6 ? text : text.replaceAll(password, "***");
 }

@@ -12,14 +12,17 @@ const FACTS = ["balancer/timeouts.sh", "preflight/facts.sh"].map((path) => join(
 const VRRP_PROBE = join(NODE, "preflight", "vrrp-probe.pl");
 const ASK = join(NODE, "push", "ask.pl");
 
-/** Long enough for three adverts of the slowest keepalived (1 s is the default), and for all packets of ours. */
+/** Long enough for all test packets and for three advertisements of a slow keepalived. The default interval is 1 s. */
 const LISTEN_SECONDS = 8;
 
-/** Looks at every host, side by side; what can't be reached says why, and keeps nothing from the others. */
+/**
+ * Inspects all load balancer hosts in parallel and tests VRRP between them. An unreachable host is recorded and
+ * skipped.
+ */
 export async function look(fleet: Fleet, expected: Expected): Promise<{ looks: Look[]; sent: Packet[] }> {
-  const looks = await Promise.all(expected.hosts.map((host) => facts(fleet, host)));
-  const reached = looks.filter((each) => each.facts !== undefined);
-  // An IPv6 address that only the rollout will bring can neither send nor answer yet.
+  const inspections = await Promise.all(expected.hosts.map((host) => facts(fleet, host)));
+  const reached = inspections.filter((each) => each.facts !== undefined);
+  // An IPv6 address that the deployment has yet to add cannot be tested.
   const hosts = reached.map(({ host, facts }) => withoutMissingIpv6(host, facts!));
   await Promise.all(
     reached.map(async (each) => {
@@ -27,15 +30,15 @@ export async function look(fleet: Fleet, expected: Expected): Promise<{ looks: L
     }),
   );
   const sent = packets({ ...expected, hosts });
-  const heard = await listen(fleet, hosts, sent);
-  for (const each of reached) each.heard = heard.get(each.host.name)!;
-  return { looks, sent };
+  const captures = await listen(fleet, hosts, sent);
+  for (const each of reached) each.heard = captures.get(each.host.name)!;
+  return { looks: inspections, sent };
 }
 
 function withoutMissingIpv6(host: Host, { addresses }: HostFacts): Host {
   const { ipv4, ipv6 } = host.external;
-  const has = (addresses[host.interfaces.external] ?? []).some((each) => each.split("/")[0] === ipv6);
-  return { ...host, external: { ipv4, ...(has && ipv6 !== undefined ? { ipv6 } : {}) } };
+  const hasIpv6 = (addresses[host.interfaces.external] ?? []).some((each) => each.split("/")[0] === ipv6);
+  return { ...host, external: { ipv4, ...(hasIpv6 && ipv6 !== undefined ? { ipv6 } : {}) } };
 }
 
 async function facts(fleet: Fleet, host: Host): Promise<Look> {
@@ -43,30 +46,34 @@ async function facts(fleet: Fleet, host: Host): Promise<Look> {
   return { host, silent: [], ...(await factsOf(fleet, host.name, `${external} ${internal}`)) };
 }
 
-/** @param interfaces words for the host's shell */
+/**
+ * Runs facts.sh on a host.
+ *
+ * @param interfaces the interface names, as shell text that is expanded on the host
+ */
 export async function factsOf(
   fleet: Fleet,
   name: string,
   interfaces: string,
 ): Promise<{ facts: HostFacts } | { unreachable: string }> {
-  // The connection first: setting it up is no part of the clock's error.
+  // Open the connection first, so that its setup time does not widen the error of the clock measurement.
   const { code, stderr } = await fleet.run(name, "true");
-  if (code !== 0) return { unreachable: stderr.trim() || `ssh ended with ${code}` };
+  if (code !== 0) return { unreachable: stderr.trim() || `ssh exited with code ${code}` };
   const input = FACTS.map(readToRun).join("set +e\n");
-  const asked = Date.now();
+  const startedAt = Date.now();
   const { stdout } = await fleet.run(name, `sh -s -- ${interfaces}`, { input });
-  return { facts: parseFacts(stdout, asked, Date.now()) };
+  return { facts: parseFacts(stdout, startedAt, Date.now()) };
 }
 
 async function silent(fleet: Fleet, host: Host, backends: readonly Endpoint[]): Promise<string[]> {
-  const places = backends.map(({ address, port }) => `${address}=${port}`).join(" ");
-  const script = `t=$(mktemp) && cat >$t; for place in ${places}; do perl $t tcp "\${place%=*}" "\${place#*=}" 2; done; rm -f $t`;
+  const targets = backends.map(({ address, port }) => `${address}=${port}`).join(" ");
+  const script = `t=$(mktemp) && cat >$t; for place in ${targets}; do perl $t tcp "\${place%=*}" "\${place#*=}" 2; done; rm -f $t`;
   const { stdout } = await fleet.run(host.name, script, { input: readToRun(ASK), seconds: 30 + 3 * backends.length });
   const answers = stdout.split("\n");
   return backends.filter((_, index) => answers[index] !== "open").map(endpoint);
 }
 
-/** All hosts listen while each sends its packets. */
+/** Starts a capture on every host, then sends the test packets. Returns each host's capture. */
 async function listen(fleet: Fleet, hosts: readonly Host[], sent: readonly Packet[]): Promise<Map<string, Heard>> {
   const ready = new Set<Host>();
   const listening = hosts.map(async (host): Promise<[string, Heard]> => {
@@ -92,18 +99,18 @@ async function listen(fleet: Fleet, hosts: readonly Host[], sent: readonly Packe
 }
 
 async function send(fleet: Fleet, host: Host, sent: readonly Packet[]): Promise<void> {
-  const own = sent.filter(({ from }) => from.name === host.name);
-  const lines = own.map(({ word, source, target }) => `perl $t send ${word} ${source} ${target}`).join("\n");
+  const outgoing = sent.filter(({ from }) => from.name === host.name);
+  const lines = outgoing.map(({ word, source, target }) => `perl $t send ${word} ${source} ${target}`).join("\n");
   await fleet.run(host.name, `t=$(mktemp) && cat >$t\n${lines}\nrm -f $t`, { input: readToRun(VRRP_PROBE) });
 }
 
-/** All that was seen on one host; absent facts mean that it could not be reached. */
+/** The inspection result of one load balancer host. `facts` is undefined if the host was unreachable. */
 export interface Look {
   host: Host;
-  /** Why it could not be looked at. */
+  /** Why the host could not be inspected. */
   unreachable?: string;
   facts?: HostFacts;
   heard?: Heard;
-  /** Backends that did not answer it. */
+  /** The backends that the host could not connect to. */
   silent: string[];
 }

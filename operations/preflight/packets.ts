@@ -1,37 +1,37 @@
 import type { Expected, Host } from "../../program/hosts/expected";
 
-/** One raw VRRP packet that is sent to learn whether it arrives. */
+/** A raw VRRP packet that is sent to test whether it arrives. */
 export interface Packet {
-  /** Tells it from all others. */
+  /** A unique tag that identifies the packet in the capture. */
   word: string;
   from: Host;
   to: Host;
   source: string;
   target: string;
-  /** Where it goes, for people. */
+  /** The network path, as shown in messages. */
   path: "external IPv4" | "external IPv6" | "internal";
-  /** Whether the source is a VIP: then the packet asks the hypervisor's ACL. */
+  /** Whether the source is a VIP. Such a packet tests the hypervisor's ACL. */
   vip: boolean;
 }
 
-/** Every pair of hosts, both ways, on every path, from the host's own address and from each VIP. */
+/** Plans one packet for every ordered pair of hosts, network path and source: the host's own address and each VIP. */
 export function packets({ hosts, vips }: Expected): Packet[] {
   const sent: Omit<Packet, "word">[] = [];
   for (const from of hosts) {
     for (const to of hosts.filter((host) => host !== from)) {
-      const path = (
+      const addPath = (
         name: Packet["path"],
-        own: string | undefined,
+        hostAddress: string | undefined,
         target: string | undefined,
-        shared: string[],
+        vipAddresses: string[],
       ): void => {
-        if (own === undefined || target === undefined) return;
-        sent.push({ from, to, source: own, target, path: name, vip: false });
-        for (const source of shared) sent.push({ from, to, source, target, path: name, vip: true });
+        if (hostAddress === undefined || target === undefined) return;
+        sent.push({ from, to, source: hostAddress, target, path: name, vip: false });
+        for (const source of vipAddresses) sent.push({ from, to, source, target, path: name, vip: true });
       };
-      path("external IPv4", from.external.ipv4, to.external.ipv4, vips.ipv4);
-      path("external IPv6", from.external.ipv6, to.external.ipv6, vips.ipv6);
-      path("internal", from.internal, to.internal, [vips.internal]);
+      addPath("external IPv4", from.external.ipv4, to.external.ipv4, vips.ipv4);
+      addPath("external IPv6", from.external.ipv6, to.external.ipv6, vips.ipv6);
+      addPath("internal", from.internal, to.internal, [vips.internal]);
     }
   }
   return sent.map((packet, index) => ({ word: `p${index}`, ...packet }));

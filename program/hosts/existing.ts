@@ -7,7 +7,7 @@ import type { Expected } from "./expected";
 import { AGENT_PORT } from "../../core/tiers/app/agent";
 import { runtimeOf } from "../../core/tiers/app/runtimes";
 
-/** What preflight asks of hosts that exist. */
+/** Derives the requirements for existing hosts from the configuration and the plan. */
 export function expectedOf(spec: Spec, machines: ExistingMachines, plan: Plan): Expected {
   const addresses = (family: "ipv4" | "ipv6"): string[] =>
     spec.vips.map((vip) => vip[family]).filter((address) => address !== undefined);
@@ -33,7 +33,7 @@ export function expectedOf(spec: Spec, machines: ExistingMachines, plan: Plan): 
   };
 }
 
-/** How to reach them before any push, in the same terms as the outputs say it after one. */
+/** Returns the SSH access to existing hosts before the first deployment, in the format of the stack outputs. */
 export function reachOf(plan: Plan, secrets: Secrets): Outputs {
   const logins = serversOf(plan).flatMap((node) => {
     const { login, jump } = hostOf(node);
@@ -46,7 +46,7 @@ export function reachOf(plan: Plan, secrets: Secrets): Outputs {
   };
 }
 
-/** sshd(8), SSH_KNOWN_HOSTS FILE FORMAT. */
+/** Formats a host for known_hosts; see SSH_KNOWN_HOSTS FILE FORMAT in sshd(8). */
 function known(host: string, port: number): string {
   return port === 22 ? host : `[${host}]:${port}`;
 }

@@ -1,18 +1,18 @@
 import type { Release } from "../../core/config/hosts";
 
-/** What is asked of the hosts, taken from the plan. */
+/** The requirements that existing hosts must meet, derived from the plan. */
 export interface Expected {
   hosts: Host[];
-  /** That are to run an application. */
+  /** The hosts that will run an application. */
   applications: AppHost[];
   vips: { ipv4: string[]; ipv6: string[]; internal: string };
-  /** virtual_router_id of every instance the cluster will have. */
+  /** The `virtual_router_id` of every planned VRRP instance. */
   routerIds: number[];
-  /** What haproxy will bind. */
+  /** The endpoints that HAProxy will bind. */
   binds: Endpoint[];
-  /** Seconds that haproxy will wait where the stack file doesn't say how long. */
+  /** The default HAProxy timeouts, in seconds, that apply because the stack file does not set them. */
   timeouts: { server?: number; tunnel?: number };
-  /** Backend servers that have to answer every load balancer. */
+  /** Backend servers that every load balancer must be able to reach. */
   backends: Endpoint[];
 }
 
@@ -21,16 +21,16 @@ export interface Host {
   external: { ipv4: string; ipv6?: string };
   internal: string;
   interfaces: { external: string; internal: string };
-  /** That the stack file states. */
+  /** The operating system release given in the stack file. */
   release?: Release;
 }
 
 export interface AppHost {
   name: string;
   internal: string;
-  /** On which it is to listen. */
+  /** The ports that must be free. */
   ports: number[];
-  /** In which its runtime is to write. */
+  /** The folder that the application's runtime writes to. */
   folder?: string | undefined;
   release: Release;
 }

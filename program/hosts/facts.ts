@@ -1,14 +1,14 @@
 import type { Endpoint } from "./expected";
 
-/** What core/scripts/preflight/facts.sh says of one host. */
+/** The facts that the preflight script facts.sh reports for one host. */
 export interface HostFacts {
   release?: string;
-  /** How far the host's clock is ahead of ours, in milliseconds; wrong by up to {@link clockError}. */
+  /** How far the host's clock is ahead of the local clock, in milliseconds. Accurate to within {@link clockError}. */
   clockAhead: number;
   clockError: number;
-  /** Tools that the pushes need and that are not there. */
+  /** Tools that deployments need but that are not installed. */
   missing: string[];
-  /** MiB by folder. */
+  /** Free space in MiB, by folder. */
   free: Record<string, number>;
   readOnly: string[];
   missingInterfaces: string[];
@@ -19,81 +19,89 @@ export interface HostFacts {
   sourcesInterfaces: boolean;
   nonlocalBind: boolean;
   ipv6Disabled: boolean;
-  /** Interfaces on which the kernel believes router advertisements, and those that have their default route by one. */
+  /**
+   * Interfaces that accept IPv6 router advertisements. `routesByRouter` lists those whose default route comes from one.
+   */
   obeysRouters: string[];
   routesByRouter: string[];
   /** Daemons that unattended-upgrades may restart. */
   unattended: string[];
-  /** Whether it was taken over already. */
+  /** Whether ha-cluster has already adopted the host. */
   adopted: boolean;
-  /** Names that an application would have there, and somebody else has. */
+  /** Names that an application deployment would use but that already exist on the host. */
   taken: string[];
-  /** Paths of all in /var/cache. */
+  /** The paths of all entries in /var/cache. */
   caches: string[];
-  /** The longest that its haproxy.cfg has, in seconds. */
+  /** The longest value of each timeout in the host's haproxy.cfg, in seconds. */
   timeouts: Record<string, number>;
 }
 
-/** `asked` and `answered`: our own clock before and after, in milliseconds since the epoch. */
-export function parseFacts(text: string, asked: number, answered: number): HostFacts {
+/**
+ * Parses the output of facts.sh. `startedAt` and `finishedAt` are the local times around the script, in Unix
+ * milliseconds.
+ */
+export function parseFacts(text: string, startedAt: number, finishedAt: number): HostFacts {
   const lines = text.split("\n").map((line) => line.trim().split(" "));
-  const all = (key: string): string[][] => lines.filter(([first]) => first === key).map(([, ...rest]) => rest);
-  const one = (key: string): string | undefined => all(key)[0]?.[0];
-  const byFirst = <T>(key: string, value: (text: string) => T): Record<string, T> =>
-    Object.fromEntries(all(key).map(([name, text]) => [name!, value(text!)]));
+  const rowsOf = (key: string): string[][] => lines.filter(([first]) => first === key).map(([, ...rest]) => rest);
+  const firstValue = (key: string): string | undefined => rowsOf(key)[0]?.[0];
+  const toRecord = <T>(key: string, value: (text: string) => T): Record<string, T> =>
+    Object.fromEntries(rowsOf(key).map(([name, text]) => [name!, value(text!)]));
 
   const addresses: Record<string, string[]> = {};
-  for (const [name, address] of all("address")) (addresses[name!] ??= []).push(address!);
-  const release = one("release");
+  for (const [name, address] of rowsOf("address")) (addresses[name!] ??= []).push(address!);
+  const release = firstValue("release");
   return {
     ...(release === undefined ? {} : { release }),
-    clockAhead: Number(one("clock")) * 1000 - (asked + answered) / 2,
-    clockError: (answered - asked) / 2,
-    missing: all("missing").map(([tool]) => tool!),
-    free: byFirst("free", Number),
-    readOnly: all("read-only").map(([place]) => place!),
-    missingInterfaces: all("no-interface").map(([name]) => name!),
+    clockAhead: Number(firstValue("clock")) * 1000 - (startedAt + finishedAt) / 2,
+    clockError: (finishedAt - startedAt) / 2,
+    missing: rowsOf("missing").map(([tool]) => tool!),
+    free: toRecord("free", Number),
+    readOnly: rowsOf("read-only").map(([place]) => place!),
+    missingInterfaces: rowsOf("no-interface").map(([name]) => name!),
     addresses,
-    mtu: byFirst("mtu", Number),
-    listeners: all("listener").map(([place, process]) => ({ ...parseEndpoint(place!), process: process! })),
-    sourcesInterfaces: one("sources-interfaces") === "yes",
-    nonlocalBind: one("nonlocal-bind") === "1",
-    ipv6Disabled: one("ipv6-disabled") === "1",
-    obeysRouters: all("obeys-routers").map(([name]) => name!),
-    routesByRouter: all("route-by-router").map(([name]) => name!),
-    unattended: all("unattended").map(([daemon]) => daemon!),
-    adopted: one("adopted") === "yes",
-    taken: all("taken").map(([place]) => place!),
-    caches: all("cache").map((words) => words.join(" ")),
-    timeouts: byFirst("timeout", Number),
+    mtu: toRecord("mtu", Number),
+    listeners: rowsOf("listener").map(([place, process]) => ({ ...parseEndpoint(place!), process: process! })),
+    sourcesInterfaces: firstValue("sources-interfaces") === "yes",
+    nonlocalBind: firstValue("nonlocal-bind") === "1",
+    ipv6Disabled: firstValue("ipv6-disabled") === "1",
+    obeysRouters: rowsOf("obeys-routers").map(([name]) => name!),
+    routesByRouter: rowsOf("route-by-router").map(([name]) => name!),
+    unattended: rowsOf("unattended").map(([daemon]) => daemon!),
+    adopted: firstValue("adopted") === "yes",
+    taken: rowsOf("taken").map(([place]) => place!),
+    caches: rowsOf("cache").map((words) => words.join(" ")),
+    timeouts: toRecord("timeout", Number),
   };
 }
 
-/** As ss(8) prints it: `0.0.0.0:80`, `[::]:80`, `*:80`, and with the interface of a bound socket `203.0.113.1%eth0:80`. */
+/**
+ * Parses an endpoint as ss(8) prints it: `0.0.0.0:80`, `[::]:80`, `*:80`, or `203.0.113.1%eth0:80` if bound to an
+ * interface.
+ */
 function parseEndpoint(text: string): Endpoint {
   const colon = text.lastIndexOf(":");
   const address = text.slice(0, colon).replace(/[[\]]/g, "").replace(/%.*/, "");
   return { address, port: Number(text.slice(colon + 1)) };
 }
 
-/** What core/scripts/preflight/vrrp-probe.pl heard on one host. */
+/** The VRRP traffic that vrrp-probe.pl captured on one host. */
 export interface Heard {
   adverts: { interface: string; source: string; routerId: number }[];
-  /** Words of our own packets that came as far as the host. */
+  /** The tags of the test packets that reached the host's interface. */
   seen: Set<string>;
-  /** Words of those that its firewall let through as well. */
+  /** The tags of the test packets that also passed the host's firewall. */
   passed: Set<string>;
 }
 
 export function parseHeard(text: string): Heard {
   const lines = text.split("\n").map((line) => line.split(" "));
-  const words = (kind: string): Set<string> =>
-    new Set(lines.filter(([first]) => first === kind).map(([, , , word]) => word!));
+  const tagsOf = (kind: string): Set<string> =>
+    new Set(lines.filter(([first]) => first === kind).map(([, , , tag]) => tag!));
   return {
     adverts: lines
       .filter(([kind]) => kind === "advert")
       .map(([, name, source, routerId]) => ({ interface: name!, source: source!, routerId: Number(routerId) })),
-    seen: words("seen"),
-    passed: words("passed"),
+    seen: tagsOf("seen"),
+    passed: tagsOf("passed"),
   };
 }

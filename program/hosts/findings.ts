@@ -1,7 +1,7 @@
 import type { HostFacts } from "./facts";
 import type { Release } from "../../core/config/hosts";
 
-/** `problem`: a push would fail, or break something; `warning`: worth knowing first. */
+/** A `problem` would make the deployment fail or cause damage. A `warning` is worth knowing before deploying. */
 export interface HostFinding {
   level: "problem" | "warning";
   host: string;
@@ -9,45 +9,49 @@ export interface HostFinding {
   mend: string;
 }
 
-/** Also of a host that was pushed to before its sshd changed. */
+/** The message for a host without SFTP. It also applies to a deployed host whose sshd configuration has changed. */
 export const NO_SFTP = {
-  cause: "sshd offers no sftp, by which scripts are copied",
+  cause: "sshd does not offer sftp, which is needed to copy the scripts",
   mend: "add `Subsystem sftp internal-sftp` to /etc/ssh/sshd_config; systemctl reload ssh",
 };
 
 export function reached({ host, unreachable }: { host: { name: string }; unreachable?: string }): HostFinding[] {
   if (unreachable === undefined) return [];
-  const mend = /sudo/.test(unreachable)
-    ? "let the user run everything without a password: `USER ALL=(ALL) NOPASSWD: ALL` in /etc/sudoers.d"
-    : "check address, port, user, key and hostKey in the stack file; ssh must log in without a question";
-  return [{ level: "problem", host: host.name, what: `cannot be looked at: ${unreachable}`, mend }];
+  const hint = /sudo/.test(unreachable)
+    ? "give the user passwordless sudo: `USER ALL=(ALL) NOPASSWD: ALL` in /etc/sudoers.d"
+    : "check the address, port, user, key and hostKey in the stack file; ssh must log in without a prompt";
+  return [{ level: "problem", host: host.name, what: `cannot be inspected: ${unreachable}`, mend: hint }];
 }
 
-/** Whether anything could be pushed there. */
+/** Checks the basic requirements for deploying to a host: OS release, tools, and writable disk space. */
 export function usable(
   host: { name: string; release?: Release },
   facts: HostFacts,
   needed: { tools: readonly string[]; mib: number },
 ): HostFinding[] {
-  const found: HostFinding[] = [];
-  const add = (level: HostFinding["level"], what: string, mend: string): void =>
-    void found.push({ level, host: host.name, what, mend });
+  const findings: HostFinding[] = [];
+  const add = (level: HostFinding["level"], what: string, hint: string): void =>
+    void findings.push({ level, host: host.name, what, mend: hint });
   if (host.release !== undefined && facts.release !== undefined && host.release !== facts.release)
-    add("problem", `runs ${facts.release}, the stack file says ${host.release}`, `write release: ${facts.release}`);
+    add(
+      "problem",
+      `runs ${facts.release}, but the stack file specifies ${host.release}`,
+      `set release: ${facts.release}`,
+    );
   for (const tool of facts.missing.filter((each) => needed.tools.includes(each)))
     if (tool === "openssl")
-      add("warning", "openssl is missing", "apt-get install openssl: without it a push can't check TLS");
+      add("warning", "openssl is missing", "run apt-get install openssl; without it, deployments cannot check TLS");
     else if (tool === "sftp") add("problem", NO_SFTP.cause, NO_SFTP.mend);
-    else add("problem", `${tool} is missing`, `install the package that has ${tool}`);
-  for (const [place, mib] of Object.entries(facts.free))
+    else add("problem", `${tool} is missing`, `install the package that provides ${tool}`);
+  for (const [folder, mib] of Object.entries(facts.free))
     if (mib < needed.mib)
-      add("problem", `only ${mib} MiB are free on ${place}`, `free some space: at least ${needed.mib} MiB`);
-  for (const place of facts.readOnly)
-    add("problem", `nothing can be written to ${place}`, "remount it, check disk and inodes");
-  return found;
+      add("problem", `only ${mib} MiB are free on ${folder}`, `free some space: at least ${needed.mib} MiB`);
+  for (const folder of facts.readOnly)
+    add("problem", `${folder} is not writable`, "remount it read-write, and check the disk and its free inodes");
+  return findings;
 }
 
-/** Whether a socket on `address` takes the port of `other` too. */
+/** Whether a socket bound to `address` also occupies the same port on `other`. */
 export function covers(address: string, other: string): boolean {
   if (address === "*" || address === "::") return true;
   return address === other || (address === "0.0.0.0" && !other.includes(":"));
