@@ -12,20 +12,21 @@ export interface ExecOptions {
   env?: NodeJS.ProcessEnv;
   cwd?: string;
   input?: string | Readable;
-  /** Milliseconds until the process is ended; 10 minutes unless given. */
+  /** Milliseconds until the process is killed. Default: 10 minutes. */
   timeout?: number;
-  /** Called with everything as it is printed, for people who wait. */
+  /** Receives the output as it is printed, to show progress. */
   echo?: (text: string, stream: "stdout" | "stderr") => void;
-  /** Out of reach of the terminal's Ctrl-C, which is then the caller's alone. */
+  /** Run the process in its own session, so that Ctrl-C in the terminal reaches only the caller. */
   ownSession?: boolean;
   /**
-   * Of a program that has to come to an orderly end. Where signals are heeded (interruption.ts) it is handed them, in a session
-   * of its own; these words say what is waited for. After a signal it is not begun any more.
+   * Marks a program that must shut down gracefully. The text is shown after "waiting for" on an interrupt. If signal
+   * handlers are installed (interruption.ts), the program runs in its own session and signals are forwarded to it.
+   * After a signal, it is not started at all.
    */
   orderly?: string;
 }
 
-/** Runs a program to its end; a code other than 0 is the caller's to judge. */
+/** Runs a program until it exits. A non-zero exit code is returned, not thrown. */
 export function exec(file: string, args: readonly string[], options: ExecOptions = {}): Promise<Result> {
   return new Promise((resolve, reject) => {
     const { orderly } = options;
@@ -36,7 +37,7 @@ export function exec(file: string, args: readonly string[], options: ExecOptions
       detached: options.ownSession ?? (orderly !== undefined && heeds()),
     });
     if (orderly !== undefined) handOver(child, orderly);
-    const limit = setTimeout(() => child.kill("SIGKILL"), options.timeout ?? 600_000);
+    const timer = setTimeout(() => child.kill("SIGKILL"), options.timeout ?? 600_000);
     let stdout = "";
     let stderr = "";
     child.stdout.setEncoding("utf8").on("data", (text: string) => {
@@ -49,22 +50,22 @@ export function exec(file: string, args: readonly string[], options: ExecOptions
     });
     child.on("error", reject);
     child.on("close", (code, signal) => {
-      clearTimeout(limit);
-      resolve({ code: code ?? 128, stdout, stderr: signal ? `${stderr}\nended by ${signal}` : stderr });
+      clearTimeout(timer);
+      resolve({ code: code ?? 128, stdout, stderr: signal ? `${stderr}\nkilled by ${signal}` : stderr });
     });
-    // A program that ends before it has read everything is judged by its exit code, not by the broken pipe.
+    // Ignore a broken pipe. If the program exits without reading all its input, its exit code shows whether it failed.
     child.stdin.on("error", () => undefined);
     if (typeof options.input === "object") pipeline(options.input, child.stdin, () => undefined);
     else child.stdin.end(options.input ?? "");
   });
 }
 
-/** Like {@link exec}, but anything other than success is an error that shows what was printed last. */
+/** Like {@link exec}, but returns stdout. On a non-zero exit code, throws an error with the last lines of output. */
 export async function run(file: string, args: readonly string[], options: ExecOptions = {}): Promise<string> {
   const { code, stdout, stderr } = await exec(file, args, options);
   if (code !== 0) {
-    const said = `${stdout}\n${stderr}`.trim().split("\n").slice(-40).join("\n");
-    throw new Error(`${file} ${args.join(" ")} ended with ${code}:\n${said}`);
+    const lastOutput = `${stdout}\n${stderr}`.trim().split("\n").slice(-40).join("\n");
+    throw new Error(`${file} ${args.join(" ")} exited with code ${code}:\n${lastOutput}`);
   }
   return stdout;
 }

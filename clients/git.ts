@@ -3,14 +3,20 @@ import type { Lacking } from "../core/diff/checkOverwrite";
 import { exec } from "./exec";
 import type { Author } from "../core/diff/deployed";
 
-/** What git prints; undefined where it fails, or there is none, as in a checkout from an archive. */
+/**
+ * Runs git and returns its output. Returns undefined if git fails or is missing, or if the folder is not a repository.
+ */
 async function git(folder: string, ...args: string[]): Promise<string | undefined> {
   const env = { ...process.env, GIT_OPTIONAL_LOCKS: "0" };
   const result = await exec("git", ["-C", folder, ...args], { env, timeout: 10_000 }).catch(() => undefined);
   return result?.code === 0 ? result.stdout.trim() : undefined;
 }
 
-/** @param file the stack file, in `folder` */
+/**
+ * Describes who is deploying, and from which commit and stack file.
+ *
+ * @param file the name of the stack file in `folder`
+ */
 export async function authorOf(folder: string, file: string): Promise<Author> {
   const [name, head, changes, text] = await Promise.all([
     git(folder, "config", "user.name"),
@@ -28,34 +34,43 @@ export async function authorOf(folder: string, file: string): Promise<Author> {
   };
 }
 
-/** Who runs this, and where: `ann@admin1`. */
+/** Returns the current user and host name, such as `ann@admin1`. */
 export function operator(): string {
   return `${user()}@${hostname()}`;
 }
 
-/** The person, also where they have become root for it. */
+/** Returns the login name, or the name of the invoking user under sudo. */
 function user(): string {
   try {
     return process.env["SUDO_USER"] ?? userInfo().username;
   } catch {
-    return String(process.getuid?.()); // a container may run as nobody who has a name
+    return String(process.getuid?.()); // in a container, the UID may have no user name
   }
 }
 
-/** What this checkout's history lacks of another's. A shallow one has none, and a stack file that git doesn't know neither. */
+/**
+ * Finds whether this checkout's history lacks the commit or the stack file of another deployment. Reports nothing as
+ * missing if that cannot be determined, as in a shallow clone or for an untracked stack file.
+ */
 export async function lackingOf(folder: string, file: string, mine: Author, theirs: Author): Promise<Lacking> {
   if (mine.commit === undefined || (await git(folder, "rev-parse", "--is-shallow-repository")) !== "false")
     return { commit: false, file: false };
-  const [has, versions] = await Promise.all([
+  const [containsCommit, versions] = await Promise.all([
     theirs.commit === undefined || theirs.commit === mine.commit || hasCommit(folder, theirs),
-    // Of merges too, each against all of its parents.
+    // -m includes merge commits, compared with each of their parents.
     git(folder, "log", "-m", "--format=", "--raw", "--no-abbrev", "HEAD", "--", file),
   ]);
-  const known = versions === undefined || versions === "" || theirs.file === undefined;
-  return { commit: !has, file: !known && theirs.file !== mine.file && !versions.includes(theirs.file!) };
+  const isFileUntracked = versions === undefined || versions === "" || theirs.file === undefined;
+  return {
+    commit: !containsCommit,
+    file: !isFileUntracked && theirs.file !== mine.file && !versions.includes(theirs.file!),
+  };
 }
 
-/** Itself, or one that was made of it later, as a merge does that squashes: an older one with the same in it was changed since. */
+/**
+ * Whether HEAD contains the commit, or a later commit with the same tree, as after a squash merge. An earlier commit
+ * with the same tree does not count, because the deployed commit may have reverted to it.
+ */
 async function hasCommit(folder: string, { commit = "", tree, committed = 0 }: Author): Promise<boolean> {
   if ((await git(folder, "merge-base", "--is-ancestor", commit, "HEAD")) !== undefined) return true;
   const trees =

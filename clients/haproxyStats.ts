@@ -1,28 +1,34 @@
 import { shellFunction } from "../core/base/shell";
 
-/** Makes lines `BACKEND SERVER STATUS` of haproxy's `show stat` (its management guide, "CSV format"). The server `BACKEND` is all of them together. */
+/**
+ * A shell filter that turns the CSV output of HAProxy's `show stat` into `BACKEND SERVER STATUS` lines. The server name
+ * `BACKEND` stands for the backend as a whole.
+ */
 export const STATUS_LINES = shellFunction("core/scripts/balancer/haproxy-state.sh", "haproxy_statuses");
 
-/** Has a load balancer print these. */
+/** A shell command that prints these lines on a load balancer. */
 export const SHOW_BACKENDS = `/opt/ha-cluster/ask.sh unix /run/haproxy/admin.sock 'show stat' | ${STATUS_LINES}`;
 
-/** What a load balancer takes a server for. */
+/** The status of a backend server, as seen by one load balancer. */
 export interface ServerStatus {
   backend: string;
   server: string;
-  /** `UP`, `DOWN`, `DRAIN` or `MAINT`; on its way to another one with a count, as in `UP 1/2`. `DRAIN 0%` by its own word. */
+  /**
+   * `UP`, `DOWN`, `DRAIN` or `MAINT`, with a count during a transition, as in `UP 1/2`. `DRAIN 0%` means that the
+   * server's agent asked for the drain.
+   */
   status: string;
 }
 
-/** @param line of {@link SHOW_BACKENDS} */
+/** Parses one line of the output of {@link SHOW_BACKENDS}. */
 export function statusOf(line: string): ServerStatus {
   const [backend = "", server = "", ...status] = line.split(" ");
   return { backend, server, status: status.join(" ") };
 }
 
-/** The single servers of all that {@link SHOW_BACKENDS} has printed. */
-export function serversIn(shown: string): ServerStatus[] {
-  return shown
+/** Parses the output of {@link SHOW_BACKENDS}, omitting the summary line of each backend. */
+export function serversIn(output: string): ServerStatus[] {
+  return output
     .split("\n")
     .map(statusOf)
     .filter(({ server }) => server !== "" && server !== "BACKEND");

@@ -2,33 +2,34 @@ import type { ChildProcess } from "node:child_process";
 import { setMaxListeners } from "node:events";
 import { constants } from "node:os";
 
-/** Something was not begun, or was left in the midst, because a signal had come. */
+/** Thrown when a signal prevents an operation from starting or finishing. */
 export class Interrupted extends Error {
   constructor() {
     super("interrupted");
   }
 }
 
-/** What a verb does about signals by itself, as long as it has something in hand that pulumi knows nothing of. */
+/** A command's own signal handlers, for work in progress that Pulumi does not track. */
 export interface Answer {
   first: () => void;
-  /** A second signal, and each after that. */
+  /** Called for the second and every later signal. */
   later: () => void;
 }
 
 const SIGNALS = ["SIGINT", "SIGTERM", "SIGHUP"] as const;
 
-// npm passes on the very Ctrl-C that the terminal has sent already; who closes a terminal may send two signals.
+// Signals within this time count as one: npm forwards the Ctrl-C that the terminal has already sent, and closing a
+// terminal may send two signals.
 const DOUBLED_MS = 1000;
 
-/** What a write fails with when the terminal, or the reader of a pipe, is gone. */
+/** The errors of a write to a closed terminal or pipe. */
 const GONE = ["EIO", "EPIPE"];
 
 const controller = new AbortController();
-// Node.js takes more than ten for a leak; a large cluster is looked at all at once.
+// Node.js warns about more than ten listeners, but all servers of a large cluster are inspected in parallel.
 setMaxListeners(0, controller.signal);
 
-/** Aborted by the first signal that this process heeds, with {@link Interrupted} as its reason. */
+/** Aborted by the first handled signal, with {@link Interrupted} as the reason. */
 export const interruption: AbortSignal = controller.signal;
 
 const running = new Map<ChildProcess, string>();
@@ -37,11 +38,11 @@ let firstSignal: (typeof SIGNALS)[number] | undefined;
 let last = -Infinity;
 let answer: Answer = {
   first: () => {
-    const begun = new Set(running.values());
+    const waitMessages = new Set(running.values());
     console.error(
-      begun.size > 0
-        ? `interrupted: waiting for ${[...begun].join("; ")}`
-        : "interrupted: what was begun comes to its end; a second Ctrl-C leaves it as it is",
+      waitMessages.size > 0
+        ? `interrupted: waiting for ${[...waitMessages].join("; ")}`
+        : "interrupted: finishing the current step; press Ctrl-C again to exit immediately",
     );
   },
   later: () => {
@@ -49,7 +50,10 @@ let answer: Answer = {
   },
 };
 
-/** From now on SIGINT, SIGTERM and SIGHUP interrupt this process instead of ending it, and so does no lost terminal. */
+/**
+ * Makes SIGINT, SIGTERM and SIGHUP interrupt this process instead of killing it, and ignores write errors from a closed
+ * terminal.
+ */
 export function heed(): void {
   if (heeding) return;
   heeding = true;
@@ -64,29 +68,32 @@ export function heeds(): boolean {
   return heeding;
 }
 
-/** The exit code that tells a shell of the signal; undefined when none came. */
+/**
+ * Returns the conventional exit code for the first signal received (128 plus its number), or undefined if there was
+ * none.
+ */
 export function signalled(): number | undefined {
   return firstSignal && 128 + constants.signals[firstSignal];
 }
 
 /**
- * Has a process get a SIGINT for each signal, as long as it runs.
+ * Forwards every signal to a child process as SIGINT, until the child exits.
  *
- * @param words what is waited for, and what a second signal leaves
+ * @param waitMessage what is being waited for, and the consequences of a second signal
  */
-export function handOver(child: ChildProcess, words: string): void {
+export function handOver(child: ChildProcess, waitMessage: string): void {
   if (child.pid === undefined) return;
-  running.set(child, words);
+  running.set(child, waitMessage);
   child.once("exit", () => running.delete(child));
 }
 
-/** From now on, instead of what is said and done otherwise. */
-export function answerWith(own: Answer): void {
-  answer = own;
+/** Replaces the default signal handlers. */
+export function answerWith(customHandlers: Answer): void {
+  answer = customHandlers;
 }
 
-/** For what only looks: gives it up at the first signal. */
-export async function unlessInterrupted<T>(look: Promise<T>): Promise<T> {
+/** Waits for a read-only operation, but rejects at the first signal. */
+export async function unlessInterrupted<T>(operation: Promise<T>): Promise<T> {
   let stop: () => void;
   const stopped = new Promise<never>((_, reject) => {
     stop = () => reject(interruption.reason as Interrupted);
@@ -94,7 +101,7 @@ export async function unlessInterrupted<T>(look: Promise<T>): Promise<T> {
     else interruption.addEventListener("abort", stop);
   });
   try {
-    return await Promise.race([look, stopped]);
+    return await Promise.race([operation, stopped]);
   } finally {
     interruption.removeEventListener("abort", stop!);
   }

@@ -5,21 +5,23 @@ import { join } from "node:path";
 const HOUR_MS = 3600 * 1000;
 const LONGEST_RUN_MS = 24 * HOUR_MS;
 
-/** One listener removes them all: Node warns of more than ten. */
+/** A single exit listener removes all these folders, because Node.js warns about more than ten listeners. */
 const made: string[] = [];
 
 /**
- * A folder that this user alone can read, and that goes with this process, also where a signal ends it (interruption.ts). What a
- * killed one left goes with the next that has the same name, an hour later: releases are large.
+ * Creates a temporary folder that only this user can read. It is removed when the process exits, including after a
+ * handled signal (interruption.ts). Because releases are large, folders of the same name left by killed processes are
+ * removed too, once they are an hour old.
  */
 export function ownFolder(name: string): string {
   const prefix = `ha-cluster-${name}-`;
-  for (const left of readdirSync(tmpdir()).filter((each) => each.startsWith(prefix))) {
-    const path = join(tmpdir(), left);
+  for (const entry of readdirSync(tmpdir()).filter((each) => each.startsWith(prefix))) {
+    const path = join(tmpdir(), entry);
     const { uid, mtimeMs } = statSync(path, { throwIfNoEntry: false }) ?? {};
-    // In a container that shares the folder, whoever runs outside seems to have ended.
-    const age = hasEnded(Number(/-(\d+)-\w+$/.exec(left)?.[1])) ? HOUR_MS : LONGEST_RUN_MS;
-    if (uid === process.getuid?.() && mtimeMs! < Date.now() - age) rmSync(path, { recursive: true, force: true });
+    // Wait an hour even if the PID is gone: from inside a container that shares the folder, outside processes are
+    // invisible.
+    const maxAgeMs = hasEnded(Number(/-(\d+)-\w+$/.exec(entry)?.[1])) ? HOUR_MS : LONGEST_RUN_MS;
+    if (uid === process.getuid?.() && mtimeMs! < Date.now() - maxAgeMs) rmSync(path, { recursive: true, force: true });
   }
   const path = mkdtempSync(join(tmpdir(), `${prefix}${process.pid}-`));
   if (made.push(path) === 1)

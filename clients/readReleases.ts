@@ -11,11 +11,11 @@ import { ownFolder } from "./privateFolder";
 import type { Plan } from "../core/plan/plan";
 import type { Archive, Known, Packed, Release } from "../core/tiers/app/release";
 
-/** What the state knows of releases. */
+/** The application releases recorded in the Pulumi state. */
 export interface Standing {
   servers: readonly { id: string }[];
   releases: Known;
-  /** What was brought to each server last, by its id. */
+  /** The release last deployed to each server, by server ID. */
   brought: Readonly<Record<string, string>>;
 }
 
@@ -28,8 +28,8 @@ export interface Read {
 /** A file, link or empty folder of a release. */
 interface Part {
   path: string;
-  /** Begins with a digest, or says where a link leads. */
-  says: string;
+  /** The file's digest, or `-> TARGET` for a link. Empty for a folder. */
+  fingerprint: string;
   bytes: number;
 }
 
@@ -40,69 +40,70 @@ interface Contents {
 
 const WANTED = "a folder, or an archive (.tar, .tar.gz, .tgz, .zip, .war)";
 
-/** As many lines as anybody reads; of a larger release only its folders are listed. */
+/** The longest file listing worth reading. A larger release is summarized by folder. */
 const MOST_LINES = 400;
 
 /**
- * Reads what the stack file's groups are to run. Who has built no such thing may well change something else: a release that all servers
- * have stays, and a warning says so.
+ * Reads the release of each application group. If a release is missing locally but all its servers already have it,
+ * they keep it and a warning is returned. That lets an operator who has not built the application make other changes.
  *
- * @param folder that paths are relative to: the stack file's
+ * @param folder the folder of the stack file, against which relative paths are resolved
  */
 export async function readReleases(
   { appServers }: Pick<Spec, "appServers">,
   plan: Pick<Plan, "appServers">,
   folder: string,
-  standing: Standing,
+  deployed: Standing,
 ): Promise<Read> {
-  const read: Read = { releases: {}, problems: [], warnings: [] };
+  const result: Read = { releases: {}, problems: [], warnings: [] };
   for (const { name, release: from } of appServers) {
     if (from === undefined) continue;
     const path = pathText(["appServers", name, "release"]);
     const file = resolve(folder, from);
     const stats = statSync(file, { throwIfNoEntry: false });
     if (!stats) {
-      const before = standing.releases[name];
+      const before = deployed.releases[name];
       const group = plan.appServers.filter((each) => each.group === name);
-      const without = standing.servers.filter(
-        ({ id }) => group.some((each) => each.id === id) && standing.brought[id] !== before?.path,
+      const serversWithoutRelease = deployed.servers.filter(
+        ({ id }) => group.some((each) => each.id === id) && deployed.brought[id] !== before?.path,
       );
-      if (before?.from === from && without.length === 0) {
-        read.releases[name] = before;
-        read.warnings.push({
+      if (before?.from === from && serversWithoutRelease.length === 0) {
+        result.releases[name] = before;
+        result.warnings.push({
           path,
-          cause: `${quote(from)} is not on this machine: the servers keep ${before.path}, which was brought from there`,
-          mend: "build it here to bring another one",
+          cause: `${quote(from)} does not exist on this machine, so the servers keep ${before.path}, which was deployed from that path`,
+          mend: "build the release on this machine to deploy a new one",
         });
       } else {
-        const ids = without.map(({ id }) => id).join(", ");
-        const some = before?.from === from ? `, and ${ids} ${without.length > 1 ? "lack" : "lacks"} it` : "";
-        read.problems.push({
+        const ids = serversWithoutRelease.map(({ id }) => id).join(", ");
+        const missingNote =
+          before?.from === from ? `, and ${ids} ${serversWithoutRelease.length > 1 ? "lack" : "lacks"} it` : "";
+        result.problems.push({
           path,
-          cause: `${quote(from)} is not there (${file})${some}`,
-          mend: `write the path of ${WANTED}`,
+          cause: `${quote(from)} does not exist (${file})${missingNote}`,
+          mend: `give the path of ${WANTED}`,
         });
       }
       continue;
     }
     const found = await contentsOf(file, stats).catch(reasonOf);
     if (typeof found === "string") {
-      read.problems.push({ path, cause: `${quote(from)} ${found}`, mend: `write the path of ${WANTED}` });
+      result.problems.push({ path, cause: `${quote(from)} ${found}`, mend: `give the path of ${WANTED}` });
     } else {
-      read.releases[name] = {
+      result.releases[name] = {
         from,
-        path: await pathOf(file, found, standing.releases[name]?.path),
+        path: await pathOf(file, found, deployed.releases[name]?.path),
         files: listing(found.parts),
         archive: found.archive,
       };
     }
   }
-  return read;
+  return result;
 }
 
 function reasonOf(error: unknown): string {
   const { code, message } = error as NodeJS.ErrnoException;
-  return code === undefined ? message : `can't be read: ${message}`;
+  return code === undefined ? message : `cannot be read: ${message}`;
 }
 
 async function contentsOf(file: string, stats: Stats): Promise<Contents> {
@@ -123,7 +124,7 @@ async function ofFolder(folder: string): Promise<Contents> {
   for (const path of walk(folder, "")) parts.push(await partOf(folder, path));
   const pack = async (): Promise<Packed> => {
     const file = join(ownFolder("release"), "release.tar.gz");
-    // A name that begins with @ would be taken for an archive.
+    // Prefix each name with ./, because tar treats a name that starts with @ as an archive to include.
     const names = parts.map(({ path }) => `./${path}`);
     await create({ file, cwd: folder, gzip: { level: 1 }, portable: true, noDirRecurse: true }, names);
     return packed(file);
@@ -131,12 +132,12 @@ async function ofFolder(folder: string): Promise<Contents> {
   return { parts, archive: { kind: "tar", kib: kibOf(parts), packed: once(pack) } };
 }
 
-/** Files, links and empty folders, but for git's own. */
-function walk(folder: string, below: string): string[] {
-  const entries = readdirSync(join(folder, below), { withFileTypes: true }).filter(({ name }) => name !== ".git");
-  if (entries.length === 0 && below !== "") return [below];
+/** Lists files, links and empty folders recursively, skipping .git. */
+function walk(folder: string, subfolder: string): string[] {
+  const entries = readdirSync(join(folder, subfolder), { withFileTypes: true }).filter(({ name }) => name !== ".git");
+  if (entries.length === 0 && subfolder !== "") return [subfolder];
   return entries.flatMap((entry) => {
-    const path = below === "" ? entry.name : `${below}/${entry.name}`;
+    const path = subfolder === "" ? entry.name : `${subfolder}/${entry.name}`;
     return entry.isDirectory() ? walk(folder, path) : [path];
   });
 }
@@ -144,10 +145,10 @@ function walk(folder: string, below: string): string[] {
 async function partOf(folder: string, path: string): Promise<Part> {
   const file = join(folder, path);
   const stats = lstatSync(file);
-  if (stats.isDirectory()) return { path: `${path}/`, says: "", bytes: 0 };
-  if (stats.isSymbolicLink()) return { path, says: `-> ${readlinkSync(file)}`, bytes: 0 };
-  if (!stats.isFile()) throw new Error(`has ${quote(path)}, which is neither file, folder nor link`);
-  return { path, says: saysOf(await digest(createReadStream(file)), stats.mode), bytes: stats.size };
+  if (stats.isDirectory()) return { path: `${path}/`, fingerprint: "", bytes: 0 };
+  if (stats.isSymbolicLink()) return { path, fingerprint: `-> ${readlinkSync(file)}`, bytes: 0 };
+  if (!stats.isFile()) throw new Error(`contains ${quote(path)}, which is not a file, a folder or a link`);
+  return { path, fingerprint: saysOf(await digest(createReadStream(file)), stats.mode), bytes: stats.size };
 }
 
 async function ofTar(file: string): Promise<Contents> {
@@ -160,7 +161,7 @@ async function ofTar(file: string): Promise<Contents> {
       const { type, mode = 0, size, linkpath = "" } = entry;
       const path = entry.path.replace(/^\.\//, "");
       if (type === "Directory") return;
-      const part = { path, says: `-> ${linkpath}`, bytes: size };
+      const part = { path, fingerprint: `-> ${linkpath}`, bytes: size };
       parts.push(part);
       if (linkpath !== "") return;
       const hash = createHash("sha256");
@@ -168,48 +169,48 @@ async function ofTar(file: string): Promise<Contents> {
       entry.on("data", (chunk: Buffer) => hash.update(chunk));
     },
   });
-  for (const [part, hash, mode] of sums) part.says = saysOf(hash.digest("hex"), mode);
+  for (const [part, hash, mode] of sums) part.fingerprint = saysOf(hash.digest("hex"), mode);
   return { parts, archive: { kind: "tar", kib: kibOf(parts), packed: once(() => packed(file)) } };
 }
 
 async function ofZip(file: string): Promise<Contents> {
   const parts: Part[] = [];
   try {
-    // Servers would take the backslashes of some Windows tools for parts of a name.
+    // Reject the backslashes that some Windows tools write, because the servers would treat them as part of the name.
     const zip = await openZip(file, { strictFileNames: true });
     for await (const entry of zip.eachEntry()) {
       if (entry.fileName.endsWith("/")) continue;
       const mode = entry.externalFileAttributes >>> 16;
       const content = await zip.openReadStreamPromise(entry);
       const isLink = (mode & constants.S_IFMT) === constants.S_IFLNK;
-      const says = isLink ? `-> ${await text(content)}` : saysOf(await digest(content), mode);
-      parts.push({ path: entry.fileName.replace(/^\.\//, ""), says, bytes: entry.uncompressedSize });
+      const fingerprint = isLink ? `-> ${await text(content)}` : saysOf(await digest(content), mode);
+      parts.push({ path: entry.fileName.replace(/^\.\//, ""), fingerprint, bytes: entry.uncompressedSize });
     }
   } catch (error) {
-    throw new Error(`can't be read as a zip: ${(error as Error).message}`, { cause: error });
+    throw new Error(`cannot be read as a zip: ${(error as Error).message}`, { cause: error });
   }
   return { parts, archive: { kind: "zip", kib: kibOf(parts), packed: once(() => packed(file)) } };
 }
 
 /**
- * Earlier versions named a zip by its bytes. That very file keeps its name: as a new release it would be migrated again, and undo an
- * operator's way back.
+ * Returns the release's path on the servers. Earlier versions named a zip by the hash of the whole file. An unchanged
+ * zip keeps that name, because a new name would rerun its migration and undo a rollback.
  */
 async function pathOf(file: string, { parts, archive }: Contents, before: string | undefined): Promise<string> {
   const path = `releases/${nameOf(file, parts)}`;
   if (archive.kind !== "zip" || path === before) return path;
-  const whole = { path: basename(file), says: (await archive.packed()).sha256, bytes: 0 };
+  const whole = { path: basename(file), fingerprint: (await archive.packed()).sha256, bytes: 0 };
   return before === `releases/${nameOf(file, [whole])}` ? before : path;
 }
 
-/** Whether a file can be run is all that servers keep of its mode. */
+/** Describes a file by its digest and executable bit, the only part of the mode that the servers keep. */
 function saysOf(sha256: string, mode: number): string {
   return `${sha256}${(mode & 0o100) === 0 ? "" : " runs"}`;
 }
 
-/** Whatever its folder is made of, and whenever: the same content has the same name. */
+/** Names a release by a hash of its contents, independent of file order, timestamps and archive format. */
 function nameOf(file: string, parts: readonly Part[]): string {
-  const sorted = parts.map(({ path, says }) => `${says} ${path}\n`).sort();
+  const sorted = parts.map(({ path, fingerprint }) => `${fingerprint} ${path}\n`).sort();
   const id = createHash("sha256").update(sorted.join("")).digest("hex").slice(0, 12);
   const name = basename(file)
     .replace(/\.(tar|tar\.gz|tgz|zip|war)$/i, "")
@@ -223,12 +224,12 @@ function listing(parts: readonly Part[]): string {
   let lines = parts;
   for (let depth = 8; lines.length > MOST_LINES && depth > 0; depth--) lines = folded(parts, depth);
   return lines
-    .map(({ path, says }) => `${says.replace(/^([0-9a-f]{12})[0-9a-f]{52}/, "$1")} ${path}\n`.trimStart())
+    .map(({ path, fingerprint }) => `${fingerprint.replace(/^([0-9a-f]{12})[0-9a-f]{52}/, "$1")} ${path}\n`.trimStart())
     .sort()
     .join("");
 }
 
-/** Of folders so deep one line each. */
+/** Collapses everything below `depth` into one entry per folder. */
 function folded(parts: readonly Part[], depth: number): Part[] {
   const folders = new Map<string, Part[]>();
   for (const part of parts) {
@@ -239,13 +240,13 @@ function folded(parts: readonly Part[], depth: number): Part[] {
   return [...folders].map(([path, within]) => {
     const [only] = within;
     if (within.length === 1 && only!.path === path) return only!;
-    const sorted = within.map((each) => `${each.says} ${each.path}`).sort();
-    return { path, says: createHash("sha256").update(sorted.join("\n")).digest("hex"), bytes: 0 };
+    const sorted = within.map((each) => `${each.fingerprint} ${each.path}`).sort();
+    return { path, fingerprint: createHash("sha256").update(sorted.join("\n")).digest("hex"), bytes: 0 };
   });
 }
 
 function kibOf(parts: readonly Part[]): number {
-  // Each file takes whole blocks of 4 KiB.
+  // Each file occupies whole blocks of 4 KiB.
   return parts.reduce((sum, { bytes }) => sum + Math.ceil(bytes / 4096) * 4 + 4, 0);
 }
 
@@ -259,7 +260,7 @@ async function digest(stream: AsyncIterable<Buffer>): Promise<string> {
   return hash.digest("hex");
 }
 
-function once<T>(make: () => Promise<T>): () => Promise<T> {
-  let made: Promise<T> | undefined;
-  return () => (made ??= make());
+function once<T>(compute: () => Promise<T>): () => Promise<T> {
+  let cached: Promise<T> | undefined;
+  return () => (cached ??= compute());
 }

@@ -1,14 +1,18 @@
 import { shellFunction } from "../core/base/shell";
 
-/** Has a machine print its addresses, as lines `INTERFACE ADDRESS/LENGTH`. It needs no script of ours there, which may be older, or damaged. */
+/**
+ * A shell command that prints a server's addresses as `INTERFACE ADDRESS/LENGTH` lines. It does not rely on the
+ * installed scripts, which may be outdated or damaged.
+ */
 export const SHOW_ADDRESSES = shellFunction("core/scripts/keepalived/vips.sh", "addresses_held");
 
 /**
- * Whether a machine holds a VIP.
+ * Whether a server holds a VIP.
  *
- * @param shown lines of {@link SHOW_ADDRESSES}
- * @param vip an address; or a line of /etc/ha-cluster/vips, and then interface and length have to be those too
+ * @param addressLines the output of {@link SHOW_ADDRESSES}
+ * @param vip an address, or a line of /etc/ha-cluster/vips, in which case the interface and prefix length must match
+ * too
  */
-export function holds(shown: Iterable<string>, vip: string): boolean {
-  return [...shown].some((line) => line === vip || line.includes(` ${vip}/`));
+export function holds(addressLines: Iterable<string>, vip: string): boolean {
+  return [...addressLines].some((line) => line === vip || line.includes(` ${vip}/`));
 }

@@ -5,7 +5,7 @@ import { ROOT } from "./paths";
 
 export const LAB = join(ROOT, "lab", "lab.sh");
 
-/** What a project can have, in an order in which it can be deleted, and what it has from the start. */
+/** The resource types of a project, in deletion order, and the names of the resources that it has from the start. */
 const KINDS = ["server", "server group", "keypair", "port", "network", "security group"];
 const GIVEN = ["external", "default"];
 
@@ -15,16 +15,16 @@ interface Item {
   name: string;
 }
 
-/** The embedded cloud, as seen by one of its projects. */
+/** A client for one project of the lab, the embedded OpenStack cloud. */
 export class Lab {
-  /** @param project `dev`, `test`, or one that a test has made; {@link environment} knows the first two */
+  /** @param project `dev`, `test`, or a project created by a test. {@link environment} supports only the first two. */
   constructor(readonly project: string) {}
 
   up(options: ExecOptions = {}): Promise<string> {
     return run(LAB, ["up"], { timeout: 1_200_000, ...options });
   }
 
-  /** What a Pulumi program or an OpenStack client needs to find the cloud. */
+  /** Returns the environment variables that point Pulumi or an OpenStack client at the lab. */
   async environment(): Promise<Record<string, string>> {
     const exports = await run(LAB, ["env", this.project]);
     return Object.fromEntries(
@@ -35,22 +35,22 @@ export class Lab {
     );
   }
 
-  /** Runs a command as root on a machine, by a way that does not depend on the cluster. */
+  /** Runs a script as root on a server, over a path that does not depend on the cluster. */
   ssh(machine: string, script: string): Promise<Result> {
     return exec(LAB, ["ssh", "--project", this.project, machine, script], { timeout: 120_000 });
   }
 
-  /** The same, for a script that reads its standard input. */
+  /** Like {@link ssh}, with text for the script's standard input. */
   sshWithInput(machine: string, script: string, input: string): Promise<Result> {
     return exec(LAB, ["ssh", "--project", this.project, machine, script], { timeout: 120_000, input });
   }
 
-  /** The same, for what must succeed. */
+  /** Like {@link ssh}, but returns stdout and throws on failure. */
   on(machine: string, script: string): Promise<string> {
     return run(LAB, ["ssh", "--project", this.project, machine, script], { timeout: 120_000 });
   }
 
-  /** Runs a command where the internet's clients are. */
+  /** Runs a command in the network namespace that simulates clients on the internet. */
   client(...command: string[]): Promise<Result> {
     return exec(LAB, ["client", ...command], { timeout: 120_000 });
   }
@@ -59,7 +59,7 @@ export class Lab {
     return run(LAB, ["power", "--project", this.project, machine, state]);
   }
 
-  /** Has the next action of that kind fail in the middle: the server is off, and in ERROR. */
+  /** Makes the next such action fail halfway, leaving the server powered off and in ERROR. */
   failsNext(machine: string, action: "resize"): Promise<string> {
     return run(LAB, ["fail", "--project", this.project, machine, action]);
   }
@@ -72,65 +72,69 @@ export class Lab {
   }
 
   /**
-   * Several commands in one session, as starting one takes longer than most commands; gives what they print.
+   * Runs several OpenStack commands in one client session and returns their output. Starting the client takes longer
+   * than most commands.
    *
-   * @param complete whether each has to succeed
+   * @param complete whether to throw if any command fails
    */
   async openstackAll(commands: readonly string[], { complete = true } = {}): Promise<string> {
     const { stdout, stderr } = await exec(LAB, ["openstack"], {
       input: `${commands.join("\n")}\n`,
       env: { ...process.env, OS_CLOUD: `lab-${this.project}` },
     });
-    // A session always ends with 1. What is printed of a new server has a password in it, and belongs in no error.
+    // A session always exits with 1, so check stderr. Keep stdout out of the error, because it contains the passwords
+    // of new servers.
     if (complete && stderr.trim() !== "") throw new Error(`openstack: ${stderr.trim()}`);
     return stdout;
   }
 
   /**
-   * Deletes whatever the project has, but for what it had from the start; fails if something stays.
+   * Deletes all resources of the project except the initial ones. Throws if any remain.
    *
-   * @param named as admin: of all projects, what is called so at its beginning
+   * @param namePrefix delete the resources of all projects whose names start with this instead. Requires the admin
+   * project.
    */
-  async empty(named?: string): Promise<void> {
+  async empty(namePrefix?: string): Promise<void> {
     let deleting: string[] = [];
     await until(
-      `${named === undefined ? `project ${this.project}` : `all that is called ${named}…`} to be gone`,
+      `${namePrefix === undefined ? `the resources of project ${this.project}` : `the resources named ${namePrefix}*`} to be deleted`,
       async () => {
-        const left = await this.everything(deleting, named);
-        // A port that Nova is just leaving, or a network with such a port, has to be asked for again.
-        deleting = left.map(({ kind, id }) => `${kind} delete ${id}`);
-        return left;
+        const remaining = await this.everything(deleting, namePrefix);
+        // Retry the deletions: a port that Nova is still detaching, and its network, cannot be deleted yet.
+        deleting = remaining.map(({ kind, id }) => `${kind} delete ${id}`);
+        return remaining;
       },
-      (left) => left.length === 0,
+      (remaining) => remaining.length === 0,
       { seconds: 120 },
     );
   }
 
-  /** What is there beyond what was given, after other commands that may fail. */
-  private async everything(before: readonly string[], named?: string): Promise<Item[]> {
-    const everywhere = (kind: string): string =>
-      named !== undefined && kind.startsWith("server") ? " --all-projects" : "";
-    const lists = KINDS.map((kind) => `${kind} list${everywhere(kind)} --format json`);
+  /** Runs the `before` commands, ignoring failures, then lists the resources that remain to be deleted. */
+  private async everything(before: readonly string[], namePrefix?: string): Promise<Item[]> {
+    const allProjectsFlag = (kind: string): string =>
+      namePrefix !== undefined && kind.startsWith("server") ? " --all-projects" : "";
+    const lists = KINDS.map((kind) => `${kind} list${allProjectsFlag(kind)} --format json`);
     const listed = await this.openstackAll([...before, ...lists], { complete: false });
     const arrays = listed.split(/^(?=\[)/m).map((text) => JSON.parse(text) as { ID?: string; Name: string }[]);
-    if (arrays.length !== KINDS.length) throw new Error(`openstack listed ${arrays.length} of ${KINDS.length} kinds`);
+    if (arrays.length !== KINDS.length)
+      throw new Error(`openstack listed only ${arrays.length} of ${KINDS.length} resource types`);
     return KINDS.flatMap((kind, index) =>
       arrays[index]!.map(({ ID, Name }) => ({ kind, id: ID ?? Name, name: Name })),
-    ).filter(({ name }) => (named === undefined ? !GIVEN.includes(name) : name.startsWith(named)));
+    ).filter(({ name }) => (namePrefix === undefined ? !GIVEN.includes(name) : name.startsWith(namePrefix)));
   }
 
-  /** As the provider would. */
+  /** Runs an OpenStack command as the cloud administrator. */
   async admin(...args: string[]): Promise<void> {
     await run(LAB, ["openstack", ...args], { env: { ...process.env, OS_CLOUD: "lab-admin" } });
   }
 
-  /** For commands that print nothing worth reading. */
+  /** Runs an OpenStack command and discards its output. */
   async openstackDo(...args: string[]): Promise<void> {
     await run(LAB, ["openstack", ...args], { env: { ...process.env, OS_CLOUD: `lab-${this.project}` } });
   }
 }
 
-/** Runs a command in the client namespace with streams attached, and gives its arguments for spawn(). */
+/** Returns the spawn() arguments that run a command in the lab's client namespace. */
 export function clientCommand(...command: string[]): [file: string, args: string[]] {
   return [LAB, ["client", ...command]];
 }

@@ -4,10 +4,13 @@ export const ROOT = join(__dirname, "..", "..");
 
 const LAB_STATE = process.env.HA_CLUSTER_LAB_STATE ?? "/var/lib/ha-cluster/lab";
 
-/** State of the stacks whose cloud is the lab. It lies beside the lab's, and is of no use without it. */
+/**
+ * Returns the Pulumi state folder of a lab stack. It is stored next to the lab's own state, without which it is
+ * useless.
+ */
 export function stackState(name: string): string {
   return join(LAB_STATE, "..", `${name}-stack`);
 }
 
-/** The passphrase of stacks in the lab; what it protects is worth nothing. */
+/** The passphrase of lab stacks, which protects only test data. */
 export const LAB_PASSPHRASE = "lab";

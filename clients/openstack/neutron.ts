@@ -15,13 +15,13 @@ export interface Rule {
 export interface Port {
   id: string;
   name: string;
-  /** Id of the server that has it; empty for none. */
+  /** The ID of the server that the port is attached to. Empty if it is detached. */
   device_id: string;
   network_id: string;
   fixed_ips: { ip_address: string }[];
 }
 
-/** What a port may send from. */
+/** The source addresses that a port may use. */
 export interface PortAddresses {
   fixed_ips: { subnet_id: string; ip_address: string }[];
   allowed_address_pairs: { ip_address: string; mac_address?: string }[];
@@ -32,33 +32,35 @@ export interface Subnet {
   cidr: string;
 }
 
-/** How many ids a question names; a URL of some 8 KB is what servers take. */
+/** The number of IDs per request. Web servers accept URLs of about 8 KB. */
 const AT_ONCE = 100;
 
 /**
- * The little of Neutron that Pulumi can't see, or doesn't tell: rules of our security groups that it did not make, as a
- * refresh only looks at resources of the state; what took the place of a port that is gone; and what a port has in the
- * middle of a run, which the state never says.
+ * A minimal Neutron client for what Pulumi does not report: security group rules added outside Pulumi, ports that
+ * replaced a missing port, and a port's addresses in the middle of a run.
  */
 export class Neutron {
   constructor(private readonly session: CloudSession) {}
 
   async rules(groups: Iterable<string>): Promise<Rule[]> {
-    const answers = await this.ask<{ security_group_rules: Rule[] }>(
+    const responses = await this.ask<{ security_group_rules: Rule[] }>(
       "security-group-rules",
       "security_group_id",
       groups,
     );
-    return answers.flatMap((each) => each.security_group_rules);
+    return responses.flatMap((each) => each.security_group_rules);
   }
 
   async deleteRule(id: string): Promise<void> {
     await this.session.call("network", `v2.0/security-group-rules/${encodeURIComponent(id)}`, "DELETE");
   }
 
-  /** Those with one of these ids, all that these servers have, and all with one of these addresses, in any network. */
+  /**
+   * Lists the ports, in any network, that have one of the IDs, belong to one of the servers, or hold one of the
+   * addresses.
+   */
   async ports(ids: Iterable<string>, servers: Iterable<string>, addresses: Iterable<string>): Promise<Port[]> {
-    const answers = await Promise.all([
+    const responses = await Promise.all([
       this.ask<{ ports: Port[] }>("ports", "id", ids),
       this.ask<{ ports: Port[] }>("ports", "device_id", servers),
       this.ask<{ ports: Port[] }>(
@@ -67,7 +69,7 @@ export class Neutron {
         Array.from(addresses, (each) => `ip_address=${each}`),
       ),
     ]);
-    const ports = answers.flat().flatMap((each) => each.ports);
+    const ports = responses.flat().flatMap((each) => each.ports);
     return [...new Map(ports.map((each) => [each.id, each])).values()];
   }
 

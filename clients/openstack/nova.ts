@@ -7,14 +7,17 @@ export interface Server {
   fault?: { message: string };
   name?: string;
   metadata?: Record<string, string>;
-  /** When it was built, rebuilt, evacuated or resized last; UTC, which it doesn't say. */
+  /** When the server was last built, rebuilt, evacuated or resized. The time is UTC but has no zone suffix. */
   "OS-SRV-USG:launched_at"?: string | null;
 }
 
-/** In the metadata of servers that are there to find something out, with their cluster's first name. */
+/** The metadata key that marks a capacity probe server. Its value is the cluster's original name. */
 export const PROBE = "ha-cluster-room";
 
-/** Servers that an `up` makes to find out whether a zone has room (program/cloud/probeZoneCapacity.ts): their metadata, and how to find them. */
+/**
+ * Describes the servers that `up` creates to probe a zone's capacity: their metadata, the API path that lists them, and
+ * a filter.
+ */
 export function probesOf(clusterName: string) {
   return {
     metadata: { [PROBE]: clusterName },
@@ -23,21 +26,21 @@ export function probesOf(clusterName: string) {
   };
 }
 
-/** Nova answers when it is done. */
+/** Nova responds only after the port is attached. */
 const ATTACH_SECONDS = 120;
 
-/** What Nova says of servers, and does to them; a refresh of Pulumi does not see that one is in ERROR. */
+/** A minimal Nova client. It is needed because a Pulumi refresh does not detect that a server is in ERROR. */
 export class Nova {
   constructor(private readonly session: CloudSession) {}
 
-  /** E.g. `ACTIVE`, `SHUTOFF`, `ERROR`. */
+  /** Returns the server's status, such as `ACTIVE`, `SHUTOFF` or `ERROR`. */
   async status(server: string): Promise<string> {
     return (await this.session.read<{ server: Server }>("compute", `servers/${server}`)).server.status;
   }
 
   /**
-   * The same; nothing where there is no such server. The list alone would leave out those of a cell that is down, the id alone one that was
-   * made anew since the state.
+   * Returns the server's status, or undefined if it does not exist. It looks up the ID first and then the name: the
+   * list omits servers in a cell that is down, and the ID misses a server recreated since the state was saved.
    */
   statusOrNone(server: string, name: string): Promise<string | undefined> {
     return this.status(server).catch(async (error: unknown) => {
@@ -46,7 +49,7 @@ export class Nova {
     });
   }
 
-  /** Begins an action of Nova's API, e.g. `{ pause: null }`. */
+  /** Starts a server action of the Nova API, such as `{ pause: null }`. */
   async act(server: string, body: object): Promise<void> {
     await this.session.call("compute", `servers/${server}/action`, "POST", { body });
   }
@@ -55,35 +58,35 @@ export class Nova {
     await this.act(server, { "os-start": null });
   }
 
-  /** In an orderly way, as far as the server goes along. */
+  /** Requests a graceful shutdown. */
   async stop(server: string): Promise<void> {
     await this.act(server, { "os-stop": null });
   }
 
-  /** Ids of the ports that a server has. */
+  /** Lists the IDs of the ports attached to the server. */
   async portsOf(server: string): Promise<string[]> {
     const path = `servers/${server}/os-interface`;
-    const answer = await this.session.read<{ interfaceAttachments: { port_id: string }[] }>("compute", path);
-    return answer.interfaceAttachments.map(({ port_id }) => port_id);
+    const response = await this.session.read<{ interfaceAttachments: { port_id: string }[] }>("compute", path);
+    return response.interfaceAttachments.map(({ port_id }) => port_id);
   }
 
-  /** Behind those that it has. */
+  /** Attaches a port as the server's last interface. */
   async attach(server: string, port: string): Promise<void> {
     const body = { interfaceAttachment: { port_id: port } };
     await this.session.call("compute", `servers/${server}/os-interface`, "POST", { body, seconds: ATTACH_SECONDS });
   }
 
-  /** The port itself stays. */
+  /** Detaches a port without deleting it. */
   async detach(server: string, port: string): Promise<void> {
     await this.session.call("compute", `servers/${server}/os-interface/${port}`, "DELETE");
   }
 
-  /** Those of the project that are in ERROR. */
+  /** Lists the project's servers that are in ERROR. */
   async failed(): Promise<Server[]> {
     return (await this.session.read<{ servers: Server[] }>("compute", "servers/detail?status=ERROR")).servers;
   }
 
-  /** Of the whole project, page by page. */
+  /** Lists all servers of the project, following pagination. */
   async servers(): Promise<Server[]> {
     const servers: Server[] = [];
     for (let marker: string | undefined = ""; marker !== undefined;) {

@@ -4,22 +4,22 @@ import { join } from "node:path";
 import { parse } from "yaml";
 import type { Stack } from "../pulumi/stack";
 
-/** How the user's environment says to log in to the cloud; see the OpenStack client's documentation of clouds.yaml. */
+/** The credentials and endpoint settings for a cloud. See the OpenStack client's documentation of clouds.yaml. */
 export interface CloudAccess {
   auth: Record<string, string>;
   region?: string;
   interface: string;
 }
 
-/** Logged in to a cloud: its services, by their types in the catalog. */
+/** An authenticated OpenStack session. Services are addressed by their type in the catalog. */
 export class CloudSession {
   private constructor(
     private readonly access: CloudAccess,
     private readonly catalog: readonly Service[],
     private token: string,
-    /** The project that it is logged in to. */
+    /** The project that the token is scoped to. */
     readonly projectId: string | undefined,
-    /** The names of its roles there. */
+    /** The names of the user's roles in that project. */
     readonly roles: readonly string[],
   ) {}
 
@@ -47,15 +47,18 @@ export class CloudSession {
   }
 
   /**
-   * @param more `microversion` of Nova, where an older one doesn't know what is asked for; `seconds` to wait for an answer,
-   * 60 unless given
+   * Sends a request to a service, and logs in again if the token has expired.
+   *
+   * @param requestOptions the JSON `body`, the Nova `microversion` if a newer one is needed, and the timeout in
+   * `seconds` (default: 60)
    */
-  call(type: string, path: string, method = "GET", more: More = {}): Promise<Response> {
-    return this.send(type, path, method, more).catch(async (error: unknown) => {
-      // A token lasts an hour in most clouds, and a rollout may last longer. What was answered so was not done.
+  call(type: string, path: string, method = "GET", requestOptions: More = {}): Promise<Response> {
+    return this.send(type, path, method, requestOptions).catch(async (error: unknown) => {
+      // Tokens usually expire after an hour, and a rollout may take longer. A request rejected with 401 had no effect,
+      // so it is safe to retry.
       if (!isShutOut(error)) throw error;
       this.token = (await CloudSession.open(this.access)).token;
-      return this.send(type, path, method, more);
+      return this.send(type, path, method, requestOptions);
     });
   }
 
@@ -83,7 +86,10 @@ export class CloudSession {
     const endpoint = service?.endpoints.find(
       (each) => each.interface === wanted && (region === undefined || each.region === region),
     );
-    if (!endpoint) throw new Error(`the cloud's catalog has no ${wanted} endpoint of the ${type} service`);
+    if (!endpoint)
+      throw new Error(
+        `The OpenStack service catalog has no ${wanted} endpoint for the ${type} service. Check the region and the interface`,
+      );
     return endpoint.url.replace(/\/+$/, "");
   }
 }
@@ -103,7 +109,7 @@ export function httpStatusOf(error: unknown): number | undefined {
   return error instanceof CloudHttpError ? error.status : undefined;
 }
 
-/** Whether the cloud did not take a token, or a login. */
+/** Whether the cloud rejected the token or the credentials. */
 export function isShutOut(error: unknown): boolean {
   return httpStatusOf(error) === 401;
 }
@@ -122,27 +128,27 @@ interface Service {
 async function request(url: string, options: RequestInit, seconds = 60): Promise<Response> {
   const signal = AbortSignal.timeout(seconds * 1000);
   const response = await fetch(url, { ...options, signal }).catch((error: unknown) => {
-    // fetch() says that it failed, and its cause why.
+    // fetch() only reports "fetch failed". The reason is in the error's cause.
     const { cause = error } = error as Error;
-    throw new Error(`${new URL(url).origin} of the cloud can't be asked: ${(cause as Error).message}`, {
+    throw new Error(`Cannot reach the OpenStack API at ${new URL(url).origin}: ${(cause as Error).message}`, {
       cause: error,
     });
   });
   if (!response.ok)
     throw new CloudHttpError(
       response.status,
-      `${new URL(url).pathname} of the cloud answers ${response.status}${await reason(response)}`,
+      `OpenStack request ${new URL(url).pathname} failed with HTTP ${response.status}${await reason(response)}`,
     );
   return response;
 }
 
-/** In the cloud's own words, if it has some: `{ "forbidden": { "message": "Quota exceeded …" } }`. */
+/** Extracts the error message, if any, from a body such as `{ "forbidden": { "message": "Quota exceeded …" } }`. */
 async function reason(response: Response): Promise<string> {
   const found = /"message": ?"((?:[^"\\]|\\.)+)"/.exec(await response.text());
   return found ? `: ${found[1]!}` : "";
 }
 
-/** Keystone's v3 API: application credentials carry their project, passwords don't. */
+/** Builds a Keystone v3 token request. Application credentials imply their project; a password login needs a scope. */
 function authentication(auth: Record<string, string>): unknown {
   if (auth.application_credential_id !== undefined) {
     const credential = { id: auth.application_credential_id, secret: auth.application_credential_secret };
@@ -163,8 +169,10 @@ function authentication(auth: Record<string, string>): unknown {
 }
 
 /**
- * @param provider what the program told the OpenStack provider: `cloud` names an entry of clouds.yaml
- * @throws when neither it, nor OS_CLOUD, nor OS_AUTH_URL says where the cloud is
+ * Finds the cloud credentials in clouds.yaml or in the OS_* variables.
+ *
+ * @param provider the OpenStack provider's configuration, in which `cloud` names an entry of clouds.yaml
+ * @throws if no cloud is configured
  */
 export function cloudAccess(provider: Record<string, unknown>, environment: NodeJS.ProcessEnv): CloudAccess {
   const chosen = typeof provider.region === "string" ? provider.region : environment.OS_REGION_NAME;
@@ -172,39 +180,41 @@ export function cloudAccess(provider: Record<string, unknown>, environment: Node
   const name = typeof provider.cloud === "string" ? provider.cloud : environment.OS_CLOUD;
   if (name !== undefined) return { ...fromCloudsYaml(name, environment), ...region };
   if (environment.OS_AUTH_URL === undefined) {
-    throw new Error("neither openstack:cloud, nor OS_CLOUD, nor OS_AUTH_URL says where the cloud is");
+    throw new Error(
+      "No OpenStack cloud is configured. Set openstack:cloud in the stack file, or set OS_CLOUD or OS_AUTH_URL",
+    );
   }
-  const own = Object.entries(environment).flatMap(([key, value]) =>
+  const authVariables = Object.entries(environment).flatMap(([key, value]) =>
     key.startsWith("OS_") && value !== undefined ? [[key.slice("OS_".length).toLowerCase(), value] as const] : [],
   );
   return {
-    auth: Object.fromEntries(own),
+    auth: Object.fromEntries(authVariables),
     ...region,
     interface: environment.OS_INTERFACE ?? "public",
   };
 }
 
 function fromCloudsYaml(name: string, environment: NodeJS.ProcessEnv): CloudAccess {
-  const places = [
+  const candidates = [
     ...(environment.OS_CLIENT_CONFIG_FILE === undefined ? [] : [environment.OS_CLIENT_CONFIG_FILE]),
     "clouds.yaml",
     join(homedir(), ".config", "openstack", "clouds.yaml"),
     "/etc/openstack/clouds.yaml",
   ];
-  for (const place of places) {
-    const cloud = entry(place, name);
+  for (const file of candidates) {
+    const cloud = entry(file, name);
     if (!cloud) continue;
-    const secret = entry(place.replace(/clouds\.yaml$/, "secure.yaml"), name);
+    const secret = entry(file.replace(/clouds\.yaml$/, "secure.yaml"), name);
     return {
       auth: { ...cloud.auth, ...secret?.auth },
       ...(cloud.region_name === undefined ? {} : { region: cloud.region_name }),
       interface: cloud.interface ?? "public",
     };
   }
-  throw new Error(`no clouds.yaml has a cloud ${name}; looked at ${places.join(", ")}`);
+  throw new Error(`Cloud ${name} was not found in any clouds.yaml. Searched: ${candidates.join(", ")}`);
 }
 
-/** The cloud that a stack was deployed to, as its own provider finds it. */
+/** Logs in to the cloud that the stack was deployed to, using the configuration of its provider. */
 export function openCloud(
   { options }: Stack,
   { cloud }: { cloud: { provider: Record<string, unknown> } },

@@ -12,56 +12,64 @@ import { clear, COMMAND, COPY, INSTANCE, machineOf, nameOf, PORT, readState, typ
 import type { Author } from "../../core/diff/deployed";
 
 export interface DeployedPort {
-  /** Neutron's. Empty where nobody remembers it. */
+  /** The Neutron ID. Empty if the state no longer records it. */
   id: string;
-  /** As Neutron has it. */
+  /** The name in Neutron. */
   name: string;
   addresses: string[];
-  /** Neutron's id. Absent where the state has forgotten the port. */
+  /** The ID of the Neutron network. Undefined if the port is missing from the state. */
   network?: string;
-  /** Absent where only its server knows of it. */
+  /** Undefined if the port is missing from the state and only its server refers to it. */
   urn?: string;
 }
 
 export interface DeployedMachine {
-  /** Its identity in Pulumi's state. */
+  /** The server's ID in the Pulumi state. */
   id: string;
-  /** Its host name. */
+  /** The host name. */
   name: string;
   role: Role;
   files: PushedFile[];
-  /** Version of the scripts that it was last brought; absent where an earlier release did that. {@link files} has them if it is the newest. */
+  /**
+   * The version of the scripts last deployed to the server. Undefined if an earlier release deployed them. {@link
+   * files} includes the scripts only if this is the newest version.
+   */
   scripts?: string;
-  /** URN of the Command that pushes each part; one that is missing was never finished on this very server. */
+  /** The URN of the Command that deploys each part. A missing part never finished on the current instance. */
   commands: Partial<Record<Part, string>>;
-  /** When its files were pushed last, RFC 3339. */
+  /** When the configuration was last deployed, in RFC 3339 format. */
   pushedAt?: string | undefined;
-  /** URN of the copy that the scripts are taken from. */
+  /** The URN of the CopyToRemote resource that uploads the scripts. */
   copy?: string;
-  /** Whether it is for Pulumi to make its server; otherwise somebody else built it. */
+  /** True if Pulumi creates the server, and false for an existing host. */
   ours: boolean;
-  /** Absent where there is none in the state. */
+  /** The Nova instance. Undefined if the state has none. */
   server?: { id: string; urn: string };
-  /** In the order of its interfaces. */
+  /** The ports, in interface order. */
   ports: DeployedPort[];
 }
 
-/** What the last deployments made, as Pulumi's state has it. */
+/** The deployed cluster, as recorded in the Pulumi state. */
 export interface Deployed {
   machines: DeployedMachine[];
-  /** Versions of the scripts that the last run brought, one for each tier, whoever got them; absent where an earlier release did that. */
+  /**
+   * The script versions of the last run, one per tier, whether or not every server received them. Undefined after a run
+   * of an earlier release.
+   */
   scripts?: Record<Role, string[]>;
-  /** Of the last plan. Absent where the first `up` did not come so far. */
+  /** The URLs of the last plan. Undefined if the first `up` stopped before saving its outputs. */
   urls?: string[];
-  /** Likewise, in words, where it has two datacenters. */
+  /** The last plan's warning about quorum, if the cluster has only two datacenters. */
   quorumRisk?: string;
-  /** The last `pulumi up`, and whether it came to its end; absent where a release did it that noted nobody. */
+  /**
+   * The last `pulumi up` and whether it finished. Undefined after a run of an earlier release that recorded no author.
+   */
   last?: { number: number; by: Author; ended: boolean };
   reach: Reach;
   cloud: {
-    /** Whether there is a cloud behind it at all. */
+    /** Whether the stack has any OpenStack resources. */
     used: boolean;
-    /** What the program told the OpenStack provider, e.g. `cloud`. */
+    /** The configuration of the OpenStack provider, such as `cloud`. */
     provider: Record<string, unknown>;
     /** Names of security groups by id. */
     groups: Map<string, string>;
@@ -73,7 +81,7 @@ export async function readDeployed(stack: Stack): Promise<Deployed> {
   return deployed(await readState(stack));
 }
 
-/** What the state has of one machine. */
+/** The state resources that belong to one server. */
 interface Pieces {
   role?: Role;
   instance?: Resource;
@@ -83,58 +91,60 @@ interface Pieces {
 }
 
 /**
- * The resources say what there is. The outputs don't: an `up` that fails writes those of its plan as if it were done, so
- * they may name servers that were never made, and none of one that still is there.
+ * Reconstructs the cluster from the state's resources. The stack outputs are unreliable for this: a failed `up` still
+ * writes those of its plan, so they may list servers that were never created and omit servers that still exist.
  *
- * @param resources of a deployment, with secrets in the clear.
+ * @param resources the resources of a state export, with secrets decrypted
  */
 export function deployed(resources: readonly Resource[]): Deployed {
   const live = resources.filter((each) => each.delete !== true);
-  const of = (type: string): Resource[] => live.filter((each) => each.type === type);
-  const outputs = clear(of("pulumi:pulumi:Stack")[0]?.outputs ?? {}) as Partial<Outputs>;
-  const used = live.some(({ type }) => type.startsWith("openstack:"));
+  const ofType = (type: string): Resource[] => live.filter((each) => each.type === type);
+  const outputs = clear(ofType("pulumi:pulumi:Stack")[0]?.outputs ?? {}) as Partial<Outputs>;
+  const usesCloud = live.some(({ type }) => type.startsWith("openstack:"));
   const planned = new Map(Object.entries(outputs.servers ?? {}).map(([name, { id, role }]) => [id, { name, role }]));
   const pieces = piecesOf(live);
   for (const id of planned.keys()) if (!pieces.has(id)) pieces.set(id, { ports: [], commands: new Map() });
 
-  const [cluster] = of("ha-cluster:index:Cluster");
+  const [cluster] = ofType("ha-cluster:index:Cluster");
   const scripts = newestScripts(cluster);
   const machines: DeployedMachine[] = [];
   const connections = new Map<string, Connection>();
-  for (const [id, piece] of pieces) {
+  for (const [id, machineResources] of pieces) {
     const plan = planned.get(id);
-    const role = piece.role ?? (plan?.role as Role | undefined);
+    const role = machineResources.role ?? (plan?.role as Role | undefined);
     if (role === undefined) continue;
-    const machine = machineFrom(id, plan?.name, role, used, piece, scripts?.[role]);
+    const machine = machineFrom(id, plan?.name, role, usesCloud, machineResources, scripts?.[role]);
     machines.push(machine);
-    const connection = connectionOf(piece);
+    const connection = connectionOf(machineResources);
     if (connection) connections.set(machine.name, connection);
   }
-  const groups = of("openstack:networking/secGroup:SecGroup");
-  const begun = clear(cluster?.outputs?.rollout) as RolloutRecord | undefined;
-  const [protection] = of("ha-cluster:index:Protection");
-  const ended = begun?.number === protection?.outputs?.rollout;
+  const groups = ofType("openstack:networking/secGroup:SecGroup");
+  const rollout = clear(cluster?.outputs?.rollout) as RolloutRecord | undefined;
+  const [protection] = ofType("ha-cluster:index:Protection");
+  const ended = rollout?.number === protection?.outputs?.rollout;
   return {
     machines: machines.sort((a, b) => (a.name < b.name ? -1 : 1)),
     ...(scripts && { scripts: byRole((role) => [...scripts[role].versions.keys()]) }),
     ...(outputs.urls === undefined ? {} : { urls: outputs.urls }),
     ...(outputs.quorumRisk !== undefined && { quorumRisk: outputs.quorumRisk }),
-    ...(begun?.by && { last: { number: begun.number, by: begun.by, ended } }),
+    ...(rollout?.by && { last: { number: rollout.number, by: rollout.by, ended } }),
     reach: reach(connections),
     cloud: {
-      used,
-      provider: of("pulumi:providers:openstack")[0]?.inputs ?? {},
-      groups: new Map(groups.flatMap(({ id, outputs: its }) => (id === undefined ? [] : [[id, String(its?.name)]]))),
-      rules: new Set(of("openstack:networking/secGroupRule:SecGroupRule").flatMap(({ id }) => id ?? [])),
+      used: usesCloud,
+      provider: ofType("pulumi:providers:openstack")[0]?.inputs ?? {},
+      groups: new Map(
+        groups.flatMap(({ id, outputs: groupOutputs }) => (id === undefined ? [] : [[id, String(groupOutputs?.name)]])),
+      ),
+      rules: new Set(ofType("openstack:networking/secGroupRule:SecGroupRule").flatMap(({ id }) => id ?? [])),
     },
   };
 }
 
-/** What the last run brought to one role, as bundles. */
+/** The script bundles that the last run deployed for one role. */
 interface Newest {
-  /** Of each of its tiers, by their version. */
+  /** The bundle of each tier, by version. */
   versions: Map<string, string>;
-  /** Of all of them. */
+  /** One bundle with the scripts of all tiers. */
   texts: string;
 }
 
@@ -175,13 +185,13 @@ function machineFrom(
   newest: Newest | undefined,
 ): DeployedMachine {
   const { instance, copy } = pieces;
-  const part = (which: Part): Resource | undefined => {
-    const command = pieces.commands.get(which);
+  const part = (partName: Part): Resource | undefined => {
+    const command = pieces.commands.get(partName);
     return command && pushedTo(command, instance) ? command : undefined;
   };
-  const commands = (["scripts", "secrets", "config"] as const).flatMap((which) => {
-    const urn = part(which)?.urn;
-    return urn === undefined ? [] : [[which, urn] as const];
+  const commands = (["scripts", "secrets", "config"] as const).flatMap((partName) => {
+    const urn = part(partName)?.urn;
+    return urn === undefined ? [] : [[partName, urn] as const];
   });
   const name = hostname(id, pieces) ?? plannedName ?? id;
   const version = versionIn(text(part("scripts")?.inputs?.create) ?? "");
@@ -206,13 +216,16 @@ function machineFrom(
   };
 }
 
-/** When a server is made anew and the push to it fails, the old one's Commands are still in the state. */
+/**
+ * Whether the Command ran on the current instance. If deploying to a recreated server fails, the state keeps the old
+ * instance's Commands.
+ */
 function pushedTo(command: Resource, instance: Resource | undefined): boolean {
   const [server] = (clear(command.inputs?.triggers) ?? []) as unknown[];
   return server === undefined || instance?.id === undefined || server === instance.id;
 }
 
-/** As the cloud has it; a plan that was not carried out may say other. */
+/** Returns the host name in the cloud, which may differ from the name in a plan that was not applied. */
 function hostname(id: string, { instance, ports }: Pieces): string | undefined {
   const name = text(instance?.outputs?.name) ?? text(instance?.inputs?.name);
   if (name !== undefined) return name;
@@ -229,17 +242,19 @@ function text(value: unknown): string | undefined {
 }
 
 /**
- * Those of the state. `pulumi refresh` forgets one that is gone; then its server may still know with which it was made, unless
- * that was refreshed too.
+ * Returns the server's ports. `pulumi refresh` removes a deleted port from the state, but the instance's inputs may
+ * still have its ID, unless the instance was refreshed too.
  */
 function portsOf(id: string, role: Role, hostname: string, { instance, ports }: Pieces): DeployedPort[] {
-  const madeWith = (instance?.inputs?.networks ?? []) as { port?: string }[];
-  const forgotten = madeWith.flatMap(({ port }) => (ports.some((each) => each.id === port) ? [] : (port ?? [])));
+  const instanceNetworks = (instance?.inputs?.networks ?? []) as { port?: string }[];
+  const missingPortIds = instanceNetworks.flatMap(({ port }) =>
+    ports.some((each) => each.id === port) ? [] : (port ?? []),
+  );
   const names = role === "load-balancer" ? ["external", "internal"] : ["internal"];
   return names.flatMap((name): DeployedPort[] => {
     const found = ports.find((each) => nameOf(each.urn) === `${id}-${name}`);
     if (found?.id === undefined)
-      return instance ? [{ id: forgotten.shift() ?? "", name: `${hostname}-${name}`, addresses: [] }] : [];
+      return instance ? [{ id: missingPortIds.shift() ?? "", name: `${hostname}-${name}`, addresses: [] }] : [];
     const { urn, outputs } = found;
     const network = text(outputs?.networkId);
     return [
@@ -254,7 +269,7 @@ function portsOf(id: string, role: Role, hostname: string, { instance, ports }: 
   });
 }
 
-/** Of the newest push that there was, to whichever server. */
+/** Returns the SSH connection of the latest deployment step, even if that step ran on a previous instance. */
 function connectionOf({ commands }: Pieces): Connection | undefined {
   const command = commands.get("config") ?? commands.get("secrets") ?? commands.get("scripts");
   return clear(command?.inputs?.connection) as Connection | undefined;
@@ -264,7 +279,7 @@ function stdin(command: Resource | undefined): string {
   return text(clear(command?.inputs?.stdin)) ?? "";
 }
 
-/** By the ways that the state knows. */
+/** Opens SSH access to the servers, using the connections recorded in the state. */
 export function fleetOf({ reach, urls = [] }: Deployed, options?: FleetOptions): Fleet {
   return Fleet.of({ ...reach, urls, vips: {}, servers: {}, listeners: {} }, options);
 }

@@ -1,7 +1,7 @@
 import { REFUSED } from "../../core/diff/checkOverwrite";
 import type { Stack } from "./stack";
 
-/** One resource of `pulumi preview --json` or `pulumi refresh --preview-only --json`. */
+/** One resource step from `pulumi preview --json` or `pulumi refresh --preview-only --json`. */
 export interface Step {
   op: string;
   urn: string;
@@ -16,27 +16,31 @@ interface State {
   outputs?: Record<string, unknown>;
 }
 
-/** Where the cloud differs from the state, through the very provider that deploys; it changes nothing. */
+/** Lists the differences between the cloud and the state, using a refresh preview. It changes nothing. */
 export function readDrift(stack: Stack): Promise<Step[]> {
   return steps(stack, ["refresh", "--preview-only"]);
 }
 
-/** Where the stack file, or the program, says other than what was deployed. */
+/** Lists the undeployed changes in the stack file or the program. */
 export function readAhead(stack: Stack): Promise<Step[]> {
   return steps(stack, ["preview"]);
 }
 
 /**
- * What `pulumi up` with these options would do, from its own preview.
+ * Previews `pulumi up` with the given arguments.
  *
- * @throws with the reason when `up` would be refused, which a preview only warns of
+ * @throws if `up` would be refused, which a preview only reports as a warning
  */
 export function readPlanned(stack: Stack, options: readonly string[], env: NodeJS.ProcessEnv): Promise<Step[]> {
   return steps(stack, ["preview", ...options], env, [REFUSED]);
 }
 
-/** @param fatal words of diagnostics that are no errors there */
-async function steps(stack: Stack, command: string[], env = stack.env, fatal: string[] = []): Promise<Step[]> {
+/**
+ * Runs a Pulumi command and returns the steps that change something.
+ *
+ * @param fatalMarkers text that turns a diagnostic into an error, whatever its severity
+ */
+async function steps(stack: Stack, command: string[], env = stack.env, fatalMarkers: string[] = []): Promise<Step[]> {
   const { name, configFile } = stack.options;
   const file = configFile === undefined ? [] : ["--config-file", configFile];
   const { code, stdout, stderr } = await stack.pulumi([...command, "--json", "--stack", name, ...file], { env });
@@ -50,7 +54,9 @@ async function steps(stack: Stack, command: string[], env = stack.env, fatal: st
     const errors = (parsed.diagnostics ?? []).filter(({ severity }) => severity === "error");
     throw new Error(lastLines(errors.map(({ message }) => message).join("\n") || stderr));
   }
-  const refused = (parsed.diagnostics ?? []).find(({ message }) => fatal.some((words) => message.includes(words)));
+  const refused = (parsed.diagnostics ?? []).find(({ message }) =>
+    fatalMarkers.some((marker) => message.includes(marker)),
+  );
   if (refused) throw new Error(refused.message.trim());
   return (parsed.steps ?? []).filter(({ op }) => op !== "same" && op !== "refresh" && op !== "read");
 }

@@ -1,10 +1,10 @@
 import { SCRIPTS } from "../../core/base/file";
 import { unabridged } from "../../core/render/bundle";
 
-/** Which of a machine's three pushes brings it back; see components/remote.ts. */
+/** One of the three steps in which files are deployed to a server. */
 export type Part = "scripts" | "secrets" | "config";
 
-/** One file that the last deployment put on a machine. */
+/** A file that the last deployment installed on a server. */
 export interface PushedFile {
   path: string;
   /** Octal without leading zeros, as stat(1) prints it. */
@@ -17,9 +17,10 @@ export interface PushedFile {
 const HEADER = /^==> (\S+) (\d+) (\S+)(?: (\S+))?$/;
 
 /**
- * The files of a bundle; the reverse of core/render/bundle.ts.
+ * Parses a bundle into its files; the inverse of render/bundle.ts.
  *
- * @param texts of those that a bundle has by name alone; what is not among them is an earlier release's, and nobody knows it any more
+ * @param texts the contents of files that the bundle only names. Named files that are not in it come from an earlier
+ * release and are skipped.
  */
 export function filesOfBundle(bundle: string, part: Part, texts: Readonly<Record<string, string>> = {}): PushedFile[] {
   const files: PushedFile[] = [];
@@ -35,7 +36,7 @@ export function filesOfBundle(bundle: string, part: Part, texts: Readonly<Record
 
 const INSTALLED = /^install_script (\S+) <<'(\S+)'\n([\s\S]*?^)\2$/gm;
 
-/** The scripts in the text by which earlier releases had them installed, and which the Command of each machine carried. */
+/** Extracts the scripts from the installer that earlier releases stored in each server's Command. */
 export function filesOfOldScripts(text: string): PushedFile[] {
   return [...text.matchAll(INSTALLED)].map(([, name, , script]) => ({
     path: `${SCRIPTS}/${name!}`,

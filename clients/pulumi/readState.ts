@@ -3,10 +3,11 @@ import type { Deployed, Pending, Resource } from "../../core/diff/deployed";
 import { deployed } from "../../core/diff/parseState";
 
 /**
- * What the state has of a stack, as `pulumi stack export` reads it: also inside a running `up` or `preview`, and without
- * the passphrase, as no secret is shown. Not the stack's outputs: a failed `up` writes the new plan's as if it were done.
+ * Reads the deployed cluster with `pulumi stack export`. This works inside a running `up` or `preview`, and needs no
+ * passphrase because secrets stay encrypted. It ignores the stack outputs, because a failed `up` still writes those of
+ * its plan.
  *
- * @throws with pulumi's words when there is no such stack, or no pulumi on PATH
+ * @throws if the stack does not exist or pulumi is not on PATH
  */
 export async function readState(stack: string, options: ExecOptions = {}): Promise<Deployed> {
   const args = ["stack", "export", "--stack", stack, "--non-interactive"];

@@ -1,7 +1,7 @@
 import type { Stack } from "./stack";
 import { COMPONENTS, type Role } from "../../core/plan/servers";
 
-/** A resource of Pulumi's state, as `pulumi stack export --show-secrets` has it. */
+/** A resource in the output of `pulumi stack export --show-secrets`. */
 export interface Resource {
   urn: string;
   type: string;
@@ -10,11 +10,11 @@ export interface Resource {
   inputs?: Record<string, unknown>;
   outputs?: Record<string, unknown>;
   delete?: boolean;
-  /** When it was made or changed last, RFC 3339. */
+  /** When the resource was created or last changed, in RFC 3339 format. */
   modified?: string;
 }
 
-/** The state as `pulumi stack export` prints it; secrets stay encrypted unless they are to be shown. */
+/** Returns the output of `pulumi stack export`. Secrets stay encrypted without `--show-secrets`. */
 export function exported(stack: Stack, ...options: "--show-secrets"[]): Promise<string> {
   return stack.must(["stack", "export", ...options, "--stack", stack.options.name]);
 }
@@ -32,13 +32,13 @@ export function nameOf(urn: string): string {
   return urn.split("::").at(-1) ?? urn;
 }
 
-/** A URN has the types of all its parents: the role of the machine that the resource belongs to, if to any. */
+/** Returns the role of the server that a resource belongs to, if any, from the parent types in its URN. */
 export function roleOf(urn: string): Role | undefined {
   const types = urn.split("::")[2]?.split("$") ?? [];
   return types.map((type) => COMPONENTS[type]).find((role) => role !== undefined);
 }
 
-/** The id of that machine: Instances are called so, and so are the parents of all else. */
+/** Returns the ID of the server that a resource belongs to, from the name of its parent component or its own name. */
 export function machineOf({ urn, type, parent }: Pick<Resource, "urn" | "type" | "parent">): string {
   if (type === INSTANCE || parent === undefined || roleOf(parent) === undefined) {
     return nameOf(urn).replace(/-(copy|scripts|secrets|config|adoption|internal|external)$/, "");
@@ -51,11 +51,14 @@ export const PORT = "openstack:networking/port:Port";
 export const COMMAND = "command:remote:Command";
 export const COPY = "command:remote:CopyToRemote";
 
-/** The mark of a secret, which an export with secrets shows as `{…: signature, plaintext: JSON}`; sdk/go/common/resource. */
+/**
+ * Pulumi's signature for secrets (sdk/go/common/resource). A decrypted export has `{ [SIGNATURE]: SECRET, plaintext:
+ * JSON }`.
+ */
 const SIGNATURE = "4dabf18193072939515e22adb298388d";
 const SECRET = "1b47061264138c4ac30d75fd1eb44270";
 
-/** Without the wrappers of secrets, however deep they are. */
+/** Replaces every secret wrapper in a value, at any depth, with its plaintext. */
 export function clear(value: unknown): unknown {
   if (Array.isArray(value)) return value.map(clear);
   if (typeof value !== "object" || value === null) return value;
@@ -64,7 +67,7 @@ export function clear(value: unknown): unknown {
   return Object.fromEntries(Object.entries(value).map(([key, each]) => [key, clear(each)]));
 }
 
-/** As {@link clear} takes it; `pulumi stack import` encrypts it. */
+/** Wraps a value as a secret, which `pulumi stack import` encrypts. The inverse of {@link clear}. */
 export function secret(value: unknown): unknown {
   return { [SIGNATURE]: SECRET, plaintext: JSON.stringify(value) };
 }

@@ -1,10 +1,10 @@
 import type { Outputs } from "../ssh/fleet";
 import { forOpenSsh } from "../../core/secrets/openssh";
 
-/** How machines are logged in to. */
+/** The SSH commands, private key and host keys needed to log in to the servers. */
 export type Reach = Pick<Outputs, "ssh" | "sshPrivateKey" | "sshKnownHosts">;
 
-/** The connection of a Command, which is the way by which a machine was pushed to. */
+/** The SSH connection that a Command resource used to deploy to a server. */
 export interface Connection {
   host: string;
   port?: number;
@@ -15,9 +15,9 @@ export interface Connection {
 }
 
 /**
- * By the way by which each machine was pushed to last, whatever the outputs say now.
+ * Builds SSH access from the connections of the last deployment, regardless of the current stack outputs.
  *
- * @param connections by the machines' names
+ * @param connections keyed by host name
  */
 export function reach(connections: ReadonlyMap<string, Connection>): Reach {
   const all = [...connections.values()].flatMap((each) => (each.proxy ? [each, each.proxy] : [each]));
@@ -36,8 +36,8 @@ function command({ proxy, ...self }: Connection): string {
   return ["ssh", ...jump, ...(port === 22 ? [] : ["-p", String(port)]), `${user}@${host}`].join(" ");
 }
 
-/** As ssh's option -J takes it. */
+/** Formats a destination for the -J option of ssh. */
 function destination({ user, host, port = 22 }: Connection): string {
-  const place = host.includes(":") ? `[${host}]` : host;
-  return `${user}@${place}${port === 22 ? "" : `:${port}`}`;
+  const address = host.includes(":") ? `[${host}]` : host;
+  return `${user}@${address}${port === 22 ? "" : `:${port}`}`;
 }

@@ -9,22 +9,25 @@ import { type ExecOptions, exec, type Result, run } from "../exec";
 
 export interface StackOptions {
   name: string;
-  /** The folder of the program, for another version of it than this one. */
+  /** The folder of the Pulumi program, to run a different version of it. */
   checkout?: string;
-  /** The stack's configuration; `Pulumi.<name>.yaml` in the checkout unless given. */
+  /** The stack file. Default: `Pulumi.<name>.yaml` in the checkout. */
   configFile?: string;
-  /** Folder that keeps the state; where the user's own environment says unless given. */
+  /** A folder to store the state in. Default: the user's Pulumi backend. */
   state?: string;
-  /** The user's own environment has it unless given. */
+  /** The secrets passphrase. Default: taken from the user's environment. */
   passphrase?: string;
-  /** What the cloud needs beside the user's own environment, e.g. OS_CLIENT_CONFIG_FILE. */
+  /** Additional environment variables, such as OS_CLIENT_CONFIG_FILE. */
   environment?: Record<string, string>;
 }
 
-/** Milliseconds. Whoever waits for a run may interrupt it; killed, it leaves a lock and things that nobody knows of. */
+/**
+ * The timeout of `up` in milliseconds. It is long because a killed run leaves a lock and untracked resources, and the
+ * user can interrupt it anyway.
+ */
 const LONGEST_RUN = 24 * 3_600_000;
 
-/** One stack, driven by the command line that every user of Pulumi knows. */
+/** A Pulumi stack, operated through the Pulumi CLI. */
 export class Stack {
   private constructor(
     readonly options: StackOptions,
@@ -34,26 +37,26 @@ export class Stack {
   static async open(options: StackOptions): Promise<Stack> {
     const stack = new Stack(options, await environment(options));
     const file = join(options.checkout ?? findProjectFolder(), `Pulumi.${options.name}.yaml`);
-    const found = existsSync(file);
+    const fileExisted = existsSync(file);
     await stack.must(["stack", "select", "--create", options.name]);
-    // A new stack gets a file in the checkout, also where its configuration is elsewhere.
-    if (!found) rmSync(file, { force: true });
+    // `stack select --create` writes a stack file into the checkout even if the configuration is stored elsewhere.
+    if (!fileExisted) rmSync(file, { force: true });
     return stack;
   }
 
-  /** A stack that was made before, the selected one unless named. It neither makes nor selects one. */
+  /** Opens an existing stack, by default the selected one. It does not create or select a stack. */
   static async existing(options: Omit<StackOptions, "name"> & { name?: string }): Promise<Stack> {
     const env = await environment(options);
     const name = options.name ?? (await readSelectedStack(options.checkout ?? findProjectFolder(), env));
     return new Stack({ ...options, name }, env);
   }
 
-  /** Any command of pulumi on this stack; the exit code is the caller's to judge. */
+  /** Runs a Pulumi command in the stack's environment. A non-zero exit code is returned, not thrown. */
   pulumi(args: readonly string[], options: ExecOptions = {}): Promise<Result> {
     return exec("pulumi", [...args, "--non-interactive"], { ...this.place, ...options });
   }
 
-  /** Without the outputs, which would be all that an error shows. */
+  /** Runs `pulumi up`. The stack outputs are suppressed, because they would push the cause out of an error message. */
   up(args: readonly string[] = [], options: ExecOptions = {}): Promise<string> {
     return this.must(["up", "--yes", "--skip-preview", "--suppress-outputs", ...this.select(), ...args], {
       timeout: LONGEST_RUN,
@@ -74,7 +77,10 @@ export class Stack {
     return JSON.parse(await this.must(args)) as T;
   }
 
-  /** The `ha-cluster:*` configuration without the namespace, secrets in the clear, as the program itself reads it. */
+  /**
+   * Returns the `ha-cluster:*` configuration as the program reads it: without the namespace, and with secrets
+   * decrypted.
+   */
   async config(): Promise<Record<string, unknown>> {
     const args = ["config", "--json", "--show-secrets", ...this.select()];
     const all = JSON.parse(await this.must(args)) as Record<string, { value: string; objectValue?: unknown }>;
@@ -85,18 +91,18 @@ export class Stack {
     );
   }
 
-  /** What stands, as the state has it; no secret is read. */
+  /** Reads the deployed cluster from the Pulumi state, without decrypting secrets. */
   deployed(): Promise<Deployed> {
     return readState(this.options.name, this.place);
   }
 
-  /** Runs a command of pulumi that must succeed. */
+  /** Runs a Pulumi command and returns stdout. Throws on failure. */
   must(args: readonly string[], options: ExecOptions = {}): Promise<string> {
     return run("pulumi", [...args, "--non-interactive"], { ...this.place, ...options });
   }
 
   private get place(): ExecOptions {
-    const orderly = `pulumi, which ends what it has begun: minutes, if a server boots. A second Ctrl-C leaves that in the cloud; then: npm run recover -- run --stack ${this.options.name}`;
+    const orderly = `pulumi to finish its current operations, which can take minutes if a server is booting. A second Ctrl-C leaves untracked resources in the cloud; in that case, run: ha-cluster recover run --stack ${this.options.name}`;
     return { cwd: this.options.checkout ?? findProjectFolder(), env: this.env, timeout: 1_200_000, orderly };
   }
 
@@ -115,7 +121,7 @@ async function readSelectedStack(cwd: string, env: NodeJS.ProcessEnv): Promise<s
   );
 }
 
-/** Where pulumi is, as toolchain/env.sh says it to a shell; then what the stack needs. */
+/** Builds the environment for Pulumi: the variables from toolchain/env.sh, plus the stack's own settings. */
 async function environment(options: Omit<StackOptions, "name">): Promise<NodeJS.ProcessEnv> {
   const shell = ['eval "$("$0")" && env -0', join(PACKAGE_ROOT, "toolchain", "env.sh")];
   const { code, stdout } = await exec("bash", ["-c", ...shell]);

@@ -1,20 +1,22 @@
 import type { Result } from "../exec";
 import { type Fleet, type ScriptOptions, SSH_FAILED } from "./fleet";
 
-/** A server that was reached. */
+/** The result of a first command on a server, and a way to run more commands over the same route. */
 export interface Reached {
-  /** Of the first command. */
+  /** The result of the first command. */
   first: Result;
-  /** Another one, by the same way. A connection that is lost is noticed by itself. */
+  /**
+   * Runs another command through the same jump host. The timeout is long, because SSH keepalives detect a lost
+   * connection.
+   */
   run: (command: string, streams?: Pick<ScriptOptions, "input" | "echo">) => Promise<Result>;
 }
 
 const SECONDS = { first: 120, later: 24 * 3600 };
 
 /**
- * Runs a command on a server, by way of another load balancer where its own is away.
- *
- * @returns with ssh's own exit code where there is no way
+ * Runs a command on a server. If SSH fails, retries with each load balancer as the jump host. If every route fails,
+ * `first.code` is the exit code of ssh.
  */
 export async function byAnyWay(
   fleet: Pick<Fleet, "run">,
@@ -22,12 +24,15 @@ export async function byAnyWay(
   name: string,
   command: string,
 ): Promise<Reached> {
-  const ways = machines.filter(({ role }) => role === "load-balancer").map(({ name: by }) => ({ by }));
-  for (let way = {}; ;) {
-    const first = await fleet.run(name, command, { seconds: SECONDS.first, ...way });
-    const next = ways.shift();
+  const routes = machines.filter(({ role }) => role === "load-balancer").map(({ name: by }) => ({ by }));
+  for (let route = {}; ;) {
+    const first = await fleet.run(name, command, { seconds: SECONDS.first, ...route });
+    const next = routes.shift();
     if (first.code !== SSH_FAILED || !next)
-      return { first, run: (later, streams) => fleet.run(name, later, { seconds: SECONDS.later, ...way, ...streams }) };
-    way = next;
+      return {
+        first,
+        run: (nextCommand, streams) => fleet.run(name, nextCommand, { seconds: SECONDS.later, ...route, ...streams }),
+      };
+    route = next;
   }
 }

@@ -7,23 +7,23 @@ import { exec, type ExecOptions, type Result, run } from "../exec";
 import { ownFolder } from "../privateFolder";
 import type { Stack } from "../pulumi/stack";
 
-/** ssh's own exit code, as opposed to the remote command's. */
+/** The exit code with which ssh reports its own failure, as opposed to a failure of the remote command. */
 export const SSH_FAILED = 255;
 
-/** What the program exports; see index.ts. */
+/** The stack outputs of the Pulumi program. */
 export interface Outputs extends Description {
   sshPrivateKey: string;
   sshKnownHosts: string[];
 }
 
 export interface ScriptOptions {
-  /** What the script reads on its standard input. */
+  /** The script's standard input. */
   input?: ExecOptions["input"];
-  /** Until the script is given up; 60 unless given. */
+  /** The timeout in seconds. Default: 60. */
   seconds?: number;
-  /** Called with everything as it is printed. */
+  /** Receives the output as it is printed. */
   echo?: ExecOptions["echo"];
-  /** A load balancer to jump by instead of the usual one. */
+  /** The load balancer to use as the jump host instead of the usual one. */
   by?: string;
 }
 
@@ -33,15 +33,15 @@ export interface FleetOptions {
 }
 
 /**
- * The machines of a cluster that was built, reached as its outputs tell an operator to: host keys are always verified, and
- * servers behind a load balancer are reached by way of it.
+ * SSH access to the servers of a cluster, using the SSH commands in its stack outputs. Host keys are always verified,
+ * and internal servers are reached through a load balancer.
  *
- * One connection per machine is kept open until {@link close}.
+ * One connection per server stays open until {@link close}.
  */
 export class Fleet {
   private constructor(
     readonly outputs: Outputs,
-    /** Holds the private keys, readable by its owner alone. */
+    /** A private temporary folder that holds the SSH keys and configuration. */
     private readonly folder: string,
     private readonly ownSession: boolean,
   ) {}
@@ -49,15 +49,15 @@ export class Fleet {
   static async open(stack: Stack): Promise<Fleet> {
     const outputs = await stack.outputs<Partial<Outputs>>({ secrets: true });
     if (outputs.servers === undefined)
-      throw new Error(`stack ${stack.options.name} has no outputs yet: pulumi up builds its cluster`);
+      throw new Error(`Stack ${stack.options.name} has no outputs yet. Run pulumi up to create the cluster`);
     return Fleet.of(outputs as Outputs);
   }
 
   /**
-   * Also for machines of a stack that has no outputs yet, from what its plan says.
+   * Creates a fleet from the given outputs. For a stack that is not deployed yet, they can be derived from the plan.
    *
-   * @param options.ownSession whether what runs on the machines goes on after a Ctrl-C, for a caller who waits for its end
-   * @param options.keys other private keys, of which machines may take one instead; sshd lets nobody try more than six
+   * @param options.ownSession keep remote commands running after Ctrl-C, for callers that wait for them to finish
+   * @param options.keys additional private keys to try. By default, sshd allows six attempts in total.
    */
   static of(outputs: Outputs, { ownSession = false, keys = [] }: FleetOptions = {}): Fleet {
     const fleet = new Fleet(outputs, ownFolder("fleet"), ownSession);
@@ -65,47 +65,50 @@ export class Fleet {
     return fleet;
   }
 
-  /** Names of all machines, or of those with one role, in order. */
+  /** Lists the names of all servers, or of those with the given role. */
   names(role?: string): string[] {
     const servers = Object.entries(this.outputs.servers);
     return servers.filter(([, server]) => role === undefined || server.role === role).map(([name]) => name);
   }
 
-  /** Runs a script as root on a machine; what it ends with is the caller's to judge (255: not reached). */
+  /** Runs a script as root on a server. A non-zero exit code is returned, not thrown; 255 means that SSH failed. */
   run(name: string, script: string, { input = "", seconds = 60, echo, by }: ScriptOptions = {}): Promise<Result> {
     const args = [...this.sshArguments(name, by), `sudo -n sh -c ${quote(script)}`];
     const { ownSession } = this;
     return exec("ssh", args, { input, timeout: seconds * 1000, ownSession, ...(echo ? { echo } : {}) });
   }
 
-  /** A connection to an address, as this machine of the cluster reaches it. */
+  /** Opens a TCP connection to an address, tunneled through the named server. */
   dial(name: string, { address, port }: { address: string; port: number }): Duplex {
     const ssh = spawn("ssh", ["-W", `[${address}]:${port}`, ...this.sshArguments(name)], {
       stdio: ["pipe", "pipe", "ignore"],
     });
-    // It would go on for minutes where nobody answers.
+    // Kill ssh on close, because it would wait for minutes if the address does not respond.
     return Duplex.from({ writable: ssh.stdin, readable: ssh.stdout }).on("close", () => ssh.kill());
   }
 
-  /** Whether a machine's sshd refuses SFTP; not where it isn't reached. */
+  /** Whether the server's sshd refuses SFTP. False if the server is unreachable. */
   async refusesFiles(name: string): Promise<boolean> {
-    // By a connection of its own: of one that is shared, the other end's words may go elsewhere.
+    // Use a separate connection, because a multiplexed one may print the error on the master's stderr.
     const args = ["-o", "ControlPath=none", "-s", ...this.sshArguments(name), "sftp"];
     const { stderr } = await exec("ssh", args, { input: "", timeout: 30_000 });
     return stderr.includes("subsystem request failed");
   }
 
-  /** The same, for what must succeed. */
+  /** Like {@link run}, but returns stdout and throws on failure. */
   must(name: string, script: string, { input = "", seconds = 60 }: ScriptOptions = {}): Promise<string> {
     const args = [...this.sshArguments(name), `sudo -n sh -c ${quote(script)}`];
     return run("ssh", args, { input, timeout: seconds * 1000 });
   }
 
-  /** The machine by way of which another one is reached; none for one that is reached itself, or by a host that is not ours. */
+  /**
+   * Returns the name of the server's jump host. Undefined for a direct connection, or for a jump host outside the
+   * cluster.
+   */
   jump(name: string): string | undefined {
-    const words = (this.outputs.ssh[name] ?? "").split(" ");
-    const host = words[words.indexOf("-J") + 1];
-    if (!words.includes("-J")) return undefined;
+    const sshWords = (this.outputs.ssh[name] ?? "").split(" ");
+    const host = sshWords[sshWords.indexOf("-J") + 1];
+    if (!sshWords.includes("-J")) return undefined;
     return Object.keys(this.outputs.ssh).find((each) => this.outputs.ssh[each] === `ssh ${host}`);
   }
 
@@ -120,25 +123,25 @@ export class Fleet {
 
   private sshArguments(name: string, by?: string): string[] {
     const command = this.outputs.ssh[name];
-    if (command === undefined) throw new Error(`no machine ${name}; there are ${this.names().join(", ")}`);
-    const words = command.split(" ").slice(1);
-    if (by !== undefined) words[words.indexOf("-J") + 1] = this.outputs.ssh[by]!.split(" ").at(-1)!;
-    return ["-F", join(this.folder, "config"), ...words];
+    if (command === undefined) throw new Error(`Unknown server ${name}. The servers are: ${this.names().join(", ")}`);
+    const sshWords = command.split(" ").slice(1);
+    if (by !== undefined) sshWords[sshWords.indexOf("-J") + 1] = this.outputs.ssh[by]!.split(" ").at(-1)!;
+    return ["-F", join(this.folder, "config"), ...sshWords];
   }
 
   private writeClientConfig(keys: readonly string[]): void {
-    const known = join(this.folder, "known_hosts");
+    const knownHostsFile = join(this.folder, "known_hosts");
     const files = keys.map((key, index) => {
       const file = join(this.folder, `key-${index}`);
       writeFileSync(file, key, { mode: 0o600 });
       return file;
     });
-    writeFileSync(known, `${this.outputs.sshKnownHosts.join("\n")}\n`, { mode: 0o600 });
-    // ssh hands the file on to the jump host's connection (-J), command line options it does not.
+    writeFileSync(knownHostsFile, `${this.outputs.sshKnownHosts.join("\n")}\n`, { mode: 0o600 });
+    // ssh passes a configuration file on to the jump host connection (-J), but not command-line options.
     const config = `Host *
 ${files.map((file) => `  IdentityFile ${file}`).join("\n")}
   IdentitiesOnly yes
-  UserKnownHostsFile ${known}
+  UserKnownHostsFile ${knownHostsFile}
   GlobalKnownHostsFile /dev/null
   StrictHostKeyChecking yes
   BatchMode yes
@@ -154,7 +157,7 @@ ${files.map((file) => `  IdentityFile ${file}`).join("\n")}
   }
 }
 
-/** One word for a POSIX shell. */
+/** Quotes text as a single word for a POSIX shell. */
 function quote(text: string): string {
   return `'${text.replaceAll("'", `'\\''`)}'`;
 }

@@ -1,7 +1,7 @@
-/** Wider cells than this go on, and push only their own row aside. */
+/** A wider cell overflows its column and shifts only its own row. */
 const WIDEST = 48;
 
-/** Lines of a table whose columns are as wide as what they hold. */
+/** Formats rows as lines with aligned columns. */
 export function columns(rows: readonly string[][]): string[] {
   const widths = rows[0]!.map((_, index) => Math.min(WIDEST, Math.max(...rows.map((row) => row[index]!.length))));
   return rows.map((row) =>

@@ -3,16 +3,17 @@ import { type Cloud, openStackCloud } from "./cloud";
 import { cloudAccess } from "../../clients/openstack/session";
 import type { Lab } from "../../clients/lab/lab";
 
-/** Where the embedded cloud has its machines' cables (lab/README.md). */
+/** The network namespace that holds the tap devices of the lab's servers (see lab/README.md). */
 const HYPERVISOR = "ha-lab-hv";
 
 /**
- * The embedded cloud: as any OpenStack, but it can pull a plug and leave it pulled, and a frozen machine's kernel, which is
- * the host's, would go on answering pings and passing packets on: its cables are taken off for as long.
+ * Fault injection for the lab cloud. Unlike plain OpenStack, it can cut a server's power and keep it off. A frozen lab
+ * server shares the host's kernel, which would still answer pings and forward packets, so its tap devices are
+ * disconnected while it is frozen.
  */
 export async function labCloud(lab: Lab): Promise<Cloud> {
   const nova = await openStackCloud(cloudAccess({ cloud: `lab-${lab.project}` }, await lab.environment()));
-  const cables = new Map<string, Cable[]>();
+  const tapsByMachine = new Map<string, Cable[]>();
   return {
     powerOff: async (machine) => {
       await lab.power(machine, "off");
@@ -21,15 +22,15 @@ export async function labCloud(lab: Lab): Promise<Cloud> {
       await lab.power(machine, "on");
     },
     freeze: async (machine) => {
-      const plugged = await cablesOf(lab, machine);
-      cables.set(machine, plugged);
-      await Promise.all(plugged.map(({ tap }) => ip("link", "set", tap, "nomaster")));
+      const taps = await cablesOf(lab, machine);
+      tapsByMachine.set(machine, taps);
+      await Promise.all(taps.map(({ tap }) => ip("link", "set", tap, "nomaster")));
       await nova.freeze(machine);
     },
     thaw: async (machine) => {
       await nova.thaw(machine);
-      for (const { tap, bridge } of cables.get(machine) ?? []) await ip("link", "set", tap, "master", bridge);
-      cables.delete(machine);
+      for (const { tap, bridge } of tapsByMachine.get(machine) ?? []) await ip("link", "set", tap, "master", bridge);
+      tapsByMachine.delete(machine);
     },
   };
 }

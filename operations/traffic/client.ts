@@ -6,8 +6,9 @@ import { type ConnectionOptions, createSecureContext, type SecureContext } from 
 import type { Batch, ClientTarget, Orders, Row } from "./protocol";
 
 /**
- * Opens new connections by the clock, whether or not earlier ones were answered (open loop), until its standard input ends;
- * then waits for what is still open. Usage: client.ts ORDERS; see protocol.ts.
+ * The load generator process. It opens connections at a fixed rate, without waiting for earlier responses (open loop).
+ * When its standard input closes, it waits for the open requests and exits. Its only argument is an {@link Orders}
+ * object as JSON.
  */
 class Client {
   private rows: Row[] = [];
@@ -18,7 +19,7 @@ class Client {
   private readonly contexts: (SecureContext | undefined)[];
 
   constructor(private readonly orders: Orders) {
-    // Made once: it parses the certificates, which costs more than a handshake.
+    // Create each TLS context once, because parsing the certificates costs more than a handshake.
     this.contexts = orders.targets.map(({ url, ca }) =>
       url.startsWith("https:") ? createSecureContext(ca === undefined ? {} : { ca }) : undefined,
     );
@@ -27,7 +28,7 @@ class Client {
   run(): void {
     const sending = setInterval(() => this.send(), TICK);
     const flushing = setInterval(() => this.flush(), FLUSH);
-    // Whoever started this is gone.
+    // The parent process has exited.
     process.stdout.on("error", () => process.exit(1));
     process.stdin.resume().on("end", () => {
       this.ended = true;
@@ -41,7 +42,7 @@ class Client {
     });
   }
 
-  /** Everything that has become due; targets take turns, so that they don't all send in the same moment. */
+  /** Sends all requests that are due. Targets take turns, so that their requests are spread over time. */
   private send(): void {
     const { targets, perSecond } = this.orders;
     const interval = 1000 / (perSecond * targets.length);
@@ -56,35 +57,35 @@ class Client {
   private attempt(index: number, target: ClientTarget, due: number): void {
     const sent = performance.now();
     this.open++;
-    let told = false;
-    const tell = (error?: string): void => {
-      if (told) return;
-      told = true;
-      clearTimeout(limit);
+    let isRecorded = false;
+    const record = (error?: string): void => {
+      if (isRecorded) return;
+      isRecorded = true;
+      clearTimeout(timer);
       this.open--;
       const row: Row = [index, round(performance.timeOrigin + due), round(sent - due), round(performance.now() - sent)];
       if (error !== undefined) row.push(error);
       this.rows.push(row);
     };
     const secureContext = this.contexts[index];
-    const secured: https.RequestOptions & ConnectionOptions = {
+    const tlsOptions: https.RequestOptions & ConnectionOptions = {
       agent: false,
       secureContext,
       servername: target.servername,
     };
-    const request = secureContext ? https.request(target.url, secured) : http.request(target.url, { agent: false });
-    // From the sending on, unlike the request's own timeout, which begins anew with every byte.
-    const limit = setTimeout(() => {
-      tell(`no answer within ${this.orders.timeout} ms`);
+    const request = secureContext ? https.request(target.url, tlsOptions) : http.request(target.url, { agent: false });
+    // Limit the total time. The request's own timeout would restart with every byte received.
+    const timer = setTimeout(() => {
+      record(`no answer within ${this.orders.timeout} ms`);
       request.destroy();
     }, this.orders.timeout);
     request.on("response", (response) => {
       let body = "";
       response.setEncoding("latin1").on("data", (text: string) => (body += text));
-      response.on("end", () => tell(whyWrong(target, response.statusCode, body)));
-      response.on("error", (error) => tell(words(error)));
+      response.on("end", () => record(whyWrong(target, response.statusCode, body)));
+      response.on("error", (error) => record(words(error)));
     });
-    request.on("error", (error) => tell(words(error)));
+    request.on("error", (error) => record(words(error)));
     request.end();
   }
 
@@ -96,23 +97,26 @@ class Client {
   }
 }
 
-/** Milliseconds; node's timers are no finer, and what has become due in between is sent together. */
+/**
+ * Timer intervals in milliseconds. Node.js timers are no finer than 1 ms, so requests due within one tick are sent
+ * together.
+ */
 const TICK = 1;
 const FLUSH = 100;
 
 function whyWrong(
   { status, statusPattern, contains }: ClientTarget,
-  answered: number | undefined,
+  actualStatus: number | undefined,
   body: string,
 ): string | undefined {
   const isAccepted =
-    statusPattern === undefined ? answered === status : new RegExp(statusPattern).test(String(answered));
-  if (!isAccepted) return `status ${answered ?? "missing"}`;
+    statusPattern === undefined ? actualStatus === status : new RegExp(statusPattern).test(String(actualStatus));
+  if (!isAccepted) return `status ${actualStatus ?? "missing"}`;
   if (contains !== undefined && !body.includes(contains)) return `answer without ${JSON.stringify(contains)}`;
   return undefined;
 }
 
-/** Without the addresses and ports that a message may name, so that equal errors read equal. */
+/** Describes an error without addresses or ports, so that errors of the same kind can be grouped. */
 function words(error: NodeJS.ErrnoException): string {
   return error.code === undefined ? error.message : `${error.syscall ?? ""} ${error.code}`.trim();
 }
@@ -122,15 +126,15 @@ function round(milliseconds: number): number {
 }
 
 /**
- * A client that waits for a processor would blame the cluster for it. Where sessions are weighed before processes (sched(7),
- * autogroup), the priority alone would count within this one only.
+ * Raises the CPU priority, so that scheduling delays are not mistaken for cluster outages. With autogroup scheduling
+ * (sched(7)), the session's priority must be raised too, or the process priority only counts within the session.
  */
 function prefer(): void {
   try {
     setPriority(constants.priority.PRIORITY_HIGH);
     writeFileSync("/proc/self/autogroup", String(constants.priority.PRIORITY_HIGH));
   } catch {
-    // Only root may, and only Linux has sessions' weights; the lag is reported all the same.
+    // This needs root, and autogroups need Linux. Any lag is still measured and reported.
   }
 }
 

@@ -1,17 +1,17 @@
 /**
- * What the client process is told, as JSON in its one argument, and what it prints: one JSON line per batch, rows instead of
- * objects, because at 800 attempts a second an object each would cost more than the requests.
+ * The configuration of the traffic client, passed as JSON in its only argument. The client prints one JSON line per
+ * batch. Attempts are arrays, because at 800 per second, objects would cost more CPU than the requests.
  */
 export interface Orders {
   targets: ClientTarget[];
   perSecond: number;
-  /** Milliseconds after which an attempt has failed. */
+  /** The request timeout in milliseconds. */
   timeout: number;
 }
 
 export interface ClientTarget {
   url: string;
-  /** PEM text. */
+  /** The CA certificate, as PEM text. */
   ca?: string;
   servername?: string;
   status: number;
@@ -20,11 +20,11 @@ export interface ClientTarget {
   contains?: string;
 }
 
-/** Index of the target; when it was due; how much later it was sent; until the answer was complete; the error, if any. */
+/** One attempt: the target's index, the due time, the sending delay, the duration, and the error if it failed. */
 export type Row = [target: number, at: number, late: number, milliseconds: number, error?: string];
 
 export interface Batch {
   rows: Row[];
-  /** Seconds of processor time the client has used so far. */
+  /** The CPU time that the client has used so far, in seconds. */
   cpu: number;
 }

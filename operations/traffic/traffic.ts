@@ -9,11 +9,11 @@ import type { Batch, Orders } from "./protocol";
 
 export interface Target {
   url: string;
-  /** PEM file that must have signed the certificate; what Node.js trusts unless given. */
+  /** A PEM file with the CA that must have signed the certificate. Default: the CAs that Node.js trusts. */
   caFile?: string;
-  /** Name to ask for and to verify; the URL's own unless given. An address in the URL needs it, for HTTPS. */
+  /** The name to send as SNI and to verify. Default: the URL's host. Required for an HTTPS URL with an IP address. */
   servername?: string;
-  /** What an answer's status has to be; 200 unless given. */
+  /** The expected HTTP status. Default: 200. */
   status?: number;
   /** A regular expression for the accepted statuses; overrides `status`. */
   statusPattern?: string;
@@ -22,14 +22,14 @@ export interface Target {
 }
 
 export interface TrafficOptions {
-  /** New connections a second to each target, each with one request. */
+  /** New connections per second to each target, each with one request. */
   perSecond: number;
   /**
-   * Milliseconds after which a request has failed, 800 unless given. That is less than the second after which TCP sends a lost
-   * SYN again (RFC 6298), or a gap would look shorter than it is.
+   * The request timeout in milliseconds. Default: 800. It is below TCP's 1 s SYN retransmission time (RFC 6298), which
+   * would otherwise make an outage look shorter than it is.
    */
   timeout?: number;
-  /** How to run a command where clients are, e.g. clientCommand of clients/lab/lab.ts; here unless given. */
+  /** Wraps the client command to run it elsewhere, such as in the lab's client namespace. Default: run it locally. */
   via?: (...command: string[]) => [file: string, args: string[]];
 }
 
@@ -37,13 +37,13 @@ export interface TrafficOptions {
 const CLIENT = IS_INSTALLED ? [join(__dirname, "client.js")] : ["--import", "tsx", join(__dirname, "client.ts")];
 
 /**
- * A client that never stops asking: a process of its own that opens a new connection for every request, by the clock, whether
- * or not earlier ones were answered (open loop). It resumes no TLS session. If it falls behind it catches up, and
- * {@link lag} tells.
+ * Generates continuous traffic from a child process. Each request uses a new connection without TLS resumption, and is
+ * sent at a fixed rate without waiting for earlier responses (open loop). If the client falls behind, it catches up,
+ * and {@link lag} reports the delay.
  */
 export class Traffic {
   readonly attempts: Attempt[] = [];
-  /** Seconds of processor time the client has used so far. */
+  /** The CPU time that the client has used so far, in seconds. */
   cpu = 0;
   /** Successes since the last failure, by target. */
   private readonly streaks: number[];
@@ -56,7 +56,7 @@ export class Traffic {
     { perSecond, timeout = 800, via = (file, ...args) => [file, args] }: TrafficOptions,
   ) {
     this.streaks = targets.map(() => 0);
-    const orders: Orders = {
+    const clientConfig: Orders = {
       targets: targets.map(({ url, caFile, servername, status = 200, statusPattern, contains }) => ({
         url,
         status,
@@ -68,16 +68,16 @@ export class Traffic {
       perSecond,
       timeout,
     };
-    const [file, args] = via(process.execPath, ...CLIENT, JSON.stringify(orders));
-    // Its input ends with ours, also when this process is killed: a client never outlives who started it.
+    const [file, args] = via(process.execPath, ...CLIENT, JSON.stringify(clientConfig));
+    // The client exits when its stdin closes, so it never outlives this process, even after a kill.
     this.child = spawn(file, args, {
       stdio: ["pipe", "pipe", "inherit"],
       cwd: join(__dirname, "..", ".."),
-      // A session of its own, whose priority it may raise.
+      // Give the client its own session, so that it can raise the session's priority.
       detached: true,
     });
     this.child.stdin.on("error", () => undefined);
-    const read = new Promise<void>((resolve) => {
+    const outputRead = new Promise<void>((resolve) => {
       createInterface({ input: this.child.stdout })
         .on("line", (line) => this.take(JSON.parse(line) as Batch))
         .on("close", resolve);
@@ -85,11 +85,11 @@ export class Traffic {
     this.closed = new Promise((resolve, reject) => {
       this.child.on("error", reject);
       this.child.on("close", (code, signal) => {
-        if (code === 0) void read.then(resolve);
-        else reject(new Error(`the client ended by itself with ${signal ?? code ?? "nothing"}`));
+        if (code === 0) void outputRead.then(resolve);
+        else reject(new Error(`The traffic client exited unexpectedly with ${signal ?? code ?? "no status"}`));
       });
     });
-    // Told by stop().
+    // stop() reports the error.
     this.closed.catch(() => undefined);
   }
 
@@ -97,17 +97,17 @@ export class Traffic {
     return new Traffic(targets, options);
   }
 
-  /** The last `count` requests to every target were all answered. */
+  /** Whether the last `count` requests to every target succeeded. */
   steady(count: number): boolean {
     return this.streaks.every((streak) => streak >= count);
   }
 
-  /** The most that the client itself was behind its clock, in milliseconds: longer gaps than this are the cluster's. */
+  /** The client's worst sending delay, in milliseconds. Longer gaps were caused by the cluster. */
   get lag(): number {
     return this.attempts.reduce((worst, { late }) => Math.max(worst, late), 0);
   }
 
-  /** Ends the client when it has its last answers, and gives all attempts in the order in which they were due. */
+  /** Stops the client after its open requests finish. Returns all attempts, sorted by due time. */
   async stop(): Promise<Attempt[]> {
     if (!this.stopped) this.child.stdin.end();
     this.stopped = true;
