@@ -89,9 +89,12 @@ describe("preflight", () => {
       const { code, findings } = await preflight();
       assert.equal(code, 1);
       const said = findings.map(({ host, what }) => `${host} ${what}`).join("\n");
-      assert.match(said, new RegExp(`^${victim} must not send from ${VIPS.www.ipv6} \\(external IPv6\\)`, "m"));
+      assert.match(
+        said,
+        new RegExp(`^${victim} is not allowed to send from ${VIPS.www.ipv6} \\(external IPv6\\)`, "m"),
+      );
       assert.match(said, new RegExp(`^${victim} VRRP does not reach ${other} on the external IPv6 network`, "m"));
-      assert.match(said, new RegExp(`^${victim} the backend .*:8080 does not answer it$`, "m"));
+      assert.match(said, new RegExp(`^${victim} cannot connect to the backend .*:8080$`, "m"));
       assert.ok(findings.every(({ level, mend }) => level === "problem" && mend !== ""));
     } finally {
       await lab.on(app, "systemctl start app");

@@ -23,8 +23,8 @@ describe("`npm run replace`", () => {
       assert.equal(code, 0, stdout + stderr);
       return stdout;
     });
-    assert.match(output, new RegExp(`^${active} is deleted, with everything on its disk, and made anew\n`));
-    assert.match(output, new RegExp(`${active} hands over and stops serving`));
+    assert.match(output, new RegExp(`^${active} will be deleted, with everything on its disk, and recreated\n`));
+    assert.match(output, new RegExp(`decommissioning ${active}: it hands over and stops serving`));
     await onlyReplaced(active, before);
   });
 });

@@ -128,14 +128,14 @@ describe("backups of a cluster that runs", () => {
     });
     assert.match(await onAll("GET cart"), /^(full\s*){3}$/);
     await lab.on("test-redis-dc2", "/opt/ha-cluster/backup.sh shut");
-    assert.match((await verb("verify", stack)).stdout, /shut out by a restore.*\(redis\)/);
+    assert.match((await verb("verify", stack)).stdout, /locked out by a running or unfinished restore.*\(redis\)/);
     await does("restore", "--reopen", "--yes");
     await new Verifier(stack).clean();
   });
 
   test("verify tells of a restore that was cut, and of a timer that was stopped", async () => {
     await lab.on("test-db-dc1", "/opt/ha-cluster/backup.sh shut");
-    assert.match((await verb("verify", stack)).stdout, /shut out by a restore/);
+    assert.match((await verb("verify", stack)).stdout, /locked out by a running or unfinished restore/);
     await does("restore", "--reopen", "--yes");
     await lab.on("test-db-dc2", "systemctl stop ha-cluster-backup.timer");
     assert.match(await does("verify", "--repair"), /test-db-dc2[^]*timer/);

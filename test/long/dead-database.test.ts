@@ -26,7 +26,7 @@ describe("`npm run replace` of a database whose machine is dead", () => {
     try {
       const { code, stderr } = await verb("replace", stack, "--yes", broken);
       assert.equal(code, 1, stderr);
-      assert.match(stderr, new RegExp(`^Nothing was changed: ${other} is not synced: heal that first`));
+      assert.match(stderr, new RegExp(`^Nothing was changed: ${other} is not synced\\. Fix that first`));
       assert.deepEqual(await servers(), before);
     } finally {
       await lab.on(other, "systemctl start mariadb");
@@ -39,7 +39,10 @@ describe("`npm run replace` of a database whose machine is dead", () => {
     );
     const { code, stdout, stderr } = await verb("replace", stack, "--yes", broken);
     assert.equal(code, 0, stdout + stderr);
-    assert.match(stdout, new RegExp(`${broken} can't be told \\(not reached by SSH\\), and goes as it is`));
+    assert.match(
+      stdout,
+      new RegExp(`${broken} cannot be decommissioned \\(unreachable over SSH\\) and will be deleted as it is`),
+    );
     await onlyReplaced(broken, before);
     const { status, body } = await fromClient(lab, cluster.url("ipv4", `/rows/${token}`));
     assert.equal(status, 200, body);

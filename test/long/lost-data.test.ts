@@ -12,7 +12,7 @@ import { cluster, lab, NAME, open, stackFile, verb } from "../lab/support";
 
 const LOST = "test-db-dc3";
 const LEFT = ["test-db-dc1", "test-db-dc2"] as const;
-const SECTION = /docs\/recover-a-database\.md[^\n]*, "No database runs"/;
+const RECOVERY_HINT = /`ha-cluster recover database`\. See docs\/recover-a-database\.md/;
 
 /** The commands under "Bootstrap from the newest node" in docs/recover-a-database.md, grouped by the nodes that run them. */
 function steps(): { every: string; newest: string; others: string } {
@@ -100,8 +100,8 @@ describe("data that only a choice could lose", () => {
     const repaired = await verb("verify", stack, "--repair");
     for (const line of repaired.stderr.split("\n").filter((each) => each.includes("repair"))) t.diagnostic(line);
     assert.equal(repaired.code, 1, repaired.stdout + repaired.stderr);
-    assert.match(repaired.stdout + repaired.stderr, /no database (is synced|can be asked)/);
-    assert.match(repaired.stdout + repaired.stderr, SECTION);
+    assert.match(repaired.stdout + repaired.stderr, /no database is (synced|reachable)/);
+    assert.match(repaired.stdout + repaired.stderr, RECOVERY_HINT);
     assert.deepEqual(await Promise.all(LEFT.map(position)), before);
     assert.ok(!(await servers()).has(LOST));
 
@@ -122,7 +122,7 @@ describe("data that only a choice could lose", () => {
     const args = ["up", "--yes", "--skip-preview", "--refresh", "--stack", NAME];
     const { code, stdout, stderr } = await stack.pulumi([...args, "--config-file", stack.options.configFile!]);
     assert.notEqual(code, 0);
-    assert.match(stdout + stderr, SECTION);
+    assert.match(stdout + stderr, RECOVERY_HINT);
     for (const name of LEFT) assert.doesNotMatch(await position(name), /^active/m, name);
 
     await startWithTheNewest();

@@ -83,16 +83,16 @@ describe("a port that somebody deleted", () => {
     const found = (await findings()).filter(({ where }) => where === lost);
     assert.deepEqual(
       found.map(({ what, found: said }) => [what, said]),
-      [[`port ${lost}-internal`, "gone"]],
+      [[`port ${lost}-internal`, "missing"]],
     );
     const refused = await verb("replace", stack, "--yes", lost);
     assert.match(
       refused.stderr,
-      new RegExp(`^Nothing was changed: port ${lost}-internal of ${lost} is gone, and it can have it`),
+      new RegExp(`^Nothing was changed: port ${lost}-internal of ${lost} is missing\\. To restore the port`),
     );
 
     const output = await mended(t);
-    assert.match(output, new RegExp(`repair: ${lost} is stopped, gets port ${lost}-internal, made anew`));
+    assert.match(output, new RegExp(`repair: ${lost} will be stopped to attach port ${lost}-internal \\(recreated`));
     await whole(before);
     assert.notEqual(await portId(`${lost}-internal`), port);
     const query = `mariadb -BNe "SELECT COUNT(*) FROM app.ha_cluster_rows WHERE token = '${token}'"`;
@@ -112,7 +112,7 @@ describe("a port that somebody deleted", () => {
       const found = (await findings()).filter(({ where }) => where === lost);
       assert.deepEqual(
         found.map(({ what, found: said }) => [what, said]),
-        [[`port ${lost}-${which}`, "gone"]],
+        [[`port ${lost}-${which}`, "missing"]],
       );
       await mended(t);
       await whole(before);
@@ -130,7 +130,7 @@ describe("a port that somebody deleted", () => {
     const found = (await findings()).filter(({ where }) => where === lost);
     assert.deepEqual(
       found.map(({ what, found: said }) => [what, said]),
-      [[`port ${lost}-internal`, "at no server"]],
+      [[`port ${lost}-internal`, "detached"]],
     );
     await mended(t);
     await whole(before);
@@ -167,7 +167,7 @@ describe("a port that somebody deleted", () => {
     await lab.openstackDo("server", "add", "port", lost, other);
 
     const [found] = (await findings()).filter(({ what }) => what === `port ${lost}-internal`);
-    assert.equal(found!.found, `another one is in its place (${other})`);
+    assert.equal(found!.found, `replaced by another port (${other})`);
     assert.match(
       found!.mend,
       new RegExp(`^openstack server remove port ${lost} ${other}; openstack port delete ${other}; `),
@@ -180,7 +180,7 @@ describe("a port that somebody deleted", () => {
     await lab.openstackDo("server", "remove", "port", lost, other);
     await lab.openstackDo("port", "delete", other);
     // The run that failed is not made up for by then: those that are cut off could not be pushed to.
-    assert.match(await mended(t), /warning +stack +last pulumi up +it was cut/);
+    assert.match(await mended(t), /warning +stack +last pulumi up +interrupted/);
     await stack.up();
     await whole(before);
   });

@@ -64,7 +64,7 @@ describe("two customers on one network, neither of whom sees the other", () => {
     assert.equal(code, 0, stdout + stderr);
     for (const each of words) assert.doesNotMatch(stdout, each);
     const free = await open(guestFile());
-    assert.match((await verb("preflight", free)).stdout, /`pulumi up` can begin/);
+    assert.match((await verb("preflight", free)).stdout, /You can run `pulumi up`/);
     await everythingIsKnown(free);
   });
 

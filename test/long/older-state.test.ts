@@ -38,9 +38,9 @@ describe("a state of before three servers came, and of before another was made a
     });
     assert.match(
       output,
-      /DRIFT +stack +state +a run was cut or is at work, or it is older than the cloud: server app-dc1-1: \S+ no longer exists/,
+      /DRIFT +stack +state +a run was interrupted or is still in progress, or the state is outdated: server app-dc1-1: \S+ no longer exists/,
     );
-    assert.match(output, /^nothing repaired: npm run recover -- run comes first/m);
+    assert.match(output, /^Repair refused: run ha-cluster recover run first/m);
     assert.match(output, /^The Pulumi state was older than the cloud/m);
     assert.deepEqual(await servers(), standing);
     await everythingIsKnown(stack);

@@ -130,7 +130,7 @@ describe("another secret", () => {
     assert.notEqual(now, before, "another database was told");
     const { code, stdout, stderr } = await verb("replace", stack, "--yes", "db-dc3");
     assert.equal(code, 0, stdout + stderr);
-    assert.match(stdout, /^pulumi up \d+ did not come to its end, and goes on with it$/m);
+    assert.match(stdout, /^pulumi up \d+ did not finish; the replacement will complete it$/m);
     assert.deepEqual(await Promise.all([before, now].map(isTaken)), [false, true]);
     await stack.up(["--expect-no-changes"]);
     await (await plain()).up();

@@ -52,12 +52,12 @@ describe("`npm run verify` of machines that are not well", () => {
       const own = (name: string): Shown[] => found.filter(({ where }) => where === name);
       assert.deepEqual(
         own(failed).map(({ what, found: said }) => [what, said]),
-        [["server", "in ERROR: the cloud says no more"]],
+        [["server", "in ERROR: the cloud reports no cause"]],
       );
       assert.equal(own(rebuilt).length, 1, JSON.stringify(own(rebuilt)));
       assert.deepEqual(
         own(cut).map(({ what, found: said }) => [what, said]),
-        [[`port ${cut}-internal`, "gone"]],
+        [[`port ${cut}-internal`, "missing"]],
       );
       assert.ok(!JSON.stringify(found).includes("Port app-dc3-1-internal"), "it is not said twice");
     } finally {
@@ -73,7 +73,7 @@ describe("`npm run verify` of machines that are not well", () => {
     assert.equal(code, 0, stdout + stderr);
     assert.match(
       stderr,
-      new RegExp(`repair: ${cut} is stopped, gets port ${cut}-internal, made anew .*its disk stays`),
+      new RegExp(`repair: ${cut} will be stopped to attach port ${cut}-internal \\(recreated .*its disk is kept`),
     );
     assert.deepEqual([await idOf(cut), await idOf(rebuilt)], [cutId, rebuiltId]);
     await verifier.clean();

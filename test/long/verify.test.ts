@@ -35,7 +35,7 @@ describe("what `npm run verify` tells apart from drift", () => {
         urls.map(({ where }) => where),
         Object.values(VIPS).map(({ ipv6 }) => `http://[${ipv6}]/`),
       );
-      for (const { found: error } of urls) assert.match(error, /, asked from test-lb-/);
+      for (const { found: error } of urls) assert.match(error, /, requested from test-lb-/);
     } finally {
       await lab.on(master, "nft delete table ip6 deaf");
     }
@@ -53,7 +53,7 @@ describe("what `npm run verify` tells apart from drift", () => {
       [code, ...found.map(({ severity, where }) => `${severity} ${where}`)],
       [0, "warning test-app-dc1-1"],
     );
-    assert.match(found[0]!.mend, /^npm run server -- ready test-app-dc1-1 /);
+    assert.match(found[0]!.mend, /^ha-cluster server ready test-app-dc1-1 /);
     assert.match(await server("status"), /^test-app-dc1-1 +drain +drain +drain *$/m);
     await server("ready", "app-dc1-1");
     await verifier.clean();
@@ -67,7 +67,7 @@ describe("what `npm run verify` tells apart from drift", () => {
       const { findings: found } = JSON.parse(stdout) as { findings: Shown[] };
       assert.deepEqual(
         [code, ...found.map((each) => `${each.where} ${each.what}: ${each.found}`)],
-        [3, "test-db-dc1 reboot: asked for by libc6"],
+        [3, "test-db-dc1 reboot: required by libc6"],
         stderr,
       );
     } finally {
@@ -81,7 +81,7 @@ describe("what `npm run verify` tells apart from drift", () => {
       await lab.on("test-app-dc1-1", "systemctl stop app");
       const { code, stdout, stderr } = await verifier.run("--repair", "--json");
       assert.equal(code, 1);
-      assert.match(stderr, /nothing repaired: the stack file or the program has moved on/);
+      assert.match(stderr, /Repair refused: the stack file or the program has changed/);
       const { findings: found } = JSON.parse(stdout) as { findings: Shown[] };
       assert.ok(found.some(({ check, severity }) => check === "stack" && severity === "warning"));
       assert.ok(found.some(({ where, check }) => where === "test-app-dc1-1" && check === "daemons"));

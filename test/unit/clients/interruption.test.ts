@@ -21,7 +21,8 @@ echo "$1 ended" >>log
 [ $times = 0 ]
 `;
 
-const WAITS = "A second Ctrl-C leaves that in the cloud; then: npm run recover -- run --stack acme";
+const WAITS =
+  "A second Ctrl-C leaves untracked resources in the cloud; in that case, run: ha-cluster recover run --stack acme";
 const CTRL_C = "\x03";
 const REFUSED = Array<string>(3).fill("refused: interrupted");
 
@@ -69,8 +70,8 @@ describe("a signal", () => {
       finish();
       assert.equal(await ended(), exitCode);
       assert.deepEqual(log().slice(2), ["up got INT", "up ended", ...REFUSED, "put back", `exit ${exitCode}`]);
-      assert.match(stderr, /^interrupted: waiting for pulumi, [^\n]* --stack acme\n/);
-      assert.match(stderr, /^pulumi up .* ended with 1:$/m);
+      assert.match(stderr, /^interrupted: waiting for pulumi to finish [^\n]* --stack acme\n/);
+      assert.match(stderr, /^pulumi up .* exited with code 1:$/m);
       assert.match(stderr, /\ninterrupted\n$/);
       assert.doesNotMatch(stderr, /^\s+at /m);
     });
@@ -119,7 +120,7 @@ describe("a signal", () => {
     assert.deepEqual(log().slice(2), [...REFUSED, "put back", "exit 130"]);
     assert.match(
       stderr,
-      /^interrupted: what was begun comes .*; a second Ctrl-C leaves .*\nputting back\ninterrupted\n$/,
+      /^interrupted: finishing the current step; press Ctrl-C again .*\nputting back\ninterrupted\n$/,
     );
   });
 
@@ -127,7 +128,7 @@ describe("a signal", () => {
     start("work");
     await logged("begun");
     child.kill("SIGHUP");
-    await heard("a second Ctrl-C");
+    await heard("press Ctrl-C again");
     assert.equal(child.exitCode, null);
     await again("SIGHUP", () => child.exitCode !== null);
     assert.deepEqual(log().slice(2), ["exit 129"]);

@@ -22,7 +22,7 @@ test("a token that has expired is exchanged for another, once; other refusals ar
   await ask().then(ask);
   assert.equal(issued, 2);
   good = Infinity;
-  await assert.rejects(ask(), /answers 401: its words/);
+  await assert.rejects(ask(), /failed with HTTP 401: its words/);
   refusal = 403;
   assert.equal(await ask().catch(httpStatusOf), 403);
   assert.equal(issued, 3);

@@ -150,22 +150,22 @@ test("what can't be one is a problem with its key, and says what to write", asyn
   zip("empty.zip", []);
   execFileSync("mkfifo", [join(folder, "large/pipe")]);
   const cases: [string, RegExp][] = [
-    ["no-such", /"no-such" is not there \(.*\/no-such\)/],
+    ["no-such", /"no-such" does not exist \(.*\/no-such\)/],
     ["nothing", /is empty/],
     ["notes.txt", /is not a folder, or an archive/],
     ["broken.tar.gz", /"broken\.tar\.gz" \S/],
-    ["broken.war", /can't be read as a zip: \S/],
-    ["outside.zip", /can't be read as a zip: invalid relative path/],
-    ["windows.zip", /can't be read as a zip: invalid characters/],
+    ["broken.war", /cannot be read as a zip: \S/],
+    ["outside.zip", /cannot be read as a zip: invalid relative path/],
+    ["windows.zip", /cannot be read as a zip: invalid characters/],
     ["empty.zip", /is empty/],
-    ["large", /has "pipe", which is neither file, folder nor link/],
+    ["large", /contains "pipe", which is not a file, a folder or a link/],
   ];
   for (const [release, cause] of cases) {
     const { problems, releases } = await read(release);
     assert.deepEqual([problems.length, Object.keys(releases)], [1, []], release);
     assert.equal(problems[0]!.path, "appServers.app.release");
     assert.match(problems[0]!.cause, cause);
-    assert.match(problems[0]!.mend, /write the path of a folder/);
+    assert.match(problems[0]!.mend, /give the path of a folder/);
   }
 });
 
@@ -183,6 +183,6 @@ test("who has not built it changes other things all the same, as long as every s
   assert.match(kept.warnings[0]!.cause, new RegExp(`the servers keep ${path}`));
 
   const half = await read("../elsewhere", { ...standing, brought: { "app-dc1-1": path } });
-  assert.match(half.problems[0]!.cause, /is not there .*, and app-dc2-1 lacks it$/);
+  assert.match(half.problems[0]!.cause, /does not exist .*, and app-dc2-1 lacks it$/);
   assert.equal((await read("../mistyped", standing)).problems.length, 1);
 });

@@ -30,14 +30,14 @@ listener 198.51.100.31:9201 exporter
 taken /srv/app
 `),
     [
-      "runs debian-11, the stack file says debian-12",
-      "sshd offers no sftp, by which scripts are copied",
+      "runs debian-11, but the stack file specifies debian-12",
+      "sshd does not offer sftp, which is needed to copy the scripts",
       "python3 is missing",
       "only 100 MiB are free on /",
-      "does not have 198.51.100.31",
-      "has /srv/app, which is the name of what would come there",
-      "nginx listens on *:8080, where the application or its release would",
-      "exporter listens on 198.51.100.31:9201, where the application or its release would",
+      "does not have the address 198.51.100.31",
+      "already has /srv/app, which the deployment would create",
+      "nginx listens on *:8080, which the application or its helper services need",
+      "exporter listens on 198.51.100.31:9201, which the application or its helper services need",
     ],
   );
 });
@@ -46,7 +46,7 @@ test("a cache is in the way of the runtime alone that writes there", () => {
   const text = `${FRESH}cache /var/cache/app\ncache /var/cache/apt\n`;
   assert.deepEqual(found(text), []);
   assert.deepEqual(found(text, { ...HOST, folder: "/var/cache/app" }), [
-    "has /var/cache/app, which is the name of what would come there",
+    "already has /var/cache/app, which the deployment would create",
   ]);
 });
 

@@ -101,7 +101,7 @@ test("whose default route comes by advertisements is told to configure it before
   assert.match(mends("obeys-routers eth0\n")[0]!, /^echo 'net.ipv6.conf.eth0.accept_ra = 0'/);
   assert.match(
     mends("obeys-routers eth0\nroute-by-router eth0\n")[0]!,
-    /^its default route comes by them: .* first, then echo/,
+    /^its default route comes from them: .* first, then echo/,
   );
 });
 
@@ -110,7 +110,7 @@ test("one old keepalived is said on every host, as the others can't ask of it wh
   const hosts = [lb1, { ...lb2, release: "ubuntu-20.04" as const }];
   const looks = [healthy(1), { ...healthy(2, "release ubuntu-20.04\n"), host: hosts[1]! }];
   const said = judgeHosts({ ...EXPECTED, hosts }, looks, SENT).filter(({ what }) =>
-    what.includes("VRRP from behind a router"),
+    what.includes("forged source from beyond a router"),
   );
   assert.deepEqual(
     said.map(({ host: name, level }) => [name, level]),
@@ -119,13 +119,13 @@ test("one old keepalived is said on every host, as the others can't ask of it wh
       ["lb2", "warning"],
     ],
   );
-  for (const { what } of said) assert.match(what, /before 2.1 on lb2 neither/);
+  for (const { what } of said) assert.match(what, /before 2.1 on lb2 cannot check the TTL/);
 });
 
 test("a host that can't be reached hides nothing of the others", () => {
   const gone: Look = { host: EXPECTED.hosts[0]!, unreachable: "Connection refused", silent: [] };
   assert.deepEqual(findings(gone, changedSecond({ free: { "/var": 3 } })), [
-    "problem lb1: cannot be looked at: Connection refused",
+    "problem lb1: cannot be inspected: Connection refused",
     "problem lb2: only 3 MiB are free on /var",
   ]);
 });
@@ -137,25 +137,28 @@ function changedSecond(change: Partial<HostFacts>): Look {
 
 const MACHINE: [Partial<HostFacts>, RegExp][] = [
   [{ unattended: ["keepalived", "haproxy"] }, /^warning lb1: lets unattended-upgrades update keepalived and haproxy$/],
-  [{ release: "ubuntu-16.04" }, /problem lb1: runs ubuntu-16.04, the stack file says debian-12/],
+  [{ release: "ubuntu-16.04" }, /problem lb1: runs ubuntu-16.04, but the stack file specifies debian-12/],
   [{ missing: ["openssl"] }, /warning lb1: openssl is missing/],
   [{ missing: ["perl"] }, /problem lb1: perl is missing/],
-  [{ missing: ["sftp"] }, /problem lb1: sshd offers no sftp/],
-  [{ readOnly: ["/etc"] }, /problem lb1: nothing can be written to \/etc/],
+  [{ missing: ["sftp"] }, /problem lb1: sshd does not offer sftp/],
+  [{ readOnly: ["/etc"] }, /problem lb1: \/etc is not writable/],
   [{ missingInterfaces: ["eth1"] }, /problem lb1: has no interface eth1/],
-  [{ obeysRouters: ["eth0"] }, /^warning lb1: believes router advertisements on eth0/],
-  [{ timeouts: { server: 300, tunnel: 300 } }, /problem lb1: .* up to 300 s \(timeout server\), ours would wait 60 s/],
+  [{ obeysRouters: ["eth0"] }, /^warning lb1: accepts router advertisements on eth0/],
+  [
+    { timeouts: { server: 300, tunnel: 300 } },
+    /problem lb1: .* timeout server set to 300 s, but the new configuration would use 60 s/,
+  ],
   [{ nonlocalBind: true }, /warning lb1: has net.ipv4.ip_nonlocal_bind set/],
-  [{ ipv6Disabled: true }, /problem lb1: has IPv6 switched off/],
-  [{ mtu: { eth0: 1500, eth1: 1400 } }, /warning lb1: has interfaces of different MTU: eth0 1500, eth1 1400/],
-  [{ clockAhead: 5000 }, /problem lb\d: its clock is -?5.0 s away/],
+  [{ ipv6Disabled: true }, /problem lb1: has IPv6 disabled/],
+  [{ mtu: { eth0: 1500, eth1: 1400 } }, /warning lb1: has interfaces with different MTUs: eth0 1500, eth1 1400/],
+  [{ clockAhead: 5000 }, /problem lb\d: its clock differs from the other hosts by -?5.0 s/],
   [
     { listeners: [{ address: "*", port: 80, process: "apache2" }] },
-    /problem lb1: apache2 listens on \*:80, where haproxy has to bind 203.0.113.100:80/,
+    /problem lb1: apache2 listens on \*:80, but haproxy must bind 203.0.113.100:80/,
   ],
   [
     { listeners: [{ address: "0.0.0.0", port: 80, process: "nginx" }] },
-    /^problem lb1: nginx listens on 0.0.0.0:80, where haproxy has to bind 203.0.113.100:80$/,
+    /^problem lb1: nginx listens on 0.0.0.0:80, but haproxy must bind 203.0.113.100:80$/,
   ],
   [
     { addresses: { eth0: ["203.0.113.99/24", "2001:db8:45:1::1/64"], eth1: ["198.51.100.11/24"] } },
@@ -163,7 +166,7 @@ const MACHINE: [Partial<HostFacts>, RegExp][] = [
   ],
   [
     { sourcesInterfaces: false, addresses: { eth0: ["203.0.113.11/24"], eth1: ["198.51.100.11/24"] } },
-    /problem lb1: does not have 2001:db8:45:1::1 yet, and no ifupdown that reads \/etc\/network\/interfaces\.d/,
+    /problem lb1: does not have 2001:db8:45:1::1 yet, and does not load \/etc\/network\/interfaces\.d/,
   ],
 ];
 
@@ -175,7 +178,7 @@ for (const [change, expected] of MACHINE) {
 
 test("a backend that does not answer", () => {
   const look = { ...healthy(1), silent: ["198.51.100.40:8000"] };
-  assert.deepEqual(findings(look), ["problem lb1: the backend 198.51.100.40:8000 does not answer it"]);
+  assert.deepEqual(findings(look), ["problem lb1: cannot connect to the backend 198.51.100.40:8000"]);
 });
 
 test("VRRP that one way drops is named with both addresses, and hides what follows from it", () => {
@@ -188,7 +191,7 @@ test("VRRP that one way drops is named with both addresses, and hides what follo
 test("a VIP that the hypervisor does not let a host use", () => {
   const second = deaf(2, ({ source }) => source === "203.0.113.100");
   assert.deepEqual(findings(healthy(1), second), [
-    "problem lb1: must not send from 203.0.113.100 (external IPv4): the VIP would be dead on it",
+    "problem lb1: is not allowed to send from 203.0.113.100 (external IPv4), so the VIP would not work on this host",
   ]);
 });
 
@@ -203,6 +206,6 @@ test("a VRID of somebody else", () => {
   const look = healthy(1);
   const heard = { ...look.heard!, adverts: [{ interface: "eth0", source: "203.0.113.77", routerId: 52 }] };
   assert.deepEqual(findings({ ...look, heard }), [
-    "problem lb1: VRID 52 is in use on eth0 by 203.0.113.77, which is none of the cluster's hosts",
+    "problem lb1: VRID 52 is in use on eth0 by 203.0.113.77, which is not one of the cluster's hosts",
   ]);
 });

@@ -279,7 +279,7 @@ test("a cloud that does not answer is named, with why", async () => {
   const away = { ...cloud.environment, OS_AUTH_URL: "http://127.0.0.1:2" };
   await assert.rejects(
     state.run(false, away),
-    /^Error: http:\/\/127\.0\.0\.1:2 of the cloud can't be asked: .*ECONNREFUSED/,
+    /^Error: Cannot reach the OpenStack API at http:\/\/127\.0\.0\.1:2: .*ECONNREFUSED/,
   );
 });
 

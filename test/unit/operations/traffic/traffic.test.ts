@@ -93,6 +93,6 @@ describe("traffic", () => {
 
   test("a client that can't start says so", async () => {
     const traffic = Traffic.start([{ url: url("/") }], { perSecond: 1, via: () => ["false", []] });
-    await assert.rejects(traffic.stop(), /the client ended by itself with 1/);
+    await assert.rejects(traffic.stop(), /The traffic client exited unexpectedly with 1/);
   });
 });

@@ -33,7 +33,7 @@ test("a backup may be as old as the schedule has it, and two hours", () => {
   assert.deepEqual(found({ age: 8 * HOUR }, true), []);
   assert.deepEqual(found({ age: 8 * HOUR + 1 }, true), ["backups | newest backup | drift | 8 h old | by hand"]);
   assert.deepEqual(found({ newest: 0 }, true), [
-    "backups | newest backup | warning | none of this cluster's data yet | by hand",
+    "backups | newest backup | warning | this cluster has no backup yet | by hand",
   ]);
 });
 
@@ -48,12 +48,15 @@ test("Galera's unreplicated tables are left to the database check", () => {
 });
 
 test("a restore that keeps applications out is told once", () => {
-  assert.match(found({ shut: "yes" }, true).join("\n"), /^backups \| restore \| drift \| they are shut out.*by hand$/);
+  assert.match(
+    found({ shut: "yes" }, true).join("\n"),
+    /^backups \| restore \| drift \| applications are locked out.*by hand$/,
+  );
 });
 
 test("each database is asked for its own", () => {
   assert.deepEqual(found({ "newest-blog": 0 }, true), [
-    "backups | newest backup of blog | warning | none of this cluster's data yet | by hand",
+    "backups | newest backup of blog | warning | this cluster has no backup yet | by hand",
   ]);
 });
 
@@ -61,7 +64,9 @@ test("a log may wait an hour for a backup that is being taken, and after three i
   assert.deepEqual(found({ logAge: HOUR }, true), []);
   assert.deepEqual(found({ logAge: 3 * HOUR }, true), ["backups | log | warning | 180 minutes ago | by hand"]);
   assert.deepEqual(found({ logAge: 3 * HOUR + 1 }, true), ["backups | log | drift | 180 minutes ago | by hand"]);
-  assert.deepEqual(found({ log: 0 }, true), ["backups | log | warning | none of this cluster's data yet | by hand"]);
+  assert.deepEqual(found({ log: 0 }, true), [
+    "backups | log | warning | this cluster has not uploaded a log yet | by hand",
+  ]);
 });
 
 test("a store's backups are judged apart from the databases', once", () => {
@@ -83,6 +88,6 @@ test("a store's backups are judged apart from the databases', once", () => {
   ];
   assert.deepEqual(
     checkBackups(looks).map(({ where, found }) => `${where}: ${found}`),
-    ["elasticsearch-dc1: no backup has logs", "redis-dc1: 9 h old"],
+    ["elasticsearch-dc1: backups omit logs", "redis-dc1: 9 h old"],
   );
 });

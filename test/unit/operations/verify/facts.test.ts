@@ -77,5 +77,5 @@ test("a machine's answer is read section by section", () => {
 });
 
 test("an answer that was cut is none", () => {
-  assert.throws(() => parseFacts("lb", ANSWER.replace("@end\n", ""), ASKED), /cut off/);
+  assert.throws(() => parseFacts("lb", ANSWER.replace("@end\n", ""), ASKED), /truncated/);
 });

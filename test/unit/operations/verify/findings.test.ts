@@ -57,8 +57,8 @@ describe("judge", () => {
     assert.deepEqual(
       judge(all, seen, NOW).map(({ check, expected, found, repair }) => [check, expected, found, repair?.kind]),
       [
-        ["files", "scripts 0123456789ab", "others (ba9876543210)", "push"],
-        ["versions", "the newest that were deployed", "0123456789ab", undefined],
+        ["files", "scripts 0123456789ab", "different scripts (ba9876543210)", "push"],
+        ["versions", "the most recently deployed version", "0123456789ab", undefined],
       ],
     );
   });
@@ -160,7 +160,7 @@ describe("certificates", () => {
   test("must fit their key", () => {
     assert.deepEqual(
       found((pem) => pem.replace(/-----BEGIN CERT[\s\S]*?END CERTIFICATE-----\n/, OTHER_CERTIFICATE)),
-      [["drift", "the key of another one"]],
+      [["drift", "the key of a different certificate"]],
     );
   });
 
@@ -175,14 +175,14 @@ describe("certificates", () => {
   test("are told by the days on which they end", () => {
     const all = deployed();
     const verdict = { deployed: all, seen: healthy(all), findings: [] };
-    assert.match(asTable("dev", verdict, 1), /^certificates: www until 2126-10-29$/m);
+    assert.match(asTable("dev", verdict, 1), /^certificates: www expires 2126-10-29$/m);
     assert.match(asJson("dev", verdict), /"certificates": \{\s+"www": "2126-10-29"/);
   });
 
   test("must be readable", () => {
     assert.deepEqual(
       found(() => "nothing"),
-      [["drift", "can't be read"]],
+      [["drift", "unreadable"]],
     );
   });
 });
@@ -244,10 +244,10 @@ describe("repairs", () => {
   test("none while the stack file has moved on, or nobody can tell", () => {
     const stack = { ...finding(undefined, "stack"), check: "stack" } as const;
     assert.equal(refusal([finding(undefined)]), undefined);
-    assert.match(refusal([{ ...stack, severity: "warning" }])!, /moved on/);
-    assert.match(refusal([{ ...stack, severity: "unknown" }])!, /can't be seen/);
+    assert.match(refusal([{ ...stack, severity: "warning" }])!, /has changed since the last deployment/);
+    assert.match(refusal([{ ...stack, severity: "unknown" }])!, /cannot compare the stack file/);
     const [older] = checkState(["server app-dc1-1: the state has a, which is gone, and gets b"]);
-    assert.match(refusal([older!])!, /^nothing repaired: npm run recover -- run comes first: .*older than the cloud/);
+    assert.match(refusal([older!])!, /^Repair refused: run ha-cluster recover run first: .*the state is outdated/);
     assert.match(refusal([{ ...stack, severity: "warning" }, older!])!, /recover/);
     assert.deepEqual(checkState([]), []);
   });
@@ -263,7 +263,10 @@ describe("repairs", () => {
     );
     assert.equal(findings[0]!.found, "6 of 10 things are gone. Is it the right one?");
     assert.equal(exitCode(findings), 1);
-    assert.match(refusal(findings)!, /^nothing repaired: pulumi up --refresh, if it is the right cloud comes first/);
+    assert.match(
+      refusal(findings)!,
+      /^Repair refused: run pulumi up --refresh \(after checking that this is the right cloud\) first/,
+    );
   });
 
   test("of what differs from a state that is not true, that comes first", () => {
@@ -271,7 +274,7 @@ describe("repairs", () => {
     const seen = { ...healthy(all), unknown: ["server app-dc1-1: it is there (b), the state gets it"] };
     const strange = { ...(healthy(all).rules as [Rule])[0], id: "strange" };
     const [rule, state] = judge(all, { ...seen, rules: [strange] }, NOW);
-    assert.deepEqual([state!.what, state!.mend], [STATE, "npm run recover -- run"]);
-    assert.match(rule!.mend, /^first npm run recover -- run; then npm run verify/);
+    assert.deepEqual([state!.what, state!.mend], [STATE, "ha-cluster recover run"]);
+    assert.match(rule!.mend, /^first ha-cluster recover run; then ha-cluster verify/);
   });
 });

@@ -37,14 +37,14 @@ function brief(findings: readonly Finding[]): unknown[] {
 describe("a server that is not complete", () => {
   test("made, and never pushed to", () => {
     const all = deployed(without((each) => named(each, COMMAND, "app-dc1-1")));
-    assert.deepEqual(brief(found(all)), [[APP, "push", "made, but never pushed to", "pulumi up"]]);
+    assert.deepEqual(brief(found(all)), [[APP, "push", "created but never configured", "pulumi up"]]);
     assert.equal(all.machines.length, 9);
   });
 
   test("made anew, and not pushed to since: the old one's Commands are still there", () => {
     const resources = state();
     resources.find((each) => named(each, INSTANCE, "app-dc1-1"))!.id = "another";
-    assert.deepEqual(brief(found(deployed(resources))), [[APP, "push", "made, but never pushed to", "pulumi up"]]);
+    assert.deepEqual(brief(found(deployed(resources))), [[APP, "push", "created but never configured", "pulumi up"]]);
   });
 
   test("pushed to half-way: only what it got is judged", () => {
@@ -61,7 +61,7 @@ describe("a server that is not complete", () => {
     const all = deployed(
       outputs((servers) => (servers["dev-app-dc9-1"] = { id: "app-dc9-1", role: "app-server", datacenter: "dc9" })),
     );
-    assert.deepEqual(brief(found(all)), [["dev-app-dc9-1", "server", "not made", "pulumi up"]]);
+    assert.deepEqual(brief(found(all)), [["dev-app-dc9-1", "server", "not created", "pulumi up"]]);
   });
 
   test("only its port was made", () => {
@@ -70,13 +70,13 @@ describe("a server that is not complete", () => {
     const findings = found(all, (seen) => {
       for (const { facts } of seen.looks) if (facts.database.size > 0) facts.database.set("wsrep_cluster_size", "2");
     });
-    assert.deepEqual(brief(findings), [[DATABASE, "server", "not made, only its ports", "pulumi up"]]);
+    assert.deepEqual(brief(findings), [[DATABASE, "server", "not created; only its ports exist", "pulumi up"]]);
   });
 
   test("gone from the state, and still there", () => {
     const [finding, ...more] = found(deployed(without((each) => named(each, INSTANCE, "db-dc2"))));
-    assert.deepEqual([finding?.where, finding?.what, finding?.found], [DATABASE, "server", "not there"]);
-    assert.match(finding!.mend, /A database server is lost/);
+    assert.deepEqual([finding?.where, finding?.what, finding?.found], [DATABASE, "server", "missing"]);
+    assert.match(finding!.mend, /destroys its data\. See docs\/recover-a-database\.md/);
     assert.deepEqual(more, []);
   });
 
@@ -87,10 +87,15 @@ describe("a server that is not complete", () => {
       ));
     const never = deployed(without((each) => named(each, COMMAND, "app-dc1-1")));
     assert.deepEqual(brief(found(never, error)), [
-      [APP, "server", "in ERROR: No valid host", "mend the cause, then pulumi up --replace '**:Instance::app-dc1-1'"],
+      [
+        APP,
+        "server",
+        "in ERROR: No valid host",
+        "fix the cause, then run pulumi up --replace '**:Instance::app-dc1-1'",
+      ],
     ]);
     const [pushed] = found(deployed(), error);
-    assert.match(pushed!.mend, /^openstack server reboot --hard dev-app-dc1-1; if that fails, pulumi up --replace/);
+    assert.match(pushed!.mend, /^openstack server reboot --hard dev-app-dc1-1; if that fails: pulumi up --replace/);
   });
 
   test("no outputs at all: all is judged but the URLs", () => {
@@ -101,7 +106,7 @@ describe("a server that is not complete", () => {
     );
     const findings = found(all);
     assert.deepEqual(brief(findings), [
-      ["stack", "URLs", "none: the first pulumi up was killed before it wrote them", "pulumi up"],
+      ["stack", "URLs", "missing, because the first pulumi up was killed before it saved them", "pulumi up"],
     ]);
     assert.equal(findings[0]!.severity, "unknown");
   });
@@ -161,7 +166,7 @@ describe("one finding for one cause", () => {
       });
       assert.equal(findings.length, 1, JSON.stringify(findings));
       assert.deepEqual([findings[0]!.where, findings[0]!.what, findings[0]!.severity], [name, "disk", "drift"]);
-      assert.match(findings[0]!.found, /empty disk: nothing that was pushed is there/);
+      assert.match(findings[0]!.found, /disk is empty.*: all deployed files are missing/);
       assert.deepEqual(findings[0]!.repair, { kind: "push-all" });
     });
   }
@@ -227,7 +232,7 @@ describe("one finding for one cause", () => {
         ["dev-lb-dc1", "drift"],
       ],
     );
-    assert.match(findings[0]!.found, /its jump host dev-lb-dc1 is away/);
+    assert.match(findings[0]!.found, /its jump host dev-lb-dc1 and all other load balancers are unreachable/);
   });
 
   test("nor does it explain that a database is missing from its cluster", () => {

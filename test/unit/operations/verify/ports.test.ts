@@ -52,11 +52,11 @@ describe("a port that is gone", () => {
       for (const { machine, facts } of seen.looks) if (machine.id === id) facts.addresses.clear();
       const findings = judge(ALL, seen, NOW);
       assert.deepEqual(brief(findings), [
-        [`dev-${id}`, `port dev-${id}-${port}`, "gone", { kind: "attach", anew: true }],
+        [`dev-${id}`, `port dev-${id}-${port}`, "missing", { kind: "attach", anew: true }],
       ]);
       assert.match(
         findings[0]!.mend,
-        /--repair: dev-\S+ gets it back, and is stopped and started for that; its disk stays/,
+        /--repair: stops dev-\S+, attaches the port and starts the server again; its disk is kept/,
       );
     });
   }
@@ -78,7 +78,7 @@ describe("a port that is gone", () => {
       const seen = seenWithout(["port-lb-dc1-external", ""], [], all);
       seen.drift = [];
       seen.ahead = [{ op: "create", urn }];
-      const forgotten = ["dev-lb-dc1", "port dev-lb-dc1-external", "gone", { kind: "attach", anew: true }];
+      const forgotten = ["dev-lb-dc1", "port dev-lb-dc1-external", "missing", { kind: "attach", anew: true }];
       assert.deepEqual(brief(judge(all, seen, NOW)), [forgotten]);
       seen.ahead = [{ op: "create", urn: urn.replace("lb-dc1", "lb-dc9") }];
       assert.equal(judge(all, seen, NOW).at(-1)!.check, "stack");
@@ -98,7 +98,7 @@ describe("a port that is gone", () => {
     assert.equal(ports.length, 3);
     for (const { repair, mend } of ports) {
       assert.equal(repair, undefined);
-      assert.match(mend, /no database can be asked\. .*`ha-cluster recover database`/);
+      assert.match(mend, /no database is reachable\. .*`ha-cluster recover database`/);
     }
   });
 });
@@ -108,18 +108,18 @@ describe("a port that somebody made instead", () => {
     [
       "at the server",
       { device_id: "server-app-dc1-1", network_id: "network-internal" },
-      /^openstack server remove port dev-app-dc1-1 new; openstack port delete new; npm run verify -- --repair brings back/,
+      /^openstack server remove port dev-app-dc1-1 new; openstack port delete new; then ha-cluster verify --repair recreates/,
     ],
     [
       "with its address, at no server",
       { network_id: "network-internal", fixed_ips: [{ ip_address: "198.51.100.31" }] },
-      /^openstack port delete new; npm run verify -- --repair brings back the one that was$/,
+      /^openstack port delete new; then ha-cluster verify --repair recreates the original port$/,
     ],
   ] as [string, Partial<Port>, RegExp][]) {
     test(`${kind} is named, and never replaces anything`, () => {
       const findings = without(["port-app-dc1-1-internal"], [{ id: "new", ...instead }]);
       const [finding] = findings.filter(({ what }) => what === `port ${APP}-internal`);
-      assert.match(finding!.found, /^another one is in its place \(new\)$/);
+      assert.match(finding!.found, /^replaced by another port \(new\)$/);
       assert.match(finding!.mend, way);
       assert.deepEqual(planRepairs([finding!], ALL), { rules: [], marked: [], attach: [] });
     });
@@ -134,7 +134,7 @@ describe("a port that somebody made instead", () => {
         without(["port-app-dc1-1-internal"], [{ id: "new", network_id: "another", ...other }]).map(
           ({ found, repair }) => [found, repair?.kind],
         ),
-        [["gone", "attach"]],
+        [["missing", "attach"]],
       );
     });
   }
@@ -147,7 +147,7 @@ test("a port that is at no server is given back, one that another has is not", (
     return judge(ALL, seen, NOW);
   };
   assert.deepEqual(brief(findings("")), [
-    ["dev-lb-dc3", "port dev-lb-dc3-internal", "at no server", { kind: "attach", anew: false }],
+    ["dev-lb-dc3", "port dev-lb-dc3-internal", "detached", { kind: "attach", anew: false }],
   ]);
   const [other] = findings("server-x");
   assert.deepEqual(
@@ -203,6 +203,6 @@ test("while a run has more to do, only ports are made: its pushes would fail on 
   const ahead = { ...cut, what: "stack file and program" };
   assert.deepEqual(planRepairs([...found.slice(0, 3), ahead], ALL), first);
   for (const stack of [cut, ahead]) assert.equal(refusal([attach(APP, true), stack]), undefined);
-  assert.match(refusal([attach(APP, true), { ...ahead, severity: "unknown" }])!, /can't be seen/);
-  assert.match(refusal([ahead])!, /moved on/);
+  assert.match(refusal([attach(APP, true), { ...ahead, severity: "unknown" }])!, /cannot compare the stack file/);
+  assert.match(refusal([ahead])!, /has changed since the last deployment/);
 });

@@ -88,7 +88,7 @@ describe("a server gets its ports back", () => {
     await give(off, ["internal"]);
     assert.deepEqual(off.calls, ["attach internal", "start"]);
     const busy = new World([], "ERROR");
-    await assert.rejects(give(busy), /dev-lb-dc1 is ERROR: it can be given a port only when/);
+    await assert.rejects(give(busy), /Cannot attach ports to dev-lb-dc1: its status is ERROR, but must be/);
     assert.deepEqual(busy.calls, []);
   });
 });

@@ -1,5 +1,5 @@
 import assert from "node:assert/strict";
-import { readFileSync } from "node:fs";
+import { existsSync } from "node:fs";
 import { join } from "node:path";
 import { describe, test } from "node:test";
 import { SILENT } from "../../../../operations/verify/checks/services";
@@ -59,13 +59,13 @@ describe("before --repair acts", () => {
     ]);
     const stopped = { check: "databases", where: "dev-db-dc2", found: `MariaDB ${SILENT}` } as Finding;
     assert.deepEqual(announced(felt, [stopped]), [
-      "dev-app-dc1-1 is deleted, with everything on its disk, and made anew",
-      "dev-db-dc2 is pushed to: it is started",
-      "dev-lb-dc3 is made anew: it is gone",
+      "dev-app-dc1-1 will be deleted, with everything on its disk, and recreated",
+      "dev-db-dc2 will be redeployed: the database will be started",
+      "dev-lb-dc3 is missing and will be created",
     ]);
     const edited = { check: "files", where: "dev-db-dc2", what: "/etc/mysql/mariadb.conf.d/60-ha-cluster.cnf" };
-    assert.match(announced(felt, [edited as Finding])[1]!, /it is restarted/);
-    assert.match(announced(felt, [])[1]!, /it goes on/);
+    assert.match(announced(felt, [edited as Finding])[1]!, /will be restarted/);
+    assert.match(announced(felt, [])[1]!, /keeps running/);
   });
 
   test("deletion and creation in one run are a replacement, in whatever steps", () => {
@@ -87,8 +87,8 @@ describe("before --repair acts", () => {
   test("it takes no server the flavor that somebody gave it", () => {
     const { urn } = ALL.machines.find(({ id }) => id === "db-dc1")!.server!;
     const felt = consequences([{ op: "update", urn, diffReasons: ["flavorName"] }], ALL);
-    assert.deepEqual(announced(felt, []), ["dev-db-dc1 is stopped, and gets another flavor"]);
-    assert.match(objection(felt, copies(), undefined, ASKED)!, /dev-db-dc1 would be stopped, and lose the flavor/);
+    assert.deepEqual(announced(felt, []), ["dev-db-dc1 will be stopped and resized to another flavor"]);
+    assert.match(objection(felt, copies(), undefined, ASKED)!, /dev-db-dc1 would be stopped and resized/);
   });
 
   test("it deletes no server unasked, and no database's at all", () => {
@@ -101,7 +101,7 @@ describe("before --repair acts", () => {
     const database = consequences([...replaced("app-dc1-1"), ...replaced("db-dc2")], ALL);
     for (const flag of [ASKED, NOT_ASKED]) {
       const why = objection(database, copies(), undefined, flag)!;
-      assert.match(why, /nothing touched: dev-db-dc2 would be deleted, with its data/);
+      assert.match(why, /nothing was changed: dev-db-dc2 would be deleted, with its data/);
       assert.ok(why.endsWith(LOST_DATABASE));
     }
     const { urn } = ALL.machines.find(({ id }) => id === "db-dc1")!.server!;
@@ -118,14 +118,14 @@ describe("before --repair acts", () => {
       galera(seen, DATABASES.slice(2), { wsrep_cluster_size: "1" });
     });
     assert.equal(doubt(last), undefined);
-    assert.match(objection(anew, last, undefined, ASKED)!, /dev-db-dc3 would be made anew, and no other database/);
+    assert.match(objection(anew, last, undefined, ASKED)!, /dev-db-dc3 would be recreated while no other database/);
   });
 
   test("while nobody knows whose data goes on, it pushes to no database; to others it does", () => {
     const none = copies((seen) => galera(seen, DATABASES, UNSYNCED));
     const why = doubt(none);
     assert.equal(why, "no database is synced");
-    assert.match(objection(consequences(pushed("db-dc2"), ALL), none, why, ASKED)!, /dev-db-dc2 would be pushed to/);
+    assert.match(objection(consequences(pushed("db-dc2"), ALL), none, why, ASKED)!, /dev-db-dc2 would be redeployed/);
     assert.equal(objection(consequences(pushed("lb-dc1"), ALL), none, why, NOT_ASKED), undefined);
   });
 });
@@ -138,7 +138,7 @@ describe("data is in doubt", () => {
     [
       "where none could be asked",
       (seen) => (seen.looks = seen.looks.filter(({ machine }) => machine.role !== "database")),
-      /no database can be asked/,
+      /no database is reachable/,
     ],
     [
       "in two clusters",
@@ -160,7 +160,7 @@ describe("data is in doubt", () => {
         galera(seen, DATABASES, { wsrep_cluster_size: "2" });
         galera(seen, ["dev-db-dc3"], { wsrep_cluster_size: "1" });
       },
-      /write apart/,
+      /split brain/,
     ],
     [
       "not while one joins, whom not all have counted yet",
@@ -263,7 +263,10 @@ describe("rounds of repair", () => {
       say: (text) => said.push(text),
     });
     assert.ok(failed);
-    assert.match(said.join(), /no database is touched: no database is synced\. .*`ha-cluster recover database`/);
+    assert.match(
+      said.join(),
+      /The databases will not be repaired: no database is synced\. .*`ha-cluster recover database`/,
+    );
   });
 
   test("goes on until nothing is left", async () => {
@@ -285,9 +288,8 @@ describe("rounds of repair", () => {
   });
 });
 
-test("the sections that findings name are there", () => {
-  const text = readFileSync(join(__dirname, "..", "..", "..", "..", "docs", "recover-a-database.md"), "utf8");
-  const named = [...`${LOST_DATABASE} ${LOST_DATABASES}`.matchAll(/"([^"]+)"/g)].map(([, title]) => title!);
+test("the page that database hints refer to exists", () => {
+  const named = [...`${LOST_DATABASE} ${LOST_DATABASES}`.matchAll(/docs\/\S+\.md/g)].map(([path]) => path);
   assert.ok(named.length >= 2);
-  for (const title of named) assert.ok(text.includes(`\n## ${title}\n`), title);
+  for (const path of named) assert.ok(existsSync(join(__dirname, "..", "..", "..", "..", path)), path);
 });

@@ -34,7 +34,7 @@ function unseen(...names: string[]): (seen: Seen) => void {
 describe("npm run replace", () => {
   test("takes a server by its name or its id, and no other", () => {
     assert.equal(machineOf("lb-dc1", ALL), machineOf("dev-lb-dc1", ALL));
-    assert.throws(() => machineOf("lb-dc9", ALL), /no server lb-dc9; there are dev-app-dc1-1, /);
+    assert.throws(() => machineOf("lb-dc9", ALL), /Unknown server lb-dc9\. The servers are: dev-app-dc1-1, /);
   });
 
   test("takes none that the state doesn't have, or that somebody else built", () => {
@@ -42,8 +42,8 @@ describe("npm run replace", () => {
       ...ALL,
       machines: ALL.machines.map((each) => (each.id === "lb-dc1" ? { ...each, ...more } : each)),
     });
-    assert.throws(() => machineOf("lb-dc1", changed({ server: undefined })), /not in the state: pulumi up makes it/);
-    assert.throws(() => machineOf("lb-dc1", changed({ ours: false, server: undefined })), /built by somebody else/);
+    assert.throws(() => machineOf("lb-dc1", changed({ server: undefined })), /not in the Pulumi state\. Run pulumi up/);
+    assert.throws(() => machineOf("lb-dc1", changed({ ours: false, server: undefined })), /is an existing host/);
   });
 
   test("does it when the others are well, however broken the server itself is", () => {
@@ -62,16 +62,16 @@ describe("npm run replace", () => {
         if (facts.database.size > 0) facts.database.set("wsrep_cluster_size", size);
       return objection(machineOf("db-dc1", two), { ...of, deployed: two });
     };
-    assert.match(told("2", "dev-db-dc1")!, /dev-db-dc2 alone is no majority/);
+    assert.match(told("2", "dev-db-dc1")!, /dev-db-dc2 would lose quorum/);
     assert.deepEqual([told("1", "dev-db-dc1"), told("2")], [undefined, undefined]);
   });
 
   test("does not where a lost port can be had again: its disk would go for nothing", () => {
-    const port = { check: "cloud", where: "dev-db-dc1", what: "port dev-db-dc1-internal", found: "gone" } as const;
+    const port = { check: "cloud", where: "dev-db-dc1", what: "port dev-db-dc1-internal", found: "missing" } as const;
     const lost = [{ ...port, repair: { kind: "attach", anew: true } } as const];
     assert.equal(
       why("db-dc1", lost, unseen("dev-db-dc1")),
-      "port dev-db-dc1-internal of dev-db-dc1 is gone, and it can have it again as it stands: npm run verify -- --repair. If that fails, as its hypervisor is dead: --skip-decommission",
+      "port dev-db-dc1-internal of dev-db-dc1 is missing. To restore the port without replacing the server, run: ha-cluster verify --repair. If that fails because the hypervisor is down, use --skip-decommission",
     );
     assert.equal(
       objection(machineOf("db-dc1", ALL), verdict(lost, unseen("dev-db-dc1")), { unheard: true }),
@@ -81,7 +81,7 @@ describe("npm run replace", () => {
   });
 
   test("touches no database while another is not synced, or can't be asked", () => {
-    assert.match(why("db-dc1", [], unsynced("dev-db-dc2"))!, /^dev-db-dc2 is not synced: heal that first/);
+    assert.match(why("db-dc1", [], unsynced("dev-db-dc2"))!, /^dev-db-dc2 is not synced\. Fix that first/);
     assert.match(why("db-dc1", [], unseen("dev-db-dc3"))!, /^dev-db-dc3 is not synced/);
     assert.equal(why("db-dc1", [], unsynced("dev-db-dc1")), undefined);
     assert.match(
@@ -97,7 +97,7 @@ describe("npm run replace", () => {
     };
     assert.match(
       why("db-dc2", [], two(2))!,
-      /^dev-db-dc2 can't be asked, .* whether that is dev-db-dc3, .*--skip-decommission$/,
+      /^dev-db-dc2 is unreachable, .* whether that member is dev-db-dc3, .*--skip-decommission$/,
     );
     assert.equal(objection(machineOf("db-dc2", ALL), verdict([], two(2)), { unheard: true }), undefined);
     assert.equal(why("db-dc2", [], two(1)), undefined, "both are lost");
@@ -116,13 +116,13 @@ describe("npm run replace", () => {
     const away = (...names: string[]) =>
       names.map((where) => ({ check: "daemons", where, what: "haproxy.service" }) as const);
     assert.equal(why("lb-dc1", away("dev-lb-dc2")), undefined);
-    assert.match(why("lb-dc1", away("dev-lb-dc2", "dev-lb-dc3"))!, /^no other load balancer is well/);
-    assert.match(why("lb-dc1", [], unseen("dev-lb-dc2", "dev-lb-dc3"))!, /^no other load balancer is well/);
+    assert.match(why("lb-dc1", away("dev-lb-dc2", "dev-lb-dc3"))!, /^no other load balancer is healthy/);
+    assert.match(why("lb-dc1", [], unseen("dev-lb-dc2", "dev-lb-dc3"))!, /^no other load balancer is healthy/);
     assert.match(
       why("lb-dc1", away("dev-lb-dc2"), unseen("dev-lb-dc3"))!,
-      /^no other load balancer is well.*\n +dev-lb-dc2: haproxy.service: .*\n +dev-lb-dc3: could not be looked at$/,
+      /^no other load balancer is healthy.*\n +dev-lb-dc2: haproxy.service: .*\n +dev-lb-dc3: could not be inspected$/,
     );
-    assert.match(why("app-dc1-1", away("dev-app-dc2-1", "dev-app-dc3-1"))!, /^no other server of its group is well/);
+    assert.match(why("app-dc1-1", away("dev-app-dc2-1", "dev-app-dc3-1"))!, /^no other server of its group is healthy/);
     const warned = [{ check: "daemons", where: "dev-lb-dc2", severity: "warning" }] as const;
     assert.equal(why("lb-dc1", [...warned, ...away("dev-lb-dc3")]), undefined, "a warning is no reason");
     const edited = [{ check: "files", where: "dev-lb-dc2" }] as const;
@@ -140,7 +140,7 @@ describe("npm run replace", () => {
     assert.equal(why("app-dc1-1", [], down("dev-app-dc2-1")), undefined);
     assert.match(
       why("app-dc1-1", [], down("dev-app-dc2-1", "dev-app-dc3-1"))!,
-      /^no other server of its group is well/,
+      /^no other server of its group is healthy/,
     );
     const unfinished = {
       ...ALL,
@@ -150,7 +150,7 @@ describe("npm run replace", () => {
     };
     assert.match(
       objection(machineOf("app-dc1-1", unfinished), { ...verdict(), deployed: unfinished })!,
-      /^no other server of its group is well/,
+      /^no other server of its group is healthy/,
     );
   });
 
@@ -163,19 +163,22 @@ describe("npm run replace", () => {
     };
     const of = (unheard: boolean): string | undefined =>
       objection(machineOf("db-dc2", anew), { ...verdict([], unseen("dev-db-dc2")), deployed: anew }, { unheard });
-    assert.match(of(false)!, /^dev-db-dc1 was made anew, and not pushed to since/);
+    assert.match(of(false)!, /^dev-db-dc1 was recreated but is not configured yet/);
     assert.equal(of(true), undefined);
   });
 
   test("stops no server while somebody has the stack's lock", () => {
     const said = "the stack is currently locked by 1 lock(s): created by ann@admin1 (pid 7) at 2026-12-22T03:04:05Z";
     const locked = why("lb-dc1", [], (seen) => (seen.drift = new Error(said)));
-    assert.match(locked!, /^ann on admin1 has had the stack's lock since 2026-12-22T03:04:05Z/);
+    assert.match(locked!, /^the stack has been locked by ann on admin1 since 2026-12-22T03:04:05Z/);
   });
 
   test("touches nothing behind a load balancer that is away: it could be told nothing, and pushed nothing", () => {
     for (const id of ["db-dc2", "app-dc2-1"]) {
-      assert.match(why(id, [], unseen("dev-lb-dc2"))!, new RegExp(`^dev-lb-dc2 is away, by way of which dev-${id} is`));
+      assert.match(
+        why(id, [], unseen("dev-lb-dc2"))!,
+        new RegExp(`^dev-lb-dc2, the jump host for dev-${id}, is unreachable`),
+      );
       assert.equal(why(id, [], unseen("dev-lb-dc1")), undefined);
     }
   });
@@ -189,17 +192,17 @@ describe("npm run replace", () => {
       }),
     };
     const target = machineOf("app-dc1-1", groups);
-    assert.match(objection(target, { ...verdict(), deployed: groups })!, /^no other server of its group is well/);
+    assert.match(objection(target, { ...verdict(), deployed: groups })!, /^no other server of its group is healthy/);
   });
 
   test("does nothing while the stack file has moved on, unless the last run was cut: that goes on with it", () => {
     const ahead = { check: "stack", found: "2 resources would change", severity: "warning" } as const;
-    assert.match(why("lb-dc1", [ahead])!, /^the stack file or the program has moved on/);
+    assert.match(why("lb-dc1", [ahead])!, /^the stack file or the program has changed/);
     const cut = { ...ALL, last: { number: 7, by: { who: "ann@admin1", at: "" }, ended: false } };
     const whileCut = (finding: Partial<Finding>) =>
       objection(machineOf("lb-dc1", cut), { ...verdict([finding]), deployed: cut });
     assert.equal(whileCut(ahead), undefined);
-    assert.match(whileCut({ ...ahead, what: STATE, severity: "drift" })!, /comes first/);
-    assert.match(whileCut({ ...ahead, severity: "unknown" })!, /can't be seen/);
+    assert.match(whileCut({ ...ahead, what: STATE, severity: "drift" })!, /^run .* first: /);
+    assert.match(whileCut({ ...ahead, severity: "unknown" })!, /cannot compare the stack file/);
   });
 });

@@ -61,7 +61,7 @@ exit 255
     const { unreached } = await lookAtAll(fleet, machines);
     const { reason, jump } = unreached.find(({ name }) => name === "dev-app-dc1-1")!;
     assert.equal(jump, undefined);
-    assert.match(reason, /^Connection timed out \(by way of dev-lb-dc2, as dev-lb-dc1 is away\)$/);
+    assert.match(reason, /^Connection timed out \(tried through dev-lb-dc2, because dev-lb-dc1 is unreachable\)$/);
   });
 
   test("where no other is left, nobody behind it can be asked", async () => {

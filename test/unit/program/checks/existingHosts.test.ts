@@ -34,7 +34,7 @@ test("another VRRP password is refused where nobody would be heard without it, u
 
 test("a host that takes no files is told before anything is touched", () => {
   const [said, ...more] = paths(existing(), NEW, { ...NEW, refusesFiles: true });
-  assert.match(said!, /^machines\.loadBalancers `lb2`: sshd offers no sftp/);
+  assert.match(said!, /^machines\.loadBalancers `lb2`: sshd does not offer sftp/);
   assert.deepEqual(more, []);
 });
 

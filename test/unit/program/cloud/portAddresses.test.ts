@@ -169,7 +169,7 @@ describe("the ports of load balancers that move", () => {
         neutron.refusal = "IP address in use";
         neutron.refused = PORT;
       },
-      /^lb-dc1 can't have its new addresses beside the old ones: .*answers 409: IP address in use$/,
+      /^lb-dc1 can't have its new addresses beside the old ones: .*failed with HTTP 409: IP address in use$/,
     ],
     [
       "that there is no such subnet",

@@ -206,7 +206,7 @@ describe("whether a zone has room", () => {
     assert.equal(problem!.path, "datacenters.dc2.availabilityZone");
     assert.match(
       problem!.cause,
-      /^would move lb-dc2 to dc1 beside `lb-dc1`, and whether .* answers 403: Quota exceeded for instances/,
+      /^would move lb-dc2 to dc1 beside `lb-dc1`, and whether .* failed with HTTP 403: Quota exceeded for instances/,
     );
     nova.refusal = undefined;
     nova.fates = { dc1: "Build of instance aborted: disk full" };
