@@ -40,7 +40,7 @@ async function replaceServer(options: ReplaceOptions, [name]: string[]): Promise
   const stack = await openSelectedStack(options);
   const before = await verify(stack);
   const target = machineOf(name!, before.deployed);
-  const refusal = objection(target, before, { unheard: skipDecommission });
+  const refusal = objection(target, before, { skipDecommission });
   if (refusal !== undefined) return finish(`Nothing was changed: ${refusal}`, 1);
   try {
     for (const line of await planned(stack, target, before.deployed)) console.log(line);
@@ -51,7 +51,7 @@ async function replaceServer(options: ReplaceOptions, [name]: string[]): Promise
   const print = (text: string): void => console.log(text);
   try {
     const echo = (text: string) => process.stderr.write(text);
-    await replace(stack, target, before, { say: print, unheard: skipDecommission, echo });
+    await replace(stack, target, before, { say: print, skipDecommission, echo });
   } catch (error) {
     return finish(`Could not replace ${target.name}: ${errorMessage(error)}`, 1);
   }

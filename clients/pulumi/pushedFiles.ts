@@ -17,7 +17,7 @@ export interface PushedFile {
 const HEADER = /^==> (\S+) (\d+) (\S+)(?: (\S+))?$/;
 
 /**
- * Parses a bundle into its files; the inverse of render/bundle.ts.
+ * Parses a bundle into its files; the inverse of core/render/bundle.ts.
  *
  * @param texts the contents of files that the bundle only names. Named files that are not in it come from an earlier
  * release and are skipped.

@@ -9,8 +9,8 @@ export type Repair =
   | { kind: "refresh" }
   /** Remove the maintenance marker from the server. A deployment does not manage that file. */
   | { kind: "unmark" }
-  /** Reattach ports to their server. `anew` means that Pulumi must recreate a port first. */
-  | { kind: "attach"; anew: boolean }
+  /** Reattach ports to their server. `needsNewPort` means that Pulumi must recreate a port first. */
+  | { kind: "attach"; needsNewPort: boolean }
   /** Delete a security group rule that Pulumi does not manage, through the Neutron API. */
   | { kind: "delete-rule"; id: string };
 

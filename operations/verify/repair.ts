@@ -46,9 +46,9 @@ export function planRepairs(findings: readonly Finding[], { machines }: Deployed
   for (const { repair, where } of findings) {
     if (repair?.kind === "delete-rule") rules.push(repair.id);
     if (repair?.kind === "unmark") marked.push(where);
-    if (repair?.kind === "refresh" || (repair?.kind === "attach" && repair.anew)) refresh = true;
+    if (repair?.kind === "refresh" || (repair?.kind === "attach" && repair.needsNewPort)) refresh = true;
     if (repair?.kind === "attach") detached.add(where);
-    if (repair?.kind === "attach" && repair.anew) needsNewPort.add(where);
+    if (repair?.kind === "attach" && repair.needsNewPort) needsNewPort.add(where);
     if (repair?.kind !== "push" && repair?.kind !== "push-all") continue;
     const { commands = {}, copy } = machines.find(({ name }) => name === where) ?? {};
     const urns = repair.kind === "push" ? [commands[repair.part]] : Object.values(commands);
@@ -197,7 +197,7 @@ export function toldOf(
 /** Describes the planned reattachment of a server's ports. */
 function given(name: string, findings: readonly Finding[]): string {
   const portFindings = findings.filter(({ where, repair: method }) => where === name && method?.kind === "attach");
-  const needsNewPort = portFindings.some(({ repair: method }) => method?.kind === "attach" && method.anew);
+  const needsNewPort = portFindings.some(({ repair: method }) => method?.kind === "attach" && method.needsNewPort);
   const ports = portFindings.map(({ what }) => what).join(", ");
   return `${name} will be stopped to attach ${ports}${needsNewPort ? " (recreated with the same addresses)" : ""} and then started again; its disk is kept`;
 }

@@ -41,7 +41,7 @@ export function machineOf(name: string, { machines }: Deployed): DeployedMachine
 export function objection(
   target: DeployedMachine,
   verdict: Verdict,
-  { unheard: skipDecommission = false }: { unheard?: boolean } = {},
+  { skipDecommission = false }: { skipDecommission?: boolean } = {},
 ): string | undefined {
   const { deployed, seen, findings } = verdict;
   const [lock] = seen.drift instanceof Error ? locksIn(seen.drift.message) : [];
@@ -207,7 +207,7 @@ function isCut({ last }: Deployed): boolean {
 
 export interface Steps extends ExecOptions {
   /** Whether to delete the server without decommissioning it (`--skip-decommission`). */
-  unheard: boolean;
+  skipDecommission: boolean;
   say: (text: string) => void;
 }
 
@@ -222,7 +222,7 @@ export async function replace(
   { deployed }: Verdict,
   steps: Steps,
 ): Promise<void> {
-  const { say, unheard: skipDecommission, ...exec } = steps;
+  const { say, skipDecommission, ...exec } = steps;
   const wasDecommissioned = skipDecommission ? false : await tell(target, deployed, say);
   try {
     await stack.up(options(target), { ...exec, env: env(stack, target) });

@@ -96,7 +96,7 @@ function describeRule(rule: Rule, groups: Deployed["cloud"]["groups"]): string {
 /**
  * Reports a cloud that does not match the Pulumi state at all.
  *
- * @param reason the explanation from recover/decide.ts
+ * @param reason the explanation from operations/recover/decide.ts
  */
 export function checkLoss(reason: string): Finding {
   return {
@@ -138,7 +138,7 @@ export function checkAhead(steps: readonly Step[]): Finding[] {
 }
 
 /**
- * Whether the step redeploys unchanged files: only the `# after:` comment of its command differs (see change/after.ts).
+ * Whether the step redeploys unchanged files: only the `# after:` comment of its command differs (see core/diff/pushTriggers.ts).
  */
 function isAgain({ urn, diffReasons = [], oldState, newState }: Step): boolean {
   const [before, after] = [oldState, newState].map((state) =>

@@ -75,7 +75,7 @@ function lost(machine: DeployedMachine, port: DeployedPort, ports: readonly Port
   // An unconfigured server has nothing to preserve, and a missing server gets its ports when it is created.
   if (server === undefined || commands.config === undefined)
     return { ...finding, mend: "pulumi up --refresh", repair: { kind: "refresh" } };
-  return { ...finding, mend: `${REPAIR}: ${back(name)}`, repair: { kind: "attach", anew: true } };
+  return { ...finding, mend: `${REPAIR}: ${back(name)}`, repair: { kind: "attach", needsNewPort: true } };
 }
 
 /** Finds an unmanaged port that holds this port's address, or that is attached to the server in its place. */
@@ -128,5 +128,5 @@ function checkPlace(
     return [
       { ...finding, mend: `openstack server add port ${name} ${id}${device_id === "" ? "" : ", once it is free"}` },
     ];
-  return [{ ...finding, mend: `${REPAIR}: ${back(name)}`, repair: { kind: "attach", anew: false } }];
+  return [{ ...finding, mend: `${REPAIR}: ${back(name)}`, repair: { kind: "attach", needsNewPort: false } }];
 }

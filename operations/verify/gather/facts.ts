@@ -13,7 +13,7 @@ export interface MachineFacts {
   files: Map<string, FileFacts>;
   /** The file names in /opt/ha-cluster. */
   scripts: string[];
-  /** The version hash of the installed scripts, as computed in render/scripts.ts. */
+  /** The version hash of the installed scripts, as computed in core/render/scripts.ts. */
   version: string;
   /** Previously deployed files that are now missing. */
   ownedMissing: string[];

@@ -21,7 +21,7 @@ test("a fresh host may have its own network configuration, and other services", 
   assert.deepEqual(found(FRESH), []);
 });
 
-test("what a push would refuse is told before", () => {
+test("reports everything that the first deployment would refuse", () => {
   assert.deepEqual(
     found(`${FRESH.replace("debian-12", "debian-11").replace("5000", "100").replace(".31/24", ".32/24")}missing sftp
 missing python3
@@ -42,7 +42,7 @@ taken /srv/app
   );
 });
 
-test("a cache is in the way of the runtime alone that writes there", () => {
+test("an existing cache folder conflicts only with the runtime that writes there", () => {
   const text = `${FRESH}cache /var/cache/app\ncache /var/cache/apt\n`;
   assert.deepEqual(found(text), []);
   assert.deepEqual(found(text, { ...HOST, folder: "/var/cache/app" }), [
@@ -50,7 +50,7 @@ test("a cache is in the way of the runtime alone that writes there", () => {
   ]);
 });
 
-test("on a host that was taken over all that is ours", () => {
+test("an adopted host's files and listeners are not conflicts", () => {
   assert.deepEqual(found(`${FRESH}adopted yes\ntaken /srv/app\nlistener 198.51.100.31:8080 gunicorn\n`), []);
 });
 

@@ -80,11 +80,11 @@ function deaf(number: number, lost: (packet: (typeof SENT)[number]) => boolean):
   return { ...look, heard: { ...look.heard!, seen: left(seen), passed: left(passed) } };
 }
 
-test("healthy hosts have nothing to mend", () => {
+test("healthy hosts have no findings", () => {
   assert.deepEqual(findings(healthy(1)), []);
 });
 
-test("what facts.sh prints is read", () => {
+test("parses the output of facts.sh", () => {
   const { facts } = healthy(1, "missing openssl\nread-only /var\nno-interface eth7\nunattended haproxy\n");
   assert.deepEqual(facts?.unattended, ["haproxy"]);
   assert.deepEqual(facts.missing, ["openssl"]);
@@ -95,7 +95,7 @@ test("what facts.sh prints is read", () => {
   assert.deepEqual(facts.listeners[1], { address: "::", port: 22, process: "sshd" });
 });
 
-test("whose default route comes by advertisements is told to configure it before they are switched off", () => {
+test("a host whose default route comes from router advertisements must configure it before disabling them", () => {
   const mends = (more: string): string[] => judgeHosts(EXPECTED, [healthy(1, more)], []).map(({ mend }) => mend);
   assert.deepEqual(mends("obeys-routers eth1\n"), []);
   assert.match(mends("obeys-routers eth0\n")[0]!, /^echo 'net.ipv6.conf.eth0.accept_ra = 0'/);
@@ -105,7 +105,7 @@ test("whose default route comes by advertisements is told to configure it before
   );
 });
 
-test("one old keepalived is said on every host, as the others can't ask of it what it doesn't send", () => {
+test("one old keepalived causes a warning on every host, because the others cannot check its TTL", () => {
   const [lb1, lb2] = EXPECTED.hosts as [Host, Host];
   const hosts = [lb1, { ...lb2, release: "ubuntu-20.04" as const }];
   const looks = [healthy(1), { ...healthy(2, "release ubuntu-20.04\n"), host: hosts[1]! }];
@@ -122,7 +122,7 @@ test("one old keepalived is said on every host, as the others can't ask of it wh
   for (const { what } of said) assert.match(what, /before 2.1 on lb2 cannot check the TTL/);
 });
 
-test("a host that can't be reached hides nothing of the others", () => {
+test("an unreachable host does not hide the findings of other hosts", () => {
   const gone: Look = { host: EXPECTED.hosts[0]!, unreachable: "Connection refused", silent: [] };
   assert.deepEqual(findings(gone, changedSecond({ free: { "/var": 3 } })), [
     "problem lb1: cannot be inspected: Connection refused",
@@ -181,7 +181,7 @@ test("a backend that does not answer", () => {
   assert.deepEqual(findings(look), ["problem lb1: cannot connect to the backend 198.51.100.40:8000"]);
 });
 
-test("VRRP that one way drops is named with both addresses, and hides what follows from it", () => {
+test("VRRP dropped in one direction is reported with both addresses, without follow-up findings", () => {
   const second = deaf(2, ({ to, path }) => to.name === "lb2" && path === "external IPv6");
   assert.deepEqual(findings(healthy(1), second), [
     "problem lb1: VRRP does not reach lb2 on the external IPv6 network (2001:db8:45:1::1 to 2001:db8:45:2::1): both would become master",
@@ -195,14 +195,14 @@ test("a VIP that the hypervisor does not let a host use", () => {
   ]);
 });
 
-test("a firewall that lets VRRP in from the hosts alone, and not from VIPs, is as it should be", () => {
+test("accepts a firewall that allows VRRP from the hosts but not from VIPs", () => {
   const second = healthy(2);
   const vips = new Set(SENT.filter((packet) => packet.vip).map(({ word }) => word));
   const passed = new Set([...second.heard!.passed].filter((word) => !vips.has(word)));
   assert.deepEqual(findings(healthy(1), { ...second, heard: { ...second.heard!, passed } }), []);
 });
 
-test("a VRID of somebody else", () => {
+test("a VRID used by a foreign router", () => {
   const look = healthy(1);
   const heard = { ...look.heard!, adverts: [{ interface: "eth0", source: "203.0.113.77", routerId: 52 }] };
   assert.deepEqual(findings({ ...look, heard }), [

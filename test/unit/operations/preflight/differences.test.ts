@@ -21,7 +21,7 @@ function found(name: string, text: string | Buffer): string {
   return path;
 }
 
-test("a file found is compared, a new one is shown, a secret one is named", async () => {
+test("diffs an existing file, shows a new one, and only names a secret one", async () => {
   const changed = found("keepalived.conf", "vrrp_instance EXTERN {\n     state EQUAL\n}\n");
   const pem = found("www.pem", "a key\n");
   const [added, absent] = [join(folder.path, "vips"), join(folder.path, "password.conf")];
@@ -44,7 +44,7 @@ test("a file found is compared, a new one is shown, a secret one is named", asyn
   assert.equal(readFileSync(changed, "utf8"), "vrrp_instance EXTERN {\n     state EQUAL\n}\n");
 });
 
-test("no password of the files found is shown", async () => {
+test("passwords in existing files are never shown", async () => {
   const lines = [
     "        auth_pass hunter2",
     "    stats  auth admin:hunter2",
@@ -62,7 +62,7 @@ test("no password of the files found is shown", async () => {
   assert.doesNotMatch(text, /hunter2/);
 });
 
-test("a link is said to be one, and what can't be compared is an error", async () => {
+test("a link is reported as a link, and a failed comparison is an error", async () => {
   const target = found("haproxy-2019.cfg", "global\n");
   const link = join(folder.path, "haproxy.cfg");
   symlinkSync(target, link);

@@ -29,7 +29,7 @@ function found(said: Record<string, string | number>, all = false): string[] {
   );
 }
 
-test("a backup may be as old as the schedule has it, and two hours", () => {
+test("a backup may be two hours older than its schedule allows", () => {
   assert.deepEqual(found({ age: 8 * HOUR }, true), []);
   assert.deepEqual(found({ age: 8 * HOUR + 1 }, true), ["backups | newest backup | drift | 8 h old | by hand"]);
   assert.deepEqual(found({ newest: 0 }, true), [
@@ -37,7 +37,7 @@ test("a backup may be as old as the schedule has it, and two hours", () => {
   ]);
 });
 
-test("what keeps one database from taking backups is told, once", () => {
+test("a problem that stops one database's backups is reported once", () => {
   assert.deepEqual(found({ timer: "inactive" }), ["backups | timer | drift | inactive | push"]);
   assert.deepEqual(found({ failed: "full" }), ["backups | last try | warning | full | by hand"]);
   assert.deepEqual(found({ failed: "away", trouble: "away" }), ["backups | repository | drift | away | by hand"]);
@@ -47,20 +47,20 @@ test("Galera's unreplicated tables are left to the database check", () => {
   assert.deepEqual(found({ omits: "a b" }, true), []);
 });
 
-test("a restore that keeps applications out is told once", () => {
+test("a restore that locks out applications is reported once", () => {
   assert.match(
     found({ shut: "yes" }, true).join("\n"),
     /^backups \| restore \| drift \| applications are locked out.*by hand$/,
   );
 });
 
-test("each database is asked for its own", () => {
+test("the backup age is checked for each database", () => {
   assert.deepEqual(found({ "newest-blog": 0 }, true), [
     "backups | newest backup of blog | warning | this cluster has no backup yet | by hand",
   ]);
 });
 
-test("a log may wait an hour for a backup that is being taken, and after three it is drift", () => {
+test("a log upload may be an hour late, and counts as drift after three hours", () => {
   assert.deepEqual(found({ logAge: HOUR }, true), []);
   assert.deepEqual(found({ logAge: 3 * HOUR }, true), ["backups | log | warning | 180 minutes ago | by hand"]);
   assert.deepEqual(found({ logAge: 3 * HOUR + 1 }, true), ["backups | log | drift | 180 minutes ago | by hand"]);
@@ -69,7 +69,7 @@ test("a log may wait an hour for a backup that is being taken, and after three i
   ]);
 });
 
-test("a store's backups are judged apart from the databases', once", () => {
+test("store backups are checked separately from database backups, and reported once", () => {
   const cluster = deployed();
   const machine = cluster.machines.find(({ role }) => role === "database")!;
   const facts = at(healthy(cluster), machine.name);

@@ -5,7 +5,7 @@ import { test } from "node:test";
 import { cloudAccess } from "../../../../clients/openstack/session";
 import { temporaryFolder } from "../../../support/folder";
 
-test("the region is the stack file's, else the environment's, else that of clouds.yaml, as the provider has it", () => {
+test("the region comes from the stack file, then the environment, then clouds.yaml, as in the provider", () => {
   const folder = temporaryFolder();
   try {
     const file = join(folder.path, "clouds.yaml");

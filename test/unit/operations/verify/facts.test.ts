@@ -7,7 +7,7 @@ import { ANSWER } from "./fixtures/answer";
 
 const ASKED = { before: 100, after: 101 };
 
-test("what a bundle was made of comes out of it again", () => {
+test("parsing a bundle returns the files that it was built from", () => {
   const files = [
     { path: "/etc/a", mode: "0644" as const, text: "one\n\ntwo\n" },
     { path: "/etc/b", mode: "0600" as const, text: "no newline at the end" },
@@ -18,7 +18,7 @@ test("what a bundle was made of comes out of it again", () => {
   ]);
 });
 
-test("so do the scripts of releases that had them in the state", () => {
+test("parses the scripts that earlier releases stored in the state", () => {
   const text = `{
 install_script() {
     cat >"$1.new"
@@ -43,7 +43,7 @@ MARK
   );
 });
 
-test("a machine's answer is read section by section", () => {
+test("parses each section of the inspection output", () => {
   const facts = parseFacts("lb", ANSWER, ASKED);
   assert.deepEqual(facts.clock, { now: 5000.5, uptime: 1000.5 });
   assert.deepEqual(facts.files.get("/etc/haproxy/haproxy.cfg"), {
@@ -76,6 +76,6 @@ test("a machine's answer is read section by section", () => {
   assert.ok(facts.sync.container);
 });
 
-test("an answer that was cut is none", () => {
+test("rejects truncated inspection output", () => {
   assert.throws(() => parseFacts("lb", ANSWER.replace("@end\n", ""), ASKED), /truncated/);
 });

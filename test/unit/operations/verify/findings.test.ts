@@ -15,13 +15,13 @@ import { BACKUP, ON_MACHINES } from "./fixtures/cases";
 import { beforeUpgrade, file } from "./fixtures/change";
 import { deployed, healthy, MASTER, NOW, SAMPLE } from "./fixtures/cluster";
 
-describe("judge", () => {
-  test("has nothing to say of a healthy cluster", () => {
+describe("evaluating observations", () => {
+  test("finds nothing in a healthy cluster", () => {
     const all = deployed();
     assert.deepEqual(judge(all, healthy(all), NOW), []);
   });
 
-  test("knows the texts that came with the scripts", () => {
+  test("checks the files whose contents are deployed with the scripts", () => {
     const found = deployed().machines.flatMap(({ files }) =>
       files.filter(({ path }) => path.endsWith("/sample/wsgi.py")),
     );
@@ -50,7 +50,7 @@ describe("judge", () => {
     });
   }
 
-  test("finds scripts that were changed also where an upgrade did not reach", () => {
+  test("finds modified scripts on a server that an upgrade did not reach", () => {
     const all = deployed();
     const seen = healthy(all);
     beforeUpgrade(seen, all, "ba9876543210");
@@ -63,7 +63,7 @@ describe("judge", () => {
     );
   });
 
-  test("a machine that can't be reached is a finding, and the master may be there", () => {
+  test("reports an unreachable server, and assumes that it may be the VRRP master", () => {
     const all = deployed();
     const seen = healthy(all);
     seen.looks = seen.looks.filter(({ machine }) => machine.name !== MASTER);
@@ -75,7 +75,7 @@ describe("judge", () => {
     );
   });
 
-  test("what a killed `up` left that had asked for room is told with how to delete it; others' servers are not", () => {
+  test("reports a leftover capacity probe with its delete command, and ignores other clusters' servers", () => {
     const all = deployed();
     const seen = healthy(all);
     const server = (id: string, name: string, metadata: Record<string, string>) => ({
@@ -95,13 +95,13 @@ describe("judge", () => {
     );
   });
 
-  test("an earlier release's key pair is there for one operator, and for no other", () => {
+  test("ignores an earlier release's key pair, which only one operator can see", () => {
     const all = deployed();
     const urn = "urn:pulumi:dev::ha-cluster::ha-cluster:index:Cluster$openstack:compute/keypair:Keypair::keypair";
     assert.deepEqual(judge(all, { ...healthy(all), drift: [{ op: "delete", urn }] }, NOW), []);
   });
 
-  test("firewall and kernel settings of a host that somebody else built are theirs", () => {
+  test("ignores the firewall and sysctls of an existing host", () => {
     const all = deployed();
     const relay = "/etc/systemd/system/ha-cluster-relay.service";
     const theirs = ["/etc/nftables.conf", "/etc/sysctl.d/50-ha-cluster.conf", relay];
@@ -116,7 +116,7 @@ describe("judge", () => {
     assert.deepEqual(judge(all, seen, NOW), []);
   });
 
-  test("updates and reboots of a host that somebody else built are its owner's", () => {
+  test("ignores pending updates and reboots of an existing host", () => {
     const all = deployed();
     for (const machine of all.machines) machine.ours = false;
     const seen = healthy(all);
@@ -157,14 +157,14 @@ describe("certificates", () => {
     assert.deepEqual(found(same, new Date("2126-10-30T20:00:00Z")), [["drift", "expired on 2126-10-29"]]);
   });
 
-  test("must fit their key", () => {
+  test("must match their key", () => {
     assert.deepEqual(
       found((pem) => pem.replace(/-----BEGIN CERT[\s\S]*?END CERTIFICATE-----\n/, OTHER_CERTIFICATE)),
       [["drift", "the key of a different certificate"]],
     );
   });
 
-  test("must be followed by who signed them", () => {
+  test("must include their issuer", () => {
     const [[severity, said]] = found((pem) => pem.replace(/(?=-----BEGIN PRIVATE)/, OTHER_CERTIFICATE)) as [
       [string, string],
     ];
@@ -172,7 +172,7 @@ describe("certificates", () => {
     assert.match(said, /CN=other\.acme\.example/);
   });
 
-  test("are told by the days on which they end", () => {
+  test("are listed with their expiry dates", () => {
     const all = deployed();
     const verdict = { deployed: all, seen: healthy(all), findings: [] };
     assert.match(asTable("dev", verdict, 1), /^certificates: www expires 2126-10-29$/m);
@@ -187,7 +187,7 @@ describe("certificates", () => {
   });
 });
 
-test("a run that was cut is told from a stack file that has moved on", () => {
+test("distinguishes an interrupted run from a changed stack file", () => {
   const step = (create: string, more: Partial<Step> = {}): Step => ({
     ...{
       op: "update",
@@ -222,7 +222,7 @@ describe("repairs", () => {
     ...(repair ? { repair } : {}),
   });
 
-  test("each Command once, refreshing only for the cloud's sake", () => {
+  test("replace each Command once, and refresh only for cloud drift", () => {
     const all = deployed();
     const push = finding({ kind: "push", part: "config" });
     const urnOf = all.machines.find(({ name }) => name === BACKUP)!.commands.config!;
@@ -241,7 +241,7 @@ describe("repairs", () => {
     assert.deepEqual(planRepairs([finding(undefined)], all), { rules: [], marked: [], attach: [] });
   });
 
-  test("none while the stack file has moved on, or nobody can tell", () => {
+  test("are refused if the stack file has changed or cannot be compared", () => {
     const stack = { ...finding(undefined, "stack"), check: "stack" } as const;
     assert.equal(refusal([finding(undefined)]), undefined);
     assert.match(refusal([{ ...stack, severity: "warning" }])!, /has changed since the last deployment/);
@@ -252,7 +252,7 @@ describe("repairs", () => {
     assert.deepEqual(checkState([]), []);
   });
 
-  test("of a cloud that has not what the state has, that is said first, and nothing is repaired", () => {
+  test("a cloud that does not match the state is reported first and blocks all repairs", () => {
     const all = deployed();
     const strange = { ...(healthy(all).rules as [Rule])[0], id: "strange" };
     const unknown = new OtherCloud("6 of 10 things are gone. Is it the right one?");
@@ -269,7 +269,7 @@ describe("repairs", () => {
     );
   });
 
-  test("of what differs from a state that is not true, that comes first", () => {
+  test("with an outdated state, every hint says to recover the state first", () => {
     const all = deployed();
     const seen = { ...healthy(all), unknown: ["server app-dc1-1: it is there (b), the state gets it"] };
     const strange = { ...(healthy(all).rules as [Rule])[0], id: "strange" };

@@ -34,20 +34,20 @@ function brief(findings: readonly Finding[]): unknown[] {
   return findings.map(({ where, what, found: said, mend }) => [where, what, said, mend]);
 }
 
-describe("a server that is not complete", () => {
-  test("made, and never pushed to", () => {
+describe("an incomplete server", () => {
+  test("created but never configured", () => {
     const all = deployed(without((each) => named(each, COMMAND, "app-dc1-1")));
     assert.deepEqual(brief(found(all)), [[APP, "push", "created but never configured", "pulumi up"]]);
     assert.equal(all.machines.length, 9);
   });
 
-  test("made anew, and not pushed to since: the old one's Commands are still there", () => {
+  test("recreated but not configured, with the old instance's Commands still in the state", () => {
     const resources = state();
     resources.find((each) => named(each, INSTANCE, "app-dc1-1"))!.id = "another";
     assert.deepEqual(brief(found(deployed(resources))), [[APP, "push", "created but never configured", "pulumi up"]]);
   });
 
-  test("pushed to half-way: only what it got is judged", () => {
+  test("partly configured: only the deployed parts are checked", () => {
     const all = deployed(without((each) => nameOf(each.urn) === "app-dc1-1-config"));
     const findings = found(all, (seen) => {
       const { facts } = seen.looks.find(({ machine }) => machine.name === APP)!;
@@ -57,14 +57,14 @@ describe("a server that is not complete", () => {
     assert.deepEqual(brief(findings), [[APP, "config", "never finished", "pulumi up"]]);
   });
 
-  test("never made, but among the outputs of the `up` that failed", () => {
+  test("never created, but listed in the outputs of a failed `up`", () => {
     const all = deployed(
       outputs((servers) => (servers["dev-app-dc9-1"] = { id: "app-dc9-1", role: "app-server", datacenter: "dc9" })),
     );
     assert.deepEqual(brief(found(all)), [["dev-app-dc9-1", "server", "not created", "pulumi up"]]);
   });
 
-  test("only its port was made", () => {
+  test("only its port was created", () => {
     const kept = (each: Resource): boolean => each.type === PORT;
     const all = deployed(without((each) => machineOf(each) === "db-dc2" && !kept(each)));
     const findings = found(all, (seen) => {
@@ -73,14 +73,14 @@ describe("a server that is not complete", () => {
     assert.deepEqual(brief(findings), [[DATABASE, "server", "not created; only its ports exist", "pulumi up"]]);
   });
 
-  test("gone from the state, and still there", () => {
+  test("missing from the state but still running", () => {
     const [finding, ...more] = found(deployed(without((each) => named(each, INSTANCE, "db-dc2"))));
     assert.deepEqual([finding?.where, finding?.what, finding?.found], [DATABASE, "server", "missing"]);
     assert.match(finding!.mend, /destroys its data\. See docs\/recover-a-database\.md/);
     assert.deepEqual(more, []);
   });
 
-  test("in ERROR, with the cloud's own words, and the command that mends it", () => {
+  test("in ERROR: reports the cloud's message and the command that fixes it", () => {
     const error = (seen: Seen): unknown =>
       (seen.servers = (seen.servers as { id: string; status: string }[]).map((each) =>
         each.id === "server-app-dc1-1" ? { ...each, status: "ERROR", fault: { message: "No valid host" } } : each,
@@ -98,7 +98,7 @@ describe("a server that is not complete", () => {
     assert.match(pushed!.mend, /^openstack server reboot --hard dev-app-dc1-1; if that fails: pulumi up --replace/);
   });
 
-  test("no outputs at all: all is judged but the URLs", () => {
+  test("without stack outputs, everything but the URLs is checked", () => {
     const all = deployed(without((each) => each.type === "pulumi:pulumi:Stack"));
     assert.deepEqual(
       all.machines.map(({ name }) => name),
@@ -111,7 +111,7 @@ describe("a server that is not complete", () => {
     assert.equal(findings[0]!.severity, "unknown");
   });
 
-  test("a server that the outputs no longer name is looked at all the same, by the way it was pushed to", () => {
+  test("a server missing from the outputs is inspected through its last deployment connection", () => {
     const all = deployed(
       outputs((servers, { ssh }) => {
         Reflect.deleteProperty(servers, APP);
@@ -127,7 +127,7 @@ describe("a server that is not complete", () => {
     assert.equal(all.reach.ssh[APP], "ssh -J debian@203.0.113.11 debian@198.51.100.31");
   });
 
-  test("addresses of a plan that failed are not those by which the machine is reached", () => {
+  test("SSH does not use the addresses of a plan that failed", () => {
     const all = deployed(
       outputs((_, { ssh }) => ((ssh as Record<string, string>)["dev-lb-dc1"] = "ssh debian@203.0.113.9")),
     );
@@ -135,7 +135,7 @@ describe("a server that is not complete", () => {
   });
 });
 
-describe("one finding for one cause", () => {
+describe("one finding per cause", () => {
   function wipe(seen: Seen, name: string): void {
     const { facts } = seen.looks.find(({ machine }) => machine.name === name)!;
     // An image has files of its own.
@@ -171,7 +171,7 @@ describe("one finding for one cause", () => {
     });
   }
 
-  test("another host key is taken for an empty disk only where Nova has launched the server since the last push", () => {
+  test("a changed host key means an empty disk only if Nova relaunched the server after the last deployment", () => {
     const all = deployed();
     const machine = Object.assign(
       all.machines.find(({ name }) => name === APP)!,
@@ -204,7 +204,7 @@ describe("one finding for one cause", () => {
     { left: "/opt/ha-cluster/ask.sh", same: false },
     { left: "/etc/nftables.conf", same: true },
   ]) {
-    test(`a disk is not empty on which ${left} is left`, () => {
+    test(`a disk that still has ${left} does not count as empty`, () => {
       const findings = found(deployed(), (seen) => {
         wipe(seen, APP);
         const { files } = seen.looks.find(({ machine }) => machine.name === APP)!.facts;
@@ -215,7 +215,7 @@ describe("one finding for one cause", () => {
     });
   }
 
-  test("a jump host that is away makes nobody behind it drift", () => {
+  test("an unreachable jump host causes no drift on the servers behind it", () => {
     const all = deployed();
     const findings = found(all, (seen) => {
       const away = ["dev-lb-dc1", APP];
@@ -235,7 +235,7 @@ describe("one finding for one cause", () => {
     assert.match(findings[0]!.found, /its jump host dev-lb-dc1 and all other load balancers are unreachable/);
   });
 
-  test("nor does it explain that a database is missing from its cluster", () => {
+  test("an unreachable jump host does not explain a database missing from its cluster", () => {
     const findings = found(deployed(), (seen) => {
       const away = ["dev-lb-dc2", DATABASE];
       seen.looks = seen.looks.filter(({ machine }) => !away.includes(machine.name));
@@ -254,7 +254,7 @@ describe("one finding for one cause", () => {
     );
   });
 
-  test("a cloud that can't be asked", () => {
+  test("an unreachable cloud", () => {
     const error = new Error("no route to it");
     const findings = found(deployed(), (seen) => Object.assign(seen, { rules: error, servers: error, ports: error }));
     assert.deepEqual(
@@ -264,7 +264,7 @@ describe("one finding for one cause", () => {
   });
 });
 
-test("whatever is missing in a state, nothing is thrown, and every machine that is incomplete has a finding", () => {
+test("a state with any resources missing causes no exception, and every incomplete server has a finding", () => {
   const resources = state();
   const parts = resources.flatMap((each, index) => ([INSTANCE, COMMAND, PORT].includes(each.type) ? [index] : []));
   const names = Object.keys(resources[0]!.outputs!.servers as object);

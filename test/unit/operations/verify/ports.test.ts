@@ -39,20 +39,20 @@ function seenWithout(ids: readonly string[], instead: readonly Partial<Port>[] =
 const brief = (findings: readonly Finding[]): unknown[] =>
   findings.map(({ where, what, found, repair }) => [where, what, found, repair]);
 
-describe("a port that is gone", () => {
+describe("a missing port", () => {
   for (const [id, port] of [
     ["app-dc1-1", "internal"],
     ["db-dc2", "internal"],
     ["lb-dc2", "internal"],
     ["lb-dc2", "external"],
   ] as const) {
-    test(`the ${port} one of ${id} is one finding, and the server keeps its disk`, () => {
+    test(`the ${port} port of ${id} causes one finding, and the server keeps its disk`, () => {
       const seen = seenWithout([`port-${id}-${port}`]);
       // A load balancer is still reached, and nearly everything on it is wrong.
       for (const { machine, facts } of seen.looks) if (machine.id === id) facts.addresses.clear();
       const findings = judge(ALL, seen, NOW);
       assert.deepEqual(brief(findings), [
-        [`dev-${id}`, `port dev-${id}-${port}`, "missing", { kind: "attach", anew: true }],
+        [`dev-${id}`, `port dev-${id}-${port}`, "missing", { kind: "attach", needsNewPort: true }],
       ]);
       assert.match(
         findings[0]!.mend,
@@ -62,10 +62,10 @@ describe("a port that is gone", () => {
   }
 
   for (const [what, forget] of [
-    ["it", (networks: object[]) => networks],
-    ["it, and that its server was made with it", () => []],
+    ["the port", (networks: object[]) => networks],
+    ["the port and the server's reference to it", () => []],
   ] as const) {
-    test(`is no change of the stack file where a refresh has forgotten ${what}`, () => {
+    test(`is not reported as a stack file change after a refresh removed ${what}`, () => {
       const urn = state().find((each) => each.id === "port-lb-dc1-external")!.urn;
       const all = deployed(
         state()
@@ -78,21 +78,21 @@ describe("a port that is gone", () => {
       const seen = seenWithout(["port-lb-dc1-external", ""], [], all);
       seen.drift = [];
       seen.ahead = [{ op: "create", urn }];
-      const forgotten = ["dev-lb-dc1", "port dev-lb-dc1-external", "missing", { kind: "attach", anew: true }];
+      const forgotten = ["dev-lb-dc1", "port dev-lb-dc1-external", "missing", { kind: "attach", needsNewPort: true }];
       assert.deepEqual(brief(judge(all, seen, NOW)), [forgotten]);
       seen.ahead = [{ op: "create", urn: urn.replace("lb-dc1", "lb-dc9") }];
       assert.equal(judge(all, seen, NOW).at(-1)!.check, "stack");
     });
   }
 
-  test("is brought back only to one that has something to keep", () => {
+  test("is reattached only to a server that has something to preserve", () => {
     const unfinished = deployed(state().filter(({ urn }) => !urn.endsWith("::app-dc1-1-config")));
     const findings = without(["port-app-dc1-1-internal"], [], unfinished);
     const [finding] = findings.filter(({ what }) => what.startsWith("port "));
     assert.deepEqual([finding!.mend, finding!.repair], ["pulumi up --refresh", { kind: "refresh" }]);
   });
 
-  test("is not brought back to databases while nobody knows whose data goes on", () => {
+  test("is not reattached to a database while the authoritative data is unclear", () => {
     const findings = without(["port-db-dc1-internal", "port-db-dc2-internal", "port-db-dc3-internal"]);
     const ports = findings.filter(({ what }) => what.startsWith("port "));
     assert.equal(ports.length, 3);
@@ -103,7 +103,7 @@ describe("a port that is gone", () => {
   });
 });
 
-describe("a port that somebody made instead", () => {
+describe("a substitute port created by hand", () => {
   for (const [kind, instead, way] of [
     [
       "at the server",
@@ -116,7 +116,7 @@ describe("a port that somebody made instead", () => {
       /^openstack port delete new; then ha-cluster verify --repair recreates the original port$/,
     ],
   ] as [string, Partial<Port>, RegExp][]) {
-    test(`${kind} is named, and never replaces anything`, () => {
+    test(`${kind} is reported, and never causes a replacement`, () => {
       const findings = without(["port-app-dc1-1-internal"], [{ id: "new", ...instead }]);
       const [finding] = findings.filter(({ what }) => what === `port ${APP}-internal`);
       assert.match(finding!.found, /^replaced by another port \(new\)$/);
@@ -129,7 +129,7 @@ describe("a port that somebody made instead", () => {
     ["with the same address", { fixed_ips: [{ ip_address: "198.51.100.31" }] }],
     ["at the server", { device_id: "server-app-dc1-1" }],
   ] as [string, Partial<Port>][]) {
-    test(`${what}, in another network, is none of ours`, () => {
+    test(`${what}, in another network, is ignored`, () => {
       assert.deepEqual(
         without(["port-app-dc1-1-internal"], [{ id: "new", network_id: "another", ...other }]).map(
           ({ found, repair }) => [found, repair?.kind],
@@ -140,14 +140,14 @@ describe("a port that somebody made instead", () => {
   }
 });
 
-test("a port that is at no server is given back, one that another has is not", () => {
+test("a detached port is reattached, but a port attached to another device is not", () => {
   const findings = (device: string): Finding[] => {
     const seen = healthy(ALL);
     for (const port of seen.ports as Port[]) if (port.id === "port-lb-dc3-internal") port.device_id = device;
     return judge(ALL, seen, NOW);
   };
   assert.deepEqual(brief(findings("")), [
-    ["dev-lb-dc3", "port dev-lb-dc3-internal", "detached", { kind: "attach", anew: false }],
+    ["dev-lb-dc3", "port dev-lb-dc3-internal", "detached", { kind: "attach", needsNewPort: false }],
   ]);
   const [other] = findings("server-x");
   assert.deepEqual(
@@ -156,11 +156,11 @@ test("a port that is at no server is given back, one that another has is not", (
   );
 });
 
-test("after it was made anew, a port is what the state has, whatever the server was made with", () => {
-  const anew = state().map((each): Resource =>
+test("a recreated port is identified by the state, not by the port that the server was created with", () => {
+  const recreated = state().map((each): Resource =>
     each.id === "port-db-dc2-internal" ? { ...each, id: "new", type: PORT } : each,
   );
-  const all = deployed(anew);
+  const all = deployed(recreated);
   assert.deepEqual(
     all.machines.find(({ id }) => id === "db-dc2")!.ports.map(({ id }) => id),
     ["new"],
@@ -168,8 +168,9 @@ test("after it was made anew, a port is what the state has, whatever the server 
   assert.deepEqual(judge(all, healthy(all), NOW), []);
 });
 
-test("ports go first, load balancers' before the others', and pushes wait until they are back", () => {
-  const attach = (where: string, anew: boolean): Finding => ({ where, repair: { kind: "attach", anew } }) as Finding;
+test("ports are repaired first, starting with load balancers, and redeployments wait for them", () => {
+  const attach = (where: string, needsNewPort: boolean): Finding =>
+    ({ where, repair: { kind: "attach", needsNewPort } }) as Finding;
   const push = { where: "dev-lb-dc1", repair: { kind: "push", part: "config" } } as Finding;
   assert.deepEqual(
     planRepairs([attach(APP, true), attach("dev-db-dc2", false), attach("dev-lb-dc2", false), push], ALL),
@@ -183,8 +184,9 @@ test("ports go first, load balancers' before the others', and pushes wait until 
   assert.equal(planRepairs([attach(APP, false), push], ALL).up, undefined);
 });
 
-test("while a run has more to do, only ports are made: its pushes would fail on those that are cut off", () => {
-  const attach = (where: string, anew: boolean): Finding => ({ where, repair: { kind: "attach", anew } }) as Finding;
+test("with pending changes, only ports are created, because deployments would fail on disconnected servers", () => {
+  const attach = (where: string, needsNewPort: boolean): Finding =>
+    ({ where, repair: { kind: "attach", needsNewPort } }) as Finding;
   const cut = { check: "stack", what: LAST_RUN, severity: "warning" } as Finding;
   const urnOf = (port: string): string => state().find(({ urn }) => urn.endsWith(`::${port}`))!.urn;
   const [urn, urns] = [urnOf("app-dc1-1-internal"), ["external", "internal"].map((port) => urnOf(`lb-dc1-${port}`))];

@@ -48,7 +48,7 @@ const WANTED = ["external", "internal"];
 const give = (world: World, ports = WANTED): Promise<void> =>
   reattach({ name: "dev-lb-dc1", server: "server", ports }, world.nova, 1);
 
-describe("a server gets its ports back", () => {
+describe("reattaching ports", () => {
   for (const [what, had, calls] of [
     ["the last one", ["external"], ["stop", "attach internal", "start"]],
     [
@@ -58,13 +58,13 @@ describe("a server gets its ports back", () => {
     ],
     ["all", [], ["stop", "attach external", "attach internal", "start"]],
   ] as const) {
-    test(`${what}, while it is off, so that each interface has its name`, async () => {
+    test(`${what}, while the server is off, so that the interface names are kept`, async () => {
       const world = new World([...had]);
       await give(world);
       assert.deepEqual([world.calls, world.interfaces, world.status], [[...calls], WANTED, "ACTIVE"]);
     });
 
-    test(`${what}, also when that was cut anywhere before`, async () => {
+    test(`${what}, also after an interruption at any point`, async () => {
       for (let life = 0; life <= calls.length; life++) {
         const world = new World([...had]);
         world.life = life;
@@ -76,14 +76,14 @@ describe("a server gets its ports back", () => {
     });
   }
 
-  test("and is started with what it has where the cloud refuses one", async () => {
+  test("starts the server with its remaining ports if the cloud refuses one", async () => {
     const world = new World(["external"]);
     world.refuses = "attach internal";
     await assert.rejects(give(world), /503: no more slots/);
     assert.deepEqual([world.calls, world.status], [["stop", "start"], "ACTIVE"]);
   });
 
-  test("one that is off is not stopped, and one that Nova works on is left alone", async () => {
+  test("does not stop a server that is already off, and refuses one that Nova is working on", async () => {
     const off = new World([], "SHUTOFF");
     await give(off, ["internal"]);
     assert.deepEqual(off.calls, ["attach internal", "start"]);

@@ -50,7 +50,7 @@ const DATABASES = ["dev-db-dc1", "dev-db-dc2", "dev-db-dc3"];
 const UNSYNCED = { wsrep_local_state_comment: "Initialized", wsrep_cluster_status: "non-Primary" };
 
 describe("before --repair acts", () => {
-  test("it says what each server will feel, once", () => {
+  test("it describes the effect on each server once", () => {
     const felt = consequences([...replaced("app-dc1-1"), ...pushed("db-dc2"), ...made("lb-dc3")], ALL);
     assert.deepEqual(felt, [
       { name: "dev-app-dc1-1", role: "app-server", does: "replace" },
@@ -68,7 +68,7 @@ describe("before --repair acts", () => {
     assert.match(announced(felt, [])[1]!, /keeps running/);
   });
 
-  test("deletion and creation in one run are a replacement, in whatever steps", () => {
+  test("deletion and creation in one run count as a replacement, whatever the steps", () => {
     const { urn } = ALL.machines.find(({ id }) => id === "lb-dc1")!.server!;
     for (const ops of [
       ["delete", "create"],
@@ -84,14 +84,14 @@ describe("before --repair acts", () => {
     assert.deepEqual(consequences([{ op: "update", urn }], ALL), []);
   });
 
-  test("it takes no server the flavor that somebody gave it", () => {
+  test("it does not revert a flavor that was changed outside Pulumi", () => {
     const { urn } = ALL.machines.find(({ id }) => id === "db-dc1")!.server!;
     const felt = consequences([{ op: "update", urn, diffReasons: ["flavorName"] }], ALL);
     assert.deepEqual(announced(felt, []), ["dev-db-dc1 will be stopped and resized to another flavor"]);
     assert.match(objection(felt, copies(), undefined, ASKED)!, /dev-db-dc1 would be stopped and resized/);
   });
 
-  test("it deletes no server unasked, and no database's at all", () => {
+  test("it deletes a server only with --replace-servers, and never a database server", () => {
     const app = consequences(replaced("app-dc1-1"), ALL);
     assert.match(
       objection(app, copies(), undefined, NOT_ASKED)!,
@@ -108,7 +108,7 @@ describe("before --repair acts", () => {
     assert.match(objection(consequences([{ op: "delete", urn }], ALL), copies(), undefined, ASKED)!, /with its data/);
   });
 
-  test("a database that is gone is made anew only beside one that is synced", () => {
+  test("a missing database is recreated only if another one is synced", () => {
     const anew = consequences(made("db-dc3"), ALL);
     const lost = (seen: Seen): unknown =>
       (seen.looks = seen.looks.filter(({ machine }) => machine.name !== "dev-db-dc3"));
@@ -121,7 +121,7 @@ describe("before --repair acts", () => {
     assert.match(objection(anew, last, undefined, ASKED)!, /dev-db-dc3 would be recreated while no other database/);
   });
 
-  test("while nobody knows whose data goes on, it pushes to no database; to others it does", () => {
+  test("while the authoritative data is unclear, it redeploys other servers but no database", () => {
     const none = copies((seen) => galera(seen, DATABASES, UNSYNCED));
     const why = doubt(none);
     assert.equal(why, "no database is synced");
@@ -130,7 +130,7 @@ describe("before --repair acts", () => {
   });
 });
 
-describe("data is in doubt", () => {
+describe("unclear authoritative data", () => {
   const CASES: [string, (seen: Seen) => void, RegExp | undefined][] = [
     ["not where all are synced", () => undefined, undefined],
     ["not where one is stopped", (seen) => galera(seen, ["dev-db-dc1"], UNSYNCED), undefined],
@@ -176,7 +176,7 @@ describe("data is in doubt", () => {
     });
   }
 
-  test("then no finding of a database is mended by a push, and each says where to read on", () => {
+  test("disables redeployment for all database findings, and each refers to the docs", () => {
     const seen = healthy(ALL);
     galera(seen, DATABASES, UNSYNCED);
     const { facts } = seen.looks.find(({ machine }) => machine.name === "dev-lb-dc2")!;
@@ -189,7 +189,7 @@ describe("data is in doubt", () => {
     assert.deepEqual(planRepairs(findings, ALL).up, ["--replace", commands.scripts, "--replace", copy]);
   });
 
-  test("one that is stopped beside two that are synced is pushed to, and they are left alone", () => {
+  test("a stopped database is redeployed, and the two synced ones are left alone", () => {
     const seen = healthy(ALL);
     galera(seen, DATABASES, { wsrep_cluster_size: "2" });
     seen.looks.find(({ machine }) => machine.name === "dev-db-dc3")!.facts.database.clear();
@@ -198,7 +198,7 @@ describe("data is in doubt", () => {
   });
 });
 
-test("the program is told who does not serve, and not of those that only run on older files", () => {
+test("the program is told which servers are down, but not which only run with outdated files", () => {
   const seen = healthy(ALL);
   const factsOf = (name: string) => seen.looks.find(({ machine }) => machine.name === name)!.facts;
   const told = () => toldOf(judge(ALL, seen, NOW), { attach: [] });
@@ -216,7 +216,7 @@ test("the program is told who does not serve, and not of those that only run on 
   });
 });
 
-test("onto an empty disk everything is pushed", () => {
+test("all parts are deployed to an empty disk", () => {
   const finding = { where: "dev-db-dc1", repair: { kind: "push-all" } } as Finding;
   const { commands, copy } = ALL.machines.find(({ name }) => name === "dev-db-dc1")!;
   const urns = [commands.config, commands.scripts, commands.secrets, copy];
@@ -226,14 +226,14 @@ test("onto an empty disk everything is pushed", () => {
   );
 });
 
-describe("rounds of repair", () => {
+describe("repair rounds", () => {
   const DRIFT = { check: "files", where: "dev-lb-dc1", severity: "drift", repair: { kind: "refresh" } } as Finding;
   const timed = (findings: Finding[], all: Deployed = ALL, seen = healthy(ALL)): Timed => ({
     verdict: { deployed: all, seen, findings },
     seconds: 0,
   });
 
-  test("one that failed has failed, also where all looks well afterwards", async () => {
+  test("a failed repair is a failure even if the cluster looks healthy afterwards", async () => {
     const said: string[] = [];
     const { last, failed } = await mended(timed([DRIFT]), {
       look: () => Promise.resolve(timed([])),
@@ -243,7 +243,7 @@ describe("rounds of repair", () => {
     assert.deepEqual([last.verdict.findings, failed, said], [[], true, ["pulumi up ended with 255"]]);
   });
 
-  test("one that was refused has failed", async () => {
+  test("a refused repair is a failure", async () => {
     const ahead = { check: "stack", severity: "warning", found: "" } as Finding;
     const { failed } = await mended(timed([DRIFT, ahead]), {
       look: () => Promise.reject(new Error("not needed")),
@@ -253,7 +253,7 @@ describe("rounds of repair", () => {
     assert.ok(failed);
   });
 
-  test("what is left for a person is said, and is no success", async () => {
+  test("work left for the operator is reported and counts as a failure", async () => {
     const seen = healthy(ALL);
     galera(seen, DATABASES, UNSYNCED);
     const said: string[] = [];
@@ -269,7 +269,7 @@ describe("rounds of repair", () => {
     );
   });
 
-  test("goes on until nothing is left", async () => {
+  test("continues until no findings are left", async () => {
     const left = [[DRIFT], []];
     let repairs = 0;
     const { last, failed } = await mended(

@@ -31,13 +31,13 @@ function unseen(...names: string[]): (seen: Seen) => void {
   return (seen) => (seen.looks = seen.looks.filter(({ machine }) => !names.includes(machine.name)));
 }
 
-describe("npm run replace", () => {
-  test("takes a server by its name or its id, and no other", () => {
+describe("ha-cluster replace", () => {
+  test("finds a server by name or ID, and rejects unknown names", () => {
     assert.equal(machineOf("lb-dc1", ALL), machineOf("dev-lb-dc1", ALL));
     assert.throws(() => machineOf("lb-dc9", ALL), /Unknown server lb-dc9\. The servers are: dev-app-dc1-1, /);
   });
 
-  test("takes none that the state doesn't have, or that somebody else built", () => {
+  test("rejects an existing host and a server that is missing from the state", () => {
     const changed = (more: object) => ({
       ...ALL,
       machines: ALL.machines.map((each) => (each.id === "lb-dc1" ? { ...each, ...more } : each)),
@@ -46,7 +46,7 @@ describe("npm run replace", () => {
     assert.throws(() => machineOf("lb-dc1", changed({ ours: false, server: undefined })), /is an existing host/);
   });
 
-  test("does it when the others are well, however broken the server itself is", () => {
+  test("is allowed if the other servers are healthy, however broken the target is", () => {
     for (const { name } of ALL.machines) {
       const broken = [{ check: "reachability", where: name, what: "SSH" } as const];
       assert.equal(why(name, broken, unseen(name)), undefined, name);
@@ -54,7 +54,7 @@ describe("npm run replace", () => {
     }
   });
 
-  test("does not where one of two databases runs and can't be told: the other would stop", () => {
+  test("is refused if one of two databases runs but cannot be decommissioned, because the other would lose quorum", () => {
     const two = { ...ALL, machines: ALL.machines.filter(({ id }) => id !== "db-dc3") };
     const told = (size: string, ...away: string[]): string | undefined => {
       const of = verdict([], unseen("dev-db-dc3", ...away));
@@ -66,21 +66,21 @@ describe("npm run replace", () => {
     assert.deepEqual([told("1", "dev-db-dc1"), told("2")], [undefined, undefined]);
   });
 
-  test("does not where a lost port can be had again: its disk would go for nothing", () => {
+  test("is refused if restoring a lost port would save the server's disk", () => {
     const port = { check: "cloud", where: "dev-db-dc1", what: "port dev-db-dc1-internal", found: "missing" } as const;
-    const lost = [{ ...port, repair: { kind: "attach", anew: true } } as const];
+    const lost = [{ ...port, repair: { kind: "attach", needsNewPort: true } } as const];
     assert.equal(
       why("db-dc1", lost, unseen("dev-db-dc1")),
       "port dev-db-dc1-internal of dev-db-dc1 is missing. To restore the port without replacing the server, run: ha-cluster verify --repair. If that fails because the hypervisor is down, use --skip-decommission",
     );
     assert.equal(
-      objection(machineOf("db-dc1", ALL), verdict(lost, unseen("dev-db-dc1")), { unheard: true }),
+      objection(machineOf("db-dc1", ALL), verdict(lost, unseen("dev-db-dc1")), { skipDecommission: true }),
       undefined,
     );
     assert.equal(why("db-dc2", lost), undefined);
   });
 
-  test("touches no database while another is not synced, or can't be asked", () => {
+  test("is refused for a database while another one is unsynced or unreachable", () => {
     assert.match(why("db-dc1", [], unsynced("dev-db-dc2"))!, /^dev-db-dc2 is not synced\. Fix that first/);
     assert.match(why("db-dc1", [], unseen("dev-db-dc3"))!, /^dev-db-dc3 is not synced/);
     assert.equal(why("db-dc1", [], unsynced("dev-db-dc1")), undefined);
@@ -90,7 +90,7 @@ describe("npm run replace", () => {
     );
   });
 
-  test("touches no database that may write although it can't be asked, while another is away", () => {
+  test("is refused for an unreachable database that may still be a member while another one is down", () => {
     const two = (size: number) => (seen: Seen) => {
       unseen("dev-db-dc2", "dev-db-dc3")(seen);
       for (const { facts } of seen.looks) facts.database.set("wsrep_cluster_size", `${size}`);
@@ -99,11 +99,11 @@ describe("npm run replace", () => {
       why("db-dc2", [], two(2))!,
       /^dev-db-dc2 is unreachable, .* whether that member is dev-db-dc3, .*--skip-decommission$/,
     );
-    assert.equal(objection(machineOf("db-dc2", ALL), verdict([], two(2)), { unheard: true }), undefined);
+    assert.equal(objection(machineOf("db-dc2", ALL), verdict([], two(2)), { skipDecommission: true }), undefined);
     assert.equal(why("db-dc2", [], two(1)), undefined, "both are lost");
   });
 
-  test("touches no data while two write apart from each other", () => {
+  test("is refused for a database during a split brain", () => {
     const apart = (seen: Seen): void => {
       for (const { machine, facts } of seen.looks)
         if (machine.name === "dev-db-dc2") facts.database.set("wsrep_cluster_state_uuid", "another");
@@ -112,7 +112,7 @@ describe("npm run replace", () => {
     assert.equal(why("db-dc2", [], apart), undefined, "the one that is apart is the one that goes");
   });
 
-  test("takes the last one of a kind that is well from nobody", () => {
+  test("is refused for the last healthy server of its kind", () => {
     const away = (...names: string[]) =>
       names.map((where) => ({ check: "daemons", where, what: "haproxy.service" }) as const);
     assert.equal(why("lb-dc1", away("dev-lb-dc2")), undefined);
@@ -129,7 +129,7 @@ describe("npm run replace", () => {
     assert.equal(why("lb-dc1", [...edited, ...away("dev-lb-dc3")]), undefined, "nor is a file that somebody edited");
   });
 
-  test("takes none for well that load balancers don't ask, or that was never finished", () => {
+  test("does not count servers as healthy if they get no requests or were never configured", () => {
     const down =
       (...names: string[]) =>
       (seen: Seen): void => {
@@ -154,26 +154,30 @@ describe("npm run replace", () => {
     );
   });
 
-  test("touches no database while another was made anew and has not got its data, but for one that is lost", () => {
+  test("is refused for a database while another one is recreated but has no data, unless the target is lost", () => {
     const anew = {
       ...ALL,
       machines: ALL.machines.map((each) =>
         each.id === "db-dc1" ? { ...each, commands: { ...each.commands, config: undefined } } : each,
       ),
     };
-    const of = (unheard: boolean): string | undefined =>
-      objection(machineOf("db-dc2", anew), { ...verdict([], unseen("dev-db-dc2")), deployed: anew }, { unheard });
+    const of = (skipDecommission: boolean): string | undefined =>
+      objection(
+        machineOf("db-dc2", anew),
+        { ...verdict([], unseen("dev-db-dc2")), deployed: anew },
+        { skipDecommission },
+      );
     assert.match(of(false)!, /^dev-db-dc1 was recreated but is not configured yet/);
     assert.equal(of(true), undefined);
   });
 
-  test("stops no server while somebody has the stack's lock", () => {
+  test("is refused while the stack is locked", () => {
     const said = "the stack is currently locked by 1 lock(s): created by ann@admin1 (pid 7) at 2026-12-22T03:04:05Z";
     const locked = why("lb-dc1", [], (seen) => (seen.drift = new Error(said)));
     assert.match(locked!, /^the stack has been locked by ann on admin1 since 2026-12-22T03:04:05Z/);
   });
 
-  test("touches nothing behind a load balancer that is away: it could be told nothing, and pushed nothing", () => {
+  test("is refused for a server whose jump host is unreachable", () => {
     for (const id of ["db-dc2", "app-dc2-1"]) {
       assert.match(
         why(id, [], unseen("dev-lb-dc2"))!,
@@ -183,7 +187,7 @@ describe("npm run replace", () => {
     }
   });
 
-  test("takes no server of another group for one that stands in", () => {
+  test("does not count a server of another group as a substitute", () => {
     const groups = {
       ...ALL,
       machines: ALL.machines.map((each) => {
@@ -195,7 +199,7 @@ describe("npm run replace", () => {
     assert.match(objection(target, { ...verdict(), deployed: groups })!, /^no other server of its group is healthy/);
   });
 
-  test("does nothing while the stack file has moved on, unless the last run was cut: that goes on with it", () => {
+  test("is refused if the stack file has changed, unless it completes an interrupted run", () => {
     const ahead = { check: "stack", found: "2 resources would change", severity: "warning" } as const;
     assert.match(why("lb-dc1", [ahead])!, /^the stack file or the program has changed/);
     const cut = { ...ALL, last: { number: 7, by: { who: "ann@admin1", at: "" }, ended: false } };

@@ -15,7 +15,7 @@ import { ANSWER } from "./fixtures/answer";
 import { deployed } from "./fixtures/cluster";
 
 /** A client that reaches nobody by way of 203.0.113.11, and notes how it was called. */
-describe("a load balancer that is away", () => {
+describe("an unreachable jump host", () => {
   const folder = temporaryFolder();
   const calls = join(folder.path, "calls");
   const { PATH } = process.env;
@@ -48,7 +48,7 @@ exit 255
 
   const machines = all.machines.filter(({ name }) => name.includes("lb") || name.includes("app-dc1"));
 
-  test("is gone round by another one", async () => {
+  test("is bypassed through another load balancer", async () => {
     client("*debian@203.0.113.1[23]*");
     const { looks, unreached } = await lookAtAll(fleet, machines);
     assert.deepEqual(looks.map(({ machine }) => machine.name).sort(), ["dev-app-dc1-1", "dev-lb-dc2", "dev-lb-dc3"]);
@@ -56,7 +56,7 @@ exit 255
     assert.match(readFileSync(calls, "utf8"), /-J debian@203\.0\.113\.12 debian@198\.51\.100\.31/);
   });
 
-  test("is told apart from a machine that is away behind it", async () => {
+  test("is distinguished from an unreachable server behind it", async () => {
     client("*config\\ debian@203.0.113.1[23]*");
     const { unreached } = await lookAtAll(fleet, machines);
     const { reason, jump } = unreached.find(({ name }) => name === "dev-app-dc1-1")!;
@@ -64,7 +64,7 @@ exit 255
     assert.match(reason, /^Connection timed out \(tried through dev-lb-dc2, because dev-lb-dc1 is unreachable\)$/);
   });
 
-  test("where no other is left, nobody behind it can be asked", async () => {
+  test("leaves the servers behind it unchecked if no other load balancer is reachable", async () => {
     client("nobody");
     const { unreached } = await lookAtAll(fleet, machines);
     assert.equal(unreached.length, 4);
@@ -114,7 +114,7 @@ describe("the cloud", () => {
     );
   });
 
-  test("is asked for many ports in several questions, and names each once", async () => {
+  test("queries many ports in several requests, and returns each once", async () => {
     const ids = Array.from({ length: 250 }, (_, index) => `port-${index}`);
     asked.length = 0;
     const ports = await new Neutron(session).ports(ids, ["server"], ["198.51.100.31"]);
