@@ -2,7 +2,7 @@ import type { Held } from "../plan/lint/tenants";
 import type { Deployed } from "./deployed";
 import { fileIn } from "./files";
 
-/** By what was pushed to load balancers last, also to those that somebody else built. */
+/** The VIPs and external addresses in the last configuration pushed to the load balancers, including existing hosts. */
 export function addressesInUse({ bundles }: Pick<Deployed, "bundles">): Held {
   const pushed = Object.values(bundles);
   return {
@@ -14,7 +14,7 @@ export function addressesInUse({ bundles }: Pick<Deployed, "bundles">): Held {
   };
 }
 
-/** All VIPs that a load balancer was told, the internal one too. */
+/** All VIPs in a load balancer's bundle, including the internal VIP. */
 export function vipsIn(text: string): string[] {
   return captured(fileIn(text, "/etc/ha-cluster/vips"), /^\S+ (\S+)\/\d+$/gm);
 }

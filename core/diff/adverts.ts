@@ -1,38 +1,43 @@
 import type { Advert } from "../plan/transition";
 import type { SyncGroup } from "../plan/vrrp";
 
-/** What load balancers hear of each other, by instance. */
+/** The VRRP advertisement settings of one load balancer, by instance name. */
 export type Adverts = Record<string, Heard>;
 
 export interface Heard extends Advert {
-  /** Version, and of version 2 what else must be the same on both sides: with another one an advert is dropped. */
+  /**
+   * The VRRP version and, for version 2, the interval and authentication. An advertisement is dropped if these differ.
+   */
   speech: string;
   password: boolean;
   /**
-   * By IPv6, whether its adverts have 255 hops left, and it wants that of others; those of earlier releases have 64. By IPv4
-   * all have 255, which is not told apart.
+   * Whether the instance sends and requires a hop limit of 255 on IPv6 unicast. Earlier releases send 64. Always false
+   * for IPv4, where every release sends 255.
    */
   near: boolean;
-  /** Who speaks and is spoken to, which counts by unicast: where all have other addresses, nobody hears whom it doesn't know yet. */
+  /**
+   * The source address and the unicast peers. With unicast, two configurations that share no address cannot
+   * communicate.
+   */
   members: string[];
 }
 
-/** Of a keepalived.conf as it was pushed. */
+/** Parses the advertisement settings from the keepalived.conf in a pushed bundle. */
 export function advertsIn(bundle: string): Adverts {
   return Object.fromEntries(
     [...bundle.matchAll(/^vrrp_instance (\S+) \{\n([\s\S]*?)^\}/gm)].map(([, name, text]) => {
-      const said = (key: string): string => new RegExp(`^ +${key} (\\S+)`, "m").exec(text!)?.[1] ?? "";
+      const setting = (key: string): string => new RegExp(`^ +${key} (\\S+)`, "m").exec(text!)?.[1] ?? "";
       const addresses = /^ +virtual_ipaddress \{([^}]*)\}/m.exec(text!)?.[1] ?? "";
       return [
         name!,
         {
-          routerId: Number(said("virtual_router_id")),
+          routerId: Number(setting("virtual_router_id")),
           addresses: [...addresses.matchAll(/^\s*([^\s/]+)\//gm)].map(([, address]) => address!),
           transport: text!.includes(" unicast_peer {") ? ("unicast" as const) : ("multicast" as const),
-          members: members(said("(?:uni|m)cast_src_ip"), peersIn(text!)),
-          speech: speech(Number(said("version")), Number(said("advert_int")), / include /.test(text!)),
+          members: members(setting("(?:uni|m)cast_src_ip"), peersIn(text!)),
+          speech: speech(Number(setting("version")), Number(setting("advert_int")), / include /.test(text!)),
           password: / include /.test(text!),
-          near: said("unicast_ttl") !== "" && said("unicast_src_ip").includes(":"),
+          near: setting("unicast_ttl") !== "" && setting("unicast_src_ip").includes(":"),
         },
       ];
     }),
@@ -56,7 +61,7 @@ export function advertsOf({ instances, release }: SyncGroup): Adverts {
   );
 }
 
-/** What the time between may say otherwise than the plan. */
+/** Selects the settings in which a transitional configuration may differ from the plan. */
 export function advertOf({ routerId, addresses, transport }: Advert): Advert {
   return { routerId, addresses, transport };
 }
@@ -65,7 +70,7 @@ function members(source: string, peers: readonly string[]): string[] {
   return [source, ...peers].sort();
 }
 
-/** The first word of each line: what follows is said of the peer. */
+/** The unicast peer addresses. Each is the first word of its line, and is followed by per-peer options. */
 function peersIn(instance: string): string[] {
   const [, peers = ""] = /^ +unicast_peer \{([^}]*)\}/m.exec(instance) ?? [];
   return [...peers.matchAll(/^\s*(\S+)/gm)].map(([, peer]) => peer!);
@@ -76,34 +81,40 @@ function speech(version: number, interval: number, password: boolean): string {
 }
 
 /**
- * What load balancers must say meanwhile, so that they can be changed one after the other: a backup stays one while at least
- * one instance of its sync group hears the master, and hears it only by the same router id and addresses.
+ * Finds the advertisement settings to use while the load balancers are updated one at a time. A backup stays a backup
+ * as long as one instance of its sync group receives the master's advertisements, which requires the same router ID and
+ * addresses.
  *
- * @param found what any of them may say now
- * @returns `wanted` itself where they can be brought there at once; nothing where there is no such way
+ * @param found the settings that any load balancer may currently have
+ * @returns `wanted` if it can be applied directly, or undefined if no compatible settings exist
  */
 export function meanwhile(found: readonly Adverts[], wanted: Adverts): Adverts | undefined {
-  const heardBy =
+  const isCompatibleWith =
     (each: Adverts): ((other: Adverts) => boolean) =>
     (other) =>
-      Object.entries(each).some(([name, heard]) => other[name] !== undefined && alike(heard, other[name]));
-  return candidates(found, wanted).find((each) => [...found, wanted].every(heardBy(each)));
+      Object.entries(each).some(([name, advert]) => other[name] !== undefined && alike(advert, other[name]));
+  return candidates(found, wanted).find((each) => [...found, wanted].every(isCompatibleWith(each)));
 }
 
-function alike({ members: ours, ...said }: Heard, { members: theirs, ...other }: Heard): boolean {
-  const known = said.transport === "multicast" || ours.some((each) => theirs.includes(each));
-  return known && JSON.stringify(said) === JSON.stringify(other);
+function alike({ members: ours, ...settings }: Heard, { members: theirs, ...other }: Heard): boolean {
+  const sharesMember = settings.transport === "multicast" || ours.some((each) => theirs.includes(each));
+  return sharesMember && JSON.stringify(settings) === JSON.stringify(other);
 }
 
-/** Of each instance what is wanted or what is said now; those first that are nearest to what is wanted. */
+/**
+ * Every combination of wanted and current settings per instance, sorted so that those closest to `wanted` come first.
+ */
 function candidates(found: readonly Adverts[], wanted: Adverts): Adverts[] {
-  let all: { adverts: Adverts; others: number }[] = [{ adverts: {}, others: 0 }];
+  let all: { adverts: Adverts; differences: number }[] = [{ adverts: {}, differences: 0 }];
   for (const [name, want] of Object.entries(wanted)) {
-    const said = found.flatMap((each) => (each[name] ? [{ ...want, ...advertOf(each[name]) }] : []));
-    const choices = [...new Map([want, ...said].map((each) => [JSON.stringify(each), each])).values()];
-    all = all.flatMap(({ adverts, others }) =>
-      choices.map((each, index) => ({ adverts: { ...adverts, [name]: each }, others: others + (index > 0 ? 1 : 0) })),
+    const current = found.flatMap((each) => (each[name] ? [{ ...want, ...advertOf(each[name]) }] : []));
+    const choices = [...new Map([want, ...current].map((each) => [JSON.stringify(each), each])).values()];
+    all = all.flatMap(({ adverts, differences }) =>
+      choices.map((each, index) => ({
+        adverts: { ...adverts, [name]: each },
+        differences: differences + (index > 0 ? 1 : 0),
+      })),
     );
   }
-  return all.sort((a, b) => a.others - b.others).map(({ adverts }) => adverts);
+  return all.sort((a, b) => a.differences - b.differences).map(({ adverts }) => adverts);
 }

@@ -8,10 +8,10 @@ export function saidOf({ who, name, at, commit, changed }: Author): string {
 }
 
 /**
- * Of what each server gets, by id, who has made it so; for the notes of that server. Pulumi runs a Command anew when its text
- * changes: what is as it was stays whose it was.
+ * The author of each server's configuration, by server ID, for the server's push history. An unchanged configuration
+ * keeps its previous author, because Pulumi would otherwise rerun the Command.
  *
- * @param texts what each configuration push will carry
+ * @param texts the bundle that each configuration push will carry
  */
 export function configAuthors(
   texts: Readonly<Record<string, string>>,
@@ -30,9 +30,9 @@ function signatureOf({ who, commit, changed }: Author): string {
   return oneWord(commit === undefined ? who : `${who}:${commit.slice(0, 10)}${changed === true ? "+" : ""}`);
 }
 
-/** For a shell, whatever somebody is called. */
-export function oneWord(words: string): string {
-  return words.replaceAll(/[^A-Za-z0-9@.:+_-]/g, "_");
+/** Replaces every character that is not safe in an unquoted shell argument. */
+export function oneWord(text: string): string {
+  return text.replaceAll(/[^A-Za-z0-9@.:+_-]/g, "_");
 }
 
 /** Begins a run note. Notes stay in the cloud and are read by other releases, so this value must never change. */
@@ -44,7 +44,10 @@ export function parseRunNote(text: string): { number: number; who: string } | un
   return who === undefined ? undefined : { number: Number(number), who };
 }
 
-/** What a run writes into the cloud, which need not take every letter of a name. */
+/**
+ * The note that a run stores in the cloud. It omits the author's full name, which may contain characters that the cloud
+ * rejects.
+ */
 export function noteOf(number: number, by: Author): string {
   const unnamed = { ...by };
   delete unnamed.name;

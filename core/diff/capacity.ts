@@ -7,42 +7,46 @@ import { textsOf } from "./pushedBundles";
 import type { Pair } from "./matched";
 
 /*
- * Load balancers know how many requests an application answers at a time. While they send more than that, their health checks wait behind
- * requests until the server counts as down. So applications that are to answer more are told before load balancers, and others after them.
+ * The load balancers are configured with the number of concurrent requests that an application can handle. If they send
+ * more, health checks queue behind requests until the server is marked down. An increase therefore reaches the
+ * applications first, and a decrease reaches the load balancers first.
  */
 
-/** @returns how many it answers in each of these texts, of which a server has one */
+/** The application's concurrent request capacity in each of the bundles that the server may have. */
 export function requestsIn(node: PlannedAppServer, texts: readonly string[]): number[] {
   const paths = runtimeFiles(node).map(({ path }) => path);
   const { says, capacity } = runtimeOf(node);
   return texts.map((text) => {
     const settings = paths.map((path) => fileIn(text, path)).join("");
-    const said = says.reduce((product, number) => product * Number(number.exec(settings)?.[1]), 1);
-    // After an upgrade that was cut the state has but the names of the texts before, and the usual ones alone go by name.
-    return Number.isNaN(said) && paths.every((path) => text.includes(path)) ? requestsOf(capacity) : said;
+    const configured = says.reduce((product, number) => product * Number(number.exec(settings)?.[1]), 1);
+    // After an interrupted upgrade, the state holds only references to the old files. Only files with default settings
+    // are stored by reference.
+    return Number.isNaN(configured) && paths.every((path) => text.includes(path)) ? requestsOf(capacity) : configured;
   });
 }
 
-/** In words, that it may answer fewer at a time than is planned. */
+/** Describes a planned capacity increase. Empty if there is none. */
 export function toAnswerMore(node: PlannedAppServer, texts: readonly string[]): string[] {
   return inWords(Math.min(...requestsIn(node, texts)), node, (before, planned) => before < planned);
 }
 
-/** The reverse. */
+/** Describes a planned capacity decrease. Empty if there is none. */
 export function toAnswerFewer(node: PlannedAppServer, texts: readonly string[]): string[] {
   return inWords(Math.max(...requestsIn(node, texts)), node, (before, planned) => before > planned);
 }
 
-/** By group, who is told first. */
+/** Summary lines that say, for each group, whether the applications or the load balancers are updated first. */
 export function inTurn(kept: readonly Pair[], deployed: Deployed): string[] {
-  const lines = kept.flatMap(({ planned, standing }) => {
+  const lines = kept.flatMap(({ planned, standing: current }) => {
     if (planned.role !== "app-server") return [];
-    const texts = textsOf(standing, deployed);
+    const texts = textsOf(current, deployed);
     return [
       ...toAnswerMore(planned, texts).map(
-        (each) => `${each}: when all its servers answer them, load balancers send more`,
+        (each) => `${each}: the load balancers raise their limit after all servers of the group are updated`,
       ),
-      ...toAnswerFewer(planned, texts).map((each) => `${each}: load balancers send fewer before its servers restart`),
+      ...toAnswerFewer(planned, texts).map(
+        (each) => `${each}: the load balancers lower their limit before the group's servers restart`,
+      ),
     ].map((each) => `${planned.group}: ${each}`);
   });
   return [...new Set(lines)];

@@ -11,39 +11,42 @@ import { hasLeft, isForgotten, LEAVES } from "./departures";
 import { otherLength } from "./sshRoutes";
 import type { Matched, Pair } from "./matched";
 
-/** A server that is to be stopped, or deleted and made anew. */
+/** A server that will be resized or recreated. */
 export interface Replacement extends Pair {
-  /** Each in words: the flavor, image or zone that it has, and the one that the file says. */
+  /** One text for each difference between the deployed and the configured flavor, image or zone. */
   why: string[];
 }
 
-/** What an operator has said is meant. */
+/** What the operator has explicitly allowed or reported for this run. */
 export interface Intent {
-  /** See checks/tls.ts. */
+  /**
+   * The `database.tls` mode that the servers already use, according to the operator. Overrides the state; see
+   * checks/tls.ts.
+   */
   tlsStands?: string;
-  /** Ids of databases that may be deleted; the stack file's. */
+  /** IDs of the databases that may be deleted, from the stack file. */
   mayDelete: readonly string[];
-  /** Ids of servers that may be made anew for another image or zone; the stack file's. */
+  /** IDs of the servers that may be recreated with a new image or in a new zone, from the stack file. */
   mayReplace: readonly string[];
-  /** Host names of servers that `npm run replace` was told to. */
+  /** Host names of the servers that were passed to `ha-cluster replace`. */
   mayRepair: readonly string[];
-  /** Ids of servers that may leave without a farewell, as they are lost; only those that leave count. */
+  /** IDs of lost servers that may be removed without decommissioning. Ignored for servers that stay in the plan. */
   unheard?: readonly string[];
-  /** Host names of servers that Nova has begun anew from their user data, as `npm run verify` has found. */
+  /** Host names of the servers that Nova has rebuilt from their user data, as detected by `ha-cluster verify`. */
   rebuilt?: readonly string[];
-  /** Host names of servers that don't serve, likewise. */
+  /** Host names of the unhealthy servers, as detected by `ha-cluster verify`. */
   unwell?: readonly string[];
 }
 
-/** What only the cloud knows; names say it where it was not asked. */
+/** Facts that come from the cloud. Where one was not queried, the names in the state are compared instead. */
 export interface Cloud {
-  /** Glance's id by the name of an image. */
+  /** Glance image IDs, by image name. */
   images: Record<string, string>;
-  /** Where Nova says that servers stand, by their ids. */
+  /** The availability zone that Nova reports for each server, by server ID. */
   zones: Record<string, string>;
-  /** Which zones take one more server of a kind; asked by an `up` alone, and only where a move needs it. */
+  /** Which zones have capacity for one more server of a role. Probed only by `up`, and only if a zone move needs it. */
   rooms?: ZoneCapacity;
-  /** Ids of servers that are off or gone; asked by an `up` alone, and only where somebody has to be told of a password first. */
+  /** IDs of the stopped or deleted servers. Queried only by `up`, and only before a password rotation. */
   off?: readonly string[];
 }
 
@@ -51,89 +54,93 @@ export const NOTHING_MEANT: Intent = { mayDelete: [], mayReplace: [], mayRepair:
 
 export const UNASKED: Cloud = { images: {}, zones: {} };
 
-/** What one `up` would do to the servers of a cluster, as far as plan and state tell. */
+/** What one `pulumi up` would do to the servers, computed from the plan and the state. */
 export interface Change extends Matched, Access, Pick<Intent, "mayReplace"> {
-  /** Nothing was built yet. */
+  /** Whether the stack has no servers yet. */
   first: boolean;
-  /** Ids of all that were pushed to, whoever built them. */
+  /** IDs of all servers and existing hosts that have received a configuration. */
   served: string[];
-  /** A database was pushed to once, wherever its machine is now. */
+  /** Whether a database was ever configured, even if its server no longer exists. */
   founded: boolean;
-  /** What servers of groups are called of which one was pushed to once, wherever its machine is now. */
+  /**
+   * Server name prefixes of the application groups that were ever configured, even if their servers no longer exist.
+   */
   foundedGroups: string[];
-  /** Ids of those that are kept and that nothing may replace, whatever became of their ports. */
+  /** IDs of the kept servers that are protected from replacement, even if their ports were lost. */
   held: string[];
   /**
-   * Ids of those that can't be told anything: of those that are kept before their turn, as they are off, or `npm run replace` makes them
-   * anew; of those that leave, as they are lost.
+   * IDs of the unreachable servers: kept servers that are stopped or that `ha-cluster replace` will recreate, and
+   * departing servers that are lost.
    */
   away: string[];
-  /** Of those that are kept: stopped, as Nova resizes them. */
+  /** Kept servers that Nova stops in order to resize them. */
   resized: Replacement[];
-  /** Of those that are kept in their place: deleted, and made anew; in the order in which they go. */
+  /** Kept servers that are deleted and recreated, in replacement order. */
   replaced: Replacement[];
-  /** Of those, the load balancers and databases that move to another zone. */
+  /** The replaced load balancers and databases that move to a new zone. */
   route: Route;
-  /** Of those that are kept: to be resized or replaced, but first comes another that is lost or unfinished: they stand in for it. */
+  /** Kept servers whose resize or replacement is postponed until every lost or unfinished server is back in service. */
   waiting: Replacement[];
-  /** Of those that are unfinished: made anew, as the file no longer says what they were made of; they serve nobody. */
+  /** Unfinished servers that are recreated because their configured image or zone changed. They serve no traffic. */
   remade: Replacement[];
-  /** Glance's id of each image by its name, as far as it was asked: two builds may have one name. */
+  /** Glance IDs of the queried images, by name. Two builds of an image may share a name. */
   images: Record<string, string>;
   /**
-   * Ids of those that are kept and were told another length of the internal network than the file's: until they know it, they
-   * look for what is new there by way of their gateway.
+   * IDs of the kept servers that have an outdated prefix length for the internal network. Until they are updated, they
+   * route traffic for the new addresses through their gateway.
    */
   otherLength: string[];
   /**
-   * Ids of those that are kept and had said farewell for good, by a run that was cut: those that did not leave may have forgotten
-   * them, and have to know them before they serve again.
+   * IDs of the kept servers that an interrupted run had already decommissioned. Their peers may have removed them, and
+   * must add them again before they return to service.
    */
   returning: string[];
-  /** Ids of those that are kept and are known not to serve. */
+  /** IDs of the kept servers that are known to be unhealthy. */
   unwell: string[];
   /**
-   * Ids of those that leave, had said farewell in a run that was cut, and may be forgotten by a peer since. They can't say it again: for that
-   * they ask their peers, whose firewalls drop them.
+   * IDs of the departing servers that an interrupted run had already decommissioned, and that a peer may have removed
+   * since. Decommissioning cannot be repeated, because it queries the peers, whose firewalls now drop these servers.
    */
   forgotten: string[];
-  /** Ids that `mayReplace` names of servers that have what the file says already. */
+  /** IDs in `mayReplace` whose servers already match the stack file. */
   needless: string[];
   /**
-   * Why each server that is to be stopped or to leave says farewell first; of those that did once, what was said then.
-   * Pulumi runs a Command anew when its text changes, so the same is said in other words when it is tried again.
+   * The reason for decommissioning each server that will be stopped or removed, by ID. Other servers keep their last
+   * reason. A retry changes the text, because Pulumi only reruns a Command whose text has changed.
    */
   farewells: Record<string, string>;
   /**
-   * What each server that was pushed to has to prove itself after, by id: a farewell, a move, or a run that was cut. Those that
-   * leave are among them, and nobody asks.
+   * The trigger of each server's configuration push, by ID: a decommissioning, a transition or an interrupted run after
+   * which the server must be health-checked again. Entries for departing servers are unused.
    */
   after: Record<string, string>;
-  /** The same for the other pushes, which only a run that was cut leaves in doubt; also of servers that it left unfinished. */
+  /**
+   * The triggers of the other pushes, which are repeated only after an interrupted run. Includes unfinished servers.
+   */
   othersAfter: Record<OtherPush, Record<string, string>>;
-  /** What each server does, or did, between the old and the new; by id. */
+  /** The current or most recent transitional configuration of each server, by ID. */
   moves: Record<string, Move>;
-  /** Between load balancers and applications, while some of those move. */
+  /** The wait between the load balancer updates and the application updates during a transition. */
   pause?: Pause;
   healthTransition?: HealthTransition;
   versions: Versions;
-  /** Of the databases' account, if it ever got another one. */
+  /** The rotation of the database password. Absent if the password was never rotated. */
   password?: PasswordChange;
-  /** Ids of application servers that were brought their release already. */
+  /** IDs of the application servers that already have their release. */
   supplied: string[];
 }
 
 export function matchServers(plan: Plan, deployed: Deployed): Matched {
   const planned = everyServer(plan);
-  const standing = new Map(deployed.servers.map((each) => [each.id, each]));
+  const deployedById = new Map(deployed.servers.map((each) => [each.id, each]));
   const ids = new Set(planned.map(({ id }) => id));
   const pairs = planned.flatMap((node): Pair[] => {
-    const found = standing.get(node.id);
+    const found = deployedById.get(node.id);
     return found ? [{ planned: node, standing: found }] : [];
   });
   const kept = pairs.filter((pair) => pair.standing.pushed);
   return {
-    created: planned.filter(({ id }) => !standing.has(id)),
+    created: planned.filter(({ id }) => !deployedById.has(id)),
     kept,
     unfinished: pairs.filter((pair) => !pair.standing.pushed),
     leaving: deployed.servers.filter(({ id }) => !ids.has(id)),
@@ -154,41 +161,43 @@ export function computeChange(
     const why = mayReplace.includes(pair.planned.id) ? differences(pair, cloud) : [];
     return why.length > 0 ? [{ ...pair, why }] : [];
   });
-  const grown = kept.flatMap((pair): Replacement[] =>
+  const toResize = kept.flatMap((pair): Replacement[] =>
     pair.planned.flavor === pair.standing.flavor || wanted.some((each) => each.planned.id === pair.planned.id)
       ? []
       : [{ ...pair, why: [`${pair.standing.flavor} to ${pair.planned.flavor ?? ""}`] }],
   );
-  const repaired = ({ standing }: Pair): boolean => mayRepair.includes(standing.hostname);
-  const [replaced, resized, waiting] = lost.length > 0 ? [[], [], [...wanted, ...grown]] : [wanted, grown, []];
+  const isBeingRepaired = ({ standing: current }: Pair): boolean => mayRepair.includes(current.hostname);
+  const [replaced, resized, waiting] = lost.length > 0 ? [[], [], [...wanted, ...toResize]] : [wanted, toResize, []];
   const route = routesOf(kept, replaced, cloud.zones, cloud.rooms ?? {});
   const forgotten = leaving.filter((each) => hasLeft(each, deployed) && isForgotten(each, kept, deployed));
   const farewells: Record<string, string> = {
     ...Object.fromEntries(
       kept.flatMap(({ standing: { id, farewell } }) => (farewell === undefined ? [] : [[id, farewell]])),
     ),
-    ...Object.fromEntries(resized.map(({ planned, standing, why }) => [planned.id, another(why.join(", "), standing)])),
-    ...Object.fromEntries(replaced.map(({ standing, why }) => [standing.id, another(why.join(", "), standing)])),
-    ...Object.fromEntries(leaving.map((standing) => [standing.id, another(LEAVES, standing)])),
+    ...Object.fromEntries(
+      resized.map(({ planned, standing: current, why }) => [planned.id, another(why.join(", "), current)]),
+    ),
+    ...Object.fromEntries(replaced.map(({ standing: current, why }) => [current.id, another(why.join(", "), current)])),
+    ...Object.fromEntries(leaving.map((current) => [current.id, another(LEAVES, current)])),
     ...Object.fromEntries(forgotten.map(({ id, farewell }) => [id, farewell!])),
   };
   const moves = movesOf(plan, kept, deployed);
   const pause = pauseOf(moves, kept, deployed);
   const healthTransition = planHealthTransition(plan, deployed);
-  const made = [...kept, ...unfinished];
-  const reached = made.filter((pair) => !repaired(pair));
-  const keys = made.flatMap(({ standing: { user } }) => (user === undefined ? [] : [userAndKeys(user)]));
+  const existing = [...kept, ...unfinished];
+  const reachable = existing.filter((pair) => !isBeingRepaired(pair));
+  const keys = existing.flatMap(({ standing: { user } }) => (user === undefined ? [] : [userAndKeys(user)]));
   const versions = activeSecretVersions(plan.secretVersions, deployed, keys);
   const password = kept.some(({ planned }) => planned.role === "database")
     ? passwordChange(versions, deployed)
     : undefined;
-  const afterEach = (
-    said: Deployed["after"],
-    doneTo: (id: string) => [words: string[], due: boolean],
+  const computeTriggers = (
+    previous: Deployed["after"],
+    eventsFor: (id: string) => [words: string[], due: boolean],
   ): Record<string, string> =>
     Object.fromEntries(
-      Object.entries(said).flatMap(([id, last]) => {
-        const after = afterOf(last, ...doneTo(id), deployed.rollout);
+      Object.entries(previous).flatMap(([id, last]) => {
+        const after = afterOf(last, ...eventsFor(id), deployed.rollout);
         return after === undefined ? [] : [[id, after]];
       }),
     );
@@ -199,10 +208,10 @@ export function computeChange(
     foundedGroups: deployed.foundedGroups,
     ...servers,
     mayReplace,
-    held: kept.filter((pair) => !repaired(pair)).map(({ planned }) => planned.id),
+    held: kept.filter((pair) => !isBeingRepaired(pair)).map(({ planned }) => planned.id),
     away: [
       ...kept
-        .filter((pair) => repaired(pair) || cloud.off?.includes(pair.planned.id) === true)
+        .filter((pair) => isBeingRepaired(pair) || cloud.off?.includes(pair.planned.id) === true)
         .map(({ planned }) => planned.id),
       ...leaving.map(({ id }) => id).filter((id) => unheard.includes(id)),
     ],
@@ -216,68 +225,68 @@ export function computeChange(
     }),
     images: cloud.images,
     otherLength: otherLength(plan, kept, deployed),
-    returning: kept.filter(({ standing }) => hasLeft(standing, deployed)).map(({ planned }) => planned.id),
-    unwell: kept.filter(({ standing }) => unwell.includes(standing.hostname)).map(({ planned }) => planned.id),
+    returning: kept.filter(({ standing: current }) => hasLeft(current, deployed)).map(({ planned }) => planned.id),
+    unwell: kept.filter(({ standing: current }) => unwell.includes(current.hostname)).map(({ planned }) => planned.id),
     forgotten: forgotten.map(({ id }) => id),
     needless: kept
       .filter((pair) => mayReplace.includes(pair.planned.id) && differences(pair, cloud).length === 0)
       .map(({ planned }) => planned.id),
     farewells,
-    after: afterEach(deployed.after, (id) => {
+    after: computeTriggers(deployed.after, (id) => {
       const [farewell, move] = [farewells[id], moves[id]];
       const before = kept.find(({ planned }) => planned.id === id)?.standing.farewell;
       return [[farewell, move?.words].filter((each) => each !== undefined), farewell !== before || move?.due === true];
     }),
     othersAfter: Object.fromEntries(
-      OTHER_PUSHES.map((what) => [what, afterEach(deployed.othersAfter[what], () => [[], false])]),
+      OTHER_PUSHES.map((what) => [what, computeTriggers(deployed.othersAfter[what], () => [[], false])]),
     ) as Change["othersAfter"],
     moves,
     ...(pause && { pause }),
     ...(healthTransition && { healthTransition }),
     versions,
     ...(password && { password }),
-    supplied: suppliedOf(kept, [...replaced, ...kept.filter(repaired)], plan, deployed),
-    ...accessOf(loginOf(plan), versions, { made, reached, rebuilt }),
+    supplied: suppliedOf(kept, [...replaced, ...kept.filter(isBeingRepaired)], plan, deployed),
+    ...accessOf(loginOf(plan), versions, { made: existing, reached: reachable, rebuilt }),
   };
 }
 
-/** Those that `npm run replace` deletes and makes anew. */
+/** The servers that `ha-cluster replace` deletes and recreates. */
 export function repairedOf({ kept, held }: Pick<Change, "kept" | "held">): Pair[] {
   return kept.filter(({ planned }) => !held.includes(planned.id));
 }
 
 /**
- * What can't be changed on a machine, and is otherwise than the file says.
+ * Lists the differences in image and zone, which can only be changed by recreating the server.
  *
- * @param options.byName an image of the same name is the same: a server that is still being finished is not begun anew for a
- * newer build
+ * @param options.byName treat images with the same name as equal, so that a newer build does not recreate an unfinished
+ * server
  */
 export function differences(
-  { planned, standing }: Pair,
+  { planned, standing: current }: Pair,
   { images, zones }: Cloud,
   { byName = false }: { byName?: boolean } = {},
 ): string[] {
   const wanted = images[planned.image ?? ""];
-  const sameName = planned.image === standing.image;
-  const sameImage = wanted === undefined ? sameName : wanted === standing.imageId || (byName && sameName);
-  const zone = zones[planned.id] ?? standing.zone;
+  const sameName = planned.image === current.image;
+  const sameImage = wanted === undefined ? sameName : wanted === current.imageId || (byName && sameName);
+  const zone = zones[planned.id] ?? current.zone;
   return [
-    ...(sameImage ? [] : [`image ${image(standing.image, standing.imageId)} to ${image(planned.image ?? "", wanted)}`]),
+    ...(sameImage ? [] : [`image ${image(current.image, current.imageId)} to ${image(planned.image ?? "", wanted)}`]),
     ...(zone === planned.availabilityZone ? [] : [`zone ${zone} to ${planned.availabilityZone}`]),
   ];
 }
 
-/** Providers give a newer build the name of the older one. */
+/** Includes the ID, because providers reuse an image's name for newer builds. */
 function image(name: string, id: string | undefined): string {
   return id === undefined ? name : `${name} (${id.slice(0, 8)})`;
 }
 
-/** Said for the same reason as last time, in other words. */
+/** Makes the reason differ from the last one, so that Pulumi reruns the decommissioning Command. */
 function another(why: string, { farewell }: DeployedServer): string {
   return farewell === why ? `${why}, again` : why;
 }
 
-/** In the order of a rollout. Of machines that somebody else built none: they are neither made nor deleted. */
+/** The servers that this program creates and deletes, in rollout order. Empty for a stack of existing hosts. */
 export function everyServer(plan: Plan): PlannedServer[] {
   return plan.source === "existing" ? [] : serversOf(plan);
 }

@@ -17,8 +17,8 @@ import type { Deployed } from "./deployed";
 import { rootSecret } from "./rootSecret";
 
 /**
- * Why a change must not be made: a server that runs would be replaced, moved, or deleted with data, and nobody said so; or
- * everything behind a name would be new at once. Each with the way that gets there. Pure.
+ * Returns the reasons to refuse a change, each with a hint on how to make it safely. Examples are replacing, moving or
+ * deleting a running server without permission, and replacing all servers of a service at once. Has no side effects.
  */
 export function checkDiff(
   plan: Plan,
@@ -69,8 +69,8 @@ export function checkDiff(
   ];
 }
 
-/** @param begun what the cloud was asked to create when a run was cut, and the state doesn't know whether it has */
-export function interruptedRunMessage(begun: readonly string[], stack: string): string {
-  const more = begun.length > 5 ? ` and ${begun.length - 5} more` : "";
-  return `a run of this stack was cut while the cloud made ${begun.slice(0, 5).join(", ")}${more}: it may have them, and the state doesn't know. Nothing was changed. First: npm run recover -- run --stack ${stack}`;
+/** @param pendingCreates names of the cloud resources that the interrupted run was creating */
+export function interruptedRunMessage(pendingCreates: readonly string[], stack: string): string {
+  const more = pendingCreates.length > 5 ? ` and ${pendingCreates.length - 5} more` : "";
+  return `A run of this stack was interrupted while creating ${pendingCreates.slice(0, 5).join(", ")}${more}. These resources may exist in the cloud without being in the state. Nothing was changed. Run: ha-cluster recover run --stack ${stack}`;
 }

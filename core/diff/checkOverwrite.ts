@@ -3,13 +3,16 @@ import type { Problem } from "../config/problems";
 import { parseRunNote, saidOf } from "./author";
 import type { Author, Rollout } from "./deployed";
 
-/** What of the last run this checkout's history does not have, as far as git can tell. */
+/** Which inputs of the last run are missing from this checkout's Git history. */
 export interface Lacking {
   commit: boolean;
   file: boolean;
 }
 
-/** What a preview warns of before the reason; who runs `up` next may stop there. */
+/**
+ * The prefix of a preview warning about a problem that fails `up`. Commands that run a preview first look for it and
+ * stop.
+ */
 export const REFUSED = "`pulumi up` will be refused:";
 
 interface Note {
@@ -19,9 +22,10 @@ interface Note {
 }
 
 /**
- * Why this run would take back what was pushed since. One's own older stack file is no reason: that is how a change is undone.
+ * Refuses a run that would overwrite changes deployed from another checkout or state. The operator's own older stack
+ * file is allowed, because that is how a change is rolled back.
  *
- * @param notes what runs have written into the cloud, of which the state should know; see {@link noteOf}
+ * @param notes the run notes found in the cloud, which the state should know about; see {@link noteOf}
  * @param allowed the value of {@link SWITCHES.overwriteRun}
  */
 export function checkOverwrite(
@@ -32,44 +36,47 @@ export function checkOverwrite(
   allowed: string | undefined,
 ): Problem[] {
   const { number, by } = rollout;
-  // An earlier release, which notes nothing, may have pushed since.
+  // The last run may have been by an earlier release, which records no author.
   if (by === undefined) return [];
-  const unless = (which: number, command = "pulumi up"): string =>
-    `if what that brought may go: \`${SWITCHES.overwriteRun}=${which} ${command}\``;
-  const other = unknownOf(rollout, notes);
-  // One's own next run may have been cut when the cloud had its note, and the state not yet.
-  if (other && (other.who !== me.who || other.number > number + 1)) {
-    if (allowed === String(other.number)) return [];
+  const overrideHint = (runNumber: number, command = "pulumi up"): string =>
+    `to overwrite that run's changes, use \`${SWITCHES.overwriteRun}=${runNumber} ${command}\``;
+  const unknownRun = unknownOf(rollout, notes);
+  // The operator's own next run may have been interrupted after it wrote the cloud note but before it updated the
+  // state.
+  if (unknownRun && (unknownRun.who !== me.who || unknownRun.number > number + 1)) {
+    if (allowed === String(unknownRun.number)) return [];
     return [
       {
         path: "(state)",
-        cause: `knows nothing of what was pushed last: ${other.text}`,
-        mend: `use the state of that run (\`pulumi login\`); of one that was put back from a backup: docs/recover.md, "The state is older than the cloud"; after that, or ${unless(other.number, "pulumi up --refresh")}`,
+        cause: `has no record of the last deployment: ${unknownRun.text}`,
+        mend: `switch to the state that this deployment used (\`pulumi login\`). If the state was restored from a backup, follow docs/recover.md. After that, or ${overrideHint(unknownRun.number, "pulumi up --refresh")}`,
       },
     ];
   }
   if (allowed === String(number)) return [];
-  const own = by.who === me.who;
-  // Who amends or rebases what they pushed lacks that commit, and has a newer one.
-  const rewritten = own && (me.committed ?? 0) > (by.committed ?? 0);
+  const isOwnRun = by.who === me.who;
+  // After amending or rebasing their own deployed commit, the operator lacks that commit but has a newer one.
+  const rewritten = isOwnRun && (me.committed ?? 0) > (by.committed ?? 0);
   const parts: [path: string, lacks: boolean, mend: string][] = [
-    ["(checkout)", lacking.commit && !rewritten, "`git pull`, or merge that commit"],
-    ["(stack file)", lacking.file && !own, "have them commit theirs, and `git pull`"],
+    ["(checkout)", lacking.commit && !rewritten, "run `git pull`, or merge that commit"],
+    ["(stack file)", lacking.file && !isOwnRun, "ask that operator to commit their stack file, then run `git pull`"],
   ];
-  return parts.flatMap(([path, lacks, mend]) =>
+  return parts.flatMap(([path, lacks, hint]) =>
     lacks
       ? [
           {
             path,
-            cause: `lacks what was pushed last: pulumi up ${number}, ${saidOf(by)}`,
-            mend: `${mend}; or, ${unless(number)}`,
+            cause: `does not include the last deployment: pulumi up ${number}, ${saidOf(by)}`,
+            mend: `${hint}; or, ${overrideHint(number)}`,
           },
         ]
       : [],
   );
 }
 
-/** Of another state, or a later one: the last that this state knows is not among them. */
+/**
+ * Finds the newest cloud note from a different or newer state. There is none if the cloud has this state's last note.
+ */
 function unknownOf({ number, note }: Pick<Rollout, "number" | "note">, notes: readonly string[]): Note | undefined {
   if (note !== undefined && notes.includes(note)) return undefined;
   return notes

@@ -4,7 +4,9 @@ import type { Pending, Resource } from "./deployed";
 
 export const COMMAND = "command:remote:Command";
 
-/** What was run on machines, by name: a server's id, and what it was. */
+/**
+ * The remote Command resources in the state, by resource name. A name is a server ID followed by the name of the step.
+ */
 export type Commands = ReadonlyMap<string, Resource>;
 
 export function nameOf({ urn }: Resource): string {
@@ -16,17 +18,20 @@ export function input(resource: Resource | undefined, key: string): string {
   return typeof value === "string" ? value : "";
 }
 
-/** Words that a Command was told beside what it runs; see components/remote.ts. */
+/** The label of a Command, which is stored as a trailing shell comment; see components/remote.ts. */
 export function saidIn(commands: Commands, name: string): string | undefined {
   return / # (.*)$/.exec(input(commands.get(name), "create"))?.[1];
 }
 
-/** Version of the scripts that a Command has a machine run; undefined where an earlier release brought them, which had them in the state. */
+/**
+ * The script version that a Command installs. Undefined for earlier releases, which stored the scripts themselves in
+ * the state.
+ */
 export function versionIn(create: string): string | undefined {
   return / sh \.ha-cluster-scripts \S+ ([0-9a-f]{12})( |$)/.exec(create)?.[1];
 }
 
-/** The same of all that have any, by id. */
+/** The installed script version of every server that has scripts, by server ID. */
 export function versionsIn(commands: Commands): Record<string, string | undefined> {
   return Object.fromEntries(
     [...commands].flatMap(([name, command]) =>
@@ -40,21 +45,21 @@ export function knowsFarewell(scripts: Resource | undefined): boolean {
 }
 
 /**
- * Texts that Commands of a kind carried, by server id.
+ * The bundles that the Commands of one step carried, by server ID.
  *
- * @param whole completes a bundle; see core/render/bundle.ts
+ * @param expand restores the full text of an abridged bundle; see core/render/bundle.ts
  */
-export function bundlesIn(commands: Commands, what: string, whole: (text: string) => string): Record<string, string> {
+export function bundlesIn(commands: Commands, step: string, expand: (text: string) => string): Record<string, string> {
   return Object.fromEntries(
     [...commands].flatMap(([name, { inputs }]) =>
-      name.endsWith(`-${what}`) && typeof inputs?.["stdin"] === "string"
-        ? [[name.slice(0, -what.length - 1), whole(inputs["stdin"])]]
+      name.endsWith(`-${step}`) && typeof inputs?.["stdin"] === "string"
+        ? [[name.slice(0, -step.length - 1), expand(inputs["stdin"])]]
         : [],
     ),
   );
 }
 
-/** Who has made the configuration that each server was pushed, by its id. */
+/** The author of each server's deployed configuration, by server ID. */
 export function signedIn(commands: Commands): Record<string, string> {
   return Object.fromEntries(
     [...commands].flatMap(([name, command]) => {
@@ -65,7 +70,7 @@ export function signedIn(commands: Commands): Record<string, string> {
   );
 }
 
-/** The release that each application server was brought, by its id; see components/release.ts. */
+/** The release that was last uploaded to each application server, by server ID; see components/release.ts. */
 export function broughtIn(commands: Commands): Record<string, string> {
   return Object.fromEntries(
     [...commands].flatMap(([name, command]): [string, string][] => {
@@ -77,38 +82,45 @@ export function broughtIn(commands: Commands): Record<string, string> {
   );
 }
 
-/** The machines that these were, by Nova's ids; of hosts that somebody else built by their keys. */
-export function machinesIn(commands: Commands, what: string): Record<string, string> {
+/** The machine on which each Command of a step ran, by server ID: a Nova ID, or the host key of an existing host. */
+export function machinesIn(commands: Commands, step: string): Record<string, string> {
   return Object.fromEntries(
     [...commands].flatMap(([name, { inputs }]) => {
       const [machine] = (inputs?.["triggers"] ?? []) as unknown[];
-      return name.endsWith(`-${what}`) && typeof machine === "string"
-        ? [[name.slice(0, -what.length - 1), machine]]
+      return name.endsWith(`-${step}`) && typeof machine === "string"
+        ? [[name.slice(0, -step.length - 1), machine]]
         : [];
     }),
   );
 }
 
-/** After what they did, by the ids of all that ran one; see pushTriggers.ts. */
-export function afterIn(commands: Commands, what: string): Record<string, string | undefined> {
+/** The trigger of each Command of a step, by server ID. */
+export function afterIn(commands: Commands, step: string): Record<string, string | undefined> {
   return Object.fromEntries(
     [...commands].flatMap(([name, command]) =>
-      name.endsWith(`-${what}`)
-        ? [[name.slice(0, -what.length - 1), / # after: (.*?)(?: # as \S+)?$/.exec(input(command, "create"))?.[1]]]
+      name.endsWith(`-${step}`)
+        ? [[name.slice(0, -step.length - 1), / # after: (.*?)(?: # as \S+)?$/.exec(input(command, "create"))?.[1]]]
         : [],
     ),
   );
 }
 
-/** What was to be created is pending until a refresh, also once it is there. */
+/**
+ * The Commands that were interrupted. A create stays pending until a refresh, so it is ignored once the resource
+ * exists.
+ */
 export function cutIn(pending: readonly Pending[], commands: Commands): Map<string, Resource> {
-  const cut = pending.filter(
+  const interrupted = pending.filter(
     ({ type, resource }) => resource.type === COMMAND && (type !== "creating" || !commands.has(nameOf(resource))),
   );
-  return new Map(cut.map(({ resource }) => [nameOf(resource), resource]));
+  return new Map(interrupted.map(({ resource }) => [nameOf(resource), resource]));
 }
 
-/** Of a server `GROUP-DATACENTER-N` what was pushed names the datacenter, of a host `GROUP-HOSTNAME` its name; all may have hyphens. */
+/**
+ * The server name prefixes of the application groups that have been configured. IDs are `GROUP-DATACENTER-N` or, on
+ * existing hosts, `GROUP-HOSTNAME`. Every part may contain hyphens, so the datacenter or host name is read from the
+ * pushed bundle.
+ */
 export function foundedGroups(commands: Commands): string[] {
   const groups = [...commands.values()].flatMap((each) => {
     if (!each.urn.includes("$ha-cluster:index:AppServer$")) return [];
@@ -121,7 +133,7 @@ export function foundedGroups(commands: Commands): string[] {
   return [...new Set(groups)].sort();
 }
 
-/** Whether a database was ever pushed to. */
+/** Whether a database server has ever been configured. */
 export function isFounded(commands: Commands): boolean {
   return [...commands.values()].some(
     ({ urn }) => urn.includes("$ha-cluster:index:DatabaseServer$") && urn.endsWith("-config"),
@@ -129,21 +141,22 @@ export function isFounded(commands: Commands): boolean {
 }
 
 /**
- * What the cloud was asked to create by a run that was cut, and what was taken into the state and never read from the cloud
- * since. What a later run has created all the same is pending until a refresh.
+ * Names of the cloud resources whose status is unknown: those that an interrupted run was creating, and those that were
+ * imported but not yet refreshed. A pending create is ignored if a later run created the resource, because it stays
+ * pending until a refresh.
  */
 export function begunIn(pending: readonly Pending[], resources: readonly Resource[]): string[] {
   const live = resources.filter((each) => each.delete !== true && each.pendingReplacement !== true);
-  const there = new Set(live.map(({ urn }) => urn));
-  const asked = pending
+  const liveUrns = new Set(live.map(({ urn }) => urn));
+  const creating = pending
     .filter(({ type, resource }) => type === "creating" && resource.type.startsWith("openstack:"))
     .map(({ resource }) => resource)
-    .filter(({ urn }) => !there.has(urn));
-  const half = live.filter(({ initErrors = [] }) => initErrors.includes(HALF_RECOVERED));
-  return [...new Set([...asked, ...half].map(nameOf))].sort();
+    .filter(({ urn }) => !liveUrns.has(urn));
+  const halfRecovered = live.filter(({ initErrors = [] }) => initErrors.includes(HALF_RECOVERED));
+  return [...new Set([...creating, ...halfRecovered].map(nameOf))].sort();
 }
 
-/** The provider says it last, after which resource it is and how many errors there were. */
+/** Extracts the cause from a provider error, where it follows the resource name and the error count. */
 export function reason(error: string): string {
   const [, last = error] = /^[^]*^\s*\* (.+)$/m.exec(error) ?? [];
   return last.trim();

@@ -5,30 +5,31 @@ import { fileIn } from "./files";
 
 export const placeText = ({ address, port }: Bind): string => `${address}:${port}`;
 
-/** Where applications with these files look for the database, each once, but for where they are to. */
+/** The distinct database endpoints that these bundles configure, except for the planned one. */
 export function endpointsIn(bundles: readonly string[], { database }: Plan): Bind[] {
   return placesIn(bundles, "DATABASE_PORT").filter((each) => !database || placeText(each) !== placeText(database));
 }
 
-/** Where readers are to be. */
+/** The planned read-only endpoint, if there is one. */
 export function readersOf({ database }: Plan): Bind | undefined {
   return database?.readPort === undefined ? undefined : { address: database.address, port: database.readPort };
 }
 
 /**
- * Where applications look for readers, each once, but for where load balancers are to answer anyway.
+ * The distinct read-only endpoints that these bundles configure, except for those on which the load balancers will
+ * listen anyway.
  *
- * @param bundles of any servers
- * @returns nothing where all applications among them know what is planned
+ * @param bundles bundles of servers of any role
+ * @returns undefined if every application already uses the planned read-only endpoint
  */
 export function readersIn(bundles: readonly string[], plan: Plan): Bind[] | undefined {
   const planned = readersOf(plan);
-  const told = bundles.filter((text) => placesIn([text], "DATABASE_PORT").length > 0);
-  const said = (places: Bind[]): string => places.map(placeText).join();
-  if (told.every((text) => said(placesIn([text], "DATABASE_READ_PORT")) === said(planned ? [planned] : [])))
+  const appBundles = bundles.filter((text) => placesIn([text], "DATABASE_PORT").length > 0);
+  const format = (endpoints: Bind[]): string => endpoints.map(placeText).join();
+  if (appBundles.every((text) => format(placesIn([text], "DATABASE_READ_PORT")) === format(planned ? [planned] : [])))
     return undefined;
-  const answered = [databaseOf(plan), ...(planned ? [planned] : []), ...endpointsIn(told, plan)].map(placeText);
-  return placesIn(told, "DATABASE_READ_PORT").filter((each) => !answered.includes(placeText(each)));
+  const served = [databaseOf(plan), ...(planned ? [planned] : []), ...endpointsIn(appBundles, plan)].map(placeText);
+  return placesIn(appBundles, "DATABASE_READ_PORT").filter((each) => !served.includes(placeText(each)));
 }
 
 function placesIn(bundles: readonly string[], variable: string): Bind[] {

@@ -7,21 +7,21 @@ import { textsOf } from "./pushedBundles";
 /** Marks the permanent removal of a server. It is stored in the state, so the value must never change. */
 export const LEAVES = "leaves";
 
-/** Whether it has said farewell for good, and has not served since. */
+/** Whether the server was decommissioned for removal and has not returned to service since. */
 export function hasLeft({ id, farewell }: DeployedServer, { after }: Deployed): boolean {
   return farewell?.startsWith(LEAVES) === true && !(after[id] ?? "").split("; ").includes(farewell);
 }
 
-/** Whether a database, a witness or a store's server may be shut out by the firewall of a peer that stays. */
+/** Whether the firewall of a remaining peer may already block this database, witness or store server. */
 export function isForgotten(server: DeployedServer, kept: readonly Pair[], deployed: Deployed): boolean {
   const { role, addresses } = server;
-  const isPeer = ({ standing }: Pair): boolean =>
+  const isPeer = ({ standing: current }: Pair): boolean =>
     role === "store"
-      ? standing.role === role && storeName(standing) === storeName(server)
-      : standing.role === "database" && (role === "database" || role === "witness");
+      ? current.role === role && storeName(current) === storeName(server)
+      : current.role === "database" && (role === "database" || role === "witness");
   return kept
     .filter(isPeer)
-    .flatMap(({ standing }) => textsOf(standing, deployed))
+    .flatMap(({ standing: current }) => textsOf(current, deployed))
     .some(
       (text) =>
         !fileIn(text, "/etc/nftables.conf")

@@ -10,204 +10,235 @@ export interface Resource {
   id?: string;
   inputs?: Record<string, unknown>;
   outputs?: Record<string, unknown>;
-  /** Replaced already, and about to be deleted. */
+  /** The resource has been replaced and is waiting to be deleted. */
   delete?: boolean;
-  /** Deleted already, and about to be created again. */
+  /** The resource has been deleted and is waiting to be recreated. */
   pendingReplacement?: boolean;
-  /** Why the last change of it did not come to its end, though its inputs stand in the state as if it had. */
+  /** Errors from the last create or update. The state records the new inputs even though the operation failed. */
   initErrors?: string[];
 }
 
-/** What Pulumi had begun when it was killed. */
+/** An operation that was in progress when Pulumi was killed. */
 export interface Pending {
   type: string;
   resource: Resource;
 }
 
-/** What stands of a stack. */
+/** The deployed state of a stack, parsed from the Pulumi state. */
 export interface Deployed {
-  /** By id, sorted. */
+  /** Sorted by ID. */
   servers: DeployedServer[];
-  /** Ids of servers that have ports and no machine: it is gone, or could not be made. */
+  /** IDs of the servers that have ports but no instance, because it was deleted or could not be created. */
   traces: string[];
-  /** The customer's name that networks and servers have; absent before the first of them. */
+  /** The customer name in the names of networks and servers. Absent until the internal network exists. */
   customer?: string;
-  /** The name that server groups have. */
+  /** The cluster name in the names of the server groups. */
   clusterName?: string;
-  /** Nova's ids of those groups. */
+  /** Nova IDs of the server groups. */
   serverGroups: Partial<Record<Role, string>>;
-  /** What the internal network was built as: of its first subnet, which stays when it grows. */
+  /** The CIDR of the internal network's first subnet, which stays the same when the network is enlarged. */
   internalCidr?: string;
-  /** As many allowed address pairs as a port on the provider's network has. */
+  /** The highest number of allowed address pairs on any external port. */
   pairs: number;
-  /** Neutron's id of the provider's network that the load balancers are on. */
+  /** Neutron ID of the provider network to which the load balancers are attached. */
   externalNetwork?: string;
-  /** What the ports are called by which Neutron holds its VIPs; see {@link vipPort}. */
+  /** Names of the ports that reserve the VIPs in Neutron; see {@link vipPort}. */
   reserved: string[];
-  /** From the stack's outputs, which a failed `up` writes as if it were done: only for servers that don't have one. */
+  /**
+   * The SSH user in the stack outputs. A failed `up` also updates them, so use this only for servers with no recorded
+   * user.
+   */
   sshUser?: string;
-  /** The words of the last pause between load balancers and applications; see core/diff/transitions.ts. */
+  /** Label of the last wait between the load balancer updates and the application updates. */
   pause?: string;
-  /** The words of the last time that databases were told of other passwords; see core/diff/secretVersions.ts. */
+  /** Label of the last run of each step of a database password rotation; see secretVersions.ts. */
   passwords: Partial<Record<PasswordStep, string>>;
-  /** That the program logs in by, as it was noted when the last run began; by earlier releases, in the key pair of servers. */
+  /**
+   * The program's SSH public key, recorded at the start of the last run. For earlier releases, it is read from the Nova
+   * key pair.
+   */
   publicKey?: string;
-  /** Whether a database was pushed to once, even if its machine is gone since. */
+  /** Whether a database was ever configured, even if its server no longer exists. */
   founded: boolean;
-  /** What servers of groups are called of which one was pushed to once, likewise; sorted. */
+  /**
+   * Sorted server name prefixes of the application groups that were ever configured, even if their servers no longer
+   * exist.
+   */
   foundedGroups: string[];
-  /** Text that the last push of each server's configuration carried, by server id. */
+  /** The bundle of each server's last configuration push, by server ID. */
   bundles: Record<string, string>;
-  /** Who has made it so, as far as a release did that says it; see core/diff/author.ts. */
+  /** The author of each bundle, by server ID. Earlier releases did not record one; see author.ts. */
   signed: Record<string, string>;
-  /** The same of the last push that was for the time until others had been changed; see core/diff/transitions.ts. */
+  /** The bundle of each server's last transitional push, by server ID. */
   betweens: Record<string, string>;
-  /** Ids of the load balancers that have the Command of a health check transition; see core/diff/healthTransition.ts. */
+  /** IDs of the load balancers that have the Command of a health check transition; see healthTransition.ts. */
   relaxedChecks?: string[];
-  /** What the cloud was asked to create when a run was cut, by name: nobody knows whether it has. */
+  /** Names of the cloud resources that an interrupted run was creating. They may or may not exist. */
   begun: string[];
-  /** After what that configuration was pushed, which had to be proved anew; by the ids of all that have one. */
+  /**
+   * The trigger of each server's last configuration push, by server ID: the events that required a new health check.
+   */
   after: Record<string, string | undefined>;
-  /** The same of the other pushes. */
+  /** The triggers of the script, takeover and secret pushes. */
   othersAfter: Record<OtherPush, Record<string, string | undefined>>;
   rollout: Rollout;
-  /** What the last run was to have applications run, by group. */
+  /** The release that the last run deployed or tried to deploy, by application group. */
   releases: Known;
-  /** The release that was brought to each application server last, by its id. */
+  /** The release that was last uploaded to each application server, by server ID. */
   brought: Record<string, string>;
-  /** On which machine that was; see {@link machinesIn}. */
+  /** The machine that received each upload, by server ID: a Nova ID, or the host key of an existing host. */
   broughtTo: Record<string, string>;
-  /** Version of the scripts that each has which was ever pushed to, by id; undefined for those of an earlier release. */
+  /** The script version on each server, by server ID. Undefined for scripts from an earlier release. */
   versions: Record<string, string | undefined>;
 }
 
-/** By its address, whatever the VIP is called: a name may go from one to another, which Neutron need not know. A URN has colons. */
+/**
+ * The name of the port that reserves a VIP. It is based on the address, so renaming a VIP changes nothing in Neutron.
+ * Colons are replaced because they separate the parts of a URN.
+ */
 export function vipPort(address: string): string {
   return `vip-${address.replaceAll(":", "-")}`;
 }
 
 export type PortName = "external" | "internal";
 
-/** One machine that Nova made, as the state has it. */
+/** A Nova server, as recorded in the state. */
 export interface DeployedServer {
   id: string;
   role: Role;
-  /** Nova's id. */
+  /** The Nova server ID. */
   machine: string;
   hostname: string;
   zone: string;
   flavor: string;
-  /** Name of its image, and Glance's id. */
+  /** The image name. `imageId` is its Glance ID. */
   image: string;
   imageId: string;
-  /** Fixed addresses by port, in Neutron's order; of one that is lost those that the server was told. */
+  /**
+   * Fixed IP addresses by port, in Neutron's order. For a lost port, the addresses in the server's last configuration.
+   */
   addresses: Partial<Record<PortName, string[]>>;
-  /** The address by which a load balancer is reached; absent where its port is gone. */
+  /** The address for SSH connections to a load balancer. Absent if its external port is lost. */
   way?: string;
-  /** Neutron's id of a load balancer's port on the external network. */
+  /** Neutron ID of a load balancer's external port. */
   externalPort?: string;
-  /** Its ports that the state has no more: they are made anew. */
+  /** Ports that are missing from the state and will be recreated. */
   lostPorts: PortName[];
-  /** Whether all that belongs on it was pushed once: from then on it may serve, and have data. */
+  /** Whether the server has been fully configured at least once. If so, it may serve traffic and hold data. */
   pushed: boolean;
-  /** Whether it was found in the cloud: it may have data, though the state knows of no push. */
+  /** Set if the server was imported from the cloud. It may hold data even though the state records no push. */
   adopted?: true;
-  /** Fingerprint of the host key in its user data; absent where an earlier release has put its own one there. */
+  /**
+   * Fingerprint of the temporary host key in the user data. Absent if an earlier release put the permanent key there.
+   */
   firstHostKey?: string;
-  /** Whether the state knows of no login to this very machine by its own host key. */
+  /** Set if the state records no login to this instance with its permanent host key. */
   unvisited?: true;
-  /** Whether its scripts know how to say farewell. */
+  /** Whether the installed scripts support decommissioning. */
   knowsFarewell: boolean;
-  /** Who can log in to it, as logins.ts has it; absent where it was last pushed to by a release that did not say so. */
+  /**
+   * The SSH user and key versions, encoded as in logins.ts. Absent if the last push came from a release that did not
+   * record them.
+   */
   user?: string;
-  /** The words of the last time that another user was let in. */
+  /** Label of the last Command that authorized a new SSH user or key. */
   login?: string;
-  /** The words of the last time that a key was let in no more. */
+  /** Label of the last Command that revoked an SSH key. */
   forgot?: string;
-  /** The same of another host key that it was given. */
+  /** Label of the last Command that added a host key. */
   shown?: string;
-  /** The same of old ones that were taken away. */
+  /** Label of the last Command that removed old host keys. */
   hidden?: string;
-  /** Why it said farewell the last time, if it ever did. */
+  /** The reason for the server's last decommissioning, if there was one. */
   farewell?: string;
-  /** The words of the last time that it was pushed to for the time between, if it ever was; see core/diff/transitions.ts. */
+  /** Label of the server's last transitional push, if there was one. */
   between?: string;
-  /** Of a store's: the words of the last time that it was told to accept several passwords, and one again. */
+  /**
+   * Store servers only: labels of the last Commands that enabled several passwords and that went back to one
+   * (`acceptsOne`).
+   */
   acceptsAll?: string;
   acceptsOne?: string;
-  /** Nova's or the provider's words of a change that did not come to its end. */
+  /** The error from Nova or the Pulumi provider, if the last operation on the server failed. */
   failed?: string;
 }
 
 /**
- * The last `pulumi up` of a stack. Pulumi's own notes would not do: a push whose connection broke has failed, though the machine
- * went on and has the new files; and of what a killed run had begun most is forgotten when the next one begins.
+ * The stack's last `pulumi up`. Pulumi's own records are not enough: a push that lost its connection counts as failed
+ * even if the server applied the files, and the next run discards most pending operations of a killed run.
  */
 export interface Rollout {
-  /** Of all runs of the stack, from 1; 0 for one by a release that noted nothing. */
+  /** The run's sequence number, starting at 1. It is 0 for a run by a release that kept no record. */
   number: number;
-  /** Whether all that it brought has arrived. */
+  /** Whether the run completed. */
   ended: boolean;
-  /** Otherwise, by server id: texts that a machine may have, beside the one that the state says; none of those that are new. */
+  /**
+   * After an interrupted run: the bundles that each server may have instead of the one in the state, by ID. Empty for
+   * new servers.
+   */
   brings: Record<string, string[]>;
-  /** Who began it; absent where a release did that noted nobody. */
+  /** Who started the run. Absent for releases that did not record this. */
   by?: Author;
-  /** What it has written into the cloud; see program/cloud/runNotes.ts. */
+  /** The note that the run stored in the cloud; see program/cloud/runNotes.ts. */
   note?: string;
-  /** Of secrets; see secretVersions.ts. */
+  /** The secret versions that servers may have; see secretVersions.ts. */
   versions?: Versions;
-  /** Digests of the certificates that load balancers may serve; absent where a release began it that noted none. */
+  /** Digests of the certificates that the load balancers may serve. Absent for releases that did not record them. */
   certificates?: string[];
-  /** Of secrets that the stack file gives; absent where a release began it that noted none. */
+  /** Fingerprints of the secrets in the stack file. Absent for releases that did not record them. */
   secrets?: SecretMarks;
 }
 
-/** Who began a `pulumi up`, when, and with what. */
+/** Who started a `pulumi up`, when, and from which checkout. */
 export interface Author {
   /** E.g. `ann@admin1`. */
   who: string;
-  /** What git calls them. */
+  /** The user's name in the Git configuration. */
   name?: string;
   /** ISO 8601, to the second. */
   at: string;
-  /** Of the program's checkout; absent where there is no git. */
+  /** The checked-out commit. Absent outside a Git repository. */
   commit?: string;
-  /** Git's id of all that is in that commit, and when it was made, in seconds: the same may come into a history by another one. */
+  /**
+   * The commit's tree ID, which identifies the same content under a different commit. `committed` is the commit time in
+   * seconds.
+   */
   tree?: string;
   committed?: number;
-  /** Whether that had changes which were not committed. */
+  /** Whether the checkout had uncommitted changes. */
   changed?: boolean;
-  /** Git's id of the stack file's text. */
+  /** The Git blob ID of the stack file. */
   file?: string;
 }
 
 /**
- * Marks by which the next run knows again what servers were brought of secrets that the stack file gives. The state has the secrets themselves
- * encrypted, and whoever reads it learns nothing from these: {@link DerivedSecrets.marks}.
+ * Fingerprints of the secrets in the stack file, from which the next run detects changed secrets. The state stores the
+ * secrets themselves only in encrypted form, and the fingerprints reveal nothing about them; see
+ * {@link DerivedSecrets.marks}.
  */
 export interface SecretMarks {
-  /** Of the root secret that made the marks. */
+  /** Identifies the root secret with which the fingerprints were computed. */
   root: string;
-  /** Absent where the file gives none. */
+  /** Absent if the stack file sets no VRRP password. */
   vrrpPassword?: string;
-  /** By their keys; absent where there are no backups. */
+  /** The backup secrets, by configuration key. Absent if backups are not configured. */
   backup?: Record<string, string>;
-  /** Of the passwords of `database.users`, by name; absent where there are none. */
+  /** The passwords of `database.users`, by user name. Absent if there are no users. */
   users?: Record<string, string>;
-  /** Of applications' secret variables, by group and name. */
+  /** The applications' secret variables, by group and variable name. */
   environments: Record<string, Record<string, string>>;
 }
 
 /**
- * Of each kind of secret, the versions that any server may have, the one of the stack file last. No server can be asked, and
- * the state has secrets encrypted: each run notes this of itself before it touches anything.
+ * For each kind of secret, the versions that any server may have, with the configured version last. Each run records
+ * them before it changes anything, because the servers cannot be queried and the secrets in the state are encrypted.
  */
 export type Versions = Record<keyof SecretVersions, Version[]>;
 
-/** Names of the Commands, too. */
+/** The two steps of a database password rotation. The values are also the names of their Commands. */
 export type PasswordStep = "database-passwords" | "database-password";
 
-/** What is pushed to a machine before its configuration, in this order; of those that we made no adoption. */
+/** The pushes that precede a server's configuration, in order. Only existing hosts get `adoption`. */
 export const OTHER_PUSHES = ["scripts", "adoption", "secrets"] as const;
 
 export type OtherPush = (typeof OTHER_PUSHES)[number];

@@ -4,11 +4,11 @@ import { BLOCK, MOST_PAIRS } from "../config/spec";
 import { type Place, placeOf } from "../plan/addresses";
 import type { Deployed, DeployedServer } from "./deployed";
 
-/** Where everybody stands, from the addresses that their ports have; nobody's place is guessed. */
+/** Derives the slots of the deployed servers from their port addresses. No slot is guessed. */
 export function deployedLayout({ servers, internalCidr, customer, bundles, rollout, pairs }: Deployed): Standing {
   const network = internalCidr === undefined ? undefined : parseNetwork(internalCidr);
   const built = Object.keys(bundles).length > 0;
-  // Releases before did not note them.
+  // Earlier releases did not record the certificates.
   const { certificates } = built ? rollout : NOTHING_STANDS;
   const known = { built, ...(certificates && { certificates }), ...(pairs > MOST_PAIRS && { pairs }) };
   if (internalCidr === undefined || !network) return { ...NOTHING_KNOWN, ...known };
@@ -35,21 +35,24 @@ export function deployedLayout({ servers, internalCidr, customer, bundles, rollo
     ...(customer !== undefined && { customer }),
     internal: internalCidr,
     datacenters,
-    // A hole would be a slot of which every server was lost.
+    // The array has a hole where every server of a slot was lost.
     groups: Object.fromEntries(Object.entries(groups).map(([name, slots]) => [name, slots.filter(Number.isInteger)])),
     ...known,
   };
 }
 
-/** Both names may have hyphens; the slot tells `a-b` in `c` from `a` in `b-c`. */
+/**
+ * Parses an application server ID. Group and datacenter names may contain hyphens, so the slot distinguishes group
+ * `a-b` in `c` from group `a` in `b-c`.
+ */
 function groupOf(
   id: string,
   slot: number,
   datacenters: Record<string, number>,
 ): { group: string; index: number } | undefined {
-  for (const [name, at] of Object.entries(datacenters)) {
+  for (const [name, datacenterSlot] of Object.entries(datacenters)) {
     const [, group, number] = new RegExp(`^(.+)-${name}-(\\d+)$`).exec(id) ?? [];
-    if (at === slot && group !== undefined) return { group, index: Number(number) - 1 };
+    if (datacenterSlot === slot && group !== undefined) return { group, index: Number(number) - 1 };
   }
   return undefined;
 }

@@ -5,111 +5,122 @@ import { ENGINE_EFFECTS } from "../tiers/database/schema";
 import { STORE_EFFECTS } from "../tiers/store/schema";
 import { ACCESS_EFFECTS } from "../tiers/database/users/schema";
 
-/** By key, `<name>` for a name that the operator chooses; complete (test/unit/core/diff/effects.test.ts). */
+/** The effect of changing each stack key on a running cluster. `<name>` is any name that the operator chooses. */
 export const EFFECTS: Record<string, KeyEffect> = {
   customer: {
     effect: "refused",
     words:
-      "unless `clusterName` keeps the first name: then names in the cloud and of haproxy's servers change, load balancers hand over and applications restart. Renaming the stack alone changes nothing",
+      "allowed if `clusterName` is set to the original name. Cloud resources and HAProxy servers are then renamed, the load balancers hand over and the applications restart. Renaming only the stack changes nothing",
   },
   clusterName: {
     effect: "refused",
-    words: "server groups and the cluster of databases keep their first name for life",
+    words: "server groups and the database cluster cannot be renamed after creation",
   },
 
-  "machines.source": { effect: "refused", words: "another source is another stack" },
-  "machines.privateKey": existing("nothing", "it logs in; the hosts must accept it first"),
-  "machines.configureIpv6": existing("handover", "the hosts' own IPv6 addresses become ours, or theirs again"),
+  "machines.source": { effect: "refused", words: "a different source requires a new stack" },
+  "machines.privateKey": existing("nothing", "used for SSH logins; authorize the new key on the hosts first"),
+  "machines.configureIpv6": existing("handover", "ha-cluster starts or stops managing the hosts' own IPv6 addresses"),
   "machines.acceptLostRules": existing("nothing", "it is only read for hosts that have not been taken over yet"),
-  "machines.loadBalancers.<name>.hostname": existing("handover", "the name in keepalived.conf"),
-  "machines.loadBalancers.<name>.release": existing("handover", "the files are written for that release"),
+  "machines.loadBalancers.<name>.hostname": existing("handover", "changes the name in keepalived.conf"),
+  "machines.loadBalancers.<name>.release": existing(
+    "handover",
+    "the configuration files are rendered for that OS release",
+  ),
   "machines.loadBalancers.<name>.external.ipv4": existing(
     "handover",
-    "it says what the host has; change it there first, with keepalived stopped",
+    "must match the address on the host; change it there first, with keepalived stopped",
   ),
-  "machines.loadBalancers.<name>.external.ipv6": existing("handover", "as part of the IPv6 rollout"),
+  "machines.loadBalancers.<name>.external.ipv6": existing("handover", "changed as part of the IPv6 rollout"),
   "machines.loadBalancers.<name>.internal": existing(
     "handover",
-    "it says what the host has; change it there first, with keepalived stopped",
+    "must match the address on the host; change it there first, with keepalived stopped",
   ),
   ...wayTo("machines.loadBalancers.<name>", "handover"),
 
   "datacenters.<name>.availabilityZone": {
     effect: "replace",
     words:
-      "nothing if Nova says that its servers stand there already, as when a provider renames its zones. Servers that `mayReplace` names move, to a zone that no other of their kind stands in by then, or that has room for one more; otherwise refused",
+      "no effect if Nova reports that the servers are already in that zone, as after a provider renames its zones. Servers listed in `mayReplace` move if the target zone has no other server of their role by then, or has spare capacity. Otherwise the change is refused",
   },
-  "datacenters.<name>.slot": { effect: "refused", words: "where servers stand: a slot is for life" },
+  "datacenters.<name>.slot": { effect: "refused", words: "a slot cannot be changed once the datacenter has servers" },
   "datacenters.<name>.witness": {
     effect: "refused",
-    words: "where servers stand: the datacenter leaves in one run, and comes in the next; see [A witness](witness.md)",
+    words:
+      "if the datacenter has servers, remove it in one run and add it again in the next. See [Witness](witness.md)",
   },
   "quorumRisk.acceptedBy": { effect: "nothing", words: "" },
   "quorumRisk.on": { effect: "nothing", words: "" },
 
   "external.network": {
     effect: "refused",
-    words: "the load balancers' ports are on it; another network is another stack",
+    words: "the load balancers' ports belong to this network; a different network requires a new stack",
   },
   "external.ipv4.cidr": {
     effect: "handover",
     words:
-      "to another subnet of the same network: load balancers have both addresses, then the new ones alone. [In one run](change-a-cluster.md#another-external-network)",
+      "can move to another subnet of the same network in one run: the load balancers first hold both addresses, then only the new ones. See [Change a cluster](change-a-cluster.md)",
   },
-  "external.ipv4.gateway": { effect: "handover", words: "the default route of the load balancers" },
+  "external.ipv4.gateway": { effect: "handover", words: "changes the default route of the load balancers" },
   "external.ipv4.loadBalancers": {
     effect: "handover",
     words:
-      "load balancers have both addresses, then the new ones alone; the way that SSH takes moves with them. Refused where one of them would get another's: in two runs",
+      "the load balancers first hold both addresses, then only the new ones, and SSH switches to the new addresses. Giving one load balancer the address of another takes two runs",
   },
-  "external.ipv4.former": { effect: "nothing", words: "it only says which VIPs are allowed" },
+  "external.ipv4.former": { effect: "nothing", words: "only affects which VIPs pass validation" },
   "external.ipv6.prefix": {
     effect: "handover",
-    words: "where it comes or goes, with the VIPs' `ipv6`; another prefix is the same as another `external.ipv4.cidr`",
+    words:
+      "add or remove it together with the VIPs' `ipv6` addresses; changing it works like changing `external.ipv4.cidr`",
   },
-  "external.ipv6.gateway": { effect: "handover", words: "the default route of the load balancers" },
-  "external.ipv6.firstSubnet": { effect: "handover", words: "the same as `external.ipv4.loadBalancers`" },
-  "external.ipv6.former": { effect: "nothing", words: "it only says which VIPs are allowed" },
-  "external.reserveVips": { effect: "nothing", words: "ports at no server come or go" },
-  "external.vipRanges": { effect: "nothing", words: "it only says which VIPs are allowed" },
+  "external.ipv6.gateway": { effect: "handover", words: "changes the IPv6 default route of the load balancers" },
+  "external.ipv6.firstSubnet": { effect: "handover", words: "works like changing `external.ipv4.loadBalancers`" },
+  "external.ipv6.former": { effect: "nothing", words: "only affects which VIPs pass validation" },
+  "external.reserveVips": { effect: "nothing", words: "creates or deletes the unattached ports that reserve the VIPs" },
+  "external.vipRanges": { effect: "nothing", words: "only affects which VIPs pass validation" },
   "internal.cidr": {
     effect: "handover",
     words:
-      "to one that contains it: [all addresses stay](change-a-cluster.md#a-larger-internal-network), and databases and applications restart nothing. Any other one is refused",
+      "can be enlarged to a network that contains the current one: all addresses are kept, and no database or application restarts. Any other network is refused. See [Change a cluster](change-a-cluster.md)",
   },
-  "internal.builtAs": { effect: "refused", words: "addresses are counted from it, for life" },
+  "internal.builtAs": {
+    effect: "refused",
+    words: "server addresses are calculated from it, so it cannot be changed after creation",
+  },
   "internal.vip": {
     effect: "restart",
     words:
-      "load balancers have both; then databases and applications are told, one after the other; then load balancers have the new one alone. [In one run](change-a-cluster.md#what-both-sides-must-agree-on)",
+      "in one run, the load balancers add the new address, databases and applications switch one at a time, and the old address is removed. See [Change a cluster](change-a-cluster.md)",
   },
 
-  "vips.<name>.ipv4": { effect: "handover", words: "who still asks for an address that goes gets no answer" },
-  "vips.<name>.ipv6": { effect: "handover", words: "the same; the IPv6 rollout is this" },
+  "vips.<name>.ipv4": { effect: "handover", words: "clients that still use a removed address get no response" },
+  "vips.<name>.ipv6": {
+    effect: "handover",
+    words: "clients that still use a removed address get no response; adding this key rolls out IPv6",
+  },
   "vips.<name>.primary": {
     effect: "handover",
-    words: "the instance of the internal network keeps load balancers together; clients notice nothing",
+    words: "the internal VRRP instance keeps the load balancers in contact, so clients are not affected",
   },
-  "vips.<name>.advertised": { effect: "handover", words: "the same" },
+  "vips.<name>.advertised": { effect: "handover", words: "works like changing `primary`; clients are not affected" },
 
   "services.<name>.vips": { effect: "handover", words: "" },
-  "services.<name>.http": { effect: "handover", words: "who still asks for the old port gets no answer" },
-  "services.<name>.https": { effect: "handover", words: "the same" },
-  "services.<name>.tcp": { effect: "handover", words: "the same" },
+  "services.<name>.http": { effect: "handover", words: "clients that still use the old port get no response" },
+  "services.<name>.https": { effect: "handover", words: "clients that still use the old port get no response" },
+  "services.<name>.tcp": { effect: "handover", words: "clients that still use the old port get no response" },
   "services.<name>.certificate": { effect: "handover", words: "" },
   "services.<name>.servers": {
     effect: "handover",
     words:
-      "if at least one server of the group stands; refused where all would be new: first add the group, `pulumi up`, deploy there",
+      "the group must have at least one deployed server. For a new group, first add it, run `pulumi up` and deploy to it",
   },
   "services.<name>.healthCheck": {
     effect: "handover",
     words:
-      "servers that do not answer the new one as it wants are out; refused by the push where none does. Can be changed together with the release",
+      "servers that fail the new check are taken out of rotation; the push is refused if all of them fail. Can be changed together with the release",
   },
-  "services.<name>.healthCheck.path": { effect: "handover", words: "the same" },
-  "services.<name>.healthCheck.host": { effect: "handover", words: "the same" },
-  "services.<name>.healthCheck.status": { effect: "handover", words: "the same" },
+  "services.<name>.healthCheck.path": { effect: "handover", words: "see `healthCheck`" },
+  "services.<name>.healthCheck.host": { effect: "handover", words: "see `healthCheck`" },
+  "services.<name>.healthCheck.status": { effect: "handover", words: "see `healthCheck`" },
   "services.<name>.healthCheck.interval": {
     effect: "handover",
     words: "rollouts wait correspondingly longer for each server",
@@ -128,9 +139,12 @@ export const EFFECTS: Record<string, KeyEffect> = {
   },
   "services.<name>.hosts": {
     effect: "handover",
-    words: "who asks for a name that goes gets another service, or a 404",
+    words: "requests for a removed host name reach another service or get a 404",
   },
-  "services.<name>.paths": { effect: "handover", words: "the same" },
+  "services.<name>.paths": {
+    effect: "handover",
+    words: "requests for a removed path reach another service or get a 404",
+  },
   "services.<name>.redirect": { effect: "handover", words: "" },
   "services.<name>.timeouts.server": { effect: "handover", words: "" },
   "services.<name>.timeouts.tunnel": { effect: "handover", words: "" },
@@ -139,11 +153,11 @@ export const EFFECTS: Record<string, KeyEffect> = {
   "services.<name>.maxUploadsPerClient": { effect: "handover", words: "uploads in progress continue" },
   "services.<name>.underscoresInHeaders": {
     effect: "handover",
-    words: "where the load balancers' haproxy is of 2.4 or newer; else nothing",
+    words: "has no effect with HAProxy older than 2.4",
   },
   "services.<name>.trustedProxies": { effect: "handover", words: "" },
 
-  "clients.connections": { effect: "handover", words: "connections that are open stay so" },
+  "clients.connections": { effect: "handover", words: "open connections are kept" },
   "clients.abortOnClose": { effect: "handover", words: "" },
   "clients.unlimited": { effect: "handover", words: "" },
 
@@ -152,7 +166,7 @@ export const EFFECTS: Record<string, KeyEffect> = {
 
   "loadBalancers.flavor": {
     effect: "stop",
-    words: "Nova resizes one load balancer after the other; the VIPs are elsewhere meanwhile",
+    words: "Nova resizes one load balancer at a time, while another one holds the VIPs",
   },
   "loadBalancers.image": IMAGE,
   "loadBalancers.packages.haproxy": { effect: "handover", words: "" },
@@ -161,103 +175,106 @@ export const EFFECTS: Record<string, KeyEffect> = {
   ...STORE_EFFECTS,
   "database.engine": {
     effect: "refused",
-    words: "data don't move by themselves: build another stack, and bring them there",
+    words: "data is not converted; create a new stack and migrate the data",
   },
   ...ENGINE_EFFECTS,
   "database.port": {
     effect: "restart",
     words:
-      "load balancers listen on both; then applications are told, one after the other; then load balancers forget the old one. [In one run](change-a-cluster.md#what-both-sides-must-agree-on)",
+      "in one run, the load balancers listen on both ports, the applications switch one at a time, and the old port is closed. See [Change a cluster](change-a-cluster.md)",
   },
   "database.readPort": {
     effect: "restart",
     words:
-      "load balancers listen there, and the writer answers at the old one; then applications are told, one after the other; then load balancers forget the old one",
+      "the load balancers open the new port and route the old one to the writer, the applications switch one at a time, and the old port is closed",
   },
   ...ACCESS_EFFECTS,
   "database.flavor": {
     effect: "stop",
-    words:
-      "Nova resizes one database after the other, only while the others are synced; sessions to the one that writes end",
+    words: "Nova resizes one database at a time, once the others are synced; sessions on the writer are disconnected",
   },
 
   "database.image": {
     effect: "replace",
     words:
-      "of the databases that `mayReplace` names, one after the other, only while the others are synced; refused where the image is of another Debian release, unless the engine can go there",
+      "the databases listed in `mayReplace` are recreated one at a time, once the others are synced. An image of a different Debian release is refused unless the engine supports that upgrade",
   },
   ...BACKUP_EFFECTS,
 
   "vrrp.advertInterval": { effect: "handover", words: "" },
-  "vrrp.firstRouterId": { effect: "handover", words: "all that are not written follow it; as below" },
+  "vrrp.firstRouterId": {
+    effect: "handover",
+    words: "changes every router ID that is not set explicitly; see `vrrp.routerIds.ipv4`",
+  },
   "vrrp.routerIds.ipv4": {
     effect: "handover",
-    words: "all at once in two steps, so that one of the three always stays, which keeps the group together",
+    words:
+      "changing all three IDs takes two steps within the run, so that one unchanged instance always keeps the load balancers in contact",
   },
-  "vrrp.routerIds.ipv6": { effect: "handover", words: "the same" },
-  "vrrp.routerIds.internal": { effect: "handover", words: "the same" },
+  "vrrp.routerIds.ipv6": { effect: "handover", words: "see `vrrp.routerIds.ipv4`" },
+  "vrrp.routerIds.internal": { effect: "handover", words: "see `vrrp.routerIds.ipv4`" },
   "vrrp.version": { effect: "handover", words: "" },
   "vrrp.authentication": { effect: "handover", words: "" },
   "vrrp.password": { effect: "handover", words: "" },
   "vrrp.transport": {
     effect: "handover",
     words:
-      "in two steps, as router ids; with IPv6 in one, as that instance always speaks by unicast. On hosts that somebody else built it is refused on IPv4 alone",
+      "takes two steps within the run, or one with IPv6, whose instance always uses unicast. Refused on IPv4-only existing hosts",
   },
 
   "ssh.user": {
     effect: "reload",
     words:
-      "each server that runs lets the new user in, by the old one's login; [the old one stays](change-a-cluster.md#another-user) until you remove it",
+      "the new user is created on each running server through the old user's login; the old user remains until you remove it. See [Change a cluster](change-a-cluster.md)",
   },
-  "ssh.allowedFrom": { effect: "reload", words: "the machine that runs `pulumi up` must stay in it" },
+  "ssh.allowedFrom": { effect: "reload", words: "must still include the machine that runs `pulumi up`" },
   "ssh.authorizedKeys.<name>": {
     effect: "reload",
     words:
-      "every server lets it in, or does no longer; [who is logged in stays so](turn-over-secrets.md#add-or-remove-an-operators-ssh-key)",
+      "the key is added to or removed from every server; open sessions continue. See [Rotate secrets](turn-over-secrets.md#add-or-remove-an-operators-ssh-key)",
   },
   "monitoring.from": {
     effect: "handover",
-    words: "haproxy listens on the load balancers' external addresses, too, or no longer",
+    words: "HAProxy starts or stops listening for monitoring requests on the load balancers' external addresses",
   },
   "interfaces.external": {
     effect: "refused",
-    words: "by each machine that has no such interface; the image decides how they are called",
+    words: "a server without an interface of that name rejects the push; interface names are determined by the image",
   },
-  "interfaces.internal": { effect: "refused", words: "the same" },
-  "interfaces.server": { effect: "refused", words: "the same" },
+  "interfaces.internal": { effect: "refused", words: "see `interfaces.external`" },
+  "interfaces.server": { effect: "refused", words: "see `interfaces.external`" },
   image: IMAGE,
   nameservers: { effect: "reload", words: "" },
-  mayDelete: { effect: "nothing", words: "by itself" },
+  mayDelete: { effect: "nothing", words: "only permits deletions that other changes cause" },
   mayReplace: {
     effect: "nothing",
-    words: "by itself: those that it names are replaced where `image` or a zone asks for that",
+    words: "the listed servers are recreated only if their image or zone differs from the stack file",
   },
-  mayDestroy: { effect: "nothing", words: "by itself" },
+  mayDestroy: { effect: "nothing", words: "only permits `pulumi destroy`" },
   "secretVersions.databasePassword": {
     effect: "restart",
     words:
-      "databases and stores accept both passwords; applications are told the new one, one after the other; then those refuse the old one. With `database.tls` certificates go with it, and databases restart. [In one run](turn-over-secrets.md#rotate-the-database-password)",
+      "in one run, databases and stores accept both passwords, the applications switch one at a time, and the old password is revoked. With `database.tls`, the certificates are also rotated and the databases restart. See [Rotate secrets](turn-over-secrets.md#rotate-the-database-password)",
   },
   "secretVersions.sshKey": {
     effect: "reload",
     words:
-      "each server lets the new key in, by the old one's login; when all do, each forgets the old one. [In one run](turn-over-secrets.md#rotate-the-deployment-ssh-key)",
+      "in one run, the new key is authorized on every server, and then the old key is revoked. See [Rotate secrets](turn-over-secrets.md#rotate-the-deployment-ssh-key)",
   },
   "secretVersions.hostKeys": {
     effect: "reload",
     words:
-      "each server shows the new one beside the old one; when all do, the old ones go. [In one run](turn-over-secrets.md#rotate-the-host-keys)",
+      "in one run, the new host key is added on every server, and then the old one is removed. See [Rotate secrets](turn-over-secrets.md#rotate-the-host-keys)",
   },
   "secretVersions.vrrpPassword": {
     effect: "handover",
     words:
-      "an instance without a password keeps load balancers together meanwhile. Refused where there is none: on hosts that somebody else built, with IPv4 alone",
+      "a VRRP instance without a password keeps the load balancers in contact during the rotation. Refused on IPv4-only existing hosts, which have no such instance",
   },
   rootSecret: {
     effect: "restart",
     words:
-      "every secret is made anew, as by another number of each in `secretVersions`. Refused unless `formerRootSecret` has the old one. [In one run](turn-over-secrets.md#rotate-the-root-secret)",
+      "rotates every derived secret in one run, like changing all `secretVersions`. Refused unless `formerRootSecret` is set to the old value. See [Rotate secrets](turn-over-secrets.md#rotate-the-root-secret)",
   },
-  formerRootSecret: { effect: "nothing", words: "by itself" },
+  formerRootSecret: { effect: "nothing", words: "only used while `rootSecret` is rotated" },
 };

@@ -3,24 +3,24 @@ import { type Plan, serversOf } from "../plan/plan";
 import { bundle, HEADER } from "../render/bundle";
 import { filesOf } from "../render/files";
 
-/** What a server's configuration push will carry, by server id. */
+/** Renders the bundle that each server's configuration push will carry, by server ID. */
 export function renderBundles(plan: Plan, samples: Samples): Record<string, string> {
   return Object.fromEntries(serversOf(plan).map((node) => [node.id, bundle(filesOf(plan, node, samples))]));
 }
 
-/** Paths of the files that differ between two bundles, or are in one alone; sorted. */
+/** The sorted paths of the files that differ between two bundles or exist in only one. */
 export function changedFiles(before: string, after: string): string[] {
   const [old, now] = [filesIn(before), filesIn(after)];
   return [...new Set([...old.keys(), ...now.keys()])].filter((path) => old.get(path) !== now.get(path)).sort();
 }
 
-/** The files of one bundle that differ from another's, as a bundle; of those that it lacks the path alone. */
+/** A bundle of the files that differ between `before` and `after`. A removed file is represented by its path alone. */
 export function difference(before: string, after: string): string {
   const now = filesIn(after);
   return [...changedFiles(before, after).map((path) => now.get(path) ?? goneLine(path)), END].join("");
 }
 
-/** A bundle with such a difference; one that has it already stays as it is. */
+/** Applies the result of {@link difference} to a bundle. Applying it twice changes nothing. */
 export function patched(text: string, changes: string): string {
   const files = new Map([...filesIn(text), ...filesIn(changes)]);
   const sorted = [...files].sort(([a], [b]) => (a < b ? -1 : 1));
@@ -33,7 +33,7 @@ function goneLine(path: string): string {
   return `${HEADER}${path}\n`;
 }
 
-/** One file's text in a bundle, with its header; empty where it has none of that path. */
+/** Extracts one file, including its header, from a bundle. Empty if the bundle has no such file. */
 export function fileIn(text: string, path: string): string {
   return filesIn(text).get(path) ?? "";
 }

@@ -3,22 +3,22 @@ import { type Version, versionIn } from "../plan/versions";
 import type { DeployedServer, Versions } from "./deployed";
 import type { Pair } from "./matched";
 
-/** What becomes of the ways into servers that stand. */
+/** Changes to SSH access on the deployed servers. */
 export interface Access {
-  /** How each server came, or comes, to let in another user than the one that it was made with; by id. */
+  /** The pending or most recent authorization of a new SSH user or key, by server ID. */
   logins: Record<string, Login>;
-  /** Whom it lets in no more at the end; by id. */
+  /** The SSH keys to revoke at the end of the run, by server ID. */
   forgetting: Record<string, Forgetting>;
-  /** How each server came, or comes, to show another host key than the one that it was made with; by id. */
+  /** The pending or most recent addition of a host key, by server ID. */
   hostKeys: Record<string, Login>;
-  /** Which ones it has no more at the end; by id. */
+  /** The host keys to remove at the end of the run, by server ID. */
   hiding: Record<string, Forgetting>;
-  /** Who is still believed when it shows the host key of its user data: the fingerprints of these, by id. */
+  /** Fingerprints of the temporary host keys from user data that are still trusted, by server ID. */
   firstHostKeys: Record<string, string>;
 }
 
 /**
- * @param servers.reached those of `made` that are not about to be deleted unasked
+ * @param servers.reached the servers in `made`, except for those that `ha-cluster replace` is about to delete
  * @param servers.rebuilt see `rebuiltServers` in core/base/switches.ts
  */
 export function accessOf(
@@ -35,18 +35,18 @@ export function accessOf(
   };
 }
 
-/** How a server comes to let another user in, or the same one by another key; or to be recognised by another one. */
+/** A step that authorizes a new SSH user or key on a server, or adds a new host key. */
 export interface Login {
-  /** Who can log in until then, and how it is recognised; see {@link loginOf}. */
+  /** The login that works before this step; see {@link loginOf}. */
   by: string;
-  /** Of the last time; other ones when it is to be done. */
+  /** The Command's label. It differs from the previous label only if the step is due. */
   words: string;
   due: boolean;
 }
 
 /**
- * Who logs in, as the state has it: a user, the version of the key, and that of the server's own by which it is recognised;
- * without those at the end that are the first. No user's name has a slash.
+ * Encodes a login for the state as `USER/SSH_KEY_VERSION/HOST_KEY_VERSION`, omitting trailing versions that are 1. User
+ * names cannot contain a slash.
  */
 export function loginOf({
   sshUser,
@@ -60,16 +60,21 @@ export function userAndKeys(login: string): { user: string; sshKey: Version; hos
   return { user: user!, sshKey: versionIn(sshKey), hostKeys: versionIn(hostKeys) };
 }
 
-/** Who lets whom in, by id; of each server only what its own resources say, as a run may have been cut after any of them. */
+/**
+ * The steps that authorize a new user or key, by server ID. Each depends only on that server's resources, because a run
+ * may have been interrupted after any server.
+ */
 function loginsOf(login: string, pairs: readonly Pair[]): Record<string, Login> {
-  const who = (each: string): string => {
+  const describeLogin = (each: string): string => {
     const { user, sshKey } = userAndKeys(each);
     return sshKey === 1 ? user : `${user} with key ${sshKey}`;
   };
-  return told(login, pairs, "login", (by) => (who(by) === who(login) ? undefined : `${who(by)} lets ${who(login)} in`));
+  return told(login, pairs, "login", (by) =>
+    describeLogin(by) === describeLogin(login) ? undefined : `${describeLogin(by)} lets ${describeLogin(login)} in`,
+  );
 }
 
-/** Who shows another host key beside its own, likewise. */
+/** The steps that add a new host key next to the current one, by server ID. */
 function hostKeysOf(login: string, pairs: readonly Pair[]): Record<string, Login> {
   const { hostKeys: wanted } = userAndKeys(login);
   return told(login, pairs, "shown", (by) => {
@@ -89,53 +94,56 @@ function firstHostKeysOf(pairs: readonly Pair[], rebuilt: readonly string[]): Re
 function told(
   login: string,
   pairs: readonly Pair[],
-  what: "login" | "shown",
-  wordsOf: (by: string) => string | undefined,
+  property: "login" | "shown",
+  labelFor: (by: string) => string | undefined,
 ): Record<string, Login> {
   return Object.fromEntries(
-    pairs.flatMap(({ planned: { id }, standing: { user: by, [what]: last } }): [string, Login][] => {
-      const words = by === undefined ? undefined : wordsOf(by);
-      if (words !== undefined) return [[id, { by: by!, words: anew(words, last), due: true }]];
+    pairs.flatMap(({ planned: { id }, standing: { user: by, [property]: last } }): [string, Login][] => {
+      const label = by === undefined ? undefined : labelFor(by);
+      if (label !== undefined) return [[id, { by: by!, words: anew(label, last), due: true }]];
       return last === undefined ? [] : [[id, { by: login, words: last, due: false }]];
     }),
   );
 }
 
-/** Pulumi runs a Command anew when its text changes, and somebody may have undone meanwhile what was done. */
-function anew(words: string, last: string | undefined): string {
-  return last === words ? `${words}, again` : words;
+/**
+ * Makes the label differ from the last one, so that Pulumi reruns the Command. The earlier step may have been undone
+ * since.
+ */
+function anew(label: string, last: string | undefined): string {
+  return last === label ? `${label}, again` : label;
 }
 
-/** Keys of one kind of secret that a server is to have no more, when this program gets in to all servers by other ones. */
+/** Old SSH keys or host keys to remove from a server once the new keys work on all servers. */
 export interface Forgetting {
   versions: Version[];
-  /** Of the last time; other ones when it is to be done. */
+  /** The Command's label. It differs from the previous label only if the step is due. */
   words: string;
   due: boolean;
 }
 
 const FORGOTTEN = {
-  sshKey: { said: "forgot", words: "without key" },
-  hostKeys: { said: "hidden", words: "without host key" },
-} as const satisfies Partial<Record<keyof Versions, { said: keyof DeployedServer; words: string }>>;
+  sshKey: { property: "forgot", words: "without key" },
+  hostKeys: { property: "hidden", words: "without host key" },
+} as const satisfies Partial<Record<keyof Versions, { property: keyof DeployedServer; words: string }>>;
 
-/** By id. */
+/** The steps that remove old keys of one kind, by server ID. */
 function forgettingOf(
   kind: keyof typeof FORGOTTEN,
   { [kind]: known }: Versions,
   pairs: readonly Pair[],
 ): Record<string, Forgetting> {
-  const { said, words: without } = FORGOTTEN[kind];
+  const { property, words: prefix } = FORGOTTEN[kind];
   const versions = known.slice(0, -1);
   return Object.fromEntries(
-    pairs.flatMap(({ planned: { id }, standing: { [said]: last } }): [string, Forgetting][] => {
+    pairs.flatMap(({ planned: { id }, standing: { [property]: last } }): [string, Forgetting][] => {
       if (versions.length === 0) return last === undefined ? [] : [[id, { versions, words: last, due: false }]];
-      return [[id, { versions, words: anew(`${without} ${versions.join(" and ")}`, last), due: true }]];
+      return [[id, { versions, words: anew(`${prefix} ${versions.join(" and ")}`, last), due: true }]];
     }),
   );
 }
 
-/** Whether servers are to have an old key no more when this run ends. */
+/** Whether this run removes an old SSH key or host key from any server. */
 export function forgets({ forgetting, hiding }: Pick<Access, "forgetting" | "hiding">): boolean {
   return [forgetting, hiding].some((all) => Object.values(all).some(({ due }) => due));
 }

@@ -1,21 +1,21 @@
 import type { PlannedServer } from "../plan/plan";
 import type { DeployedServer } from "./deployed";
 
-/** A server that runs and goes on running, or is to. */
+/** A server that is both in the plan and in the state. */
 export interface Pair {
   planned: PlannedServer;
   standing: DeployedServer;
 }
 
-/** The plan's servers and the state's, matched by id. */
+/** The planned and the deployed servers, matched by ID. */
 export interface Matched {
   created: PlannedServer[];
-  /** Everything was pushed to them once. */
+  /** Servers that have been fully configured at least once. */
   kept: Pair[];
-  /** Made, but what belongs on them was never pushed whole: they serve nobody yet. */
+  /** Servers that were created but never fully configured. They serve no traffic yet. */
   unfinished: Pair[];
-  /** Deleted at the end. */
+  /** Servers that are no longer in the plan. They are deleted at the end of the run. */
   leaving: DeployedServer[];
-  /** Of those that are kept: the file names another zone than the one that the state has. */
+  /** Kept servers whose configured zone differs from the zone in the state. */
   rezoned: Pair[];
 }

@@ -4,7 +4,7 @@ import { ADOPTED, FIRST_HOST_KEY, HALF_RECOVERED } from "../plan/serverMetadata"
 import type { DeployedServer, PortName, Resource } from "./deployed";
 import { told } from "./sshRoutes";
 
-/** @returns undefined for a machine that is none of a cluster's */
+/** Parses a Nova instance from the state. Returns undefined if the instance is not a cluster server. */
 export function serverOf(
   instance: Resource,
   ports: ReadonlyMap<string, Resource>,
@@ -13,15 +13,15 @@ export function serverOf(
   const role = COMPONENTS[/(ha-cluster:index:\w+)\$ha-cluster:openstack:Machine\$/.exec(instance.urn)?.[1] ?? ""];
   if (role === undefined) return undefined;
   const id = nameOf(instance);
-  const addresses = (which: PortName): string[] => {
-    const found = ports.get(`${id}-${which}`)?.outputs?.["allFixedIps"];
+  const addresses = (portName: PortName): string[] => {
+    const found = ports.get(`${id}-${portName}`)?.outputs?.["allFixedIps"];
     return Array.isArray(found)
       ? found.map(String)
-      : (told(role, input(commands.get(`${id}-config`), "stdin"))[which] ?? []);
+      : (told(role, input(commands.get(`${id}-config`), "stdin"))[portName] ?? []);
   };
-  const own: PortName[] = role === "load-balancer" ? ["external", "internal"] : ["internal"];
+  const expectedPorts: PortName[] = role === "load-balancer" ? ["external", "internal"] : ["internal"];
   const externalPort = role === "load-balancer" ? ports.get(`${id}-external`)?.id : undefined;
-  const said = (what: string): string | undefined => saidIn(commands, `${id}-${what}`);
+  const labelOf = (step: string): string | undefined => saidIn(commands, `${id}-${step}`);
   const user = userOf(instance, commands.get(`${id}-scripts`));
   const failed = instance.initErrors
     ?.filter((error) => error !== HALF_RECOVERED)
@@ -44,7 +44,7 @@ export function serverOf(
       internal: addresses("internal"),
     },
     ...(externalPort !== undefined && { externalPort }),
-    lostPorts: own.filter((which) => !ports.has(`${id}-${which}`)),
+    lostPorts: expectedPorts.filter((portName) => !ports.has(`${id}-${portName}`)),
     pushed: commands.has(`${id}-config`),
     ...(ADOPTED in metadata && { adopted: true as const }),
     ...(unvisited && { unvisited }),
@@ -52,20 +52,20 @@ export function serverOf(
     ...defined({
       user,
       firstHostKey,
-      login: said("login"),
-      forgot: said("old-key"),
-      shown: said("host-key"),
-      hidden: said("old-host-key"),
-      farewell: said("farewell"),
-      acceptsAll: said("passwords"),
-      acceptsOne: said("password"),
-      between: said("between"),
+      login: labelOf("login"),
+      forgot: labelOf("old-key"),
+      shown: labelOf("host-key"),
+      hidden: labelOf("old-host-key"),
+      farewell: labelOf("farewell"),
+      acceptsAll: labelOf("passwords"),
+      acceptsOne: labelOf("password"),
+      between: labelOf("between"),
     }),
     ...(failed !== undefined && failed !== "" && { failed }),
   };
 }
 
-/** Who logged in when this very machine was pushed to; before that, whom it was made with. */
+/** The login of the last push to this instance or, before its first push, the login with which it was created. */
 function userOf(instance: Resource, scripts: Resource | undefined): string | undefined {
   if (ranOn(instance, scripts)) return / # as (\S+)$/.exec(input(scripts, "create"))?.[1];
   return ((instance.inputs?.["metadata"] ?? {}) as Partial<Record<string, string>>)["sshUser"];
@@ -81,7 +81,7 @@ export function text({ inputs, outputs }: Resource, key: string): string {
   return typeof value === "string" ? value : "";
 }
 
-/** Its name; the id where Glance has it no more, of which the provider says this. */
+/** The image name, or the image ID if the provider reports that Glance no longer has the image. */
 function imageOf(instance: Resource): string {
   const name = text(instance, "imageName");
   return name === "Image not found" ? text(instance, "imageId") : name;

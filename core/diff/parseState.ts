@@ -21,7 +21,7 @@ import { defined, serverOf, text } from "./parseServer";
 import { wayOf } from "./sshRoutes";
 import { type Deployed, OTHER_PUSHES, type Pending, type Resource, vipPort } from "./deployed";
 
-/** @param resources of a deployment; secrets may be encrypted, as none is read */
+/** Parses the resources of a Pulumi state. Secrets may stay encrypted, because none is read. */
 export function deployed(resources: readonly Resource[], pending: readonly Pending[] = []): Deployed {
   const byType = new Map<string, Map<string, Resource>>();
   for (const each of resources) {
@@ -29,26 +29,28 @@ export function deployed(resources: readonly Resource[], pending: readonly Pendi
     const named = byType.get(each.type) ?? new Map<string, Resource>();
     byType.set(each.type, named.set(nameOf(each), each));
   }
-  const of = (type: string): ReadonlyMap<string, Resource> => byType.get(type) ?? new Map<string, Resource>();
-  const commands = of(COMMAND);
-  const ports = of("openstack:networking/port:Port");
-  const servers = [...of("openstack:compute/instance:Instance").values()].flatMap(
+  const ofType = (type: string): ReadonlyMap<string, Resource> => byType.get(type) ?? new Map<string, Resource>();
+  const commands = ofType(COMMAND);
+  const ports = ofType("openstack:networking/port:Port");
+  const servers = [...ofType("openstack:compute/instance:Instance").values()].flatMap(
     (instance) => serverOf(instance, ports, commands) ?? [],
   );
-  const internal = of("openstack:networking/subnet:Subnet").get("internal-ipv4");
-  const outside = [...ports.values()].filter((each) => nameOf(each).endsWith("-external"));
-  const [external] = outside;
-  const [root] = of("pulumi:pulumi:Stack").values();
-  const [cluster] = of("ha-cluster:index:Cluster").values();
+  const internal = ofType("openstack:networking/subnet:Subnet").get("internal-ipv4");
+  const externalPorts = [...ports.values()].filter((each) => nameOf(each).endsWith("-external"));
+  const [external] = externalPorts;
+  const [root] = ofType("pulumi:pulumi:Stack").values();
+  const [cluster] = ofType("ha-cluster:index:Cluster").values();
   const texts = besideScripts(input(cluster, "texts"));
-  const whole = (bundle: string): string => unabridged(bundle, texts);
-  const [bundles, after] = [bundlesIn(commands, "config", whole), afterIn(commands, "config")];
+  const expand = (bundle: string): string => unabridged(bundle, texts);
+  const [bundles, after] = [bundlesIn(commands, "config", expand), afterIn(commands, "config")];
   const betweens = Object.fromEntries(
     servers.flatMap(({ id, between }) => (between === undefined ? [] : [[id, between]])),
   );
-  const [protection] = of("ha-cluster:index:Protection").values();
-  const begun = cluster?.outputs?.["rollout"] as RolloutRecord | undefined;
-  const noted = cluster?.outputs?.["publicKey"] ? cluster : of("openstack:compute/keypair:Keypair").get("keypair");
+  const [protection] = ofType("ha-cluster:index:Protection").values();
+  const record = cluster?.outputs?.["rollout"] as RolloutRecord | undefined;
+  const keySource = cluster?.outputs?.["publicKey"]
+    ? cluster
+    : ofType("openstack:compute/keypair:Keypair").get("keypair");
   const logins = Object.values((root?.outputs?.["ssh"] ?? {}) as Record<string, string>);
   const relaxedChecks = [...commands.keys()].flatMap((name) => /^(.+)-relaxed-checks$/.exec(name)?.[1] ?? []);
   const found: Deployed = {
@@ -58,20 +60,26 @@ export function deployed(resources: readonly Resource[], pending: readonly Pendi
     ),
     pairs: Math.max(
       0,
-      ...outside.map(({ outputs }) => (outputs?.["allowedAddressPairs"] as unknown[] | undefined)?.length ?? 0),
+      ...externalPorts.map(({ outputs }) => (outputs?.["allowedAddressPairs"] as unknown[] | undefined)?.length ?? 0),
     ),
     reserved: [...ports.keys()].filter((name) => name.startsWith(vipPort(""))),
     ...defined({
-      customer: withoutSuffix(of("openstack:networking/network:Network").get("internal"), "-internal"),
-      clusterName: withoutSuffix(of("openstack:compute/serverGroup:ServerGroup").get("group-database"), "-database"),
+      customer: withoutSuffix(ofType("openstack:networking/network:Network").get("internal"), "-internal"),
+      clusterName: withoutSuffix(
+        ofType("openstack:compute/serverGroup:ServerGroup").get("group-database"),
+        "-database",
+      ),
       internalCidr: internal && text(internal, "cidr"),
       sshUser: /(\S+)@\S+$/.exec(logins[0] ?? "")?.[1],
       externalNetwork: external && text(external, "networkId"),
       pause: saidIn(commands, "ports-pause"),
-      publicKey: noted && text(noted, "publicKey"),
+      publicKey: keySource && text(keySource, "publicKey"),
     }),
     serverGroups: Object.fromEntries(
-      [...of("openstack:compute/serverGroup:ServerGroup")].map(([name, { id }]) => [name.replace(/^group-/, ""), id]),
+      [...ofType("openstack:compute/serverGroup:ServerGroup")].map(([name, { id }]) => [
+        name.replace(/^group-/, ""),
+        id,
+      ]),
     ),
     passwords: defined({
       "database-passwords": saidIn(commands, "database-passwords"),
@@ -81,7 +89,7 @@ export function deployed(resources: readonly Resource[], pending: readonly Pendi
     foundedGroups: foundedGroups(commands),
     bundles,
     signed: signedIn(commands),
-    betweens: bundlesIn(commands, "between", whole),
+    betweens: bundlesIn(commands, "between", expand),
     ...(relaxedChecks.length > 0 && { relaxedChecks }),
     begun: begunIn(pending, resources),
     versions: versionsIn(commands),
@@ -93,7 +101,7 @@ export function deployed(resources: readonly Resource[], pending: readonly Pendi
       OTHER_PUSHES.map((what) => [what, afterIn(commands, what)]),
     ) as Deployed["othersAfter"],
     rollout: rolloutOf(
-      begun && mapTexts(begun, whole),
+      record && mapTexts(record, expand),
       protection?.outputs?.["rollout"] as number | undefined,
       cutIn(pending, commands),
       { bundles, betweens, after },

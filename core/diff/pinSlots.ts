@@ -3,8 +3,8 @@ import type { Spec } from "../config/spec";
 import { allDatacenters } from "../config/slots";
 
 /**
- * Writes everybody's slot into a stack file, and what the internal network was built as; the file keeps its comments, and needs
- * no state any more to keep all in place.
+ * Writes all slots and the internal network's original CIDR into a stack file, preserving its comments. The server
+ * addresses then no longer depend on the state.
  */
 export function pin(file: Document, spec: Spec): Document {
   const { appServers, machines, internal } = spec;

@@ -1,24 +1,24 @@
 import type { Rollout } from "./deployed";
 
 /**
- * After what a server is pushed to, so that it runs and is proved anew, although what is pushed may be as it was. Pulumi runs a
- * Command anew when its text changes: once nothing new has happened, the words stay as they are.
+ * Computes the trigger text of a push. Pulumi reruns a Command when its text changes, so a new trigger repeats the push
+ * and its health check even if the files are unchanged. The trigger stays the same while nothing new has happened.
  *
- * @param said the last time
- * @param words what is to be done to the server before, or was done the last time
- * @param rollout the last one: if it did not come to its end, nobody knows what has arrived
+ * @param previous the trigger of the last push
+ * @param events what happens to the server before this push, or happened before the last one
+ * @param rollout the last run. If it was interrupted, it is unknown which files reached the server.
  */
 export function afterOf(
-  said: string | undefined,
-  words: readonly string[],
-  due: boolean,
+  previous: string | undefined,
+  events: readonly string[],
+  isDue: boolean,
   { number, ended }: Pick<Rollout, "number" | "ended">,
 ): string | undefined {
-  const known = said?.split("; ") ?? [];
-  const wanted = ended ? words : [...words, cut(number)];
-  if (!due && wanted.every((each) => known.includes(each))) return said;
-  const all = wanted.join("; ");
-  return all === said ? `${all}; again` : all;
+  const known = previous?.split("; ") ?? [];
+  const wanted = ended ? events : [...events, cut(number)];
+  if (!isDue && wanted.every((each) => known.includes(each))) return previous;
+  const trigger = wanted.join("; ");
+  return trigger === previous ? `${trigger}; again` : trigger;
 }
 
 /** Marks a push that follows an interrupted run. The text is stored in the state and compared later, so it must never change. */

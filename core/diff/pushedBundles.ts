@@ -1,11 +1,11 @@
 import type { Deployed, DeployedServer } from "./deployed";
 
-/** Whether what was pushed for the time between is what the server has, as far as the state knows. */
+/** Whether the server still has its transitional configuration, according to the state. */
 export function isOpen({ id, between }: Pick<DeployedServer, "id" | "between">, { after }: Deployed): boolean {
   return between !== undefined && !(after[id] ?? "").split("; ").includes(between);
 }
 
-/** Each that may be what a server has: while a run has not come to its end what it brings as well as what was there. */
+/** All bundles that a server may have: the one in the state, and any that an interrupted run was pushing. */
 export function textsOf(server: Pick<DeployedServer, "id" | "between">, deployed: Deployed): string[] {
   const { id } = server;
   const { bundles, betweens, rollout } = deployed;

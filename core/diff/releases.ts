@@ -5,22 +5,22 @@ import { fileIn } from "./files";
 import type { Matched, Pair } from "./matched";
 
 /**
- * A plan in which the one server of a group that runs `migrate` is still the one that did, as long as it is there, else one that stands: a new
- * server comes last in a rollout, when the others run the release.
+ * Chooses the server of each group that runs `migrate`: the one that ran it last if it still exists, otherwise another
+ * deployed server. A new server is the last choice, because it is configured after the others already run the release.
  */
 export function withMigrationServers(plan: Plan, { servers, bundles }: Pick<Deployed, "servers" | "bundles">): Plan {
   const chosen = new Map<string, string>();
-  // What a server was pushed is known for longer than the server is there.
-  const there = new Set(servers.flatMap(({ id, pushed }) => (pushed ? [id] : [])));
-  const stands = ({ id, host }: PlannedAppServer): boolean =>
-    host === undefined ? there.has(id) : bundles[id] !== undefined;
-  const suits: ((node: PlannedAppServer) => boolean)[] = [
-    (node) => stands(node) && fileIn(bundles[node.id] ?? "", MIGRATE_FILE) !== "",
-    stands,
+  // A server's bundle can stay in the state after the server is gone.
+  const deployedIds = new Set(servers.flatMap(({ id, pushed }) => (pushed ? [id] : [])));
+  const isDeployed = ({ id, host }: PlannedAppServer): boolean =>
+    host === undefined ? deployedIds.has(id) : bundles[id] !== undefined;
+  const preferences: ((node: PlannedAppServer) => boolean)[] = [
+    (node) => isDeployed(node) && fileIn(bundles[node.id] ?? "", MIGRATE_FILE) !== "",
+    isDeployed,
     () => true,
   ];
-  for (const fits of suits)
-    for (const node of plan.appServers) if (!chosen.has(node.group) && fits(node)) chosen.set(node.group, node.id);
+  for (const matches of preferences)
+    for (const node of plan.appServers) if (!chosen.has(node.group) && matches(node)) chosen.set(node.group, node.id);
   return {
     ...plan,
     appServers: plan.appServers.map((node) => ({
@@ -31,33 +31,33 @@ export function withMigrationServers(plan: Plan, { servers, bundles }: Pick<Depl
 }
 
 /**
- * The order in which applications are changed: on hosts of somebody else's first, as a group may change over to them as a whole; those that stand
- * before new ones, and of them first who does what a release needs once.
+ * Sorts application servers into rollout order. Existing hosts come first, because a whole group may be moving to them.
+ * Deployed servers come before new ones, starting with the server that runs the migration.
  */
 export function inTheirTurn(
   nodes: readonly PlannedAppServer[],
   { kept, served, unwell }: Pick<Matched, "kept"> & Record<"served" | "unwell", readonly string[]>,
 ): PlannedAppServer[] {
-  const [there, onHosts] = [new Set(kept.map(({ planned }) => planned.id)), new Set(served)];
+  const [deployedIds, onHosts] = [new Set(kept.map(({ planned }) => planned.id)), new Set(served)];
   const rank = ({ id, host, migrates }: PlannedAppServer): number =>
-    host === undefined ? 3 + place(there.has(id), migrates) : place(onHosts.has(id), migrates);
-  const serves = ({ id }: PlannedAppServer): number => Number(!unwell.includes(id));
-  return nodes.toSorted((a, b) => rank(a) - rank(b) || serves(a) - serves(b));
+    host === undefined ? 3 + place(deployedIds.has(id), migrates) : place(onHosts.has(id), migrates);
+  const healthRank = ({ id }: PlannedAppServer): number => Number(!unwell.includes(id));
+  return nodes.toSorted((a, b) => rank(a) - rank(b) || healthRank(a) - healthRank(b));
 }
 
-function place(stands: boolean, migrates: boolean): number {
-  if (!stands) return 2;
+function place(isDeployed: boolean, migrates: boolean): number {
+  if (!isDeployed) return 2;
   return migrates ? 0 : 1;
 }
 
 /**
- * Ids of the application servers that were brought their release already.
+ * IDs of the application servers that already have their release.
  *
- * @param anew of those that are kept: made anew, so that they have nothing
+ * @param recreated kept servers that will be recreated, and so lose their release
  */
 export function suppliedOf(
   kept: readonly Pair[],
-  anew: readonly Pair[],
+  recreated: readonly Pair[],
   { appServers }: Pick<Plan, "appServers">,
   { brought, broughtTo }: Pick<Deployed, "brought" | "broughtTo">,
 ): string[] {
@@ -65,9 +65,9 @@ export function suppliedOf(
     ({ id, host, release }) =>
       host && release !== undefined && brought[id] === release && broughtTo[id] === host.login.hostKey,
   );
-  const made = kept.flatMap(({ planned: node }) => {
-    if (node.role !== "app-server" || anew.some(({ planned }) => planned.id === node.id)) return [];
+  const cloudServers = kept.flatMap(({ planned: node }) => {
+    if (node.role !== "app-server" || recreated.some(({ planned }) => planned.id === node.id)) return [];
     return node.release !== undefined && brought[node.id] === node.release ? [node.id] : [];
   });
-  return [...hosts.map(({ id }) => id), ...made];
+  return [...hosts.map(({ id }) => id), ...cloudServers];
 }

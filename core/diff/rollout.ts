@@ -13,51 +13,62 @@ import { storeName } from "../tiers/store/stores";
 import { filesBetween } from "./transitions";
 import { reachedBy } from "../plan/servers";
 
-/** What a run notes of itself before it touches anything. */
+/**
+ * The record that a run saves in the state before it changes anything. The property names are stored and must not
+ * change.
+ */
 export interface RolloutRecord extends Pick<Rollout, "by" | "note" | "secrets"> {
   number: number;
-  /** What runs before it may have left. */
+  /** Bundles that earlier interrupted runs may have left on the servers. */
   left: Rollout["brings"];
-  /** What it brings to those that stand, in its order. */
+  /** The pushes to already deployed servers, in rollout order. */
   steps: Step[];
-  /** Ids of those that nothing was pushed to before. */
+  /** IDs of the servers that have never been configured. */
   made: string[];
   versions?: Versions;
-  /** Digests of those that it brings, and of those that may be there before it; absent where nobody knows these. */
+  /**
+   * Digests of the certificates that this run deploys, and of those that may be deployed already. `before` is absent if
+   * unknown.
+   */
   certificates?: { brought: string[]; before?: string[] };
 }
 
 interface Step {
   id: string;
-  /** Words of what is for the time until others have been changed, which differ from those of last time; see core/diff/transitions.ts. */
+  /** For a transitional push: its label, which differs from the previous one. */
   between?: string;
-  /** Words that the state has when it has arrived, where it carries what the state has already; see core/diff/pushTriggers.ts. */
+  /** For a push of an unchanged bundle: the trigger that the state contains once the push has completed. */
   after?: string;
-  /** It is only begun when everything before it of the same chain has arrived, and of all chains with a lower number. */
+  /**
+   * The step starts only after all earlier steps of the same chain, and of all chains with a lower number, have
+   * completed.
+   */
   chain: [number: number, name: string];
   text: string;
-  /** Whether that is no more than what differs from what the server has; see {@link compactRolloutRecord}. */
+  /** Set if `text` contains only the differences from the server's deployed bundle; see {@link compactRolloutRecord}. */
   partly?: true;
 }
 
-/** What the state knows to have arrived: by server id, the text of a configuration, the words of {@link Step}, and of core/diff/pushTriggers.ts. */
+/** The completed pushes in the state, by server ID: the bundle, the transition label and the push trigger. */
 type Arrived = Record<"bundles" | "betweens" | "after", Readonly<Record<string, string | undefined>>>;
 
 /**
- * @param begun what the cluster's component has noted; absent where it was last pushed to by a release that noted nothing
- * @param end the number that was noted at the end of a run
- * @param cut by Command's name what Pulumi says was begun, which counts where nothing was noted
+ * Reconstructs the outcome of the last run.
+ *
+ * @param record the record saved by the cluster component. Absent if the last run was by a release that kept none.
+ * @param end the run number that was saved at the end of the last completed run
+ * @param interrupted Pulumi's pending Commands by name, used only if there is no record
  */
 export function rolloutOf(
-  begun: RolloutRecord | undefined,
+  record: RolloutRecord | undefined,
   end: number | undefined,
-  cut: ReadonlyMap<string, Resource>,
+  interrupted: ReadonlyMap<string, Resource>,
   arrived: Arrived,
 ): Rollout {
-  if (begun) {
-    const { number, by, note, versions, certificates, secrets } = begun;
+  if (record) {
+    const { number, by, note, versions, certificates, secrets } = record;
     const ended = number === end;
-    const brings = bringsOf(begun, arrived);
+    const brings = bringsOf(record, arrived);
     const served = certificates && servedAfter(certificates, ended);
     return {
       ...{ number, ended, brings, ...noted(versions, ended) },
@@ -66,11 +77,11 @@ export function rolloutOf(
     };
   }
   const brings: Record<string, string[]> = {};
-  for (const [name, { inputs }] of cut) {
+  for (const [name, { inputs }] of interrupted) {
     const [, id] = /^(.+)-(?:config|between)$/.exec(name) ?? [];
     if (id !== undefined && typeof inputs?.["stdin"] === "string") (brings[id] ??= []).push(inputs["stdin"]);
   }
-  return { number: 0, ended: cut.size === 0, brings };
+  return { number: 0, ended: interrupted.size === 0, brings };
 }
 
 function servedAfter(
@@ -80,31 +91,33 @@ function servedAfter(
   return ended ? brought : before && [...new Set([...brought, ...before])];
 }
 
-/** The same for the state, which keeps it until the next run: what the servers' own pushes carry is there already. */
-export function compactRolloutRecord(begun: RolloutRecord, { bundles }: Pick<Deployed, "bundles">): RolloutRecord {
-  const steps = begun.steps.map((step) => ({
+/**
+ * Shrinks a record for the state by storing each step as a diff. The servers' own pushes already hold the full bundles.
+ */
+export function compactRolloutRecord(record: RolloutRecord, { bundles }: Pick<Deployed, "bundles">): RolloutRecord {
+  const steps = record.steps.map((step) => ({
     ...step,
     text: difference(bundles[step.id] ?? "", step.text),
     partly: true as const,
   }));
-  return { ...begun, steps };
+  return { ...record, steps };
 }
 
-/** The same with other texts of bundles. */
-export function mapTexts(begun: RolloutRecord, other: (text: string) => string): RolloutRecord {
-  const left = Object.entries(begun.left).map(([id, texts]) => [id, texts.map(other)]);
+/** Applies a function to every bundle in the record. */
+export function mapTexts(record: RolloutRecord, transform: (text: string) => string): RolloutRecord {
+  const left = Object.entries(record.left).map(([id, texts]) => [id, texts.map(transform)]);
   return {
-    ...begun,
+    ...record,
     left: Object.fromEntries(left) as RolloutRecord["left"],
-    steps: begun.steps.map((step) => ({ ...step, text: other(step.text) })),
+    steps: record.steps.map((step) => ({ ...step, text: transform(step.text) })),
   };
 }
 
 function bringsOf(
-  { number, left, made, ...begun }: RolloutRecord,
+  { number, left, made, ...record }: RolloutRecord,
   { bundles, betweens, after }: Arrived,
 ): Rollout["brings"] {
-  const steps = begun.steps.map((step) =>
+  const steps = record.steps.map((step) =>
     step.partly ? { ...step, text: patched(bundles[step.id] ?? "", step.text) } : step,
   );
   const arrived = (step: Step): boolean => {
@@ -127,8 +140,8 @@ function bringsOf(
 }
 
 /**
- * Whether no two roles are changed side by side in a run: while any server is to be stopped, applications move to another port,
- * or the internal network gets another length.
+ * Whether roles must be updated one after another instead of in parallel. That is the case when a server will be
+ * stopped, applications change their port, or the internal network's prefix length changes.
  */
 export function isAlone({
   resized,
@@ -139,41 +152,53 @@ export function isAlone({
   return resized.length + replaced.length + otherLength.length > 0 || pause?.due === true;
 }
 
-/** Whether the load balancer stands that it is reached by, and its datacenter is no newcomer. */
+/**
+ * Whether the server is reachable at the start of the run: its SSH jump host is deployed, and its datacenter is not
+ * new.
+ */
 function isReached(node: PlannedServer, { kept, served }: Pick<Change, "kept" | "served">): boolean {
   const known = node.jump === undefined || served.includes(`witness-${node.datacenter}`);
   return known && kept.some(({ planned }) => planned.id === `lb-${reachedBy(node)}`);
 }
 
-/** One that has no vote comes before databases that are well, which may refuse to restart without it. Otherwise it needs them first. */
+/**
+ * Whether to update the witness before the databases. A witness that is not voting comes first if the databases are
+ * healthy, because they may refuse to restart without its vote. Otherwise the witness needs the databases first.
+ */
 export function isWitnessFirst(
   { witness, databases }: Plan,
   change: Pick<Change, "kept" | "held" | "served" | keyof Order>,
 ): boolean {
-  const isWell = ({ id }: PlannedServer): boolean => change.held.includes(id) && !change.unwell.includes(id);
-  if (!witness || isWell(witness) || change.returning.includes(witness.id)) return false;
-  return isReached(witness, change) && databases.every(isWell);
+  const isHealthy = ({ id }: PlannedServer): boolean => change.held.includes(id) && !change.unwell.includes(id);
+  if (!witness || isHealthy(witness) || change.returning.includes(witness.id)) return false;
+  return isReached(witness, change) && databases.every(isHealthy);
 }
 
-/** Those that stand, as does the load balancer that they are reached by; then the others, the new ones last. */
+/**
+ * Splits servers into the deployed ones that are reachable through a deployed load balancer, and the rest with new
+ * servers last.
+ */
 export function standingFirst<Node extends PlannedServer>(
   nodes: readonly Node[],
   change: Pick<Change, "kept" | "served" | keyof Order>,
 ): [reached: Node[], others: Node[]] {
-  const stands = (id: string): boolean => change.kept.some(({ planned }) => planned.id === id);
+  const isDeployed = (id: string): boolean => change.kept.some(({ planned }) => planned.id === id);
   const ordered = inTheirOrder(nodes, change);
-  const reached = ordered.filter((node) => stands(node.id) && isReached(node, change));
+  const reached = ordered.filter((node) => isDeployed(node.id) && isReached(node, change));
   const others = ordered.filter((node) => !reached.includes(node));
-  return [reached, [...others.filter(({ id }) => stands(id)), ...others.filter(({ id }) => !stands(id))]];
+  return [reached, [...others.filter(({ id }) => isDeployed(id)), ...others.filter(({ id }) => !isDeployed(id))]];
 }
 
-/** Of stores: no server restarts while one is missing, so who is made anew comes before the others, who know its address. */
+/**
+ * Orders store servers so that recreated ones come first. No server of a store restarts while another is missing, and
+ * the others already know the recreated server's address.
+ */
 export function lostFirst<Node extends PlannedServer>(
   nodes: readonly Node[],
   change: Pick<Change, "kept" | "held" | "served" | keyof Order>,
 ): [reached: Node[], others: Node[]] {
   const all = standingFirst(nodes, change).flat();
-  // In the first build of a store its founder comes first, whichever load balancers stand.
+  // When a store is first created, its bootstrap server comes first, regardless of which load balancers exist.
   const isNew = (node: Node): boolean =>
     !change.kept.some(({ planned }) => storeName(planned) === storeName(node) && planned.role === "store");
   const reached = all.filter((node) => !isNew(node) && isReached(node, change));
@@ -184,7 +209,7 @@ export function lostFirst<Node extends PlannedServer>(
   ];
 }
 
-/** In the order of components/rolloutOrder.ts. */
+/** Creates the record of this run. Its steps must be in the same order as in components/rolloutOrder.ts. */
 export function createRolloutRecord(
   plan: Plan,
   change: Change,
@@ -202,13 +227,13 @@ export function createRolloutRecord(
     steps.push({ id: node.id, between: move.words, chain: [0, "between"], text });
   }
   const texts = renderBundles(plan, samples);
-  const standing = new Set(change.kept.map(({ planned }) => planned.id));
-  // A database is reached by its datacenter's load balancer, and waits for one that comes.
+  const keptIds = new Set(change.kept.map(({ planned }) => planned.id));
+  // A database is reached through its datacenter's load balancer, so it waits if that load balancer is new.
   const databases = inTheirOrder(plan.databases, change);
-  const waits = databases.filter(({ datacenter }) => !standing.has(`lb-${datacenter}`));
+  const waiting = databases.filter(({ datacenter }) => !keptIds.has(`lb-${datacenter}`));
   const roles: readonly (readonly PlannedServer[])[] = [
     inTheirOrder(plan.loadBalancers, change),
-    [...databases.filter((each) => !waits.includes(each)), ...waits],
+    [...databases.filter((each) => !waiting.includes(each)), ...waiting],
     [...lostFirst(plan.stores, change).flat(), ...(plan.witness ? [plan.witness] : [])],
     inTheirTurn(plan.appServers, change),
   ];

@@ -11,33 +11,39 @@ import type { Deployed } from "./deployed";
 import { userAndKeys } from "./logins";
 
 /*
- * Another root secret makes other secrets of every kind. For all that turns them over these are other versions, so that nothing
- * else has to know of it.
+ * A new root secret changes every derived secret. The rotation code sees this as a new version of each secret, so it
+ * needs no special case for the root secret.
  */
 
 type Founded = Pick<Deployed, "publicKey" | "clusterName">;
 
-/** The plan with the versions of secrets that its root secret makes. */
+/** Returns the plan with its secret versions tagged with the fingerprint of the root secret. */
 export function withSecretVersions(plan: Plan, { root }: Pick<Secrets, "root">, deployed: Founded): Plan {
-  const mark = markOfRoot(root, plan, deployed);
-  if (mark === undefined) return plan;
-  const marked = Object.entries(plan.secretVersions).map(([kind, number]) => [kind, versionOf(number as number, mark)]);
-  return { ...plan, secretVersions: Object.fromEntries(marked) as WantedVersions };
+  const fingerprint = markOfRoot(root, plan, deployed);
+  if (fingerprint === undefined) return plan;
+  const tagged = Object.entries(plan.secretVersions).map(([kind, number]) => [
+    kind,
+    versionOf(number as number, fingerprint),
+  ]);
+  return { ...plan, secretVersions: Object.fromEntries(tagged) as WantedVersions };
 }
 
-/** The beginning of a hash of the first public key that it makes; undefined of the cluster's first one. */
+/**
+ * Fingerprints a root secret by hashing the first public key derived from it. Undefined for the cluster's original root
+ * secret.
+ */
 function markOfRoot(
   root: string,
   plan: Plan,
   { publicKey, clusterName = plan.clusterName }: Founded,
 ): string | undefined {
   if (publicKey === undefined || root === UNREADABLE) return undefined;
-  const own = DerivedSecrets.of({ root }, { ...plan, clusterName, secretVersions: FIRST_VERSIONS }).clientKey()
+  const derivedKey = DerivedSecrets.of({ root }, { ...plan, clusterName, secretVersions: FIRST_VERSIONS }).clientKey()
     .publicKey;
-  return own === publicKey ? undefined : createHash("sha256").update(own).digest("hex").slice(0, 8);
+  return derivedKey === publicKey ? undefined : createHash("sha256").update(derivedKey).digest("hex").slice(0, 8);
 }
 
-/** Marks of root secrets that servers may have secrets of, without the stack file's. */
+/** Fingerprints of the root secrets that servers may still use, except for the configured one. */
 function formerMarks(
   { secretVersions }: Pick<Plan, "secretVersions">,
   { servers }: Pick<Deployed, "servers">,
@@ -50,10 +56,10 @@ function formerMarks(
     ),
   ];
   const wanted = markOf(secretVersions.sshKey);
-  return [...new Set(known.map(markOf))].filter((mark) => mark !== wanted);
+  return [...new Set(known.map(markOf))].filter((fingerprint) => fingerprint !== wanted);
 }
 
-/** Nobody would let this program in, or be recognised by it, by keys of a root secret that the file doesn't have. */
+/** Refuses a run if the servers' SSH keys and host keys derive from a root secret that is not in the stack file. */
 export function rootSecret(
   plan: Plan,
   secrets: Secrets,
@@ -61,38 +67,40 @@ export function rootSecret(
   change: Pick<Change, "versions">,
 ): Problem[] {
   const { root, formerRoot } = secrets;
-  const others = formerMarks(plan, deployed, change);
-  if (others.length === 0 || root === UNREADABLE) return [];
+  const oldFingerprints = formerMarks(plan, deployed, change);
+  if (oldFingerprints.length === 0 || root === UNREADABLE) return [];
   if (formerRoot === undefined)
     return [
       {
         path: "rootSecret",
-        cause: "is not the one that this cluster has: its servers have keys of another one, and none could be reached",
-        mend: 'put that one back (`git log -p` of the stack file has its line, maybe after `git pull`); or, if all secrets are to be made of this one, write that one beside it, as `formerRootSecret`: docs/turn-over-secrets.md, "Rotate the root secret"',
+        cause:
+          "is not the root secret of this cluster. The servers' keys were derived from a different one, so no server would be reachable",
+        mend: "restore the previous value (find it with `git log -p` on the stack file, after `git pull` if needed). To rotate the root secret, set `formerRootSecret` to the previous value; see docs/turn-over-secrets.md",
       },
     ];
-  if (others.length > 1)
+  if (oldFingerprints.length > 1)
     return [
       {
         path: "rootSecret",
-        cause: "is a third one: since a run that was cut servers may have secrets of two others",
-        mend: "first `pulumi up` with one of these, and the other one as `formerRootSecret`; then come back to this one",
+        cause: "is a third root secret: after an interrupted rotation, the servers may still use two others",
+        mend: "run `pulumi up` with one of those two as `rootSecret` and the other as `formerRootSecret`, then rotate to this one",
       },
     ];
-  if (markOfRoot(formerRoot, plan, deployed) !== others[0])
+  if (markOfRoot(formerRoot, plan, deployed) !== oldFingerprints[0])
     return [
       {
         path: "formerRootSecret",
-        cause: "is not the one that servers have secrets of: none could be reached",
-        mend: "write the one that `rootSecret` was at the last `pulumi up` (`git log -p` of the stack file has its line)",
+        cause: "is not the root secret that the servers use, so no server would be reachable",
+        mend: "set it to the value that `rootSecret` had at the last `pulumi up` (find it with `git log -p` on the stack file)",
       },
     ];
-  // One that servers may have is no new one: a run that was cut is finished, or taken back.
-  const had = [undefined, ...(deployed.rollout.versions?.sshKey ?? []).map(markOf)];
-  return had.includes(markOf(plan.secretVersions.sshKey)) ? [] : weakRoot(plan, secrets);
+  // A root secret that servers may already use is not checked for strength: this run finishes or reverts an interrupted
+  // rotation.
+  const inUse = [undefined, ...(deployed.rollout.versions?.sshKey ?? []).map(markOf)];
+  return inUse.includes(markOf(plan.secretVersions.sshKey)) ? [] : weakRoot(plan, secrets);
 }
 
-/** In an operator's words, what becomes of the root secret that was in the file before. */
+/** Summary line on the progress of a root secret rotation, and on when to remove `formerRootSecret`. */
 export function describeRootSecretRotation(
   plan: Plan,
   { formerRoot }: Secrets,
@@ -100,10 +108,10 @@ export function describeRootSecretRotation(
   change: Change,
 ): string[] {
   if (formerRoot === undefined) return [];
-  const done = "`pulumi config rm ha-cluster:formerRootSecret`";
+  const removeCommand = "`pulumi config rm ha-cluster:formerRootSecret`";
   return formerMarks(plan, deployed, change).length === 0
-    ? [`root secret: no server has anything of the former one any more: ${done}`]
+    ? [`root secret: no server uses the former root secret any more; remove it with ${removeCommand}`]
     : [
-        `root secret: every secret that was made of the former one is made of the new one; when this run has ended: ${done}`,
+        `root secret: all derived secrets are rotated to the new root secret; after this run, remove the former one with ${removeCommand}`,
       ];
 }

@@ -11,32 +11,34 @@ export function fingerprintSecrets(
   secrets: Secrets,
   derived: Marker,
 ): SecretMarks {
-  const mark = (text: string): string => derived.marks(text)[0]!;
+  const fingerprint = (text: string): string => derived.marks(text)[0]!;
   const { vrrpPassword, backup, userPasswords, environments = {} } = secrets;
-  const marked = (group: string): [string, string][] =>
-    Object.entries(environments[group] ?? {}).map(([name, value]) => [name, mark(variable(group, name, value))]);
+  const fingerprintGroup = (group: string): [string, string][] =>
+    Object.entries(environments[group] ?? {}).map(([name, value]) => [name, fingerprint(variable(group, name, value))]);
   return {
-    root: mark(ROOT),
-    ...(vrrpPassword !== undefined && { vrrpPassword: mark(vrrpPassword) }),
-    ...(backup && { backup: { password: mark(backup.password), privateKey: mark(backup.privateKey) } }),
+    root: fingerprint(ROOT),
+    ...(vrrpPassword !== undefined && { vrrpPassword: fingerprint(vrrpPassword) }),
+    ...(backup && { backup: { password: fingerprint(backup.password), privateKey: fingerprint(backup.privateKey) } }),
     ...(userPasswords && {
       users: Object.fromEntries(
-        Object.entries(userPasswords).map(([name, password]) => [name, mark(variable(USERS, name, password))]),
+        Object.entries(userPasswords).map(([name, password]) => [name, fingerprint(variable(USERS, name, password))]),
       ),
     }),
-    environments: Object.fromEntries(appServers.map(({ group }) => [group, Object.fromEntries(marked(group))])),
+    environments: Object.fromEntries(
+      appServers.map(({ group }) => [group, Object.fromEntries(fingerprintGroup(group))]),
+    ),
   };
 }
 
 const ROOT = "root secret";
 const USERS = "database.users";
 
-/** So that nobody sees which of them are the same. */
+/** Prefixes a value with its location, so that equal secrets get different fingerprints. */
 function variable(group: string, name: string, value: string): string {
   return `${group} ${name} ${value}`;
 }
 
-/** In an operator's words, which secrets of the stack file are others than servers have, and what that does; never the secrets themselves. */
+/** Summary lines for the changed secrets in the stack file and their effects. They never contain a secret. */
 export function describeSecretChanges(
   secrets: Secrets,
   derived: Marker,
@@ -44,50 +46,50 @@ export function describeSecretChanges(
 ): string[] {
   const before = rollout.secrets;
   if (!before) return [];
-  const isAsBefore = (text: string, mark: string | undefined): boolean =>
-    mark !== undefined && derived.marks(text).includes(mark);
-  if (!isAsBefore(ROOT, before.root))
+  const isUnchanged = (text: string, fingerprint: string | undefined): boolean =>
+    fingerprint !== undefined && derived.marks(text).includes(fingerprint);
+  if (!isUnchanged(ROOT, before.root))
     return [
-      "rootSecret: another one; so is the VRRP password, unless `vrrp.password` gives it. Whether other secrets changed can't be told",
+      "rootSecret: changed; this also changes the VRRP password unless `vrrp.password` is set. Changes to other secrets cannot be detected in this run",
     ];
   const { vrrpPassword, backup, userPasswords, environments = {} } = secrets;
   const samePassword =
-    vrrpPassword === undefined ? before.vrrpPassword === undefined : isAsBefore(vrrpPassword, before.vrrpPassword);
+    vrrpPassword === undefined ? before.vrrpPassword === undefined : isUnchanged(vrrpPassword, before.vrrpPassword);
   return [
-    ...(samePassword ? [] : [`vrrp.password: another one; ${HAND_OVER}`]),
+    ...(samePassword ? [] : [`vrrp.password: changed; ${HAND_OVER}`]),
     ...(["password", "privateKey"] as const)
-      .filter((key) => backup && before.backup && !isAsBefore(backup[key], before.backup[key]))
-      .map((key) => `backup.${key}: another one; each database tries it before it takes it, and nothing stops`),
+      .filter((key) => backup && before.backup && !isUnchanged(backup[key], before.backup[key]))
+      .map((key) => `backup.${key}: changed; each database tests the new value before using it; nothing stops`),
     ...Object.entries(userPasswords ?? {})
       .filter(
         ([name, password]) =>
           before.users &&
           Object.hasOwn(before.users, name) &&
-          !isAsBefore(variable(USERS, name, password), before.users[name]),
+          !isUnchanged(variable(USERS, name, password), before.users[name]),
       )
       .map(
         ([name]) =>
-          `${USERS}.${name}.password: another one; whoever connects with the one before is REFUSED from then on (docs/databases-and-users.md has a way without that)`,
+          `${USERS}.${name}.password: changed; connections with the old password will be REFUSED (see docs/databases-and-users.md to avoid this)`,
       ),
     ...Object.entries(before.environments).flatMap(([group, marks]) => {
       const values = environments[group] ?? {};
       const names = [...new Set([...Object.keys(marks), ...Object.keys(values)])].sort();
-      const others = names.flatMap((name) => {
+      const changes = names.flatMap((name) => {
         const value = values[name];
-        if (value === undefined) return [`${name} is gone`];
+        if (value === undefined) return [`${name} is removed`];
         if (marks[name] === undefined) return [`${name} is new`];
-        return isAsBefore(variable(group, name, value), marks[name]) ? [] : [`${name} is another one`];
+        return isUnchanged(variable(group, name, value), marks[name]) ? [] : [`${name} is changed`];
       });
-      return others.length === 0
+      return changes.length === 0
         ? []
         : [
-            `appServers.${group}.secrets: ${others.join(", ")}; its applications restart, one after the other, each when its requests are answered`,
+            `appServers.${group}.secrets: ${changes.join(", ")}; its applications restart one at a time, each after draining`,
           ];
     }),
   ];
 }
 
-/** The same of certificates, which are no secrets: load balancers get them together with their keys. */
+/** Summary lines for changed certificates. Certificates are public, but are pushed together with their private keys. */
 export function describeCertificateChanges(
   { certificates }: Pick<Plan, "certificates">,
   { rollout }: Pick<Deployed, "rollout">,
@@ -98,9 +100,9 @@ export function describeCertificateChanges(
     .filter(({ certificate }) => !served.includes(digestOf(certificate)))
     .map(
       ({ name, certificate }) =>
-        `certificates.${name}: another one, valid until ${day(endOf(certificatesOf(certificate)))}; ${HAND_OVER}`,
+        `certificates.${name}: changed, valid until ${day(endOf(certificatesOf(certificate)))}; ${HAND_OVER}`,
     );
 }
 
 const HAND_OVER =
-  "load balancers get it one after the other, and whoever is active hands the VIPs over first: nothing stops";
+  "the load balancers are updated one at a time, and the active one hands over the VIPs first; nothing stops";

@@ -4,17 +4,21 @@ import type { Deployed, PasswordStep, Rollout, Versions } from "./deployed";
 
 const KINDS = Object.keys(FIRST_VERSIONS) as (keyof SecretVersions)[];
 
-/** What the next run has to go by. Nothing where there is the first of each alone, as before there were others. */
+/**
+ * The secret versions to record for the next run. Empty if every secret is at version 1, as in releases without
+ * rotation.
+ */
 export function noted(versions: Partial<Versions> | undefined, ended: boolean): { versions?: Versions } {
   if (versions === undefined) return {};
-  const left = each((kind) => knownOf(versions, kind).slice(ended ? -1 : 0));
-  return KINDS.every((kind) => left[kind].join() === "1") ? {} : { versions: left };
+  const remaining = mapSecretKinds((kind) => knownOf(versions, kind).slice(ended ? -1 : 0));
+  return KINDS.every((kind) => remaining[kind].join() === "1") ? {} : { versions: remaining };
 }
 
 /**
- * While a run brings those of the stack file. Before anything was pushed there are no others.
+ * The secret versions that may be in use during this run, with the configured one last. A new cluster has only the
+ * configured ones.
  *
- * @param keys by which servers that stay let this program in: one that was to leave missed what the others were told
+ * @param keys the key versions on the kept servers. A server that was about to be removed may have missed a rotation.
  */
 export function activeSecretVersions(
   wanted: WantedVersions,
@@ -22,7 +26,7 @@ export function activeSecretVersions(
   keys: readonly Partial<WantedVersions>[] = [],
 ): Versions {
   const isNew = rollout.versions === undefined && Object.keys(bundles).length === 0;
-  return each((kind) => [
+  return mapSecretKinds((kind) => [
     ...new Set(
       [...(isNew ? [] : knownOf(rollout.versions, kind)), ...keys.flatMap(({ [kind]: own }) => own ?? [])].filter(
         (version) => version !== wanted[kind],
@@ -32,20 +36,23 @@ export function activeSecretVersions(
   ]);
 }
 
-/** Of a kind that was not there yet when it was noted, there is the first alone. */
+/** A kind of secret that did not exist when the versions were recorded is at its first version. */
 function knownOf(versions: Partial<Versions> | undefined, kind: keyof Versions): Version[] {
   return versions?.[kind] ?? [FIRST_VERSIONS[kind]];
 }
 
-function each(of: (kind: keyof Versions) => Version[]): Versions {
-  return Object.fromEntries(KINDS.map((kind) => [kind, of(kind)])) as Versions;
+function mapSecretKinds(versionsFor: (kind: keyof Versions) => Version[]): Versions {
+  return Object.fromEntries(KINDS.map((kind) => [kind, versionsFor(kind)])) as Versions;
 }
 
-/** What databases are told before anybody else gets another password, and when everybody has it. */
+/**
+ * A database password rotation. The databases accept both passwords before any client is updated, and only the new one
+ * afterwards.
+ */
 export interface PasswordChange {
-  /** Which they accept meanwhile, the new one last. */
+  /** The versions that the databases accept during the rotation, with the new one last. */
   versions: Version[];
-  /** Of the last time; other ones when it is to be done. */
+  /** The Commands' labels. They differ from the previous labels only if the rotation is due. */
   words: Record<PasswordStep, string>;
   due: boolean;
 }
@@ -56,7 +63,8 @@ export function passwordChange(
 ): PasswordChange | undefined {
   const { "database-passwords": both, "database-password": one } = passwords;
   if (versions.length === 1) {
-    // A run that was cut between the two is due again, so that whoever said the first has said the second.
+    // A rotation that was interrupted between its two steps is still due, so here either both steps have run or neither
+    // has.
     if (both === undefined || one === undefined) return undefined;
     return { versions, words: { "database-passwords": both, "database-password": one }, due: false };
   }
@@ -71,7 +79,7 @@ export function passwordChange(
   };
 }
 
-/** Pulumi runs a Command anew when its text changes. */
-export function another(words: string, last: string | undefined): string {
-  return last === words ? `${words}, again` : words;
+/** Makes the label differ from the last one, because Pulumi only reruns a Command whose text has changed. */
+export function another(label: string, last: string | undefined): string {
+  return last === label ? `${label}, again` : label;
 }

@@ -1,5 +1,4 @@
 import type { Role } from "../plan/servers";
-import { cut } from "./pushTriggers";
 import { inTurn } from "./capacity";
 import { noticed } from "./clientImpact";
 import type { Change } from "./change";
@@ -23,43 +22,45 @@ const APP_RESTARTS = [
   ...Object.values(RUNTIMES).flatMap(({ capacity, files }) => files(capacity).map(({ path }) => path)),
 ];
 
-/** What the restart that a changed file asks for means to those who are connected. */
-const RESTARTS: Partial<Record<Role, { path: (path: string) => boolean; words: string }>> = {
+/** For each role, the files whose change causes a restart, and the summary text for that restart. */
+const RESTARTS: Partial<Record<Role, { path: (path: string) => boolean; message: string }>> = {
   database: {
     path: (path) => Object.values(ENGINES).some(({ restartsFor }) => restartsFor(path)),
-    words:
-      "the database restarts, only while the others are synced: whoever is connected to the one that writes connects anew",
+    message: "the database restarts once the other nodes are synced; clients of the writer must reconnect",
   },
   witness: {
     path: (path) => path.endsWith(".service"),
-    words: "the witness restarts, only while both databases serve",
+    message: "the witness restarts once both databases are healthy",
   },
   "app-server": {
     path: (path) => APP_RESTARTS.includes(path),
-    words: "the application restarts",
+    message: "the application restarts",
   },
 };
 
-/** What comes before, and what its disk had. */
+/** For each role, the summary text on the precautions for recreating a server and on how its data is restored. */
 const ANEW: Record<Role, string> = {
-  "load-balancer": "it hands over and drains before",
-  database: "only while the others are synced, and copies all data from one of them",
-  witness: "only while both databases serve",
-  store: "only while the others serve, after it has handed over",
-  "app-server": "its requests are answered before, and it runs the release that its group runs",
+  "load-balancer": "it hands over the VIPs and drains first",
+  database: "it waits until the other nodes are synced, and afterwards copies all data from one of them",
+  witness: "it waits until both databases are healthy",
+  store: "it waits until the store's other servers are healthy, and hands over first",
+  "app-server": "it drains first, and afterwards runs its group's current release",
 };
 
-/** Before these a load balancer hands over, as balancer_apply in core/scripts/balancer/role-load-balancer.sh does. */
+/**
+ * Files whose change makes a load balancer hand over first. Must match balancer_apply in
+ * core/scripts/balancer/role-load-balancer.sh.
+ */
 const HANDOVER =
   /^\/etc\/(haproxy|keepalived|systemd\/system\/keepalived\.service\.d|sysctl\.d)\/|^\/etc\/ha-cluster\/(addresses|packages)$/;
 
-const HANDED_OVER = "if it is active it hands the VIPs over first, and drains";
+const HANDED_OVER = "if active, it hands over the VIPs and drains first";
 
 /**
- * In an operator's words, what a change does to the servers, by datacenter, and what customers notice of it. One line each;
- * empty for a cluster on which nothing changes.
+ * The preview summary: what happens to each server, grouped by datacenter, and the impact on customers. Empty if
+ * nothing changes.
  *
- * @param bundles what each server's configuration push will carry
+ * @param bundles the bundle that each server's configuration push will carry
  */
 export function summarizeDiff(change: Change, deployed: Deployed, bundles: Record<string, string>): string[] {
   const replaced = new Set(change.replaced.map(({ planned }) => planned.id));
@@ -69,30 +70,30 @@ export function summarizeDiff(change: Change, deployed: Deployed, bundles: Recor
     return files.length === 0 ? [] : [{ planned, files }];
   });
   const lines: [datacenter: string, line: string][] = [
-    ...change.created.map((node): [string, string] => [node.datacenter, `${node.id}: made`]),
-    ...change.unfinished.map(({ planned, standing }): [string, string] => {
-      if (standing.adopted)
+    ...change.created.map((node): [string, string] => [node.datacenter, `${node.id}: created`]),
+    ...change.unfinished.map(({ planned, standing: current }): [string, string] => {
+      if (current.adopted)
         return [
           planned.datacenter,
-          `${planned.id}: the state knows none of its files, and all are pushed; what runs on others restarts`,
+          `${planned.id}: the state has no record of its files, so all are pushed; services whose files differ restart`,
         ];
       const why = change.remade.find((each) => each.planned.id === planned.id)?.why.join(", ");
       return [
         planned.datacenter,
-        `${planned.id}: ${why === undefined ? "finished" : `made anew, ${why}`}; it has served nobody yet`,
+        `${planned.id}: ${why === undefined ? "setup is completed" : `recreated, ${why}`}; it has not served traffic yet`,
       ];
     }),
     ...change.waiting.map(({ planned, why }): [string, string] => [
       planned.datacenter,
-      `${planned.id}: stays as it is for now (${why.join(", ")}): first ${firstOf(change).join(", ")}, then \`pulumi up\` again`,
+      `${planned.id}: change postponed (${why.join(", ")}) until ${firstOf(change).join(", ")} can serve traffic; then run \`pulumi up\` again`,
     ]),
-    ...change.resized.map(({ planned, standing }): [string, string] => [
+    ...change.resized.map(({ planned, standing: current }): [string, string] => [
       planned.datacenter,
-      `${planned.id}: STOPPED and started again, ${standing.flavor} → ${planned.flavor ?? ""}; one server at a time`,
+      `${planned.id}: STOPPED and started again, ${current.flavor} → ${planned.flavor ?? ""}; one server at a time`,
     ]),
     ...change.replaced.map(({ planned, why }): [string, string] => [
       planned.datacenter,
-      `${planned.id}: DELETED and made anew, ${why.join(", ")}; ${ANEW[planned.role]}; one server at a time`,
+      `${planned.id}: DELETED and recreated, ${why.join(", ")}; ${ANEW[planned.role]}; one server at a time`,
     ]),
     ...pushed.map(({ planned, files }): [string, string] => [
       planned.datacenter,
@@ -104,25 +105,25 @@ export function summarizeDiff(change: Change, deployed: Deployed, bundles: Recor
         : [
             [
               datacenter,
-              `${id}: its ${lostPorts.join(" and ")} port is made anew; \`npm run verify -- --repair\` attaches it, until then the server is cut off there`,
+              `${id}: its ${lostPorts.join(" and ")} port is recreated; the server is disconnected from that network until \`ha-cluster verify --repair\` attaches the port`,
             ],
           ],
     ),
     ...again(change, deployed, [...replaced, ...[...change.resized, ...pushed].map(({ planned }) => planned.id)]),
     ...[...change.kept, ...change.unfinished].flatMap(({ planned: { id, datacenter } }) =>
-      [change.logins[id], change.hostKeys[id]].flatMap((told): [string, string][] =>
-        told?.due === true ? [[datacenter, `${id}: ${told.words}; nothing stops`]] : [],
+      [change.logins[id], change.hostKeys[id]].flatMap((step): [string, string][] =>
+        step?.due === true ? [[datacenter, `${id}: ${step.words}; nothing stops`]] : [],
       ),
     ),
     ...change.kept
       .filter(({ planned: { id } }) => !replaced.has(id))
       .flatMap(({ planned }): [string, string][] => {
-        const told = otherPassword(change, planned, bundles[planned.id]);
-        return told === undefined ? [] : [[planned.datacenter, `${planned.id}: ${told}`]];
+        const line = otherPassword(change, planned, bundles[planned.id]);
+        return line === undefined ? [] : [[planned.datacenter, `${planned.id}: ${line}`]];
       }),
     ...change.leaving.map(({ id, role }): [string, string] => [
       id.replace(/^[^-]+-|-\d+$/g, ""),
-      `${id}: DELETED at the end${role === "database" || role === "store" ? ", with its copy of the data" : ""}${change.away.includes(id) ? "; it is told nothing, as it is lost" : ""}`,
+      `${id}: DELETED at the end${role === "database" || role === "store" ? ", with its copy of the data" : ""}${change.away.includes(id) ? "; it is lost, so it is not decommissioned first" : ""}`,
     ]),
   ];
   const others = [
@@ -154,29 +155,32 @@ export function summarizeDiff(change: Change, deployed: Deployed, bundles: Recor
   ];
 }
 
-/** Who has to serve again before anybody else is stopped. */
+/** IDs of the servers that must be in service before any other server is stopped. */
 function firstOf({ unfinished, created }: Change): string[] {
   return [...unfinished.map(({ planned }) => planned), ...created].map(({ id }) => id);
 }
 
-/** Servers whose image the file says otherwise, and that nothing brings to it: by name only, as the cloud isn't asked. */
+/**
+ * Lists the servers that keep an image other than the configured one. Compares names only, because the cloud is not
+ * queried.
+ */
 function otherImages({ kept, replaced, waiting }: Change): string[] {
-  const stay = kept.filter(
-    ({ planned, standing }) =>
-      planned.image !== standing.image && ![...replaced, ...waiting].some((each) => each.planned.id === planned.id),
+  const outdated = kept.filter(
+    ({ planned, standing: current }) =>
+      planned.image !== current.image && ![...replaced, ...waiting].some((each) => each.planned.id === planned.id),
   );
-  if (stay.length === 0) return [];
-  const ids = stay.map(({ planned }) => planned.id);
+  if (outdated.length === 0) return [];
+  const ids = outdated.map(({ planned }) => planned.id);
   return [
-    `image: ${ids.join(", ")} ${ids.length === 1 ? "runs" : "run"} on another image than the file says, and ${ids.length === 1 ? "stays" : "stay"} so until \`mayReplace\` names ${ids.length === 1 ? "it" : "them"}`,
+    `image: ${ids.join(", ")} ${ids.length === 1 ? "does" : "do"} not run the configured image; to recreate ${ids.length === 1 ? "it" : "them"} with that image, add ${ids.length === 1 ? "it" : "them"} to \`mayReplace\``,
   ];
 }
 
-/** What nobody wants to find out when the provider renews an image. */
+/** Warns about leftover `mayReplace` entries, which would recreate the servers when the provider updates the image. */
 function needless({ needless: ids }: Change): string[] {
   if (ids.length === 0) return [];
   return [
-    `mayReplace: ${ids.join(", ")} ${ids.length === 1 ? "has" : "have"} what the file says; remove the line, or the next image of that name is brought there unasked`,
+    `mayReplace: ${ids.join(", ")} already ${ids.length === 1 ? "matches" : "match"} the stack file; remove the entry, or the next build of the image will trigger an unintended rebuild`,
   ];
 }
 
@@ -186,13 +190,13 @@ function otherPassword({ password, versions }: Change, node: PlannedServer, file
     password?.due === true &&
     restartsForPassword(node, files)
   )
-    return `gets other certificates together with the password; at the end ${RESTARTS[node.role]!.words}`;
+    return `gets new certificates with the new password; at the end ${RESTARTS[node.role]!.message}`;
   if (node.role === "app-server" && password?.due === true)
-    return `is told another password of the databases; the application ${restartsForPassword(node) ? "restarts" : "reads it from its file"}`;
+    return `gets the new database password; the application ${restartsForPassword(node) ? "restarts" : "reads it from its file"}`;
   if (node.role === "store" && password?.due === true && storeOf(node.store).passwords)
-    return `gets other passwords together with the databases; ${restartsForPassword(node) ? `${storeOf(node.store).title} restarts twice, only while the others serve` : "nothing stops"}`;
+    return `gets new passwords together with the databases; ${restartsForPassword(node) ? `${storeOf(node.store).title} restarts twice, each time once its other servers are healthy` : "nothing stops"}`;
   if (node.role === "load-balancer" && versions.vrrpPassword.length > 1)
-    return `gets another VRRP password; ${HANDED_OVER}`;
+    return `gets a new VRRP password; ${HANDED_OVER}`;
   return undefined;
 }
 
@@ -202,97 +206,102 @@ function restartsForPassword(node: PlannedServer, files = ""): boolean {
   return node.role === "app-server" && (!node.readsPasswordFile || node.uses.some((name) => storeOf(name).passwords));
 }
 
-/** Why nobody is locked out by that. */
+/** Explains that the databases accept both passwords during a rotation, so no application is locked out. */
 function accepted({ password }: Change): string[] {
   if (password?.due !== true) return [];
   const versions = password.versions.join(" and ");
   return [
-    `databases: accept the passwords of versions ${versions} until every application has that of ${password.versions.at(-1)!}, then that one alone`,
+    `databases: accept password versions ${versions} until every application has version ${password.versions.at(-1)!}, then only that version`,
   ];
 }
 
 function forgotten({ forgetting, hiding }: Change): string[] {
-  const due = (all: Change["forgetting"]): string | undefined =>
+  const dueVersions = (all: Change["forgetting"]): string | undefined =>
     Object.values(all)
       .find((each) => each.due)
       ?.versions.join(" or ");
-  const [key, hostKey] = [due(forgetting), due(hiding)];
+  const [key, hostKey] = [dueVersions(forgetting), dueVersions(hiding)];
   return [
-    ...(key === undefined ? [] : [`ssh: when all servers let the new key in, none lets in key ${key} any more`]),
+    ...(key === undefined ? [] : [`ssh: key version ${key} is revoked once all servers accept the new key`]),
     ...(hostKey === undefined
       ? []
-      : [`ssh: when all servers show the new host key, none has host key ${hostKey} any more`]),
+      : [`ssh: host key version ${hostKey} is removed once all servers have the new host key`]),
   ];
 }
 
-/** What a load balancer does until those behind it have been told. */
+/** Describes a load balancer's transitional configuration, which it keeps until the servers behind it are updated. */
 function meanwhile({ moves }: Change, { id, role }: PlannedServer): string {
   const move = moves[id];
-  return role === "load-balancer" && move?.due === true ? `; in two steps, meanwhile ${move.words}` : "";
+  return role === "load-balancer" && move?.due === true
+    ? `; updated in two steps (transitional configuration: ${move.words})`
+    : "";
 }
 
-/** Whose files are as they were, and who has others for the time between since a run that counted nothing yet. */
+/**
+ * Lists the servers whose planned files are unchanged, but which an interrupted run left with a transitional
+ * configuration.
+ */
 function again({ kept, after }: Change, deployed: Deployed, others: readonly string[]): [string, string][] {
   if (!deployed.rollout.ended) return [];
   return kept
     .filter(({ planned: { id } }) => !others.includes(id) && after[id] !== deployed.after[id])
     .map(({ planned: { id, datacenter, role } }) => [
       datacenter,
-      `${id}: its files are pushed again, after what was cut (${after[id]!}); ${role === "load-balancer" ? HANDED_OVER : "what runs otherwise restarts"}`,
+      `${id}: its files are pushed again to finish an interrupted change (${after[id]!}); ${role === "load-balancer" ? HANDED_OVER : "services whose files differ restart"}`,
     ]);
 }
 
-/** Anybody may have other files than the state says. */
+/** After an interrupted run, any server may have files that differ from the state. */
 function everybodyAgain({ bundles, rollout: { number, ended } }: Deployed): string[] {
   if (ended || Object.keys(bundles).length === 0) return [];
   return [
-    `${cut(number)}: everybody is pushed to once more, one after the other, also with scripts and files that are as they were: who has them already goes on, who has others is changed`,
+    `rollout ${number} was interrupted: scripts and files are pushed to every server again, one server at a time; servers that already have them are not affected`,
   ];
 }
 
-/** In which order servers move between zones, and what has to be asked first. */
+/** Describes the order of the zone moves, and the zones whose capacity must be probed first. */
 function way({ route: { steps, unasked } }: Change): string[] {
   if (steps.length < 2 && unasked.length === 0) return [];
   const moves = steps.map(
     ({ planned, beside }) =>
-      `${planned.id} to ${planned.availabilityZone}${beside.length > 0 ? ` beside ${beside.join(", ")}` : ""}`,
+      `${planned.id} to ${planned.availabilityZone}${beside.length > 0 ? ` alongside ${beside.join(", ")}` : ""}`,
   );
-  const asked = [...new Set(unasked.map(({ planned }) => planned.availabilityZone))];
+  const zonesToProbe = [...new Set(unasked.map(({ planned }) => planned.availabilityZone))];
   return [
     `zones: ${moves.join(", then ")}`,
-    ...(asked.length === 0
+    ...(zonesToProbe.length === 0
       ? []
       : [
-          `zones: whether ${asked.join(", ")} has room is asked by \`pulumi up\` itself, before anything is touched: it makes a server there, with no port, and deletes it again; where there is none it looks for another order, or refuses`,
+          `zones: \`pulumi up\` first checks the capacity of ${zonesToProbe.join(", ")} by creating and deleting a test server without a port; if there is none, it tries a different order or refuses the change`,
         ]),
   ];
 }
 
 function how(planned: PlannedServer, files: string[]): string {
-  // A drop-in's name alone says nothing.
+  // Include the directory of a drop-in file, because its name alone is ambiguous.
   const names = files.map((path) => /([^/]+\.d\/)?[^/]+$/.exec(path)![0]);
   const shown = names.length > 4 ? `${names.slice(0, 3).join(", ")} and ${names.length - 3} more` : names.join(", ");
-  const hands = planned.role === "load-balancer" && files.some((path) => HANDOVER.test(path));
+  const needsHandover = planned.role === "load-balancer" && files.some((path) => HANDOVER.test(path));
   const released = planned.role === "app-server" && planned.release !== undefined && files.includes(RELEASE_FILE);
   const effect =
     restartOf(planned, files) ??
-    (hands ? HANDED_OVER : released ? "its requests are answered before it runs that release" : "nothing stops");
-  return `${shown} changed; ${effect}${files.includes(KEEP_FILE) ? "; releases beyond that number are deleted" : ""}`;
+    (needsHandover ? HANDED_OVER : released ? "it drains before switching to the new release" : "nothing stops");
+  return `${shown} changed; ${effect}${files.includes(KEEP_FILE) ? "; old releases beyond the number to keep are deleted" : ""}`;
 }
 
 function restartOf(node: PlannedServer, files: string[]): string | undefined {
   if (node.role === "store" && ownFiles(node).some(({ path }) => files.includes(path)))
-    return `${storeOf(node.store).title} restarts, only while the others serve: its clients connect anew`;
-  if (node.role === "app-server" && restartsForSample(node, files)) return RESTARTS[node.role]!.words;
+    return `${storeOf(node.store).title} restarts once its other servers are healthy; its clients must reconnect`;
+  if (node.role === "app-server" && restartsForSample(node, files)) return RESTARTS[node.role]!.message;
   const restart = RESTARTS[node.role];
-  return restart && files.some((path) => restart.path(path)) ? restart.words : undefined;
+  return restart && files.some((path) => restart.path(path)) ? restart.message : undefined;
 }
 
 function notice({ first, leaving }: Change, stops: boolean, { rollout }: Deployed): string {
-  if (first) return "nobody is served yet";
-  if (stops) return "one server after the other is away for a moment, the others serve";
-  if (!rollout.ended) return "nothing, unless a server is found with other files";
-  return leaving.length > 0 ? "nothing; those that stay serve" : "nothing";
+  if (first) return "no impact, because the cluster is new";
+  if (stops) return "servers are briefly unavailable one at a time, while the others keep serving";
+  if (!rollout.ended) return "no impact, unless a server's files differ from the state";
+  return leaving.length > 0 ? "no impact; the remaining servers keep serving" : "no impact";
 }
 
 function compare(a: string, b: string): number {

@@ -15,88 +15,95 @@ import type { ConfigFile } from "../base/file";
 import { appServerFiles, filesOf } from "../render/files";
 
 /**
- * What a server does between the old and the new, where both sides of something change and each is changed one server after
- * the other: where applications listen and how many requests they answer at a time, where they look for the database, which
- * gateway servers have, by what load balancers hear each other, which addresses of their own those have. First load balancers do
- * both; then the servers behind them are told, applications answering on their old port as well; then everybody's files are as planned.
+ * A server's transitional configuration. It is needed when two sides must agree on a setting but are updated one server
+ * at a time: application ports and capacity, database endpoints, the gateway, VRRP settings and load balancer
+ * addresses.
+ *
+ * First the load balancers support both the old and the new value. Then the servers behind them are updated, with
+ * applications also answering on their old port. Finally every server gets its planned configuration.
  */
 export interface Move {
-  /** Of applications: where load balancers may ask for it beside the planned port. */
+  /** Application servers only: old ports that the load balancers may still use. */
   former: number[];
-  /** Of load balancers. */
+  /** Load balancers only. */
   transition?: Transition;
-  /** Of the last time; other ones when it is to be done. */
+  /** The Command's label. It differs from the previous label only if the transition is due. */
   words: string;
   due: boolean;
-  /** Whether its files are not as planned yet, since that time. */
+  /** Whether the server has yet to receive its final configuration after this transition. */
   open: boolean;
 }
 
-/** Until no load balancer asks at the former ports any more, or for more than applications are to answer, for whoever was connected before it was told. */
+/**
+ * A wait for the connections opened before the load balancers were updated. They may still use an old port or exceed
+ * the new capacity.
+ */
 export interface Pause {
   words: string;
   due: boolean;
 }
 
-/** What may be on all machines, put together. */
+/** The settings that may currently be in effect, collected from all servers. */
 interface Found {
-  /** By the applications' addresses: at which ports load balancers ask. */
+  /** The ports to which the load balancers connect, by application address. */
   asked: ReadonlyMap<string, ReadonlySet<number>>;
-  /** Other ones than planned. */
+  /** Database endpoints in use that differ from the planned one. */
   endpoints: Bind[];
   readers: Bind[] | undefined;
   gateways: string[];
-  /** Of applications that may not answer at the planned port yet, one at which they do; by address. */
+  /** A working port of each application that may not listen on the planned port yet, by address. */
   ports: Record<string, number>;
-  /** Of applications that may not answer as many requests at a time as planned yet, a load balancer's share of those; by address. */
+  /**
+   * The connection limit per load balancer for each application that may not have its planned capacity yet, by address.
+   */
   shares: Record<string, number>;
   adverts: Adverts[];
-  /** By load balancers' ids, what they may have beside their planned addresses; none where nobody has. */
+  /** The old addresses that each load balancer may still have, by ID. Empty if no load balancer has any. */
   formerly: Record<string, OwnAddress[]>;
 }
 
-/** By id. */
+/** Computes the transition of each kept server, by server ID. */
 export function movesOf(plan: Plan, kept: readonly Pair[], deployed: Deployed): Record<string, Move> {
   const found = foundOf(plan, kept, deployed);
   return Object.fromEntries(
-    kept.flatMap(({ planned, standing }): [string, Move][] => {
-      const { between } = standing;
-      const { why, ...own } = moveOf(planned, textsOf(standing, deployed), plan, found);
+    kept.flatMap(({ planned, standing: current }): [string, Move][] => {
+      const { between } = current;
+      const { why, ...own } = moveOf(planned, textsOf(current, deployed), plan, found);
       if (why.length > 0) {
-        const words = why.join(", ");
-        // Pulumi runs a Command anew when its text changes, and the server may have been elsewhere meanwhile.
-        return [[planned.id, { ...own, words: between === words ? `${words}, again` : words, due: true, open: true }]];
+        const label = why.join(", ");
+        // Change the label so that Pulumi reruns the Command. The server may have been reconfigured since.
+        return [[planned.id, { ...own, words: between === label ? `${label}, again` : label, due: true, open: true }]];
       }
       if (between === undefined) return [];
-      return [[planned.id, { ...own, words: between, due: false, open: isOpen(standing, deployed) }]];
+      return [[planned.id, { ...own, words: between, due: false, open: isOpen(current, deployed) }]];
     }),
   );
 }
 
 function foundOf(plan: Plan, kept: readonly Pair[], deployed: Deployed): Found {
-  const [balancers, behind] = [true, false].map((edge) =>
+  const [balancers, backendBundles] = [true, false].map((isBalancer) =>
     kept
-      .filter(({ planned }) => (planned.role === "load-balancer") === edge)
-      .flatMap(({ standing }) => textsOf(standing, deployed)),
+      .filter(({ planned }) => (planned.role === "load-balancer") === isBalancer)
+      .flatMap(({ standing: current }) => textsOf(current, deployed)),
   ) as [string[], string[]];
   const asked = portsAsked(balancers);
   return {
     asked,
-    endpoints: endpointsIn(behind, plan),
-    readers: readersIn(behind, plan),
-    gateways: gatewaysIn(behind, plan),
+    endpoints: endpointsIn(backendBundles, plan),
+    readers: readersIn(backendBundles, plan),
+    gateways: gatewaysIn(backendBundles, plan),
     ports: Object.fromEntries(
-      kept.flatMap(({ planned, standing }): [string, number][] => {
+      kept.flatMap(({ planned, standing: current }): [string, number][] => {
         if (planned.role !== "app-server") return [];
-        const answered = portsAnswered(textsOf(standing, deployed));
+        const answered = portsAnswered(textsOf(current, deployed));
         const [port] = answered;
         return port === undefined || answered.includes(planned.port) ? [] : [[planned.internal, port]];
       }),
     ),
     shares: Object.fromEntries(
-      kept.flatMap(({ planned, standing }): [string, number][] => {
+      kept.flatMap(({ planned, standing: current }): [string, number][] => {
         if (planned.role !== "app-server") return [];
-        const texts = textsOf(standing, deployed);
+        const texts = textsOf(current, deployed);
         const backends = plan.loadBalancers[0]!.haproxy.backends.filter(
           ({ name, servers }) =>
             !isWebSocketBackend(name) && servers.some(({ address }) => address === planned.internal),
@@ -112,12 +119,12 @@ function foundOf(plan: Plan, kept: readonly Pair[], deployed: Deployed): Found {
   };
 }
 
-/** On the external network, of families that it is to go on having an address of. */
+/** The old external addresses of each load balancer, in the address families that it keeps. */
 function formerAddresses(kept: readonly Pair[], deployed: Deployed): Found["formerly"] {
-  const found = kept.flatMap(({ planned, standing }): [string, OwnAddress[]][] => {
+  const found = kept.flatMap(({ planned, standing: current }): [string, OwnAddress[]][] => {
     if (planned.role !== "load-balancer") return [];
     const { ipv4, ipv6 } = planned.external;
-    const own = textsOf(standing, deployed)
+    const own = textsOf(current, deployed)
       .flatMap((text) => [...fileIn(text, "/etc/ha-cluster/addresses").matchAll(/^(\S+) (\S+)\/(\d+) \S+$/gm)])
       .filter(([, device]) => device === planned.externalInterface)
       .map(([, , address, length]) => ({ address: address!, prefixLength: Number(length) }))
@@ -127,16 +134,16 @@ function formerAddresses(kept: readonly Pair[], deployed: Deployed): Found["form
   return found.some(([, own]) => own.length > 0) ? Object.fromEntries(found) : {};
 }
 
-/** @returns nothing in `why` where it can be as planned at once */
+/** @returns an empty `why` if the planned configuration can be applied directly */
 function moveOf(
   node: PlannedServer,
   texts: readonly string[],
   plan: Plan,
-  { asked, endpoints, readers, gateways, ports, shares, adverts: said, formerly }: Found,
+  { asked, endpoints, readers, gateways, ports, shares, adverts: currentAdverts, formerly }: Found,
 ): Pick<Move, "former" | "transition"> & { why: string[] } {
   const planned = readersOf(plan);
   if (node.role === "load-balancer") {
-    const adverts = advertsMeanwhile(node, said);
+    const adverts = advertsMeanwhile(node, currentAdverts);
     const why = [
       ...endpoints.map(({ address, port }) => `the database also at ${address}:${port}`),
       ...(readers
@@ -166,42 +173,48 @@ function moveOf(
   return { former, why };
 }
 
-/** Also of one that has its new address alone, as one does that a cut run got to: its neighbours move beside it. */
+/**
+ * Also labels a load balancer that has only its new address, as after an interrupted run, because its peers still
+ * change theirs.
+ */
 function ownAddresses(id: string, formerly: Found["formerly"]): string[] {
   const own = formerly[id];
   if (own === undefined) return [];
   return [own.length > 0 ? `${own.map(({ address }) => address).join(" and ")} as well` : "neighbours that move"];
 }
 
-/** Whether a load balancer is to have other addresses of its own, or a neighbour is. */
+/** Whether the transition changes the addresses of this load balancer or of a peer. */
 export function changesAddresses(move: Move | undefined): boolean {
   return move?.due === true && Object.keys(move.transition?.formerly ?? {}).length > 0;
 }
 
 export function pauseOf(moves: Record<string, Move>, kept: readonly Pair[], deployed: Deployed): Pause | undefined {
   const { pause: last } = deployed;
-  const why = kept.flatMap(({ planned, standing }) => {
+  const why = kept.flatMap(({ planned, standing: current }) => {
     if (planned.role !== "app-server") return [];
     const move = moves[planned.id];
-    return [...(move?.open === true ? [move.words] : []), ...toAnswerFewer(planned, textsOf(standing, deployed))];
+    return [...(move?.open === true ? [move.words] : []), ...toAnswerFewer(planned, textsOf(current, deployed))];
   });
   if (why.length === 0) return last === undefined ? undefined : { words: last, due: false };
-  const words = [...new Set(why)].join(", ");
-  return { words: last === words ? `${words}, again` : words, due: true };
+  const label = [...new Set(why)].join(", ");
+  return { words: last === label ? `${label}, again` : label, due: true };
 }
 
-/** Where no way leads from what is said now to what is planned, none is shown: refused; see checks/transitions.ts. */
+/**
+ * The VRRP settings that differ from the plan during the transition. Empty if no safe transition exists, which
+ * checks/transitions.ts refuses.
+ */
 function advertsMeanwhile({ syncGroup }: PlannedLoadBalancer, found: readonly Adverts[]): Transition["adverts"] {
   const wanted = advertsOf(syncGroup);
-  const way = meanwhile(found, wanted) ?? wanted;
+  const transitional = meanwhile(found, wanted) ?? wanted;
   return Object.fromEntries(
-    Object.entries(way).flatMap(([name, said]) =>
-      JSON.stringify(said) === JSON.stringify(wanted[name]) ? [] : [[name, advertOf(said)]],
+    Object.entries(transitional).flatMap(([name, advert]) =>
+      JSON.stringify(advert) === JSON.stringify(wanted[name]) ? [] : [[name, advertOf(advert)]],
     ),
   );
 }
 
-/** By address, of haproxy.cfg as it was pushed. */
+/** The backend ports in the pushed haproxy.cfg files, by server address. */
 function portsAsked(bundles: readonly string[]): Map<string, Set<number>> {
   const asked = new Map<string, Set<number>>();
   for (const text of bundles) {
@@ -212,7 +225,7 @@ function portsAsked(bundles: readonly string[]): Map<string, Set<number>> {
   return asked;
 }
 
-/** Whichever of these texts an application has. */
+/** The ports on which an application answers with every one of these bundles. */
 function portsAnswered(bundles: readonly string[]): number[] {
   const [first = [], ...others] = bundles.map((text) => {
     const [, listens] = /^LISTEN_PORT=(\d+)$/m.exec(fileIn(text, "/etc/ha-cluster/app.env")) ?? [];
@@ -226,7 +239,7 @@ function formerPorts({ internal, port }: PlannedAppServer, asked: Found["asked"]
   return [...(asked.get(internal) ?? [])].filter((each) => each !== port).sort((a, b) => a - b);
 }
 
-/** Of servers on the internal network alone, each once, but for the planned one. */
+/** The distinct gateways of the servers behind the load balancers, except for the planned gateway. */
 function gatewaysIn(bundles: readonly string[], { internal }: Plan): string[] {
   const found = bundles.flatMap((text) => [
     ...fileIn(text, "/etc/ha-cluster/addresses").matchAll(/^\S+ \S+\/\d+ ([0-9.]+)$/gm),
@@ -234,9 +247,9 @@ function gatewaysIn(bundles: readonly string[], { internal }: Plan): string[] {
   return [...new Set(found.map(([, gateway]) => gateway!))].filter((each) => each !== internal.vip);
 }
 
-/** What a push for the time between old and new carries. */
+/** Renders the files of a transitional push. */
 export function filesBetween(plan: Plan, node: PlannedServer, move: Move, samples: Samples): ConfigFile[] {
-  // Its release comes later, with its own push.
+  // The release is deployed later, by its own push.
   if (node.role === "app-server") return appServerFiles(plan, { ...node, release: undefined }, samples, move.former);
   const between = node.role === "load-balancer" ? inTransition(plan, node, move.transition!) : { plan, node };
   return filesOf(between.plan, between.node, samples);

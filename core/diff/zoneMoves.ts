@@ -5,23 +5,26 @@ import type { Pair } from "./matched";
 /** A load balancer or database that moves to another zone. */
 export interface Step {
   planned: PlannedServer;
-  /** Those of its kind that stand there when its turn comes: the zone needs room beside them. */
+  /**
+   * IDs of the servers of the same role that are in the target zone at the time of the move. The zone needs capacity
+   * for one more.
+   */
   beside: string[];
 }
 
-/** Of one kind, who moves when. */
+/** The order in which servers move between zones. */
 export interface Route {
-  /** As far as there is a way. */
+  /** The moves that are possible, in order. */
   steps: Step[];
-  /** Of those, the ones whose way is only open if a zone has room, which nobody has asked yet. */
+  /** The steps that depend on zone capacity that has not been probed yet. */
   unasked: Step[];
-  /** Those that can't move, as no zone that they want takes another one of their kind. */
+  /** The moves that are impossible, because the target zone has no capacity for another server of that role. */
   stuck: Step[];
 }
 
 /**
- * Whether a zone takes one more server of a kind beside those that stand there, by {@link roomOf}; what is not in it was not
- * asked.
+ * Whether a zone has capacity for one more server of a role, keyed by {@link roomOf}. A missing key has not been
+ * probed.
  */
 export type ZoneCapacity = Readonly<Record<string, boolean>>;
 
@@ -29,58 +32,65 @@ export function roomOf({ role, availabilityZone }: PlannedServer): string {
   return `${role} ${availabilityZone}`;
 }
 
-/** Kinds of which no two share a hypervisor. */
+/** Roles whose servers never share a hypervisor. */
 export const APART: readonly Role[] = ["load-balancer", "database"];
 
 /**
- * In which order servers of one kind move. No two of them share a hypervisor, and each is deleted before it is made anew: so
- * each goes to a zone that the one there has left, and only where they all wait for each other does one go beside another
- * first, if that zone has room. Where nobody has asked yet, it is taken for having it.
+ * Orders the zone moves of one role. Its servers never share a hypervisor, and each is deleted before it is recreated.
+ * A server therefore moves to a zone only after the previous occupant has left. If the moves form a cycle, one server
+ * first joins another in a zone with spare capacity. A zone that has not been probed is assumed to have capacity.
  *
- * @param moves in the order in which they would go by themselves
- * @param at zones of all that stand of this kind, by id
+ * @param moves the servers to move, in their default order
+ * @param initialZones the zones of all deployed servers of this role, by ID
  */
-export function routeOf(moves: readonly PlannedServer[], at: ReadonlyMap<string, string>, rooms: ZoneCapacity): Route {
-  const now = new Map(at);
-  const there = ({ availabilityZone }: PlannedServer, where: ReadonlyMap<string, string>): string[] =>
+export function routeOf(
+  moves: readonly PlannedServer[],
+  initialZones: ReadonlyMap<string, string>,
+  capacity: ZoneCapacity,
+): Route {
+  const currentZones = new Map(initialZones);
+  const occupants = ({ availabilityZone }: PlannedServer, where: ReadonlyMap<string, string>): string[] =>
     [...where].filter(([, zone]) => zone === availabilityZone).map(([id]) => id);
-  /** How many it holds for certain, or may hold. */
-  const holds = (node: PlannedServer, room: boolean): number => {
-    const before = there(node, at).length;
-    return before === 0 ? 1 : before + (room ? 1 : 0);
+  /** How many servers of this role the target zone can hold, with or without spare capacity. */
+  const zoneLimit = (node: PlannedServer, hasSpareCapacity: boolean): number => {
+    const before = occupants(node, initialZones).length;
+    return before === 0 ? 1 : before + (hasSpareCapacity ? 1 : 0);
   };
-  const fits = (node: PlannedServer, room: boolean): boolean => there(node, now).length < holds(node, room);
+  const fits = (node: PlannedServer, hasSpareCapacity: boolean): boolean =>
+    occupants(node, currentZones).length < zoneLimit(node, hasSpareCapacity);
   const [steps, unasked]: [Step[], Step[]] = [[], []];
-  const left = [...moves];
-  while (left.length > 0) {
+  const remaining = [...moves];
+  while (remaining.length > 0) {
     const next =
-      left.find((node) => fits(node, false)) ??
-      left.find((node) => fits(node, rooms[roomOf(node)] === true)) ??
-      left.find((node) => fits(node, rooms[roomOf(node)] ?? true));
+      remaining.find((node) => fits(node, false)) ??
+      remaining.find((node) => fits(node, capacity[roomOf(node)] === true)) ??
+      remaining.find((node) => fits(node, capacity[roomOf(node)] ?? true));
     if (next === undefined) break;
-    const step = { planned: next, beside: there(next, now) };
-    if (!fits(next, rooms[roomOf(next)] === true)) unasked.push(step);
+    const step = { planned: next, beside: occupants(next, currentZones) };
+    if (!fits(next, capacity[roomOf(next)] === true)) unasked.push(step);
     steps.push(step);
-    now.set(next.id, next.availabilityZone);
-    left.splice(left.indexOf(next), 1);
+    currentZones.set(next.id, next.availabilityZone);
+    remaining.splice(remaining.indexOf(next), 1);
   }
-  return { steps, unasked, stuck: left.map((planned) => ({ planned, beside: there(planned, now) })) };
+  return { steps, unasked, stuck: remaining.map((planned) => ({ planned, beside: occupants(planned, currentZones) })) };
 }
 
-/** The same of all kinds, of what is to be replaced. */
+/** Orders the zone moves of all replaced load balancers and databases. */
 export function routesOf(
   kept: readonly Pair[],
   replaced: readonly Pair[],
   zones: Readonly<Record<string, string>>,
-  rooms: ZoneCapacity,
+  capacity: ZoneCapacity,
 ): Route {
-  const at = new Map(kept.map(({ planned, standing }) => [planned, zones[planned.id] ?? standing.zone]));
+  const initialZones = new Map(
+    kept.map(({ planned, standing: current }) => [planned, zones[planned.id] ?? current.zone]),
+  );
   const routes = APART.map((role) => {
-    const alike = [...at].filter(([planned]) => planned.role === role);
+    const sameRole = [...initialZones].filter(([planned]) => planned.role === role);
     const moves = replaced
       .map(({ planned }) => planned)
-      .filter((node) => alike.some(([each, zone]) => each.id === node.id && zone !== node.availabilityZone));
-    return routeOf(moves, new Map(alike.map(([{ id }, zone]) => [id, zone])), rooms);
+      .filter((node) => sameRole.some(([each, zone]) => each.id === node.id && zone !== node.availabilityZone));
+    return routeOf(moves, new Map(sameRole.map(([{ id }, zone]) => [id, zone])), capacity);
   });
   return {
     steps: routes.flatMap(({ steps }) => steps),
@@ -89,14 +99,14 @@ export function routesOf(
   };
 }
 
-/** Those that move take each other's turns, in the order of their steps; all others keep theirs. */
+/** Reorders the moving servers among their own positions to match `steps`. All other servers keep their positions. */
 export function inOrder<T>(all: readonly T[], steps: readonly Step[], idOf: (each: T) => string): T[] {
   const moving = steps.flatMap(({ planned }) => all.find((each) => idOf(each) === planned.id) ?? []);
   const ids = new Set(moving.map(idOf));
   return all.map((each) => (ids.has(idOf(each)) ? moving.shift()! : each));
 }
 
-/** What decides whose turn it is among servers of one kind. */
+/** The facts that determine the update order within a role. */
 export interface Order {
   route: Route;
   returning: readonly string[];
@@ -104,8 +114,8 @@ export interface Order {
 }
 
 /**
- * In the order in which they are changed. Whoever does not serve comes first, as no other restarts while one is missing; whoever was sent
- * away by a run that was cut comes last, see components/rolloutOrder.ts.
+ * Sorts servers into update order. Unhealthy servers come first, because no other server restarts while one is down.
+ * Servers that an interrupted run decommissioned come last; see components/rolloutOrder.ts.
  */
 export function inTheirOrder<T extends { id: string }>(nodes: readonly T[], { route, returning, unwell }: Order): T[] {
   const rank = ({ id }: T): number => (returning.includes(id) ? 2 : Number(!unwell.includes(id)));

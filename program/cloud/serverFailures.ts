@@ -60,7 +60,7 @@ export async function withNovaFaults(change: Change, open: () => Promise<CloudSe
   const all = await open()
     .then((session) => new Nova(session).failed())
     .catch(() => []);
-  const unfinished = change.unfinished.map((pair) => {
+  const unfinished = change.unfinished.map((pair): typeof pair => {
     const failed = all.find(({ id }) => id === pair.standing.machine)?.fault?.message.trim();
     return failed && pair.standing.failed ? { ...pair, standing: { ...pair.standing, failed } } : pair;
   });

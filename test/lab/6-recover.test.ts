@@ -22,8 +22,8 @@ describe("a second group, which sorts first, comes by a run that is cut, and goe
   test("it comes: what the cloud has is known again, nobody else moves, and no client notices", async (t) => {
     const stack = await open(stackFile().set("appServers", GROUPS), folder.path);
     const { stdout } = await stack.preview();
-    assert.match(stdout, /what this changes, by datacenter:\n\s+dc1 +api-dc1-1: made\n/);
-    assert.match(stdout, /customers: nothing/);
+    assert.match(stdout, /what this changes, by datacenter:\n\s+dc1 +api-dc1-1: created\n/);
+    assert.match(stdout, /customers: no impact/);
     const { output } = await unnoticed(t, async () => {
       const said = await cutAndRecovered(stack, {
         at: /Instance api-dc1-1 creating/,
@@ -37,7 +37,7 @@ describe("a second group, which sorts first, comes by a run that is cut, and goe
     });
     assert.match(
       output,
-      /a run of this stack was cut while the cloud made api-.*First: npm run recover -- run --stack test/,
+      /A run of this stack was interrupted while creating api-.*Run: ha-cluster recover run --stack test/,
     );
     assert.match(output, /^server api-dc1-1: found in the cloud \(\S+\), importing it into the state$/m);
     assert.match(

@@ -31,7 +31,7 @@ describe("what is refused on a cluster that runs", () => {
     [
       "another customer's name",
       (file: StackFile) => file.set("customer", "acme"),
-      [/ha-cluster:customer\n\s+the cluster's first name is test: with acme, all server groups would be replaced/],
+      [/ha-cluster:customer\n\s+the cluster was created as test\. Renaming it to acme would replace all server groups/],
     ],
     [
       "a datacenter under another name",
@@ -66,7 +66,7 @@ describe("what is refused on a cluster that runs", () => {
       await stack.must(set, { input: "another root secret of the tests, also 32 long" });
       return stack;
     };
-    await refused(changed, [/ha-cluster:rootSecret\n\s+is not the one that this cluster has/]);
+    await refused(changed, [/ha-cluster:rootSecret\n\s+is not the root secret of this cluster/]);
   });
 
   test("a VIP that somebody's port has: refused with the port, and nothing is touched", async () => {

@@ -56,7 +56,7 @@ export async function upWhenTold(stack: Stack, older: "state" | "checkout", args
   const file = ["--stack", stack.options.name, "--config-file", stack.options.configFile!];
   const { code, stdout, stderr } = await stack.pulumi(["up", "--yes", "--skip-preview", ...file]);
   assert.notEqual(code, 0);
-  const said = /\((\w+)\)\n +.* what was pushed last: pulumi up (\d+), \S+@\S+ .*at /.exec(stdout);
+  const said = /\((\w+)\)\n +.* the last deployment: pulumi up (\d+), \S+@\S+ .*at /.exec(stdout);
   assert.ok(said?.[1] === older, stdout + stderr);
   await stack.up(args, { env: { ...stack.env, HA_CLUSTER_OVERWRITE_RUN: said[2] } });
 }

@@ -143,7 +143,7 @@ describe("backups of a cluster that runs", () => {
 
   test("another password is told of, and opens the backups from before", async () => {
     await setSecret("backup.password", `${password}, but another`);
-    assert.match(await stack.up(), /backup\.password: another one/);
+    assert.match(await stack.up(), /backup\.password: changed/);
     await does("backup", "check", id);
   });
 

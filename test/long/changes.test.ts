@@ -70,9 +70,9 @@ describe("several changes in one run", () => {
     assert.match(stdout, /db-dc2: STOPPED and started again, m1\.small → ha-cluster-test-wide; one server at a time/);
     assert.match(
       stdout,
-      /db-dc1: DELETED and made anew, image debian-12 \(.*\) to debian-12-next \(.*\), zone dc1 to dc4;/,
+      /db-dc1: DELETED and recreated, image debian-12 \(.*\) to debian-12-next \(.*\), zone dc1 to dc4;/,
     );
-    assert.match(stdout, /image: .*lb-dc3.* stay so until/);
+    assert.match(stdout, /image: .*lb-dc3.* do not run the configured image/);
     await becomes(t, file);
     const after = await servers();
     assert.deepEqual([...after.keys()].sort(), [...before.keys()].sort());

@@ -20,7 +20,7 @@ describe("TLS for the databases of a cluster that runs", () => {
   after(() => folder.remove());
 
   test("can't skip a step", async () =>
-    assert.rejects((await at("required")).up(), /first `pulumi up` with `tls: offered`/));
+    assert.rejects((await at("required")).up(), /first run `pulumi up` with `tls: offered`/));
 
   for (const step of ["offered", "used", "required"])
     test(`is ${step} while every request writes`, async (t) => {

@@ -90,7 +90,7 @@ describe("two `pulumi up`s on the same stack", () => {
 
     stack = await open(stackFile(), folder.path);
     const { stdout } = await stack.preview();
-    assert.match(stdout, /rollout \d+ was cut: everybody is pushed to once more/);
+    assert.match(stdout, /rollout \d+ was interrupted: scripts and files are pushed to every server again/);
     await stack.up();
     assert.doesNotMatch(await asked(), /broken/);
     await stack.up(["--expect-no-changes"]);

@@ -124,8 +124,8 @@ describe("a port that somebody deleted", () => {
     await lose(`${lost}-internal`);
     await stack.must(["refresh", "--yes", "--skip-preview", ...stackOptions()]);
     const output = await stack.up();
-    assert.match(output, /app-dc2-1: its internal port is made anew; `npm run verify -- --repair` attaches it/);
-    assert.doesNotMatch(await stack.up(), /is made anew/);
+    assert.match(output, /app-dc2-1: its internal port is recreated; .*`ha-cluster verify --repair` attaches the port/);
+    assert.doesNotMatch(await stack.up(), /port is recreated/);
     assert.deepEqual(await ids(), before);
     const found = (await findings()).filter(({ where }) => where === lost);
     assert.deepEqual(

@@ -92,7 +92,7 @@ describe("another secret", () => {
     assert.ok(await isTaken(old));
     const stack = await version(2);
     const { output } = await throughout(t, { name: "another password of the databases" }, () => stack.up());
-    assert.match(output, /databases: accept the passwords of versions 1 and 2 until/);
+    assert.match(output, /databases: accept password versions 1 and 2 until/);
     const now = await login("test-app-dc1-1");
     assert.notEqual(now, old);
     assert.deepEqual([await isTaken(old), await isTaken(now)], [false, true]);
@@ -197,7 +197,7 @@ describe("another secret", () => {
     };
     await killedAtSecondApplication(await withRoots({ rootSecret: root, formerRootSecret: former }, 2));
     const alone = await withRoots({ rootSecret: root }, 2);
-    await assert.rejects(alone.up(), /rootSecret\n\s+is not the one that this cluster has/, "too early");
+    await assert.rejects(alone.up(), /rootSecret\n\s+is not the root secret of this cluster/, "too early");
     const stack = await withRoots({ rootSecret: root, formerRootSecret: former }, 2);
     assert.equal((await reached(stack)).length, 9, "nobody is locked out");
     await throughout(t, { name: "another root secret" }, () => stack.up());

@@ -34,7 +34,7 @@ const ROWS: (Row & { file: () => StackFile; preview: RegExp[] })[] = [
     name: "a second group, which sorts first",
     file: () =>
       stackFile().set("appServers", { api: { perDatacenter: 1 }, app: { runtime: "python", perDatacenter: 1 } }),
-    preview: [/dc1 +api-dc1-1: made\n/, /customers: nothing/],
+    preview: [/dc1 +api-dc1-1: created\n/, /customers: no impact/],
   },
   { name: "it goes again", file: stackFile, preview: [/api-dc1-1: .*DELETED/] },
   {
@@ -46,7 +46,7 @@ const ROWS: (Row & { file: () => StackFile; preview: RegExp[] })[] = [
   {
     name: "another comes, which sorts first",
     file: () => stackFile().set("datacenters", sortsFirst),
-    preview: [/ams +app-ams-1: made\n +db-ams: made\n +lb-ams: made/],
+    preview: [/ams +app-ams-1: created\n +db-ams: created\n +lb-ams: created/],
   },
   {
     name: "it leaves again",
@@ -58,7 +58,7 @@ const ROWS: (Row & { file: () => StackFile; preview: RegExp[] })[] = [
   {
     name: "the first one comes back",
     file: stackFile,
-    preview: [/dc1 +app-dc1-1: made\n +db-dc1: made\n +lb-dc1: made/],
+    preview: [/dc1 +app-dc1-1: created\n +db-dc1: created\n +lb-dc1: created/],
   },
   {
     name: "another flavor of all load balancers and databases",
@@ -75,13 +75,13 @@ const ROWS: (Row & { file: () => StackFile; preview: RegExp[] })[] = [
   {
     name: "a newer image under all nine",
     file: () => stackFile().set("image", NEWER).set("mayReplace", EVERYBODY),
-    preview: [/db-dc3: DELETED and made anew, image debian-12 \(.*\) to debian-12-next \(.*\)/],
+    preview: [/db-dc3: DELETED and recreated, image debian-12 \(.*\) to debian-12-next \(.*\)/],
     stops: three,
   },
   {
     name: "the older image again",
     file: () => stackFile().set("mayReplace", EVERYBODY),
-    preview: [/db-dc3: DELETED and made anew, image debian-12-next \(.*\) to debian-12 \(.*\)/],
+    preview: [/db-dc3: DELETED and recreated, image debian-12-next \(.*\) to debian-12 \(.*\)/],
     stops: three,
   },
 ];
@@ -91,7 +91,7 @@ const REFUSED: [name: string, file: () => StackFile, words: RegExp][] = [
   [
     "another customer's name",
     () => stackFile().set("customer", "acme"),
-    /ha-cluster:customer\n\s+the cluster's first name is test: with acme, all server groups would be replaced/,
+    /ha-cluster:customer\n\s+the cluster was created as test\. Renaming it to acme would replace all server groups/,
   ],
   [
     "zones exchanged, and nobody may move",
@@ -151,7 +151,7 @@ describe("the whole table", () => {
       const found = await verb("verify", stack);
       assert.equal(found.code, 1);
       assert.match(found.stdout, /api-dc\d-1.*\n?.*ERROR/);
-      assert.match(await refusal(stack), /test-api-dc\d-1 was never finished: No valid host[^]*→ mend what that says/);
+      assert.match(await refusal(stack), /test-api-dc\d-1 could not be created: No valid host[^]*→ fix the cause/);
       return (await stackOf(stackFile())).up();
     });
     assert.deepEqual(await servers(), before);

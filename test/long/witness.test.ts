@@ -40,7 +40,7 @@ describe("a witness for two datacenters that run", () => {
   test("comes while every request writes, and no risk is left to be told", async (t) => {
     file.set("datacenters", WITH_WITNESS.datacenters).delete("quorumRisk");
     const { output } = await unnoticed(t, () => up(), WRITING);
-    assert.match(output, /db-dc1: .*nothing stops[^]*witness-dc3: made\s+customers: nothing/);
+    assert.match(output, /db-dc1: .*nothing stops[^]*witness-dc3: created\s+customers: no impact/);
     assert.equal((await servers()).size, 10);
     assert.equal((await (await opened()).outputs<{ quorumRisk?: string }>()).quorumRisk, undefined);
     await new Verifier(await opened()).clean();

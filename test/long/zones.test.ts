@@ -52,13 +52,13 @@ describe("two datacenters exchange their zones", () => {
     const before = await servers();
     stack = await open(inZones({ dc1: "dc2", dc2: "dc1" }, MOVING), folder.path);
     const { stdout: preview } = await stack.preview();
-    assert.match(preview, /zones: whether dc1 has room is asked by `pulumi up` itself, before anything is touched/);
+    assert.match(preview, /zones: `pulumi up` first checks the capacity of dc1 by creating/);
     assert.deepEqual(await servers(), before, "a preview makes nothing");
     const row = { name: "two datacenters exchange their zones", ...WATCHED };
     const { output } = await throughout(t, row, () => stack.up());
     assert.match(
       output,
-      /zones: lb-dc2 to dc1 beside lb-dc1, then lb-dc1 to dc2, then db-dc2 to dc1 beside db-dc1, then db-dc1 to dc2\n/,
+      /zones: lb-dc2 to dc1 alongside lb-dc1, then lb-dc1 to dc2, then db-dc2 to dc1 alongside db-dc1, then db-dc1 to dc2\n/,
     );
     assert.deepEqual(
       await zones(),
@@ -86,7 +86,7 @@ describe("two datacenters exchange their zones", () => {
     assert.notEqual(code, 0);
     assert.match(
       stdout + stderr,
-      /availabilityZone\n\s+would move lb-dc3 to dc2 beside `lb-dc1`: .*, and Nova has room for no other one there\n\s+→ move by way of a zone that is free/,
+      /availabilityZone\n\s+would move lb-dc3 to dc2 alongside `lb-dc1`: .*, and Nova has no capacity for another one in that zone\n\s+→ move through an unused zone/,
     );
     assert.deepEqual(await servers(), before);
     assert.deepEqual([...(await resources(refused)).keys()], [...state.keys()]);

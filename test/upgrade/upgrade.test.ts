@@ -8,7 +8,7 @@ import { LOAD } from "../lab/underLoad";
 import { unnoticed } from "../lab/withoutFailedRequests";
 import { earlier } from "./checkOutRelease";
 
-const RESTART = /dc1 +app-dc1-1: .*; the application restarts\n(.*\n)* +customers: one server after the other is away/;
+const RESTART = /dc1 +app-dc1-1: .*; the application restarts\n(.*\n)* +customers: servers are briefly unavailable/;
 
 /** The released commits, and what the preview must report for an upgrade from each. */
 const RELEASES: Record<string, RegExp> = {

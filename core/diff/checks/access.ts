@@ -2,15 +2,16 @@ import type { Problem } from "../../config/problems";
 import type { Plan } from "../../plan/plan";
 import type { Deployed } from "../deployed";
 
-/** Nothing was ever pushed to any of its servers, nor was one made. */
+/** Whether the stack has never created or configured a server. */
 export function isNewCluster({ publicKey, bundles }: Pick<Deployed, "publicKey" | "bundles">): boolean {
   return publicKey === undefined && Object.keys(bundles).length === 0;
 }
 
 /**
- * SSH from everywhere is for the stack file to say: it guards every server. A stack that was built before that was asked goes on, with a warning.
+ * Requires `ssh.allowedFrom` to be set explicitly, because it protects every server. A stack that was deployed before
+ * this check existed only gets a warning.
  *
- * @param raw the stack's configuration as it is written, without defaults
+ * @param raw the stack configuration without defaults
  */
 export function checkSshExposure(raw: Record<string, unknown>, { source }: Pick<Plan, "source">): Problem[] {
   const { allowedFrom } = (raw["ssh"] ?? {}) as { allowedFrom?: unknown };
@@ -18,8 +19,8 @@ export function checkSshExposure(raw: Record<string, unknown>, { source }: Pick<
   return [
     {
       path: "ssh.allowedFrom",
-      cause: "is not written, so that everybody in the world may try to log in to the load balancers",
-      mend: 'list the networks from which you and this program connect: `allowedFrom: [203.0.113.0/24]`; if all are meant, `allowedFrom: [0.0.0.0/0, "::/0"]`',
+      cause: "is not set, so SSH on the load balancers is open to the whole internet",
+      mend: 'list the networks from which operators and this program connect, such as `allowedFrom: [203.0.113.0/24]`. To allow all, set `allowedFrom: [0.0.0.0/0, "::/0"]`',
     },
   ];
 }

@@ -8,40 +8,44 @@ import type { Deployed } from "../deployed";
 import { vipsIn } from "../addressesInUse";
 import { textsOf } from "../pushedBundles";
 
-/** The key by which load balancers have another address than this one: another network, or another place in the same. */
+/**
+ * The configuration key that moves a load balancer away from this address: either the subnet or the position in the
+ * subnet.
+ */
 export function keyOfMove(
   { address, prefixLength }: Former,
   { external: { ipv4, ipv6 } }: Pick<Plan, "external">,
 ): string {
-  const inPlace = (cidr: string): boolean => {
+  const isSameSubnet = (cidr: string): boolean => {
     const now = network(cidr);
     return contains(now, parseIp(address)!) && (prefixLength ?? now.prefixLength) === now.prefixLength;
   };
   if (address.includes(":"))
-    return ipv6 !== undefined && inPlace(ipv6.prefix) ? "external.ipv6.firstSubnet" : "external.ipv6.prefix";
-  return inPlace(ipv4.cidr) ? "external.ipv4.loadBalancers" : "external.ipv4.cidr";
+    return ipv6 !== undefined && isSameSubnet(ipv6.prefix) ? "external.ipv6.firstSubnet" : "external.ipv6.prefix";
+  return isSameSubnet(ipv4.cidr) ? "external.ipv4.loadBalancers" : "external.ipv4.cidr";
 }
 
-/** An own address of before; the length of its network where it is known. */
+/** A load balancer's previous address, with its prefix length if known. */
 interface Former {
   address: string;
   prefixLength?: number;
 }
 
-/** By address, who had it. */
+/** The load balancer that had each address. */
 type Owners = ReadonlyMap<string, Former & { owner: string }>;
 
 /**
- * While load balancers have both their old and their new addresses, and until those that leave are gone, none of these may be a
- * VIP, neither one that comes nor one that goes, nor may one be another server's.
+ * Refuses address conflicts during the run. Load balancers hold both their old and new addresses for a while, and
+ * departing ones keep theirs until the end. None of these addresses may be an old or new VIP, or belong to another
+ * server.
  */
 export function collisions(
   plan: Plan,
   deployed: Deployed,
   { kept, leaving, moves }: Pick<Change, "kept" | "leaving" | "moves">,
 ): Problem[] {
-  const balancers = kept.flatMap(({ planned, standing }) =>
-    planned.role === "load-balancer" ? [{ planned, standing }] : [],
+  const balancers = kept.flatMap(({ planned, standing: current }) =>
+    planned.role === "load-balancer" ? [{ planned, standing: current }] : [],
   );
   const moved = balancers.flatMap(({ planned: { id } }) =>
     moves[id]?.due === true
@@ -50,29 +54,29 @@ export function collisions(
         )
       : [],
   );
-  const lost = balancers.filter(({ standing }) => standing.lostPorts.includes("external"));
+  const lost = balancers.filter(({ standing: current }) => current.lostPorts.includes("external"));
   if (moved.length > 0 && lost.length > 0)
     return [
       {
         path: keyOfMove(moved[0]!, plan),
-        cause: `can't be changed while ${listNames(lost.map(({ planned }) => planned.id))} ${lost.length === 1 ? "has" : "have"} no external port`,
-        mend: "first, with the addresses of before, `pulumi up` and `npm run verify -- --repair`",
+        cause: `cannot be changed while ${listNames(lost.map(({ planned }) => planned.id))} ${lost.length === 1 ? "has" : "have"} no external port`,
+        mend: "restore the previous addresses, run `pulumi up` and `ha-cluster verify --repair`, then make this change",
       },
     ];
-  const gone = leaving.flatMap(({ id: owner, addresses }) =>
+  const departing = leaving.flatMap(({ id: owner, addresses }) =>
     (addresses.external ?? []).map((address) => ({ address, owner })),
   );
-  const owners: Owners = new Map([...gone, ...moved].map((each) => [each.address, each]));
-  // Who comes where another one leaves is refused elsewhere, whatever their addresses; see departures.ts.
-  const inPlaces = ownAddresses(plan.loadBalancers).filter(
+  const owners: Owners = new Map([...departing, ...moved].map((each) => [each.address, each]));
+  // Adding a datacenter while another is removed is refused in departures.ts, regardless of the addresses.
+  const addressesToCheck = ownAddresses(plan.loadBalancers).filter(
     ({ id, address }) =>
       moved.some((each) => each.address === address) || kept.some(({ planned }) => planned.id === id),
   );
-  const vips = balancers.flatMap(({ standing }) => textsOf(standing, deployed).flatMap(vipsIn));
+  const vips = balancers.flatMap(({ standing: current }) => textsOf(current, deployed).flatMap(vipsIn));
   return [
     ...comingVips(plan, owners),
     ...goingVips(plan, owners, vips).slice(0, 1),
-    ...anothers(plan, inPlaces, owners).slice(0, 1),
+    ...anothers(plan, addressesToCheck, owners).slice(0, 1),
   ];
 }
 
@@ -84,8 +88,8 @@ function comingVips({ vips }: Plan, owners: Owners): Problem[] {
       return [
         {
           path: pathText(["vips", name, family]),
-          cause: `${vip[family]!} is ${found.owner}'s own address until this run has taken it away`,
-          mend: "in two runs: first the load balancers, then add this VIP; or take another address",
+          cause: `${vip[family]!} is still the address of ${found.owner} until the end of this run`,
+          mend: "use two runs: change the load balancer addresses first, then add this VIP. Or choose a different address",
         },
       ];
     }),
@@ -96,13 +100,13 @@ function goingVips(plan: Plan, owners: Owners, vips: readonly string[]): Problem
   return ownAddresses(plan.loadBalancers)
     .filter(({ address }) => vips.includes(address))
     .map(({ id, address }) => {
-      const was = [...owners.values()].find(
+      const previous = [...owners.values()].find(
         (each) => each.owner === id && each.address.includes(":") === address.includes(":"),
       );
       return {
-        path: keyOfMove(was ?? { address }, plan),
-        cause: `gives ${id} the address ${address}, which is a VIP until this run has taken it away`,
-        mend: "in two runs: first take that VIP away, `pulumi up`, then write this",
+        path: keyOfMove(previous ?? { address }, plan),
+        cause: `gives ${id} the address ${address}, which is still a VIP until the end of this run`,
+        mend: "use two runs: remove that VIP and run `pulumi up`, then make this change",
       };
     });
 }
@@ -114,8 +118,8 @@ function anothers(plan: Plan, own: ReturnType<typeof ownAddresses>, owners: Owne
     return [
       {
         path: keyOfMove(found, plan),
-        cause: `gives ${id} the address ${address}, which is ${found.owner}'s until the end of this run`,
-        mend: "in two runs: first addresses that none of them has, `pulumi up`, then these; each goes to the datacenter whose slot is its place in the list",
+        cause: `gives ${id} the address ${address}, which belongs to ${found.owner} until the end of this run`,
+        mend: "use two runs: move the load balancers to unused addresses and run `pulumi up`, then set these. Each address goes to the datacenter whose slot matches its position in the list",
       },
     ];
   });

@@ -4,32 +4,35 @@ import type { Change } from "../change";
 import type { Deployed, DeployedServer } from "../deployed";
 import { isOfDatacenter, type Server } from "../../plan/servers";
 
-/** Datacenters that leave: never under another name in the same run, and never with the last copy. */
+/**
+ * Checks the removal of datacenters. It must not be combined with adding one, which may be a rename, and must not
+ * delete the last copy of the data.
+ */
 export function departures(
   deployed: Deployed,
   { created, leaving, kept }: Change,
   mayDelete: readonly string[],
 ): Problem[] {
-  const [turned] = created.filter(
+  const [switchedRole] = created.filter(
     (node) =>
       isOfDatacenter(node) && leaving.some((each) => isOfDatacenter(each) && datacenterOf(each.id) === node.datacenter),
   );
-  if (turned) return [otherKind(turned)];
-  const going = [
+  if (switchedRole) return [otherKind(switchedRole)];
+  const removed = [
     ...new Set(leaving.filter((each) => isOfDatacenter(each) && each.pushed).map(({ id }) => datacenterOf(id))),
   ];
-  const coming = [...new Set(created.filter(isOfDatacenter).map(({ datacenter }) => datacenter))].filter(
+  const added = [...new Set(created.filter(isOfDatacenter).map(({ datacenter }) => datacenter))].filter(
     (name) => !deployed.servers.some((each) => isOfDatacenter(each) && datacenterOf(each.id) === name),
   );
-  if (going.length > 0 && coming.length > 0) {
-    const way = (name: string): string =>
+  if (removed.length > 0 && added.length > 0) {
+    const hintFor = (name: string): string =>
       kept.some(({ planned }) => planned.role === "witness")
-        ? "keep the name as well, and move its servers by `availabilityZone` and `mayReplace`"
-        : `do it in two runs: first without ${listNames(going)} (with \`quorumRisk\` and \`mayDelete\`), then with \`${name}\``;
-    return coming.map((name) => ({
+        ? "also keep the old name, and move the servers with `availabilityZone` and `mayReplace`"
+        : `use two runs: first remove ${listNames(removed)} (with \`quorumRisk\` and \`mayDelete\`), then add \`${name}\``;
+    return added.map((name) => ({
       path: pathText(["datacenters", name]),
-      cause: `is new, while ${listNames(going)} would be deleted in the same run, with all servers there`,
-      mend: `if it is the same place under another name, keep the old name, which its servers bear for life (\`availabilityZone\` may be called anything); if not, ${way(name)}`,
+      cause: `is new, while ${listNames(removed)} would be deleted in the same run, with all servers in it`,
+      mend: `if this is a rename, keep the old name: it is part of the server names and cannot be changed (\`availabilityZone\` can differ from it). Otherwise, ${hintFor(name)}`,
     }));
   }
   const databases = leaving.filter((each) => each.role === "database" && each.pushed);
@@ -38,7 +41,7 @@ export function departures(
       {
         path: "datacenters",
         cause: `all databases would be deleted, with their data: ${listNames(databases.map(({ id }) => id))}`,
-        mend: "keep at least one that stands; to remove the cluster, see docs/change-a-cluster.md (Remove a cluster)",
+        mend: "keep at least one deployed database. To remove the whole cluster, see docs/change-a-cluster.md",
       },
     ];
   }
@@ -48,12 +51,12 @@ export function departures(
 function otherKind({ datacenter, role }: Server): Problem {
   return {
     path: pathText(["datacenters", datacenter, "witness"]),
-    cause: `would have db-${datacenter} and witness-${datacenter} change places, whose address is free only at the end of a run`,
-    mend: `in two runs: first without \`${datacenter}\` (with \`quorumRisk\`${role === "witness" ? ` and \`mayDelete: [db-${datacenter}]\`` : ""}), then with it as it shall be`,
+    cause: `would swap db-${datacenter} and witness-${datacenter}, but they share an address, which is only released at the end of a run`,
+    mend: `use two runs: first remove \`${datacenter}\` (with \`quorumRisk\`${role === "witness" ? ` and \`mayDelete: [db-${datacenter}]\`` : ""}), then add it again with the new setting`,
   };
 }
 
-/** @param id of a load balancer, a database, a witness or a store's server */
+/** @param id the ID of a load balancer, database, witness or store server */
 export function datacenterOf(id: string): string {
   return id.replace(/^[a-z]+-/, "");
 }
@@ -61,7 +64,7 @@ export function datacenterOf(id: string): string {
 function dataLeaves({ id, hostname }: DeployedServer): Problem {
   return {
     path: pathText(["datacenters", datacenterOf(id)]),
-    cause: `is gone from the file, so ${hostname} would be deleted with its copy of the data`,
-    mend: `write the datacenter back; or, if it shall go, look that the other databases are synced (\`npm run verify\`), and add \`ha-cluster:mayDelete: [${id}]\``,
+    cause: `was removed from the stack file, so ${hostname} would be deleted with its copy of the data`,
+    mend: `restore the datacenter. To remove it, check with \`ha-cluster verify\` that the other databases are synced, and add \`ha-cluster:mayDelete: [${id}]\``,
   };
 }

@@ -6,38 +6,45 @@ import type { Change } from "../change";
 import type { Deployed } from "../deployed";
 import { isOfStore } from "../../tiers/store/stores";
 
-/** The backend whose servers {@link departures} looks after. */
+/** The database backend is skipped here, because departures.ts checks its servers. */
 const DATABASE = "database";
 
-/** Clients of a name must find somebody there all along: nothing may be new on both sides of it at once. */
+/**
+ * Refuses a change that replaces all servers of a service at once, because its clients would get no response in the
+ * meantime.
+ */
 export function endpoints(plan: Plan, deployed: Deployed, { kept }: Change): Problem[] {
-  const standing = new Set(kept.map(({ planned }) => planned.hostname));
+  const keptHostnames = new Set(kept.map(({ planned }) => planned.hostname));
   const problems: Problem[] = [];
   const backends = (plan.loadBalancers[0]?.haproxy.backends ?? []).filter(({ name }) => !isWebSocketBackend(name));
   const before = backendsOf(deployed).filter((name) => !isOfStore(name) && !isWebSocketBackend(name));
-  // Whose clients are still there, maybe under a new name.
-  const goes = before.find((name) => isServed(name, deployed) && !backends.some((each) => each.name === name));
+  // A backend that this run removes. Its clients may be moving to a renamed backend.
+  const removedBackend = before.find(
+    (name) => isServed(name, deployed) && !backends.some((each) => each.name === name),
+  );
   for (const { name, servers } of backends) {
-    // Where all are lost, they have to be made anew.
-    const renamed = goes !== undefined && !before.includes(name);
-    if (name === DATABASE || isOfStore(name) || servers.some((each) => standing.has(each.name))) continue;
+    // A new backend may be the removed one under a new name. A backend whose servers are all lost may be recreated.
+    const renamed = removedBackend !== undefined && !before.includes(name);
+    if (name === DATABASE || isOfStore(name) || servers.some((each) => keptHostnames.has(each.name))) continue;
     if (!renamed && !isServed(name, deployed)) continue;
     const group = plan.appServers.find(({ hostname }) => hostname === servers[0]?.name);
-    const gone = deployed.foundedGroups.filter((each) => !plan.appServers.some((app) => app.serversNamed === each));
+    const removedGroups = deployed.foundedGroups.filter(
+      (each) => !plan.appServers.some((app) => app.serversNamed === each),
+    );
     problems.push({
       path: pathText(["services", name, "servers"]),
-      cause: `every server behind \`${name}\` would be new (${listNames(servers.map((each) => each.name))}): nobody answers until they are made, 503 for minutes${renamed ? `, also to clients of \`${goes}\`, which goes in the same run` : ""}`,
+      cause: `every server behind \`${name}\` would be new (${listNames(servers.map((each) => each.name))}): clients would get 503 for minutes, until the servers are created${renamed ? `. This includes clients of \`${removedBackend}\`, which is removed in the same run` : ""}`,
       mend: `${
-        !group || gone.length !== 1
+        !group || removedGroups.length !== 1
           ? ""
-          : `if it is the group \`${gone[0]!}\` under another name, add \`${pathText(["appServers", group.group, "serversNamed"])}: ${gone[0]!}\`, and no server is touched; if not, `
-      }in two runs: first add the new group beside the old one, \`pulumi up\`, deploy your application there; then name it here and remove the old one`,
+          : `if you renamed the group \`${removedGroups[0]!}\`, add \`${pathText(["appServers", group.group, "serversNamed"])}: ${removedGroups[0]!}\` to keep its servers. Otherwise, `
+      }use two runs: add the new group while keeping the old one, run \`pulumi up\` and deploy your application to it. Then point this service at the new group and remove the old one`,
     });
   }
   return problems;
 }
 
-/** Of the haproxy.cfg that runs. */
+/** The backend names in the deployed haproxy.cfg. */
 function backendsOf({ bundles }: Deployed): string[] {
   return [
     ...new Set(
@@ -46,12 +53,12 @@ function backendsOf({ bundles }: Deployed): string[] {
   ];
 }
 
-/** Whether a server that stands, and was pushed to, is behind this name in the haproxy.cfg that runs. */
+/** Whether the backend has a deployed, configured server in the deployed haproxy.cfg. */
 function isServed(backend: string, { bundles, servers }: Deployed): boolean {
   const section = new RegExp(`^backend ${backend}\\n((?: .*\\n)*)`, "m");
-  const behind = Object.values(bundles).flatMap((text) => [
+  const members = Object.values(bundles).flatMap((text) => [
     ...(section.exec(text)?.[1] ?? "").matchAll(/^ +server (\S+)/gm),
   ]);
   const pushed = new Set(servers.filter((each) => each.pushed).map(({ hostname }) => hostname));
-  return behind.some(([, name]) => pushed.has(name!));
+  return members.some(([, name]) => pushed.has(name!));
 }

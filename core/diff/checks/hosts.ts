@@ -7,14 +7,17 @@ import { runtimesOf } from "./identity";
 
 const SETTINGS = "/etc/ha-cluster/app.env";
 
-/** What hosts that run an application keep as long as they do: load balancers ask each of them where it was. */
+/**
+ * Refuses changes to the runtime, address, port or ID of an existing host that runs an application. The load balancers
+ * would keep using the old address and port.
+ */
 export function hosts({ appServers }: Plan, { bundles }: Deployed): Problem[] {
-  const standing = new Map(Object.entries(bundles).map(([id, text]) => [id, placeOf(text)]));
-  const served = appServers.filter(({ id }) => standing.get(id) !== undefined);
+  const listeners = new Map(Object.entries(bundles).map(([id, text]) => [id, placeOf(text)]));
+  const served = appServers.filter(({ id }) => listeners.get(id) !== undefined);
   return [
     ...runtimesOf(served, bundles),
-    ...served.flatMap((node) => moved(node, standing.get(node.id)!)),
-    ...appServers.filter((node) => !served.includes(node)).flatMap((node) => known(node, standing)),
+    ...served.flatMap((node) => moved(node, listeners.get(node.id)!)),
+    ...appServers.filter((node) => !served.includes(node)).flatMap((node) => known(node, listeners)),
   ];
 }
 
@@ -29,46 +32,49 @@ function placeOf(text: string): Place | undefined {
   return address === undefined || port === undefined ? undefined : { address, port };
 }
 
-function moved({ group, hostname, internal, port }: PlannedAppServer, was: Place): Problem[] {
+function moved({ group, hostname, internal, port }: PlannedAppServer, previous: Place): Problem[] {
   return [
-    ...(was.address === internal
+    ...(previous.address === internal
       ? []
       : [
           {
             path: pathText(["appServers", group, "hosts", hostname, "internal"]),
-            cause: `is ${internal}, but load balancers ask ${hostname} at ${was.address}: they would find nobody there`,
-            mend: `first take ${hostname} out of the group, \`pulumi up\`; then describe it with its new address`,
+            cause: `is ${internal}, but the load balancers connect to ${hostname} at ${previous.address} and would no longer reach it`,
+            mend: `remove ${hostname} from the group and run \`pulumi up\`, then add it with its new address`,
           },
         ]),
-    ...(was.port === `${port}`
+    ...(previous.port === `${port}`
       ? []
       : [
           {
             path: pathText(["appServers", group, "port"]),
-            cause: `is ${port}, but the group's hosts listen on ${was.port}, where load balancers ask them: no host would be found`,
-            mend: `write ${was.port}; for another port make a group of its own: take some of the hosts out of this one, \`pulumi up\`, describe them there, \`pulumi up\`, then name that group in \`services\``,
+            cause: `is ${port}, but the group's hosts listen on ${previous.port}; the load balancers would no longer reach any of them`,
+            mend: `set it back to ${previous.port}. To change the port, remove some hosts from this group and run \`pulumi up\`, add them to a new group and run \`pulumi up\`, then use that group in \`services\``,
           },
         ]),
   ];
 }
 
-/** Under another id it would be taken over anew, and then given back by the name that goes. */
+/**
+ * Refuses a new ID for a managed host. The run would take the host over under the new ID and then release it under the
+ * old one.
+ */
 function known(
   { id, group, hostname, internal }: PlannedAppServer,
-  standing: Map<string, Place | undefined>,
+  listeners: Map<string, Place | undefined>,
 ): Problem[] {
-  const [former] = [...standing].find(([, place]) => place?.address === internal) ?? [];
-  if (former === undefined) return [];
-  const named = former.endsWith(`-${hostname}`) ? former.slice(0, -hostname.length - 1) : undefined;
+  const [oldId] = [...listeners].find(([, place]) => place?.address === internal) ?? [];
+  if (oldId === undefined) return [];
+  const oldPrefix = oldId.endsWith(`-${hostname}`) ? oldId.slice(0, -hostname.length - 1) : undefined;
   return [
     {
       path: pathText(["appServers", group, "hosts", hostname]),
-      cause: `is ${former} so far, and would be ${id}: it would be given back in the same run that takes it over`,
+      cause: `is deployed as ${oldId} and would become ${id}, so the same run would take the host over and then release it`,
       mend: `${
-        named === undefined
+        oldPrefix === undefined
           ? ""
-          : `if the group has another name, add \`${pathText(["appServers", group, "serversNamed"])}: ${named}\`; if not, `
-      }first take the host out, \`pulumi up\`; then add it here`,
+          : `if you renamed the group, add \`${pathText(["appServers", group, "serversNamed"])}: ${oldPrefix}\`. Otherwise, `
+      }remove the host and run \`pulumi up\`, then add it here`,
     },
   ];
 }

@@ -12,40 +12,38 @@ import { fileIn } from "../files";
 import { loginOf } from "../logins";
 import type { Pair } from "../matched";
 
-/*
- * What a server, and the cluster, is for life: names that nobody can change, addresses, keys.
- */
+/* Checks for settings that cannot be changed after creation, such as names, addresses and keys. */
 
 export function source({ servers }: Deployed): Problem {
   return {
     path: "machines.source",
-    cause: `is \`existing\`, but ${servers.length} servers that OpenStack made stand: all of them would be deleted`,
-    mend: "write `openstack` again, or make a stack of its own for the machines that exist",
+    cause: `is \`existing\`, but the stack has ${servers.length} OpenStack servers, which would all be deleted`,
+    mend: "set it back to `openstack`, or create a separate stack for the existing hosts",
   };
 }
 
-/** Server groups can't be renamed, and their replacement would take every server along. */
+/** Refuses a new cluster name. Server groups cannot be renamed, and replacing them would replace every server. */
 export function names(plan: Plan, { clusterName }: Deployed): Problem[] {
   if (clusterName === undefined || clusterName === plan.clusterName) return [];
   return [
     {
       path: plan.clusterName === plan.customer ? "customer" : "clusterName",
-      cause: `the cluster's first name is ${clusterName}: with ${plan.clusterName}, all server groups would be replaced, and all servers with them, databases included`,
-      mend: `keep the first name: add \`ha-cluster:clusterName: ${clusterName}\`; then only what can be renamed is called ${plan.customer}-…`,
+      cause: `the cluster was created as ${clusterName}. Renaming it to ${plan.clusterName} would replace all server groups and all servers, including the databases`,
+      mend: `add \`ha-cluster:clusterName: ${clusterName}\` to keep the original cluster name. Only resources that can be renamed are then named ${plan.customer}-…`,
     },
   ];
 }
 
-/** It may become larger, and smaller again as long as nobody is in what goes; see {@link growth}. */
+/** The internal network may be enlarged. It may shrink again as long as no server is in the removed range. */
 export function internalNetwork({ internal }: Plan, { internalCidr, servers }: Deployed): Problem[] {
   if (internalCidr === undefined) return [];
-  const whole = network(internal.cidr);
-  if (!containsNetwork(whole, network(internalCidr))) {
+  const plannedNetwork = network(internal.cidr);
+  if (!containsNetwork(plannedNetwork, network(internalCidr))) {
     return [
       {
         path: "internal.cidr",
-        cause: `is ${internal.cidr}, but the cluster stands in ${internalCidr}: every server would be replaced`,
-        mend: `write ${internalCidr}, or a network that contains it; any other one needs another stack beside this one`,
+        cause: `is ${internal.cidr}, but the cluster is deployed in ${internalCidr}, so every server would be replaced`,
+        mend: `use ${internalCidr} or a network that contains it. Any other network requires a new stack`,
       },
     ];
   }
@@ -53,39 +51,45 @@ export function internalNetwork({ internal }: Plan, { internalCidr, servers }: D
     return [
       {
         path: "internal.builtAs",
-        cause: `is ${internal.builtAs}, but it was built as ${internalCidr}: its servers would have other addresses`,
-        mend: `remove the line: what stands keeps its place by itself; or write ${internalCidr}, as \`npm run plan -- STACK --pin\` does`,
+        cause: `is ${internal.builtAs}, but the network was created as ${internalCidr}, so the server addresses would change`,
+        mend: `remove the setting, since deployed servers keep their addresses without it. Or set it to ${internalCidr}, as \`ha-cluster plan --pin\` does`,
       },
     ];
   }
   const outside = servers.flatMap(({ id, addresses }) =>
-    (addresses.internal ?? []).filter((each) => !contains(whole, parseIp(each)!)).map((each) => ({ id, each })),
+    (addresses.internal ?? [])
+      .filter((each) => !contains(plannedNetwork, parseIp(each)!))
+      .map((each) => ({ id, each })),
   );
   return outside.slice(0, 1).map(({ id, each }) => ({
     path: "internal.cidr",
-    cause: `is ${internal.cidr}, but ${id} has ${each}, which is outside`,
-    mend: `write a network that contains it; or first remove ${listNames(outside.map((server) => server.id))}, \`pulumi up\`, and then write this one`,
+    cause: `is ${internal.cidr}, but ${id} has ${each}, which is outside that network`,
+    mend: `use a network that contains this address. Or remove ${listNames(outside.map((server) => server.id))} and run \`pulumi up\` before making this change`,
   }));
 }
 
-/** No server's internal address ever changes: the machine would be cut off before it could be told. */
+/**
+ * Refuses a change to a server's internal address, which would disconnect the server before it could be reconfigured.
+ */
 export function moves({ kept }: Change): Problem[] {
-  const inside = kept.filter(({ planned, standing }) => differs([planned.internal], standing.addresses.internal));
-  return bySlot(inside);
+  const readdressed = kept.filter(({ planned, standing: current }) =>
+    differs([planned.internal], current.addresses.internal),
+  );
+  return bySlot(readdressed);
 }
 
-/** One problem for each slot that is another one. */
+/** Reports one problem for each changed slot. */
 function bySlot(moved: Pair[]): Problem[] {
   const found = new Map<string, Problem>();
-  for (const { planned, standing } of moved) {
+  for (const { planned, standing: current } of moved) {
     const path =
       planned.role === "app-server"
         ? pathText(["appServers", planned.group, "slots"])
         : pathText(["datacenters", planned.datacenter, "slot"]);
     found.set(path, {
       path,
-      cause: `would move ${planned.id} from ${standing.addresses.internal!.join(" ")} to ${planned.internal}`,
-      mend: "remove the line: what stands keeps its place by itself; or write its slot, as `npm run plan -- STACK --pin` does",
+      cause: `would move ${planned.id} from ${current.addresses.internal!.join(" ")} to ${planned.internal}`,
+      mend: "remove the setting, since deployed servers keep their slots without it. Or set the current slot, as `ha-cluster plan --pin` does",
     });
   }
   const ofDatacenters = [...found].filter(([path]) => path.startsWith("datacenters"));
@@ -93,11 +97,11 @@ function bySlot(moved: Pair[]): Problem[] {
 }
 
 function differs(planned: string[], now: string[] | undefined): boolean {
-  // A port that was deleted behind our back has no address; it gets the planned one again.
+  // A port that was deleted outside Pulumi has no address. It is recreated with the planned one.
   return now !== undefined && now.length > 0 && !planned.every((address) => now.includes(address));
 }
 
-/** The release that a group runs is one of its runtime, and no other could run it. */
+/** Refuses a new runtime for a deployed group, because the group's release only works with the current runtime. */
 export function runtimes({ kept }: Change, { bundles }: Deployed): Problem[] {
   return runtimesOf(
     kept.flatMap(({ planned }) => (planned.role === "app-server" ? [planned] : [])),
@@ -105,58 +109,63 @@ export function runtimes({ kept }: Change, { bundles }: Deployed): Problem[] {
   );
 }
 
-/** @param bundles what was pushed to each, by its id */
+/** @param bundles the last bundle pushed to each server, by ID */
 export function runtimesOf(servers: readonly PlannedAppServer[], bundles: Deployed["bundles"]): Problem[] {
   const found = new Map<string, Problem>();
   for (const planned of servers) {
     const unit = fileIn(bundles[planned.id] ?? "", "/etc/systemd/system/app.service");
-    const runs = /^Description=Application \((.*)\)$/m.exec(unit)?.[1];
-    if (runs === undefined || runs === planned.runtime) continue;
+    const inUse = /^Description=Application \((.*)\)$/m.exec(unit)?.[1];
+    if (inUse === undefined || inUse === planned.runtime) continue;
     found.set(planned.group, {
       path: pathText(["appServers", planned.group, "runtime"]),
-      cause: `is ${planned.runtime}, but the group's servers run a release in ${runs}`,
-      mend: `write ${runs}; for an application in ${planned.runtime} add a group of its own, \`pulumi up\`, deploy it there, then name that group in \`services\` and remove this one`,
+      cause: `is ${planned.runtime}, but the group's servers run a ${inUse} release`,
+      mend: `set it back to ${inUse}. To switch to ${planned.runtime}, add a new group, run \`pulumi up\` and deploy to it. Then use that group in \`services\` and remove this one`,
     });
   }
   return [...found.values()];
 }
 
-/** Also of databases that leave: those that come would start without their data. */
+/** Refuses a new database engine. Departing databases count too, because new ones would start without their data. */
 export function engine({ database }: Plan, deployed: Deployed): Problem[] {
   const texts = deployed.servers.flatMap((each) => (each.role === "database" ? textsOf(each, deployed) : []));
-  const runs = Object.keys(ENGINES).find(
+  const inUse = Object.keys(ENGINES).find(
     (name) => name !== database?.engine && texts.some((text) => fileIn(text, `/etc/ha-cluster/${name}`) !== ""),
   );
-  if (runs === undefined || !database) return [];
+  if (inUse === undefined || !database) return [];
   return [
     {
       path: "database.engine",
-      cause: `is ${database.engine}, but the data are in ${runs}`,
-      mend: `write ${runs}; for ${database.engine} build another stack, and bring the data there`,
+      cause: `is ${database.engine}, but the deployed databases use ${inUse}`,
+      mend: `set it back to ${inUse}. To switch to ${database.engine}, create a new stack and migrate the data`,
     },
   ];
 }
 
-/** Of a server that doesn't say who can log in to it, the outputs may: but no longer once an `up` with another user has failed. */
+/**
+ * Refuses a new SSH user or key while a server has no recorded login. The current user is then read from the stack
+ * outputs, which are no longer reliable once an `up` with a new user has failed.
+ */
 export function user(plan: Plan, { sshUser }: Deployed, { kept }: Change): Problem[] {
-  const silent = kept.filter(({ standing }) => standing.user === undefined).map(({ planned }) => planned.id);
-  if (silent.length === 0 || sshUser === undefined || sshUser === loginOf(plan)) return [];
+  const withoutLogin = kept
+    .filter(({ standing: current }) => current.user === undefined)
+    .map(({ planned }) => planned.id);
+  if (withoutLogin.length === 0 || sshUser === undefined || sshUser === loginOf(plan)) return [];
   if (sshUser === plan.sshUser) {
     const { sshKey } = plan.secretVersions;
-    const ofRoot = markOf(sshKey) !== undefined;
+    const isRootRotation = markOf(sshKey) !== undefined;
     return [
       {
-        path: ofRoot ? "rootSecret" : `secretVersions.${sshKey === 1 ? "hostKeys" : "sshKey"}`,
-        cause: `asks for another key, but ${listNames(silent)} can't be told of it yet: the last \`pulumi up\` was one of an older release`,
-        mend: `first \`pulumi up\` ${ofRoot ? "with the old one alone" : "without this line"}; then change it`,
+        path: isRootRotation ? "rootSecret" : `secretVersions.${sshKey === 1 ? "hostKeys" : "sshKey"}`,
+        cause: `requires a key rotation, which the scripts on ${listNames(withoutLogin)} do not support yet: the last \`pulumi up\` used an older release of ha-cluster`,
+        mend: `first run \`pulumi up\` ${isRootRotation ? "with only the old root secret" : "without this setting"}, then change it`,
       },
     ];
   }
   return [
     {
       path: "ssh.user",
-      cause: `is ${plan.sshUser}, but ${sshUser} alone can log in to ${listNames(silent)}, and can't let anybody else in yet: the last \`pulumi up\` was one of an older release`,
-      mend: `first \`pulumi up\` with ${sshUser}; then change it`,
+      cause: `is ${plan.sshUser}, but only ${sshUser} can log in to ${listNames(withoutLogin)}, and the scripts there cannot add a user yet: the last \`pulumi up\` used an older release of ha-cluster`,
+      mend: `first run \`pulumi up\` with ${sshUser}, then change the user`,
     },
   ];
 }

@@ -4,21 +4,23 @@ import type { Change } from "../change";
 import type { PlannedServer } from "../../plan/plan";
 import { isOfDatacenter } from "../../plan/servers";
 
-/** A machine that Nova gave up on is no machine to push to: each attempt would take minutes and fail. */
+/** Refuses to configure a server that Nova failed to create. Every attempt would take minutes and then fail. */
 export function unfinished({ unfinished: pairs }: Change): Problem[] {
   return pairs
-    .filter(({ standing }) => standing.failed !== undefined)
-    .map(({ planned, standing }) => ({
+    .filter(({ standing: current }) => current.failed !== undefined)
+    .map(({ planned, standing: current }) => ({
       path: pathOf(planned),
-      cause: `${standing.hostname} was never finished: ${standing.failed!}`,
-      mend: `mend what that says (quota, room in the zone), then \`pulumi refresh\` and \`pulumi up --replace '**:Instance::${planned.id}'\`: it has served nobody yet`,
+      cause: `${current.hostname} could not be created: ${current.failed!}`,
+      mend: `fix the cause (such as quota or zone capacity), then run \`pulumi refresh\` and \`pulumi up --replace '**:Instance::${planned.id}'\`. The server has not served traffic yet`,
     }));
 }
 
-/** Who was built before servers could say farewell would be cut off in the middle of what it does. */
+/**
+ * Refuses to stop a server whose scripts do not support decommissioning, because its work in progress would be lost.
+ */
 export function unprepared({ resized, replaced, leaving }: Change): Problem[] {
   const stopped = [
-    ...[...resized, ...replaced].map(({ standing }) => standing),
+    ...[...resized, ...replaced].map(({ standing: current }) => current),
     ...leaving.filter(({ role, pushed }) => role !== "app-server" && pushed),
   ];
   const names = stopped.filter(({ knowsFarewell }) => !knowsFarewell).map(({ id }) => id);
@@ -26,32 +28,35 @@ export function unprepared({ resized, replaced, leaving }: Change): Problem[] {
   return [
     {
       path: stopper({ resized, replaced }) ?? "datacenters",
-      cause: `${listNames(names)} would be stopped, but can't hand over first: the last \`pulumi up\` was one of an older release`,
-      mend: "first `pulumi up` without this change; then make it",
+      cause: `${listNames(names)} would be stopped, but the installed scripts cannot hand over first: the last \`pulumi up\` used an older release of ha-cluster`,
+      mend: "first run `pulumi up` without this change, then make the change",
     },
   ];
 }
 
-/** A database says farewell while all others are synced: not while one of them leaves. What is done between the old and the new, all servers run for. */
+/**
+ * Refuses to stop servers while a datacenter is removed or a transition runs. A database is only decommissioned while
+ * all others are synced, and a transition needs all servers running.
+ */
 export function atOnce({ resized, replaced, leaving, moves }: Change): Problem[] {
   const path = stopper({ resized, replaced });
-  const mend = "in two runs: first the one, then the other";
+  const mend = "use two runs, one for each change";
   if (path === undefined) return [];
   if (leaving.some((each) => isOfDatacenter(each) && each.pushed))
-    return [{ path, cause: "would stop servers in the run in which a datacenter leaves", mend }];
+    return [{ path, cause: "would stop servers in the same run that removes a datacenter", mend }];
   const moving = Object.entries(moves).find(([, { due }]) => due);
   if (moving)
     return [
       {
         path,
-        cause: `would stop servers in the run in which others change together (${moving[0]}: ${moving[1].words})`,
+        cause: `would stop servers in the same run as a two-step change that needs all servers running (${moving[0]}: ${moving[1].words})`,
         mend,
       },
     ];
   return [];
 }
 
-/** The key that has servers stopped, if any does. */
+/** The configuration key that causes servers to be stopped, if any. */
 function stopper({ resized, replaced }: Pick<Change, "resized" | "replaced">): string | undefined {
   return replaced.length > 0 ? "mayReplace" : resized[0] && flavorOf(resized[0].planned);
 }
@@ -60,7 +65,7 @@ export function flavorOf(node: PlannedServer): string {
   return ofKind(node, "flavor");
 }
 
-/** Where it is written for its kind alone. */
+/** The configuration key that sets the image for this server's role or group. */
 export function imageOf(node: PlannedServer): string {
   return ofKind(node, "image");
 }
@@ -79,7 +84,7 @@ function ofKind(node: PlannedServer, key: "flavor" | "image"): string {
   }
 }
 
-/** The key that a server comes from. */
+/** The configuration key that defines a server. */
 export function pathOf(planned: PlannedServer): string {
   if (planned.role === "store") return `stores.${planned.store}`;
   return planned.role === "app-server"

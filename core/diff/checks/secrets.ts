@@ -14,97 +14,105 @@ import type { Deployed } from "../deployed";
 import { textsOf } from "../pushedBundles";
 import { toldOfPasswords } from "../sshRoutes";
 
-/** Who logs in to a database may try one more password after the first: client libraries switch once. */
+/**
+ * The databases accept at most two passwords, because client libraries retry with an alternative password only once.
+ */
 const MOST_ACCEPTED = 2;
 
-/** Of a run that brings everything: with a few targets alone nobody is told of a password, and these may be the ports that are missing. */
+/**
+ * Refuses a password rotation if no database is reachable. Only for full runs: a targeted run rotates no password, and
+ * may be the one that restores the missing ports.
+ */
 export function checkPasswordRotation(change: Pick<Change, "password" | "kept" | "away">): Problem[] {
   if (change.password?.due !== true || toldOfPasswords(change)) return [];
   return [
     {
       path: "secretVersions.databasePassword",
-      cause: `is ${change.password.versions.at(-1)!}, and no database can be told, as all load balancers or all databases are off, gone or without their ports: applications would come with a password that nobody accepts`,
-      mend: "first have one of each back (`npm run verify` says what is wrong with them; docs/recover.md)",
+      cause: `is ${change.password.versions.at(-1)!}, but no database is reachable: all load balancers or all databases are stopped, deleted or missing their ports. Applications would get a password that no database accepts`,
+      mend: "first restore at least one load balancer and one database. Run `ha-cluster verify` for a diagnosis, and see docs/recover.md",
     },
   ];
 }
 
-/** More than two only after a run that was cut, which wanted yet another version. */
+/** Refuses a third password version, which can only occur after an interrupted rotation. */
 export function databasePassword({ password }: Pick<Change, "password">): Problem[] {
   if (password?.due !== true || password.versions.length <= MOST_ACCEPTED) return [];
-  const [wanted, left] = [password.versions.at(-1)!, password.versions.slice(0, -1)];
+  const [wanted, oldVersions] = [password.versions.at(-1)!, password.versions.slice(0, -1)];
   return [
     {
       path: "secretVersions.databasePassword",
-      cause: `is ${wanted}, but since a run that was cut applications may have the passwords of ${left.join(" and ")}: databases accept two at a time`,
-      mend: `first \`pulumi up\` with ${left.join(" or ")}; then write ${wanted}`,
+      cause: `is ${wanted}, but after an interrupted run applications may still use password versions ${oldVersions.join(" and ")}, and the databases accept only two at a time`,
+      mend: `first run \`pulumi up\` with version ${oldVersions.join(" or ")}, then set it to ${wanted}`,
     },
   ];
 }
 
-/** A server shows one host key of each kind: the new one has to stand beside all that it may have until everybody shows it. */
+/**
+ * Refuses a new host key of the same type as a current one. sshd offers one key per type, and the new key must coexist
+ * with the old ones until all servers have it.
+ */
 export function hostKeys(
   { hiding }: Pick<Change, "hiding">,
   { secretVersions: { hostKeys: wanted } }: Pick<Plan, "secretVersions">,
 ): Problem[] {
-  const left = [...new Set(Object.values(hiding).flatMap((each) => (each.due ? each.versions : [])))];
-  const inItsPlace = left.find((version) => kindOf(version) === kindOf(wanted));
-  if (inItsPlace === undefined) return [];
-  const other = left.find((version) => version !== inItsPlace);
-  const [number, has] = [wanted, inItsPlace].map(numberOf) as [number, number];
+  const oldVersions = [...new Set(Object.values(hiding).flatMap((each) => (each.due ? each.versions : [])))];
+  const conflicting = oldVersions.find((version) => kindOf(version) === kindOf(wanted));
+  if (conflicting === undefined) return [];
+  const other = oldVersions.find((version) => version !== conflicting);
+  const [number, conflictingNumber] = [wanted, conflicting].map(numberOf) as [number, number];
   const why =
-    markOf(wanted) === markOf(inItsPlace)
-      ? `servers may have that of ${has}`
-      : `servers have a host key of the former root secret, number ${has}`;
+    markOf(wanted) === markOf(conflicting)
+      ? `servers may still have host key version ${conflictingNumber}`
+      : `servers still have host key version ${conflictingNumber} from the former root secret`;
   const mend =
     other === undefined
-      ? `write ${has + 1}`
+      ? `set it to ${conflictingNumber + 1}`
       : markOf(other) === markOf(wanted)
-        ? `first \`pulumi up\` with ${numberOf(other)}; then write ${number}`
-        : "first `pulumi up` with the root secret that is `formerRootSecret` now; then come back to this one";
+        ? `first run \`pulumi up\` with version ${numberOf(other)}, then set it to ${number}`
+        : "first run `pulumi up` with the current `formerRootSecret` as the root secret, then rotate to the new one";
   return [
     {
       path: "secretVersions.hostKeys",
-      cause: `is ${number}, and ${why}: of keys with ${number % 2 === 0 ? "even" : "odd"} numbers sshd shows one at a time, so that the new one can't come beside the old one`,
+      cause: `is ${number}, but ${why}. All ${number % 2 === 0 ? "even" : "odd"} versions use the same key type, and sshd offers one key per type, so the old and new keys cannot coexist`,
       mend,
     },
   ];
 }
 
 /**
- * Whether load balancers that stand hear each other also while only some of them have another password: by an instance that has none
- * and stays as it is.
+ * Whether the deployed load balancers stay in contact while only some have the new VRRP password. That requires an
+ * unchanged VRRP instance without a password.
  */
 export function hearEachOther({ loadBalancers }: Pick<Plan, "loadBalancers">, deployed: Deployed): boolean {
-  const said = loadBalancers
+  const adverts = loadBalancers
     .filter(({ id }) => deployed.bundles[id] !== undefined)
     .flatMap((node) => [advertsOf(node.syncGroup), ...textsOf({ id: node.id }, deployed).map(advertsIn)]);
-  const [first] = said;
+  const [first] = adverts;
   return (
     first === undefined ||
     Object.keys(first).some((name) => {
-      const one = said.map((each) => each[name]);
+      const one = adverts.map((each) => each[name]);
       return one.every((each) => each !== undefined && !each.password && isSame(each, one[0]!));
     })
   );
 }
 
-/** One after the other gets the new one. */
+/** Refuses a VRRP password rotation that would split the load balancers, which get the new password one at a time. */
 export function vrrpPassword(
   { loadBalancers }: Plan,
-  { vrrpPassword: given }: Pick<Secrets, "vrrpPassword">,
+  { vrrpPassword: configured }: Pick<Secrets, "vrrpPassword">,
   deployed: Deployed,
   { versions }: Pick<Change, "versions">,
 ): Problem[] {
-  if (given !== undefined || versions.vrrpPassword.length === 1 || hearEachOther({ loadBalancers }, deployed))
+  if (configured !== undefined || versions.vrrpPassword.length === 1 || hearEachOther({ loadBalancers }, deployed))
     return [];
-  const another = new Set(versions.vrrpPassword.map(markOf)).size > 1;
+  const isRootRotation = new Set(versions.vrrpPassword.map(markOf)).size > 1;
   return [
     {
-      path: another ? "rootSecret" : "secretVersions.vrrpPassword",
+      path: isRootRotation ? "rootSecret" : "secretVersions.vrrpPassword",
       cause:
-        "can't be changed in this run, as the VRRP password changes with it: half-way through load balancers would not hear each other, as no instance without a password stays as it is, and two would have the VIPs",
-      mend: `${another ? "put the former one back" : `write ${versions.vrrpPassword[0]!} again`}; then change it in a run of its own. With IPv4 alone on hosts that somebody else built all instances have it: docs/turn-over-secrets.md, "Rotate the VRRP password"`,
+        "cannot be changed in this run, because it changes the VRRP password and no VRRP instance without a password stays unchanged. During the rollout, the load balancers would lose contact and two would hold the VIPs",
+      mend: `${isRootRotation ? "restore the former root secret" : `set it back to ${versions.vrrpPassword[0]!}`}, then change it in a separate run. On IPv4-only existing hosts, every instance uses the password; see docs/turn-over-secrets.md`,
     },
   ];
 }
@@ -117,39 +125,44 @@ function isSame(one: Heard, other: Heard): boolean {
   );
 }
 
-/** SHA-256 of the root secret in Pulumi.dev.yaml, whose passphrase everybody knows. */
+/** SHA-256 of the root secret in Pulumi.dev.yaml, whose passphrase is public. */
 const PUBLIC_ROOT = "f5149dccc4fce3c2932f7cb4342a015005af9cf6078b7890d1b871006109c95c";
 
-/** RFC 5737: the embedded cloud has these, and no customer. */
+/** The documentation ranges of RFC 5737. The lab cloud uses them, and no production cluster does. */
 const DOCUMENTATION = ["192.0.2.0/24", "198.51.100.0/24", "203.0.113.0/24"].map((each) => parseNetwork(each)!);
 
-/** Of a stack that was never built: one that stands may keep the root secret that it has. */
+/** Checks the strength of a new cluster's root secret. A deployed cluster may keep its current one. */
 export function newRoot(plan: Plan, secrets: Pick<Secrets, "root">, deployed: Deployed): Problem[] {
   return isNewCluster(deployed) ? weakRoot(plan, secrets) : [];
 }
 
-/** Every machine shows a public key that follows from it, by which anybody can try guesses without being noticed. */
+/**
+ * Refuses a guessable root secret. Every server exposes a public key derived from it, which allows offline guessing.
+ */
 export function weakRoot({ external, source }: Plan, { root }: Pick<Secrets, "root">): Problem[] {
-  // Of hosts that somebody else built nothing follows from it but maybe the VRRP password, which they may have since long.
+  // On existing hosts, at most the VRRP password is derived from it, and they may have used that password for a long
+  // time.
   if (source === "existing" || root === UNREADABLE) return [];
   const path = "rootSecret";
   const isLab = DOCUMENTATION.some((range) => containsNetwork(range, parseNetwork(external.ipv4.cidr)!));
   if (!isLab && createHash("sha256").update(root.trim()).digest("hex") === PUBLIC_ROOT)
-    return [{ path, cause: "is that of stack dev, which everybody can read", mend: NEW_ROOT }];
+    return [{ path, cause: "is the root secret of the dev stack, which is public", mend: NEW_ROOT }];
   if (isPhrase(root))
     return [
       {
         path,
-        cause: "is made of words: whoever tries phrases finds it, and with it every key of the cluster",
+        cause: "consists of words, so a dictionary attack could find it and derive every key of the cluster",
         mend: NEW_ROOT,
       },
     ];
   if (isLab || root.startsWith(SECOND)) return [];
-  const cause = `does not begin with \`${SECOND}\`: guesses at it would cost nothing, and it would make the same keys in every stack`;
-  return [{ path, cause, mend: `${NEW_ROOT}; where the cluster stands and its state is lost, see docs/recover.md` }];
+  const cause = `does not begin with \`${SECOND}\`, so it would be cheap to brute-force and would produce the same keys in every stack`;
+  return [
+    { path, cause, mend: `${NEW_ROOT}. If the cluster already exists and its state is lost, see docs/recover.md` },
+  ];
 }
 
-/** Three words or more with something between them, numbers among them; random letters and digits have no such parts. */
+/** Whether the text is three or more separated words or short numbers. Random strings do not have that structure. */
 function isPhrase(text: string): boolean {
   const parts = text
     .replace(/^v\d\./, "")

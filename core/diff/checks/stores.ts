@@ -11,15 +11,18 @@ import { VERSIONS_FILE } from "../../base/file";
 import { bundle } from "../../render/bundle";
 import { ownFiles } from "../../render/stores";
 
-/** Stores that leave as a whole: not unasked, and not under applications that use them, as load balancers forget them first. */
+/**
+ * Checks the removal of a whole store. It requires `mayDelete`, and no application may still use the store, because the
+ * load balancers drop it first.
+ */
 export function leavingStores(
   plan: Plan,
   deployed: Deployed,
   { leaving }: Change,
   mayDelete: readonly string[],
 ): Problem[] {
-  const going = leaving.filter(({ role, pushed, adopted }) => role === "store" && (pushed || adopted)).map(storeName);
-  return [...new Set(going)]
+  const removed = leaving.filter(({ role, pushed, adopted }) => role === "store" && (pushed || adopted)).map(storeName);
+  return [...new Set(removed)]
     .filter((name) => !plan.stores.some(({ store }) => store === name))
     .flatMap((name) => {
       const path = `stores.${name}`;
@@ -27,60 +30,71 @@ export function leavingStores(
       if (users.length > 0)
         return {
           path,
-          cause: `is gone from the file, and applications still use it: ${listNames(users.map(({ id }) => id))}`,
-          mend: `in two runs: first take it out of \`uses\`; then out of \`stores\`, with \`ha-cluster:mayDelete: [${name}]\``,
+          cause: `was removed from the stack file, but applications still use it: ${listNames(users.map(({ id }) => id))}`,
+          mend: `use two runs: first remove it from \`uses\`, then remove it from \`stores\` and add \`ha-cluster:mayDelete: [${name}]\``,
         };
       if (mayDelete.includes(name)) return [];
       return {
         path,
-        cause: "is gone from the file, so its servers would be deleted with all its data",
-        mend: `write it back; or, if it shall go, add \`ha-cluster:mayDelete: [${name}]\``,
+        cause: "was removed from the stack file, so its servers would be deleted with all its data",
+        mend: `restore it. To delete the store, add \`ha-cluster:mayDelete: [${name}]\``,
       };
     });
 }
 
-/** At the internal VIP, where the database is too: the customer's own variable of that name may lead elsewhere. */
+/**
+ * Whether an application bundle uses the store. The host must be the internal VIP, because a user-defined variable of
+ * the same name may point elsewhere.
+ */
 function isToldOf(name: string, bundle: string): boolean {
   const [, vip] = /^DATABASE_HOST=(.+)$/m.exec(bundle) ?? [];
   return vip !== undefined && bundle.includes(`\n${variableOf(name, "HOST")}="${vip}"\n`);
 }
 
-/** A server that is made anew knows the new password alone, and is the writer before applications have that. */
+/**
+ * Refuses to recreate a store server during a password rotation. It would know only the new password, and could become
+ * the primary before the applications have it.
+ */
 export function storePasswords({ password, replaced }: Change): Problem[] {
-  const anew = replaced.filter(({ planned }) => planned.role === "store" && storeOf(planned.store).passwords);
-  if (password?.due !== true || anew.length === 0) return [];
+  const recreated = replaced.filter(({ planned }) => planned.role === "store" && storeOf(planned.store).passwords);
+  if (password?.due !== true || recreated.length === 0) return [];
   return [
     {
       path: "mayReplace",
-      cause: `would make ${listNames(anew.map(({ planned }) => planned.id))} anew in the run that turns passwords over`,
-      mend: "in two runs: first the password, then this",
+      cause: `would recreate ${listNames(recreated.map(({ planned }) => planned.id))} in the same run as a password rotation`,
+      mend: "use two runs: first rotate the password, then recreate the servers",
     },
   ];
 }
 
-/** One that was begun is not refused: the way back would be, too. */
+/**
+ * Refuses a password rotation while a store that needs all its servers is missing one. A rotation in progress is
+ * allowed, because rolling it back would be refused as well.
+ */
 export function incompleteStores(
   { stores }: Plan,
   { password, kept, leaving, away, replaced }: Change,
   { rollout }: Deployed,
 ): Problem[] {
   if (password?.due !== true || (rollout.versions?.databasePassword?.length ?? 1) > 1) return [];
-  const standing = new Set(kept.flatMap(({ planned }) => (planned.role === "store" ? planned.store : [])));
-  const there = [...kept, ...replaced].map(({ planned }) => planned.id).filter((id) => !away.includes(id));
-  return [...standing].flatMap((name) => {
+  const deployedStores = new Set(kept.flatMap(({ planned }) => (planned.role === "store" ? planned.store : [])));
+  const available = [...kept, ...replaced].map(({ planned }) => planned.id).filter((id) => !away.includes(id));
+  return [...deployedStores].flatMap((name) => {
     const missing = [...stores, ...leaving.filter(({ role }) => role === "store")].filter(
-      (each) => storeName(each) === name && !there.includes(each.id),
+      (each) => storeName(each) === name && !available.includes(each.id),
     );
     if (!storeOf(name).passwordsNeedAll || missing.length === 0) return [];
     return {
       path: `stores.${name}`,
-      cause: `gets other passwords only while all its servers stand and stay, which ${listNames(missing.map(({ id }) => id))} does not`,
-      mend: "in two runs: first that, with `secretVersions` and the root secret as they were; then the passwords",
+      cause: `can only rotate its passwords while all its servers are running and stay in the cluster, which is not true of ${listNames(missing.map(({ id }) => id))}`,
+      mend: "use two runs: first add, repair or remove those servers with `secretVersions` and the root secret unchanged, then rotate the passwords",
     };
   });
 }
 
-/** Also of a server that is made anew, which could neither join newer ones nor take their data. */
+/**
+ * Refuses a store downgrade. This includes recreated servers, which could neither join newer peers nor load their data.
+ */
 export function storeDowngrades({ stores }: Plan, { servers, bundles }: Deployed): Problem[] {
   return stores.flatMap(({ store, settings }) => {
     const { vendor, title } = storeOf(store);
@@ -93,13 +107,16 @@ export function storeDowngrades({ stores }: Plan, { servers, bundles }: Deployed
     if (newest === version) return [];
     return {
       path: `stores.${store}.version`,
-      cause: `is ${version}, and a server has ${newest}: ${title} does not open data that a newer version has had`,
-      mend: `write ${newest} or a higher one`,
+      cause: `is ${version}, but a server has ${newest}, and ${title} cannot open data written by a newer version`,
+      mend: `set it to ${newest} or higher`,
     };
   });
 }
 
-/** A server restarts only while all its peers serve, which one does not that has yet to come, or has said farewell. */
+/**
+ * Refuses to restart a store while its members change. A server restarts only while all peers are healthy, and new or
+ * decommissioned peers are not.
+ */
 export function storeRestarts({ kept }: Change, { bundles }: Deployed): Problem[] {
   return kept.flatMap(({ planned }) => {
     if (planned.role !== "store") return [];
@@ -109,8 +126,8 @@ export function storeRestarts({ kept }: Change, { bundles }: Deployed): Problem[
     if (!ownFiles(planned).some(({ path }) => changed.includes(path))) return [];
     return {
       path: `stores.${planned.store}`,
-      cause: "would restart in the run in which a datacenter comes or leaves",
-      mend: "in two runs: first the one, then the other",
+      cause: "would restart in the same run that adds or removes a datacenter",
+      mend: "use two runs, one for each change",
     };
   });
 }

@@ -11,34 +11,35 @@ import type { Pair } from "../matched";
 import { WITNESS_FACTS } from "../../tiers/database/cluster";
 
 /**
- * At each moment of a run, also after one that was cut, all databases and applications have to understand each other.
+ * Refuses TLS changes that would leave databases or applications unable to communicate at any point of a run, including
+ * after an interrupted run.
  *
- * @param stands see {@link SWITCHES.deployedDatabaseTls}
+ * @param deployedMode see {@link SWITCHES.deployedDatabaseTls}
  */
-export function tlsSteps(plan: Plan, deployed: Deployed, change: Change, stands?: string): Problem[] {
+export function tlsSteps(plan: Plan, deployed: Deployed, change: Change, deployedMode?: string): Problem[] {
   const { database } = plan;
   if (!database) return [];
   const wanted = tlsOf(database);
-  const others = stands === wanted ? [] : otherSteps(plan, deployed);
-  const restored = `Only if the state was restored, and servers are at ${wanted} already: ${SWITCHES.deployedDatabaseTls}=${wanted} pulumi up`;
+  const otherModes = deployedMode === wanted ? [] : otherSteps(plan, deployed);
+  const overrideHint = `If the state was restored from a backup and the servers already use ${wanted}, run: ${SWITCHES.deployedDatabaseTls}=${wanted} pulumi up`;
   const distance = (step: TlsStep): number => TLS_STEPS.indexOf(wanted) - TLS_STEPS.indexOf(step);
-  const [furthest] = others.toSorted((a, b) => Math.abs(distance(b)) - Math.abs(distance(a)));
+  const [furthest] = otherModes.toSorted((a, b) => Math.abs(distance(b)) - Math.abs(distance(a)));
   if (furthest !== undefined && Math.abs(distance(furthest)) > 1)
     return [
       {
         path: "database.tls",
-        cause: `is ${wanted}, and servers may be at ${furthest}: half-way through they would not understand each other`,
-        mend: `one step in each run (${TLS_STEPS.join(", ")}): first \`pulumi up\` with \`tls: ${TLS_STEPS[TLS_STEPS.indexOf(furthest) + Math.sign(distance(furthest))]!}\`. ${restored}`,
+        cause: `is ${wanted}, but servers may still use ${furthest}, so they could not communicate during the rollout`,
+        mend: `change it by one step per run (${TLS_STEPS.join(", ")}): first run \`pulumi up\` with \`tls: ${TLS_STEPS[TLS_STEPS.indexOf(furthest) + Math.sign(distance(furthest))]!}\`. ${overrideHint}`,
       },
     ];
   const moves = Object.values(change.moves).filter(({ due }) => due);
-  const turns = change.password?.due === true;
-  if (furthest !== undefined && (turns || moves.length > 0))
+  const rotatesPassword = change.password?.due === true;
+  if (furthest !== undefined && (rotatesPassword || moves.length > 0))
     return [
       {
         path: "database.tls",
-        cause: `can't be changed in the run ${turns ? "that turns the databases' password over, and their certificates with it" : `of "${moves[0]!.words}", which comes before secrets do`}`,
-        mend: `in two runs: first the one, then the other. ${restored}`,
+        cause: `cannot be changed in the same run as ${rotatesPassword ? "a rotation of the database password, which also rotates the certificates" : `the two-step change "${moves[0]!.words}", which is applied before secrets are pushed`}`,
+        mend: `use two runs, one for each change. ${overrideHint}`,
       },
     ];
   if (!hasTls(database, "used")) return [];
@@ -46,42 +47,44 @@ export function tlsSteps(plan: Plan, deployed: Deployed, change: Change, stands?
     return [
       {
         path: "internal.vip",
-        cause: "is the address in the databases' certificate: applications would refuse that at the other one",
-        mend: "put it back, and go to `database.tls: offered` first; then change it, and go on again",
+        cause:
+          "is the address in the database certificate, so applications would reject the certificate at the new address",
+        mend: "restore the old address and step down to `database.tls: offered`. Then change the address, and step up again",
       },
     ];
-  // One that was begun is not refused: it can't end without all databases.
-  if (!turns || (deployed.rollout.versions?.databasePassword?.length ?? 1) > 1) return [];
-  const untold = plan.databases
+  // A rotation in progress is allowed, because it cannot finish without all databases.
+  if (!rotatesPassword || (deployed.rollout.versions?.databasePassword?.length ?? 1) > 1) return [];
+  const unavailable = plan.databases
     .map(({ id }) => id)
     .filter((id) => {
-      const is = ({ planned }: Pair): boolean => planned.id === id;
-      return !change.kept.some(is) || change.replaced.some(is) || change.away.includes(id);
+      const isThisServer = ({ planned }: Pair): boolean => planned.id === id;
+      return !change.kept.some(isThisServer) || change.replaced.some(isThisServer) || change.away.includes(id);
     });
-  if (untold.length === 0) return [];
+  if (unavailable.length === 0) return [];
   return [
     {
       path: "secretVersions.databasePassword",
-      cause: `turns certificates over, and ${listNames(untold)} would come with the new ones before applications trust them`,
-      mend: "in two runs: first have all databases as the file says, then change this",
+      cause: `also rotates the certificates, and ${listNames(unavailable)} would start with the new ones before the applications trust them`,
+      mend: "use two runs: first create or repair all databases, then rotate the password",
     },
   ];
 }
 
 const MEANS: Record<TlsStep, string> = {
-  none: "everything is in the clear, and a client that insists on TLS is REFUSED",
-  offered: "databases have certificates, and demand nothing; applications have no DATABASE_CA_FILE",
-  used: "databases speak TLS alone among themselves; applications have DATABASE_CA_FILE, and are let in without TLS too",
-  required: "every client that connects without TLS is REFUSED; nobody has looked whether your applications do",
+  none: "all traffic is unencrypted, and clients that require TLS are REFUSED",
+  offered: "the databases offer TLS but do not require it; applications do not get DATABASE_CA_FILE",
+  used: "traffic between the databases requires TLS; applications get DATABASE_CA_FILE, but may still connect without TLS",
+  required:
+    "every client that connects without TLS is REFUSED; check that your applications use TLS, because this is not verified",
 };
 
-/** In an operator's words, where it changes. */
+/** Summary line for a change of `database.tls`. */
 export function describeTlsChange(plan: Plan, deployed: Deployed): string[] {
   if (!plan.database || otherSteps(plan, deployed).length === 0) return [];
   return [`database.tls: ${tlsOf(plan.database)}: ${MEANS[tlsOf(plan.database)]}`];
 }
 
-/** At which servers may be, but for the one that is planned. */
+/** The TLS modes that servers may currently use, except for the planned one. */
 function otherSteps({ database }: Plan, deployed: Deployed): TlsStep[] {
   const cluster = database!;
   const filesOf = (role: string, path: string): string[] =>
@@ -89,15 +92,15 @@ function otherSteps({ database }: Plan, deployed: Deployed): TlsStep[] {
       .filter((server) => server.role === role)
       .flatMap((server) => textsOf(server, deployed).map((text) => fileIn(text, path)))
       .filter((text) => text !== "");
-  const ofNodes = [
+  const nodeModes = [
     ...filesOf("database", `/etc/ha-cluster/${cluster.engine}`),
     ...filesOf("witness", WITNESS_FACTS),
   ].map(tlsIn);
-  // Applications know only on which side of `used` they are.
-  const told = hasTls(cluster, "used");
-  const behind = filesOf("app-server", "/etc/ha-cluster/app.env").some(
-    (text) => /^DATABASE_CA_FILE=/m.test(text) !== told,
+  // An application's files only show whether the mode is at least `used`.
+  const expectsCaFile = hasTls(cluster, "used");
+  const hasOutdatedApp = filesOf("app-server", "/etc/ha-cluster/app.env").some(
+    (text) => /^DATABASE_CA_FILE=/m.test(text) !== expectsCaFile,
   );
-  const ofApps: TlsStep[] = behind ? [told ? "offered" : "used"] : [];
-  return [...ofNodes, ...ofApps].filter((step) => step !== tlsOf(cluster));
+  const appModes: TlsStep[] = hasOutdatedApp ? [expectsCaFile ? "offered" : "used"] : [];
+  return [...nodeModes, ...appModes].filter((step) => step !== tlsOf(cluster));
 }

@@ -16,48 +16,52 @@ import { changesAddresses } from "../transitions";
 import { textsOf } from "../pushedBundles";
 import { keyOfMove } from "./addresses";
 
-/** A cut run has left load balancers so far apart that no third way of speaking is heard by all of them. */
+/**
+ * Refuses a VRRP change if an interrupted run left the load balancers so different that no transitional settings suit
+ * all of them.
+ */
 export function unheard(plan: Plan, deployed: Deployed, { kept }: Change): Problem[] {
   const found = kept
     .filter(({ planned }) => planned.role === "load-balancer")
-    .flatMap(({ standing }) => textsOf(standing, deployed).map(advertsIn));
+    .flatMap(({ standing: current }) => textsOf(current, deployed).map(advertsIn));
   if (plan.loadBalancers.every(({ syncGroup }) => meanwhile(found, advertsOf(syncGroup)))) return [];
   return [
     {
       path: "vrrp.routerIds",
       cause:
-        "(or `vrrp.transport`) are all other ones than the load balancers have, and those differ among each other since a run that was cut: some would not hear the others, and two would have the VIPs",
-      mend: "first `pulumi up` with the ids and the transport of that run, or with those from before it; then change them",
+        "(or `vrrp.transport`) changes every VRRP instance, while an interrupted run has left the load balancers with different settings. Some would lose contact, and two would hold the VIPs",
+      mend: "first run `pulumi up` with the router IDs and transport of the interrupted run, or with those from before it, then change them",
     },
   ];
 }
 
-/** On hosts that somebody else built nothing is done for the time between. */
+/** Refuses to change all VRRP instances at once on existing hosts, which get no transitional configuration. */
 export function unheardHosts(plan: Plan, deployed: Deployed): Problem[] {
-  const said = (adverts: Adverts): string[] =>
+  const fingerprints = (adverts: Adverts): string[] =>
     Object.entries(adverts).map(([name, { routerId, addresses, transport, near }]) =>
       [name, routerId, transport, near, ...addresses].join(" "),
     );
-  const deaf = plan.loadBalancers.some(({ id, syncGroup }) => {
-    const wanted = said(advertsOf(syncGroup));
+  const wouldLoseContact = plan.loadBalancers.some(({ id, syncGroup }) => {
+    const wanted = fingerprints(advertsOf(syncGroup));
     return textsOf({ id }, deployed)
-      .map((text) => said(advertsIn(text)))
+      .map((text) => fingerprints(advertsIn(text)))
       .some((now) => now.length > 0 && !now.some((each) => wanted.includes(each)));
   });
-  if (!deaf) return [];
+  if (!wouldLoseContact) return [];
   return [
     {
       path: "vrrp.routerIds",
       cause:
-        "are all other ones at once, or the others' VIPs or transport are: half-way through, load balancers would not hear each other, and two would have the VIPs",
-      mend: "change at most two of them in one `pulumi up`, the last in the next; none in the first one after an update of ha-cluster",
+        "would change every VRRP instance at once (router ID, VIPs or transport). During the rollout, the load balancers would lose contact and two would hold the VIPs",
+      mend: "change at most two instances in one `pulumi up`, and the last one in the next. Change none in the first run after upgrading ha-cluster",
     },
   ];
 }
 
 /**
- * What load balancers do for the time between, they do with what the cloud and their disks have already: a VIP that comes may
- * not be allowed on their ports yet, but where those are told of new addresses first; nor may a certificate be there.
+ * Refuses a transition that needs something which does not exist yet, because it runs before other resources are
+ * updated. A new certificate is not on disk yet. A new VIP is not allowed on the ports yet, unless the ports are
+ * updated first for new addresses.
  */
 export function transitions(
   plan: Plan,
@@ -65,31 +69,34 @@ export function transitions(
   { kept, unfinished, moves }: Change,
 ): Problem[] {
   const due = kept.filter(({ planned: { id, role } }) => role === "load-balancer" && moves[id]?.due === true);
-  const cut = unfinished.map(({ planned }) => planned.id).filter((id) => !rollout.ended && rollout.brings[id]);
-  if (due.length > 0 && cut.length > 0)
+  const interrupted = unfinished.map(({ planned }) => planned.id).filter((id) => !rollout.ended && rollout.brings[id]);
+  if (due.length > 0 && interrupted.length > 0)
     return [
       {
         path: keyOf(plan, moves[due[0]!.planned.id]!.transition!),
-        cause: `can't be changed while ${listNames(cut)} may run already, but was never finished: nobody would tell ${cut.length === 1 ? "it" : "them"} in time`,
-        mend: "first `pulumi up` with the file of before, which finishes it; then change this",
+        cause: `cannot be changed while the setup of ${listNames(interrupted)} is unfinished: ${interrupted.length === 1 ? "it" : "they"} may already be running and would not be updated in time`,
+        mend: "first run `pulumi up` with the previous stack file to finish the setup, then make this change",
       },
     ];
-  const news = [
+  const additions = [
     ...new Set(
       due.flatMap(({ planned: { id } }) => newcomers(plan, id, bundles[id] ?? "", changesAddresses(moves[id]))),
     ),
   ].sort();
-  if (news.length === 0) return [];
+  if (additions.length === 0) return [];
   return [
     {
       path: keyOf(plan, moves[due[0]!.planned.id]!.transition!),
-      cause: `can't be changed in the run in which ${listNames(news)} ${news.length === 1 ? "comes" : "come"}: load balancers would need what is not there yet`,
-      mend: "in two runs: first the one, then the other",
+      cause: `cannot be changed in the same run that adds ${listNames(additions)}: the load balancers would need ${additions.length === 1 ? "it" : "them"} too early`,
+      mend: "use two runs, one for each change",
     },
   ];
 }
 
-/** Those who write would be spread over all nodes, of which only one may be written to. */
+/**
+ * Refuses to use the old write port as the read port. Writes would be spread over all nodes, but only one node may take
+ * them.
+ */
 export function readersInPlaceOfWriter(plan: Plan, { moves }: Change): Problem[] {
   const readers = readersOf(plan);
   const writers = Object.values(moves).flatMap(({ transition }) => transition?.endpoints ?? []);
@@ -97,13 +104,16 @@ export function readersInPlaceOfWriter(plan: Plan, { moves }: Change): Problem[]
   return [
     {
       path: "database.readPort",
-      cause: `${readers.port} is where applications write until they have been told of \`database.port\``,
-      mend: "in two runs: first `database.port`, then this",
+      cause: `${readers.port} is the port that applications write to until they get the new \`database.port\``,
+      mend: "use two runs: first change `database.port`, then `database.readPort`",
     },
   ];
 }
 
-/** What an application is told for the time between comes before its secrets and its release, which new variables and workers may need. */
+/**
+ * Refuses to change an application's variables or workers during a transition. The transitional push precedes the
+ * secrets and the release that they may need.
+ */
 export function ownSettings({ bundles }: Deployed, { kept, moves }: Change): Problem[] {
   return kept.flatMap(({ planned }) => {
     if (planned.role !== "app-server" || moves[planned.id]?.due !== true) return [];
@@ -113,20 +123,21 @@ export function ownSettings({ bundles }: Deployed, { kept, moves }: Change): Pro
     return [
       {
         path: pathText(["appServers", planned.group]),
-        cause: `has other variables or workers in the run of "${moves[planned.id]!.words}", in which applications are told that before their secrets and releases come`,
-        mend: "in two runs: first the one, then the other",
+        cause: `changes variables or workers in the same run as the two-step change "${moves[planned.id]!.words}", which reaches the applications before their secrets and releases`,
+        mend: "use two runs, one for each change",
       },
     ];
   });
 }
 
-/** The customer's variables, and what runs beside the application. */
+/** Matches the files that hold user-defined variables and worker units. */
 const OWN = /\/(environment(\.conf)?|app-worker-[^/]+\.service)$/;
 
 /**
- * What a load balancer is to have and has not, each in a word; the cloud lets it have any internal VIP.
+ * Names the planned VIPs, IPv6 address and certificates that a load balancer does not have yet. The internal VIP is
+ * exempt, because the cloud allows any address there.
  *
- * @param allowed whether it lets it have the others already
+ * @param allowed whether the ports already allow the new external addresses
  */
 function newcomers(plan: Plan, id: string, bundle: string, allowed: boolean): string[] {
   const node = plan.loadBalancers.find((each) => each.id === id)!;
@@ -147,7 +158,7 @@ function newcomers(plan: Plan, id: string, bundle: string, allowed: boolean): st
     ...plan.certificates
       .filter(({ name }) => used.includes(certificatePath(name)))
       .filter(({ name }) => !haproxy.includes(` crt ${certificatePath(name)} `))
-      // Or it is a line of a crt-list file.
+      // The certificate may also be listed in a crt-list file.
       .filter(({ name }) => !bundle.includes(`\n${certificatePath(name)}\n`))
       .map(({ name }) => pathText(["certificates", name])),
   ];
@@ -159,8 +170,8 @@ function keyOf(plan: Plan, { endpoints, readers, gateways, formerly, adverts }: 
   if (readers) return "database.readPort";
   const [former] = Object.values(formerly).flat();
   if (former) return keyOfMove(former, plan);
-  const others = plan.loadBalancers[0]!.syncGroup.instances.some(
+  const changesTransport = plan.loadBalancers[0]!.syncGroup.instances.some(
     ({ name, transport }) => (adverts[name]?.transport ?? transport) !== transport,
   );
-  return others ? "vrrp.transport" : "vrrp.routerIds";
+  return changesTransport ? "vrrp.transport" : "vrrp.routerIds";
 }

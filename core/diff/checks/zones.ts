@@ -4,12 +4,13 @@ import type { Change, Cloud } from "../change";
 import { roomOf } from "../zoneMoves";
 import type { PlannedServer } from "../../plan/plan";
 
-/** What always works: who goes to a free zone needs no second hypervisor. */
-export const BY_WAY_OF = "move by way of a zone that is free: first the one there, `pulumi up`, then the other";
+/** A hint that always works, because a server that moves to an unused zone needs no second hypervisor there. */
+export const BY_WAY_OF = "move through an unused zone: move one server there and run `pulumi up`, then move the other";
 
 /**
- * A zone that the file calls otherwise than the state: its provider may have renamed it, or a slip is being mended; else the
- * server would have to move, which the file has to name it for.
+ * Checks zones that differ between the stack file and the state. That is fine if the server already runs in the
+ * configured zone, as after a provider's rename or a corrected typo. Otherwise the server must move, which requires
+ * `mayReplace`.
  */
 export function strangers({ rezoned, replaced }: Change, { zones }: Cloud): Problem[] {
   const moved = rezoned.filter(
@@ -17,32 +18,33 @@ export function strangers({ rezoned, replaced }: Change, { zones }: Cloud): Prob
   );
   return moved
     .filter(({ planned }) => !replaced.some((each) => each.planned.id === planned.id))
-    .map(({ planned, standing }) => {
+    .map(({ planned, standing: current }) => {
       const ids = moved.map((each) => each.planned).filter(({ datacenter }) => datacenter === planned.datacenter);
       return {
         path: zoneOf(planned),
-        cause: `is ${planned.availabilityZone}, but ${standing.hostname} runs in ${zones[planned.id]!}: it would have to be deleted and made anew there`,
-        mend: `write ${zones[planned.id]!}; or, if its servers shall move, one after the other: add \`ha-cluster:mayReplace: [${ids.map(({ id }) => id).join(", ")}]\``,
+        cause: `is ${planned.availabilityZone}, but ${current.hostname} runs in ${zones[planned.id]!}: it would have to be deleted and recreated in the new zone`,
+        mend: `set it to ${zones[planned.id]!}. To move the servers one at a time, add \`ha-cluster:mayReplace: [${ids.map(({ id }) => id).join(", ")}]\``,
       };
     });
 }
 
 /**
- * Load balancers, and databases, share no hypervisor, and who moves is deleted before it is made anew: where another one
- * stands in that zone, Nova may have no host for it, and then it is gone. So it goes only to a zone that is free by then, or that
- * has room; see core/diff/zoneMoves.ts.
+ * Refuses a move to a zone that is occupied and has no spare capacity. Load balancers never share a hypervisor, nor do
+ * databases, and a server is deleted before it is recreated. If Nova then found no host, the server would be lost.
  */
 export function checkZoneCapacity({ route: { stuck } }: Change, { rooms = {} }: Cloud): Problem[] {
   return stuck.map(({ planned, beside }) => ({
     path: zoneOf(planned),
-    cause: `would move ${planned.id} to ${planned.availabilityZone} beside ${listNames(beside)}: no two of a kind share a hypervisor, and ${
-      rooms[roomOf(planned)] === false ? "Nova has room for no other one there" : "there may be no room for another one"
+    cause: `would move ${planned.id} to ${planned.availabilityZone} alongside ${listNames(beside)}: servers of the same role cannot share a hypervisor, and ${
+      rooms[roomOf(planned)] === false
+        ? "Nova has no capacity for another one in that zone"
+        : "the zone may have no capacity for another one"
     }`,
     mend: BY_WAY_OF,
   }));
 }
 
-/** The key that says a server's zone. */
+/** The configuration key of a server's zone. */
 export function zoneOf({ datacenter }: PlannedServer): string {
   return `${pathText(["datacenters", datacenter])}.availabilityZone`;
 }

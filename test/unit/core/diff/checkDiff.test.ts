@@ -33,21 +33,21 @@ describe("what it may not", () => {
     "other variables in the run in which applications are told of another port",
     { now: dualStack({ appServers: { app: { port: 8081, environment: { MODE: "new" } } } }) },
     "appServers.app",
-    /has other variables or workers in the run of/,
-    /in two runs/,
+    /changes variables or workers in the same run as/,
+    /use two runs/,
   );
   refuses(
     "another customer",
     { now: dualStack({ customer: "acme" }) },
     "customer",
-    /first name is dev: with acme, all server groups/,
+    /created as dev\. Renaming it to acme would replace all server groups/,
     /add `ha-cluster:clusterName: dev`/,
   );
   refuses(
     "another first name",
     { now: dualStack({ customer: "dev", clusterName: "acme" }) },
     "clusterName",
-    /first name is dev/,
+    /created as dev/,
     /ha-cluster:clusterName: dev/,
   );
   refuses(
@@ -58,28 +58,28 @@ describe("what it may not", () => {
     },
     "datacenters.dc1.slot",
     /would move \S+-dc1(-1)? from 198\.51\.100\.\d+ to 198\.51\.100\.\d+/,
-    /remove the line/,
+    /remove the setting/,
   );
   refuses(
     "another slot of a group",
     { now: dualStack({ appServers: { app: { slots: [2] } } }) },
     "appServers.app.slots",
     /would move app-dc\d-1 from 198\.51\.100\.3\d to 198\.51\.100\.6\d/,
-    /remove the line/,
+    /remove the setting/,
   );
   refuses(
     "another internal network",
     { now: dualStack({ internal: { cidr: "198.51.100.0/25", vip: "198.51.100.1" } }) },
     "internal.cidr",
-    /stands in 198\.51\.100\.0\/24/,
-    /write 198\.51\.100\.0\/24, or a network that contains it/,
+    /is deployed in 198\.51\.100\.0\/24/,
+    /use 198\.51\.100\.0\/24 or a network that contains it/,
   );
   refuses(
     "another network that the internal one was built as",
     { now: dualStack({ internal: { cidr: "198.51.100.0/23", builtAs: "198.51.101.0/24", vip: "198.51.100.1" } }) },
     "internal.builtAs",
-    /is 198\.51\.101\.0\/24, but it was built as 198\.51\.100\.0\/24/,
-    /remove the line/,
+    /is 198\.51\.101\.0\/24, but the network was created as 198\.51\.100\.0\/24/,
+    /remove the setting/,
   );
   refuses(
     "a smaller internal network while a server that leaves is in what goes",
@@ -92,7 +92,7 @@ describe("what it may not", () => {
     },
     "internal.cidr",
     /more-dc1-1 has 198\.51\.100\.153, which is outside/,
-    /first remove `more-dc1-1`, `more-dc2-1` and `more-dc3-1`, `pulumi up`/,
+    /remove `more-dc1-1`, `more-dc2-1` and `more-dc3-1` and run `pulumi up` before/,
   );
   refuses(
     "a datacenter under another name",
@@ -118,7 +118,7 @@ describe("what it may not", () => {
     },
     "services.web.servers",
     /every server behind `web` would be new/,
-    /^if it is the group `app` under another name, add `appServers\.web\.serversNamed: app`, and no server is touched; if not, in two runs/,
+    /^if you renamed the group `app`, add `appServers\.web\.serversNamed: app` to keep its servers\. Otherwise, use two runs/,
   );
   refuses(
     "a server that Nova gave up on",
@@ -130,7 +130,7 @@ describe("what it may not", () => {
           .map((each) => (each.urn.endsWith("Instance::app-dc2-1") ? { ...each, initErrors: [NOVAS] } : each)),
     },
     "appServers.app",
-    /dev-app-dc2-1 was never finished: No valid host was found\.$/m,
+    /dev-app-dc2-1 could not be created: No valid host was found\.$/m,
     /\*\*:Instance::app-dc2-1/,
   );
   refuses(
@@ -140,8 +140,8 @@ describe("what it may not", () => {
       state: (all) => all.map((each) => (each.urn.endsWith("-scripts") ? { ...each, inputs: { stdin: "" } } : each)),
     },
     "database.flavor",
-    /`db-dc1`, `db-dc2` and `db-dc3` would be stopped, but can't hand over first/,
-    /first `pulumi up` without this change/,
+    /`db-dc1`, `db-dc2` and `db-dc3` would be stopped, but the installed scripts cannot hand over first/,
+    /first run `pulumi up` without this change/,
   );
   refuses(
     "another flavor while a datacenter leaves",
@@ -154,8 +154,8 @@ describe("what it may not", () => {
       }),
     },
     "database.flavor",
-    /in the run in which a datacenter leaves/,
-    /in two runs/,
+    /in the same run that removes a datacenter/,
+    /use two runs/,
   );
   const another = { publicKey: new DerivedSecrets("another root secret, also 32 long").clientKey().publicKey };
   const CLUSTER = "ha-cluster:index:Cluster";
@@ -172,8 +172,8 @@ describe("what it may not", () => {
       title,
       { now: dualStack(), state: (all) => [...all, ...noted] },
       "rootSecret",
-      /not the one that this cluster has/,
-      /put that one back/,
+      /not the root secret of this cluster/,
+      /restore the previous value/,
     );
   test("all datacenters under other names", () => {
     const problems = found({ now: dualStack({ datacenters: { a: {}, b: {}, c: {} } }) });
@@ -199,6 +199,6 @@ refuses(
   "a group whose release is one of another runtime",
   { now: dualStack({ appServers: { app: { runtime: "php" } } }) },
   "appServers.app.runtime",
-  /is php, but the group's servers run a release in python/,
-  /write python; for an application in php add a group of its own/,
+  /is php, but the group's servers run a python release/,
+  /set it back to python\. To switch to php, add a new group/,
 );

@@ -48,8 +48,11 @@ describe("another external network", () => {
     const now = planned(moved());
     const standing = deployed(stateOf(planned(dualStack())));
     const said = summarizeDiff(computeChange(now, standing), standing, renderBundles(now, SAMPLES));
-    assert.match(said.join("\n"), /lb-dc1: .*; in two steps, meanwhile 2001:db8:45:b::1 as well$/m);
-    assert.equal(said.at(-1), "customers: nothing");
+    assert.match(
+      said.join("\n"),
+      /lb-dc1: .*; updated in two steps \(transitional configuration: 2001:db8:45:b::1 as well\)$/m,
+    );
+    assert.equal(said.at(-1), "customers: no impact");
   });
 
   test("has a load balancer reached by what it was told, whatever its port has beside, in Neutron's order", () => {
@@ -73,8 +76,8 @@ describe("another external network", () => {
     "while a load balancer has lost its port there",
     { now: moved(), state: withoutPort("lb-dc1-external") },
     "external.ipv6.prefix",
-    /can't be changed while `lb-dc1` has no external port/,
-    /npm run verify -- --repair/,
+    /cannot be changed while `lb-dc1` has no external port/,
+    /ha-cluster verify --repair/,
   );
 
   test("is no move where IPv6 goes, nor where it comes", () => {
@@ -100,8 +103,8 @@ describe("another external network", () => {
       }),
     },
     "external.ipv6.prefix",
-    /^can't be changed in the run in which `certificates\.api` comes/,
-    /in two runs/,
+    /^cannot be changed in the same run that adds `certificates\.api`/,
+    /use two runs/,
   );
   refuses(
     "a VIP that is a load balancer's own address until then",
@@ -112,8 +115,8 @@ describe("another external network", () => {
       }),
     },
     "vips.there.ipv6",
-    /^2001:db8:45:b::1 is lb-dc1's own address until this run has taken it away$/,
-    /first the load balancers/,
+    /^2001:db8:45:b::1 is still the address of lb-dc1 until the end of this run$/,
+    /change the load balancer addresses first/,
   );
   refuses(
     "an own address that is a VIP until then",
@@ -132,8 +135,8 @@ describe("another external network", () => {
       }),
     },
     "external.ipv4.cidr",
-    /^gives lb-dc1 the address 203\.0\.113\.139, which is a VIP until this run has taken it away$/,
-    /first take that VIP away/,
+    /^gives lb-dc1 the address 203\.0\.113\.139, which is still a VIP until the end of this run$/,
+    /remove that VIP and run/,
   );
 
   const given = (loadBalancers: string[], changes: Raw = {}): Raw =>
@@ -147,8 +150,8 @@ describe("another external network", () => {
     "a place that another load balancer has until then",
     { now: given(["203.0.113.12", "203.0.113.20-203.0.113.21"]) },
     "external.ipv4.loadBalancers",
-    /^gives lb-dc1 the address 203\.0\.113\.12, which is lb-dc2's until the end of this run$/,
-    /in two runs: first addresses that none of them has/,
+    /^gives lb-dc1 the address 203\.0\.113\.12, which belongs to lb-dc2 until the end of this run$/,
+    /use two runs: move the load balancers to unused addresses/,
   );
   refuses(
     "a /64 that another load balancer has until then",
@@ -158,8 +161,8 @@ describe("another external network", () => {
       }),
     },
     "external.ipv6.firstSubnet",
-    /^gives lb-dc2 the address 2001:db8:45:d::1, which is lb-dc3's until the end of this run$/,
-    /in two runs/,
+    /^gives lb-dc2 the address 2001:db8:45:d::1, which belongs to lb-dc3 until the end of this run$/,
+    /use two runs/,
   );
   refuses(
     "a place of one that leaves in the same run",
@@ -171,8 +174,8 @@ describe("another external network", () => {
       }),
     },
     "external.ipv4.loadBalancers",
-    /^gives lb-dc2 the address 203\.0\.113\.11, which is lb-dc1's until the end of this run$/,
-    /in two runs/,
+    /^gives lb-dc2 the address 203\.0\.113\.11, which belongs to lb-dc1 until the end of this run$/,
+    /use two runs/,
   );
   refuses(
     "a VIP in the place of one that leaves in the same run",
@@ -186,8 +189,8 @@ describe("another external network", () => {
       }),
     },
     "vips.there.ipv4",
-    /^203\.0\.113\.11 is lb-dc1's own address until this run has taken it away$/,
-    /first the load balancers/,
+    /^203\.0\.113\.11 is still the address of lb-dc1 until the end of this run$/,
+    /change the load balancer addresses first/,
   );
   refuses(
     "a place of a VIP that goes, for one that comes",
@@ -200,8 +203,8 @@ describe("another external network", () => {
       now: given(["203.0.113.20-203.0.113.21", "203.0.113.105"]),
     },
     "external.ipv4.loadBalancers",
-    /^gives lb-dc1 the address 203\.0\.113\.105, which is a VIP until this run has taken it away$/,
-    /first take that VIP away/,
+    /^gives lb-dc1 the address 203\.0\.113\.105, which is still a VIP until the end of this run$/,
+    /remove that VIP and run/,
   );
   refuses(
     "the same places in a network of another length, while a load balancer has lost its port",
@@ -221,8 +224,8 @@ describe("another external network", () => {
       state: withoutPort("lb-dc1-external"),
     },
     "external.ipv4.cidr",
-    /can't be changed while/,
-    /npm run verify -- --repair/,
+    /cannot be changed while/,
+    /ha-cluster verify --repair/,
   );
   refuses(
     "a place that is a VIP until then",
@@ -232,15 +235,15 @@ describe("another external network", () => {
       }),
     },
     "external.ipv4.loadBalancers",
-    /^gives lb-dc2 the address 203\.0\.113\.100, which is a VIP until this run has taken it away$/,
-    /first take that VIP away/,
+    /^gives lb-dc2 the address 203\.0\.113\.100, which is still a VIP until the end of this run$/,
+    /remove that VIP and run/,
   );
   refuses(
     "other places while a load balancer has lost its port there",
     { now: given(["203.0.113.14-203.0.113.16"]), state: withoutPort("lb-dc1-external") },
     "external.ipv4.loadBalancers",
-    /can't be changed while `lb-dc1` has no external port/,
-    /npm run verify -- --repair/,
+    /cannot be changed while `lb-dc1` has no external port/,
+    /ha-cluster verify --repair/,
   );
 });
 

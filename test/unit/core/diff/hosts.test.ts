@@ -42,7 +42,7 @@ describe("applications on hosts that somebody else built", () => {
     assert.deepEqual(others, []);
     assert.match(
       refused(existingHosts(), existingHosts({ port: 9000 }))[0]!,
-      /^appServers\.app\.port .* → write 8080; /,
+      /^appServers\.app\.port .* → set it back to 8080\. /,
     );
     assert.match(refused(existingHosts(), existingHosts({ runtime: "php" }))[0]!, /^appServers\.app\.runtime /);
   });
@@ -53,12 +53,12 @@ describe("applications on hosts that somebody else built", () => {
     const [renamed] = refused(before, { ...group("shop", hosts), services });
     assert.match(
       renamed!,
-      /^appServers\.shop\.hosts\.web1 is app-web1 so far.* add `appServers\.shop\.serversNamed: app`/,
+      /^appServers\.shop\.hosts\.web1 is deployed as app-web1.* add `appServers\.shop\.serversNamed: app`/,
     );
     assert.deepEqual(refused(before, { ...group("shop", hosts, { serversNamed: "app" }), services }), []);
     assert.match(
       refused(before, group("app", { www1: appHost(31) }))[0]!,
-      /is app-web1 so far.* → first take the host out/,
+      /is deployed as app-web1 .* → remove the host/,
     );
   });
 

@@ -208,8 +208,8 @@ test("another key is told before", () => {
   );
   assert.equal(lines[0], "dc1  app-dc1-1: debian lets debian with key 2 in; nothing stops");
   assert.deepEqual(lines.slice(-2), [
-    "ssh: when all servers let the new key in, none lets in key 1 any more",
-    "customers: nothing",
+    "ssh: key version 1 is revoked once all servers accept the new key",
+    "customers: no impact",
   ]);
 });
 
@@ -219,8 +219,8 @@ test("other host keys are told before, and refused where they would take each ot
   const lines = summarizeDiff(computeChange(now, standing), standing, renderBundles(BUILT, SAMPLES));
   assert.equal(lines[0], "dc1  app-dc1-1: shows host key 2 beside 1; nothing stops");
   assert.deepEqual(lines.slice(-2), [
-    "ssh: when all servers show the new host key, none has host key 1 any more",
-    "customers: nothing",
+    "ssh: host key version 1 is removed once all servers have the new host key",
+    "customers: no impact",
   ]);
   const refused = (hostKeys: number) => {
     const wanted = withKeys({ hostKeys });
@@ -228,7 +228,7 @@ test("other host keys are told before, and refused where they would take each ot
   };
   assert.deepEqual([1, 2, 4].flatMap(refused), []);
   const [problem, ...others] = refused(3);
-  assert.deepEqual([problem?.path, problem?.mend, others], ["secretVersions.hostKeys", "write 2", []]);
+  assert.deepEqual([problem?.path, problem?.mend, others], ["secretVersions.hostKeys", "set it to 2", []]);
 });
 
 test("who was to leave when others got new keys, and stays as its deletion was cut, has the old ones no more", () => {

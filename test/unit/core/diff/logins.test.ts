@@ -146,8 +146,8 @@ describe("another user", () => {
   test("is refused while the servers don't say who can log in", () => {
     const [problem, ...others] = found({ now: as("ops"), before: as("debian"), state: silent });
     assert.deepEqual([problem?.path, others], ["ssh.user", []]);
-    assert.match(problem!.cause, /is ops, but debian alone can log in to `app-dc1-1`, .* older release$/);
-    assert.match(problem!.mend, /first `pulumi up` with debian; then change it/);
+    assert.match(problem!.cause, /is ops, but only debian can log in to `app-dc1-1`, .* older release of ha-cluster$/);
+    assert.match(problem!.mend, /first run `pulumi up` with debian, then change the user/);
     assert.deepEqual(found({ now: as("debian"), before: as("debian"), state: silent }), []);
   });
 
@@ -157,6 +157,6 @@ describe("another user", () => {
     const lines = summarizeDiff(computeChange(planned, standing), standing, renderBundles(planned, SAMPLES));
     assert.equal(lines[0], "dc1  app-dc1-1: debian lets ops in; nothing stops");
     assert.equal(lines.length, 10);
-    assert.equal(lines.at(-1), "customers: nothing");
+    assert.equal(lines.at(-1), "customers: no impact");
   });
 });

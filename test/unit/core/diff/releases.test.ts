@@ -54,7 +54,7 @@ test("in words", () => {
     const standing = deployed(stateOf(told(before)));
     return summarizeDiff(computeChange(told(now), standing), standing, renderBundles(told(now), SAMPLES));
   };
-  const runs = "app-dc1-1: release changed; its requests are answered before it runs that release";
+  const runs = "app-dc1-1: release changed; it drains before switching to the new release";
   assert.equal(lines("one", "two")[0], `dc1  ${runs}`);
   assert.equal(lines(undefined, "one")[0], `dc1  ${runs}`);
   assert.equal(lines("one", undefined)[0], "dc1  app-dc1-1: release changed; nothing stops");
@@ -112,5 +112,8 @@ test("how many releases stay comes to every server of the group, and stops none"
   const bundles = renderBundles(now, SAMPLES);
   for (const { id } of now.appServers) assert.match(bundles[id]!, /keep-releases .*\n9\n/);
   const [first] = summarizeDiff(computeChange(now, standing, NOTHING_MEANT), standing, bundles);
-  assert.equal(first, "dc1  app-dc1-1: keep-releases changed; nothing stops; releases beyond that number are deleted");
+  assert.equal(
+    first,
+    "dc1  app-dc1-1: keep-releases changed; nothing stops; old releases beyond the number to keep are deleted",
+  );
 });

@@ -59,32 +59,37 @@ describe("another image", () => {
     const { problems } = look(dualStack({ image: NEWER, mayReplace: ["lb-dc1"] }), UNASKED, old);
     assert.deepEqual(
       problems.map(({ path, mend }) => [path, mend]),
-      [["mayReplace", "first `pulumi up` without this change; then make it"]],
+      [["mayReplace", "first run `pulumi up` without this change, then make the change"]],
     );
     const two = { datacenters: { dc1: {}, dc2: {} }, quorumRisk: { acceptedBy: "J. Doe", on: "2026-11-22" } };
     const both = look(dualStack({ ...two, mayReplace: ["lb-dc1"], image: NEWER })).problems;
-    assert.ok(both.some(({ path, cause }) => path === "mayReplace" && /a datacenter leaves/.test(cause)));
+    assert.ok(both.some(({ path, cause }) => path === "mayReplace" && /removes a datacenter/.test(cause)));
   });
 
   test("is for another run than an application's other port", () => {
     const { problems } = look(dualStack({ image: NEWER, mayReplace: ["lb-dc1"], appServers: { app: { port: 8081 } } }));
     assert.deepEqual(
       problems.map(({ path, cause }) => [path, cause]),
-      [["mayReplace", "would stop servers in the run in which others change together (app-dc3-1: port 8080 to 8081)"]],
+      [
+        [
+          "mayReplace",
+          "would stop servers in the same run as a two-step change that needs all servers running (app-dc3-1: port 8080 to 8081)",
+        ],
+      ],
     );
   });
 
   test("in words: who goes and why, and who stays as it is", () => {
     const { change, standing, planned } = look(dualStack({ image: NEWER, mayReplace: ["db-dc2", "app-dc1-1"] }));
     assert.deepEqual(summarizeDiff(change, standing, renderBundles(planned, SAMPLES)), [
-      `dc1  app-dc1-1: DELETED and made anew, image debian-12 (id-of-de) to ${NEWER}; its requests are answered before, and it runs the release that its group runs; one server at a time`,
-      `dc2  db-dc2: DELETED and made anew, image debian-12 (id-of-de) to ${NEWER}; only while the others are synced, and copies all data from one of them; one server at a time`,
-      "image: lb-dc3, lb-dc2, lb-dc1, db-dc3, db-dc1, app-dc3-1, app-dc2-1 run on another image than the file says, and stay so until `mayReplace` names them",
-      "customers: one server after the other is away for a moment, the others serve",
+      `dc1  app-dc1-1: DELETED and recreated, image debian-12 (id-of-de) to ${NEWER}; it drains first, and afterwards runs its group's current release; one server at a time`,
+      `dc2  db-dc2: DELETED and recreated, image debian-12 (id-of-de) to ${NEWER}; it waits until the other nodes are synced, and afterwards copies all data from one of them; one server at a time`,
+      "image: lb-dc3, lb-dc2, lb-dc1, db-dc3, db-dc1, app-dc3-1, app-dc2-1 do not run the configured image; to recreate them with that image, add them to `mayReplace`",
+      "customers: servers are briefly unavailable one at a time, while the others keep serving",
     ]);
     const kept = look(dualStack({ database: { image: NEWER } }));
     assert.deepEqual(summarizeDiff(kept.change, kept.standing, renderBundles(kept.planned, SAMPLES)), [
-      "image: db-dc3, db-dc2, db-dc1 run on another image than the file says, and stay so until `mayReplace` names them",
+      "image: db-dc3, db-dc2, db-dc1 do not run the configured image; to recreate them with that image, add them to `mayReplace`",
     ]);
   });
 });
@@ -132,14 +137,18 @@ describe("while a server is lost, or was never finished", () => {
     const lines = told(dualStack({ image: NEWER, mayReplace: ["lb-dc1"] }), unfinished("lb-dc3"));
     assert.ok(
       lines.includes(
-        `dc1  lb-dc1: stays as it is for now (image debian-12 (id-of-de) to ${NEWER}): first lb-dc3, then \`pulumi up\` again`,
+        `dc1  lb-dc1: change postponed (image debian-12 (id-of-de) to ${NEWER}) until lb-dc3 can serve traffic; then run \`pulumi up\` again`,
       ),
       lines.join("\n"),
     );
     assert.ok(
-      lines.includes(`dc3  lb-dc3: made anew, image debian-12 (id-of-de) to ${NEWER}; it has served nobody yet`),
+      lines.includes(`dc3  lb-dc3: recreated, image debian-12 (id-of-de) to ${NEWER}; it has not served traffic yet`),
     );
-    assert.ok(told(dualStack(), unfinished("lb-dc3")).includes("dc3  lb-dc3: finished; it has served nobody yet"));
+    assert.ok(
+      told(dualStack(), unfinished("lb-dc3")).includes(
+        "dc3  lb-dc3: setup is completed; it has not served traffic yet",
+      ),
+    );
   });
 
   test("it follows the file, unless only a newer build has come under the same name while it joins", () => {
@@ -160,8 +169,8 @@ test("a line that has done its work is to be removed, in words", () => {
     return summarizeDiff(change, standing, renderBundles(planned, SAMPLES));
   };
   assert.deepEqual(told(dualStack({ mayReplace: ["lb-dc1", "lb-dc2"] })), [
-    "mayReplace: lb-dc2, lb-dc1 have what the file says; remove the line, or the next image of that name is brought there unasked",
+    "mayReplace: lb-dc2, lb-dc1 already match the stack file; remove the entry, or the next build of the image will trigger an unintended rebuild",
   ]);
   const half = told(dualStack({ loadBalancers: { image: NEWER }, mayReplace: ["lb-dc1", "db-dc1"] }));
-  assert.ok(half.some((line) => line.startsWith("mayReplace: db-dc1 has what the file says;")));
+  assert.ok(half.some((line) => line.startsWith("mayReplace: db-dc1 already matches the stack file;")));
 });

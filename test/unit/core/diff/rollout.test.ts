@@ -42,7 +42,7 @@ describe("a run that did not come to its end", () => {
         assert.deepEqual(after, Object.fromEntries(ids.map((id) => [id, "rollout 7 was cut"])));
       assert.match(
         summarizeDiff(change, cut, renderBundles(planned, SAMPLES)).join("\n"),
-        /^rollout 7 was cut: everybody is pushed/,
+        /^rollout 7 was interrupted: scripts and files are pushed to every server/,
       );
 
       const mended = state.map((each) => {
@@ -78,8 +78,8 @@ describe("a run that did not come to its end", () => {
       const standing = deployed([...stateOf(BUILT), ...noted(NOTHING, ended)]);
       return summarizeDiff(computeChange(now, standing), standing, renderBundles(now, SAMPLES)).at(-1)!;
     };
-    assert.equal(told(7), "customers: nothing");
-    assert.equal(told(6), "customers: nothing, unless a server is found with other files");
+    assert.equal(told(7), "customers: no impact");
+    assert.equal(told(6), "customers: no impact, unless a server's files differ from the state");
   });
 
   test("is told in other words each time, or Pulumi would not run the push", () => {

@@ -42,7 +42,7 @@ describe("the root secret of a new cluster", () => {
 
   test("is no phrase", () => {
     for (const phrase of PHRASES) {
-      assert.match(refused(phrase).join(), /^rootSecret is made of words/);
+      assert.match(refused(phrase).join(), /^rootSecret consists of words/);
       assert.deepEqual(refused(phrase, theirs), [], "who may have a VRRP password of it since long");
     }
   });
@@ -54,7 +54,7 @@ describe("the root secret of a new cluster", () => {
       ...made,
       external: { ...made.external, ipv4: { ...made.external.ipv4, cidr: "192.0.3.0/24" } },
     };
-    assert.match(refused(root, elsewhere).join(), /^rootSecret is that of stack dev/);
+    assert.match(refused(root, elsewhere).join(), /^rootSecret is the root secret of the dev stack/);
     const random = randomBytes(33).toString("base64");
     assert.deepEqual(refused(`v2.${random}`, elsewhere), []);
     assert.match(refused(random, elsewhere).join(), /^rootSecret does not begin with `v2\.`/);
@@ -92,7 +92,7 @@ test("no turnover to a weak root secret begins; one that servers may have is gon
   const standing = { ...deployed(stateOf(made)), publicKey };
   const next = withSecretVersions(made, secrets, standing);
   const change = computeChange(next, standing);
-  assert.match(rootSecret(next, secrets, standing, change)[0]!.cause, /is made of words/);
+  assert.match(rootSecret(next, secrets, standing, change)[0]!.cause, /consists of words/);
   const cut = { ...standing, rollout: { ...standing.rollout, versions: change.versions } };
   assert.deepEqual(rootSecret(next, secrets, cut, change), []);
 });

@@ -31,7 +31,7 @@ test("an upgrade says how many servers get which version in the place of which",
   assert.match(
     line!,
     new RegExp(
-      `^load-balancer scripts: 2 of 3 servers get version ${NEWEST} in the place of b{12}, those of an earlier release, `,
+      `^load-balancer scripts: 2 of 3 servers are updated to version ${NEWEST} \\(from an earlier release, b{12}\\), `,
     ),
   );
 });

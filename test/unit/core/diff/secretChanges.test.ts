@@ -66,41 +66,41 @@ describe("secrets that the state can't show are told to be others", () => {
   test("each variable by its name, and what comes of it", () => {
     const environments = { app: { API_KEY: "hidden04", MAIL: "hidden03" } };
     assert.deepEqual(said({ environments }), [
-      "appServers.app.secrets: API_KEY is another one, MAIL is new, SMTP is gone",
+      "appServers.app.secrets: API_KEY is changed, MAIL is new, SMTP is removed",
     ]);
     assert.deepEqual(said({ environments: { app: { API_KEY: "hidden03", SMTP: "hidden02" } } }), [
-      "appServers.app.secrets: API_KEY is another one, SMTP is another one",
+      "appServers.app.secrets: API_KEY is changed, SMTP is changed",
     ]);
     const secrets = { ...FILE, environments };
     assert.match(
       describeSecretChanges(secrets, derived(secrets), after(FILE))[0]!,
-      /; its applications restart, one after/,
+      /; its applications restart one at a time/,
     );
   });
 
   test("a VRRP password, also where none was given", () => {
-    assert.deepEqual(said({ vrrpPassword: "hidden05" }), ["vrrp.password: another one"]);
+    assert.deepEqual(said({ vrrpPassword: "hidden05" }), ["vrrp.password: changed"]);
     const { root, certificateKeys, environments } = FILE;
-    assert.deepEqual(said({}, { root, certificateKeys, environments: environments! }), ["vrrp.password: another one"]);
+    assert.deepEqual(said({}, { root, certificateKeys, environments: environments! }), ["vrrp.password: changed"]);
   });
 
   test("those of backups", () => {
     for (const key of ["password", "privateKey"])
-      assert.deepEqual(said({ backup: { ...FILE.backup!, [key]: "hidden08" } }), [`backup.${key}: another one`]);
+      assert.deepEqual(said({ backup: { ...FILE.backup!, [key]: "hidden08" } }), [`backup.${key}: changed`]);
   });
 
   test("a password of a user that was there", () => {
     assert.deepEqual(said({ userPasswords: { wp: "hidden10", reports: "hidden09" } }), [
-      "database.users.wp.password: another one",
+      "database.users.wp.password: changed",
     ]);
   });
 
   test("not because of another root secret, as long as the former one is there", () => {
     assert.deepEqual(said({ root: OTHER_ROOT, formerRoot: ROOT }), []);
     assert.deepEqual(said({ root: OTHER_ROOT, formerRoot: ROOT, vrrpPassword: "hidden05" }), [
-      "vrrp.password: another one",
+      "vrrp.password: changed",
     ]);
-    assert.match(said({ root: OTHER_ROOT }).join(), /^rootSecret: another one$/);
+    assert.match(said({ root: OTHER_ROOT }).join(), /^rootSecret: changed$/);
   });
 
   test("not where an earlier release noted none", () => {
@@ -112,7 +112,7 @@ test("a certificate that load balancers don't have is told of, and until when it
   assert.deepEqual(describeCertificateChanges(planned(), after()), []);
   assert.match(
     describeCertificateChanges(planned(OTHER_CERTIFICATE), after()).join(),
-    /^certificates\.www: another one, valid until \d{4}-\d\d-\d\d; load balancers get it one after the other, .*: nothing stops$/,
+    /^certificates\.www: changed, valid until \d{4}-\d\d-\d\d; the load balancers are updated one at a time, .*; nothing stops$/,
   );
   assert.deepEqual(describeCertificateChanges(planned(), deployed([])), [], "nothing is built yet");
 });

@@ -158,18 +158,18 @@ describe("another version of the databases' password", () => {
     };
     const lines = summarizeDiff(computeChange(now, standing), standing, renderBundles(BUILT, SAMPLES));
     assert.match(lines[0]!, /the application reads it from its file$/);
-    assert.equal(lines.at(-1), "customers: nothing");
+    assert.equal(lines.at(-1), "customers: no impact");
   });
 
   test("is told before", () => {
     const [now, standing] = [withPassword(2), deployed(MACHINES)];
     const lines = summarizeDiff(computeChange(now, standing), standing, renderBundles(BUILT, SAMPLES));
     assert.deepEqual(lines, [
-      "dc1  app-dc1-1: is told another password of the databases; the application restarts",
-      "dc2  app-dc2-1: is told another password of the databases; the application restarts",
-      "dc3  app-dc3-1: is told another password of the databases; the application restarts",
-      "databases: accept the passwords of versions 1 and 2 until every application has that of 2, then that one alone",
-      "customers: one server after the other is away for a moment, the others serve",
+      "dc1  app-dc1-1: gets the new database password; the application restarts",
+      "dc2  app-dc2-1: gets the new database password; the application restarts",
+      "dc3  app-dc3-1: gets the new database password; the application restarts",
+      "databases: accept password versions 1 and 2 until every application has version 2, then only that version",
+      "customers: servers are briefly unavailable one at a time, while the others keep serving",
     ]);
     const first = deployed([]);
     assert.equal(computeChange(now, first).password, undefined);
@@ -207,9 +207,6 @@ describe("another version of the VRRP password", () => {
     const now = plan(specOf(dualStack({ secretVersions: { vrrpPassword: 2 } })));
     const standing = deployed(MACHINES);
     const [first] = summarizeDiff(computeChange(now, standing), standing, renderBundles(BUILT, SAMPLES));
-    assert.equal(
-      first,
-      "dc1  lb-dc1: gets another VRRP password; if it is active it hands the VIPs over first, and drains",
-    );
+    assert.equal(first, "dc1  lb-dc1: gets a new VRRP password; if active, it hands over the VIPs and drains first");
   });
 });

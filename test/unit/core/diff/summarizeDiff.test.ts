@@ -51,9 +51,9 @@ describe("what a change does, in words", () => {
     const lines = told(dualStack({ monitoring: { from: ["203.0.113.9"] } }));
     assert.equal(
       lines[0],
-      "dc1  lb-dc1: listeners, haproxy.cfg, nftables.conf changed; if it is active it hands the VIPs over first, and drains",
+      "dc1  lb-dc1: listeners, haproxy.cfg, nftables.conf changed; if active, it hands over the VIPs and drains first",
     );
-    assert.deepEqual([lines.length, lines.at(-1)], [4, "customers: nothing"]);
+    assert.deepEqual([lines.length, lines.at(-1)], [4, "customers: no impact"]);
   });
 
   test("another firewall", () => {
@@ -63,15 +63,15 @@ describe("what a change does, in words", () => {
 
   test("a first build", () => {
     const lines = told(dualStack(), dualStack(), () => []);
-    assert.deepEqual(lines.slice(0, 3), ["dc1  app-dc1-1: made", "     db-dc1: made", "     lb-dc1: made"]);
-    assert.equal(lines.at(-1), "customers: nobody is served yet");
+    assert.deepEqual(lines.slice(0, 3), ["dc1  app-dc1-1: created", "     db-dc1: created", "     lb-dc1: created"]);
+    assert.equal(lines.at(-1), "customers: no impact, because the cluster is new");
   });
 
   test("IPv6", () => {
     const lines = told(dualStack(), ipv4Only());
-    assert.match(lines[0]!, /^dc1 {2}lb-dc1: .* changed; if it is active it hands the VIPs over first, and drains$/);
+    assert.match(lines[0]!, /^dc1 {2}lb-dc1: .* changed; if active, it hands over the VIPs and drains first$/);
     assert.equal(lines.length, 4);
-    assert.equal(lines.at(-1), "customers: nothing");
+    assert.equal(lines.at(-1), "customers: no impact");
   });
 
   test("what both sides have to agree on", () => {
@@ -80,10 +80,13 @@ describe("what a change does, in words", () => {
     );
     assert.deepEqual(lines.slice(0, 2), [
       "dc1  app-dc1-1: app.env changed; the application restarts",
-      "     lb-dc1: listeners, probes, relay.nft and 3 more changed; if it is active it hands the VIPs over first, and drains; in two steps, meanwhile the database also at 198.51.100.1:3306, INTERN as before",
+      "     lb-dc1: listeners, probes, relay.nft and 3 more changed; if active, it hands over the VIPs and drains first; updated in two steps (transitional configuration: the database also at 198.51.100.1:3306, INTERN as before)",
     ]);
     assert.equal(lines.length, 7);
-    assert.equal(lines.at(-1), "customers: one server after the other is away for a moment, the others serve");
+    assert.equal(
+      lines.at(-1),
+      "customers: servers are briefly unavailable one at a time, while the others keep serving",
+    );
   });
 
   test("how many requests applications answer at a time, and who is told first", () => {
@@ -92,11 +95,11 @@ describe("what a change does, in words", () => {
     assert.equal(lines[0], "dc1  app-dc1-1: gunicorn.conf.py changed; the application restarts");
     assert.equal(
       lines.at(-2),
-      "app: 24 to 96 requests at a time: when all its servers answer them, load balancers send more",
+      "app: 24 to 96 requests at a time: the load balancers raise their limit after all servers of the group are updated",
     );
     assert.equal(
       told(dualStack(), more).at(-2),
-      "app: 96 to 24 requests at a time: load balancers send fewer before its servers restart",
+      "app: 96 to 24 requests at a time: the load balancers lower their limit before the group's servers restart",
     );
   });
 
@@ -116,16 +119,16 @@ describe("what a change does, in words", () => {
       ];
     };
     assert.deepEqual(told(dualStack(), dualStack(), pushed), [
-      "dc3  lb-dc3: its files are pushed again, after what was cut (the database also at 198.51.100.1:3306); if it is active it hands the VIPs over first, and drains",
-      "customers: nothing",
+      "dc3  lb-dc3: its files are pushed again to finish an interrupted change (the database also at 198.51.100.1:3306); if active, it hands over the VIPs and drains first",
+      "customers: no impact",
     ]);
   });
 
   test("a port that is gone, and what is left to do", () => {
     const without = (all: Resource[]): Resource[] => all.filter(({ urn }) => !urn.endsWith("Port::db-dc2-internal"));
     assert.deepEqual(told(dualStack(), dualStack(), without), [
-      "dc2  db-dc2: its internal port is made anew; `npm run verify -- --repair` attaches it, until then the server is cut off there",
-      "customers: nothing",
+      "dc2  db-dc2: its internal port is recreated; the server is disconnected from that network until `ha-cluster verify --repair` attaches the port",
+      "customers: no impact",
     ]);
   });
 
@@ -134,7 +137,7 @@ describe("what a change does, in words", () => {
       told(dualStack({ database: { flavor: { dc1: "m1.small", dc2: "m1.medium", dc3: "m1.small" } } })),
       [
         "dc2  db-dc2: STOPPED and started again, m1.small → m1.medium; one server at a time",
-        "customers: one server after the other is away for a moment, the others serve",
+        "customers: servers are briefly unavailable one at a time, while the others keep serving",
       ],
     );
   });
@@ -162,8 +165,8 @@ describe("what a change does, in words", () => {
   test("a server more", () => {
     const lines = told(dualStack({ appServers: { app: { perDatacenter: { dc1: 1, dc2: 2, dc3: 1 } } } }));
     assert.ok(lines.includes("dc2  app-dc2-1: neighbours, nftables.conf changed; nothing stops"));
-    assert.ok(lines.includes("     app-dc2-2: made"));
-    assert.equal(lines.at(-1), "customers: nothing");
+    assert.ok(lines.includes("     app-dc2-2: created"));
+    assert.equal(lines.at(-1), "customers: no impact");
   });
 });
 

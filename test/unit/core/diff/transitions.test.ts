@@ -36,8 +36,8 @@ describe("what both sides have to agree on", () => {
         now: dualStack({ ...changes, vips: { ...one, api: { ipv4: "203.0.113.101" } } }),
       },
       key,
-      /^can't be changed in the run in which `203\.0\.113\.101` comes: load balancers would need/,
-      /in two runs/,
+      /^cannot be changed in the same run that adds `203\.0\.113\.101`: the load balancers would need/,
+      /use two runs/,
     );
     refuses(
       `${what}, while IPv6 comes`,
@@ -46,8 +46,8 @@ describe("what both sides have to agree on", () => {
         now: dualStack(key === "vrrp.routerIds" ? { vrrp: { routerIds: { ipv4: 61, internal: 63 } } } : changes),
       },
       key,
-      /in which `2001:db8:45:67bb::1` and `external\.ipv6` come/,
-      /in two runs/,
+      /same run that adds `2001:db8:45:67bb::1` and `external\.ipv6`:/,
+      /use two runs/,
     );
     refuses(
       `${what}, while a certificate comes`,
@@ -55,23 +55,23 @@ describe("what both sides have to agree on", () => {
         now: dualStack({ ...changes, ...withOther }),
       },
       key,
-      /in which `certificates\.api` comes/,
-      /in two runs/,
+      /same run that adds `certificates\.api`:/,
+      /use two runs/,
     );
     refuses(
       `${what}, while servers would be stopped`,
       { now: dualStack({ ...changes, loadBalancers: { flavor: "m1.large" } }) },
       "loadBalancers.flavor",
-      /would stop servers in the run in which others change together \(lb-dc\d: .+\)/,
-      /in two runs/,
+      /would stop servers in the same run as a two-step change that needs all servers running \(lb-dc\d: .+\)/,
+      /use two runs/,
     );
   }
   refuses(
     "readers where applications still write",
     { now: dualStack({ database: { port: 3307, readPort: 3306 } }) },
     "database.readPort",
-    /^3306 is where applications write until/,
-    /in two runs: first `database.port`/,
+    /^3306 is the port that applications write to until/,
+    /use two runs: first change `database.port`/,
   );
   refuses(
     "another transport in the run in which a certificate comes",
@@ -80,8 +80,8 @@ describe("what both sides have to agree on", () => {
       now: ipv4Only({ ...withOther, vrrp: { transport: "multicast" } }),
     },
     "vrrp.transport",
-    /in which `certificates\.api` comes/,
-    /in two runs/,
+    /same run that adds `certificates\.api`:/,
+    /use two runs/,
   );
   refuses(
     "another port of the database while an application may run that was never finished",
@@ -92,8 +92,8 @@ describe("what both sides have to agree on", () => {
         all.filter(({ urn }) => urn.endsWith("::app-dc1-1-config")).map((resource) => ({ type: "creating", resource })),
     },
     "database.port",
-    /can't be changed while `app-dc1-1` may run already, but was never finished/,
-    /first `pulumi up` with the file of before/,
+    /cannot be changed while the setup of `app-dc1-1` is unfinished: it may already be running/,
+    /first run `pulumi up` with the previous stack file/,
   );
   refuses(
     "router ids that some load balancers would not hear, when a run was cut",
@@ -111,8 +111,8 @@ describe("what both sides have to agree on", () => {
         }),
     },
     "vrrp.routerIds",
-    /differ among each other since a run that was cut/,
-    /first `pulumi up` with the ids and the transport of that run, or with those from before it/,
+    /an interrupted run has left the load balancers with different settings/,
+    /first run `pulumi up` with the router IDs and transport of the interrupted run, or with those from before it/,
   );
   const same = (text: string): string => text;
   // Its IPv6 adverts have 64 hops left, which nobody hears who wants 255.
@@ -144,7 +144,7 @@ describe("what both sides have to agree on", () => {
           ? [
               [
                 "vrrp.routerIds",
-                "change at most two of them in one `pulumi up`, the last in the next; none in the first one after an update of ha-cluster",
+                "change at most two instances in one `pulumi up`, and the last one in the next. Change none in the first run after upgrading ha-cluster",
               ],
             ]
           : [],

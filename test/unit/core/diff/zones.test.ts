@@ -78,7 +78,7 @@ describe("another zone", () => {
     const said = exchange(rooms).problems.map(({ path, cause, mend }) => `${path}: ${cause} → ${mend}`);
     assert.match(
       said[0]!,
-      /^datacenters\.dc2\.availabilityZone: would move lb-dc2 to dc1 beside `lb-dc1`: .* Nova has room for no other one there → move by way of a zone that is free/,
+      /^datacenters\.dc2\.availabilityZone: would move lb-dc2 to dc1 alongside `lb-dc1`: .* Nova has no capacity for another one in that zone → move through an unused zone/,
     );
   });
 
@@ -98,7 +98,7 @@ describe("another zone", () => {
     assert.deepEqual(problems, []);
     assert.equal(change.route.unasked.length, 2);
     const lines = summarizeDiff(change, standing, renderBundles(planned, SAMPLES));
-    assert.ok(lines.some((line) => /^zones: whether dc1 has room is asked by `pulumi up` itself, before/.test(line)));
+    assert.ok(lines.some((line) => /^zones: `pulumi up` first checks the capacity of dc1 by creating/.test(line)));
     const next = exchange({ "load-balancer dc1": false, "database dc1": true }).change.route.unasked;
     assert.deepEqual(
       next.map(({ planned: { id, availabilityZone }, beside }) => [id, availabilityZone, beside]),

@@ -45,7 +45,7 @@ describe("stores", () => {
   test("one that comes touches no database, and no application that does not use it", () => {
     assert.deepEqual(found({ now: USED }), []);
     const { told } = changed(dualStack(), UNUSED);
-    assert.match(told, /redis-dc2: made/);
+    assert.match(told, /redis-dc2: created/);
     assert.doesNotMatch(told, /db-dc|app-dc/);
     assert.match(changed(UNUSED, USED).told, /app-dc1-1: .*the application restarts/);
   });
@@ -101,7 +101,7 @@ describe("stores", () => {
     { before: USED, now: dualStack({ mayDelete: ["redis"] }) },
     "stores.redis",
     /still use it: `app-dc1-1`/,
-    /in two runs/,
+    /use two runs/,
   );
   refuses(
     "no server of it is made anew while passwords are turned over",
@@ -110,8 +110,8 @@ describe("stores", () => {
       now: { ...USED, image: "debian-12-next", mayReplace: ["redis-dc1"], secretVersions: { databasePassword: 2 } },
     },
     "mayReplace",
-    /`redis-dc1` anew/,
-    /first the password/,
+    /would recreate `redis-dc1`/,
+    /first rotate the password/,
   );
 
   test("it goes when it is told to, also where the customer has another one by that variable", () => {

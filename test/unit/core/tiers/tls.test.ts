@@ -70,7 +70,7 @@ describe("database.tls", () => {
     for (const [index, step] of TLS_STEPS.entries()) {
       const [standing, planned] = [deployed(stateOf(PLANS[index]!)), plan(specOf(at(step, password)))];
       const told = summarizeDiff(computeChange(planned, standing), standing, renderBundles(planned, SAMPLES));
-      assert.equal(told.filter((line) => /other certificates.*restarts/.test(line)).length, step === "none" ? 0 : 3);
+      assert.equal(told.filter((line) => /new certificates.*restarts/.test(line)).length, step === "none" ? 0 : 3);
     }
   });
 
@@ -78,7 +78,10 @@ describe("database.tls", () => {
     const [standing, planned] = [deployed(stateOf(PLANS[2]!)), plan(specOf(at("used", password)))];
     const change = computeChange(planned, standing);
     for (const how of [{ away: ["db-dc2"] }, { kept: change.kept.filter(({ planned }) => planned.id !== "db-dc2") }])
-      assert.match(tlsSteps(planned, standing, { ...change, ...how })[0]!.cause, /and `db-dc2` would come/);
+      assert.match(
+        tlsSteps(planned, standing, { ...change, ...how })[0]!.cause,
+        /and `db-dc2` would start with the new ones/,
+      );
   });
 
   test("lets a database be made anew in a turning over that was cut, which could not end otherwise", () => {

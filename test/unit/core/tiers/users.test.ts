@@ -85,15 +85,15 @@ test("a preview says once what comes, changes and goes, as long as one node has 
   assert.deepEqual(said(BLOG, BLOG), []);
   assert.deepEqual(describeUserChanges(planned(BLOG), { bundles: {} }), []);
   assert.deepEqual(said({}, BLOG), [
-    "database.databases: blog is made, unless it is there",
-    "database.users.wp: writes blog and reads app; one of that name that was made by hand is taken over",
+    "database.databases: blog is created if it does not exist",
+    "database.users.wp: writes blog and reads app; a manually created user of that name, if any, becomes managed",
   ]);
   assert.deepEqual(said(BLOG, { ...BLOG, users: { wp: { password, reads: ["blog"] } } }), [
-    "database.users.wp: reads blog; until now it writes blog and reads app",
+    "database.users.wp: reads blog; previously: writes blog and reads app",
   ]);
   assert.deepEqual(said(BLOG, {}), [
-    "database.databases: blog keeps its data, and is backed up NO MORE",
-    "database.users.wp: is LOCKED, and its sessions end",
+    "database.databases: blog keeps its data, but is NO LONGER backed up",
+    "database.users.wp: is LOCKED, and its sessions are terminated",
   ]);
 });
 

@@ -73,7 +73,7 @@ for (const name of ["elasticsearch", "mongodb"])
       const two = { datacenters: { dc1: {}, dc2: {} }, quorumRisk: RISK };
       assert.match(told(having(name, {}, two), having(name, { version: newer }, two)), /: STOPS while either/);
       const turned = told(having(name, {}, two), having(name, {}, { ...two, secretVersions: { databasePassword: 2 } }));
-      assert.match(turned, /gets other passwords/);
+      assert.match(turned, /gets new passwords/);
       assert.equal(/: STOPS while either/.test(turned), name === "mongodb", turned);
     });
 
@@ -84,7 +84,7 @@ for (const name of ["elasticsearch", "mongodb"])
         found(each)
           .map(({ path, cause }) => `${path} ${cause}`)
           .join();
-      const said = new RegExp(`^stores.${name} gets other passwords only while .*\`${name}-dc3\` does not$`);
+      const said = new RegExp(`^stores.${name} can only rotate its passwords while .*not true of \`${name}-dc3\`$`);
       const [before, now] = [having(name), having(name, {}, turned)];
       assert.equal(refused({ before, now }), "");
       assert.equal(refused({ before: dualStack(), now }), "");
@@ -133,7 +133,7 @@ refuses(
   { before: having("elasticsearch", { version: "8.19.10" }), now: having("elasticsearch", { version: "8.19.9" }) },
   "stores.elasticsearch.version",
   /a server has 8.19.10/,
-  /write 8.19.10 or a higher one/,
+  /set it to 8.19.10 or higher/,
 );
 
 test("whichever two versions, that is refused for the lower one alone, and MongoDB goes both ways", () => {

@@ -83,5 +83,5 @@ test("Galera's nodes count it, and it is no copy of the data", () => {
 });
 
 const [witnessed, path] = [dualStack(WITH_WITNESS), "datacenters.dc3.witness"];
-refuses("a datacenter that becomes one", { now: witnessed }, path, /change places/, /two runs.*mayDelete: \[db-dc3]/);
-refuses("and the reverse", { before: witnessed, now: dualStack() }, path, /change places/, /\(with `quorumRisk`\)/);
+refuses("a datacenter that becomes one", { now: witnessed }, path, /would swap/, /two runs.*mayDelete: \[db-dc3]/);
+refuses("and the reverse", { before: witnessed, now: dualStack() }, path, /would swap/, /\(with `quorumRisk`\)/);

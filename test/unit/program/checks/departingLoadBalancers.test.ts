@@ -56,7 +56,7 @@ describe("a datacenter that leaves", () => {
     const change = changeWith(["db-dc3", "lb-dc1"]);
     assert.deepEqual(change.away, ["db-dc3"]);
     const lines = summarizeDiff(change, deployed(stateOf(plan(specOf(dualStack())))), {});
-    const line = "db-dc3: DELETED at the end, with its copy of the data; it is told nothing, as it is lost";
+    const line = "db-dc3: DELETED at the end, with its copy of the data; it is lost, so it is not decommissioned first";
     assert.ok(
       lines.some((each) => each.endsWith(line)),
       lines.join("\n"),
