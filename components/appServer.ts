@@ -4,7 +4,7 @@ import { internalServer, type InternalServerArgs } from "./internalServer";
 
 /** One application server. */
 export class AppServer extends pulumi.ComponentResource {
-  /** Finished when the application answers its health check. */
+  /** Completes when the application passes its health check. */
   readonly done: pulumi.Resource;
 
   constructor(name: string, args: InternalServerArgs<PlannedAppServer>, opts?: pulumi.ComponentResourceOptions) {

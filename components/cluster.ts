@@ -31,17 +31,17 @@ import { Witness } from "./witness";
 
 export interface ClusterArgs {
   plan: Plan;
-  /** In the clear: everything of them is marked secret before it goes anywhere. */
+  /** In plain text. Every value is marked as a Pulumi secret before it is passed to a resource. */
   secrets: Secrets;
   nodeFiles: NodeFiles;
   change: Change;
-  /** What is noted in the state before anything is pushed; see core/diff/rollout.ts. */
+  /** The rollout record, saved in the state before anything is pushed; see core/diff/rollout.ts. */
   begun: RolloutRecord;
-  /** By which the cluster's first root secret is known; see core/diff/rootSecret.ts. Absent as long as that is the one that it has. */
+  /** The public key that identifies the cluster's first root secret. Absent while that secret is still in use. */
   publicKey?: string | undefined;
-  /** Who has made each server's files what they are, by its id; see core/diff/author.ts. */
+  /** The author of the last change to each server's files, by server id; see core/diff/author.ts. */
   signatures?: Readonly<Record<string, string>>;
-  /** What applications run, by group, as far as the stack file says it. */
+  /** The application releases that the stack file specifies, by group. */
   releases?: Releases;
   /** Whether this is a `pulumi up --target`; see core/base/switches.ts. */
   inPart?: boolean;
@@ -49,17 +49,17 @@ export interface ClusterArgs {
   mayDestroy: boolean;
 }
 
-/** A whole cluster: load balancers one at a time, then databases, stores and application servers. */
+/** A whole cluster. Rolls out the load balancers one at a time, then databases, stores and application servers. */
 export class Cluster extends pulumi.ComponentResource {
-  /** By which this program logs in to every server. */
+  /** The private SSH key with which this program logs in to every server. */
   readonly clientKey: pulumi.Output<string>;
-  /** Public host keys as known_hosts(5) wants them, one line per server. */
+  /** Public host keys in known_hosts(5) format, one line per server. */
   readonly knownHosts: pulumi.Output<string[]>;
 
   constructor(name: string, args: ClusterArgs, opts?: pulumi.ComponentResourceOptions) {
     const { plan, nodeFiles, releases = {} } = args;
-    // The state has the scripts here and nowhere else: so a preview shows each line that changes once, and `npm run verify` knows what
-    // belongs on a machine. Of what was copied to one it has a hash.
+    // The state holds the text of the scripts only here, and only a hash of each server's copy. A preview therefore
+    // shows each changed line once, and `ha-cluster verify` can read what belongs on a server.
     const inputs = {
       ...shown(nodeFiles, SCRIPTS),
       ...(Object.keys(releases).length > 0 && { releases: known(releases) }),
@@ -89,26 +89,30 @@ export class Cluster extends pulumi.ComponentResource {
 
     const ready = machines instanceof OpenStackMachines ? this.prepare(context, machines) : [];
     const { balancers, databases, stores, apps } = inTurn(plan, args.change, ready, {
-      pause: (gate, by: LoadBalancer | undefined) => letPass(context, by?.door, parent, gate),
-      balancer: (node, gate) => new LoadBalancer(node.id, { context, node, gate }, parent),
-      database: (node, jump, gate) =>
+      pause: (dependencies, loadBalancer: LoadBalancer | undefined) =>
+        letPass(context, loadBalancer?.ssh, parent, dependencies),
+      balancer: (node, dependencies) => new LoadBalancer(node.id, { context, node, gate: dependencies }, parent),
+      database: (node, jump, dependencies) =>
         node.role === "witness"
-          ? new Witness(node.id, { context, node, jump, gate }, parent)
-          : new DatabaseServer(node.id, { context, node, jump, gate }, parent),
-      store: (node, jump, gate) => new StoreServer(node.id, { context, node, jump, gate }, parent),
-      app: (node, jump, gate) => new AppServer(node.id, { context, node, jump, gate }, parent),
+          ? new Witness(node.id, { context, node, jump, gate: dependencies }, parent)
+          : new DatabaseServer(node.id, { context, node, jump, gate: dependencies }, parent),
+      store: (node, jump, dependencies) =>
+        new StoreServer(node.id, { context, node, jump, gate: dependencies }, parent),
+      app: (node, jump, dependencies) => new AppServer(node.id, { context, node, jump, gate: dependencies }, parent),
     });
 
     let finished: Gate = [...balancers, ...apps].map(({ done }) => done);
     for (const { finishTransition } of balancers) if (finishTransition) finished = [finishTransition(finished)];
 
-    const forgotten: pulumi.Resource[] = [];
+    const keyRemovals: pulumi.Resource[] = [];
     const everything = [...machines.shared, ...balancers, ...databases, ...stores, ...apps];
     if (machines instanceof OpenStackMachines) {
-      const through = [...balancers, ...databases, ...stores, ...apps];
+      const allServers = [...balancers, ...databases, ...stores, ...apps];
       everything.push(...acceptOne(context, machines, balancers, parent, [...databases, ...stores, ...apps]));
-      forgotten.push(...forgetKeys(context, balancers, (id, way) => machines.door(id, way), parent, through));
-      everything.push(...forgotten);
+      keyRemovals.push(
+        ...forgetKeys(context, balancers, (id, route) => machines.connectionTo(id, route), parent, allServers),
+      );
+      everything.push(...keyRemovals);
     }
     const protect = plan.source === "openstack" && !args.mayDestroy;
     new Protection(
@@ -116,37 +120,38 @@ export class Cluster extends pulumi.ComponentResource {
       { protect, everything, rollout: args.begun.number - (args.inPart === true ? 1 : 0) },
       parent,
     );
-    // Whoever logs in after a run that was cut needs the old keys, which the stack's outputs have until these are there.
-    const turned = pulumi.all(forgets(change) ? forgotten.map(({ urn }) => urn) : []);
-    this.clientKey = turned.apply(() => machines.clientKey);
-    this.knownHosts = turned.apply(() => machines.knownHosts);
+    // Logging in after an interrupted run requires the old keys, so the stack outputs keep them until the servers have
+    // removed them.
+    const keysRotated = pulumi.all(forgets(change) ? keyRemovals.map(({ urn }) => urn) : []);
+    this.clientKey = keysRotated.apply(() => machines.clientKey);
+    this.knownHosts = keysRotated.apply(() => machines.knownHosts);
     const texts = besideScripts(inputs.texts);
-    // Of outputs the engine takes note at once, and no preview shows them.
+    // Outputs, because the engine saves them immediately and a preview does not show them.
     const rollout = mapTexts(args.begun, (text) => abridged(text, texts));
     this.registerOutputs({ rollout, publicKey: args.publicKey ?? secrets.clientKey(1).publicKey });
   }
 
-  /** What has to be done to servers that stand before any is changed for good. */
+  /** Declares the steps that existing servers need before any of them receives its final configuration. */
   private prepare(context: Context, machines: OpenStackMachines): Gate {
-    const door: StandingDoor = ({ id, user }, way) => machines.door(id, way, user);
-    const gone = leave(context.change, door, { parent: this });
-    // The cloud's firewall has to know the larger network before anybody in it asks a gateway.
-    const known = context.change.otherLength.length > 0 ? machines.shared : [];
-    const accepted = acceptAll(context, door, { parent: this }, [...gone, ...known]);
-    return moveServers(context, door, { parent: this }, accepted);
+    const connect: StandingDoor = ({ id, user }, route) => machines.connectionTo(id, route, user);
+    const decommissioned = leave(context.change, connect, { parent: this });
+    // The security groups must allow the enlarged network before any server in it contacts a gateway.
+    const networkChanges = context.change.otherLength.length > 0 ? machines.shared : [];
+    const accepted = acceptAll(context, connect, { parent: this }, [...decommissioned, ...networkChanges]);
+    return moveServers(context, connect, { parent: this }, accepted);
   }
 
   private machines(
     name: string,
-    { plan, change, secrets: given, nodeFiles, begun, inPart = false }: ClusterArgs,
+    { plan, change, secrets: givenSecrets, nodeFiles, begun, inPart = false }: ClusterArgs,
     secrets: DerivedSecrets,
   ): MachineSource {
     switch (plan.source) {
       case "openstack":
         return new OpenStackMachines(name, plan, change, { number: begun.number, inPart }, secrets, this);
       case "existing":
-        if (given.sshPrivateKey === undefined) throw new Error("machines that exist need a private key");
-        return new ExistingMachines(plan, given.sshPrivateKey, nodeFiles.samples);
+        if (givenSecrets.sshPrivateKey === undefined) throw new Error("existing hosts require an SSH private key");
+        return new ExistingMachines(plan, givenSecrets.sshPrivateKey, nodeFiles.samples);
       default:
         return plan satisfies never;
     }

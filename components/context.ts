@@ -8,7 +8,7 @@ import type { Releases } from "../core/tiers/app/release";
 import type { MachineSource } from "./machines/machine";
 import type { NodeScripts } from "./scripts";
 
-/** What every server of a cluster shares. */
+/** The inputs that all server components of a cluster share. */
 export interface Context {
   plan: Plan;
   secrets: DerivedSecrets;
@@ -16,15 +16,15 @@ export interface Context {
   scripts: (node: PlannedServer) => NodeScripts;
   machines: MachineSource;
   change: Change;
-  /** Who has made each server's files what they are, by its id. */
+  /** The author of the last change to each server's files, by server id. */
   signatures: Readonly<Record<string, string>>;
-  /** A database of this stack was pushed to before, so that its cluster exists and no machine may found one. */
+  /** Whether a database server was configured before. If so, the database cluster exists and must not be bootstrapped again. */
   founded: boolean;
-  /** What is pushed to a server; its secrets in the clear. */
+  /** Renders the files that are pushed to a server. The secrets are in plain text. */
   content: (node: PlannedServer) => { files: ConfigFile[]; secrets: ConfigFile[] };
-  /** What applications run, by group, as far as the stack file says it. */
+  /** The application releases that the stack file specifies, by group. */
   releases: Releases;
 }
 
-/** What has to be done before a server may be touched. */
+/** The resources that must complete before a server may be changed. */
 export type Gate = pulumi.Resource[];

@@ -4,9 +4,9 @@ import { engineOf } from "../core/tiers/database/engines";
 import type { PlannedDatabase } from "../core/plan/plan";
 import { internalServer, type InternalServerArgs } from "./internalServer";
 
-/** One node of the cluster of databases. */
+/** One node of the database cluster. */
 export class DatabaseServer extends pulumi.ComponentResource {
-  /** Finished when this node is synced with the cluster. */
+  /** Completes when this node is synced with the cluster. */
   readonly done: pulumi.Resource;
 
   constructor(name: string, args: InternalServerArgs<PlannedDatabase>, opts?: pulumi.ComponentResourceOptions) {

@@ -11,35 +11,39 @@ import type { DeployedServer } from "../core/diff/deployed";
 import type { Pair } from "../core/diff/matched";
 
 /**
- * What has to be done before this server is touched: that it lets the stack file's user in, and its farewell, if one is due
- * or was made before.
+ * Declares the steps that precede stopping a server: authorizing the configured SSH user, and draining the server if
+ * that is needed now or was declared in an earlier run.
  */
 export function beforeStop(
   { id, role }: PlannedServer,
-  door: Door,
+  ssh: Door,
   context: Context,
   opts: { parent: pulumi.Resource },
-  gate: pulumi.Resource[],
+  dependencies: pulumi.Resource[],
 ): pulumi.Resource[] {
   const { farewells, resized, replaced, kept } = context.change;
-  const letIn = login(id, door, context, opts, gate);
-  const why = farewells[id];
-  const is = ({ planned }: Pair): boolean => planned.id === id;
-  if (why !== undefined)
+  const loginSteps = login(id, ssh, context, opts, dependencies);
+  const reason = farewells[id];
+  const isThisServer = ({ planned }: Pair): boolean => planned.id === id;
+  if (reason !== undefined)
     return [
-      farewell(id, { role, door, words: why, due: [...resized, ...replaced].some(is) }, opts, [...gate, ...letIn]),
+      farewell(id, { role, ssh, words: reason, due: [...resized, ...replaced].some(isThisServer) }, opts, [
+        ...dependencies,
+        ...loginSteps,
+      ]),
     ];
-  // What the refresh of this very run finds out may stop it as well: at least not together with others.
-  return kept.some(is) ? [...gate, ...letIn] : letIn;
+  // A refresh in this run may also cause the server to be stopped. It must then not stop at the same time as others.
+  return kept.some(isThisServer) ? [...dependencies, ...loginSteps] : loginSteps;
 }
 
-/** A door to a server that stands, before anything of it is changed. */
-export type StandingDoor = (standing: DeployedServer, way: Pick<Door, "host" | "jump">) => Door;
+/** Builds the SSH connection to a deployed server, with the credentials that it has before this run. */
+export type StandingDoor = (current: DeployedServer, route: Pick<Door, "host" | "jump">) => Door;
 
 /**
- * Has the load balancers, databases and stores' servers that leave for good stop serving, before the others forget them: Pulumi deletes them
- * only after it has changed all others, and a load balancer that nobody sends adverts to takes the VIPs. Who is lost is deleted as it is:
- * by then the other databases have proved that they do without it.
+ * Takes departing load balancers, databases and store servers out of service before the other servers drop them from
+ * their configuration. Pulumi deletes them only after it has updated all others, and a load balancer that receives no
+ * VRRP advertisements takes the VIPs. A lost server is deleted without this step: by then the other databases have
+ * passed their health checks without it.
  */
 export function leave(
   {
@@ -49,30 +53,33 @@ export function leave(
     forgotten,
     kept,
   }: Pick<Change, "leaving" | "away" | "farewells" | "forgotten" | "kept">,
-  door: StandingDoor,
+  connect: StandingDoor,
   opts: { parent: pulumi.Resource },
 ): pulumi.Resource[] {
-  const reached = (each: DeployedServer): boolean =>
-    each.role === "load-balancer" && each.pushed && each.way !== undefined;
+  const isReachableBalancer = (server: DeployedServer): boolean =>
+    server.role === "load-balancer" && server.pushed && server.way !== undefined;
   const leaving = all.filter(({ id }) => !away.includes(id));
-  const balancers = leaving.filter(reached);
-  // Of a store that leaves as a whole nobody is left to take over.
-  const hasPeers = (each: DeployedServer): boolean =>
-    each.role === "store" && kept.some(({ planned }) => planned.role === "store" && planned.store === storeName(each));
-  const behind = leaving.filter(
-    (each) => each.pushed && (each.role === "database" || each.role === "witness" || hasPeers(each)),
+  const balancers = leaving.filter(isReachableBalancer);
+  // If a whole store is removed, no server remains to take over.
+  const hasPeers = (server: DeployedServer): boolean =>
+    server.role === "store" &&
+    kept.some(({ planned }) => planned.role === "store" && planned.store === storeName(server));
+  const internalServers = leaving.filter(
+    (server) => server.pushed && (server.role === "database" || server.role === "witness" || hasPeers(server)),
   );
-  const others = kept.map(({ standing }) => standing).filter(reached);
-  const doors = new Map([...balancers, ...others].map((each) => [each.id, door(each, { host: each.way! })]));
-  const gone: pulumi.Resource[] = [];
-  const say = ({ id, role }: DeployedServer, way: Door): void => {
+  const others = kept.map(({ standing: current }) => current).filter(isReachableBalancer);
+  const connections = new Map(
+    [...balancers, ...others].map((server) => [server.id, connect(server, { host: server.way! })]),
+  );
+  const steps: pulumi.Resource[] = [];
+  const decommission = ({ id, role }: DeployedServer, route: Door): void => {
     const due = !forgotten.includes(id);
-    gone.push(farewell(id, { role, door: way, words: farewells[id]!, due }, opts, gone.slice(-1)));
+    steps.push(farewell(id, { role, ssh: route, words: farewells[id]!, due }, opts, steps.slice(-1)));
   };
-  for (const each of behind) {
-    const jump = doors.get(`lb-${datacenterOf(each.id)}`) ?? [...doors.values()][0];
-    if (jump) say(each, door(each, { host: each.addresses.internal![0]!, jump }));
+  for (const server of internalServers) {
+    const jump = connections.get(`lb-${datacenterOf(server.id)}`) ?? [...connections.values()][0];
+    if (jump) decommission(server, connect(server, { host: server.addresses.internal![0]!, jump }));
   }
-  for (const each of balancers) say(each, doors.get(each.id)!);
-  return gone;
+  for (const server of balancers) decommission(server, connections.get(server.id)!);
+  return steps;
 }

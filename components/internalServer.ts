@@ -11,22 +11,23 @@ import type { Door } from "./machines/machine";
 export interface InternalServerArgs<Node> {
   context: Context;
   node: Node;
-  /** The load balancer of its datacenter, by way of which it is reached; absent where somebody else built it, and said the way. */
+  /** The load balancer that serves as its jump host. Absent for an existing host, whose route is in the stack file. */
   jump: LoadBalancer | undefined;
+  /** The resources that must complete before this server is changed. */
   gate: Gate;
 }
 
-/** A machine on the internal network alone, and what is pushed to it. */
+/** Declares a server that is only on the internal network, and the push of its configuration. */
 export function internalServer(
   parent: pulumi.Resource,
-  { context, node, jump, gate }: InternalServerArgs<InternalServer>,
-  besides: Pick<Push, "founding" | "delivery"> = {},
+  { context, node, jump, gate: dependencies }: InternalServerArgs<InternalServer>,
+  extraSteps: Pick<Push, "founding" | "delivery"> = {},
 ): { machine: Machine; done: pulumi.Resource } {
-  // Its jump host has to be done first: loading the firewall there for the first time cuts connections that conntrack
-  // has not seen begin, and they hang. Besides, a load balancer is the way out to package archives.
-  const turn = [...gate, ...(jump ? [jump.done] : [])];
-  const before = (door: Door): pulumi.Resource[] => beforeStop(node, door, context, { parent }, turn);
-  const machine = context.machines.internalServer(node, jump?.door, before, parent);
+  // The jump host must be finished first. When its firewall is loaded for the first time, connections that conntrack
+  // has not seen start are dropped and hang. The load balancer is also the gateway to the package repositories.
+  const prerequisites = [...dependencies, ...(jump ? [jump.done] : [])];
+  const before = (ssh: Door): pulumi.Resource[] => beforeStop(node, ssh, context, { parent }, prerequisites);
+  const machine = context.machines.internalServer(node, jump?.ssh, before, parent);
   const done = push(
     node.id,
     {
@@ -36,10 +37,10 @@ export function internalServer(
       change: context.change,
       signature: context.signatures[node.id],
       ...context.content(node),
-      ...besides,
+      ...extraSteps,
     },
     { parent },
-    recognised(node.id, machine, context, turn),
+    recognised(node.id, machine, context, prerequisites),
   );
   return { machine, done };
 }

@@ -12,29 +12,30 @@ import type { Door } from "./machines/machine";
 export interface LoadBalancerArgs {
   context: Context;
   node: PlannedLoadBalancer;
+  /** The resources that must complete before this server is changed. */
   gate: Gate;
 }
 
-/** keepalived and haproxy on a machine with a leg in both networks; jump host of its datacenter. */
+/** A server with keepalived and HAProxy that is attached to both networks. It is also the jump host of its datacenter. */
 export class LoadBalancer extends pulumi.ComponentResource {
   readonly datacenter: string;
-  readonly door: Door;
-  /** Finished when this load balancer serves what the plan says, with relaxed health checks if `finishTransition` is set. */
+  readonly ssh: Door;
+  /** Completes when this load balancer serves the planned configuration, with relaxed health checks if `finishTransition` is set. */
   readonly done: pulumi.Resource;
-  /** Set during a health check transition: declares the push of the planned configuration, which waits for `gate`. */
-  readonly finishTransition?: (gate: Gate) => pulumi.Resource;
+  /** Set during a health check transition: declares the push of the planned configuration, after `dependencies`. */
+  readonly finishTransition?: (dependencies: Gate) => pulumi.Resource;
 
   constructor(name: string, args: LoadBalancerArgs, opts?: pulumi.ComponentResourceOptions) {
     super("ha-cluster:index:LoadBalancer", name, {}, opts);
     const { context, node } = args;
     const machine = context.machines.loadBalancer(
       node,
-      (door) => beforeStop(node, door, context, { parent: this }, args.gate),
+      (ssh) => beforeStop(node, ssh, context, { parent: this }, args.gate),
       this,
       args.gate,
     );
     this.datacenter = node.datacenter;
-    this.door = machine.door;
+    this.ssh = machine.ssh;
     const { prerequisites, pushConfig } = preparePush(
       node.id,
       {
@@ -55,7 +56,7 @@ export class LoadBalancer extends pulumi.ComponentResource {
         ? once(
             `${node.id}-relaxed-checks`,
             {
-              door: machine.door,
+              ssh: machine.ssh,
               script: pushCommand(node.role, "files"),
               stdin: bundle(context.content(withRelaxedChecks(node, transition)).files),
               attempts: ATTEMPTS.booting,

@@ -8,109 +8,110 @@ import { giveOwnHostKey } from "./machines/replaceFirstHostKey";
 import { forget, letIn, showAlone, showBeside, withKey } from "./oneTimeCommands";
 import { reachedBy } from "../core/plan/servers";
 
-/** The same gate, which opens only when the machine shows the host key of its door. */
+/** Returns `dependencies`, but resolves only after the server has replaced its first-boot host key with the permanent one. */
 export function recognised(
   id: string,
-  { door, firstHostKey }: Pick<Machine, "door" | "firstHostKey">,
+  { ssh, firstHostKey }: Pick<Machine, "ssh" | "firstHostKey">,
   { secrets, nodeFiles }: Context,
-  gate: pulumi.Resource[],
+  dependencies: pulumi.Resource[],
 ): pulumi.Input<pulumi.Resource[]> {
-  if (!firstHostKey || pulumi.runtime.isDryRun()) return gate;
-  return pulumi.all([firstHostKey, pulumi.all(gate.map(({ urn }) => urn))]).apply(async ([first]) => {
-    if (first === undefined) return gate;
-    const own = secrets.hostKey(id, userAndKeys(door.login!).hostKeys);
-    await giveOwnHostKey({ door, own, first, script: nodeFiles.hostKey }, { waits: tellsOfWaiting(id) }).catch(
-      (error: unknown) => {
-        throw new pulumi.RunError(
-          `${id}: ${(error as Error).message}\nNothing was pushed to it. \`openstack console log show\` says how it booted, and \`ssh.allowedFrom\` has to let this machine in; the next \`pulumi up\` goes on`,
-        );
-      },
-    );
-    return gate;
+  if (!firstHostKey || pulumi.runtime.isDryRun()) return dependencies;
+  return pulumi.all([firstHostKey, pulumi.all(dependencies.map(({ urn }) => urn))]).apply(async ([firstKey]) => {
+    if (firstKey === undefined) return dependencies;
+    const permanentKey = secrets.hostKey(id, userAndKeys(ssh.login!).hostKeys);
+    await giveOwnHostKey(
+      { ssh, own: permanentKey, first: firstKey, script: nodeFiles.hostKey },
+      { waits: tellsOfWaiting(id) },
+    ).catch((error: unknown) => {
+      throw new pulumi.RunError(
+        `${id}: ${(error as Error).message}\nNothing was pushed to this server. Check its boot log with \`openstack console log show\`, and that \`ssh.allowedFrom\` includes this machine. Then run \`pulumi up\` again`,
+      );
+    });
+    return dependencies;
   });
 }
 
-/** Shows each reason once. Throws when the engine was killed, which pulumi.log keeps to itself: the program would go on alone. */
-function tellsOfWaiting(id: string): (why: string) => Promise<void> {
-  const said = new Set<string>();
-  return (why) => {
+/** Returns a logger that shows each reason once. Unlike pulumi.log, it throws if the engine was killed, so that the program stops too. */
+function tellsOfWaiting(id: string): (reason: string) => Promise<void> {
+  const logged = new Set<string>();
+  return (reason) => {
     const line = new LogRequest()
-      .setSeverity(said.has(why) ? LogSeverity.DEBUG : LogSeverity.INFO)
-      .setMessage(`waiting for ${id} to answer SSH: ${why}`)
+      .setSeverity(logged.has(reason) ? LogSeverity.DEBUG : LogSeverity.INFO)
+      .setMessage(`waiting for ${id} to answer SSH: ${reason}`)
       .setEphemeral(true);
-    said.add(why);
+    logged.add(reason);
     return new Promise((resolve, reject) =>
       pulumi.runtime.getEngine()!.log(line, (error) => (error ? reject(error) : resolve())),
     );
   };
 }
 
-/** Has a server that stands let in the user of `door`, and show the host key that it is recognised by there, before anybody comes by that door. */
+/** Authorizes the connection's user on a deployed server and installs the host key that it expects, before the connection is used. */
 export function login(
   id: string,
-  door: Door,
+  ssh: Door,
   context: Context,
   opts: { parent: pulumi.Resource },
-  gate: pulumi.Resource[],
+  dependencies: pulumi.Resource[],
 ): pulumi.Resource[] {
   const { change, secrets, nodeFiles } = context;
-  const former = (by: string): Door => {
+  const connectAs = (by: string): Door => {
     const { user, sshKey, hostKeys } = userAndKeys(by);
     return {
-      ...door,
+      ...ssh,
       user,
       login: by,
       privateKey: secrets.clientKey(sshKey).pkcs8,
       hostKey: secrets.hostKey(id, hostKeys).publicKey,
     };
   };
-  const told: pulumi.Resource[] = [];
-  const turn = ({ by, due }: Login): pulumi.Input<pulumi.Resource[]> => {
-    const first = due ? change.firstHostKeys[id] : undefined;
-    const machine = { door: former(by), ...(first !== undefined && { firstHostKey: pulumi.output(first) }) };
-    return recognised(id, machine, context, [...gate, ...told]);
+  const steps: pulumi.Resource[] = [];
+  const whenReady = ({ by, due }: Login): pulumi.Input<pulumi.Resource[]> => {
+    const firstKey = due ? change.firstHostKeys[id] : undefined;
+    const machine = { ssh: connectAs(by), ...(firstKey !== undefined && { firstHostKey: pulumi.output(firstKey) }) };
+    return recognised(id, machine, context, [...dependencies, ...steps]);
   };
   const user = change.logins[id];
   if (user) {
     const { publicKey } = secrets.clientKey();
-    const { by, ...said } = user;
-    const args = { door: former(by), user: door.user, publicKey, stdin: nodeFiles.login, ...said };
-    told.push(letIn(id, args, opts, turn(user)));
+    const { by, ...step } = user;
+    const args = { ssh: connectAs(by), user: ssh.user, publicKey, stdin: nodeFiles.login, ...step };
+    steps.push(letIn(id, args, opts, whenReady(user)));
   }
   const hostKey = change.hostKeys[id];
   if (hostKey) {
     const key = secrets.hostKey(id);
-    const { by, ...said } = hostKey;
+    const { by, ...step } = hostKey;
     const stdin = pulumi.secret(withKey(key, nodeFiles.hostKey));
-    told.push(showBeside(id, { door: former(by), kind: key.kind, stdin, ...said }, opts, turn(hostKey)));
+    steps.push(showBeside(id, { ssh: connectAs(by), kind: key.kind, stdin, ...step }, opts, whenReady(hostKey)));
   }
-  return told;
+  return steps;
 }
 
-/** When everybody is reached by the new keys: has servers that stand let nobody in by the old one, and show the old ones no more. */
+/** Removes the old client keys and host keys from deployed servers, once all servers are reachable with the new keys. */
 export function forgetKeys(
   { plan, change, secrets, nodeFiles }: Context,
-  balancers: readonly { datacenter: string; door: Door }[],
-  door: (id: string, way: Pick<Door, "host" | "jump">) => Door,
+  balancers: readonly { datacenter: string; ssh: Door }[],
+  connect: (id: string, route: Pick<Door, "host" | "jump">) => Door,
   opts: { parent: pulumi.Resource },
-  gate: pulumi.Resource[],
+  dependencies: pulumi.Resource[],
 ): pulumi.Resource[] {
   return serversOf(plan).flatMap((node) => {
     const { id, datacenter, internal } = node;
-    const jump = balancers.find((each) => each.datacenter === reachedBy(node))!.door;
-    const way = id === `lb-${datacenter}` ? jump : door(id, { host: internal, jump });
-    const told: pulumi.Resource[] = [];
-    const [forgetting, hiding] = [change.forgetting[id], change.hiding[id]];
-    if (forgetting) {
-      const { versions, ...said } = forgetting;
+    const jump = balancers.find((each) => each.datacenter === reachedBy(node))!.ssh;
+    const route = id === `lb-${datacenter}` ? jump : connect(id, { host: internal, jump });
+    const steps: pulumi.Resource[] = [];
+    const [clientKeyRemoval, hostKeyRemoval] = [change.forgetting[id], change.hiding[id]];
+    if (clientKeyRemoval) {
+      const { versions, ...step } = clientKeyRemoval;
       const publicKeys = versions.map((version) => secrets.clientKey(version).publicKey);
-      told.push(forget(id, { door: way, publicKeys, stdin: nodeFiles.forget, ...said }, opts, gate));
+      steps.push(forget(id, { ssh: route, publicKeys, stdin: nodeFiles.forget, ...step }, opts, dependencies));
     }
-    if (hiding) {
-      const { words, due } = hiding;
+    if (hostKeyRemoval) {
+      const { words, due } = hostKeyRemoval;
       const { kind } = secrets.hostKey(id);
-      told.push(showAlone(id, { door: way, kind, stdin: nodeFiles.hostKey, words, due }, opts, gate));
+      steps.push(showAlone(id, { ssh: route, kind, stdin: nodeFiles.hostKey, words, due }, opts, dependencies));
     }
-    return told;
+    return steps;
   });
 }

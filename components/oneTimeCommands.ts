@@ -6,116 +6,124 @@ import { bundle } from "../core/render/bundle";
 import { pushCommand } from "./push";
 import { ATTEMPTS, type Once, once } from "./remote";
 
-/*
- * What a machine is told once, before or after others change.
- */
+/* Commands that run once on a server, before or after other servers change. */
 
 /** Longer than a handover and a drain take together. */
 const FAREWELL_SECONDS = 300;
 
-/** Has a machine that serves hand over and stop serving, before what depends on it stops or deletes it. */
+/** Makes a server hand over and drain before a dependent resource stops or deletes it. */
 export function farewell(
   name: string,
-  { role, ...said }: Once & { role: Role },
+  { role, ...step }: Once & { role: Role },
   opts: { parent: pulumi.Resource },
-  gate: pulumi.Resource[],
+  dependencies: pulumi.Resource[],
 ): pulumi.Resource {
   const script = `timeout -k 10 ${FAREWELL_SECONDS} /opt/ha-cluster/farewell.sh ${role}`;
-  return once(`${name}-farewell`, { ...said, script }, opts, gate);
+  return once(`${name}-farewell`, { ...step, script }, opts, dependencies);
 }
 
 /**
- * Has a machine let in another user than the one that `door` logs in as. It knows nothing of the machine: it comes before
- * whatever stops or replaces that.
+ * Authorizes a new SSH user on a server, logging in as the previous one. It does not depend on the server resource,
+ * because it must run before that is stopped or replaced.
  *
  * @param args.publicKey one line of authorized_keys(5)
- * @param args.stdin the text of core/scripts/login/login.sh
+ * @param args.stdin the text of login.sh
  */
 export function letIn(
   name: string,
-  { user, publicKey, ...said }: Once & { user: string; publicKey: string; stdin: string },
+  { user, publicKey, ...step }: Once & { user: string; publicKey: string; stdin: string },
   opts: { parent: pulumi.Resource },
-  gate: pulumi.Input<pulumi.Resource[]>,
+  dependencies: pulumi.Input<pulumi.Resource[]>,
 ): pulumi.Resource {
   const script = `timeout -k 10 60 sh -s -- ${user} '${publicKey}'`;
-  return once(`${name}-login`, { ...said, script, attempts: ATTEMPTS.booting }, opts, gate);
+  return once(`${name}-login`, { ...step, script, attempts: ATTEMPTS.booting }, opts, dependencies);
 }
 
-/** Has a machine let nobody in by these public keys any more; `stdin` is the text of core/scripts/login/forget.sh. */
+/** Removes these public keys from a server's authorized keys. `stdin` is the text of forget.sh. */
 export function forget(
   name: string,
-  { publicKeys, ...said }: Once & { publicKeys: readonly string[]; stdin: string },
+  { publicKeys, ...step }: Once & { publicKeys: readonly string[]; stdin: string },
   opts: { parent: pulumi.Resource },
-  gate: pulumi.Resource[],
+  dependencies: pulumi.Resource[],
 ): pulumi.Resource {
   const script = `timeout -k 10 60 sh -s -- ${publicKeys.map((key) => `'${key}'`).join(" ")}`;
-  return once(`${name}-old-key`, { ...said, script }, opts, gate);
+  return once(`${name}-old-key`, { ...step, script }, opts, dependencies);
 }
 
 /**
- * Has a machine show another host key beside those of other kinds.
+ * Makes a server offer a new host key in addition to its keys of other types.
  *
- * @param args.stdin the key and the text of core/scripts/login/host-key.sh; secret
+ * @param args.stdin the key and the text of host-key.sh; secret
  */
 export function showBeside(
   name: string,
-  { kind, ...said }: Once & { kind: KeyKind; stdin: pulumi.Output<string> },
+  { kind, ...step }: Once & { kind: KeyKind; stdin: pulumi.Output<string> },
   opts: { parent: pulumi.Resource },
-  gate: pulumi.Input<pulumi.Resource[]>,
+  dependencies: pulumi.Input<pulumi.Resource[]>,
 ): pulumi.Resource {
-  return once(`${name}-host-key`, { ...said, script: showing("beside", kind), attempts: ATTEMPTS.booting }, opts, gate);
+  return once(
+    `${name}-host-key`,
+    { ...step, script: showing("beside", kind), attempts: ATTEMPTS.booting },
+    opts,
+    dependencies,
+  );
 }
 
-/** Has a machine show its host key of that kind alone; `stdin` is the text of core/scripts/login/host-key.sh. */
+/** Makes a server offer only its host key of the given type. `stdin` is the text of host-key.sh. */
 export function showAlone(
   name: string,
-  { kind, ...said }: Once & { kind: KeyKind; stdin: string },
+  { kind, ...step }: Once & { kind: KeyKind; stdin: string },
   opts: { parent: pulumi.Resource },
-  gate: pulumi.Resource[],
+  dependencies: pulumi.Resource[],
 ): pulumi.Resource {
-  return once(`${name}-old-host-key`, { ...said, script: showing("alone", kind) }, opts, gate);
+  return once(`${name}-old-host-key`, { ...step, script: showing("alone", kind) }, opts, dependencies);
 }
 
-/** The text of core/scripts/login/host-key.sh with the key that it is to bring. */
+/** Prepends the private key that host-key.sh is to install to the script's text. */
 export function withKey({ privateKey }: KeyPair, script: string): string {
   return `key='${privateKey.trim()}'\n${script}`;
 }
 
-/** sshd says in the variable where somebody came in: there it is asked what it shows. */
-export function showing(how: "beside" | "alone", kind: KeyKind): string {
-  return `timeout -k 10 60 sh -s -- ${how} ${kind} $SSH_CONNECTION`;
+/** The command that runs host-key.sh. From $SSH_CONNECTION the script takes the address at which it checks sshd's host keys. */
+export function showing(mode: "beside" | "alone", kind: KeyKind): string {
+  return `timeout -k 10 60 sh -s -- ${mode} ${kind} $SSH_CONNECTION`;
 }
 
 /**
- * Has the databases accept passwords of an account, by telling one of them.
+ * Sets the passwords that a database account accepts. It runs on one node, which replicates the change.
  *
  * @param args.stdin the passwords and the text of the engine's passwords.sh; secret
  */
 export function setPasswords(
   name: string,
-  { user, ...said }: Once & { user: string; stdin: pulumi.Output<string> },
+  { user, ...step }: Once & { user: string; stdin: pulumi.Output<string> },
   opts: { parent: pulumi.Resource },
-  gate: pulumi.Resource[],
+  dependencies: pulumi.Resource[],
 ): pulumi.Resource {
-  return once(name, { ...said, script: `timeout -k 10 90 sh -s -- ${user}` }, opts, gate);
+  return once(name, { ...step, script: `timeout -k 10 90 sh -s -- ${user}` }, opts, dependencies);
 }
 
-/** Brings files that are for the time until others have been changed; {@link push} brings what stays. */
+/** Pushes transitional files, which apply until the other servers have changed. {@link push} delivers the final ones. */
 export function pushBetween(
   name: string,
-  { role, files, ...said }: Once & { role: Role; files: ConfigFile[] },
+  { role, files, ...step }: Once & { role: Role; files: ConfigFile[] },
   opts: { parent: pulumi.Resource },
-  gate: pulumi.Resource[],
+  dependencies: pulumi.Resource[],
 ): pulumi.Resource {
-  return once(`${name}-between`, { ...said, script: pushCommand(role, "files"), stdin: bundle(files) }, opts, gate);
+  return once(
+    `${name}-between`,
+    { ...step, script: pushCommand(role, "files"), stdin: bundle(files) },
+    opts,
+    dependencies,
+  );
 }
 
-/** Lets time pass, on a machine: a program of Pulumi's has no other way. */
+/** Sleeps on a server, which is the only way to put a delay between two Pulumi resources. */
 export function pause(
   name: string,
-  { seconds, ...said }: Once & { seconds: number },
+  { seconds, ...step }: Once & { seconds: number },
   opts: { parent: pulumi.Resource },
-  gate: pulumi.Resource[],
+  dependencies: pulumi.Resource[],
 ): pulumi.Resource {
-  return once(name, { ...said, script: `sleep ${seconds}` }, opts, gate);
+  return once(name, { ...step, script: `sleep ${seconds}` }, opts, dependencies);
 }

@@ -19,76 +19,84 @@ import type { PlannedServer } from "../core/plan/plan";
 import { hasTls } from "../core/tiers/database/tls";
 
 /**
- * Before applications are told another password of the databases, these accept it beside the one that applications have.
+ * First step of a password rotation: makes the databases and stores accept both the old and the new password, before
+ * applications receive the new one.
  *
- * @returns what everybody's push has to wait for
+ * @returns the resources that each server's push must wait for
  */
-export function acceptAll(context: Context, door: StandingDoor, opts: { parent: pulumi.Resource }, gate: Gate): Gate {
+export function acceptAll(
+  context: Context,
+  connect: StandingDoor,
+  opts: { parent: pulumi.Resource },
+  dependencies: Gate,
+): Gate {
   const { password } = context.change;
-  const told = toldOfPasswords(context.change);
-  // Where it is due there is somebody; see checks/secrets.ts.
-  if (!password || !told) return gate;
-  const { database, way } = told;
-  const host = { host: database.addresses.internal![0]!, jump: door(way, { host: way.way! }) };
-  const done = tell("database-passwords", password.versions, context, door(database, host), opts, gate);
+  const target = toldOfPasswords(context.change);
+  // If a rotation is due, a database server is available for it: the checks have refused the run otherwise.
+  if (!password || !target) return dependencies;
+  const { database, way: balancer } = target;
+  const host = { host: database.addresses.internal![0]!, jump: connect(balancer, { host: balancer.way! }) };
+  const done = tell("database-passwords", password.versions, context, connect(database, host), opts, dependencies);
   const jumps = jumpsOf(context.change);
-  const each = tellEach("passwords", context, opts, gate, ({ planned, standing }) => {
-    const by = jumps(planned.datacenter)!;
-    return door(standing, { host: planned.internal, jump: door(by, { host: by.way! }) });
+  const perServer = tellEach("passwords", context, opts, dependencies, ({ planned, standing: current }) => {
+    const jumpHost = jumps(planned.datacenter)!;
+    return connect(current, { host: planned.internal, jump: connect(jumpHost, { host: jumpHost.way! }) });
   });
-  return password.due ? [done, ...each] : gate;
+  return password.due ? [done, ...perServer] : dependencies;
 }
 
-/** When all of them have it, the others are refused. */
+/** Last step of a password rotation: revokes the old passwords once all applications have the new one. */
 export function acceptOne(
   context: Context,
   machines: OpenStackMachines,
   balancers: readonly LoadBalancer[],
   opts: { parent: pulumi.Resource },
-  gate: Gate,
+  dependencies: Gate,
 ): Gate {
   const { password, kept } = context.change;
   const database = context.plan.databases.find(({ id }) => kept.some(({ planned }) => planned.id === id));
-  const jump = balancers.find(({ datacenter }) => datacenter === database?.datacenter)?.door;
+  const jump = balancers.find(({ datacenter }) => datacenter === database?.datacenter)?.ssh;
   if (!password || !database || !jump) return [];
-  const door = machines.door(database.id, { host: database.internal, jump });
-  const done = tell("database-password", password.versions.slice(-1), context, door, opts, gate);
-  // After that, as the one that is told may restart now.
-  const each = tellEach("password", context, opts, [...gate, done], ({ planned }) =>
-    machines.door(planned.id, { host: planned.internal, jump }),
+  const ssh = machines.connectionTo(database.id, { host: database.internal, jump });
+  const done = tell("database-password", password.versions.slice(-1), context, ssh, opts, dependencies);
+  // These wait for the password change, because the database server that performs it may restart in this step.
+  const perServer = tellEach("password", context, opts, [...dependencies, done], ({ planned }) =>
+    machines.connectionTo(planned.id, { host: planned.internal, jump }),
   );
-  return [done, ...each];
+  return [done, ...perServer];
 }
 
 type Step = "passwords" | "password";
 
-/** What servers don't pass on, each is told by itself. Those of a tier in turn, as they may restart for it. */
+/** Sends each server the credentials that are not replicated. Servers of one tier go one at a time, because they may restart. */
 function tellEach(
   step: Step,
   context: Context,
   opts: { parent: pulumi.Resource },
-  gate: Gate,
-  doorOf: (server: Pair) => Door,
+  dependencies: Gate,
+  connectionOf: (server: Pair) => Door,
 ): pulumi.Resource[] {
   const { change } = context;
   const { versions } = change.password!;
   const last = new Map<string, pulumi.Resource[]>();
   return change.kept.flatMap((server) => {
-    const { planned, standing } = server;
-    const said = step === "passwords" ? standing.acceptsAll : standing.acceptsOne;
+    const { planned, standing: current } = server;
+    const previousLabel = step === "passwords" ? current.acceptsAll : current.acceptsOne;
     const due = change.password!.due && (step === "password" || !change.away.includes(planned.id));
-    const words = due ? another(`versions ${versions.join(" and ")}`, said) : said;
-    const own = ownPart(step, context, planned);
-    if (!own || words === undefined) return [];
-    const [script, stdin] = [limited(`${SCRIPTS}/${own.script}`), pulumi.secret(own.text)];
-    const turn = [...gate, ...(last.get(own.tier) ?? [])];
-    const told = [once(`${planned.id}-${step}`, { door: doorOf(server), script, stdin, words, due }, opts, turn)];
-    last.set(own.tier, told);
-    return told;
+    const words = due ? another(`versions ${versions.join(" and ")}`, previousLabel) : previousLabel;
+    const credentials = ownPart(step, context, planned);
+    if (!credentials || words === undefined) return [];
+    const [script, stdin] = [limited(`${SCRIPTS}/${credentials.script}`), pulumi.secret(credentials.text)];
+    const prerequisites = [...dependencies, ...(last.get(credentials.tier) ?? [])];
+    const commands = [
+      once(`${planned.id}-${step}`, { ssh: connectionOf(server), script, stdin, words, due }, opts, prerequisites),
+    ];
+    last.set(credentials.tier, commands);
+    return commands;
   });
 }
 
-/** Of a store's server its passwords, of a database and a witness its certificates. */
+/** The credentials that a server must receive directly: passwords for a store server, certificates for a database or witness. */
 function ownPart(
   step: Step,
   { plan, change, secrets }: Context,
@@ -109,13 +117,13 @@ function tell(
   step: PasswordStep,
   versions: readonly Version[],
   { change, plan, secrets, nodeFiles }: Context,
-  door: Door,
+  ssh: Door,
   opts: { parent: pulumi.Resource },
-  gate: Gate,
+  dependencies: Gate,
 ): pulumi.Resource {
   const { user, engine } = databaseOf(plan);
   const { words, due } = change.password!;
   const passwords = versions.map((version) => secrets.databasePassword(user, version)).join("\n");
   const stdin = pulumi.secret(`passwords='${passwords}'\n${nodeFiles.passwords[engine]!}`);
-  return setPasswords(step, { door, user, words: words[step], due, stdin }, opts, gate);
+  return setPasswords(step, { ssh, user, words: words[step], due, stdin }, opts, dependencies);
 }

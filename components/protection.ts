@@ -1,11 +1,12 @@
 import * as pulumi from "@pulumi/pulumi";
 
 /**
- * Stands before everything else when a cluster is destroyed. Pulumi deletes what others depend on after them, and refuses to
- * delete what is protected: as this depends on all that was made, `pulumi destroy` stops at it before anything is deleted,
- * with and without a preview. It is registered when all servers have joined, so that a first build that was cut short can
- * be destroyed. Protecting the servers themselves would not do: others go first, and a refusal comes too late.
- * For the same reason it is what notes that a run has come to its end; see core/diff/rollout.ts.
+ * Protects a cluster from `pulumi destroy`. Pulumi deletes dependents first and refuses to delete a protected resource.
+ * This resource depends on all others, so `pulumi destroy` fails before anything is deleted, with or without a preview.
+ * Protecting the servers instead would fail too late, after other resources are gone.
+ *
+ * It is registered only after all servers have joined, so an interrupted first build can still be destroyed. For the
+ * same reason, its output records that a rollout has completed; see core/diff/rollout.ts.
  */
 export class Protection extends pulumi.ComponentResource {
   constructor(

@@ -8,56 +8,56 @@ import { bring, type Delivery } from "./release";
 import { asRoot, ATTEMPTS, copy, limited, onceForAll, remote } from "./remote";
 import type { NodeScripts } from "./scripts";
 
-/** What is brought to one machine. */
+/** Everything that is pushed to one server. */
 export interface Push {
   role: Role;
   machine: Machine;
   scripts: NodeScripts;
   files: ConfigFile[];
   secrets: ConfigFile[];
-  /** After what, since it was built, it is pushed to. */
+  /** The events since the server's creation, such as a resize, that force another push. */
   change: Pick<Change, "after" | "othersAfter">;
-  /** Who has made the files what they are, for the machine's own notes. */
+  /** The author of the last change to the files, which the server records. */
   signature: string | undefined;
-  /** Of the database that founds the cluster, and of the first server of a group. */
+  /** Set for the database node that bootstraps the cluster, and for the first server of an application group or store. */
   founding?: Founding;
-  /** What an application server is to run, where the stack file says it. */
+  /** The release for an application server, if the stack file specifies one. */
   delivery?: Delivery;
 }
 
 export interface Founding {
-  /** Of the Command, whichever machine it is that founds. */
+  /** The name of the Command resource. It does not depend on which server bootstraps. */
   name: string;
-  /** Of the scripts on the machine the one that gives leave. */
+  /** The script on the server that permits the bootstrap. */
   script: string;
-  /** What exists then. */
+  /** The text that is echoed instead if the bootstrap has already happened. Stored in the state. */
   what: string;
-  /** It exists, maybe from before Pulumi's state knew of its founding. */
+  /** Whether the bootstrap has already happened, even if the Pulumi state has no record of it. */
   founded: boolean;
 }
 
 /**
- * Brings scripts, secrets and configuration to a machine, in this order, and returns the last step: whoever depends on it
- * waits until the machine has proved that it serves.
+ * Pushes scripts, secrets and configuration to a server, in this order. Returns the last step, which completes when the
+ * server passes its health check.
  *
- * Secrets have a Command of their own, because one secret part of a stdin hides the whole from a preview.
+ * Secrets have a separate Command, because one secret in stdin would hide all of stdin from a preview.
  *
- * @param name the machine's id
+ * @param name the server's id
  */
 export function push(
   name: string,
   args: Push,
   opts: { parent: pulumi.Resource },
-  gate: pulumi.Input<pulumi.Resource[]>,
+  dependencies: pulumi.Input<pulumi.Resource[]>,
 ): pulumi.Resource {
-  return preparePush(name, args, opts, gate).pushConfig([]);
+  return preparePush(name, args, opts, dependencies).pushConfig([]);
 }
 
 export interface PreparedPush {
   /** The steps that precede any push of the configuration. */
   prerequisites: pulumi.Resource[];
-  /** Declares the last step, which also waits for `gate`. */
-  pushConfig: (gate: pulumi.Resource[]) => pulumi.Resource;
+  /** Declares the last step, which also waits for `dependencies`. */
+  pushConfig: (dependencies: pulumi.Resource[]) => pulumi.Resource;
 }
 
 /** Declares all steps of {@link push} except the last. */
@@ -65,31 +65,31 @@ export function preparePush(
   name: string,
   args: Push,
   opts: { parent: pulumi.Resource },
-  gate: pulumi.Input<pulumi.Resource[]>,
+  dependencies: pulumi.Input<pulumi.Resource[]>,
 ): PreparedPush {
-  const root = asRoot(args.machine.door);
+  const sudo = asRoot(args.machine.ssh);
   const { after, othersAfter } = args.change;
-  const scripts = bringScripts(name, args, opts, gate);
+  const scripts = bringScripts(name, args, opts, dependencies);
   const adoption = adopt(name, args, { ...opts, dependsOn: [scripts] });
   const ready = adoption ? [scripts, adoption] : [scripts];
   const secrets = remote(
     `${name}-secrets`,
     {
-      script: `${root}${pushCommand(args.role, "secrets")}${afterwards(othersAfter.secrets[name])}`,
+      script: `${sudo}${pushCommand(args.role, "secrets")}${afterwards(othersAfter.secrets[name])}`,
       stdin: pulumi.secret(bundle(args.secrets)),
       logging: "none",
     },
     args.machine,
     { ...opts, dependsOn: ready, additionalSecretOutputs: ["stdout", "stderr"] },
   );
-  const founding = args.founding && found(args.machine, args.founding, { ...opts, dependsOn: ready });
+  const bootstrap = args.founding && found(args.machine, args.founding, { ...opts, dependsOn: ready });
   const release = args.delivery && bring(name, args.delivery, args.machine, { ...opts, dependsOn: ready });
-  const prerequisites = [secrets, founding, release].filter((each) => each !== undefined);
+  const prerequisites = [secrets, bootstrap, release].filter((each) => each !== undefined);
   const pushConfig = (others: pulumi.Resource[]): pulumi.Resource =>
     remote(
       `${name}-config`,
       {
-        script: `${root}${pushCommand(args.role, "files", args.signature)}${afterwards(after[name])}`,
+        script: `${sudo}${pushCommand(args.role, "files", args.signature)}${afterwards(after[name])}`,
         stdin: args.scripts.abridged(bundle(args.files)),
         attempts: ATTEMPTS.booting,
       },
@@ -99,32 +99,33 @@ export function preparePush(
   return { prerequisites, pushConfig };
 }
 
-/** In the login user's home. */
+/** Relative to the login user's home directory. */
 const COPIED = ".ha-cluster-scripts";
 
-/** The state has a hash of what is copied; the Command that has it take its place names the version. */
+/** Copies and installs the scripts. The state holds only a hash of the copy; the install command names the version. */
 function bringScripts(
   name: string,
   args: Push,
   opts: { parent: pulumi.Resource },
-  gate: pulumi.Input<pulumi.Resource[]>,
+  dependencies: pulumi.Input<pulumi.Resource[]>,
 ): pulumi.Resource {
-  const { door } = args.machine;
-  // Whoever reads the state learns who can log in: connections are encrypted there. It stands last, where earlier releases look
-  // for it, too. See core/diff/parseServer.ts.
-  const words = `${afterwards(args.change.othersAfter.scripts[name])} # as ${door.login ?? door.user}`;
-  const source = args.scripts.file(words);
-  const copied = copy(`${name}-copy`, { source, to: COPIED }, args.machine, { ...opts, dependsOn: gate });
-  const install = `${limited(`sh ${COPIED}`)} ${args.role} ${args.scripts.version}${words}`;
-  const script = `${asRoot(door)}${install}`;
+  const { ssh } = args.machine;
+  // Connections are encrypted in the state, so the command's comment records the login. It must come last, where
+  // earlier releases also look for it. See core/diff/parseServer.ts.
+  const comment = `${afterwards(args.change.othersAfter.scripts[name])} # as ${ssh.login ?? ssh.user}`;
+  const source = args.scripts.file(comment);
+  const copied = copy(`${name}-copy`, { source, to: COPIED }, args.machine, { ...opts, dependsOn: dependencies });
+  const install = `${limited(`sh ${COPIED}`)} ${args.role} ${args.scripts.version}${comment}`;
+  const script = `${asRoot(ssh)}${install}`;
   const run = { script, attempts: ATTEMPTS.booting };
   return remote(`${name}-scripts`, run, args.machine, { ...opts, dependsOn: [copied] });
 }
 
 /**
- * Gives one machine leave to found the cluster of databases, or to serve the sample, in the first build and never again: the state knows that
- * it was given, and once one of them was pushed to, neither another machine nor any other change of inputs has it run anew. A founder that is made
- * anew joins like the others: it does not start an empty cluster that those would give their data up for, nor serve the sample beside their release.
+ * Permits one server to bootstrap the database cluster, or to serve the sample application, during the first build
+ * only. Once a server of the tier is configured, no change of server or inputs runs this again. A recreated first
+ * server therefore joins like any other. It neither starts an empty cluster that would overwrite the others' data, nor
+ * serves the sample while they serve a release.
  */
 function found(
   machine: Machine,
@@ -135,25 +136,25 @@ function found(
 }
 
 /**
- * Has a host that somebody else built keep what it has before anything is replaced, and go back to it when the stack is
- * destroyed. It is never replaced itself, as that would be a farewell too.
+ * Makes an existing host save its configuration before the takeover, and restore it when the stack is destroyed. The
+ * resource is never replaced, because deleting the old one would release the host.
  */
 function adopt(name: string, args: Push, opts: pulumi.CustomResourceOptions): pulumi.Resource | undefined {
-  const { adoption, door } = args.machine;
+  const { adoption, ssh } = args.machine;
   if (adoption === undefined) return undefined;
-  const root = asRoot(door);
-  const script = `${root}${limited("/opt/ha-cluster/adopt.sh")}${afterwards(args.change.othersAfter.adoption[name])}`;
-  // A farewell that was interrupted at its very end has removed the script already.
-  const leave = `[ ! -e /opt/ha-cluster/leave.sh ] || ${root}${limited("/opt/ha-cluster/leave.sh")}`;
-  return remote(`${name}-adoption`, { script, stdin: adoption, leave }, args.machine, opts);
+  const sudo = asRoot(ssh);
+  const script = `${sudo}${limited("/opt/ha-cluster/adopt.sh")}${afterwards(args.change.othersAfter.adoption[name])}`;
+  // A release of the host that was interrupted at its very end has already removed the script.
+  const releaseCommand = `[ ! -e /opt/ha-cluster/leave.sh ] || ${sudo}${limited("/opt/ha-cluster/leave.sh")}`;
+  return remote(`${name}-adoption`, { script, stdin: adoption, leave: releaseCommand }, args.machine, opts);
 }
 
-/** Who has said farewell, say, has to prove anew that it serves, also if it was not stopped after all. */
-function afterwards(words: string | undefined): string {
-  return words === undefined ? "" : ` # after: ${words}`;
+/** A shell comment that changes the command, so that it runs again. A drained server must pass its health check again even if it was never stopped. */
+function afterwards(event: string | undefined): string {
+  return event === undefined ? "" : ` # after: ${event}`;
 }
 
 export function pushCommand(role: Role, what: "files" | "secrets", signature?: string): string {
-  const words = [role, what, ...(signature === undefined ? [] : [signature])];
-  return limited(`/opt/ha-cluster/push.sh ${words.join(" ")}`);
+  const scriptArgs = [role, what, ...(signature === undefined ? [] : [signature])];
+  return limited(`/opt/ha-cluster/push.sh ${scriptArgs.join(" ")}`);
 }

@@ -5,27 +5,29 @@ import { asRoot, ATTEMPTS, copy, INPUTS, limited, remote } from "./remote";
 
 export interface Delivery {
   release: Release;
-  /** The server has it already: nothing is brought, whatever becomes of the way to it. */
+  /** Whether the server already has the release. If so, nothing is copied, even if the connection to it changes. */
   supplied: boolean;
 }
 
-/** In the login user's home. */
+/** Relative to the login user's home directory. */
 const COPIED = ".ha-cluster-release";
 
 interface Steps {
-  /** Refuses, before anything is copied, what would fill a disk. */
-  room: pulumi.Input<string>;
+  /** The command that fails, before anything is copied, if the release would fill a disk. */
+  checkDiskSpace: pulumi.Input<string>;
   source: pulumi.Input<pulumi.asset.FileAsset>;
   unpack: pulumi.Input<string>;
 }
 
-/** Of who has it: Pulumi never looks at what stands here instead. */
-const AS_IT_WAS: Steps = { room: "true", source: new pulumi.asset.FileAsset(__filename), unpack: "true" };
+/** Placeholders for a server that already has the release. Pulumi ignores changes to these inputs. */
+const AS_IT_WAS: Steps = { checkDiskSpace: "true", source: new pulumi.asset.FileAsset(__filename), unpack: "true" };
 
 /**
- * Has a release lie beside the one that runs; the configuration names it, and has it run. The state has its hash alone.
+ * Uploads and unpacks a release next to the running one. The configuration push activates it. The state holds only its
+ * hash.
  *
- * @returns nothing where it is not on this machine: a new server takes it from the others of its group
+ * @returns undefined if the release is not on this machine; a new server then fetches it from another server of its
+ * group
  */
 export function bring(
   id: string,
@@ -33,27 +35,32 @@ export function bring(
   machine: Machine,
   opts: pulumi.CustomResourceOptions,
 ): pulumi.Resource | undefined {
-  const steps = supplied ? AS_IT_WAS : stepsOf(release, asRoot(machine.door));
+  const steps = supplied ? AS_IT_WAS : stepsOf(release, asRoot(machine.ssh));
   if (!steps) return undefined;
-  const kept = (inputs: string[]): pulumi.CustomResourceOptions => (supplied ? { ignoreChanges: inputs } : {});
+  const ignoreIfSupplied = (inputs: string[]): pulumi.CustomResourceOptions =>
+    supplied ? { ignoreChanges: inputs } : {};
   const run = (name: string, script: pulumi.Input<string>, after: pulumi.CustomResourceOptions): pulumi.Resource =>
-    remote(name, { script, attempts: ATTEMPTS.booting }, machine, { ...opts, ...after, ...kept(INPUTS.command) });
-  const room = run(`${id}-release-room`, steps.room, {});
-  const options = { ...opts, dependsOn: [room], ...kept(INPUTS.copy) };
+    remote(name, { script, attempts: ATTEMPTS.booting }, machine, {
+      ...opts,
+      ...after,
+      ...ignoreIfSupplied(INPUTS.command),
+    });
+  const diskCheck = run(`${id}-release-room`, steps.checkDiskSpace, {});
+  const options = { ...opts, dependsOn: [diskCheck], ...ignoreIfSupplied(INPUTS.copy) };
   const copied = copy(`${id}-release-copy`, { source: steps.source, to: COPIED }, machine, options);
   return run(`${id}-release`, steps.unpack, { dependsOn: [copied] });
 }
 
-function stepsOf({ path, archive }: Release, root: string): Steps | undefined {
+function stepsOf({ path, archive }: Release, sudo: string): Steps | undefined {
   if (!archive) return undefined;
   const { kind, kib } = archive;
   const name = path.replace(/^releases\//, "");
   const packed = pulumi.output(archive.packed());
-  const script = (file: string, words: pulumi.Output<string>): pulumi.Output<string> =>
-    pulumi.interpolate`${root}${limited(`/opt/ha-cluster/${file}`)} ${name} ${words} ${COPIED}`;
+  const script = (file: string, args: pulumi.Output<string>): pulumi.Output<string> =>
+    pulumi.interpolate`${sudo}${limited(`/opt/ha-cluster/${file}`)} ${name} ${args} ${COPIED}`;
   return {
-    room: script("release-room.sh", pulumi.interpolate`${packed.kib} ${kib}`),
-    source: packed.apply((made) => new pulumi.asset.FileAsset(made.path)),
+    checkDiskSpace: script("release-room.sh", pulumi.interpolate`${packed.kib} ${kib}`),
+    source: packed.apply((packedFile) => new pulumi.asset.FileAsset(packedFile.path)),
     unpack: script("bring-release.sh", pulumi.interpolate`${kind} ${packed.sha256} ${kib}`),
   };
 }

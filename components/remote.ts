@@ -2,45 +2,47 @@ import * as command from "@pulumi/command";
 import * as pulumi from "@pulumi/pulumi";
 import type { Door, Machine } from "./machines/machine";
 
-/** Longer than any step of core/scripts/push/push.sh may take; without it a hung machine would hang `up` for ever. */
+/** Longer than any step of push.sh may take. Without a limit, a hung server would block `up` forever. */
 const LIMIT_SECONDS = 900;
 
-/** How long a push that was told to stop may take for its way back, which restarts daemons, too. */
+/** The time that a terminated push has to roll back, which includes restarting daemons. */
 const WAY_BACK_SECONDS = 300;
 
-/** What is run when its words are other ones than last time, and for no other reason: what was done before stays as it is. */
+/** A command that runs only when its label changes. */
 export interface Once {
-  door: Door;
+  ssh: Door;
+  /** The label, appended to the command as a shell comment. */
   words: string;
+  /** Whether the command is to run in this update. If not, Pulumi ignores changes to its inputs. */
   due: boolean;
 }
 
 export interface Run {
-  /** Idempotent: the first time and every change run the same. */
+  /** Must be idempotent: it runs on creation and on every update. */
   script: pulumi.Input<string>;
   stdin?: pulumi.Input<string>;
-  /** What is run when the resource is deleted. */
+  /** The command that runs when the resource is deleted. */
   leave?: string;
   attempts?: number;
   logging?: command.types.enums.remote.Logging;
 }
 
-/** Runs a script on a machine, and again whenever it or what it reads changes, and on another machine. */
+/** Runs a script on a server, and again whenever the script, its stdin or the server changes. */
 export function remote(
   name: string,
-  { script, stdin, leave, attempts = ATTEMPTS.up, logging = "stdoutAndStderr" }: Run,
-  { id, door }: Pick<Machine, "id" | "door">,
+  { script, stdin, leave: deleteScript, attempts = ATTEMPTS.up, logging = "stdoutAndStderr" }: Run,
+  { id, ssh }: Pick<Machine, "id" | "ssh">,
   opts: pulumi.CustomResourceOptions,
 ): pulumi.Resource {
   return new command.remote.Command(
     name,
     {
-      connection: connection(door, attempts),
+      connection: connection(ssh, attempts),
       create: script,
       update: script,
       ...(stdin !== undefined && { stdin }),
-      // A trigger replaces, which is right only for another machine: everything else is an update of this one.
-      ...(leave === undefined ? { triggers: [id] } : { delete: leave }),
+      // A changed trigger replaces the resource, which is only right for a new server. All other changes are updates.
+      ...(deleteScript === undefined ? { triggers: [id] } : { delete: deleteScript }),
       logging,
       addPreviousOutputInEnv: false,
     },
@@ -48,33 +50,33 @@ export function remote(
   );
 }
 
-/** Copies a file into the home of the one who logs in; the state has its hash alone. */
+/** Copies a file into the login user's home directory. The state holds only its hash. */
 export function copy(
   name: string,
   { source, to }: { source: pulumi.Input<pulumi.asset.FileAsset>; to: string },
-  { id, door }: Pick<Machine, "id" | "door">,
+  { id, ssh }: Pick<Machine, "id" | "ssh">,
   opts: pulumi.CustomResourceOptions,
 ): pulumi.Resource {
-  const args = { connection: connection(door, ATTEMPTS.booting), source, remotePath: to, triggers: [id] };
+  const args = { connection: connection(ssh, ATTEMPTS.booting), source, remotePath: to, triggers: [id] };
   return new command.remote.CopyToRemote(name, args, opts);
 }
 
 /**
- * Runs a script when the resource is made, and never again: not on another machine either, once `done`.
+ * Runs a script when the resource is created. Once `done` is set it never runs again, even on a replacement server.
  *
- * @param args.what exists then
+ * @param args.what the text that is echoed instead of running the script if `done` is set
  */
 export function onceForAll(
   name: string,
   { script, what, done }: { script: string; what: string; done: boolean },
-  { id, door }: Pick<Machine, "id" | "door">,
+  { id, ssh }: Pick<Machine, "id" | "ssh">,
   opts: pulumi.CustomResourceOptions,
 ): pulumi.Resource {
   return new command.remote.Command(
     name,
     {
-      connection: connection(door, ATTEMPTS.up),
-      create: done ? `echo ${what}` : `${asRoot(door)}${script}`,
+      connection: connection(ssh, ATTEMPTS.up),
+      create: done ? `echo ${what}` : `${asRoot(ssh)}${script}`,
       update: "true",
       triggers: [id],
       addPreviousOutputInEnv: false,
@@ -86,33 +88,33 @@ export function onceForAll(
 export function once(
   name: string,
   {
-    door,
+    ssh,
     script,
     stdin,
-    words,
+    words: label,
     due,
     attempts = ATTEMPTS.up,
   }: Once & Pick<Run, "stdin" | "attempts"> & { script: string },
   opts: { parent: pulumi.Resource },
-  gate: pulumi.Input<pulumi.Resource[]>,
+  dependencies: pulumi.Input<pulumi.Resource[]>,
 ): pulumi.Resource {
-  const run = `${asRoot(door)}${script} # ${words}`;
+  const run = `${asRoot(ssh)}${script} # ${label}`;
   return new command.remote.Command(
     name,
     {
-      connection: connection(door, attempts),
+      connection: connection(ssh, attempts),
       create: run,
       update: run,
       ...(stdin !== undefined && { stdin }),
       addPreviousOutputInEnv: false,
     },
-    { ...opts, dependsOn: gate, ...(due ? {} : { ignoreChanges: [...COMMAND_INPUTS, "stdin"] }) },
+    { ...opts, dependsOn: dependencies, ...(due ? {} : { ignoreChanges: [...COMMAND_INPUTS, "stdin"] }) },
   );
 }
 
 const COMMAND_INPUTS = ["connection", "create", "update", "addPreviousOutputInEnv"];
 
-/** Of what stays as it is, whatever it would be told now. */
+/** The input names to pass as `ignoreChanges` to freeze a Command or a CopyToRemote. */
 export const INPUTS = {
   command: [...COMMAND_INPUTS, "triggers"],
   copy: ["connection", "source", "remotePath", "triggers"],
@@ -127,19 +129,20 @@ export function limited(script: string): string {
 }
 
 /**
- * Attempts to connect, some 4 s apart: the first command waits for a machine that may still be booting, the others only
- * bridge a hiccup. A wrong host key is tried again like any other error, so the number is also how long that takes to show.
+ * Numbers of connection attempts, about 4 s apart. The first command waits for a server that may still be booting; the
+ * others only ride out a brief failure. A wrong host key is retried like any other error, so it takes this long to be
+ * reported.
  */
 export const ATTEMPTS = { booting: 30, up: 5 };
 
-/** One secret as a whole: within it each further one would be encrypted twice. */
-function connection(door: Door, dialErrorLimit: number): pulumi.Output<command.types.input.remote.ConnectionArgs> {
-  return pulumi.secret(way(door, dialErrorLimit));
+/** Marks the connection as one secret. Secrets nested inside it would be encrypted twice. */
+function connection(ssh: Door, dialErrorLimit: number): pulumi.Output<command.types.input.remote.ConnectionArgs> {
+  return pulumi.secret(way(ssh, dialErrorLimit));
 }
 
-function way(door: Door, dialErrorLimit: number): command.types.input.remote.ConnectionArgs {
-  const { host, port, user, hostKey, privateKey, jump } = door;
-  const self = {
+function way(ssh: Door, dialErrorLimit: number): command.types.input.remote.ConnectionArgs {
+  const { host, port, user, hostKey, privateKey, jump } = ssh;
+  const target = {
     host,
     ...(port !== undefined && { port }),
     user,
@@ -148,5 +151,5 @@ function way(door: Door, dialErrorLimit: number): command.types.input.remote.Con
     dialErrorLimit,
     perDialTimeout: 5,
   };
-  return jump ? { ...self, proxy: way(jump, dialErrorLimit) } : self;
+  return jump ? { ...target, proxy: way(jump, dialErrorLimit) } : target;
 }

@@ -15,31 +15,35 @@ import type { Gate } from "./context";
 import { reachedBy, type Server, type WitnessServer } from "../core/plan/servers";
 
 interface Made {
-  /** Finished when it has proved that it serves. */
+  /** Completes when the server passes its health check. */
   done: pulumi.Resource;
 }
 
 export interface Makers<Balancer, Database, Store, App> {
-  /** What else the applications wait for, on a load balancer. */
-  pause: (gate: Gate, by: Balancer | undefined) => Gate;
-  balancer: (node: PlannedLoadBalancer, gate: Gate) => Balancer;
-  database: (node: PlannedDatabase | WitnessServer, jump: Balancer, gate: Gate) => Database;
-  store: (node: PlannedStoreServer, jump: Balancer, gate: Gate) => Store;
-  /** @param jump absent where somebody else built the machine, and said the way there */
-  app: (node: PlannedAppServer, jump: Balancer | undefined, gate: Gate) => App;
+  /** Declares a delay, run on a load balancer, that application servers must wait for. */
+  pause: (dependencies: Gate, by: Balancer | undefined) => Gate;
+  balancer: (node: PlannedLoadBalancer, dependencies: Gate) => Balancer;
+  database: (node: PlannedDatabase | WitnessServer, jump: Balancer, dependencies: Gate) => Database;
+  store: (node: PlannedStoreServer, jump: Balancer, dependencies: Gate) => Store;
+  /** @param jump absent for an existing host, whose route is in the stack file */
+  app: (node: PlannedAppServer, jump: Balancer | undefined, dependencies: Gate) => App;
 }
 
 /**
- * Everything one after the other: each is changed only when the one before has proved that it serves. Those that stand come
- * before those that are new, so that firewalls, peers and backends know a newcomer when it comes: a load balancer that its
- * peers do not know yet would take the VIPs, and reach no database. For the same reason those come last of them that a run
- * which was cut had sent away. Who moves to another zone goes when that has room for it.
- * Where {@link isAlone} says so no two roles are changed side by side either: whoever is made in what is new of the internal
- * network finds everybody else there.
+ * Declares the servers in rollout order: each one changes only after the previous one has passed its health check.
  *
- * Application servers that are made serve nobody yet: when the first of each group has proved itself, they come datacenter beside datacenter.
+ * Deployed servers come before new ones, so that firewalls, peers and backends already include a new server when it
+ * starts. A load balancer that its peers do not know would take the VIPs and reach no database. For the same reason,
+ * servers that an interrupted run has drained come last among the deployed ones. A server that moves to another zone
+ * goes once that zone has capacity for it.
  *
- * @param gate what has to be done before any of it
+ * If {@link isAlone} is true, different roles do not change in parallel either, so that a server in a newly added part
+ * of the internal network can reach all others.
+ *
+ * New application servers serve no traffic yet. After the first of each group is healthy, the datacenters proceed in
+ * parallel.
+ *
+ * @param dependencies the resources that must complete before any server changes
  */
 export function inTurn<Balancer extends Made, Database extends Made, Store extends Made, App extends Made>(
   plan: Plan,
@@ -56,12 +60,14 @@ export function inTurn<Balancer extends Made, Database extends Made, Store exten
     | "healthTransition"
     | keyof Order
   >,
-  gate: Gate,
-  make: Makers<Balancer, Database, Store, App>,
+  dependencies: Gate,
+  factories: Makers<Balancer, Database, Store, App>,
 ): { balancers: Balancer[]; databases: Database[]; stores: Store[]; apps: App[] } {
   const { kept } = change;
-  const standing = new Set(kept.map(({ planned }) => planned.id));
-  const [oldBalancers, newBalancers] = parted(inTheirOrder(plan.loadBalancers, change), ({ id }) => standing.has(id));
+  const deployedIds = new Set(kept.map(({ planned }) => planned.id));
+  const [oldBalancers, newBalancers] = parted(inTheirOrder(plan.loadBalancers, change), ({ id }) =>
+    deployedIds.has(id),
+  );
   const jumps = new Map<string, Balancer>();
   const balancers: Balancer[] = [];
   const databases: Database[] = [];
@@ -71,55 +77,58 @@ export function inTurn<Balancer extends Made, Database extends Made, Store exten
   // In a health check transition, no application server switches until every load balancer has relaxed its checks.
   const relaxesChecks = isTransitionDue(change.healthTransition);
   const addHosts = (after: Gate): void => {
-    for (const node of hosts) apps.push(make.app(node, undefined, apps.length > 0 ? last(apps) : after));
+    for (const node of hosts) apps.push(factories.app(node, undefined, apps.length > 0 ? last(apps) : after));
   };
-  if (!relaxesChecks) addHosts(gate);
-  const begin = apps.length > 0 ? last(apps) : gate;
+  if (!relaxesChecks) addHosts(dependencies);
+  const start = apps.length > 0 ? last(apps) : dependencies;
   const addBalancers = (nodes: PlannedLoadBalancer[], after: Gate): void => {
     for (const node of nodes) {
-      const made = make.balancer(node, [...(balancers.length > 0 ? last(balancers) : begin), ...after]);
-      balancers.push(made);
-      jumps.set(node.datacenter, made);
+      const declared = factories.balancer(node, [...(balancers.length > 0 ? last(balancers) : start), ...after]);
+      balancers.push(declared);
+      jumps.set(node.datacenter, declared);
     }
   };
-  const alone = isAlone(change);
+  const isSequential = isAlone(change);
   const addDatabases = (nodes: (PlannedDatabase | WitnessServer)[]): void => {
     for (const node of nodes) {
-      const before = databases.length > 0 ? last(databases) : alone ? last(balancers) : gate;
-      databases.push(make.database(node, jump(jumps, node), before));
+      const before = databases.length > 0 ? last(databases) : isSequential ? last(balancers) : dependencies;
+      databases.push(factories.database(node, jump(jumps, node), before));
     }
   };
-  const afterOthers = (): Gate => (alone ? [...last(balancers), ...last(databases)] : gate);
+  const afterOthers = (): Gate => (isSequential ? [...last(balancers), ...last(databases)] : dependencies);
   const addStores = (nodes: PlannedStoreServer[]): void => {
-    for (const node of nodes) stores.push(make.store(node, jump(jumps, node), [...last(stores), ...afterOthers()]));
+    for (const node of nodes)
+      stores.push(factories.store(node, jump(jumps, node), [...last(stores), ...afterOthers()]));
   };
 
   addBalancers(oldBalancers, []);
-  // The way to a database of a new load balancer's datacenter is that load balancer: it can't wait for it.
+  // A database in the datacenter of a new load balancer is reached through it, so that load balancer cannot wait for
+  // the database.
   const [reached, unreached] = standingFirst(plan.databases, change);
   const [storesReached, storesUnreached] = lostFirst(plan.stores, change);
-  const early = !alone && isWitnessFirst(plan, change);
-  addDatabases(early ? [plan.witness!, ...reached] : reached);
+  const isWitnessEarly = !isSequential && isWitnessFirst(plan, change);
+  addDatabases(isWitnessEarly ? [plan.witness!, ...reached] : reached);
   addStores(storesReached);
   addBalancers(newBalancers, [...last(databases), ...last(stores)]);
   addDatabases(unreached);
-  // When it stands, so does its datacenter for the next run: by then the stores' servers have to know theirs there.
-  if (plan.witness && !early)
-    databases.push(make.database(plan.witness, jump(jumps, plan.witness), [...last(databases), ...last(stores)]));
+  // Once the witness is deployed, the next run treats its datacenter as existing. The store servers must be configured
+  // for that datacenter by then.
+  if (plan.witness && !isWitnessEarly)
+    databases.push(factories.database(plan.witness, jump(jumps, plan.witness), [...last(databases), ...last(stores)]));
   addStores(storesUnreached);
-  // Applications are told of a store when it serves, and of a user when the databases have it.
+  // Applications receive a store's settings only once it is healthy, and a database user only once it exists.
   const users = plan.database?.access ? last(databases) : [];
   const relaxed = relaxesChecks ? last(balancers) : [];
   if (relaxesChecks) addHosts(relaxed);
-  const first = make.pause([...afterOthers(), ...last(stores), ...users, ...relaxed], balancers[0]);
+  const first = factories.pause([...afterOthers(), ...last(stores), ...users, ...relaxed], balancers[0]);
   const created = new Set(change.created.map(({ id }) => id));
   const [followers, leaders] = parted(others, (node) => created.has(node.id) && !leads(node));
-  for (const node of leaders) apps.push(make.app(node, jump(jumps, node), apps.length > 0 ? last(apps) : first));
-  const proved = apps.length > 0 ? last(apps) : first;
-  const lanes = new Map<string, Gate>();
+  for (const node of leaders) apps.push(factories.app(node, jump(jumps, node), apps.length > 0 ? last(apps) : first));
+  const leadersDone = apps.length > 0 ? last(apps) : first;
+  const lastByDatacenter = new Map<string, Gate>();
   for (const node of followers) {
-    apps.push(make.app(node, jump(jumps, node), lanes.get(node.datacenter) ?? proved));
-    lanes.set(node.datacenter, last(apps));
+    apps.push(factories.app(node, jump(jumps, node), lastByDatacenter.get(node.datacenter) ?? leadersDone));
+    lastByDatacenter.set(node.datacenter, last(apps));
   }
   return { balancers, databases, stores, apps };
 }
@@ -134,8 +143,8 @@ function jump<Balancer>(jumps: ReadonlyMap<string, Balancer>, node: Server) {
   return found;
 }
 
-function last(made: readonly Made[]): Gate {
-  return made.slice(-1).map(({ done }) => done);
+function last(declared: readonly Made[]): Gate {
+  return declared.slice(-1).map(({ done }) => done);
 }
 
 function parted<T>(all: readonly T[], first: (each: T) => boolean): [T[], T[]] {

@@ -9,25 +9,25 @@ import { SCRIPTS } from "../core/base/file";
 import { abridged, besideScripts } from "../core/render/bundle";
 import { type AllScripts, scriptsOf, selfExtracting, shown, versionOf } from "../core/render/scripts";
 
-/** Where a machine keeps what it knows of pushes; see core/scripts/push/common.sh. */
+/** The directory in which a server records its pushes; see core/scripts/push/common.sh. */
 const STATE = "/var/lib/ha-cluster";
 
-/** The scripts of core/scripts/ and core/tiers/, as the machines of one role and tier get them. */
+/** The set of scripts that is installed on the servers of one role and tier. */
 export class NodeScripts {
   readonly version: string;
-  /** What stands beside them on a machine, by name. */
+  /** The shared text files that are installed together with the scripts, by name. */
   private readonly texts: Readonly<Record<string, string>>;
   private readonly text: string;
-  /** Paths of what {@link file} has written, by its words. */
+  /** The paths that {@link file} has written, by comment. */
   private readonly paths = new Map<string, string>();
   private static folder: string | undefined;
 
-  /** Those of each server of a plan; servers of a kind share them. */
+  /** Returns a function that looks up a server's scripts. Servers of the same role and tier share an instance. */
   static of(all: AllScripts, plan: Plan): (node: PlannedServer) => NodeScripts {
-    const made: Record<string, NodeScripts> = {};
+    const cache: Record<string, NodeScripts> = {};
     return (node) => {
       const tier = tierOf(plan, node);
-      return (made[[node.role, tier].join()] ??= new NodeScripts(all, node.role, tier));
+      return (cache[[node.role, tier].join()] ??= new NodeScripts(all, node.role, tier));
     };
   }
 
@@ -38,26 +38,27 @@ export class NodeScripts {
     this.text = selfExtracting(scripts, SCRIPTS, STATE);
   }
 
-  /** A bundle as it goes to a machine that has these scripts. */
+  /** Shortens a bundle by replacing the texts that are installed with these scripts by references. */
   abridged(bundle: string): string {
     return abridged(bundle, this.texts);
   }
 
   /**
-   * A file with all of them, for as long as the program runs.
+   * Returns a self-extracting file with all scripts, which exists until the program exits.
    *
-   * @param words for whom, and after what: Pulumi copies it anew when they are others, and for no other reason, as what was copied is still there
+   * @param comment names the login and the last event that forces a push. Pulumi copies the file again only if its
+   * content changes.
    */
-  file(words: string): pulumi.asset.FileAsset {
-    return new pulumi.asset.FileAsset(this.paths.get(words) ?? this.write(words));
+  file(comment: string): pulumi.asset.FileAsset {
+    return new pulumi.asset.FileAsset(this.paths.get(comment) ?? this.write(comment));
   }
 
-  private write(words: string): string {
+  private write(comment: string): string {
     NodeScripts.folder ??= ownFolder("scripts");
-    const text = `${this.text}#${words}\n`;
+    const text = `${this.text}#${comment}\n`;
     const path = join(NodeScripts.folder, createHash("sha256").update(text).digest("hex"));
     writeFileSync(path, text);
-    this.paths.set(words, path);
+    this.paths.set(comment, path);
     return path;
   }
 }

@@ -2,19 +2,19 @@ import * as pulumi from "@pulumi/pulumi";
 import type { PlannedStoreServer } from "../core/plan/plan";
 import { internalServer, type InternalServerArgs } from "./internalServer";
 
-/** One server of a store. */
+/** One server of a store: Redis, MongoDB or Elasticsearch. */
 export class StoreServer extends pulumi.ComponentResource {
-  /** Finished when it does its part. */
+  /** Completes when the server has joined the store and is healthy. */
   readonly done: pulumi.Resource;
 
   constructor(name: string, args: InternalServerArgs<PlannedStoreServer>, opts?: pulumi.ComponentResourceOptions) {
     super("ha-cluster:index:StoreServer", name, {}, opts);
     const { plan, change } = args.context;
     const { store, founder, internal } = args.node;
-    // Those that were found in the cloud may have data, of which a lost state knows nothing.
+    // Servers that were adopted from the cloud after the state was lost may already hold data.
     const withData = [
       ...change.served,
-      ...change.unfinished.flatMap(({ standing }) => (standing.adopted ? standing.id : [])),
+      ...change.unfinished.flatMap(({ standing: current }) => (current.adopted ? current.id : [])),
     ];
     const founded = plan.stores.some((each) => each.store === store && withData.includes(each.id));
     const { machine, done } = internalServer(this, args, {

@@ -8,49 +8,49 @@ import { pause, pushBetween } from "./oneTimeCommands";
 import { filesBetween } from "../core/diff/transitions";
 
 /**
- * Has servers do the old as well as the new, one after the other: the load balancers first, so that whoever is behind them may
- * be told.
+ * Pushes a transitional configuration that supports both the old and the new settings, one server at a time. Load
+ * balancers go first, so that the servers behind them can then switch.
  *
- * @returns what everybody's own push has to wait for
+ * @returns the resources that each server's regular push must wait for
  */
 export function moveServers(
   { plan, change, machines, nodeFiles }: Context,
-  door: StandingDoor,
+  connect: StandingDoor,
   opts: { parent: pulumi.Resource },
-  gate: Gate,
+  dependencies: Gate,
 ): Gate {
   const jumps = jumpsOf(change);
-  let waits = gate;
-  for (const { planned: node, standing } of change.kept) {
+  let previous = dependencies;
+  for (const { planned: node, standing: current } of change.kept) {
     const move = change.moves[node.id];
     if (!move || (move.due && !change.held.includes(node.id))) continue;
-    const way = jumps(node.datacenter);
-    const host =
+    const jumpHost = jumps(node.datacenter);
+    const route =
       "external" in node
-        ? { host: standing.way ?? node.external.ipv4 }
-        : { host: node.internal, ...(way && { jump: door(way, { host: way.way! }) }) };
-    const args = { role: node.role, door: door(standing, host), words: move.words, due: move.due };
-    // The cloud's firewall has to know a new port before anybody asks there.
+        ? { host: current.way ?? node.external.ipv4 }
+        : { host: node.internal, ...(jumpHost && { jump: connect(jumpHost, { host: jumpHost.way! }) }) };
+    const args = { role: node.role, ssh: connect(current, route), words: move.words, due: move.due };
+    // The security groups must allow a new port before any server connects to it.
     const done = pushBetween(
       node.id,
       { ...args, files: filesBetween(plan, node, move, nodeFiles.samples) },
       opts,
-      move.due ? [...waits, ...machines.shared] : [],
+      move.due ? [...previous, ...machines.shared] : [],
     );
-    if (move.due) waits = [done];
+    if (move.due) previous = [done];
   }
-  return waits;
+  return previous;
 }
 
-/** haproxy's old processes ask at the old port for those who were connected before: as long as one may keep still. */
+/** Waits for the keep-alive timeout. Until then, old HAProxy processes forward requests on existing connections to the old port. */
 export function letPass(
   { change }: Context,
-  door: Door | undefined,
+  ssh: Door | undefined,
   opts: { parent: pulumi.Resource },
-  gate: Gate,
+  dependencies: Gate,
 ): Gate {
-  if (!change.pause || !door) return gate;
+  if (!change.pause || !ssh) return dependencies;
   const { words, due } = change.pause;
-  const done = pause("ports-pause", { door, seconds: HAPROXY_TIMERS.httpKeepAlive + 5, words, due }, opts, gate);
-  return due ? [done] : gate;
+  const done = pause("ports-pause", { ssh, seconds: HAPROXY_TIMERS.httpKeepAlive + 5, words, due }, opts, dependencies);
+  return due ? [done] : dependencies;
 }

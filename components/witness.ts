@@ -2,9 +2,9 @@ import * as pulumi from "@pulumi/pulumi";
 import type { WitnessServer } from "../core/plan/servers";
 import { internalServer, type InternalServerArgs } from "./internalServer";
 
-/** The third vote beside two databases. */
+/** The quorum member that provides the third vote for two database nodes. */
 export class Witness extends pulumi.ComponentResource {
-  /** Finished when they count it. */
+  /** Completes when the database nodes count its vote. */
   readonly done: pulumi.Resource;
 
   constructor(name: string, args: InternalServerArgs<WitnessServer>, opts?: pulumi.ComponentResourceOptions) {

@@ -6,13 +6,13 @@ import { filesOf } from "../../core/render/files";
 import type { Samples } from "../../core/tiers/app/samples";
 import type { Door, Machine, MachineSource } from "./machine";
 
-/** Hosts that somebody else built. Nothing is made in any cloud, nor is a provider asked. */
+/** Existing hosts. Creates no cloud resources and calls no cloud provider. */
 export class ExistingMachines implements MachineSource {
   readonly clientKey: pulumi.Output<string>;
   readonly knownHosts: string[];
   readonly shared: pulumi.Resource[] = [];
 
-  /** @param privateKey logs in to every host and jump host, in the clear */
+  /** @param privateKey the plain-text key that logs in to every host and jump host */
   constructor(
     private readonly plan: Plan,
     private readonly privateKey: string,
@@ -27,16 +27,19 @@ export class ExistingMachines implements MachineSource {
   }
 
   internalServer(node: InternalServer): Machine {
-    if (node.role !== "app-server")
-      throw new Error("databases and stores behind load balancers that exist are somebody else's");
+    if (node.role !== "app-server") throw new Error("databases and stores cannot be managed on existing hosts");
     return this.machine(hostOf(node), renderAppAdoption(node, filesOf(this.plan, node, this.samples)));
   }
 
   private machine({ login, jump }: ExistingHost, adoption: string): Machine {
-    return { id: login.hostKey, door: { ...this.door(login), ...(jump && { jump: this.door(jump) }) }, adoption };
+    return {
+      id: login.hostKey,
+      ssh: { ...this.connectionTo(login), ...(jump && { jump: this.connectionTo(jump) }) },
+      adoption,
+    };
   }
 
-  private door({ host, port, user, hostKey }: Login): Door {
+  private connectionTo({ host, port, user, hostKey }: Login): Door {
     return { host, port, user, hostKey, privateKey: this.privateKey };
   }
 }

@@ -1,46 +1,51 @@
 import type * as pulumi from "@pulumi/pulumi";
 import type { InternalServer, PlannedLoadBalancer } from "../../core/plan/plan";
 
-/** How a machine is reached; host keys are always verified, on the way too. */
+/** The parameters of an SSH connection. Host keys are always verified, including the jump host's. */
 export interface Door {
   host: string;
-  /** 22 unless given. */
+  /** Defaults to 22. */
   port?: number;
   user: string;
-  /** How the state has who logs in, where that is more than the user; see core/diff/logins.ts. */
+  /** The login as the state records it, if that includes key versions in addition to the user; see core/diff/logins.ts. */
   login?: string;
   /** The machine's public host key, one line. */
   hostKey: string;
-  /** In the clear; remote.ts marks it secret. In the shortest form: the state has it up to 16 times for each machine. */
+  /** In plain text; remote.ts marks it secret. Use the shortest encoding: the state holds up to 16 copies per server. */
   privateKey: string;
-  /** Who stands between: a load balancer, or a jump host. */
+  /** The jump host, which may be a load balancer. */
   jump?: Door;
 }
 
-/** A machine that can be pushed to, wherever it comes from. */
+/** A server that configuration can be pushed to: either created in the cloud or an existing host. */
 export interface Machine {
-  /** Another one is another machine, and gets everything anew. */
+  /** A changed id means a different machine, to which everything is pushed again. */
   id: pulumi.Input<string>;
-  door: Door;
-  /** What a host that somebody else built has to be told before anything of it is replaced; absent where it is made. */
+  ssh: Door;
+  /** The input of adopt.sh, which runs before an existing host is taken over. Absent for a cloud server. */
   adoption?: string;
-  /** Fingerprint of the host key that it booted with, where it may still show that; see replaceFirstHostKey.ts. */
+  /** The fingerprint of the first-boot host key, if the server may still be using it. */
   firstHostKey?: pulumi.Output<string | undefined>;
 }
 
-/** Told how a machine is reached, says what has to be done before anything that stops it. */
-export type Before = (door: Door) => pulumi.Resource[];
+/** Given the connection to a server, declares the steps that must complete before the server is stopped. */
+export type Before = (ssh: Door) => pulumi.Resource[];
 
-/** Where the machines of a stack come from. */
+/** Provides the servers of a stack. */
 export interface MachineSource {
-  /** The private key that logs in, marked secret. */
+  /** The private SSH key, marked secret. */
   readonly clientKey: pulumi.Output<string>;
-  /** Public host keys as known_hosts(5) wants them, one line per machine. */
+  /** Public host keys in known_hosts(5) format, one line per server. */
   readonly knownHosts: string[];
-  /** What its machines have in common. */
+  /** The resources that the servers share, such as networks and security groups. */
   readonly shared: pulumi.Resource[];
-  /** @param turn what has to be done before its addresses change, where they do */
-  loadBalancer(node: PlannedLoadBalancer, before: Before, parent: pulumi.Resource, turn: pulumi.Resource[]): Machine;
-  /** @param jump the load balancer by way of which the machine is reached, if it is by one */
+  /** @param dependencies the resources that must complete before its addresses change */
+  loadBalancer(
+    node: PlannedLoadBalancer,
+    before: Before,
+    parent: pulumi.Resource,
+    dependencies: pulumi.Resource[],
+  ): Machine;
+  /** @param jump the load balancer through which the server is reached, if any */
   internalServer(node: InternalServer, jump: Door | undefined, before: Before, parent: pulumi.Resource): Machine;
 }

@@ -15,7 +15,7 @@ import type { Before, Door, Machine, MachineSource } from "./machine";
 import { type Zone, zoneOf } from "../../core/plan/firewall";
 import type { Pair } from "../../core/diff/matched";
 
-/** Machines that Nova makes, with the networks, security groups and keys they need. */
+/** Servers created in OpenStack, with the networks, security groups and keys that they need. */
 export class OpenStackMachines implements MachineSource {
   readonly clientKey: pulumi.Output<string>;
   readonly knownHosts: string[];
@@ -29,12 +29,12 @@ export class OpenStackMachines implements MachineSource {
     name: string,
     private readonly plan: CloudPlan,
     private readonly change: Change,
-    /** This `pulumi up`: its number, and whether it is for a few targets alone, and pushes to nobody. */
+    /** The number of this `pulumi up`, and whether it is a targeted run, which pushes no configuration. */
     private readonly run: { number: number; inPart: boolean },
     private readonly secrets: DerivedSecrets,
     parent: pulumi.Resource,
   ) {
-    // An address that is somebody's ends a first run before the rest is made.
+    // If an address is taken, a first run fails before the other resources are created.
     const addressed = pulumi.output(change.first ? onceMade(this.externalPorts) : undefined);
     this.networks = new Networks(`${name}-networks`, { plan, addressed }, { parent });
     const after = this.networks.reserved;
@@ -45,7 +45,12 @@ export class OpenStackMachines implements MachineSource {
     this.knownHosts = knownHosts(plan, secrets);
   }
 
-  loadBalancer(node: PlannedLoadBalancer, before: Before, parent: pulumi.Resource, turn: pulumi.Resource[]): Machine {
+  loadBalancer(
+    node: PlannedLoadBalancer,
+    before: Before,
+    parent: pulumi.Resource,
+    dependencies: pulumi.Resource[],
+  ): Machine {
     const { networks, securityGroups } = this;
     const ports = [
       {
@@ -59,24 +64,24 @@ export class OpenStackMachines implements MachineSource {
             : []),
         ],
         allowedAddresses: node.externalPairs,
-        // What it has beside is given back in its turn; see program/cloud/portAddresses.ts for how it came.
-        waitsFor: changesAddresses(this.change.moves[node.id]) ? turn : [],
+        // addPortAddresses has added the new addresses. The old ones are released when the rollout reaches this server.
+        waitsFor: changesAddresses(this.change.moves[node.id]) ? dependencies : [],
       },
       this.internalPort("lb-internal", node, node.internalPairs),
     ];
-    return this.machine(node, ports, this.door(node.id, { host: node.external.ipv4 }), before, parent);
+    return this.machine(node, ports, this.connectionTo(node.id, { host: node.external.ipv4 }), before, parent);
   }
 
   internalServer(node: InternalServer, jump: Door | undefined, before: Before, parent: pulumi.Resource): Machine {
-    const door = this.door(node.id, { host: node.internal, ...(jump && { jump }) });
-    return this.machine(node, [this.internalPort(zoneOf(node), node, [])], door, before, parent);
+    const ssh = this.connectionTo(node.id, { host: node.internal, ...(jump && { jump }) });
+    return this.machine(node, [this.internalPort(zoneOf(node), node, [])], ssh, before, parent);
   }
 
-  /** @param login who can log in, where that is not as the stack file says yet; see core/diff/logins.ts */
-  door(id: string, way: Pick<Door, "host" | "jump">, login = loginOf(this.plan)): Door {
+  /** @param login the server's current login, if it differs from the stack file; see core/diff/logins.ts */
+  connectionTo(id: string, route: Pick<Door, "host" | "jump">, login = loginOf(this.plan)): Door {
     const { user, sshKey, hostKeys } = userAndKeys(login);
     const { publicKey: hostKey } = this.secrets.hostKey(id, hostKeys);
-    return { ...way, user, login, hostKey, privateKey: this.secrets.clientKey(sshKey).pkcs8 };
+    return { ...route, user, login, hostKey, privateKey: this.secrets.clientKey(sshKey).pkcs8 };
   }
 
   private internalPort(zone: Zone, node: Server, allowedAddresses: string[]): PortArgs {
@@ -90,8 +95,8 @@ export class OpenStackMachines implements MachineSource {
     };
   }
 
-  private machine(node: Server, ports: PortArgs[], door: Door, before: Before, parent: pulumi.Resource): Machine {
-    const is = ({ planned }: Pair): boolean => planned.id === node.id;
+  private machine(node: Server, ports: PortArgs[], ssh: Door, before: Before, parent: pulumi.Resource): Machine {
+    const isThisServer = ({ planned }: Pair): boolean => planned.id === node.id;
     const { replaced, remade, waiting, kept, images, firstHostKeys } = this.change;
     const held = this.change.held.includes(node.id);
     const { image } = node;
@@ -109,31 +114,32 @@ export class OpenStackMachines implements MachineSource {
         serverGroup: this.serverGroups[node.role],
         ports,
         held,
-        // One that a repair may replace is not held, and gets what the file says too.
-        anew: [...replaced, ...remade].some(is) || (kept.some(is) && !held),
-        waits: waiting.some(is),
-        before: before(door),
+        // A server that a repair may replace is not held, so it also gets the settings of the stack file.
+        mayRecreate: [...replaced, ...remade].some(isThisServer) || (kept.some(isThisServer) && !held),
+        defersResize: waiting.some(isThisServer),
+        before: before(ssh),
       },
       { parent },
     );
     const { serverId, metadata } = server;
     if (node.role === "load-balancer") this.externalPorts.push(server.ports[0]!);
-    if (this.run.inPart || pulumi.runtime.isDryRun()) return { id: serverId, door };
-    // By Nova's id: --replace and --refresh make servers of which no Change knows.
-    const standing = [...kept, ...this.change.unfinished].find(is)?.standing.machine;
+    if (this.run.inPart || pulumi.runtime.isDryRun()) return { id: serverId, ssh };
+    // Compare Nova ids, because --replace and --refresh create servers that the Change does not list.
+    const deployedId = [...kept, ...this.change.unfinished].find(isThisServer)?.standing.machine;
     const firstHostKey = pulumi
       .all([serverId, metadata])
-      .apply(([id, said]) =>
-        id === standing ? firstHostKeys[node.id] : (said?.[FIRST_HOST_KEY] as string | undefined),
+      .apply(([id, novaMetadata]) =>
+        id === deployedId ? firstHostKeys[node.id] : (novaMetadata?.[FIRST_HOST_KEY] as string | undefined),
       );
-    return { id: serverId, door, firstHostKey };
+    return { id: serverId, ssh, firstHostKey };
   }
 }
 
 /**
- * A promise, as an output would have the state note a dependency: in later runs a port may wait for its load balancer's turn.
+ * Resolves when the resources are created. It is a promise because an output would record a dependency in the state,
+ * and in later runs a port may itself wait for the rollout.
  *
- * @param resources is filled while the cluster is declared, and read after that
+ * @param resources filled while the cluster is declared, and read afterwards
  */
 function onceMade(resources: readonly pulumi.Resource[]): Promise<void> {
   return new Promise((resolve) => {
@@ -141,7 +147,7 @@ function onceMade(resources: readonly pulumi.Resource[]): Promise<void> {
   });
 }
 
-/** No two servers that stand in for each other share a hypervisor; stores and application servers only where it can be had. */
+/** Keeps redundant servers on different hypervisors. For stores and application servers this is best effort. */
 function serverGroups(
   plan: CloudPlan,
   options: pulumi.CustomResourceOptions,
@@ -172,18 +178,18 @@ function knownHosts(plan: CloudPlan, secrets: DerivedSecrets): string[] {
 }
 
 /**
- * Nova knows the subnet that a server is in, and not the network that subnets make together: until the first push, nobody in
- * another one would get an answer, nor would the server find its gateway.
+ * Returns the commands that set up the internal network until the first push. Nova knows only the server's own subnet,
+ * so without them the server could reach neither the other subnets nor its gateway.
  */
 function firstNetwork(plan: CloudPlan, node: Server): string | undefined {
   const { cidr, vip } = plan.internal;
   const subnet = subnetOf(plan.internal, node.internal);
   const device = node.internalInterface;
-  const inside = (whole: string): string => `${node.internal}/${network(whole).prefixLength}`;
+  const withPrefixOf = (range: string): string => `${node.internal}/${network(range).prefixLength}`;
   const commands = [
     ...(subnet === cidr
       ? []
-      : [`ip addr replace ${inside(cidr)} dev ${device}`, `ip addr del ${inside(subnet)} dev ${device}`]),
+      : [`ip addr replace ${withPrefixOf(cidr)} dev ${device}`, `ip addr del ${withPrefixOf(subnet)} dev ${device}`]),
     ...(node.role === "load-balancer" ? [] : [`ip route replace default via ${vip}`]),
   ];
   return commands.length > 0 ? commands.join("; ") : undefined;

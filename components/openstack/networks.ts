@@ -9,14 +9,14 @@ import { SOON } from "./timeouts";
 
 export interface NetworksArgs {
   plan: CloudPlan;
-  /** There when the load balancers have their own addresses. */
+  /** Resolves when the load balancers' external addresses are allocated. */
   addressed: pulumi.Output<unknown>;
 }
 
 /**
- * The provider's external network, looked up, the VIPs' places in it, and the cluster's own internal one. A VIP is held in
- * Neutron by a port that is at no server, as Octavia does it: else it might give the address to anybody's machine, and nobody
- * would notice. It comes before all else, so that one that is somebody's ends a first run with nothing made.
+ * Looks up the provider's external network, reserves the VIPs in it, and creates the cluster's internal network. As in
+ * Octavia, an unattached port reserves each VIP; otherwise Neutron could silently allocate the address to another
+ * server. The reservations come first, so that a VIP that is taken fails a first run before anything else is created.
  */
 export class Networks extends pulumi.ComponentResource {
   readonly externalId: pulumi.Output<string>;
@@ -24,7 +24,7 @@ export class Networks extends pulumi.ComponentResource {
   /** Absent until the IPv6 rollout. */
   readonly externalSubnet6Id?: pulumi.Output<string>;
   readonly internalId: pulumi.Output<string>;
-  /** Made, none of the addresses that the cluster shares can be somebody else's. */
+  /** The ports that reserve the VIPs. */
   readonly reserved: pulumi.Resource[];
   private readonly internalSubnets: [cidr: string, id: pulumi.Output<string>][] = [];
 
@@ -68,8 +68,8 @@ export class Networks extends pulumi.ComponentResource {
           networkId: internalNetwork.id,
           ipVersion: 4,
           cidr,
-          // Nova tells every machine its subnet's gateway: a load balancer would answer the internet by way of the others. Servers
-          // behind are told the VIP by their user data.
+          // Nova configures the subnet's gateway on every server, so a load balancer would route its replies to the
+          // internet through another one. Internal servers get the VIP as their gateway from their user data.
           noGateway: true,
           enableDhcp: false,
           dnsNameservers: plan.nameservers.length > 0 ? plan.nameservers : external4.dnsNameservers,
@@ -105,7 +105,7 @@ export class Networks extends pulumi.ComponentResource {
     return id;
   }
 
-  /** Of the subnet that this internal address is in. */
+  /** Returns the id of the subnet that contains this internal address. */
   internalSubnetId(address: string): pulumi.Output<string> {
     const cidr = subnetOf(this.internal, address);
     return this.internalSubnets.find(([each]) => each === cidr)![1];

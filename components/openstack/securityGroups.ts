@@ -7,9 +7,9 @@ import { GONE_SOON } from "./timeouts";
 
 export interface SecurityGroupsArgs {
   plan: CloudPlan;
-  /** What comes before them. */
+  /** The resources that must exist before the groups are created. */
   after: pulumi.Resource[];
-  /** There when the load balancers have their own addresses: all waits for that but the group of those ports. */
+  /** Resolves when the load balancers' external addresses are allocated. Everything waits for it except the group of those ports. */
   addressed: pulumi.Output<unknown>;
 }
 

@@ -11,51 +11,51 @@ interface NovaServerArgs {
   plan: CloudPlan;
   server: Server;
   image: { imageName: string } | { imageId: string };
-  /** Its identity until it is given its own, so that no connection to it ever has to trust blindly. */
+  /** The first-boot host key. It identifies the server until it gets its permanent key, so every connection can be verified. */
   hostKey: KeyPair;
-  /** Who logs in, and with which key. */
+  /** The SSH user, who logs in with `publicKey`. */
   user: string;
   publicKey: string;
-  /** None for a server that has no equals. */
+  /** Undefined for the only server of its role. */
   serverGroup: pulumi.Input<string> | undefined;
-  /** Commands by which its network is whole before the first push; undefined where Nova's word is enough. */
+  /** Commands that complete the network setup before the first push. Undefined if Nova's network data is sufficient. */
   firstNetwork: string | undefined;
   /** In the order of the machine's interfaces. */
   ports: PortArgs[];
-  /** Whether nothing may replace it. */
+  /** Whether the server must not be replaced. */
   held: boolean;
-  /** Whether it is to be made anew where the file says otherwise than what it was made of. */
-  anew: boolean;
-  /** Whether it keeps its flavor for now, whatever the file says. */
-  waits: boolean;
-  /** What it waits for before it is changed. */
+  /** Whether to recreate the server if its creation-time settings differ from the stack file. */
+  mayRecreate: boolean;
+  /** Whether the server keeps its current flavor for now, regardless of the stack file. */
+  defersResize: boolean;
+  /** The resources that must complete before the server is changed. */
   before: pulumi.Resource[];
 }
 
 export interface PortArgs {
-  /** What the port is called beside its machine, e.g. `external`. */
+  /** The suffix after the server's name, such as `external`. */
   name: string;
   networkId: pulumi.Input<string>;
   securityGroup: pulumi.Input<string>;
   fixedIps: { subnetId: pulumi.Input<string>; ipAddress: string }[];
-  /** Addresses that the hypervisor's ACL lets the port use besides its own. */
+  /** Additional addresses that the port may use (Neutron's allowed address pairs). */
   allowedAddresses: string[];
-  /** What has to be done before it is changed. */
+  /** The resources that must complete before the port is changed. */
   waitsFor: pulumi.Resource[];
 }
 
 const IMAGE = ["imageName", "imageId"];
 
-// Key pairs of earlier releases: Nova shows their name as long as the server lives.
+// keyPair is listed for servers of earlier releases: Nova reports the key pair's name for as long as the server exists.
 const FOR_NEW_ONES = [...IMAGE, "userData", "metadata", "keyPair", "schedulerHints", "availabilityZone"];
 
-/** One server of Nova with its Neutron ports. */
+/** One Nova server with its Neutron ports. */
 export class NovaServer extends pulumi.ComponentResource {
   /** The server's id in Nova. */
   readonly serverId: pulumi.Output<string>;
-  /** As Nova has it; undefined where a run for other targets has not made the server. */
+  /** The metadata that Nova reports. Undefined if a targeted run has not created the server. */
   readonly metadata: pulumi.Output<Record<string, unknown> | undefined>;
-  /** In the order in which they were asked for. */
+  /** In the order of `args.ports`. */
   readonly ports: pulumi.Resource[];
 
   constructor(name: string, args: NovaServerArgs, opts?: pulumi.ComponentResourceOptions) {
@@ -89,7 +89,7 @@ export class NovaServer extends pulumi.ComponentResource {
         configDrive: true,
         powerState: "active",
         userData: pulumi.secret(userData(args)),
-        // As the user data is encrypted in the state; see core/diff/parseServer.ts.
+        // Repeated in the metadata because the user data is encrypted in the state; see core/diff/parseServer.ts.
         metadata: {
           sshUser: loginOf(args.plan),
           [CUSTOMER]: whose(args.plan),
@@ -98,17 +98,19 @@ export class NovaServer extends pulumi.ComponentResource {
       },
       {
         parent: this,
-        // What is for new servers: it never replaces one that serves. A server group that somebody deleted is made anew, and
-        // a zone may be called otherwise by its provider; whether a server would have to move is asked before (ask.ts). To one
-        // that stays, a port that was made anew is attached (operations/verify/reattach.ts); made anew itself it gets what there is.
+        // Creation-time settings must never replace a running server: a deleted server group gets a new id, and a
+        // provider may rename a zone. queryImagesAndZones checks beforehand whether a server really has to move.
+        // `ha-cluster verify --repair` attaches a recreated port to a server that is kept; a recreated server gets the
+        // current ports.
         ignoreChanges: [
-          ...(args.anew ? [] : FOR_NEW_ONES),
-          ...(args.held && !args.anew ? ["networks"] : []),
-          ...(args.waits ? ["flavorName"] : []),
+          ...(args.mayRecreate ? [] : FOR_NEW_ONES),
+          ...(args.held && !args.mayRecreate ? ["networks"] : []),
+          ...(args.defersResize ? ["flavorName"] : []),
         ],
-        // The provider would rebuild the server in place: a disk emptied under the same id, which nobody is told of.
-        ...(args.anew ? { replaceOnChanges: IMAGE } : {}),
-        // The server's address is its port's, so the old server has to go first.
+        // Otherwise the provider rebuilds the server in place, which empties its disk but keeps its id, so nothing
+        // would be pushed again.
+        ...(args.mayRecreate ? { replaceOnChanges: IMAGE } : {}),
+        // The address belongs to the port, so the old server must be deleted before the new one can use it.
         deleteBeforeReplace: true,
         dependsOn: args.before,
       },
@@ -121,9 +123,11 @@ export class NovaServer extends pulumi.ComponentResource {
 }
 
 /**
- * cloud-init's cloud-config (JSON is YAML): nothing but the first host key, what Nova doesn't know of the network, and the one that logs in, beside the image's own user or
- * the same; all else is pushed, and shows in a preview. Of root's key, cloud-init makes a refusal unless it is told not to.
- * The key comes by no key pair of Nova's: these belong to the user of the cloud who made them, and no other one sees them.
+ * Renders the cloud-config for cloud-init (JSON is valid YAML). It holds only the first-boot host key, the network
+ * setup that Nova lacks, and the login user. Everything else is pushed, so that it shows in a preview.
+ *
+ * cloud-init blocks root's key unless `disable_root` is false. Nova key pairs are not used, because only the cloud user
+ * who created one can see it.
  */
 function userData({
   hostKey,

@@ -1,8 +1,8 @@
 /**
- * For what Neutron does in seconds. The provider's own 10 minutes are a silent wait for somebody who has to look: a network
- * or security group can't go as long as a port uses it.
+ * Timeouts for Neutron operations that normally take seconds. With the provider's default, the operator would wait 10
+ * minutes without output when a network or security group cannot be deleted because a port still uses it.
  */
 export const SOON = { create: "2m", delete: "2m" };
 
-/** The same of security groups and their rules, for whose creation the provider takes none: it warns of each. */
+/** The same for security groups and their rules. The provider supports no create timeout for them, and would warn about each one. */
 export const GONE_SOON = { delete: SOON.delete };

@@ -1,6 +1,6 @@
 import { type ConfigFile, file } from "./file";
 
-/* What a service may do, so that whoever breaks into it gets no further: systemd.exec(5), as of Debian 11's systemd 247. */
+/* Sandboxing that limits what a compromised service can do. See systemd.exec(5); requires systemd 247 (Debian 11). */
 
 const ALL = {
   LockPersonality: "true",
@@ -10,7 +10,7 @@ const ALL = {
   RestrictRealtime: "true",
   RestrictSUIDSGID: "true",
   SystemCallArchitectures: "native",
-  // By default such a call kills the whole process.
+  // By default, a filtered system call kills the whole process.
   SystemCallErrorNumber: "EPERM",
   SystemCallFilter: "@system-service",
   PrivateDevices: "true",
@@ -26,17 +26,17 @@ const ALL = {
 
 type Otherwise = { [directive in keyof typeof ALL]?: string | undefined };
 
-/** Lines of `[Service]`. @param but what this service needs otherwise; `undefined`: not at all */
-export function confined(but: Otherwise = {}): string {
-  return Object.entries<string | undefined>({ ...ALL, ...but })
+/** Renders the sandboxing lines of `[Service]`. @param overrides values for this service; `undefined` omits a directive */
+export function confined(overrides: Otherwise = {}): string {
+  return Object.entries<string | undefined>({ ...ALL, ...overrides })
     .filter(([, value]) => value !== undefined)
     .map(([directive, value]) => `${directive}=${value!}\n`)
     .join("");
 }
 
-/** For daemons whose units are Debian's. It counts from their next start, which no push brings about for this alone. */
-export function confinedDaemon(daemon: string, but: Otherwise): ConfigFile {
-  return file(`/etc/systemd/system/${daemon}.service.d/confined.conf`, `[Service]\n${confined(but)}`);
+/** A sandboxing drop-in for a unit that Debian ships. It applies from the daemon's next start; a push does not restart the daemon for it. */
+export function confinedDaemon(daemon: string, overrides: Otherwise): ConfigFile {
+  return file(`/etc/systemd/system/${daemon}.service.d/confined.conf`, `[Service]\n${confined(overrides)}`);
 }
 
 export const HAPROXY_OTHERWISE: Otherwise = { SystemCallFilter: "@system-service chroot" };
@@ -44,6 +44,6 @@ export const HAPROXY_OTHERWISE: Otherwise = { SystemCallFilter: "@system-service
 export const KEEPALIVED_OTHERWISE: Otherwise = {
   // Gratuitous ARP.
   RestrictAddressFamilies: `${ALL.RestrictAddressFamilies} AF_PACKET`,
-  // It changes settings of the interfaces that it works with.
+  // keepalived changes sysctl settings of its interfaces.
   ProtectKernelTunables: undefined,
 };

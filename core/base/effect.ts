@@ -1,38 +1,41 @@
 /**
- * What changing a key of the stack file does to a cluster that runs:
+ * What changing a key of the stack file does to a running cluster:
  *
  * - `nothing`: no server is touched
- * - `reload`: files change and daemons read them again; nothing stops
- * - `handover`: load balancers are changed one after the other, each after it has handed its VIPs over and drained
+ * - `reload`: files change and daemons reload them; nothing stops
+ * - `handover`: load balancers change one at a time, each after it has handed over its VIPs and drained
  * - `restart`: applications or databases restart, one server at a time
  * - `stop`: servers are stopped and started again, one at a time, each after a handover
- * - `replace`: servers are deleted and made anew, one at a time, each after a handover
- * - `come and go`: servers are made or deleted; those that stay are told before
- * - `refused`: not on a cluster that runs
+ * - `replace`: servers are recreated, one at a time, each after a handover
+ * - `come and go`: servers are created or deleted, after the remaining ones are reconfigured
+ * - `refused`: the key cannot be changed on a running cluster
  */
 export type Effect = "nothing" | "reload" | "handover" | "restart" | "stop" | "replace" | "come and go" | "refused";
 
 export interface KeyEffect {
   effect: Effect;
-  /** What an operator has to know beside it; for what is refused, the way that gets there. */
+  /** Details for the operator. For a refused change, how to reach the same result. */
   words: string;
 }
 
-export const existing = (effect: Effect, words: string): KeyEffect => ({ effect, words });
+export const existing = (effect: Effect, details: string): KeyEffect => ({ effect, words: details });
 
-/** What says how SSH gets to a host. @param effect of another host in its place */
+/** The effects of the keys that describe the SSH connection to a host. @param effect the effect of replacing the host */
 export const wayTo = (host: string, effect: Effect): Record<string, KeyEffect> => ({
   ...Object.fromEntries(
-    ["address", "user", "port"].map((key) => [`${host}.${key}`, existing("nothing", "the way in")]),
+    ["address", "user", "port"].map((key) => [`${host}.${key}`, existing("nothing", "Only changes how SSH connects")]),
   ),
-  [`${host}.hostKey`]: existing(effect, "another key is another host: it is taken over anew"),
+  [`${host}.hostKey`]: existing(effect, "A new host key is treated as a new host, which is taken over"),
   ...Object.fromEntries(
-    ["host", "user", "port", "hostKey"].map((key) => [`${host}.jump.${key}`, existing("nothing", "the way in")]),
+    ["host", "user", "port", "hostKey"].map((key) => [
+      `${host}.jump.${key}`,
+      existing("nothing", "Only changes how SSH connects"),
+    ]),
   ),
 });
 
 export const IMAGE: KeyEffect = {
   effect: "replace",
   words:
-    "of the servers that `mayReplace` names, one after the other; the others stay as they are. New ones are made of it",
+    "Recreates the servers listed in `mayReplace`, one at a time. Other servers keep their image; new servers use the new one",
 };

@@ -1,6 +1,6 @@
 /**
- * Stands for a secret that is in the stack file but can't be read, since only Pulumi's engine can decrypt it.
- * `validate` takes it wherever a secret belongs and can't judge its strength; `Secrets` then hold {@link UNREADABLE}.
+ * A placeholder for a secret in the stack file, which only the Pulumi engine can decrypt. `validate` accepts it for any
+ * secret without checking its strength, and `Secrets` then holds {@link UNREADABLE}.
  */
 export class Encrypted {
   toString(): string {
@@ -12,5 +12,5 @@ export class Encrypted {
   }
 }
 
-/** What `Secrets` hold in place of a secret that nobody decrypted: enough to print a plan, never sent to a machine. */
+/** The value in `Secrets` for a secret that was not decrypted. It is enough to print a plan, and is never sent to a server. */
 export const UNREADABLE = "(encrypted)";

@@ -1,25 +1,25 @@
 import { z } from "zod";
 import { Encrypted } from "./encrypted";
 
-/** What a message says of a field: what belongs there, and an example as it stands in YAML. */
+/** Describes a field for error messages: the expected value, and an example in YAML. */
 export interface Field {
   what: string;
   example: string;
   /** It is set with `pulumi config set --secret`, and must never be shown. */
   secret?: boolean;
-  /** It is no secret itself, but it is not shown either: a secret may be in it, if only by mistake. */
+  /** Not a secret, but never shown either, because the value may contain one by mistake. */
   hidden?: boolean;
 }
 
 export const fields = z.registry<Field>();
 
-/** Carried by zod's custom issues, so that every rule words its own message. */
+/** Attached to zod's custom issues, so that each rule supplies its own cause and fix. */
 export interface Fault {
   cause: string;
   mend: string;
 }
 
-/** A rule on a value of the right type; `fault` returns what is wrong with it. */
+/** Builds a zod check for a value of the right type. `fault` returns what is wrong with the value, if anything. */
 function rule<T>(fault: (value: T) => Fault | undefined): (context: z.core.ParsePayload<T>) => void {
   return (context) => {
     const found = fault(context.value);
@@ -28,7 +28,7 @@ function rule<T>(fault: (value: T) => Fault | undefined): (context: z.core.Parse
   };
 }
 
-/** One line of printable text: it ends up in file lines and in names, where a line break would be a line of its own. */
+/** One line of printable text. The value is used in names and configuration files, where a line break would inject a line. */
 export function text(what: string, example: string) {
   return z
     .string()
@@ -46,7 +46,7 @@ export function text(what: string, example: string) {
     .register(fields, { what, example });
 }
 
-/** A text of many lines, such as a certificate. */
+/** Multi-line text, such as a certificate. */
 export function block(what: string, example: string) {
   return z
     .string()
@@ -58,7 +58,7 @@ export function block(what: string, example: string) {
     .register(fields, { what, example, hidden: true });
 }
 
-/** A text of a certain form. It is not repeated in the message: what does not fit may be a secret. */
+/** Text that matches a pattern. The error message omits the value, which may be a secret. */
 export function matching(pattern: RegExp, what: string, example: string) {
   return z
     .string()
@@ -74,16 +74,16 @@ export function secret(what: string, example: string) {
   return z.union([z.string(), z.instanceof(Encrypted)]).register(fields, { what, example, secret: true });
 }
 
-export function wholeNumber(noun: string, least: number, most: number, example: number) {
-  const what = `${noun} (a whole number from ${least} to ${most})`;
+export function wholeNumber(noun: string, min: number, max: number, example: number) {
+  const what = `${noun} (a whole number from ${min} to ${max})`;
   return z
     .number()
     .check(
       rule((value) => {
-        if (Number.isInteger(value) && value >= least && value <= most) return undefined;
+        if (Number.isInteger(value) && value >= min && value <= max) return undefined;
         return {
           cause: `${value} is not ${what}`,
-          mend: `write a whole number from ${least} to ${most}, for example \`${example}\``,
+          mend: `write a whole number from ${min} to ${max}, for example \`${example}\``,
         };
       }),
     )
@@ -101,7 +101,7 @@ export function yesNo() {
 /** One value for all datacenters, or a map with one per datacenter. */
 export function perDatacenter<T extends z.ZodType>(value: T, what: string, example: string) {
   const either = z.union([value, z.record(z.string(), value)]);
-  // Not `register`: its type can't be resolved while T is open.
+  // `register` cannot be used here: its type does not resolve for a generic T.
   fields.add(either, { what: `${what}, or a map with one per datacenter,`, example });
   return either;
 }

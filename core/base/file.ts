@@ -1,25 +1,25 @@
-/** One file as it shall stand on a machine. */
+/** A file as it should exist on a server. */
 export interface ConfigFile {
   path: string;
-  /** Octal, as chmod takes it; 0644 unless it holds a secret, or is a script. */
+  /** Octal, as for chmod. 0644 unless the file holds a secret or is a script. */
   mode: "0644" | "0640" | "0600" | "0755";
-  /** root unless given; its owner is root. */
+  /** Defaults to root. The owner is always root. */
   group?: string;
   text: string;
 }
 
-/** Where a machine has the scripts of core/scripts/ and core/tiers/. */
+/** The directory in which the scripts are installed on a server. */
 export const SCRIPTS = "/opt/ha-cluster";
 
 /** Lines "PACKAGE VERSION"; see core/scripts/push/packages.sh. */
 export const VERSIONS_FILE = "/etc/ha-cluster/packages";
 
-/** One that anybody may read. */
+/** A world-readable file. */
 export function file(path: string, text: string): ConfigFile {
   return { path, mode: "0644", text };
 }
 
-/** One that is root's alone. */
+/** A file that only root can read. */
 export function secretFile(path: string, text: string): ConfigFile {
   return { path, mode: "0600", text };
 }

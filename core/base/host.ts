@@ -1,7 +1,7 @@
 import { z } from "zod";
 import { fields, port, text } from "./fields";
 
-/** How SSH gets in: the same for a host and for the jump host on the way to it. */
+/** The SSH login keys, shared by a host and its jump host. */
 const login = {
   user: text("the name of a user with sudo", "ubuntu"),
   port: port(22).default(22),
@@ -15,7 +15,7 @@ const jump = z
     example: '{ host: 203.0.113.9, user: ops, hostKey: "ssh-ed25519 AAAA…" }',
   });
 
-/** What is said of every host that somebody else built, whatever it does. */
+/** The keys of every existing host, regardless of its role. */
 export const host = {
   release: text("the name of an operating system's release", "debian-12").default("debian-12"),
   internal: text("the host's own address on the internal network", "198.51.100.11"),

@@ -1,18 +1,16 @@
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 
-/*
- * What pushes and verbs have to judge alike is written once, on one line of a script. Verbs take it from this checkout: the scripts on a machine
- * may be older, or damaged. Paths are from the checkout's root.
- */
+// Logic that both the push scripts and the commands need is defined once, on one line of a script. Commands read it
+// from this installation, because the scripts on a server may be older or damaged.
 
 function lineOf(path: string, pattern: string): string {
   const found = new RegExp(pattern, "m").exec(readFileSync(join(__dirname, "..", "..", path), "utf8"));
-  if (!found) throw new Error(`${path} has no line ${pattern}`);
+  if (!found) throw new Error(`${path} has no line that matches ${pattern}`);
   return found[0];
 }
 
-/** A command that defines this function, and calls it. */
+/** Returns a shell command that defines the script's one-line function `name` and calls it. */
 export function shellFunction(path: string, name: string): string {
   return `{ ${lineOf(path, `^${name}\\(\\) \\{.*\\}$`)}; ${name}; }`;
 }
@@ -22,7 +20,7 @@ export function shellConstant(path: string, name: string): string {
   return lineOf(path, `(?<=^${name}=')[^']*`);
 }
 
-/** The same value, split at spaces. */
+/** The value of {@link shellConstant}, split at spaces. */
 export function shellWords(path: string, name: string): string[] {
   return shellConstant(path, name).split(" ");
 }

@@ -8,25 +8,25 @@ import type { AllScripts, Owners } from "../render/scripts";
 import { samplePaths, type Samples } from "../tiers/app/samples";
 import { ENGINES } from "../tiers/database/engines";
 
-/** Its scripts are all that machines have installed; beside them are texts that files are made of, see {@link commonTexts}. */
+/** The scripts that are installed on servers, the shared texts ({@link commonTexts}), and the scripts that are sent on demand. */
 export interface NodeFiles extends AllScripts {
-  /** What lets a user in; see core/scripts/login. */
+  /** The script that authorizes an SSH user. */
   login: string;
-  /** What lets nobody in by a key any more; likewise. */
+  /** The script that revokes an SSH client key. */
   forget: string;
-  /** What has sshd show another host key beside the old one, or alone; likewise. */
+  /** The script that adds an SSH host key, or removes all others. */
   hostKey: string;
-  /** What has databases accept passwords, by their engine; see core/tiers/database. */
+  /** The script that sets the accepted database passwords, by engine. */
   passwords: Readonly<Record<string, string>>;
   samples: Samples;
 }
 
 const ROOT = join(__dirname, "..", "..");
 
-/** Come over SSH when they are wanted, and are never installed. */
+/** Folders of on-demand scripts, which are sent over SSH and never installed. */
 const VISITORS = ["inspect", "login", "preflight", "visitors"];
 
-/** Folders whose scripts not all roles have. */
+/** The folders whose scripts are installed only on certain roles. */
 const OWNERS: Owners = {
   "core/scripts/balancer": "load-balancer",
   "core/scripts/keepalived": "load-balancer",
@@ -41,43 +41,43 @@ const OWNERS: Owners = {
   "core/tiers/store": "store",
 };
 
-/** The text of a file that machines run; see {@link allToRun}. */
+/** Reads one script that runs on servers; see {@link allToRun}. */
 export function readToRun(path: string): string {
   return allToRun([path])[0]!;
 }
 
 /**
- * The texts of files that machines run, in the order of their paths.
+ * Reads scripts that run on servers, in the order of `paths`.
  *
- * @throws naming all that came here with line breaks of another system: a machine would look for an interpreter `/bin/sh\r`, and keepalived
- *   would go on without its checks
+ * @throws if any has Windows line endings: a server would look for the interpreter `/bin/sh\r`, and keepalived would
+ * run without its checks
  */
 export function allToRun(paths: readonly string[]): string[] {
   const texts = paths.map((path) => readFileSync(path, "utf8"));
-  const foreign = paths.filter((_, index) => texts[index]!.includes("\r")).map((path) => relative(ROOT, path));
-  if (foreign.length === 0) return texts;
-  const [first, ...others] = foreign;
+  const withCrLf = paths.filter((_, index) => texts[index]!.includes("\r")).map((path) => relative(ROOT, path));
+  if (withCrLf.length === 0) return texts;
+  const [first, ...others] = withCrLf;
   throw new Error(
-    `nothing was changed: ${first!}${others.length === 0 ? " has" : ` and ${others.length} more of this program's files have`} line breaks of Windows (CR LF), ` +
-      "and no machine could run that: check this program out anew, by git on this machine, or take them off with `sed -i 's/\\r$//' FILE`",
+    `${first!}${others.length === 0 ? " has" : ` and ${others.length} more of this program's files have`} Windows line endings (CR LF), which servers cannot run. Nothing was changed. ` +
+      "Check out the program again with git on this machine, or convert each file with `sed -i 's/\\r$//' FILE`",
   );
 }
 
-/** Reads core/scripts/ and core/tiers/. On a machine all scripts are in one folder, by their names alone. */
+/** Reads all server scripts. On a server they are installed in a single folder, so their names must be unique. */
 export function readNodeFiles(): NodeFiles {
   const [login, forget, hostKey] = allToRun(
     ["login.sh", "forget.sh", "host-key.sh"].map((name) => join(__dirname, "login", name)),
   ) as [string, string, string];
   const engines = Object.keys(ENGINES);
-  const accepting = allToRun(engines.map((name) => visitor(name, "passwords.sh")));
-  const passwords = Object.fromEntries(engines.map((name, index) => [name, accepting[index]!]));
+  const passwordScripts = allToRun(engines.map((name) => visitor(name, "passwords.sh")));
+  const passwords = Object.fromEntries(engines.map((name, index) => [name, passwordScripts[index]!]));
   const paths = samplePaths();
   const texts = allToRun(paths.map((path) => join(ROOT, "core/tiers/app", path)));
   const samples = Object.fromEntries(paths.map((path, index) => [path, texts[index]!]));
   return { ...withScripts(commonTexts(samples)), login, forget, hostKey, passwords, samples };
 }
 
-/** Path of a script that comes to the servers of an engine or a store when it is wanted. */
+/** Returns the path of an on-demand script of a database engine or store. */
 export function visitor(tier: string, name: string): string {
   return join(ROOT, "core", "tiers", tier in ENGINES ? "database" : "store", tier, "visitors", name);
 }
@@ -91,7 +91,7 @@ function withScripts(texts: AllScripts): AllScripts {
   const [scripts, owners] = [{ ...texts.scripts }, { ...texts.owners }];
   for (const [index, text] of allToRun(paths).entries()) {
     const name = basename(paths[index]!);
-    if (name in scripts) throw new Error(`two scripts of machines are called ${name}`);
+    if (name in scripts) throw new Error(`two server scripts are named ${name}`);
     scripts[name] = text;
     owners[name] = ownerOf(paths[index]!);
   }

@@ -1,15 +1,15 @@
-/** A unit of systemd that must run on a machine for it to serve. */
+/** A systemd unit that a server needs in order to serve. */
 export interface Daemon {
   unit: string;
-  /** `boot`: does its work and ends; enabled is all there is to see. */
+  /** `boot`: the unit runs once per boot and exits, so it can only be checked for being enabled. */
   runs: "always" | "boot";
-  /** What it read when it started, or was last reloaded. */
+  /** Matches the paths of the files that it reads on start or reload. */
   reads: RegExp;
-  /** When it did: at the start of its main process, of haproxy's newest worker, or at the unit's last start or reload. */
+  /** When it last read them: at the start of its main process, of HAProxy's newest worker, or at the unit's last start or reload. */
   since: "main" | "worker" | "unit";
-  /** It is ours only where this file is, which on hosts that somebody else built it is not. */
+  /** The unit is managed only on servers that have this file. Existing hosts may not have it. */
   with?: string;
 }
 
-/** Of a daemon that has no files of its own. */
+/** The `reads` pattern of a daemon without configuration files. */
 export const NOTHING = /^$/;

@@ -1,16 +1,16 @@
 /**
- * What a tier promises when its writer fails, and `npm run drill` holds it to. Its `visitors/writes.sh` has the functions that
- * operations/measure/probes/writes.sh lists.
+ * A tier's guarantees when its writer fails, which `ha-cluster drill` verifies. The tier's `visitors/writes.sh`
+ * implements the functions listed in operations/measure/probes/writes.sh.
  */
 export interface Failover {
-  /** For which at most no write is acknowledged. */
+  /** The longest time during which no write is acknowledged. */
   seconds: number;
-  /** Whether all that was acknowledged is there afterwards. */
+  /** Whether every acknowledged write survives the failover. */
   keepsAll: boolean;
-  /** Seconds after which an elected writer hands over that clients alone can't reach; see core/tiers/elected. */
+  /** The seconds after which an elected writer steps down if its peers can reach it but clients cannot; see core/tiers/elected. */
   yieldsAfter?: number;
-  /** Instead: after how long connections on that port are ended with a peer whose machine is silent. */
+  /** The alternative to `yieldsAfter`: connections on this port to an unreachable peer are closed after these seconds. */
   hangsUp?: { port: number; seconds: number };
-  /** The key of the stack file for which a writer's machine is reset when its daemons hang or die. */
+  /** The stack file key that enables resetting the writer's server when its daemons hang or crash. */
   resetBy?: string;
 }

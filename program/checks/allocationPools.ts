@@ -4,8 +4,8 @@ import type { Problem } from "../../core/config/problems";
 import type { Plan } from "../../core/plan/plan";
 
 /**
- * Ranges for VIPs out of which Neutron gives addresses to whoever asks for any. No reason to refuse: those that the cluster
- * uses are held by its ports. Nothing where Neutron can't be asked, which is said elsewhere.
+ * Warns about VIP ranges that overlap a Neutron allocation pool. It is only a warning, because ports reserve the VIPs
+ * in use. Returns nothing if Neutron cannot be queried, which another check reports.
  */
 export async function warnAllocationPoolOverlap({ source, external }: Plan): Promise<Problem[]> {
   if (source === "existing") return [];
@@ -15,13 +15,13 @@ export async function warnAllocationPoolOverlap({ source, external }: Plan): Pro
       .filter((pool) => cross(range, pool))
       .map((pool) => ({
         path: "external.vipRanges",
-        cause: `${range} crosses the subnet's allocation pool ${pool}: Neutron may give others those of its addresses that this cluster does not hold`,
-        mend: "have the provider take it out of the pool (`openstack subnet set --no-allocation-pool --allocation-pool start=…,end=…`)",
+        cause: `${range} overlaps the subnet's allocation pool ${pool}, so Neutron may allocate the range's unused addresses to other servers`,
+        mend: "ask the provider to remove the range from the pool (`openstack subnet set --no-allocation-pool --allocation-pool start=…,end=…`)",
       })),
   );
 }
 
-/** Each as `first-last`. */
+/** Returns each allocation pool as `first-last`. */
 async function poolsOf({ network: name, ipv4, ipv6 }: Plan["external"]): Promise<string[]> {
   const { id: networkId } = await openstack.networking.getNetwork({ name });
   const cidrs = [ipv4.cidr, ipv6?.prefix ?? []].flat();

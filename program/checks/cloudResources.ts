@@ -16,25 +16,23 @@ import { taken } from "./takenAddresses";
 import { whyOf } from "../cloud/providerError";
 import type { Matched, Pair } from "../../core/diff/matched";
 
-/*
- * What only the cloud knows. It is asked as little as can be: every preview waits for it.
- */
+/* Checks that require the cloud's API. They make as few requests as possible, because every preview waits for them. */
 
-/** What the images are that servers would be made of, and where those stand whose zone the file calls otherwise than the state. */
+/** Looks up the ids of the configured images, and the actual zone of each server whose zone differs between the stack file and the state. */
 export async function queryImagesAndZones(
   plan: Plan,
   { created, kept, unfinished, rezoned }: Matched,
   { mayReplace, mayRepair }: Pick<Intent, "mayReplace" | "mayRepair">,
 ): Promise<{ cloud: Cloud; problems: Problem[] }> {
-  const named = kept.filter(
-    ({ planned, standing }) => mayReplace.includes(planned.id) || mayRepair.includes(standing.hostname),
+  const replaceable = kept.filter(
+    ({ planned, standing: current }) => mayReplace.includes(planned.id) || mayRepair.includes(current.hostname),
   );
-  const made = [...created, ...[...unfinished, ...named].map(({ planned }) => planned)];
+  const toCreate = [...created, ...[...unfinished, ...replaceable].map(({ planned }) => planned)];
   const names = [...new Set(everyServer(plan).flatMap(({ image }) => image ?? []))];
-  const [images, zones, places] = await Promise.all([
+  const [images, zones, availableZones] = await Promise.all([
     Promise.all(names.map(async (name) => [name, await imageId(name)] as const)),
     Promise.all(rezoned.map(async (pair) => [pair, await nova(pair.standing.machine)] as const)),
-    made.length > 0 ? zonesOfCloud() : undefined,
+    toCreate.length > 0 ? zonesOfCloud() : undefined,
   ]);
   return {
     cloud: {
@@ -46,46 +44,48 @@ export async function queryImagesAndZones(
       ),
     },
     problems: firstOfEach([
-      ...made.flatMap((node) => {
-        const why = images.find(([name]) => name === node.image)?.[1].why;
-        return why === undefined ? [] : [noImage(names.length === 1 ? "image" : imageOf(node), node, why)];
+      ...toCreate.flatMap((node) => {
+        const reason = images.find(([name]) => name === node.image)?.[1].why;
+        return reason === undefined ? [] : [noImage(names.length === 1 ? "image" : imageOf(node), node, reason)];
       }),
-      ...made.flatMap((node) => (places && !places.includes(node.availabilityZone) ? [noZone(node, places)] : [])),
+      ...toCreate.flatMap((node) =>
+        availableZones && !availableZones.includes(node.availabilityZone) ? [noZone(node, availableZones)] : [],
+      ),
       ...zones.flatMap(([pair, server]) => (typeof server === "string" ? [unasked(pair, server)] : [])),
     ]),
   };
 }
 
-function noImage(path: string, node: PlannedServer, why: string): Problem {
+function noImage(path: string, node: PlannedServer, reason: string): Problem {
   return {
     path,
-    cause: `${node.image!} is no image of this cloud: ${why}`,
-    mend: "`openstack image list` shows them",
+    cause: `image ${node.image!} was not found in this cloud: ${reason}`,
+    mend: "use a name from `openstack image list`",
   };
 }
 
 function noZone(node: PlannedServer, names: readonly string[]): Problem {
   return {
     path: zoneOf(node),
-    cause: `is ${node.availabilityZone}, and this cloud has ${listNames(names)}`,
-    mend: "write one of these",
+    cause: `zone ${node.availabilityZone} was not found; this cloud has ${listNames(names)}`,
+    mend: "use one of these zones",
   };
 }
 
-/** Ids of servers that Nova has no more, or that don't run; none where it can't be asked. */
+/** Returns the ids of the servers that are deleted or not running. Returns none if Nova cannot be queried. */
 export async function findStoppedServers(
   { servers }: Pick<Deployed, "servers">,
-  open: () => Promise<CloudSession>,
+  openSession: () => Promise<CloudSession>,
 ): Promise<string[]> {
   try {
-    const running = (await new Nova(await open()).servers()).filter(({ status }) => status === "ACTIVE");
+    const running = (await new Nova(await openSession()).servers()).filter(({ status }) => status === "ACTIVE");
     return servers.filter(({ machine }) => !running.some(({ id }) => id === machine)).map(({ id }) => id);
   } catch {
     return [];
   }
 }
 
-/** Names of the zones that take servers; undefined where this user may not ask. */
+/** Returns the names of the available zones, or undefined if this user may not list them. */
 async function zonesOfCloud(): Promise<string[] | undefined> {
   try {
     return (await openstack.compute.getAvailabilityZones({})).names;
@@ -95,23 +95,23 @@ async function zonesOfCloud(): Promise<string[] | undefined> {
 }
 
 /**
- * Reasons against a change that only the cloud knows.
+ * Checks a change against the cloud's addresses, quotas, flavors, images and networks.
  *
- * @param open logs in to the cloud, for what the provider can't ask
+ * @param openSession logs in to the cloud, for queries that the Pulumi provider does not support
  */
 export async function checkCloudResources(
   plan: Plan,
   deployed: Deployed,
   change: Change,
-  open: () => Promise<CloudSession>,
+  openSession: () => Promise<CloudSession>,
 ): Promise<Problem[]> {
   const failed = change.kept.filter(
-    ({ planned, standing }) => standing.failed !== undefined && change.held.includes(planned.id),
+    ({ planned, standing: current }) => current.failed !== undefined && change.held.includes(planned.id),
   );
   const releases = otherReleases(plan, deployed, change);
-  const [held, beyond, crowded, network, ...problems] = await Promise.all([
+  const [addressProblems, quotaProblems, memoryProblems, network, ...problems] = await Promise.all([
     taken(plan, deployed, change),
-    beyondQuota(plan, deployed, change, open),
+    beyondQuota(plan, deployed, change, openSession),
     beyondMemory(plan),
     externalNetwork(plan, deployed),
     ...failed.map(ofFailure),
@@ -121,29 +121,29 @@ export async function checkCloudResources(
   ]);
   return [
     ...firstOfEach([...network, ...problems.flatMap((each) => each ?? []), ...(await releases)]),
-    ...held,
-    ...beyond,
-    ...crowded,
+    ...addressProblems,
+    ...quotaProblems,
+    ...memoryProblems,
   ];
 }
 
-/** A network of another name may be the same one; ports on another would be new ports, and their servers new servers. */
-async function externalNetwork(plan: Plan, { externalNetwork: now }: Deployed): Promise<Problem[]> {
+/** Compares the network by id, because it may have been renamed. A different network would recreate the ports and their servers. */
+async function externalNetwork(plan: Plan, { externalNetwork: deployedId }: Deployed): Promise<Problem[]> {
   if (plan.source === "existing") return [];
   const { network: name, ipv4, ipv6 } = plan.external;
   let networkId: string;
   try {
     networkId = (await openstack.networking.getNetwork({ name })).id;
   } catch (error) {
-    const cause = `${name} is no network of this cloud: ${whyOf(error)}`;
-    return [{ path: "external.network", cause, mend: "`openstack network list` shows them" }];
+    const cause = `network ${name} was not found in this cloud: ${whyOf(error)}`;
+    return [{ path: "external.network", cause, mend: "use a name from `openstack network list`" }];
   }
-  if (now !== undefined && networkId !== now)
+  if (deployedId !== undefined && networkId !== deployedId)
     return [
       {
         path: "external.network",
-        cause: `${name} is another network than the one that the load balancers are on: all of them would be replaced at once`,
-        mend: "write the name of the network that they are on; another network is another stack",
+        cause: `${name} is not the network that the load balancers are attached to; changing it would replace all of them at once`,
+        mend: "use the name of their current network, or create a new stack for the new network",
       },
     ];
   const subnets = [
@@ -154,57 +154,58 @@ async function externalNetwork(plan: Plan, { externalNetwork: now }: Deployed): 
   return found.flatMap((each) => each ?? []);
 }
 
-function unasked({ planned, standing }: Pair, why: string): Problem {
+function unasked({ planned, standing: current }: Pair, reason: string): Problem {
   return {
     path: zoneOf(planned),
-    cause: `is ${planned.availabilityZone}, the state says ${standing.zone}, and Nova can't be asked where ${standing.hostname} stands: ${why}`,
-    mend: "if the server is gone, `pulumi up --refresh` with the old zone makes it anew; then change the zone",
+    cause: `is ${planned.availabilityZone}, but the state records ${current.zone}, and querying Nova for the zone of ${current.hostname} failed: ${reason}`,
+    mend: "if the server was deleted, recreate it with `pulumi up --refresh` in the old zone, then change the zone",
   };
 }
 
-/** The state has the new flavor also of a server whose resize failed, so that nothing would try it again. */
-async function ofFailure({ planned, standing }: Pair): Promise<Problem | undefined> {
-  const server = await nova(standing.machine);
-  if (typeof server !== "string" && server.flavorName === standing.flavor) return undefined;
-  const now = typeof server === "string" ? server : `it still has ${server.flavorName}`;
+/** Detects a failed resize. The state records the new flavor even then, so Pulumi would not retry it. */
+async function ofFailure({ planned, standing: current }: Pair): Promise<Problem | undefined> {
+  const server = await nova(current.machine);
+  if (typeof server !== "string" && server.flavorName === current.flavor) return undefined;
+  const detail = typeof server === "string" ? server : `it still has ${server.flavorName}`;
   return {
     path: pathOf(planned),
-    cause: `${standing.hostname} was to become ${standing.flavor}, which failed (${standing.failed!}); ${now}`,
-    mend: "mend what that says, then `pulumi refresh`, and `pulumi up` with the new flavor or the old one: it goes on from what Nova has",
+    cause: `resizing ${current.hostname} to ${current.flavor} failed (${current.failed!}); ${detail}`,
+    mend: "fix that error, run `pulumi refresh`, then run `pulumi up` with either the new or the old flavor",
   };
 }
 
 /**
- * What Nova would refuse when the server has said farewell already.
+ * Detects a flavor that Nova would refuse only after the server has been drained.
  *
- * @param options.onDisk the disk stays, and Nova makes none smaller
- * @param options.lost it may be broken: `pulumi up` could not resize it, nor others of its kind meanwhile
+ * @param options.onDisk the server keeps its disk, which Nova cannot shrink
+ * @param options.lost the server may be broken, so `pulumi up` could resize neither it nor, until it is repaired,
+ * others of its role
  */
 async function ofFlavor(
-  { planned, standing }: Pair,
+  { planned, standing: current }: Pair,
   { onDisk, lost = false }: { onDisk: boolean; lost?: boolean },
 ): Promise<Problem | undefined> {
   const wanted = planned.flavor ?? "";
   const path = flavorOf(planned);
-  const [now, then] = await Promise.all([disk(standing.flavor), disk(wanted)]);
-  if (typeof then === "string") {
-    const mend = `\`openstack flavor list\` shows them${
+  const [currentDisk, newDisk] = await Promise.all([disk(current.flavor), disk(wanted)]);
+  if (typeof newDisk === "string") {
+    const mend = `use a name from \`openstack flavor list\`${
       lost
-        ? `. Write one for ${planned.datacenter} alone, delete the server (\`openstack server delete ${standing.hostname}\`), then \`pulumi up --refresh\``
+        ? `. Set it for ${planned.datacenter} only, delete the server (\`openstack server delete ${current.hostname}\`), then run \`pulumi up --refresh\``
         : ""
     }`;
-    return { path, cause: `${wanted} is no flavor of this cloud: ${then}`, mend };
+    return { path, cause: `flavor ${wanted} was not found in this cloud: ${newDisk}`, mend };
   }
-  // The old one may have been retired: then Nova has the last word.
-  if (!onDisk || typeof now === "string" || then >= now) return undefined;
+  // If the old flavor was retired, its disk size is unknown and Nova decides.
+  if (!onDisk || typeof currentDisk === "string" || newDisk >= currentDisk) return undefined;
   return {
     path,
-    cause: `${wanted} has a disk of ${then} GiB, and ${standing.hostname} one of ${now} GiB (${standing.flavor}): Nova makes no disk smaller`,
-    mend: `write a flavor with a disk of ${now} GiB or more`,
+    cause: `${wanted} has a disk of ${newDisk} GiB, but ${current.hostname} has ${currentDisk} GiB (${current.flavor}), and Nova cannot shrink a disk`,
+    mend: `use a flavor with a disk of ${currentDisk} GiB or more`,
   };
 }
 
-/** GiB, or why it is not known. */
+/** Returns the flavor's disk size in GiB, or the error message. */
 async function disk(name: string): Promise<number | string> {
   try {
     return (await openstack.compute.getFlavor({ name })).disk ?? 0;

@@ -5,42 +5,42 @@ import { datacenterOf } from "../../core/diff/checks/departures";
 import type { Problem } from "../../core/config/problems";
 import { pathText } from "../../core/config/schema/messages";
 
-/** Longer than a lost packet takes to be sent again. */
+/** Long enough for a lost packet to be retransmitted. */
 const ANSWER_SECONDS = 8;
 
-/** `refused`: the machine is there, and nobody can log in. */
+/** `refused`: the server is up, but sshd is not listening. */
 type Answer = "open" | "refused" | "none";
 
 /**
- * Load balancers that leave and can't say farewell, although nobody said that they are lost; and those that are said to be, and run: they
- * would take the VIPs as soon as the others forget them.
+ * Finds departing load balancers that are unreachable but not declared lost, and those that are declared lost but still
+ * running. Either could take the VIPs as soon as the others drop it from their configuration.
  */
 export async function checkDepartingLoadBalancers(
   { leaving, away }: Pick<Change, "leaving" | "away">,
-  ask: (host: string) => Promise<Answer> = (host) => answer(host, 22),
+  probe: (host: string) => Promise<Answer> = (host) => answer(host, 22),
 ): Promise<Problem[]> {
-  const problems = leaving.map(async ({ id, role, pushed, way, hostname }): Promise<Problem[]> => {
-    if (role !== "load-balancer" || !pushed || way === undefined) return [];
-    const answers = await ask(way);
+  const problems = leaving.map(async ({ id, role, pushed, way: address, hostname }): Promise<Problem[]> => {
+    if (role !== "load-balancer" || !pushed || address === undefined) return [];
+    const portState = await probe(address);
     const datacenter = datacenterOf(id);
     const path = pathText(["datacenters", datacenter]);
     if (away.includes(id))
-      return answers === "none"
+      return portState === "none"
         ? []
         : [
             {
               path,
-              cause: `is to go without a farewell, and ${hostname} runs (${way}): it would take the VIPs when the others forget it`,
-              mend: `leave ${id} out of ${SWITCHES.lostServers}; or, if it is too broken to hand over, first \`openstack server stop ${hostname}\``,
+              cause: `is declared lost, but ${hostname} is running (${address}). It would take the VIPs once the other load balancers drop it`,
+              mend: `remove ${id} from ${SWITCHES.lostServers}, or, if it is too broken to hand over, first run \`openstack server stop ${hostname}\``,
             },
           ];
-    if (answers === "open") return [];
+    if (portState === "open") return [];
     const names = leaving.filter((each) => each.role !== "app-server" && datacenterOf(each.id) === datacenter);
     return [
       {
         path,
-        cause: `is gone from the file, and ${hostname} does not answer (${way}): nobody there can hand over and stop in order`,
-        mend: `bring it back; or, if it is lost for good, and the other databases are synced (\`npm run verify\`): \`${SWITCHES.lostServers}=${names.map((each) => each.id).join(",")} pulumi up\``,
+        cause: `was removed from the stack file, but ${hostname} does not answer (${address}), so the datacenter's servers cannot be decommissioned`,
+        mend: `make it reachable again. If it is permanently lost and the other databases are synced (\`ha-cluster verify\`), run \`${SWITCHES.lostServers}=${names.map((each) => each.id).join(",")} pulumi up\``,
       },
     ];
   });
@@ -50,9 +50,9 @@ export async function checkDepartingLoadBalancers(
 export function answer(host: string, port: number): Promise<Answer> {
   return new Promise((resolve) => {
     const socket = connect({ host, port });
-    const end = (how: Answer): void => {
+    const end = (state: Answer): void => {
       socket.destroy();
-      resolve(how);
+      resolve(state);
     };
     socket.setTimeout(ANSWER_SECONDS * 1000, () => end("none"));
     socket.once("connect", () => end("open"));

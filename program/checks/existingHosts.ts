@@ -12,16 +12,16 @@ import { type HostConfig, readHostConfig } from "../hosts/takeover/hostConfig";
 import { PASSWORD_FILE } from "../../core/render/keepalived";
 import { DerivedSecrets } from "../../core/secrets/derive";
 
-/** What a host that somebody else built says of itself; nothing where it can't be asked, which its push will tell. */
+/** Facts read from an existing host. They are empty if the host is unreachable, which its push will report. */
 export interface Said {
   name: string;
   refusesFiles: boolean;
   vrrpPassword?: string;
-  /** Of a load balancer: the configuration that a takeover would replace, or why it could not be read. */
+  /** For a load balancer: the configuration that a takeover would replace, or why it could not be read. */
   config?: HostConfig | { error: string };
 }
 
-/** Asks all hosts at once, and changes nothing there. */
+/** Inspects all existing hosts in parallel. Read-only. */
 export async function inspectExistingHosts(plan: Plan, secrets: Secrets): Promise<Said[]> {
   const fleet = Fleet.of(reachOf(plan, secrets));
   try {
@@ -46,25 +46,33 @@ export async function inspectExistingHosts(plan: Plan, secrets: Secrets): Promis
   }
 }
 
-/** Why nothing may be pushed to them. */
-export function checkExistingHosts(said: readonly Said[], plan: Plan, secrets: Secrets, deployed: Deployed): Problem[] {
+/** Returns the problems that prevent a push to the existing hosts. */
+export function checkExistingHosts(
+  facts: readonly Said[],
+  plan: Plan,
+  secrets: Secrets,
+  deployed: Deployed,
+): Problem[] {
   const wanted = secrets.vrrpPassword ?? DerivedSecrets.of(secrets, plan).vrrpPassword();
-  const others = said.filter(({ vrrpPassword: has }) => has !== undefined && has !== wanted);
-  const deaf = said.filter(({ refusesFiles }) => refusesFiles).map(({ name }) => name);
+  const mismatched = facts.filter(({ vrrpPassword: actual }) => actual !== undefined && actual !== wanted);
+  const withoutSftp = facts.filter(({ refusesFiles }) => refusesFiles).map(({ name }) => name);
   const isApp = (name: string): boolean => plan.appServers.some(({ hostname }) => hostname === name);
-  const silent = { "machines.loadBalancers": deaf.filter((name) => !isApp(name)), appServers: deaf.filter(isApp) };
+  const withoutSftpByPath = {
+    "machines.loadBalancers": withoutSftp.filter((name) => !isApp(name)),
+    appServers: withoutSftp.filter(isApp),
+  };
   return [
-    ...findTakeoverProblems(said, plan, deployed),
-    ...Object.entries(silent).flatMap(([path, names]) =>
+    ...findTakeoverProblems(facts, plan, deployed),
+    ...Object.entries(withoutSftpByPath).flatMap(([path, names]) =>
       names.length === 0 ? [] : [{ path, cause: `${listNames(names)}: ${NO_SFTP.cause}`, mend: NO_SFTP.mend }],
     ),
-    ...(others.length === 0 || hearEachOther(plan, deployed)
+    ...(mismatched.length === 0 || hearEachOther(plan, deployed)
       ? []
       : [
           {
             path: "vrrp.password",
-            cause: `is not the one that ${listNames(others.map(({ name }) => name))} ${others.length === 1 ? "has" : "have"}: half-way through load balancers would not hear each other, as all instances have it, and two would have the VIPs`,
-            mend: 'first give it to all hosts in the same moment: docs/turn-over-secrets.md, "Rotate the VRRP password"',
+            cause: `differs from the password on ${listNames(mismatched.map(({ name }) => name))}. All VRRP instances use it, so during the rollout the load balancers would ignore each other and two would hold the VIPs`,
+            mend: "first change it on all hosts at the same time; see docs/turn-over-secrets.md",
           },
         ]),
   ];
@@ -82,7 +90,7 @@ function findTakeoverProblems(hosts: readonly Said[], plan: Plan, deployed: Depl
       problems.push({
         path: `machines.loadBalancers.${datacenter}`,
         cause: `Cannot read the HAProxy and keepalived configuration of ${name} before the takeover: ${config.error}`,
-        mend: "Check the host's address, user and hostKey, and that the user may run sudo. `npm run preflight` tests the login.",
+        mend: "Check the host's address, user and hostKey, and that the user may run sudo. `ha-cluster preflight` tests the login.",
       });
   }
   const loss = checkTakeover(plan, readable);

@@ -9,7 +9,7 @@ import { whyOf } from "../cloud/providerError";
 import type { Pair } from "../../core/diff/matched";
 import { engineOf } from "../../core/tiers/database/engines";
 
-/** Glance's id of the newest image of that name, or why there is none. */
+/** Returns the Glance id of the newest image with that name, or the reason why none was found. */
 export async function imageId(name: string): Promise<{ id?: string; why?: string }> {
   try {
     return { id: (await openstack.images.getImage({ name, mostRecent: true })).id };
@@ -19,10 +19,10 @@ export async function imageId(name: string): Promise<{ id?: string; why?: string
 }
 
 /**
- * What speaks against the images that servers would be made of. The data of a database or a store goes one way only: one of another release
- * than the others could neither take their data nor give them its own, but for an {@link upgradeOf}. And a release has no package in the version of another
- * one. Where the images don't say what is in them nothing is said: then the new server can't join, or can't be pushed to, and the
- * others serve.
+ * Checks the operating system release of the images for new servers. A database or store server cannot exchange data
+ * with peers of a different release, except in a supported upgrade ({@link upgradeOf}). Pinned package versions do not
+ * exist in a different release either. Images without release properties pass: at worst the new server fails to join or
+ * to be configured, while the others keep serving.
  */
 export async function otherReleases(plan: Plan, { bundles }: Deployed, change: Change): Promise<Problem[]> {
   const { packages } = plan;
@@ -36,15 +36,17 @@ export async function otherReleases(plan: Plan, { bundles }: Deployed, change: C
     ...replaced
       .filter(({ planned }) => planned.role === "load-balancer")
       .map((pair) => {
-        const known = (bundles[pair.planned.id] ?? "").split("\n");
-        const old = packages.map(({ name, version }) => `${name} ${version}`).filter((line) => known.includes(line));
-        return old.length > 0 ? withVersions(pair, old) : undefined;
+        const deployedLines = (bundles[pair.planned.id] ?? "").split("\n");
+        const pinned = packages
+          .map(({ name, version }) => `${name} ${version}`)
+          .filter((line) => deployedLines.includes(line));
+        return pinned.length > 0 ? withVersions(pair, pinned) : undefined;
       }),
   ]);
   return problems.flatMap((each) => each ?? []);
 }
 
-/** What an operator has to know of databases that go to the next release. */
+/** Warns that upgrading the databases to the next Debian release cannot be rolled back. */
 export async function warnIrreversibleUpgrade(plan: Plan, change: Change): Promise<Problem[]> {
   const node = change.replaced.find(({ planned }) => planned.role === "database")?.planned;
   const upgrade = node && (await upgradeOf(node, plan, change));
@@ -52,8 +54,8 @@ export async function warnIrreversibleUpgrade(plan: Plan, change: Change): Promi
   return [
     {
       path: imageOf(node),
-      cause: `${node.image!} has a newer ${upgrade.title}: once two databases have it, only a backup leads back`,
-      mend: `take one first (${upgrade.guide})`,
+      cause: `${node.image!} has a newer ${upgrade.title}. Once two databases are upgraded, the only way to roll back is to restore a backup`,
+      mend: `take a backup first (${upgrade.guide})`,
     },
   ];
 }
@@ -61,10 +63,10 @@ export async function warnIrreversibleUpgrade(plan: Plan, change: Change): Promi
 function peersOf(node: PlannedServer, { kept }: Change): DeployedServer[] {
   return kept
     .filter(({ planned }) => planned.id !== node.id && planned.role === node.role && imageOf(planned) === imageOf(node))
-    .map(({ standing }) => standing);
+    .map(({ standing: current }) => current);
 }
 
-/** Where a database would be of the release that its engine can go to: which others are of the one before, and whether one has gone already. */
+/** If the node's image is the engine's upgrade target, returns the peers on the previous release and whether any peer is already upgraded. */
 async function upgradeOf(node: PlannedServer, { database }: Plan, change: Change) {
   if (node.role !== "database" || !database) return undefined;
   const { upgrade, title } = engineOf(database);
@@ -83,17 +85,17 @@ async function upgradeOf(node: PlannedServer, { database }: Plan, change: Change
 
 async function againstJoining(node: PlannedServer, plan: Plan, change: Change): Promise<Problem[]> {
   const upgrade = await upgradeOf(node, plan, change);
-  const against = async (peer: DeployedServer): Promise<Problem | undefined> => {
+  const checkPeer = async (peer: DeployedServer): Promise<Problem | undefined> => {
     if (!upgrade?.older.includes(peer)) return besides(node, peer);
-    // That one is lost is no reason to begin.
+    // Replacing a lost server must not start an upgrade by accident.
     if (upgrade.begun || change.mayReplace.includes(node.id)) return undefined;
     return {
       path: imageOf(node),
       cause: `${node.image!} has a newer ${upgrade.title} than ${peer.hostname}, and ${node.id} would be the first to get it`,
-      mend: `write an image of the release that the others have; or, to upgrade, name ${node.id} in \`mayReplace\` (${upgrade.guide})`,
+      mend: `use an image of the same release as the other databases, or, to upgrade, add ${node.id} to \`mayReplace\` (${upgrade.guide})`,
     };
   };
-  return (await Promise.all(peersOf(node, change).map(against))).flatMap((each) => each ?? []);
+  return (await Promise.all(peersOf(node, change).map(checkPeer))).flatMap((each) => each ?? []);
 }
 
 async function besides(node: PlannedServer, peer: DeployedServer): Promise<Problem | undefined> {
@@ -101,25 +103,28 @@ async function besides(node: PlannedServer, peer: DeployedServer): Promise<Probl
   if (wanted === undefined) return undefined;
   return {
     path: imageOf(node),
-    cause: `${node.image!} is ${wanted}, and ${peer.hostname} is of another release: ${node.id} could not take its data, nor give it its own`,
-    mend: "write an image of the release that it has",
+    cause: `${node.image!} is ${wanted}, but ${peer.hostname} runs a different release, so ${node.id} could not exchange data with it`,
+    mend: `use an image of the same release as ${peer.hostname}`,
   };
 }
 
-async function withVersions({ planned, standing }: Pair, versions: readonly string[]): Promise<Problem | undefined> {
-  const wanted = await releaseUnlike(planned.image!, standing.imageId);
+async function withVersions(
+  { planned, standing: current }: Pair,
+  versions: readonly string[],
+): Promise<Problem | undefined> {
+  const wanted = await releaseUnlike(planned.image!, current.imageId);
   if (wanted === undefined) return undefined;
   return {
     path: "loadBalancers.packages",
-    cause: `${planned.image!} is ${wanted}, and ${listNames(versions)} came with the release that ${standing.hostname} is of`,
-    mend: "take this key out of the file, or write versions that the new release has, if no load balancer stays on the old one",
+    cause: `${planned.image!} is ${wanted}, but ${listNames(versions)} came from the release that ${current.hostname} runs`,
+    mend: "remove this key, or, if no load balancer stays on the old release, pin versions that the new release has",
   };
 }
 
 /**
- * What an image says that it holds (os_distro and os_version; Glance's documentation, "Image property keys"), where another one
- * says that it holds another release of the same distribution. Of that one only the id is known, and the provider looks images up
- * by their names alone: so all are asked for that say the same.
+ * Returns the release of image `name` if image `id` is a different release of the same distribution, according to the
+ * Glance properties os_distro and os_version. The provider cannot look up an image by id, so this lists all images with
+ * matching properties.
  */
 async function releaseUnlike(name: string, id: string): Promise<string | undefined> {
   try {
@@ -130,7 +135,7 @@ async function releaseUnlike(name: string, id: string): Promise<string | undefin
     const builds = os_distro === "debian" ? await buildsOf(os_version) : [];
     return builds.includes(id) ? undefined : `${os_distro} ${os_version}`;
   } catch {
-    // Where there is no such image, that is said by imageId.
+    // imageId reports a missing image.
     return undefined;
   }
 }
@@ -139,13 +144,13 @@ async function propertiesOf(name: string): Promise<Record<string, string | undef
   return (await openstack.images.getImage({ name, mostRecent: true })).properties ?? {};
 }
 
-/** Ids of all images of that release of Debian. */
+/** Returns the ids of all images of that Debian release. */
 async function buildsOf(version: string): Promise<string[]> {
-  const asked = pointReleases(version).map((os_version) => ids({ os_distro: "debian", os_version }));
-  return (await Promise.all(asked)).flat();
+  const queries = pointReleases(version).map((os_version) => ids({ os_distro: "debian", os_version }));
+  return (await Promise.all(queries)).flat();
 }
 
-/** All that Debian calls one release: some providers write 12, some 12.7. */
+/** Lists the version strings of one Debian release: some providers use 12, others 12.7. */
 function pointReleases(version: string): string[] {
   const [major] = version.split(".");
   return [major!, ...Array.from({ length: 20 }, (_, point) => `${major}.${point}`)];

@@ -10,7 +10,7 @@ import type { Plan, PlannedServer } from "../../core/plan/plan";
 import type { CloudSession } from "../../clients/openstack/session";
 import { whyOf } from "../cloud/providerError";
 
-/** Of one kind of thing, how many more the project may have, and what it is of; `Infinity` where there is no end. */
+/** The remaining amount and the limit of one quota. Both are `Infinity` if it is unlimited. */
 interface Left {
   left: number;
   limit: number;
@@ -22,36 +22,36 @@ interface Flavor {
   ram: number;
 }
 
-/** Neutron makes two rules by itself in each new group, which let everything out. */
+/** Neutron adds two egress rules to each new security group. */
 const RULES_OF_GROUP = 2;
 
 /**
- * What the project's quotas have no room for. Nova and Neutron would say it in the middle of a run, Nova of a server that it has
- * made already; and a first build that stops there has made half a cluster.
+ * Checks that the project's quotas cover the new resources. Otherwise Nova or Neutron would fail in the middle of the
+ * run, and a first build would leave half a cluster.
  *
- * @param open logs in to the cloud, if anything is to be made
+ * @param openSession logs in to the cloud; only called if a server is to be created
  */
 export async function beyondQuota(
   plan: Plan,
   deployed: Deployed,
   { created }: Pick<Change, "created">,
-  open: () => Promise<CloudSession>,
+  openSession: () => Promise<CloudSession>,
 ): Promise<Problem[]> {
   if (created.length === 0 || plan.source === "existing") return [];
   const flavors = new Map<string, Flavor | string>();
   for (const name of new Set(created.map(({ flavor }) => flavor!))) flavors.set(name, await flavorCalled(name));
   const unknown = created.flatMap((node): Problem[] => {
-    const why = flavors.get(node.flavor!);
-    if (typeof why !== "string") return [];
-    const cause = `${node.flavor!} is no flavor of this cloud: ${why}`;
-    return [{ path: flavorOf(node), cause, mend: "`openstack flavor list` shows them" }];
+    const reason = flavors.get(node.flavor!);
+    if (typeof reason !== "string") return [];
+    const cause = `flavor ${node.flavor!} was not found in this cloud: ${reason}`;
+    return [{ path: flavorOf(node), cause, mend: "use a name from `openstack flavor list`" }];
   });
   if (unknown.length > 0) return firstOfEach(unknown);
   const sum = (of: keyof Flavor): number =>
     created.reduce((total, { flavor }) => total + (flavors.get(flavor!) as Flavor)[of], 0);
   const servers = { instances: created.length, cores: sum("vcpus"), "MiB of memory": sum("ram") };
   try {
-    const session = await open();
+    const session = await openSession();
     const [nova, neutron] = await Promise.all([novaLeft(session), neutronLeft(session)]);
     return [
       ...tooMany({ ...servers, ...groupsOf(plan, deployed) }, nova),
@@ -59,37 +59,37 @@ export async function beyondQuota(
       ...fullGroups(plan, created, nova["members of a server group"]!.limit),
     ];
   } catch (error) {
-    const why = whyOf(error);
-    await pulumi.log.warn(`nobody knows whether the project's quotas have room, as they can't be asked for: ${why}`);
+    const reason = whyOf(error);
+    await pulumi.log.warn(`Skipped the quota check, because the project's quotas cannot be read: ${reason}`);
     return [];
   }
 }
 
-function tooMany(wanted: Record<string, number>, has: Record<string, Left>): Problem[] {
-  return Object.entries(wanted).flatMap(([what, count]) => {
-    const { left, limit } = has[what] ?? { left: Infinity, limit: Infinity };
+function tooMany(wanted: Record<string, number>, available: Record<string, Left>): Problem[] {
+  return Object.entries(wanted).flatMap(([resource, count]) => {
+    const { left, limit } = available[resource] ?? { left: Infinity, limit: Infinity };
     if (count <= left) return [];
     return [
       {
-        path: `(quota of ${what})`,
-        cause: `${count} are to come, and the project may have ${left} more of its ${limit}`,
-        mend: "ask the provider for more, or write fewer or smaller servers; `openstack quota show --usage` tells what is used",
+        path: `(quota of ${resource})`,
+        cause: `this change needs ${count} more, but the project has ${left} of ${limit} left`,
+        mend: "ask the provider for a larger quota, or use fewer or smaller servers; `openstack quota show --usage` shows the current usage",
       },
     ];
   });
 }
 
-/** One server group has all servers of a role, and Nova counts its members. */
+/** Checks Nova's limit on server group members. All servers of a role are in one group. */
 function fullGroups(plan: Plan, created: readonly PlannedServer[], limit: number): Problem[] {
   const roles = [plan.loadBalancers, plan.databases, plan.stores, plan.appServers];
   return roles.flatMap((nodes) => {
-    const comes = created.find(({ role }) => role === nodes[0]?.role);
-    if (comes === undefined || nodes.length <= limit) return [];
+    const newServer = created.find(({ role }) => role === nodes[0]?.role);
+    if (newServer === undefined || nodes.length <= limit) return [];
     return [
       {
-        path: pathOf(comes),
-        cause: `${nodes.length} servers would be in one server group, and the project may have ${limit} in each`,
-        mend: "ask the provider for a larger quota `server-group-members`, or write fewer servers",
+        path: pathOf(newServer),
+        cause: `${nodes.length} servers would be in one server group, but the project's limit is ${limit} per group`,
+        mend: "ask the provider for a larger quota `server-group-members`, or use fewer servers",
       },
     ];
   });
@@ -107,8 +107,8 @@ function networkOf(plan: Plan, deployed: Deployed, created: readonly PlannedServ
   const ports = vips.length + servers.reduce((sum, { role }) => sum + (role === "load-balancer" ? 2 : 1), 0);
   const isFirst = deployed.customer === undefined;
   const isNew = (zone: string): boolean => {
-    const there = plan.stores.filter((node) => zoneOf(node) === zone);
-    return isFirst || (there.length > 0 && there.every((node) => servers.includes(node)));
+    const zoneServers = plan.stores.filter((node) => zoneOf(node) === zone);
+    return isFirst || (zoneServers.length > 0 && zoneServers.every((node) => servers.includes(node)));
   };
   const zones = Object.entries(plan.firewall.cloudFlows).flatMap(([zone, flows]) => (isNew(zone) ? [flows] : []));
   const rules = zones.flat().flatMap(sendersOf);
@@ -147,7 +147,8 @@ async function neutronLeft(session: CloudSession): Promise<Record<string, Left>>
     "network",
     path,
   );
-  const of = (what: string): Left => left(quota[what]?.limit, (quota[what]?.used ?? 0) + (quota[what]?.reserved ?? 0));
+  const of = (resource: string): Left =>
+    left(quota[resource]?.limit, (quota[resource]?.used ?? 0) + (quota[resource]?.reserved ?? 0));
   return {
     ports: of("port"),
     networks: of("network"),
@@ -157,7 +158,7 @@ async function neutronLeft(session: CloudSession): Promise<Record<string, Left>>
   };
 }
 
-/** Both say -1 for no end. */
+/** Nova and Neutron both report an unlimited quota as -1. */
 function left(limit = -1, used = 0): Left {
   return limit < 0 ? { left: Infinity, limit: Infinity } : { left: Math.max(limit - used, 0), limit };
 }

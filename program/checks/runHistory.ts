@@ -7,11 +7,11 @@ import type { CloudSession } from "../../clients/openstack/session";
 import { Notes } from "../cloud/runNotes";
 import { isOfDatacenter } from "../../core/plan/servers";
 
-/** Who runs this, and what speaks against it as something newer was pushed. */
+/** The author of this run, and the problems that arise if it would overwrite a newer run. */
 export interface RunHistory {
   by: Author;
   problems: Problem[];
-  /** Has the cloud know of this run, before it begins. @returns what stands there from then on */
+  /** Records this run in the cloud before it starts. @returns the run note that the cloud holds afterwards */
   note: () => Promise<string | undefined>;
 }
 
@@ -23,27 +23,30 @@ export async function checkRunHistory(
   { rollout, servers }: Pick<Deployed, "rollout" | "servers">,
   stack: string,
   overwriteRun: string | undefined,
-  open: () => Promise<CloudSession>,
+  openSession: () => Promise<CloudSession>,
 ): Promise<RunHistory> {
   const [folder, file] = [process.cwd(), `Pulumi.${stack}.yaml`];
   const ids = servers.filter(isOfDatacenter).map(({ machine }) => machine);
-  const [by, notes] = await Promise.all([authorOf(folder, file), ids.length === 0 ? undefined : read(ids, open)]);
-  const lacking =
-    rollout.by === undefined ? { commit: false, file: false } : await lackingOf(folder, file, by, rollout.by);
+  const [author, notes] = await Promise.all([
+    authorOf(folder, file),
+    ids.length === 0 ? undefined : read(ids, openSession),
+  ]);
+  const missing =
+    rollout.by === undefined ? { commit: false, file: false } : await lackingOf(folder, file, author, rollout.by);
   return {
-    by,
-    problems: checkOverwrite(rollout, by, lacking, notes?.texts ?? [], overwriteRun),
+    by: author,
+    problems: checkOverwrite(rollout, author, missing, notes?.texts ?? [], overwriteRun),
     note: async () => {
-      const text = noteOf(rollout.number + 1, by);
+      const text = noteOf(rollout.number + 1, author);
       return (await notes?.write(text)) === true ? text : rollout.note;
     },
   };
 }
 
-/** A cloud that can't be asked, or not in this way, is no reason to change nothing. */
-async function read(ids: readonly string[], open: () => Promise<CloudSession>): Promise<Notes | undefined> {
+/** Returns undefined if the notes cannot be read, which must not block a change. */
+async function read(ids: readonly string[], openSession: () => Promise<CloudSession>): Promise<Notes | undefined> {
   try {
-    return await Notes.read(await open(), ids);
+    return await Notes.read(await openSession(), ids);
   } catch {
     return undefined;
   }

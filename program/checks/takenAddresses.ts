@@ -9,11 +9,11 @@ import type { Matched } from "../../core/diff/matched";
 export interface NewAddress {
   path: string;
   address: string;
-  /** Nova's id of the server that is to have it, if that stands: a run that was cut may have given it the address. */
+  /** The Nova id of the server that is to get the address, if it exists. An interrupted run may already have assigned it. */
   machine?: string;
 }
 
-/** Addresses of the provider's network that the cluster is to have, and has not yet. */
+/** Lists the addresses on the provider's network that the plan needs and the cluster does not have yet. */
 export function newExternalAddresses(
   plan: Plan,
   { reserved, traces }: Deployed,
@@ -29,25 +29,25 @@ export function newExternalAddresses(
   );
   const balancers = [
     ...created.filter(({ id }) => !traces.includes(id)).map((node) => ({ node, has: [] as string[] })),
-    ...kept.map(({ planned: node, standing }) => ({
+    ...kept.map(({ planned: node, standing: current }) => ({
       node,
-      has: standing.addresses.external ?? [],
-      machine: standing.machine,
+      has: current.addresses.external ?? [],
+      machine: current.machine,
     })),
   ];
-  const own = balancers.flatMap(({ node, has, ...at }): NewAddress[] => {
+  const balancerAddresses = balancers.flatMap(({ node, has: assigned, ...owner }): NewAddress[] => {
     if (node.role !== "load-balancer") return [];
     const { ipv4, ipv6 } = node.external;
     const all: NewAddress[] = [
-      { path: "external.ipv4.loadBalancers", address: ipv4, ...at },
-      ...(ipv6 === undefined ? [] : [{ path: "external.ipv6.firstSubnet", address: ipv6, ...at }]),
+      { path: "external.ipv4.loadBalancers", address: ipv4, ...owner },
+      ...(ipv6 === undefined ? [] : [{ path: "external.ipv6.firstSubnet", address: ipv6, ...owner }]),
     ];
-    return all.filter(({ address }) => !has.includes(address));
+    return all.filter(({ address }) => !assigned.includes(address));
   });
-  return [...(plan.external.reserveVips ? vips : []), ...own];
+  return [...(plan.external.reserveVips ? vips : []), ...balancerAddresses];
 }
 
-/** Those that a port has which this user may see; of others see program/cloud/probeAddresses.ts. */
+/** Finds new addresses that are held by a port that this user can see. probeAddresses covers other projects' ports. */
 export async function taken(
   plan: Plan,
   deployed: Deployed,
@@ -62,9 +62,9 @@ export async function taken(
     const problems = await Promise.all(addresses.map((each) => holder(each, networkId)));
     return problems.flatMap((each) => each ?? []);
   } catch (error) {
-    const why = whyOf(error);
+    const reason = whyOf(error);
     await pulumi.log.warn(
-      `nobody knows whether the addresses that are new are taken, as Neutron can't be asked: ${why}`,
+      `Could not check whether the new addresses are free, because querying Neutron failed: ${reason}`,
     );
     return [];
   }
@@ -77,10 +77,10 @@ async function holder({ path, address, machine }: NewAddress, networkId: string)
   const port = `port ${name === undefined || name === "" ? id : `${name} (${id})`}`;
   if (deviceId !== undefined && deviceId === machine) return undefined;
   if (deviceId !== undefined && deviceId !== "")
-    return { path, cause: `${address} is taken: ${port} of ${deviceId} has it`, mend: "write an address that is free" };
+    return { path, cause: `${address} is taken by ${port} of device ${deviceId}`, mend: "use a free address" };
   return {
     path,
-    cause: `${address} is taken: ${port} has it, which is at no server`,
-    mend: `if a run of this stack that was cut made it, \`npm run recover -- run\`; if it keeps the address for this cluster, which has a port of its own for that, \`openstack port delete ${id}\`; else write an address that is free`,
+    cause: `${address} is taken by ${port}, which is not attached to a server`,
+    mend: `if an interrupted run of this stack created the port, run \`ha-cluster recover run\`. If the port only reserves the address for this cluster, which creates its own, run \`openstack port delete ${id}\`. Otherwise use a free address`,
   };
 }

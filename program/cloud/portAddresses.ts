@@ -13,15 +13,15 @@ import { whyOf } from "./providerError";
 
 interface Moving {
   node: PlannedLoadBalancer;
-  /** Neutron's id of its port on the external network. */
+  /** The Neutron id of its port on the external network. */
   port: string;
-  /** What the state says that it has: by way of one of them the server is reached until it has been told. */
-  standing: string[];
-  /** What the server may have beside, and beside what is planned. */
+  /** Its addresses according to the state. The server is reached at one of them until it is reconfigured. */
+  deployed: string[];
+  /** Earlier addresses that the server may still have, in addition to the deployed and planned ones. */
   former: string[];
 }
 
-/** Where the file names a subnet that Neutron doesn't have. */
+/** Returns a problem if the stack file names a subnet that does not exist in Neutron. */
 export async function noSubnet(
   path: string,
   cidr: string,
@@ -34,70 +34,70 @@ export async function noSubnet(
   } catch (error) {
     return {
       path,
-      cause: `${cidr} is no subnet of ${network}: ${whyOf(error)}`,
-      mend: `\`openstack subnet list --network ${network}\` shows what the provider has given`,
+      cause: `${cidr} is not a subnet of ${network}: ${whyOf(error)}`,
+      mend: `use a subnet from \`openstack subnet list --network ${network}\``,
     };
   }
 }
 
 /**
- * Has the load balancers' ports take their new addresses and VIPs beside those that they have: Pulumi changes a port once in a
- * run, and gives the old ones back with that. Nothing on the machines has changed yet. What a port has beside, and no server may
- * have, is given back here.
+ * Adds the new addresses and VIPs to the load balancers' ports, before anything changes on the servers. Pulumi updates
+ * a port only once per run, and that update releases the old addresses. Addresses on a port that no server can be using
+ * are released here.
  *
- * @param open logs in to the cloud, if there is anything to do
- * @returns what Neutron refused, in its words
+ * @param openSession logs in to the cloud; only called if an address changes
+ * @returns a problem with Neutron's error if it refuses an address
  */
 export async function addPortAddresses(
   plan: Pick<Plan, "external">,
   { kept, moves }: Pick<Change, "kept" | "moves">,
-  open: () => Promise<CloudSession>,
+  openSession: () => Promise<CloudSession>,
 ): Promise<Problem[]> {
-  const moving = kept.flatMap(({ planned: node, standing }): Moving[] => {
+  const changes = kept.flatMap(({ planned: node, standing: current }): Moving[] => {
     const move = moves[node.id];
-    if (node.role !== "load-balancer" || standing.externalPort === undefined || !changesAddresses(move)) return [];
+    if (node.role !== "load-balancer" || current.externalPort === undefined || !changesAddresses(move)) return [];
     const former = (move!.transition!.formerly[node.id] ?? []).map(({ address }) => address);
-    return [{ node, port: standing.externalPort, standing: standing.addresses.external ?? [], former }];
+    return [{ node, port: current.externalPort, deployed: current.addresses.external ?? [], former }];
   });
-  if (moving.length === 0) return [];
-  let at = moving[0]!;
-  const back: (() => Promise<void>)[] = [];
+  if (changes.length === 0) return [];
+  let change = changes[0]!;
+  const rollbacks: (() => Promise<void>)[] = [];
   try {
-    const neutron = new Neutron(await open());
-    for (at of moving) back.unshift(await add(neutron, at));
+    const neutron = new Neutron(await openSession());
+    for (change of changes) rollbacks.unshift(await add(neutron, change));
   } catch (error) {
-    // Where that fails too, `npm run verify` tells of it.
-    for (const undo of back) await undo().catch(() => undefined);
+    // If the rollback fails too, `ha-cluster verify` reports the leftover addresses.
+    for (const undo of rollbacks) await undo().catch(() => undefined);
     return [
       {
-        path: keyOfMove(Object.values(moves[at.node.id]!.transition!.formerly).flat()[0]!, plan),
-        cause: `${at.node.id} can't have its new addresses beside the old ones: ${error instanceof Error ? error.message : String(error)}`,
-        mend: "mend what that says: they have to be in a subnet of the same network, and nobody else's",
+        path: keyOfMove(Object.values(moves[change.node.id]!.transition!.formerly).flat()[0]!, plan),
+        cause: `cannot add the new addresses to the port of ${change.node.id}: ${error instanceof Error ? error.message : String(error)}`,
+        mend: "use addresses that are free and belong to a subnet of the same network",
       },
     ];
   }
   return [];
 }
 
-/** @returns what makes it undone */
-async function add(neutron: Neutron, { node, port: id, standing, former }: Moving): Promise<() => Promise<void>> {
+/** @returns a function that reverts the change */
+async function add(neutron: Neutron, { node, port: id, deployed, former }: Moving): Promise<() => Promise<void>> {
   const port = await neutron.port(id);
   const subnets = await neutron.subnets(port.network_id);
   const { ipv4, ipv6 } = node.external;
   const planned = [ipv4, ...(ipv6 === undefined ? [] : [ipv6])];
-  const wanted = [...planned, ...standing, ...former];
-  const stays = port.fixed_ips.filter(({ ip_address }) => wanted.includes(ip_address));
-  // A run that was killed may have given back what the state still has.
-  const comes = [...new Set([...planned, ...standing.filter((each) => subnetOf(each, subnets) !== undefined)])].filter(
-    (each) => !stays.some(({ ip_address }) => ip_address === each),
-  );
-  // A range has the place of those that it covers, of which Neutron takes only so many.
+  const wanted = [...planned, ...deployed, ...former];
+  const keptIps = port.fixed_ips.filter(({ ip_address }) => wanted.includes(ip_address));
+  // An interrupted run may have released addresses that the state still lists.
+  const addedIps = [
+    ...new Set([...planned, ...deployed.filter((each) => subnetOf(each, subnets) !== undefined)]),
+  ].filter((each) => !keptIps.some(({ ip_address }) => ip_address === each));
+  // A range replaces the pairs that it covers, because Neutron limits the number of pairs.
   const pairs = port.allowed_address_pairs.filter(
     ({ ip_address: pair }) => !node.externalPairs.some((each) => each !== pair && isIn(each, pair)),
   );
   const newPairs = node.externalPairs.filter((each) => !pairs.some(({ ip_address }) => ip_address === each));
   await neutron.changePort(id, {
-    fixed_ips: [...stays, ...comes.map((each) => ({ subnet_id: known(each, subnets), ip_address: each }))],
+    fixed_ips: [...keptIps, ...addedIps.map((each) => ({ subnet_id: known(each, subnets), ip_address: each }))],
     allowed_address_pairs: [...pairs, ...newPairs.map((each) => ({ ip_address: each }))],
   });
   const { fixed_ips, allowed_address_pairs } = port;
@@ -106,7 +106,7 @@ async function add(neutron: Neutron, { node, port: id, standing, former }: Movin
 
 function known(address: string, subnets: readonly Subnet[]): string {
   const found = subnetOf(address, subnets);
-  if (found === undefined) throw new Error(`no subnet of the network has ${address}`);
+  if (found === undefined) throw new Error(`no subnet of the network contains ${address}`);
   return found;
 }
 

@@ -6,28 +6,28 @@ import { type CloudSession, httpStatusOf } from "../../clients/openstack/session
 import type { NewAddress } from "../checks/takenAddresses";
 import { whyOf } from "./providerError";
 
-/** Neutron's words for an address that somebody has; which project that is it tells nobody. */
+/** Matches Neutron's error for an address in use. The error does not name the project that holds it. */
 const ALLOCATED = /already allocated/i;
-const ANOTHER = "write an address that the provider has given to this customer";
+const ANOTHER = "use an address that the provider has assigned to this customer";
 const MEMBER =
-  "whoever logs in (openstack:cloud) needs the role member; docs/build-a-cluster.md says what the provider has to allow: addresses of your choice, and allowed address pairs";
+  "the cloud user (openstack:cloud) needs the role member, and the provider must allow fixed IP addresses and allowed address pairs; see docs/build-a-cluster.md";
 
-/** The id of no security group. */
+/** A security group id that does not exist. */
 const NO_GROUP = "00000000-0000-4000-8000-000000000000";
 
 /** Refuses a login that has only the reader role: on a shared network, Neutron lets it create ports but not delete them. Read-only. */
 export async function checkCloudRole(
   { source }: Pick<Plan, "source">,
   addresses: readonly NewAddress[],
-  open: () => Promise<CloudSession>,
+  openSession: () => Promise<CloudSession>,
 ): Promise<Problem[]> {
   if (source === "existing" || addresses.length === 0) return [];
   try {
-    if ((await open()).roles.join() !== "reader") return [];
+    if ((await openSession()).roles.join() !== "reader") return [];
   } catch {
     return []; // probeAddresses reports a failed login.
   }
-  return [{ path: "external.network", cause: "Keystone gives this login the role reader alone", mend: MEMBER }];
+  return [{ path: "external.network", cause: "the cloud user has only the role reader", mend: MEMBER }];
 }
 
 /**
@@ -39,41 +39,41 @@ export async function checkCloudRole(
 export async function probeAddresses(
   plan: Plan,
   addresses: readonly NewAddress[],
-  open: () => Promise<CloudSession>,
+  openSession: () => Promise<CloudSession>,
 ): Promise<Problem[]> {
   if (plan.source === "existing" || addresses.length === 0) return [];
   const { id: network } = await openstack.networking.getNetwork({ name: plan.external.network });
   try {
-    const session = await open();
-    const against = (some: readonly NewAddress[]) => objection(session, network, plan, some);
-    if ((await against(addresses)) === undefined) return [];
+    const session = await openSession();
+    const probe = (subset: readonly NewAddress[]) => objection(session, network, plan, subset);
+    if ((await probe(addresses)) === undefined) return [];
     const problems = addresses.map(async (each): Promise<Problem[]> => {
-      const [{ path, address, machine }, rejection] = [each, await against([each])];
+      const [{ path, address, machine }, rejection] = [each, await probe([each])];
       if (rejection === undefined) return [];
       const { why, status } = rejection;
-      // A server that stands needs no new port: what else speaks against one, a full quota say, is not its matter.
+      // An existing server needs no new port, so other reasons to refuse one, such as a full quota, do not apply.
       if (machine !== undefined && !ALLOCATED.test(why)) return [];
       if (!ALLOCATED.test(why))
-        return [{ path, cause: `Neutron does not give ${address}: ${why}`, mend: fixForStatus(status) }];
+        return [{ path, cause: `Neutron refuses to allocate ${address}: ${why}`, mend: fixForStatus(status) }];
       if (await isSeen(session, network, address)) return [];
-      return [{ path, cause: `${address} is taken, by somebody whom this project can't see`, mend: ANOTHER }];
+      return [{ path, cause: `${address} is taken by a port that this project cannot see`, mend: ANOTHER }];
     });
     const found = (await Promise.all(problems)).flat();
-    // Rights, or a cloud that fails, are the same matter at every address.
+    // Missing permissions and cloud failures affect every address, so report them once.
     return found.filter((each) => each.mend === ANOTHER || each === found.find(({ mend }) => mend === each.mend));
   } catch (error) {
     if (error instanceof pulumi.RunError) throw error;
-    await pulumi.log.warn(
-      `nobody knows whether addresses that are new belong to somebody whom this project can't see: ${whyOf(error)}`,
-    );
+    await pulumi.log.warn(`Could not check whether another project uses the new addresses: ${whyOf(error)}`);
     return [];
   }
 }
 
 /**
- * Neutron has no dry run. But it looks at a port's rights, then takes its addresses, then looks for its security groups, the last two in one
- * transaction (`_create_port_db` of ML2): a port that fails for its group alone would have got the addresses. Where another plugin goes
- * in another order, nothing is found here, and the cluster's own ports, which come before all else, end the run.
+ * Returns Neutron's reason for refusing a port with these addresses, if any. Neutron has no dry run, but it checks
+ * permissions, then allocates the addresses, then looks up the security groups, the last two in one transaction
+ * (`_create_port_db` in ML2). A port that fails only because of its group would therefore have received the addresses.
+ * With a plugin that uses another order this finds nothing, and the run fails at the cluster's own ports, which are
+ * created first.
  */
 async function objection(
   session: CloudSession,
@@ -90,26 +90,26 @@ async function objection(
     fixed_ips: addresses.map(({ address }) => ({ ip_address: address })),
     ...(pairs && { allowed_address_pairs: pairs.map((each) => ({ ip_address: each })) }),
   };
-  const answer = await session
+  const response = await session
     .call("network", "v2.0/ports", "POST", { body: { port } })
     .catch((error: unknown) => ({ why: whyOf(error), status: httpStatusOf(error) }));
-  if ("why" in answer) return answer.why.includes(NO_GROUP) ? undefined : answer;
-  // A cloud that takes any group has made it.
-  const made = (await answer.json()) as { port: { id: string } };
-  await session.call("network", `v2.0/ports/${made.port.id}`, "DELETE").catch((error: unknown) => {
+  if ("why" in response) return response.why.includes(NO_GROUP) ? undefined : response;
+  // This cloud accepts unknown security groups, so the port was created.
+  const created = (await response.json()) as { port: { id: string } };
+  await session.call("network", `v2.0/ports/${created.port.id}`, "DELETE").catch((error: unknown) => {
     throw new pulumi.RunError(
-      `a port that only asked for addresses holds them now (${whyOf(error)}): openstack port delete ${made.port.id}`,
+      `Cannot delete the port that probed the new addresses, and it still holds them (${whyOf(error)}). Run: openstack port delete ${created.port.id}`,
     );
   });
   return undefined;
 }
 
-/** Then program/checks/takenAddresses.ts has judged it: it may be the cluster's own, from a run that was cut. */
+/** Whether this project can see the port. If so, checkTakenAddresses handles it: it may be the cluster's own, from an interrupted run. */
 async function isSeen(session: CloudSession, network: string, address: string): Promise<boolean> {
   const query = new URLSearchParams({ network_id: network, fixed_ips: `ip_address=${address}` });
   return (await session.read<{ ports: unknown[] }>("network", `v2.0/ports?${query.toString()}`)).ports.length > 0;
 }
 
 function fixForStatus(status = 0): string {
-  return status >= 400 && status < 500 ? MEMBER : "`openstack port list` shows whether Neutron works; then once more";
+  return status >= 400 && status < 500 ? MEMBER : "check with `openstack port list` that Neutron works, then try again";
 }

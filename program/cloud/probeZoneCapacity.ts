@@ -9,34 +9,35 @@ import { listNames } from "../../core/config/schema/messages";
 import type { CloudSession } from "../../clients/openstack/session";
 import { probesOf, type Server } from "../../clients/openstack/nova";
 
-/** From here on Nova makes servers without a port, and says so in `networks`. */
+/** The first Nova microversion that accepts `networks: "none"`. */
 const PORTLESS = "2.37";
 
 /** Long enough for a hypervisor that has to fetch the image first. */
 const PATIENCE = 600_000;
 
-/** What Nova says where its scheduler, or the hypervisor that it chose, found no place. */
+/** Matches Nova's fault when the scheduler, or the hypervisor that it chose, has no capacity. */
 const NO_ROOM = /no valid host|affinity/i;
 
 /**
- * Whether zones have room for the moves that need it. No tenant may list hypervisors, and their number would not say whether one
- * is full: so a server like the one that is to move is made there, in its server group and without a port, and deleted again
- * when all is known, as one hypervisor may have to take servers of both kinds. Nobody else is touched, and nothing has been yet.
- * What a run left that was killed goes first; `npm run verify` tells of it too.
+ * Finds out whether the target zones have capacity for the servers that are to move. Tenants cannot list hypervisors,
+ * so this creates a probe server like the moving one, in the same server group but without a port. All probes are
+ * deleted together at the end, because one hypervisor may have to hold servers of several roles. It runs before any
+ * other change and touches no other server. Probes left by an interrupted run are deleted first; `ha-cluster verify`
+ * also reports them.
  *
- * @param changeWith the change as it is by the answers so far
- * @param open logs in to the cloud, if there is anything to ask
+ * @param changeWith computes the change from the results so far
+ * @param openSession logs in to the cloud; only called if a probe is needed
  */
 export async function probeZoneCapacity(
   { serverGroups }: Pick<Deployed, "serverGroups">,
   clusterName: string,
-  changeWith: (rooms: ZoneCapacity) => Pick<Change, "route" | "images">,
-  open: () => Promise<CloudSession>,
+  changeWith: (capacity: ZoneCapacity) => Pick<Change, "route" | "images">,
+  openSession: () => Promise<CloudSession>,
   pause = 1000,
 ): Promise<{ rooms: ZoneCapacity; problems: Problem[] }> {
-  const rooms: Record<string, boolean> = {};
+  const capacity: Record<string, boolean> = {};
   const stopped = new AbortController();
-  // Ctrl-C reaches this process too, and would leave the server behind.
+  // Ctrl-C also reaches this process, and would leave the probe server behind.
   const stop = (): void => {
     stopped.abort();
   };
@@ -46,31 +47,31 @@ export async function probeZoneCapacity(
   let prober: Prober | undefined;
   try {
     for (;;) {
-      const { route, images } = changeWith(rooms);
+      const { route, images } = changeWith(capacity);
       step = route.unasked[0];
       if (step === undefined) break;
       const { role, image, flavor } = step.planned;
       const group = serverGroups[role];
-      if (group === undefined) throw new Error(`the state has no server group of kind ${role}`);
+      if (group === undefined) throw new Error(`the state has no server group for role ${role}`);
       const { id: flavorId } = await openstack.compute.getFlavor({ name: flavor! });
-      prober ??= await Prober.start(await open(), clusterName, pause, stopped.signal);
-      rooms[roomOf(step.planned)] = await prober.takes(step, { group, image: images[image!]!, flavor: flavorId });
+      prober ??= await Prober.start(await openSession(), clusterName, pause, stopped.signal);
+      capacity[roomOf(step.planned)] = await prober.takes(step, { group, image: images[image!]!, flavor: flavorId });
     }
     await prober?.clear();
-    return { rooms, problems: [] };
+    return { rooms: capacity, problems: [] };
   } catch (error) {
     await prober?.clear().catch(() => undefined);
-    return { rooms, problems: step ? [unasked(step, error)] : [] };
+    return { rooms: capacity, problems: step ? [unasked(step, error)] : [] };
   } finally {
     for (const signal of signals) process.off(signal, stop);
   }
 }
 
-function unasked({ planned, beside }: Step, error: unknown): Problem {
+function unasked({ planned, beside: neighbors }: Step, error: unknown): Problem {
   return {
     path: zoneOf(planned),
-    cause: `would move ${planned.id} to ${planned.availabilityZone} beside ${listNames(beside)}, and whether it has room there can't be asked: ${error instanceof Error ? error.message : String(error)}`,
-    mend: `mend what that says; or ${BY_WAY_OF}`,
+    cause: `would move ${planned.id} to ${planned.availabilityZone} together with ${listNames(neighbors)}, but the zone's capacity could not be probed: ${error instanceof Error ? error.message : String(error)}`,
+    mend: `fix that error, or ${BY_WAY_OF}`,
   };
 }
 
@@ -88,7 +89,7 @@ class Prober {
     return prober;
   }
 
-  /** Whether there is room beside those that have found some before: they stay until {@link clear}. */
+  /** Creates a probe server and returns whether it started. Earlier probes keep using capacity until {@link clear}. */
   async takes({ planned }: Step, { group, image, flavor }: Record<"group" | "image" | "flavor", string>) {
     const server = {
       name: `${planned.hostname}-room`,
@@ -99,12 +100,12 @@ class Prober {
       metadata: probesOf(this.clusterName).metadata,
     };
     const body = { server, "os:scheduler_hints": { group } };
-    const made = await this.session.call("compute", "servers", "POST", { body, microversion: PORTLESS });
-    return await this.fate(((await made.json()) as { server: { id: string } }).server.id);
+    const response = await this.session.call("compute", "servers", "POST", { body, microversion: PORTLESS });
+    return await this.fate(((await response.json()) as { server: { id: string } }).server.id);
   }
 
   private async fate(id: string): Promise<boolean> {
-    for (const end = Date.now() + PATIENCE; Date.now() < end;) {
+    for (const deadline = Date.now() + PATIENCE; Date.now() < deadline;) {
       if (this.stopped.aborted) throw new Error("interrupted");
       const { server } = await this.session.read<{ server: Server }>("compute", `servers/${id}`);
       if (server.status === "ACTIVE") return true;
@@ -112,27 +113,27 @@ class Prober {
         await sleep(this.pause);
         continue;
       }
-      const why = server.fault?.message ?? "no reason given";
-      if (NO_ROOM.test(why)) return false;
-      throw new Error(`the server that was made to find out is in ERROR: ${why}`);
+      const reason = server.fault?.message ?? "no reason given";
+      if (NO_ROOM.test(reason)) return false;
+      throw new Error(`the probe server is in state ERROR: ${reason}`);
     }
-    throw new Error(`the server that was made to find out was not there after ${PATIENCE / 60_000} minutes`);
+    throw new Error(`the probe server did not start within ${PATIENCE / 60_000} minutes`);
   }
 
-  /** Deletes whatever was made to ask, also where the answer to its creation never came; it has to be gone to give its place up. */
+  /** Deletes all probe servers, including any whose creation was never confirmed, and waits until their capacity is released. */
   async clear(): Promise<void> {
-    const { path, are } = probesOf(this.clusterName);
-    const asked = new Set<string>();
-    for (const end = Date.now() + PATIENCE; Date.now() < end;) {
+    const { path, are: isProbe } = probesOf(this.clusterName);
+    const deleting = new Set<string>();
+    for (const deadline = Date.now() + PATIENCE; Date.now() < deadline;) {
       const { servers } = await this.session.read<{ servers: Server[] }>("compute", path);
-      const left = servers.filter(are);
-      if (left.length === 0) return;
-      for (const { id } of left.filter((each) => !asked.has(each.id))) {
-        asked.add(id);
+      const remaining = servers.filter(isProbe);
+      if (remaining.length === 0) return;
+      for (const { id } of remaining.filter((each) => !deleting.has(each.id))) {
+        deleting.add(id);
         await this.session.call("compute", `servers/${id}`, "DELETE");
       }
       await sleep(this.pause);
     }
-    throw new Error(`a server that was made to find out can't be deleted: \`openstack server list --name '-room$'\``);
+    throw new Error(`cannot delete a capacity probe server; find it with \`openstack server list --name '-room$'\``);
   }
 }

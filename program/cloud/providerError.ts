@@ -1,21 +1,21 @@
 import * as pulumi from "@pulumi/pulumi";
 
-/** The provider's words when it was asked for nothing yet: it could not reach the cloud, or was not let in. */
+/** Matches the provider's error when it cannot reach the cloud or log in. */
 const NOT_IN = /^Error creating OpenStack .*?client: (.+)$/;
 
 /**
- * Why the provider has no answer to a question, in one line and in the cloud's own words.
+ * Extracts the cloud's own message from a provider error, as one line.
  *
- * @throws {pulumi.RunError} where it can't ask anything, as every other question would end the same way
+ * @throws {pulumi.RunError} if the provider cannot connect or log in, because every other query would fail too
  */
 export function whyOf(error: unknown): string {
   const text = error instanceof Error ? error.message : String(error);
-  // It says before, which function it is of and how many errors there were.
-  const [, said = text] = /^\s*\* ([^]+)$/m.exec(text) ?? [];
-  const why = said.trim().replace(/\s+/g, " ");
-  const [, shut] = NOT_IN.exec(why) ?? [];
-  if (shut === undefined) return why;
+  // The provider prefixes the message with the function's name and the number of errors.
+  const [, detail = text] = /^\s*\* ([^]+)$/m.exec(text) ?? [];
+  const message = detail.trim().replace(/\s+/g, " ");
+  const [, loginError] = NOT_IN.exec(message) ?? [];
+  if (loginError === undefined) return message;
   throw new pulumi.RunError(
-    `the cloud can't be asked, and nothing was changed: ${shut}. Which cloud, and who logs in, say openstack:cloud or OS_CLOUD with clouds.yaml, or else OS_AUTH_URL and its kin; \`openstack token issue\` tries the same`,
+    `Cannot connect to the cloud: ${loginError}. Nothing was changed. Check openstack:cloud or OS_CLOUD and clouds.yaml, or OS_AUTH_URL and the related variables. \`openstack token issue\` tests the same login`,
   );
 }

@@ -1,7 +1,7 @@
 import type { CloudSession } from "../../clients/openstack/session";
 import type { Server } from "../../clients/openstack/nova";
 
-/** From here on a server has a description; what an older client makes has its own name there. */
+/** The first Nova microversion with server descriptions. A server created by an older client has its name as description. */
 const DESCRIBED = "2.19";
 
 const OURS = "ha-cluster: ";
@@ -9,8 +9,9 @@ const OURS = "ha-cluster: ";
 type Described = Server & { description?: string | null };
 
 /**
- * Two operators may each have a state of their own, and an old state may have been put back: what such states share is the cloud alone.
- * So each run notes itself in the descriptions of some of the cluster's servers, which Pulumi's provider neither reads nor writes.
+ * Records each run in the descriptions of some of the cluster's servers, which the Pulumi provider neither reads nor
+ * writes. Two operators may have separate states, or an old state may have been restored; the cloud is the only thing
+ * that such states share.
  */
 export class Notes {
   private constructor(
@@ -18,12 +19,12 @@ export class Notes {
     private readonly servers: readonly Described[],
   ) {}
 
-  /** @param ids Nova's, of servers that may be gone */
+  /** @param ids Nova server ids; deleted servers are skipped */
   static async read(session: CloudSession, ids: readonly string[]): Promise<Notes> {
     const found = ids.map(async (id): Promise<Described[]> => {
       try {
-        const answer = await session.call("compute", `servers/${id}`, "GET", { microversion: DESCRIBED });
-        return [((await answer.json()) as { server: Described }).server];
+        const response = await session.call("compute", `servers/${id}`, "GET", { microversion: DESCRIBED });
+        return [((await response.json()) as { server: Described }).server];
       } catch {
         return [];
       }
@@ -31,7 +32,7 @@ export class Notes {
     return new Notes(session, (await Promise.all(found)).flat());
   }
 
-  /** Of one run, as a rule; of several where one could not write all. */
+  /** The distinct notes. There is normally one, or several if a run could not update every server. */
   get texts(): string[] {
     const texts = this.servers.flatMap(({ description }) =>
       description?.startsWith(OURS) === true ? [description.slice(OURS.length)] : [],
@@ -39,12 +40,12 @@ export class Notes {
     return [...new Set(texts)].sort();
   }
 
-  /** Where nobody else has written something. @returns whether it stands on one at least */
+  /** Writes the note, except over descriptions that others have set. @returns whether at least one server was updated */
   async write(text: string): Promise<boolean> {
-    const free = this.servers.filter(
+    const writable = this.servers.filter(
       ({ name, description }) => !description || description === name || description.startsWith(OURS),
     );
-    const written = free.map(async ({ id }) => {
+    const written = writable.map(async ({ id }) => {
       const body = { server: { description: `${OURS}${text}`.slice(0, 255) } };
       await this.session.call("compute", `servers/${id}`, "PUT", { microversion: DESCRIBED, body });
     });

@@ -7,18 +7,18 @@ import { Nova, type Server } from "../../clients/openstack/nova";
 import { type CloudSession, isShutOut } from "../../clients/openstack/session";
 import type { PlannedServer } from "../../core/plan/plan";
 
-/** Of a server that Nova gives up on the provider says "unexpected state 'ERROR' … %!s(<nil>)". Why, Nova has to be asked. */
+/** Describes a failed server with Nova's fault message. The provider only reports "unexpected state 'ERROR' … %!s(<nil>)". */
 function problemOf(node: PlannedServer, { fault }: Server): Problem {
-  const why = fault!.message.trim();
-  const cause = `Nova can't make ${node.hostname} (${node.flavor!}) in ${node.availabilityZone}: ${why}`;
-  const then = "the next `pulumi up` says how to go on";
-  return why.includes("No valid host")
+  const reason = fault!.message.trim();
+  const cause = `Nova cannot create ${node.hostname} (${node.flavor!}) in ${node.availabilityZone}: ${reason}`;
+  const nextStep = "then run `pulumi up`, which explains how to continue";
+  return reason.includes("No valid host")
     ? {
         path: flavorOf(node),
         cause,
-        mend: `the zone has no room for it: write a smaller flavor or another ${zoneOf(node)}, or ask the provider; ${then}`,
+        mend: `the zone has no capacity for it: use a smaller flavor, change ${zoneOf(node)}, or contact the provider; ${nextStep}`,
       }
-    : { path: pathOf(node), cause, mend: `show that to the provider; ${then}` };
+    : { path: pathOf(node), cause, mend: `report this error to the provider; ${nextStep}` };
 }
 
 function problemsOf(nodes: readonly PlannedServer[], failed: readonly Server[]): Problem[] {
@@ -28,36 +28,37 @@ function problemsOf(nodes: readonly PlannedServer[], failed: readonly Server[]):
 }
 
 /**
- * Tells of each server of this run that Nova gives up on, once. A run ends with the provider's error, after which no program is heard: so this
- * looks more often than the provider, which waits ten seconds and then three or more. It keeps no program from its end, and fails none.
+ * Reports each server of this run that Nova fails to create, once. The provider's error ends the run, and later output
+ * is lost, so this polls more often than the provider (after ten seconds, then every three or more). It never fails the
+ * program or keeps it from exiting.
  */
 export async function watchServerFailures(
   change: Change,
-  open: () => Promise<CloudSession>,
-  tell: (problems: Problem[]) => void,
+  openSession: () => Promise<CloudSession>,
+  report: (problems: Problem[]) => void,
 ): Promise<void> {
-  const anew = [...change.replaced, ...change.remade, ...change.unfinished, ...repairedOf(change)];
-  const nodes = [...new Set([...change.created, ...anew.map(({ planned }) => planned)])];
+  const recreated = [...change.replaced, ...change.remade, ...change.unfinished, ...repairedOf(change)];
+  const nodes = [...new Set([...change.created, ...recreated.map(({ planned }) => planned)])];
   if (nodes.length === 0) return;
-  const session = await open().catch(() => undefined);
+  const session = await openSession().catch(() => undefined);
   if (!session) return;
-  const known = new Set(anew.map(({ standing }) => standing.machine));
+  const reported = new Set(recreated.map(({ standing: current }) => current.machine));
   for (;;) {
     await pause(2000, undefined, { ref: false });
     const all = await new Nova(session).failed().catch((error: unknown) => (isShutOut(error) ? undefined : []));
-    // Keystone may lock a user whose logins fail again and again.
+    // Stop after a refused login: Keystone may lock a user after repeated failures.
     if (!all) return;
-    // Its status comes before its fault.
-    const news = all.filter(({ id, fault }) => fault !== undefined && !known.has(id));
-    for (const { id } of news) known.add(id);
-    tell(problemsOf(nodes, news));
+    // Nova sets the status before the fault.
+    const newFailures = all.filter(({ id, fault }) => fault !== undefined && !reported.has(id));
+    for (const { id } of newFailures) reported.add(id);
+    report(problemsOf(nodes, newFailures));
   }
 }
 
-/** The change, with Nova's words in the place of the provider's for servers that a run before could not make. */
-export async function withNovaFaults(change: Change, open: () => Promise<CloudSession>): Promise<Change> {
-  if (change.unfinished.every(({ standing }) => standing.failed === undefined)) return change;
-  const all = await open()
+/** Replaces the provider's error with Nova's fault message for the servers that an earlier run failed to create. */
+export async function withNovaFaults(change: Change, openSession: () => Promise<CloudSession>): Promise<Change> {
+  if (change.unfinished.every(({ standing: current }) => current.failed === undefined)) return change;
+  const all = await openSession()
     .then((session) => new Nova(session).failed())
     .catch(() => []);
   const unfinished = change.unfinished.map((pair): typeof pair => {

@@ -1,5 +1,5 @@
 # expect: appServers.app.perDatacenter.dc3 | "dc3" is a witness datacenter, which has no servers of this kind
-# expect: database.strict | with two datacenters every write would wait
+# expect: database.strict | with two datacenters every write would block
 # expect: quorumRisk | is not needed: three datacenters keep quorum when one fails, even if one of them is a witness
 config:
   ha-cluster:datacenters: { dc1: {}, dc2: {}, dc3: { witness: true } }

@@ -49,9 +49,9 @@ describe("what is refused on a cluster that runs", () => {
           .set("mayReplace", ["db-dc1", "app-dc1-1"]),
       [
         /ha-cluster:datacenters\.dc1\.availabilityZone\n\s+is dc2, but test-\S+-dc1(-1)? runs in dc1: it would have to be deleted/,
-        /ha-cluster:database\.flavor\n\s+m1\.tiny has a disk of 1 GiB, and test-db-dc\d one of 10 GiB/,
-        /ha-cluster:database\.image\n\s+ha-cluster-test-debian-14 is debian 14, and test-db-dc\d is of another release/,
-        /ha-cluster:appServers\.app\.image\n\s+debian-99 is no image of this cloud/,
+        /ha-cluster:database\.flavor\n\s+m1\.tiny has a disk of 1 GiB, but test-db-dc\d has 10 GiB/,
+        /ha-cluster:database\.image\n\s+ha-cluster-test-debian-14 is debian 14, but test-db-dc\d runs a different release/,
+        /ha-cluster:appServers\.app\.image\n\s+image debian-99 was not found in this cloud/,
       ],
     ],
   ] as const) {
@@ -75,7 +75,7 @@ describe("what is refused on a cluster that runs", () => {
     try {
       const file = stackFile().set("vips.third", { ipv4: address });
       const words =
-        /ha-cluster:vips\.third\.ipv4\n\s+203\.0\.113\.246 is taken: port somebody \(\S+\) has it, which is at no server\n\s+→ .*`openstack port delete \S+`/;
+        /ha-cluster:vips\.third\.ipv4\n\s+203\.0\.113\.246 is taken by port somebody \(\S+\), which is not attached to a server\n\s+→ .*`openstack port delete \S+`/;
       await refused(() => stackOf(file), [words]);
     } finally {
       await lab.openstackDo("port", "delete", "somebody");

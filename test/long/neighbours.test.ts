@@ -56,8 +56,8 @@ describe("two customers on one network, neither of whom sees the other", () => {
       .set("vips.www.ipv4", VIPS.www.ipv4)
       .delete("external.ipv4.loadBalancers");
     const words = [
-      /ha-cluster:vips\.www\.ipv4\n\s+203\.0\.113\.241 is taken, by somebody whom this project can't see/,
-      /ha-cluster:external\.ipv4\.loadBalancers\n\s+203\.0\.113\.203 is taken, by somebody/,
+      /ha-cluster:vips\.www\.ipv4\n\s+203\.0\.113\.241 is taken by a port that this project cannot see/,
+      /ha-cluster:external\.ipv4\.loadBalancers\n\s+203\.0\.113\.203 is taken by a port that this project cannot see/,
     ];
     await refused(file, words);
     const { code, stdout, stderr } = await (await open(file)).preview();
@@ -72,16 +72,18 @@ describe("two customers on one network, neither of whom sees the other", () => {
     const stack = await open(guestFile().set("external.vipRanges", ["203.0.113.224/28", "2001:db8:46:1ff::/64"]));
     const { code, stdout } = await stack.preview();
     assert.equal(code, 0, stdout);
-    assert.match(stdout, /vipRanges\n.* crosses the subnet's allocation pool 203\.0\.113\.216-203\.0\.113\.231/);
-    assert.doesNotMatch(stdout, /64 crosses/);
+    assert.match(stdout, /vipRanges\n.* overlaps the subnet's allocation pool 203\.0\.113\.216-203\.0\.113\.231/);
+    assert.doesNotMatch(stdout, /64 overlaps/);
   });
 
   test("an image that is not there, and a login that is none, are said in words", async () => {
-    await refused(guestFile().set("image", "debian-7"), [/ha-cluster:image\n\s+debian-7 is no image of this cloud/]);
+    await refused(guestFile().set("image", "debian-7"), [
+      /ha-cluster:image\n\s+image debian-7 was not found in this cloud/,
+    ]);
     const stack = await open(guestFile());
     const { code, stdout } = await stack.preview([], { env: { ...stack.env, OS_PASSWORD: "another" } });
     assert.notEqual(code, 0);
-    assert.match(stdout, /the cloud can't be asked, and nothing was changed: Authentication failed/);
+    assert.match(stdout, /Cannot connect to the cloud: Authentication failed.*Nothing was changed/);
   });
 
   test("a user who may only read is told so, and no resource is made", async (t) => {
@@ -89,7 +91,7 @@ describe("two customers on one network, neither of whom sees the other", () => {
     t.after(() => role("add", "member"));
     await role("add", "reader");
     await role("remove", "member");
-    await refused(guestFile(), [/: 1 problem, nothing was changed\n[^]*the role reader alone\n.*role member/]);
+    await refused(guestFile(), [/: 1 problem, nothing was changed\n[^]*only the role reader\n.*role member/]);
     const stack = await open(guestFile());
     assert.equal((await stack.preview()).code, 0, "they may look");
     await everythingIsKnown(stack);
@@ -97,7 +99,9 @@ describe("two customers on one network, neither of whom sees the other", () => {
 
   test("what the project's quota has no room for is refused", async () => {
     await lab.admin("quota", "set", "--instances", "8", OTHER);
-    await refused(guestFile(), [/\(quota of instances\)\n\s+9 are to come, and the project may have 8 more of its 8/]);
+    await refused(guestFile(), [
+      /\(quota of instances\)\n\s+this change needs 9 more, but the project has 8 of 8 left/,
+    ]);
     await lab.admin("quota", "set", "--instances", "9", OTHER);
   });
 

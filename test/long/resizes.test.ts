@@ -91,10 +91,10 @@ describe("a resize that fails", () => {
       await failing(stack, /db-dc2[^]*unexpected state 'ACTIVE', wanted target 'VERIFY_RESIZE'/);
       assert.match(await flavorOf(DATABASE), /m1\.small/);
       const old = await stackOf(stackFile());
-      const said = await failing(old, /test-db-dc2 was to become ha-cluster-test-hugest, which failed/);
+      const said = await failing(old, /resizing test-db-dc2 to ha-cluster-test-hugest failed/);
       assert.match(
         said,
-        /it still has m1\.small\n\s+→ .*`pulumi refresh`, and `pulumi up` with the new flavor or the old/,
+        /it still has m1\.small\n\s+→ .*`pulumi refresh`, then run `pulumi up` with either the new or the old flavor/,
       );
       await refresh(old);
       return old.up();

@@ -181,7 +181,7 @@ describe("a group of application servers for each runtime, in one cluster", () =
       await lab.on(first, CUTS_UPLOADS);
       await unnoticed(t, runtime, async () => {
         try {
-          await assert.rejects(up(), /^(?=.*release-copy)(?=.*copy breaks off .*`pulumi up` again)/s);
+          await assert.rejects(up(), /^(?=.*release-copy)(?=.*upload of a release is interrupted.*`pulumi up` again)/s);
         } finally {
           await lab.on(first, "nft delete table inet cut");
         }

@@ -33,7 +33,7 @@ describe("another version of the program", () => {
 
   for (const [what, text, words] of [
     ["a mistake of syntax", `${GOOD}fi\n`, /lb-dc3-scripts[^]*refused, nothing was touched: .*check-haproxy\.sh/],
-    ["line breaks of Windows", GOOD.replaceAll("\n", "\r\n"), /check-haproxy\.sh has line breaks of Windows/],
+    ["line breaks of Windows", GOOD.replaceAll("\n", "\r\n"), /check-haproxy\.sh has Windows line endings/],
     ["exit 1", "#!/bin/sh\nexit 1\n", /lb-dc3-scripts[^]*refused, nothing was touched: .*check-haproxy\.sh fails/],
   ] as const)
     test(`with ${what} in a script comes to no server`, async (t) => {

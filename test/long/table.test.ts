@@ -146,7 +146,7 @@ describe("the whole table", () => {
       const stack = await stackOf(stackFile().set("appServers", groups));
       assert.match(
         await refusal(stack),
-        /appServers\.api\.flavor\n +Nova can't make test-api-dc\d-1 .*: No valid host/,
+        /appServers\.api\.flavor\n +Nova cannot create test-api-dc\d-1 .*: No valid host/,
       );
       const found = await verb("verify", stack);
       assert.equal(found.code, 1);

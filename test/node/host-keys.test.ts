@@ -108,7 +108,7 @@ describe("a server's host key", () => {
   describe("of its user data", () => {
     const first = SECRETS.firstHostKey("app1", 1);
     const { pkcs8, publicKey } = SECRETS.clientKey();
-    const door = (hostKey: string) => ({ host: HOST, user: "root", privateKey: pkcs8, hostKey });
+    const ssh = (hostKey: string) => ({ host: HOST, user: "root", privateKey: pkcs8, hostKey });
     const boot = () =>
       machine.run("rm /etc/ssh/ssh_host_*; umask 077; cat >/etc/ssh/ssh_host_ed25519_key", first.privateKey);
     const shown = () => machine.output(`ssh-keyscan ${HOST} 2>/dev/null | ssh-keygen -lf - | cut -d ' ' -f 2`);
@@ -117,7 +117,7 @@ describe("a server's host key", () => {
     async function give(version: number, seconds: number, changes: Partial<Newcomer> = {}): Promise<string> {
       const own = key(version);
       const newcomer = {
-        door: door(own.publicKey),
+        ssh: ssh(own.publicKey),
         own,
         first: fingerprint(first.publicKey),
         script: SCRIPT,
@@ -141,7 +141,7 @@ describe("a server's host key", () => {
       test(`gives way to its own, ${key(version).kind}, also when that is asked twice`, async () => {
         await boot();
         assert.equal(
-          await give(version, 30, { door: { ...door(key(version).publicKey), jump: door(first.publicKey) } }),
+          await give(version, 30, { ssh: { ...ssh(key(version).publicKey), jump: ssh(first.publicKey) } }),
           "",
         );
         assert.equal(await shown(), fingerprint(key(version).publicKey));
@@ -150,13 +150,13 @@ describe("a server's host key", () => {
 
     test("is not that of the server before, nor good for a jump host: who shows it gets nothing", async () => {
       await boot();
-      const own = door(key(1).publicKey);
+      const own = ssh(key(1).publicKey);
       for (const changes of [
         { first: fingerprint(SECRETS.firstHostKey("app1", 2).publicKey) },
-        { door: { ...own, jump: own } },
+        { ssh: { ...own, jump: own } },
       ])
-        assert.match(await give(1, 0, changes), /127\.0\.0\.1: host key mismatch, it shows SHA256:/);
-      assert.match(await give(1, 0, { script: "echo no room >&2; exit 1" }), /last seen: no room/);
+        assert.match(await give(1, 0, changes), /127\.0\.0\.1: host key mismatch, the server presented SHA256:/);
+      assert.match(await give(1, 0, { script: "echo no room >&2; exit 1" }), /last error: no room/);
       assert.equal(await shown(), fingerprint(first.publicKey));
     });
   });

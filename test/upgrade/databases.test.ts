@@ -21,10 +21,10 @@ test("Galera goes to Debian 13 by `pulumi up`, while each request writes a row",
 
   const stack = await madeOf("debian-13");
   const { output } = await unnoticed(t, () => stack.up(), { path: "/" });
-  assert.match(output, /has a newer MariaDB: once two databases have it/);
+  assert.match(output, /has a newer MariaDB\. Once two databases are upgraded/);
   for (const name of cluster.databases) assert.match(await lab.on(name, "mariadb -Ne 'SELECT VERSION()'"), /^11\.8\./);
   assert.equal((await fromClient(lab, cluster.url("ipv4", "/rows/from-before"))).status, 200);
   await stack.up(["--expect-no-changes"]);
   await new Verifier(stack).clean();
-  await assert.rejects((await madeOf("debian-12")).up(), /is debian 12, and test-db-dc\d is of another release/);
+  await assert.rejects((await madeOf("debian-12")).up(), /is debian 12, but test-db-dc\d runs a different release/);
 });

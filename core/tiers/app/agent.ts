@@ -2,9 +2,10 @@ import { confined } from "../../base/confinement";
 import { type ConfigFile, file, SCRIPTS } from "../../base/file";
 import { type Daemon, NOTHING } from "../daemon";
 
-/* By its agent a server has all load balancers drain it before its application stops. One that gets no answer changes nothing. */
+// The HAProxy agent check, through which a server asks all load balancers to drain it before its application stops. An
+// agent that does not answer leaves the server's state unchanged.
 
-/** On the internal network. Below 1024, where no application can be listening. */
+/** On the internal network. Below 1024, so that no application can be listening on it. */
 export const AGENT_PORT = 920;
 
 const UNIT = "app-agent.service";

@@ -1,50 +1,50 @@
 import { SCRIPTS } from "../../base/file";
 
-/** How many requests an application server answers at a time: so many `processes` of so many `threads`. */
+/** How many requests an application server handles concurrently: `processes` times `threads`. */
 export interface Capacity {
   processes: number;
   threads: number;
-  /** Where the stack file says neither: each machine shares as many requests out among the processes that it has room for. */
+  /** Set if the stack file specifies neither. Each server then divides the same total among as many processes as its cores and memory allow. */
   fitted?: true;
 }
 
-/** Load balancers that send at a time: while one hands over it answers what it has, and the next one has begun. */
+/** How many load balancers can send requests at the same time: during a handover, the old one drains while the new one serves. */
 export const SENDERS = 2;
 
-/** Kept free for health checks: a server whose requests all take their time is busy, not down. */
+/** The request slots reserved for health checks, so that a server that is busy with slow requests is not marked down. */
 export const FREE = 2;
 
 export function requestsOf({ processes, threads }: Capacity): number {
   return processes * threads;
 }
 
-/** What bounds the processes of a runtime that follows its machine. */
+/** The limits for a process count that is derived from the server's size. */
 export interface Room {
   least: number;
   perCore: number;
-  /** MiB that there have to be for each. */
+  /** The memory that each process requires, in MiB. */
   memory: number;
 }
 
-/** Of interpreters in which one thread runs at a time. Two at least, so that one may die. */
+/** For interpreters that run one thread at a time. At least two processes, so that one can crash. */
 export const ONE_PER_CORE: Room = { least: 2, perCore: 1, memory: 1536 };
 
-/** A shell command that prints their number; also on the way back to a version that has no such script. */
+/** Returns a shell command that prints the process count. It falls back to the minimum after a rollback to a version without the script. */
 export function countProcesses(capacity: Capacity, { least, perCore, memory }: Room): string {
   return `${SCRIPTS}/app-processes.sh ${least} ${perCore} ${memory} ${requestsOf(capacity)} || echo ${least}`;
 }
 
-/** Whether it is what a runtime has unless the stack file says otherwise. */
+/** Whether the capacity equals the runtime's default. */
 export function isUsual({ processes, threads }: Capacity, { capacity }: { capacity: Capacity }): boolean {
   return processes === capacity.processes && threads === capacity.threads;
 }
 
-/** How many requests a load balancer may have at one server, by way of one of the services that share it. */
+/** How many concurrent requests one load balancer may send to a server for each of the services that share it. */
 export function share(requests: number, services: number): number {
   return Math.max(1, Math.floor((requests - FREE) / SENDERS / services));
 }
 
-/** How many requests a server has to answer at a time, so that every service has a {@link share}. */
+/** The minimum number of concurrent requests that a server must handle for every service to get a {@link share}. */
 export function leastFor(services: number): number {
   return FREE + SENDERS * services;
 }

@@ -1,74 +1,81 @@
 import { existing, IMAGE, type KeyEffect, wayTo } from "../../base/effect";
 
-/** What changing a key of a group does to a cluster that runs. */
+/** What changing each key of an application group does to a running cluster. */
 export const APP_EFFECTS: Record<string, KeyEffect> = {
   "appServers.<name>.runtime": {
     effect: "refused",
-    words: "its release is one of that runtime. A group of its own for the other one, then the services go there",
+    words: "A release is built for one runtime. Add a group with the new runtime, then point the services to it",
   },
   "appServers.<name>.release": {
     effect: "restart",
     words:
-      "each server in turn runs the new one when its requests are answered; where that does not load or answer, the old one goes on and `up` stops there. Without the line they keep what they run",
+      "Servers drain and switch to the new release one at a time. If it fails to load or answer, that server keeps the old release and `up` stops. If the key is removed, servers keep their current release",
   },
   "appServers.<name>.keepReleases": {
     effect: "reload",
     words:
-      "nothing restarts; with fewer, each server deletes its oldest releases at once, but for the one that runs and the one before",
+      "Nothing restarts. With a lower number, each server immediately deletes its oldest releases, except the current and the previous one",
   },
   "appServers.<name>.workers.<name>": {
     effect: "reload",
-    words: "each server restarts it, or stops one that is gone; it restarts with every release, too",
+    words: "Each server restarts a changed worker and stops a removed one. Workers also restart with every release",
   },
-  "appServers.<name>.migrate": { effect: "nothing", words: "by itself: it is run with the next release" },
+  "appServers.<name>.migrate": { effect: "nothing", words: "The command runs with the next release" },
   "appServers.<name>.environment.<name>": {
     effect: "restart",
-    words: "each application restarts with it, one after the other, when its requests are answered",
+    words: "Applications drain and restart one at a time",
   },
-  "appServers.<name>.secrets.<name>": { effect: "restart", words: "the same" },
+  "appServers.<name>.secrets.<name>": { effect: "restart", words: "Applications drain and restart one at a time" },
   "appServers.<name>.uses": {
     effect: "restart",
-    words: "each application restarts with the variables of those stores, one after the other, when they serve",
+    words: "Once the stores are healthy, applications restart one at a time with the stores' variables",
   },
   "appServers.<name>.readsPasswordFile": {
     effect: "restart",
     words:
-      "each application restarts, one after the other, with `DATABASE_PASSWORD_FILE` in the place of `DATABASE_PASSWORD`, or the reverse. Its release has to read that, and may come in the same run",
+      "Applications restart one at a time with `DATABASE_PASSWORD_FILE` instead of `DATABASE_PASSWORD`, or the reverse. The release must read that variable, and can be deployed in the same run",
   },
   "appServers.<name>.processes": {
     effect: "restart",
     words:
-      "each application restarts with it, one after the other. Where they answer more requests, load balancers send more when all do; where fewer, load balancers send fewer before. [In one run](change-a-cluster.md#what-both-sides-must-agree-on)",
+      "Applications restart one at a time. The load balancers' limit is raised after an increase and lowered before a decrease, [in a single run](change-a-cluster.md#what-both-sides-must-agree-on)",
   },
-  "appServers.<name>.threads": { effect: "restart", words: "the same" },
+  "appServers.<name>.threads": { effect: "restart", words: "Same as `processes`" },
   "appServers.<name>.port": {
     effect: "restart",
     words:
-      "each server listens on the new port and redirects the old one to it; when all do, load balancers hand over and are told; then the redirects go. Refused of `hosts`, whose firewall is theirs: a group of its own for the other port",
+      "Each server listens on the new port and redirects the old one to it. Then the load balancers hand over and switch, and the redirects are removed. Refused for `hosts`, whose firewall is not managed: add a group with the new port instead",
   },
   "appServers.<name>.perDatacenter": {
     effect: "come and go",
-    words: "new servers take the release that their group runs from a neighbour before anybody asks them",
+    words: "New servers copy the current release from another server of the group before they receive requests",
   },
   "appServers.<name>.flavor": {
     effect: "stop",
-    words: "Nova resizes one server after the other, when its requests are answered",
+    words: "Servers are drained and resized one at a time",
   },
   "appServers.<name>.image": IMAGE,
-  "appServers.<name>.slots": { effect: "refused", words: "where servers stand: a slot is for life" },
+  "appServers.<name>.slots": { effect: "refused", words: "A server's slot cannot be changed after creation" },
   "appServers.<name>.serversNamed": {
     effect: "refused",
-    words: "servers have their names for life. Written when the group gets another name, it has them stay who they are",
+    words:
+      "Server names cannot be changed after creation. When you rename a group, set this key to the old name to keep its servers",
   },
   "appServers.<name>.addresses": existing(
     "handover",
-    "the servers themselves are not touched. [To `hosts` and back](change-a-cluster.md#applications-on-hosts-that-exist) in one run",
+    "The application servers are not touched. [Switching to or from `hosts`](change-a-cluster.md#applications-on-hosts-that-exist) takes a single run",
   ),
-  "appServers.<name>.hosts.<name>.datacenter": existing("restart", "the application is told its datacenter"),
-  "appServers.<name>.hosts.<name>.release": existing("nothing", "the push refuses a host that is none of it"),
+  "appServers.<name>.hosts.<name>.datacenter": existing(
+    "restart",
+    "The application restarts with the new datacenter name",
+  ),
+  "appServers.<name>.hosts.<name>.release": existing(
+    "nothing",
+    "The push fails if the host runs a different operating system release",
+  ),
   "appServers.<name>.hosts.<name>.internal": existing(
     "refused",
-    "load balancers ask there: take the host out, `pulumi up`, and add it with the new address",
+    "Load balancers send requests to this address. Remove the host, run `pulumi up`, then add it with the new address",
   ),
   ...wayTo("appServers.<name>.hosts.<name>", "restart"),
 };

@@ -1,24 +1,24 @@
-/** What the application of a group is to run. */
+/** The application code that a group is to run. */
 export interface Release {
-  /** Where it comes from, as the stack file has it. */
+  /** The source path, as written in the stack file. */
   from: string;
-  /** Its folder on the servers, below /srv/app; it names the content. */
+  /** Its folder on the servers, relative to /srv/app. The name is derived from the content. */
   path: string;
-  /** What is in it, for people: a line each, with the beginning of its SHA-256. */
+  /** A readable listing: one line per file, with the start of its SHA-256. */
   files: string;
-  /** Absent where it is not on this machine, and all servers have it. */
+  /** Absent if the release is not on this machine but all servers already have it. */
   archive?: Archive;
 }
 
-/** By the names of groups. */
+/** Releases by group name. */
 export type Releases = Readonly<Record<string, Release>>;
 
-/** What brings a release to servers; see node/bring-release.sh. */
+/** The archive in which a release is uploaded; see bring-release.sh. */
 export interface Archive {
   kind: "tar" | "zip";
-  /** That it takes unpacked. */
+  /** The unpacked size. */
   kib: number;
-  /** Made when it is first asked for: of a large folder that takes seconds. */
+  /** Creates the archive on first use, which takes seconds for a large folder. */
   packed: () => Promise<Packed>;
 }
 
@@ -28,16 +28,16 @@ export interface Packed {
   kib: number;
 }
 
-/** The file that tells a server its release; see node/follow-release.sh. */
+/** The file that names the release that a server is to run; see follow-release.sh. */
 export const RELEASE_FILE = "/etc/ha-cluster/release";
 
-/** How many releases stay, where the stack file says it. */
+/** The file with the number of releases to keep, if the stack file sets it. */
 export const KEEP_FILE = "/etc/ha-cluster/keep-releases";
 
-/** The command that a release needs once, on the one server of a group that runs it. */
+/** The file with the migration command. Only the one server of a group that runs migrations has it. */
 export const MIGRATE_FILE = "/etc/ha-cluster/migrate";
 
-/** What the state keeps of releases. */
+/** The part of each release that is saved in the state. */
 export type Known = Readonly<Record<string, Pick<Release, "from" | "path" | "files">>>;
 
 export function known(releases: Releases): Known {
@@ -46,33 +46,34 @@ export function known(releases: Releases): Known {
   );
 }
 
-/** In an operator's words, what is another release, and which files of it are others; a line for each group. */
+/** Describes the changed releases and their changed files for the operator, one line per group. */
 export function describeReleaseChanges(releases: Releases, before: Known): string[] {
   const lines = Object.entries(releases).flatMap(([group, { path, files }]) => {
     const former = before[group];
     if (former?.path === path) return [];
-    if (!former) return [`${group}: its applications run ${path}`];
+    if (!former) return [`${group}: deploys ${path}`];
     const [old, now] = [filesIn(former.files), filesIn(files)];
-    const changed = [...now].filter(([file, says]) => old.has(file) && old.get(file) !== says);
+    const changed = [...now].filter(([file, checksum]) => old.has(file) && old.get(file) !== checksum);
     const parts: [string, string[]][] = [
       ["changed", changed.map(([file]) => file)],
       ["new", [...now.keys()].filter((file) => !old.has(file))],
-      ["gone", [...old.keys()].filter((file) => !now.has(file))],
+      ["removed", [...old.keys()].filter((file) => !now.has(file))],
     ];
-    const words = parts.flatMap(([what, all]) => (all.length === 0 ? [] : [`${what} ${some(all)}`]));
-    return [`${group}: its applications run ${path} in the place of ${former.path}; ${words.join("; ")}`];
+    const summaries = parts.flatMap(([label, all]) => (all.length === 0 ? [] : [`${label} ${some(all)}`]));
+    return [`${group}: deploys ${path}, replacing ${former.path}; ${summaries.join("; ")}`];
   });
-  // Said beforehand: of that the provider tells only that it failed to write a file, and after its error no program is heard.
-  const cut = "a release whose copy breaks off changes nothing on that server: `pulumi up` again";
-  return lines.length === 0 ? [] : [...lines, cut];
+  // Printed in advance: the provider only reports that it failed to write a file, and the program's output after that
+  // error is lost.
+  const retryHint = "if the upload of a release is interrupted, that server is unchanged; run `pulumi up` again";
+  return lines.length === 0 ? [] : [...lines, retryHint];
 }
 
 function filesIn(listing: string): Map<string, string> {
   const lines = listing.split("\n").filter((line) => line !== "");
   return new Map(
     lines.map((line) => {
-      const [, says = "", file = line] = /^([0-9a-f]{12}(?: runs)?|-> \S+) (.*)$/.exec(line) ?? [];
-      return [file, says];
+      const [, checksum = "", file = line] = /^([0-9a-f]{12}(?: runs)?|-> \S+) (.*)$/.exec(line) ?? [];
+      return [file, checksum];
     }),
   );
 }
@@ -82,7 +83,7 @@ function some(files: readonly string[]): string {
   return `${first.join(", ")}${more > 0 ? ` and ${more} more` : ""}`;
 }
 
-/** A plan whose application servers are told what to run. */
+/** Returns the plan with each application server's release path filled in. */
 export function withReleases<P extends { appServers: { group: string; release?: string }[] }>(
   plan: P,
   releases: Releases,

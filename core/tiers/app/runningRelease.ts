@@ -1,61 +1,62 @@
-/** What `switch-release.sh --list` says of one application server. Releases by their names, as folders below /srv/app/releases. */
+/** The output of `switch-release.sh --list` on one application server. Releases are folder names in /srv/app/releases. */
 export interface Running {
-  /** Its host name. */
+  /** The server's host name. */
   name: string;
+  /** The current release. */
   runs: string;
-  /** What ran before that. */
+  /** The release that ran before the current one. */
   previous?: string;
-  /** What the stack file said when it was last pushed to. */
+  /** The release that the stack file specified at the last push. */
   file?: string;
-  /** All that it has, the newest first. */
+  /** All releases on the server, newest first. */
   has: string[];
 }
 
 export function runningOf(name: string, text: string): Running {
-  const said = (word: string): string[] =>
+  const valuesOf = (word: string): string[] =>
     [...text.matchAll(new RegExp(`^${word} (?:releases/)?(.+)$`, "gm"))].map(([, release]) => release!);
-  const [runs = "", previous, file] = ["runs", "previous", "file"].map((word) => said(word)[0]);
+  const [runs = "", previous, file] = ["runs", "previous", "file"].map((word) => valuesOf(word)[0]);
   return {
-    ...{ name, runs, has: said("has") },
+    ...{ name, runs, has: valuesOf("has") },
     ...(previous !== undefined && { previous }),
     ...(file !== undefined && { file }),
   };
 }
 
-/** The release that an operator means of a server; nothing where it has none such. */
+/** Resolves a release name, or `previous`, on one server. Returns undefined if the server does not have that release. */
 export function target({ previous, has }: Running, wanted: string): string | undefined {
   const release = wanted === "previous" ? previous : wanted;
   return release !== undefined && has.includes(release) ? release : undefined;
 }
 
-/** Who comes to run which release, and who has none such; or why nobody does. */
+/** The release to switch to, with the servers that have it and those that do not; or an error message. */
 export type Switch = { release: string; servers: Running[]; without: Running[] } | string;
 
-/** @param wanted a release by its name, or `previous`; that has to be the same one on all: not so when some have gone back already */
+/** @param wanted a release name, or `previous`, which must be the same release on all servers. It is not if some have already rolled back. */
 export function switchTo(wanted: string, all: readonly Running[]): Switch {
   const servers = all.filter((each) => target(each, wanted) !== undefined);
   const [release, ...others] = new Set(servers.map((each) => target(each, wanted)!));
   const names = all.map(({ name }) => name).join(", ");
   if (release === undefined) return `there is no release ${wanted} on ${names}`;
-  if (others.length > 0) return `${wanted} is not the same release on all of them: write its name`;
+  if (others.length > 0) return `${wanted} is not the same release on all servers; specify the release by name`;
   return { release, servers, without: all.filter((each) => !servers.includes(each)) };
 }
 
-/** What the servers of its group are called: before datacenter and number, which may have hyphens as well. */
+/** Returns the group prefix of a server id: the part before the datacenter and number. Both names may contain hyphens. */
 export function groupOf({ id, files }: { id: string; files: readonly { text: string }[] }): string {
-  const told = files.map(({ text }) => text).join("\n");
-  const host = groupOfHost(id, told);
+  const pushedText = files.map(({ text }) => text).join("\n");
+  const host = groupOfHost(id, pushedText);
   if (host !== undefined) return host;
-  const [, datacenter = ""] = /^DATACENTER=(.+)$/m.exec(told) ?? [];
+  const [, datacenter = ""] = /^DATACENTER=(.+)$/m.exec(pushedText) ?? [];
   return id.replace(/-\d+$/, "").replace(new RegExp(`-${datacenter}$`), "");
 }
 
 /**
- * The same of a host that somebody else built, whose id ends with its name; nothing of a machine that is made.
+ * Like {@link groupOf} for an existing host, whose id ends with its name. Returns undefined for a cloud server.
  *
- * @param told what was pushed there
+ * @param pushedText the text of the files that were pushed to the server
  */
-export function groupOfHost(id: string, told: string): string | undefined {
-  const [, name] = /^SERVER_NAME=(.+)$/m.exec(told) ?? [];
+export function groupOfHost(id: string, pushedText: string): string | undefined {
+  const [, name] = /^SERVER_NAME=(.+)$/m.exec(pushedText) ?? [];
   return name !== undefined && id.endsWith(`-${name}`) ? id.slice(0, -name.length - 1) : undefined;
 }

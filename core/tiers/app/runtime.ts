@@ -5,37 +5,37 @@ import type { Capacity } from "./capacity";
 export const CURRENT_RELEASE = "/srv/app/current";
 
 /**
- * What applications run on. A folder beside this file has all that is known of one: this, the scripts that machines have of it
- * (`runtime-NAME.sh`), and the sample that answers until a release of the customer's is deployed.
+ * An application runtime. Each has a subfolder with this definition, its server script (`runtime-NAME.sh`), and the
+ * sample application that serves until the first release is deployed.
  */
 export interface Runtime {
-  /** Unless the stack file says otherwise. */
+  /** The default, which the stack file can override. */
   capacity: Capacity;
-  /** What of that it can have no other number of. */
+  /** The part of the capacity that cannot be configured. */
   fixed?: "processes" | "threads";
   /** Set if an open WebSocket occupies no worker thread, so that load balancers need not count it. */
   hasAsyncWebSockets?: true;
-  /** MiB that each process has for itself when it has answered, with the sample; absent where there is one alone. */
+  /** The private memory of each process in MiB, after serving the sample. Absent for a single-process runtime. */
   memory?: number;
-  /** What app.service says that no other runtime's does, as in systemd.service(5). A reload, or else a restart, has it run another release. */
+  /** The runtime-specific part of app.service (systemd.service(5)). A reload activates a new release; without ExecReload, a restart does. */
   service: {
     /** Lines of `[Unit]`. */
     unit?: string;
     type: "notify" | "simple";
-    /** Lines of `[Service]`. @param engine of the databases, where they are this program's */
+    /** Lines of `[Service]`. @param engine the database engine, if this stack manages the databases */
     start: (engine?: string) => string;
   };
-  /** Its settings, and services beside that one, the same on every server of a group. The application restarts for them. */
+  /** Its configuration files and additional units, identical on all servers of a group. A change restarts the application. */
   files: (capacity: Capacity) => ConfigFile[];
-  /** A folder of /var/cache in which it writes and deletes. A host that has it is refused, and one that is given back loses it. */
+  /** A folder in /var/cache that the runtime owns. An existing host that already has it is refused, and releasing a host deletes it. */
   folder?: string;
-  /** Find in these the numbers of {@link capacity} that are not fixed. */
+  /** Patterns that extract the configurable numbers of {@link capacity} from {@link files}. */
   says: RegExp[];
   /**
-   * Regular expressions for packages that nothing updates but `npm run patch`, as for databases: the application loads some of their files only
-   * when it needs them, and runs on the old ones until it restarts.
+   * Regular expressions for the packages that only `ha-cluster patch` updates. The application loads some of their
+   * files lazily, and would mix old and new ones until it restarts.
    */
   held: string[];
-  /** Files of the application that answers until a release of the customer's is deployed, by their paths in it; in `sample/`. */
+  /** The files of the sample application, relative to `sample/`. */
   sample: string[];
 }

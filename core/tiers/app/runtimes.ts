@@ -6,12 +6,12 @@ import { python } from "./python/python";
 import { rails } from "./rails/rails";
 import type { Runtime } from "./runtime";
 
-/** By the names that stack files have for them. */
+/** The runtimes by their name in the stack file. */
 export const RUNTIMES: Readonly<Record<string, Runtime>> = { java, php, python, rails };
 
 export function runtimeOf({ runtime }: { runtime: string }): Runtime {
   const found = RUNTIMES[runtime];
-  if (!found) throw new Error(`no runtime ${runtime}`);
+  if (!found) throw new Error(`unknown runtime ${runtime}`);
   return found;
 }
 

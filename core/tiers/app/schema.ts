@@ -2,13 +2,13 @@ import { z } from "zod";
 import { fields, flavor, image, perDatacenter, port, secret, text, wholeNumber, yesNo } from "../../base/fields";
 import { host } from "../../base/host";
 
-/** More than the largest internal network has room for. */
+/** More than fit into the largest internal network. */
 const MOST_SLOTS = 2200;
 
-/** As many as Apache takes at a time, which stands before PHP. */
+/** The number of concurrent requests that Apache accepts in front of PHP. */
 const MOST_PROCESSES = 400;
 
-/** Each has its request and a connection to the database, and a process may open 1024 files. */
+/** Each thread needs a client socket and a database connection, and a process may open 1024 files. */
 const MOST_THREADS = 400;
 
 export const appServers = z
@@ -29,13 +29,13 @@ export const appServers = z
           .array(wholeNumber("a slot", 1, MOST_SLOTS, 1))
           .register(fields, { what: "a list of slots", example: "[1]" })
           .optional(),
-        serversNamed: text("the name that the group's servers have", "app").optional(),
+        serversNamed: text("the name prefix of the group's servers", "app").optional(),
         release: text("the path of a folder or an archive with the application", "./shop").optional(),
         keepReleases: wholeNumber("a number of releases", 2, 100, 10).optional(),
         workers: z
           .record(z.string(), text("a command", "php artisan queue:work"))
           .register(fields, {
-            what: "a map of commands that run beside the application",
+            what: "a map of commands that run in addition to the application",
             example: '{ queue: "php artisan queue:work" }',
           })
           .optional(),

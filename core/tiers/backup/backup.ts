@@ -1,23 +1,23 @@
-/** Where backups go, and when; see docs/backups.md. */
+/** The backup destination and schedule; see docs/backups.md. */
 export interface Backup {
   /** Absent where {@link path} is on a file system that all servers have mounted. */
   ssh?: BackupHost;
-  /** Of the restic repository there. */
+  /** The path of the restic repository. */
   path: string;
-  /** Whether that host runs rclone, which deletes nothing, in the place of SFTP. */
+  /** Whether the backup host runs rclone in append-only mode instead of SFTP. */
   appendOnly: boolean;
-  /** Of the day, UTC: one of the times at which a backup is due. */
+  /** An hour of the day, in UTC, at which a backup is due. */
   hour: number;
-  /** From one to the next; it divides 24. */
+  /** The interval between backups. It must divide 24. */
   everyHours: number;
-  /** Backups that are so much older than the newest are removed. */
+  /** Backups that are this many days older than the newest one are removed. */
   keepDays: number;
-  /** For how many days any moment can be restored; 0: no log is kept. */
+  /** For how many days point-in-time recovery is possible. 0 disables log archiving. */
   logDays: number;
 }
 
 interface BackupHost {
-  /** A name or an IPv4 address, reached by SSH by way of the active load balancer. */
+  /** A name or an IPv4 address, reached over SSH through the active load balancer. */
   host: string;
   port: number;
   user: string;
@@ -25,10 +25,10 @@ interface BackupHost {
   hostKey: string;
 }
 
-/** Not derived from the root secret: backups outlive that, and the cluster. */
+/** These are not derived from the root secret, because backups must outlive that secret and the cluster. */
 export interface BackupSecrets {
-  /** Of the repository. */
+  /** The repository password. */
   password: string;
-  /** Logs in to its host; empty where there is none. */
+  /** The SSH key for the backup host. Empty if there is no host. */
   privateKey: string;
 }

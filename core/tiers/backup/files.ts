@@ -3,13 +3,13 @@ import { SCRIPTS, type ConfigFile, file, secretFile } from "../../base/file";
 import { confined } from "../../base/confinement";
 import type { Backup, BackupSecrets } from "./backup";
 
-/** A server that has it takes part in backups. */
+/** The backup settings. A server takes part in backups if it has this file. */
 export const BACKUP_FACTS = "/etc/ha-cluster/backup";
 
-/** The facts name it, so that it stays on a server for as long as they want it; see `leaving` in core/scripts/push/files.sh. */
+/** The settings file names this path, which keeps the key on a server for as long as it is needed; see `leaving` in core/scripts/push/files.sh. */
 const KEY = "/etc/ha-cluster/secrets/backup-key";
 
-/** It asks the repository whether one is due: so one that failed is tried again, and another node goes on for one that is away. */
+/** The service checks in the repository whether a backup is due. A failed backup is therefore retried, and any node can take over from one that is down. */
 export const BACKUP_UNITS = [
   file(
     "/etc/systemd/system/ha-cluster-backup.timer",
@@ -36,10 +36,16 @@ ${confined()}`,
   ),
 ];
 
-/** @param engine of the databases, or a store's name @param name of the cluster @param makes whether it makes a repository where there is none */
+/**
+ * Renders a server's backup settings and units.
+ *
+ * @param options.engine the database engine or the store's name
+ * @param options.name the cluster's name
+ * @param createsRepository whether this server creates the repository if it is missing
+ */
 export function backupFiles(
   { backup, engine, name }: { backup?: Backup; engine: string; name: string },
-  makes = true,
+  createsRepository = true,
 ): ConfigFile[] {
   if (!backup) return [];
   const { ssh } = backup;
@@ -51,7 +57,7 @@ PLACE=${placeOf(backup)}
 HOUR=${backup.hour}
 EVERY_HOURS=${backup.everyHours}
 KEEP_DAYS=${backup.keepDays}
-${backup.logDays > 0 ? `LOG_DAYS=${backup.logDays}\n` : ""}${makes ? "" : "MAKES=no\n"}`;
+${backup.logDays > 0 ? `LOG_DAYS=${backup.logDays}\n` : ""}${createsRepository ? "" : "MAKES=no\n"}`;
   return [
     file(BACKUP_FACTS, facts),
     ...(ssh ? [file(`${BACKUP_FACTS}-host-key`, `backup ${ssh.hostKey}\n`)] : []),
@@ -67,7 +73,7 @@ export function backupSecretFiles(backup: Backup, { password, privateKey }: Back
   ];
 }
 
-/** Files and secrets come by two pushes: by this a machine knows whether those that it has belong together, and can be tried. */
+/** A fingerprint of the destination. Settings and secrets are pushed separately, and a server tests them only once both carry the same fingerprint. */
 function placeOf({ ssh, path, appendOnly }: Backup): string {
   const all = JSON.stringify([ssh?.host, ssh?.port, ssh?.user, ssh?.hostKey, path, appendOnly]);
   return createHash("sha256").update(all).digest("hex").slice(0, 12);

@@ -6,12 +6,12 @@ export const KEEP_DAYS = 30;
 
 export const backup = z
   .strictObject({
-    host: text("the name or IPv4 address of the host that keeps backups", "backup.example.com").optional(),
+    host: text("the name or IPv4 address of the backup host", "backup.example.com").optional(),
     port: port(22).default(22),
-    user: text("the name of a user there", "acme").optional(),
-    hostKey: text("that host's public key", "ssh-ed25519 AAAA…").optional(),
-    privateKey: secret("the private key that logs in there, as a secret,", "{ secure: … }").optional(),
-    path: text("the folder of the repository there", "/srv/backups/acme"),
+    user: text("the name of a user on the backup host", "acme").optional(),
+    hostKey: text("the backup host's public key", "ssh-ed25519 AAAA…").optional(),
+    privateKey: secret("the private key for the backup host, as a secret,", "{ secure: … }").optional(),
+    path: text("the path of the backup repository", "/srv/backups/acme"),
     password: secret("the password that encrypts backups, as a secret,", "{ secure: … }"),
     appendOnly: yesNo().default(false),
     hour: wholeNumber("an hour of the day, UTC", 0, 23, 3).default(3),
@@ -20,7 +20,7 @@ export const backup = z
     logDays: wholeNumber("a number of days", 0, 14, 7).default(0),
   })
   .register(fields, {
-    what: "a map that says where backups go",
+    what: "a map that describes the backup destination",
     example: "{ host: backup.example.com, user: acme, path: /srv/backups/acme, … }",
     hidden: true,
   })
@@ -28,31 +28,35 @@ export const backup = z
 
 const TRIED: KeyEffect = {
   effect: "reload",
-  words: "refused by the first database from which no backup could go there",
+  words: "The first database server tests the new setting, and the push fails if it cannot back up",
 };
 
-/** What changing a key does to a cluster that runs. */
+/** What changing each backup key does to a running cluster. */
 export const BACKUP_EFFECTS: Record<string, KeyEffect> = {
-  "backup.host": { effect: "reload", words: `${TRIED.words}. Backups stay where they are` },
+  "backup.host": { effect: "reload", words: `${TRIED.words}. Existing backups are not moved` },
   "backup.port": TRIED,
   "backup.user": TRIED,
   "backup.hostKey": TRIED,
   "backup.privateKey": TRIED,
   "backup.path": {
     effect: "reload",
-    words: "another repository is made where there is none; backups stay where they are",
+    words: "Creates a repository if the new path has none. Existing backups are not moved",
   },
   "backup.password": {
     effect: "reload",
-    words: "the repository learns it, and [opens by the one before as well](backups.md#rotate-the-backup-credentials)",
+    words:
+      "The new password is added to the repository, and [the previous one keeps working](backups.md#rotate-the-backup-credentials)",
   },
   "backup.appendOnly": TRIED,
   "backup.hour": { effect: "reload", words: "" },
   "backup.everyHours": { effect: "reload", words: "" },
-  "backup.keepDays": { effect: "reload", words: "with fewer days, the next backup removes the older ones for good" },
+  "backup.keepDays": {
+    effect: "reload",
+    words: "With fewer days, the next backup permanently deletes the older backups",
+  },
   "backup.logDays": {
     effect: "restart",
     words:
-      "from 0 or to 0, Galera's nodes one after the other; PostgreSQL never. With fewer days, the next backup removes older logs for good",
+      "A change from or to 0 restarts Galera nodes one at a time; PostgreSQL does not restart. With fewer days, the next backup permanently deletes the older logs",
   },
 };

@@ -2,61 +2,62 @@ import type { Backup } from "../backup/backup";
 import type { Access } from "./users/users";
 
 export interface DatabaseCluster {
-  /** A folder beside this file. */
+  /** The engine's name, which is also the name of its subfolder. */
   engine: string;
-  /** Its own name, the same on every node. */
+  /** The cluster's name, identical on every node. */
   name: string;
-  /** Where the application finds it: the internal VIP. */
+  /** The address that applications connect to: the internal VIP. */
   address: string;
   port: number;
-  /** For those who only read; absent where the stack file asks for none. */
+  /** The port for read-only clients. Absent unless the stack file sets it. */
   readPort?: number;
-  /** Port of the service that says whether a node is synced. */
+  /** The port of the status service, which reports whether a node is synced. */
   statusPort: number;
-  /** The engine's own keys, as far as the stack file has them. */
+  /** The engine-specific keys that the stack file sets. */
   settings: Record<string, unknown>;
   database: string;
   user: string;
-  /** Absent where the stack file names no other database, and no user. */
+  /** Absent if the stack file defines no additional database or user. */
   access?: Access;
   /**
-   * Where a node that starts looks for the others: the places of all datacenters that there can be, so that one that comes
-   * or goes changes nothing for which nodes would restart.
+   * The addresses at which a starting node looks for its peers. They cover all possible datacenter slots, so adding or
+   * removing a datacenter restarts no node.
    */
   places: string[];
-  /** By the slots of their datacenters; the first is the initial writer, unless they elect one. */
+  /** Ordered by datacenter slot. The first is the initial writer, unless the engine elects one. */
   nodes: DatabaseNode[];
-  /** Votes in the third of the {@link places}, where there are two nodes. */
+  /** The quorum member of a two-node cluster. It uses the remaining address of {@link places}. */
   witness?: DatabaseNode;
-  /** Absent where the stack file asks for none. */
+  /** Absent unless the stack file configures backups. */
   backup?: Backup;
 }
 
 export interface DatabaseNode {
   id: string;
   hostname: string;
-  /** Its name in the cluster, for life: for another one it restarts. */
+  /** The node's name in the cluster. It must stay the same, because a change restarts the node. */
   name: string;
-  /** Number of its datacenter, for life as well. */
+  /** The number of its datacenter, which must also stay the same. */
   segment: number;
   address: string;
 }
 
-/** A stack whose machines are made always has one. */
+/** Returns the plan's database cluster. A stack with cloud servers always has one. */
 export function databaseOf({ database }: { database?: DatabaseCluster }): DatabaseCluster {
-  if (!database) throw new Error("this stack has no database: its machines exist, and somebody else runs them");
+  if (!database)
+    throw new Error("this stack has no database: it uses existing hosts, whose databases ha-cluster does not manage");
   return database;
 }
 
-/** @param id of its server */
+/** @param id the server's id */
 export function nodeOf({ nodes }: DatabaseCluster, id: string): DatabaseNode {
   return nodes.find((node) => node.id === id)!;
 }
 
-/** Lines of the file that each engine has of its own, and of {@link WITNESS_FACTS}. */
+/** Renders the membership lines of the engine's settings file and of {@link WITNESS_FACTS}. */
 export function renderMembers({ nodes, witness }: DatabaseCluster, { address }: DatabaseNode): string {
   return `NODE=${address}\nNODES="${nodes.map((node) => node.address).join(" ")}"${witness ? `\nWITNESS=${witness.address}` : ""}`;
 }
 
-/** What a witness has in the place of its engine's own file; see node/role-witness.sh. */
+/** The witness's counterpart of the engine's settings file; see role-witness.sh. */
 export const WITNESS_FACTS = "/etc/ha-cluster/witness";

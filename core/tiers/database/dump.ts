@@ -1,4 +1,4 @@
-/** How `npm run import` reads the dumps of an engine. */
+/** How `ha-cluster import` reads the dumps of an engine. */
 export interface DumpFormat {
   /** The programs that write such dumps, for messages. */
   programs: string;

@@ -7,94 +7,94 @@ import type { DatabaseCluster, DatabaseNode } from "./cluster";
 import type { DumpFormat } from "./dump";
 
 /**
- * What databases are. A folder beside this file has all that is known of one: this, the scripts that machines have of it (`node/`, with
- * `engine-NAME.sh`, whose functions role-database.sh calls by its name), and those that come over SSH when they are wanted (`visitors/`).
+ * A database engine. Each has a subfolder with this definition, the scripts installed on its servers (`node/`,
+ * including `engine-NAME.sh`, whose functions role-database.sh calls), and its on-demand scripts (`visitors/`).
  */
 export interface Engine {
-  /** What messages call it. */
+  /** The name used in messages. */
   title: string;
-  /** How many it takes at a time, unless somebody told it otherwise. */
+  /** The default limit of concurrent connections. */
   connections: number;
-  /** Keys of `database` that it alone has, and what changing them does. What is written of them is in {@link DatabaseCluster.settings}. */
+  /** The engine-specific keys of `database` and their effects. Their values are in {@link DatabaseCluster.settings}. */
   keys: Record<string, EngineKey>;
   /**
    * How the writer is chosen. `sticky`: the load balancers pick the first healthy node, and keep it until it fails. `elected`: the nodes
    * elect it, and only its status check succeeds.
    */
   writer: "sticky" | "elected";
-  /** Names of its own databases and users. */
+  /** Matches the names of its system databases and users. */
   reserved: RegExp;
-  /** What applications are told beside where it is and who they are. */
+  /** Environment variables for applications, in addition to the address and the credentials. */
   variables: Record<string, string>;
-  /** Where an account has one password at a time: as whom applications log in with this one, so that two can be good while it is turned over. */
+  /** For engines with one password per account: derives a login name from the password, so that two passwords can be valid during a rotation. */
   loginOf?: (user: string, password: string) => string;
-  /** Where nodes believe whatever comes from each other's addresses: the users of a node who alone may speak to their ports. */
+  /** For engines that trust their peers by address: the only local users who may connect to the peers' ports. */
   trusted?: string[];
-  /** On each node. */
+  /** The ports that each node listens on. */
   ports: {
-    /** Of load balancers, which pass clients on. */
+    /** For client connections, which the load balancers forward. */
     clients: Opening;
-    /** Says 200 over HTTP to `request` as long as the node may be written to, to `reading` as long as it may be read; load balancers ask, and the other nodes. */
+    /** The HTTP health check for load balancers and peers. It answers 200 to `request` while the node is writable, and to `reading` while it is readable. */
     status: Opening & { request: string; reading: string };
-    /** Of the other nodes alone. */
+    /** Open only to the other nodes. */
     nodes: (Opening & { protocol: "tcp" | "udp" })[];
   };
-  /** What a node has beside what every internal server has. `/etc/ha-cluster/NAME` is among them, with lines `NODE=` and `NODES=`. */
+  /** The engine-specific files of a node. They must include `/etc/ha-cluster/NAME`, with the lines `NODE=` and `NODES=`. */
   files: (cluster: DatabaseCluster, node: DatabaseNode) => ConfigFile[];
-  /** Of those the ones that are the same in every cluster. */
+  /** The subset of {@link files} that is identical in every cluster. */
   common: ConfigFile[];
-  /** Whether a node restarts for another text of this file. */
+  /** Whether a change of this file restarts the node. */
   restartsFor: (path: string) => boolean;
-  /** Names of its services without `.service`, which start when a push tells them to and not by an update. */
+  /** Its services, without `.service`. They are started by a push, never by a package update. */
   services: string[];
   daemons: Daemon[];
   failover: (settings: DatabaseCluster["settings"]) => Failover;
-  /** Debian packages that are to have the same version on every node. */
+  /** The Debian packages that must have the same version on every node. */
   packages: string[];
-  /** Regular expressions for packages that nothing updates but `npm run patch`; see apt.conf(5) of unattended-upgrades. */
+  /** Regular expressions for the packages that only `ha-cluster patch` updates, and unattended-upgrades skips. */
   held: string[];
-  /** Releases of Debian: a node of the one takes the data of nodes of the other. Absent where all stay on theirs. */
+  /** The supported upgrade between Debian releases: a node on `to` can join nodes on `from`. Absent if there is none. */
   upgrade?: { from: string; to: string; guide: string };
   /** The statement that makes a table replicated. Absent if {@link NodeState.unreplicated} reports such tables instead. */
   replicates?: string;
-  /** How nodes of which none may write go on without those that are lost. */
+  /** How the surviving nodes resume after losing quorum, without the lost nodes. */
   without: {
-    /** On a node: with `look` it says `serves`, `nothing`, or `has CLUSTER NUMBER…`, the more the higher; with the addresses of the lost it goes on. */
+    /** Runs on a node. With `look` it prints `serves`, `nothing` or `has CLUSTER NUMBER…` (higher means more data). With the lost nodes' addresses it resumes service. */
     script: string;
-    /** What their servers have to be, so that there are never two truths. */
+    /** The state that the lost servers must be in, to rule out a split brain. */
     lost: "off" | "deleted";
-    /** A sentence. */
+    /** A sentence that describes the possible data loss. */
     costs: string;
   };
   witness: Witness;
   dump: DumpFormat;
-  /** Script of the machine that gives the first node leave to found the cluster. */
+  /** The server script that permits the first node to bootstrap the cluster. */
   founding: string;
-  /** @param said lines "KEY VALUE" of `visitors/look.sh`; undefined: the node does not answer */
-  read: (said: ReadonlyMap<string, string>) => NodeState | undefined;
+  /** Parses the "KEY VALUE" lines of `visitors/look.sh`. Returns undefined if the node does not answer. */
+  read: (facts: ReadonlyMap<string, string>) => NodeState | undefined;
 }
 
-/** What votes with two nodes, on a machine without data. Its functions are in `node/witness-NAME.sh`. */
+/** The quorum member of a two-node cluster, on a server without data. Its shell functions are in `node/witness-NAME.sh`. */
 export interface Witness {
-  /** Without `.service`. */
+  /** The service's name, without `.service`. */
   service: string;
-  /** The text of that unit, for another of which it restarts. */
+  /** Renders the service's unit. A change restarts the service. */
   unit: (cluster: DatabaseCluster, node: DatabaseNode) => string;
-  /** Further lines for its scripts. */
+  /** Additional settings lines for its scripts. */
   facts: (cluster: DatabaseCluster, node: DatabaseNode) => string;
-  /** Those of {@link Engine.trusted} that such a machine has. */
+  /** The users of {@link Engine.trusted} that exist on a witness. */
   trusted?: string[];
 }
 
 export interface EngineKey extends KeyEffect {
   shape: z.ZodType;
-  /** Why it can't be `true` with two datacenters. */
+  /** The reason why the key cannot be `true` with two datacenters. */
   needsThree?: string;
 }
 
 interface Opening {
   port: number;
-  /** For whoever reads a firewall's rules. */
+  /** The description of the firewall rule. */
   why: string;
 }
 
@@ -114,17 +114,17 @@ export interface UnreplicatedTable {
   fix: string;
 }
 
-/** What a node says of itself. */
+/** The status that a database node reports. */
 export interface NodeState {
-  /** Why it may not be written to; nothing on one that is synced. */
+  /** The reasons why the node is not healthy. Empty if it is synced. */
   lacks: Difference[];
-  /** What it serves with and should not; a push mends it. */
+  /** Configuration drift that a push repairs. */
   astray: Difference[];
-  /** What is worth a warning, and no push mends. */
+  /** A warning about something that a push does not repair. */
   outlook?: Difference & { mend: string };
   unreplicated?: UnreplicatedTable[];
-  /** Of the cluster whose data it has; absent where it has none. */
+  /** The id of the cluster whose data it holds. Absent if it has no data. */
   cluster?: string;
-  /** How many nodes it writes together with, itself as well. */
+  /** The number of data nodes in its cluster, including itself. */
   size: number;
 }

@@ -3,32 +3,32 @@ import type { Engine } from "./engine";
 import { galera } from "./galera/galera";
 import { postgresql } from "./postgresql/postgresql";
 
-/** By the names that stack files have for them. */
+/** The engines by their name in the stack file. */
 export const ENGINES: Readonly<Record<string, Engine>> = { galera, postgresql };
 
 export function engineOf({ engine }: { engine: string }): Engine {
   const found = ENGINES[engine];
-  if (!found) throw new Error(`no database engine ${engine}`);
+  if (!found) throw new Error(`unknown database engine ${engine}`);
   return found;
 }
 
-/** Of databases that elect their writer. */
+/** The HAProxy backend of engines that elect their writer. */
 export const ELECTED_BACKEND = "database.writer";
 
-/** In haproxy. Whoever reads statistics sees by the name how many are to be up, as of stores. */
+/** The name of the database's HAProxy backend. As for stores, it shows how many servers should be up. */
 export function databaseBackendOf(cluster: { engine: string }): string {
   return engineOf(cluster).writer === "elected" ? ELECTED_BACKEND : "database";
 }
 
-/** Of all nodes, for those who only read. */
+/** The HAProxy backend with all nodes, for read-only clients. */
 export const READERS_BACKEND = "database.readers";
 
-/** The ports of the internal VIP that lead to the databases. */
+/** The database ports on the internal VIP. */
 export function portsOf({ port, readPort }: Pick<DatabaseCluster, "port" | "readPort">): number[] {
   return readPort === undefined ? [port] : [port, readPort];
 }
 
-/** What is secret of an application's account: its user too, where that goes with the password. */
+/** An application's secret credentials. They include the user name if it is derived from the password. */
 export interface Account {
   user?: string;
   password: string;
@@ -39,7 +39,7 @@ export function accountOf(cluster: Pick<DatabaseCluster, "engine" | "user">, pas
   return { password, ...(user !== undefined && { user }) };
 }
 
-/** What a machine is that was pushed to, by the name and the file of its own that every engine has. */
+/** Detects a deployed server's engine from its settings file, `/etc/ha-cluster/NAME`. */
 export function deployedEngine<File extends { path: string }>(
   files: readonly File[],
 ): { name: string; engine: Engine; facts: File } | undefined {

@@ -19,14 +19,14 @@ export const database = z
   .register(fields, { what: "a map that describes the database", example: "{ engine: galera }" })
   .prefault({});
 
-/** What changing an engine's own key does to a cluster that runs. */
+/** What changing each engine-specific key does to a running cluster. */
 export const ENGINE_EFFECTS: Record<string, KeyEffect> = Object.fromEntries(
   KEYS.map(([key, { effect, words }]) => [`database.${key}`, { effect, words }]),
 );
 
-/** Of what a stack file says of the database, the keys that are some engine's own. */
-export function settingsIn(written: object): Record<string, unknown> {
+/** Picks the engine-specific keys from the `database` section of a stack file. */
+export function settingsIn(section: object): Record<string, unknown> {
   return Object.fromEntries(
-    Object.entries(written).filter(([name, value]) => value !== undefined && KEYS.some(([key]) => key === name)),
+    Object.entries(section).filter(([name, value]) => value !== undefined && KEYS.some(([key]) => key === name)),
   );
 }

@@ -3,39 +3,40 @@ import type { DatabaseCluster } from "./cluster";
 import type { EngineKey } from "./engine";
 
 /**
- * `database.tls`. Servers of neighbouring steps understand each other, so a cluster that runs takes one step in each run.
+ * The values of `database.tls`. Servers at adjacent steps are compatible, so a running cluster moves one step per run.
  *
- * - `offered`: nodes have certificates, and still speak in the clear to whoever does
- * - `used`: among themselves they speak TLS alone, and applications are told whom to trust
- * - `required`: no client is let in without
+ * - `offered`: nodes have certificates, but still accept unencrypted connections
+ * - `used`: nodes use only TLS among themselves, and applications receive the CA certificate
+ * - `required`: clients must use TLS
  */
 export const TLS_STEPS = ["none", "offered", "used", "required"] as const;
 export type TlsStep = (typeof TLS_STEPS)[number];
 
 /**
- * An engine that has this key notes its step in a line `TLS=` of its own file, and has a script `NAME-certificates.sh`, which reads what a node
- * goes by in the place of {@link CERTIFICATES_FILE} while passwords are turned over.
+ * An engine with this key records its step in a `TLS=` line of its settings file. It also has a script
+ * `NAME-certificates.sh`, which receives the certificates that override {@link CERTIFICATES_FILE} during a password
+ * rotation.
  */
 export const TLS_KEY: EngineKey = {
   shape: matching(new RegExp(`^(${TLS_STEPS.join("|")})$`), `one of ${TLS_STEPS.join(", ")}`, "offered"),
   effect: "restart",
   words:
-    "[one step in each run](database-tls.md), one server after the other; between `used` and `required` nothing restarts",
+    "Moves [one step per run](database-tls.md). Servers restart one at a time, except between `used` and `required`",
 };
 
-/** On each node, in PEM: whom it trusts, its key, and the chain that it shows. */
+/** The PEM file on each node with the trusted CAs, the node's key and its certificate chain. */
 export const CERTIFICATES_FILE = "/etc/ha-cluster/secrets/database-tls";
 
 export function tlsOf({ settings }: Pick<DatabaseCluster, "settings">): TlsStep {
   return (settings.tls as TlsStep | undefined) ?? "none";
 }
 
-/** Whether it has come to this step, or further. */
+/** Whether the cluster is at this TLS step or a later one. */
 export function hasTls(cluster: Pick<DatabaseCluster, "settings">, step: TlsStep): boolean {
   return TLS_STEPS.indexOf(tlsOf(cluster)) >= TLS_STEPS.indexOf(step);
 }
 
-/** Of a node, by its files. */
+/** Reads a node's TLS step from the text of its files. */
 export function tlsIn(text: string): TlsStep {
   return (/^TLS=(\w+)$/m.exec(text)?.[1] ?? "none") as TlsStep;
 }

@@ -3,7 +3,7 @@ import type { Daemon } from "../daemon";
 import { type DatabaseCluster, renderMembers, WITNESS_FACTS } from "./cluster";
 import { engineOf } from "./engines";
 
-/** What the witness of a cluster has beside what every internal server has. See docs/witness.md. */
+/** Renders the witness-specific files. See docs/witness.md. */
 export function witnessFiles(cluster: DatabaseCluster): ConfigFile[] {
   const { service, unit, facts } = engineOf(cluster).witness;
   const node = cluster.witness!;
@@ -16,7 +16,7 @@ export function witnessFiles(cluster: DatabaseCluster): ConfigFile[] {
   ];
 }
 
-/** What votes on a machine that was pushed these files; nothing on any but a witness. */
+/** Returns the voting daemon of the server that has these files, or undefined if the server is not a witness. */
 export function deployedWitness(files: readonly { path: string; text: string }[]): Daemon | undefined {
   const service = /^SERVICE=(.+)$/m.exec(files.find(({ path }) => path === WITNESS_FACTS)?.text ?? "")?.[1];
   if (service === undefined) return undefined;

@@ -3,11 +3,12 @@ import { type ConfigFile, file, SCRIPTS } from "../../base/file";
 import { type Daemon, NOTHING } from "../daemon";
 
 /*
- * A writer that its peers elect stays it for as long as they hear it, also when no client does. So each of them watches its way to the
- * load balancer that has the internal VIP, and a writer that alone has none hands over. See docs/fail-over.md.
+ * An elected writer keeps its role for as long as its peers can reach it, even if no client can. Each server therefore
+ * monitors its path to the load balancer that holds the internal VIP, and a writer that is the only one without such a
+ * path steps down. See docs/fail-over.md.
  *
- * Where any server takes clients, they watch each other instead. A daemon has to be patient with a peer that may be collecting garbage; a kernel that
- * answers no ping is not.
+ * If every server accepts clients, the servers monitor each other instead. The daemon must wait for a peer that may be in
+ * a garbage collection pause, but a kernel that answers no ping is known to be unreachable.
  */
 
 const UNIT = "ha-cluster-elected.service";
@@ -15,28 +16,28 @@ const PATH = `/etc/systemd/system/${UNIT}`;
 
 export const ELECTED_WATCH: Daemon = { unit: UNIT, runs: "always", reads: NOTHING, since: "main", with: PATH };
 
-/** Addresses are those of the internal network. */
+/** The settings of the connectivity monitor. All addresses are on the internal network. */
 export type Watch = {
-  /** The others that may be elected. */
+  /** The other servers that can be elected. */
   peers: readonly string[];
-  /** For which pings have to go unanswered. */
+  /** How long pings must go unanswered before the monitor acts. */
   seconds: number;
 } & ({ does: "yield"; role: string; vip: string; balancers: readonly string[] } | { does: "hang up"; port: number });
 
-/** Nothing but the watch restarts for it. */
-export function watchFile(watch: Watch): ConfigFile {
+/** Renders the monitor's unit. Changing it restarts only the monitor. */
+export function watchFile(monitor: Watch): ConfigFile {
   const { description, command, variables, capability } =
-    watch.does === "yield"
+    monitor.does === "yield"
       ? {
           description: "Has a writer hand over that clients can't reach",
-          command: [`${SCRIPTS}/elected-watch.pl`, `${SCRIPTS}/elected-yield.sh`, watch.role],
-          variables: `VIP=${watch.vip} BALANCERS=${watch.balancers.toSorted().join()}`,
+          command: [`${SCRIPTS}/elected-watch.pl`, `${SCRIPTS}/elected-yield.sh`, monitor.role],
+          variables: `VIP=${monitor.vip} BALANCERS=${monitor.balancers.toSorted().join()}`,
           capability: "CAP_DAC_READ_SEARCH",
         }
       : {
           description: "Ends the connections with a peer whose machine is silent",
           command: [`${SCRIPTS}/elected-hang-up.pl`],
-          variables: `PORT=${watch.port}`,
+          variables: `PORT=${monitor.port}`,
           capability: "CAP_NET_ADMIN",
         };
   return file(
@@ -49,7 +50,7 @@ ConditionPathExists=${command[0]!}
 StartLimitIntervalSec=0
 
 [Service]
-Environment=${variables} OTHERS=${watch.peers.toSorted().join()} PATIENCE=${watch.seconds}
+Environment=${variables} OTHERS=${monitor.peers.toSorted().join()} PATIENCE=${monitor.seconds}
 ExecStart=${command.join(" ")}
 Restart=always
 RestartSec=1

@@ -17,10 +17,10 @@ export const stores = z
 
 const FLAVOR: KeyEffect = {
   effect: "stop",
-  words: "Nova resizes one server after the other, only while the others serve",
+  words: "Servers are resized one at a time, and only while the others are healthy",
 };
 
-/** What changing a key of a store does to a cluster that runs. */
+/** What changing each key of a store does to a running cluster. */
 export const STORE_EFFECTS: Record<string, KeyEffect> = Object.fromEntries(
   Object.entries(STORES).flatMap(([name, { effects }]) =>
     Object.entries({ flavor: FLAVOR, image: IMAGE, ...effects }).map(([key, each]) => [`stores.${name}.${key}`, each]),

@@ -7,65 +7,69 @@ import type { Failover } from "../failover";
 import type { Vendor } from "./vendor";
 
 /**
- * A service for applications that has a server of its own in each datacenter, and is reached at the internal VIP. A folder beside this
- * file has all that is known of one: this, and `kind-NAME.sh` for machines (see node/role-store.sh). Stack file, servers, firewalls,
- * load balancers, the order of a rollout, `verify`, `patch` and `replace` follow from it.
+ * A data service for applications, with one server in each datacenter, reached at the internal VIP. Each store has a
+ * subfolder with this definition and its server script `kind-NAME.sh` (see role-store.sh). The schema, servers,
+ * firewalls, load balancer configuration, rollout order, `verify`, `patch` and `replace` are all derived from it.
  */
 export interface Store<Keys extends z.ZodRawShape = z.ZodRawShape> {
-  /** What messages call it. */
+  /** The name used in messages. */
   title: string;
-  /** Its keys below `stores.NAME`, beside `flavor` and `image`. */
+  /** Its keys under `stores.NAME`, in addition to `flavor` and `image`. */
   keys: Keys;
-  /** What changing each does to a cluster that runs. */
+  /** What changing each key does to a running cluster. */
   effects: Record<keyof Keys, KeyEffect>;
-  /** Which addresses its servers have, for life; no other store's. See core/plan/addresses.ts. */
+  /** Selects the internal addresses of its servers. It must be unique among stores and never change. See core/plan/addresses.ts. */
   row: 0 | 1 | 2 | 3;
-  /** TCP, on each server and on the internal VIP. */
+  /** The TCP port on each server and on the internal VIP. */
   port: number;
-  /** TCP, on which its servers reach each other. */
+  /** The TCP ports on which its servers connect to each other. */
   peerPorts: { port: number; why: string }[];
-  /** By which load balancers choose the one server that gets all clients. */
+  /** The health check with which load balancers select the one server that receives all clients. */
   check: DialogueStep[];
-  /** Seconds after which load balancers give up a server that hangs, by default 4: until then it keeps its clients from a new writer. */
+  /** The seconds after which load balancers mark a hung server down (default 4). Until then its clients cannot move to a new writer. */
   silence?(settings: z.output<z.ZodObject<Keys>>): number;
-  /** Who passes the check while all are well. Of `all` the first one gets the clients, and the others stand by. */
+  /** Which servers pass the check in a healthy store. With `all`, the first one receives the clients and the others are backups. */
   passes: "writer" | "all";
-  /** Whether it can't be relied on with one server of two. */
+  /** Whether it needs a majority, and therefore stops when one of two servers is down. */
   needsMajority: boolean;
-  /** Whether applications and its own servers log in. Their passwords are turned over with that of the databases. */
+  /** Whether applications and peers log in with passwords. These are rotated together with the database password. */
   passwords: boolean;
-  /** Where a server that misses a step of turning them over can't join the others, or keeps them from theirs. */
+  /** Set if a rotation needs all servers: one that misses a step cannot rejoin, or blocks the others' rotation. */
   passwordsNeedAll?: true;
-  /** Where its servers read theirs at their start alone. */
+  /** Set if its servers read the passwords only at startup. */
   restartsForPasswords?: true;
-  /** Where a user has one password at a time: each has a user of its own, see {@link userOf}. */
+  /** Set if a user can have only one password. Each password then gets its own user; see {@link userOf}. */
   userPerPassword?: true;
-  /** With it, `keys` has those of `vendorKeys`. */
+  /** The vendor's package repository. If set, `keys` must include `vendorKeys`. */
   vendor?: Vendor;
-  /** Further lines of {@link STORE_FACTS}, for what its scripts bring into force without a restart. */
+  /** Additional lines for {@link STORE_FACTS}: settings that its scripts apply without a restart. */
   facts?(settings: z.output<z.ZodObject<Keys>>): string;
-  /** What a server has beside what every internal server has. It restarts for each. /etc/ha-cluster is root's alone. `places`: of all servers that there can be. */
-  files(settings: z.output<z.ZodObject<Keys>>, address: string, places: readonly string[]): ConfigFile[];
+  /**
+   * The store-specific files of a server. Changing one restarts it. Only root can read /etc/ha-cluster.
+   *
+   * @param memberAddresses the addresses of all possible servers, including unused datacenter slots
+   */
+  files(settings: z.output<z.ZodObject<Keys>>, address: string, memberAddresses: readonly string[]): ConfigFile[];
   daemons: Daemon[];
-  /** Without it `npm run drill` has no faults of its writer. */
+  /** If absent, `ha-cluster drill` does not test a failure of its writer. */
   failover?(settings: z.output<z.ZodObject<Keys>>): Failover;
-  /** The first push installs them, `npm run patch` alone updates them (but the vendor's), and `verify` compares their versions. */
+  /** Installed by the first push. Only `ha-cluster patch` updates them (except the vendor's), and `verify` compares their versions. */
   packages: string[];
 }
 
-/** A line, and regular expressions without blanks that its answer has to meet; or bytes, and some that are among its answer's, as hex. */
+/** One step of a health check: a line to send, and regular expressions without spaces that the response must match. If `binary`, both are hex bytes. */
 export interface DialogueStep {
   send: string;
   expect: string[];
   binary?: true;
 }
 
-/** The same in the scripts of those that have `userPerPassword`. */
+/** Derives the user name from a password. The scripts of stores with `userPerPassword` must derive the same name. */
 export function userOf(password: string): string {
   return `app-${createHash("sha256").update(password).digest("hex").slice(0, 8)}`;
 }
 
-/** Lines KEY=VALUE on each server, for its scripts and units; see node/role-store.sh. */
+/** The KEY=VALUE file on each server that its scripts and units read; see role-store.sh. */
 export const STORE_FACTS = "/etc/ha-cluster/store";
 export const STORE_SECRETS = "/etc/ha-cluster/secrets/store";
 export const STORE_ACCEPTED = "/var/lib/ha-cluster/store-accepted";

@@ -3,26 +3,26 @@ import { mongodb } from "./mongodb/mongodb";
 import { redis } from "./redis/redis";
 import type { Store } from "./store";
 
-/** By the names that stack files and servers have for them: small letters alone. */
+/** The stores by their name in the stack file and in server ids. A name must consist of lowercase letters. */
 export const STORES: Readonly<Record<string, Store>> = { elasticsearch, mongodb, redis };
 
 export function storeOf(name: string): Store {
   const found = STORES[name];
-  if (!found) throw new Error(`no store ${name}`);
+  if (!found) throw new Error(`unknown store ${name}`);
   return found;
 }
 
-/** The store whose server has this id: NAME-DATACENTER. */
+/** Returns the store's name from a server id of the form NAME-DATACENTER. */
 export function storeName({ id }: { id: string }): string {
   return id.split("-")[0]!;
 }
 
-/** What a machine of a cluster that stands has, if any. */
+/** Returns the store that a deployed server runs, if any. */
 export function deployedStore(machine: { id: string; role: string }): Store | undefined {
   return machine.role === "store" ? STORES[storeName(machine)] : undefined;
 }
 
-/** In haproxy. No service has a dot in its name, and whoever reads statistics sees how many are to be up. */
+/** The name of a store's HAProxy backend. The dot distinguishes it from services, and the suffix shows how many servers should be up. */
 export function backendOf(name: string): string {
   return `${name}.${storeOf(name).passes}`;
 }
@@ -31,20 +31,22 @@ export function isOfStore(section: string): boolean {
   return section.includes(".");
 }
 
-/** Whether all servers of this backend but one are down when all is well. */
+/** Whether exactly one server of this backend is up in a healthy cluster. */
 export function hasOneUp(backend: string): boolean {
   return backend.endsWith(".writer");
 }
 
-/** A line for each store that can't do without one of these servers, which are to stop. */
+/** Returns a warning for each store that loses its majority while one of these servers is stopped. */
 export function withoutMajority(stopped: readonly { id: string; role: string; peers?: readonly string[] }[]): string[] {
   const stores = stopped.flatMap((each) => (each.peers?.length === 1 ? (deployedStore(each) ?? []) : []));
   return [...new Set(stores)]
     .filter(({ needsMajority }) => needsMajority)
-    .map(({ title }) => `${title}: STOPS while either of its two servers is away, as one alone is no majority`);
+    .map(
+      ({ title }) => `${title}: STOPS while either of its two servers is down, because one server is not a majority`,
+    );
 }
 
-/** By which applications are told of it. */
+/** The name of an environment variable through which applications find the store. */
 export function variableOf(name: string, what: "HOST" | "PORT" | "USER" | "PASSWORD"): string {
   return `${name.toUpperCase()}_${what}`;
 }

@@ -3,18 +3,18 @@ import type { KeyEffect } from "../../base/effect";
 import { matching } from "../../base/fields";
 import { type ConfigFile, file, VERSIONS_FILE } from "../../base/file";
 
-/** Where a store's package comes from that Debian does not have. */
+/** The vendor's apt repository, for a store that Debian does not package. */
 export interface Vendor {
-  /** The one that is taken from there, in the version that the stack file names. */
+  /** The package to install from it, in the version that the stack file specifies. */
   package: string;
   /** The repository, and its suite; the component is `main`. */
   url: string;
   suite: string;
-  /** Those that it has, and that can run beside each other. */
+  /** The supported versions, which can run together in one cluster. */
   versions: { pattern: RegExp; words: string; example: string };
-  /** Where the vendor publishes the key that signs it. */
+  /** The URL of the repository's signing key. */
   keyAt: string;
-  /** Whether data that a version has opened are lost to older ones. */
+  /** Whether a downgrade is impossible, because older versions cannot read data that a newer one has opened. */
   oneWay: boolean;
 }
 
@@ -25,7 +25,7 @@ const PUBLIC_KEY =
 export function vendorKeys({ url, versions, keyAt }: Vendor) {
   return {
     version: matching(versions.pattern, versions.words, versions.example),
-    // A password in it would stand in every preview.
+    // No credentials, because the URL is shown in every preview.
     repository: matching(
       /^https?:\/\/[\w.~:/[\]%+-]+$/,
       "the URL of an apt repository, without a user or a password",
@@ -46,10 +46,10 @@ export function vendorEffects({ oneWay }: Vendor): Record<keyof VendorKeys, KeyE
   return {
     version: {
       effect: "restart",
-      words: `one server after the other, each when it has fetched the package and the others serve${oneWay ? ". A lower one is refused" : ""}`,
+      words: `Servers restart one at a time, each after downloading the package and while the others are healthy${oneWay ? ". A downgrade is refused" : ""}`,
     },
-    repository: { effect: "reload", words: "a server that can't read it refuses it" },
-    repositoryKey: { effect: "reload", words: "the same" },
+    repository: { effect: "reload", words: "The push fails if a server cannot read the repository" },
+    repositoryKey: { effect: "reload", words: "The push fails if the key does not verify the repository" },
   };
 }
 
@@ -57,7 +57,7 @@ export function versionFile(vendor: Vendor, { version }: VendorSettings): Config
   return file(VERSIONS_FILE, `${vendor.package} ${version}\n`);
 }
 
-/** sources.list(5). The key counts for this repository alone; it may stand in the file from Debian 12 on. */
+/** Renders the sources.list(5) entry. The key is trusted only for this repository; inline keys require Debian 12. */
 export function sourcesFile({ suite }: Vendor, { repository, repositoryKey }: VendorSettings): ConfigFile {
   const key = repositoryKey
     .trim()

@@ -103,7 +103,10 @@ test("a node that is synced and applies nothing is warned of", async () => {
   const id = await until("the row to be held", holder, Boolean);
   const writing = sql(writer, "UPDATE app.held SET n = n + 1;".repeat(100));
   const outlook = async (at: number) => (await cluster.state(at)).outlook?.found;
-  assert.match((await until("a warning", () => outlook(slow), Boolean, { seconds: 30 }))!, /^\d+ transactions wait/);
+  assert.match(
+    (await until("a warning", () => outlook(slow), Boolean, { seconds: 30 }))!,
+    /^\d+ transactions are waiting/,
+  );
   assert.equal(await outlook(writer), undefined);
   await Promise.all([sql(slow, `KILL ${id}`), holding, writing]);
   await until(

@@ -4,13 +4,13 @@ import { CURRENT_RELEASE, type Runtime } from "../runtime";
 
 const SETTINGS = "/etc/app/tomcat.xml";
 const TOMCAT = "/usr/share/tomcat10/bin";
-/** Tomcat's own, for uploads and compiled pages. On the disk: /run is a small part of the memory, and systemd needs it. */
+/** Tomcat's working directory for uploads and compiled pages. It is on disk because /run is small and systemd depends on it. */
 const BASE = "/var/cache/app";
-/** Of databases: where applications find it whatever they bring. */
+/** The path of the engine's JDBC driver, which is on every application's class path. */
 const driverOf = (engine: string | undefined): string =>
   `/usr/share/java/${engine === "postgresql" ? "postgresql" : "mariadb-java-client"}.jar`;
 
-/** Servlets and JSP under Tomcat 10: a release is an unpacked war file. Tomcat's own unit can't be told where to listen. */
+/** Servlets and JSP on Tomcat 10. A release is an unpacked WAR file. Debian's Tomcat unit is not used, because it cannot be given a listen address. */
 export const java: Runtime = {
   capacity: { processes: 1, threads: 24 },
   fixed: "processes",
@@ -37,7 +37,7 @@ KillMode=mixed
   sample: ["index.jsp", "WEB-INF/web.xml"],
 };
 
-/** Nobody but the load balancers reaches this port (/etc/nftables.conf): what they say of the client is true. */
+/** Trusts the forwarded client headers, because only the load balancers can reach this port (/etc/nftables.conf). */
 function renderTomcat({ threads }: Capacity): string {
   return `<?xml version="1.0" encoding="UTF-8"?>
 <Server port="-1">

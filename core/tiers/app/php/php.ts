@@ -5,11 +5,11 @@ import { CURRENT_RELEASE, type Runtime } from "../runtime";
 
 const APACHE = "/etc/app/apache.conf";
 const FPM = "/etc/app/php-fpm.conf";
-/** A copy: with a variable in it, the file would not pass the check of an earlier version's scripts. */
+/** A copy of the configuration with the computed process count. A variable in the original would fail the check in earlier versions' scripts. */
 const FITTED = "/run/app-php/php-fpm.conf";
 const SOCKET = "/run/app-php/php.sock";
 
-/** Of processes that stay when there is nothing to do; the memory is php.ini's `memory_limit`. */
+/** The limits for idle processes. The memory is php.ini's `memory_limit`. */
 const SPARE: Room = { least: 4, perCore: 4, memory: 128 };
 
 const MODULES = [
@@ -19,8 +19,9 @@ const MODULES = [
 ];
 
 /**
- * PHP applications: Apache in front, which also answers for their files, and php-fpm. They look for files with every request: so that
- * a deployment has not begun to serve before it is found to be sound, they have the release's own path, and restart for another.
+ * PHP applications on php-fpm, behind Apache, which also serves static files. Both look up files on every request, so
+ * they use the release's resolved path and restart for a new release. Otherwise a release would start serving before it
+ * has been checked.
  */
 export const php: Runtime = {
   capacity: { processes: 24, threads: 1, fitted: true },
@@ -110,7 +111,7 @@ decorate_workers_output = no
 `;
 }
 
-/** php-fpm's name has its version in it. */
+/** The unit finds the php-fpm binary by pattern, because its name contains the PHP version. */
 function fpmService(capacity: Capacity): ConfigFile {
   const spare = `s/^pm.max_spare_servers .*/pm.max_spare_servers = $$(${countProcesses(capacity, SPARE)})/`;
   const [fit, settings] = capacity.fitted ? [`sed "${spare}" ${FPM} >${FITTED} && `, FITTED] : ["", FPM];

@@ -23,12 +23,12 @@ KillMode=mixed
 };
 
 /**
- * A release's own settings, then those that load balancers and deployments count on. Also what keeps one worker from accepting
- * what only the other has time for.
+ * Renders the gunicorn configuration: the release's own settings, overridden by those that load balancers and
+ * deployments rely on. It also keeps a busy worker from accepting connections that an idle one could serve.
  */
 function settings(capacity: Capacity): string {
   const { processes, threads, fitted } = capacity;
-  const following = `
+  const fittedSettings = `
 # A larger machine has more processes for as many requests.
 with os.popen("${countProcesses(capacity, ONE_PER_CORE)}") as counted:
     workers = int(counted.read())
@@ -65,7 +65,7 @@ worker_class = "gthread"
 workers = ${processes}
 threads = worker_connections = ${threads}
 keepalive = 0
-${fitted ? following : ""}
+${fitted ? fittedSettings : ""}
 
 def accept(worker, server, listener):
     """As gunicorn 20: a connection has a thread at once. Later ones wait for its first byte first, and a worker that has

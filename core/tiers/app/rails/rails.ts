@@ -5,9 +5,9 @@ import { CURRENT_RELEASE, type Runtime } from "../runtime";
 const SETTINGS = "/etc/app/puma.rb";
 
 /**
- * Rails and other Rack applications under puma. A release with a Gemfile runs on the gems that this names, others on Debian's.
+ * Rails and other Rack applications on Puma. A release with a Gemfile uses the gems listed there; others use Debian's.
  *
- * No reload: workers of a phased restart keep the gems of the release before.
+ * There is no reload, because the workers of a phased restart keep the previous release's gems.
  */
 export const rails: Runtime = {
   capacity: { processes: 2, threads: 12, fitted: true },
@@ -30,7 +30,7 @@ KillMode=mixed
 
 function renderPuma(capacity: Capacity): string {
   const { processes, threads, fitted } = capacity;
-  const following = `
+  const fittedSettings = `
 # A larger machine has more processes for as many requests.
 counted = Integer(%x(${countProcesses(capacity, ONE_PER_CORE)}))
 workers counted
@@ -43,5 +43,5 @@ clear_binds!
 bind "tcp://#{ENV.fetch("LISTEN_ADDRESS")}:#{ENV.fetch("LISTEN_PORT")}"
 workers ${processes}
 threads ${threads}, ${threads}
-${fitted ? following : ""}`;
+${fitted ? fittedSettings : ""}`;
 }

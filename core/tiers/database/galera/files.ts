@@ -4,15 +4,16 @@ import { type DatabaseCluster, type DatabaseNode, renderMembers } from "../clust
 import { CERTIFICATES_FILE, hasTls, tlsOf } from "../tls";
 import type { Witness } from "../engine";
 
-/** What MariaDB reads when it starts, and never again. */
+/** The configuration that MariaDB reads only at startup. */
 export const CONFIG = "/etc/mysql/mariadb.conf.d/60-ha-cluster.cnf";
 
 /** See node/galera-tls.sh. */
 const TLS = { ca: "/etc/mysql/ha-cluster-tls/ca.pem", node: "/etc/mysql/ha-cluster-tls/node.pem" };
 
 /**
- * Who joins chooses the method. From `used` on that is mariabackup, which `encrypt` has go by TLS; `ssl-mode` keeps rsync as nodes of the steps
- * before have it (wsrep_sst_rsync would want stunnel). mariabackup logs in by the socket, as the user that it runs as.
+ * The joining node chooses the SST method. From the TLS step `used` on it is mariabackup, which `encrypt` secures with
+ * TLS. `ssl-mode` keeps rsync compatible with nodes at earlier steps (wsrep_sst_rsync would otherwise require stunnel).
+ * mariabackup logs in over the Unix socket as its own system user.
  */
 const TLS_SECTIONS = `wsrep_sst_auth = mysql:
 
@@ -27,9 +28,10 @@ ssl-mode = DISABLED
 `;
 
 /**
- * For node/logs-galera.sh, with what other nodes have written. After a crash this log decides what was committed, so it is synced. It runs out
- * whether it was sent or not, as a full disk is worse than a gap; from MariaDB 11.4 on only with the last line. A replay ends at the
- * first time that is too late, so clients may not set it.
+ * The binary log that logs-galera.sh archives, including other nodes' writes. It is synced, because after a crash it
+ * decides what was committed. Logs expire even if they were not archived, because a full disk is worse than a gap;
+ * MariaDB 11.4 and later need the last line for that. Clients may not set the timestamp, because a replay stops at the
+ * first event after the target time.
  */
 const BINARY_LOG = `log_bin = ha-cluster-log
 log_slave_updates = ON
@@ -41,8 +43,9 @@ loose_slave_connections_needed_for_purge = 0
 `;
 
 /**
- * Defaults that Debian 12's has. Every node runs a `CREATE TABLE` by itself, and would make another table by another collation (MDEV-25829);
- * with snapshot isolation (MDEV-35124) applications get error 1020 where they waited.
+ * Keeps the defaults of Debian 12's MariaDB on newer versions. Each node runs `CREATE TABLE` itself, so a different
+ * default collation would produce different tables (MDEV-25829). With snapshot isolation (MDEV-35124), applications
+ * would get error 1020 instead of waiting.
  */
 const AS_BEFORE = `[mariadb-11.8]
 character_set_collations = ""
@@ -70,7 +73,7 @@ export function galeraFiles(cluster: DatabaseCluster, node: DatabaseNode): Confi
   ];
 }
 
-/** For the status service, which may not read /etc/ha-cluster. */
+/** The state transfer settings for the status service, which cannot read /etc/ha-cluster. */
 function transferFiles(cluster: DatabaseCluster): ConfigFile[] {
   const above = cluster.settings.mariabackupAbove as number | undefined;
   return above === undefined
@@ -79,8 +82,8 @@ function transferFiles(cluster: DatabaseCluster): ConfigFile[] {
 }
 
 /**
- * The evs timings bring the write gap after losing the writer from 6 s to
- * under 3 s (Galera's parameter reference; suspect_timeout decides); the segment keeps traffic between datacenters low.
+ * Renders wsrep_provider_options. The evs timings, mainly suspect_timeout, cut the write outage after losing the writer
+ * from 6 s to under 3 s. The segment reduces traffic between datacenters.
  */
 function optionsOf(cluster: DatabaseCluster, segment: number, { ca, node }: typeof TLS): string {
   return [
@@ -97,7 +100,7 @@ function optionsOf(cluster: DatabaseCluster, segment: number, { ca, node }: type
   ].join(";");
 }
 
-/** garbd keeps its own name, "garb", by which nodes know that it can give no data. */
+/** garbd keeps its default name, "garb", by which the nodes recognize that it cannot be a donor. */
 export const WITNESS: Witness = {
   service: "garb",
   facts: renderTlsFacts,
@@ -142,11 +145,13 @@ ${hasTls(cluster, "offered") ? TLS_SECTIONS : ""}`;
 }
 
 /**
- * What a push also tells a MariaDB that runs; each line has to be good SQL after `SET GLOBAL`.
+ * Renders the settings that a push also applies to a running MariaDB. Each line must be valid SQL after `SET GLOBAL`.
  *
- * Galera counts as a binary log, with which only SUPER may create triggers and functions (error 1419); rows are replicated, not statements,
- * so nothing speaks against them. A donor takes no clients: the last node is asked first, and the writer only where nobody else can (the
- * comma at the end). At each start, galera-guard.sh removes the current writer from the list.
+ * Galera counts as binary logging, with which only SUPER may create triggers and functions (error 1419). They are safe
+ * here, because replication is row-based.
+ *
+ * A donor serves no clients, so the last node is preferred, and the writer is used only as a last resort (the trailing
+ * comma). At each start, galera-guard.sh removes the current writer from the list.
  */
 function renderSettings(cluster: DatabaseCluster, node: DatabaseNode): string {
   const donors = cluster.nodes.filter(({ id }) => id !== node.id).toReversed();
@@ -159,7 +164,7 @@ wsrep_sst_donor = "${donors.map(({ name }) => `${name},`).join("")}"
 ${enforce}${hasTls(cluster, "used") ? `require_secure_transport = ${Number(hasTls(cluster, "required"))}\n` : ""}`;
 }
 
-/** What the node's scripts must know; nothing here says who founds the cluster, as a machine made anew gets the same. */
+/** Renders the settings for the node's scripts. They do not name the bootstrap node, because a recreated server gets the same file. */
 function renderFacts(cluster: DatabaseCluster, node: DatabaseNode): string {
   return `${renderMembers(cluster, node)}
 DATABASE=${cluster.database}
@@ -171,7 +176,7 @@ function renderTlsFacts(cluster: DatabaseCluster): string {
   return hasTls(cluster, "offered") ? `TLS=${tlsOf(cluster)}\nCERTIFICATES=${CERTIFICATES_FILE}\n` : "";
 }
 
-/** haproxy asks this socket whether the node is synced: a node that is not takes connections and then errors (1047). */
+/** HAProxy checks this socket to see whether the node is synced. An unsynced node accepts connections but returns error 1047. */
 function renderStatusSocket(cluster: DatabaseCluster, { address }: DatabaseNode): string {
   return `[Unit]
 Description=Galera status for health checks
@@ -189,8 +194,8 @@ WantedBy=sockets.target
 }
 
 /**
- * A template with one instance. Until 2026-12 each question started one of its own; with this name the socket finds a service at every
- * moment of the push from that to this, and no load balancer goes without an answer.
+ * A template unit with a single instance. Earlier releases started one instance per request. Keeping the template's
+ * name means that the socket has a service throughout the upgrade, so no health check fails.
  */
 function renderStatusService(script: string): string {
   return `[Unit]
@@ -212,8 +217,8 @@ ${confined()}`;
 }
 
 /**
- * Every start of MariaDB asks first whether it would give data up, and notes where it founded the cluster anew; as root, who may read and
- * remove what is ha-cluster's own.
+ * Before each start, checks that MariaDB would not discard data; afterwards, records whether it bootstrapped the
+ * cluster. Both run as root, to read and remove ha-cluster's files.
  */
 function renderDropIn(scripts: string): string {
   return `[Service]
@@ -229,7 +234,7 @@ TimeoutStartSec=infinity
 `;
 }
 
-/** At every boot, after MariaDB has started or given up; `simple`, so that the boot does not wait for the other nodes. */
+/** Runs at every boot, after MariaDB has started or failed. Its type is `simple`, so that the boot does not wait for the other nodes. */
 function renderBootService(script: string): string {
   return `[Unit]
 Description=Return of this node to its Galera cluster

@@ -14,24 +14,24 @@ const [STATE, READY, COMPONENT] = shellWords("core/tiers/database/galera/node/ga
   string,
 ];
 
-/** Whoever has none is told so by a number of zeros and hyphens. */
+/** A node without a cluster reports a UUID of zeros. */
 const NO_CLUSTER = /^[0-]*$/;
 
-/** Galera's default `gcs.fc_limit`: with that many waiting, times the root of the cluster's size, a node has all others pause. */
+/** Galera's default `gcs.fc_limit`. A node pauses all others when its queue exceeds this times the square root of the cluster size. */
 const FLOW_CONTROL_LIMIT = 16;
 
-/** MariaDB whose nodes certify each other's writes. */
+/** MariaDB with Galera's certification-based replication. */
 export const galera: Engine = {
   title: "MariaDB",
   connections: 151,
   keys: {
     tls: TLS_KEY,
-    enforceInnodb: { shape: yesNo(), effect: "reload", words: "nothing restarts; it applies to new connections" },
+    enforceInnodb: { shape: yesNo(), effect: "reload", words: "Nothing restarts; it applies to new connections" },
     mariabackupAbove: {
       shape: wholeNumber("a number of MiB", 0, 10_000_000, 1024),
       effect: "reload",
       words:
-        "nothing restarts; it counts for the next node that joins. mariadb-backup is installed: `npm run patch` first",
+        "Nothing restarts; it applies to the next node that joins. It installs mariadb-backup, so run `ha-cluster patch` first",
     },
   },
   writer: "sticky",
@@ -56,25 +56,25 @@ export const galera: Engine = {
     { unit: "galera-status.socket", runs: "always", reads: /\/galera-status\.socket$/, since: "unit" },
     { unit: "galera-boot.service", runs: "boot", reads: NOTHING, since: "unit" },
   ],
-  // evs.inactive_timeout: by then the others have given it up, even if they disagreed.
+  // evs.inactive_timeout: by then the other nodes have evicted the writer, even if they disagreed at first.
   failover: () => ({ seconds: 4, keepsAll: true }),
   packages: ["mariadb-server", "galera-4"],
   held: ["^mariadb-", "^galera-"],
-  upgrade: { from: "12", to: "13", guide: 'docs/change-a-cluster.md, "Debian 13 under Galera"' },
+  upgrade: { from: "12", to: "13", guide: "docs/change-a-cluster.md" },
   without: {
     script: "galera-without.sh",
     lost: "off",
     costs:
-      "Whatever they acknowledged after this one had lost touch with them is missing; where all lost their power together, the writer's last transactions may be.",
+      "Writes that the lost nodes acknowledged after this node lost contact with them are missing. If all nodes lost power together, the writer's last transactions may be missing.",
   },
   witness: WITNESS,
   dump: MARIADB_DUMP,
   founding: "galera-founding.sh",
-  read: (said) => {
-    if (said.size === 0) return undefined;
-    const value = (name: string): string => said.get(`wsrep_${name}`) ?? "";
+  read: (facts) => {
+    if (facts.size === 0) return undefined;
+    const value = (name: string): string => facts.get(`wsrep_${name}`) ?? "";
     const wanted = [
-      { what: "its disk", expected: "with room", found: said.get("disk") ?? "with room" },
+      { what: "its disk", expected: "free space", found: facts.get("disk") ?? "free space" },
       { what: "state", expected: STATE, found: value("local_state_comment") },
       { what: "component", expected: COMPONENT, found: value("cluster_status") },
     ];
@@ -83,21 +83,23 @@ export const galera: Engine = {
       lacks.push({ what: "ready", expected: READY, found: value("ready") });
     const cluster = value("cluster_state_uuid");
     const waiting = Number(value("local_recv_queue"));
-    const [tls, version] = ["tls", "version"].map((each) => said.get(each));
-    const unreplicated = parseUnreplicatedTables(said.get("unreplicated") ?? "");
+    const [tls, version] = ["tls", "version"].map((each) => facts.get(each));
+    const unreplicated = parseUnreplicatedTables(facts.get("unreplicated") ?? "");
     return {
       lacks,
       astray: [
-        ...accountsAstray(said),
+        ...accountsAstray(facts),
         ...(tls ? [{ what: "TLS", expected: "as pushed", found: tls }] : []),
-        ...(version ? [{ what: "its tables", expected: "of its own version", found: version }] : []),
+        ...(version
+          ? [{ what: "its tables", expected: "upgraded to the running MariaDB version", found: version }]
+          : []),
       ],
       ...(waiting > FLOW_CONTROL_LIMIT * Math.sqrt(Number(value("cluster_size"))) && {
         outlook: {
           what: "replication",
-          expected: "keeps up",
-          found: `${waiting} transactions wait to be applied`,
-          mend: "all writes slow down to its pace: look at its load and its disk, and at what holds locks there (SHOW PROCESSLIST)",
+          expected: "no backlog",
+          found: `${waiting} transactions are waiting to be applied`,
+          mend: "this node slows down all writes: check its load, its disk and its locks (SHOW PROCESSLIST)",
         },
       }),
       ...(unreplicated.length > 0 && { unreplicated }),

@@ -8,7 +8,7 @@ export const PORTS = { clients: 5432, patroni: 8008, etcd: 2379, raft: 2380 };
 export const PATRONI_CONFIG = "/etc/patroni/config.yml";
 export const ETCD_UNIT = "/etc/systemd/system/etcd.service";
 
-/** PostgreSQL ends with a Patroni that was killed: nobody would take its writes away from it when another one leads. */
+/** If Patroni is killed, PostgreSQL is stopped too. Otherwise nothing would demote it when another node becomes the leader. */
 export const PATRONI_UNIT = file(
   "/etc/systemd/system/patroni.service",
   `[Unit]
@@ -34,7 +34,7 @@ WantedBy=multi-user.target
 `,
 );
 
-/** The one device that the confined unit gets. The kernel's own watchdog stands in where the machine has no other. */
+/** Gives the sandboxed unit access to /dev/watchdog. The kernel's softdog is used if the server has no watchdog device. */
 export const WATCHDOG = file(
   "/etc/systemd/system/patroni.service.d/watchdog.conf",
   `[Service]
@@ -45,13 +45,13 @@ DeviceAllow=/dev/char/10:130 rw
 `,
 );
 
-/** What the stack file says, with defaults. */
+/** The PostgreSQL keys of the stack file, with defaults applied. */
 export interface Settings {
-  /** Whether a write waits where there is no standby. */
+  /** Whether writes block while there is no synchronous standby. */
   strict: boolean;
-  /** Seconds for which a writer leads that is no longer heard of. */
+  /** The seconds for which an unreachable writer keeps the leader lock. */
   leaderTtl: number;
-  /** Whether a writer's machine is reset when its Patroni hangs or is killed, about when its lead ends. */
+  /** Whether the writer's server is reset, at about the time its lock expires, if Patroni hangs or is killed. */
   watchdog: boolean;
 }
 
@@ -72,12 +72,12 @@ export const WITNESS: Witness = {
   trusted: ["root", "etcd"],
 };
 
-/** What the node's scripts must know, and all that changes with the stack file: nothing restarts for it. */
+/** Renders the settings for the node's scripts, and all settings that follow the stack file. Changing them restarts nothing. */
 function renderFacts(cluster: DatabaseCluster, node: DatabaseNode, settings: Settings): string {
   const { leaderTtl, strict } = settings;
-  // Patroni wants loop_wait + 2 × retry_timeout ≤ ttl.
+  // Patroni requires loop_wait + 2 × retry_timeout ≤ ttl.
   const retry = Math.floor((leaderTtl - 1) / 2);
-  // Commits wait that long, by default a minute, for a synchronous standby that etcd still hears and the writer does not.
+  // Commits wait this long (by default a minute) for a synchronous standby that can reach etcd but not the writer.
   const sender = `postgresql.parameters.wal_sender_timeout=${leaderTtl * 1000}`;
   return `${renderMembers(cluster, node)}
 NAME=${node.name}
@@ -89,18 +89,20 @@ SETTINGS="synchronous_mode=true synchronous_mode_strict=${String(strict)} ttl=${
 }
 
 /**
- * By etcd's API 2: with API 3, Debian 12's Patroni 3.0.2 overwrites the key of a leader that lives, and two write (mended in 3.0.3).
+ * Uses etcd's API v2. With v3, Debian 12's Patroni 3.0.2 overwrites the key of a live leader, which results in two
+ * writers (fixed in 3.0.3).
  *
- * Nodes know each other by their addresses, from which the firewall lets nobody but these daemons and root speak. `bootstrap` counts once: from then on
- * its `dcs` is in etcd, and the operator's to tune.
+ * Nodes trust each other by address; the firewall lets only these daemons and root connect from those addresses.
+ * `bootstrap` applies only once. After that its `dcs` section is stored in etcd, where the operator may tune it.
  */
 function renderPatroni(
   { name: scope, places }: DatabaseCluster,
   { name, address }: DatabaseNode,
   { watchdog }: Settings,
 ): string {
-  // The default margin of 5 s leaves no time for one slow answer of etcd. One that hangs may reset the writer even so.
-  const watching = watchdog ? "mode: automatic\n  safety_margin: 1" : 'mode: "off"';
+  // The default margin of 5 s leaves no time for one slow etcd response. A hung etcd can still cause a reset of the
+  // writer.
+  const watchdogConfig = watchdog ? "mode: automatic\n  safety_margin: 1" : 'mode: "off"';
   const trusted = places.flatMap((each) => [`all postgres ${each}`, `replication replicator ${each}`]);
   return `scope: "${scope}"
 name: "${name}"
@@ -111,7 +113,7 @@ restapi:
 etcd:
   hosts: ${places.map((each) => `${each}:${PORTS.etcd}`).join(",")}
 watchdog:
-  ${watching}
+  ${watchdogConfig}
 bootstrap:
   initdb: [data-checksums, { encoding: UTF8 }, { locale: C.UTF-8 }]
   dcs:
@@ -147,7 +149,7 @@ ${trusted.map((each) => `    - host ${each}/32 trust\n`).join("")}    - host all
 `;
 }
 
-/** Not `notify`: that would keep a boot waiting for a majority. */
+/** The unit's type is not `notify`, which would block the boot until etcd has a majority. */
 function renderEtcd({ name: token }: DatabaseCluster, { name, address }: DatabaseNode, ...facts: string[]): string {
   const script = (what: string): string => [`+${SCRIPTS}/postgresql-etcd.sh`, what, ...facts].join(" ");
   const [clients, peers] = [PORTS.etcd, PORTS.raft].map((port) => `http://${address}:${port}`);

@@ -16,24 +16,24 @@ import { accountsAstray } from "../users/users";
 
 const DEFAULTS: Settings = { strict: false, leaderTtl: 8, watchdog: false };
 
-/** One writer, a synchronous standby and another one, by Patroni; they elect in an etcd of their own. See docs/postgresql.md. */
+/** One writer, a synchronous standby and a second standby, managed by Patroni with a dedicated etcd. See docs/postgresql.md. */
 export const postgresql: Engine = {
   title: "PostgreSQL",
-  // Three are kept for the superuser.
+  // max_connections is 200, of which three are reserved for the superuser.
   connections: 197,
   keys: {
     strict: {
       shape: yesNo(),
       effect: "reload",
-      words: "for all nodes with the first one's push",
-      needsThree: "every write would wait while either database is patched, resized or made anew",
+      words: "The push to the first node applies it to all nodes",
+      needsThree: "every write would block while either database is patched, resized or recreated",
     },
     leaderTtl: {
       shape: wholeNumber("a number of seconds", 7, 120, DEFAULTS.leaderTtl),
       effect: "reload",
-      words: "for all nodes with the first one's push",
+      words: "The push to the first node applies it to all nodes",
     },
-    watchdog: { shape: yesNo(), effect: "restart", words: "one node after the other; the writer hands over first" },
+    watchdog: { shape: yesNo(), effect: "restart", words: "Nodes restart one at a time; the writer hands over first" },
   },
   writer: "elected",
   reserved: /^(postgres|replicator|public|none|template[01]|pg(_.*)?)$/,
@@ -41,7 +41,8 @@ export const postgresql: Engine = {
   loginOf: (user, password) => `${user}_${createHash("sha256").update(password).digest("hex").slice(0, 8)}`,
   ports: {
     clients: { port: PORTS.clients, why: "PostgreSQL by way of a load balancer" },
-    // haproxy does not wait for a body, and Patroni would log a traceback for each that it could not send.
+    // OPTIONS, because HAProxy does not wait for a body, and Patroni logs a traceback for each body that it cannot
+    // send.
     status: {
       port: PORTS.patroni,
       request: "OPTIONS /primary",
@@ -72,40 +73,43 @@ export const postgresql: Engine = {
       ...(watchdog && { resetBy: "database.watchdog" }),
     };
   },
-  // The server's own is named after its major version; the library is built with it.
+  // The server package's name contains its major version, so libpq5, which is built from the same source, stands in for
+  // it.
   packages: ["libpq5", "patroni", "etcd-server"],
   held: ["^postgresql", "^libpq5$", "^patroni$", "^etcd-"],
   replicates: "ALTER TABLE … SET LOGGED",
   without: {
     script: "postgresql-promote.sh",
     lost: "deleted",
-    costs: "If this one was neither the writer nor its synchronous standby, the last commits may be missing.",
+    costs: "If this node was neither the writer nor its synchronous standby, the last commits may be missing.",
   },
   witness: WITNESS,
   dump: POSTGRESQL_DUMP,
   founding: "postgresql-founding.sh",
-  read: (said) => {
-    if (said.size === 0) return undefined;
-    const [cluster, lacking, watchdog] = ["cluster", "lacking", "watchdog"].map((each) => said.get(each));
+  read: (facts) => {
+    if (facts.size === 0) return undefined;
+    const [cluster, lacking, watchdog] = ["cluster", "lacking", "watchdog"].map((each) => facts.get(each));
     return {
       lacks: Object.entries({ PostgreSQL: ["primary", "standby"], etcd: ["votes"] })
-        .map(([what, well]) => ({ what, well, found: said.get(what) ?? "does not answer" }))
-        .filter(({ well, found }) => !well.includes(found))
-        .map(({ what, well, found }) => ({ what, expected: well.join(" or "), found })),
+        .map(([what, healthy]) => ({ what, healthy, found: facts.get(what) ?? "does not answer" }))
+        .filter(({ healthy, found }) => !healthy.includes(found))
+        .map(({ what, healthy, found }) => ({ what, expected: healthy.join(" or "), found })),
       astray: [
-        ...accountsAstray(said),
-        ...(lacking ? [{ what: "Patroni's settings", expected: lacking, found: "others, set by hand" }] : []),
+        ...accountsAstray(facts),
+        ...(lacking
+          ? [{ what: "Patroni's settings", expected: lacking, found: "different values, set manually" }]
+          : []),
       ],
       ...(watchdog && {
         outlook: {
           what: "watchdog",
           expected: "/dev/watchdog",
           found: watchdog,
-          mend: 'see docs/postgresql.md, "A watchdog", or remove database.watchdog',
+          mend: "provide a watchdog device (docs/postgresql.md), or remove database.watchdog",
         },
       }),
       ...(cluster && { cluster }),
-      size: Number(said.get("size") ?? 0),
+      size: Number(facts.get("size") ?? 0),
     };
   },
 };

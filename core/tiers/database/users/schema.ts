@@ -10,7 +10,7 @@ const databases = () =>
 
 const USER = "{ password: { secure: … }, reads: [app] }";
 
-/** Keys of `database`. */
+/** The keys of `database` that define additional databases and users. */
 export const ACCESS_KEYS = {
   databases: databases(),
   users: z
@@ -30,19 +30,19 @@ export const ACCESS_KEYS = {
 
 const AT_LOGIN: KeyEffect = {
   effect: "reload",
-  words: "for all nodes with the first one's push; sessions that are open may keep what they had",
+  words: "The push to the first node applies it to all nodes. Open sessions may keep their old privileges",
 };
 
-/** What changing a key does to a cluster that runs. */
+/** What changing each of these keys does to a running cluster. */
 export const ACCESS_EFFECTS: Record<string, KeyEffect> = {
   "database.databases": {
     effect: "reload",
-    words: "one that leaves the list keeps its data, and is backed up no more",
+    words: "A database that is removed from the list keeps its data, but is no longer backed up",
   },
   "database.users.<name>.password": {
     effect: "reload",
     words:
-      "the one before is refused at once: [without a failed request](databases-and-users.md#change-a-users-password). A user that leaves is locked, and its sessions end",
+      "The old password stops working immediately; see [how to rotate without failed requests](databases-and-users.md#change-a-users-password). A removed user is locked, and its sessions are closed",
   },
   "database.users.<name>.reads": AT_LOGIN,
   "database.users.<name>.writes": AT_LOGIN,

@@ -1,10 +1,10 @@
 import { createHash } from "node:crypto";
 import { type ConfigFile, file, secretFile } from "../../../base/file";
 
-/** The database that every cluster has, and the account of which applications are told. */
+/** The name of the database that every cluster has, and of the account that applications use. */
 export const OWN = "app";
 
-/** What there is beside these; see docs/databases-and-users.md. All lists are sorted. */
+/** The additional databases and users; see docs/databases-and-users.md. All lists are sorted. */
 export interface Access {
   databases: string[];
   users: User[];
@@ -12,7 +12,7 @@ export interface Access {
 
 export interface User {
   name: string;
-  /** Those that it writes are among them. */
+  /** The databases that the user may read, including those in `writes`. */
   reads: string[];
   writes: string[];
 }
@@ -33,7 +33,7 @@ export function usersFiles(access: Access | undefined): ConfigFile[] {
   return [file(USERS_FACTS, `${lines.join("")}LIST=${markOf(access)}\n`)];
 }
 
-/** @param text of {@link USERS_FACTS}; empty where there is none */
+/** @param text the content of {@link USERS_FACTS}; empty if the file does not exist */
 export function accessIn(text: string): Access {
   const list = (key: string): string[] => new RegExp(`^${key}="(.+)"$`, "m").exec(text)?.[1]!.split(" ") ?? [];
   const users = list("USERS").map((name) => ({ name, reads: list(`READS_${name}`), writes: list(`WRITES_${name}`) }));
@@ -47,16 +47,16 @@ export function usersSecretFiles(access: Access | undefined, passwords: Record<s
   return [secretFile("/etc/ha-cluster/secrets/database-users", `${lines.join("")}FOR=${markOf(access)}\n`)];
 }
 
-/** See users_agree in node/database-users.sh. */
+/** A fingerprint that shows whether the user list and the passwords belong together; see users_agree in database-users.sh. */
 function markOf(access: Access): string {
   return createHash("sha256").update(JSON.stringify(access)).digest("hex").slice(0, 12);
 }
 
-/** What is not as pushed of all that may log in. @param said by an engine's `visitors/look.sh` */
-export function accountsAstray(said: ReadonlyMap<string, string>): Record<"what" | "expected" | "found", string>[] {
+/** Lists the accounts that differ from what was pushed. @param facts the output of an engine's `visitors/look.sh` */
+export function accountsAstray(facts: ReadonlyMap<string, string>): Record<"what" | "expected" | "found", string>[] {
   return Object.entries({ account: "the application's account", users: "databases and users" }).flatMap(
     ([key, what]) => {
-      const found = said.get(key);
+      const found = facts.get(key);
       return found ? { what, expected: "as pushed", found } : [];
     },
   );

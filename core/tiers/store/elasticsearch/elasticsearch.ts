@@ -24,7 +24,7 @@ const keys = {
   downAfter: wholeNumber("a number of milliseconds", 1000, 30_000, 3000).default(3000),
 };
 
-/** Three nodes, each with all roles. Any of them takes any request. */
+/** Three nodes, each with all roles. Any node accepts any request. */
 export const elasticsearch: Store<typeof keys> = {
   title: "Elasticsearch",
   keys,
@@ -33,7 +33,7 @@ export const elasticsearch: Store<typeof keys> = {
     ...vendorEffects(vendor),
     downAfter: {
       effect: "restart",
-      words: "one server after the other, each when the others have a copy of every shard",
+      words: "Servers restart one at a time, each once the others have a copy of every shard",
     },
   },
   row: 2,
@@ -42,7 +42,8 @@ export const elasticsearch: Store<typeof keys> = {
     { port: PORT, why: "a server asks the others before it stops" },
     { port: TRANSPORT_PORT, why: "shards and elections of Elasticsearch" },
   ],
-  // The health of no index at all is red where a node has no master, and only there: one that is lost takes no node out.
+  // The health of an empty index pattern is red only on a node without a master, so a lost index takes no node out of
+  // rotation.
   check: [
     {
       send: "GET /_cluster/health/no-such-index-*?local=true&wait_for_status=green&timeout=0s HTTP/1.0\\r\\n",
@@ -78,7 +79,8 @@ export const elasticsearch: Store<typeof keys> = {
 };
 
 function renderNode(address: string, downAfter: number): string {
-  // By default three checks of 10 s each, for which every request hangs that needs a shard of the silent node.
+  // The default is three checks of 10 s each, during which every request that needs a shard of the unreachable node
+  // hangs.
   const checks = ["leader", "follower"].map(
     (of) => `cluster.fault_detection.${of}_check: { interval: 250ms, timeout: ${downAfter}ms, retry_count: 1 }\n`,
   );
@@ -107,7 +109,7 @@ xpack.security:
 `;
 }
 
-/** Applications can't change the cluster's settings, who votes, or who may log in. */
+/** The application role cannot change cluster settings, voting members or users. */
 const ROLES = `check:
   cluster: ["cluster:monitor/health"]
 app:

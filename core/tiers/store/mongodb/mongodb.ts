@@ -23,9 +23,9 @@ const keys = {
   downAfter: wholeNumber("a number of milliseconds", 1000, 30_000, 2000).default(2000),
 };
 
-/** `{ hello: 1, $db: "admin" }`, which needs no login, as MongoDB's wire protocol has it. */
+/** `{ hello: 1, $db: "admin" }` in MongoDB's wire protocol. It requires no login. */
 const HELLO = [
-  "34000000 01000000 00000000 dd070000", // 52 bytes, request 1, in answer to none, OP_MSG
+  "34000000 01000000 00000000 dd070000", // 52 bytes, request 1, not a response, OP_MSG
   "00000000 00 1f000000", // no flags, one document, of 31 bytes
   `10 ${hex("hello\0")} 01000000`,
   `02 ${hex("$db\0")} 06000000 ${hex("admin\0")} 00`,
@@ -33,14 +33,14 @@ const HELLO = [
   .join("")
   .replaceAll(" ", "");
 
-/** A replica set of one primary and two secondaries. A write is acknowledged when two have it on their disks, unless its client asks for less. */
+/** A replica set with one primary and two secondaries. By default, a write is acknowledged once two members have it on disk. */
 export const mongodb: Store<typeof keys> = {
   title: "MongoDB",
   keys,
   effects: {
     ...BACKUP_KEY_EFFECTS,
     ...vendorEffects(vendor),
-    downAfter: { effect: "reload", words: "the replica set takes it with the first server's push" },
+    downAfter: { effect: "reload", words: "The push to the first server applies it to the whole replica set" },
   },
   row: 1,
   port: PORT,
@@ -54,12 +54,13 @@ export const mongodb: Store<typeof keys> = {
   passwordsNeedAll: true,
   vendor,
   facts: ({ downAfter }) => `DOWN_AFTER=${downAfter}\n`,
-  files: (_, address, places) => [
-    file(`${FOLDER}/mongod.conf`, renderServer(address, places)),
+  files: (_, address, memberAddresses) => [
+    file(`${FOLDER}/mongod.conf`, renderServer(address, memberAddresses)),
     file("/etc/systemd/system/mongod.service", UNIT),
   ],
   daemons: [{ unit: "mongod.service", runs: "always", reads: /\/mongod\.(conf|service)$/, since: "main" }],
-  // Until it is missed, and as long again while the next one asks it for its vote and for its last writes.
+  // The time to detect the failure, and as long again while the next primary waits for the old one's vote and last
+  // writes.
   failover: ({ downAfter }) => ({ seconds: downAfter / 400 + 3, keepsAll: true, yieldsAfter: downAfter / 2000 }),
   packages: [vendor.package, "python3-pymongo"],
 };
@@ -68,7 +69,7 @@ function hex(text: string): string {
   return Buffer.from(text).toString("hex");
 }
 
-function renderServer(address: string, places: readonly string[]): string {
+function renderServer(address: string, memberAddresses: readonly string[]): string {
   return `net:
   bindIp: ${address}
   port: ${PORT}
@@ -79,7 +80,7 @@ replication:
   replSetName: ha-cluster
 security:
   keyFile: ${FOLDER}/keys
-  clusterIpSourceAllowlist: [${places.join(", ")}]
+  clusterIpSourceAllowlist: [${memberAddresses.join(", ")}]
 # Without this and the next, each check of a load balancer is three lines.
 systemLog:
   quiet: true

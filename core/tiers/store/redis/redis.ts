@@ -14,7 +14,7 @@ const keys = {
   downAfter: wholeNumber("a number of milliseconds", 500, 30_000, 1000).default(1000),
 };
 
-/** One writer and two replicas, with a Sentinel beside each. Replication is asynchronous: see docs/redis.md for what can be lost. */
+/** One writer and two replicas, each with a Sentinel. Replication is asynchronous: see docs/redis.md for what can be lost. */
 export const redis: Store<typeof keys> = {
   title: "Redis",
   keys,
@@ -23,9 +23,9 @@ export const redis: Store<typeof keys> = {
     cache: {
       effect: "restart",
       words:
-        "one server after the other; when the writer stops there is none for 1 to 2 s, or `downAfter` more, and its clients connect anew",
+        "Servers restart one at a time. When the writer stops, writes fail for 1 to 2 s, or `downAfter` longer, and its clients must reconnect",
     },
-    downAfter: { effect: "restart", words: "the same, and load balancers get another haproxy.cfg" },
+    downAfter: { effect: "restart", words: "Same as `cache`; the load balancers also get a new haproxy.cfg" },
   },
   row: 0,
   port: PORT,
@@ -33,7 +33,8 @@ export const redis: Store<typeof keys> = {
     { port: PORT, why: "replication of Redis" },
     { port: SENTINEL_PORT, why: "Sentinels agree on the writer" },
   ],
-  // A former writer that was frozen or cut off says "master" until Sentinels tell it otherwise, but has no replica.
+  // A former writer that was frozen or partitioned reports "master" until the Sentinels reconfigure it, but it has no
+  // replica.
   check: [
     { send: "AUTH check none", expect: ["^[+]OK"] },
     { send: "INFO replication", expect: ["role:master", "min_slaves_good_slaves:[1-9]"] },
@@ -45,7 +46,7 @@ export const redis: Store<typeof keys> = {
   files: ({ cache, downAfter }, address) => [
     file("/etc/redis-ha-cluster/redis.conf", renderServer(address, cache)),
     file("/etc/redis-ha-cluster/sentinel.conf", renderSentinel(address, downAfter)),
-    // A writer that is back in the midst of its failover would take writes that are lost.
+    // The restart is delayed, because a writer that returns during its failover would accept writes that are then lost.
     file("/etc/systemd/system/redis-server.service", renderUnit("server", `${DATA}/redis.conf`, downAfter + 4000)),
     file(
       "/etc/systemd/system/redis-sentinel.service",
@@ -92,7 +93,7 @@ sentinel client-reconfig-script writer ${SCRIPTS}/redis-follow.sh
 `;
 }
 
-/** Both daemons write what they learn into their configuration: redis-configure.sh makes theirs of ours and of that. */
+/** Both daemons rewrite their configuration at runtime, so redis-configure.sh merges the pushed file with what they have saved. */
 function renderUnit(daemon: string, start: string, restartMilliseconds: number): string {
   return `[Unit]
 Description=Redis (${daemon})

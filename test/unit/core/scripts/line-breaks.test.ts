@@ -20,7 +20,7 @@ test("what has line breaks of another system is not sent, and one error names al
   assert.deepEqual(allToRun([SCRIPT]), [TEXT]);
   assert.throws(
     () => allToRun([SCRIPT, ...others]),
-    /nothing was changed: \S*a\.sh and 1 more .* line breaks of Windows/,
+    /\S*a\.sh and 1 more .* Windows line endings.*Nothing was changed/,
   );
 });
 

@@ -130,8 +130,8 @@ test("says which files are others, and of a large release which folders", async 
   make("site", { "index.php": "2", "new.php": "2" });
   const after = (await read("site")).releases;
   assert.deepEqual(describeReleaseChanges(after, before), [
-    `app: its applications run ${after["app"]!.path} in the place of ${before["app"]!.path}; changed index.php; new new.php; gone old.php`,
-    "a release whose copy breaks off changes nothing on that server: `pulumi up` again",
+    `app: deploys ${after["app"]!.path}, replacing ${before["app"]!.path}; changed index.php; new new.php; removed old.php`,
+    "if the upload of a release is interrupted, that server is unchanged; run `pulumi up` again",
   ]);
 
   const many = Object.fromEntries(Array.from({ length: 500 }, (_, at) => [`lib/part${at % 7}/${at}.php`, `${at}`]));

@@ -18,7 +18,7 @@ test("all go back to one release, and who lacks it keeps nobody from that", () =
 
 test("what ran before is asked for by its name where that is not the same everywhere", () => {
   const stopped = [on("app1", "new", "old"), on("app2", "old", "older")];
-  const refused = "previous is not the same release on all of them: write its name";
+  const refused = "previous is not the same release on all servers; specify the release by name";
   assert.equal(switchTo("previous", stopped), refused);
   const repeated = [on("app1", "old", "new"), on("app2", "new", "old")];
   assert.equal(switchTo("previous", repeated), refused);

@@ -79,7 +79,7 @@ describe("stores", () => {
   test("with two datacenters a restart is said to stop it, and the third one's address is no VIP", () => {
     const two = (raw: Raw): Raw => ({ ...raw, datacenters: { dc1: {}, dc2: {} }, quorumRisk: RISK });
     const cache = dualStack({ stores: { redis: { cache: true } } });
-    assert.match(changed(two(UNUSED), two(cache)).told, /^Redis: STOPS while either of its two servers is away/m);
+    assert.match(changed(two(UNUSED), two(cache)).told, /^Redis: STOPS while either of its two servers is down/m);
     assert.doesNotMatch(changed(UNUSED, cache).told, /STOPS/);
     const vip = internalAddress(specOf(UNUSED), "store", { slot: 3, row: 0 });
     const paths = (raw: Raw): string[] =>

@@ -27,6 +27,6 @@ test("a range is warned of when one of its addresses is in an allocation pool", 
 test("so is one of IPv6, by both their names", async () => {
   cloud.pools = { "2001:db8:45::/48": [{ start: "2001:db8:45::2", end: "2001:db8:45:ffff::" }] };
   const [warning, ...others] = await warnAllocationPoolOverlap(planned);
-  assert.match(warning!.cause, /^2001:db8:45:67bb::\/64 crosses .* 2001:db8:45::2-2001:db8:45:ffff::/);
+  assert.match(warning!.cause, /^2001:db8:45:67bb::\/64 overlaps .* 2001:db8:45::2-2001:db8:45:ffff::/);
   assert.deepEqual(others, []);
 });

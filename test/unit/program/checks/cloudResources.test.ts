@@ -32,7 +32,7 @@ test("a database skips no release, where images say what they hold", async () =>
   assert.equal(problem!.path, "database.image");
   assert.match(
     problem!.cause,
-    /^next is debian 14, and dev-db-dc\d is of another release: db-dc3 could not take its data/,
+    /^next is debian 14, but dev-db-dc\d runs a different release, so db-dc3 could not exchange data/,
   );
   images(BOOKWORM, BOOKWORM);
   assert.deepEqual(await said({ image: "next", mayReplace: ["db-dc3"] }), []);
@@ -79,7 +79,7 @@ test("a load balancer goes to another release only without the versions of the o
   assert.equal(problem!.path, "loadBalancers.packages");
   assert.match(
     problem!.cause,
-    /^next is debian 13, and `haproxy 2\.6\.12-1` and `keepalived 1:2\.2\.7-1` came with the release that dev-lb-dc3 is of$/,
+    /^next is debian 13, but `haproxy 2\.6\.12-1` and `keepalived 1:2\.2\.7-1` came from the release that dev-lb-dc3 runs$/,
   );
   assert.deepEqual(await asked({ packages }, []), [], "it stays on its own");
   assert.deepEqual(await asked({}), []);
@@ -95,7 +95,7 @@ test("an image that isn't there stops only what would be made of it", async () =
   const [problem, ...others] = await said({ image: "gone", mayReplace: ["lb-dc1"] });
   assert.deepEqual(others, []);
   assert.equal(problem!.path, "image");
-  assert.match(problem!.cause, /^gone is no image of this cloud/);
+  assert.match(problem!.cause, /^image gone was not found in this cloud/);
   assert.deepEqual(paths(await said({ database: { image: "gone" }, mayReplace: ["db-dc1"] })), ["database.image"]);
 });
 
@@ -114,16 +114,16 @@ test("a zone that isn't there is said, unless zones may not be asked for", async
   cloud.zones = ["dc1", "dc2", "dc3", "dc4"];
   cloud.servers = {};
   const unasked = await said({ datacenters: { dc1: {}, dc2: {}, dc3: { availabilityZone: "dc4" } } });
-  assert.match(unasked[0]!.cause, /Nova can't be asked where dev-\S+ stands/);
+  assert.match(unasked[0]!.cause, /querying Nova for the zone of dev-\S+ failed/);
 });
 
 test("a flavor with a smaller disk, or that isn't there, is refused before anybody says farewell", async () => {
   images(BOOKWORM, TRIXIE);
   const [smaller] = await said({ database: { flavor: "m1.tiny" } });
   assert.equal(smaller!.path, "database.flavor");
-  assert.match(smaller!.cause, /m1\.tiny has a disk of 1 GiB, and dev-db-dc\d one of 10 GiB \(m1\.small\)/);
+  assert.match(smaller!.cause, /m1\.tiny has a disk of 1 GiB, but dev-db-dc\d has 10 GiB \(m1\.small\)/);
   const [unknown] = await said({ loadBalancers: { flavor: "m9" } });
-  assert.match(unknown!.cause, /^m9 is no flavor of this cloud/);
+  assert.match(unknown!.cause, /^flavor m9 was not found in this cloud/);
   assert.deepEqual(await said({ database: { flavor: "m1.medium" } }), []);
 });
 
@@ -138,10 +138,10 @@ test("who is deleted by `npm run replace` can be made again of what the cloud st
   assert.deepEqual(await said(old, built), [], "nobody goes");
   const [gone, ...others] = await repaired(old, built);
   assert.deepEqual(others, []);
-  assert.match(gone!.cause, /^retired is no flavor of this cloud/);
-  assert.match(gone!.mend, /for dc1 alone, .*`openstack server delete dev-db-dc1`/);
+  assert.match(gone!.cause, /^flavor retired was not found in this cloud/);
+  assert.match(gone!.mend, /for dc1 only, .*`openstack server delete dev-db-dc1`/);
   cloud.images = {};
-  assert.match((await repaired({}))[0]!.cause, /^debian-12 is no image of this cloud/);
+  assert.match((await repaired({}))[0]!.cause, /^image debian-12 was not found in this cloud/);
   cloud.zones = ["dc2", "dc3"];
   images(BOOKWORM, TRIXIE);
   assert.deepEqual(paths(await repaired({})), ["datacenters.dc1.availabilityZone"]);
@@ -158,7 +158,7 @@ test("an external network or subnet that isn't there is refused", async () => {
   const [problem, ...others] = await said({ external });
   assert.deepEqual(others, []);
   assert.equal(problem!.path, "external.ipv6.prefix");
-  assert.match(problem!.cause, /^2001:db8:46::\/48 is no subnet of external: /);
+  assert.match(problem!.cause, /^2001:db8:46::\/48 is not a subnet of external: /);
   try {
     cloud.subnets = [...SUBNETS, "2001:db8:46::/48"];
     assert.deepEqual(await said({ external }), []);
@@ -174,7 +174,7 @@ test("an external network or subnet that isn't there is refused", async () => {
   assert.deepEqual(more, []);
   assert.deepEqual(
     [network!.path, network!.cause],
-    ["external.network", "nowhere is no network of this cloud: Your query returned no results."],
+    ["external.network", "network nowhere was not found in this cloud: Your query returned no results."],
   );
 });
 
@@ -185,7 +185,7 @@ test("a cloud that lets nobody in, or isn't there, is said once, and not of an i
       cloud.shut = `Error creating OpenStack image client: ${why}`;
       for (const state of [[], standing()])
         await assert.rejects(said({}, state), (error: Error) => {
-          assert.ok(error.message.startsWith(`the cloud can't be asked, and nothing was changed: ${why}. `));
+          assert.ok(error.message.startsWith(`Cannot connect to the cloud: ${why}. Nothing was changed. `));
           return pulumi.RunError.isInstance(error);
         });
     }
@@ -208,11 +208,11 @@ test("addresses that somebody has are named, each with its port, unless they are
     assert.deepEqual(
       first.map(({ path, cause }) => [path, cause]),
       [
-        ["vips.www.ipv4", "203.0.113.100 is taken: port somebody (p1) has it, which is at no server"],
-        ["vips.www.ipv6", "2001:db8:45:67bb::1 is taken: port p2 of machine-7 has it"],
+        ["vips.www.ipv4", "203.0.113.100 is taken by port somebody (p1), which is not attached to a server"],
+        ["vips.www.ipv6", "2001:db8:45:67bb::1 is taken by port p2 of device machine-7"],
         [
           "external.ipv4.loadBalancers",
-          "203.0.113.13 is taken: port dev-lb-dc3-external (p3) has it, which is at no server",
+          "203.0.113.13 is taken by port dev-lb-dc3-external (p3), which is not attached to a server",
         ],
       ],
     );
@@ -238,7 +238,7 @@ test("addresses that somebody has are named, each with its port, unless they are
     const elsewhere = { external: { ...external, ipv4: { ...ipv4, loadBalancers: ["203.0.113.14-203.0.113.16"] } } };
     assert.deepEqual(
       (await said(elsewhere, reserved)).map(({ path, cause }) => [path, cause]),
-      [["external.ipv4.loadBalancers", "203.0.113.14 is taken: port p5 of another has it"]],
+      [["external.ipv4.loadBalancers", "203.0.113.14 is taken by port p5 of device another"]],
     );
   } finally {
     cloud.ports = {};

@@ -77,7 +77,7 @@ describe("a datacenter that leaves", () => {
       /^datacenters\.dc3 .*dev-lb-dc3 does not answer.*`HA_CLUSTER_LOST_SERVERS=db-dc3,lb-dc3 pulumi up`$/,
     );
     for (const answers of ["open", "refused"] as const)
-      assert.match((await problems(lost, answers))[0]!, /dev-lb-dc3 runs .*`openstack server stop dev-lb-dc3`$/);
+      assert.match((await problems(lost, answers))[0]!, /dev-lb-dc3 is running .*`openstack server stop dev-lb-dc3`$/);
   });
 
   test("a machine lets in, or refuses", async () => {

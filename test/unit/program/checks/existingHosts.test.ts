@@ -26,7 +26,7 @@ const [OLD, NEW] = [{ vrrpPassword: "before" }, { vrrpPassword: ALL_SECRETS.vrrp
 test("another VRRP password is refused where nobody would be heard without it, until all hosts have it", () => {
   assert.match(
     paths(existingIpv4(), NEW, OLD, OLD).join("\n"),
-    /^vrrp\.password is not the one that `lb2` and `lb3` have: /,
+    /^vrrp\.password differs from the password on `lb2` and `lb3`\. /,
   );
   assert.deepEqual(paths(existingIpv4(), NEW, NEW, {}), []);
   assert.deepEqual(paths(existing(), OLD, OLD, OLD), [], "IPv6 has an instance without a password");

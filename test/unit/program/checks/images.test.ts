@@ -53,7 +53,7 @@ test("an upgrade is said to go one way; a newer build is not", async () => {
   images(BOOKWORM, TRIXIE);
   assert.match(
     (await warnIrreversibleUpgrade(planned, change))[0]!.cause,
-    /^next has a newer MariaDB: .* only a backup leads back$/,
+    /^next has a newer MariaDB\. .* the only way to roll back is to restore a backup$/,
   );
   for (const release of [BOOKWORM, TRIXIE]) {
     images(release, release);

@@ -12,8 +12,8 @@ test("processes that can't fit into the flavor are refused, with as many as can"
   assert.deepEqual(await problems("python", { processes: 44 }), [
     {
       path: "appServers.app.processes",
-      cause: "44 processes need 1012 MiB of memory with the smallest application, and m1.small has 1000",
-      mend: "write 43 at most, or fewer for an application that needs more than 23 MiB in each; or a larger `appServers.app.flavor`",
+      cause: "44 processes need 1012 MiB of memory even with the smallest application, but m1.small has 1000",
+      mend: "use at most 43 (fewer if a process needs more than 23 MiB), or a larger `appServers.app.flavor`",
     },
   ]);
   assert.deepEqual(await problems("java", { threads: 400 }), []);

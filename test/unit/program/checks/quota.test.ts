@@ -38,7 +38,7 @@ test("what the project has no room for is said before anything is made, and to t
       assert.deepEqual([problem!.path, ...others], [path]);
       assert.equal(
         problem!.cause,
-        `${count} are to come, and the project may have ${count - 1} more of its ${count + 4}`,
+        `this change needs ${count} more, but the project has ${count - 1} of ${count + 4} left`,
       );
     }
     cloud.left = Object.fromEntries(Object.keys(FIRST_BUILD).map((what) => [what, 0]));
@@ -74,7 +74,7 @@ test("a server group takes no more servers than its quota says, however many are
   const [problem, ...others] = await said(with11);
   assert.deepEqual(others, []);
   assert.equal(problem!.path, "appServers.app");
-  assert.match(problem!.cause, /^11 servers would be in one server group, and the project may have 10 in each$/);
+  assert.match(problem!.cause, /^11 servers would be in one server group, but the project's limit is 10 per group$/);
 });
 
 test("quotas that can't be asked for are no reason against anything, and a flavor that isn't there is", async () => {

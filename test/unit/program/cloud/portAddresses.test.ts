@@ -169,12 +169,12 @@ describe("the ports of load balancers that move", () => {
         neutron.refusal = "IP address in use";
         neutron.refused = PORT;
       },
-      /^lb-dc1 can't have its new addresses beside the old ones: .*failed with HTTP 409: IP address in use$/,
+      /^cannot add the new addresses to the port of lb-dc1: .*failed with HTTP 409: IP address in use$/,
     ],
     [
       "that there is no such subnet",
       () => (neutron.subnets = SUBNETS.slice(0, 2)),
-      /^lb-dc3 can't .*: no subnet of the network has 2001:db8:46:d::1$/,
+      /^cannot .* of lb-dc3: no subnet of the network contains 2001:db8:46:d::1$/,
     ],
   ] as const) {
     test(`${title}, is said with the key that asks for it, and all ports are as they were`, async () => {

@@ -107,10 +107,10 @@ test("every address that somebody has is told at once, by its key, and so is wha
   assert.deepEqual(
     problems.map(({ path, cause }) => [path, cause]),
     [
-      ["vips.www.ipv4", "203.0.113.100 is taken, by somebody whom this project can't see"],
+      ["vips.www.ipv4", "203.0.113.100 is taken by a port that this project cannot see"],
       [
         "external.ipv4.loadBalancers",
-        "Neutron does not give 203.0.113.12: /v2.0/ports of the cloud answers 403: disallowed by policy",
+        "Neutron refuses to allocate 203.0.113.12: /v2.0/ports of the cloud answers 403: disallowed by policy",
       ],
     ],
   );
@@ -127,7 +127,7 @@ test("what is the same at every address is said once, with its own mend; address
     (await mends("/v2.0/ports of the cloud answers 403: disallowed by policy")).join("\n"),
     /^.*role member.*$/,
   );
-  assert.match((await mends("/v2.0/ports of the cloud answers 503")).join("\n"), /^.*whether Neutron works.*$/);
+  assert.match((await mends("/v2.0/ports of the cloud answers 503")).join("\n"), /^.*that Neutron works.*$/);
   assert.equal((await mends("already allocated")).length, 8);
 });
 
@@ -149,7 +149,7 @@ test("who may only read is told so, though Neutron would give them ports", async
   const addresses = [{ path: "vips.www.ipv4", address: VIPS[0]! }];
   assert.deepEqual(await checkCloudRole({ source: "openstack" }, addresses, () => Promise.resolve(session)), []);
   const [problem] = await checkCloudRole({ source: "openstack" }, addresses, () => Promise.resolve(reader));
-  assert.match(`${problem!.cause}; ${problem!.mend}`, /role reader alone; .*role member/);
+  assert.match(`${problem!.cause}; ${problem!.mend}`, /only the role reader; .*role member/);
 });
 
 test("another address of a server that stands may be taken, but needs no room for a port", async () => {
@@ -170,6 +170,6 @@ test("a port that was made after all, and stays, ends the run and is named", asy
   const failing = Object.create(session, { call: { value: call } }) as CloudSession;
   await assert.rejects(
     said({}, [], () => Promise.resolve(failing)),
-    /503\): openstack port delete p1$/,
+    /503\)\. Run: openstack port delete p1$/,
   );
 });

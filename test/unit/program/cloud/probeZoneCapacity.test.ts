@@ -206,13 +206,13 @@ describe("whether a zone has room", () => {
     assert.equal(problem!.path, "datacenters.dc2.availabilityZone");
     assert.match(
       problem!.cause,
-      /^would move lb-dc2 to dc1 beside `lb-dc1`, and whether .* failed with HTTP 403: Quota exceeded for instances/,
+      /^would move lb-dc2 to dc1 together with `lb-dc1`, but .* failed with HTTP 403: Quota exceeded for instances/,
     );
     nova.refusal = undefined;
     nova.fates = { dc1: "Build of instance aborted: disk full" };
     assert.match(
       (await ask()).problems[0]!.cause,
-      /can't be asked: .* is in ERROR: Build of instance aborted: disk full$/,
+      /could not be probed: .* is in state ERROR: Build of instance aborted: disk full$/,
     );
     assert.equal(nova.servers.size, 0);
   });

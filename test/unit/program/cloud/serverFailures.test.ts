@@ -31,5 +31,8 @@ test("Nova is asked on after a bad answer, tells of a server once, and is left a
   );
   assert.deepEqual(statuses, []);
   assert.equal(told.length, 1);
-  assert.match(`${told[0]!.cause} ${told[0]!.mend}`, /can't make dev-lb-dc1 .*No valid host.* the zone has no room/);
+  assert.match(
+    `${told[0]!.cause} ${told[0]!.mend}`,
+    /cannot create dev-lb-dc1 .*No valid host.* the zone has no capacity/,
+  );
 });
