@@ -161,6 +161,7 @@ function tokens(before: Plan, after: Plan): string[] {
   );
   return others
     .flatMap((node) => [
+      node.id,
       node.hostname,
       node.internal,
       ...("external" in node ? Object.values(node.external) : []),

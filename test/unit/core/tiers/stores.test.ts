@@ -54,7 +54,7 @@ describe("stores", () => {
     fc.assert(
       fc.property(fc.integer({ min: 500, max: 30_000 }), (downAfter) => {
         const text = renderBundles(plan(specOf(dualStack({ stores: { redis: { downAfter } } }))), SAMPLES)["lb-dc1"]!;
-        const [, time, unit] = /^backend redis.writer\n.*\n {4}timeout check (\d+)(m?s)\n/m.exec(text)!;
+        const [, time, unit] = /^backend redis.writer\n(?: .*\n)+? {4}timeout check (\d+)(m?s)\n/m.exec(text)!;
         const fall = Number(/default-server .* fall (\d+)/.exec(text)![1]);
         assert.ok(Math.abs(fall * Number(time) * (unit === "s" ? 1000 : 1) - downAfter) <= 1);
       }),
