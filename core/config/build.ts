@@ -172,7 +172,7 @@ function buildCapacity(group: StackFile["appServers"][string]): Capacity {
 }
 
 /**
- * Default VRRP advertisement intervals in seconds. 0.3 is based on measurements (docs/fail-over.md); VRRPv2 supports
+ * Default VRRP advertisement intervals in seconds. 0.3 is based on measurements (docs/benchmarks.md); VRRPv2 supports
  * only whole seconds.
  */
 const INTERVAL = { default: 0.3, version2: 1 };

@@ -38,7 +38,7 @@ export const APP_EFFECTS: Record<string, KeyEffect> = {
   "appServers.<name>.processes": {
     effect: "restart",
     words:
-      "Applications restart one at a time. The load balancers' limit is raised after an increase and lowered before a decrease, [in a single run](change-a-cluster.md#what-both-sides-must-agree-on)",
+      "Applications restart one at a time. The load balancers' limit is raised after an increase and lowered before a decrease, [in a single run](change-a-cluster.md#change-a-port-or-another-shared-setting)",
   },
   "appServers.<name>.threads": { effect: "restart", words: "Same as `processes`" },
   "appServers.<name>.port": {
@@ -63,7 +63,7 @@ export const APP_EFFECTS: Record<string, KeyEffect> = {
   },
   "appServers.<name>.addresses": existing(
     "handover",
-    "The application servers are not touched. [Switching to or from `hosts`](change-a-cluster.md#applications-on-hosts-that-exist) takes a single run",
+    "The application servers are not touched. [Switching to or from `hosts`](change-a-cluster.md#change-existing-application-hosts) takes a single run",
   ),
   "appServers.<name>.hosts.<name>.datacenter": existing(
     "restart",
