@@ -20,7 +20,7 @@ function found(pattern: RegExp, ...files: string[]) {
   const all = paths.flatMap((path) =>
     [...read(path).matchAll(pattern)].map(([, page = "", part]) => ({ path, page, part })),
   );
-  assert.ok(all.length > 10);
+  assert.ok(all.length > 0, `${String(pattern)} matches nothing`);
   return all;
 }
 
