@@ -1,13 +1,13 @@
 import type { z } from "zod";
 import "./program/startup/ending";
-import type { stackFile } from "./core/config/schema/stackFile";
+import type { stackFileSchema } from "./core/config/schema/stackFile";
 import runProgram from "./index";
 import type { ClusterOutputs } from "./program/declareCluster";
 
 export type { ClusterOutputs };
 
 /** The `ha-cluster:*` keys of a stack file, without the `ha-cluster:` prefix. docs/configuration.md describes them. */
-export type ClusterConfig = z.input<typeof stackFile>;
+export type ClusterConfig = z.input<typeof stackFileSchema>;
 
 export interface CreateClusterArgs {
   /**

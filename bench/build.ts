@@ -2,23 +2,31 @@ import { removeLeftovers } from "../test/lab/leftovers";
 import { resources } from "../test/lab/deployedResources";
 import { open, stackFile } from "../test/lab/support";
 import { temporaryFolder } from "../test/support/folder";
-import { spread } from "./report";
-import { groups, OTHERS } from "./stack";
-import { stateSize, type UpFigures } from "./up/measure";
+import { computeSpread } from "./report";
+import { splitIntoServerGroups, NON_APP_SERVER_COUNT } from "./stack";
+import { stateFileSize, type UpBenchmarkResult } from "./up/measure";
 
 /**
  * Times one initial `pulumi up` with real servers in the lab cloud. Empties the lab's test project before and after.
  */
-export async function measureBuild(servers: number): Promise<UpFigures> {
+export async function measureBuild(servers: number): Promise<UpBenchmarkResult> {
   const folder = temporaryFolder();
   try {
     await removeLeftovers();
-    const stack = await open(stackFile().set("appServers.app.perDatacenter", groups(servers - OTHERS)[0]), folder.path);
+    const stack = await open(
+      stackFile().set("appServers.app.perDatacenter", splitIntoServerGroups(servers - NON_APP_SERVER_COUNT)[0]),
+      folder.path,
+    );
     const began = performance.now();
     await stack.up();
     const milliseconds = performance.now() - began;
     const { size } = await resources(stack);
-    return { servers, resources: size, each: spread([milliseconds / size]), state: stateSize(stack) / servers };
+    return {
+      servers,
+      resources: size,
+      each: computeSpread([milliseconds / size]),
+      state: stateFileSize(stack) / servers,
+    };
   } finally {
     await removeLeftovers();
     folder.remove();

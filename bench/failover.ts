@@ -4,15 +4,15 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { parseArgs } from "node:util";
 import { Lab } from "../clients/lab/lab";
-import { LAB_PASSPHRASE, ROOT, stackState } from "../clients/lab/paths";
-import { labSetting } from "../harness/labSetting";
+import { LAB_PASSPHRASE, ROOT, getLabStackStateFolder } from "../clients/lab/paths";
+import { openLabDrillSetup } from "../harness/labSetting";
 import { StackFile } from "../harness/stackFile";
 import { faultByName, faults } from "../operations/faults";
-import { conduct } from "../operations/measure/runTrial";
-import { figuresOf } from "../operations/measure/figures";
-import { protocolLimit } from "../operations/measure/guarantees";
+import { conductDrill } from "../operations/measure/runTrial";
+import { computeDrillMetrics } from "../operations/measure/figures";
+import { vrrpTakeoverLimit } from "../operations/measure/guarantees";
 import { Stack } from "../clients/pulumi/stack";
-import { failoverTable, type Measured } from "./failoverTable";
+import { formatFailoverTable, type FaultRunResult } from "./failoverTable";
 
 const USAGE = `npm run bench:failover -- [--runs N] [--advert SECONDS,…] [--fault NAME,…] [--hold SECONDS] [--rate N] [--records DIR]
 Injects every fault into the dev stack in the lab cloud, and prints the impact of each as a Markdown table.
@@ -44,7 +44,7 @@ async function main(): Promise<void> {
   const names = values.fault.split(",").map((name) => faultByName(name).name);
   const lab = new Lab("dev");
   const folder = mkdtempSync(join(tmpdir(), "ha-cluster-failover-"));
-  const options = { name: "dev", state: stackState("dev"), passphrase: LAB_PASSPHRASE };
+  const options = { name: "dev", state: getLabStackStateFolder("dev"), passphrase: LAB_PASSPHRASE };
   const environment = await lab.environment();
   const intervals = values.advert?.split(",").map(Number) ?? [undefined];
   try {
@@ -53,7 +53,7 @@ async function main(): Promise<void> {
       if (interval !== undefined) StackFile.read(STACK_FILE).set("vrrp.advertInterval", interval).write(configFile);
       const stack = await Stack.open({ ...options, configFile, environment });
       if (interval !== undefined) await stack.up();
-      await round(stack, configFile, names, {
+      await benchmarkFaults(stack, configFile, names, {
         ...{ lab, folder, runs: Number(values.runs), hold: Number(values.hold), rate: Number(values.rate) },
         ...(values.records === undefined ? {} : { records: values.records }),
       });
@@ -64,7 +64,7 @@ async function main(): Promise<void> {
   }
 }
 
-interface RoundOptions {
+interface FaultBenchmarkOptions {
   lab: Lab;
   folder: string;
   runs: number;
@@ -74,16 +74,21 @@ interface RoundOptions {
 }
 
 /** Runs each fault the requested number of times and prints the results, including partial ones after an error. */
-async function round(stack: Stack, configFile: string, names: readonly string[], options: RoundOptions): Promise<void> {
+async function benchmarkFaults(
+  stack: Stack,
+  configFile: string,
+  names: readonly string[],
+  options: FaultBenchmarkOptions,
+): Promise<void> {
   const { lab, folder, runs, hold, rate, records } = options;
-  const setup = await labSetting(stack, lab, configFile, folder);
-  const measured: Measured[] = [];
+  const setup = await openLabDrillSetup(stack, lab, configFile, folder);
+  const measured: FaultRunResult[] = [];
   try {
     for (let run = 1; run <= runs; run++)
       for (const name of names) {
-        const result = await conduct({ ...setup, hold, perSecond: rate }, faultByName(name));
+        const result = await conductDrill({ ...setup, hold, perSecond: rate }, faultByName(name));
         const { record, after } = result;
-        const metrics = figuresOf(record);
+        const metrics = computeDrillMetrics(record);
         measured.push({ fault: name, figures: metrics, lag: record.lag, problems: after.problems });
         console.error(
           `run ${run} ${name}: ${metrics.ipv4?.longest} / ${metrics.ipv6?.longest} ms ${after.problems.join(", ")}`,
@@ -94,9 +99,9 @@ async function round(stack: Stack, configFile: string, names: readonly string[],
       }
   } finally {
     await setup.fleet.close();
-    const limit = Math.round(protocolLimit(setup.advertInterval));
+    const limit = Math.round(vrrpTakeoverLimit(setup.advertInterval));
     console.log(`advertInterval ${setup.advertInterval} s: the lowest-priority backup takes over within ${limit} ms\n`);
-    console.log(`${failoverTable(measured)}\n`);
+    console.log(`${formatFailoverTable(measured)}\n`);
   }
 }
 

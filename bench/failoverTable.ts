@@ -1,16 +1,16 @@
-import type { Figures } from "../operations/measure/figures";
+import type { DrillMetrics } from "../operations/measure/figures";
 
 /** One run of one fault. */
-export interface Measured {
+export interface FaultRunResult {
   fault: string;
-  figures: Figures;
+  figures: DrillMetrics;
   /** The longest delay of the traffic generator behind its schedule, in milliseconds. */
   lag: number;
   /** The health problems that remained after the run. */
   problems: readonly string[];
 }
 
-const COLUMNS: [name: string, of: (run: Measured) => number | undefined][] = [
+const COLUMNS: [name: string, of: (run: FaultRunResult) => number | undefined][] = [
   ["gap IPv4", ({ figures }) => figures.ipv4?.longest],
   ["gap IPv6", ({ figures }) => figures.ipv6?.longest],
   ["gap gateway", ({ figures }) => figures.gateway],
@@ -27,21 +27,21 @@ const COLUMNS: [name: string, of: (run: Measured) => number | undefined][] = [
 ];
 
 /** Formats one Markdown row per fault, in the order of the runs. Each cell is min / median / max, with times in ms. */
-export function failoverTable(runs: readonly Measured[]): string {
+export function formatFailoverTable(runs: readonly FaultRunResult[]): string {
   const head = ["fault", ...COLUMNS.map(([name]) => name), "recovered"];
   const lines = [...new Set(runs.map(({ fault }) => fault))].map((fault) => {
     const faultRuns = runs.filter((run) => run.fault === fault);
     const recovered = faultRuns.filter(({ problems }) => problems.length === 0).length;
     return [
       fault,
-      ...COLUMNS.map(([, getValue]) => spread(faultRuns.map(getValue))),
+      ...COLUMNS.map(([, getValue]) => formatMinMedianMax(faultRuns.map(getValue))),
       `${recovered} of ${faultRuns.length}`,
     ];
   });
   return [head, head.map(() => "---"), ...lines].map((cells) => `| ${cells.join(" | ")} |`).join("\n");
 }
 
-function spread(values: readonly (number | undefined)[]): string {
+function formatMinMedianMax(values: readonly (number | undefined)[]): string {
   const known = values.filter((value) => value !== undefined).sort((a, b) => a - b);
   if (known.length === 0) return "–";
   const [min, max] = [Math.round(known[0]!), Math.round(known.at(-1)!)];

@@ -3,28 +3,28 @@ import { join } from "node:path";
 import { parseArgs } from "node:util";
 import { ROOT } from "../clients/lab/paths";
 import { measureBuild } from "./build";
-import { facts } from "./facts";
-import { measurePlan, type PlanFigures } from "./plan";
-import { measurePreview, type PreviewFigures } from "./preview";
-import { CASES, type Comparison, Contest } from "./push/compare";
-import { shown, spread, table } from "./report";
-import { SMALLEST } from "./stack";
-import { measureUp, type UpFigures } from "./up/measure";
+import { describeBenchmarkEnvironment } from "./facts";
+import { measurePlan, type PlanBenchmarkResult } from "./plan";
+import { measurePreview, type PreviewBenchmarkResult } from "./preview";
+import { PUSH_CASES, type PushComparison, PushBenchmark } from "./push/compare";
+import { formatSpread, computeSpread, formatMarkdownTable } from "./report";
+import { MIN_CLUSTER_SIZE } from "./stack";
+import { measureUp, type UpBenchmarkResult } from "./up/measure";
 
 const USAGE = `npm run bench -- [--runs N] [--json] [CASE...]
   CASE      push, plan, preview, up, build, or part of the name of a push case, such as "one line" (default: all)
   --runs N  rounds per push case, and runs of every other case except build (default: 3)
   --json    print JSON instead of tables`;
 
-const SERVERS = [SMALLEST, 30, 300];
+const CLUSTER_SIZES = [MIN_CLUSTER_SIZE, 30, 300];
 
-interface Results {
+interface BenchmarkResults {
   facts: Record<string, string>;
-  push?: Comparison[];
-  plan?: PlanFigures[];
-  preview?: PreviewFigures[];
-  up?: UpFigures[];
-  build?: UpFigures[];
+  push?: PushComparison[];
+  plan?: PlanBenchmarkResult[];
+  preview?: PreviewBenchmarkResult[];
+  up?: UpBenchmarkResult[];
+  build?: UpBenchmarkResult[];
 }
 
 async function main(): Promise<number> {
@@ -38,21 +38,23 @@ async function main(): Promise<number> {
   });
   const runs = Number(values.runs);
   const isSelected = (name: string): boolean => positionals.length === 0 || positionals.includes(name);
-  const pushes = CASES.filter(({ name }) => isSelected("push") || positionals.some((part) => name.includes(part)));
+  const pushes = PUSH_CASES.filter(({ name }) => isSelected("push") || positionals.some((part) => name.includes(part)));
   if (values.help || !Number.isInteger(runs) || runs < 1) {
     console.log(USAGE);
     return values.help ? 0 : 2;
   }
-  const results: Results = { facts: await facts() };
-  if (isSelected("plan")) results.plan = await each(SERVERS, (servers) => measurePlan(servers, runs));
-  if (isSelected("preview")) results.preview = await each(SERVERS, (servers) => measurePreview(servers, runs));
-  if (isSelected("up")) results.up = await each([SMALLEST, 60], (servers) => measureUp(servers, runs));
-  if (isSelected("build")) results.build = await each([SMALLEST, 60], measureBuild);
+  const results: BenchmarkResults = { facts: await describeBenchmarkEnvironment() };
+  if (isSelected("plan")) results.plan = await mapWithProgress(CLUSTER_SIZES, (servers) => measurePlan(servers, runs));
+  if (isSelected("preview"))
+    results.preview = await mapWithProgress(CLUSTER_SIZES, (servers) => measurePreview(servers, runs));
+  if (isSelected("up"))
+    results.up = await mapWithProgress([MIN_CLUSTER_SIZE, 60], (servers) => measureUp(servers, runs));
+  if (isSelected("build")) results.build = await mapWithProgress([MIN_CLUSTER_SIZE, 60], measureBuild);
   if (pushes.length > 0) {
-    const benchmark = await Contest.open("dev", join(ROOT, "Pulumi.dev.yaml"));
+    const benchmark = await PushBenchmark.open("dev", join(ROOT, "Pulumi.dev.yaml"));
     try {
       results.facts.ansible = await benchmark.ansibleVersion();
-      results.push = await each(pushes, (pushCase) => benchmark.run(pushCase, runs));
+      results.push = await mapWithProgress(pushes, (pushCase) => benchmark.run(pushCase, runs));
     } finally {
       await benchmark.close();
     }
@@ -61,11 +63,11 @@ async function main(): Promise<number> {
     console.error(`No benchmark matches ${positionals.join(" or ")}.\n${USAGE}`);
     return 2;
   }
-  console.log(values.json ? JSON.stringify(results, undefined, 2) : report(results));
+  console.log(values.json ? JSON.stringify(results, undefined, 2) : formatResults(results));
   return 0;
 }
 
-async function each<From, To>(items: readonly From[], work: (item: From) => Promise<To>): Promise<To[]> {
+async function mapWithProgress<From, To>(items: readonly From[], work: (item: From) => Promise<To>): Promise<To[]> {
   const results: To[] = [];
   for (const item of items) {
     process.stderr.write(`bench: ${typeof item === "object" ? (item as { name: string }).name : String(item)} …\n`);
@@ -74,48 +76,53 @@ async function each<From, To>(items: readonly From[], work: (item: From) => Prom
   return results;
 }
 
-function report({ facts: environment, push, plan, preview, up, build }: Results): string {
-  const parts = [table(["", "value"], Object.entries(environment))];
+function formatResults({ facts: environment, push, plan, preview, up, build }: BenchmarkResults): string {
+  const parts = [formatMarkdownTable(["", "value"], Object.entries(environment))];
   if (push) {
     const rows = push.map(({ name, pulumi, ansible }) => {
-      const [pulumiTimes, ansibleTimes] = [spread(pulumi), spread(ansible)];
+      const [pulumiTimes, ansibleTimes] = [computeSpread(pulumi), computeSpread(ansible)];
       return [
         name,
         String(pulumi.length),
-        shown(pulumiTimes, 1),
-        shown(ansibleTimes, 1),
+        formatSpread(pulumiTimes, 1),
+        formatSpread(ansibleTimes, 1),
         (pulumiTimes.median / ansibleTimes.median).toFixed(2),
       ];
     });
-    parts.push(table(["push, seconds: median (min–max)", "runs each", "pulumi up", "Ansible", "ratio"], rows));
+    parts.push(
+      formatMarkdownTable(["push, seconds: median (min–max)", "runs each", "pulumi up", "Ansible", "ratio"], rows),
+    );
   }
   if (plan) {
     const rows = plan.map(({ servers, characters, warm, cold }) => [
       String(servers),
       `${Math.round(characters / 1000)} kB`,
-      shown(warm, 0),
-      shown(cold, 0),
+      formatSpread(warm, 0),
+      formatSpread(cold, 0),
     ]);
-    parts.push(table(["plan and render, ms: servers", "files", "warm", "fresh process"], rows));
+    parts.push(formatMarkdownTable(["plan and render, ms: servers", "files", "warm", "fresh process"], rows));
   }
   if (preview) {
     const rows = preview.map(({ servers, resources, seconds }) => [
       String(servers),
       String(resources),
-      shown(seconds, 1),
+      formatSpread(seconds, 1),
     ]);
-    parts.push(table(["pulumi preview, s: servers", "resources", "time"], rows));
+    parts.push(formatMarkdownTable(["pulumi preview, s: servers", "resources", "time"], rows));
   }
   for (const [variant, figures] of Object.entries({ "with stub providers": up, "in the cloud": build })) {
     if (!figures) continue;
     const rows = figures.map(({ servers, resources, each, state }) => [
       String(servers),
       String(resources),
-      shown(each, 0),
+      formatSpread(each, 0),
       `${(state / 1000).toFixed(1)} kB`,
     ]);
     parts.push(
-      table([`first pulumi up ${variant}: servers`, "resources", "ms per resource", "state per server"], rows),
+      formatMarkdownTable(
+        [`first pulumi up ${variant}: servers`, "resources", "ms per resource", "state per server"],
+        rows,
+      ),
     );
   }
   return parts.join("\n\n");

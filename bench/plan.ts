@@ -6,12 +6,12 @@ import { temporaryFolder } from "../test/support/folder";
 import { ROOT } from "../clients/lab/paths";
 import { StackFile } from "../harness/stackFile";
 import { readNodeFiles } from "../core/scripts/readNodeFiles";
-import { run } from "../clients/exec";
+import { execOrThrow } from "../clients/exec";
 import { validateAndPlan } from "../core/plan/load";
-import { type Spread, spread } from "./report";
-import { sized } from "./stack";
+import { type Spread, computeSpread } from "./report";
+import { scaleStackFile } from "./stack";
 
-export interface PlanFigures {
+export interface PlanBenchmarkResult {
   servers: number;
   /** The total size of all rendered files, in characters. */
   characters: number;
@@ -22,19 +22,19 @@ export interface PlanFigures {
 }
 
 /** Times planning a cluster and rendering every file of every server. */
-export async function measurePlan(servers: number, runs: number): Promise<PlanFigures> {
+export async function measurePlan(servers: number, runs: number): Promise<PlanBenchmarkResult> {
   const folder = temporaryFolder();
   try {
-    const file = sized(StackFile.read(join(ROOT, "Pulumi.dev.yaml")), servers).write(
+    const file = scaleStackFile(StackFile.read(join(ROOT, "Pulumi.dev.yaml")), servers).write(
       join(folder.path, "Pulumi.bench.yaml"),
     );
     const cold: number[] = [];
     for (let k = 0; k < runs; k++) {
-      cold.push(Number(await run(process.execPath, ["--import", "tsx", __filename, file], { cwd: ROOT })));
+      cold.push(Number(await execOrThrow(process.execPath, ["--import", "tsx", __filename, file], { cwd: ROOT })));
     }
     const characters = planAndRender(file).characters;
     const warm = Array.from({ length: runs }, () => planAndRender(file).milliseconds);
-    return { servers, characters, warm: spread(warm), cold: spread(cold) };
+    return { servers, characters, warm: computeSpread(warm), cold: computeSpread(cold) };
   } finally {
     folder.remove();
   }

@@ -5,24 +5,24 @@ import { Lab } from "../clients/lab/lab";
 import { LAB_PASSPHRASE, ROOT } from "../clients/lab/paths";
 import { StackFile } from "../harness/stackFile";
 import { Stack } from "../clients/pulumi/stack";
-import { type Spread, spread } from "./report";
-import { sized } from "./stack";
+import { type Spread, computeSpread } from "./report";
+import { scaleStackFile } from "./stack";
 
-export interface PreviewFigures {
+export interface PreviewBenchmarkResult {
   servers: number;
   resources: number;
   seconds: Spread;
 }
 
 /** Times `pulumi preview` of an undeployed cluster, with the real engine, providers and Keystone. Creates nothing. */
-export async function measurePreview(servers: number, runs: number): Promise<PreviewFigures> {
+export async function measurePreview(servers: number, runs: number): Promise<PreviewBenchmarkResult> {
   const folder = temporaryFolder();
   try {
     const state = join(folder.path, "state");
     mkdirSync(state);
     const stack = await Stack.open({
       name: "dev",
-      configFile: sized(StackFile.read(join(ROOT, "Pulumi.dev.yaml")), servers).write(
+      configFile: scaleStackFile(StackFile.read(join(ROOT, "Pulumi.dev.yaml")), servers).write(
         join(folder.path, "Pulumi.bench.yaml"),
       ),
       state,
@@ -39,7 +39,7 @@ export async function measurePreview(servers: number, runs: number): Promise<Pre
         throw new Error(`pulumi preview of ${servers} servers exited with code ${code}:\n${stdout}${stderr}`);
       resources = Number(/\+ (\d+) to create/.exec(stdout)?.[1]);
     }
-    return { servers, resources, seconds: spread(seconds) };
+    return { servers, resources, seconds: computeSpread(seconds) };
   } finally {
     folder.remove();
   }

@@ -1,5 +1,5 @@
 /** Formats a Markdown table, with columns padded to be readable in a terminal. */
-export function table(header: readonly string[], rows: readonly (readonly string[])[]): string {
+export function formatMarkdownTable(header: readonly string[], rows: readonly (readonly string[])[]): string {
   const widths = header.map((_, column) => Math.max(...[header, ...rows].map((row) => row[column]!.length), 3));
   const line = (row: readonly string[]): string =>
     `| ${row.map((cell, column) => (column === 0 ? cell.padEnd(widths[column]!) : cell.padStart(widths[column]!))).join(" | ")} |`;
@@ -14,7 +14,7 @@ export interface Spread {
 }
 
 /** Returns the minimum, median and maximum. For an even count, the median is the mean of the two middle values. */
-export function spread(values: readonly number[]): Spread {
+export function computeSpread(values: readonly number[]): Spread {
   if (values.length === 0) throw new Error("cannot compute the median of an empty list");
   const sorted = [...values].sort((a, b) => a - b);
   const middle = (sorted.length - 1) / 2;
@@ -23,6 +23,6 @@ export function spread(values: readonly number[]): Spread {
 }
 
 /** Formats a spread as `median (min–max)` with the given number of decimals. */
-export function shown({ min, median, max }: Spread, decimals: number): string {
+export function formatSpread({ min, median, max }: Spread, decimals: number): string {
   return `${median.toFixed(decimals)} (${min.toFixed(decimals)}–${max.toFixed(decimals)})`;
 }

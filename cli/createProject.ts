@@ -75,10 +75,10 @@ export async function createProject({
       mkdirSync(stateFolder, { mode: 0o700 });
       createdPaths.push(stateFolder);
     }
-    await stack.must(["stack", "init", stackName]);
+    await stack.runOrThrow(["stack", "init", stackName]);
     // On standard input, the secret stays out of the process list.
     const input = `v2.${randomBytes(33).toString("base64")}`;
-    await stack.must(["config", "set", "--secret", ROOT_SECRET_KEY, "--stack", stackName], { input });
+    await stack.runOrThrow(["config", "set", "--secret", ROOT_SECRET_KEY, "--stack", stackName], { input });
   } catch (error) {
     for (const path of createdPaths) rmSync(path, { recursive: true, force: true });
     throw new Error(`Cannot create stack ${stackName}. The new files were removed again.\n${errorMessage(error)}`, {

@@ -1,4 +1,4 @@
-import { columns } from "../core/base/columns";
+import { formatColumns } from "../core/base/columns";
 import type { BackendStatus, BackupStatus, ClusterStatus } from "../operations/verify/status";
 
 /** Formats the output of `ha-cluster status`. */
@@ -45,7 +45,7 @@ export function formatStatus(stackName: string, status: ClusterStatus, now: Date
 }
 
 function section(title: string, rows: string[][]): string[] {
-  return rows.length === 0 ? [] : [title, ...columns(rows).map((line) => `  ${line}`)];
+  return rows.length === 0 ? [] : [title, ...formatColumns(rows).map((line) => `  ${line}`)];
 }
 
 function backendRow({ name, singleWriter, servers }: BackendStatus): string[] {

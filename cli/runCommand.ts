@@ -1,4 +1,4 @@
-import { heed, Interrupted, signalled } from "../clients/interruption";
+import { installSignalHandlers, InterruptedError, getSignalExitCode } from "../clients/interruption";
 
 /**
  * Runs a command and sets the exit code that it returns. After a signal, exits with 128 plus the signal number.
@@ -6,14 +6,14 @@ import { heed, Interrupted, signalled } from "../clients/interruption";
  * @param errorExitCode the exit code to use if the command throws
  */
 export async function runCommand(main: () => Promise<number>, errorExitCode: number): Promise<void> {
-  heed();
+  installSignalHandlers();
   process.exitCode = errorExitCode;
   try {
     process.exitCode = await main();
   } catch (error) {
-    if (!(error instanceof Interrupted)) console.error(error instanceof Error ? error.message : error);
+    if (!(error instanceof InterruptedError)) console.error(error instanceof Error ? error.message : error);
   }
-  const signalExitCode = signalled();
+  const signalExitCode = getSignalExitCode();
   if (signalExitCode === undefined) return;
   console.error("interrupted");
   // Abandoned requests may still be pending, and would keep the process alive.

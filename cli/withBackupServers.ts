@@ -1,19 +1,19 @@
-import { type Nodes, nodesOf, storesWithBackups } from "../operations/backup/nodes";
+import { type BackupNodes, queryBackupNodes, storesWithBackups } from "../operations/backup/nodes";
 import { unlessInterrupted } from "../clients/interruption";
 import { deployedEngine } from "../core/tiers/database/engines";
-import { readDeployed, fleetOf } from "../clients/pulumi/deployed";
+import { readDeployedCluster, openDeployedFleet } from "../clients/pulumi/deployed";
 import { openSelectedStack, type StackSelection } from "./options";
 import { notDeployedMessage } from "./runCommand";
 
 /** The servers that take and restore backups. */
 export interface BackupServers {
   stackName: string;
-  databaseNodes: Nodes;
+  databaseNodes: BackupNodes;
   engine: string;
   /** The names of the stores that have backups enabled. */
   stores: string[];
   /** Returns the nodes of a store, or the database nodes if `store` is undefined. */
-  findNodes: (store: string | undefined) => Promise<Nodes>;
+  findNodes: (store: string | undefined) => Promise<BackupNodes>;
 }
 
 /** Connects to the backup servers and runs `action`. Work that has started on a server continues after a signal. */
@@ -23,14 +23,14 @@ export async function withBackupServers(
 ): Promise<number> {
   const stack = await openSelectedStack(selection);
   const stackName = stack.options.name;
-  const deployed = await readDeployed(stack);
+  const deployed = await readDeployedCluster(stack);
   if (deployed.machines.length === 0) throw new Error(notDeployedMessage(stackName));
-  const fleet = fleetOf(deployed, { ownSession: true });
+  const fleet = openDeployedFleet(deployed, { ownSession: true });
   try {
-    const databaseNodes = await unlessInterrupted(nodesOf(fleet, deployed.machines));
+    const databaseNodes = await unlessInterrupted(queryBackupNodes(fleet, deployed.machines));
     const engine = deployedEngine(deployed.machines.flatMap(({ files }) => files))!.name;
     const findNodes = async (store: string | undefined) =>
-      store === undefined ? databaseNodes : unlessInterrupted(nodesOf(fleet, deployed.machines, store));
+      store === undefined ? databaseNodes : unlessInterrupted(queryBackupNodes(fleet, deployed.machines, store));
     return await action({ stackName, databaseNodes, engine, stores: storesWithBackups(deployed.machines), findNodes });
   } finally {
     await fleet.close();

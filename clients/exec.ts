@@ -1,8 +1,8 @@
 import { spawn } from "node:child_process";
 import { pipeline, type Readable } from "node:stream";
-import { handOver, heeds, interruption } from "./interruption";
+import { forwardSignalsTo, areSignalHandlersInstalled, interruption } from "./interruption";
 
-export interface Result {
+export interface ExecResult {
   code: number;
   stdout: string;
   stderr: string;
@@ -23,20 +23,20 @@ export interface ExecOptions {
    * handlers are installed (interruption.ts), the program runs in its own session and signals are forwarded to it.
    * After a signal, it is not started at all.
    */
-  orderly?: string;
+  gracefulShutdown?: string;
 }
 
 /** Runs a program until it exits. A non-zero exit code is returned, not thrown. */
-export function exec(file: string, args: readonly string[], options: ExecOptions = {}): Promise<Result> {
+export function exec(file: string, args: readonly string[], options: ExecOptions = {}): Promise<ExecResult> {
   return new Promise((resolve, reject) => {
-    const { orderly } = options;
+    const { gracefulShutdown: orderly } = options;
     if (orderly !== undefined) interruption.throwIfAborted();
     const child = spawn(file, args, {
       env: options.env ?? process.env,
       cwd: options.cwd,
-      detached: options.ownSession ?? (orderly !== undefined && heeds()),
+      detached: options.ownSession ?? (orderly !== undefined && areSignalHandlersInstalled()),
     });
-    if (orderly !== undefined) handOver(child, orderly);
+    if (orderly !== undefined) forwardSignalsTo(child, orderly);
     const timer = setTimeout(() => child.kill("SIGKILL"), options.timeout ?? 600_000);
     let stdout = "";
     let stderr = "";
@@ -61,7 +61,7 @@ export function exec(file: string, args: readonly string[], options: ExecOptions
 }
 
 /** Like {@link exec}, but returns stdout. On a non-zero exit code, throws an error with the last lines of output. */
-export async function run(file: string, args: readonly string[], options: ExecOptions = {}): Promise<string> {
+export async function execOrThrow(file: string, args: readonly string[], options: ExecOptions = {}): Promise<string> {
   const { code, stdout, stderr } = await exec(file, args, options);
   if (code !== 0) {
     const lastOutput = `${stdout}\n${stderr}`.trim().split("\n").slice(-40).join("\n");

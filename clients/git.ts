@@ -1,12 +1,12 @@
 import { hostname, userInfo } from "node:os";
-import type { Lacking } from "../core/diff/checkOverwrite";
+import type { MissingHistory } from "../core/diff/checkOverwrite";
 import { exec } from "./exec";
-import type { Author } from "../core/diff/deployed";
+import type { RunAuthor } from "../core/diff/deployed";
 
 /**
  * Runs git and returns its output. Returns undefined if git fails or is missing, or if the folder is not a repository.
  */
-async function git(folder: string, ...args: string[]): Promise<string | undefined> {
+async function runGit(folder: string, ...args: string[]): Promise<string | undefined> {
   const env = { ...process.env, GIT_OPTIONAL_LOCKS: "0" };
   const result = await exec("git", ["-C", folder, ...args], { env, timeout: 10_000 }).catch(() => undefined);
   return result?.code === 0 ? result.stdout.trim() : undefined;
@@ -17,16 +17,16 @@ async function git(folder: string, ...args: string[]): Promise<string | undefine
  *
  * @param file the name of the stack file in `folder`
  */
-export async function authorOf(folder: string, file: string): Promise<Author> {
+export async function readAuthor(folder: string, file: string): Promise<RunAuthor> {
   const [name, head, changes, text] = await Promise.all([
-    git(folder, "config", "user.name"),
-    git(folder, "log", "-1", "--no-show-signature", "--format=%H %T %ct"),
-    git(folder, "status", "--porcelain", "--untracked-files=no"),
-    git(folder, "hash-object", file),
+    runGit(folder, "config", "user.name"),
+    runGit(folder, "log", "-1", "--no-show-signature", "--format=%H %T %ct"),
+    runGit(folder, "status", "--porcelain", "--untracked-files=no"),
+    runGit(folder, "hash-object", file),
   ]);
   const [commit, tree = "", committed] = head?.split(" ") ?? [];
   return {
-    who: operator(),
+    who: getOperatorName(),
     ...(name !== undefined && name !== "" && { name }),
     at: `${new Date().toISOString().slice(0, 19)}Z`,
     ...(commit !== undefined && { commit, tree, committed: Number(committed), changed: changes !== "" }),
@@ -35,12 +35,12 @@ export async function authorOf(folder: string, file: string): Promise<Author> {
 }
 
 /** Returns the current user and host name, such as `ann@admin1`. */
-export function operator(): string {
-  return `${user()}@${hostname()}`;
+export function getOperatorName(): string {
+  return `${getUserName()}@${hostname()}`;
 }
 
 /** Returns the login name, or the name of the invoking user under sudo. */
-function user(): string {
+function getUserName(): string {
   try {
     return process.env["SUDO_USER"] ?? userInfo().username;
   } catch {
@@ -52,13 +52,18 @@ function user(): string {
  * Finds whether this checkout's history lacks the commit or the stack file of another deployment. Reports nothing as
  * missing if that cannot be determined, as in a shallow clone or for an untracked stack file.
  */
-export async function lackingOf(folder: string, file: string, mine: Author, theirs: Author): Promise<Lacking> {
-  if (mine.commit === undefined || (await git(folder, "rev-parse", "--is-shallow-repository")) !== "false")
+export async function findMissingHistory(
+  folder: string,
+  file: string,
+  mine: RunAuthor,
+  theirs: RunAuthor,
+): Promise<MissingHistory> {
+  if (mine.commit === undefined || (await runGit(folder, "rev-parse", "--is-shallow-repository")) !== "false")
     return { commit: false, file: false };
   const [containsCommit, versions] = await Promise.all([
     theirs.commit === undefined || theirs.commit === mine.commit || hasCommit(folder, theirs),
     // -m includes merge commits, compared with each of their parents.
-    git(folder, "log", "-m", "--format=", "--raw", "--no-abbrev", "HEAD", "--", file),
+    runGit(folder, "log", "-m", "--format=", "--raw", "--no-abbrev", "HEAD", "--", file),
   ]);
   const isFileUntracked = versions === undefined || versions === "" || theirs.file === undefined;
   return {
@@ -71,10 +76,10 @@ export async function lackingOf(folder: string, file: string, mine: Author, thei
  * Whether HEAD contains the commit, or a later commit with the same tree, as after a squash merge. An earlier commit
  * with the same tree does not count, because the deployed commit may have reverted to it.
  */
-async function hasCommit(folder: string, { commit = "", tree, committed = 0 }: Author): Promise<boolean> {
-  if ((await git(folder, "merge-base", "--is-ancestor", commit, "HEAD")) !== undefined) return true;
+async function hasCommit(folder: string, { commit = "", tree, committed = 0 }: RunAuthor): Promise<boolean> {
+  if ((await runGit(folder, "merge-base", "--is-ancestor", commit, "HEAD")) !== undefined) return true;
   const trees =
-    tree === undefined ? undefined : await git(folder, "log", "--no-show-signature", "--format=%T %ct", "HEAD");
+    tree === undefined ? undefined : await runGit(folder, "log", "--no-show-signature", "--format=%T %ct", "HEAD");
   return (trees?.split("\n") ?? []).some((line) => {
     const [id, at] = line.split(" ");
     return id === tree && Number(at) >= committed;

@@ -4,10 +4,10 @@ import { shellFunction } from "../core/base/shell";
  * A shell filter that turns the CSV output of HAProxy's `show stat` into `BACKEND SERVER STATUS` lines. The server name
  * `BACKEND` stands for the backend as a whole.
  */
-export const STATUS_LINES = shellFunction("core/scripts/balancer/haproxy-state.sh", "haproxy_statuses");
+export const STATUS_LINE_FILTER = shellFunction("core/scripts/balancer/haproxy-state.sh", "haproxy_statuses");
 
 /** A shell command that prints these lines on a load balancer. */
-export const SHOW_BACKENDS = `/opt/ha-cluster/ask.sh unix /run/haproxy/admin.sock 'show stat' | ${STATUS_LINES}`;
+export const SHOW_BACKENDS = `/opt/ha-cluster/ask.sh unix /run/haproxy/admin.sock 'show stat' | ${STATUS_LINE_FILTER}`;
 
 /** The status of a backend server, as seen by one load balancer. */
 export interface ServerStatus {
@@ -21,16 +21,16 @@ export interface ServerStatus {
 }
 
 /** Parses one line of the output of {@link SHOW_BACKENDS}. */
-export function statusOf(line: string): ServerStatus {
+export function parseStatusLine(line: string): ServerStatus {
   const [backend = "", server = "", ...status] = line.split(" ");
   return { backend, server, status: status.join(" ") };
 }
 
 /** Parses the output of {@link SHOW_BACKENDS}, omitting the summary line of each backend. */
-export function serversIn(output: string): ServerStatus[] {
+export function parseServerStatuses(output: string): ServerStatus[] {
   return output
     .split("\n")
-    .map(statusOf)
+    .map(parseStatusLine)
     .filter(({ server }) => server !== "" && server !== "BACKEND");
 }
 

@@ -4,44 +4,44 @@ import { basename, join, resolve } from "node:path";
 import { text } from "node:stream/consumers";
 import { create, list } from "tar";
 import { openPromise as openZip } from "yauzl";
-import { pathText, quote } from "../core/config/schema/messages";
+import { formatKeyPath, quote } from "../core/config/schema/messages";
 import type { Problem } from "../core/config/problems";
 import type { Spec } from "../core/config/spec";
-import { ownFolder } from "./privateFolder";
+import { createPrivateFolder } from "./privateFolder";
 import type { Plan } from "../core/plan/plan";
-import type { Archive, Known, Packed, Release } from "../core/tiers/app/release";
+import type { ReleaseArchive, RecordedReleases, PackedArchive, Release } from "../core/tiers/app/release";
 
 /** The application releases recorded in the Pulumi state. */
-export interface Standing {
+export interface DeployedReleases {
   servers: readonly { id: string }[];
-  releases: Known;
+  releases: RecordedReleases;
   /** The release last deployed to each server, by server ID. */
   brought: Readonly<Record<string, string>>;
 }
 
-export interface Read {
+export interface ReleaseReadResult {
   releases: Record<string, Release>;
   problems: Problem[];
   warnings: Problem[];
 }
 
 /** A file, link or empty folder of a release. */
-interface Part {
+interface ReleaseEntry {
   path: string;
   /** The file's digest, or `-> TARGET` for a link. Empty for a folder. */
   fingerprint: string;
   bytes: number;
 }
 
-interface Contents {
-  parts: Part[];
-  archive: Archive;
+interface ReleaseContents {
+  parts: ReleaseEntry[];
+  archive: ReleaseArchive;
 }
 
-const WANTED = "a folder, or an archive (.tar, .tar.gz, .tgz, .zip, .war)";
+const SUPPORTED_FORMATS = "a folder, or an archive (.tar, .tar.gz, .tgz, .zip, .war)";
 
 /** The longest file listing worth reading. A larger release is summarized by folder. */
-const MOST_LINES = 400;
+const MAX_LISTING_LINES = 400;
 
 /**
  * Reads the release of each application group. If a release is missing locally but all its servers already have it,
@@ -53,12 +53,12 @@ export async function readReleases(
   { appServers }: Pick<Spec, "appServers">,
   plan: Pick<Plan, "appServers">,
   folder: string,
-  deployed: Standing,
-): Promise<Read> {
-  const result: Read = { releases: {}, problems: [], warnings: [] };
+  deployed: DeployedReleases,
+): Promise<ReleaseReadResult> {
+  const result: ReleaseReadResult = { releases: {}, problems: [], warnings: [] };
   for (const { name, release: from } of appServers) {
     if (from === undefined) continue;
-    const path = pathText(["appServers", name, "release"]);
+    const path = formatKeyPath(["appServers", name, "release"]);
     const file = resolve(folder, from);
     const stats = statSync(file, { throwIfNoEntry: false });
     if (!stats) {
@@ -81,19 +81,19 @@ export async function readReleases(
         result.problems.push({
           path,
           cause: `${quote(from)} does not exist (${file})${missingNote}`,
-          mend: `give the path of ${WANTED}`,
+          mend: `give the path of ${SUPPORTED_FORMATS}`,
         });
       }
       continue;
     }
-    const found = await contentsOf(file, stats).catch(reasonOf);
+    const found = await readReleaseContents(file, stats).catch(describeReadError);
     if (typeof found === "string") {
-      result.problems.push({ path, cause: `${quote(from)} ${found}`, mend: `give the path of ${WANTED}` });
+      result.problems.push({ path, cause: `${quote(from)} ${found}`, mend: `give the path of ${SUPPORTED_FORMATS}` });
     } else {
       result.releases[name] = {
         from,
-        path: await pathOf(file, found, deployed.releases[name]?.path),
-        files: listing(found.parts),
+        path: await chooseReleasePath(file, found, deployed.releases[name]?.path),
+        files: formatReleaseListing(found.parts),
         archive: found.archive,
       };
     }
@@ -101,59 +101,63 @@ export async function readReleases(
   return result;
 }
 
-function reasonOf(error: unknown): string {
+function describeReadError(error: unknown): string {
   const { code, message } = error as NodeJS.ErrnoException;
   return code === undefined ? message : `cannot be read: ${message}`;
 }
 
-async function contentsOf(file: string, stats: Stats): Promise<Contents> {
+async function readReleaseContents(file: string, stats: Stats): Promise<ReleaseContents> {
   const contents = stats.isDirectory()
-    ? await ofFolder(file)
+    ? await readFolderRelease(file)
     : /\.(tar|tar\.gz|tgz)$/i.test(file)
-      ? await ofTar(file)
+      ? await readTarRelease(file)
       : /\.(zip|war)$/i.test(file)
-        ? await ofZip(file)
+        ? await readZipRelease(file)
         : undefined;
-  if (!contents) throw new Error(`is not ${WANTED}`);
+  if (!contents) throw new Error(`is not ${SUPPORTED_FORMATS}`);
   if (contents.parts.length === 0) throw new Error("is empty");
   return contents;
 }
 
-async function ofFolder(folder: string): Promise<Contents> {
-  const parts: Part[] = [];
-  for (const path of walk(folder, "")) parts.push(await partOf(folder, path));
-  const pack = async (): Promise<Packed> => {
-    const file = join(ownFolder("release"), "release.tar.gz");
+async function readFolderRelease(folder: string): Promise<ReleaseContents> {
+  const parts: ReleaseEntry[] = [];
+  for (const path of listReleasePaths(folder, "")) parts.push(await readReleaseEntry(folder, path));
+  const pack = async (): Promise<PackedArchive> => {
+    const file = join(createPrivateFolder("release"), "release.tar.gz");
     // Prefix each name with ./, because tar treats a name that starts with @ as an archive to include.
     const names = parts.map(({ path }) => `./${path}`);
     await create({ file, cwd: folder, gzip: { level: 1 }, portable: true, noDirRecurse: true }, names);
-    return packed(file);
+    return describePackedFile(file);
   };
-  return { parts, archive: { kind: "tar", kib: kibOf(parts), packed: once(pack) } };
+  return { parts, archive: { kind: "tar", kib: estimateUnpackedKib(parts), packed: once(pack) } };
 }
 
 /** Lists files, links and empty folders recursively, skipping .git. */
-function walk(folder: string, subfolder: string): string[] {
+function listReleasePaths(folder: string, subfolder: string): string[] {
   const entries = readdirSync(join(folder, subfolder), { withFileTypes: true }).filter(({ name }) => name !== ".git");
   if (entries.length === 0 && subfolder !== "") return [subfolder];
   return entries.flatMap((entry) => {
     const path = subfolder === "" ? entry.name : `${subfolder}/${entry.name}`;
-    return entry.isDirectory() ? walk(folder, path) : [path];
+    return entry.isDirectory() ? listReleasePaths(folder, path) : [path];
   });
 }
 
-async function partOf(folder: string, path: string): Promise<Part> {
+async function readReleaseEntry(folder: string, path: string): Promise<ReleaseEntry> {
   const file = join(folder, path);
   const stats = lstatSync(file);
   if (stats.isDirectory()) return { path: `${path}/`, fingerprint: "", bytes: 0 };
   if (stats.isSymbolicLink()) return { path, fingerprint: `-> ${readlinkSync(file)}`, bytes: 0 };
   if (!stats.isFile()) throw new Error(`contains ${quote(path)}, which is not a file, a folder or a link`);
-  return { path, fingerprint: saysOf(await digest(createReadStream(file)), stats.mode), bytes: stats.size };
+  return {
+    path,
+    fingerprint: formatFileFingerprint(await hashStream(createReadStream(file)), stats.mode),
+    bytes: stats.size,
+  };
 }
 
-async function ofTar(file: string): Promise<Contents> {
-  const parts: Part[] = [];
-  const sums: [Part, Hash, number][] = [];
+async function readTarRelease(file: string): Promise<ReleaseContents> {
+  const parts: ReleaseEntry[] = [];
+  const sums: [ReleaseEntry, Hash, number][] = [];
   await list({
     file,
     strict: true,
@@ -169,12 +173,15 @@ async function ofTar(file: string): Promise<Contents> {
       entry.on("data", (chunk: Buffer) => hash.update(chunk));
     },
   });
-  for (const [part, hash, mode] of sums) part.fingerprint = saysOf(hash.digest("hex"), mode);
-  return { parts, archive: { kind: "tar", kib: kibOf(parts), packed: once(() => packed(file)) } };
+  for (const [part, hash, mode] of sums) part.fingerprint = formatFileFingerprint(hash.digest("hex"), mode);
+  return {
+    parts,
+    archive: { kind: "tar", kib: estimateUnpackedKib(parts), packed: once(() => describePackedFile(file)) },
+  };
 }
 
-async function ofZip(file: string): Promise<Contents> {
-  const parts: Part[] = [];
+async function readZipRelease(file: string): Promise<ReleaseContents> {
+  const parts: ReleaseEntry[] = [];
   try {
     // Reject the backslashes that some Windows tools write, because the servers would treat them as part of the name.
     const zip = await openZip(file, { strictFileNames: true });
@@ -183,33 +190,40 @@ async function ofZip(file: string): Promise<Contents> {
       const mode = entry.externalFileAttributes >>> 16;
       const content = await zip.openReadStreamPromise(entry);
       const isLink = (mode & constants.S_IFMT) === constants.S_IFLNK;
-      const fingerprint = isLink ? `-> ${await text(content)}` : saysOf(await digest(content), mode);
+      const fingerprint = isLink ? `-> ${await text(content)}` : formatFileFingerprint(await hashStream(content), mode);
       parts.push({ path: entry.fileName.replace(/^\.\//, ""), fingerprint, bytes: entry.uncompressedSize });
     }
   } catch (error) {
     throw new Error(`cannot be read as a zip: ${(error as Error).message}`, { cause: error });
   }
-  return { parts, archive: { kind: "zip", kib: kibOf(parts), packed: once(() => packed(file)) } };
+  return {
+    parts,
+    archive: { kind: "zip", kib: estimateUnpackedKib(parts), packed: once(() => describePackedFile(file)) },
+  };
 }
 
 /**
  * Returns the release's path on the servers. Earlier versions named a zip by the hash of the whole file. An unchanged
  * zip keeps that name, because a new name would rerun its migration and undo a rollback.
  */
-async function pathOf(file: string, { parts, archive }: Contents, before: string | undefined): Promise<string> {
-  const path = `releases/${nameOf(file, parts)}`;
+async function chooseReleasePath(
+  file: string,
+  { parts, archive }: ReleaseContents,
+  before: string | undefined,
+): Promise<string> {
+  const path = `releases/${computeReleaseName(file, parts)}`;
   if (archive.kind !== "zip" || path === before) return path;
   const whole = { path: basename(file), fingerprint: (await archive.packed()).sha256, bytes: 0 };
-  return before === `releases/${nameOf(file, [whole])}` ? before : path;
+  return before === `releases/${computeReleaseName(file, [whole])}` ? before : path;
 }
 
 /** Describes a file by its digest and executable bit, the only part of the mode that the servers keep. */
-function saysOf(sha256: string, mode: number): string {
+function formatFileFingerprint(sha256: string, mode: number): string {
   return `${sha256}${(mode & 0o100) === 0 ? "" : " runs"}`;
 }
 
 /** Names a release by a hash of its contents, independent of file order, timestamps and archive format. */
-function nameOf(file: string, parts: readonly Part[]): string {
+function computeReleaseName(file: string, parts: readonly ReleaseEntry[]): string {
   const sorted = parts.map(({ path, fingerprint }) => `${fingerprint} ${path}\n`).sort();
   const id = createHash("sha256").update(sorted.join("")).digest("hex").slice(0, 12);
   const name = basename(file)
@@ -220,9 +234,9 @@ function nameOf(file: string, parts: readonly Part[]): string {
   return `${name || "release"}-${id}`;
 }
 
-function listing(parts: readonly Part[]): string {
+function formatReleaseListing(parts: readonly ReleaseEntry[]): string {
   let lines = parts;
-  for (let depth = 8; lines.length > MOST_LINES && depth > 0; depth--) lines = folded(parts, depth);
+  for (let depth = 8; lines.length > MAX_LISTING_LINES && depth > 0; depth--) lines = collapseFolders(parts, depth);
   return lines
     .map(({ path, fingerprint }) => `${fingerprint.replace(/^([0-9a-f]{12})[0-9a-f]{52}/, "$1")} ${path}\n`.trimStart())
     .sort()
@@ -230,8 +244,8 @@ function listing(parts: readonly Part[]): string {
 }
 
 /** Collapses everything below `depth` into one entry per folder. */
-function folded(parts: readonly Part[], depth: number): Part[] {
-  const folders = new Map<string, Part[]>();
+function collapseFolders(parts: readonly ReleaseEntry[], depth: number): ReleaseEntry[] {
+  const folders = new Map<string, ReleaseEntry[]>();
   for (const part of parts) {
     const names = part.path.split("/");
     const key = names.length > depth ? `${names.slice(0, depth).join("/")}/…` : part.path;
@@ -245,16 +259,16 @@ function folded(parts: readonly Part[], depth: number): Part[] {
   });
 }
 
-function kibOf(parts: readonly Part[]): number {
+function estimateUnpackedKib(parts: readonly ReleaseEntry[]): number {
   // Each file occupies whole blocks of 4 KiB.
   return parts.reduce((sum, { bytes }) => sum + Math.ceil(bytes / 4096) * 4 + 4, 0);
 }
 
-async function packed(path: string): Promise<Packed> {
-  return { path, sha256: await digest(createReadStream(path)), kib: Math.ceil(statSync(path).size / 1024) };
+async function describePackedFile(path: string): Promise<PackedArchive> {
+  return { path, sha256: await hashStream(createReadStream(path)), kib: Math.ceil(statSync(path).size / 1024) };
 }
 
-async function digest(stream: AsyncIterable<Buffer>): Promise<string> {
+async function hashStream(stream: AsyncIterable<Buffer>): Promise<string> {
   const hash = createHash("sha256");
   for await (const chunk of stream) hash.update(chunk);
   return hash.digest("hex");

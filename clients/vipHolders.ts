@@ -13,6 +13,6 @@ export const SHOW_ADDRESSES = shellFunction("core/scripts/keepalived/vips.sh", "
  * @param vip an address, or a line of /etc/ha-cluster/vips, in which case the interface and prefix length must match
  * too
  */
-export function holds(addressLines: Iterable<string>, vip: string): boolean {
+export function holdsVip(addressLines: Iterable<string>, vip: string): boolean {
   return [...addressLines].some((line) => line === vip || line.includes(` ${vip}/`));
 }

@@ -1,6 +1,6 @@
 import * as pulumi from "@pulumi/pulumi";
 import type { PlannedAppServer } from "../core/plan/plan";
-import { internalServer, type InternalServerArgs } from "./internalServer";
+import { declareInternalServer, type InternalServerArgs } from "./internalServer";
 
 /** One application server. */
 export class AppServer extends pulumi.ComponentResource {
@@ -12,7 +12,7 @@ export class AppServer extends pulumi.ComponentResource {
     const { change, releases } = args.context;
     const release = releases[args.node.group];
     const { serversNamed } = args.node;
-    const { machine, done } = internalServer(this, args, {
+    const { machine, done } = declareInternalServer(this, args, {
       ...(release && { delivery: { release, supplied: change.supplied.includes(args.node.id) } }),
       ...(args.node.founder && {
         founding: {

@@ -1,32 +1,32 @@
 import * as pulumi from "@pulumi/pulumi";
 import type { Secrets } from "../core/config/spec";
 import type { Change } from "../core/diff/change";
-import { forgets } from "../core/diff/logins";
-import { type RolloutRecord, mapTexts } from "../core/diff/rollout";
+import { removesOldKeys } from "../core/diff/logins";
+import { type RolloutRecord, mapRecordBundles } from "../core/diff/rollout";
 import type { NodeFiles } from "../core/scripts/readNodeFiles";
 import type { Plan } from "../core/plan/plan";
 import { SCRIPTS } from "../core/base/file";
-import { abridged, besideScripts } from "../core/render/bundle";
-import { filesOf } from "../core/render/files";
-import { shown } from "../core/render/scripts";
-import { secretsOf } from "../core/render/secrets";
+import { compactBundle, extractSharedTexts } from "../core/render/bundle";
+import { renderServerFiles } from "../core/render/files";
+import { createScriptManifest } from "../core/render/scripts";
+import { renderServerSecrets } from "../core/render/secrets";
 import { DerivedSecrets } from "../core/secrets/derive";
-import { known, type Releases } from "../core/tiers/app/release";
+import { toRecordedReleases, type Releases } from "../core/tiers/app/release";
 import { AppServer } from "./appServer";
-import { letPass, moveServers } from "./transitions";
-import type { Context, Gate } from "./context";
-import { leave, type StandingDoor } from "./decommission";
+import { waitForOldConnections, pushTransitionalConfigs } from "./transitions";
+import type { ClusterContext, Dependencies } from "./context";
+import { decommissionDepartingServers, type ConnectToDeployed } from "./decommission";
 import { DatabaseServer } from "./databaseServer";
-import { forgetKeys } from "./login";
+import { removeOldSshKeys } from "./login";
 import { LoadBalancer } from "./loadBalancer";
 import { ExistingMachines } from "./machines/existing";
 import type { MachineSource } from "./machines/machine";
 import { OpenStackMachines } from "./machines/openstack";
-import { acceptAll, acceptOne } from "./passwords";
+import { acceptOldAndNewPasswords, revokeOldPasswords } from "./passwords";
 import { Protection } from "./protection";
 import { NodeScripts } from "./scripts";
 import { StoreServer } from "./storeServer";
-import { inTurn } from "./rolloutOrder";
+import { declareInRolloutOrder } from "./rolloutOrder";
 import { Witness } from "./witness";
 
 export interface ClusterArgs {
@@ -61,17 +61,17 @@ export class Cluster extends pulumi.ComponentResource {
     // The state holds the text of the scripts only here, and only a hash of each server's copy. A preview therefore
     // shows each changed line once, and `ha-cluster verify` can read what belongs on a server.
     const inputs = {
-      ...shown(nodeFiles, SCRIPTS),
-      ...(Object.keys(releases).length > 0 && { releases: known(releases) }),
+      ...createScriptManifest(nodeFiles, SCRIPTS),
+      ...(Object.keys(releases).length > 0 && { releases: toRecordedReleases(releases) }),
     };
     super("ha-cluster:index:Cluster", name, inputs, opts);
     const scripts = NodeScripts.of(nodeFiles, plan);
     const parent = { parent: this };
     const secrets = DerivedSecrets.of(args.secrets, plan);
-    const machines = this.machines(name, args, secrets);
+    const machines = this.createMachineSource(name, args, secrets);
     const { change, signatures = {} } = args;
     const { founded } = change;
-    const context: Context = {
+    const context: ClusterContext = {
       plan,
       secrets,
       nodeFiles,
@@ -82,15 +82,15 @@ export class Cluster extends pulumi.ComponentResource {
       founded,
       releases,
       content: (node) => ({
-        files: filesOf(plan, node, nodeFiles.samples),
-        secrets: secretsOf(plan, node, args.secrets, secrets),
+        files: renderServerFiles(plan, node, nodeFiles.samples),
+        secrets: renderServerSecrets(plan, node, args.secrets, secrets),
       }),
     };
 
-    const ready = machines instanceof OpenStackMachines ? this.prepare(context, machines) : [];
-    const { balancers, databases, stores, apps } = inTurn(plan, args.change, ready, {
+    const ready = machines instanceof OpenStackMachines ? this.prepareExistingServers(context, machines) : [];
+    const { balancers, databases, stores, apps } = declareInRolloutOrder(plan, args.change, ready, {
       pause: (dependencies, loadBalancer: LoadBalancer | undefined) =>
-        letPass(context, loadBalancer?.ssh, parent, dependencies),
+        waitForOldConnections(context, loadBalancer?.ssh, parent, dependencies),
       balancer: (node, dependencies) => new LoadBalancer(node.id, { context, node, gate: dependencies }, parent),
       database: (node, jump, dependencies) =>
         node.role === "witness"
@@ -101,16 +101,16 @@ export class Cluster extends pulumi.ComponentResource {
       app: (node, jump, dependencies) => new AppServer(node.id, { context, node, jump, gate: dependencies }, parent),
     });
 
-    let finished: Gate = [...balancers, ...apps].map(({ done }) => done);
+    let finished: Dependencies = [...balancers, ...apps].map(({ done }) => done);
     for (const { finishTransition } of balancers) if (finishTransition) finished = [finishTransition(finished)];
 
     const keyRemovals: pulumi.Resource[] = [];
     const everything = [...machines.shared, ...balancers, ...databases, ...stores, ...apps];
     if (machines instanceof OpenStackMachines) {
       const allServers = [...balancers, ...databases, ...stores, ...apps];
-      everything.push(...acceptOne(context, machines, balancers, parent, [...databases, ...stores, ...apps]));
+      everything.push(...revokeOldPasswords(context, machines, balancers, parent, [...databases, ...stores, ...apps]));
       keyRemovals.push(
-        ...forgetKeys(context, balancers, (id, route) => machines.connectionTo(id, route), parent, allServers),
+        ...removeOldSshKeys(context, balancers, (id, route) => machines.connectionTo(id, route), parent, allServers),
       );
       everything.push(...keyRemovals);
     }
@@ -122,26 +122,29 @@ export class Cluster extends pulumi.ComponentResource {
     );
     // Logging in after an interrupted run requires the old keys, so the stack outputs keep them until the servers have
     // removed them.
-    const keysRotated = pulumi.all(forgets(change) ? keyRemovals.map(({ urn }) => urn) : []);
+    const keysRotated = pulumi.all(removesOldKeys(change) ? keyRemovals.map(({ urn }) => urn) : []);
     this.clientKey = keysRotated.apply(() => machines.clientKey);
     this.knownHosts = keysRotated.apply(() => machines.knownHosts);
-    const texts = besideScripts(inputs.texts);
+    const texts = extractSharedTexts(inputs.texts);
     // Outputs, because the engine saves them immediately and a preview does not show them.
-    const rollout = mapTexts(args.begun, (text) => abridged(text, texts));
+    const rollout = mapRecordBundles(args.begun, (text) => compactBundle(text, texts));
     this.registerOutputs({ rollout, publicKey: args.publicKey ?? secrets.clientKey(1).publicKey });
   }
 
   /** Declares the steps that existing servers need before any of them receives its final configuration. */
-  private prepare(context: Context, machines: OpenStackMachines): Gate {
-    const connect: StandingDoor = ({ id, user }, route) => machines.connectionTo(id, route, user);
-    const decommissioned = leave(context.change, connect, { parent: this });
+  private prepareExistingServers(context: ClusterContext, machines: OpenStackMachines): Dependencies {
+    const connect: ConnectToDeployed = ({ id, user }, route) => machines.connectionTo(id, route, user);
+    const decommissioned = decommissionDepartingServers(context.change, connect, { parent: this });
     // The security groups must allow the enlarged network before any server in it contacts a gateway.
     const networkChanges = context.change.otherLength.length > 0 ? machines.shared : [];
-    const accepted = acceptAll(context, connect, { parent: this }, [...decommissioned, ...networkChanges]);
-    return moveServers(context, connect, { parent: this }, accepted);
+    const accepted = acceptOldAndNewPasswords(context, connect, { parent: this }, [
+      ...decommissioned,
+      ...networkChanges,
+    ]);
+    return pushTransitionalConfigs(context, connect, { parent: this }, accepted);
   }
 
-  private machines(
+  private createMachineSource(
     name: string,
     { plan, change, secrets: givenSecrets, nodeFiles, begun, inPart = false }: ClusterArgs,
     secrets: DerivedSecrets,

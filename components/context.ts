@@ -9,7 +9,7 @@ import type { MachineSource } from "./machines/machine";
 import type { NodeScripts } from "./scripts";
 
 /** The inputs that all server components of a cluster share. */
-export interface Context {
+export interface ClusterContext {
   plan: Plan;
   secrets: DerivedSecrets;
   nodeFiles: NodeFiles;
@@ -27,4 +27,4 @@ export interface Context {
 }
 
 /** The resources that must complete before a server may be changed. */
-export type Gate = pulumi.Resource[];
+export type Dependencies = pulumi.Resource[];

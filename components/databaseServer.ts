@@ -2,7 +2,7 @@ import * as pulumi from "@pulumi/pulumi";
 import { databaseOf } from "../core/tiers/database/cluster";
 import { engineOf } from "../core/tiers/database/engines";
 import type { PlannedDatabase } from "../core/plan/plan";
-import { internalServer, type InternalServerArgs } from "./internalServer";
+import { declareInternalServer, type InternalServerArgs } from "./internalServer";
 
 /** One node of the database cluster. */
 export class DatabaseServer extends pulumi.ComponentResource {
@@ -13,11 +13,11 @@ export class DatabaseServer extends pulumi.ComponentResource {
     super("ha-cluster:index:DatabaseServer", name, {}, opts);
     const { plan, founded } = args.context;
     const cluster = databaseOf(plan);
-    const { machine, done } = internalServer(this, args, {
+    const { machine, done } = declareInternalServer(this, args, {
       ...(args.node.founder && {
         founding: {
           name: "database-founding",
-          script: engineOf(cluster).founding,
+          script: engineOf(cluster).bootstrapScript,
           what: "the cluster exists",
           founded,
         },

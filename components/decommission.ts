@@ -1,33 +1,33 @@
 import type * as pulumi from "@pulumi/pulumi";
 import type { Change } from "../core/diff/change";
-import type { Context } from "./context";
-import { login } from "./login";
-import type { Door } from "./machines/machine";
-import { farewell } from "./oneTimeCommands";
+import type { ClusterContext } from "./context";
+import { updateSshAccess } from "./login";
+import type { SshConnection } from "./machines/machine";
+import { drainServer } from "./oneTimeCommands";
 import type { PlannedServer } from "../core/plan/plan";
 import { datacenterOf } from "../core/diff/checks/departures";
 import { storeName } from "../core/tiers/store/stores";
 import type { DeployedServer } from "../core/diff/deployed";
-import type { Pair } from "../core/diff/matched";
+import type { ServerPair } from "../core/diff/matched";
 
 /**
  * Declares the steps that precede stopping a server: authorizing the configured SSH user, and draining the server if
  * that is needed now or was declared in an earlier run.
  */
-export function beforeStop(
+export function prepareForStop(
   { id, role }: PlannedServer,
-  ssh: Door,
-  context: Context,
+  ssh: SshConnection,
+  context: ClusterContext,
   opts: { parent: pulumi.Resource },
   dependencies: pulumi.Resource[],
 ): pulumi.Resource[] {
   const { farewells, resized, replaced, kept } = context.change;
-  const loginSteps = login(id, ssh, context, opts, dependencies);
+  const loginSteps = updateSshAccess(id, ssh, context, opts, dependencies);
   const reason = farewells[id];
-  const isThisServer = ({ planned }: Pair): boolean => planned.id === id;
+  const isThisServer = ({ planned }: ServerPair): boolean => planned.id === id;
   if (reason !== undefined)
     return [
-      farewell(id, { role, ssh, words: reason, due: [...resized, ...replaced].some(isThisServer) }, opts, [
+      drainServer(id, { role, ssh, words: reason, due: [...resized, ...replaced].some(isThisServer) }, opts, [
         ...dependencies,
         ...loginSteps,
       ]),
@@ -37,7 +37,7 @@ export function beforeStop(
 }
 
 /** Builds the SSH connection to a deployed server, with the credentials that it has before this run. */
-export type StandingDoor = (current: DeployedServer, route: Pick<Door, "host" | "jump">) => Door;
+export type ConnectToDeployed = (current: DeployedServer, route: Pick<SshConnection, "host" | "jump">) => SshConnection;
 
 /**
  * Takes departing load balancers, databases and store servers out of service before the other servers drop them from
@@ -45,7 +45,7 @@ export type StandingDoor = (current: DeployedServer, route: Pick<Door, "host" | 
  * VRRP advertisements takes the VIPs. A lost server is deleted without this step: by then the other databases have
  * passed their health checks without it.
  */
-export function leave(
+export function decommissionDepartingServers(
   {
     leaving: all,
     away,
@@ -53,7 +53,7 @@ export function leave(
     forgotten,
     kept,
   }: Pick<Change, "leaving" | "away" | "farewells" | "forgotten" | "kept">,
-  connect: StandingDoor,
+  connect: ConnectToDeployed,
   opts: { parent: pulumi.Resource },
 ): pulumi.Resource[] {
   const isReachableBalancer = (server: DeployedServer): boolean =>
@@ -67,14 +67,14 @@ export function leave(
   const internalServers = leaving.filter(
     (server) => server.pushed && (server.role === "database" || server.role === "witness" || hasPeers(server)),
   );
-  const others = kept.map(({ standing: current }) => current).filter(isReachableBalancer);
+  const others = kept.map(({ current }) => current).filter(isReachableBalancer);
   const connections = new Map(
     [...balancers, ...others].map((server) => [server.id, connect(server, { host: server.way! })]),
   );
   const steps: pulumi.Resource[] = [];
-  const decommission = ({ id, role }: DeployedServer, route: Door): void => {
+  const decommission = ({ id, role }: DeployedServer, route: SshConnection): void => {
     const due = !forgotten.includes(id);
-    steps.push(farewell(id, { role, ssh: route, words: farewells[id]!, due }, opts, steps.slice(-1)));
+    steps.push(drainServer(id, { role, ssh: route, words: farewells[id]!, due }, opts, steps.slice(-1)));
   };
   for (const server of internalServers) {
     const jump = connections.get(`lb-${datacenterOf(server.id)}`) ?? [...connections.values()][0];

@@ -1,34 +1,35 @@
 import type * as pulumi from "@pulumi/pulumi";
 import type { InternalServer } from "../core/plan/plan";
-import type { Context, Gate } from "./context";
+import type { ClusterContext, Dependencies } from "./context";
 import type { LoadBalancer } from "./loadBalancer";
 import type { Machine } from "./machines/machine";
-import { beforeStop } from "./decommission";
-import { recognised } from "./login";
-import { push, type Push } from "./push";
-import type { Door } from "./machines/machine";
+import { prepareForStop } from "./decommission";
+import { afterHostKeyInstalled } from "./login";
+import { pushToServer, type PushArgs } from "./push";
+import type { SshConnection } from "./machines/machine";
 
 export interface InternalServerArgs<Node> {
-  context: Context;
+  context: ClusterContext;
   node: Node;
   /** The load balancer that serves as its jump host. Absent for an existing host, whose route is in the stack file. */
   jump: LoadBalancer | undefined;
   /** The resources that must complete before this server is changed. */
-  gate: Gate;
+  gate: Dependencies;
 }
 
 /** Declares a server that is only on the internal network, and the push of its configuration. */
-export function internalServer(
+export function declareInternalServer(
   parent: pulumi.Resource,
   { context, node, jump, gate: dependencies }: InternalServerArgs<InternalServer>,
-  extraSteps: Pick<Push, "founding" | "delivery"> = {},
+  extraSteps: Pick<PushArgs, "founding" | "delivery"> = {},
 ): { machine: Machine; done: pulumi.Resource } {
   // The jump host must be finished first. When its firewall is loaded for the first time, connections that conntrack
   // has not seen start are dropped and hang. The load balancer is also the gateway to the package repositories.
   const prerequisites = [...dependencies, ...(jump ? [jump.done] : [])];
-  const before = (ssh: Door): pulumi.Resource[] => beforeStop(node, ssh, context, { parent }, prerequisites);
+  const before = (ssh: SshConnection): pulumi.Resource[] =>
+    prepareForStop(node, ssh, context, { parent }, prerequisites);
   const machine = context.machines.internalServer(node, jump?.ssh, before, parent);
-  const done = push(
+  const done = pushToServer(
     node.id,
     {
       role: node.role,
@@ -40,7 +41,7 @@ export function internalServer(
       ...extraSteps,
     },
     { parent },
-    recognised(node.id, machine, context, prerequisites),
+    afterHostKeyInstalled(node.id, machine, context, prerequisites),
   );
   return { machine, done };
 }

@@ -1,36 +1,36 @@
 import * as pulumi from "@pulumi/pulumi";
 import { isTransitionDue, withRelaxedChecks } from "../core/diff/healthTransition";
 import type { PlannedLoadBalancer } from "../core/plan/plan";
-import { bundle } from "../core/render/bundle";
-import type { Context, Gate } from "./context";
-import { beforeStop } from "./decommission";
-import { recognised } from "./login";
+import { bundleFiles } from "../core/render/bundle";
+import type { ClusterContext, Dependencies } from "./context";
+import { prepareForStop } from "./decommission";
+import { afterHostKeyInstalled } from "./login";
 import { preparePush, pushCommand } from "./push";
-import { ATTEMPTS, once } from "./remote";
-import type { Door } from "./machines/machine";
+import { CONNECT_ATTEMPTS, runOnce } from "./remote";
+import type { SshConnection } from "./machines/machine";
 
 export interface LoadBalancerArgs {
-  context: Context;
+  context: ClusterContext;
   node: PlannedLoadBalancer;
   /** The resources that must complete before this server is changed. */
-  gate: Gate;
+  gate: Dependencies;
 }
 
 /** A server with keepalived and HAProxy that is attached to both networks. It is also the jump host of its datacenter. */
 export class LoadBalancer extends pulumi.ComponentResource {
   readonly datacenter: string;
-  readonly ssh: Door;
+  readonly ssh: SshConnection;
   /** Completes when this load balancer serves the planned configuration, with relaxed health checks if `finishTransition` is set. */
   readonly done: pulumi.Resource;
   /** Set during a health check transition: declares the push of the planned configuration, after `dependencies`. */
-  readonly finishTransition?: (dependencies: Gate) => pulumi.Resource;
+  readonly finishTransition?: (dependencies: Dependencies) => pulumi.Resource;
 
   constructor(name: string, args: LoadBalancerArgs, opts?: pulumi.ComponentResourceOptions) {
     super("ha-cluster:index:LoadBalancer", name, {}, opts);
     const { context, node } = args;
     const machine = context.machines.loadBalancer(
       node,
-      (ssh) => beforeStop(node, ssh, context, { parent: this }, args.gate),
+      (ssh) => prepareForStop(node, ssh, context, { parent: this }, args.gate),
       this,
       args.gate,
     );
@@ -47,19 +47,19 @@ export class LoadBalancer extends pulumi.ComponentResource {
         ...context.content(node),
       },
       { parent: this },
-      recognised(node.id, machine, context, args.gate),
+      afterHostKeyInstalled(node.id, machine, context, args.gate),
     );
     const transition = context.change.healthTransition;
     const due = isTransitionDue(transition);
     const relaxed =
       transition && (due || transition.earlier.includes(node.id))
-        ? once(
+        ? runOnce(
             `${node.id}-relaxed-checks`,
             {
               ssh: machine.ssh,
               script: pushCommand(node.role, "files"),
-              stdin: bundle(context.content(withRelaxedChecks(node, transition)).files),
-              attempts: ATTEMPTS.booting,
+              stdin: bundleFiles(context.content(withRelaxedChecks(node, transition)).files),
+              attempts: CONNECT_ATTEMPTS.booting,
               words: transition.label,
               due,
             },

@@ -1,27 +1,27 @@
 import * as pulumi from "@pulumi/pulumi";
 import { LogRequest, LogSeverity } from "@pulumi/pulumi/proto/engine_pb";
-import { type Login, userAndKeys } from "../core/diff/logins";
-import { serversOf } from "../core/plan/plan";
-import type { Context } from "./context";
-import type { Door, Machine } from "./machines/machine";
-import { giveOwnHostKey } from "./machines/replaceFirstHostKey";
-import { forget, letIn, showAlone, showBeside, withKey } from "./oneTimeCommands";
-import { reachedBy } from "../core/plan/servers";
+import { type LoginStep, decodeLogin } from "../core/diff/logins";
+import { listServers } from "../core/plan/plan";
+import type { ClusterContext } from "./context";
+import type { SshConnection, Machine } from "./machines/machine";
+import { replaceFirstHostKey } from "./machines/replaceFirstHostKey";
+import { revokeClientKeys, authorizeUser, removeOtherHostKeys, addHostKey, withHostKey } from "./oneTimeCommands";
+import { jumpDatacenterOf } from "../core/plan/servers";
 
 /** Returns `dependencies`, but resolves only after the server has replaced its first-boot host key with the permanent one. */
-export function recognised(
+export function afterHostKeyInstalled(
   id: string,
   { ssh, firstHostKey }: Pick<Machine, "ssh" | "firstHostKey">,
-  { secrets, nodeFiles }: Context,
+  { secrets, nodeFiles }: ClusterContext,
   dependencies: pulumi.Resource[],
 ): pulumi.Input<pulumi.Resource[]> {
   if (!firstHostKey || pulumi.runtime.isDryRun()) return dependencies;
   return pulumi.all([firstHostKey, pulumi.all(dependencies.map(({ urn }) => urn))]).apply(async ([firstKey]) => {
     if (firstKey === undefined) return dependencies;
-    const permanentKey = secrets.hostKey(id, userAndKeys(ssh.login!).hostKeys);
-    await giveOwnHostKey(
+    const permanentKey = secrets.hostKey(id, decodeLogin(ssh.login!).hostKeys);
+    await replaceFirstHostKey(
       { ssh, own: permanentKey, first: firstKey, script: nodeFiles.hostKey },
-      { waits: tellsOfWaiting(id) },
+      { waits: createWaitLogger(id) },
     ).catch((error: unknown) => {
       throw new pulumi.RunError(
         `${id}: ${(error as Error).message}\nNothing was pushed to this server. Check its boot log with \`openstack console log show\`, and that \`ssh.allowedFrom\` includes this machine. Then run \`pulumi up\` again`,
@@ -32,7 +32,7 @@ export function recognised(
 }
 
 /** Returns a logger that shows each reason once. Unlike pulumi.log, it throws if the engine was killed, so that the program stops too. */
-function tellsOfWaiting(id: string): (reason: string) => Promise<void> {
+function createWaitLogger(id: string): (reason: string) => Promise<void> {
   const logged = new Set<string>();
   return (reason) => {
     const line = new LogRequest()
@@ -47,16 +47,16 @@ function tellsOfWaiting(id: string): (reason: string) => Promise<void> {
 }
 
 /** Authorizes the connection's user on a deployed server and installs the host key that it expects, before the connection is used. */
-export function login(
+export function updateSshAccess(
   id: string,
-  ssh: Door,
-  context: Context,
+  ssh: SshConnection,
+  context: ClusterContext,
   opts: { parent: pulumi.Resource },
   dependencies: pulumi.Resource[],
 ): pulumi.Resource[] {
   const { change, secrets, nodeFiles } = context;
-  const connectAs = (by: string): Door => {
-    const { user, sshKey, hostKeys } = userAndKeys(by);
+  const connectAs = (by: string): SshConnection => {
+    const { user, sshKey, hostKeys } = decodeLogin(by);
     return {
       ...ssh,
       user,
@@ -66,51 +66,55 @@ export function login(
     };
   };
   const steps: pulumi.Resource[] = [];
-  const whenReady = ({ by, due }: Login): pulumi.Input<pulumi.Resource[]> => {
+  const whenReady = ({ by, due }: LoginStep): pulumi.Input<pulumi.Resource[]> => {
     const firstKey = due ? change.firstHostKeys[id] : undefined;
     const machine = { ssh: connectAs(by), ...(firstKey !== undefined && { firstHostKey: pulumi.output(firstKey) }) };
-    return recognised(id, machine, context, [...dependencies, ...steps]);
+    return afterHostKeyInstalled(id, machine, context, [...dependencies, ...steps]);
   };
   const user = change.logins[id];
   if (user) {
     const { publicKey } = secrets.clientKey();
     const { by, ...step } = user;
     const args = { ssh: connectAs(by), user: ssh.user, publicKey, stdin: nodeFiles.login, ...step };
-    steps.push(letIn(id, args, opts, whenReady(user)));
+    steps.push(authorizeUser(id, args, opts, whenReady(user)));
   }
   const hostKey = change.hostKeys[id];
   if (hostKey) {
     const key = secrets.hostKey(id);
     const { by, ...step } = hostKey;
-    const stdin = pulumi.secret(withKey(key, nodeFiles.hostKey));
-    steps.push(showBeside(id, { ssh: connectAs(by), kind: key.kind, stdin, ...step }, opts, whenReady(hostKey)));
+    const stdin = pulumi.secret(withHostKey(key, nodeFiles.hostKey));
+    steps.push(addHostKey(id, { ssh: connectAs(by), kind: key.kind, stdin, ...step }, opts, whenReady(hostKey)));
   }
   return steps;
 }
 
 /** Removes the old client keys and host keys from deployed servers, once all servers are reachable with the new keys. */
-export function forgetKeys(
-  { plan, change, secrets, nodeFiles }: Context,
-  balancers: readonly { datacenter: string; ssh: Door }[],
-  connect: (id: string, route: Pick<Door, "host" | "jump">) => Door,
+export function removeOldSshKeys(
+  { plan, change, secrets, nodeFiles }: ClusterContext,
+  balancers: readonly { datacenter: string; ssh: SshConnection }[],
+  connect: (id: string, route: Pick<SshConnection, "host" | "jump">) => SshConnection,
   opts: { parent: pulumi.Resource },
   dependencies: pulumi.Resource[],
 ): pulumi.Resource[] {
-  return serversOf(plan).flatMap((node) => {
+  return listServers(plan).flatMap((node) => {
     const { id, datacenter, internal } = node;
-    const jump = balancers.find((each) => each.datacenter === reachedBy(node))!.ssh;
+    const jump = balancers.find((each) => each.datacenter === jumpDatacenterOf(node))!.ssh;
     const route = id === `lb-${datacenter}` ? jump : connect(id, { host: internal, jump });
     const steps: pulumi.Resource[] = [];
     const [clientKeyRemoval, hostKeyRemoval] = [change.forgetting[id], change.hiding[id]];
     if (clientKeyRemoval) {
       const { versions, ...step } = clientKeyRemoval;
       const publicKeys = versions.map((version) => secrets.clientKey(version).publicKey);
-      steps.push(forget(id, { ssh: route, publicKeys, stdin: nodeFiles.forget, ...step }, opts, dependencies));
+      steps.push(
+        revokeClientKeys(id, { ssh: route, publicKeys, stdin: nodeFiles.forget, ...step }, opts, dependencies),
+      );
     }
     if (hostKeyRemoval) {
       const { words, due } = hostKeyRemoval;
       const { kind } = secrets.hostKey(id);
-      steps.push(showAlone(id, { ssh: route, kind, stdin: nodeFiles.hostKey, words, due }, opts, dependencies));
+      steps.push(
+        removeOtherHostKeys(id, { ssh: route, kind, stdin: nodeFiles.hostKey, words, due }, opts, dependencies),
+      );
     }
     return steps;
   });

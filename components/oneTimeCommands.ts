@@ -2,24 +2,24 @@ import type * as pulumi from "@pulumi/pulumi";
 import type { Role } from "../core/plan/servers";
 import type { KeyKind, KeyPair } from "../core/secrets/openssh";
 import type { ConfigFile } from "../core/base/file";
-import { bundle } from "../core/render/bundle";
+import { bundleFiles } from "../core/render/bundle";
 import { pushCommand } from "./push";
-import { ATTEMPTS, type Once, once } from "./remote";
+import { CONNECT_ATTEMPTS, type OneTimeStep, runOnce } from "./remote";
 
 /* Commands that run once on a server, before or after other servers change. */
 
 /** Longer than a handover and a drain take together. */
-const FAREWELL_SECONDS = 300;
+const DECOMMISSION_TIMEOUT_SECONDS = 300;
 
 /** Makes a server hand over and drain before a dependent resource stops or deletes it. */
-export function farewell(
+export function drainServer(
   name: string,
-  { role, ...step }: Once & { role: Role },
+  { role, ...step }: OneTimeStep & { role: Role },
   opts: { parent: pulumi.Resource },
   dependencies: pulumi.Resource[],
 ): pulumi.Resource {
-  const script = `timeout -k 10 ${FAREWELL_SECONDS} /opt/ha-cluster/farewell.sh ${role}`;
-  return once(`${name}-farewell`, { ...step, script }, opts, dependencies);
+  const script = `timeout -k 10 ${DECOMMISSION_TIMEOUT_SECONDS} /opt/ha-cluster/farewell.sh ${role}`;
+  return runOnce(`${name}-farewell`, { ...step, script }, opts, dependencies);
 }
 
 /**
@@ -29,25 +29,25 @@ export function farewell(
  * @param args.publicKey one line of authorized_keys(5)
  * @param args.stdin the text of login.sh
  */
-export function letIn(
+export function authorizeUser(
   name: string,
-  { user, publicKey, ...step }: Once & { user: string; publicKey: string; stdin: string },
+  { user, publicKey, ...step }: OneTimeStep & { user: string; publicKey: string; stdin: string },
   opts: { parent: pulumi.Resource },
   dependencies: pulumi.Input<pulumi.Resource[]>,
 ): pulumi.Resource {
   const script = `timeout -k 10 60 sh -s -- ${user} '${publicKey}'`;
-  return once(`${name}-login`, { ...step, script, attempts: ATTEMPTS.booting }, opts, dependencies);
+  return runOnce(`${name}-login`, { ...step, script, attempts: CONNECT_ATTEMPTS.booting }, opts, dependencies);
 }
 
 /** Removes these public keys from a server's authorized keys. `stdin` is the text of forget.sh. */
-export function forget(
+export function revokeClientKeys(
   name: string,
-  { publicKeys, ...step }: Once & { publicKeys: readonly string[]; stdin: string },
+  { publicKeys, ...step }: OneTimeStep & { publicKeys: readonly string[]; stdin: string },
   opts: { parent: pulumi.Resource },
   dependencies: pulumi.Resource[],
 ): pulumi.Resource {
   const script = `timeout -k 10 60 sh -s -- ${publicKeys.map((key) => `'${key}'`).join(" ")}`;
-  return once(`${name}-old-key`, { ...step, script }, opts, dependencies);
+  return runOnce(`${name}-old-key`, { ...step, script }, opts, dependencies);
 }
 
 /**
@@ -55,37 +55,37 @@ export function forget(
  *
  * @param args.stdin the key and the text of host-key.sh; secret
  */
-export function showBeside(
+export function addHostKey(
   name: string,
-  { kind, ...step }: Once & { kind: KeyKind; stdin: pulumi.Output<string> },
+  { kind, ...step }: OneTimeStep & { kind: KeyKind; stdin: pulumi.Output<string> },
   opts: { parent: pulumi.Resource },
   dependencies: pulumi.Input<pulumi.Resource[]>,
 ): pulumi.Resource {
-  return once(
+  return runOnce(
     `${name}-host-key`,
-    { ...step, script: showing("beside", kind), attempts: ATTEMPTS.booting },
+    { ...step, script: hostKeyCommand("beside", kind), attempts: CONNECT_ATTEMPTS.booting },
     opts,
     dependencies,
   );
 }
 
 /** Makes a server offer only its host key of the given type. `stdin` is the text of host-key.sh. */
-export function showAlone(
+export function removeOtherHostKeys(
   name: string,
-  { kind, ...step }: Once & { kind: KeyKind; stdin: string },
+  { kind, ...step }: OneTimeStep & { kind: KeyKind; stdin: string },
   opts: { parent: pulumi.Resource },
   dependencies: pulumi.Resource[],
 ): pulumi.Resource {
-  return once(`${name}-old-host-key`, { ...step, script: showing("alone", kind) }, opts, dependencies);
+  return runOnce(`${name}-old-host-key`, { ...step, script: hostKeyCommand("alone", kind) }, opts, dependencies);
 }
 
 /** Prepends the private key that host-key.sh is to install to the script's text. */
-export function withKey({ privateKey }: KeyPair, script: string): string {
+export function withHostKey({ privateKey }: KeyPair, script: string): string {
   return `key='${privateKey.trim()}'\n${script}`;
 }
 
 /** The command that runs host-key.sh. From $SSH_CONNECTION the script takes the address at which it checks sshd's host keys. */
-export function showing(mode: "beside" | "alone", kind: KeyKind): string {
+export function hostKeyCommand(mode: "beside" | "alone", kind: KeyKind): string {
   return `timeout -k 10 60 sh -s -- ${mode} ${kind} $SSH_CONNECTION`;
 }
 
@@ -96,34 +96,34 @@ export function showing(mode: "beside" | "alone", kind: KeyKind): string {
  */
 export function setPasswords(
   name: string,
-  { user, ...step }: Once & { user: string; stdin: pulumi.Output<string> },
+  { user, ...step }: OneTimeStep & { user: string; stdin: pulumi.Output<string> },
   opts: { parent: pulumi.Resource },
   dependencies: pulumi.Resource[],
 ): pulumi.Resource {
-  return once(name, { ...step, script: `timeout -k 10 90 sh -s -- ${user}` }, opts, dependencies);
+  return runOnce(name, { ...step, script: `timeout -k 10 90 sh -s -- ${user}` }, opts, dependencies);
 }
 
 /** Pushes transitional files, which apply until the other servers have changed. {@link push} delivers the final ones. */
-export function pushBetween(
+export function pushTransitionalFiles(
   name: string,
-  { role, files, ...step }: Once & { role: Role; files: ConfigFile[] },
+  { role, files, ...step }: OneTimeStep & { role: Role; files: ConfigFile[] },
   opts: { parent: pulumi.Resource },
   dependencies: pulumi.Resource[],
 ): pulumi.Resource {
-  return once(
+  return runOnce(
     `${name}-between`,
-    { ...step, script: pushCommand(role, "files"), stdin: bundle(files) },
+    { ...step, script: pushCommand(role, "files"), stdin: bundleFiles(files) },
     opts,
     dependencies,
   );
 }
 
 /** Sleeps on a server, which is the only way to put a delay between two Pulumi resources. */
-export function pause(
+export function sleepOnServer(
   name: string,
-  { seconds, ...step }: Once & { seconds: number },
+  { seconds, ...step }: OneTimeStep & { seconds: number },
   opts: { parent: pulumi.Resource },
   dependencies: pulumi.Resource[],
 ): pulumi.Resource {
-  return once(name, { ...step, script: `sleep ${seconds}` }, opts, dependencies);
+  return runOnce(name, { ...step, script: `sleep ${seconds}` }, opts, dependencies);
 }

@@ -1,19 +1,19 @@
 import * as pulumi from "@pulumi/pulumi";
-import { another } from "../core/diff/secretVersions";
-import { jumpsOf, toldOfPasswords } from "../core/diff/sshRoutes";
+import { distinctLabel } from "../core/diff/secretVersions";
+import { jumpHostLookup, findPasswordRotationTarget } from "../core/diff/sshRoutes";
 import { databaseOf } from "../core/tiers/database/cluster";
-import type { Version } from "../core/plan/versions";
-import type { Context, Gate } from "./context";
-import type { StandingDoor } from "./decommission";
+import type { SecretVersion } from "../core/plan/versions";
+import type { ClusterContext, Dependencies } from "./context";
+import type { ConnectToDeployed } from "./decommission";
 import type { LoadBalancer } from "./loadBalancer";
 import type { OpenStackMachines } from "./machines/openstack";
-import type { Door } from "./machines/machine";
+import type { SshConnection } from "./machines/machine";
 import { setPasswords } from "./oneTimeCommands";
-import { limited, once } from "./remote";
-import { renderAccepted } from "../core/render/stores";
+import { withTimeout, runOnce } from "./remote";
+import { renderAcceptedPasswords } from "../core/render/stores";
 import { storeOf } from "../core/tiers/store/stores";
 import type { PasswordStep } from "../core/diff/deployed";
-import type { Pair } from "../core/diff/matched";
+import type { ServerPair } from "../core/diff/matched";
 import { SCRIPTS } from "../core/base/file";
 import type { PlannedServer } from "../core/plan/plan";
 import { hasTls } from "../core/tiers/database/tls";
@@ -24,72 +24,92 @@ import { hasTls } from "../core/tiers/database/tls";
  *
  * @returns the resources that each server's push must wait for
  */
-export function acceptAll(
-  context: Context,
-  connect: StandingDoor,
+export function acceptOldAndNewPasswords(
+  context: ClusterContext,
+  connect: ConnectToDeployed,
   opts: { parent: pulumi.Resource },
-  dependencies: Gate,
-): Gate {
+  dependencies: Dependencies,
+): Dependencies {
   const { password } = context.change;
-  const target = toldOfPasswords(context.change);
+  const target = findPasswordRotationTarget(context.change);
   // If a rotation is due, a database server is available for it: the checks have refused the run otherwise.
   if (!password || !target) return dependencies;
   const { database, way: balancer } = target;
   const host = { host: database.addresses.internal![0]!, jump: connect(balancer, { host: balancer.way! }) };
-  const done = tell("database-passwords", password.versions, context, connect(database, host), opts, dependencies);
-  const jumps = jumpsOf(context.change);
-  const perServer = tellEach("passwords", context, opts, dependencies, ({ planned, standing: current }) => {
-    const jumpHost = jumps(planned.datacenter)!;
-    return connect(current, { host: planned.internal, jump: connect(jumpHost, { host: jumpHost.way! }) });
-  });
+  const done = updateDatabasePasswords(
+    "database-passwords",
+    password.versions,
+    context,
+    connect(database, host),
+    opts,
+    dependencies,
+  );
+  const jumps = jumpHostLookup(context.change);
+  const perServer = updateLocalCredentials(
+    "passwords",
+    context,
+    opts,
+    dependencies,
+    ({ planned, current }) => {
+      const jumpHost = jumps(planned.datacenter)!;
+      return connect(current, { host: planned.internal, jump: connect(jumpHost, { host: jumpHost.way! }) });
+    },
+  );
   return password.due ? [done, ...perServer] : dependencies;
 }
 
 /** Last step of a password rotation: revokes the old passwords once all applications have the new one. */
-export function acceptOne(
-  context: Context,
+export function revokeOldPasswords(
+  context: ClusterContext,
   machines: OpenStackMachines,
   balancers: readonly LoadBalancer[],
   opts: { parent: pulumi.Resource },
-  dependencies: Gate,
-): Gate {
+  dependencies: Dependencies,
+): Dependencies {
   const { password, kept } = context.change;
   const database = context.plan.databases.find(({ id }) => kept.some(({ planned }) => planned.id === id));
   const jump = balancers.find(({ datacenter }) => datacenter === database?.datacenter)?.ssh;
   if (!password || !database || !jump) return [];
   const ssh = machines.connectionTo(database.id, { host: database.internal, jump });
-  const done = tell("database-password", password.versions.slice(-1), context, ssh, opts, dependencies);
+  const done = updateDatabasePasswords(
+    "database-password",
+    password.versions.slice(-1),
+    context,
+    ssh,
+    opts,
+    dependencies,
+  );
   // These wait for the password change, because the database server that performs it may restart in this step.
-  const perServer = tellEach("password", context, opts, [...dependencies, done], ({ planned }) =>
+  const perServer = updateLocalCredentials("password", context, opts, [...dependencies, done], ({ planned }) =>
     machines.connectionTo(planned.id, { host: planned.internal, jump }),
   );
   return [done, ...perServer];
 }
 
-type Step = "passwords" | "password";
+type RotationStep = "passwords" | "password";
 
 /** Sends each server the credentials that are not replicated. Servers of one tier go one at a time, because they may restart. */
-function tellEach(
-  step: Step,
-  context: Context,
+function updateLocalCredentials(
+  step: RotationStep,
+  context: ClusterContext,
   opts: { parent: pulumi.Resource },
-  dependencies: Gate,
-  connectionOf: (server: Pair) => Door,
+  dependencies: Dependencies,
+  connectionOf: (server: ServerPair) => SshConnection,
 ): pulumi.Resource[] {
   const { change } = context;
   const { versions } = change.password!;
   const last = new Map<string, pulumi.Resource[]>();
   return change.kept.flatMap((server) => {
-    const { planned, standing: current } = server;
+    const { planned, current } = server;
     const previousLabel = step === "passwords" ? current.acceptsAll : current.acceptsOne;
     const due = change.password!.due && (step === "password" || !change.away.includes(planned.id));
-    const words = due ? another(`versions ${versions.join(" and ")}`, previousLabel) : previousLabel;
-    const credentials = ownPart(step, context, planned);
+    const words = due ? distinctLabel(`versions ${versions.join(" and ")}`, previousLabel) : previousLabel;
+    const credentials = localCredentialsOf(step, context, planned);
     if (!credentials || words === undefined) return [];
-    const [script, stdin] = [limited(`${SCRIPTS}/${credentials.script}`), pulumi.secret(credentials.text)];
+    const [script, stdin] = [withTimeout(`${SCRIPTS}/${credentials.script}`), pulumi.secret(credentials.text)];
     const prerequisites = [...dependencies, ...(last.get(credentials.tier) ?? [])];
     const commands = [
-      once(`${planned.id}-${step}`, { ssh: connectionOf(server), script, stdin, words, due }, opts, prerequisites),
+      runOnce(`${planned.id}-${step}`, { ssh: connectionOf(server), script, stdin, words, due }, opts, prerequisites),
     ];
     last.set(credentials.tier, commands);
     return commands;
@@ -97,14 +117,14 @@ function tellEach(
 }
 
 /** The credentials that a server must receive directly: passwords for a store server, certificates for a database or witness. */
-function ownPart(
-  step: Step,
-  { plan, change, secrets }: Context,
+function localCredentialsOf(
+  step: RotationStep,
+  { plan, change, secrets }: ClusterContext,
   node: PlannedServer,
 ): { tier: string; script: string; text: string } | undefined {
   const { versions } = change.password!;
   if (node.role === "store" && storeOf(node.store).passwords) {
-    const text = renderAccepted(node.store, secrets, step === "passwords" ? versions : []);
+    const text = renderAcceptedPasswords(node.store, secrets, step === "passwords" ? versions : []);
     return { tier: node.store, script: "store-passwords.sh", text };
   }
   const cluster = databaseOf(plan);
@@ -113,13 +133,13 @@ function ownPart(
   return { tier: cluster.engine, script: `${cluster.engine}-certificates.sh`, text: `${text}end\n` };
 }
 
-function tell(
+function updateDatabasePasswords(
   step: PasswordStep,
-  versions: readonly Version[],
-  { change, plan, secrets, nodeFiles }: Context,
-  ssh: Door,
+  versions: readonly SecretVersion[],
+  { change, plan, secrets, nodeFiles }: ClusterContext,
+  ssh: SshConnection,
   opts: { parent: pulumi.Resource },
-  dependencies: Gate,
+  dependencies: Dependencies,
 ): pulumi.Resource {
   const { user, engine } = databaseOf(plan);
   const { words, due } = change.password!;

@@ -2,14 +2,14 @@ import * as pulumi from "@pulumi/pulumi";
 import type { Change } from "../core/diff/change";
 import type { Role } from "../core/plan/servers";
 import type { ConfigFile } from "../core/base/file";
-import { bundle } from "../core/render/bundle";
+import { bundleFiles } from "../core/render/bundle";
 import type { Machine } from "./machines/machine";
-import { bring, type Delivery } from "./release";
-import { asRoot, ATTEMPTS, copy, limited, onceForAll, remote } from "./remote";
+import { uploadRelease, type ReleaseDelivery } from "./release";
+import { sudoPrefix, CONNECT_ATTEMPTS, copyToServer, withTimeout, runOnCreateOnly, runRemote } from "./remote";
 import type { NodeScripts } from "./scripts";
 
 /** Everything that is pushed to one server. */
-export interface Push {
+export interface PushArgs {
   role: Role;
   machine: Machine;
   scripts: NodeScripts;
@@ -20,12 +20,12 @@ export interface Push {
   /** The author of the last change to the files, which the server records. */
   signature: string | undefined;
   /** Set for the database node that bootstraps the cluster, and for the first server of an application group or store. */
-  founding?: Founding;
+  founding?: BootstrapStep;
   /** The release for an application server, if the stack file specifies one. */
-  delivery?: Delivery;
+  delivery?: ReleaseDelivery;
 }
 
-export interface Founding {
+export interface BootstrapStep {
   /** The name of the Command resource. It does not depend on which server bootstraps. */
   name: string;
   /** The script on the server that permits the bootstrap. */
@@ -44,9 +44,9 @@ export interface Founding {
  *
  * @param name the server's id
  */
-export function push(
+export function pushToServer(
   name: string,
-  args: Push,
+  args: PushArgs,
   opts: { parent: pulumi.Resource },
   dependencies: pulumi.Input<pulumi.Resource[]>,
 ): pulumi.Resource {
@@ -60,38 +60,38 @@ export interface PreparedPush {
   pushConfig: (dependencies: pulumi.Resource[]) => pulumi.Resource;
 }
 
-/** Declares all steps of {@link push} except the last. */
+/** Declares all steps of {@link pushToServer} except the last. */
 export function preparePush(
   name: string,
-  args: Push,
+  args: PushArgs,
   opts: { parent: pulumi.Resource },
   dependencies: pulumi.Input<pulumi.Resource[]>,
 ): PreparedPush {
-  const sudo = asRoot(args.machine.ssh);
+  const sudo = sudoPrefix(args.machine.ssh);
   const { after, othersAfter } = args.change;
-  const scripts = bringScripts(name, args, opts, dependencies);
-  const adoption = adopt(name, args, { ...opts, dependsOn: [scripts] });
+  const scripts = installScripts(name, args, opts, dependencies);
+  const adoption = adoptExistingHost(name, args, { ...opts, dependsOn: [scripts] });
   const ready = adoption ? [scripts, adoption] : [scripts];
-  const secrets = remote(
+  const secrets = runRemote(
     `${name}-secrets`,
     {
-      script: `${sudo}${pushCommand(args.role, "secrets")}${afterwards(othersAfter.secrets[name])}`,
-      stdin: pulumi.secret(bundle(args.secrets)),
+      script: `${sudo}${pushCommand(args.role, "secrets")}${rerunComment(othersAfter.secrets[name])}`,
+      stdin: pulumi.secret(bundleFiles(args.secrets)),
       logging: "none",
     },
     args.machine,
     { ...opts, dependsOn: ready, additionalSecretOutputs: ["stdout", "stderr"] },
   );
-  const bootstrap = args.founding && found(args.machine, args.founding, { ...opts, dependsOn: ready });
-  const release = args.delivery && bring(name, args.delivery, args.machine, { ...opts, dependsOn: ready });
+  const bootstrap = args.founding && permitBootstrap(args.machine, args.founding, { ...opts, dependsOn: ready });
+  const release = args.delivery && uploadRelease(name, args.delivery, args.machine, { ...opts, dependsOn: ready });
   const prerequisites = [secrets, bootstrap, release].filter((each) => each !== undefined);
   const pushConfig = (others: pulumi.Resource[]): pulumi.Resource =>
-    remote(
+    runRemote(
       `${name}-config`,
       {
-        script: `${sudo}${pushCommand(args.role, "files", args.signature)}${afterwards(after[name])}`,
-        stdin: args.scripts.abridged(bundle(args.files)),
-        attempts: ATTEMPTS.booting,
+        script: `${sudo}${pushCommand(args.role, "files", args.signature)}${rerunComment(after[name])}`,
+        stdin: args.scripts.abridgeBundle(bundleFiles(args.files)),
+        attempts: CONNECT_ATTEMPTS.booting,
       },
       args.machine,
       { ...opts, dependsOn: [...prerequisites, ...others] },
@@ -100,25 +100,28 @@ export function preparePush(
 }
 
 /** Relative to the login user's home directory. */
-const COPIED = ".ha-cluster-scripts";
+const SCRIPTS_UPLOAD_PATH = ".ha-cluster-scripts";
 
 /** Copies and installs the scripts. The state holds only a hash of the copy; the install command names the version. */
-function bringScripts(
+function installScripts(
   name: string,
-  args: Push,
+  args: PushArgs,
   opts: { parent: pulumi.Resource },
   dependencies: pulumi.Input<pulumi.Resource[]>,
 ): pulumi.Resource {
   const { ssh } = args.machine;
   // Connections are encrypted in the state, so the command's comment records the login. It must come last, where
   // earlier releases also look for it. See core/diff/parseServer.ts.
-  const comment = `${afterwards(args.change.othersAfter.scripts[name])} # as ${ssh.login ?? ssh.user}`;
+  const comment = `${rerunComment(args.change.othersAfter.scripts[name])} # as ${ssh.login ?? ssh.user}`;
   const source = args.scripts.file(comment);
-  const copied = copy(`${name}-copy`, { source, to: COPIED }, args.machine, { ...opts, dependsOn: dependencies });
-  const install = `${limited(`sh ${COPIED}`)} ${args.role} ${args.scripts.version}${comment}`;
-  const script = `${asRoot(ssh)}${install}`;
-  const run = { script, attempts: ATTEMPTS.booting };
-  return remote(`${name}-scripts`, run, args.machine, { ...opts, dependsOn: [copied] });
+  const copied = copyToServer(`${name}-copy`, { source, to: SCRIPTS_UPLOAD_PATH }, args.machine, {
+    ...opts,
+    dependsOn: dependencies,
+  });
+  const install = `${withTimeout(`sh ${SCRIPTS_UPLOAD_PATH}`)} ${args.role} ${args.scripts.version}${comment}`;
+  const script = `${sudoPrefix(ssh)}${install}`;
+  const run = { script, attempts: CONNECT_ATTEMPTS.booting };
+  return runRemote(`${name}-scripts`, run, args.machine, { ...opts, dependsOn: [copied] });
 }
 
 /**
@@ -127,34 +130,38 @@ function bringScripts(
  * server therefore joins like any other. It neither starts an empty cluster that would overwrite the others' data, nor
  * serves the sample while they serve a release.
  */
-function found(
+function permitBootstrap(
   machine: Machine,
-  { name, script, what, founded }: Founding,
+  { name, script, what, founded }: BootstrapStep,
   opts: pulumi.CustomResourceOptions,
 ): pulumi.Resource {
-  return onceForAll(name, { script: `/opt/ha-cluster/${script}`, what, done: founded }, machine, opts);
+  return runOnCreateOnly(name, { script: `/opt/ha-cluster/${script}`, what, done: founded }, machine, opts);
 }
 
 /**
  * Makes an existing host save its configuration before the takeover, and restore it when the stack is destroyed. The
  * resource is never replaced, because deleting the old one would release the host.
  */
-function adopt(name: string, args: Push, opts: pulumi.CustomResourceOptions): pulumi.Resource | undefined {
+function adoptExistingHost(
+  name: string,
+  args: PushArgs,
+  opts: pulumi.CustomResourceOptions,
+): pulumi.Resource | undefined {
   const { adoption, ssh } = args.machine;
   if (adoption === undefined) return undefined;
-  const sudo = asRoot(ssh);
-  const script = `${sudo}${limited("/opt/ha-cluster/adopt.sh")}${afterwards(args.change.othersAfter.adoption[name])}`;
+  const sudo = sudoPrefix(ssh);
+  const script = `${sudo}${withTimeout("/opt/ha-cluster/adopt.sh")}${rerunComment(args.change.othersAfter.adoption[name])}`;
   // A release of the host that was interrupted at its very end has already removed the script.
-  const releaseCommand = `[ ! -e /opt/ha-cluster/leave.sh ] || ${sudo}${limited("/opt/ha-cluster/leave.sh")}`;
-  return remote(`${name}-adoption`, { script, stdin: adoption, leave: releaseCommand }, args.machine, opts);
+  const releaseCommand = `[ ! -e /opt/ha-cluster/leave.sh ] || ${sudo}${withTimeout("/opt/ha-cluster/leave.sh")}`;
+  return runRemote(`${name}-adoption`, { script, stdin: adoption, onDelete: releaseCommand }, args.machine, opts);
 }
 
 /** A shell comment that changes the command, so that it runs again. A drained server must pass its health check again even if it was never stopped. */
-function afterwards(event: string | undefined): string {
+function rerunComment(event: string | undefined): string {
   return event === undefined ? "" : ` # after: ${event}`;
 }
 
 export function pushCommand(role: Role, what: "files" | "secrets", signature?: string): string {
   const scriptArgs = [role, what, ...(signature === undefined ? [] : [signature])];
-  return limited(`/opt/ha-cluster/push.sh ${scriptArgs.join(" ")}`);
+  return withTimeout(`/opt/ha-cluster/push.sh ${scriptArgs.join(" ")}`);
 }

@@ -1,18 +1,18 @@
 import * as pulumi from "@pulumi/pulumi";
 import type { Release } from "../core/tiers/app/release";
 import type { Machine } from "./machines/machine";
-import { asRoot, ATTEMPTS, copy, INPUTS, limited, remote } from "./remote";
+import { sudoPrefix, CONNECT_ATTEMPTS, copyToServer, INPUT_NAMES, withTimeout, runRemote } from "./remote";
 
-export interface Delivery {
+export interface ReleaseDelivery {
   release: Release;
   /** Whether the server already has the release. If so, nothing is copied, even if the connection to it changes. */
   supplied: boolean;
 }
 
 /** Relative to the login user's home directory. */
-const COPIED = ".ha-cluster-release";
+const RELEASE_UPLOAD_PATH = ".ha-cluster-release";
 
-interface Steps {
+interface UploadSteps {
   /** The command that fails, before anything is copied, if the release would fill a disk. */
   checkDiskSpace: pulumi.Input<string>;
   source: pulumi.Input<pulumi.asset.FileAsset>;
@@ -20,7 +20,11 @@ interface Steps {
 }
 
 /** Placeholders for a server that already has the release. Pulumi ignores changes to these inputs. */
-const AS_IT_WAS: Steps = { checkDiskSpace: "true", source: new pulumi.asset.FileAsset(__filename), unpack: "true" };
+const PLACEHOLDER_STEPS: UploadSteps = {
+  checkDiskSpace: "true",
+  source: new pulumi.asset.FileAsset(__filename),
+  unpack: "true",
+};
 
 /**
  * Uploads and unpacks a release next to the running one. The configuration push activates it. The state holds only its
@@ -29,35 +33,40 @@ const AS_IT_WAS: Steps = { checkDiskSpace: "true", source: new pulumi.asset.File
  * @returns undefined if the release is not on this machine; a new server then fetches it from another server of its
  * group
  */
-export function bring(
+export function uploadRelease(
   id: string,
-  { release, supplied }: Delivery,
+  { release, supplied }: ReleaseDelivery,
   machine: Machine,
   opts: pulumi.CustomResourceOptions,
 ): pulumi.Resource | undefined {
-  const steps = supplied ? AS_IT_WAS : stepsOf(release, asRoot(machine.ssh));
+  const steps = supplied ? PLACEHOLDER_STEPS : buildUploadSteps(release, sudoPrefix(machine.ssh));
   if (!steps) return undefined;
   const ignoreIfSupplied = (inputs: string[]): pulumi.CustomResourceOptions =>
     supplied ? { ignoreChanges: inputs } : {};
   const run = (name: string, script: pulumi.Input<string>, after: pulumi.CustomResourceOptions): pulumi.Resource =>
-    remote(name, { script, attempts: ATTEMPTS.booting }, machine, {
+    runRemote(name, { script, attempts: CONNECT_ATTEMPTS.booting }, machine, {
       ...opts,
       ...after,
-      ...ignoreIfSupplied(INPUTS.command),
+      ...ignoreIfSupplied(INPUT_NAMES.command),
     });
   const diskCheck = run(`${id}-release-room`, steps.checkDiskSpace, {});
-  const options = { ...opts, dependsOn: [diskCheck], ...ignoreIfSupplied(INPUTS.copy) };
-  const copied = copy(`${id}-release-copy`, { source: steps.source, to: COPIED }, machine, options);
+  const options = { ...opts, dependsOn: [diskCheck], ...ignoreIfSupplied(INPUT_NAMES.copy) };
+  const copied = copyToServer(
+    `${id}-release-copy`,
+    { source: steps.source, to: RELEASE_UPLOAD_PATH },
+    machine,
+    options,
+  );
   return run(`${id}-release`, steps.unpack, { dependsOn: [copied] });
 }
 
-function stepsOf({ path, archive }: Release, sudo: string): Steps | undefined {
+function buildUploadSteps({ path, archive }: Release, sudo: string): UploadSteps | undefined {
   if (!archive) return undefined;
   const { kind, kib } = archive;
   const name = path.replace(/^releases\//, "");
   const packed = pulumi.output(archive.packed());
   const script = (file: string, args: pulumi.Output<string>): pulumi.Output<string> =>
-    pulumi.interpolate`${sudo}${limited(`/opt/ha-cluster/${file}`)} ${name} ${args} ${COPIED}`;
+    pulumi.interpolate`${sudo}${withTimeout(`/opt/ha-cluster/${file}`)} ${name} ${args} ${RELEASE_UPLOAD_PATH}`;
   return {
     checkDiskSpace: script("release-room.sh", pulumi.interpolate`${packed.kib} ${kib}`),
     source: packed.apply((packedFile) => new pulumi.asset.FileAsset(packedFile.path)),

@@ -1,43 +1,43 @@
 import * as command from "@pulumi/command";
 import * as pulumi from "@pulumi/pulumi";
-import type { Door, Machine } from "./machines/machine";
+import type { SshConnection, Machine } from "./machines/machine";
 
 /** Longer than any step of push.sh may take. Without a limit, a hung server would block `up` forever. */
-const LIMIT_SECONDS = 900;
+const STEP_TIMEOUT_SECONDS = 900;
 
 /** The time that a terminated push has to roll back, which includes restarting daemons. */
-const WAY_BACK_SECONDS = 300;
+const ROLLBACK_SECONDS = 300;
 
 /** A command that runs only when its label changes. */
-export interface Once {
-  ssh: Door;
+export interface OneTimeStep {
+  ssh: SshConnection;
   /** The label, appended to the command as a shell comment. */
   words: string;
   /** Whether the command is to run in this update. If not, Pulumi ignores changes to its inputs. */
   due: boolean;
 }
 
-export interface Run {
+export interface RemoteScript {
   /** Must be idempotent: it runs on creation and on every update. */
   script: pulumi.Input<string>;
   stdin?: pulumi.Input<string>;
   /** The command that runs when the resource is deleted. */
-  leave?: string;
+  onDelete?: string;
   attempts?: number;
   logging?: command.types.enums.remote.Logging;
 }
 
 /** Runs a script on a server, and again whenever the script, its stdin or the server changes. */
-export function remote(
+export function runRemote(
   name: string,
-  { script, stdin, leave: deleteScript, attempts = ATTEMPTS.up, logging = "stdoutAndStderr" }: Run,
+  { script, stdin, onDelete: deleteScript, attempts = CONNECT_ATTEMPTS.up, logging = "stdoutAndStderr" }: RemoteScript,
   { id, ssh }: Pick<Machine, "id" | "ssh">,
   opts: pulumi.CustomResourceOptions,
 ): pulumi.Resource {
   return new command.remote.Command(
     name,
     {
-      connection: connection(ssh, attempts),
+      connection: secretConnection(ssh, attempts),
       create: script,
       update: script,
       ...(stdin !== undefined && { stdin }),
@@ -51,13 +51,13 @@ export function remote(
 }
 
 /** Copies a file into the login user's home directory. The state holds only its hash. */
-export function copy(
+export function copyToServer(
   name: string,
   { source, to }: { source: pulumi.Input<pulumi.asset.FileAsset>; to: string },
   { id, ssh }: Pick<Machine, "id" | "ssh">,
   opts: pulumi.CustomResourceOptions,
 ): pulumi.Resource {
-  const args = { connection: connection(ssh, ATTEMPTS.booting), source, remotePath: to, triggers: [id] };
+  const args = { connection: secretConnection(ssh, CONNECT_ATTEMPTS.booting), source, remotePath: to, triggers: [id] };
   return new command.remote.CopyToRemote(name, args, opts);
 }
 
@@ -66,7 +66,7 @@ export function copy(
  *
  * @param args.what the text that is echoed instead of running the script if `done` is set
  */
-export function onceForAll(
+export function runOnCreateOnly(
   name: string,
   { script, what, done }: { script: string; what: string; done: boolean },
   { id, ssh }: Pick<Machine, "id" | "ssh">,
@@ -75,17 +75,17 @@ export function onceForAll(
   return new command.remote.Command(
     name,
     {
-      connection: connection(ssh, ATTEMPTS.up),
-      create: done ? `echo ${what}` : `${asRoot(ssh)}${script}`,
+      connection: secretConnection(ssh, CONNECT_ATTEMPTS.up),
+      create: done ? `echo ${what}` : `${sudoPrefix(ssh)}${script}`,
       update: "true",
       triggers: [id],
       addPreviousOutputInEnv: false,
     },
-    { ...opts, ...(done ? { ignoreChanges: INPUTS.command } : {}) },
+    { ...opts, ...(done ? { ignoreChanges: INPUT_NAMES.command } : {}) },
   );
 }
 
-export function once(
+export function runOnce(
   name: string,
   {
     ssh,
@@ -93,16 +93,16 @@ export function once(
     stdin,
     words: label,
     due,
-    attempts = ATTEMPTS.up,
-  }: Once & Pick<Run, "stdin" | "attempts"> & { script: string },
+    attempts = CONNECT_ATTEMPTS.up,
+  }: OneTimeStep & Pick<RemoteScript, "stdin" | "attempts"> & { script: string },
   opts: { parent: pulumi.Resource },
   dependencies: pulumi.Input<pulumi.Resource[]>,
 ): pulumi.Resource {
-  const run = `${asRoot(ssh)}${script} # ${label}`;
+  const run = `${sudoPrefix(ssh)}${script} # ${label}`;
   return new command.remote.Command(
     name,
     {
-      connection: connection(ssh, attempts),
+      connection: secretConnection(ssh, attempts),
       create: run,
       update: run,
       ...(stdin !== undefined && { stdin }),
@@ -115,17 +115,17 @@ export function once(
 const COMMAND_INPUTS = ["connection", "create", "update", "addPreviousOutputInEnv"];
 
 /** The input names to pass as `ignoreChanges` to freeze a Command or a CopyToRemote. */
-export const INPUTS = {
+export const INPUT_NAMES = {
   command: [...COMMAND_INPUTS, "triggers"],
   copy: ["connection", "source", "remotePath", "triggers"],
 };
 
-export function asRoot({ user }: Door): string {
+export function sudoPrefix({ user }: SshConnection): string {
   return user === "root" ? "" : "sudo -n ";
 }
 
-export function limited(script: string): string {
-  return `timeout -k ${WAY_BACK_SECONDS} ${LIMIT_SECONDS} ${script}`;
+export function withTimeout(script: string): string {
+  return `timeout -k ${ROLLBACK_SECONDS} ${STEP_TIMEOUT_SECONDS} ${script}`;
 }
 
 /**
@@ -133,14 +133,17 @@ export function limited(script: string): string {
  * others only ride out a brief failure. A wrong host key is retried like any other error, so it takes this long to be
  * reported.
  */
-export const ATTEMPTS = { booting: 30, up: 5 };
+export const CONNECT_ATTEMPTS = { booting: 30, up: 5 };
 
 /** Marks the connection as one secret. Secrets nested inside it would be encrypted twice. */
-function connection(ssh: Door, dialErrorLimit: number): pulumi.Output<command.types.input.remote.ConnectionArgs> {
-  return pulumi.secret(way(ssh, dialErrorLimit));
+function secretConnection(
+  ssh: SshConnection,
+  dialErrorLimit: number,
+): pulumi.Output<command.types.input.remote.ConnectionArgs> {
+  return pulumi.secret(toConnectionArgs(ssh, dialErrorLimit));
 }
 
-function way(ssh: Door, dialErrorLimit: number): command.types.input.remote.ConnectionArgs {
+function toConnectionArgs(ssh: SshConnection, dialErrorLimit: number): command.types.input.remote.ConnectionArgs {
   const { host, port, user, hostKey, privateKey, jump } = ssh;
   const target = {
     host,
@@ -151,5 +154,5 @@ function way(ssh: Door, dialErrorLimit: number): command.types.input.remote.Conn
     dialErrorLimit,
     perDialTimeout: 5,
   };
-  return jump ? { ...target, proxy: way(jump, dialErrorLimit) } : target;
+  return jump ? { ...target, proxy: toConnectionArgs(jump, dialErrorLimit) } : target;
 }

@@ -1,9 +1,14 @@
 import type * as pulumi from "@pulumi/pulumi";
 import type { Change } from "../core/diff/change";
 import { isTransitionDue } from "../core/diff/healthTransition";
-import { inTheirTurn } from "../core/diff/releases";
-import { isAlone, isWitnessFirst, lostFirst, standingFirst } from "../core/diff/rollout";
-import { inTheirOrder, type Order } from "../core/diff/zoneMoves";
+import { sortAppServersForRollout } from "../core/diff/releases";
+import {
+  mustUpdateRolesSerially,
+  isWitnessFirst,
+  orderStoreServers,
+  partitionByReachability,
+} from "../core/diff/rollout";
+import { sortForUpdate, type UpdateOrderFacts } from "../core/diff/zoneMoves";
 import type {
   Plan,
   PlannedAppServer,
@@ -11,22 +16,22 @@ import type {
   PlannedLoadBalancer,
   PlannedStoreServer,
 } from "../core/plan/plan";
-import type { Gate } from "./context";
-import { reachedBy, type Server, type WitnessServer } from "../core/plan/servers";
+import type { Dependencies } from "./context";
+import { jumpDatacenterOf, type Server, type WitnessServer } from "../core/plan/servers";
 
-interface Made {
+interface DeclaredServer {
   /** Completes when the server passes its health check. */
   done: pulumi.Resource;
 }
 
-export interface Makers<Balancer, Database, Store, App> {
+export interface ServerFactories<Balancer, Database, Store, App> {
   /** Declares a delay, run on a load balancer, that application servers must wait for. */
-  pause: (dependencies: Gate, by: Balancer | undefined) => Gate;
-  balancer: (node: PlannedLoadBalancer, dependencies: Gate) => Balancer;
-  database: (node: PlannedDatabase | WitnessServer, jump: Balancer, dependencies: Gate) => Database;
-  store: (node: PlannedStoreServer, jump: Balancer, dependencies: Gate) => Store;
+  pause: (dependencies: Dependencies, by: Balancer | undefined) => Dependencies;
+  balancer: (node: PlannedLoadBalancer, dependencies: Dependencies) => Balancer;
+  database: (node: PlannedDatabase | WitnessServer, jump: Balancer, dependencies: Dependencies) => Database;
+  store: (node: PlannedStoreServer, jump: Balancer, dependencies: Dependencies) => Store;
   /** @param jump absent for an existing host, whose route is in the stack file */
-  app: (node: PlannedAppServer, jump: Balancer | undefined, dependencies: Gate) => App;
+  app: (node: PlannedAppServer, jump: Balancer | undefined, dependencies: Dependencies) => App;
 }
 
 /**
@@ -37,7 +42,7 @@ export interface Makers<Balancer, Database, Store, App> {
  * servers that an interrupted run has drained come last among the deployed ones. A server that moves to another zone
  * goes once that zone has capacity for it.
  *
- * If {@link isAlone} is true, different roles do not change in parallel either, so that a server in a newly added part
+ * If {@link mustUpdateRolesSerially} is true, different roles do not change in parallel either, so that a server in a newly added part
  * of the internal network can reach all others.
  *
  * New application servers serve no traffic yet. After the first of each group is healthy, the datacenters proceed in
@@ -45,7 +50,12 @@ export interface Makers<Balancer, Database, Store, App> {
  *
  * @param dependencies the resources that must complete before any server changes
  */
-export function inTurn<Balancer extends Made, Database extends Made, Store extends Made, App extends Made>(
+export function declareInRolloutOrder<
+  Balancer extends DeclaredServer,
+  Database extends DeclaredServer,
+  Store extends DeclaredServer,
+  App extends DeclaredServer,
+>(
   plan: Plan,
   change: Pick<
     Change,
@@ -58,14 +68,14 @@ export function inTurn<Balancer extends Made, Database extends Made, Store exten
     | "pause"
     | "otherLength"
     | "healthTransition"
-    | keyof Order
+    | keyof UpdateOrderFacts
   >,
-  dependencies: Gate,
-  factories: Makers<Balancer, Database, Store, App>,
+  dependencies: Dependencies,
+  factories: ServerFactories<Balancer, Database, Store, App>,
 ): { balancers: Balancer[]; databases: Database[]; stores: Store[]; apps: App[] } {
   const { kept } = change;
   const deployedIds = new Set(kept.map(({ planned }) => planned.id));
-  const [oldBalancers, newBalancers] = parted(inTheirOrder(plan.loadBalancers, change), ({ id }) =>
+  const [oldBalancers, newBalancers] = partition(sortForUpdate(plan.loadBalancers, change), ({ id }) =>
     deployedIds.has(id),
   );
   const jumps = new Map<string, Balancer>();
@@ -73,80 +83,87 @@ export function inTurn<Balancer extends Made, Database extends Made, Store exten
   const databases: Database[] = [];
   const stores: Store[] = [];
   const apps: App[] = [];
-  const [hosts, others] = parted(inTheirTurn(plan.appServers, change), ({ host }) => host !== undefined);
+  const [hosts, others] = partition(
+    sortAppServersForRollout(plan.appServers, change),
+    ({ host }) => host !== undefined,
+  );
   // In a health check transition, no application server switches until every load balancer has relaxed its checks.
   const relaxesChecks = isTransitionDue(change.healthTransition);
-  const addHosts = (after: Gate): void => {
-    for (const node of hosts) apps.push(factories.app(node, undefined, apps.length > 0 ? last(apps) : after));
+  const addHosts = (after: Dependencies): void => {
+    for (const node of hosts) apps.push(factories.app(node, undefined, apps.length > 0 ? lastDone(apps) : after));
   };
   if (!relaxesChecks) addHosts(dependencies);
-  const start = apps.length > 0 ? last(apps) : dependencies;
-  const addBalancers = (nodes: PlannedLoadBalancer[], after: Gate): void => {
+  const start = apps.length > 0 ? lastDone(apps) : dependencies;
+  const addBalancers = (nodes: PlannedLoadBalancer[], after: Dependencies): void => {
     for (const node of nodes) {
-      const declared = factories.balancer(node, [...(balancers.length > 0 ? last(balancers) : start), ...after]);
+      const declared = factories.balancer(node, [...(balancers.length > 0 ? lastDone(balancers) : start), ...after]);
       balancers.push(declared);
       jumps.set(node.datacenter, declared);
     }
   };
-  const isSequential = isAlone(change);
+  const isSequential = mustUpdateRolesSerially(change);
   const addDatabases = (nodes: (PlannedDatabase | WitnessServer)[]): void => {
     for (const node of nodes) {
-      const before = databases.length > 0 ? last(databases) : isSequential ? last(balancers) : dependencies;
-      databases.push(factories.database(node, jump(jumps, node), before));
+      const before = databases.length > 0 ? lastDone(databases) : isSequential ? lastDone(balancers) : dependencies;
+      databases.push(factories.database(node, jumpHostOf(jumps, node), before));
     }
   };
-  const afterOthers = (): Gate => (isSequential ? [...last(balancers), ...last(databases)] : dependencies);
+  const afterOthers = (): Dependencies =>
+    isSequential ? [...lastDone(balancers), ...lastDone(databases)] : dependencies;
   const addStores = (nodes: PlannedStoreServer[]): void => {
     for (const node of nodes)
-      stores.push(factories.store(node, jump(jumps, node), [...last(stores), ...afterOthers()]));
+      stores.push(factories.store(node, jumpHostOf(jumps, node), [...lastDone(stores), ...afterOthers()]));
   };
 
   addBalancers(oldBalancers, []);
   // A database in the datacenter of a new load balancer is reached through it, so that load balancer cannot wait for
   // the database.
-  const [reached, unreached] = standingFirst(plan.databases, change);
-  const [storesReached, storesUnreached] = lostFirst(plan.stores, change);
+  const [reached, unreached] = partitionByReachability(plan.databases, change);
+  const [storesReached, storesUnreached] = orderStoreServers(plan.stores, change);
   const isWitnessEarly = !isSequential && isWitnessFirst(plan, change);
   addDatabases(isWitnessEarly ? [plan.witness!, ...reached] : reached);
   addStores(storesReached);
-  addBalancers(newBalancers, [...last(databases), ...last(stores)]);
+  addBalancers(newBalancers, [...lastDone(databases), ...lastDone(stores)]);
   addDatabases(unreached);
   // Once the witness is deployed, the next run treats its datacenter as existing. The store servers must be configured
   // for that datacenter by then.
   if (plan.witness && !isWitnessEarly)
-    databases.push(factories.database(plan.witness, jump(jumps, plan.witness), [...last(databases), ...last(stores)]));
+    databases.push(
+      factories.database(plan.witness, jumpHostOf(jumps, plan.witness), [...lastDone(databases), ...lastDone(stores)]),
+    );
   addStores(storesUnreached);
   // Applications receive a store's settings only once it is healthy, and a database user only once it exists.
-  const users = plan.database?.access ? last(databases) : [];
-  const relaxed = relaxesChecks ? last(balancers) : [];
+  const users = plan.database?.access ? lastDone(databases) : [];
+  const relaxed = relaxesChecks ? lastDone(balancers) : [];
   if (relaxesChecks) addHosts(relaxed);
-  const first = factories.pause([...afterOthers(), ...last(stores), ...users, ...relaxed], balancers[0]);
+  const first = factories.pause([...afterOthers(), ...lastDone(stores), ...users, ...relaxed], balancers[0]);
   const created = new Set(change.created.map(({ id }) => id));
-  const [followers, leaders] = parted(others, (node) => created.has(node.id) && !leads(node));
-  for (const node of leaders) apps.push(factories.app(node, jump(jumps, node), apps.length > 0 ? last(apps) : first));
-  const leadersDone = apps.length > 0 ? last(apps) : first;
-  const lastByDatacenter = new Map<string, Gate>();
+  const [followers, leaders] = partition(others, (node) => created.has(node.id) && !mustDeployFirst(node));
+  for (const node of leaders)
+    apps.push(factories.app(node, jumpHostOf(jumps, node), apps.length > 0 ? lastDone(apps) : first));
+  const leadersDone = apps.length > 0 ? lastDone(apps) : first;
+  const lastByDatacenter = new Map<string, Dependencies>();
   for (const node of followers) {
-    apps.push(factories.app(node, jump(jumps, node), lastByDatacenter.get(node.datacenter) ?? leadersDone));
-    lastByDatacenter.set(node.datacenter, last(apps));
+    apps.push(factories.app(node, jumpHostOf(jumps, node), lastByDatacenter.get(node.datacenter) ?? leadersDone));
+    lastByDatacenter.set(node.datacenter, lastDone(apps));
   }
   return { balancers, databases, stores, apps };
 }
 
-function leads({ founder, migrates }: PlannedAppServer): boolean {
+function mustDeployFirst({ founder, migrates }: PlannedAppServer): boolean {
   return founder || migrates;
 }
 
-function jump<Balancer>(jumps: ReadonlyMap<string, Balancer>, node: Server) {
-  const found = jumps.get(reachedBy(node));
-  if (!found) throw new Error(`${node.id}: datacenter ${reachedBy(node)} has no load balancer`);
+function jumpHostOf<Balancer>(jumps: ReadonlyMap<string, Balancer>, node: Server) {
+  const found = jumps.get(jumpDatacenterOf(node));
+  if (!found) throw new Error(`${node.id}: datacenter ${jumpDatacenterOf(node)} has no load balancer`);
   return found;
 }
 
-function last(declared: readonly Made[]): Gate {
+function lastDone(declared: readonly DeclaredServer[]): Dependencies {
   return declared.slice(-1).map(({ done }) => done);
 }
 
-function parted<T>(all: readonly T[], first: (each: T) => boolean): [T[], T[]] {
+function partition<T>(all: readonly T[], first: (each: T) => boolean): [T[], T[]] {
   return [all.filter(first), all.filter((each) => !first(each))];
 }

@@ -2,15 +2,21 @@ import { createHash } from "node:crypto";
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import * as pulumi from "@pulumi/pulumi";
-import { ownFolder } from "../clients/privateFolder";
+import { createPrivateFolder } from "../clients/privateFolder";
 import { type Plan, type PlannedServer, tierOf } from "../core/plan/plan";
 import type { Role } from "../core/plan/servers";
 import { SCRIPTS } from "../core/base/file";
-import { abridged, besideScripts } from "../core/render/bundle";
-import { type AllScripts, scriptsOf, selfExtracting, shown, versionOf } from "../core/render/scripts";
+import { compactBundle, extractSharedTexts } from "../core/render/bundle";
+import {
+  type AllScripts,
+  selectScripts,
+  renderScriptInstaller,
+  createScriptManifest,
+  computeScriptsVersion,
+} from "../core/render/scripts";
 
 /** The directory in which a server records its pushes; see core/scripts/push/common.sh. */
-const STATE = "/var/lib/ha-cluster";
+const PUSH_STATE_DIRECTORY = "/var/lib/ha-cluster";
 
 /** The set of scripts that is installed on the servers of one role and tier. */
 export class NodeScripts {
@@ -32,15 +38,15 @@ export class NodeScripts {
   }
 
   private constructor(all: AllScripts, role: Role, tier: string | undefined) {
-    const scripts = scriptsOf(all, role, tier);
-    this.version = versionOf(scripts);
-    this.texts = besideScripts(shown({ ...all, scripts }, SCRIPTS).texts);
-    this.text = selfExtracting(scripts, SCRIPTS, STATE);
+    const scripts = selectScripts(all, role, tier);
+    this.version = computeScriptsVersion(scripts);
+    this.texts = extractSharedTexts(createScriptManifest({ ...all, scripts }, SCRIPTS).texts);
+    this.text = renderScriptInstaller(scripts, SCRIPTS, PUSH_STATE_DIRECTORY);
   }
 
   /** Shortens a bundle by replacing the texts that are installed with these scripts by references. */
-  abridged(bundle: string): string {
-    return abridged(bundle, this.texts);
+  abridgeBundle(bundle: string): string {
+    return compactBundle(bundle, this.texts);
   }
 
   /**
@@ -54,7 +60,7 @@ export class NodeScripts {
   }
 
   private write(comment: string): string {
-    NodeScripts.folder ??= ownFolder("scripts");
+    NodeScripts.folder ??= createPrivateFolder("scripts");
     const text = `${this.text}#${comment}\n`;
     const path = join(NodeScripts.folder, createHash("sha256").update(text).digest("hex"));
     writeFileSync(path, text);

@@ -1,6 +1,6 @@
 import * as pulumi from "@pulumi/pulumi";
 import type { PlannedStoreServer } from "../core/plan/plan";
-import { internalServer, type InternalServerArgs } from "./internalServer";
+import { declareInternalServer, type InternalServerArgs } from "./internalServer";
 
 /** One server of a store: Redis, MongoDB or Elasticsearch. */
 export class StoreServer extends pulumi.ComponentResource {
@@ -14,10 +14,10 @@ export class StoreServer extends pulumi.ComponentResource {
     // Servers that were adopted from the cloud after the state was lost may already hold data.
     const withData = [
       ...change.served,
-      ...change.unfinished.flatMap(({ standing: current }) => (current.adopted ? current.id : [])),
+      ...change.unfinished.flatMap(({ current }) => (current.adopted ? current.id : [])),
     ];
     const founded = plan.stores.some((each) => each.store === store && withData.includes(each.id));
-    const { machine, done } = internalServer(this, args, {
+    const { machine, done } = declareInternalServer(this, args, {
       ...(founder && {
         founding: { name: `${store}.founding`, script: "store-founding.sh", what: "the store exists", founded },
       }),

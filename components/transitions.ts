@@ -1,11 +1,11 @@
 import type * as pulumi from "@pulumi/pulumi";
-import { jumpsOf } from "../core/diff/sshRoutes";
+import { jumpHostLookup } from "../core/diff/sshRoutes";
 import { HAPROXY_TIMERS } from "../core/plan/timers";
-import type { Context, Gate } from "./context";
-import type { StandingDoor } from "./decommission";
-import type { Door } from "./machines/machine";
-import { pause, pushBetween } from "./oneTimeCommands";
-import { filesBetween } from "../core/diff/transitions";
+import type { ClusterContext, Dependencies } from "./context";
+import type { ConnectToDeployed } from "./decommission";
+import type { SshConnection } from "./machines/machine";
+import { sleepOnServer, pushTransitionalFiles } from "./oneTimeCommands";
+import { renderTransitionFiles } from "../core/diff/transitions";
 
 /**
  * Pushes a transitional configuration that supports both the old and the new settings, one server at a time. Load
@@ -13,15 +13,15 @@ import { filesBetween } from "../core/diff/transitions";
  *
  * @returns the resources that each server's regular push must wait for
  */
-export function moveServers(
-  { plan, change, machines, nodeFiles }: Context,
-  connect: StandingDoor,
+export function pushTransitionalConfigs(
+  { plan, change, machines, nodeFiles }: ClusterContext,
+  connect: ConnectToDeployed,
   opts: { parent: pulumi.Resource },
-  dependencies: Gate,
-): Gate {
-  const jumps = jumpsOf(change);
+  dependencies: Dependencies,
+): Dependencies {
+  const jumps = jumpHostLookup(change);
   let previous = dependencies;
-  for (const { planned: node, standing: current } of change.kept) {
+  for (const { planned: node, current } of change.kept) {
     const move = change.moves[node.id];
     if (!move || (move.due && !change.held.includes(node.id))) continue;
     const jumpHost = jumps(node.datacenter);
@@ -31,9 +31,9 @@ export function moveServers(
         : { host: node.internal, ...(jumpHost && { jump: connect(jumpHost, { host: jumpHost.way! }) }) };
     const args = { role: node.role, ssh: connect(current, route), words: move.words, due: move.due };
     // The security groups must allow a new port before any server connects to it.
-    const done = pushBetween(
+    const done = pushTransitionalFiles(
       node.id,
-      { ...args, files: filesBetween(plan, node, move, nodeFiles.samples) },
+      { ...args, files: renderTransitionFiles(plan, node, move, nodeFiles.samples) },
       opts,
       move.due ? [...previous, ...machines.shared] : [],
     );
@@ -43,14 +43,19 @@ export function moveServers(
 }
 
 /** Waits for the keep-alive timeout. Until then, old HAProxy processes forward requests on existing connections to the old port. */
-export function letPass(
-  { change }: Context,
-  ssh: Door | undefined,
+export function waitForOldConnections(
+  { change }: ClusterContext,
+  ssh: SshConnection | undefined,
   opts: { parent: pulumi.Resource },
-  dependencies: Gate,
-): Gate {
+  dependencies: Dependencies,
+): Dependencies {
   if (!change.pause || !ssh) return dependencies;
   const { words, due } = change.pause;
-  const done = pause("ports-pause", { ssh, seconds: HAPROXY_TIMERS.httpKeepAlive + 5, words, due }, opts, dependencies);
+  const done = sleepOnServer(
+    "ports-pause",
+    { ssh, seconds: HAPROXY_TIMERS.httpKeepAlive + 5, words, due },
+    opts,
+    dependencies,
+  );
   return due ? [done] : dependencies;
 }

@@ -1,6 +1,6 @@
 import * as pulumi from "@pulumi/pulumi";
 import type { WitnessServer } from "../core/plan/servers";
-import { internalServer, type InternalServerArgs } from "./internalServer";
+import { declareInternalServer, type InternalServerArgs } from "./internalServer";
 
 /** The quorum member that provides the third vote for two database nodes. */
 export class Witness extends pulumi.ComponentResource {
@@ -9,7 +9,7 @@ export class Witness extends pulumi.ComponentResource {
 
   constructor(name: string, args: InternalServerArgs<WitnessServer>, opts?: pulumi.ComponentResourceOptions) {
     super("ha-cluster:index:Witness", name, {}, opts);
-    const { machine, done } = internalServer(this, args);
+    const { machine, done } = declareInternalServer(this, args);
     this.done = done;
     this.registerOutputs({ serverId: machine.id, internal: args.node.internal });
   }

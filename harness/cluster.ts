@@ -1,31 +1,31 @@
 import assert from "node:assert/strict";
-import { holds, SHOW_ADDRESSES } from "../clients/vipHolders";
-import type { AppAnswer, HttpOptions } from "./http";
-import { fromClient } from "./http";
+import { holdsVip, SHOW_ADDRESSES } from "../clients/vipHolders";
+import type { SampleAppResponse, HttpOptions } from "./http";
+import { requestFromClient } from "./http";
 import { Lab } from "../clients/lab/lab";
 import { until } from "../clients/poll";
 
-export type Family = "ipv4" | "ipv6";
-export type Addresses = Record<Family, string>;
+export type IpFamily = "ipv4" | "ipv6";
+export type AddressByFamily = Record<IpFamily, string>;
 
-export interface ClusterFacts {
+export interface LabClusterOptions {
   project: string;
-  vips: Addresses[];
+  vips: AddressByFamily[];
   internalVip: string;
   /** The addresses of the test client in the project's external network. */
-  client: Addresses;
+  client: AddressByFamily;
   /** Defaults to `dc1`, `dc2` and `dc3`. */
   datacenters?: readonly string[];
 }
 
 /** Inspects a cluster in the lab cloud over HTTP and SSH, independently of Pulumi. */
-export class Cluster {
+export class LabCluster {
   readonly lab: Lab;
   readonly loadBalancers: string[];
   readonly databases: string[];
   readonly appServers: string[];
 
-  constructor(readonly facts: ClusterFacts) {
+  constructor(readonly facts: LabClusterOptions) {
     this.lab = new Lab(facts.project);
     const { project, datacenters = ["dc1", "dc2", "dc3"] } = facts;
     this.loadBalancers = datacenters.map((name) => `${project}-lb-${name}`);
@@ -34,36 +34,36 @@ export class Cluster {
   }
 
   /** The external VIPs of the given IP families and the internal VIP, which must all be on one load balancer. */
-  addresses(families: readonly Family[]): string[] {
+  addresses(families: readonly IpFamily[]): string[] {
     return [...this.facts.vips.flatMap((vip) => families.map((family) => vip[family])), this.facts.internalVip];
   }
 
   /** The HTTP and HTTPS URLs of every VIP, with the IP family of each. */
-  urls(families: readonly Family[]): { url: string; family: Family }[] {
+  urls(families: readonly IpFamily[]): { url: string; family: IpFamily }[] {
     return this.facts.vips.flatMap((vip) =>
       families.flatMap((family) =>
-        ["http", "https"].map((scheme) => ({ url: `${scheme}://${host(vip[family])}/`, family })),
+        ["http", "https"].map((scheme) => ({ url: `${scheme}://${formatUrlHost(vip[family])}/`, family })),
       ),
     );
   }
 
   /** The HTTP URL of `path` on the first VIP. */
-  url(family: Family, path: string): string {
-    return `http://${host(this.facts.vips[0]![family])}${path}`;
+  url(family: IpFamily, path: string): string {
+    return `http://${formatUrlHost(this.facts.vips[0]![family])}${path}`;
   }
 
   /**
    * Sends requests until every application server has responded. Each response must show the real client address and a
    * successful database write and read.
    */
-  async answeredByAll(url: string, family: Family, caFile: string): Promise<void> {
+  async assertAllServersRespond(url: string, family: IpFamily, caFile: string): Promise<void> {
     const names = new Set<string>();
     await until(
       `${url} answered by ${this.appServers.join(", ")}`,
       async () => {
-        const { status, body } = await fromClient(this.lab, url, secured(url, caFile));
+        const { status, body } = await requestFromClient(this.lab, url, tlsOptionsForUrl(url, caFile));
         assert.equal(status, 200, body);
-        const answer = JSON.parse(body) as AppAnswer;
+        const answer = JSON.parse(body) as SampleAppResponse;
         assert.equal(answer.client.realIp, this.facts.client[family]);
         assert.equal(answer.client.forwardedFor, this.facts.client[family]);
         assert.equal(answer.client.forwardedProto, url.split(":")[0]);
@@ -78,18 +78,18 @@ export class Cluster {
   }
 
   /** Writes a row through one datacenter and reads it through another. Returns the names of both. */
-  async rowAcrossDatacenters(token: string): Promise<{ written: string; read: string }> {
+  async writeAndReadAcrossDatacenters(token: string): Promise<{ written: string; read: string }> {
     interface RowAnswer {
       datacenter: string;
       row: { token: string; writtenBy: { datacenter: string } };
     }
     const url = this.url("ipv4", `/rows/${token}`);
-    const { status, body } = await fromClient(this.lab, url, { method: "PUT" });
+    const { status, body } = await requestFromClient(this.lab, url, { method: "PUT" });
     assert.equal(status, 201, body);
     const written = (JSON.parse(body) as RowAnswer).datacenter;
     const answer = await until(
       "the row from another datacenter",
-      async () => JSON.parse((await fromClient(this.lab, url)).body) as RowAnswer,
+      async () => JSON.parse((await requestFromClient(this.lab, url)).body) as RowAnswer,
       ({ datacenter }) => datacenter !== written,
     );
     assert.equal(answer.row.token, token);
@@ -100,36 +100,40 @@ export class Cluster {
   /**
    * Asserts that HAProxy on every load balancer listens on every VIP of the given families, without ip_nonlocal_bind.
    */
-  async listensEverywhere(families: readonly Family[]): Promise<void> {
+  async assertListeningOnAllVips(families: readonly IpFamily[]): Promise<void> {
     for (const name of this.loadBalancers) {
-      const listening = (await this.lab.on(name, "ss --no-header --tcp --listening --numeric --processes")).split("\n");
+      const listening = (
+        await this.lab.sshOrThrow(name, "ss --no-header --tcp --listening --numeric --processes")
+      ).split("\n");
       for (const vip of this.facts.vips) {
-        for (const endpoint of families.flatMap((family) => [80, 443].map((port) => `${host(vip[family])}:${port}`))) {
+        for (const endpoint of families.flatMap((family) =>
+          [80, 443].map((port) => `${formatUrlHost(vip[family])}:${port}`),
+        )) {
           const line = listening.find((each) => each.includes(` ${endpoint} `));
           assert.match(line ?? `nothing on ${endpoint} of ${name}`, /"haproxy"/);
         }
       }
       const sysctl = "/proc/sys/net/ipv4/ip_nonlocal_bind /proc/sys/net/ipv6/ip_nonlocal_bind";
-      assert.equal((await this.lab.on(name, `cat ${sysctl}`)).trim(), "0\n0");
+      assert.equal((await this.lab.sshOrThrow(name, `cat ${sysctl}`)).trim(), "0\n0");
     }
   }
 
   /** Returns, for each address, the load balancers that currently have it on an interface. */
-  async holders(addresses: readonly string[]): Promise<string[][]> {
+  async findVipHolders(addresses: readonly string[]): Promise<string[][]> {
     const results = await Promise.all(
       this.loadBalancers.map(async (name) => ({ name, ...(await this.lab.ssh(name, SHOW_ADDRESSES)) })),
     );
     // SSH fails for a powered-off server, which counts as holding no address.
     return addresses.map((address) =>
-      results.filter(({ code, stdout }) => code === 0 && holds(stdout.split("\n"), address)).map(({ name }) => name),
+      results.filter(({ code, stdout }) => code === 0 && holdsVip(stdout.split("\n"), address)).map(({ name }) => name),
     );
   }
 
   /** Waits until one load balancer holds all of the addresses, and returns its name. */
-  async master(addresses: readonly string[], seconds = 30): Promise<string> {
+  async waitForMaster(addresses: readonly string[], seconds = 30): Promise<string> {
     const holders = await until(
       `${addresses.join(", ")} on one load balancer`,
-      () => this.holders(addresses),
+      () => this.findVipHolders(addresses),
       (each) => each.every((names) => names.length === 1 && names[0] === each[0]![0]),
       { seconds },
     );
@@ -137,7 +141,7 @@ export class Cluster {
   }
 
   /** Waits until the load balancer is in the VRRP state BACKUP and its HAProxy responds. */
-  async backup(name: string, seconds = 60): Promise<void> {
+  async waitForBackup(name: string, seconds = 60): Promise<void> {
     await until(
       `${name} to serve as a backup`,
       () =>
@@ -149,11 +153,11 @@ export class Cluster {
 }
 
 /** Returns the curl options that verify the certificate of an HTTPS URL whose host is an IP address. */
-export function secured(url: string, caFile: string): HttpOptions {
+export function tlsOptionsForUrl(url: string, caFile: string): HttpOptions {
   return url.startsWith("https:") ? { caFile, hostname: "www.example.com" } : {};
 }
 
 /** Puts brackets around an IPv6 address, as URLs and ss(8) do. */
-function host(address: string): string {
+function formatUrlHost(address: string): string {
   return address.includes(":") ? `[${address}]` : address;
 }

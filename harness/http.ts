@@ -1,13 +1,13 @@
 import { exec } from "../clients/exec";
 import type { Lab } from "../clients/lab/lab";
 
-export interface Answer {
+export interface CurlResponse {
   status: number;
   body: string;
 }
 
 /** The JSON response of the sample application, which describes the server and the request. */
-export interface AppAnswer {
+export interface SampleAppResponse {
   server: string;
   datacenter: string;
   client: { realIp: string; forwardedFor: string; forwardedProto: string };
@@ -25,17 +25,17 @@ export interface HttpOptions {
 }
 
 /** Sends one request with curl from the lab's external client. */
-export async function fromClient(lab: Lab, url: string, options: HttpOptions = {}): Promise<Answer> {
+export async function requestFromClient(lab: Lab, url: string, options: HttpOptions = {}): Promise<CurlResponse> {
   const { code, stdout, stderr } = await lab.client("curl", ...curlArguments(url, options));
   if (code !== 0) throw new Error(`curl ${url} exited with code ${code}: ${stderr.trim()}`);
-  return split(stdout);
+  return parseCurlOutput(stdout);
 }
 
 /** Sends one request with curl from the lab host, which acts as the provider's router. */
-export async function fromHost(url: string, options: HttpOptions = {}): Promise<Answer> {
+export async function requestFromHost(url: string, options: HttpOptions = {}): Promise<CurlResponse> {
   const { code, stdout, stderr } = await exec("curl", curlArguments(url, options));
   if (code !== 0) throw new Error(`curl ${url} exited with code ${code}: ${stderr.trim()}`);
-  return split(stdout);
+  return parseCurlOutput(stdout);
 }
 
 function curlArguments(url: string, { method, data, headers = [], caFile, hostname }: HttpOptions): string[] {
@@ -60,7 +60,7 @@ function curlArguments(url: string, { method, data, headers = [], caFile, hostna
   ];
 }
 
-function split(output: string): Answer {
+function parseCurlOutput(output: string): CurlResponse {
   const lastNewline = output.lastIndexOf("\n");
   return { status: Number(output.slice(lastNewline + 1)), body: output.slice(0, lastNewline) };
 }

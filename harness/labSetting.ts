@@ -1,14 +1,14 @@
 import { readStackFile } from "../core/config/readStackFile";
 import { formatProblems } from "../core/config/problems";
 import { Fleet } from "../clients/ssh/fleet";
-import type { Setting } from "../operations/measure/runTrial";
-import { targetsOf, vipsOf } from "../operations/measure/targets";
+import type { DrillSetup } from "../operations/measure/runTrial";
+import { listDrillTargets, listDrillVips } from "../operations/measure/targets";
 import type { Stack } from "../clients/pulumi/stack";
 import { validateAndPlan } from "../core/plan/load";
-import { labCloud } from "../operations/faults/labCloud";
-import { clientCommand, type Lab } from "../clients/lab/lab";
+import { createLabCloud } from "../operations/faults/labCloud";
+import { buildLabClientCommand, type Lab } from "../clients/lab/lab";
 
-export interface LabSetting extends Setting {
+export interface LabDrillSetup extends DrillSetup {
   /** Seconds between VRRP advertisements. */
   advertInterval: number;
 }
@@ -19,19 +19,24 @@ export interface LabSetting extends Setting {
  * @param configFile the path of the stack file
  * @param folder the directory to which the certificates that clients trust are written
  */
-export async function labSetting(stack: Stack, lab: Lab, configFile: string, folder: string): Promise<LabSetting> {
+export async function openLabDrillSetup(
+  stack: Stack,
+  lab: Lab,
+  configFile: string,
+  folder: string,
+): Promise<LabDrillSetup> {
   const { raw, problems: unreadable } = readStackFile(configFile);
   const { plan, problems } =
     unreadable.length > 0 ? { problems: unreadable } : validateAndPlan(raw, stack.options.name, new Date());
   if (!plan) throw new Error(formatProblems(problems, configFile));
-  const [fleet, cloud] = await Promise.all([Fleet.open(stack), labCloud(lab)]);
+  const [fleet, cloud] = await Promise.all([Fleet.open(stack), createLabCloud(lab)]);
   return {
     fleet,
     cloud,
-    vips: vipsOf(plan),
-    targets: targetsOf(plan, folder),
+    vips: listDrillVips(plan),
+    targets: listDrillTargets(plan, folder),
     pings: [plan.external.ipv4.gateway, plan.internal.vip],
-    via: clientCommand,
+    via: buildLabClientCommand,
     advertInterval: plan.loadBalancers[0]!.syncGroup.instances[0]!.advertInterval,
   };
 }

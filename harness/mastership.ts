@@ -1,7 +1,7 @@
-import type { Cluster } from "./cluster";
+import type { LabCluster } from "./cluster";
 
 /** A state change of a load balancer's VRRP sync group, as logged by its notify script. */
-export interface Transition {
+export interface VrrpTransition {
   /** Milliseconds since the epoch. All lab servers share one clock. */
   at: number;
   name: string;
@@ -9,8 +9,8 @@ export interface Transition {
 }
 
 /** The state changes of a VRRP sync group during a period. */
-export interface Mastership {
-  transitions: Transition[];
+export interface VrrpHistory {
+  transitions: VrrpTransition[];
   /** How often a load balancer became master. */
   handovers: number;
   /** Milliseconds for which more than one load balancer was master. */
@@ -21,17 +21,17 @@ export interface Mastership {
  * Reads the VRRP state changes since `begin` (milliseconds since the epoch) from the load balancers' journals. `master`
  * is the only master at that time.
  */
-export async function mastershipSince(cluster: Cluster, begin: number, master: string): Promise<Mastership> {
+export async function readVrrpHistory(cluster: LabCluster, begin: number, master: string): Promise<VrrpHistory> {
   const journals = await Promise.all(
     cluster.loadBalancers.map(async (name) => {
       const since = `journalctl -q -o short-unix -t ha-cluster --since @${Math.floor(begin / 1000)}`;
       const { code, stdout, stderr } = await cluster.lab.ssh(name, since);
       // The journal of a load balancer that was deleted in the meantime is lost.
       if (code !== 0 && !stderr.includes("there is no server")) throw new Error(`${name}: ${stderr}`);
-      return transitionsIn(name, stdout).filter(({ at }) => at >= begin);
+      return parseVrrpTransitions(name, stdout).filter(({ at }) => at >= begin);
     }),
   );
-  return mastershipOf(
+  return summarizeVrrpTransitions(
     journals.flat().sort((a, b) => a.at - b.at),
     master,
   );
@@ -41,7 +41,7 @@ export async function mastershipSince(cluster: Cluster, begin: number, master: s
  * Parses the journal lines of notify.sh, such as `1763850000.123456 lb ha-cluster[1]: keepalived: GROUP VG_1 is now
  * MASTER`.
  */
-export function transitionsIn(name: string, journal: string): Transition[] {
+export function parseVrrpTransitions(name: string, journal: string): VrrpTransition[] {
   return [...journal.matchAll(/^(\d+\.\d+) .*: keepalived: GROUP \S+ is now (\S+)$/gm)].map(([, at, state]) => ({
     at: Number(at) * 1000,
     name,
@@ -49,7 +49,7 @@ export function transitionsIn(name: string, journal: string): Transition[] {
   }));
 }
 
-export function mastershipOf(transitions: readonly Transition[], master: string): Mastership {
+export function summarizeVrrpTransitions(transitions: readonly VrrpTransition[], master: string): VrrpHistory {
   const masters = new Set([master]);
   let [handovers, twoMasters, since] = [0, 0, 0];
   for (const { at, name, state } of transitions) {

@@ -1,5 +1,5 @@
 /** An installed package to rebuild with a suffix appended to its version. */
-export interface Build {
+export interface PackageRebuild {
   package: string;
   /** Empty to keep the installed version. */
   suffix: string;
@@ -13,7 +13,7 @@ export interface Build {
  * Returns a root script that replaces a server's apt sources with a local repository of the given builds. They include
  * Debian's maintainer scripts, which restart the daemon unless policy-rc.d forbids it.
  */
-export function localRepository(builds: readonly Build[]): string {
+export function localRepositoryScript(builds: readonly PackageRebuild[]): string {
   return `set -eu
 rm -rf /root/repository
 mkdir -p /root/repository

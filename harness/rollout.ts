@@ -1,15 +1,15 @@
 import type { Stack } from "../clients/pulumi/stack";
 import { until } from "../clients/poll";
-import type { Attempt } from "../operations/traffic/gap";
-import { type Target, Traffic } from "../operations/traffic/traffic";
-import type { Cluster, Family } from "./cluster";
-import { clientCommand } from "../clients/lab/lab";
-import { type Mastership, mastershipSince } from "./mastership";
+import type { RequestAttempt } from "../operations/traffic/gap";
+import { type TrafficTarget, Traffic } from "../operations/traffic/traffic";
+import type { LabCluster, IpFamily } from "./cluster";
+import { buildLabClientCommand } from "../clients/lab/lab";
+import { type VrrpHistory, readVrrpHistory } from "./mastership";
 
 /** The client requests and VRRP state changes observed during one `pulumi up` or other change. */
-export interface Rollout {
-  attempts: Attempt[];
-  mastership: Mastership;
+export interface MeasuredRollout {
+  attempts: RequestAttempt[];
+  mastership: VrrpHistory;
   /** When the change started, in milliseconds since the epoch. */
   begin: number;
   /** The duration of the change. */
@@ -20,9 +20,9 @@ export interface Rollout {
   lag: number;
 }
 
-export interface RolloutOptions {
+export interface RolloutTrafficOptions {
   /** The IP families to send requests to. The cluster must serve them before the change. */
-  families: readonly Family[];
+  families: readonly IpFamily[];
   /** New connections per second to each target. */
   perSecond: number;
   /** Certificates that the client trusts. */
@@ -30,20 +30,20 @@ export interface RolloutOptions {
   /** The request path. Defaults to `/healthz`, the application's cheapest endpoint. */
   path?: string;
   /** Text that every response must contain. Defaults to the name of an application server. */
-  contains?: (family: Family) => string;
+  contains?: (family: IpFamily) => string;
   /**
    * The total new connections per second and IP family. Any beyond `perSecond` per target go to `/healthz` over HTTP.
    */
   inAll?: number;
   /** Explicit targets, which replace those derived from the other options. */
-  targets?: readonly Target[];
+  targets?: readonly TrafficTarget[];
 }
 
 /** Lists the application's HTTP and HTTPS URLs on the first VIP. */
-export function targetsOf(
-  cluster: Cluster,
-  { families, caFile, path = "/healthz", contains: expectedText }: Omit<RolloutOptions, "perSecond">,
-): Target[] {
+export function listTrafficTargets(
+  cluster: LabCluster,
+  { families, caFile, path = "/healthz", contains: expectedText }: Omit<RolloutTrafficOptions, "perSecond">,
+): TrafficTarget[] {
   return families.flatMap((family) => {
     const contains = expectedText?.(family) ?? `"server":"${cluster.facts.project}-app-`;
     const http = cluster.url(family, path);
@@ -54,35 +54,45 @@ export function targetsOf(
   });
 }
 
-function cheapOnes(cluster: Cluster, { families, caFile, perSecond, inAll = 0 }: RolloutOptions): Target[] {
-  const httpTargets = targetsOf(cluster, { families, caFile }).filter(({ url }) => url.startsWith("http:"));
+function listFillerTargets(
+  cluster: LabCluster,
+  { families, caFile, perSecond, inAll = 0 }: RolloutTrafficOptions,
+): TrafficTarget[] {
+  const httpTargets = listTrafficTargets(cluster, { families, caFile }).filter(({ url }) => url.startsWith("http:"));
   return Array.from({ length: Math.ceil(inAll / perSecond) - 2 }, () => httpTargets).flat();
 }
 
 /** Runs `pulumi up` under continuous client traffic, which goes on for two seconds afterwards. */
-export function rollOut(cluster: Cluster, stack: Stack, options: RolloutOptions): Promise<Rollout> {
-  return underTraffic(cluster, options, () => stack.up());
+export function deployUnderTraffic(
+  cluster: LabCluster,
+  stack: Stack,
+  options: RolloutTrafficOptions,
+): Promise<MeasuredRollout> {
+  return runUnderTraffic(cluster, options, () => stack.up());
 }
 
 /** Runs any change under continuous client traffic, and returns what clients and load balancers observed. */
-export async function underTraffic(
-  cluster: Cluster,
-  options: RolloutOptions,
+export async function runUnderTraffic(
+  cluster: LabCluster,
+  options: RolloutTrafficOptions,
   change: () => Promise<string>,
-): Promise<Rollout> {
-  const master = await cluster.master(cluster.addresses(options.families));
-  const traffic = Traffic.start(options.targets ?? [...targetsOf(cluster, options), ...cheapOnes(cluster, options)], {
-    perSecond: options.perSecond,
-    timeout: TIMEOUT,
-    via: clientCommand,
-  });
+): Promise<MeasuredRollout> {
+  const master = await cluster.waitForMaster(cluster.addresses(options.families));
+  const traffic = Traffic.start(
+    options.targets ?? [...listTrafficTargets(cluster, options), ...listFillerTargets(cluster, options)],
+    {
+      perSecond: options.perSecond,
+      timeout: REQUEST_TIMEOUT_MS,
+      via: buildLabClientCommand,
+    },
+  );
   try {
-    await untilSteady(traffic, options.perSecond);
+    await waitForSteadyTraffic(traffic, options.perSecond);
     const begin = Date.now();
     const output = await change();
     const seconds = (Date.now() - begin) / 1000;
-    await untilSteady(traffic, options.perSecond);
-    const mastership = await mastershipSince(cluster, begin, master);
+    await waitForSteadyTraffic(traffic, options.perSecond);
+    const mastership = await readVrrpHistory(cluster, begin, master);
     return { attempts: await traffic.stop(), mastership, begin, seconds, output, lag: traffic.lag };
   } finally {
     await traffic.stop();
@@ -90,12 +100,12 @@ export async function underTraffic(
 }
 
 /** Waits for the next two-second period in which no request fails. */
-export async function untilSteady(traffic: Traffic, perSecond: number): Promise<void> {
+export async function waitForSteadyTraffic(traffic: Traffic, perSecond: number): Promise<void> {
   const count = 2 * perSecond;
   const sent = traffic.attempts.length + count * traffic.targets.length;
-  const isSteady = (): boolean => traffic.attempts.length >= sent && traffic.steady(count);
+  const isSteady = (): boolean => traffic.attempts.length >= sent && traffic.isSteady(count);
   await until("two seconds without a failure", () => Promise.resolve(isSteady()), Boolean, { seconds: 60 });
 }
 
 /** Long enough that a request whose SYN was lost twice (1 s + 2 s) counts as slow rather than failed. */
-const TIMEOUT = 5000;
+const REQUEST_TIMEOUT_MS = 5000;

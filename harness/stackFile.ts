@@ -11,27 +11,27 @@ export class StackFile {
 
   /** Returns the raw value of `ha-cluster:<path>`. */
   get(path: string): unknown {
-    return this.document.getIn(keys(path));
+    return this.document.getIn(toYamlPath(path));
   }
 
   /** Sets a key such as `vips.www.ipv4`. The namespace is `ha-cluster:` unless `path` starts with another one. */
   set(path: string, value: unknown): this {
-    this.document.setIn(keys(path), this.document.createNode(value));
+    this.document.setIn(toYamlPath(path), this.document.createNode(value));
     return this;
   }
 
   delete(path: string): this {
-    this.document.deleteIn(keys(path));
+    this.document.deleteIn(toYamlPath(path));
     return this;
   }
 
   /** Removes the IPv6 network, VIP ranges and VIPs. */
   withoutIpv6(): this {
     this.delete("external.ipv6");
-    const ranges = this.document.getIn(keys("external.vipRanges"));
+    const ranges = this.document.getIn(toYamlPath("external.vipRanges"));
     if (isSeq(ranges))
       ranges.items = ranges.items.filter((item) => !(isScalar(item) && String(item.value).includes(":")));
-    const vips = this.document.getIn(keys("vips"));
+    const vips = this.document.getIn(toYamlPath("vips"));
     if (isMap(vips)) for (const vip of vips.items) if (isMap(vip.value)) vip.value.delete("ipv6");
     return this;
   }
@@ -45,7 +45,7 @@ export class StackFile {
   }
 }
 
-function keys(path: string): string[] {
+function toYamlPath(path: string): string[] {
   const [first, ...rest] = path.split(".");
   return ["config", first!.includes(":") ? first! : `ha-cluster:${first}`, ...rest];
 }

@@ -1,4 +1,4 @@
-import { type Change, computeChange, type Cloud, type Intent, matchServers } from "../core/diff/change";
+import { type Change, computeChange, type CloudFacts, type OperatorIntent, matchServers } from "../core/diff/change";
 import { checkPasswordRotation } from "../core/diff/checks/secrets";
 import { checkZoneCapacity } from "../core/diff/checks/zones";
 import { checkDiff } from "../core/diff/checkDiff";
@@ -12,7 +12,7 @@ import { checkDepartingLoadBalancers } from "./checks/departingLoadBalancers";
 import { warnAllocationPoolOverlap } from "./checks/allocationPools";
 import { type NewAddress, newExternalAddresses } from "./checks/takenAddresses";
 import { checkCloudRole } from "./cloud/probeAddresses";
-import { firstOfEach } from "../core/config/problems";
+import { firstProblemPerPath } from "../core/config/problems";
 import type { LoadedStack } from "./loadStack";
 import type { RunOptions } from "./options";
 import { failOn, failUpOn, warn } from "./report";
@@ -21,8 +21,8 @@ import { failOn, failUpOn, warn } from "./report";
 export interface CheckedDiff {
   change: Change;
   /** What the operator has allowed. With `cloud`, it lets `prepareCloud` recompute the change. */
-  intent: Intent;
-  cloud: Cloud;
+  intent: OperatorIntent;
+  cloud: CloudFacts;
   newAddresses: NewAddress[];
   history: RunHistory;
 }
@@ -52,14 +52,14 @@ export async function checkChange(stack: LoadedStack, options: RunOptions): Prom
   if (!isRecoveryRun)
     failUpOn([...history.problems, ...(await checkCloudRole(plan, newAddresses, openCloudSession))], options);
   // In `up`, prepareCloud runs this check once it has probed the zones.
-  if (options.isReadOnly) failOn(firstOfEach(checkZoneCapacity(change, cloud)));
+  if (options.isReadOnly) failOn(firstProblemPerPath(checkZoneCapacity(change, cloud)));
 
   warn(await warnIrreversibleUpgrade(plan, change));
   if (newAddresses.length > 0) warn(await warnAllocationPoolOverlap(plan));
   return { change, intent, cloud, newAddresses, history };
 }
 
-function readIntent({ spec }: LoadedStack, options: RunOptions): Intent {
+function readIntent({ spec }: LoadedStack, options: RunOptions): OperatorIntent {
   return {
     mayDelete: spec.mayDelete,
     mayReplace: spec.mayReplace,
@@ -71,7 +71,7 @@ function readIntent({ spec }: LoadedStack, options: RunOptions): Intent {
   };
 }
 
-async function queryCloud({ plan, deployed }: LoadedStack, intent: Intent, options: RunOptions) {
+async function queryCloud({ plan, deployed }: LoadedStack, intent: OperatorIntent, options: RunOptions) {
   const { cloud, problems } = await queryImagesAndZones(plan, matchServers(plan, deployed), intent);
   // A new database password can only be sent to servers that are running.
   const isRotatingPassword = activeSecretVersions(plan.secretVersions, deployed).databasePassword.length > 1;

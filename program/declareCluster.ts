@@ -10,7 +10,7 @@ import { describeRootSecretRotation } from "../core/diff/rootSecret";
 import { describeScriptUpgrade } from "../core/diff/scriptVersions";
 import { summarizeDiff } from "../core/diff/summarizeDiff";
 import { Cluster } from "../components/cluster";
-import { describePlan, type Description } from "../core/plan/describe";
+import { describePlan, type ClusterSummary } from "../core/plan/describe";
 import { DerivedSecrets } from "../core/secrets/derive";
 import { describeReleaseChanges } from "../core/tiers/app/release";
 import type { LoadedStack } from "./loadStack";
@@ -20,20 +20,20 @@ import type { PreparedDiff } from "./prepareCloud";
 /** The stack outputs. */
 export interface ClusterOutputs {
   /** VIPs by name and address family. */
-  vips: Description["vips"];
+  vips: ClusterSummary["vips"];
   /** The URLs of every service. */
-  urls: Description["urls"];
+  urls: ClusterSummary["urls"];
   /** Every server with its addresses. */
-  servers: Description["servers"];
+  servers: ClusterSummary["servers"];
   /** The addresses that HAProxy listens on, on every load balancer, whether or not it holds the VIP. */
-  listeners: Description["listeners"];
+  listeners: ClusterSummary["listeners"];
   /** How to log in to each server with `sshPrivateKey`. */
-  ssh: Description["ssh"];
+  ssh: ClusterSummary["ssh"];
   sshPrivateKey: pulumi.Output<string>;
   /** The servers' host keys, as lines for known_hosts(5). */
   sshKnownHosts: pulumi.Output<string[]>;
   /** Present if the stack file accepts that losing one datacenter can cost the quorum. */
-  quorumRisk?: Description["quorumRisk"];
+  quorumRisk?: ClusterSummary["quorumRisk"];
 }
 
 /** Prints a summary of the change and declares the cluster's Pulumi resources. */

@@ -6,7 +6,7 @@ import { interruptedRunMessage } from "../core/diff/checkDiff";
 import { withMigrationServers } from "../core/diff/releases";
 import { withSecretVersions } from "../core/diff/rootSecret";
 import { deployedLayout } from "../core/diff/deployedLayout";
-import { otherStackFiles, checkAmbiguousValues } from "../core/config/stackFiles";
+import { readOtherStackFiles, checkAmbiguousValues } from "../core/config/stackFiles";
 import { checkUnencryptedSecrets, readPulumiConfig } from "./readPulumiConfig";
 import type { Secrets, Spec } from "../core/config/spec";
 import { type NodeFiles, readNodeFiles } from "../core/scripts/readNodeFiles";
@@ -15,8 +15,8 @@ import { readState } from "../clients/pulumi/readState";
 import { checkTenants } from "../core/plan/lint/tenants";
 import { validateAndPlan } from "../core/plan/load";
 import type { Plan } from "../core/plan/plan";
-import { tenantsOf } from "../core/plan/tenants";
-import { filesOf } from "../core/render/files";
+import { planTenants } from "../core/plan/tenants";
+import { renderServerFiles } from "../core/render/files";
 import { checkRendered } from "../core/render/lint/lint";
 import { type Releases, withReleases } from "../core/tiers/app/release";
 import type { RunOptions } from "./options";
@@ -64,12 +64,12 @@ export async function loadStack(options: RunOptions, givenConfig?: Record<string
     deployed,
   );
 
-  const otherStacks = tenantsOf(usesStackFile ? otherStackFiles(folder, name) : []);
+  const otherStacks = planTenants(usesStackFile ? readOtherStackFiles(folder, name) : []);
   const thisStack = { file: `Pulumi.${name}.yaml`, cloud: options.cloudName, spec, plan };
   const conflicts = checkTenants(thisStack, otherStacks.tenants, addressesInUse(deployed));
   const sshExposure = checkSshExposure(config, plan);
   failOn([...conflicts.problems, ...releaseCheck.problems, ...(isNewCluster(deployed) ? sshExposure : [])]);
-  failOn(checkRendered(plan, (server) => filesOf(plan, server, nodeFiles.samples)));
+  failOn(checkRendered(plan, (server) => renderServerFiles(plan, server, nodeFiles.samples)));
   warn([...loaded.warnings, ...releaseCheck.warnings, ...sshExposure, ...otherStacks.warnings, ...conflicts.warnings]);
 
   return { name, spec, secrets, plan, deployed, nodeFiles, releases };

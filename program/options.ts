@@ -1,6 +1,6 @@
 import * as pulumi from "@pulumi/pulumi";
 import { SWITCH_ALIASES, SWITCHES } from "../core/base/switches";
-import { cloudAccess, CloudSession } from "../clients/openstack/session";
+import { resolveCloudAccess, CloudSession } from "../clients/openstack/session";
 
 /** Everything that controls one run and is not cluster configuration. core/base/switches.ts describes each switch. */
 export interface RunOptions {
@@ -47,6 +47,7 @@ export function readRunOptions(env: NodeJS.ProcessEnv): RunOptions {
     overwriteRun: text("overwriteRun"),
     deployedDatabaseTls: text("deployedDatabaseTls"),
     cloudName,
-    openCloudSession: () => CloudSession.open(cloudAccess({ cloud: cloudName, region: provider.get("region") }, env)),
+    openCloudSession: () =>
+      CloudSession.open(resolveCloudAccess({ cloud: cloudName, region: provider.get("region") }, env)),
   };
 }

@@ -5,7 +5,7 @@ import { addPortAddresses } from "./cloud/portAddresses";
 import { watchServerFailures } from "./cloud/serverFailures";
 import { probeZoneCapacity } from "./cloud/probeZoneCapacity";
 import { probeAddresses } from "./cloud/probeAddresses";
-import { firstOfEach } from "../core/config/problems";
+import { firstProblemPerPath } from "../core/config/problems";
 import type { CheckedDiff } from "./checkChange";
 import type { LoadedStack } from "./loadStack";
 import type { RunOptions } from "./options";
@@ -33,7 +33,7 @@ export async function prepareCloud(stack: LoadedStack, diff: CheckedDiff, option
   const capacity = await probeZoneCapacity(deployed, plan.clusterName, changeWith, openCloudSession);
   const cloud = { ...diff.cloud, rooms: capacity.rooms };
   const change = changeWith(capacity.rooms);
-  failOn([...capacity.problems, ...firstOfEach(checkZoneCapacity(change, cloud))]);
+  failOn([...capacity.problems, ...firstProblemPerPath(checkZoneCapacity(change, cloud))]);
 
   failOn(await addPortAddresses(plan, change, openCloudSession));
   if (plan.source === "openstack") void watchServerFailures(change, openCloudSession, warn);

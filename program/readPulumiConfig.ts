@@ -1,5 +1,5 @@
 import * as pulumi from "@pulumi/pulumi";
-import { NAMESPACE, structured } from "../core/config/engineValues";
+import { NAMESPACE, parseConfigValue } from "../core/config/engineValues";
 import type { Problem } from "../core/config/problems";
 
 /**
@@ -10,10 +10,10 @@ export function readPulumiConfig(): Record<string, unknown> {
   const ownEntries = Object.entries(pulumi.runtime.allConfig() as Record<string, string>).filter(([key]) =>
     key.startsWith(NAMESPACE),
   );
-  return Object.fromEntries(ownEntries.map(([key, text]) => [key.slice(NAMESPACE.length), structured(text)]));
+  return Object.fromEntries(ownEntries.map(([key, text]) => [key.slice(NAMESPACE.length), parseConfigValue(text)]));
 }
 
-interface Group {
+interface RawAppGroup {
   secrets?: object;
 }
 
@@ -22,24 +22,27 @@ interface Group {
  * encrypted, so this only detects keys with no encrypted value at all.
  */
 export function checkUnencryptedSecrets(raw: Record<string, unknown>): Problem[] {
-  const certificates = Object.keys(mapAt(raw, "certificates")).map((name) => ({
+  const certificates = Object.keys(getUnencryptedMap(raw, "certificates")).map((name) => ({
     path: `certificates.${name}.privateKey`,
     cause: "the private key is stored unencrypted in the stack file",
     mend: `get a certificate with a new key, and store the key with \`pulumi config set --secret --path 'ha-cluster:certificates.${name}.privateKey' <KEY.pem\``,
   }));
   const checkKey = (key: string, part: string, secretName: string, advice: string): Problem[] =>
-    Object.hasOwn(mapAt(raw, key), part) ? [inTheClear(`${key}.${part}`, secretName, advice)] : [];
-  const appSecrets = Object.entries(mapAt(raw, "appServers")).flatMap(([group, { secrets = {} }]: [string, Group]) =>
-    Object.keys(secrets).map((name) => ({
-      path: `appServers.${group}.secrets.${name}`,
-      cause: "the secret is stored unencrypted in the stack file",
-      mend: `store a new value with \`pulumi config set --secret --path 'ha-cluster:appServers.${group}.secrets.${name}' <FILE\`, or move it to \`environment\` if it is not a secret`,
-    })),
+    Object.hasOwn(getUnencryptedMap(raw, key), part)
+      ? [reportUnencryptedSecret(`${key}.${part}`, secretName, advice)]
+      : [];
+  const appSecrets = Object.entries(getUnencryptedMap(raw, "appServers")).flatMap(
+    ([group, { secrets = {} }]: [string, RawAppGroup]) =>
+      Object.keys(secrets).map((name) => ({
+        path: `appServers.${group}.secrets.${name}`,
+        cause: "the secret is stored unencrypted in the stack file",
+        mend: `store a new value with \`pulumi config set --secret --path 'ha-cluster:appServers.${group}.secrets.${name}' <FILE\`, or move it to \`environment\` if it is not a secret`,
+      })),
   );
-  const { users }: { users?: unknown } = mapAt(raw, "database");
+  const { users }: { users?: unknown } = getUnencryptedMap(raw, "database");
   return [
     ...Object.keys(users instanceof Object ? users : {}).map((name) =>
-      inTheClear(`database.users.${name}.password`, "password", "using a new password"),
+      reportUnencryptedSecret(`database.users.${name}.password`, "password", "using a new password"),
     ),
     ...certificates,
     ...appSecrets,
@@ -59,7 +62,7 @@ export function checkUnencryptedSecrets(raw: Record<string, unknown>): Problem[]
   ];
 }
 
-function inTheClear(path: string, secretName: string, advice: string): Problem {
+function reportUnencryptedSecret(path: string, secretName: string, advice: string): Problem {
   return {
     path,
     cause: `the ${secretName} is stored unencrypted in the stack file`,
@@ -68,7 +71,7 @@ function inTheClear(path: string, secretName: string, advice: string): Problem {
 }
 
 /** Returns the map under a top-level key if it is unencrypted, otherwise an empty map. */
-function mapAt(raw: Record<string, unknown>, key: string): object {
+function getUnencryptedMap(raw: Record<string, unknown>, key: string): object {
   const value = raw[key];
   return typeof value !== "object" || value === null || isConfigSecret(key) ? {} : value;
 }

@@ -1,5 +1,5 @@
 import * as pulumi from "@pulumi/pulumi";
-import { REFUSED } from "../core/diff/checkOverwrite";
+import { REFUSAL_WARNING_PREFIX } from "../core/diff/checkOverwrite";
 import { formatProblem, formatProblems, type Problem } from "../core/config/problems";
 import type { RunOptions } from "./options";
 
@@ -11,7 +11,7 @@ export function failOn(problems: readonly Problem[]): void {
 /** These problems fail `up`, but are only warnings in `preview`. */
 export function failUpOn(problems: readonly Problem[], { isPreview }: Pick<RunOptions, "isPreview">): void {
   if (!isPreview) failOn(problems);
-  for (const problem of problems) void pulumi.log.warn(`${REFUSED}\n${formatProblem(problem)}`);
+  for (const problem of problems) void pulumi.log.warn(`${REFUSAL_WARNING_PREFIX}\n${formatProblem(problem)}`);
 }
 
 export function warn(warnings: readonly Problem[]): void {

@@ -1,7 +1,7 @@
 import { mkdtempSync, readFileSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { exec, type Result } from "../clients/exec";
+import { exec, type ExecResult } from "../clients/exec";
 
 export interface Counts {
   passed: number;
@@ -113,7 +113,7 @@ function reporting(part: Part, report: string): string[] {
   }
 }
 
-function readOutcome(part: Part, result: Result, report: string): Outcome {
+function readOutcome(part: Part, result: ExecResult, report: string): Outcome {
   const counts = count(part, result.code, result.stdout, report);
   const badEnd = result.code !== 0 && counts.failed === 0;
   const nothing = counts.passed + counts.failed === 0;
@@ -128,7 +128,7 @@ function readOutcome(part: Part, result: Result, report: string): Outcome {
 const LAST_LINES = 60;
 
 /** The runner's own chapter on its failures, or else its last words. */
-function failures(part: Part, { stdout, stderr }: Result): string {
+function failures(part: Part, { stdout, stderr }: ExecResult): string {
   if (part.count === "go") return goOutput(stdout) + stderr;
   const output = stdout + stderr;
   const chapter = { node: "✖ failing tests:", pytest: "= FAILURES =", exit: undefined }[part.count];

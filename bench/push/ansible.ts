@@ -2,12 +2,12 @@ import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { ROOT } from "../../clients/lab/paths";
-import { exec, run } from "../../clients/exec";
-import { type Target, type Targets, writeTree } from "./files";
-import { type Variant, vary } from "./variant";
+import { exec, execOrThrow } from "../../clients/exec";
+import { type PushTarget, type PushTargets, writeFileTree } from "./files";
+import { type PushVariant, applyVariant } from "./variant";
 
-const HERE = join(ROOT, "bench", "push");
-const GROUPS = {
+const PUSH_BENCH_DIRECTORY = join(ROOT, "bench", "push");
+const INVENTORY_GROUP_BY_ROLE = {
   "load-balancer": "load_balancers",
   database: "databases",
   witness: "witnesses",
@@ -16,36 +16,49 @@ const GROUPS = {
 } as const;
 
 /** Runs ansible-playbook with a generated virtualenv, inventory, SSH configuration and the files of every variant. */
-export class Ansible {
+export class AnsibleRunner {
   private constructor(
     private readonly bin: string,
     private readonly folder: string,
-    private readonly targets: Targets,
+    private readonly targets: PushTargets,
   ) {}
 
-  static async open(targets: Targets, variants: readonly Variant[]): Promise<Ansible> {
-    const environment = await run("/usr/bin/python3", ["-m", "cloudlab.install", join(HERE, "requirements.txt")], {
-      env: { ...process.env, PYTHONPATH: join(ROOT, "lab") },
-    });
-    const ansible = new Ansible(join(environment.trim(), "bin"), mkdtempSync(join(tmpdir(), "ha-bench-")), targets);
-    ansible.writeSsh();
+  static async open(targets: PushTargets, variants: readonly PushVariant[]): Promise<AnsibleRunner> {
+    const environment = await execOrThrow(
+      "/usr/bin/python3",
+      ["-m", "cloudlab.install", join(PUSH_BENCH_DIRECTORY, "requirements.txt")],
+      {
+        env: { ...process.env, PYTHONPATH: join(ROOT, "lab") },
+      },
+    );
+    const ansible = new AnsibleRunner(
+      join(environment.trim(), "bin"),
+      mkdtempSync(join(tmpdir(), "ha-bench-")),
+      targets,
+    );
+    ansible.writeSshConfig();
     for (const variant of variants) ansible.writeVariant(variant);
     return ansible;
   }
 
   async version(): Promise<string> {
-    return (await run(join(this.bin, "ansible-playbook"), ["--version"])).split("\n")[0]!;
+    return (await execOrThrow(join(this.bin, "ansible-playbook"), ["--version"])).split("\n")[0]!;
   }
 
   /** Runs the playbook for a variant. `args` are passed on to ansible-playbook. */
-  async push(variant: Variant, args: readonly string[] = []): Promise<string> {
-    return run(
+  async push(variant: PushVariant, args: readonly string[] = []): Promise<string> {
+    return execOrThrow(
       join(this.bin, "ansible-playbook"),
-      ["--inventory", join(this.folder, variant, "inventory.json"), ...args, join(HERE, "playbook", "site.yml")],
+      [
+        "--inventory",
+        join(this.folder, variant, "inventory.json"),
+        ...args,
+        join(PUSH_BENCH_DIRECTORY, "playbook", "site.yml"),
+      ],
       {
         env: {
           ...process.env,
-          ANSIBLE_CONFIG: join(HERE, "playbook", "ansible.cfg"),
+          ANSIBLE_CONFIG: join(PUSH_BENCH_DIRECTORY, "playbook", "ansible.cfg"),
           ANSIBLE_HOME: join(this.folder, "home"),
           ANSIBLE_SSH_ARGS: `-F ${join(this.folder, "ssh_config")} -o ControlMaster=auto -o ControlPersist=60s`,
           // Ansible applies Python's % formatting to this value.
@@ -71,7 +84,7 @@ export class Ansible {
     return join(this.folder, "%C");
   }
 
-  private writeSsh(): void {
+  private writeSshConfig(): void {
     const { clientKey, hostKeys, machines, sshUser } = this.targets;
     const [key, knownHosts] = [join(this.folder, "key"), join(this.folder, "known_hosts")];
     writeFileSync(key, clientKey, { mode: 0o600 });
@@ -80,7 +93,7 @@ export class Ansible {
       (machine) => `Host ${machine.hostname}
   HostName ${machine.address}
   HostKeyAlias ${machine.hostname}
-${this.jump(machine)}
+${this.proxyJumpLine(machine)}
 `,
     );
     const config = `${hosts.join("")}Host *
@@ -97,7 +110,7 @@ ${this.jump(machine)}
     writeFileSync(join(this.folder, "ssh_config"), config, { mode: 0o600 });
   }
 
-  private jump({ role, datacenter }: Target): string {
+  private proxyJumpLine({ role, datacenter }: PushTarget): string {
     if (role === "load-balancer") return "";
     const balancer = this.targets.machines.find(
       (each) => each.role === "load-balancer" && each.datacenter === datacenter,
@@ -105,15 +118,15 @@ ${this.jump(machine)}
     return `  ProxyJump ${balancer!.hostname}\n`;
   }
 
-  private writeVariant(variant: Variant): void {
+  private writeVariant(variant: PushVariant): void {
     const folder = join(this.folder, variant);
     const machines = this.targets.machines.map((machine) => ({
       ...machine,
-      files: machine.files.map((file) => vary(file, variant)),
+      files: machine.files.map((file) => applyVariant(file, variant)),
     }));
     mkdirSync(folder, { mode: 0o700 });
-    writeTree(folder, machines);
-    const group = (role: Target["role"]): object => ({
+    writeFileTree(folder, machines);
+    const group = (role: PushTarget["role"]): object => ({
       hosts: Object.fromEntries(
         machines
           .filter((machine) => machine.role === role)
@@ -121,7 +134,9 @@ ${this.jump(machine)}
       ),
     });
     const children = Object.fromEntries(
-      (Object.keys(GROUPS) as Target["role"][]).map((role) => [GROUPS[role], group(role)] as const),
+      (Object.keys(INVENTORY_GROUP_BY_ROLE) as PushTarget["role"][]).map(
+        (role) => [INVENTORY_GROUP_BY_ROLE[role], group(role)] as const,
+      ),
     );
     const inventory = { all: { vars: { tree: `${folder}/{{ inventory_hostname }}` }, children } };
     writeFileSync(join(folder, "inventory.json"), JSON.stringify(inventory, undefined, 2));
@@ -132,7 +147,7 @@ ${this.jump(machine)}
  * Lists the files that vary between ha-cluster releases as host variables, so that the playbook need not hard-code
  * them.
  */
-function hostVariables({ address, files }: Target): object {
+function hostVariables({ address, files }: PushTarget): object {
   const filesUnder = (folder: string): string[] =>
     files.filter(({ path }) => path.startsWith(folder)).map(({ path }) => path.slice(folder.length));
   const unitFiles = filesUnder("/etc/systemd/system/");

@@ -1,29 +1,29 @@
 import { mkdirSync } from "node:fs";
 import { join } from "node:path";
 import { Lab } from "../../clients/lab/lab";
-import { LAB_PASSPHRASE, ROOT, stackState } from "../../clients/lab/paths";
+import { LAB_PASSPHRASE, ROOT, getLabStackStateFolder } from "../../clients/lab/paths";
 import { Fleet } from "../../clients/ssh/fleet";
 import { Stack } from "../../clients/pulumi/stack";
-import { Ansible } from "./ansible";
-import { targets, type Targets } from "./files";
-import { expectFiles, settle } from "./machines";
-import type { Variant } from "./variant";
+import { AnsibleRunner } from "./ansible";
+import { loadPushTargets, type PushTargets } from "./files";
+import { assertFilesMatchVariant, resetVrrpState } from "./machines";
+import type { PushVariant } from "./variant";
 
-export interface Case {
+export interface PushCase {
   name: string;
-  variant: Variant;
+  variant: PushVariant;
   /** Arguments that limit Ansible to the affected hosts or tasks, as an operator who knows the change would. */
   ansible?: string[];
 }
 
-export interface Comparison {
+export interface PushComparison {
   name: string;
   /** Seconds, in the order of the runs. */
   pulumi: number[];
   ansible: number[];
 }
 
-export const CASES: readonly Case[] = [
+export const PUSH_CASES: readonly PushCase[] = [
   { name: "full push", variant: "full" },
   { name: "one line", variant: "line", ansible: ["--limit", "load_balancers"] },
   {
@@ -37,31 +37,31 @@ export const CASES: readonly Case[] = [
 const PROJECT = join(ROOT, "bench", "push", "project");
 
 /** Compares how long `pulumi up` and Ansible take to apply the same change to a stack in the lab cloud. */
-export class Contest {
+export class PushBenchmark {
   private constructor(
     private readonly stack: Stack,
     private readonly fleet: Fleet,
-    private readonly targets: Targets,
-    private readonly ansible: Ansible,
+    private readonly targets: PushTargets,
+    private readonly ansible: AnsibleRunner,
   ) {}
 
   /** Deploys the cluster, or updates an existing one to match the checkout. */
-  static async open(name: "dev" | "test", configFile: string): Promise<Contest> {
-    const state = stackState(name);
+  static async open(name: "dev" | "test", configFile: string): Promise<PushBenchmark> {
+    const state = getLabStackStateFolder(name);
     mkdirSync(state, { recursive: true, mode: 0o700 });
     const environment = await new Lab(name).environment();
     const stack = await Stack.open({ name, configFile, state, passphrase: LAB_PASSPHRASE, environment });
     await stack.up();
-    const planned = await targets(stack);
+    const planned = await loadPushTargets(stack);
     const fleet = await Fleet.open(stack);
-    const ansible = await Ansible.open(planned, ["base", "full", "line"]);
-    const benchmark = new Contest(stack, fleet, planned, ansible);
+    const ansible = await AnsibleRunner.open(planned, ["base", "full", "line"]);
+    const benchmark = new PushBenchmark(stack, fleet, planned, ansible);
     try {
       // Run Ansible once too, to warm up both tools before timing and to remove any manual drift.
       await ansible.push("base");
-      await expectFiles(fleet, planned.machines, "base");
+      await assertFilesMatchVariant(fleet, planned.machines, "base");
     } catch (error) {
-      await benchmark.end();
+      await benchmark.closeConnections();
       throw error;
     }
     return benchmark;
@@ -75,19 +75,19 @@ export class Contest {
    * Runs a case for the given number of rounds. In each round, both tools apply the change and revert it. The tool that
    * goes first alternates between rounds.
    */
-  async run({ name, variant, ansible }: Case, rounds: number): Promise<Comparison> {
-    const result: Comparison = { name, pulumi: [], ansible: [] };
+  async run({ name, variant, ansible }: PushCase, rounds: number): Promise<PushComparison> {
+    const result: PushComparison = { name, pulumi: [], ansible: [] };
     const tools = {
-      pulumi: (to: Variant) => this.pulumiUp(to),
-      ansible: (to: Variant) => this.playbook(to, ansible),
+      pulumi: (to: PushVariant) => this.timePulumiUp(to),
+      ansible: (to: PushVariant) => this.timePlaybook(to, ansible),
     };
     for (let round = 0; round < rounds; round++) {
       const order = round % 2 === 0 ? (["pulumi", "ansible"] as const) : (["ansible", "pulumi"] as const);
       for (const tool of order) {
         for (const to of variant === "base" ? [variant] : [variant, "base" as const]) {
-          await settle(this.fleet);
+          await resetVrrpState(this.fleet);
           result[tool].push(await tools[tool](to));
-          await expectFiles(this.fleet, this.targets.machines, to);
+          await assertFilesMatchVariant(this.fleet, this.targets.machines, to);
         }
       }
     }
@@ -98,20 +98,20 @@ export class Contest {
   async close(): Promise<void> {
     try {
       await this.stack.up();
-      await expectFiles(this.fleet, this.targets.machines, "base");
-      await settle(this.fleet);
+      await assertFilesMatchVariant(this.fleet, this.targets.machines, "base");
+      await resetVrrpState(this.fleet);
     } finally {
-      await this.end();
+      await this.closeConnections();
     }
   }
 
-  private async end(): Promise<void> {
+  private async closeConnections(): Promise<void> {
     await this.ansible.close();
     await this.fleet.close();
   }
 
-  private async pulumiUp(variant: Variant): Promise<number> {
-    return timed(() =>
+  private async timePulumiUp(variant: PushVariant): Promise<number> {
+    return measureSeconds(() =>
       this.stack.up(["--suppress-outputs"], {
         cwd: PROJECT,
         env: { ...this.stack.env, HA_CLUSTER_BENCH_VARIANT: variant },
@@ -119,14 +119,14 @@ export class Contest {
     );
   }
 
-  private async playbook(variant: Variant, args?: string[]): Promise<number> {
-    const seconds = await timed(() => this.ansible.push(variant, args));
+  private async timePlaybook(variant: PushVariant, args?: string[]): Promise<number> {
+    const seconds = await measureSeconds(() => this.ansible.push(variant, args));
     await this.ansible.disconnect();
     return seconds;
   }
 }
 
-async function timed(work: () => Promise<unknown>): Promise<number> {
+async function measureSeconds(work: () => Promise<unknown>): Promise<number> {
   const began = performance.now();
   await work();
   return (performance.now() - began) / 1000;

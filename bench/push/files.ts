@@ -4,15 +4,15 @@ import { formatProblems } from "../../core/config/problems";
 import { readNodeFiles } from "../../core/scripts/readNodeFiles";
 import type { Stack } from "../../clients/pulumi/stack";
 import { validateAndPlan } from "../../core/plan/load";
-import { serversOf } from "../../core/plan/plan";
+import { listServers } from "../../core/plan/plan";
 import type { Role } from "../../core/plan/servers";
 import type { ConfigFile } from "../../core/base/file";
-import { filesOf } from "../../core/render/files";
-import { secretsOf } from "../../core/render/secrets";
+import { renderServerFiles } from "../../core/render/files";
+import { renderServerSecrets } from "../../core/render/secrets";
 import { DerivedSecrets } from "../../core/secrets/derive";
 
 /** A server and all files that are pushed to it, including secrets. */
-export interface Target {
+export interface PushTarget {
   hostname: string;
   role: Role;
   datacenter: string;
@@ -21,30 +21,30 @@ export interface Target {
   files: ConfigFile[];
 }
 
-export interface Targets {
+export interface PushTargets {
   sshUser: string;
   clientKey: string;
   /** The public host key line of each server, by host name. */
   hostKeys: Record<string, string>;
   /** The servers in deployment order. */
-  machines: Target[];
+  machines: PushTarget[];
 }
 
 /** Plans the stack and renders the same files as `pulumi up`. */
-export async function targets(stack: Stack): Promise<Targets> {
+export async function loadPushTargets(stack: Stack): Promise<PushTargets> {
   const { name } = stack.options;
   const { plan, secrets, problems } = validateAndPlan(await stack.config(), name, new Date());
   if (!plan) throw new Error(formatProblems(problems, `stack ${name}`));
 
   const derived = new DerivedSecrets(secrets.root);
   const { samples } = readNodeFiles();
-  const nodes = serversOf(plan);
-  const machines = nodes.map((node): Target => {
+  const nodes = listServers(plan);
+  const machines = nodes.map((node): PushTarget => {
     const { hostname, role, datacenter, internal } = node;
     return {
       ...{ hostname, role, datacenter },
       address: node.role === "load-balancer" ? node.external.ipv4 : internal,
-      files: [...filesOf(plan, node, samples), ...secretsOf(plan, node, secrets, derived)],
+      files: [...renderServerFiles(plan, node, samples), ...renderServerSecrets(plan, node, secrets, derived)],
     };
   });
   return {
@@ -56,7 +56,7 @@ export async function targets(stack: Stack): Promise<Targets> {
 }
 
 /** Writes each file to `folder/HOSTNAME/PATH`, in directories that only the current user can read. */
-export function writeTree(folder: string, machines: readonly Target[]): void {
+export function writeFileTree(folder: string, machines: readonly PushTarget[]): void {
   for (const { hostname, files } of machines) {
     for (const { path, mode, text } of files) {
       const destination = join(folder, hostname, path);

@@ -1,18 +1,22 @@
 import { createHash } from "node:crypto";
 import type { Fleet } from "../../clients/ssh/fleet";
 import { until } from "../../clients/poll";
-import type { Target } from "./files";
-import { type Variant, vary } from "./variant";
+import type { PushTarget } from "./files";
+import { type PushVariant, applyVariant } from "./variant";
 
 /** Throws unless the content and mode of every file on every server match the variant. */
-export async function expectFiles(fleet: Fleet, machines: readonly Target[], variant: Variant): Promise<void> {
+export async function assertFilesMatchVariant(
+  fleet: Fleet,
+  machines: readonly PushTarget[],
+  variant: PushVariant,
+): Promise<void> {
   const mismatchesByServer = await Promise.all(
     machines.map(async ({ hostname, files }) => {
-      const expected = files.map((file) => line(vary(file, variant).text, file.mode, file.path));
+      const expected = files.map((file) => formatChecksumLine(applyVariant(file, variant).text, file.mode, file.path));
       const script = `for file in ${files.map((file) => file.path).join(" ")}; do
         echo "$(sha256sum <"$file" | cut -d ' ' -f 1) 0$(stat -c '%a %U:%G' "$file") $file"
       done`;
-      const found = (await fleet.must(hostname, script)).trim().split("\n");
+      const found = (await fleet.runOrThrow(hostname, script)).trim().split("\n");
       return expected.filter((each) => !found.includes(each)).map((each) => `${hostname}: ${each.split(" ").at(-1)!}`);
     }),
   );
@@ -20,7 +24,7 @@ export async function expectFiles(fleet: Fleet, machines: readonly Target[], var
   if (mismatches.length > 0) throw new Error(`these files do not match variant "${variant}": ${mismatches.join(", ")}`);
 }
 
-function line(text: string, mode: string, path: string): string {
+function formatChecksumLine(text: string, mode: string, path: string): string {
   return `${createHash("sha256").update(text).digest("hex")} ${mode} root:root ${path}`;
 }
 
@@ -28,40 +32,40 @@ function line(text: string, mode: string, path: string): string {
  * Gives every run the same starting point: VRRP is stable, no load balancer is in maintenance, and the VIPs are on the
  * load balancer that is updated last. Each run therefore hands them over exactly once.
  */
-export async function settle(fleet: Fleet): Promise<void> {
-  const balancers = fleet.names("load-balancer");
+export async function resetVrrpState(fleet: Fleet): Promise<void> {
+  const balancers = fleet.listServers("load-balancer");
   const preferredMaster = balancers[0]!;
-  await stable(fleet, balancers);
-  if ((await masters(fleet, balancers)).join() === preferredMaster) return;
+  await waitForStableVrrp(fleet, balancers);
+  if ((await listVrrpMasters(fleet, balancers)).join() === preferredMaster) return;
   // Put all others into maintenance, because a draining `preferredMaster` has a lower priority than any healthy backup.
   const onOthers = (script: string): Promise<string[]> =>
-    Promise.all(balancers.slice(1).map((name) => fleet.must(name, script)));
+    Promise.all(balancers.slice(1).map((name) => fleet.runOrThrow(name, script)));
   try {
     await onOthers(": >/run/ha-cluster/maintenance");
     await until(
       `the VIPs on ${preferredMaster}`,
-      () => masters(fleet, balancers),
+      () => listVrrpMasters(fleet, balancers),
       (names) => names.join() === preferredMaster,
     );
   } finally {
     await onOthers("rm -f /run/ha-cluster/maintenance");
   }
-  await stable(fleet, balancers);
+  await waitForStableVrrp(fleet, balancers);
 }
 
 /** Waits until there is one master, all others are backups, and none is in maintenance. */
-async function stable(fleet: Fleet, balancers: readonly string[]): Promise<void> {
+async function waitForStableVrrp(fleet: Fleet, balancers: readonly string[]): Promise<void> {
   const script = "cat /run/ha-cluster/group-VG_1; [ ! -e /run/ha-cluster/maintenance ] || echo maintenance";
   await until(
     "one master, the others backup",
     async () =>
-      (await Promise.all(balancers.map((name) => fleet.must(name, script)))).map((text) => text.trim()).sort(),
+      (await Promise.all(balancers.map((name) => fleet.runOrThrow(name, script)))).map((text) => text.trim()).sort(),
     (states) => states.join() === [...balancers.slice(1).map(() => "BACKUP"), "MASTER"].join(),
     { seconds: 60 },
   );
 }
 
-async function masters(fleet: Fleet, balancers: readonly string[]): Promise<string[]> {
-  const states = await Promise.all(balancers.map((name) => fleet.must(name, "cat /run/ha-cluster/group-VG_1")));
+async function listVrrpMasters(fleet: Fleet, balancers: readonly string[]): Promise<string[]> {
+  const states = await Promise.all(balancers.map((name) => fleet.runOrThrow(name, "cat /run/ha-cluster/group-VG_1")));
   return balancers.filter((_, index) => states[index]!.trim() === "MASTER");
 }

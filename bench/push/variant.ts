@@ -1,48 +1,51 @@
 import type { ConfigFile } from "../../core/base/file";
-import { bundle, HEADER } from "../../core/render/bundle";
+import { bundleFiles, BUNDLE_HEADER_PREFIX } from "../../core/render/bundle";
 
 /** `base` is the unchanged configuration. The other variants are changes that both tools apply and revert. */
-export type Variant = "base" | "full" | "line";
+export type PushVariant = "base" | "full" | "line";
 
 /** Files of space-separated fields that cannot contain comments. Repeating a line changes them without any effect. */
-const TABLES = /^\/etc\/ha-cluster\/(addresses|vips|listeners|probes|relay-peers)$/;
+const COMMENTLESS_FILES = /^\/etc\/ha-cluster\/(addresses|vips|listeners|probes|relay-peers)$/;
 
-const NOTE = "# benchmark: as before, but for this line";
+const BENCHMARK_COMMENT = "# benchmark: as before, but for this line";
 
 /**
  * Returns the file as changed by the variant. `full` adds a harmless line to every file, so that each has to be
  * validated, installed and reloaded. `line` changes one timeout in haproxy.cfg.
  */
-export function vary(file: ConfigFile, variant: Variant): ConfigFile {
+export function applyVariant(file: ConfigFile, variant: PushVariant): ConfigFile {
   switch (variant) {
     case "base":
       return file;
     case "full":
-      return { ...file, text: TABLES.test(file.path) ? withLastLineTwice(file.text) : `${file.text}${NOTE}\n` };
+      return {
+        ...file,
+        text: COMMENTLESS_FILES.test(file.path) ? withLastLineTwice(file.text) : `${file.text}${BENCHMARK_COMMENT}\n`,
+      };
     case "line":
-      return file.path === "/etc/haproxy/haproxy.cfg" ? { ...file, text: slower(file.text) } : file;
+      return file.path === "/etc/haproxy/haproxy.cfg" ? { ...file, text: raiseServerTimeout(file.text) } : file;
     default:
       return variant satisfies never;
   }
 }
 
 /** Applies the variant to every file of a bundle. */
-export function varyBundle(text: string, variant: Variant): string {
-  return bundle(files(text).map((file) => vary(file, variant)));
+export function applyVariantToBundle(text: string, variant: PushVariant): string {
+  return bundleFiles(parseBundleFiles(text).map((file) => applyVariant(file, variant)));
 }
 
 function withLastLineTwice(text: string): string {
   return `${text}${text.trimEnd().split("\n").at(-1)!}\n`;
 }
 
-function slower(text: string): string {
+function raiseServerTimeout(text: string): string {
   const [before, after] = ["timeout server 60s", "timeout server 61s"];
   if (!text.includes(before)) throw new Error(`haproxy.cfg has no "${before}", which the benchmark changes`);
   return text.replace(before, after);
 }
 
-function files(text: string): ConfigFile[] {
-  const sections = text.split(new RegExp(`^${HEADER}`, "m")).slice(1, -1);
+function parseBundleFiles(text: string): ConfigFile[] {
+  const sections = text.split(new RegExp(`^${BUNDLE_HEADER_PREFIX}`, "m")).slice(1, -1);
   return sections.map((section) => {
     const [header, ...lines] = section.split("\n");
     const [path, mode] = header!.split(" ");

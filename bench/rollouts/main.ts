@@ -3,15 +3,21 @@ import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { parseArgs } from "node:util";
-import { Cluster } from "../../harness/cluster";
-import { LAB_PASSPHRASE, ROOT, stackState } from "../../clients/lab/paths";
-import { rollOut } from "../../harness/rollout";
+import { LabCluster } from "../../harness/cluster";
+import { LAB_PASSPHRASE, ROOT, getLabStackStateFolder } from "../../clients/lab/paths";
+import { deployUnderTraffic } from "../../harness/rollout";
 import { StackFile } from "../../harness/stackFile";
 import { Stack } from "../../clients/pulumi/stack";
-import { encrypted, newKeyPair } from "../../harness/certificate";
-import { type Change, type Material, type Step, steps, unchanged } from "./steps";
-import { events, row, TABLE_HEAD } from "./table";
-import { offerVersions } from "./versions";
+import { encryptStackSecret, createSelfSignedCertificate } from "../../harness/certificate";
+import {
+  type StackFileEdit,
+  type RolloutStepInputs,
+  type RolloutBenchmarkStep,
+  ROLLOUT_STEPS,
+  unchanged,
+} from "./steps";
+import { listRolloutEvents, formatRolloutRow, TABLE_HEAD } from "./table";
+import { publishPackageVersions } from "./versions";
 
 const USAGE = `usage: npm run bench:rollouts -- [--steps WORD,...] [--rate NUMBER]
 
@@ -22,7 +28,7 @@ clients as a Markdown table. Afterwards the stack is restored to match Pulumi.de
   --rate   new connections per second for each protocol (HTTP, HTTPS) and IP family (default: 100)
 `;
 
-const cluster = new Cluster({
+const cluster = new LabCluster({
   project: "dev",
   vips: [{ ipv4: "203.0.113.180", ipv6: "2001:db8:45:67bb::1" }],
   internalVip: "198.51.100.1",
@@ -30,65 +36,73 @@ const cluster = new Cluster({
 });
 
 /** Opens the dev stack with modified copies of its stack file. */
-class Dev {
+class DevStackFactory {
   private constructor(
     private readonly folder: string,
-    private readonly material: Material,
+    private readonly material: RolloutStepInputs,
     /** A CA file that trusts the certificates of every step. */
     readonly caFile: string,
   ) {}
 
-  static async open(folder: string): Promise<Dev> {
-    const { certificate, privateKey } = await newKeyPair(folder);
-    const scratch = await Dev.stack(stackFile().write(join(folder, "scratch.yaml")));
+  static async open(folder: string): Promise<DevStackFactory> {
+    const { certificate, privateKey } = await createSelfSignedCertificate(folder);
+    const scratch = await DevStackFactory.openStack(readDevStackFile().write(join(folder, "scratch.yaml")));
     const caFile = join(folder, "ca.pem");
-    writeFileSync(caFile, `${String(stackFile().get("certificates.www.certificate"))}\n${certificate}`);
-    const material: Material = {
-      certificate: { certificate, privateKey: await encrypted(scratch, privateKey) },
-      versions: await offerVersions(cluster),
+    writeFileSync(caFile, `${String(readDevStackFile().get("certificates.www.certificate"))}\n${certificate}`);
+    const material: RolloutStepInputs = {
+      certificate: { certificate, privateKey: await encryptStackSecret(scratch, privateKey) },
+      versions: await publishPackageVersions(cluster),
     };
-    return new Dev(folder, material, caFile);
+    return new DevStackFactory(folder, material, caFile);
   }
 
   /** Writes a stack file with the change applied, and opens the stack with it. */
-  with(change: Change): Promise<Stack> {
-    const file = stackFile();
+  openWithChange(change: StackFileEdit): Promise<Stack> {
+    const file = readDevStackFile();
     change(file, this.material);
-    return Dev.stack(file.write(join(this.folder, "Pulumi.dev.yaml")));
+    return DevStackFactory.openStack(file.write(join(this.folder, "Pulumi.dev.yaml")));
   }
 
-  private static async stack(configFile: string): Promise<Stack> {
-    const state = stackState("dev");
+  private static async openStack(configFile: string): Promise<Stack> {
+    const state = getLabStackStateFolder("dev");
     mkdirSync(state, { recursive: true, mode: 0o700 });
     const environment = await cluster.lab.environment();
     return Stack.open({ name: "dev", state, passphrase: LAB_PASSPHRASE, environment, configFile });
   }
 }
 
-function stackFile(): StackFile {
+function readDevStackFile(): StackFile {
   return StackFile.read(join(ROOT, "Pulumi.dev.yaml"));
 }
 
-async function bench(folder: string, selectedSteps: readonly Step[], perSecond: number): Promise<void> {
-  const dev = await Dev.open(folder);
+async function benchmarkRollouts(
+  folder: string,
+  selectedSteps: readonly RolloutBenchmarkStep[],
+  perSecond: number,
+): Promise<void> {
+  const dev = await DevStackFactory.open(folder);
   const rows: string[] = [];
   const notes: string[] = [];
   /** The change that is currently deployed, or undefined if that is unknown. */
-  let current: Change | undefined;
+  let current: StackFileEdit | undefined;
   try {
     for (const { name, families, before, after } of selectedSteps) {
-      if (current !== before) await (await dev.with(before)).up();
+      if (current !== before) await (await dev.openWithChange(before)).up();
       console.error(`${name} …`);
       current = undefined;
-      const rollout = await rollOut(cluster, await dev.with(after), { families, perSecond, caFile: dev.caFile });
+      const rollout = await deployUnderTraffic(cluster, await dev.openWithChange(after), {
+        families,
+        perSecond,
+        caFile: dev.caFile,
+      });
       current = after;
-      rows.push(row(name, rollout));
-      const eventLines = events(name, rollout);
+      rows.push(formatRolloutRow(name, rollout));
+      const eventLines = listRolloutEvents(name, rollout);
       notes.push(...eventLines);
       console.error([rows.at(-1), ...eventLines].join("\n"));
     }
   } finally {
-    if (current !== unchanged) await (await dev.with(unchanged)).up();
+    if (current !== unchanged) await (await dev.openWithChange(unchanged)).up();
     console.log([TABLE_HEAD, ...rows, "", ...notes].join("\n"));
   }
 }
@@ -103,15 +117,15 @@ async function main(): Promise<void> {
   });
   const perSecond = Number(values.rate);
   const filters = values.steps.split(",");
-  const selectedSteps = steps.filter(({ name }) => filters.some((filter) => name.includes(filter)));
+  const selectedSteps = ROLLOUT_STEPS.filter(({ name }) => filters.some((filter) => name.includes(filter)));
   if (values.help || !(perSecond > 0) || selectedSteps.length === 0) {
-    console.log(`${USAGE}\nsteps:\n${steps.map(({ name }) => `  ${name}\n`).join("")}`);
+    console.log(`${USAGE}\nsteps:\n${ROLLOUT_STEPS.map(({ name }) => `  ${name}\n`).join("")}`);
     if (!values.help) process.exitCode = 2;
     return;
   }
   const folder = mkdtempSync(join(tmpdir(), "ha-cluster-rollouts-"));
   try {
-    await bench(folder, selectedSteps, perSecond);
+    await benchmarkRollouts(folder, selectedSteps, perSecond);
   } finally {
     rmSync(folder, { recursive: true, force: true });
   }

@@ -1,76 +1,93 @@
-import type { Family } from "../../harness/cluster";
+import type { IpFamily } from "../../harness/cluster";
 import type { StackFile } from "../../harness/stackFile";
 import type { StackCertificate } from "../../harness/certificate";
-import { NEXT, type Versions } from "./versions";
+import { NEWER_VERSION_SUFFIX, type BalancerPackageVersions } from "./versions";
 
 /** Values that are generated at run time for steps to put into the stack file. */
-export interface Material {
+export interface RolloutStepInputs {
   /** A certificate that differs from the stack's. */
   certificate: StackCertificate;
   /** The package versions currently installed on the load balancers. */
-  versions: Versions;
+  versions: BalancerPackageVersions;
 }
 
 /** An edit of the dev stack file. */
-export type Change = (file: StackFile, material: Material) => unknown;
+export type StackFileEdit = (file: StackFile, material: RolloutStepInputs) => unknown;
 
-export interface Step {
+export interface RolloutBenchmarkStep {
   name: string;
   /** The IP families that the cluster serves both before and after the step. */
-  families: readonly Family[];
-  before: Change;
-  after: Change;
+  families: readonly IpFamily[];
+  before: StackFileEdit;
+  after: StackFileEdit;
 }
 
-const BOTH = ["ipv4", "ipv6"] as const;
+const BOTH_FAMILIES = ["ipv4", "ipv6"] as const;
 
-export const unchanged: Change = () => undefined;
+export const unchanged: StackFileEdit = () => undefined;
 
-const ipv4Only: Change = (file) => file.withoutIpv6();
+const ipv4Only: StackFileEdit = (file) => file.withoutIpv6();
 
-const secondVip: Change = (file) =>
+const addSecondVip: StackFileEdit = (file) =>
   file
     .set("vips.www.primary", true)
     .set("vips.api", { ipv4: "203.0.113.181" })
     .set("services.web.vips", ["api", "www"]);
 
-const moreServers: Change = (file) => file.set("appServers.app.perDatacenter", { dc1: 2, dc2: 1, dc3: 1 });
+const addAppServer: StackFileEdit = (file) => file.set("appServers.app.perDatacenter", { dc1: 2, dc2: 1, dc3: 1 });
 
-const healthCheck: Change = (file) => file.set("services.web.healthCheck", "/healthz?by=haproxy");
+const changeHealthCheck: StackFileEdit = (file) => file.set("services.web.healthCheck", "/healthz?by=haproxy");
 
-const slowerTimers: Change = (file) => file.set("vrrp", { advertInterval: 2 });
+const useTwoSecondAdverts: StackFileEdit = (file) => file.set("vrrp", { advertInterval: 2 });
 
-const otherTimers: Change = (file) => file.set("vrrp", { advertInterval: 0.5 });
+const useHalfSecondAdverts: StackFileEdit = (file) => file.set("vrrp", { advertInterval: 0.5 });
 
-const newCertificate: Change = (file, { certificate: { certificate, privateKey } }) =>
+const replaceCertificate: StackFileEdit = (file, { certificate: { certificate, privateKey } }) =>
   file.set("certificates.www.certificate", certificate).set("certificates.www.privateKey", privateKey);
 
-const oldPackages: Change = (file, { versions }) => file.set("loadBalancers", { packages: versions });
+const pinInstalledPackages: StackFileEdit = (file, { versions }) => file.set("loadBalancers", { packages: versions });
 
-const newPackages: Change = (file, { versions: { haproxy, keepalived } }) =>
-  file.set("loadBalancers", { packages: { haproxy: haproxy + NEXT, keepalived: keepalived + NEXT } });
+const pinUpgradedPackages: StackFileEdit = (file, { versions: { haproxy, keepalived } }) =>
+  file.set("loadBalancers", {
+    packages: { haproxy: haproxy + NEWER_VERSION_SUFFIX, keepalived: keepalived + NEWER_VERSION_SUFFIX },
+  });
 
-const ipv4OnlySlower: Change = (file) => file.withoutIpv6().set("vrrp", { advertInterval: 2 });
+const ipv4OnlyWithTwoSecondAdverts: StackFileEdit = (file) => file.withoutIpv6().set("vrrp", { advertInterval: 2 });
 
 /** Ordered so that each step starts from the result of the previous one, and the last restores the original stack. */
-export const steps: readonly Step[] = [
+export const ROLLOUT_STEPS: readonly RolloutBenchmarkStep[] = [
   { name: "remove IPv6", families: ["ipv4"], before: unchanged, after: ipv4Only },
-  { name: "IPv4 alone: advert interval 0.3 s to 2 s", families: ["ipv4"], before: ipv4Only, after: ipv4OnlySlower },
-  { name: "IPv4 alone: advert interval 2 s to 0.3 s", families: ["ipv4"], before: ipv4OnlySlower, after: ipv4Only },
+  {
+    name: "IPv4 alone: advert interval 0.3 s to 2 s",
+    families: ["ipv4"],
+    before: ipv4Only,
+    after: ipv4OnlyWithTwoSecondAdverts,
+  },
+  {
+    name: "IPv4 alone: advert interval 2 s to 0.3 s",
+    families: ["ipv4"],
+    before: ipv4OnlyWithTwoSecondAdverts,
+    after: ipv4Only,
+  },
   { name: "add IPv6", families: ["ipv4"], before: ipv4Only, after: unchanged },
-  ...thereAndBack("add a second IPv4 VIP", "remove that VIP", secondVip),
-  ...thereAndBack("add an application server", "remove that application server", moreServers),
-  ...thereAndBack("change the health check", "the old health check again", healthCheck),
-  ...thereAndBack("advert interval 0.3 s to 2 s", "advert interval 2 s to 0.3 s", slowerTimers),
-  ...thereAndBack("advert interval 0.3 s to 0.5 s", "advert interval 0.5 s to 0.3 s", otherTimers),
-  ...thereAndBack("replace the certificate and its key", "the old certificate again", newCertificate),
-  { name: "upgrade haproxy and keepalived", families: BOTH, before: oldPackages, after: newPackages },
-  { name: "the old packages again", families: BOTH, before: newPackages, after: oldPackages },
+  ...applyAndRevertSteps("add a second IPv4 VIP", "remove that VIP", addSecondVip),
+  ...applyAndRevertSteps("add an application server", "remove that application server", addAppServer),
+  ...applyAndRevertSteps("change the health check", "the old health check again", changeHealthCheck),
+  ...applyAndRevertSteps("advert interval 0.3 s to 2 s", "advert interval 2 s to 0.3 s", useTwoSecondAdverts),
+  ...applyAndRevertSteps("advert interval 0.3 s to 0.5 s", "advert interval 0.5 s to 0.3 s", useHalfSecondAdverts),
+  ...applyAndRevertSteps("replace the certificate and its key", "the old certificate again", replaceCertificate),
+  {
+    name: "upgrade haproxy and keepalived",
+    families: BOTH_FAMILIES,
+    before: pinInstalledPackages,
+    after: pinUpgradedPackages,
+  },
+  { name: "the old packages again", families: BOTH_FAMILIES, before: pinUpgradedPackages, after: pinInstalledPackages },
 ];
 
-function thereAndBack(applyName: string, revertName: string, change: Change): Step[] {
+function applyAndRevertSteps(applyName: string, revertName: string, change: StackFileEdit): RolloutBenchmarkStep[] {
   return [
-    { name: applyName, families: BOTH, before: unchanged, after: change },
-    { name: revertName, families: BOTH, before: change, after: unchanged },
+    { name: applyName, families: BOTH_FAMILIES, before: unchanged, after: change },
+    { name: revertName, families: BOTH_FAMILIES, before: change, after: unchanged },
   ];
 }

@@ -1,6 +1,6 @@
-import type { Family } from "../../harness/cluster";
-import type { Rollout } from "../../harness/rollout";
-import { failuresOf, type Summary, summaryOf } from "../../operations/traffic/summary";
+import type { IpFamily } from "../../harness/cluster";
+import type { MeasuredRollout } from "../../harness/rollout";
+import { groupFailures, type TrafficSummary, summarizeAttempts } from "../../operations/traffic/summary";
 
 const COLUMNS = ["IPv4 HTTP", "IPv4 HTTPS", "IPv6 HTTP", "IPv6 HTTPS"] as const;
 
@@ -9,15 +9,25 @@ const COLUMNS = ["IPv4 HTTP", "IPv4 HTTPS", "IPv6 HTTP", "IPv6 HTTPS"] as const;
  * protocol columns count failed requests out of all sent.
  */
 export const TABLE_HEAD = [
-  cells("step", "s", ...COLUMNS, "longest gap", "slowest", "> 900 ms", "handovers", "two masters", "client lag"),
-  cells("---", ...Array<string>(11).fill("---:")),
+  formatTableRow(
+    "step",
+    "s",
+    ...COLUMNS,
+    "longest gap",
+    "slowest",
+    "> 900 ms",
+    "handovers",
+    "two masters",
+    "client lag",
+  ),
+  formatTableRow("---", ...Array<string>(11).fill("---:")),
 ].join("\n");
 
-export function row(name: string, rollout: Rollout): string {
-  const all = summaryOf(rollout.attempts);
-  const summaries = byColumn(rollout);
+export function formatRolloutRow(name: string, rollout: MeasuredRollout): string {
+  const all = summarizeAttempts(rollout.attempts);
+  const summaries = summarizeByColumn(rollout);
   const longest = Math.max(...[...summaries.values()].map((summary) => summary.longest));
-  return cells(
+  return formatTableRow(
     name,
     rollout.seconds.toFixed(0),
     ...COLUMNS.map((column) => {
@@ -34,9 +44,9 @@ export function row(name: string, rollout: Rollout): string {
 }
 
 /** Lists each kind of request failure and each VRRP state change, in chronological order. */
-export function events(name: string, rollout: Rollout): string[] {
+export function listRolloutEvents(name: string, rollout: MeasuredRollout): string[] {
   const { attempts, begin, mastership } = rollout;
-  const failures = failuresOf(attempts).map(({ url, error, count, first, last }) => ({
+  const failures = groupFailures(attempts).map(({ url, error, count, first, last }) => ({
     at: first,
     text: `${count} failed (${error}) over ${((last - first) / 1000).toFixed(2)} s, ${url}`,
   }));
@@ -46,21 +56,21 @@ export function events(name: string, rollout: Rollout): string[] {
     .map(({ at, text }) => `- ${name}: at ${((at - begin) / 1000).toFixed(2)} s ${text}`);
 }
 
-function byColumn({ attempts }: Rollout): Map<(typeof COLUMNS)[number], Summary> {
-  const found = new Map<(typeof COLUMNS)[number], Summary>();
+function summarizeByColumn({ attempts }: MeasuredRollout): Map<(typeof COLUMNS)[number], TrafficSummary> {
+  const found = new Map<(typeof COLUMNS)[number], TrafficSummary>();
   for (const column of COLUMNS) {
     const matching = attempts.filter(({ url }) => columnOf(url) === column);
-    if (matching.length > 0) found.set(column, summaryOf(matching));
+    if (matching.length > 0) found.set(column, summarizeAttempts(matching));
   }
   return found;
 }
 
 function columnOf(url: string): (typeof COLUMNS)[number] {
   const { protocol, hostname } = new URL(url);
-  const family: Family = hostname.startsWith("[") ? "ipv6" : "ipv4";
+  const family: IpFamily = hostname.startsWith("[") ? "ipv6" : "ipv4";
   return `${family === "ipv4" ? "IPv4" : "IPv6"} ${protocol === "https:" ? "HTTPS" : "HTTP"}`;
 }
 
-function cells(...texts: (string | number)[]): string {
+function formatTableRow(...texts: (string | number)[]): string {
   return `| ${texts.join(" | ")} |`;
 }

@@ -1,14 +1,14 @@
 import { chmodSync, mkdirSync, readFileSync, statSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import type { Resource } from "../../core/diff/deployed";
+import type { StateResource } from "../../core/diff/deployed";
 import { StackFile } from "../../harness/stackFile";
 import { LAB_PASSPHRASE, ROOT } from "../../clients/lab/paths";
 import { Stack } from "../../clients/pulumi/stack";
 import { temporaryFolder } from "../../test/support/folder";
-import { type Spread, spread } from "../report";
-import { sized } from "../stack";
+import { type Spread, computeSpread } from "../report";
+import { scaleStackFile } from "../stack";
 
-export interface UpFigures {
+export interface UpBenchmarkResult {
   servers: number;
   resources: number;
   /** Milliseconds per resource: the time between creating the first and the last, divided by their number. */
@@ -23,13 +23,13 @@ const PROJECT = join(ROOT, "bench", "up", "project");
  * Times the first `pulumi up` with stub providers that finish instantly. This measures Pulumi's own overhead, which is
  * mostly writing the state.
  */
-export async function measureUp(servers: number, runs: number): Promise<UpFigures> {
+export async function measureUp(servers: number, runs: number): Promise<UpBenchmarkResult> {
   const folder = temporaryFolder();
   try {
-    const configFile = sized(StackFile.read(join(ROOT, "Pulumi.dev.yaml")), servers).write(
+    const configFile = scaleStackFile(StackFile.read(join(ROOT, "Pulumi.dev.yaml")), servers).write(
       join(folder.path, "Pulumi.bench.yaml"),
     );
-    const environment = { PULUMI_HOME: standIns(join(folder.path, "home")) };
+    const environment = { PULUMI_HOME: installStubProviders(join(folder.path, "home")) };
     const millisecondsPerResource: number[] = [];
     let resources = 0;
     let bytes = 0;
@@ -39,28 +39,28 @@ export async function measureUp(servers: number, runs: number): Promise<UpFigure
       const options = { name: "bench", checkout: PROJECT, configFile, state, passphrase: LAB_PASSPHRASE, environment };
       const stack = await Stack.open(options);
       await stack.up();
-      const exported = JSON.parse(await stack.must(["stack", "export", "--stack", "bench"])) as {
-        deployment: { resources: (Resource & { created?: string })[] };
+      const exported = JSON.parse(await stack.runOrThrow(["stack", "export", "--stack", "bench"])) as {
+        deployment: { resources: (StateResource & { created?: string })[] };
       };
       const stateResources = exported.deployment.resources;
       const times = stateResources.flatMap(({ created }) => (created === undefined ? [] : [Date.parse(created)]));
       millisecondsPerResource.push((Math.max(...times) - Math.min(...times)) / stateResources.length);
       resources = stateResources.length;
-      bytes = stateSize(stack);
+      bytes = stateFileSize(stack);
     }
-    return { servers, resources, each: spread(millisecondsPerResource), state: bytes / servers };
+    return { servers, resources, each: computeSpread(millisecondsPerResource), state: bytes / servers };
   } finally {
     folder.remove();
   }
 }
 
 /** Returns the size of the compressed state file in bytes. */
-export function stateSize({ options: { state, name } }: Stack): number {
+export function stateFileSize({ options: { state, name } }: Stack): number {
   return statSync(join(state!, ".pulumi", "stacks", "ha-cluster", `${name}.json.zst`)).size;
 }
 
 /** Creates a Pulumi home directory in which {@link ./plugin.ts} is installed as the openstack and command plugins. */
-function standIns(home: string): string {
+function installStubProviders(home: string): string {
   const tsx = require.resolve("tsx");
   const { dependencies } = JSON.parse(readFileSync(join(ROOT, "package.json"), "utf8")) as {
     dependencies: Record<string, string>;

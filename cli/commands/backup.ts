@@ -1,15 +1,20 @@
 import { Argument } from "commander";
 import {
-  entriesOf,
-  newestOfEach,
-  readSnapshots,
-  snapshotCalled,
-  storeIn,
-  table,
-  utc,
+  fetchSnapshotsJson,
+  selectLatestBackups,
+  parseBackups,
+  findBackupById,
+  storeOfBackup,
+  formatBackupTable,
+  formatUtc,
 } from "../../operations/backup/list";
-import { readChains, replayOf, stretches } from "../../operations/backup/pointInTime";
-import { about, must, type Nodes, the } from "../../operations/backup/nodes";
+import { parseLogChains, formatReplayArguments, describeRecoveryWindows } from "../../operations/backup/pointInTime";
+import {
+  scopeToDatabase,
+  runBackupCommand,
+  type BackupNodes,
+  requireNodeWithRole,
+} from "../../operations/backup/nodes";
 import { interruption, unlessInterrupted } from "../../clients/interruption";
 import { addStackOptions, type StackSelection } from "../options";
 import { errorMessage, finish } from "../runCommand";
@@ -41,29 +46,30 @@ async function backup(options: StackSelection, [action, id]: string[]): Promise<
     // `undefined` stands for the databases. They go first because they create the repository.
     const targets = [undefined, ...stores];
     if (action === "now") return runForEach(targets, async (store) => runBackupScript(await findNodes(store), "now"));
-    const entries = await unlessInterrupted(entriesOf(databaseNodes));
-    const [snapshots, logChains] = [readSnapshots(entries), readChains(entries)];
-    if (action === "list") return finish([table(snapshots), ...stretches(logChains)].join("\n"), 0);
+    const entries = await unlessInterrupted(fetchSnapshotsJson(databaseNodes));
+    const [snapshots, logChains] = [parseBackups(entries), parseLogChains(entries)];
+    if (action === "list")
+      return finish([formatBackupTable(snapshots), ...describeRecoveryWindows(logChains)].join("\n"), 0);
     const checkBackup = async (backupId: string): Promise<void> => {
-      const snapshot = snapshotCalled(backupId, snapshots, engine);
-      const [store, { database, cluster, time }] = [storeIn(snapshot), snapshot];
-      console.log(`checking backup ${backupId} of ${store ?? database} of cluster ${cluster}, ${utc(time)}`);
-      await runBackupScript(about(database, await findNodes(store)), `check ${backupId}`);
+      const snapshot = findBackupById(backupId, snapshots, engine);
+      const [store, { database, cluster, time }] = [storeOfBackup(snapshot), snapshot];
+      console.log(`checking backup ${backupId} of ${store ?? database} of cluster ${cluster}, ${formatUtc(time)}`);
+      await runBackupScript(scopeToDatabase(database, await findNodes(store)), `check ${backupId}`);
     };
     if (id !== undefined) return runForEach([id], checkBackup);
     return runForEach(targets, async (store) => {
-      const newest = newestOfEach(snapshots, store);
+      const newest = selectLatestBackups(snapshots, store);
       if (newest.length === 0)
         throw new Error(`There are no backups${store ? ` of ${store}` : ""} yet. Take one with: ha-cluster backup now`);
       for (const snapshot of newest) await checkBackup(snapshot.id);
       const chain = logChains.findLast(({ data }) => data === newest[0]!.data);
-      if (chain) await runBackupScript(databaseNodes, `replay ${replayOf(chain, chain.until)}`);
+      if (chain) await runBackupScript(databaseNodes, `replay ${formatReplayArguments(chain, chain.until)}`);
     });
   });
 }
 
-async function runBackupScript(nodes: Nodes, args: string): Promise<void> {
-  console.log(await unlessInterrupted(must(the("taker", nodes), args)));
+async function runBackupScript(nodes: BackupNodes, args: string): Promise<void> {
+  console.log(await unlessInterrupted(runBackupCommand(requireNodeWithRole("taker", nodes), args)));
 }
 
 /** Runs `action` for every item, even if it fails for some, and returns the exit code. */

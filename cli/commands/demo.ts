@@ -1,6 +1,6 @@
 import { spawn } from "node:child_process";
 import { once } from "node:events";
-import { answerWith, handOver } from "../../clients/interruption";
+import { setInterruptHandlers, forwardSignalsTo } from "../../clients/interruption";
 import { IS_INSTALLED, PACKAGE_ROOT } from "../../clients/project";
 import { finish } from "../runCommand";
 import type { Subcommand } from "../subcommand";
@@ -23,8 +23,8 @@ async function runDemo(): Promise<number> {
     );
   const demo = spawn("npm", ["run", "--silent", "demo"], { cwd: PACKAGE_ROOT, stdio: "inherit" });
   // The demo receives each signal and reports its own shutdown.
-  answerWith({ first: () => undefined, later: () => undefined });
-  handOver(demo, "the demo");
+  setInterruptHandlers({ first: () => undefined, later: () => undefined });
+  forwardSignalsTo(demo, "the demo");
   const [code] = (await once(demo, "exit")) as [number | null];
   return code ?? 1;
 }

@@ -3,23 +3,23 @@ import { join, resolve } from "node:path";
 import { parse } from "yaml";
 import { readStackFile } from "../../core/config/readStackFile";
 import { formatProblems } from "../../core/config/problems";
-import { page } from "../../operations/drill/page";
-import { rows } from "../../operations/drill/rows";
-import { timeline } from "../../operations/drill/timeline";
-import { labCloud } from "../../operations/faults/labCloud";
-import { clientCommand, Lab } from "../../clients/lab/lab";
-import { LAB_PASSPHRASE, stackState } from "../../clients/lab/paths";
+import { renderDrillReport } from "../../operations/drill/page";
+import { buildMetricRows } from "../../operations/drill/rows";
+import { renderTimeline } from "../../operations/drill/timeline";
+import { createLabCloud } from "../../operations/faults/labCloud";
+import { buildLabClientCommand, Lab } from "../../clients/lab/lab";
+import { LAB_PASSPHRASE, getLabStackStateFolder } from "../../clients/lab/paths";
 import { faultByName, faults } from "../../operations/faults";
-import { type Cloud, openStackCloud } from "../../operations/faults/cloud";
+import { type PowerControl, createOpenStackPowerControl } from "../../operations/faults/cloud";
 import { Fleet } from "../../clients/ssh/fleet";
-import { ownFolder } from "../../clients/privateFolder";
-import { answerWith, interruption, unlessInterrupted } from "../../clients/interruption";
-import { conduct, fieldOf, holdOf } from "../../operations/measure/runTrial";
-import { figuresOf } from "../../operations/measure/figures";
-import { promises } from "../../operations/measure/guarantees";
-import { targetsOf, vipsOf } from "../../operations/measure/targets";
-import { cloudAccess } from "../../clients/openstack/session";
-import { drilledTier, mayLoseWrites } from "../../operations/measure/writes";
+import { createPrivateFolder } from "../../clients/privateFolder";
+import { setInterruptHandlers, interruption, unlessInterrupted } from "../../clients/interruption";
+import { conductDrill, prepareFaultContext, faultDurationSeconds } from "../../operations/measure/runTrial";
+import { computeDrillMetrics } from "../../operations/measure/figures";
+import { checkGuarantees } from "../../operations/measure/guarantees";
+import { listDrillTargets, listDrillVips } from "../../operations/measure/targets";
+import { resolveCloudAccess } from "../../clients/openstack/session";
+import { resolveDrilledTier, mayLoseWrites } from "../../operations/measure/writes";
 import { findProjectFolder, IS_INSTALLED } from "../../clients/project";
 import { Stack } from "../../clients/pulumi/stack";
 import type { TrafficOptions } from "../../operations/traffic/traffic";
@@ -82,7 +82,7 @@ async function drill(options: DrillOptions): Promise<number> {
   const stackName = options.stack ?? (await Stack.existing({})).options.name;
   const { plan, provider } = loadStackFile(stackName, options.configFile);
   const lab = findLab(provider["cloud"]);
-  const folder = ownFolder("drill");
+  const folder = createPrivateFolder("drill");
   const fleet = await Fleet.open(await openStack(stackName, lab));
   try {
     return await runDrill({ stackName, plan, lab, provider, fleet, folder }, options);
@@ -107,12 +107,12 @@ async function runDrill(context: DrillContext, options: DrillOptions): Promise<n
   const { stackName, plan, lab, provider, fleet, folder } = context;
   const { hold, rate } = options;
   const fault = faultByName(options.fault);
-  const vips = vipsOf(plan);
-  const tier = fault.kind === "writer" ? drilledTier(plan, options.of ?? "database") : undefined;
-  const clusterState = await unlessInterrupted(fieldOf({ fleet, vips, tier }));
+  const vips = listDrillVips(plan);
+  const tier = fault.kind === "writer" ? resolveDrilledTier(plan, options.of ?? "database") : undefined;
+  const clusterState = await unlessInterrupted(prepareFaultContext({ fleet, vips, tier }));
   const affectedServers = fault.hits(clusterState);
   console.log(`Stack ${stackName} is healthy; ${clusterState.active} is active.
-For ${holdOf({ hold, tier })} s, ${fault.does}.
+For ${faultDurationSeconds({ hold, tier })} s, ${fault.does}.
 This affects ${affectedServers.join(", ")}. The fault is undone afterwards, even after Ctrl-C.`);
   if (tier)
     console.log(`Applications lose their connections to ${tier.name}, and can't write for up to ${tier.promised.seconds} s.
@@ -123,11 +123,11 @@ The drill writes its test data to ha_cluster_drill, and removes it afterwards.`)
 
   const cloud = fault.needs === "cloud" ? await connectToCloud(lab, provider) : undefined;
   const printStopping = (): void => console.log("\nStopping the drill. Wait until the fault has been undone.");
-  answerWith({ first: printStopping, later: printStopping });
-  const trial = await conduct(
+  setInterruptHandlers({ first: printStopping, later: printStopping });
+  const trial = await conductDrill(
     {
       ...{ fleet, vips, tier, hold, perSecond: rate, signal: interruption },
-      targets: targetsOf(plan, folder),
+      targets: listDrillTargets(plan, folder),
       pings: [plan.external.ipv4.gateway, plan.internal.vip],
       say: (text) => console.log(text),
       ...(cloud === undefined ? {} : { cloud }),
@@ -135,20 +135,20 @@ The drill writes its test data to ha_cluster_drill, and removes it afterwards.`)
     },
     fault,
   );
-  const figures = figuresOf(trial.record);
+  const figures = computeDrillMetrics(trial.record);
   const advertInterval = plan.loadBalancers[0]!.syncGroup.instances[0]!.advertInterval;
-  const guarantees = promises(trial, figures, advertInterval, 1000 / rate);
+  const guarantees = checkGuarantees(trial, figures, advertInterval, 1000 / rate);
   const date = new Date(trial.record.began).toISOString().slice(0, 16).replace("T", " ");
   const report = { stack: stackName, date: `${date} UTC`, trial, figures, pledges: guarantees, advertInterval };
 
-  for (const { what, value, meaning } of rows(figures))
+  for (const { what, value, meaning } of buildMetricRows(figures))
     console.log(`${what.padEnd(18)}${value.padStart(14)}   ${meaning}`);
   for (const { text, held } of guarantees) console.log(`${held ? "passed" : "FAILED"}  ${text}`);
   for (const problem of trial.after.problems) console.log(`Problem after the drill: ${problem}`);
   const basePath = join(resolve(options.out), `drill-${date.replace(/[: ]/g, "-")}-${fault.name}`);
   mkdirSync(options.out, { recursive: true });
-  writeFileSync(`${basePath}.svg`, timeline(trial.record));
-  writeFileSync(`${basePath}.html`, page({ ...report, servers: fleet.outputs.servers }));
+  writeFileSync(`${basePath}.svg`, renderTimeline(trial.record));
+  writeFileSync(`${basePath}.html`, renderDrillReport({ ...report, servers: fleet.outputs.servers }));
   console.log(`${basePath}.svg\n${basePath}.html`);
   return guarantees.every(({ held }) => held) ? 0 : 1;
 }
@@ -175,17 +175,17 @@ function findLab(cloud: unknown): Lab | undefined {
 async function openStack(name: string, lab: Lab | undefined): Promise<Stack> {
   if (!lab || process.env.PULUMI_BACKEND_URL !== undefined) return Stack.existing({ name });
   const environment = await lab.environment();
-  return Stack.existing({ name, state: stackState(name), passphrase: LAB_PASSPHRASE, environment });
+  return Stack.existing({ name, state: getLabStackStateFolder(name), passphrase: LAB_PASSPHRASE, environment });
 }
 
-function connectToCloud(lab: Lab | undefined, provider: Record<string, unknown>): Promise<Cloud> {
-  if (lab) return labCloud(lab);
-  return openStackCloud(cloudAccess(provider, process.env));
+function connectToCloud(lab: Lab | undefined, provider: Record<string, unknown>): Promise<PowerControl> {
+  if (lab) return createLabCloud(lab);
+  return createOpenStackPowerControl(resolveCloudAccess(provider, process.env));
 }
 
 /** Where the test client runs: behind the `--from` prefix, in the lab's client network, or on this machine. */
 function clientLauncher(prefix: string | undefined, lab: Lab | undefined): { via?: TrafficOptions["via"] } {
   const [program, ...args] = (prefix ?? "").split(/\s+/).filter((word) => word !== "");
   if (program !== undefined) return { via: (...command) => [program, [...args, ...command]] };
-  return lab ? { via: clientCommand } : {};
+  return lab ? { via: buildLabClientCommand } : {};
 }

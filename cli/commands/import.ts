@@ -2,8 +2,8 @@ import { resolve } from "node:path";
 import { findImportTarget, importDump, reopenDatabase } from "../../operations/backup/importDump";
 import { checkDumpFile } from "../../operations/backup/readDump";
 import { interruption, unlessInterrupted } from "../../clients/interruption";
-import { fleetOf, readDeployed } from "../../clients/pulumi/deployed";
-import { OWN } from "../../core/tiers/database/users/users";
+import { openDeployedFleet, readDeployedCluster } from "../../clients/pulumi/deployed";
+import { APP_DATABASE_NAME } from "../../core/tiers/database/users/users";
 import { confirm } from "../confirm";
 import { addStackOptions, openSelectedStack, type StackSelection, yesOption } from "../options";
 import { finish, notDeployedMessage } from "../runCommand";
@@ -24,7 +24,7 @@ export const subcommand: Subcommand<ImportCommandOptions> = {
         "Load an SQL dump into the cluster's database. The dump is adapted to the cluster and tried in a scratch instance first. If it fails, the database keeps its previous data.",
       )
       .argument("[file]", "the dump, plain or gzipped")
-      .option("--database <name>", "the target database", OWN)
+      .option("--database <name>", "the target database", APP_DATABASE_NAME)
       .option("--replace", "overwrite a database that is not empty")
       .option("--skip-end-check", "accept a dump that lacks the dump program's closing comment")
       .option("--reopen", "import nothing, but let applications connect again after an interrupted import")
@@ -41,9 +41,9 @@ export const subcommand: Subcommand<ImportCommandOptions> = {
     if (file !== undefined) checkDumpFile(file);
 
     const stack = await openSelectedStack(options);
-    const deployed = await readDeployed(stack);
+    const deployed = await readDeployedCluster(stack);
     if (deployed.machines.length === 0) throw new Error(notDeployedMessage(stack.options.name));
-    const fleet = fleetOf(deployed, { ownSession: true });
+    const fleet = openDeployedFleet(deployed, { ownSession: true });
     try {
       const target = await unlessInterrupted(findImportTarget(fleet, deployed.machines, database));
       if (file === undefined) return finish(await reopenDatabase(target), 0);

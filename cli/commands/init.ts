@@ -1,6 +1,6 @@
 import { existsSync } from "node:fs";
 import { basename, delimiter, join, relative } from "node:path";
-import { stackOf } from "../../core/config/stackFiles";
+import { parseStackName } from "../../core/config/stackFiles";
 import { PACKAGE_ROOT } from "../../clients/project";
 import { createProject, type NewProject } from "../createProject";
 import { stackOption } from "../options";
@@ -36,7 +36,7 @@ Secrets are encrypted with the passphrase in PULUMI_CONFIG_PASSPHRASE or PULUMI_
 };
 
 async function init({ stack, from, backend }: InitOptions): Promise<number> {
-  const stackName = stack ?? stackOf(basename(from ?? "")) ?? "dev";
+  const stackName = stack ?? parseStackName(basename(from ?? "")) ?? "dev";
   if (!/^\w[\w.-]*$/.test(stackName))
     throw new UsageError(`invalid stack name "${stackName}". Use letters, digits, hyphens, underscores and periods.`);
   if (backend !== undefined && process.env.PULUMI_BACKEND_URL)

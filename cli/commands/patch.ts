@@ -1,13 +1,13 @@
 import { Option } from "commander";
 import type { Fleet } from "../../clients/ssh/fleet";
-import { answerWith, interruption, signalled, unlessInterrupted } from "../../clients/interruption";
-import { type Facts, hasWork, REBOOTS, type Reboot } from "../../operations/patch/facts";
-import { handsOf, lookAt } from "../../operations/patch/actions";
-import { chosen, order, type Server } from "../../operations/patch/order";
-import { type Outcome, rollout } from "../../operations/patch/rollout";
-import { planWords } from "../../operations/patch/formatPlan";
+import { setInterruptHandlers, interruption, getSignalExitCode, unlessInterrupted } from "../../clients/interruption";
+import { type PatchFacts, needsPatching, REBOOT_POLICIES, type RebootPolicy } from "../../operations/patch/facts";
+import { createPatchActions, queryPatchFacts } from "../../operations/patch/actions";
+import { selectServersByName, sortInPatchOrder, type PatchTarget } from "../../operations/patch/order";
+import { type PatchOutcome, runPatchRollout } from "../../operations/patch/rollout";
+import { formatPatchPlan } from "../../operations/patch/formatPlan";
 import { SCRIPTS } from "../../core/base/file";
-import { type Deployed, readDeployed, fleetOf } from "../../clients/pulumi/deployed";
+import { type DeployedCluster, readDeployedCluster, openDeployedFleet } from "../../clients/pulumi/deployed";
 import { CANCELLED, confirm } from "../confirm";
 import { addStackOptions, openSelectedStack, type StackSelection, yesOption } from "../options";
 import { finish, notDeployedMessage } from "../runCommand";
@@ -15,7 +15,7 @@ import { type Subcommand, UsageError } from "../subcommand";
 
 interface PatchOptions extends StackSelection {
   only?: string[];
-  reboot: Reboot;
+  reboot: RebootPolicy;
   dryRun?: boolean;
   list?: boolean;
   yes?: boolean;
@@ -32,7 +32,7 @@ Each server is drained, updated and, if needed, rebooted. The whole cluster must
       .option("--only <server...>", "update only these servers, by host name or ID (such as lb-dc1)")
       .addOption(
         new Option("--reboot <when>", "when to reboot; `needed` means after an update of the kernel or of files in use")
-          .choices(REBOOTS)
+          .choices(REBOOT_POLICIES)
           .default("needed"),
       )
       .option("--dry-run", "show the plan and exit")
@@ -55,12 +55,12 @@ async function patch(options: PatchOptions, args: string[]): Promise<number> {
   const names = [...(options.only ?? []), ...args].flatMap((list) => list.split(",")).filter(Boolean);
   const stack = await openSelectedStack(options);
   const stackName = stack.options.name;
-  const deployed = await readDeployed(stack);
-  const servers = chosen<Server>(deployed.machines, names);
+  const deployed = await readDeployedCluster(stack);
+  const servers = selectServersByName<PatchTarget>(deployed.machines, names);
   const refusal = findRefusal(stackName, deployed);
   if (refusal !== undefined) return finish(refusal, 1);
   if (typeof servers === "string") return finish(servers, 2);
-  const fleet = fleetOf(deployed, { ownSession: true });
+  const fleet = openDeployedFleet(deployed, { ownSession: true });
   try {
     return await patchServers({ stackName, deployed, servers, fleet }, options);
   } finally {
@@ -69,7 +69,7 @@ async function patch(options: PatchOptions, args: string[]): Promise<number> {
 }
 
 /** Returns the reason why this stack cannot be patched, if there is one. */
-function findRefusal(stackName: string, { machines }: Deployed): string | undefined {
+function findRefusal(stackName: string, { machines }: DeployedCluster): string | undefined {
   if (machines.length === 0) return notDeployedMessage(stackName);
   if (machines.some(({ ours }) => !ours))
     return `Cannot patch stack ${stackName}: it uses existing hosts, whose updates ha-cluster does not manage. Update them with your own tools.`;
@@ -82,15 +82,15 @@ function findRefusal(stackName: string, { machines }: Deployed): string | undefi
 
 interface PatchContext {
   stackName: string;
-  deployed: Deployed;
-  servers: Server[];
+  deployed: DeployedCluster;
+  servers: PatchTarget[];
   fleet: Fleet;
 }
 
 async function patchServers(context: PatchContext, options: PatchOptions): Promise<number> {
   const { stackName, deployed, servers, fleet } = context;
   const verifyCommand = `ha-cluster verify --stack ${stackName}`;
-  const actions = handsOf(fleet, deployed, (text) => console.log(text));
+  const actions = createPatchActions(fleet, deployed, (text) => console.log(text));
   const { problems, active } = await unlessInterrupted(actions.health());
   if (problems.length > 0) {
     const list = problems.map((problem) => `  ${problem}`).join("\n");
@@ -100,31 +100,36 @@ async function patchServers(context: PatchContext, options: PatchOptions): Promi
     );
   }
   const inspected = await unlessInterrupted(
-    Promise.all(order(servers, active).map(async (server) => ({ server, facts: await lookAt(fleet, server) }))),
+    Promise.all(
+      sortInPatchOrder(servers, active).map(async (server) => ({
+        server,
+        facts: await queryPatchFacts(fleet, server),
+      })),
+    ),
   );
   const errors = inspected.flatMap(({ server, facts }) =>
     typeof facts === "string" ? `${server.name}: ${facts}` : [],
   );
   if (errors.length > 0)
     return finish(`Cannot list the pending updates. Nothing was changed.\n${errors.join("\n")}`, 2);
-  const planned = inspected.map(({ server, facts }) => ({ ...server, facts: facts as Facts }));
+  const planned = inspected.map(({ server, facts }) => ({ ...server, facts: facts as PatchFacts }));
   console.log(`stack ${stackName}: all ${deployed.machines.length} servers are healthy\n`);
-  console.log(planWords(planned, active, options.reboot, options.list === true));
-  if (options.dryRun || !planned.some(({ facts }) => hasWork(facts, options.reboot))) return 0;
+  console.log(formatPatchPlan(planned, active, options.reboot, options.list === true));
+  if (options.dryRun || !planned.some(({ facts }) => needsPatching(facts, options.reboot))) return 0;
   if (!options.yes && !(await confirm())) return finish(CANCELLED, 1);
 
-  answerWith({
+  setInterruptHandlers({
     first: () => console.log("Stopping after the current server, which is out of rotation until its update finishes."),
     later: () => {
       console.log(`Exiting now. The current server finishes its update by itself. Check it with: ${verifyCommand}`);
-      void fleet.close().finally(() => process.exit(signalled()));
+      void fleet.close().finally(() => process.exit(getSignalExitCode()));
     },
   });
-  const outcome = await rollout(planned, options.reboot, await actions.health(), actions, interruption);
+  const outcome = await runPatchRollout(planned, options.reboot, await actions.health(), actions, interruption);
   return printOutcome(outcome, verifyCommand);
 }
 
-function printOutcome({ done, alone, left, stopped }: Outcome, verifyCommand: string): number {
+function printOutcome({ done, alone, left, stopped }: PatchOutcome, verifyCommand: string): number {
   const list = (names: readonly string[]): string => (names.length === 0 ? "none" : names.join(", "));
   console.log(`\nUpdated: ${list(done)}`);
   if (alone.length > 0) console.log(`Already up to date: ${list(alone)}`);

@@ -7,7 +7,7 @@ import { type Deployed } from "../../core/diff/deployed";
 import { deployedLayout } from "../../core/diff/deployedLayout";
 import { renderBundles } from "../../core/diff/files";
 import { addressesInUse } from "../../core/diff/addressesInUse";
-import { pin } from "../../core/diff/pinSlots";
+import { pinSlots } from "../../core/diff/pinSlots";
 import { checkDiff } from "../../core/diff/checkDiff";
 import { describeTlsChange } from "../../core/diff/checks/tls";
 import { describeCertificateChanges } from "../../core/diff/secretChanges";
@@ -15,19 +15,19 @@ import { withMigrationServers } from "../../core/diff/releases";
 import { describeScriptUpgrade } from "../../core/diff/scriptVersions";
 import { summarizeDiff } from "../../core/diff/summarizeDiff";
 import { readStackFile } from "../../core/config/readStackFile";
-import { hasYamlExtension, otherStackFiles, stackOf } from "../../core/config/stackFiles";
-import { NOTHING_KNOWN } from "../../core/config/slots";
+import { hasYamlExtension, readOtherStackFiles, parseStackName } from "../../core/config/stackFiles";
+import { UNKNOWN_DEPLOYMENT } from "../../core/config/slots";
 import { formatProblem, formatProblems, type Problem } from "../../core/config/problems";
 import { readNodeFiles } from "../../core/scripts/readNodeFiles";
 import { interruption } from "../../clients/interruption";
 import { findProjectFolder, IS_INSTALLED } from "../../clients/project";
 import { Stack } from "../../clients/pulumi/stack";
 import { describePlan } from "../../core/plan/describe";
-import { checkTenants, NOTHING_HELD } from "../../core/plan/lint/tenants";
-import { filesOf } from "../../core/render/files";
+import { checkTenants, NO_NETWORK_USAGE } from "../../core/plan/lint/tenants";
+import { renderServerFiles } from "../../core/render/files";
 import { checkRendered } from "../../core/render/lint/lint";
 import { validateAndPlan } from "../../core/plan/load";
-import { tenantsOf } from "../../core/plan/tenants";
+import { planTenants } from "../../core/plan/tenants";
 import { readReleases } from "../../clients/readReleases";
 import { describeReleaseChanges, withReleases } from "../../core/tiers/app/release";
 import { formerFlag, jsonOption, stackOption } from "../options";
@@ -64,13 +64,13 @@ async function printPlan(options: PlanOptions, [argument]: string[]): Promise<nu
   if (argument !== undefined && options.stack !== undefined)
     throw new UsageError("give either a stack or file argument, or --stack, not both");
   const file = await findStackFile(argument ?? options.stack);
-  const stack = stackOf(basename(file)) ?? "dev";
+  const stack = parseStackName(basename(file)) ?? "dev";
 
   const { raw, cloud, problems: readProblems } = readStackFile(file);
   if (readProblems.length > 0) return printProblems(readProblems, file);
   const deployed = options.fileOnly ? "--file-only was given" : await tryReadState(stack);
   interruption.throwIfAborted();
-  const knownSlots = typeof deployed === "string" ? NOTHING_KNOWN : deployedLayout(deployed);
+  const knownSlots = typeof deployed === "string" ? UNKNOWN_DEPLOYMENT : deployedLayout(deployed);
   const { plan: basePlan, spec, secrets, problems, warnings } = validateAndPlan(raw, stack, new Date(), knownSlots);
   if (!basePlan) return printProblems(problems, file);
   const emptyState = { servers: [], releases: {}, brought: {}, bundles: {} };
@@ -78,13 +78,13 @@ async function printPlan(options: PlanOptions, [argument]: string[]): Promise<nu
   const releaseInfo = await readReleases(spec, basePlan, dirname(file), state);
   const plan = withMigrationServers(withReleases(basePlan, releaseInfo.releases), state);
   const tenant = { file: basename(file), ...(cloud !== undefined && { cloud }), spec, plan };
-  const otherStacks = tenantsOf(options.fileOnly ? [] : otherStackFiles(dirname(file), stack));
-  const inUse = typeof deployed === "string" ? NOTHING_HELD : addressesInUse(deployed);
+  const otherStacks = planTenants(options.fileOnly ? [] : readOtherStackFiles(dirname(file), stack));
+  const inUse = typeof deployed === "string" ? NO_NETWORK_USAGE : addressesInUse(deployed);
   const conflicts = checkTenants(tenant, otherStacks.tenants, inUse);
   const openSsh = checkSshExposure(raw, plan);
   const nodeFiles = readNodeFiles();
   const planProblems = [
-    ...checkRendered(plan, (node) => filesOf(plan, node, nodeFiles.samples)),
+    ...checkRendered(plan, (node) => renderServerFiles(plan, node, nodeFiles.samples)),
     ...conflicts.problems,
     ...releaseInfo.problems,
     ...(typeof deployed !== "string" && isNewCluster(deployed) ? openSsh : []),
@@ -132,7 +132,7 @@ async function printPlan(options: PlanOptions, [argument]: string[]): Promise<nu
   }
   if (changes && !options.json) console.log(`# ${changes.join("\n# ")}`);
   if (options.pin) {
-    writeFileSync(file, pin(parseDocument(readFileSync(file, "utf8")), spec).toString({ lineWidth: 0 }));
+    writeFileSync(file, pinSlots(parseDocument(readFileSync(file, "utf8")), spec).toString({ lineWidth: 0 }));
     console.error(`Wrote every server's slot to ${file}.`);
     return 0;
   }

@@ -5,13 +5,13 @@ import { Fleet } from "../../clients/ssh/fleet";
 import { unlessInterrupted } from "../../clients/interruption";
 import { validateAndPlan } from "../../core/plan/load";
 import type { Plan } from "../../core/plan/plan";
-import { askTheCloud } from "../../operations/preflight/cloud";
-import { differences } from "../../operations/preflight/differences";
-import { expectedOf, reachOf } from "../../program/hosts/existing";
-import { lookAtApplications } from "../../operations/preflight/applications";
+import { runCloudPreflight } from "../../operations/preflight/cloud";
+import { diffHostFiles } from "../../operations/preflight/differences";
+import { getHostRequirements, getPlannedSshAccess } from "../../program/hosts/existing";
+import { inspectAppHosts } from "../../operations/preflight/applications";
 import type { HostFinding } from "../../program/hosts/findings";
-import { judgeHosts } from "../../operations/preflight/checkHosts";
-import { look } from "../../operations/preflight/inspectHosts";
+import { checkHosts } from "../../operations/preflight/checkHosts";
+import { inspectHosts } from "../../operations/preflight/inspectHosts";
 import { inspectTakeover } from "../../operations/preflight/inspectTakeover";
 import { addStackOptions, jsonOption, openSelectedStack, type StackSelection } from "../options";
 import { finish } from "../runCommand";
@@ -50,20 +50,20 @@ async function preflight(options: PreflightOptions): Promise<number> {
         2,
       );
     }
-    const { text, code } = await askTheCloud(stack);
+    const { text, code } = await runCloudPreflight(stack);
     console.log(text);
     return code;
   }
   for (const warning of warnings) console.error(`warning:\n${formatProblem(warning)}`);
-  const expected = expectedOf(spec, spec.machines, plan);
-  const fleet = Fleet.of(reachOf(plan, secrets));
+  const expected = getHostRequirements(spec, spec.machines, plan);
+  const fleet = Fleet.fromOutputs(getPlannedSshAccess(plan, secrets));
   try {
     if (options.diff) return await printDiffs(fleet, plan, secrets);
-    const appHosts = await unlessInterrupted(lookAtApplications(fleet, expected.applications));
-    const { looks: loadBalancers, sent: packets } = await unlessInterrupted(look(fleet, expected));
+    const appHosts = await unlessInterrupted(inspectAppHosts(fleet, expected.applications));
+    const { looks: loadBalancers, sent: packets } = await unlessInterrupted(inspectHosts(fleet, expected));
     const reachable = loadBalancers.filter(({ facts }) => facts !== undefined).map(({ host }) => host.name);
     const takeover = await unlessInterrupted(inspectTakeover(fleet, plan, reachable));
-    const findings = [...judgeHosts(expected, loadBalancers, packets, appHosts), ...takeover];
+    const findings = [...checkHosts(expected, loadBalancers, packets, appHosts), ...takeover];
     const hostCount = loadBalancers.length + appHosts.length;
     console.log(
       options.json ? JSON.stringify(findings, undefined, 2) : formatFindings(findings, hostCount, packets.length),
@@ -79,7 +79,7 @@ async function printDiffs(fleet: Fleet, plan: Plan, secrets: Secrets): Promise<n
   const { samples } = readNodeFiles();
   const hosts = await unlessInterrupted(
     Promise.all(
-      [...plan.appServers, ...plan.loadBalancers].map((node) => differences(fleet, plan, node, secrets, samples)),
+      [...plan.appServers, ...plan.loadBalancers].map((node) => diffHostFiles(fleet, plan, node, secrets, samples)),
     ),
   );
   for (const { host, text, unreachable } of hosts) {

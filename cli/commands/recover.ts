@@ -1,9 +1,9 @@
 import { Argument } from "commander";
 import type { Stack } from "../../clients/pulumi/stack";
 import { adviseAfterRecovery } from "../../operations/recover/adviseAfterRecovery";
-import { recoverDatabase, Undecided } from "../../operations/recover/database";
-import { recover } from "../../operations/recover/run";
-import { readDeployed, fleetOf } from "../../clients/pulumi/deployed";
+import { recoverDatabase, RecoveryRefusedError } from "../../operations/recover/database";
+import { recoverStackState } from "../../operations/recover/run";
+import { readDeployedCluster, openDeployedFleet } from "../../clients/pulumi/deployed";
 import { Nova } from "../../clients/openstack/nova";
 import { openCloud } from "../../clients/openstack/session";
 import { confirm } from "../confirm";
@@ -50,7 +50,7 @@ export const subcommand: Subcommand<RecoverOptions> = {
 };
 
 async function recoverState(stack: Stack, { unlock = false }: RecoverOptions): Promise<number> {
-  const { unclear, older } = await recover(stack, { unlock, lost: true, say: (line) => console.log(line) });
+  const { unclear, older } = await recoverStackState(stack, { unlock, lost: true, say: (line) => console.log(line) });
   if (unclear) return 1;
   const { name } = stack.options;
   return finish(
@@ -62,8 +62,8 @@ async function recoverState(stack: Stack, { unlock = false }: RecoverOptions): P
 }
 
 async function recoverQuorum(stack: Stack, { lost = [], yes = false }: RecoverOptions): Promise<number> {
-  const deployed = await readDeployed(stack);
-  const fleet = fleetOf(deployed, { ownSession: true });
+  const deployed = await readDeployedCluster(stack);
+  const fleet = openDeployedFleet(deployed, { ownSession: true });
   const readServerStatus = async (id: string, name: string) =>
     new Nova(await openCloud(stack, deployed)).statusOrNone(id, name);
   try {
@@ -77,7 +77,7 @@ async function recoverQuorum(stack: Stack, { lost = [], yes = false }: RecoverOp
     console.log(message);
     return finish(await adviseAfterRecovery(stack.options.name, deployed, readServerStatus), 0);
   } catch (error) {
-    if (!(error instanceof Undecided)) throw error;
+    if (!(error instanceof RecoveryRefusedError)) throw error;
     return finish(error.message, 1);
   } finally {
     await fleet.close();

@@ -1,8 +1,13 @@
 import type { Fleet } from "../../clients/ssh/fleet";
 import { interruption, unlessInterrupted } from "../../clients/interruption";
 import { SCRIPTS } from "../../core/base/file";
-import { groupOf, type Running, runningOf, switchTo } from "../../core/tiers/app/runningRelease";
-import { type DeployedMachine, readDeployed, fleetOf } from "../../clients/pulumi/deployed";
+import {
+  groupOf,
+  type ServerReleases,
+  parseServerReleases,
+  planReleaseSwitch,
+} from "../../core/tiers/app/runningRelease";
+import { type DeployedMachine, readDeployedCluster, openDeployedFleet } from "../../clients/pulumi/deployed";
 import { addStackOptions, openSelectedStack, type StackSelection } from "../options";
 import { finish } from "../runCommand";
 import type { Subcommand } from "../subcommand";
@@ -35,7 +40,7 @@ Servers switch one at a time. Each is drained, starts the release, and must pass
 };
 
 async function release(options: ReleaseOptions): Promise<number> {
-  const deployed = await readDeployed(await openSelectedStack(options));
+  const deployed = await readDeployedCluster(await openSelectedStack(options));
   const appServers = deployed.machines.filter(({ role }) => role === "app-server");
   const groups = [...new Set(appServers.map(groupOf))];
   const groupList = groups.join(", ") || "none";
@@ -44,7 +49,7 @@ async function release(options: ReleaseOptions): Promise<number> {
     return finish(`Unknown application server group ${group}. The stack's groups: ${groupList}`, 2);
   if (options.to !== undefined && group === undefined)
     return finish(`--to needs --group. The stack's groups: ${groupList}`, 2);
-  const fleet = fleetOf(deployed);
+  const fleet = openDeployedFleet(deployed);
   try {
     const selected = appServers.filter((server) => group === undefined || groupOf(server) === group);
     const results = await unlessInterrupted(Promise.all(selected.map((server) => listReleases(fleet, server))));
@@ -59,19 +64,19 @@ async function release(options: ReleaseOptions): Promise<number> {
 }
 
 /** Returns the releases of a server, or an error message. */
-async function listReleases(fleet: Fleet, { name }: DeployedMachine): Promise<Running | string> {
+async function listReleases(fleet: Fleet, { name }: DeployedMachine): Promise<ServerReleases | string> {
   const { code, stdout, stderr } = await fleet.run(name, `${SCRIPTS}/switch-release.sh --list`);
-  return code === 0 ? runningOf(name, stdout) : `${name}: ${stderr.trim() || `ssh exited with code ${code}`}`;
+  return code === 0 ? parseServerReleases(name, stdout) : `${name}: ${stderr.trim() || `ssh exited with code ${code}`}`;
 }
 
 /** A server that is unreachable or lacks the release does not stop the other servers from switching. */
 async function switchRelease(
   fleet: Fleet,
-  reachable: readonly Running[],
+  reachable: readonly ServerReleases[],
   errors: readonly string[],
   target: string,
 ): Promise<number> {
-  const selection = switchTo(target, reachable);
+  const selection = planReleaseSwitch(target, reachable);
   if (typeof selection === "string")
     return finish(`Nothing was changed: ${selection}\n${formatReleases(reachable)}`, 1);
   const { release, servers, without } = selection;
@@ -95,13 +100,13 @@ async function switchRelease(
   return finish(`${skipped.join("\n")}\nTo take a server out of rotation, run: ha-cluster server drain NAME`, 1);
 }
 
-function formatReleases(servers: readonly Running[]): string {
+function formatReleases(servers: readonly ServerReleases[]): string {
   return servers
     .flatMap((server) => [server.name, ...server.has.map((release) => `  ${release}${formatLabels(release, server)}`)])
     .join("\n");
 }
 
-function formatLabels(release: string, { runs, previous, file }: Running): string {
+function formatLabels(release: string, { runs, previous, file }: ServerReleases): string {
   const labels = [
     ...(release === runs ? ["running"] : []),
     ...(release === previous ? ["previous"] : []),

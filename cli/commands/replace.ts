@@ -1,9 +1,14 @@
-import { exitCode, asTable } from "../../operations/verify/report";
-import { handsOf } from "../../operations/rotation/actions";
-import { madeAnew } from "../../operations/rotation/drain";
-import { machineOf, objection, planned, replace } from "../../operations/verify/replace";
-import { fleetOf } from "../../clients/pulumi/deployed";
-import { verify } from "../../operations/verify/verify";
+import { getVerifyExitCode, formatVerifyTable } from "../../operations/verify/report";
+import { createRotationActions } from "../../operations/rotation/actions";
+import { syncRotationAfterReplace } from "../../operations/rotation/drain";
+import {
+  findReplacementTarget,
+  checkReplacementSafety,
+  previewReplacement,
+  recreateServer,
+} from "../../operations/verify/replace";
+import { openDeployedFleet } from "../../clients/pulumi/deployed";
+import { runVerification } from "../../operations/verify/verify";
 import { CANCELLED, confirm } from "../confirm";
 import { addStackOptions, formerFlag, openSelectedStack, type StackSelection, yesOption } from "../options";
 import { errorMessage, finish } from "../runCommand";
@@ -38,12 +43,12 @@ Refused if the remaining servers can't keep the service up: the other database n
 async function replaceServer(options: ReplaceOptions, [name]: string[]): Promise<number> {
   const { skipDecommission = false } = options;
   const stack = await openSelectedStack(options);
-  const before = await verify(stack);
-  const target = machineOf(name!, before.deployed);
-  const refusal = objection(target, before, { skipDecommission });
+  const before = await runVerification(stack);
+  const target = findReplacementTarget(name!, before.deployed);
+  const refusal = checkReplacementSafety(target, before, { skipDecommission });
   if (refusal !== undefined) return finish(`Nothing was changed: ${refusal}`, 1);
   try {
-    for (const line of await planned(stack, target, before.deployed)) console.log(line);
+    for (const line of await previewReplacement(stack, target, before.deployed)) console.log(line);
   } catch (error) {
     return finish(`Nothing was changed: ${errorMessage(error)}`, 1);
   }
@@ -51,14 +56,16 @@ async function replaceServer(options: ReplaceOptions, [name]: string[]): Promise
   const print = (text: string): void => console.log(text);
   try {
     const echo = (text: string) => process.stderr.write(text);
-    await replace(stack, target, before, { say: print, skipDecommission, echo });
+    await recreateServer(stack, target, before, { say: print, skipDecommission, echo });
   } catch (error) {
     return finish(`Could not replace ${target.name}: ${errorMessage(error)}`, 1);
   }
-  const fleet = fleetOf(before.deployed, { ownSession: true });
-  await madeAnew(target, handsOf(fleet, before.deployed, print)).finally(() => fleet.close());
+  const fleet = openDeployedFleet(before.deployed, { ownSession: true });
+  await syncRotationAfterReplace(target, createRotationActions(fleet, before.deployed, print)).finally(() =>
+    fleet.close(),
+  );
   const startedAt = Date.now();
-  const after = await verify(stack);
-  console.log(asTable(stack.options.name, after, (Date.now() - startedAt) / 1000));
-  return exitCode(after.findings);
+  const after = await runVerification(stack);
+  console.log(formatVerifyTable(stack.options.name, after, (Date.now() - startedAt) / 1000));
+  return getVerifyExitCode(after.findings);
 }

@@ -1,9 +1,9 @@
-import { snapshotCalled, snapshotsOf, storeIn, utc } from "../../operations/backup/list";
-import { backupAt, readMoment } from "../../operations/backup/pointInTime";
-import { about, must, the } from "../../operations/backup/nodes";
-import { isShut, reopen, restore } from "../../operations/backup/restore";
+import { findBackupById, listBackups, storeOfBackup, formatUtc } from "../../operations/backup/list";
+import { createPointInTimeBackup, parseRecoveryTime } from "../../operations/backup/pointInTime";
+import { scopeToDatabase, runBackupCommand, requireNodeWithRole } from "../../operations/backup/nodes";
+import { areApplicationsLockedOut, readmitApplications, restoreFromBackup } from "../../operations/backup/restore";
 import { interruption, unlessInterrupted } from "../../clients/interruption";
-import { OWN } from "../../core/tiers/database/users/users";
+import { APP_DATABASE_NAME } from "../../core/tiers/database/users/users";
 import { CANCELLED, confirm } from "../confirm";
 import { addStackOptions, formerFlag, type StackSelection, yesOption } from "../options";
 import { errorMessage, finish } from "../runCommand";
@@ -32,7 +32,7 @@ export const subcommand: Subcommand<RestoreOptions> = {
         "--at <time>",
         "restore the data as it was just before this time, such as '2026-12-27 14:05:00 UTC'; needs `backup.logDays`. With --from, uses that backup's cluster and database",
       )
-      .option("--database <name>", `for --at and --reopen: the database (default: ${OWN})`)
+      .option("--database <name>", `for --at and --reopen: the database (default: ${APP_DATABASE_NAME})`)
       .option(
         "--as-copy",
         "keep the current data, and restore to database NAME_ID, or to keys or indices named restored-ID…",
@@ -69,7 +69,7 @@ function checkOptions({ from, at, database, asCopy, discard, reopen }: RestoreOp
 
 function parseTime(text: string): number {
   try {
-    return readMoment(text);
+    return parseRecoveryTime(text);
   } catch (error) {
     throw new UsageError(errorMessage(error));
   }
@@ -79,50 +79,59 @@ function parseTime(text: string): number {
 async function restoreBackup(servers: BackupServers, options: RestoreOptions, time?: number): Promise<number> {
   const { skipTestRestore = false, discard = false } = options;
   const snapshot = await unlessInterrupted(selectBackup(servers, options, time));
-  const [store, { database }] = [storeIn(snapshot), snapshot];
-  const nodes = about(database, await servers.findNodes(store));
-  const writer = the("writer", nodes);
-  if (options.asCopy) return finish(await unlessInterrupted(must(writer, `beside ${snapshot.id}`)), 0);
+  const [store, { database }] = [storeOfBackup(snapshot), snapshot];
+  const nodes = scopeToDatabase(database, await servers.findNodes(store));
+  const writer = requireNodeWithRole("writer", nodes);
+  if (options.asCopy) return finish(await unlessInterrupted(runBackupCommand(writer, `beside ${snapshot.id}`)), 0);
   for (const error of nodes.silent)
     console.log(`${error}\n  If this server is still running, its clients can keep writing. Power it off first.`);
-  console.log(`${store ? `Store ${store}` : `Database ${database}`} of stack ${servers.stackName} will be replaced with the backup of cluster ${snapshot.cluster} from ${utc(snapshot.time)}.
+  console.log(`${store ? `Store ${store}` : `Database ${database}`} of stack ${servers.stackName} will be replaced with the backup of cluster ${snapshot.cluster} from ${formatUtc(snapshot.time)}.
 The current data ${discard ? "will be LOST" : "is backed up first"}. Applications are locked out until the backup is loaded and verified.`);
   if (!options.yes && !(await confirm())) return finish(CANCELLED, 1);
   const print = (text: string): void => console.log(text);
-  await restore(nodes, snapshot.id, { untried: skipTestRestore, discard, say: print, signal: interruption });
+  await restoreFromBackup(nodes, snapshot.id, { untried: skipTestRestore, discard, say: print, signal: interruption });
   return 0;
 }
 
 async function selectBackup(
   { databaseNodes, engine }: BackupServers,
-  { from, database = OWN }: RestoreOptions,
+  { from, database = APP_DATABASE_NAME }: RestoreOptions,
   time: number | undefined,
 ) {
-  const findBackup = async (id: string) => snapshotCalled(id, await snapshotsOf(databaseNodes), engine);
+  const findBackup = async (id: string) => findBackupById(id, await listBackups(databaseNodes), engine);
   const named = from === undefined ? undefined : await findBackup(from);
   if (time === undefined) return named!;
-  if (named && storeIn(named))
+  if (named && storeOfBackup(named))
     throw new Error(`${named.engine} does not support point-in-time recovery. Use --from without --at.`);
-  return findBackup(await backupAt(about(named?.database ?? database, databaseNodes), time, named?.data, console.log));
+  return findBackup(
+    await createPointInTimeBackup(
+      scopeToDatabase(named?.database ?? database, databaseNodes),
+      time,
+      named?.data,
+      console.log,
+    ),
+  );
 }
 
 async function reopenDatabase(servers: BackupServers, options: RestoreOptions): Promise<number> {
   const { name, nodes } = await findLockedTarget(servers, options.database);
-  if (!isShut(nodes)) return finish("Applications are not locked out. Nothing was changed.", 0);
+  if (!areApplicationsLockedOut(nodes)) return finish("Applications are not locked out. Nothing was changed.", 0);
   console.log(`Applications of stack ${servers.stackName} will use ${name} as it is. It may be only partly restored.`);
   if (!options.yes && !(await confirm())) return finish(CANCELLED, 1);
-  await reopen(nodes);
+  await readmitApplications(nodes);
   return finish("Applications can connect again.", 0);
 }
 
 /** Returns the named database, or else the first locked database, or else the first locked store. */
 async function findLockedTarget({ databaseNodes, stores, findNodes }: BackupServers, named: string | undefined) {
   const writerFlags = databaseNodes.answered.flatMap(({ is }) => (is.includes("writer") ? is : []));
-  const [locked] = writerFlags.filter((flag) => flag.startsWith("shut")).map((flag) => flag.split(" ")[1] ?? OWN);
+  const [locked] = writerFlags
+    .filter((flag) => flag.startsWith("shut"))
+    .map((flag) => flag.split(" ")[1] ?? APP_DATABASE_NAME);
   for (const store of (named ?? locked) === undefined ? stores : []) {
     const nodes = await findNodes(store);
-    if (isShut(nodes)) return { name: store, nodes };
+    if (areApplicationsLockedOut(nodes)) return { name: store, nodes };
   }
-  const database = named ?? locked ?? OWN;
-  return { name: `database ${database}`, nodes: about(database, databaseNodes) };
+  const database = named ?? locked ?? APP_DATABASE_NAME;
+  return { name: `database ${database}`, nodes: scopeToDatabase(database, databaseNodes) };
 }

@@ -1,12 +1,17 @@
 import { Argument } from "commander";
-import { oneWord } from "../../core/diff/author";
-import { operator } from "../../clients/git";
+import { toShellWord } from "../../core/diff/author";
+import { getOperatorName } from "../../clients/git";
 import { interruption, unlessInterrupted } from "../../clients/interruption";
-import { handsOf } from "../../operations/rotation/actions";
-import { drain, look, ready } from "../../operations/rotation/drain";
-import { serverOf } from "../../operations/rotation/findServer";
-import { answered, serversIn, silent, table } from "../../operations/rotation/messages";
-import { readDeployed, fleetOf } from "../../clients/pulumi/deployed";
+import { createRotationActions } from "../../operations/rotation/actions";
+import { drainServers, queryRotationStates, returnToRotation } from "../../operations/rotation/drain";
+import { resolveRotationTarget } from "../../operations/rotation/findServer";
+import {
+  listReachableBalancers,
+  listBackendServers,
+  describeUnreachableBalancers,
+  formatRotationTable,
+} from "../../operations/rotation/messages";
+import { readDeployedCluster, openDeployedFleet } from "../../clients/pulumi/deployed";
 import { addStackOptions, numberAtLeast, openSelectedStack, type StackSelection } from "../options";
 import { finish, notDeployedMessage } from "../runCommand";
 import { type Subcommand, UsageError } from "../subcommand";
@@ -46,29 +51,30 @@ async function runServerAction(options: ServerOptions, [action, ...names]: strin
   if (action !== "status" && names.length === 0)
     throw new UsageError(`name the servers for \`${action!}\`. List them with: ha-cluster server status`);
   const stack = await openSelectedStack(options);
-  const deployed = await readDeployed(stack);
+  const deployed = await readDeployedCluster(stack);
   if (deployed.machines.length === 0) return finish(notDeployedMessage(stack.options.name), 2);
   // With its own session, ssh survives Ctrl-C, so a change that has started reaches every load balancer.
-  const fleet = fleetOf(deployed, { ownSession: true });
+  const fleet = openDeployedFleet(deployed, { ownSession: true });
   try {
-    const actions = handsOf(fleet, deployed, (text) => console.log(text));
-    const rotations = await unlessInterrupted(look(actions));
-    if (answered(rotations).length === 0) return finish(silent(rotations).join("\n"), 2);
-    const resolved = names.map((name) => serverOf(name, deployed, serversIn(rotations)));
+    const actions = createRotationActions(fleet, deployed, (text) => console.log(text));
+    const rotations = await unlessInterrupted(queryRotationStates(actions));
+    if (listReachableBalancers(rotations).length === 0)
+      return finish(describeUnreachableBalancers(rotations).join("\n"), 2);
+    const resolved = names.map((name) => resolveRotationTarget(name, deployed, listBackendServers(rotations)));
     // A server may be named twice, by host name and by ID.
     const targets = [...new Map(resolved.map((target) => [target.server, target])).values()];
     const refusals = targets.flatMap(({ instead }) => instead ?? []);
     if (refusals.length > 0) return finish(refusals.join("\n"), 2);
     const servers = targets.map(({ server }) => server);
     if (action === "status") {
-      console.log(table(rotations, servers.length === 0 ? serversIn(rotations) : servers));
-      return silent(rotations).length === 0 ? 0 : 1;
+      console.log(formatRotationTable(rotations, servers.length === 0 ? listBackendServers(rotations) : servers));
+      return describeUnreachableBalancers(rotations).length === 0 ? 0 : 1;
     }
     interruption.throwIfAborted();
-    if (action === "ready") return (await ready(servers, seconds, actions)) ? 0 : 1;
-    const author = { since: `${new Date().toISOString().slice(0, 19)}Z`, who: oneWord(operator()) };
+    if (action === "ready") return (await returnToRotation(servers, seconds, actions)) ? 0 : 1;
+    const author = { since: `${new Date().toISOString().slice(0, 19)}Z`, who: toShellWord(getOperatorName()) };
     const records = targets.map(({ server, machine }) => ({ server, machine, ...author }));
-    return (await drain(records, { seconds, force }, actions)) ? 0 : 1;
+    return (await drainServers(records, { seconds, force }, actions)) ? 0 : 1;
   } finally {
     await fleet.close();
   }

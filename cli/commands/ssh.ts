@@ -1,7 +1,7 @@
 import { SSH_FAILED } from "../../clients/ssh/fleet";
-import { answerWith } from "../../clients/interruption";
+import { setInterruptHandlers } from "../../clients/interruption";
 import { runSshSession } from "../../clients/ssh/sshSession";
-import { readDeployed } from "../../clients/pulumi/deployed";
+import { readDeployedCluster } from "../../clients/pulumi/deployed";
 import { addStackOptions, openSelectedStack, type StackSelection } from "../options";
 import { notDeployedMessage } from "../runCommand";
 import { type Subcommand, UsageError } from "../subcommand";
@@ -36,7 +36,7 @@ async function ssh(options: SshOptions, [name, ...args]: string[]): Promise<numb
   if (command[0]?.startsWith("-"))
     throw new UsageError(`put ${command[0]} before the server name: ha-cluster ssh [options] ${name!} [command]`);
   const stack = await openSelectedStack(options);
-  const { machines, reach } = await readDeployed(stack);
+  const { machines, reach } = await readDeployedCluster(stack);
   if (machines.length === 0) throw new Error(notDeployedMessage(stack.options.name));
   const server = machines.find((machine) => machine.name === name || machine.id === name)?.name;
   if (server === undefined)
@@ -46,7 +46,7 @@ async function ssh(options: SshOptions, [name, ...args]: string[]): Promise<numb
       `Cannot connect to ${server}: it is not provisioned yet. Run: pulumi up --stack ${stack.options.name}`,
     );
   // A signal ends the session at once, so there is nothing to announce.
-  answerWith({ first: () => undefined, later: () => undefined });
+  setInterruptHandlers({ first: () => undefined, later: () => undefined });
   const jumpHosts = machines.filter(({ role }) => role === "load-balancer").map((machine) => machine.name);
   return runSshSession(reach, { server, command, jumpHosts, forceTty: options.tty });
 }

@@ -1,5 +1,5 @@
 import { unlessInterrupted } from "../../clients/interruption";
-import { fleetOf, readDeployed } from "../../clients/pulumi/deployed";
+import { openDeployedFleet, readDeployedCluster } from "../../clients/pulumi/deployed";
 import { gatherStatus } from "../../operations/verify/status";
 import { formatStatus } from "../formatStatus";
 import { addStackOptions, jsonOption, openSelectedStack, type StackSelection } from "../options";
@@ -29,9 +29,9 @@ export const subcommand: Subcommand<StatusOptions> = {
 async function printStatus(options: StatusOptions): Promise<number> {
   const stack = await openSelectedStack(options);
   const { name } = stack.options;
-  const deployed = await readDeployed(stack);
+  const deployed = await readDeployedCluster(stack);
   if (deployed.machines.length === 0) return finish(notDeployedMessage(name), 2);
-  const fleet = fleetOf(deployed);
+  const fleet = openDeployedFleet(deployed);
   try {
     const status = await unlessInterrupted(gatherStatus(fleet, deployed));
     console.log(

@@ -1,8 +1,8 @@
 import type { Stack } from "../../clients/pulumi/stack";
-import { repair } from "../../operations/verify/repair";
-import { asJson, asTable, exitCode } from "../../operations/verify/report";
-import { mended, repairable, type Timed } from "../../operations/verify/repairRounds";
-import { verify } from "../../operations/verify/verify";
+import { runRepairRound } from "../../operations/verify/repair";
+import { formatVerifyJson, formatVerifyTable, getVerifyExitCode } from "../../operations/verify/report";
+import { repairInRounds, hasRepairableFindings, type TimedVerification } from "../../operations/verify/repairRounds";
+import { runVerification } from "../../operations/verify/verify";
 import { addStackOptions, jsonOption, openSelectedStack, type StackSelection } from "../options";
 import { type Subcommand, UsageError } from "../subcommand";
 
@@ -40,30 +40,30 @@ async function verifyCluster(options: VerifyOptions): Promise<number> {
   const { json, strict, replaceServers = false } = options;
   if (replaceServers && !options.repair) throw new UsageError("--replace-servers needs --repair");
   const stack = await openSelectedStack(options);
-  const printResult = ({ verdict, seconds }: Timed): void => {
+  const printResult = ({ verdict, seconds }: TimedVerification): void => {
     const { name } = stack.options;
-    console.log(json ? asJson(name, verdict, strict) : asTable(name, verdict, seconds));
+    console.log(json ? formatVerifyJson(name, verdict, strict) : formatVerifyTable(name, verdict, seconds));
   };
   const first = await verifyAndTime(stack);
   if (!options.repair) {
     printResult(first);
-    return exitCode(first.verdict.findings, strict);
+    return getVerifyExitCode(first.verdict.findings, strict);
   }
-  if (repairable(first) && !json) printResult(first);
+  if (hasRepairableFindings(first) && !json) printResult(first);
   const printProgress = (text: string): void => console.error(text);
   const echo = (text: string) => process.stderr.write(text);
-  const { last, failed } = await mended(first, {
+  const { last, failed } = await repairInRounds(first, {
     look: () => verifyAndTime(stack),
-    repair: (verdict) => repair(stack, verdict, { replaceServers, say: printProgress, echo }),
+    repair: (verdict) => runRepairRound(stack, verdict, { replaceServers, say: printProgress, echo }),
     say: printProgress,
   });
   printResult(last);
   const { findings } = last.verdict;
-  return failed ? exitCode(findings) || 1 : exitCode(findings, strict);
+  return failed ? getVerifyExitCode(findings) || 1 : getVerifyExitCode(findings, strict);
 }
 
-async function verifyAndTime(stack: Stack): Promise<Timed> {
+async function verifyAndTime(stack: Stack): Promise<TimedVerification> {
   const startedAt = Date.now();
-  const verdict = await verify(stack);
+  const verdict = await runVerification(stack);
   return { verdict, seconds: (Date.now() - startedAt) / 1000 };
 }

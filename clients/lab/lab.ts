@@ -1,15 +1,15 @@
 import { join } from "node:path";
-import { type ExecOptions, exec, type Result, run } from "../exec";
+import { type ExecOptions, exec, type ExecResult, execOrThrow } from "../exec";
 import { until } from "../poll";
 import { ROOT } from "./paths";
 
-export const LAB = join(ROOT, "lab", "lab.sh");
+export const LAB_SCRIPT = join(ROOT, "lab", "lab.sh");
 
 /** The resource types of a project, in deletion order, and the names of the resources that it has from the start. */
-const KINDS = ["server", "server group", "keypair", "port", "network", "security group"];
-const GIVEN = ["external", "default"];
+const RESOURCE_TYPES = ["server", "server group", "keypair", "port", "network", "security group"];
+const INITIAL_RESOURCE_NAMES = ["external", "default"];
 
-interface Item {
+interface LabResource {
   kind: string;
   id: string;
   name: string;
@@ -21,12 +21,12 @@ export class Lab {
   constructor(readonly project: string) {}
 
   up(options: ExecOptions = {}): Promise<string> {
-    return run(LAB, ["up"], { timeout: 1_200_000, ...options });
+    return execOrThrow(LAB_SCRIPT, ["up"], { timeout: 1_200_000, ...options });
   }
 
   /** Returns the environment variables that point Pulumi or an OpenStack client at the lab. */
   async environment(): Promise<Record<string, string>> {
-    const exports = await run(LAB, ["env", this.project]);
+    const exports = await execOrThrow(LAB_SCRIPT, ["env", this.project]);
     return Object.fromEntries(
       [...exports.matchAll(/^export (\w+)=(.*)$/gm)].map(([, key, value]) => [
         key!,
@@ -36,36 +36,36 @@ export class Lab {
   }
 
   /** Runs a script as root on a server, over a path that does not depend on the cluster. */
-  ssh(machine: string, script: string): Promise<Result> {
-    return exec(LAB, ["ssh", "--project", this.project, machine, script], { timeout: 120_000 });
+  ssh(machine: string, script: string): Promise<ExecResult> {
+    return exec(LAB_SCRIPT, ["ssh", "--project", this.project, machine, script], { timeout: 120_000 });
   }
 
   /** Like {@link ssh}, with text for the script's standard input. */
-  sshWithInput(machine: string, script: string, input: string): Promise<Result> {
-    return exec(LAB, ["ssh", "--project", this.project, machine, script], { timeout: 120_000, input });
+  sshWithInput(machine: string, script: string, input: string): Promise<ExecResult> {
+    return exec(LAB_SCRIPT, ["ssh", "--project", this.project, machine, script], { timeout: 120_000, input });
   }
 
   /** Like {@link ssh}, but returns stdout and throws on failure. */
-  on(machine: string, script: string): Promise<string> {
-    return run(LAB, ["ssh", "--project", this.project, machine, script], { timeout: 120_000 });
+  sshOrThrow(machine: string, script: string): Promise<string> {
+    return execOrThrow(LAB_SCRIPT, ["ssh", "--project", this.project, machine, script], { timeout: 120_000 });
   }
 
   /** Runs a command in the network namespace that simulates clients on the internet. */
-  client(...command: string[]): Promise<Result> {
-    return exec(LAB, ["client", ...command], { timeout: 120_000 });
+  client(...command: string[]): Promise<ExecResult> {
+    return exec(LAB_SCRIPT, ["client", ...command], { timeout: 120_000 });
   }
 
   power(machine: string, state: "on" | "off" | "reset"): Promise<string> {
-    return run(LAB, ["power", "--project", this.project, machine, state]);
+    return execOrThrow(LAB_SCRIPT, ["power", "--project", this.project, machine, state]);
   }
 
   /** Makes the next such action fail halfway, leaving the server powered off and in ERROR. */
-  failsNext(machine: string, action: "resize"): Promise<string> {
-    return run(LAB, ["fail", "--project", this.project, machine, action]);
+  failNextAction(machine: string, action: "resize"): Promise<string> {
+    return execOrThrow(LAB_SCRIPT, ["fail", "--project", this.project, machine, action]);
   }
 
   async openstack<T>(...args: string[]): Promise<T> {
-    const text = await run(LAB, ["openstack", ...args, "-f", "json"], {
+    const text = await execOrThrow(LAB_SCRIPT, ["openstack", ...args, "-f", "json"], {
       env: { ...process.env, OS_CLOUD: `lab-${this.project}` },
     });
     return JSON.parse(text) as T;
@@ -78,7 +78,7 @@ export class Lab {
    * @param complete whether to throw if any command fails
    */
   async openstackAll(commands: readonly string[], { complete = true } = {}): Promise<string> {
-    const { stdout, stderr } = await exec(LAB, ["openstack"], {
+    const { stdout, stderr } = await exec(LAB_SCRIPT, ["openstack"], {
       input: `${commands.join("\n")}\n`,
       env: { ...process.env, OS_CLOUD: `lab-${this.project}` },
     });
@@ -94,12 +94,12 @@ export class Lab {
    * @param namePrefix delete the resources of all projects whose names start with this instead. Requires the admin
    * project.
    */
-  async empty(namePrefix?: string): Promise<void> {
+  async deleteResources(namePrefix?: string): Promise<void> {
     let deleting: string[] = [];
     await until(
       `${namePrefix === undefined ? `the resources of project ${this.project}` : `the resources named ${namePrefix}*`} to be deleted`,
       async () => {
-        const remaining = await this.everything(deleting, namePrefix);
+        const remaining = await this.listRemainingResources(deleting, namePrefix);
         // Retry the deletions: a port that Nova is still detaching, and its network, cannot be deleted yet.
         deleting = remaining.map(({ kind, id }) => `${kind} delete ${id}`);
         return remaining;
@@ -110,31 +110,33 @@ export class Lab {
   }
 
   /** Runs the `before` commands, ignoring failures, then lists the resources that remain to be deleted. */
-  private async everything(before: readonly string[], namePrefix?: string): Promise<Item[]> {
+  private async listRemainingResources(before: readonly string[], namePrefix?: string): Promise<LabResource[]> {
     const allProjectsFlag = (kind: string): string =>
       namePrefix !== undefined && kind.startsWith("server") ? " --all-projects" : "";
-    const lists = KINDS.map((kind) => `${kind} list${allProjectsFlag(kind)} --format json`);
+    const lists = RESOURCE_TYPES.map((kind) => `${kind} list${allProjectsFlag(kind)} --format json`);
     const listed = await this.openstackAll([...before, ...lists], { complete: false });
     const arrays = listed.split(/^(?=\[)/m).map((text) => JSON.parse(text) as { ID?: string; Name: string }[]);
-    if (arrays.length !== KINDS.length)
-      throw new Error(`openstack listed only ${arrays.length} of ${KINDS.length} resource types`);
-    return KINDS.flatMap((kind, index) =>
+    if (arrays.length !== RESOURCE_TYPES.length)
+      throw new Error(`openstack listed only ${arrays.length} of ${RESOURCE_TYPES.length} resource types`);
+    return RESOURCE_TYPES.flatMap((kind, index) =>
       arrays[index]!.map(({ ID, Name }) => ({ kind, id: ID ?? Name, name: Name })),
-    ).filter(({ name }) => (namePrefix === undefined ? !GIVEN.includes(name) : name.startsWith(namePrefix)));
+    ).filter(({ name }) =>
+      namePrefix === undefined ? !INITIAL_RESOURCE_NAMES.includes(name) : name.startsWith(namePrefix),
+    );
   }
 
   /** Runs an OpenStack command as the cloud administrator. */
-  async admin(...args: string[]): Promise<void> {
-    await run(LAB, ["openstack", ...args], { env: { ...process.env, OS_CLOUD: "lab-admin" } });
+  async runAsAdmin(...args: string[]): Promise<void> {
+    await execOrThrow(LAB_SCRIPT, ["openstack", ...args], { env: { ...process.env, OS_CLOUD: "lab-admin" } });
   }
 
   /** Runs an OpenStack command and discards its output. */
   async openstackDo(...args: string[]): Promise<void> {
-    await run(LAB, ["openstack", ...args], { env: { ...process.env, OS_CLOUD: `lab-${this.project}` } });
+    await execOrThrow(LAB_SCRIPT, ["openstack", ...args], { env: { ...process.env, OS_CLOUD: `lab-${this.project}` } });
   }
 }
 
 /** Returns the spawn() arguments that run a command in the lab's client namespace. */
-export function clientCommand(...command: string[]): [file: string, args: string[]] {
-  return [LAB, ["client", ...command]];
+export function buildLabClientCommand(...command: string[]): [file: string, args: string[]] {
+  return [LAB_SCRIPT, ["client", ...command]];
 }

@@ -8,7 +8,7 @@ const LAB_STATE = process.env.HA_CLUSTER_LAB_STATE ?? "/var/lib/ha-cluster/lab";
  * Returns the Pulumi state folder of a lab stack. It is stored next to the lab's own state, without which it is
  * useless.
  */
-export function stackState(name: string): string {
+export function getLabStackStateFolder(name: string): string {
   return join(LAB_STATE, "..", `${name}-stack`);
 }
 

@@ -1,6 +1,6 @@
 import type { CloudSession } from "./session";
 
-export interface Rule {
+export interface NeutronRule {
   id: string;
   security_group_id: string;
   direction: string;
@@ -12,7 +12,7 @@ export interface Rule {
   remote_group_id: string | null;
 }
 
-export interface Port {
+export interface NeutronPort {
   id: string;
   name: string;
   /** The ID of the server that the port is attached to. Empty if it is detached. */
@@ -33,7 +33,7 @@ export interface Subnet {
 }
 
 /** The number of IDs per request. Web servers accept URLs of about 8 KB. */
-const AT_ONCE = 100;
+const MAX_IDS_PER_REQUEST = 100;
 
 /**
  * A minimal Neutron client for what Pulumi does not report: security group rules added outside Pulumi, ports that
@@ -42,8 +42,8 @@ const AT_ONCE = 100;
 export class Neutron {
   constructor(private readonly session: CloudSession) {}
 
-  async rules(groups: Iterable<string>): Promise<Rule[]> {
-    const responses = await this.ask<{ security_group_rules: Rule[] }>(
+  async listRules(groups: Iterable<string>): Promise<NeutronRule[]> {
+    const responses = await this.queryInChunks<{ security_group_rules: NeutronRule[] }>(
       "security-group-rules",
       "security_group_id",
       groups,
@@ -59,11 +59,15 @@ export class Neutron {
    * Lists the ports, in any network, that have one of the IDs, belong to one of the servers, or hold one of the
    * addresses.
    */
-  async ports(ids: Iterable<string>, servers: Iterable<string>, addresses: Iterable<string>): Promise<Port[]> {
+  async listPorts(
+    ids: Iterable<string>,
+    servers: Iterable<string>,
+    addresses: Iterable<string>,
+  ): Promise<NeutronPort[]> {
     const responses = await Promise.all([
-      this.ask<{ ports: Port[] }>("ports", "id", ids),
-      this.ask<{ ports: Port[] }>("ports", "device_id", servers),
-      this.ask<{ ports: Port[] }>(
+      this.queryInChunks<{ ports: NeutronPort[] }>("ports", "id", ids),
+      this.queryInChunks<{ ports: NeutronPort[] }>("ports", "device_id", servers),
+      this.queryInChunks<{ ports: NeutronPort[] }>(
         "ports",
         "fixed_ips",
         Array.from(addresses, (each) => `ip_address=${each}`),
@@ -73,7 +77,7 @@ export class Neutron {
     return [...new Map(ports.map((each) => [each.id, each])).values()];
   }
 
-  async port(id: string): Promise<PortAddresses & { network_id: string }> {
+  async getPort(id: string): Promise<PortAddresses & { network_id: string }> {
     const { port } = await this.session.read<{ port: PortAddresses & { network_id: string } }>(
       "network",
       `v2.0/ports/${encodeURIComponent(id)}`,
@@ -81,19 +85,19 @@ export class Neutron {
     return port;
   }
 
-  async changePort(id: string, port: PortAddresses): Promise<void> {
+  async updatePort(id: string, port: PortAddresses): Promise<void> {
     await this.session.call("network", `v2.0/ports/${encodeURIComponent(id)}`, "PUT", { body: { port } });
   }
 
-  async subnets(networkId: string): Promise<Subnet[]> {
+  async listSubnets(networkId: string): Promise<Subnet[]> {
     const query = `network_id=${encodeURIComponent(networkId)}`;
     return (await this.session.read<{ subnets: Subnet[] }>("network", `v2.0/subnets?${query}`)).subnets;
   }
 
-  private ask<T>(path: string, key: string, values: Iterable<string>): Promise<T[]> {
+  private queryInChunks<T>(path: string, key: string, values: Iterable<string>): Promise<T[]> {
     const all = [...values];
-    const chunks = Array.from({ length: Math.ceil(all.length / AT_ONCE) }, (_, index) =>
-      all.slice(index * AT_ONCE, (index + 1) * AT_ONCE),
+    const chunks = Array.from({ length: Math.ceil(all.length / MAX_IDS_PER_REQUEST) }, (_, index) =>
+      all.slice(index * MAX_IDS_PER_REQUEST, (index + 1) * MAX_IDS_PER_REQUEST),
     );
     return Promise.all(
       chunks.map((chunk) => {

@@ -1,6 +1,6 @@
 import { type CloudSession, httpStatusOf } from "./session";
 
-export interface Server {
+export interface NovaServer {
   id: string;
   /** E.g. `ACTIVE`, `SHUTOFF`, `ERROR`. */
   status: string;
@@ -12,22 +12,22 @@ export interface Server {
 }
 
 /** The metadata key that marks a capacity probe server. Its value is the cluster's original name. */
-export const PROBE = "ha-cluster-room";
+export const PROBE_METADATA_KEY = "ha-cluster-room";
 
 /**
  * Describes the servers that `up` creates to probe a zone's capacity: their metadata, the API path that lists them, and
  * a filter.
  */
-export function probesOf(clusterName: string) {
+export function describeCapacityProbes(clusterName: string) {
   return {
-    metadata: { [PROBE]: clusterName },
+    metadata: { [PROBE_METADATA_KEY]: clusterName },
     path: `servers/detail?name=${encodeURIComponent("-room$")}`,
-    are: ({ metadata }: Server): boolean => metadata?.[PROBE] === clusterName,
+    are: ({ metadata }: NovaServer): boolean => metadata?.[PROBE_METADATA_KEY] === clusterName,
   };
 }
 
 /** Nova responds only after the port is attached. */
-const ATTACH_SECONDS = 120;
+const ATTACH_TIMEOUT_SECONDS = 120;
 
 /** A minimal Nova client. It is needed because a Pulumi refresh does not detect that a server is in ERROR. */
 export class Nova {
@@ -35,7 +35,7 @@ export class Nova {
 
   /** Returns the server's status, such as `ACTIVE`, `SHUTOFF` or `ERROR`. */
   async status(server: string): Promise<string> {
-    return (await this.session.read<{ server: Server }>("compute", `servers/${server}`)).server.status;
+    return (await this.session.read<{ server: NovaServer }>("compute", `servers/${server}`)).server.status;
   }
 
   /**
@@ -73,7 +73,10 @@ export class Nova {
   /** Attaches a port as the server's last interface. */
   async attach(server: string, port: string): Promise<void> {
     const body = { interfaceAttachment: { port_id: port } };
-    await this.session.call("compute", `servers/${server}/os-interface`, "POST", { body, seconds: ATTACH_SECONDS });
+    await this.session.call("compute", `servers/${server}/os-interface`, "POST", {
+      body,
+      seconds: ATTACH_TIMEOUT_SECONDS,
+    });
   }
 
   /** Detaches a port without deleting it. */
@@ -82,16 +85,19 @@ export class Nova {
   }
 
   /** Lists the project's servers that are in ERROR. */
-  async failed(): Promise<Server[]> {
-    return (await this.session.read<{ servers: Server[] }>("compute", "servers/detail?status=ERROR")).servers;
+  async listFailedServers(): Promise<NovaServer[]> {
+    return (await this.session.read<{ servers: NovaServer[] }>("compute", "servers/detail?status=ERROR")).servers;
   }
 
   /** Lists all servers of the project, following pagination. */
-  async servers(): Promise<Server[]> {
-    const servers: Server[] = [];
+  async servers(): Promise<NovaServer[]> {
+    const servers: NovaServer[] = [];
     for (let marker: string | undefined = ""; marker !== undefined;) {
       const path: string = `servers/detail${marker === "" ? "" : `?marker=${encodeURIComponent(marker)}`}`;
-      const page = await this.session.read<{ servers: Server[]; servers_links?: { rel: string }[] }>("compute", path);
+      const page = await this.session.read<{ servers: NovaServer[]; servers_links?: { rel: string }[] }>(
+        "compute",
+        path,
+      );
       servers.push(...page.servers);
       marker = page.servers_links?.some(({ rel }) => rel === "next") ? page.servers.at(-1)?.id : undefined;
     }

@@ -15,7 +15,7 @@ export interface CloudAccess {
 export class CloudSession {
   private constructor(
     private readonly access: CloudAccess,
-    private readonly catalog: readonly Service[],
+    private readonly catalog: readonly CatalogService[],
     private token: string,
     /** The project that the token is scoped to. */
     readonly projectId: string | undefined,
@@ -25,13 +25,13 @@ export class CloudSession {
 
   static async open(access: CloudAccess): Promise<CloudSession> {
     const url = access.auth.auth_url!.replace(/\/+$/, "");
-    const response = await request(`${/\/v3$/.test(url) ? url : `${url}/v3`}/auth/tokens`, {
+    const response = await fetchFromCloud(`${/\/v3$/.test(url) ? url : `${url}/v3`}/auth/tokens`, {
       method: "POST",
       headers: { "Content-Type": "application/json" },
-      body: JSON.stringify(authentication(access.auth)),
+      body: JSON.stringify(buildTokenRequest(access.auth)),
     });
     const { token } = (await response.json()) as {
-      token: { catalog?: Service[]; project?: { id: string }; roles?: { name: string }[] };
+      token: { catalog?: CatalogService[]; project?: { id: string }; roles?: { name: string }[] };
     };
     return new CloudSession(
       access,
@@ -52,11 +52,11 @@ export class CloudSession {
    * @param requestOptions the JSON `body`, the Nova `microversion` if a newer one is needed, and the timeout in
    * `seconds` (default: 60)
    */
-  call(type: string, path: string, method = "GET", requestOptions: More = {}): Promise<Response> {
+  call(type: string, path: string, method = "GET", requestOptions: CloudRequestOptions = {}): Promise<Response> {
     return this.send(type, path, method, requestOptions).catch(async (error: unknown) => {
       // Tokens usually expire after an hour, and a rollout may take longer. A request rejected with 401 had no effect,
       // so it is safe to retry.
-      if (!isShutOut(error)) throw error;
+      if (!isUnauthorized(error)) throw error;
       this.token = (await CloudSession.open(this.access)).token;
       return this.send(type, path, method, requestOptions);
     });
@@ -66,7 +66,7 @@ export class CloudSession {
     type: string,
     path: string,
     method: string,
-    { body, microversion, seconds }: More,
+    { body, microversion, seconds }: CloudRequestOptions,
   ): Promise<Response> {
     const options = {
       method,
@@ -77,7 +77,7 @@ export class CloudSession {
       },
       ...(body !== undefined && { body: JSON.stringify(body) }),
     };
-    return request(`${this.endpoint(type)}/${path}`, options, seconds);
+    return fetchFromCloud(`${this.endpoint(type)}/${path}`, options, seconds);
   }
 
   private endpoint(type: string): string {
@@ -110,22 +110,22 @@ export function httpStatusOf(error: unknown): number | undefined {
 }
 
 /** Whether the cloud rejected the token or the credentials. */
-export function isShutOut(error: unknown): boolean {
+export function isUnauthorized(error: unknown): boolean {
   return httpStatusOf(error) === 401;
 }
 
-interface More {
+interface CloudRequestOptions {
   body?: unknown;
   microversion?: string;
   seconds?: number;
 }
 
-interface Service {
+interface CatalogService {
   type: string;
   endpoints: { interface: string; region: string; url: string }[];
 }
 
-async function request(url: string, options: RequestInit, seconds = 60): Promise<Response> {
+async function fetchFromCloud(url: string, options: RequestInit, seconds = 60): Promise<Response> {
   const signal = AbortSignal.timeout(seconds * 1000);
   const response = await fetch(url, { ...options, signal }).catch((error: unknown) => {
     // fetch() only reports "fetch failed". The reason is in the error's cause.
@@ -137,19 +137,19 @@ async function request(url: string, options: RequestInit, seconds = 60): Promise
   if (!response.ok)
     throw new CloudHttpError(
       response.status,
-      `OpenStack request ${new URL(url).pathname} failed with HTTP ${response.status}${await reason(response)}`,
+      `OpenStack request ${new URL(url).pathname} failed with HTTP ${response.status}${await readErrorMessage(response)}`,
     );
   return response;
 }
 
 /** Extracts the error message, if any, from a body such as `{ "forbidden": { "message": "Quota exceeded …" } }`. */
-async function reason(response: Response): Promise<string> {
+async function readErrorMessage(response: Response): Promise<string> {
   const found = /"message": ?"((?:[^"\\]|\\.)+)"/.exec(await response.text());
   return found ? `: ${found[1]!}` : "";
 }
 
 /** Builds a Keystone v3 token request. Application credentials imply their project; a password login needs a scope. */
-function authentication(auth: Record<string, string>): unknown {
+function buildTokenRequest(auth: Record<string, string>): unknown {
   if (auth.application_credential_id !== undefined) {
     const credential = { id: auth.application_credential_id, secret: auth.application_credential_secret };
     return { auth: { identity: { methods: ["application_credential"], application_credential: credential } } };
@@ -174,11 +174,11 @@ function authentication(auth: Record<string, string>): unknown {
  * @param provider the OpenStack provider's configuration, in which `cloud` names an entry of clouds.yaml
  * @throws if no cloud is configured
  */
-export function cloudAccess(provider: Record<string, unknown>, environment: NodeJS.ProcessEnv): CloudAccess {
+export function resolveCloudAccess(provider: Record<string, unknown>, environment: NodeJS.ProcessEnv): CloudAccess {
   const chosen = typeof provider.region === "string" ? provider.region : environment.OS_REGION_NAME;
   const region = chosen === undefined ? {} : { region: chosen };
   const name = typeof provider.cloud === "string" ? provider.cloud : environment.OS_CLOUD;
-  if (name !== undefined) return { ...fromCloudsYaml(name, environment), ...region };
+  if (name !== undefined) return { ...readCloudsYaml(name, environment), ...region };
   if (environment.OS_AUTH_URL === undefined) {
     throw new Error(
       "No OpenStack cloud is configured. Set openstack:cloud in the stack file, or set OS_CLOUD or OS_AUTH_URL",
@@ -194,7 +194,7 @@ export function cloudAccess(provider: Record<string, unknown>, environment: Node
   };
 }
 
-function fromCloudsYaml(name: string, environment: NodeJS.ProcessEnv): CloudAccess {
+function readCloudsYaml(name: string, environment: NodeJS.ProcessEnv): CloudAccess {
   const candidates = [
     ...(environment.OS_CLIENT_CONFIG_FILE === undefined ? [] : [environment.OS_CLIENT_CONFIG_FILE]),
     "clouds.yaml",
@@ -202,9 +202,9 @@ function fromCloudsYaml(name: string, environment: NodeJS.ProcessEnv): CloudAcce
     "/etc/openstack/clouds.yaml",
   ];
   for (const file of candidates) {
-    const cloud = entry(file, name);
+    const cloud = readCloudEntry(file, name);
     if (!cloud) continue;
-    const secret = entry(file.replace(/clouds\.yaml$/, "secure.yaml"), name);
+    const secret = readCloudEntry(file.replace(/clouds\.yaml$/, "secure.yaml"), name);
     return {
       auth: { ...cloud.auth, ...secret?.auth },
       ...(cloud.region_name === undefined ? {} : { region: cloud.region_name }),
@@ -219,7 +219,7 @@ export function openCloud(
   { options }: Stack,
   { cloud }: { cloud: { provider: Record<string, unknown> } },
 ): Promise<CloudSession> {
-  return CloudSession.open(cloudAccess(cloud.provider, { ...process.env, ...options.environment }));
+  return CloudSession.open(resolveCloudAccess(cloud.provider, { ...process.env, ...options.environment }));
 }
 
 interface CloudEntry {
@@ -228,7 +228,7 @@ interface CloudEntry {
   interface?: string;
 }
 
-function entry(path: string, name: string): CloudEntry | undefined {
+function readCloudEntry(path: string, name: string): CloudEntry | undefined {
   let text: string;
   try {
     text = readFileSync(path, "utf8");

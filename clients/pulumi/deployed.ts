@@ -1,15 +1,33 @@
-import { versionIn } from "../../core/diff/commands";
+import { parseScriptVersion } from "../../core/diff/commands";
 import type { RolloutRecord } from "../../core/diff/rollout";
-import { type Outputs, Fleet, type FleetOptions } from "../ssh/fleet";
+import { type ClusterOutputs, Fleet, type FleetOptions } from "../ssh/fleet";
 import type { Stack } from "./stack";
-import { byRole, type Role } from "../../core/plan/servers";
+import { mapRoles, type Role } from "../../core/plan/servers";
 import { SCRIPTS } from "../../core/base/file";
-import { besideScripts } from "../../core/render/bundle";
-import { readShown, type Scripts, scriptsOf, shown, tiersOf, versionOf } from "../../core/render/scripts";
-import { type Part, filesOfBundle, filesOfOldScripts, type PushedFile } from "./pushedFiles";
-import { type Connection, type Reach, reach } from "./sshAccess";
-import { clear, COMMAND, COPY, INSTANCE, machineOf, nameOf, PORT, readState, type Resource, roleOf } from "./resources";
-import type { Author } from "../../core/diff/deployed";
+import { extractSharedTexts } from "../../core/render/bundle";
+import {
+  parseScriptManifest,
+  type Scripts,
+  selectScripts,
+  createScriptManifest,
+  listScriptTiers,
+  computeScriptsVersion,
+} from "../../core/render/scripts";
+import { type DeploymentPart, parseBundleFiles, parseLegacyScripts, type PushedFile } from "./pushedFiles";
+import { type Connection, type SshAccess, buildSshAccess } from "./sshAccess";
+import {
+  unwrapSecrets,
+  REMOTE_COMMAND_TYPE,
+  COPY_TYPE,
+  INSTANCE_TYPE,
+  getResourceMachineId,
+  getUrnName,
+  PORT_TYPE,
+  readDecryptedResources,
+  type DecryptedStateResource,
+  getUrnRole,
+} from "./resources";
+import type { RunAuthor } from "../../core/diff/deployed";
 
 export interface DeployedPort {
   /** The Neutron ID. Empty if the state no longer records it. */
@@ -36,7 +54,7 @@ export interface DeployedMachine {
    */
   scripts?: string;
   /** The URN of the Command that deploys each part. A missing part never finished on the current instance. */
-  commands: Partial<Record<Part, string>>;
+  commands: Partial<Record<DeploymentPart, string>>;
   /** When the configuration was last deployed, in RFC 3339 format. */
   pushedAt?: string | undefined;
   /** The URN of the CopyToRemote resource that uploads the scripts. */
@@ -50,7 +68,7 @@ export interface DeployedMachine {
 }
 
 /** The deployed cluster, as recorded in the Pulumi state. */
-export interface Deployed {
+export interface DeployedCluster {
   machines: DeployedMachine[];
   /**
    * The script versions of the last run, one per tier, whether or not every server received them. Undefined after a run
@@ -64,8 +82,8 @@ export interface Deployed {
   /**
    * The last `pulumi up` and whether it finished. Undefined after a run of an earlier release that recorded no author.
    */
-  last?: { number: number; by: Author; ended: boolean };
-  reach: Reach;
+  last?: { number: number; by: RunAuthor; ended: boolean };
+  reach: SshAccess;
   cloud: {
     /** Whether the stack has any OpenStack resources. */
     used: boolean;
@@ -77,17 +95,17 @@ export interface Deployed {
   };
 }
 
-export async function readDeployed(stack: Stack): Promise<Deployed> {
-  return deployed(await readState(stack));
+export async function readDeployedCluster(stack: Stack): Promise<DeployedCluster> {
+  return parseDeployedCluster(await readDecryptedResources(stack));
 }
 
 /** The state resources that belong to one server. */
-interface Pieces {
+interface MachineResources {
   role?: Role;
-  instance?: Resource;
-  ports: Resource[];
-  commands: Map<string, Resource>;
-  copy?: Resource;
+  instance?: DecryptedStateResource;
+  ports: DecryptedStateResource[];
+  commands: Map<string, DecryptedStateResource>;
+  copy?: DecryptedStateResource;
 }
 
 /**
@@ -96,39 +114,39 @@ interface Pieces {
  *
  * @param resources the resources of a state export, with secrets decrypted
  */
-export function deployed(resources: readonly Resource[]): Deployed {
+export function parseDeployedCluster(resources: readonly DecryptedStateResource[]): DeployedCluster {
   const live = resources.filter((each) => each.delete !== true);
-  const ofType = (type: string): Resource[] => live.filter((each) => each.type === type);
-  const outputs = clear(ofType("pulumi:pulumi:Stack")[0]?.outputs ?? {}) as Partial<Outputs>;
+  const ofType = (type: string): DecryptedStateResource[] => live.filter((each) => each.type === type);
+  const outputs = unwrapSecrets(ofType("pulumi:pulumi:Stack")[0]?.outputs ?? {}) as Partial<ClusterOutputs>;
   const usesCloud = live.some(({ type }) => type.startsWith("openstack:"));
   const planned = new Map(Object.entries(outputs.servers ?? {}).map(([name, { id, role }]) => [id, { name, role }]));
-  const pieces = piecesOf(live);
+  const pieces = groupResourcesByMachine(live);
   for (const id of planned.keys()) if (!pieces.has(id)) pieces.set(id, { ports: [], commands: new Map() });
 
   const [cluster] = ofType("ha-cluster:index:Cluster");
-  const scripts = newestScripts(cluster);
+  const scripts = readNewestScripts(cluster);
   const machines: DeployedMachine[] = [];
   const connections = new Map<string, Connection>();
   for (const [id, machineResources] of pieces) {
     const plan = planned.get(id);
     const role = machineResources.role ?? (plan?.role as Role | undefined);
     if (role === undefined) continue;
-    const machine = machineFrom(id, plan?.name, role, usesCloud, machineResources, scripts?.[role]);
+    const machine = buildDeployedMachine(id, plan?.name, role, usesCloud, machineResources, scripts?.[role]);
     machines.push(machine);
-    const connection = connectionOf(machineResources);
+    const connection = findConnection(machineResources);
     if (connection) connections.set(machine.name, connection);
   }
   const groups = ofType("openstack:networking/secGroup:SecGroup");
-  const rollout = clear(cluster?.outputs?.rollout) as RolloutRecord | undefined;
+  const rollout = unwrapSecrets(cluster?.outputs?.rollout) as RolloutRecord | undefined;
   const [protection] = ofType("ha-cluster:index:Protection");
   const ended = rollout?.number === protection?.outputs?.rollout;
   return {
     machines: machines.sort((a, b) => (a.name < b.name ? -1 : 1)),
-    ...(scripts && { scripts: byRole((role) => [...scripts[role].versions.keys()]) }),
+    ...(scripts && { scripts: mapRoles((role) => [...scripts[role].versions.keys()]) }),
     ...(outputs.urls === undefined ? {} : { urls: outputs.urls }),
     ...(outputs.quorumRisk !== undefined && { quorumRisk: outputs.quorumRisk }),
     ...(rollout?.by && { last: { number: rollout.number, by: rollout.by, ended } }),
-    reach: reach(connections),
+    reach: buildSshAccess(connections),
     cloud: {
       used: usesCloud,
       provider: ofType("pulumi:providers:openstack")[0]?.inputs ?? {},
@@ -141,70 +159,73 @@ export function deployed(resources: readonly Resource[]): Deployed {
 }
 
 /** The script bundles that the last run deployed for one role. */
-interface Newest {
+interface RoleScriptBundles {
   /** The bundle of each tier, by version. */
   versions: Map<string, string>;
   /** One bundle with the scripts of all tiers. */
   texts: string;
 }
 
-function newestScripts(cluster: Resource | undefined): Record<Role, Newest> | undefined {
-  const [names, texts] = [text(cluster?.inputs?.names), text(cluster?.inputs?.texts)];
+function readNewestScripts(cluster: DecryptedStateResource | undefined): Record<Role, RoleScriptBundles> | undefined {
+  const [names, texts] = [asString(cluster?.inputs?.names), asString(cluster?.inputs?.texts)];
   if (names === undefined || texts === undefined) return undefined;
-  const all = readShown({ names, texts });
-  const bundled = (scripts: Scripts): string => shown({ ...all, scripts }, SCRIPTS).texts;
-  return byRole((role) => {
-    const [whole, tiers] = [scriptsOf(all, role), tiersOf(all, role)];
-    const sets = tiers.length === 0 ? [whole] : tiers.map((tier) => scriptsOf(all, role, tier));
-    return { versions: new Map(sets.map((each) => [versionOf(each), bundled(each)])), texts: bundled(whole) };
+  const all = parseScriptManifest({ names, texts });
+  const bundled = (scripts: Scripts): string => createScriptManifest({ ...all, scripts }, SCRIPTS).texts;
+  return mapRoles((role) => {
+    const [whole, tiers] = [selectScripts(all, role), listScriptTiers(all, role)];
+    const sets = tiers.length === 0 ? [whole] : tiers.map((tier) => selectScripts(all, role, tier));
+    return {
+      versions: new Map(sets.map((each) => [computeScriptsVersion(each), bundled(each)])),
+      texts: bundled(whole),
+    };
   });
 }
 
-function piecesOf(live: readonly Resource[]): Map<string, Pieces> {
-  const machines = new Map<string, Pieces>();
+function groupResourcesByMachine(live: readonly DecryptedStateResource[]): Map<string, MachineResources> {
+  const machines = new Map<string, MachineResources>();
   for (const each of live) {
-    if (![INSTANCE, PORT, COMMAND, COPY].includes(each.type)) continue;
-    const id = machineOf(each);
-    const pieces = machines.get(id) ?? { ports: [], commands: new Map<string, Resource>() };
+    if (![INSTANCE_TYPE, PORT_TYPE, REMOTE_COMMAND_TYPE, COPY_TYPE].includes(each.type)) continue;
+    const id = getResourceMachineId(each);
+    const pieces = machines.get(id) ?? { ports: [], commands: new Map<string, DecryptedStateResource>() };
     machines.set(id, pieces);
-    pieces.role ??= roleOf(each.urn);
-    if (each.type === INSTANCE) pieces.instance = each;
-    if (each.type === PORT) pieces.ports.push(each);
-    if (each.type === COPY && nameOf(each.urn) === `${id}-copy`) pieces.copy = each;
-    if (each.type === COMMAND) pieces.commands.set(nameOf(each.urn).slice(id.length + 1), each);
+    pieces.role ??= getUrnRole(each.urn);
+    if (each.type === INSTANCE_TYPE) pieces.instance = each;
+    if (each.type === PORT_TYPE) pieces.ports.push(each);
+    if (each.type === COPY_TYPE && getUrnName(each.urn) === `${id}-copy`) pieces.copy = each;
+    if (each.type === REMOTE_COMMAND_TYPE) pieces.commands.set(getUrnName(each.urn).slice(id.length + 1), each);
   }
   return machines;
 }
 
-function machineFrom(
+function buildDeployedMachine(
   id: string,
   plannedName: string | undefined,
   role: Role,
   ours: boolean,
-  pieces: Pieces,
-  newest: Newest | undefined,
+  pieces: MachineResources,
+  newest: RoleScriptBundles | undefined,
 ): DeployedMachine {
   const { instance, copy } = pieces;
-  const part = (partName: Part): Resource | undefined => {
+  const part = (partName: DeploymentPart): DecryptedStateResource | undefined => {
     const command = pieces.commands.get(partName);
-    return command && pushedTo(command, instance) ? command : undefined;
+    return command && ranOnInstance(command, instance) ? command : undefined;
   };
   const commands = (["scripts", "secrets", "config"] as const).flatMap((partName) => {
     const urn = part(partName)?.urn;
     return urn === undefined ? [] : [[partName, urn] as const];
   });
-  const name = hostname(id, pieces) ?? plannedName ?? id;
-  const version = versionIn(text(part("scripts")?.inputs?.create) ?? "");
+  const name = findHostname(id, pieces) ?? plannedName ?? id;
+  const version = parseScriptVersion(asString(part("scripts")?.inputs?.create) ?? "");
   const scripts = newest?.versions.get(version ?? "");
   return {
     id,
     name,
     role,
     files: [
-      ...(version === undefined ? filesOfOldScripts(stdin(part("scripts"))) : []),
-      ...(scripts === undefined ? [] : filesOfBundle(scripts, "scripts")),
-      ...filesOfBundle(stdin(part("secrets")), "secrets"),
-      ...filesOfBundle(stdin(part("config")), "config", besideScripts(newest?.texts ?? "")),
+      ...(version === undefined ? parseLegacyScripts(readCommandStdin(part("scripts"))) : []),
+      ...(scripts === undefined ? [] : parseBundleFiles(scripts, "scripts")),
+      ...parseBundleFiles(readCommandStdin(part("secrets")), "secrets"),
+      ...parseBundleFiles(readCommandStdin(part("config")), "config", extractSharedTexts(newest?.texts ?? "")),
     ],
     ...(version !== undefined && { scripts: version }),
     commands: Object.fromEntries(commands),
@@ -212,7 +233,7 @@ function machineFrom(
     ...(copy && { copy: copy.urn }),
     ours,
     ...(instance?.id === undefined ? {} : { server: { id: instance.id, urn: instance.urn } }),
-    ports: portsOf(id, role, name, pieces),
+    ports: listDeployedPorts(id, role, name, pieces),
   };
 }
 
@@ -220,24 +241,24 @@ function machineFrom(
  * Whether the Command ran on the current instance. If deploying to a recreated server fails, the state keeps the old
  * instance's Commands.
  */
-function pushedTo(command: Resource, instance: Resource | undefined): boolean {
-  const [server] = (clear(command.inputs?.triggers) ?? []) as unknown[];
+function ranOnInstance(command: DecryptedStateResource, instance: DecryptedStateResource | undefined): boolean {
+  const [server] = (unwrapSecrets(command.inputs?.triggers) ?? []) as unknown[];
   return server === undefined || instance?.id === undefined || server === instance.id;
 }
 
 /** Returns the host name in the cloud, which may differ from the name in a plan that was not applied. */
-function hostname(id: string, { instance, ports }: Pieces): string | undefined {
-  const name = text(instance?.outputs?.name) ?? text(instance?.inputs?.name);
+function findHostname(id: string, { instance, ports }: MachineResources): string | undefined {
+  const name = asString(instance?.outputs?.name) ?? asString(instance?.inputs?.name);
   if (name !== undefined) return name;
   for (const { urn, outputs } of ports) {
-    const port = text(outputs?.name) ?? "";
-    const suffix = nameOf(urn).slice(id.length);
+    const port = asString(outputs?.name) ?? "";
+    const suffix = getUrnName(urn).slice(id.length);
     if (suffix !== "" && port.endsWith(suffix)) return port.slice(0, -suffix.length);
   }
   return undefined;
 }
 
-function text(value: unknown): string | undefined {
+function asString(value: unknown): string | undefined {
   return typeof value === "string" ? value : undefined;
 }
 
@@ -245,23 +266,28 @@ function text(value: unknown): string | undefined {
  * Returns the server's ports. `pulumi refresh` removes a deleted port from the state, but the instance's inputs may
  * still have its ID, unless the instance was refreshed too.
  */
-function portsOf(id: string, role: Role, hostname: string, { instance, ports }: Pieces): DeployedPort[] {
+function listDeployedPorts(
+  id: string,
+  role: Role,
+  hostname: string,
+  { instance, ports }: MachineResources,
+): DeployedPort[] {
   const instanceNetworks = (instance?.inputs?.networks ?? []) as { port?: string }[];
   const missingPortIds = instanceNetworks.flatMap(({ port }) =>
     ports.some((each) => each.id === port) ? [] : (port ?? []),
   );
   const names = role === "load-balancer" ? ["external", "internal"] : ["internal"];
   return names.flatMap((name): DeployedPort[] => {
-    const found = ports.find((each) => nameOf(each.urn) === `${id}-${name}`);
+    const found = ports.find((each) => getUrnName(each.urn) === `${id}-${name}`);
     if (found?.id === undefined)
       return instance ? [{ id: missingPortIds.shift() ?? "", name: `${hostname}-${name}`, addresses: [] }] : [];
     const { urn, outputs } = found;
-    const network = text(outputs?.networkId);
+    const network = asString(outputs?.networkId);
     return [
       {
         id: found.id,
         urn,
-        name: text(outputs?.name) ?? nameOf(urn),
+        name: asString(outputs?.name) ?? getUrnName(urn),
         addresses: (outputs?.allFixedIps ?? []) as string[],
         ...(network !== undefined && { network }),
       },
@@ -270,16 +296,16 @@ function portsOf(id: string, role: Role, hostname: string, { instance, ports }: 
 }
 
 /** Returns the SSH connection of the latest deployment step, even if that step ran on a previous instance. */
-function connectionOf({ commands }: Pieces): Connection | undefined {
+function findConnection({ commands }: MachineResources): Connection | undefined {
   const command = commands.get("config") ?? commands.get("secrets") ?? commands.get("scripts");
-  return clear(command?.inputs?.connection) as Connection | undefined;
+  return unwrapSecrets(command?.inputs?.connection) as Connection | undefined;
 }
 
-function stdin(command: Resource | undefined): string {
-  return text(clear(command?.inputs?.stdin)) ?? "";
+function readCommandStdin(command: DecryptedStateResource | undefined): string {
+  return asString(unwrapSecrets(command?.inputs?.stdin)) ?? "";
 }
 
 /** Opens SSH access to the servers, using the connections recorded in the state. */
-export function fleetOf({ reach, urls = [] }: Deployed, options?: FleetOptions): Fleet {
-  return Fleet.of({ ...reach, urls, vips: {}, servers: {}, listeners: {} }, options);
+export function openDeployedFleet({ reach, urls = [] }: DeployedCluster, options?: FleetOptions): Fleet {
+  return Fleet.fromOutputs({ ...reach, urls, vips: {}, servers: {}, listeners: {} }, options);
 }

@@ -1,29 +1,29 @@
-import { REFUSED } from "../../core/diff/checkOverwrite";
+import { REFUSAL_WARNING_PREFIX } from "../../core/diff/checkOverwrite";
 import type { Stack } from "./stack";
 
 /** One resource step from `pulumi preview --json` or `pulumi refresh --preview-only --json`. */
-export interface Step {
+export interface PreviewStep {
   op: string;
   urn: string;
   diffReasons?: string[];
-  oldState?: State;
-  newState?: State;
+  oldState?: PreviewResourceState;
+  newState?: PreviewResourceState;
 }
 
-interface State {
+interface PreviewResourceState {
   type: string;
   inputs?: Record<string, unknown>;
   outputs?: Record<string, unknown>;
 }
 
 /** Lists the differences between the cloud and the state, using a refresh preview. It changes nothing. */
-export function readDrift(stack: Stack): Promise<Step[]> {
-  return steps(stack, ["refresh", "--preview-only"]);
+export function readDrift(stack: Stack): Promise<PreviewStep[]> {
+  return readPreviewSteps(stack, ["refresh", "--preview-only"]);
 }
 
 /** Lists the undeployed changes in the stack file or the program. */
-export function readAhead(stack: Stack): Promise<Step[]> {
-  return steps(stack, ["preview"]);
+export function readPendingChanges(stack: Stack): Promise<PreviewStep[]> {
+  return readPreviewSteps(stack, ["preview"]);
 }
 
 /**
@@ -31,8 +31,8 @@ export function readAhead(stack: Stack): Promise<Step[]> {
  *
  * @throws if `up` would be refused, which a preview only reports as a warning
  */
-export function readPlanned(stack: Stack, options: readonly string[], env: NodeJS.ProcessEnv): Promise<Step[]> {
-  return steps(stack, ["preview", ...options], env, [REFUSED]);
+export function previewUp(stack: Stack, options: readonly string[], env: NodeJS.ProcessEnv): Promise<PreviewStep[]> {
+  return readPreviewSteps(stack, ["preview", ...options], env, [REFUSAL_WARNING_PREFIX]);
 }
 
 /**
@@ -40,19 +40,24 @@ export function readPlanned(stack: Stack, options: readonly string[], env: NodeJ
  *
  * @param fatalMarkers text that turns a diagnostic into an error, whatever its severity
  */
-async function steps(stack: Stack, command: string[], env = stack.env, fatalMarkers: string[] = []): Promise<Step[]> {
+async function readPreviewSteps(
+  stack: Stack,
+  command: string[],
+  env = stack.env,
+  fatalMarkers: string[] = [],
+): Promise<PreviewStep[]> {
   const { name, configFile } = stack.options;
   const file = configFile === undefined ? [] : ["--config-file", configFile];
   const { code, stdout, stderr } = await stack.pulumi([...command, "--json", "--stack", name, ...file], { env });
-  let parsed: { steps?: Step[]; diagnostics?: { message: string; severity: string }[] };
+  let parsed: { steps?: PreviewStep[]; diagnostics?: { message: string; severity: string }[] };
   try {
     parsed = JSON.parse(stdout) as typeof parsed;
   } catch {
-    throw new Error(lastLines(stderr || stdout));
+    throw new Error(joinLastLines(stderr || stdout));
   }
   if (code !== 0) {
     const errors = (parsed.diagnostics ?? []).filter(({ severity }) => severity === "error");
-    throw new Error(lastLines(errors.map(({ message }) => message).join("\n") || stderr));
+    throw new Error(joinLastLines(errors.map(({ message }) => message).join("\n") || stderr));
   }
   const refused = (parsed.diagnostics ?? []).find(({ message }) =>
     fatalMarkers.some((marker) => message.includes(marker)),
@@ -61,6 +66,6 @@ async function steps(stack: Stack, command: string[], env = stack.env, fatalMark
   return (parsed.steps ?? []).filter(({ op }) => op !== "same" && op !== "refresh" && op !== "read");
 }
 
-function lastLines(text: string): string {
+function joinLastLines(text: string): string {
   return text.trim().split("\n").slice(-3).join(" ");
 }

@@ -1,8 +1,8 @@
 import { SCRIPTS } from "../../core/base/file";
-import { unabridged } from "../../core/render/bundle";
+import { expandBundle } from "../../core/render/bundle";
 
 /** One of the three steps in which files are deployed to a server. */
-export type Part = "scripts" | "secrets" | "config";
+export type DeploymentPart = "scripts" | "secrets" | "config";
 
 /** A file that the last deployment installed on a server. */
 export interface PushedFile {
@@ -11,10 +11,10 @@ export interface PushedFile {
   mode: string;
   owner: string;
   text: string;
-  part: Part;
+  part: DeploymentPart;
 }
 
-const HEADER = /^==> (\S+) (\d+) (\S+)(?: (\S+))?$/;
+const BUNDLE_FILE_HEADER = /^==> (\S+) (\d+) (\S+)(?: (\S+))?$/;
 
 /**
  * Parses a bundle into its files; the inverse of core/render/bundle.ts.
@@ -22,23 +22,27 @@ const HEADER = /^==> (\S+) (\d+) (\S+)(?: (\S+))?$/;
  * @param texts the contents of files that the bundle only names. Named files that are not in it come from an earlier
  * release and are skipped.
  */
-export function filesOfBundle(bundle: string, part: Part, texts: Readonly<Record<string, string>> = {}): PushedFile[] {
+export function parseBundleFiles(
+  bundle: string,
+  part: DeploymentPart,
+  texts: Readonly<Record<string, string>> = {},
+): PushedFile[] {
   const files: PushedFile[] = [];
-  for (const line of unabridged(bundle, texts).split("\n")) {
+  for (const line of expandBundle(bundle, texts).split("\n")) {
     if (line === "==> end") break;
-    const [, path, mode, owner, unknown] = HEADER.exec(line) ?? [];
+    const [, path, mode, owner, unknown] = BUNDLE_FILE_HEADER.exec(line) ?? [];
     if (unknown !== undefined) continue;
-    if (path !== undefined) files.push({ path, mode: plain(mode!), owner: owner!, text: "", part });
+    if (path !== undefined) files.push({ path, mode: normalizeFileMode(mode!), owner: owner!, text: "", part });
     else if (files.length > 0) files.at(-1)!.text += `${line}\n`;
   }
   return files;
 }
 
-const INSTALLED = /^install_script (\S+) <<'(\S+)'\n([\s\S]*?^)\2$/gm;
+const LEGACY_SCRIPT_PATTERN = /^install_script (\S+) <<'(\S+)'\n([\s\S]*?^)\2$/gm;
 
 /** Extracts the scripts from the installer that earlier releases stored in each server's Command. */
-export function filesOfOldScripts(text: string): PushedFile[] {
-  return [...text.matchAll(INSTALLED)].map(([, name, , script]) => ({
+export function parseLegacyScripts(text: string): PushedFile[] {
+  return [...text.matchAll(LEGACY_SCRIPT_PATTERN)].map(([, name, , script]) => ({
     path: `${SCRIPTS}/${name!}`,
     mode: "755",
     owner: "root:root",
@@ -47,6 +51,6 @@ export function filesOfOldScripts(text: string): PushedFile[] {
   }));
 }
 
-function plain(mode: string): string {
+function normalizeFileMode(mode: string): string {
   return parseInt(mode, 8).toString(8);
 }

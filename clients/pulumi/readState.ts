@@ -1,6 +1,6 @@
 import { exec, type ExecOptions } from "../exec";
-import type { Deployed, Pending, Resource } from "../../core/diff/deployed";
-import { deployed } from "../../core/diff/parseState";
+import type { Deployed, PendingOperation, StateResource } from "../../core/diff/deployed";
+import { parseDeployedState } from "../../core/diff/parseState";
 
 /**
  * Reads the deployed cluster with `pulumi stack export`. This works inside a running `up` or `preview`, and needs no
@@ -18,7 +18,7 @@ export async function readState(stack: string, options: ExecOptions = {}): Promi
   });
   if (code !== 0) throw new Error(stderr.trim().replace(/^error: /, ""));
   const { deployment } = JSON.parse(stdout) as {
-    deployment: { resources?: Resource[]; pending_operations?: Pending[] };
+    deployment: { resources?: StateResource[]; pending_operations?: PendingOperation[] };
   };
-  return deployed(deployment.resources ?? [], deployment.pending_operations ?? []);
+  return parseDeployedState(deployment.resources ?? [], deployment.pending_operations ?? []);
 }

@@ -1,8 +1,8 @@
 import type { Stack } from "./stack";
-import { COMPONENTS, type Role } from "../../core/plan/servers";
+import { ROLE_BY_COMPONENT_TYPE, type Role } from "../../core/plan/servers";
 
 /** A resource in the output of `pulumi stack export --show-secrets`. */
-export interface Resource {
+export interface DecryptedStateResource {
   urn: string;
   type: string;
   id?: string;
@@ -15,41 +15,45 @@ export interface Resource {
 }
 
 /** Returns the output of `pulumi stack export`. Secrets stay encrypted without `--show-secrets`. */
-export function exported(stack: Stack, ...options: "--show-secrets"[]): Promise<string> {
-  return stack.must(["stack", "export", ...options, "--stack", stack.options.name]);
+export function exportStackState(stack: Stack, ...options: "--show-secrets"[]): Promise<string> {
+  return stack.runOrThrow(["stack", "export", ...options, "--stack", stack.options.name]);
 }
 
-export async function readState(stack: Stack): Promise<Resource[]> {
-  const text = await exported(stack, "--show-secrets");
-  return (JSON.parse(text) as { deployment?: { resources?: Resource[] } }).deployment?.resources ?? [];
+export async function readDecryptedResources(stack: Stack): Promise<DecryptedStateResource[]> {
+  const text = await exportStackState(stack, "--show-secrets");
+  return (JSON.parse(text) as { deployment?: { resources?: DecryptedStateResource[] } }).deployment?.resources ?? [];
 }
 
-export function typeOf(urn: string): string {
+export function getUrnType(urn: string): string {
   return urn.split("::")[2]?.split("$").at(-1) ?? "";
 }
 
-export function nameOf(urn: string): string {
+export function getUrnName(urn: string): string {
   return urn.split("::").at(-1) ?? urn;
 }
 
 /** Returns the role of the server that a resource belongs to, if any, from the parent types in its URN. */
-export function roleOf(urn: string): Role | undefined {
+export function getUrnRole(urn: string): Role | undefined {
   const types = urn.split("::")[2]?.split("$") ?? [];
-  return types.map((type) => COMPONENTS[type]).find((role) => role !== undefined);
+  return types.map((type) => ROLE_BY_COMPONENT_TYPE[type]).find((role) => role !== undefined);
 }
 
 /** Returns the ID of the server that a resource belongs to, from the name of its parent component or its own name. */
-export function machineOf({ urn, type, parent }: Pick<Resource, "urn" | "type" | "parent">): string {
-  if (type === INSTANCE || parent === undefined || roleOf(parent) === undefined) {
-    return nameOf(urn).replace(/-(copy|scripts|secrets|config|adoption|internal|external)$/, "");
+export function getResourceMachineId({
+  urn,
+  type,
+  parent,
+}: Pick<DecryptedStateResource, "urn" | "type" | "parent">): string {
+  if (type === INSTANCE_TYPE || parent === undefined || getUrnRole(parent) === undefined) {
+    return getUrnName(urn).replace(/-(copy|scripts|secrets|config|adoption|internal|external)$/, "");
   }
-  return nameOf(parent);
+  return getUrnName(parent);
 }
 
-export const INSTANCE = "openstack:compute/instance:Instance";
-export const PORT = "openstack:networking/port:Port";
-export const COMMAND = "command:remote:Command";
-export const COPY = "command:remote:CopyToRemote";
+export const INSTANCE_TYPE = "openstack:compute/instance:Instance";
+export const PORT_TYPE = "openstack:networking/port:Port";
+export const REMOTE_COMMAND_TYPE = "command:remote:Command";
+export const COPY_TYPE = "command:remote:CopyToRemote";
 
 /**
  * Pulumi's signature for secrets (sdk/go/common/resource). A decrypted export has `{ [SIGNATURE]: SECRET, plaintext:
@@ -59,15 +63,15 @@ const SIGNATURE = "4dabf18193072939515e22adb298388d";
 const SECRET = "1b47061264138c4ac30d75fd1eb44270";
 
 /** Replaces every secret wrapper in a value, at any depth, with its plaintext. */
-export function clear(value: unknown): unknown {
-  if (Array.isArray(value)) return value.map(clear);
+export function unwrapSecrets(value: unknown): unknown {
+  if (Array.isArray(value)) return value.map(unwrapSecrets);
   if (typeof value !== "object" || value === null) return value;
   const { plaintext } = value as { plaintext?: unknown };
-  if (SIGNATURE in value && typeof plaintext === "string") return clear(JSON.parse(plaintext));
-  return Object.fromEntries(Object.entries(value).map(([key, each]) => [key, clear(each)]));
+  if (SIGNATURE in value && typeof plaintext === "string") return unwrapSecrets(JSON.parse(plaintext));
+  return Object.fromEntries(Object.entries(value).map(([key, each]) => [key, unwrapSecrets(each)]));
 }
 
-/** Wraps a value as a secret, which `pulumi stack import` encrypts. The inverse of {@link clear}. */
-export function secret(value: unknown): unknown {
+/** Wraps a value as a secret, which `pulumi stack import` encrypts. The inverse of {@link unwrapSecrets}. */
+export function wrapSecret(value: unknown): unknown {
   return { [SIGNATURE]: SECRET, plaintext: JSON.stringify(value) };
 }

@@ -1,8 +1,8 @@
-import type { Outputs } from "../ssh/fleet";
-import { forOpenSsh } from "../../core/secrets/openssh";
+import type { ClusterOutputs } from "../ssh/fleet";
+import { toOpenSshPrivateKey } from "../../core/secrets/openssh";
 
 /** The SSH commands, private key and host keys needed to log in to the servers. */
-export type Reach = Pick<Outputs, "ssh" | "sshPrivateKey" | "sshKnownHosts">;
+export type SshAccess = Pick<ClusterOutputs, "ssh" | "sshPrivateKey" | "sshKnownHosts">;
 
 /** The SSH connection that a Command resource used to deploy to a server. */
 export interface Connection {
@@ -19,25 +19,25 @@ export interface Connection {
  *
  * @param connections keyed by host name
  */
-export function reach(connections: ReadonlyMap<string, Connection>): Reach {
+export function buildSshAccess(connections: ReadonlyMap<string, Connection>): SshAccess {
   const all = [...connections.values()].flatMap((each) => (each.proxy ? [each, each.proxy] : [each]));
   return {
-    ssh: Object.fromEntries([...connections].map(([name, connection]) => [name, command(connection)])),
-    sshPrivateKey: forOpenSsh(all[0]?.privateKey ?? ""),
+    ssh: Object.fromEntries([...connections].map(([name, connection]) => [name, formatSshCommand(connection)])),
+    sshPrivateKey: toOpenSshPrivateKey(all[0]?.privateKey ?? ""),
     sshKnownHosts: [
       ...new Set(all.map(({ host, port = 22, hostKey }) => `${port === 22 ? host : `[${host}]:${port}`} ${hostKey}`)),
     ],
   };
 }
 
-function command({ proxy, ...self }: Connection): string {
+function formatSshCommand({ proxy, ...self }: Connection): string {
   const { host, port = 22, user } = self;
-  const jump = proxy ? ["-J", destination(proxy)] : [];
+  const jump = proxy ? ["-J", formatJumpDestination(proxy)] : [];
   return ["ssh", ...jump, ...(port === 22 ? [] : ["-p", String(port)]), `${user}@${host}`].join(" ");
 }
 
 /** Formats a destination for the -J option of ssh. */
-function destination({ user, host, port = 22 }: Connection): string {
+function formatJumpDestination({ user, host, port = 22 }: Connection): string {
   const address = host.includes(":") ? `[${host}]` : host;
   return `${user}@${address}${port === 22 ? "" : `:${port}`}`;
 }

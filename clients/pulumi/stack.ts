@@ -2,10 +2,10 @@ import { existsSync, rmSync } from "node:fs";
 import { join } from "node:path";
 
 import type { Deployed } from "../../core/diff/deployed";
-import { NAMESPACE, structured } from "../../core/config/engineValues";
+import { NAMESPACE, parseConfigValue } from "../../core/config/engineValues";
 import { findProjectFolder, PACKAGE_ROOT } from "../project";
 import { readState } from "./readState";
-import { type ExecOptions, exec, type Result, run } from "../exec";
+import { type ExecOptions, exec, type ExecResult, execOrThrow } from "../exec";
 
 export interface StackOptions {
   name: string;
@@ -25,7 +25,7 @@ export interface StackOptions {
  * The timeout of `up` in milliseconds. It is long because a killed run leaves a lock and untracked resources, and the
  * user can interrupt it anyway.
  */
-const LONGEST_RUN = 24 * 3_600_000;
+const UP_TIMEOUT_MS = 24 * 3_600_000;
 
 /** A Pulumi stack, operated through the Pulumi CLI. */
 export class Stack {
@@ -35,10 +35,10 @@ export class Stack {
   ) {}
 
   static async open(options: StackOptions): Promise<Stack> {
-    const stack = new Stack(options, await environment(options));
+    const stack = new Stack(options, await buildPulumiEnvironment(options));
     const file = join(options.checkout ?? findProjectFolder(), `Pulumi.${options.name}.yaml`);
     const fileExisted = existsSync(file);
-    await stack.must(["stack", "select", "--create", options.name]);
+    await stack.runOrThrow(["stack", "select", "--create", options.name]);
     // `stack select --create` writes a stack file into the checkout even if the configuration is stored elsewhere.
     if (!fileExisted) rmSync(file, { force: true });
     return stack;
@@ -46,35 +46,35 @@ export class Stack {
 
   /** Opens an existing stack, by default the selected one. It does not create or select a stack. */
   static async existing(options: Omit<StackOptions, "name"> & { name?: string }): Promise<Stack> {
-    const env = await environment(options);
+    const env = await buildPulumiEnvironment(options);
     const name = options.name ?? (await readSelectedStack(options.checkout ?? findProjectFolder(), env));
     return new Stack({ ...options, name }, env);
   }
 
   /** Runs a Pulumi command in the stack's environment. A non-zero exit code is returned, not thrown. */
-  pulumi(args: readonly string[], options: ExecOptions = {}): Promise<Result> {
-    return exec("pulumi", [...args, "--non-interactive"], { ...this.place, ...options });
+  pulumi(args: readonly string[], options: ExecOptions = {}): Promise<ExecResult> {
+    return exec("pulumi", [...args, "--non-interactive"], { ...this.execOptions, ...options });
   }
 
   /** Runs `pulumi up`. The stack outputs are suppressed, because they would push the cause out of an error message. */
   up(args: readonly string[] = [], options: ExecOptions = {}): Promise<string> {
-    return this.must(["up", "--yes", "--skip-preview", "--suppress-outputs", ...this.select(), ...args], {
-      timeout: LONGEST_RUN,
+    return this.runOrThrow(["up", "--yes", "--skip-preview", "--suppress-outputs", ...this.stackArguments(), ...args], {
+      timeout: UP_TIMEOUT_MS,
       ...options,
     });
   }
 
-  preview(args: readonly string[] = [], options: ExecOptions = {}): Promise<Result> {
-    return this.pulumi(["preview", ...this.select(), ...args], options);
+  preview(args: readonly string[] = [], options: ExecOptions = {}): Promise<ExecResult> {
+    return this.pulumi(["preview", ...this.stackArguments(), ...args], options);
   }
 
   destroy(options: ExecOptions = {}): Promise<string> {
-    return this.must(["destroy", "--yes", "--skip-preview", ...this.select()], options);
+    return this.runOrThrow(["destroy", "--yes", "--skip-preview", ...this.stackArguments()], options);
   }
 
   async outputs<T>({ secrets = false } = {}): Promise<T> {
     const args = ["stack", "output", "--json", "--stack", this.options.name, ...(secrets ? ["--show-secrets"] : [])];
-    return JSON.parse(await this.must(args)) as T;
+    return JSON.parse(await this.runOrThrow(args)) as T;
   }
 
   /**
@@ -82,31 +82,36 @@ export class Stack {
    * decrypted.
    */
   async config(): Promise<Record<string, unknown>> {
-    const args = ["config", "--json", "--show-secrets", ...this.select()];
-    const all = JSON.parse(await this.must(args)) as Record<string, { value: string; objectValue?: unknown }>;
+    const args = ["config", "--json", "--show-secrets", ...this.stackArguments()];
+    const all = JSON.parse(await this.runOrThrow(args)) as Record<string, { value: string; objectValue?: unknown }>;
     return Object.fromEntries(
       Object.entries(all).flatMap(([key, { value, objectValue }]) =>
-        key.startsWith(NAMESPACE) ? [[key.slice(NAMESPACE.length), objectValue ?? structured(value)]] : [],
+        key.startsWith(NAMESPACE) ? [[key.slice(NAMESPACE.length), objectValue ?? parseConfigValue(value)]] : [],
       ),
     );
   }
 
   /** Reads the deployed cluster from the Pulumi state, without decrypting secrets. */
   deployed(): Promise<Deployed> {
-    return readState(this.options.name, this.place);
+    return readState(this.options.name, this.execOptions);
   }
 
   /** Runs a Pulumi command and returns stdout. Throws on failure. */
-  must(args: readonly string[], options: ExecOptions = {}): Promise<string> {
-    return run("pulumi", [...args, "--non-interactive"], { ...this.place, ...options });
+  runOrThrow(args: readonly string[], options: ExecOptions = {}): Promise<string> {
+    return execOrThrow("pulumi", [...args, "--non-interactive"], { ...this.execOptions, ...options });
   }
 
-  private get place(): ExecOptions {
+  private get execOptions(): ExecOptions {
     const orderly = `pulumi to finish its current operations, which can take minutes if a server is booting. A second Ctrl-C leaves untracked resources in the cloud; in that case, run: ha-cluster recover run --stack ${this.options.name}`;
-    return { cwd: this.options.checkout ?? findProjectFolder(), env: this.env, timeout: 1_200_000, orderly };
+    return {
+      cwd: this.options.checkout ?? findProjectFolder(),
+      env: this.env,
+      timeout: 1_200_000,
+      gracefulShutdown: orderly,
+    };
   }
 
-  private select(): string[] {
+  private stackArguments(): string[] {
     const { name, configFile } = this.options;
     return ["--stack", name, ...(configFile === undefined ? [] : ["--config-file", configFile])];
   }
@@ -122,7 +127,7 @@ async function readSelectedStack(cwd: string, env: NodeJS.ProcessEnv): Promise<s
 }
 
 /** Builds the environment for Pulumi: the variables from toolchain/env.sh, plus the stack's own settings. */
-async function environment(options: Omit<StackOptions, "name">): Promise<NodeJS.ProcessEnv> {
+async function buildPulumiEnvironment(options: Omit<StackOptions, "name">): Promise<NodeJS.ProcessEnv> {
   const shell = ['eval "$("$0")" && env -0', join(PACKAGE_ROOT, "toolchain", "env.sh")];
   const { code, stdout } = await exec("bash", ["-c", ...shell]);
   if (code !== 0)

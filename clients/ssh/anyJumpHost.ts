@@ -1,37 +1,38 @@
-import type { Result } from "../exec";
+import type { ExecResult } from "../exec";
 import { type Fleet, type ScriptOptions, SSH_FAILED } from "./fleet";
 
 /** The result of a first command on a server, and a way to run more commands over the same route. */
-export interface Reached {
+export interface ServerRoute {
   /** The result of the first command. */
-  first: Result;
+  first: ExecResult;
   /**
    * Runs another command through the same jump host. The timeout is long, because SSH keepalives detect a lost
    * connection.
    */
-  run: (command: string, streams?: Pick<ScriptOptions, "input" | "echo">) => Promise<Result>;
+  run: (command: string, streams?: Pick<ScriptOptions, "input" | "echo">) => Promise<ExecResult>;
 }
 
-const SECONDS = { first: 120, later: 24 * 3600 };
+const COMMAND_TIMEOUT_SECONDS = { first: 120, later: 24 * 3600 };
 
 /**
  * Runs a command on a server. If SSH fails, retries with each load balancer as the jump host. If every route fails,
  * `first.code` is the exit code of ssh.
  */
-export async function byAnyWay(
+export async function runViaAnyJumpHost(
   fleet: Pick<Fleet, "run">,
   machines: readonly { name: string; role: string }[],
   name: string,
   command: string,
-): Promise<Reached> {
+): Promise<ServerRoute> {
   const routes = machines.filter(({ role }) => role === "load-balancer").map(({ name: by }) => ({ by }));
   for (let route = {}; ;) {
-    const first = await fleet.run(name, command, { seconds: SECONDS.first, ...route });
+    const first = await fleet.run(name, command, { seconds: COMMAND_TIMEOUT_SECONDS.first, ...route });
     const next = routes.shift();
     if (first.code !== SSH_FAILED || !next)
       return {
         first,
-        run: (nextCommand, streams) => fleet.run(name, nextCommand, { seconds: SECONDS.later, ...route, ...streams }),
+        run: (nextCommand, streams) =>
+          fleet.run(name, nextCommand, { seconds: COMMAND_TIMEOUT_SECONDS.later, ...route, ...streams }),
       };
     route = next;
   }

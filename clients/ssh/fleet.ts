@@ -2,16 +2,16 @@ import { spawn } from "node:child_process";
 import { rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { Duplex } from "node:stream";
-import type { Description } from "../../core/plan/describe";
-import { exec, type ExecOptions, type Result, run } from "../exec";
-import { ownFolder } from "../privateFolder";
+import type { ClusterSummary } from "../../core/plan/describe";
+import { exec, type ExecOptions, type ExecResult, execOrThrow } from "../exec";
+import { createPrivateFolder } from "../privateFolder";
 import type { Stack } from "../pulumi/stack";
 
 /** The exit code with which ssh reports its own failure, as opposed to a failure of the remote command. */
 export const SSH_FAILED = 255;
 
 /** The stack outputs of the Pulumi program. */
-export interface Outputs extends Description {
+export interface ClusterOutputs extends ClusterSummary {
   sshPrivateKey: string;
   sshKnownHosts: string[];
 }
@@ -40,17 +40,17 @@ export interface FleetOptions {
  */
 export class Fleet {
   private constructor(
-    readonly outputs: Outputs,
+    readonly outputs: ClusterOutputs,
     /** A private temporary folder that holds the SSH keys and configuration. */
     private readonly folder: string,
     private readonly ownSession: boolean,
   ) {}
 
   static async open(stack: Stack): Promise<Fleet> {
-    const outputs = await stack.outputs<Partial<Outputs>>({ secrets: true });
+    const outputs = await stack.outputs<Partial<ClusterOutputs>>({ secrets: true });
     if (outputs.servers === undefined)
       throw new Error(`Stack ${stack.options.name} has no outputs yet. Run pulumi up to create the cluster`);
-    return Fleet.of(outputs as Outputs);
+    return Fleet.fromOutputs(outputs as ClusterOutputs);
   }
 
   /**
@@ -59,27 +59,27 @@ export class Fleet {
    * @param options.ownSession keep remote commands running after Ctrl-C, for callers that wait for them to finish
    * @param options.keys additional private keys to try. By default, sshd allows six attempts in total.
    */
-  static of(outputs: Outputs, { ownSession = false, keys = [] }: FleetOptions = {}): Fleet {
-    const fleet = new Fleet(outputs, ownFolder("fleet"), ownSession);
+  static fromOutputs(outputs: ClusterOutputs, { ownSession = false, keys = [] }: FleetOptions = {}): Fleet {
+    const fleet = new Fleet(outputs, createPrivateFolder("fleet"), ownSession);
     fleet.writeClientConfig([outputs.sshPrivateKey, ...keys]);
     return fleet;
   }
 
   /** Lists the names of all servers, or of those with the given role. */
-  names(role?: string): string[] {
+  listServers(role?: string): string[] {
     const servers = Object.entries(this.outputs.servers);
     return servers.filter(([, server]) => role === undefined || server.role === role).map(([name]) => name);
   }
 
   /** Runs a script as root on a server. A non-zero exit code is returned, not thrown; 255 means that SSH failed. */
-  run(name: string, script: string, { input = "", seconds = 60, echo, by }: ScriptOptions = {}): Promise<Result> {
-    const args = [...this.sshArguments(name, by), `sudo -n sh -c ${quote(script)}`];
+  run(name: string, script: string, { input = "", seconds = 60, echo, by }: ScriptOptions = {}): Promise<ExecResult> {
+    const args = [...this.sshArguments(name, by), `sudo -n sh -c ${quoteForShell(script)}`];
     const { ownSession } = this;
     return exec("ssh", args, { input, timeout: seconds * 1000, ownSession, ...(echo ? { echo } : {}) });
   }
 
   /** Opens a TCP connection to an address, tunneled through the named server. */
-  dial(name: string, { address, port }: { address: string; port: number }): Duplex {
+  openTunnel(name: string, { address, port }: { address: string; port: number }): Duplex {
     const ssh = spawn("ssh", ["-W", `[${address}]:${port}`, ...this.sshArguments(name)], {
       stdio: ["pipe", "pipe", "ignore"],
     });
@@ -88,24 +88,24 @@ export class Fleet {
   }
 
   /** Whether the server's sshd refuses SFTP. False if the server is unreachable. */
-  async refusesFiles(name: string): Promise<boolean> {
+  async refusesSftp(name: string): Promise<boolean> {
     // Use a separate connection, because a multiplexed one may print the error on the master's stderr.
     const args = ["-o", "ControlPath=none", "-s", ...this.sshArguments(name), "sftp"];
     const { stderr } = await exec("ssh", args, { input: "", timeout: 30_000 });
     return stderr.includes("subsystem request failed");
   }
 
-  /** Like {@link run}, but returns stdout and throws on failure. */
-  must(name: string, script: string, { input = "", seconds = 60 }: ScriptOptions = {}): Promise<string> {
-    const args = [...this.sshArguments(name), `sudo -n sh -c ${quote(script)}`];
-    return run("ssh", args, { input, timeout: seconds * 1000 });
+  /** Like {@link execOrThrow}, but returns stdout and throws on failure. */
+  runOrThrow(name: string, script: string, { input = "", seconds = 60 }: ScriptOptions = {}): Promise<string> {
+    const args = [...this.sshArguments(name), `sudo -n sh -c ${quoteForShell(script)}`];
+    return execOrThrow("ssh", args, { input, timeout: seconds * 1000 });
   }
 
   /**
    * Returns the name of the server's jump host. Undefined for a direct connection, or for a jump host outside the
    * cluster.
    */
-  jump(name: string): string | undefined {
+  getJumpHost(name: string): string | undefined {
     const sshWords = (this.outputs.ssh[name] ?? "").split(" ");
     const host = sshWords[sshWords.indexOf("-J") + 1];
     if (!sshWords.includes("-J")) return undefined;
@@ -123,7 +123,8 @@ export class Fleet {
 
   private sshArguments(name: string, by?: string): string[] {
     const command = this.outputs.ssh[name];
-    if (command === undefined) throw new Error(`Unknown server ${name}. The servers are: ${this.names().join(", ")}`);
+    if (command === undefined)
+      throw new Error(`Unknown server ${name}. The servers are: ${this.listServers().join(", ")}`);
     const sshWords = command.split(" ").slice(1);
     if (by !== undefined) sshWords[sshWords.indexOf("-J") + 1] = this.outputs.ssh[by]!.split(" ").at(-1)!;
     return ["-F", join(this.folder, "config"), ...sshWords];
@@ -158,6 +159,6 @@ ${files.map((file) => `  IdentityFile ${file}`).join("\n")}
 }
 
 /** Quotes text as a single word for a POSIX shell. */
-function quote(text: string): string {
+function quoteForShell(text: string): string {
   return `'${text.replaceAll("'", `'\\''`)}'`;
 }

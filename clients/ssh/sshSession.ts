@@ -2,11 +2,11 @@ import { type ChildProcess, spawn } from "node:child_process";
 import { once } from "node:events";
 import { rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { exec, run } from "../exec";
+import { exec, execOrThrow } from "../exec";
 import { SSH_FAILED } from "./fleet";
-import { ownFolder } from "../privateFolder";
+import { createPrivateFolder } from "../privateFolder";
 import { interruption } from "../interruption";
-import type { Reach } from "../pulumi/sshAccess";
+import type { SshAccess } from "../pulumi/sshAccess";
 
 /** The agent drops the key after this time, even if this process is killed. The key is only needed to log in. */
 const KEY_LIFETIME_SECONDS = 120;
@@ -26,15 +26,15 @@ export interface SshTarget {
  *
  * @returns the exit code of ssh
  */
-export async function runSshSession(reach: Reach, target: SshTarget): Promise<number> {
-  const folder = ownFolder("ssh");
+export async function runSshSession(reach: SshAccess, target: SshTarget): Promise<number> {
+  const folder = createPrivateFolder("ssh");
   const socket = join(folder, "agent");
   const agent = spawn("ssh-agent", ["-D", "-a", socket], { stdio: ["ignore", "pipe", "inherit"] });
   try {
     // The agent prints its settings as soon as it listens.
     await Promise.race([once(agent.stdout, "data"), waitForExit(agent)]);
     const env = { ...process.env, SSH_AUTH_SOCK: socket };
-    await run("ssh-add", ["-t", String(KEY_LIFETIME_SECONDS), "-"], { env, input: reach.sshPrivateKey });
+    await execOrThrow("ssh-add", ["-t", String(KEY_LIFETIME_SECONDS), "-"], { env, input: reach.sshPrivateKey });
     const config = ["-F", writeSshConfig(folder, socket, reach.sshKnownHosts)];
     const route = await findRoute(reach, target, config);
     interruption.throwIfAborted();
@@ -54,7 +54,7 @@ async function waitForExit(child: ChildProcess): Promise<number> {
 }
 
 /** Returns the ssh arguments that reach the server: through its usual jump host or, if that fails, through another one. */
-async function findRoute({ ssh }: Reach, { server, jumpHosts }: SshTarget, config: string[]): Promise<string[]> {
+async function findRoute({ ssh }: SshAccess, { server, jumpHosts }: SshTarget, config: string[]): Promise<string[]> {
   const usual = ssh[server]!.split(" ").slice(1);
   const jumpIndex = usual.indexOf("-J") + 1;
   if (jumpIndex === 0) return usual;

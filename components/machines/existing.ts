@@ -1,10 +1,16 @@
 import * as pulumi from "@pulumi/pulumi";
-import type { ExistingHost, Login } from "../../core/config/hosts";
-import { hostOf, type Plan, type InternalServer, type PlannedLoadBalancer, serversOf } from "../../core/plan/plan";
-import { renderAdoption, renderAppAdoption } from "../../core/render/existing";
-import { filesOf } from "../../core/render/files";
+import type { ExistingHost, SshLogin } from "../../core/config/hosts";
+import {
+  requireExistingHost,
+  type Plan,
+  type InternalServer,
+  type PlannedLoadBalancer,
+  listServers,
+} from "../../core/plan/plan";
+import { renderTakeoverSettings, renderAppTakeoverSettings } from "../../core/render/existing";
+import { renderServerFiles } from "../../core/render/files";
 import type { Samples } from "../../core/tiers/app/samples";
-import type { Door, Machine, MachineSource } from "./machine";
+import type { SshConnection, Machine, MachineSource } from "./machine";
 
 /** Existing hosts. Creates no cloud resources and calls no cloud provider. */
 export class ExistingMachines implements MachineSource {
@@ -19,16 +25,19 @@ export class ExistingMachines implements MachineSource {
     private readonly samples: Samples,
   ) {
     this.clientKey = pulumi.secret(privateKey);
-    this.knownHosts = [...new Set(serversOf(plan).flatMap((node) => knownHosts(hostOf(node))))];
+    this.knownHosts = [...new Set(listServers(plan).flatMap((node) => knownHostsLines(requireExistingHost(node))))];
   }
 
   loadBalancer(node: PlannedLoadBalancer): Machine {
-    return this.machine(hostOf(node), renderAdoption(this.plan, node));
+    return this.machine(requireExistingHost(node), renderTakeoverSettings(this.plan, node));
   }
 
   internalServer(node: InternalServer): Machine {
     if (node.role !== "app-server") throw new Error("databases and stores cannot be managed on existing hosts");
-    return this.machine(hostOf(node), renderAppAdoption(node, filesOf(this.plan, node, this.samples)));
+    return this.machine(
+      requireExistingHost(node),
+      renderAppTakeoverSettings(node, renderServerFiles(this.plan, node, this.samples)),
+    );
   }
 
   private machine({ login, jump }: ExistingHost, adoption: string): Machine {
@@ -39,12 +48,12 @@ export class ExistingMachines implements MachineSource {
     };
   }
 
-  private connectionTo({ host, port, user, hostKey }: Login): Door {
+  private connectionTo({ host, port, user, hostKey }: SshLogin): SshConnection {
     return { host, port, user, hostKey, privateKey: this.privateKey };
   }
 }
 
-function knownHosts({ login, jump }: ExistingHost): string[] {
+function knownHostsLines({ login, jump }: ExistingHost): string[] {
   return [login, ...(jump ? [jump] : [])].map(({ host, port, hostKey }) => {
     const [type, key] = hostKey.split(/\s+/);
     return `${port === 22 ? host : `[${host}]:${port}`} ${type} ${key}`;

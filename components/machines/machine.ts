@@ -2,7 +2,7 @@ import type * as pulumi from "@pulumi/pulumi";
 import type { InternalServer, PlannedLoadBalancer } from "../../core/plan/plan";
 
 /** The parameters of an SSH connection. Host keys are always verified, including the jump host's. */
-export interface Door {
+export interface SshConnection {
   host: string;
   /** Defaults to 22. */
   port?: number;
@@ -14,14 +14,14 @@ export interface Door {
   /** In plain text; remote.ts marks it secret. Use the shortest encoding: the state holds up to 16 copies per server. */
   privateKey: string;
   /** The jump host, which may be a load balancer. */
-  jump?: Door;
+  jump?: SshConnection;
 }
 
 /** A server that configuration can be pushed to: either created in the cloud or an existing host. */
 export interface Machine {
   /** A changed id means a different machine, to which everything is pushed again. */
   id: pulumi.Input<string>;
-  ssh: Door;
+  ssh: SshConnection;
   /** The input of adopt.sh, which runs before an existing host is taken over. Absent for a cloud server. */
   adoption?: string;
   /** The fingerprint of the first-boot host key, if the server may still be using it. */
@@ -29,7 +29,7 @@ export interface Machine {
 }
 
 /** Given the connection to a server, declares the steps that must complete before the server is stopped. */
-export type Before = (ssh: Door) => pulumi.Resource[];
+export type BeforeStop = (ssh: SshConnection) => pulumi.Resource[];
 
 /** Provides the servers of a stack. */
 export interface MachineSource {
@@ -42,10 +42,15 @@ export interface MachineSource {
   /** @param dependencies the resources that must complete before its addresses change */
   loadBalancer(
     node: PlannedLoadBalancer,
-    before: Before,
+    before: BeforeStop,
     parent: pulumi.Resource,
     dependencies: pulumi.Resource[],
   ): Machine;
   /** @param jump the load balancer through which the server is reached, if any */
-  internalServer(node: InternalServer, jump: Door | undefined, before: Before, parent: pulumi.Resource): Machine;
+  internalServer(
+    node: InternalServer,
+    jump: SshConnection | undefined,
+    before: BeforeStop,
+    parent: pulumi.Resource,
+  ): Machine;
 }

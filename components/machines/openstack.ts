@@ -1,19 +1,24 @@
 import * as openstack from "@pulumi/openstack";
 import * as pulumi from "@pulumi/pulumi";
 import type { Change } from "../../core/diff/change";
-import { loginOf, userAndKeys } from "../../core/diff/logins";
+import { encodeLogin, decodeLogin } from "../../core/diff/logins";
 import { changesAddresses } from "../../core/diff/transitions";
-import { network, subnetOf } from "../../core/plan/addresses";
-import { type InternalServer, internalServersOf, type CloudPlan, type PlannedLoadBalancer } from "../../core/plan/plan";
+import { parseNetworkOrThrow, findInternalSubnet } from "../../core/plan/addresses";
+import {
+  type InternalServer,
+  listInternalServers,
+  type CloudPlan,
+  type PlannedLoadBalancer,
+} from "../../core/plan/plan";
 import type { Role, Server } from "../../core/plan/servers";
 import type { DerivedSecrets } from "../../core/secrets/derive";
-import { FIRST_HOST_KEY } from "../../core/plan/serverMetadata";
+import { HOST_KEY_METADATA_KEY } from "../../core/plan/serverMetadata";
 import { Networks } from "../openstack/networks";
 import { SecurityGroups } from "../openstack/securityGroups";
 import { NovaServer, type PortArgs } from "../openstack/server";
-import type { Before, Door, Machine, MachineSource } from "./machine";
-import { type Zone, zoneOf } from "../../core/plan/firewall";
-import type { Pair } from "../../core/diff/matched";
+import type { BeforeStop, SshConnection, Machine, MachineSource } from "./machine";
+import { type FirewallZone, firewallZoneOf } from "../../core/plan/firewall";
+import type { ServerPair } from "../../core/diff/matched";
 
 /** Servers created in OpenStack, with the networks, security groups and keys that they need. */
 export class OpenStackMachines implements MachineSource {
@@ -35,19 +40,19 @@ export class OpenStackMachines implements MachineSource {
     parent: pulumi.Resource,
   ) {
     // If an address is taken, a first run fails before the other resources are created.
-    const addressed = pulumi.output(change.first ? onceMade(this.externalPorts) : undefined);
+    const addressed = pulumi.output(change.first ? whenCreated(this.externalPorts) : undefined);
     this.networks = new Networks(`${name}-networks`, { plan, addressed }, { parent });
     const after = this.networks.reserved;
     this.securityGroups = new SecurityGroups(`${name}-security-groups`, { plan, after, addressed }, { parent });
-    this.serverGroups = serverGroups(plan, { parent, dependsOn: addressed.apply(() => after) });
+    this.serverGroups = declareServerGroups(plan, { parent, dependsOn: addressed.apply(() => after) });
     this.shared = [this.networks, this.securityGroups];
     this.clientKey = pulumi.secret(secrets.clientKey().privateKey);
-    this.knownHosts = knownHosts(plan, secrets);
+    this.knownHosts = knownHostsLines(plan, secrets);
   }
 
   loadBalancer(
     node: PlannedLoadBalancer,
-    before: Before,
+    before: BeforeStop,
     parent: pulumi.Resource,
     dependencies: pulumi.Resource[],
   ): Machine {
@@ -69,22 +74,27 @@ export class OpenStackMachines implements MachineSource {
       },
       this.internalPort("lb-internal", node, node.internalPairs),
     ];
-    return this.machine(node, ports, this.connectionTo(node.id, { host: node.external.ipv4 }), before, parent);
+    return this.declareServer(node, ports, this.connectionTo(node.id, { host: node.external.ipv4 }), before, parent);
   }
 
-  internalServer(node: InternalServer, jump: Door | undefined, before: Before, parent: pulumi.Resource): Machine {
+  internalServer(
+    node: InternalServer,
+    jump: SshConnection | undefined,
+    before: BeforeStop,
+    parent: pulumi.Resource,
+  ): Machine {
     const ssh = this.connectionTo(node.id, { host: node.internal, ...(jump && { jump }) });
-    return this.machine(node, [this.internalPort(zoneOf(node), node, [])], ssh, before, parent);
+    return this.declareServer(node, [this.internalPort(firewallZoneOf(node), node, [])], ssh, before, parent);
   }
 
   /** @param login the server's current login, if it differs from the stack file; see core/diff/logins.ts */
-  connectionTo(id: string, route: Pick<Door, "host" | "jump">, login = loginOf(this.plan)): Door {
-    const { user, sshKey, hostKeys } = userAndKeys(login);
+  connectionTo(id: string, route: Pick<SshConnection, "host" | "jump">, login = encodeLogin(this.plan)): SshConnection {
+    const { user, sshKey, hostKeys } = decodeLogin(login);
     const { publicKey: hostKey } = this.secrets.hostKey(id, hostKeys);
     return { ...route, user, login, hostKey, privateKey: this.secrets.clientKey(sshKey).pkcs8 };
   }
 
-  private internalPort(zone: Zone, node: Server, allowedAddresses: string[]): PortArgs {
+  private internalPort(zone: FirewallZone, node: Server, allowedAddresses: string[]): PortArgs {
     return {
       name: "internal",
       networkId: this.networks.internalId,
@@ -95,9 +105,15 @@ export class OpenStackMachines implements MachineSource {
     };
   }
 
-  private machine(node: Server, ports: PortArgs[], ssh: Door, before: Before, parent: pulumi.Resource): Machine {
-    const isThisServer = ({ planned }: Pair): boolean => planned.id === node.id;
-    const { replaced, remade, waiting, kept, images, firstHostKeys } = this.change;
+  private declareServer(
+    node: Server,
+    ports: PortArgs[],
+    ssh: SshConnection,
+    before: BeforeStop,
+    parent: pulumi.Resource,
+  ): Machine {
+    const isThisServer = ({ planned }: ServerPair): boolean => planned.id === node.id;
+    const { replaced, recreatedUnfinished: remade, waiting, kept, images, firstHostKeys } = this.change;
     const held = this.change.held.includes(node.id);
     const { image } = node;
     if (image === undefined) throw new Error(`${node.id} has no image`);
@@ -109,7 +125,7 @@ export class OpenStackMachines implements MachineSource {
         image: images[image] === undefined ? { imageName: image } : { imageId: images[image] },
         hostKey: this.secrets.firstHostKey(node.id, this.run.number),
         user: this.plan.sshUser,
-        firstNetwork: firstNetwork(this.plan, node),
+        firstNetwork: firstBootNetworkCommands(this.plan, node),
         publicKey: this.secrets.clientKey().publicKey,
         serverGroup: this.serverGroups[node.role],
         ports,
@@ -125,11 +141,11 @@ export class OpenStackMachines implements MachineSource {
     if (node.role === "load-balancer") this.externalPorts.push(server.ports[0]!);
     if (this.run.inPart || pulumi.runtime.isDryRun()) return { id: serverId, ssh };
     // Compare Nova ids, because --replace and --refresh create servers that the Change does not list.
-    const deployedId = [...kept, ...this.change.unfinished].find(isThisServer)?.standing.machine;
+    const deployedId = [...kept, ...this.change.unfinished].find(isThisServer)?.current.machine;
     const firstHostKey = pulumi
       .all([serverId, metadata])
       .apply(([id, novaMetadata]) =>
-        id === deployedId ? firstHostKeys[node.id] : (novaMetadata?.[FIRST_HOST_KEY] as string | undefined),
+        id === deployedId ? firstHostKeys[node.id] : (novaMetadata?.[HOST_KEY_METADATA_KEY] as string | undefined),
       );
     return { id: serverId, ssh, firstHostKey };
   }
@@ -141,14 +157,14 @@ export class OpenStackMachines implements MachineSource {
  *
  * @param resources filled while the cluster is declared, and read afterwards
  */
-function onceMade(resources: readonly pulumi.Resource[]): Promise<void> {
+function whenCreated(resources: readonly pulumi.Resource[]): Promise<void> {
   return new Promise((resolve) => {
     queueMicrotask(() => pulumi.all(resources.map(({ urn }) => urn)).apply(() => resolve()));
   });
 }
 
 /** Keeps redundant servers on different hypervisors. For stores and application servers this is best effort. */
-function serverGroups(
+function declareServerGroups(
   plan: CloudPlan,
   options: pulumi.CustomResourceOptions,
 ): Partial<Record<Role, pulumi.Output<string>>> {
@@ -166,10 +182,10 @@ function serverGroups(
   };
 }
 
-function knownHosts(plan: CloudPlan, secrets: DerivedSecrets): string[] {
+function knownHostsLines(plan: CloudPlan, secrets: DerivedSecrets): string[] {
   const names = [
     ...plan.loadBalancers.map(({ id, external }) => ({ id, addresses: [external.ipv4, external.ipv6] })),
-    ...internalServersOf(plan).map(({ id, internal }) => ({ id, addresses: [internal] })),
+    ...listInternalServers(plan).map(({ id, internal }) => ({ id, addresses: [internal] })),
   ];
   return names.map(({ id, addresses }) => {
     const known = addresses.filter((address) => address !== undefined).join(",");
@@ -181,11 +197,11 @@ function knownHosts(plan: CloudPlan, secrets: DerivedSecrets): string[] {
  * Returns the commands that set up the internal network until the first push. Nova knows only the server's own subnet,
  * so without them the server could reach neither the other subnets nor its gateway.
  */
-function firstNetwork(plan: CloudPlan, node: Server): string | undefined {
+function firstBootNetworkCommands(plan: CloudPlan, node: Server): string | undefined {
   const { cidr, vip } = plan.internal;
-  const subnet = subnetOf(plan.internal, node.internal);
+  const subnet = findInternalSubnet(plan.internal, node.internal);
   const device = node.internalInterface;
-  const withPrefixOf = (range: string): string => `${node.internal}/${network(range).prefixLength}`;
+  const withPrefixOf = (range: string): string => `${node.internal}/${parseNetworkOrThrow(range).prefixLength}`;
   const commands = [
     ...(subnet === cidr
       ? []

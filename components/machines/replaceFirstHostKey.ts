@@ -2,20 +2,20 @@ import { text } from "node:stream/consumers";
 import { setTimeout } from "node:timers/promises";
 import { promisify } from "node:util";
 import type { Client, ClientChannel, ServerHostKeyAlgorithm } from "ssh2";
-import { fingerprint, forOpenSsh, type KeyPair } from "../../core/secrets/openssh";
-import { asRoot } from "../remote";
-import { showing, withKey } from "../oneTimeCommands";
-import type { Door } from "./machine";
+import { sshFingerprint, toOpenSshPrivateKey, type KeyPair } from "../../core/secrets/openssh";
+import { sudoPrefix } from "../remote";
+import { hostKeyCommand, withHostKey } from "../oneTimeCommands";
+import type { SshConnection } from "./machine";
 
 // User data stays readable for a server's lifetime: in Nova, on the config drive and in /var/lib/cloud. The host key in
 // it is therefore used for a single login, which installs the permanent key. A Command cannot do this, because it pins
 // one host key, and after an interrupted run or a lost state the server may have either.
 
-export interface Newcomer {
+export interface HostKeyReplacement {
   /** Its `hostKey` is the public half of `own`, the permanent host key. */
-  ssh: Door;
+  ssh: SshConnection;
   own: KeyPair;
-  /** {@link fingerprint} of the first-boot host key in the user data. */
+  /** {@link sshFingerprint} of the first-boot host key in the user data. */
   first: string;
   /** The text of host-key.sh. */
   script: string;
@@ -32,13 +32,13 @@ const ALGORITHMS: ServerHostKeyAlgorithm[] = ["ssh-ed25519", "ecdsa-sha2-nistp25
  * @param options.waits called with the reason after each failed attempt; if it throws, the retries stop
  * @throws with the last reason, if the key is not replaced within `seconds`
  */
-export async function giveOwnHostKey(
-  replacement: Newcomer,
+export async function replaceFirstHostKey(
+  replacement: HostKeyReplacement,
   { seconds = BOOT_SECONDS, waits }: { seconds?: number; waits?: (reason: string) => Promise<void> },
 ): Promise<void> {
   const deadline = Date.now() + seconds * 1000;
   for (;;) {
-    const reason = await attempt(replacement).catch((error: unknown) => (error as Error).message);
+    const reason = await tryReplaceHostKey(replacement).catch((error: unknown) => (error as Error).message);
     if (reason === undefined) return;
     if (Date.now() >= deadline)
       throw new Error(`could not install the permanent host key within ${seconds} s; last error: ${reason}`);
@@ -47,22 +47,22 @@ export async function giveOwnHostKey(
   }
 }
 
-async function attempt({ ssh, own, first, script }: Newcomer): Promise<undefined> {
+async function tryReplaceHostKey({ ssh, own, first, script }: HostKeyReplacement): Promise<undefined> {
   const { Client } = await import("ssh2");
   const [jump, server] = [new Client(), new Client()];
   try {
     if (ssh.jump) await logIn(jump, ssh.jump);
     const sock = ssh.jump && (await promisify(jump.forwardOut.bind(jump))("", 0, ssh.host, ssh.port ?? 22));
     if ((await logIn(server, ssh, first, sock)) !== first) return;
-    await run(server, asRoot(ssh) + showing("beside", own.kind), withKey(own, script));
-    await run(server, asRoot(ssh) + showing("alone", own.kind), script);
+    await execOverSsh(server, sudoPrefix(ssh) + hostKeyCommand("beside", own.kind), withHostKey(own, script));
+    await execOverSsh(server, sudoPrefix(ssh) + hostKeyCommand("alone", own.kind), script);
   } finally {
     for (const each of [server, jump]) each.destroy();
   }
 }
 
 /** @returns the fingerprint of the host key that the server presented: the connection's key, or `other` */
-function logIn(client: Client, ssh: Door, other?: string, sock?: ClientChannel): Promise<string> {
+function logIn(client: Client, ssh: SshConnection, other?: string, sock?: ClientChannel): Promise<string> {
   const isOwnKind = (algorithm: string): number => Number(ssh.hostKey.startsWith(algorithm));
   return new Promise((resolve, reject) => {
     let presented = "";
@@ -74,11 +74,11 @@ function logIn(client: Client, ssh: Door, other?: string, sock?: ClientChannel):
       .connect({
         ...(sock ? { sock } : { host: ssh.host, port: ssh.port ?? 22 }),
         username: ssh.user,
-        privateKey: forOpenSsh(ssh.privateKey),
+        privateKey: toOpenSshPrivateKey(ssh.privateKey),
         algorithms: { serverHostKey: ALGORITHMS.toSorted((a, b) => isOwnKind(b) - isOwnKind(a)) },
         hostVerifier: (key: Buffer) => {
-          presented = fingerprint(key);
-          const isTrusted = presented === fingerprint(ssh.hostKey) || presented === other;
+          presented = sshFingerprint(key);
+          const isTrusted = presented === sshFingerprint(ssh.hostKey) || presented === other;
           if (!isTrusted) fail(`host key mismatch, the server presented ${presented}`);
           return isTrusted;
         },
@@ -88,7 +88,7 @@ function logIn(client: Client, ssh: Door, other?: string, sock?: ClientChannel):
   });
 }
 
-async function run(client: Client, command: string, input: string): Promise<void> {
+async function execOverSsh(client: Client, command: string, input: string): Promise<void> {
   const channel = await new Promise<ClientChannel>((resolve, reject) => {
     client.exec(command, (error, opened) => (error ? reject(error) : resolve(opened)));
   });

@@ -1,11 +1,11 @@
 import * as openstack from "@pulumi/openstack";
 import * as pulumi from "@pulumi/pulumi";
-import { vipPort } from "../../core/diff/deployed";
+import { vipPortName } from "../../core/diff/deployed";
 import { contains, parseIp } from "../../core/config/ip";
-import { internalSubnets, network, subnetOf } from "../../core/plan/addresses";
+import { internalSubnets, parseNetworkOrThrow, findInternalSubnet } from "../../core/plan/addresses";
 import type { CloudPlan } from "../../core/plan/plan";
-import { markOf } from "../../core/plan/serverMetadata";
-import { SOON } from "./timeouts";
+import { resourceDescriptionPrefix } from "../../core/plan/serverMetadata";
+import { NEUTRON_TIMEOUTS } from "./timeouts";
 
 export interface NetworksArgs {
   plan: CloudPlan;
@@ -51,12 +51,12 @@ export class Networks extends pulumi.ComponentResource {
     this.reserved = (external.reserveVips ? plan.vips : [])
       .flatMap(({ ipv4, ipv6 }) => [ipv4, ipv6])
       .filter((address) => address !== undefined)
-      .map((address) => this.reserve(address, plan));
+      .map((address) => this.reserveVip(address, plan));
 
     const internalNetwork = new openstack.networking.Network(
       "internal",
-      { name: `${plan.customer}-internal`, description: markOf(plan), adminStateUp: true },
-      { ...parent, dependsOn: addressed.apply(() => this.reserved), customTimeouts: SOON },
+      { name: `${plan.customer}-internal`, description: resourceDescriptionPrefix(plan), adminStateUp: true },
+      { ...parent, dependsOn: addressed.apply(() => this.reserved), customTimeouts: NEUTRON_TIMEOUTS },
     );
     for (const [index, cidr] of internalSubnets(internal).entries()) {
       const subnetName = index === 0 ? "internal-ipv4" : `internal-ipv4-${index + 1}`;
@@ -64,7 +64,7 @@ export class Networks extends pulumi.ComponentResource {
         subnetName,
         {
           name: `${plan.customer}-${subnetName}`,
-          description: markOf(plan),
+          description: resourceDescriptionPrefix(plan),
           networkId: internalNetwork.id,
           ipVersion: 4,
           cidr,
@@ -74,7 +74,7 @@ export class Networks extends pulumi.ComponentResource {
           enableDhcp: false,
           dnsNameservers: plan.nameservers.length > 0 ? plan.nameservers : external4.dnsNameservers,
         },
-        { ...parent, customTimeouts: SOON },
+        { ...parent, customTimeouts: NEUTRON_TIMEOUTS },
       );
       this.internalSubnets.push([cidr, id]);
     }
@@ -83,23 +83,23 @@ export class Networks extends pulumi.ComponentResource {
     this.registerOutputs({ externalId: this.externalId, internalId: this.internalId });
   }
 
-  private reserve(address: string, plan: CloudPlan): pulumi.Resource {
+  private reserveVip(address: string, plan: CloudPlan): pulumi.Resource {
     return new openstack.networking.Port(
-      vipPort(address),
+      vipPortName(address),
       {
         name: `${plan.customer}-vip-${address}`,
-        description: markOf(plan),
+        description: resourceDescriptionPrefix(plan),
         networkId: this.externalId,
         adminStateUp: false,
         noSecurityGroups: true,
         fixedIps: [{ subnetId: this.externalSubnetId(address, plan.external), ipAddress: address }],
       },
-      { parent: this, customTimeouts: SOON },
+      { parent: this, customTimeouts: NEUTRON_TIMEOUTS },
     );
   }
 
   private externalSubnetId(address: string, { ipv4, ipv6 }: CloudPlan["external"]): pulumi.Output<string> {
-    const former = [ipv4.former, ipv6?.former].find((cidr) => cidr !== undefined && isIn(address, cidr));
+    const former = [ipv4.former, ipv6?.former].find((cidr) => cidr !== undefined && isInCidr(address, cidr));
     if (former === undefined) return address.includes(":") ? this.externalSubnet6Id! : this.externalSubnet4Id;
     const { id } = openstack.networking.getSubnetOutput({ networkId: this.externalId, cidr: former }, { parent: this });
     return id;
@@ -107,11 +107,11 @@ export class Networks extends pulumi.ComponentResource {
 
   /** Returns the id of the subnet that contains this internal address. */
   internalSubnetId(address: string): pulumi.Output<string> {
-    const cidr = subnetOf(this.internal, address);
+    const cidr = findInternalSubnet(this.internal, address);
     return this.internalSubnets.find(([each]) => each === cidr)![1];
   }
 }
 
-function isIn(address: string, cidr: string): boolean {
-  return contains(network(cidr), parseIp(address)!);
+function isInCidr(address: string, cidr: string): boolean {
+  return contains(parseNetworkOrThrow(cidr), parseIp(address)!);
 }

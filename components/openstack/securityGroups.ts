@@ -1,9 +1,15 @@
 import * as openstack from "@pulumi/openstack";
 import * as pulumi from "@pulumi/pulumi";
-import { type Flow, type Sender, sendersOf, type Zone, zonesOf } from "../../core/plan/firewall";
+import {
+  type FirewallRule,
+  type RuleSource,
+  listRuleSources,
+  type FirewallZone,
+  listFirewallZones,
+} from "../../core/plan/firewall";
 import type { CloudPlan } from "../../core/plan/plan";
-import { markOf } from "../../core/plan/serverMetadata";
-import { GONE_SOON } from "./timeouts";
+import { resourceDescriptionPrefix } from "../../core/plan/serverMetadata";
+import { SECURITY_GROUP_TIMEOUTS } from "./timeouts";
 
 export interface SecurityGroupsArgs {
   plan: CloudPlan;
@@ -15,39 +21,39 @@ export interface SecurityGroupsArgs {
 
 /** One security group per zone of the plan, and one rule per flow and sender. */
 export class SecurityGroups extends pulumi.ComponentResource {
-  readonly ids: Record<Zone, pulumi.Output<string>>;
+  readonly ids: Record<FirewallZone, pulumi.Output<string>>;
   private readonly addressed: pulumi.Output<pulumi.Resource[]>;
 
   constructor(name: string, { plan, after, addressed }: SecurityGroupsArgs, opts?: pulumi.ComponentResourceOptions) {
     super("ha-cluster:openstack:SecurityGroups", name, {}, opts);
     this.addressed = addressed.apply((): pulumi.Resource[] => []);
-    const group = (zone: Zone): pulumi.Output<string> =>
+    const group = (zone: FirewallZone): pulumi.Output<string> =>
       new openstack.networking.SecGroup(
         zone,
-        { name: `${plan.customer}-${zone}`, description: `${markOf(plan)}: ${zone}` },
+        { name: `${plan.customer}-${zone}`, description: `${resourceDescriptionPrefix(plan)}: ${zone}` },
         {
           parent: this,
           dependsOn: zone === "lb-external" ? after : addressed.apply(() => after),
-          customTimeouts: GONE_SOON,
+          customTimeouts: SECURITY_GROUP_TIMEOUTS,
         },
       ).id;
-    const zones = zonesOf(plan.firewall);
+    const zones = listFirewallZones(plan.firewall);
     this.ids = Object.fromEntries(zones.map((zone) => [zone, group(zone)])) as typeof this.ids;
     for (const zone of zones) {
-      for (const flow of plan.firewall.cloudFlows[zone]!) this.rules(zone, flow);
+      for (const flow of plan.firewall.cloudFlows[zone]!) this.declareFlowRules(zone, flow);
     }
     this.registerOutputs({ ids: this.ids });
   }
 
-  private rules(zone: Zone, flow: Flow): void {
+  private declareFlowRules(zone: FirewallZone, flow: FirewallRule): void {
     const base = [zone, flow.family, flow.protocol, ...(flow.port === undefined ? [] : [flow.port])].join("-");
-    for (const sender of sendersOf(flow)) {
+    for (const sender of listRuleSources(flow)) {
       const from = sender.zone ?? sender.cidr;
-      this.rule(from === undefined ? base : `${base}-from-${from}`, zone, flow, sender);
+      this.declareRule(from === undefined ? base : `${base}-from-${from}`, zone, flow, sender);
     }
   }
 
-  private rule(name: string, zone: Zone, flow: Flow, sender: Sender): void {
+  private declareRule(name: string, zone: FirewallZone, flow: FirewallRule, sender: RuleSource): void {
     new openstack.networking.SecGroupRule(
       name,
       {
@@ -55,16 +61,16 @@ export class SecurityGroups extends pulumi.ComponentResource {
         direction: "ingress",
         ethertype: flow.family === "ipv4" ? "IPv4" : "IPv6",
         description: flow.why,
-        ...protocol(flow),
+        ...protocolArgs(flow),
         ...(sender.zone !== undefined && { remoteGroupId: this.ids[sender.zone] }),
         ...(sender.cidr !== undefined && { remoteIpPrefix: sender.cidr }),
       },
-      { parent: this, dependsOn: this.addressed, customTimeouts: GONE_SOON },
+      { parent: this, dependsOn: this.addressed, customTimeouts: SECURITY_GROUP_TIMEOUTS },
     );
   }
 }
 
-function protocol(flow: Flow): { protocol?: string; portRangeMin?: number; portRangeMax?: number } {
+function protocolArgs(flow: FirewallRule): { protocol?: string; portRangeMin?: number; portRangeMax?: number } {
   switch (flow.protocol) {
     case "tcp":
     case "udp":

@@ -1,11 +1,16 @@
 import * as openstack from "@pulumi/openstack";
 import * as pulumi from "@pulumi/pulumi";
-import { loginOf } from "../../core/diff/logins";
-import { CUSTOMER, FIRST_HOST_KEY, markOf, whose } from "../../core/plan/serverMetadata";
+import { encodeLogin } from "../../core/diff/logins";
+import {
+  CUSTOMER_METADATA_KEY,
+  HOST_KEY_METADATA_KEY,
+  resourceDescriptionPrefix,
+  clusterOwnerLabel,
+} from "../../core/plan/serverMetadata";
 import type { CloudPlan } from "../../core/plan/plan";
 import type { Server } from "../../core/plan/servers";
-import { fingerprint, type KeyPair } from "../../core/secrets/openssh";
-import { SOON } from "./timeouts";
+import { sshFingerprint, type KeyPair } from "../../core/secrets/openssh";
+import { NEUTRON_TIMEOUTS } from "./timeouts";
 
 interface NovaServerArgs {
   plan: CloudPlan;
@@ -44,10 +49,10 @@ export interface PortArgs {
   waitsFor: pulumi.Resource[];
 }
 
-const IMAGE = ["imageName", "imageId"];
+const IMAGE_INPUTS = ["imageName", "imageId"];
 
 // keyPair is listed for servers of earlier releases: Nova reports the key pair's name for as long as the server exists.
-const FOR_NEW_ONES = [...IMAGE, "userData", "metadata", "keyPair", "schedulerHints", "availabilityZone"];
+const CREATION_TIME_INPUTS = [...IMAGE_INPUTS, "userData", "metadata", "keyPair", "schedulerHints", "availabilityZone"];
 
 /** One Nova server with its Neutron ports. */
 export class NovaServer extends pulumi.ComponentResource {
@@ -67,14 +72,14 @@ export class NovaServer extends pulumi.ComponentResource {
           `${name}-${port.name}`,
           {
             name: `${server.hostname}-${port.name}`,
-            description: markOf(args.plan),
+            description: resourceDescriptionPrefix(args.plan),
             networkId: port.networkId,
             adminStateUp: true,
             securityGroupIds: [port.securityGroup],
             fixedIps: port.fixedIps,
             allowedAddressPairs: port.allowedAddresses.map((ipAddress) => ({ ipAddress })),
           },
-          { parent: this, dependsOn: port.waitsFor, customTimeouts: SOON },
+          { parent: this, dependsOn: port.waitsFor, customTimeouts: NEUTRON_TIMEOUTS },
         ),
     );
     const instance = new openstack.compute.Instance(
@@ -88,12 +93,12 @@ export class NovaServer extends pulumi.ComponentResource {
         ...(args.serverGroup !== undefined && { schedulerHints: [{ group: args.serverGroup }] }),
         configDrive: true,
         powerState: "active",
-        userData: pulumi.secret(userData(args)),
+        userData: pulumi.secret(renderUserData(args)),
         // Repeated in the metadata because the user data is encrypted in the state; see core/diff/parseServer.ts.
         metadata: {
-          sshUser: loginOf(args.plan),
-          [CUSTOMER]: whose(args.plan),
-          [FIRST_HOST_KEY]: fingerprint(args.hostKey.publicKey),
+          sshUser: encodeLogin(args.plan),
+          [CUSTOMER_METADATA_KEY]: clusterOwnerLabel(args.plan),
+          [HOST_KEY_METADATA_KEY]: sshFingerprint(args.hostKey.publicKey),
         },
       },
       {
@@ -103,13 +108,13 @@ export class NovaServer extends pulumi.ComponentResource {
         // `ha-cluster verify --repair` attaches a recreated port to a server that is kept; a recreated server gets the
         // current ports.
         ignoreChanges: [
-          ...(args.mayRecreate ? [] : FOR_NEW_ONES),
+          ...(args.mayRecreate ? [] : CREATION_TIME_INPUTS),
           ...(args.held && !args.mayRecreate ? ["networks"] : []),
           ...(args.defersResize ? ["flavorName"] : []),
         ],
         // Otherwise the provider rebuilds the server in place, which empties its disk but keeps its id, so nothing
         // would be pushed again.
-        ...(args.mayRecreate ? { replaceOnChanges: IMAGE } : {}),
+        ...(args.mayRecreate ? { replaceOnChanges: IMAGE_INPUTS } : {}),
         // The address belongs to the port, so the old server must be deleted before the new one can use it.
         deleteBeforeReplace: true,
         dependsOn: args.before,
@@ -129,7 +134,7 @@ export class NovaServer extends pulumi.ComponentResource {
  * cloud-init blocks root's key unless `disable_root` is false. Nova key pairs are not used, because only the cloud user
  * who created one can see it.
  */
-function userData({
+function renderUserData({
   hostKey,
   user,
   publicKey,

@@ -2,7 +2,7 @@
  * Timeouts for Neutron operations that normally take seconds. With the provider's default, the operator would wait 10
  * minutes without output when a network or security group cannot be deleted because a port still uses it.
  */
-export const SOON = { create: "2m", delete: "2m" };
+export const NEUTRON_TIMEOUTS = { create: "2m", delete: "2m" };
 
 /** The same for security groups and their rules. The provider supports no create timeout for them, and would warn about each one. */
-export const GONE_SOON = { delete: SOON.delete };
+export const SECURITY_GROUP_TIMEOUTS = { delete: NEUTRON_TIMEOUTS.delete };

@@ -2,7 +2,7 @@ import { type ConfigFile, file } from "./file";
 
 /* Sandboxing that limits what a compromised service can do. See systemd.exec(5); requires systemd 247 (Debian 11). */
 
-const ALL = {
+const SANDBOX_DEFAULTS = {
   LockPersonality: "true",
   NoNewPrivileges: "true",
   RestrictAddressFamilies: "AF_INET AF_INET6 AF_NETLINK AF_UNIX",
@@ -24,26 +24,26 @@ const ALL = {
   ProtectSystem: "full",
 };
 
-type Otherwise = { [directive in keyof typeof ALL]?: string | undefined };
+type SandboxOverrides = { [directive in keyof typeof SANDBOX_DEFAULTS]?: string | undefined };
 
 /** Renders the sandboxing lines of `[Service]`. @param overrides values for this service; `undefined` omits a directive */
-export function confined(overrides: Otherwise = {}): string {
-  return Object.entries<string | undefined>({ ...ALL, ...overrides })
+export function renderSandbox(overrides: SandboxOverrides = {}): string {
+  return Object.entries<string | undefined>({ ...SANDBOX_DEFAULTS, ...overrides })
     .filter(([, value]) => value !== undefined)
     .map(([directive, value]) => `${directive}=${value!}\n`)
     .join("");
 }
 
 /** A sandboxing drop-in for a unit that Debian ships. It applies from the daemon's next start; a push does not restart the daemon for it. */
-export function confinedDaemon(daemon: string, overrides: Otherwise): ConfigFile {
-  return file(`/etc/systemd/system/${daemon}.service.d/confined.conf`, `[Service]\n${confined(overrides)}`);
+export function sandboxDropIn(daemon: string, overrides: SandboxOverrides): ConfigFile {
+  return file(`/etc/systemd/system/${daemon}.service.d/confined.conf`, `[Service]\n${renderSandbox(overrides)}`);
 }
 
-export const HAPROXY_OTHERWISE: Otherwise = { SystemCallFilter: "@system-service chroot" };
+export const HAPROXY_SANDBOX_OVERRIDES: SandboxOverrides = { SystemCallFilter: "@system-service chroot" };
 
-export const KEEPALIVED_OTHERWISE: Otherwise = {
+export const KEEPALIVED_SANDBOX_OVERRIDES: SandboxOverrides = {
   // Gratuitous ARP.
-  RestrictAddressFamilies: `${ALL.RestrictAddressFamilies} AF_PACKET`,
+  RestrictAddressFamilies: `${SANDBOX_DEFAULTS.RestrictAddressFamilies} AF_PACKET`,
   // keepalived changes sysctl settings of its interfaces.
   ProtectKernelTunables: undefined,
 };

@@ -18,23 +18,23 @@ export interface KeyEffect {
   words: string;
 }
 
-export const existing = (effect: Effect, details: string): KeyEffect => ({ effect, words: details });
+export const keyEffect = (effect: Effect, details: string): KeyEffect => ({ effect, words: details });
 
 /** The effects of the keys that describe the SSH connection to a host. @param effect the effect of replacing the host */
-export const wayTo = (host: string, effect: Effect): Record<string, KeyEffect> => ({
+export const sshKeyEffects = (host: string, effect: Effect): Record<string, KeyEffect> => ({
   ...Object.fromEntries(
-    ["address", "user", "port"].map((key) => [`${host}.${key}`, existing("nothing", "Only changes how SSH connects")]),
+    ["address", "user", "port"].map((key) => [`${host}.${key}`, keyEffect("nothing", "Only changes how SSH connects")]),
   ),
-  [`${host}.hostKey`]: existing(effect, "A new host key is treated as a new host, which is taken over"),
+  [`${host}.hostKey`]: keyEffect(effect, "A new host key is treated as a new host, which is taken over"),
   ...Object.fromEntries(
     ["host", "user", "port", "hostKey"].map((key) => [
       `${host}.jump.${key}`,
-      existing("nothing", "Only changes how SSH connects"),
+      keyEffect("nothing", "Only changes how SSH connects"),
     ]),
   ),
 });
 
-export const IMAGE: KeyEffect = {
+export const IMAGE_EFFECT: KeyEffect = {
   effect: "replace",
   words:
     "Recreates the servers listed in `mayReplace`, one at a time. Other servers keep their image; new servers use the new one",

@@ -14,13 +14,13 @@ export interface Field {
 export const fields = z.registry<Field>();
 
 /** Attached to zod's custom issues, so that each rule supplies its own cause and fix. */
-export interface Fault {
+export interface FieldFault {
   cause: string;
   mend: string;
 }
 
 /** Builds a zod check for a value of the right type. `fault` returns what is wrong with the value, if anything. */
-function rule<T>(fault: (value: T) => Fault | undefined): (context: z.core.ParsePayload<T>) => void {
+function toZodCheck<T>(fault: (value: T) => FieldFault | undefined): (context: z.core.ParsePayload<T>) => void {
   return (context) => {
     const found = fault(context.value);
     if (found)
@@ -33,7 +33,7 @@ export function text(what: string, example: string) {
   return z
     .string()
     .check(
-      rule((value) => {
+      toZodCheck((value) => {
         if (value.trim() === "")
           return { cause: `has no value; ${what} belongs here`, mend: `write for example \`${example}\`` };
         if (!/[\p{Cc}\p{Zl}\p{Zp}]/u.test(value)) return undefined;
@@ -47,11 +47,11 @@ export function text(what: string, example: string) {
 }
 
 /** Multi-line text, such as a certificate. */
-export function block(what: string, example: string) {
+export function multilineText(what: string, example: string) {
   return z
     .string()
     .check(
-      rule((value) =>
+      toZodCheck((value) =>
         value.trim() === "" ? { cause: `has no value; ${what} belongs here`, mend: `write ${example}` } : undefined,
       ),
     )
@@ -59,11 +59,11 @@ export function block(what: string, example: string) {
 }
 
 /** Text that matches a pattern. The error message omits the value, which may be a secret. */
-export function matching(pattern: RegExp, what: string, example: string) {
+export function textMatching(pattern: RegExp, what: string, example: string) {
   return z
     .string()
     .check(
-      rule((value) =>
+      toZodCheck((value) =>
         pattern.test(value) ? undefined : { cause: `is not ${what}`, mend: `write for example \`${example}\`` },
       ),
     )
@@ -79,7 +79,7 @@ export function wholeNumber(noun: string, min: number, max: number, example: num
   return z
     .number()
     .check(
-      rule((value) => {
+      toZodCheck((value) => {
         if (Number.isInteger(value) && value >= min && value <= max) return undefined;
         return {
           cause: `${value} is not ${what}`,

@@ -5,11 +5,11 @@ import {
   networkSize,
   parseIp,
   parseNetwork,
-  parseSpan,
+  parseAddressRange,
   type Family,
   type Ip,
   type Network,
-  type Span,
+  type AddressRange,
 } from "./ip";
 import type { Problem } from "./problems";
 import { quote } from "./schema/messages";
@@ -20,16 +20,16 @@ import { quote } from "./schema/messages";
  */
 
 const FAMILY_NAME: Record<Family, string> = { ipv4: "IPv4", ipv6: "IPv6" };
-const EXAMPLE: Record<Family, string> = { ipv4: "203.0.113.100", ipv6: "2001:db8:45:67bb::1" };
+const EXAMPLE_ADDRESS: Record<Family, string> = { ipv4: "203.0.113.100", ipv6: "2001:db8:45:67bb::1" };
 const EXAMPLE_NETWORK: Record<Family, string> = { ipv4: "203.0.113.0/24", ipv6: "2001:db8:45::/48" };
 
 const EXAMPLE_SPAN = "203.0.113.11-203.0.113.13";
 
 const LINK_LOCAL = parseNetwork("fe80::/10")!;
-const MAPPED = parseNetwork("::ffff:0:0/96")!;
+const IPV4_MAPPED_RANGE = parseNetwork("::ffff:0:0/96")!;
 
 /** Ranges that cannot be assigned to a server's interface, each with its error message. The first match applies. */
-const UNUSABLE: [range: Network, what: string][] = (
+const UNASSIGNABLE_RANGES: [range: Network, what: string][] = (
   [
     ["0.0.0.0/8", "is in the reserved range 0.0.0.0/8"],
     ["127.0.0.0/8", "is a loopback address, which other hosts cannot reach"],
@@ -52,27 +52,31 @@ export function* readGateway(
   const ip = text === undefined ? undefined : parseIp(text);
   return ip?.family === "ipv6" && family === "ipv6" && contains(LINK_LOCAL, ip)
     ? ip
-    : yield* readHost(path, text, family);
+    : yield* readHostAddress(path, text, family);
 }
 
 /** Parses a single address that can be assigned to a host. */
-export function* readHost(path: string, text: string | undefined, family: Family): Generator<Problem, Ip | undefined> {
+export function* readHostAddress(
+  path: string,
+  text: string | undefined,
+  family: Family,
+): Generator<Problem, Ip | undefined> {
   if (text === undefined) return undefined;
   if (text.includes("/")) {
     const bare = text.slice(0, text.indexOf("/"));
     const mend = parseIp(bare)
       ? `remove the prefix length: ${bare}`
-      : `use a single address, for example ${EXAMPLE[family]}`;
+      : `use a single address, for example ${EXAMPLE_ADDRESS[family]}`;
     yield { path, cause: `${quote(text)} has a prefix length; expected a single address`, mend };
     return undefined;
   }
-  const ip = yield* readText(path, text, text, family, EXAMPLE[family]);
-  const unusable = ip && UNUSABLE.find(([range]) => contains(range, ip));
+  const ip = yield* readAddressOfFamily(path, text, text, family, EXAMPLE_ADDRESS[family]);
+  const unusable = ip && UNASSIGNABLE_RANGES.find(([range]) => contains(range, ip));
   if (!unusable) return ip;
   yield {
     path,
     cause: `${quote(text)} ${unusable[1]}`,
-    mend: `use a routable unicast ${FAMILY_NAME[family]} address, for example ${EXAMPLE[family]}`,
+    mend: `use a routable unicast ${FAMILY_NAME[family]} address, for example ${EXAMPLE_ADDRESS[family]}`,
   };
   return undefined;
 }
@@ -103,7 +107,7 @@ export function* readRange(
   if (text === undefined) return undefined;
   const [address = "", length] = text.split("/");
   const example = EXAMPLE_NETWORK[family ?? "ipv4"];
-  const ip = yield* readText(path, address, text, family, example);
+  const ip = yield* readAddressOfFamily(path, address, text, family, example);
   if (!ip) return undefined;
   const network = parseNetwork(text);
   if (!network) {
@@ -127,12 +131,12 @@ export function* readRange(
 }
 
 /** Parses an IPv4 address, a range `first-last`, or a network. A network includes its first and last address. */
-export function* readSpan(path: string, text: string | undefined): Generator<Problem, Span | undefined> {
+export function* readSpan(path: string, text: string | undefined): Generator<Problem, AddressRange | undefined> {
   if (text === undefined) return undefined;
   const ends = text.split("-").map((each) => each.trim());
   if (ends.length === 1) {
     const network = yield* readRange(path, text, "ipv4");
-    return network && parseSpan(text);
+    return network && parseAddressRange(text);
   }
   if (ends.length > 2) {
     yield {
@@ -142,8 +146,8 @@ export function* readSpan(path: string, text: string | undefined): Generator<Pro
     };
     return undefined;
   }
-  const first = yield* readHost(path, ends[0], "ipv4");
-  const last = yield* readHost(path, ends[1], "ipv4");
+  const first = yield* readHostAddress(path, ends[0], "ipv4");
+  const last = yield* readHostAddress(path, ends[1], "ipv4");
   if (!first || !last) return undefined;
   if (last.value < first.value) {
     yield {
@@ -157,7 +161,7 @@ export function* readSpan(path: string, text: string | undefined): Generator<Pro
 }
 
 /** Parses an address without a prefix length and checks its family. `written` is the complete value, for messages. */
-function* readText(
+function* readAddressOfFamily(
   path: string,
   text: string,
   written: string,
@@ -167,11 +171,11 @@ function* readText(
   const expected = `${family === undefined ? "IPv4 or IPv6" : FAMILY_NAME[family]} ${example.includes("/") ? "network" : "address"}`;
   const ip = parseIp(text);
   if (!ip) {
-    yield { path, ...explainNoAddress(text, expected, example) };
+    yield { path, ...explainInvalidAddress(text, expected, example) };
     return undefined;
   }
-  if (contains(MAPPED, ip)) {
-    const inner = formatIp({ family: "ipv4", value: ip.value - MAPPED.first });
+  if (contains(IPV4_MAPPED_RANGE, ip)) {
+    const inner = formatIp({ family: "ipv4", value: ip.value - IPV4_MAPPED_RANGE.first });
     yield {
       path,
       cause: `${quote(written)} is an IPv4-mapped IPv6 address, which cannot be used on a network`,
@@ -190,7 +194,7 @@ function* readText(
   return ip;
 }
 
-function explainNoAddress(text: string, expected: string, example: string): Omit<Problem, "path"> {
+function explainInvalidAddress(text: string, expected: string, example: string): Omit<Problem, "path"> {
   const trimmed = text.trim();
   const percent = trimmed.indexOf("%");
   if (percent >= 0) {
@@ -219,7 +223,7 @@ function explainNoAddress(text: string, expected: string, example: string): Omit
 }
 
 /** Reports a reserved address of a network: the first one, and in IPv4 also the last one. */
-export function* reservedInNetwork(path: string, ip: Ip, network: Network): Generator<Problem> {
+export function* checkReservedAddress(path: string, ip: Ip, network: Network): Generator<Problem> {
   if (!contains(network, ip) || networkSize(network) <= 2n) return;
   const last = network.first + networkSize(network) - 1n;
   const reserved =

@@ -1,8 +1,8 @@
 import { isAlias, isMap, isScalar, isSeq, Scalar } from "yaml";
 import type { Problem } from "./problems";
 import { fieldAt, isHidden } from "./schema/introspect";
-import { stackFile } from "./schema/stackFile";
-import { pathText, type PathPart } from "./schema/messages";
+import { stackFileSchema } from "./schema/stackFile";
+import { formatKeyPath, type PathPart } from "./schema/messages";
 
 /*
  * Pulumi (gopkg.in/yaml.v3) accepts the number and date formats of YAML 1.1 as well as 1.2. It parses 051 as 41, while
@@ -10,7 +10,7 @@ import { pathText, type PathPart } from "./schema/messages";
  */
 
 /** A value in the stack file that Pulumi and other YAML parsers interpret differently. */
-export interface TwoReadings {
+export interface AmbiguousYamlValue {
   path: PathPart[];
   problem: Problem;
   /** The value as Pulumi parses it. */
@@ -18,41 +18,45 @@ export interface TwoReadings {
 }
 
 /** The only key that takes a date. Both interpretations give the same day, so it is not reported. */
-const DATE = "quorumRisk.on";
+const DATE_KEY = "quorumRisk.on";
 
 /**
  * Finds ambiguous values in a YAML node, recursively.
  *
  * @param path the node's key path, without the namespace
  */
-export function* twoReadings(node: unknown, path: PathPart[]): Generator<TwoReadings> {
+export function* findAmbiguousValues(node: unknown, path: PathPart[]): Generator<AmbiguousYamlValue> {
   if (isAlias(node)) return;
   if (isMap(node)) {
     for (const { key, value } of node.items) {
       if (!isScalar<string | number | boolean | null>(key) || key.value === null) {
-        yield keyWithoutText(path);
+        yield reportNonStringKey(path);
         continue;
       }
       const inner = [...path, String(key.value)];
-      yield* readingsOf(key, inner, true);
-      yield* twoReadings(value, inner);
+      yield* checkScalarAmbiguity(key, inner, true);
+      yield* findAmbiguousValues(value, inner);
     }
   } else if (isSeq(node)) {
-    for (const [index, item] of node.items.entries()) yield* twoReadings(item, [...path, index]);
+    for (const [index, item] of node.items.entries()) yield* findAmbiguousValues(item, [...path, index]);
   } else {
     // Pulumi converts every top-level scalar to a string.
-    yield* readingsOf(node, path, path.length === 1);
+    yield* checkScalarAmbiguity(node, path, path.length === 1);
   }
 }
 
-function keyWithoutText(path: PathPart[]): TwoReadings {
+function reportNonStringKey(path: PathPart[]): AmbiguousYamlValue {
   const mend = "put a name and a colon before every value; look for a stray `~`, `null`, `?` or `[`";
-  return { path, engine: undefined, problem: { path: pathText(path), cause: "has a key that is not a string", mend } };
+  return {
+    path,
+    engine: undefined,
+    problem: { path: formatKeyPath(path), cause: "has a key that is not a string", mend },
+  };
 }
 
-function* readingsOf(node: unknown, path: PathPart[], expectsString: boolean): Generator<TwoReadings> {
+function* checkScalarAmbiguity(node: unknown, path: PathPart[], expectsString: boolean): Generator<AmbiguousYamlValue> {
   if (!isScalar(node)) return;
-  const keyPath = pathText(path);
+  const keyPath = formatKeyPath(path);
   const { source, value, tag } = node;
   if (tag !== undefined && tag !== "tag:yaml.org,2002:str") {
     const cause = `has the tag ${tag.replace("tag:yaml.org,2002:", "!!")}, which YAML parsers interpret differently`;
@@ -64,14 +68,17 @@ function* readingsOf(node: unknown, path: PathPart[], expectsString: boolean): G
     return;
   }
   if (source === undefined || node.type !== Scalar.PLAIN || tag !== undefined) return;
-  const engine = asEngine(source) ?? value;
+  const engine = parseScalarLikePulumi(source) ?? value;
   const isUnambiguous = engine === value && (!expectsString || typeof value !== "number" || String(value) === source);
-  if ((isUnambiguous && value !== Infinity && value !== -Infinity) || (keyPath === DATE && typeof engine === "string"))
+  if (
+    (isUnambiguous && value !== Infinity && value !== -Infinity) ||
+    (keyPath === DATE_KEY && typeof engine === "string")
+  )
     return;
-  yield { path, engine, problem: { path: keyPath, ...words(source, value, engine, isSecret(path)) } };
+  yield { path, engine, problem: { path: keyPath, ...describeAmbiguity(source, value, engine, isSecret(path)) } };
 }
 
-function words(source: string, value: unknown, engine: unknown, secret: boolean): Omit<Problem, "path"> {
+function describeAmbiguity(source: string, value: unknown, engine: unknown, secret: boolean): Omit<Problem, "path"> {
   if (secret) {
     return {
       cause: "is parsed differently by Pulumi and by other YAML parsers",
@@ -96,24 +103,24 @@ function words(source: string, value: unknown, engine: unknown, secret: boolean)
  * key.
  */
 function isSecret(path: PathPart[]): boolean {
-  const field = fieldAt(stackFile, path);
-  return field ? (field.secret ?? field.hidden ?? false) : isHidden(stackFile, path);
+  const field = fieldAt(stackFileSchema, path);
+  return field ? (field.secret ?? field.hidden ?? false) : isHidden(stackFileSchema, path);
 }
 
-const MOMENT = /^(\d{4})-(\d\d?)-(\d\d?)([Tt ].*)?$/;
+const TIMESTAMP_PATTERN = /^(\d{4})-(\d\d?)-(\d\d?)([Tt ].*)?$/;
 
 /** Parses an unquoted scalar as Pulumi does. Returns `undefined` unless Pulumi treats it as a number or a timestamp. */
-function asEngine(source: string): number | string | undefined {
-  const [, year, month = "", day = "", time] = MOMENT.exec(source) ?? [];
+function parseScalarLikePulumi(source: string): number | string | undefined {
+  const [, year, month = "", day = "", time] = TIMESTAMP_PATTERN.exec(source) ?? [];
   if (year !== undefined)
     return `${year}-${month.padStart(2, "0")}-${day.padStart(2, "0")}${time ?? " 00:00:00 +0000 UTC"}`;
   if (!/^[-+.\d]/.test(source)) return undefined;
   const [, sign, digits = ""] = /^([-+]?)(.*)$/.exec(source.replaceAll("_", ""))!;
-  const found = magnitude(digits);
+  const found = parseUnsignedNumber(digits);
   return found === undefined ? undefined : sign === "-" ? 0 - found : found;
 }
 
-function magnitude(digits: string): number | undefined {
+function parseUnsignedNumber(digits: string): number | undefined {
   for (const [form, base] of [
     [/^0o?([0-7]+)$/i, 8],
     [/^0x([\da-f]+)$/i, 16],

@@ -1,20 +1,20 @@
 import type { Backup } from "../tiers/backup/backup";
-import { KEEP_DAYS } from "../tiers/backup/schema";
+import { DEFAULT_KEEP_DAYS } from "../tiers/backup/schema";
 import { engineOf } from "../tiers/database/engines";
-import { settingsIn } from "../tiers/database/schema";
+import { pickEngineSettings } from "../tiers/database/schema";
 import type { Capacity } from "../tiers/app/capacity";
 import { runtimeOf } from "../tiers/app/runtimes";
-import { keyOf } from "./checks/authorizedKeys";
-import { tidyPath } from "./checks/routing";
-import { readDate, servingOf } from "./checks/quorum";
-import { routerIdsOf } from "./checks/vrrp";
+import { stripKeyComment } from "./checks/authorizedKeys";
+import { stripTrailingSlashes } from "./checks/routing";
+import { normalizeDate, servingDatacenterNames } from "./checks/quorum";
+import { resolveRouterIds } from "./checks/vrrp";
 import { Encrypted, UNREADABLE } from "../base/encrypted";
-import { canonicalIp, containsNetwork, formatIp, formatNetwork, parseIp, parseNetwork, parseSpan } from "./ip";
-import { tidyPem } from "./pem";
-import { NOTHING_STANDS, placesOf, type Standing } from "./slots";
+import { canonicalIp, containsNetwork, formatIp, formatNetwork, parseIp, parseNetwork, parseAddressRange } from "./ip";
+import { normalizePem } from "./pem";
+import { NOTHING_DEPLOYED, assignSlots, type DeployedLayout } from "./slots";
 import {
   type HealthCheck,
-  MOST_DATACENTERS,
+  MAX_DATACENTERS,
   type Secrets,
   type Service,
   type Spec,
@@ -22,19 +22,19 @@ import {
   type Vrrp,
   type Machines,
 } from "./spec";
-import { names, sortedEntries } from "./schema/draft";
+import { sortedKeys, sortedEntries } from "./schema/draft";
 import type { StackFile } from "./schema/stackFile";
-import type { Access } from "../tiers/database/users/users";
-import type { ExistingHost, Login, Release } from "./hosts";
+import type { DatabaseAccess } from "../tiers/database/users/users";
+import type { ExistingHost, SshLogin, OsRelease } from "./hosts";
 
 /**
  * Builds the spec from a valid stack file: applies the defaults that depend on other keys, normalizes addresses and
  * sorts lists.
  */
-export function buildSpec(file: StackFile, stack: string, deployed: Standing = NOTHING_STANDS): Spec {
-  const slots = placesOf(file, deployed);
+export function buildSpec(file: StackFile, stack: string, deployed: DeployedLayout = NOTHING_DEPLOYED): Spec {
+  const slots = assignSlots(file, deployed);
   const customer = file.customer ?? deployed.customer ?? stack;
-  const serving = servingOf(file.datacenters);
+  const serving = servingDatacenterNames(file.datacenters);
   const all = sortedEntries(file.datacenters)
     .map(([name, { availabilityZone = name }]) => ({ name, availabilityZone, slot: slots.datacenters[name]! }))
     .sort((a, b) => a.slot - b.slot);
@@ -51,7 +51,7 @@ export function buildSpec(file: StackFile, stack: string, deployed: Standing = N
     datacenters: all.filter((each) => each !== witness),
     ...(witness && { witness }),
     ...(file.quorumRisk && {
-      quorumRisk: { acceptedBy: file.quorumRisk.acceptedBy, on: readDate(file.quorumRisk.on)! },
+      quorumRisk: { acceptedBy: file.quorumRisk.acceptedBy, on: normalizeDate(file.quorumRisk.on)! },
     }),
     external: { ...buildExternal(file.external), ...(deployed.pairs !== undefined && { mostPairs: deployed.pairs }) },
     internal: buildInternal(file.internal, deployed),
@@ -60,7 +60,7 @@ export function buildSpec(file: StackFile, stack: string, deployed: Standing = N
     clients: { ...file.clients, unlimited: canonicalRanges(file.clients.unlimited) },
     certificates: sortedEntries(file.certificates).map(([name, { certificate }]) => ({
       name,
-      certificate: tidyPem(certificate),
+      certificate: normalizePem(certificate),
     })),
     loadBalancers: {
       flavor: perDatacenter(file.loadBalancers.flavor),
@@ -84,7 +84,7 @@ export function buildSpec(file: StackFile, stack: string, deployed: Standing = N
       uses: [...new Set(group.uses)].sort(),
       workers: sortedEntries(group.workers),
       environment: sortedEntries(group.environment),
-      secrets: names(group.secrets).sort(),
+      secrets: sortedKeys(group.secrets).sort(),
       addresses: sortedAddresses(group.addresses ?? []),
       hosts: buildApplicationHosts(group.hosts),
     })),
@@ -92,21 +92,24 @@ export function buildSpec(file: StackFile, stack: string, deployed: Standing = N
       engine: file.database.engine,
       port: file.database.port ?? engineOf(file.database).ports.clients.port,
       ...(file.database.readPort !== undefined && { readPort: file.database.readPort }),
-      ...buildAccess(file.database),
-      settings: settingsIn(file.database),
-      flavor: perDatacenter(file.database.flavor, names(file.datacenters)),
+      ...buildDatabaseAccess(file.database),
+      settings: pickEngineSettings(file.database),
+      flavor: perDatacenter(file.database.flavor, sortedKeys(file.datacenters)),
       image: file.database.image ?? file.image,
     },
     ...(file.backup && { backup: buildBackup(file.backup) }),
     stores: sortedEntries(file.stores).map(([name, keys]) => {
       const { flavor, image = file.image, ...settings } = keys!;
-      return { name, settings, flavor: perDatacenter(flavor, names(file.datacenters)), image };
+      return { name, settings, flavor: perDatacenter(flavor, sortedKeys(file.datacenters)), image };
     }),
     vrrp: buildVrrp(file),
     ssh: {
       user: file.ssh.user,
       allowedFrom: canonicalRanges(file.ssh.allowedFrom),
-      authorizedKeys: sortedEntries(file.ssh.authorizedKeys).map(([name, line]) => ({ name, key: keyOf(line) })),
+      authorizedKeys: sortedEntries(file.ssh.authorizedKeys).map(([name, line]) => ({
+        name,
+        key: stripKeyComment(line),
+      })),
     },
     monitoring: { from: canonicalRanges(file.monitoring.from) },
     interfaces: file.interfaces,
@@ -122,34 +125,40 @@ export function buildSecrets(file: StackFile): Secrets {
   const environments = Object.fromEntries(
     sortedEntries(file.appServers).flatMap(([name, { secrets }]) => {
       const variables = sortedEntries(secrets).map(
-        ([variable, value]) => [variable, readable(value).trimEnd()] as const,
+        ([variable, value]) => [variable, plaintextOrPlaceholder(value).trimEnd()] as const,
       );
       return variables.length === 0 ? [] : [[name, Object.fromEntries(variables)] as const];
     }),
   );
   const users = sortedEntries(file.database.users).map(
-    ([name, { password }]) => [name, readable(password).trim()] as const,
+    ([name, { password }]) => [name, plaintextOrPlaceholder(password).trim()] as const,
   );
   return {
     ...(users.length > 0 && { userPasswords: Object.fromEntries(users) }),
-    root: readable(file.rootSecret),
-    ...(file.formerRootSecret !== undefined && { formerRoot: readable(file.formerRootSecret) }),
+    root: plaintextOrPlaceholder(file.rootSecret),
+    ...(file.formerRootSecret !== undefined && { formerRoot: plaintextOrPlaceholder(file.formerRootSecret) }),
     certificateKeys: Object.fromEntries(
-      sortedEntries(file.certificates).map(([name, { privateKey }]) => [name, tidyPem(readable(privateKey))]),
+      sortedEntries(file.certificates).map(([name, { privateKey }]) => [
+        name,
+        normalizePem(plaintextOrPlaceholder(privateKey)),
+      ]),
     ),
     ...(Object.keys(environments).length > 0 && { environments }),
-    ...(file.machines.privateKey !== undefined && { sshPrivateKey: tidyPem(readable(file.machines.privateKey)) }),
-    ...(file.vrrp.password !== undefined && { vrrpPassword: readable(file.vrrp.password).trim() }),
+    ...(file.machines.privateKey !== undefined && {
+      sshPrivateKey: normalizePem(plaintextOrPlaceholder(file.machines.privateKey)),
+    }),
+    ...(file.vrrp.password !== undefined && { vrrpPassword: plaintextOrPlaceholder(file.vrrp.password).trim() }),
     ...(file.backup && {
       backup: {
-        password: readable(file.backup.password).trim(),
-        privateKey: file.backup.privateKey === undefined ? "" : tidyPem(readable(file.backup.privateKey)),
+        password: plaintextOrPlaceholder(file.backup.password).trim(),
+        privateKey:
+          file.backup.privateKey === undefined ? "" : normalizePem(plaintextOrPlaceholder(file.backup.privateKey)),
       },
     }),
   };
 }
 
-function buildAccess({ databases, users: written }: StackFile["database"]): { access?: Access } {
+function buildDatabaseAccess({ databases, users: written }: StackFile["database"]): { access?: DatabaseAccess } {
   const sortUnique = (...all: string[]): string[] => [...new Set(all)].sort();
   const users = sortedEntries(written).map(([name, { reads, writes }]) => ({
     name,
@@ -160,8 +169,8 @@ function buildAccess({ databases, users: written }: StackFile["database"]): { ac
 }
 
 function buildBackup(keys: StackFile["backup"] & {}): Backup {
-  const { host, port, user, hostKey, path, appendOnly, hour, everyHours, keepDays = KEEP_DAYS, logDays } = keys;
-  const sshDestination = host !== undefined && { ssh: { host, port, user: user!, hostKey: keyOf(hostKey!) } };
+  const { host, port, user, hostKey, path, appendOnly, hour, everyHours, keepDays = DEFAULT_KEEP_DAYS, logDays } = keys;
+  const sshDestination = host !== undefined && { ssh: { host, port, user: user!, hostKey: stripKeyComment(hostKey!) } };
   return { ...sshDestination, path, appendOnly, hour, everyHours, keepDays, logDays };
 }
 
@@ -175,24 +184,25 @@ function buildCapacity(group: StackFile["appServers"][string]): Capacity {
  * Default VRRP advertisement intervals in seconds. 0.3 is based on measurements (docs/benchmarks.md); VRRPv2 supports
  * only whole seconds.
  */
-const INTERVAL = { default: 0.3, version2: 1 };
+const ADVERT_INTERVAL_SECONDS = { default: 0.3, version2: 1 };
 
 function buildVrrp({ vrrp, machines }: StackFile): Vrrp {
   const { version, authentication, password, transport } = vrrp;
   // Hand-written configurations use VRRPv2, and all load balancers must use the same version during a takeover.
   const needsVersion2 = machines.source === "existing" || version === 2 || password !== undefined;
-  const advertInterval = vrrp.advertInterval ?? (needsVersion2 ? INTERVAL.version2 : INTERVAL.default);
+  const advertInterval =
+    vrrp.advertInterval ?? (needsVersion2 ? ADVERT_INTERVAL_SECONDS.version2 : ADVERT_INTERVAL_SECONDS.default);
   const chosen = version ?? (Number.isInteger(advertInterval) ? 2 : 3);
   return {
     advertInterval,
-    routerIds: routerIdsOf(vrrp.firstRouterId, vrrp.routerIds),
+    routerIds: resolveRouterIds(vrrp.firstRouterId, vrrp.routerIds),
     version: chosen === 2 ? 2 : 3,
     authentication: authentication && chosen === 2,
     transport: transport === "multicast" ? "multicast" : "unicast",
   };
 }
 
-function readable(secret: string | Encrypted): string {
+function plaintextOrPlaceholder(secret: string | Encrypted): string {
   return secret instanceof Encrypted ? UNREADABLE : secret;
 }
 
@@ -202,15 +212,15 @@ function buildExternal({ network, ipv4, ipv6, reserveVips, vipRanges }: StackFil
     ipv4: {
       cidr: canonicalNetwork(ipv4.cidr),
       gateway: canonicalIp(ipv4.gateway),
-      ...(ipv4.loadBalancers && { loadBalancers: ownAddresses(ipv4.loadBalancers) }),
-      ...buildFormer(ipv4),
+      ...(ipv4.loadBalancers && { loadBalancers: expandAssignedAddresses(ipv4.loadBalancers) }),
+      ...buildFormerNetwork(ipv4),
     },
     ...(ipv6 && {
       ipv6: {
         prefix: canonicalNetwork(ipv6.prefix),
         gateway: canonicalIp(ipv6.gateway),
         ...(ipv6.firstSubnet !== undefined && { firstSubnet: canonicalNetwork(ipv6.firstSubnet) }),
-        ...buildFormer(ipv6),
+        ...buildFormerNetwork(ipv6),
       },
     }),
     reserveVips,
@@ -219,20 +229,20 @@ function buildExternal({ network, ipv4, ipv6, reserveVips, vipRanges }: StackFil
 }
 
 /** Expands the ranges to one address per possible datacenter slot. Any further addresses are unused. */
-function ownAddresses(spans: string[]): string[] {
+function expandAssignedAddresses(spans: string[]): string[] {
   const found: string[] = [];
-  for (const { family, first, last } of spans.map((text) => parseSpan(text)!))
-    for (let value = first; value <= last && found.length < MOST_DATACENTERS; value++)
+  for (const { family, first, last } of spans.map((text) => parseAddressRange(text)!))
+    for (let value = first; value <= last && found.length < MAX_DATACENTERS; value++)
       found.push(formatIp({ family, value }));
   return found;
 }
 
-function buildFormer({ former }: { former?: string | undefined }): { former?: string } {
+function buildFormerNetwork({ former }: { former?: string | undefined }): { former?: string } {
   return former === undefined ? {} : { former: canonicalNetwork(former) };
 }
 
 /** Falls back to `cidr` if it does not contain the deployed network. A later check rejects that change. */
-function buildInternal({ cidr, vip, builtAs }: StackFile["internal"], deployed: Standing): Spec["internal"] {
+function buildInternal({ cidr, vip, builtAs }: StackFile["internal"], deployed: DeployedLayout): Spec["internal"] {
   const current = parseNetwork(cidr)!;
   const first = parseNetwork(builtAs ?? deployed.internal ?? cidr);
   return {
@@ -243,7 +253,7 @@ function buildInternal({ cidr, vip, builtAs }: StackFile["internal"], deployed: 
 }
 
 function buildVips(vips: StackFile["vips"]): Vip[] {
-  const isOnlyVip = names(vips).length === 1;
+  const isOnlyVip = sortedKeys(vips).length === 1;
   const entries = sortedEntries(vips).map(([name, { ipv4, ipv6, primary, advertised }]): Vip => ({
     name,
     primary: primary ?? isOnlyVip,
@@ -255,11 +265,11 @@ function buildVips(vips: StackFile["vips"]): Vip[] {
 }
 
 function buildService(name: string, service: StackFile["services"][string], file: StackFile): Service {
-  const configured = typeof service.vips === "string" ? [service.vips] : (service.vips ?? names(file.vips));
+  const configured = typeof service.vips === "string" ? [service.vips] : (service.vips ?? sortedKeys(file.vips));
   const base = {
     name,
     vips: [...new Set(configured)].sort(),
-    servers: service.servers ?? names(file.appServers)[0]!,
+    servers: service.servers ?? sortedKeys(file.appServers)[0]!,
     timeouts: service.timeouts ?? {},
     ...(service.maxConnectionsPerServer !== undefined && { maxConnectionsPerServer: service.maxConnectionsPerServer }),
   };
@@ -270,7 +280,7 @@ function buildService(name: string, service: StackFile["services"][string], file
     ...(service.http !== undefined && { http: service.http }),
     ...(service.https !== undefined && { https: { port: service.https, certificate: service.certificate! } }),
     hosts: [...new Set((service.hosts ?? []).map((host) => host.toLowerCase()))].sort(),
-    paths: [...new Set((service.paths ?? []).map(tidyPath))].sort(),
+    paths: [...new Set((service.paths ?? []).map(stripTrailingSlashes))].sort(),
     redirect: service.redirect ?? false,
     healthCheck: buildHealthCheck(service.healthCheck),
     ...(service.maxUploadsPerClient !== undefined && { maxUploadsPerClient: service.maxUploadsPerClient }),
@@ -327,11 +337,11 @@ function buildHost(
   host: Omit<FileBalancer, "external"> & { datacenter: string },
   defaultAddress: string,
 ): ExistingHost {
-  const login = ({ user, port, hostKey }: Omit<Login, "host">) => ({ user, port, hostKey: hostKey.trim() });
+  const login = ({ user, port, hostKey }: Omit<SshLogin, "host">) => ({ user, port, hostKey: hostKey.trim() });
   return {
     datacenter: host.datacenter,
     hostname: host.hostname,
-    release: host.release as Release,
+    release: host.release as OsRelease,
     internal: canonicalIp(host.internal),
     login: { host: host.address ?? defaultAddress, ...login(host) },
     ...(host.jump && { jump: { host: host.jump.host, ...login(host.jump) } }),

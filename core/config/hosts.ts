@@ -1,5 +1,5 @@
 /** The SSH connection settings of a host, including its pinned host key. */
-export interface Login {
+export interface SshLogin {
   host: string;
   port: number;
   user: string;
@@ -11,10 +11,10 @@ export interface Login {
 export interface ExistingHost {
   datacenter: string;
   hostname: string;
-  release: Release;
+  release: OsRelease;
   internal: string;
-  login: Login;
-  jump?: Login;
+  login: SshLogin;
+  jump?: SshLogin;
 }
 
 export interface ExistingBalancer extends ExistingHost {
@@ -22,7 +22,7 @@ export interface ExistingBalancer extends ExistingHost {
 }
 
 /** The supported OS releases, as ID-VERSION_ID from os-release(5). */
-export const RELEASES = [
+export const OS_RELEASES = [
   "ubuntu-16.04",
   "ubuntu-18.04",
   "ubuntu-20.04",
@@ -33,4 +33,4 @@ export const RELEASES = [
   "debian-13",
 ] as const;
 
-export type Release = (typeof RELEASES)[number];
+export type OsRelease = (typeof OS_RELEASES)[number];

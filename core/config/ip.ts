@@ -15,7 +15,7 @@ export interface Network {
   prefixLength: number;
 }
 
-const WIDTH: Record<Family, number> = { ipv4: 32, ipv6: 128 };
+const ADDRESS_BITS: Record<Family, number> = { ipv4: 32, ipv6: 128 };
 
 /** Parses an address without a prefix length or zone ID. Returns `undefined` if it is invalid. */
 export function parseIp(text: string): Ip | undefined {
@@ -30,7 +30,7 @@ export function parseNetwork(text: string): Network | undefined {
   const [address = "", length, ...rest] = text.split("/");
   const ip = parseIp(address);
   if (!ip || rest.length > 0) return undefined;
-  const width = WIDTH[ip.family];
+  const width = ADDRESS_BITS[ip.family];
   if (length !== undefined && !/^\d{1,3}$/.test(length)) return undefined;
   const prefixLength = length === undefined ? width : Number(length);
   if (prefixLength > width) return undefined;
@@ -39,14 +39,14 @@ export function parseNetwork(text: string): Network | undefined {
 }
 
 /** An inclusive range of consecutive addresses. */
-export interface Span {
+export interface AddressRange {
   family: Family;
   first: bigint;
   last: bigint;
 }
 
 /** Parses an address, `first-last`, or a network. Returns `undefined` for invalid text or a reversed range. */
-export function parseSpan(text: string): Span | undefined {
+export function parseAddressRange(text: string): AddressRange | undefined {
   const network = parseNetwork(text);
   if (network) return { family: network.family, first: network.first, last: network.first + networkSize(network) - 1n };
   const [first, last, ...rest] = text.split("-").map((each) => parseIp(each.trim()));
@@ -71,7 +71,7 @@ export function formatNetwork(network: Network): string {
 }
 
 export function networkSize(network: Network): bigint {
-  return 1n << BigInt(WIDTH[network.family] - network.prefixLength);
+  return 1n << BigInt(ADDRESS_BITS[network.family] - network.prefixLength);
 }
 
 export function contains(network: Network, ip: Ip): boolean {
@@ -95,7 +95,7 @@ export function overlaps(a: Network, b: Network): boolean {
  * Yields a network, then each subnet that doubles it: the other half of the next larger network. The subnets are the
  * same whether the network is enlarged in one step or several, so a server never changes subnet.
  */
-export function* growth(first: Network): Generator<Network> {
+export function* expansionSubnets(first: Network): Generator<Network> {
   yield first;
   for (let half = first; half.prefixLength > 0;) {
     const whole = nthSubnet(
@@ -118,7 +118,7 @@ export function nthSubnet(network: Network, prefixLength: number, index: bigint)
   return {
     family: network.family,
     prefixLength,
-    first: network.first + index * (1n << BigInt(WIDTH[network.family] - prefixLength)),
+    first: network.first + index * (1n << BigInt(ADDRESS_BITS[network.family] - prefixLength)),
   };
 }
 

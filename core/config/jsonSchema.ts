@@ -1,7 +1,7 @@
 import { z } from "zod";
 import { fields } from "../base/fields";
 import { NAMESPACE } from "./engineValues";
-import { stackFile } from "./schema/stackFile";
+import { stackFileSchema } from "./schema/stackFile";
 
 const ENCRYPTED_VALUE = { type: "object", properties: { secure: { type: "string" } }, required: ["secure"] } as const;
 
@@ -10,7 +10,7 @@ const ENCRYPTED_VALUE = { type: "object", properties: { secure: { type: "string"
  * `ha-cluster plan` checks the rest.
  */
 export function buildStackFileSchema(): object {
-  const { properties = {}, required = [] } = z.toJSONSchema(stackFile, {
+  const { properties = {}, required = [] } = z.toJSONSchema(stackFileSchema, {
     target: "draft-7",
     io: "input",
     unrepresentable: "any",

@@ -35,7 +35,7 @@ export function formatProblem({ path, cause, mend }: Problem): string {
 }
 
 /** Keeps only the first problem of each path. Several servers often report the same problem for one key. */
-export function firstOfEach(problems: readonly Problem[]): Problem[] {
+export function firstProblemPerPath(problems: readonly Problem[]): Problem[] {
   const first = new Map<string, Problem>();
   for (const each of problems) if (!first.has(each.path)) first.set(each.path, each);
   return [...first.values()];

@@ -1,16 +1,16 @@
 import { closeSync, openSync, readSync } from "node:fs";
 import { type Document, isMap, isScalar, LineCounter, parseDocument, type ErrorCode, visit } from "yaml";
 import { Encrypted } from "../base/encrypted";
-import { NAMESPACE, structured } from "./engineValues";
+import { NAMESPACE, parseConfigValue } from "./engineValues";
 import { checkDocumentLimits, checkTextLimits, LIMITS, TOO_LARGE } from "./limits";
 import type { Problem } from "./problems";
-import { type TwoReadings, twoReadings } from "./ambiguousYaml";
+import { type AmbiguousYamlValue, findAmbiguousValues } from "./ambiguousYaml";
 import { checkWhitespace } from "./whitespace";
 
 /**
  * Our own messages for common YAML syntax errors. The library's messages can quote the file, and so reveal a secret.
  */
-const MISTAKES: Partial<Record<ErrorCode, [cause: string, mend: string]>> = {
+const YAML_ERROR_MESSAGES: Partial<Record<ErrorCode, [cause: string, mend: string]>> = {
   BAD_INDENT: [
     "has indentation that does not match the lines above",
     "indent all keys of a map by the same number of spaces, and check the lines above for unclosed quotes and brackets",
@@ -31,13 +31,13 @@ const MISTAKES: Partial<Record<ErrorCode, [cause: string, mend: string]>> = {
 };
 
 /** The contents of a stack file, and any problems found while parsing it. */
-export interface Read {
+export interface ParsedStackFile {
   /** The keys `ha-cluster:*`, without the namespace. */
   raw: Record<string, unknown>;
   /** The value of `openstack:cloud`. */
   cloud?: string;
   /** Values that Pulumi parses differently from this parser. Each is also listed in `problems`. */
-  readings: TwoReadings[];
+  readings: AmbiguousYamlValue[];
   problems: Problem[];
   /** Set if the file was not read because it exceeds one of the {@link LIMITS}. */
   exceedsLimit?: true;
@@ -47,7 +47,7 @@ export interface Read {
  * Reads `Pulumi.<stack>.yaml` without running Pulumi, in the form that `validate` expects. Each `{secure: …}` value
  * becomes an {@link Encrypted} placeholder.
  */
-export function readStackFile(path: string): Read {
+export function readStackFile(path: string): ParsedStackFile {
   let content: Buffer;
   try {
     content = readAtMost(path, LIMITS.bytes + 1);
@@ -76,23 +76,27 @@ function readAtMost(path: string, bytes: number): Buffer {
   }
 }
 
-export function parseStackFile(text: string): Read {
+export function parseStackFile(text: string): ParsedStackFile {
   const textExcess = checkTextLimits(text);
   if (textExcess) return overLimit(textExcess);
   const whitespace = checkWhitespace(text);
-  if (whitespace) return { ...NOTHING, problems: [whitespace] };
+  if (whitespace) return { ...EMPTY_STACK_FILE, problems: [whitespace] };
   const lineCounter = new LineCounter();
   const lineBreakMatch = /[\u0085\u2028\u2029]/.exec(text);
-  if (lineBreakMatch) return { ...NOTHING, problems: [lineBreak(text.slice(0, lineBreakMatch.index))] };
+  if (lineBreakMatch)
+    return { ...EMPTY_STACK_FILE, problems: [reportUnicodeLineBreak(text.slice(0, lineBreakMatch.index))] };
   // Pulumi's own YAML library resolves merge keys.
   const document = parseDocument(text, { lineCounter, prettyErrors: false, merge: true, uniqueKeys: false });
   const documentExcess = checkDocumentLimits(document, text);
   if (documentExcess) return overLimit(documentExcess);
   const errors = [...document.errors, ...findDuplicateKeys(document)];
-  if (errors.length > 0) return { ...NOTHING, problems: syntaxProblems(errors, lineCounter) };
+  if (errors.length > 0) return { ...EMPTY_STACK_FILE, problems: syntaxProblems(errors, lineCounter) };
   let config: unknown;
   try {
-    config = withSentinels((document.toJS({ maxAliasCount: -1 }) as { config?: unknown } | null)?.config ?? {}, []);
+    config = replaceSecureValues(
+      (document.toJS({ maxAliasCount: -1 }) as { config?: unknown } | null)?.config ?? {},
+      [],
+    );
   } catch {
     return fileProblem(
       "has an alias (*name) that refers to no anchor, or to a value that contains the alias",
@@ -104,24 +108,24 @@ export function parseStackFile(text: string): Read {
   }
   const ownEntries = Object.entries(config).filter(([key]) => key.startsWith(NAMESPACE));
   const cloud: unknown = (config as Record<string, unknown>)["openstack:cloud"];
-  const readings = readingsIn(document);
+  const readings = findAmbiguousConfigValues(document);
   return {
-    raw: Object.fromEntries(ownEntries.map(([key, value]) => [key.slice(NAMESPACE.length), likeEngine(value)])),
+    raw: Object.fromEntries(ownEntries.map(([key, value]) => [key.slice(NAMESPACE.length), convertLikePulumi(value)])),
     ...(typeof cloud === "string" && { cloud }),
     readings,
     problems: readings.map(({ problem }) => problem),
   };
 }
 
-const NOTHING = { raw: {}, readings: [] };
+const EMPTY_STACK_FILE = { raw: {}, readings: [] };
 
-function overLimit(problem: Problem): Read {
-  return { ...NOTHING, problems: [problem], exceedsLimit: true };
+function overLimit(problem: Problem): ParsedStackFile {
+  return { ...EMPTY_STACK_FILE, problems: [problem], exceedsLimit: true };
 }
 
 /** Replaces the library's check, which compares each key of a map with every other key. */
-function findDuplicateKeys(document: Document): SyntaxFault[] {
-  const duplicates: SyntaxFault[] = [];
+function findDuplicateKeys(document: Document): YamlSyntaxError[] {
+  const duplicates: YamlSyntaxError[] = [];
   visit(document, {
     Map(_, { items }) {
       const seen = new Set<unknown>();
@@ -135,17 +139,17 @@ function findDuplicateKeys(document: Document): SyntaxFault[] {
   return duplicates;
 }
 
-function readingsIn(document: Document): TwoReadings[] {
+function findAmbiguousConfigValues(document: Document): AmbiguousYamlValue[] {
   const config = document.get("config");
   if (!isMap(config)) return [];
   return config.items.flatMap(({ key, value }) => {
     const name = isScalar(key) ? String(key.value) : "";
-    return name.startsWith(NAMESPACE) ? [...twoReadings(value, [name.slice(NAMESPACE.length)])] : [];
+    return name.startsWith(NAMESPACE) ? [...findAmbiguousValues(value, [name.slice(NAMESPACE.length)])] : [];
   });
 }
 
 /** Reports a character that is a line break only in YAML 1.1 (U+0085, U+2028 or U+2029). */
-function lineBreak(before: string): Problem {
+function reportUnicodeLineBreak(before: string): Problem {
   return {
     path: `(line ${before.split("\n").length})`,
     cause: "contains an invisible character that Pulumi treats as a line break, but other YAML parsers do not",
@@ -153,15 +157,15 @@ function lineBreak(before: string): Problem {
   };
 }
 
-function fileProblem(cause: string, mend: string): Read {
-  return { ...NOTHING, problems: [{ path: "(stack file)", cause, mend }] };
+function fileProblem(cause: string, mend: string): ParsedStackFile {
+  return { ...EMPTY_STACK_FILE, problems: [{ path: "(stack file)", cause, mend }] };
 }
 
-type SyntaxFault = { code: ErrorCode; pos: [number, number] };
+type YamlSyntaxError = { code: ErrorCode; pos: [number, number] };
 
 /** Reports one syntax error per line: a tab if there is one, otherwise the first. The others are follow-up errors. */
-function syntaxProblems(errors: SyntaxFault[], lines: LineCounter): Problem[] {
-  const byLine = new Map<number, SyntaxFault>();
+function syntaxProblems(errors: YamlSyntaxError[], lines: LineCounter): Problem[] {
+  const byLine = new Map<number, YamlSyntaxError>();
   for (const error of errors) {
     const { line } = lines.linePos(error.pos[0]);
     if (!byLine.has(line) || error.code === "TAB_AS_INDENT") byLine.set(line, error);
@@ -169,8 +173,8 @@ function syntaxProblems(errors: SyntaxFault[], lines: LineCounter): Problem[] {
   return [...byLine].map(([line, error]) => syntaxProblem(line, error));
 }
 
-function syntaxProblem(line: number, error: SyntaxFault): Problem {
-  const [cause, mend] = MISTAKES[error.code] ?? [
+function syntaxProblem(line: number, error: YamlSyntaxError): Problem {
+  const [cause, mend] = YAML_ERROR_MESSAGES[error.code] ?? [
     "is not valid YAML",
     "look for a missing quote, bracket or colon on this line or above",
   ];
@@ -178,21 +182,21 @@ function syntaxProblem(line: number, error: SyntaxFault): Problem {
 }
 
 /** Replaces each `{secure: …}` with an {@link Encrypted} placeholder. */
-function withSentinels(value: unknown, ancestors: unknown[]): unknown {
+function replaceSecureValues(value: unknown, ancestors: unknown[]): unknown {
   if (typeof value !== "object" || value === null) return value;
   if (ancestors.includes(value)) throw new ReferenceError("a YAML alias that contains itself");
   const ancestorsOfChildren = [...ancestors, value];
-  if (Array.isArray(value)) return value.map((item) => withSentinels(item, ancestorsOfChildren));
+  if (Array.isArray(value)) return value.map((item) => replaceSecureValues(item, ancestorsOfChildren));
   const entries = Object.entries(value);
   if (entries.length === 1 && entries[0]![0] === "secure" && typeof entries[0]![1] === "string") return new Encrypted();
-  return Object.fromEntries(entries.map(([key, item]) => [key, withSentinels(item, ancestorsOfChildren)]));
+  return Object.fromEntries(entries.map(([key, item]) => [key, replaceSecureValues(item, ancestorsOfChildren)]));
 }
 
 /**
  * Converts a top-level value as Pulumi does: a scalar becomes a string, even if it looks like a number (seen with
  * 3.259.0).
  */
-function likeEngine(value: unknown): unknown {
+function convertLikePulumi(value: unknown): unknown {
   if (value === null) return "";
-  return typeof value === "object" ? value : structured(`${value as string | number | boolean}`);
+  return typeof value === "object" ? value : parseConfigValue(`${value as string | number | boolean}`);
 }

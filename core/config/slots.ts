@@ -1,12 +1,12 @@
 import { sortedEntries } from "./schema/draft";
 import type { StackFile } from "./schema/stackFile";
-import { BLOCK, type Datacenter, MOST_DATACENTERS, type Spec } from "./spec";
+import { SERVERS_PER_SLOT, type Datacenter, MAX_DATACENTERS, type Spec } from "./spec";
 
 /**
  * The properties of a deployed cluster that are kept unless the stack file overrides them. A new stack uses {@link
  * NOTHING_STANDS}.
  */
-export interface Standing {
+export interface DeployedLayout {
   /** The customer name in the names of the deployed servers. */
   customer?: string;
   /** The internal network that the cluster was first deployed with. */
@@ -23,12 +23,12 @@ export interface Standing {
   certificates?: readonly string[];
 }
 
-export const NOTHING_STANDS: Standing = { datacenters: {}, groups: {}, built: false, certificates: [] };
+export const NOTHING_DEPLOYED: DeployedLayout = { datacenters: {}, groups: {}, built: false, certificates: [] };
 
 /** Used when the deployed state was not read, or could not be read. */
-export const NOTHING_KNOWN: Standing = { datacenters: {}, groups: {} };
+export const UNKNOWN_DEPLOYMENT: DeployedLayout = { datacenters: {}, groups: {} };
 
-export interface Places {
+export interface SlotAssignment {
   datacenters: Record<string, number>;
   groups: Record<string, number[]>;
 }
@@ -39,30 +39,33 @@ export interface Places {
  * because their servers are deleted only at the end of the update. Groups that a service uses are assigned first, so
  * that without a state, adding an unused group does not move the others.
  */
-export function placesOf({ datacenters, appServers, services }: StackFile, deployed: Standing): Places {
+export function assignSlots(
+  { datacenters, appServers, services }: StackFile,
+  deployed: DeployedLayout,
+): SlotAssignment {
   // Assign the witness last, because the load balancers' addresses are indexed by slot.
   const inOrder = sortedEntries(datacenters).sort(
     ([, a], [, b]) => Number(a.witness === true) - Number(b.witness === true),
   );
-  const slots = assign(
-    mapped(Object.fromEntries(inOrder), ({ slot }) => ({
+  const slots = allocateSlots(
+    mapValues(Object.fromEntries(inOrder), ({ slot }) => ({
       given: slot === undefined ? [] : [slot],
       wanted: 1,
     })),
-    mapped(deployed.datacenters, (slot) => [slot]),
-    MOST_DATACENTERS,
+    mapValues(deployed.datacenters, (slot) => [slot]),
+    MAX_DATACENTERS,
   );
   return {
-    datacenters: mapped(slots, ([slot]) => slot!),
-    groups: assign(
-      mapped(usedFirst(appServers, services), ({ slots: given = [], perDatacenter: count }) => {
+    datacenters: mapValues(slots, ([slot]) => slot!),
+    groups: allocateSlots(
+      mapValues(sortUsedGroupsFirst(appServers, services), ({ slots: given = [], perDatacenter: count }) => {
         const maxPerDatacenter = typeof count === "number" ? count : Math.max(1, ...Object.values(count));
-        return { given, wanted: Math.ceil(maxPerDatacenter / BLOCK) };
+        return { given, wanted: Math.ceil(maxPerDatacenter / SERVERS_PER_SLOT) };
       }),
       {
         // Include groups that are being removed: their addresses stay in use until the end of the update.
         ...deployed.groups,
-        ...mapped(appServers, ({ serversNamed }, name) => deployed.groups[serversNamed ?? name] ?? []),
+        ...mapValues(appServers, ({ serversNamed }, name) => deployed.groups[serversNamed ?? name] ?? []),
       },
       Infinity,
     ),
@@ -73,26 +76,29 @@ export function placesOf({ datacenters, appServers, services }: StackFile, deplo
  * Orders groups that a service uses before the others, each sorted by name. Pulumi does not preserve the order in the
  * file.
  */
-function usedFirst(groups: StackFile["appServers"], services: StackFile["services"]): StackFile["appServers"] {
+function sortUsedGroupsFirst(
+  groups: StackFile["appServers"],
+  services: StackFile["services"],
+): StackFile["appServers"] {
   const used = new Set(Object.values(services).map(({ servers }) => servers));
   const sorted = sortedEntries(groups);
   const [first, unused] = [sorted.filter(([name]) => used.has(name)), sorted.filter(([name]) => !used.has(name))];
   return Object.fromEntries([...first, ...unused]);
 }
 
-function mapped<T, R>(map: Record<string, T>, transform: (value: T, name: string) => R): Record<string, R> {
+function mapValues<T, R>(map: Record<string, T>, transform: (value: T, name: string) => R): Record<string, R> {
   return Object.fromEntries(Object.entries(map).map(([name, value]) => [name, transform(value, name)]));
 }
 
-interface Wish {
+interface SlotRequest {
   /** The slots set in the stack file. */
   given: number[];
   /** The number of slots required. Any extra slots that are already assigned are kept. */
   wanted: number;
 }
 
-function assign(
-  requests: Record<string, Wish>,
+function allocateSlots(
+  requests: Record<string, SlotRequest>,
   deployed: Record<string, number[]>,
   highest: number,
 ): Record<string, number[]> {

@@ -1,7 +1,7 @@
 import type { Capacity } from "../tiers/app/capacity";
 import type { Backup, BackupSecrets } from "../tiers/backup/backup";
 import type { ExistingBalancer, ExistingHost } from "./hosts";
-import type { Access } from "../tiers/database/users/users";
+import type { DatabaseAccess } from "../tiers/database/users/users";
 
 /** A validated stack configuration, with all defaults filled in and all addresses in canonical form. */
 export interface Spec {
@@ -19,8 +19,8 @@ export interface Spec {
   witness?: Datacenter;
   /** Who accepted, and when, the risk that two datacenters lose quorum if one fails. */
   quorumRisk?: { acceptedBy: string; on: string };
-  external: External;
-  internal: Internal;
+  external: ExternalNetworkSpec;
+  internal: InternalNetworkSpec;
   /** The primary VIP first, then the others sorted by name. */
   vips: Vip[];
   /** Sorted by name. */
@@ -71,7 +71,7 @@ export interface SecretVersions {
   hostKeys: number;
 }
 
-export const FIRST_VERSIONS: SecretVersions = { databasePassword: 1, vrrpPassword: 1, sshKey: 1, hostKeys: 1 };
+export const INITIAL_SECRET_VERSIONS: SecretVersions = { databasePassword: 1, vrrpPassword: 1, sshKey: 1, hostKeys: 1 };
 
 /** The source of the servers: created in OpenStack, or existing hosts. */
 export type Machines = { source: "openstack" } | ExistingMachines;
@@ -96,13 +96,13 @@ export interface AuthorizedKey {
 /** A value for every datacenter, keyed by its name. */
 export type PerDatacenter<T> = Record<string, T>;
 
-export const MOST_DATACENTERS = 3;
+export const MAX_DATACENTERS = 3;
 
 /** Neutron's default limit of allowed address pairs per port (`max_allowed_address_pair`). */
-export const MOST_PAIRS = 10;
+export const DEFAULT_MAX_ADDRESS_PAIRS = 10;
 
 /** The number of application servers per datacenter that fit in one slot of a group. */
-export const BLOCK = 10;
+export const SERVERS_PER_SLOT = 10;
 
 /**
  * The internal port on which an application server offers its current release to the rest of its group. Also set in
@@ -125,7 +125,7 @@ export interface Datacenter {
  * the /64 of the load balancer in slot 1, from which all other servers' subnets are counted. `former` is a previous
  * network that may still contain VIPs, but no server addresses.
  */
-export interface External {
+export interface ExternalNetworkSpec {
   /** Name of the provider's network that the load balancers' external ports are on. */
   network: string;
   ipv4: { cidr: string; gateway: string; loadBalancers?: string[]; former?: string };
@@ -137,11 +137,11 @@ export interface External {
   reserveVips: boolean;
   /** The IPv4 and IPv6 ranges that the hypervisor's ACL allows for VIPs. */
   vipRanges: string[];
-  /** The number of allowed address pairs that Neutron is known to accept, if that is more than {@link MOST_PAIRS}. */
+  /** The number of allowed address pairs that Neutron is known to accept, if that is more than {@link DEFAULT_MAX_ADDRESS_PAIRS}. */
   mostPairs?: number;
 }
 
-export interface Internal {
+export interface InternalNetworkSpec {
   cidr: string;
   /**
    * The original network, from whose start server addresses are always counted. Equal to {@link cidr} unless that was
@@ -306,7 +306,7 @@ export interface Database {
   port: number;
   /** The port of a second frontend on the internal VIP, which balances read-only clients across all nodes. */
   readPort?: number;
-  access?: Access;
+  access?: DatabaseAccess;
   /** The engine-specific keys that the stack file sets. */
   settings: Record<string, unknown>;
   flavor: PerDatacenter<string>;

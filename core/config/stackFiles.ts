@@ -1,10 +1,10 @@
 import { existsSync, readdirSync } from "node:fs";
 import { join } from "node:path";
-import { type Read, readStackFile } from "./readStackFile";
+import { type ParsedStackFile, readStackFile } from "./readStackFile";
 import type { Problem } from "./problems";
 
 /** A parsed stack file, with its base name and its stack name. */
-export interface NamedFile extends Read {
+export interface NamedStackFile extends ParsedStackFile {
   file: string;
   stack: string;
 }
@@ -15,7 +15,7 @@ export function hasYamlExtension(name: string): boolean {
 }
 
 /** The stack name in a file name such as `Pulumi.acme.yaml` or `Pulumi.acme.YML`. */
-export function stackOf(file: string): string | undefined {
+export function parseStackName(file: string): string | undefined {
   return hasYamlExtension(file) ? /^Pulumi\.(.+)\.\w+$/.exec(file)?.[1] : undefined;
 }
 
@@ -23,14 +23,14 @@ export function stackOf(file: string): string | undefined {
  * Reads the files of all other stacks in a project folder, sorted by name. Returns none for a folder without
  * Pulumi.yaml, whose files are only examples or drafts.
  */
-export function otherStackFiles(folder: string, stack: string): NamedFile[] {
+export function readOtherStackFiles(folder: string, stack: string): NamedStackFile[] {
   if (!existsSync(join(folder, "Pulumi.yaml"))) return [];
   // Pulumi only uses the stack files that have the extension of the project file.
   return readdirSync(folder)
     .filter((file) => file.endsWith(".yaml"))
     .sort()
     .flatMap((file) => {
-      const name = stackOf(file);
+      const name = parseStackName(file);
       return name === undefined || name === stack ? [] : [{ file, stack: name, ...readStackFile(join(folder, file)) }];
     });
 }

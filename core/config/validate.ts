@@ -1,27 +1,27 @@
 import { buildSecrets, buildSpec } from "./build";
 import { checkBackup } from "./checks/backup";
-import { checkExisting } from "./checks/existing";
-import { checkExternal, checkOwnPlaces } from "./checks/external";
-import { checkIntent } from "./checks/confirmations";
-import { checkAccess, checkInternal } from "./checks/internal";
-import { checkMachines } from "./checks/machines";
+import { checkExistingHosts } from "./checks/existing";
+import { checkExternal, checkAddressPerSlot } from "./checks/external";
+import { checkConfirmations } from "./checks/confirmations";
+import { checkAccessAndNameservers, checkInternal } from "./checks/internal";
+import { checkServerSettings } from "./checks/machines";
 import { checkNames } from "./checks/names";
-import { checkPlaces } from "./checks/slots";
+import { checkSlots } from "./checks/slots";
 import { checkAuthorizedKeys } from "./checks/authorizedKeys";
-import { checkDatacenters, servingOf } from "./checks/quorum";
+import { checkDatacenters, servingDatacenterNames } from "./checks/quorum";
 import { checkSecrets } from "./checks/secrets";
 import { checkClients, checkPorts, checkServices } from "./checks/services";
-import { checkSource } from "./checks/machineSource";
+import { checkMachineSource } from "./checks/machineSource";
 import { checkStores } from "./checks/stores";
 import { checkVips } from "./checks/vips";
 import { checkVrrp } from "./checks/vrrp";
 import { checkServiceLimits } from "./limits";
-import { NOTHING_STANDS, placesOf, type Standing } from "./slots";
+import { NOTHING_DEPLOYED, assignSlots, type DeployedLayout } from "./slots";
 import type { Problem } from "./problems";
-import { readShape, type Draft } from "./schema/draft";
+import { validateSchema, type Draft } from "./schema/draft";
 import type { Secrets, Spec } from "./spec";
 
-export type Validated =
+export type ValidationResult =
   { spec: Spec; secrets: Secrets; problems: [] } | { spec?: undefined; secrets?: undefined; problems: Problem[] };
 
 /**
@@ -31,52 +31,60 @@ export type Validated =
  * @param stack the stack name, which is the default for `customer`
  * @param deployed the names and slots of the deployed cluster, which are kept unless the stack file overrides them
  */
-export function validate(raw: Record<string, unknown>, stack: string, deployed: Standing = NOTHING_STANDS): Validated {
-  const { draft, stackFile, problems: schemaProblems } = readShape(raw);
+export function validate(
+  raw: Record<string, unknown>,
+  stack: string,
+  deployed: DeployedLayout = NOTHING_DEPLOYED,
+): ValidationResult {
+  const { draft, stackFile, problems: schemaProblems } = validateSchema(raw);
   const excess = checkServiceLimits(draft);
   if (excess) return { problems: [excess] };
-  const slots = stackFile && placesOf(stackFile, deployed).datacenters;
+  const slots = stackFile && assignSlots(stackFile, deployed).datacenters;
   const slotProblems =
     slots &&
-    checkOwnPlaces(
+    checkAddressPerSlot(
       stackFile.external,
-      Object.fromEntries(servingOf(draft.datacenters).map((name) => [name, slots[name]!])),
+      Object.fromEntries(servingDatacenterNames(draft.datacenters).map((name) => [name, slots[name]!])),
     );
-  const problems = inOrder([...schemaProblems, ...checkAll(draft, raw, deployed, stack), ...(slotProblems ?? [])]);
+  const problems = sortUniqueProblems([
+    ...schemaProblems,
+    ...runAllChecks(draft, raw, deployed, stack),
+    ...(slotProblems ?? []),
+  ]);
   if (!stackFile || problems.length > 0) return { problems };
   return { spec: buildSpec(stackFile, stack, deployed), secrets: buildSecrets(stackFile), problems: [] };
 }
 
-function* checkAll(
+function* runAllChecks(
   draft: Draft,
   raw: Record<string, unknown>,
-  { customer, internal: builtAs }: Standing,
+  { customer, internal: builtAs }: DeployedLayout,
   stackName: string,
 ): Generator<Problem> {
   const stack = customer ?? stackName;
   yield* checkNames(draft, stack);
   yield* checkDatacenters(draft);
-  yield* checkPlaces(draft);
+  yield* checkSlots(draft);
   const external = yield* checkExternal(draft);
   const internal = yield* checkInternal(draft, [external.networks.ipv4, external.former.ipv4], builtAs);
-  yield* checkAccess(draft);
+  yield* checkAccessAndNameservers(draft);
   yield* checkVips(draft, external);
   yield* checkServices(draft);
   yield* checkPorts(draft);
   yield* checkClients(draft);
-  yield* checkMachines(draft);
+  yield* checkServerSettings(draft);
   yield* checkBackup(draft);
   yield* checkStores(draft);
-  yield* checkSource(draft, raw);
-  yield* checkExisting(draft, external, internal);
+  yield* checkMachineSource(draft, raw);
+  yield* checkExistingHosts(draft, external, internal);
   yield* checkVrrp(draft);
   yield* checkSecrets(draft);
   yield* checkAuthorizedKeys(draft);
-  yield* checkIntent(draft, stack);
+  yield* checkConfirmations(draft, stack);
 }
 
 /** Removes duplicates and sorts by path. The order does not depend on the machine's locale. */
-function inOrder(problems: Problem[]): Problem[] {
+function sortUniqueProblems(problems: Problem[]): Problem[] {
   const byKey = new Map(problems.map((problem) => [`${problem.path}\0${problem.cause}`, problem]));
   return [...byKey].sort(([a], [b]) => (a < b ? -1 : 1)).map(([, problem]) => problem);
 }

@@ -1,24 +1,26 @@
-import type { Held } from "../plan/lint/tenants";
+import type { NetworkUsage } from "../plan/lint/tenants";
 import type { Deployed } from "./deployed";
-import { fileIn } from "./files";
+import { fileInBundle } from "./files";
 
 /** The VIPs and external addresses in the last configuration pushed to the load balancers, including existing hosts. */
-export function addressesInUse({ bundles }: Pick<Deployed, "bundles">): Held {
+export function addressesInUse({ bundles }: Pick<Deployed, "bundles">): NetworkUsage {
   const pushed = Object.values(bundles);
   return {
     built: pushed.length > 0,
     addresses: new Set([
-      ...pushed.flatMap(vipsIn),
-      ...pushed.flatMap((text) => captured(fileIn(text, "/etc/ha-cluster/networks"), /^external-ipv[46] (\S+) /gm)),
+      ...pushed.flatMap(parseBundleVips),
+      ...pushed.flatMap((text) =>
+        captureAll(fileInBundle(text, "/etc/ha-cluster/networks"), /^external-ipv[46] (\S+) /gm),
+      ),
     ]),
   };
 }
 
 /** All VIPs in a load balancer's bundle, including the internal VIP. */
-export function vipsIn(text: string): string[] {
-  return captured(fileIn(text, "/etc/ha-cluster/vips"), /^\S+ (\S+)\/\d+$/gm);
+export function parseBundleVips(text: string): string[] {
+  return captureAll(fileInBundle(text, "/etc/ha-cluster/vips"), /^\S+ (\S+)\/\d+$/gm);
 }
 
-function captured(file: string, line: RegExp): string[] {
+function captureAll(file: string, line: RegExp): string[] {
   return [...file.matchAll(line)].map(([, address]) => address!);
 }

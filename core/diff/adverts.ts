@@ -1,14 +1,14 @@
-import type { Advert } from "../plan/transition";
+import type { TransitionAdvert } from "../plan/transition";
 import type { SyncGroup } from "../plan/vrrp";
 
 /** The VRRP advertisement settings of one load balancer, by instance name. */
-export type Adverts = Record<string, Heard>;
+export type AdvertsByInstance = Record<string, AdvertSettings>;
 
-export interface Heard extends Advert {
+export interface AdvertSettings extends TransitionAdvert {
   /**
    * The VRRP version and, for version 2, the interval and authentication. An advertisement is dropped if these differ.
    */
-  speech: string;
+  protocol: string;
   password: boolean;
   /**
    * Whether the instance sends and requires a hop limit of 255 on IPv6 unicast. Earlier releases send 64. Always false
@@ -23,7 +23,7 @@ export interface Heard extends Advert {
 }
 
 /** Parses the advertisement settings from the keepalived.conf in a pushed bundle. */
-export function advertsIn(bundle: string): Adverts {
+export function parseAdverts(bundle: string): AdvertsByInstance {
   return Object.fromEntries(
     [...bundle.matchAll(/^vrrp_instance (\S+) \{\n([\s\S]*?)^\}/gm)].map(([, name, text]) => {
       const setting = (key: string): string => new RegExp(`^ +${key} (\\S+)`, "m").exec(text!)?.[1] ?? "";
@@ -34,8 +34,8 @@ export function advertsIn(bundle: string): Adverts {
           routerId: Number(setting("virtual_router_id")),
           addresses: [...addresses.matchAll(/^\s*([^\s/]+)\//gm)].map(([, address]) => address!),
           transport: text!.includes(" unicast_peer {") ? ("unicast" as const) : ("multicast" as const),
-          members: members(setting("(?:uni|m)cast_src_ip"), peersIn(text!)),
-          speech: speech(Number(setting("version")), Number(setting("advert_int")), / include /.test(text!)),
+          members: sortedMembers(setting("(?:uni|m)cast_src_ip"), parseUnicastPeers(text!)),
+          protocol: describeProtocol(Number(setting("version")), Number(setting("advert_int")), / include /.test(text!)),
           password: / include /.test(text!),
           near: setting("unicast_ttl") !== "" && setting("unicast_src_ip").includes(":"),
         },
@@ -44,7 +44,7 @@ export function advertsIn(bundle: string): Adverts {
   );
 }
 
-export function advertsOf({ instances, release }: SyncGroup): Adverts {
+export function plannedAdverts({ instances, release }: SyncGroup): AdvertsByInstance {
   return Object.fromEntries(
     instances.map((each) => [
       each.name,
@@ -52,8 +52,8 @@ export function advertsOf({ instances, release }: SyncGroup): Adverts {
         routerId: each.routerId,
         addresses: [each.virtualAddress, ...each.furtherAddresses].map(({ address }) => address),
         transport: each.transport,
-        members: members(each.sourceIp, each.peers),
-        speech: speech(each.version, each.advertInterval, each.authentication),
+        members: sortedMembers(each.sourceIp, each.peers),
+        protocol: describeProtocol(each.version, each.advertInterval, each.authentication),
         password: each.authentication,
         near: release.unicastTtl && each.transport === "unicast" && each.sourceIp.includes(":"),
       },
@@ -62,21 +62,21 @@ export function advertsOf({ instances, release }: SyncGroup): Adverts {
 }
 
 /** Selects the settings in which a transitional configuration may differ from the plan. */
-export function advertOf({ routerId, addresses, transport }: Advert): Advert {
+export function pickAdvertFields({ routerId, addresses, transport }: TransitionAdvert): TransitionAdvert {
   return { routerId, addresses, transport };
 }
 
-function members(source: string, peers: readonly string[]): string[] {
+function sortedMembers(source: string, peers: readonly string[]): string[] {
   return [source, ...peers].sort();
 }
 
 /** The unicast peer addresses. Each is the first word of its line, and is followed by per-peer options. */
-function peersIn(instance: string): string[] {
+function parseUnicastPeers(instance: string): string[] {
   const [, peers = ""] = /^ +unicast_peer \{([^}]*)\}/m.exec(instance) ?? [];
   return [...peers.matchAll(/^\s*(\S+)/gm)].map(([, peer]) => peer!);
 }
 
-function speech(version: number, interval: number, password: boolean): string {
+function describeProtocol(version: number, interval: number, password: boolean): string {
   return version === 2 ? `2, every ${interval} s${password ? ", with a password" : ""}` : String(version);
 }
 
@@ -88,15 +88,23 @@ function speech(version: number, interval: number, password: boolean): string {
  * @param found the settings that any load balancer may currently have
  * @returns `wanted` if it can be applied directly, or undefined if no compatible settings exist
  */
-export function meanwhile(found: readonly Adverts[], wanted: Adverts): Adverts | undefined {
+export function findTransitionAdverts(
+  found: readonly AdvertsByInstance[],
+  wanted: AdvertsByInstance,
+): AdvertsByInstance | undefined {
   const isCompatibleWith =
-    (each: Adverts): ((other: Adverts) => boolean) =>
+    (each: AdvertsByInstance): ((other: AdvertsByInstance) => boolean) =>
     (other) =>
-      Object.entries(each).some(([name, advert]) => other[name] !== undefined && alike(advert, other[name]));
-  return candidates(found, wanted).find((each) => [...found, wanted].every(isCompatibleWith(each)));
+      Object.entries(each).some(
+        ([name, advert]) => other[name] !== undefined && areAdvertsCompatible(advert, other[name]),
+      );
+  return candidateAdverts(found, wanted).find((each) => [...found, wanted].every(isCompatibleWith(each)));
 }
 
-function alike({ members: ours, ...settings }: Heard, { members: theirs, ...other }: Heard): boolean {
+function areAdvertsCompatible(
+  { members: ours, ...settings }: AdvertSettings,
+  { members: theirs, ...other }: AdvertSettings,
+): boolean {
   const sharesMember = settings.transport === "multicast" || ours.some((each) => theirs.includes(each));
   return sharesMember && JSON.stringify(settings) === JSON.stringify(other);
 }
@@ -104,10 +112,10 @@ function alike({ members: ours, ...settings }: Heard, { members: theirs, ...othe
 /**
  * Every combination of wanted and current settings per instance, sorted so that those closest to `wanted` come first.
  */
-function candidates(found: readonly Adverts[], wanted: Adverts): Adverts[] {
-  let all: { adverts: Adverts; differences: number }[] = [{ adverts: {}, differences: 0 }];
+function candidateAdverts(found: readonly AdvertsByInstance[], wanted: AdvertsByInstance): AdvertsByInstance[] {
+  let all: { adverts: AdvertsByInstance; differences: number }[] = [{ adverts: {}, differences: 0 }];
   for (const [name, want] of Object.entries(wanted)) {
-    const current = found.flatMap((each) => (each[name] ? [{ ...want, ...advertOf(each[name]) }] : []));
+    const current = found.flatMap((each) => (each[name] ? [{ ...want, ...pickAdvertFields(each[name]) }] : []));
     const choices = [...new Map([want, ...current].map((each) => [JSON.stringify(each), each])).values()];
     all = all.flatMap(({ adverts, differences }) =>
       choices.map((each, index) => ({

@@ -1,6 +1,6 @@
-import type { Author, Deployed } from "./deployed";
+import type { RunAuthor, Deployed } from "./deployed";
 
-export function saidOf({ who, name, at, commit, changed }: Author): string {
+export function formatAuthor({ who, name, at, commit, changed }: RunAuthor): string {
   return [
     `${who}${name === undefined ? "" : ` (${name})`} at ${at.replace("T", " ").replace("Z", " UTC")}`,
     ...(commit === undefined ? [] : [`commit ${commit.slice(0, 10)}${changed === true ? " with changes" : ""}`]),
@@ -16,29 +16,29 @@ export function saidOf({ who, name, at, commit, changed }: Author): string {
 export function configAuthors(
   texts: Readonly<Record<string, string>>,
   { bundles, signed }: Pick<Deployed, "bundles" | "signed">,
-  by: Author,
+  by: RunAuthor,
 ): Record<string, string> {
   return Object.fromEntries(
     Object.entries(texts).flatMap(([id, text]): [string, string][] => {
-      const signature = bundles[id] === text ? signed[id] : signatureOf(by);
+      const signature = bundles[id] === text ? signed[id] : formatSignature(by);
       return signature === undefined ? [] : [[id, signature]];
     }),
   );
 }
 
-function signatureOf({ who, commit, changed }: Author): string {
-  return oneWord(commit === undefined ? who : `${who}:${commit.slice(0, 10)}${changed === true ? "+" : ""}`);
+function formatSignature({ who, commit, changed }: RunAuthor): string {
+  return toShellWord(commit === undefined ? who : `${who}:${commit.slice(0, 10)}${changed === true ? "+" : ""}`);
 }
 
 /** Replaces every character that is not safe in an unquoted shell argument. */
-export function oneWord(text: string): string {
+export function toShellWord(text: string): string {
   return text.replaceAll(/[^A-Za-z0-9@.:+_-]/g, "_");
 }
 
 /** Begins a run note. Notes stay in the cloud and are read by other releases, so this value must never change. */
 const NOTE_PREFIX = "pulumi up";
 
-/** The run number and the operator of a note from {@link noteOf}. Undefined for any other text. */
+/** The run number and the operator of a note from {@link formatRunNote}. Undefined for any other text. */
 export function parseRunNote(text: string): { number: number; who: string } | undefined {
   const [, number, who] = new RegExp(`^${NOTE_PREFIX} (\\d+), (\\S+)`).exec(text) ?? [];
   return who === undefined ? undefined : { number: Number(number), who };
@@ -48,8 +48,8 @@ export function parseRunNote(text: string): { number: number; who: string } | un
  * The note that a run stores in the cloud. It omits the author's full name, which may contain characters that the cloud
  * rejects.
  */
-export function noteOf(number: number, by: Author): string {
+export function formatRunNote(number: number, by: RunAuthor): string {
   const unnamed = { ...by };
   delete unnamed.name;
-  return `${NOTE_PREFIX} ${number}, ${saidOf(unnamed)}`;
+  return `${NOTE_PREFIX} ${number}, ${formatAuthor(unnamed)}`;
 }

@@ -1,10 +1,10 @@
 import type { PlannedAppServer } from "../plan/plan";
-import { requestsOf } from "../tiers/app/capacity";
+import { concurrentRequestsOf } from "../tiers/app/capacity";
 import { runtimeFiles, runtimeOf } from "../tiers/app/runtimes";
 import type { Deployed } from "./deployed";
-import { fileIn } from "./files";
-import { textsOf } from "./pushedBundles";
-import type { Pair } from "./matched";
+import { fileInBundle } from "./files";
+import { possibleBundlesOf } from "./pushedBundles";
+import type { ServerPair } from "./matched";
 
 /*
  * The load balancers are configured with the number of concurrent requests that an application can handle. If they send
@@ -13,38 +13,48 @@ import type { Pair } from "./matched";
  */
 
 /** The application's concurrent request capacity in each of the bundles that the server may have. */
-export function requestsIn(node: PlannedAppServer, texts: readonly string[]): number[] {
+export function parseRequestCapacities(node: PlannedAppServer, texts: readonly string[]): number[] {
   const paths = runtimeFiles(node).map(({ path }) => path);
-  const { says, capacity } = runtimeOf(node);
+  const { capacityPatterns: says, capacity } = runtimeOf(node);
   return texts.map((text) => {
-    const settings = paths.map((path) => fileIn(text, path)).join("");
+    const settings = paths.map((path) => fileInBundle(text, path)).join("");
     const configured = says.reduce((product, number) => product * Number(number.exec(settings)?.[1]), 1);
     // After an interrupted upgrade, the state holds only references to the old files. Only files with default settings
     // are stored by reference.
-    return Number.isNaN(configured) && paths.every((path) => text.includes(path)) ? requestsOf(capacity) : configured;
+    return Number.isNaN(configured) && paths.every((path) => text.includes(path))
+      ? concurrentRequestsOf(capacity)
+      : configured;
   });
 }
 
 /** Describes a planned capacity increase. Empty if there is none. */
-export function toAnswerMore(node: PlannedAppServer, texts: readonly string[]): string[] {
-  return inWords(Math.min(...requestsIn(node, texts)), node, (before, planned) => before < planned);
+export function describeCapacityIncrease(node: PlannedAppServer, texts: readonly string[]): string[] {
+  return formatCapacityChange(
+    Math.min(...parseRequestCapacities(node, texts)),
+    node,
+    (before, planned) => before < planned,
+  );
 }
 
 /** Describes a planned capacity decrease. Empty if there is none. */
-export function toAnswerFewer(node: PlannedAppServer, texts: readonly string[]): string[] {
-  return inWords(Math.max(...requestsIn(node, texts)), node, (before, planned) => before > planned);
+export function describeCapacityDecrease(node: PlannedAppServer, texts: readonly string[]): string[] {
+  return formatCapacityChange(
+    Math.max(...parseRequestCapacities(node, texts)),
+    node,
+    (before, planned) => before > planned,
+  );
 }
 
 /** Summary lines that say, for each group, whether the applications or the load balancers are updated first. */
-export function inTurn(kept: readonly Pair[], deployed: Deployed): string[] {
-  const lines = kept.flatMap(({ planned, standing: current }) => {
+export function describeCapacityChanges(kept: readonly ServerPair[], deployed: Deployed): string[] {
+  const lines = kept.flatMap(({ planned, current }) => {
     if (planned.role !== "app-server") return [];
-    const texts = textsOf(current, deployed);
+    const texts = possibleBundlesOf(current, deployed);
     return [
-      ...toAnswerMore(planned, texts).map(
+      ...describeCapacityIncrease(planned, texts).map(
         (each) => `${each}: the load balancers raise their limit after all servers of the group are updated`,
       ),
-      ...toAnswerFewer(planned, texts).map(
+      ...describeCapacityDecrease(planned, texts).map(
         (each) => `${each}: the load balancers lower their limit before the group's servers restart`,
       ),
     ].map((each) => `${planned.group}: ${each}`);
@@ -52,11 +62,11 @@ export function inTurn(kept: readonly Pair[], deployed: Deployed): string[] {
   return [...new Set(lines)];
 }
 
-function inWords(
+function formatCapacityChange(
   before: number,
   { capacity }: PlannedAppServer,
   differs: (before: number, planned: number) => boolean,
 ): string[] {
-  const planned = requestsOf(capacity);
+  const planned = concurrentRequestsOf(capacity);
   return Number.isFinite(before) && differs(before, planned) ? [`${before} to ${planned} requests at a time`] : [];
 }

@@ -1,24 +1,30 @@
-import { type Plan, type PlannedServer, serversOf } from "../plan/plan";
-import { type Deployed, type DeployedServer, OTHER_PUSHES, type OtherPush, type Versions } from "./deployed";
-import { afterOf } from "./pushTriggers";
+import { type Plan, type PlannedServer, listServers } from "../plan/plan";
+import {
+  type Deployed,
+  type DeployedServer,
+  PRELIMINARY_PUSHES,
+  type PreliminaryPush,
+  type ActiveSecretVersions,
+} from "./deployed";
+import { computePushTrigger } from "./pushTriggers";
 import { type HealthTransition, planHealthTransition } from "./healthTransition";
-import { type Access, accessOf, loginOf, userAndKeys } from "./logins";
-import { type Move, movesOf, type Pause, pauseOf } from "./transitions";
-import { suppliedOf } from "./releases";
-import { type ZoneCapacity, type Route, inOrder, routesOf } from "./zoneMoves";
-import { type PasswordChange, passwordChange, activeSecretVersions } from "./secretVersions";
-import { hasLeft, isForgotten, LEAVES } from "./departures";
-import { otherLength } from "./sshRoutes";
-import type { Matched, Pair } from "./matched";
+import { type SshAccessChanges, planSshAccess, encodeLogin, decodeLogin } from "./logins";
+import { type ServerTransition, planTransitions, type TransitionPause, planPause } from "./transitions";
+import { findServersWithRelease } from "./releases";
+import { type ZoneCapacity, type ZoneMovePlan, applyZoneMoveOrder, planZoneMoves } from "./zoneMoves";
+import { type PasswordRotation, planPasswordRotation, activeSecretVersions } from "./secretVersions";
+import { isDecommissioned, isBlockedByPeer, REMOVAL_REASON } from "./departures";
+import { findOutdatedPrefixLengths } from "./sshRoutes";
+import type { MatchedServers, ServerPair } from "./matched";
 
 /** A server that will be resized or recreated. */
-export interface Replacement extends Pair {
+export interface Replacement extends ServerPair {
   /** One text for each difference between the deployed and the configured flavor, image or zone. */
   why: string[];
 }
 
 /** What the operator has explicitly allowed or reported for this run. */
-export interface Intent {
+export interface OperatorIntent {
   /**
    * The `database.tls` mode that the servers already use, according to the operator. Overrides the state; see
    * checks/tls.ts.
@@ -39,7 +45,7 @@ export interface Intent {
 }
 
 /** Facts that come from the cloud. Where one was not queried, the names in the state are compared instead. */
-export interface Cloud {
+export interface CloudFacts {
   /** Glance image IDs, by image name. */
   images: Record<string, string>;
   /** The availability zone that Nova reports for each server, by server ID. */
@@ -50,12 +56,12 @@ export interface Cloud {
   off?: readonly string[];
 }
 
-export const NOTHING_MEANT: Intent = { mayDelete: [], mayReplace: [], mayRepair: [] };
+export const NO_INTENT: OperatorIntent = { mayDelete: [], mayReplace: [], mayRepair: [] };
 
-export const UNASKED: Cloud = { images: {}, zones: {} };
+export const NO_CLOUD_FACTS: CloudFacts = { images: {}, zones: {} };
 
 /** What one `pulumi up` would do to the servers, computed from the plan and the state. */
-export interface Change extends Matched, Access, Pick<Intent, "mayReplace"> {
+export interface Change extends MatchedServers, SshAccessChanges, Pick<OperatorIntent, "mayReplace"> {
   /** Whether the stack has no servers yet. */
   first: boolean;
   /** IDs of all servers and existing hosts that have received a configuration. */
@@ -78,11 +84,11 @@ export interface Change extends Matched, Access, Pick<Intent, "mayReplace"> {
   /** Kept servers that are deleted and recreated, in replacement order. */
   replaced: Replacement[];
   /** The replaced load balancers and databases that move to a new zone. */
-  route: Route;
+  route: ZoneMovePlan;
   /** Kept servers whose resize or replacement is postponed until every lost or unfinished server is back in service. */
   waiting: Replacement[];
   /** Unfinished servers that are recreated because their configured image or zone changed. They serve no traffic. */
-  remade: Replacement[];
+  recreatedUnfinished: Replacement[];
   /** Glance IDs of the queried images, by name. Two builds of an image may share a name. */
   images: Record<string, string>;
   /**
@@ -103,7 +109,7 @@ export interface Change extends Matched, Access, Pick<Intent, "mayReplace"> {
    */
   forgotten: string[];
   /** IDs in `mayReplace` whose servers already match the stack file. */
-  needless: string[];
+  leftoverMayReplace: string[];
   /**
    * The reason for decommissioning each server that will be stopped or removed, by ID. Other servers keep their last
    * reason. A retry changes the text, because Pulumi only reruns a Command whose text has changed.
@@ -117,79 +123,87 @@ export interface Change extends Matched, Access, Pick<Intent, "mayReplace"> {
   /**
    * The triggers of the other pushes, which are repeated only after an interrupted run. Includes unfinished servers.
    */
-  othersAfter: Record<OtherPush, Record<string, string>>;
+  othersAfter: Record<PreliminaryPush, Record<string, string>>;
   /** The current or most recent transitional configuration of each server, by ID. */
-  moves: Record<string, Move>;
+  moves: Record<string, ServerTransition>;
   /** The wait between the load balancer updates and the application updates during a transition. */
-  pause?: Pause;
+  pause?: TransitionPause;
   healthTransition?: HealthTransition;
-  versions: Versions;
+  versions: ActiveSecretVersions;
   /** The rotation of the database password. Absent if the password was never rotated. */
-  password?: PasswordChange;
+  password?: PasswordRotation;
   /** IDs of the application servers that already have their release. */
   supplied: string[];
 }
 
-export function matchServers(plan: Plan, deployed: Deployed): Matched {
-  const planned = everyServer(plan);
+export function matchServers(plan: Plan, deployed: Deployed): MatchedServers {
+  const planned = managedServers(plan);
   const deployedById = new Map(deployed.servers.map((each) => [each.id, each]));
   const ids = new Set(planned.map(({ id }) => id));
-  const pairs = planned.flatMap((node): Pair[] => {
+  const pairs = planned.flatMap((node): ServerPair[] => {
     const found = deployedById.get(node.id);
-    return found ? [{ planned: node, standing: found }] : [];
+    return found ? [{ planned: node, current: found }] : [];
   });
-  const kept = pairs.filter((pair) => pair.standing.pushed);
+  const kept = pairs.filter((pair) => pair.current.pushed);
   return {
     created: planned.filter(({ id }) => !deployedById.has(id)),
     kept,
-    unfinished: pairs.filter((pair) => !pair.standing.pushed),
+    unfinished: pairs.filter((pair) => !pair.current.pushed),
     leaving: deployed.servers.filter(({ id }) => !ids.has(id)),
-    rezoned: kept.filter((pair) => pair.planned.availabilityZone !== pair.standing.zone),
+    rezoned: kept.filter((pair) => pair.planned.availabilityZone !== pair.current.zone),
   };
 }
 
 export function computeChange(
   plan: Plan,
   deployed: Deployed,
-  { mayReplace, mayRepair, unheard = [], rebuilt = [], unwell = [] }: Intent = NOTHING_MEANT,
-  cloud: Cloud = UNASKED,
+  { mayReplace, mayRepair, unheard = [], rebuilt = [], unwell = [] }: OperatorIntent = NO_INTENT,
+  cloud: CloudFacts = NO_CLOUD_FACTS,
 ): Change {
   const servers = matchServers(plan, deployed);
   const { created, kept, unfinished, leaving } = servers;
-  const lost = [...created.filter(({ id }) => deployed.traces.includes(id)), ...unfinished.map((pair) => pair.planned)];
+  const lost = [
+    ...created.filter(({ id }) => deployed.serversWithoutInstance.includes(id)),
+    ...unfinished.map((pair) => pair.planned),
+  ];
   const wanted = kept.flatMap((pair): Replacement[] => {
-    const why = mayReplace.includes(pair.planned.id) ? differences(pair, cloud) : [];
+    const why = mayReplace.includes(pair.planned.id) ? describeImmutableChanges(pair, cloud) : [];
     return why.length > 0 ? [{ ...pair, why }] : [];
   });
   const toResize = kept.flatMap((pair): Replacement[] =>
-    pair.planned.flavor === pair.standing.flavor || wanted.some((each) => each.planned.id === pair.planned.id)
+    pair.planned.flavor === pair.current.flavor || wanted.some((each) => each.planned.id === pair.planned.id)
       ? []
-      : [{ ...pair, why: [`${pair.standing.flavor} to ${pair.planned.flavor ?? ""}`] }],
+      : [{ ...pair, why: [`${pair.current.flavor} to ${pair.planned.flavor ?? ""}`] }],
   );
-  const isBeingRepaired = ({ standing: current }: Pair): boolean => mayRepair.includes(current.hostname);
+  const isBeingRepaired = ({ current }: ServerPair): boolean => mayRepair.includes(current.hostname);
   const [replaced, resized, waiting] = lost.length > 0 ? [[], [], [...wanted, ...toResize]] : [wanted, toResize, []];
-  const route = routesOf(kept, replaced, cloud.zones, cloud.rooms ?? {});
-  const forgotten = leaving.filter((each) => hasLeft(each, deployed) && isForgotten(each, kept, deployed));
+  const route = planZoneMoves(kept, replaced, cloud.zones, cloud.rooms ?? {});
+  const forgotten = leaving.filter((each) => isDecommissioned(each, deployed) && isBlockedByPeer(each, kept, deployed));
   const farewells: Record<string, string> = {
     ...Object.fromEntries(
-      kept.flatMap(({ standing: { id, farewell } }) => (farewell === undefined ? [] : [[id, farewell]])),
+      kept.flatMap(({ current: { id, farewell } }) => (farewell === undefined ? [] : [[id, farewell]])),
     ),
     ...Object.fromEntries(
-      resized.map(({ planned, standing: current, why }) => [planned.id, another(why.join(", "), current)]),
+      resized.map(({ planned, current, why }) => [
+        planned.id,
+        distinctDecommissionReason(why.join(", "), current),
+      ]),
     ),
-    ...Object.fromEntries(replaced.map(({ standing: current, why }) => [current.id, another(why.join(", "), current)])),
-    ...Object.fromEntries(leaving.map((current) => [current.id, another(LEAVES, current)])),
+    ...Object.fromEntries(
+      replaced.map(({ current, why }) => [current.id, distinctDecommissionReason(why.join(", "), current)]),
+    ),
+    ...Object.fromEntries(leaving.map((current) => [current.id, distinctDecommissionReason(REMOVAL_REASON, current)])),
     ...Object.fromEntries(forgotten.map(({ id, farewell }) => [id, farewell!])),
   };
-  const moves = movesOf(plan, kept, deployed);
-  const pause = pauseOf(moves, kept, deployed);
+  const moves = planTransitions(plan, kept, deployed);
+  const pause = planPause(moves, kept, deployed);
   const healthTransition = planHealthTransition(plan, deployed);
   const existing = [...kept, ...unfinished];
   const reachable = existing.filter((pair) => !isBeingRepaired(pair));
-  const keys = existing.flatMap(({ standing: { user } }) => (user === undefined ? [] : [userAndKeys(user)]));
+  const keys = existing.flatMap(({ current: { user } }) => (user === undefined ? [] : [decodeLogin(user)]));
   const versions = activeSecretVersions(plan.secretVersions, deployed, keys);
   const password = kept.some(({ planned }) => planned.role === "database")
-    ? passwordChange(versions, deployed)
+    ? planPasswordRotation(versions, deployed)
     : undefined;
   const computeTriggers = (
     previous: Deployed["after"],
@@ -197,7 +211,7 @@ export function computeChange(
   ): Record<string, string> =>
     Object.fromEntries(
       Object.entries(previous).flatMap(([id, last]) => {
-        const after = afterOf(last, ...eventsFor(id), deployed.rollout);
+        const after = computePushTrigger(last, ...eventsFor(id), deployed.rollout);
         return after === undefined ? [] : [[id, after]];
       }),
     );
@@ -216,42 +230,44 @@ export function computeChange(
       ...leaving.map(({ id }) => id).filter((id) => unheard.includes(id)),
     ],
     resized,
-    replaced: inOrder(replaced, route.steps, ({ planned }) => planned.id),
+    replaced: applyZoneMoveOrder(replaced, route.steps, ({ planned }) => planned.id),
     route,
     waiting,
-    remade: unfinished.flatMap((pair): Replacement[] => {
-      const why = pair.standing.adopted ? [] : differences(pair, cloud, { byName: true });
+    recreatedUnfinished: unfinished.flatMap((pair): Replacement[] => {
+      const why = pair.current.adopted ? [] : describeImmutableChanges(pair, cloud, { byName: true });
       return why.length > 0 ? [{ ...pair, why }] : [];
     }),
     images: cloud.images,
-    otherLength: otherLength(plan, kept, deployed),
-    returning: kept.filter(({ standing: current }) => hasLeft(current, deployed)).map(({ planned }) => planned.id),
-    unwell: kept.filter(({ standing: current }) => unwell.includes(current.hostname)).map(({ planned }) => planned.id),
+    otherLength: findOutdatedPrefixLengths(plan, kept, deployed),
+    returning: kept
+      .filter(({ current }) => isDecommissioned(current, deployed))
+      .map(({ planned }) => planned.id),
+    unwell: kept.filter(({ current }) => unwell.includes(current.hostname)).map(({ planned }) => planned.id),
     forgotten: forgotten.map(({ id }) => id),
-    needless: kept
-      .filter((pair) => mayReplace.includes(pair.planned.id) && differences(pair, cloud).length === 0)
+    leftoverMayReplace: kept
+      .filter((pair) => mayReplace.includes(pair.planned.id) && describeImmutableChanges(pair, cloud).length === 0)
       .map(({ planned }) => planned.id),
     farewells,
     after: computeTriggers(deployed.after, (id) => {
       const [farewell, move] = [farewells[id], moves[id]];
-      const before = kept.find(({ planned }) => planned.id === id)?.standing.farewell;
+      const before = kept.find(({ planned }) => planned.id === id)?.current.farewell;
       return [[farewell, move?.words].filter((each) => each !== undefined), farewell !== before || move?.due === true];
     }),
     othersAfter: Object.fromEntries(
-      OTHER_PUSHES.map((what) => [what, computeTriggers(deployed.othersAfter[what], () => [[], false])]),
+      PRELIMINARY_PUSHES.map((what) => [what, computeTriggers(deployed.othersAfter[what], () => [[], false])]),
     ) as Change["othersAfter"],
     moves,
     ...(pause && { pause }),
     ...(healthTransition && { healthTransition }),
     versions,
     ...(password && { password }),
-    supplied: suppliedOf(kept, [...replaced, ...kept.filter(isBeingRepaired)], plan, deployed),
-    ...accessOf(loginOf(plan), versions, { made: existing, reached: reachable, rebuilt }),
+    supplied: findServersWithRelease(kept, [...replaced, ...kept.filter(isBeingRepaired)], plan, deployed),
+    ...planSshAccess(encodeLogin(plan), versions, { made: existing, reached: reachable, rebuilt }),
   };
 }
 
 /** The servers that `ha-cluster replace` deletes and recreates. */
-export function repairedOf({ kept, held }: Pick<Change, "kept" | "held">): Pair[] {
+export function serversToRepair({ kept, held }: Pick<Change, "kept" | "held">): ServerPair[] {
   return kept.filter(({ planned }) => !held.includes(planned.id));
 }
 
@@ -261,9 +277,9 @@ export function repairedOf({ kept, held }: Pick<Change, "kept" | "held">): Pair[
  * @param options.byName treat images with the same name as equal, so that a newer build does not recreate an unfinished
  * server
  */
-export function differences(
-  { planned, standing: current }: Pair,
-  { images, zones }: Cloud,
+export function describeImmutableChanges(
+  { planned, current }: ServerPair,
+  { images, zones }: CloudFacts,
   { byName = false }: { byName?: boolean } = {},
 ): string[] {
   const wanted = images[planned.image ?? ""];
@@ -271,22 +287,24 @@ export function differences(
   const sameImage = wanted === undefined ? sameName : wanted === current.imageId || (byName && sameName);
   const zone = zones[planned.id] ?? current.zone;
   return [
-    ...(sameImage ? [] : [`image ${image(current.image, current.imageId)} to ${image(planned.image ?? "", wanted)}`]),
+    ...(sameImage
+      ? []
+      : [`image ${formatImage(current.image, current.imageId)} to ${formatImage(planned.image ?? "", wanted)}`]),
     ...(zone === planned.availabilityZone ? [] : [`zone ${zone} to ${planned.availabilityZone}`]),
   ];
 }
 
 /** Includes the ID, because providers reuse an image's name for newer builds. */
-function image(name: string, id: string | undefined): string {
+function formatImage(name: string, id: string | undefined): string {
   return id === undefined ? name : `${name} (${id.slice(0, 8)})`;
 }
 
 /** Makes the reason differ from the last one, so that Pulumi reruns the decommissioning Command. */
-function another(why: string, { farewell }: DeployedServer): string {
+function distinctDecommissionReason(why: string, { farewell }: DeployedServer): string {
   return farewell === why ? `${why}, again` : why;
 }
 
 /** The servers that this program creates and deletes, in rollout order. Empty for a stack of existing hosts. */
-export function everyServer(plan: Plan): PlannedServer[] {
-  return plan.source === "existing" ? [] : serversOf(plan);
+export function managedServers(plan: Plan): PlannedServer[] {
+  return plan.source === "existing" ? [] : listServers(plan);
 }

@@ -1,20 +1,45 @@
-import { firstOfEach, type Problem } from "../config/problems";
+import { firstProblemPerPath, type Problem } from "../config/problems";
 import type { Secrets } from "../config/spec";
 import type { Plan } from "../plan/plan";
-import { type Change, type Cloud, type Intent, UNASKED } from "./change";
-import { collisions } from "./checks/addresses";
-import { departures } from "./checks/departures";
-import { endpoints } from "./checks/endpoints";
-import { hosts } from "./checks/hosts";
-import { engine, internalNetwork, moves, names, runtimes, source, user } from "./checks/identity";
-import { atOnce, unfinished, unprepared } from "./checks/machines";
-import { databasePassword, hostKeys, newRoot, vrrpPassword } from "./checks/secrets";
-import { incompleteStores, leavingStores, storeDowngrades, storePasswords, storeRestarts } from "./checks/stores";
-import { tlsSteps } from "./checks/tls";
-import { ownSettings, readersInPlaceOfWriter, transitions, unheard, unheardHosts } from "./checks/transitions";
-import { checkZoneCapacity, strangers } from "./checks/zones";
+import { type Change, type CloudFacts, type OperatorIntent, NO_CLOUD_FACTS } from "./change";
+import { checkAddressConflicts } from "./checks/addresses";
+import { checkDatacenterRemoval } from "./checks/departures";
+import { checkServiceContinuity } from "./checks/endpoints";
+import { checkHostChanges } from "./checks/hosts";
+import {
+  checkEngine,
+  checkInternalNetwork,
+  checkInternalAddresses,
+  checkClusterName,
+  checkRuntimes,
+  sourceChangeProblem,
+  checkSshUser,
+} from "./checks/identity";
+import { checkConcurrentStops, checkFailedServers, checkDecommissionSupport } from "./checks/machines";
+import {
+  checkPasswordVersionCount,
+  checkHostKeyRotation,
+  checkNewRootSecret,
+  checkVrrpPasswordRotation,
+} from "./checks/secrets";
+import {
+  checkIncompleteStores,
+  checkStoreRemoval,
+  checkStoreDowngrades,
+  checkStoreRecreation,
+  checkStoreRestarts,
+} from "./checks/stores";
+import { checkTlsChange } from "./checks/tls";
+import {
+  checkAppSettingsInTransition,
+  checkReadPortReuse,
+  checkTransitionPrerequisites,
+  checkVrrpTransition,
+  checkVrrpChangeOnHosts,
+} from "./checks/transitions";
+import { checkZoneCapacity, checkZoneChanges } from "./checks/zones";
 import type { Deployed } from "./deployed";
-import { rootSecret } from "./rootSecret";
+import { checkRootSecret } from "./rootSecret";
 
 /**
  * Returns the reasons to refuse a change, each with a hint on how to make it safely. Examples are replacing, moving or
@@ -22,50 +47,54 @@ import { rootSecret } from "./rootSecret";
  */
 export function checkDiff(
   plan: Plan,
-  { mayDelete, tlsStands }: Pick<Intent, "mayDelete" | "tlsStands">,
+  { mayDelete, tlsStands }: Pick<OperatorIntent, "mayDelete" | "tlsStands">,
   secrets: Secrets,
   deployed: Deployed,
   change: Change,
-  cloud: Cloud = UNASKED,
+  cloud: CloudFacts = NO_CLOUD_FACTS,
 ): Problem[] {
   if (plan.source === "existing") {
-    if (!change.first) return [source(deployed)];
+    if (!change.first) return [sourceChangeProblem(deployed)];
     return [
-      ...hosts(plan, deployed),
-      ...unheardHosts(plan, deployed),
-      ...vrrpPassword(plan, secrets, deployed, change),
+      ...checkHostChanges(plan, deployed),
+      ...checkVrrpChangeOnHosts(plan, deployed),
+      ...checkVrrpPasswordRotation(plan, secrets, deployed, change),
     ];
   }
-  if (change.first) return newRoot(plan, secrets, deployed);
-  const network = internalNetwork(plan, deployed);
-  const root = rootSecret(plan, secrets, deployed, change);
+  if (change.first) return checkNewRootSecret(plan, secrets, deployed);
+  const network = checkInternalNetwork(plan, deployed);
+  const root = checkRootSecret(plan, secrets, deployed, change);
   return [
-    ...names(plan, deployed),
+    ...checkClusterName(plan, deployed),
     ...network,
-    ...(network.length > 0 ? [] : moves(change)),
-    ...runtimes(change, deployed),
-    ...engine(plan, deployed),
-    ...user(plan, deployed, change),
+    ...(network.length > 0 ? [] : checkInternalAddresses(change)),
+    ...checkRuntimes(change, deployed),
+    ...checkEngine(plan, deployed),
+    ...checkSshUser(plan, deployed, change),
     ...(root.length > 0
       ? root
-      : [...databasePassword(change), ...hostKeys(change, plan), ...vrrpPassword(plan, secrets, deployed, change)]),
-    ...departures(deployed, change, mayDelete),
-    ...leavingStores(plan, deployed, change, mayDelete),
-    ...tlsSteps(plan, deployed, change, tlsStands),
-    ...storePasswords(change),
-    ...incompleteStores(plan, change, deployed),
-    ...firstOfEach(storeDowngrades(plan, deployed)),
-    ...firstOfEach(storeRestarts(change, deployed)),
-    ...endpoints(plan, deployed, change),
-    ...unheard(plan, deployed, change),
-    ...transitions(plan, deployed, change),
-    ...readersInPlaceOfWriter(plan, change),
-    ...firstOfEach(ownSettings(deployed, change)),
-    ...collisions(plan, deployed, change),
-    ...unfinished(change),
-    ...unprepared(change),
-    ...atOnce(change),
-    ...firstOfEach([...strangers(change, cloud), ...checkZoneCapacity(change, cloud)]),
+      : [
+          ...checkPasswordVersionCount(change),
+          ...checkHostKeyRotation(change, plan),
+          ...checkVrrpPasswordRotation(plan, secrets, deployed, change),
+        ]),
+    ...checkDatacenterRemoval(deployed, change, mayDelete),
+    ...checkStoreRemoval(plan, deployed, change, mayDelete),
+    ...checkTlsChange(plan, deployed, change, tlsStands),
+    ...checkStoreRecreation(change),
+    ...checkIncompleteStores(plan, change, deployed),
+    ...firstProblemPerPath(checkStoreDowngrades(plan, deployed)),
+    ...firstProblemPerPath(checkStoreRestarts(change, deployed)),
+    ...checkServiceContinuity(plan, deployed, change),
+    ...checkVrrpTransition(plan, deployed, change),
+    ...checkTransitionPrerequisites(plan, deployed, change),
+    ...checkReadPortReuse(plan, change),
+    ...firstProblemPerPath(checkAppSettingsInTransition(deployed, change)),
+    ...checkAddressConflicts(plan, deployed, change),
+    ...checkFailedServers(change),
+    ...checkDecommissionSupport(change),
+    ...checkConcurrentStops(change),
+    ...firstProblemPerPath([...checkZoneChanges(change, cloud), ...checkZoneCapacity(change, cloud)]),
   ];
 }
 

@@ -1,10 +1,10 @@
 import { SWITCHES } from "../base/switches";
 import type { Problem } from "../config/problems";
-import { parseRunNote, saidOf } from "./author";
-import type { Author, Rollout } from "./deployed";
+import { parseRunNote, formatAuthor } from "./author";
+import type { RunAuthor, LastRollout } from "./deployed";
 
 /** Which inputs of the last run are missing from this checkout's Git history. */
-export interface Lacking {
+export interface MissingHistory {
   commit: boolean;
   file: boolean;
 }
@@ -13,9 +13,9 @@ export interface Lacking {
  * The prefix of a preview warning about a problem that fails `up`. Commands that run a preview first look for it and
  * stop.
  */
-export const REFUSED = "`pulumi up` will be refused:";
+export const REFUSAL_WARNING_PREFIX = "`pulumi up` will be refused:";
 
-interface Note {
+interface RunNote {
   text: string;
   number: number;
   who: string;
@@ -29,9 +29,9 @@ interface Note {
  * @param allowed the value of {@link SWITCHES.overwriteRun}
  */
 export function checkOverwrite(
-  rollout: Pick<Rollout, "number" | "by" | "note">,
-  me: Pick<Author, "who" | "committed">,
-  lacking: Lacking,
+  rollout: Pick<LastRollout, "number" | "by" | "note">,
+  me: Pick<RunAuthor, "who" | "committed">,
+  lacking: MissingHistory,
   notes: readonly string[],
   allowed: string | undefined,
 ): Problem[] {
@@ -40,7 +40,7 @@ export function checkOverwrite(
   if (by === undefined) return [];
   const overrideHint = (runNumber: number, command = "pulumi up"): string =>
     `to overwrite that run's changes, use \`${SWITCHES.overwriteRun}=${runNumber} ${command}\``;
-  const unknownRun = unknownOf(rollout, notes);
+  const unknownRun = findUnknownRun(rollout, notes);
   // The operator's own next run may have been interrupted after it wrote the cloud note but before it updated the
   // state.
   if (unknownRun && (unknownRun.who !== me.who || unknownRun.number > number + 1)) {
@@ -66,7 +66,7 @@ export function checkOverwrite(
       ? [
           {
             path,
-            cause: `does not include the last deployment: pulumi up ${number}, ${saidOf(by)}`,
+            cause: `does not include the last deployment: pulumi up ${number}, ${formatAuthor(by)}`,
             mend: `${hint}; or, ${overrideHint(number)}`,
           },
         ]
@@ -77,10 +77,13 @@ export function checkOverwrite(
 /**
  * Finds the newest cloud note from a different or newer state. There is none if the cloud has this state's last note.
  */
-function unknownOf({ number, note }: Pick<Rollout, "number" | "note">, notes: readonly string[]): Note | undefined {
+function findUnknownRun(
+  { number, note }: Pick<LastRollout, "number" | "note">,
+  notes: readonly string[],
+): RunNote | undefined {
   if (note !== undefined && notes.includes(note)) return undefined;
   return notes
-    .flatMap((text): Note[] => {
+    .flatMap((text): RunNote[] => {
       const run = parseRunNote(text);
       return run ? [{ text, ...run }] : [];
     })

@@ -1,11 +1,11 @@
 import type { Deployed } from "./deployed";
-import { fileIn } from "./files";
+import { fileInBundle } from "./files";
 
 /**
  * Summary lines for behaviour changes that clients or applications notice. Each is printed when its pattern first
  * appears in haproxy.cfg.
  */
-const NOTICES: { line: RegExp; message: string }[] = [
+const CLIENT_NOTICES: { line: RegExp; message: string }[] = [
   {
     line: /del-header (\[\^A-Za-z0-9-\]|x-forwarded_for)/,
     message:
@@ -57,11 +57,11 @@ const NOTICES: { line: RegExp; message: string }[] = [
  *
  * @param bundles the bundle that each server's configuration push will carry
  */
-export function noticed(deployed: Deployed, bundles: Record<string, string>): string[] {
+export function describeClientImpact(deployed: Deployed, bundles: Record<string, string>): string[] {
   const pairs = Object.entries(deployed.bundles).map(([id, before]) =>
-    [before, bundles[id] ?? ""].map((text) => fileIn(text, "/etc/haproxy/haproxy.cfg")),
+    [before, bundles[id] ?? ""].map((text) => fileInBundle(text, "/etc/haproxy/haproxy.cfg")),
   );
-  const added = NOTICES.filter(({ line }) =>
+  const added = CLIENT_NOTICES.filter(({ line }) =>
     pairs.some(([before, after]) => before !== "" && !line.test(before!) && line.test(after!)),
   ).map(({ message }) => message);
   return [...added, ...new Set(pairs.flatMap(([before, after]) => describeLiftedUploadLimits(before!, after!)))];

@@ -1,47 +1,52 @@
 import { HALF_RECOVERED } from "../plan/serverMetadata";
 import { groupOfHost } from "../tiers/app/runningRelease";
-import type { Pending, Resource } from "./deployed";
+import type { PendingOperation, StateResource } from "./deployed";
 
-export const COMMAND = "command:remote:Command";
+export const COMMAND_TYPE = "command:remote:Command";
 
 /**
  * The remote Command resources in the state, by resource name. A name is a server ID followed by the name of the step.
  */
-export type Commands = ReadonlyMap<string, Resource>;
+export type CommandsByName = ReadonlyMap<string, StateResource>;
 
-export function nameOf({ urn }: Resource): string {
+export function resourceName({ urn }: StateResource): string {
   return urn.slice(urn.lastIndexOf("::") + 2);
 }
 
-export function input(resource: Resource | undefined, key: string): string {
+export function stringInput(resource: StateResource | undefined, key: string): string {
   const value = resource?.inputs?.[key];
   return typeof value === "string" ? value : "";
 }
 
 /** The label of a Command, which is stored as a trailing shell comment; see components/remote.ts. */
-export function saidIn(commands: Commands, name: string): string | undefined {
-  return / # (.*)$/.exec(input(commands.get(name), "create"))?.[1];
+export function readCommandLabel(commands: CommandsByName, name: string): string | undefined {
+  return / # (.*)$/.exec(stringInput(commands.get(name), "create"))?.[1];
 }
 
 /**
  * The script version that a Command installs. Undefined for earlier releases, which stored the scripts themselves in
  * the state.
  */
-export function versionIn(create: string): string | undefined {
+export function parseScriptVersion(create: string): string | undefined {
   return / sh \.ha-cluster-scripts \S+ ([0-9a-f]{12})( |$)/.exec(create)?.[1];
 }
 
 /** The installed script version of every server that has scripts, by server ID. */
-export function versionsIn(commands: Commands): Record<string, string | undefined> {
+export function readScriptVersions(commands: CommandsByName): Record<string, string | undefined> {
   return Object.fromEntries(
     [...commands].flatMap(([name, command]) =>
-      name.endsWith("-scripts") ? [[name.slice(0, -"-scripts".length), versionIn(input(command, "create"))]] : [],
+      name.endsWith("-scripts")
+        ? [[name.slice(0, -"-scripts".length), parseScriptVersion(stringInput(command, "create"))]]
+        : [],
     ),
   );
 }
 
-export function knowsFarewell(scripts: Resource | undefined): boolean {
-  return versionIn(input(scripts, "create")) !== undefined || input(scripts, "stdin").includes("farewell.sh");
+export function supportsDecommission(scripts: StateResource | undefined): boolean {
+  return (
+    parseScriptVersion(stringInput(scripts, "create")) !== undefined ||
+    stringInput(scripts, "stdin").includes("farewell.sh")
+  );
 }
 
 /**
@@ -49,7 +54,11 @@ export function knowsFarewell(scripts: Resource | undefined): boolean {
  *
  * @param expand restores the full text of an abridged bundle; see core/render/bundle.ts
  */
-export function bundlesIn(commands: Commands, step: string, expand: (text: string) => string): Record<string, string> {
+export function readBundles(
+  commands: CommandsByName,
+  step: string,
+  expand: (text: string) => string,
+): Record<string, string> {
   return Object.fromEntries(
     [...commands].flatMap(([name, { inputs }]) =>
       name.endsWith(`-${step}`) && typeof inputs?.["stdin"] === "string"
@@ -60,22 +69,22 @@ export function bundlesIn(commands: Commands, step: string, expand: (text: strin
 }
 
 /** The author of each server's deployed configuration, by server ID. */
-export function signedIn(commands: Commands): Record<string, string> {
+export function readConfigAuthors(commands: CommandsByName): Record<string, string> {
   return Object.fromEntries(
     [...commands].flatMap(([name, command]) => {
       const [, id] = /^(.+)-config$/.exec(name) ?? [];
-      const [, signature] = /push\.sh \S+ files ([^\s#]\S*)/.exec(input(command, "create")) ?? [];
+      const [, signature] = /push\.sh \S+ files ([^\s#]\S*)/.exec(stringInput(command, "create")) ?? [];
       return id === undefined || signature === undefined ? [] : [[id, signature]];
     }),
   );
 }
 
 /** The release that was last uploaded to each application server, by server ID; see components/release.ts. */
-export function broughtIn(commands: Commands): Record<string, string> {
+export function readUploadedReleases(commands: CommandsByName): Record<string, string> {
   return Object.fromEntries(
     [...commands].flatMap(([name, command]): [string, string][] => {
       const [, id] = /^(.+)-release$/.exec(name) ?? [];
-      const [, release] = /bring-release\.sh (\S+) /.exec(input(command, "create")) ?? [];
+      const [, release] = /bring-release\.sh (\S+) /.exec(stringInput(command, "create")) ?? [];
       const failed = (command.initErrors ?? []).length > 0;
       return id === undefined || release === undefined || failed ? [] : [[id, `releases/${release}`]];
     }),
@@ -83,7 +92,7 @@ export function broughtIn(commands: Commands): Record<string, string> {
 }
 
 /** The machine on which each Command of a step ran, by server ID: a Nova ID, or the host key of an existing host. */
-export function machinesIn(commands: Commands, step: string): Record<string, string> {
+export function readCommandMachines(commands: CommandsByName, step: string): Record<string, string> {
   return Object.fromEntries(
     [...commands].flatMap(([name, { inputs }]) => {
       const [machine] = (inputs?.["triggers"] ?? []) as unknown[];
@@ -95,11 +104,16 @@ export function machinesIn(commands: Commands, step: string): Record<string, str
 }
 
 /** The trigger of each Command of a step, by server ID. */
-export function afterIn(commands: Commands, step: string): Record<string, string | undefined> {
+export function readPushTriggers(commands: CommandsByName, step: string): Record<string, string | undefined> {
   return Object.fromEntries(
     [...commands].flatMap(([name, command]) =>
       name.endsWith(`-${step}`)
-        ? [[name.slice(0, -step.length - 1), / # after: (.*?)(?: # as \S+)?$/.exec(input(command, "create"))?.[1]]]
+        ? [
+            [
+              name.slice(0, -step.length - 1),
+              / # after: (.*?)(?: # as \S+)?$/.exec(stringInput(command, "create"))?.[1],
+            ],
+          ]
         : [],
     ),
   );
@@ -109,11 +123,15 @@ export function afterIn(commands: Commands, step: string): Record<string, string
  * The Commands that were interrupted. A create stays pending until a refresh, so it is ignored once the resource
  * exists.
  */
-export function cutIn(pending: readonly Pending[], commands: Commands): Map<string, Resource> {
+export function findInterruptedCommands(
+  pending: readonly PendingOperation[],
+  commands: CommandsByName,
+): Map<string, StateResource> {
   const interrupted = pending.filter(
-    ({ type, resource }) => resource.type === COMMAND && (type !== "creating" || !commands.has(nameOf(resource))),
+    ({ type, resource }) =>
+      resource.type === COMMAND_TYPE && (type !== "creating" || !commands.has(resourceName(resource))),
   );
-  return new Map(interrupted.map(({ resource }) => [nameOf(resource), resource]));
+  return new Map(interrupted.map(({ resource }) => [resourceName(resource), resource]));
 }
 
 /**
@@ -121,20 +139,20 @@ export function cutIn(pending: readonly Pending[], commands: Commands): Map<stri
  * existing hosts, `GROUP-HOSTNAME`. Every part may contain hyphens, so the datacenter or host name is read from the
  * pushed bundle.
  */
-export function foundedGroups(commands: Commands): string[] {
+export function findBootstrappedGroups(commands: CommandsByName): string[] {
   const groups = [...commands.values()].flatMap((each) => {
     if (!each.urn.includes("$ha-cluster:index:AppServer$")) return [];
-    const host = groupOfHost(nameOf(each).replace(/-config$/, ""), input(each, "stdin"));
+    const host = groupOfHost(resourceName(each).replace(/-config$/, ""), stringInput(each, "stdin"));
     if (host !== undefined) return [host];
-    const [, datacenter] = /^DATACENTER=(.+)$/m.exec(input(each, "stdin")) ?? [];
-    const id = /^(.+)-\d+-config$/.exec(nameOf(each))?.[1];
+    const [, datacenter] = /^DATACENTER=(.+)$/m.exec(stringInput(each, "stdin")) ?? [];
+    const id = /^(.+)-\d+-config$/.exec(resourceName(each))?.[1];
     return datacenter !== undefined && id?.endsWith(`-${datacenter}`) ? [id.slice(0, -datacenter.length - 1)] : [];
   });
   return [...new Set(groups)].sort();
 }
 
 /** Whether a database server has ever been configured. */
-export function isFounded(commands: Commands): boolean {
+export function isDatabaseBootstrapped(commands: CommandsByName): boolean {
   return [...commands.values()].some(
     ({ urn }) => urn.includes("$ha-cluster:index:DatabaseServer$") && urn.endsWith("-config"),
   );
@@ -145,7 +163,10 @@ export function isFounded(commands: Commands): boolean {
  * imported but not yet refreshed. A pending create is ignored if a later run created the resource, because it stays
  * pending until a refresh.
  */
-export function begunIn(pending: readonly Pending[], resources: readonly Resource[]): string[] {
+export function findPendingCreates(
+  pending: readonly PendingOperation[],
+  resources: readonly StateResource[],
+): string[] {
   const live = resources.filter((each) => each.delete !== true && each.pendingReplacement !== true);
   const liveUrns = new Set(live.map(({ urn }) => urn));
   const creating = pending
@@ -153,11 +174,11 @@ export function begunIn(pending: readonly Pending[], resources: readonly Resourc
     .map(({ resource }) => resource)
     .filter(({ urn }) => !liveUrns.has(urn));
   const halfRecovered = live.filter(({ initErrors = [] }) => initErrors.includes(HALF_RECOVERED));
-  return [...new Set([...creating, ...halfRecovered].map(nameOf))].sort();
+  return [...new Set([...creating, ...halfRecovered].map(resourceName))].sort();
 }
 
 /** Extracts the cause from a provider error, where it follows the resource name and the error count. */
-export function reason(error: string): string {
+export function extractProviderCause(error: string): string {
   const [, last = error] = /^[^]*^\s*\* (.+)$/m.exec(error) ?? [];
   return last.trim();
 }

@@ -1,7 +1,7 @@
 import type { Plan } from "../plan/plan";
-import { accessIn, type User, USERS_FACTS } from "../tiers/database/users/users";
+import { parseDatabaseAccess, type DatabaseUser, DATABASE_USERS_FILE } from "../tiers/database/users/users";
 import type { Deployed } from "./deployed";
-import { fileIn } from "./files";
+import { fileInBundle } from "./files";
 
 /**
  * Summary lines for added and removed databases and users, and for changed privileges. Printed until every node is
@@ -11,13 +11,13 @@ export function describeUserChanges(
   { database }: Pick<Plan, "database">,
   { bundles }: Pick<Deployed, "bundles">,
 ): string[] {
-  const planned = database?.access ?? accessIn("");
+  const planned = database?.access ?? parseDatabaseAccess("");
   const all = (database?.nodes ?? []).flatMap(({ id }) => {
     if (!bundles[id]) return [];
-    const before = accessIn(fileIn(bundles[id], USERS_FACTS));
+    const before = parseDatabaseAccess(fileInBundle(bundles[id], DATABASE_USERS_FILE));
     const users = [...before.users, ...planned.users].flatMap(({ name }) => {
       const [oldPrivileges, newPrivileges] = [before, planned].map(({ users: each }) =>
-        rightsOf(each.find((user) => user.name === name)),
+        describePrivileges(each.find((user) => user.name === name)),
       );
       if (oldPrivileges === newPrivileges) return [];
       if (newPrivileges === undefined) return `database.users.${name}: is LOCKED, and its sessions are terminated`;
@@ -39,7 +39,7 @@ export function describeUserChanges(
 const without = (all: readonly string[], others: readonly string[]): string[] =>
   all.filter((each) => !others.includes(each));
 
-function rightsOf(user: User | undefined): string | undefined {
+function describePrivileges(user: DatabaseUser | undefined): string | undefined {
   if (!user) return undefined;
   return Object.entries({ writes: user.writes, reads: without(user.reads, user.writes) })
     .flatMap(([privilege, names]) => (names.length === 0 ? [] : `${privilege} ${names.join(", ")}`))

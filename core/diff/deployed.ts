@@ -1,10 +1,10 @@
 import type { Role } from "../plan/servers";
-import type { Known } from "../tiers/app/release";
+import type { RecordedReleases } from "../tiers/app/release";
 import type { SecretVersions } from "../config/spec";
-import type { Version } from "../plan/versions";
+import type { SecretVersion } from "../plan/versions";
 
 /** One resource of a stack's state, as `pulumi stack export` prints it. */
-export interface Resource {
+export interface StateResource {
   urn: string;
   type: string;
   id?: string;
@@ -19,9 +19,9 @@ export interface Resource {
 }
 
 /** An operation that was in progress when Pulumi was killed. */
-export interface Pending {
+export interface PendingOperation {
   type: string;
-  resource: Resource;
+  resource: StateResource;
 }
 
 /** The deployed state of a stack, parsed from the Pulumi state. */
@@ -29,7 +29,7 @@ export interface Deployed {
   /** Sorted by ID. */
   servers: DeployedServer[];
   /** IDs of the servers that have ports but no instance, because it was deleted or could not be created. */
-  traces: string[];
+  serversWithoutInstance: string[];
   /** The customer name in the names of networks and servers. Absent until the internal network exists. */
   customer?: string;
   /** The cluster name in the names of the server groups. */
@@ -42,7 +42,7 @@ export interface Deployed {
   pairs: number;
   /** Neutron ID of the provider network to which the load balancers are attached. */
   externalNetwork?: string;
-  /** Names of the ports that reserve the VIPs in Neutron; see {@link vipPort}. */
+  /** Names of the ports that reserve the VIPs in Neutron; see {@link vipPortName}. */
   reserved: string[];
   /**
    * The SSH user in the stack outputs. A failed `up` also updates them, so use this only for servers with no recorded
@@ -80,10 +80,10 @@ export interface Deployed {
    */
   after: Record<string, string | undefined>;
   /** The triggers of the script, takeover and secret pushes. */
-  othersAfter: Record<OtherPush, Record<string, string | undefined>>;
-  rollout: Rollout;
+  othersAfter: Record<PreliminaryPush, Record<string, string | undefined>>;
+  rollout: LastRollout;
   /** The release that the last run deployed or tried to deploy, by application group. */
-  releases: Known;
+  releases: RecordedReleases;
   /** The release that was last uploaded to each application server, by server ID. */
   brought: Record<string, string>;
   /** The machine that received each upload, by server ID: a Nova ID, or the host key of an existing host. */
@@ -96,7 +96,7 @@ export interface Deployed {
  * The name of the port that reserves a VIP. It is based on the address, so renaming a VIP changes nothing in Neutron.
  * Colons are replaced because they separate the parts of a URN.
  */
-export function vipPort(address: string): string {
+export function vipPortName(address: string): string {
   return `vip-${address.replaceAll(":", "-")}`;
 }
 
@@ -135,7 +135,7 @@ export interface DeployedServer {
   /** Set if the state records no login to this instance with its permanent host key. */
   unvisited?: true;
   /** Whether the installed scripts support decommissioning. */
-  knowsFarewell: boolean;
+  supportsDecommission: boolean;
   /**
    * The SSH user and key versions, encoded as in logins.ts. Absent if the last push came from a release that did not
    * record them.
@@ -167,7 +167,7 @@ export interface DeployedServer {
  * The stack's last `pulumi up`. Pulumi's own records are not enough: a push that lost its connection counts as failed
  * even if the server applied the files, and the next run discards most pending operations of a killed run.
  */
-export interface Rollout {
+export interface LastRollout {
   /** The run's sequence number, starting at 1. It is 0 for a run by a release that kept no record. */
   number: number;
   /** Whether the run completed. */
@@ -178,19 +178,19 @@ export interface Rollout {
    */
   brings: Record<string, string[]>;
   /** Who started the run. Absent for releases that did not record this. */
-  by?: Author;
+  by?: RunAuthor;
   /** The note that the run stored in the cloud; see program/cloud/runNotes.ts. */
   note?: string;
   /** The secret versions that servers may have; see secretVersions.ts. */
-  versions?: Versions;
+  versions?: ActiveSecretVersions;
   /** Digests of the certificates that the load balancers may serve. Absent for releases that did not record them. */
   certificates?: string[];
   /** Fingerprints of the secrets in the stack file. Absent for releases that did not record them. */
-  secrets?: SecretMarks;
+  secrets?: SecretFingerprints;
 }
 
 /** Who started a `pulumi up`, when, and from which checkout. */
-export interface Author {
+export interface RunAuthor {
   /** E.g. `ann@admin1`. */
   who: string;
   /** The user's name in the Git configuration. */
@@ -216,7 +216,7 @@ export interface Author {
  * secrets themselves only in encrypted form, and the fingerprints reveal nothing about them; see
  * {@link DerivedSecrets.marks}.
  */
-export interface SecretMarks {
+export interface SecretFingerprints {
   /** Identifies the root secret with which the fingerprints were computed. */
   root: string;
   /** Absent if the stack file sets no VRRP password. */
@@ -233,12 +233,12 @@ export interface SecretMarks {
  * For each kind of secret, the versions that any server may have, with the configured version last. Each run records
  * them before it changes anything, because the servers cannot be queried and the secrets in the state are encrypted.
  */
-export type Versions = Record<keyof SecretVersions, Version[]>;
+export type ActiveSecretVersions = Record<keyof SecretVersions, SecretVersion[]>;
 
 /** The two steps of a database password rotation. The values are also the names of their Commands. */
 export type PasswordStep = "database-passwords" | "database-password";
 
 /** The pushes that precede a server's configuration, in order. Only existing hosts get `adoption`. */
-export const OTHER_PUSHES = ["scripts", "adoption", "secrets"] as const;
+export const PRELIMINARY_PUSHES = ["scripts", "adoption", "secrets"] as const;
 
-export type OtherPush = (typeof OTHER_PUSHES)[number];
+export type PreliminaryPush = (typeof PRELIMINARY_PUSHES)[number];

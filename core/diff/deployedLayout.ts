@@ -1,20 +1,20 @@
 import { parseIp, parseNetwork } from "../config/ip";
-import { NOTHING_KNOWN, NOTHING_STANDS, type Standing } from "../config/slots";
-import { BLOCK, MOST_PAIRS } from "../config/spec";
-import { type Place, placeOf } from "../plan/addresses";
+import { UNKNOWN_DEPLOYMENT, NOTHING_DEPLOYED, type DeployedLayout } from "../config/slots";
+import { SERVERS_PER_SLOT, DEFAULT_MAX_ADDRESS_PAIRS } from "../config/spec";
+import { type ServerPosition, positionOfAddress } from "../plan/addresses";
 import type { Deployed, DeployedServer } from "./deployed";
 
 /** Derives the slots of the deployed servers from their port addresses. No slot is guessed. */
-export function deployedLayout({ servers, internalCidr, customer, bundles, rollout, pairs }: Deployed): Standing {
+export function deployedLayout({ servers, internalCidr, customer, bundles, rollout, pairs }: Deployed): DeployedLayout {
   const network = internalCidr === undefined ? undefined : parseNetwork(internalCidr);
   const built = Object.keys(bundles).length > 0;
   // Earlier releases did not record the certificates.
-  const { certificates } = built ? rollout : NOTHING_STANDS;
-  const known = { built, ...(certificates && { certificates }), ...(pairs > MOST_PAIRS && { pairs }) };
-  if (internalCidr === undefined || !network) return { ...NOTHING_KNOWN, ...known };
-  const place = ({ role, addresses }: DeployedServer): Place | undefined => {
+  const { certificates } = built ? rollout : NOTHING_DEPLOYED;
+  const known = { built, ...(certificates && { certificates }), ...(pairs > DEFAULT_MAX_ADDRESS_PAIRS && { pairs }) };
+  if (internalCidr === undefined || !network) return { ...UNKNOWN_DEPLOYMENT, ...known };
+  const place = ({ role, addresses }: DeployedServer): ServerPosition | undefined => {
     const ip = parseIp(addresses.internal?.[0] ?? "");
-    return ip && role !== "store" ? placeOf(role, ip, network) : undefined;
+    return ip && role !== "store" ? positionOfAddress(role, ip, network) : undefined;
   };
   const placed = servers.flatMap((each) => {
     const found = place(each);
@@ -28,8 +28,10 @@ export function deployedLayout({ servers, internalCidr, customer, bundles, rollo
   const groups: Record<string, number[]> = {};
   for (const each of placed) {
     if (each.role !== "app-server") continue;
-    const found = groupOf(each.id, each.place.slot, datacenters);
-    if (found) (groups[found.group] ??= [])[Math.floor(found.index / BLOCK)] = Math.floor(each.place.row / BLOCK) + 1;
+    const found = parseAppServerId(each.id, each.place.slot, datacenters);
+    if (found)
+      (groups[found.group] ??= [])[Math.floor(found.index / SERVERS_PER_SLOT)] =
+        Math.floor(each.place.row / SERVERS_PER_SLOT) + 1;
   }
   return {
     ...(customer !== undefined && { customer }),
@@ -45,7 +47,7 @@ export function deployedLayout({ servers, internalCidr, customer, bundles, rollo
  * Parses an application server ID. Group and datacenter names may contain hyphens, so the slot distinguishes group
  * `a-b` in `c` from group `a` in `b-c`.
  */
-function groupOf(
+function parseAppServerId(
   id: string,
   slot: number,
   datacenters: Record<string, number>,

@@ -1,5 +1,5 @@
 import { APP_EFFECTS } from "../tiers/app/effects";
-import { existing, IMAGE, type KeyEffect, wayTo } from "../base/effect";
+import { keyEffect, IMAGE_EFFECT, type KeyEffect, sshKeyEffects } from "../base/effect";
 import { BACKUP_EFFECTS } from "../tiers/backup/schema";
 import { ENGINE_EFFECTS } from "../tiers/database/schema";
 import { STORE_EFFECTS } from "../tiers/store/schema";
@@ -18,24 +18,24 @@ export const EFFECTS: Record<string, KeyEffect> = {
   },
 
   "machines.source": { effect: "refused", words: "a different source requires a new stack" },
-  "machines.privateKey": existing("nothing", "used for SSH logins; authorize the new key on the hosts first"),
-  "machines.configureIpv6": existing("handover", "ha-cluster starts or stops managing the hosts' own IPv6 addresses"),
-  "machines.acceptLostRules": existing("nothing", "it is only read for hosts that have not been taken over yet"),
-  "machines.loadBalancers.<name>.hostname": existing("handover", "changes the name in keepalived.conf"),
-  "machines.loadBalancers.<name>.release": existing(
+  "machines.privateKey": keyEffect("nothing", "used for SSH logins; authorize the new key on the hosts first"),
+  "machines.configureIpv6": keyEffect("handover", "ha-cluster starts or stops managing the hosts' own IPv6 addresses"),
+  "machines.acceptLostRules": keyEffect("nothing", "it is only read for hosts that have not been taken over yet"),
+  "machines.loadBalancers.<name>.hostname": keyEffect("handover", "changes the name in keepalived.conf"),
+  "machines.loadBalancers.<name>.release": keyEffect(
     "handover",
     "the configuration files are rendered for that OS release",
   ),
-  "machines.loadBalancers.<name>.external.ipv4": existing(
+  "machines.loadBalancers.<name>.external.ipv4": keyEffect(
     "handover",
     "must match the address on the host; change it there first, with keepalived stopped",
   ),
-  "machines.loadBalancers.<name>.external.ipv6": existing("handover", "changed as part of the IPv6 rollout"),
-  "machines.loadBalancers.<name>.internal": existing(
+  "machines.loadBalancers.<name>.external.ipv6": keyEffect("handover", "changed as part of the IPv6 rollout"),
+  "machines.loadBalancers.<name>.internal": keyEffect(
     "handover",
     "must match the address on the host; change it there first, with keepalived stopped",
   ),
-  ...wayTo("machines.loadBalancers.<name>", "handover"),
+  ...sshKeyEffects("machines.loadBalancers.<name>", "handover"),
 
   "datacenters.<name>.availabilityZone": {
     effect: "replace",
@@ -168,7 +168,7 @@ export const EFFECTS: Record<string, KeyEffect> = {
     effect: "stop",
     words: "Nova resizes one load balancer at a time, while another one holds the VIPs",
   },
-  "loadBalancers.image": IMAGE,
+  "loadBalancers.image": IMAGE_EFFECT,
   "loadBalancers.packages.haproxy": { effect: "handover", words: "" },
   "loadBalancers.packages.keepalived": { effect: "handover", words: "" },
   ...APP_EFFECTS,
@@ -243,7 +243,7 @@ export const EFFECTS: Record<string, KeyEffect> = {
   },
   "interfaces.internal": { effect: "refused", words: "see `interfaces.external`" },
   "interfaces.server": { effect: "refused", words: "see `interfaces.external`" },
-  image: IMAGE,
+  image: IMAGE_EFFECT,
   nameservers: { effect: "reload", words: "" },
   mayDelete: { effect: "nothing", words: "only permits deletions that other changes cause" },
   mayReplace: {

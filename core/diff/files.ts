@@ -1,44 +1,48 @@
 import type { Samples } from "../tiers/app/samples";
-import { type Plan, serversOf } from "../plan/plan";
-import { bundle, HEADER } from "../render/bundle";
-import { filesOf } from "../render/files";
+import { type Plan, listServers } from "../plan/plan";
+import { bundleFiles, BUNDLE_HEADER_PREFIX } from "../render/bundle";
+import { renderServerFiles } from "../render/files";
 
 /** Renders the bundle that each server's configuration push will carry, by server ID. */
 export function renderBundles(plan: Plan, samples: Samples): Record<string, string> {
-  return Object.fromEntries(serversOf(plan).map((node) => [node.id, bundle(filesOf(plan, node, samples))]));
+  return Object.fromEntries(
+    listServers(plan).map((node) => [node.id, bundleFiles(renderServerFiles(plan, node, samples))]),
+  );
 }
 
 /** The sorted paths of the files that differ between two bundles or exist in only one. */
 export function changedFiles(before: string, after: string): string[] {
-  const [old, now] = [filesIn(before), filesIn(after)];
+  const [old, now] = [splitBundle(before), splitBundle(after)];
   return [...new Set([...old.keys(), ...now.keys()])].filter((path) => old.get(path) !== now.get(path)).sort();
 }
 
 /** A bundle of the files that differ between `before` and `after`. A removed file is represented by its path alone. */
-export function difference(before: string, after: string): string {
-  const now = filesIn(after);
-  return [...changedFiles(before, after).map((path) => now.get(path) ?? goneLine(path)), END].join("");
+export function diffBundles(before: string, after: string): string {
+  const now = splitBundle(after);
+  return [...changedFiles(before, after).map((path) => now.get(path) ?? removedFileLine(path)), BUNDLE_END].join("");
 }
 
-/** Applies the result of {@link difference} to a bundle. Applying it twice changes nothing. */
-export function patched(text: string, changes: string): string {
-  const files = new Map([...filesIn(text), ...filesIn(changes)]);
+/** Applies the result of {@link diffBundles} to a bundle. Applying it twice changes nothing. */
+export function applyBundleDiff(text: string, changes: string): string {
+  const files = new Map([...splitBundle(text), ...splitBundle(changes)]);
   const sorted = [...files].sort(([a], [b]) => (a < b ? -1 : 1));
-  return [...sorted.filter(([path, each]) => each !== goneLine(path)).map(([, each]) => each), END].join("");
+  return [...sorted.filter(([path, each]) => each !== removedFileLine(path)).map(([, each]) => each), BUNDLE_END].join(
+    "",
+  );
 }
 
-const END = `${HEADER}end\n`;
+const BUNDLE_END = `${BUNDLE_HEADER_PREFIX}end\n`;
 
-function goneLine(path: string): string {
-  return `${HEADER}${path}\n`;
+function removedFileLine(path: string): string {
+  return `${BUNDLE_HEADER_PREFIX}${path}\n`;
 }
 
 /** Extracts one file, including its header, from a bundle. Empty if the bundle has no such file. */
-export function fileIn(text: string, path: string): string {
-  return filesIn(text).get(path) ?? "";
+export function fileInBundle(text: string, path: string): string {
+  return splitBundle(text).get(path) ?? "";
 }
 
-function filesIn(text: string): Map<string, string> {
+function splitBundle(text: string): Map<string, string> {
   const files = new Map<string, string>();
   let path: string | undefined;
   for (const line of text.split("\n")) {

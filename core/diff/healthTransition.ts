@@ -1,9 +1,9 @@
 import { isWebSocketBackend } from "../plan/haproxy";
 import type { Plan, PlannedLoadBalancer } from "../plan/plan";
-import { defaultCheckHosts, HEALTH_FILE, HEALTH_SETTINGS_FILE, healthLine } from "../render/probes";
+import { parseDefaultCheckHosts, HEALTH_FILE, HEALTH_SETTINGS_FILE, formatHealthCheckLine } from "../render/probes";
 import { RELEASE_FILE } from "../tiers/app/release";
 import type { Deployed } from "./deployed";
-import { fileIn } from "./files";
+import { fileInBundle } from "./files";
 import type { HttpCheck } from "../plan/health";
 
 /**
@@ -41,14 +41,14 @@ export function planHealthTransition(plan: Plan, deployed: Deployed): HealthTran
 
 /** Whether the release in this bundle may fail the check, because it was only validated against other checks. */
 function isNewCheck(check: HttpCheck, bundle: string): boolean {
-  if (fileIn(bundle, HEALTH_FILE) === "") return false;
-  if (!linesOf(bundle, HEALTH_FILE).includes(healthLine(check))) return true;
-  const wasDefault = defaultCheckHosts(fileIn(bundle, HEALTH_SETTINGS_FILE)).includes(check.host);
+  if (fileInBundle(bundle, HEALTH_FILE) === "") return false;
+  if (!linesOf(bundle, HEALTH_FILE).includes(formatHealthCheckLine(check))) return true;
+  const wasDefault = parseDefaultCheckHosts(fileInBundle(bundle, HEALTH_SETTINGS_FILE)).includes(check.host);
   return wasDefault && check.path === "/healthz" && check.accepts === undefined;
 }
 
 function linesOf(bundle: string, path: string): string[] {
-  return fileIn(bundle, path).split("\n");
+  return fileInBundle(bundle, path).split("\n");
 }
 
 export function isTransitionDue(transition: HealthTransition | undefined): boolean {

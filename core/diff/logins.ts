@@ -1,18 +1,18 @@
 import type { Plan } from "../plan/plan";
-import { type Version, versionIn } from "../plan/versions";
-import type { DeployedServer, Versions } from "./deployed";
-import type { Pair } from "./matched";
+import { type SecretVersion, parseSecretVersion } from "../plan/versions";
+import type { DeployedServer, ActiveSecretVersions } from "./deployed";
+import type { ServerPair } from "./matched";
 
 /** Changes to SSH access on the deployed servers. */
-export interface Access {
+export interface SshAccessChanges {
   /** The pending or most recent authorization of a new SSH user or key, by server ID. */
-  logins: Record<string, Login>;
+  logins: Record<string, LoginStep>;
   /** The SSH keys to revoke at the end of the run, by server ID. */
-  forgetting: Record<string, Forgetting>;
+  forgetting: Record<string, KeyRemoval>;
   /** The pending or most recent addition of a host key, by server ID. */
-  hostKeys: Record<string, Login>;
+  hostKeys: Record<string, LoginStep>;
   /** The host keys to remove at the end of the run, by server ID. */
-  hiding: Record<string, Forgetting>;
+  hiding: Record<string, KeyRemoval>;
   /** Fingerprints of the temporary host keys from user data that are still trusted, by server ID. */
   firstHostKeys: Record<string, string>;
 }
@@ -21,23 +21,27 @@ export interface Access {
  * @param servers.reached the servers in `made`, except for those that `ha-cluster replace` is about to delete
  * @param servers.rebuilt see `rebuiltServers` in core/base/switches.ts
  */
-export function accessOf(
+export function planSshAccess(
   login: string,
-  versions: Versions,
-  { made, reached, rebuilt }: { made: readonly Pair[]; reached: readonly Pair[]; rebuilt: readonly string[] },
-): Access {
+  versions: ActiveSecretVersions,
+  {
+    made,
+    reached,
+    rebuilt,
+  }: { made: readonly ServerPair[]; reached: readonly ServerPair[]; rebuilt: readonly string[] },
+): SshAccessChanges {
   return {
-    logins: loginsOf(login, reached),
-    forgetting: forgettingOf("sshKey", versions, made),
-    hostKeys: hostKeysOf(login, reached),
-    hiding: forgettingOf("hostKeys", versions, made),
-    firstHostKeys: firstHostKeysOf(made, rebuilt),
+    logins: planLoginSteps(login, reached),
+    forgetting: planKeyRemovals("sshKey", versions, made),
+    hostKeys: planHostKeySteps(login, reached),
+    hiding: planKeyRemovals("hostKeys", versions, made),
+    firstHostKeys: trustedTemporaryHostKeys(made, rebuilt),
   };
 }
 
 /** A step that authorizes a new SSH user or key on a server, or adds a new host key. */
-export interface Login {
-  /** The login that works before this step; see {@link loginOf}. */
+export interface LoginStep {
+  /** The login that works before this step; see {@link encodeLogin}. */
   by: string;
   /** The Command's label. It differs from the previous label only if the step is due. */
   words: string;
@@ -48,59 +52,59 @@ export interface Login {
  * Encodes a login for the state as `USER/SSH_KEY_VERSION/HOST_KEY_VERSION`, omitting trailing versions that are 1. User
  * names cannot contain a slash.
  */
-export function loginOf({
+export function encodeLogin({
   sshUser,
   secretVersions: { sshKey, hostKeys },
 }: Pick<Plan, "sshUser" | "secretVersions">): string {
   return [sshUser, sshKey, hostKeys].join("/").replace(/(\/1)+$/, "");
 }
 
-export function userAndKeys(login: string): { user: string; sshKey: Version; hostKeys: Version } {
+export function decodeLogin(login: string): { user: string; sshKey: SecretVersion; hostKeys: SecretVersion } {
   const [user, sshKey = "1", hostKeys = "1"] = login.split("/");
-  return { user: user!, sshKey: versionIn(sshKey), hostKeys: versionIn(hostKeys) };
+  return { user: user!, sshKey: parseSecretVersion(sshKey), hostKeys: parseSecretVersion(hostKeys) };
 }
 
 /**
  * The steps that authorize a new user or key, by server ID. Each depends only on that server's resources, because a run
  * may have been interrupted after any server.
  */
-function loginsOf(login: string, pairs: readonly Pair[]): Record<string, Login> {
+function planLoginSteps(login: string, pairs: readonly ServerPair[]): Record<string, LoginStep> {
   const describeLogin = (each: string): string => {
-    const { user, sshKey } = userAndKeys(each);
+    const { user, sshKey } = decodeLogin(each);
     return sshKey === 1 ? user : `${user} with key ${sshKey}`;
   };
-  return told(login, pairs, "login", (by) =>
+  return planSteps(login, pairs, "login", (by) =>
     describeLogin(by) === describeLogin(login) ? undefined : `${describeLogin(by)} lets ${describeLogin(login)} in`,
   );
 }
 
 /** The steps that add a new host key next to the current one, by server ID. */
-function hostKeysOf(login: string, pairs: readonly Pair[]): Record<string, Login> {
-  const { hostKeys: wanted } = userAndKeys(login);
-  return told(login, pairs, "shown", (by) => {
-    const { hostKeys } = userAndKeys(by);
+function planHostKeySteps(login: string, pairs: readonly ServerPair[]): Record<string, LoginStep> {
+  const { hostKeys: wanted } = decodeLogin(login);
+  return planSteps(login, pairs, "shown", (by) => {
+    const { hostKeys } = decodeLogin(by);
     return hostKeys === wanted ? undefined : `shows host key ${wanted} beside ${hostKeys}`;
   });
 }
 
-function firstHostKeysOf(pairs: readonly Pair[], rebuilt: readonly string[]): Record<string, string> {
+function trustedTemporaryHostKeys(pairs: readonly ServerPair[], rebuilt: readonly string[]): Record<string, string> {
   return Object.fromEntries(
-    pairs.flatMap(({ standing: { id, hostname, firstHostKey, unvisited } }) =>
+    pairs.flatMap(({ current: { id, hostname, firstHostKey, unvisited } }) =>
       firstHostKey !== undefined && (unvisited ?? rebuilt.includes(hostname)) ? [[id, firstHostKey]] : [],
     ),
   );
 }
 
-function told(
+function planSteps(
   login: string,
-  pairs: readonly Pair[],
+  pairs: readonly ServerPair[],
   property: "login" | "shown",
   labelFor: (by: string) => string | undefined,
-): Record<string, Login> {
+): Record<string, LoginStep> {
   return Object.fromEntries(
-    pairs.flatMap(({ planned: { id }, standing: { user: by, [property]: last } }): [string, Login][] => {
+    pairs.flatMap(({ planned: { id }, current: { user: by, [property]: last } }): [string, LoginStep][] => {
       const label = by === undefined ? undefined : labelFor(by);
-      if (label !== undefined) return [[id, { by: by!, words: anew(label, last), due: true }]];
+      if (label !== undefined) return [[id, { by: by!, words: distinctStepLabel(label, last), due: true }]];
       return last === undefined ? [] : [[id, { by: login, words: last, due: false }]];
     }),
   );
@@ -110,40 +114,40 @@ function told(
  * Makes the label differ from the last one, so that Pulumi reruns the Command. The earlier step may have been undone
  * since.
  */
-function anew(label: string, last: string | undefined): string {
+function distinctStepLabel(label: string, last: string | undefined): string {
   return last === label ? `${label}, again` : label;
 }
 
 /** Old SSH keys or host keys to remove from a server once the new keys work on all servers. */
-export interface Forgetting {
-  versions: Version[];
+export interface KeyRemoval {
+  versions: SecretVersion[];
   /** The Command's label. It differs from the previous label only if the step is due. */
   words: string;
   due: boolean;
 }
 
-const FORGOTTEN = {
+const KEY_REMOVAL_LABELS = {
   sshKey: { property: "forgot", words: "without key" },
   hostKeys: { property: "hidden", words: "without host key" },
-} as const satisfies Partial<Record<keyof Versions, { property: keyof DeployedServer; words: string }>>;
+} as const satisfies Partial<Record<keyof ActiveSecretVersions, { property: keyof DeployedServer; words: string }>>;
 
 /** The steps that remove old keys of one kind, by server ID. */
-function forgettingOf(
-  kind: keyof typeof FORGOTTEN,
-  { [kind]: known }: Versions,
-  pairs: readonly Pair[],
-): Record<string, Forgetting> {
-  const { property, words: prefix } = FORGOTTEN[kind];
+function planKeyRemovals(
+  kind: keyof typeof KEY_REMOVAL_LABELS,
+  { [kind]: known }: ActiveSecretVersions,
+  pairs: readonly ServerPair[],
+): Record<string, KeyRemoval> {
+  const { property, words: prefix } = KEY_REMOVAL_LABELS[kind];
   const versions = known.slice(0, -1);
   return Object.fromEntries(
-    pairs.flatMap(({ planned: { id }, standing: { [property]: last } }): [string, Forgetting][] => {
+    pairs.flatMap(({ planned: { id }, current: { [property]: last } }): [string, KeyRemoval][] => {
       if (versions.length === 0) return last === undefined ? [] : [[id, { versions, words: last, due: false }]];
-      return [[id, { versions, words: anew(`${prefix} ${versions.join(" and ")}`, last), due: true }]];
+      return [[id, { versions, words: distinctStepLabel(`${prefix} ${versions.join(" and ")}`, last), due: true }]];
     }),
   );
 }
 
 /** Whether this run removes an old SSH key or host key from any server. */
-export function forgets({ forgetting, hiding }: Pick<Access, "forgetting" | "hiding">): boolean {
+export function removesOldKeys({ forgetting, hiding }: Pick<SshAccessChanges, "forgetting" | "hiding">): boolean {
   return [forgetting, hiding].some((all) => Object.values(all).some(({ due }) => due));
 }

@@ -2,20 +2,20 @@ import type { PlannedServer } from "../plan/plan";
 import type { DeployedServer } from "./deployed";
 
 /** A server that is both in the plan and in the state. */
-export interface Pair {
+export interface ServerPair {
   planned: PlannedServer;
-  standing: DeployedServer;
+  current: DeployedServer;
 }
 
 /** The planned and the deployed servers, matched by ID. */
-export interface Matched {
+export interface MatchedServers {
   created: PlannedServer[];
   /** Servers that have been fully configured at least once. */
-  kept: Pair[];
+  kept: ServerPair[];
   /** Servers that were created but never fully configured. They serve no traffic yet. */
-  unfinished: Pair[];
+  unfinished: ServerPair[];
   /** Servers that are no longer in the plan. They are deleted at the end of the run. */
   leaving: DeployedServer[];
   /** Kept servers whose configured zone differs from the zone in the state. */
-  rezoned: Pair[];
+  rezoned: ServerPair[];
 }

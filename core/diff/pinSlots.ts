@@ -6,7 +6,7 @@ import { allDatacenters } from "../config/slots";
  * Writes all slots and the internal network's original CIDR into a stack file, preserving its comments. The server
  * addresses then no longer depend on the state.
  */
-export function pin(file: Document, spec: Spec): Document {
+export function pinSlots(file: Document, spec: Spec): Document {
   const { appServers, machines, internal } = spec;
   for (const { name, slot } of allDatacenters(spec))
     file.setIn(["config", "ha-cluster:datacenters", name, "slot"], slot);

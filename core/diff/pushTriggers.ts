@@ -1,4 +1,4 @@
-import type { Rollout } from "./deployed";
+import type { LastRollout } from "./deployed";
 
 /**
  * Computes the trigger text of a push. Pulumi reruns a Command when its text changes, so a new trigger repeats the push
@@ -8,20 +8,20 @@ import type { Rollout } from "./deployed";
  * @param events what happens to the server before this push, or happened before the last one
  * @param rollout the last run. If it was interrupted, it is unknown which files reached the server.
  */
-export function afterOf(
+export function computePushTrigger(
   previous: string | undefined,
   events: readonly string[],
   isDue: boolean,
-  { number, ended }: Pick<Rollout, "number" | "ended">,
+  { number, ended }: Pick<LastRollout, "number" | "ended">,
 ): string | undefined {
   const known = previous?.split("; ") ?? [];
-  const wanted = ended ? events : [...events, cut(number)];
+  const wanted = ended ? events : [...events, interruptedRunTrigger(number)];
   if (!isDue && wanted.every((each) => known.includes(each))) return previous;
   const trigger = wanted.join("; ");
   return trigger === previous ? `${trigger}; again` : trigger;
 }
 
 /** Marks a push that follows an interrupted run. The text is stored in the state and compared later, so it must never change. */
-export function cut(number: number): string {
+export function interruptedRunTrigger(number: number): string {
   return `rollout ${number} was cut`;
 }

@@ -1,8 +1,8 @@
 import type { Plan, PlannedAppServer } from "../plan/plan";
 import type { Deployed } from "./deployed";
 import { MIGRATE_FILE } from "../tiers/app/release";
-import { fileIn } from "./files";
-import type { Matched, Pair } from "./matched";
+import { fileInBundle } from "./files";
+import type { MatchedServers, ServerPair } from "./matched";
 
 /**
  * Chooses the server of each group that runs `migrate`: the one that ran it last if it still exists, otherwise another
@@ -15,7 +15,7 @@ export function withMigrationServers(plan: Plan, { servers, bundles }: Pick<Depl
   const isDeployed = ({ id, host }: PlannedAppServer): boolean =>
     host === undefined ? deployedIds.has(id) : bundles[id] !== undefined;
   const preferences: ((node: PlannedAppServer) => boolean)[] = [
-    (node) => isDeployed(node) && fileIn(bundles[node.id] ?? "", MIGRATE_FILE) !== "",
+    (node) => isDeployed(node) && fileInBundle(bundles[node.id] ?? "", MIGRATE_FILE) !== "",
     isDeployed,
     () => true,
   ];
@@ -34,18 +34,18 @@ export function withMigrationServers(plan: Plan, { servers, bundles }: Pick<Depl
  * Sorts application servers into rollout order. Existing hosts come first, because a whole group may be moving to them.
  * Deployed servers come before new ones, starting with the server that runs the migration.
  */
-export function inTheirTurn(
+export function sortAppServersForRollout(
   nodes: readonly PlannedAppServer[],
-  { kept, served, unwell }: Pick<Matched, "kept"> & Record<"served" | "unwell", readonly string[]>,
+  { kept, served, unwell }: Pick<MatchedServers, "kept"> & Record<"served" | "unwell", readonly string[]>,
 ): PlannedAppServer[] {
   const [deployedIds, onHosts] = [new Set(kept.map(({ planned }) => planned.id)), new Set(served)];
   const rank = ({ id, host, migrates }: PlannedAppServer): number =>
-    host === undefined ? 3 + place(deployedIds.has(id), migrates) : place(onHosts.has(id), migrates);
+    host === undefined ? 3 + rolloutRank(deployedIds.has(id), migrates) : rolloutRank(onHosts.has(id), migrates);
   const healthRank = ({ id }: PlannedAppServer): number => Number(!unwell.includes(id));
   return nodes.toSorted((a, b) => rank(a) - rank(b) || healthRank(a) - healthRank(b));
 }
 
-function place(isDeployed: boolean, migrates: boolean): number {
+function rolloutRank(isDeployed: boolean, migrates: boolean): number {
   if (!isDeployed) return 2;
   return migrates ? 0 : 1;
 }
@@ -55,9 +55,9 @@ function place(isDeployed: boolean, migrates: boolean): number {
  *
  * @param recreated kept servers that will be recreated, and so lose their release
  */
-export function suppliedOf(
-  kept: readonly Pair[],
-  recreated: readonly Pair[],
+export function findServersWithRelease(
+  kept: readonly ServerPair[],
+  recreated: readonly ServerPair[],
   { appServers }: Pick<Plan, "appServers">,
   { brought, broughtTo }: Pick<Deployed, "brought" | "broughtTo">,
 ): string[] {

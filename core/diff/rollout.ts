@@ -1,31 +1,31 @@
 import type { Samples } from "../tiers/app/samples";
-import { digestOf } from "../plan/lint/chain";
+import { digestPem } from "../plan/lint/chain";
 import type { Plan, PlannedServer } from "../plan/plan";
-import { bundle } from "../render/bundle";
-import { cut } from "./pushTriggers";
+import { bundleFiles } from "../render/bundle";
+import { interruptedRunTrigger } from "./pushTriggers";
 import type { Change } from "./change";
-import type { Deployed, Resource, Rollout, Versions } from "./deployed";
-import { renderBundles, difference, patched } from "./files";
-import { inTheirTurn } from "./releases";
-import { inTheirOrder, type Order } from "./zoneMoves";
-import { noted } from "./secretVersions";
+import type { Deployed, StateResource, LastRollout, ActiveSecretVersions } from "./deployed";
+import { renderBundles, diffBundles, applyBundleDiff } from "./files";
+import { sortAppServersForRollout } from "./releases";
+import { sortForUpdate, type UpdateOrderFacts } from "./zoneMoves";
+import { versionsToRecord } from "./secretVersions";
 import { storeName } from "../tiers/store/stores";
-import { filesBetween } from "./transitions";
-import { reachedBy } from "../plan/servers";
+import { renderTransitionFiles } from "./transitions";
+import { jumpDatacenterOf } from "../plan/servers";
 
 /**
  * The record that a run saves in the state before it changes anything. The property names are stored and must not
  * change.
  */
-export interface RolloutRecord extends Pick<Rollout, "by" | "note" | "secrets"> {
+export interface RolloutRecord extends Pick<LastRollout, "by" | "note" | "secrets"> {
   number: number;
   /** Bundles that earlier interrupted runs may have left on the servers. */
-  left: Rollout["brings"];
+  left: LastRollout["brings"];
   /** The pushes to already deployed servers, in rollout order. */
-  steps: Step[];
+  steps: RolloutStep[];
   /** IDs of the servers that have never been configured. */
   made: string[];
-  versions?: Versions;
+  versions?: ActiveSecretVersions;
   /**
    * Digests of the certificates that this run deploys, and of those that may be deployed already. `before` is absent if
    * unknown.
@@ -33,7 +33,7 @@ export interface RolloutRecord extends Pick<Rollout, "by" | "note" | "secrets"> 
   certificates?: { brought: string[]; before?: string[] };
 }
 
-interface Step {
+interface RolloutStep {
   id: string;
   /** For a transitional push: its label, which differs from the previous one. */
   between?: string;
@@ -50,7 +50,7 @@ interface Step {
 }
 
 /** The completed pushes in the state, by server ID: the bundle, the transition label and the push trigger. */
-type Arrived = Record<"bundles" | "betweens" | "after", Readonly<Record<string, string | undefined>>>;
+type CompletedPushes = Record<"bundles" | "betweens" | "after", Readonly<Record<string, string | undefined>>>;
 
 /**
  * Reconstructs the outcome of the last run.
@@ -59,19 +59,19 @@ type Arrived = Record<"bundles" | "betweens" | "after", Readonly<Record<string, 
  * @param end the run number that was saved at the end of the last completed run
  * @param interrupted Pulumi's pending Commands by name, used only if there is no record
  */
-export function rolloutOf(
+export function readLastRollout(
   record: RolloutRecord | undefined,
   end: number | undefined,
-  interrupted: ReadonlyMap<string, Resource>,
-  arrived: Arrived,
-): Rollout {
+  interrupted: ReadonlyMap<string, StateResource>,
+  arrived: CompletedPushes,
+): LastRollout {
   if (record) {
     const { number, by, note, versions, certificates, secrets } = record;
     const ended = number === end;
-    const brings = bringsOf(record, arrived);
-    const served = certificates && servedAfter(certificates, ended);
+    const brings = findPossiblyPushedBundles(record, arrived);
+    const served = certificates && possiblyServedCertificates(certificates, ended);
     return {
-      ...{ number, ended, brings, ...noted(versions, ended) },
+      ...{ number, ended, brings, ...versionsToRecord(versions, ended) },
       ...{ ...(by && { by }), ...(note !== undefined && { note }), ...(served && { certificates: served }) },
       ...(secrets && { secrets }),
     };
@@ -84,7 +84,7 @@ export function rolloutOf(
   return { number: 0, ended: interrupted.size === 0, brings };
 }
 
-function servedAfter(
+function possiblyServedCertificates(
   { brought, before }: NonNullable<RolloutRecord["certificates"]>,
   ended: boolean,
 ): string[] | undefined {
@@ -97,14 +97,14 @@ function servedAfter(
 export function compactRolloutRecord(record: RolloutRecord, { bundles }: Pick<Deployed, "bundles">): RolloutRecord {
   const steps = record.steps.map((step) => ({
     ...step,
-    text: difference(bundles[step.id] ?? "", step.text),
+    text: diffBundles(bundles[step.id] ?? "", step.text),
     partly: true as const,
   }));
   return { ...record, steps };
 }
 
 /** Applies a function to every bundle in the record. */
-export function mapTexts(record: RolloutRecord, transform: (text: string) => string): RolloutRecord {
+export function mapRecordBundles(record: RolloutRecord, transform: (text: string) => string): RolloutRecord {
   const left = Object.entries(record.left).map(([id, texts]) => [id, texts.map(transform)]);
   return {
     ...record,
@@ -113,25 +113,27 @@ export function mapTexts(record: RolloutRecord, transform: (text: string) => str
   };
 }
 
-function bringsOf(
+function findPossiblyPushedBundles(
   { number, left, made, ...record }: RolloutRecord,
-  { bundles, betweens, after }: Arrived,
-): Rollout["brings"] {
+  { bundles, betweens, after }: CompletedPushes,
+): LastRollout["brings"] {
   const steps = record.steps.map((step) =>
-    step.partly ? { ...step, text: patched(bundles[step.id] ?? "", step.text) } : step,
+    step.partly ? { ...step, text: applyBundleDiff(bundles[step.id] ?? "", step.text) } : step,
   );
-  const arrived = (step: Step): boolean => {
+  const arrived = (step: RolloutStep): boolean => {
     if (step.between !== undefined) return betweens[step.id] === step.between;
     return step.after === undefined ? bundles[step.id] === step.text : after[step.id] === step.after;
   };
-  const mayHaveBegun = ({ chain: [number, name] }: Step, index: number): boolean =>
+  const mayHaveBegun = ({ chain: [number, name] }: RolloutStep, index: number): boolean =>
     steps.slice(0, index).every((each) => {
       const [before, chain] = each.chain;
       return arrived(each) || (before >= number && chain !== name);
     });
   const reached = new Set(steps.filter(arrived).map(({ id }) => id));
   const brings = Object.fromEntries(
-    Object.entries(left).filter(([id]) => !reached.has(id) && !(after[id] ?? "").split("; ").includes(cut(number - 1))),
+    Object.entries(left).filter(
+      ([id]) => !reached.has(id) && !(after[id] ?? "").split("; ").includes(interruptedRunTrigger(number - 1)),
+    ),
   );
   for (const { id, text } of steps.filter((step, index) => mayHaveBegun(step, index) && !arrived(step)))
     brings[id] = [...new Set([...(brings[id] ?? []), text])];
@@ -143,7 +145,7 @@ function bringsOf(
  * Whether roles must be updated one after another instead of in parallel. That is the case when a server will be
  * stopped, applications change their port, or the internal network's prefix length changes.
  */
-export function isAlone({
+export function mustUpdateRolesSerially({
   resized,
   replaced,
   otherLength,
@@ -156,9 +158,9 @@ export function isAlone({
  * Whether the server is reachable at the start of the run: its SSH jump host is deployed, and its datacenter is not
  * new.
  */
-function isReached(node: PlannedServer, { kept, served }: Pick<Change, "kept" | "served">): boolean {
+function isReachableAtStart(node: PlannedServer, { kept, served }: Pick<Change, "kept" | "served">): boolean {
   const known = node.jump === undefined || served.includes(`witness-${node.datacenter}`);
-  return known && kept.some(({ planned }) => planned.id === `lb-${reachedBy(node)}`);
+  return known && kept.some(({ planned }) => planned.id === `lb-${jumpDatacenterOf(node)}`);
 }
 
 /**
@@ -167,24 +169,24 @@ function isReached(node: PlannedServer, { kept, served }: Pick<Change, "kept" | 
  */
 export function isWitnessFirst(
   { witness, databases }: Plan,
-  change: Pick<Change, "kept" | "held" | "served" | keyof Order>,
+  change: Pick<Change, "kept" | "held" | "served" | keyof UpdateOrderFacts>,
 ): boolean {
   const isHealthy = ({ id }: PlannedServer): boolean => change.held.includes(id) && !change.unwell.includes(id);
   if (!witness || isHealthy(witness) || change.returning.includes(witness.id)) return false;
-  return isReached(witness, change) && databases.every(isHealthy);
+  return isReachableAtStart(witness, change) && databases.every(isHealthy);
 }
 
 /**
  * Splits servers into the deployed ones that are reachable through a deployed load balancer, and the rest with new
  * servers last.
  */
-export function standingFirst<Node extends PlannedServer>(
+export function partitionByReachability<Node extends PlannedServer>(
   nodes: readonly Node[],
-  change: Pick<Change, "kept" | "served" | keyof Order>,
+  change: Pick<Change, "kept" | "served" | keyof UpdateOrderFacts>,
 ): [reached: Node[], others: Node[]] {
   const isDeployed = (id: string): boolean => change.kept.some(({ planned }) => planned.id === id);
-  const ordered = inTheirOrder(nodes, change);
-  const reached = ordered.filter((node) => isDeployed(node.id) && isReached(node, change));
+  const ordered = sortForUpdate(nodes, change);
+  const reached = ordered.filter((node) => isDeployed(node.id) && isReachableAtStart(node, change));
   const others = ordered.filter((node) => !reached.includes(node));
   return [reached, [...others.filter(({ id }) => isDeployed(id)), ...others.filter(({ id }) => !isDeployed(id))]];
 }
@@ -193,15 +195,15 @@ export function standingFirst<Node extends PlannedServer>(
  * Orders store servers so that recreated ones come first. No server of a store restarts while another is missing, and
  * the others already know the recreated server's address.
  */
-export function lostFirst<Node extends PlannedServer>(
+export function orderStoreServers<Node extends PlannedServer>(
   nodes: readonly Node[],
-  change: Pick<Change, "kept" | "held" | "served" | keyof Order>,
+  change: Pick<Change, "kept" | "held" | "served" | keyof UpdateOrderFacts>,
 ): [reached: Node[], others: Node[]] {
-  const all = standingFirst(nodes, change).flat();
+  const all = partitionByReachability(nodes, change).flat();
   // When a store is first created, its bootstrap server comes first, regardless of which load balancers exist.
   const isNew = (node: Node): boolean =>
     !change.kept.some(({ planned }) => storeName(planned) === storeName(node) && planned.role === "store");
-  const reached = all.filter((node) => !isNew(node) && isReached(node, change));
+  const reached = all.filter((node) => !isNew(node) && isReachableAtStart(node, change));
   const stays = ({ id }: Node): boolean => change.held.includes(id);
   return [
     [...reached.filter((node) => !stays(node)), ...reached.filter(stays)],
@@ -218,27 +220,27 @@ export function createRolloutRecord(
 ): RolloutRecord {
   const left = rollout.ended ? [] : Object.entries(rollout.brings).filter(([id]) => bundles[id] !== undefined);
   const before = Object.keys(bundles).length === 0 ? [] : rollout.certificates;
-  const steps: Step[] = [];
+  const steps: RolloutStep[] = [];
   const made: string[] = [];
   for (const { planned: node } of change.kept) {
     const move = change.moves[node.id];
     if (move?.due !== true || !change.held.includes(node.id)) continue;
-    const text = bundle(filesBetween(plan, node, move, samples));
+    const text = bundleFiles(renderTransitionFiles(plan, node, move, samples));
     steps.push({ id: node.id, between: move.words, chain: [0, "between"], text });
   }
   const texts = renderBundles(plan, samples);
   const keptIds = new Set(change.kept.map(({ planned }) => planned.id));
   // A database is reached through its datacenter's load balancer, so it waits if that load balancer is new.
-  const databases = inTheirOrder(plan.databases, change);
+  const databases = sortForUpdate(plan.databases, change);
   const waiting = databases.filter(({ datacenter }) => !keptIds.has(`lb-${datacenter}`));
   const roles: readonly (readonly PlannedServer[])[] = [
-    inTheirOrder(plan.loadBalancers, change),
+    sortForUpdate(plan.loadBalancers, change),
     [...databases.filter((each) => !waiting.includes(each)), ...waiting],
-    [...lostFirst(plan.stores, change).flat(), ...(plan.witness ? [plan.witness] : [])],
-    inTheirTurn(plan.appServers, change),
+    [...orderStoreServers(plan.stores, change).flat(), ...(plan.witness ? [plan.witness] : [])],
+    sortAppServersForRollout(plan.appServers, change),
   ];
   roles.forEach((nodes, index) => {
-    const number = isAlone(change) ? index + 1 : 1;
+    const number = mustUpdateRolesSerially(change) ? index + 1 : 1;
     for (const { id, role } of nodes) {
       const text = texts[id]!;
       if (bundles[id] === undefined) made.push(id);
@@ -252,9 +254,9 @@ export function createRolloutRecord(
     left: Object.fromEntries(left),
     steps,
     made,
-    ...noted(change.versions, false),
+    ...versionsToRecord(change.versions, false),
     certificates: {
-      brought: plan.certificates.map(({ certificate }) => digestOf(certificate)),
+      brought: plan.certificates.map(({ certificate }) => digestPem(certificate)),
       ...(before && { before }),
     },
   };

@@ -1,73 +1,80 @@
 import { createHash } from "node:crypto";
 import { UNREADABLE } from "../base/encrypted";
 import type { Problem } from "../config/problems";
-import { FIRST_VERSIONS, type Secrets } from "../config/spec";
+import { INITIAL_SECRET_VERSIONS, type Secrets } from "../config/spec";
 import type { Plan } from "../plan/plan";
-import { markOf, type Version, versionOf, type WantedVersions } from "../plan/versions";
+import {
+  rootFingerprintOf,
+  type SecretVersion,
+  formatSecretVersion,
+  type PlannedSecretVersions,
+} from "../plan/versions";
 import { DerivedSecrets } from "../secrets/derive";
 import type { Change } from "./change";
-import { weakRoot } from "./checks/secrets";
+import { checkRootSecretStrength } from "./checks/secrets";
 import type { Deployed } from "./deployed";
-import { userAndKeys } from "./logins";
+import { decodeLogin } from "./logins";
 
 /*
  * A new root secret changes every derived secret. The rotation code sees this as a new version of each secret, so it
  * needs no special case for the root secret.
  */
 
-type Founded = Pick<Deployed, "publicKey" | "clusterName">;
+type ClusterIdentity = Pick<Deployed, "publicKey" | "clusterName">;
 
 /** Returns the plan with its secret versions tagged with the fingerprint of the root secret. */
-export function withSecretVersions(plan: Plan, { root }: Pick<Secrets, "root">, deployed: Founded): Plan {
-  const fingerprint = markOfRoot(root, plan, deployed);
+export function withSecretVersions(plan: Plan, { root }: Pick<Secrets, "root">, deployed: ClusterIdentity): Plan {
+  const fingerprint = fingerprintRootSecret(root, plan, deployed);
   if (fingerprint === undefined) return plan;
   const tagged = Object.entries(plan.secretVersions).map(([kind, number]) => [
     kind,
-    versionOf(number as number, fingerprint),
+    formatSecretVersion(number as number, fingerprint),
   ]);
-  return { ...plan, secretVersions: Object.fromEntries(tagged) as WantedVersions };
+  return { ...plan, secretVersions: Object.fromEntries(tagged) as PlannedSecretVersions };
 }
 
 /**
  * Fingerprints a root secret by hashing the first public key derived from it. Undefined for the cluster's original root
  * secret.
  */
-function markOfRoot(
+function fingerprintRootSecret(
   root: string,
   plan: Plan,
-  { publicKey, clusterName = plan.clusterName }: Founded,
+  { publicKey, clusterName = plan.clusterName }: ClusterIdentity,
 ): string | undefined {
   if (publicKey === undefined || root === UNREADABLE) return undefined;
-  const derivedKey = DerivedSecrets.of({ root }, { ...plan, clusterName, secretVersions: FIRST_VERSIONS }).clientKey()
-    .publicKey;
+  const derivedKey = DerivedSecrets.of(
+    { root },
+    { ...plan, clusterName, secretVersions: INITIAL_SECRET_VERSIONS },
+  ).clientKey().publicKey;
   return derivedKey === publicKey ? undefined : createHash("sha256").update(derivedKey).digest("hex").slice(0, 8);
 }
 
 /** Fingerprints of the root secrets that servers may still use, except for the configured one. */
-function formerMarks(
+function oldRootFingerprints(
   { secretVersions }: Pick<Plan, "secretVersions">,
   { servers }: Pick<Deployed, "servers">,
   { versions }: Pick<Change, "versions">,
 ): (string | undefined)[] {
-  const known: Version[] = [
+  const known: SecretVersion[] = [
     ...Object.values(versions).flat(),
     ...servers.flatMap(({ user }) =>
-      user === undefined ? [] : [userAndKeys(user).sshKey, userAndKeys(user).hostKeys],
+      user === undefined ? [] : [decodeLogin(user).sshKey, decodeLogin(user).hostKeys],
     ),
   ];
-  const wanted = markOf(secretVersions.sshKey);
-  return [...new Set(known.map(markOf))].filter((fingerprint) => fingerprint !== wanted);
+  const wanted = rootFingerprintOf(secretVersions.sshKey);
+  return [...new Set(known.map(rootFingerprintOf))].filter((fingerprint) => fingerprint !== wanted);
 }
 
 /** Refuses a run if the servers' SSH keys and host keys derive from a root secret that is not in the stack file. */
-export function rootSecret(
+export function checkRootSecret(
   plan: Plan,
   secrets: Secrets,
   deployed: Deployed,
   change: Pick<Change, "versions">,
 ): Problem[] {
   const { root, formerRoot } = secrets;
-  const oldFingerprints = formerMarks(plan, deployed, change);
+  const oldFingerprints = oldRootFingerprints(plan, deployed, change);
   if (oldFingerprints.length === 0 || root === UNREADABLE) return [];
   if (formerRoot === undefined)
     return [
@@ -86,7 +93,7 @@ export function rootSecret(
         mend: "run `pulumi up` with one of those two as `rootSecret` and the other as `formerRootSecret`, then rotate to this one",
       },
     ];
-  if (markOfRoot(formerRoot, plan, deployed) !== oldFingerprints[0])
+  if (fingerprintRootSecret(formerRoot, plan, deployed) !== oldFingerprints[0])
     return [
       {
         path: "formerRootSecret",
@@ -96,8 +103,8 @@ export function rootSecret(
     ];
   // A root secret that servers may already use is not checked for strength: this run finishes or reverts an interrupted
   // rotation.
-  const inUse = [undefined, ...(deployed.rollout.versions?.sshKey ?? []).map(markOf)];
-  return inUse.includes(markOf(plan.secretVersions.sshKey)) ? [] : weakRoot(plan, secrets);
+  const inUse = [undefined, ...(deployed.rollout.versions?.sshKey ?? []).map(rootFingerprintOf)];
+  return inUse.includes(rootFingerprintOf(plan.secretVersions.sshKey)) ? [] : checkRootSecretStrength(plan, secrets);
 }
 
 /** Summary line on the progress of a root secret rotation, and on when to remove `formerRootSecret`. */
@@ -109,7 +116,7 @@ export function describeRootSecretRotation(
 ): string[] {
   if (formerRoot === undefined) return [];
   const removeCommand = "`pulumi config rm ha-cluster:formerRootSecret`";
-  return formerMarks(plan, deployed, change).length === 0
+  return oldRootFingerprints(plan, deployed, change).length === 0
     ? [`root secret: no server uses the former root secret any more; remove it with ${removeCommand}`]
     : [
         `root secret: all derived secrets are rotated to the new root secret; after this run, remove the former one with ${removeCommand}`,

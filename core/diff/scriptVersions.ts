@@ -1,15 +1,15 @@
-import { type Plan, serversOf, tierOf } from "../plan/plan";
+import { type Plan, listServers, tierOf } from "../plan/plan";
 import { groupBy } from "../plan/lint/report";
-import { type AllScripts, scriptsOf, versionOf } from "../render/scripts";
+import { type AllScripts, selectScripts, computeScriptsVersion } from "../render/scripts";
 import type { Deployed } from "./deployed";
 
 /** Summary lines for servers that get new scripts, one line for each affected role and tier. */
 export function describeScriptUpgrade(all: AllScripts, plan: Plan, { versions }: Pick<Deployed, "versions">): string[] {
-  const servers = serversOf(plan).filter(({ id }) => id in versions);
+  const servers = listServers(plan).filter(({ id }) => id in versions);
   const kinds = [...groupBy(servers, (each) => [each.role, tierOf(plan, each)].join()).values()];
   return kinds.flatMap((members) => {
     const [{ role }, tier] = [members[0]!, tierOf(plan, members[0]!)];
-    const version = versionOf(scriptsOf(all, role, tier));
+    const version = computeScriptsVersion(selectScripts(all, role, tier));
     const label = kinds.filter(([first]) => first!.role === role).length > 1 ? `${role} (${tier!})` : role;
     const outdated = members.map(({ id }) => versions[id]).filter((each) => each !== version);
     if (outdated.length === 0) return [];

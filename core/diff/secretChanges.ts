@@ -1,27 +1,33 @@
 import type { Secrets } from "../config/spec";
-import { certificatesOf, day, digestOf, endOf } from "../plan/lint/chain";
+import { parseCertificates, formatDay, digestPem, earliestExpiry } from "../plan/lint/chain";
 import type { Plan } from "../plan/plan";
 import type { DerivedSecrets } from "../secrets/derive";
-import type { Deployed, SecretMarks } from "./deployed";
+import type { Deployed, SecretFingerprints } from "./deployed";
 
-type Marker = Pick<DerivedSecrets, "marks">;
+type Fingerprinter = Pick<DerivedSecrets, "fingerprints">;
 
 export function fingerprintSecrets(
   { appServers }: Pick<Plan, "appServers">,
   secrets: Secrets,
-  derived: Marker,
-): SecretMarks {
-  const fingerprint = (text: string): string => derived.marks(text)[0]!;
+  derived: Fingerprinter,
+): SecretFingerprints {
+  const fingerprint = (text: string): string => derived.fingerprints(text)[0]!;
   const { vrrpPassword, backup, userPasswords, environments = {} } = secrets;
   const fingerprintGroup = (group: string): [string, string][] =>
-    Object.entries(environments[group] ?? {}).map(([name, value]) => [name, fingerprint(variable(group, name, value))]);
+    Object.entries(environments[group] ?? {}).map(([name, value]) => [
+      name,
+      fingerprint(fingerprintInput(group, name, value)),
+    ]);
   return {
-    root: fingerprint(ROOT),
+    root: fingerprint(ROOT_FINGERPRINT_INPUT),
     ...(vrrpPassword !== undefined && { vrrpPassword: fingerprint(vrrpPassword) }),
     ...(backup && { backup: { password: fingerprint(backup.password), privateKey: fingerprint(backup.privateKey) } }),
     ...(userPasswords && {
       users: Object.fromEntries(
-        Object.entries(userPasswords).map(([name, password]) => [name, fingerprint(variable(USERS, name, password))]),
+        Object.entries(userPasswords).map(([name, password]) => [
+          name,
+          fingerprint(fingerprintInput(USERS_KEY, name, password)),
+        ]),
       ),
     }),
     environments: Object.fromEntries(
@@ -30,25 +36,25 @@ export function fingerprintSecrets(
   };
 }
 
-const ROOT = "root secret";
-const USERS = "database.users";
+const ROOT_FINGERPRINT_INPUT = "root secret";
+const USERS_KEY = "database.users";
 
 /** Prefixes a value with its location, so that equal secrets get different fingerprints. */
-function variable(group: string, name: string, value: string): string {
+function fingerprintInput(group: string, name: string, value: string): string {
   return `${group} ${name} ${value}`;
 }
 
 /** Summary lines for the changed secrets in the stack file and their effects. They never contain a secret. */
 export function describeSecretChanges(
   secrets: Secrets,
-  derived: Marker,
+  derived: Fingerprinter,
   { rollout }: Pick<Deployed, "rollout">,
 ): string[] {
   const before = rollout.secrets;
   if (!before) return [];
   const isUnchanged = (text: string, fingerprint: string | undefined): boolean =>
-    fingerprint !== undefined && derived.marks(text).includes(fingerprint);
-  if (!isUnchanged(ROOT, before.root))
+    fingerprint !== undefined && derived.fingerprints(text).includes(fingerprint);
+  if (!isUnchanged(ROOT_FINGERPRINT_INPUT, before.root))
     return [
       "rootSecret: changed; this also changes the VRRP password unless `vrrp.password` is set. Changes to other secrets cannot be detected in this run",
     ];
@@ -56,7 +62,7 @@ export function describeSecretChanges(
   const samePassword =
     vrrpPassword === undefined ? before.vrrpPassword === undefined : isUnchanged(vrrpPassword, before.vrrpPassword);
   return [
-    ...(samePassword ? [] : [`vrrp.password: changed; ${HAND_OVER}`]),
+    ...(samePassword ? [] : [`vrrp.password: changed; ${HANDOVER_NOTICE}`]),
     ...(["password", "privateKey"] as const)
       .filter((key) => backup && before.backup && !isUnchanged(backup[key], before.backup[key]))
       .map((key) => `backup.${key}: changed; each database tests the new value before using it; nothing stops`),
@@ -65,11 +71,11 @@ export function describeSecretChanges(
         ([name, password]) =>
           before.users &&
           Object.hasOwn(before.users, name) &&
-          !isUnchanged(variable(USERS, name, password), before.users[name]),
+          !isUnchanged(fingerprintInput(USERS_KEY, name, password), before.users[name]),
       )
       .map(
         ([name]) =>
-          `${USERS}.${name}.password: changed; connections with the old password will be REFUSED (see docs/databases-and-users.md to avoid this)`,
+          `${USERS_KEY}.${name}.password: changed; connections with the old password will be REFUSED (see docs/databases-and-users.md to avoid this)`,
       ),
     ...Object.entries(before.environments).flatMap(([group, marks]) => {
       const values = environments[group] ?? {};
@@ -78,7 +84,7 @@ export function describeSecretChanges(
         const value = values[name];
         if (value === undefined) return [`${name} is removed`];
         if (marks[name] === undefined) return [`${name} is new`];
-        return isUnchanged(variable(group, name, value), marks[name]) ? [] : [`${name} is changed`];
+        return isUnchanged(fingerprintInput(group, name, value), marks[name]) ? [] : [`${name} is changed`];
       });
       return changes.length === 0
         ? []
@@ -97,12 +103,12 @@ export function describeCertificateChanges(
   const served = rollout.certificates;
   if (!served) return [];
   return certificates
-    .filter(({ certificate }) => !served.includes(digestOf(certificate)))
+    .filter(({ certificate }) => !served.includes(digestPem(certificate)))
     .map(
       ({ name, certificate }) =>
-        `certificates.${name}: changed, valid until ${day(endOf(certificatesOf(certificate)))}; ${HAND_OVER}`,
+        `certificates.${name}: changed, valid until ${formatDay(earliestExpiry(parseCertificates(certificate)))}; ${HANDOVER_NOTICE}`,
     );
 }
 
-const HAND_OVER =
+const HANDOVER_NOTICE =
   "the load balancers are updated one at a time, and the active one hands over the VIPs first; nothing stops";

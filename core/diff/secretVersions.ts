@@ -1,17 +1,20 @@
-import { FIRST_VERSIONS, type SecretVersions } from "../config/spec";
-import type { Version, WantedVersions } from "../plan/versions";
-import type { Deployed, PasswordStep, Rollout, Versions } from "./deployed";
+import { INITIAL_SECRET_VERSIONS, type SecretVersions } from "../config/spec";
+import type { SecretVersion, PlannedSecretVersions } from "../plan/versions";
+import type { Deployed, PasswordStep, LastRollout, ActiveSecretVersions } from "./deployed";
 
-const KINDS = Object.keys(FIRST_VERSIONS) as (keyof SecretVersions)[];
+const SECRET_KINDS = Object.keys(INITIAL_SECRET_VERSIONS) as (keyof SecretVersions)[];
 
 /**
  * The secret versions to record for the next run. Empty if every secret is at version 1, as in releases without
  * rotation.
  */
-export function noted(versions: Partial<Versions> | undefined, ended: boolean): { versions?: Versions } {
+export function versionsToRecord(
+  versions: Partial<ActiveSecretVersions> | undefined,
+  ended: boolean,
+): { versions?: ActiveSecretVersions } {
   if (versions === undefined) return {};
-  const remaining = mapSecretKinds((kind) => knownOf(versions, kind).slice(ended ? -1 : 0));
-  return KINDS.every((kind) => remaining[kind].join() === "1") ? {} : { versions: remaining };
+  const remaining = mapSecretKinds((kind) => recordedVersions(versions, kind).slice(ended ? -1 : 0));
+  return SECRET_KINDS.every((kind) => remaining[kind].join() === "1") ? {} : { versions: remaining };
 }
 
 /**
@@ -21,46 +24,50 @@ export function noted(versions: Partial<Versions> | undefined, ended: boolean): 
  * @param keys the key versions on the kept servers. A server that was about to be removed may have missed a rotation.
  */
 export function activeSecretVersions(
-  wanted: WantedVersions,
-  { rollout, bundles }: Pick<Deployed, "bundles"> & { rollout: Pick<Rollout, "versions"> },
-  keys: readonly Partial<WantedVersions>[] = [],
-): Versions {
+  wanted: PlannedSecretVersions,
+  { rollout, bundles }: Pick<Deployed, "bundles"> & { rollout: Pick<LastRollout, "versions"> },
+  keys: readonly Partial<PlannedSecretVersions>[] = [],
+): ActiveSecretVersions {
   const isNew = rollout.versions === undefined && Object.keys(bundles).length === 0;
   return mapSecretKinds((kind) => [
     ...new Set(
-      [...(isNew ? [] : knownOf(rollout.versions, kind)), ...keys.flatMap(({ [kind]: own }) => own ?? [])].filter(
-        (version) => version !== wanted[kind],
-      ),
+      [
+        ...(isNew ? [] : recordedVersions(rollout.versions, kind)),
+        ...keys.flatMap(({ [kind]: own }) => own ?? []),
+      ].filter((version) => version !== wanted[kind]),
     ),
     wanted[kind],
   ]);
 }
 
 /** A kind of secret that did not exist when the versions were recorded is at its first version. */
-function knownOf(versions: Partial<Versions> | undefined, kind: keyof Versions): Version[] {
-  return versions?.[kind] ?? [FIRST_VERSIONS[kind]];
+function recordedVersions(
+  versions: Partial<ActiveSecretVersions> | undefined,
+  kind: keyof ActiveSecretVersions,
+): SecretVersion[] {
+  return versions?.[kind] ?? [INITIAL_SECRET_VERSIONS[kind]];
 }
 
-function mapSecretKinds(versionsFor: (kind: keyof Versions) => Version[]): Versions {
-  return Object.fromEntries(KINDS.map((kind) => [kind, versionsFor(kind)])) as Versions;
+function mapSecretKinds(versionsFor: (kind: keyof ActiveSecretVersions) => SecretVersion[]): ActiveSecretVersions {
+  return Object.fromEntries(SECRET_KINDS.map((kind) => [kind, versionsFor(kind)])) as ActiveSecretVersions;
 }
 
 /**
  * A database password rotation. The databases accept both passwords before any client is updated, and only the new one
  * afterwards.
  */
-export interface PasswordChange {
+export interface PasswordRotation {
   /** The versions that the databases accept during the rotation, with the new one last. */
-  versions: Version[];
+  versions: SecretVersion[];
   /** The Commands' labels. They differ from the previous labels only if the rotation is due. */
   words: Record<PasswordStep, string>;
   due: boolean;
 }
 
-export function passwordChange(
-  { databasePassword: versions }: Versions,
+export function planPasswordRotation(
+  { databasePassword: versions }: ActiveSecretVersions,
   { passwords }: Pick<Deployed, "passwords">,
-): PasswordChange | undefined {
+): PasswordRotation | undefined {
   const { "database-passwords": both, "database-password": one } = passwords;
   if (versions.length === 1) {
     // A rotation that was interrupted between its two steps is still due, so here either both steps have run or neither
@@ -72,14 +79,14 @@ export function passwordChange(
   return {
     versions,
     words: {
-      "database-passwords": another(`versions ${versions.join(" and ")}`, both),
-      "database-password": another(`version ${wanted} alone`, one),
+      "database-passwords": distinctLabel(`versions ${versions.join(" and ")}`, both),
+      "database-password": distinctLabel(`version ${wanted} alone`, one),
     },
     due: true,
   };
 }
 
 /** Makes the label differ from the last one, because Pulumi only reruns a Command whose text has changed. */
-export function another(label: string, last: string | undefined): string {
+export function distinctLabel(label: string, last: string | undefined): string {
   return last === label ? `${label}, again` : label;
 }

@@ -1,6 +1,6 @@
 import type { Role } from "../plan/servers";
-import { inTurn } from "./capacity";
-import { noticed } from "./clientImpact";
+import { describeCapacityChanges } from "./capacity";
+import { describeClientImpact } from "./clientImpact";
 import type { Change } from "./change";
 import type { Deployed } from "./deployed";
 import { changedFiles } from "./files";
@@ -10,11 +10,11 @@ import { KEEP_FILE, RELEASE_FILE } from "../tiers/app/release";
 import { RUNTIMES } from "../tiers/app/runtimes";
 import { ENGINES } from "../tiers/database/engines";
 import { restartsForSample } from "../tiers/app/samples";
-import { ownFiles } from "../render/stores";
-import { storeOf, withoutMajority } from "../tiers/store/stores";
-import { tlsIn } from "../tiers/database/tls";
+import { storeConfigFiles } from "../render/stores";
+import { storeOf, describeMajorityLoss } from "../tiers/store/stores";
+import { parseTlsStep } from "../tiers/database/tls";
 
-const APP_RESTARTS = [
+const APP_RESTART_FILES = [
   "/etc/systemd/system/app.service",
   "/etc/ha-cluster/app.env",
   "/etc/ha-cluster/environment",
@@ -23,7 +23,7 @@ const APP_RESTARTS = [
 ];
 
 /** For each role, the files whose change causes a restart, and the summary text for that restart. */
-const RESTARTS: Partial<Record<Role, { path: (path: string) => boolean; message: string }>> = {
+const RESTART_RULES: Partial<Record<Role, { path: (path: string) => boolean; message: string }>> = {
   database: {
     path: (path) => Object.values(ENGINES).some(({ restartsFor }) => restartsFor(path)),
     message: "the database restarts once the other nodes are synced; clients of the writer must reconnect",
@@ -33,13 +33,13 @@ const RESTARTS: Partial<Record<Role, { path: (path: string) => boolean; message:
     message: "the witness restarts once both databases are healthy",
   },
   "app-server": {
-    path: (path) => APP_RESTARTS.includes(path),
+    path: (path) => APP_RESTART_FILES.includes(path),
     message: "the application restarts",
   },
 };
 
 /** For each role, the summary text on the precautions for recreating a server and on how its data is restored. */
-const ANEW: Record<Role, string> = {
+const RECREATION_NOTICES: Record<Role, string> = {
   "load-balancer": "it hands over the VIPs and drains first",
   database: "it waits until the other nodes are synced, and afterwards copies all data from one of them",
   witness: "it waits until both databases are healthy",
@@ -51,10 +51,10 @@ const ANEW: Record<Role, string> = {
  * Files whose change makes a load balancer hand over first. Must match balancer_apply in
  * core/scripts/balancer/role-load-balancer.sh.
  */
-const HANDOVER =
+const HANDOVER_FILES =
   /^\/etc\/(haproxy|keepalived|systemd\/system\/keepalived\.service\.d|sysctl\.d)\/|^\/etc\/ha-cluster\/(addresses|packages)$/;
 
-const HANDED_OVER = "if active, it hands over the VIPs and drains first";
+const HANDOVER_SUMMARY = "if active, it hands over the VIPs and drains first";
 
 /**
  * The preview summary: what happens to each server, grouped by datacenter, and the impact on customers. Empty if
@@ -71,13 +71,13 @@ export function summarizeDiff(change: Change, deployed: Deployed, bundles: Recor
   });
   const lines: [datacenter: string, line: string][] = [
     ...change.created.map((node): [string, string] => [node.datacenter, `${node.id}: created`]),
-    ...change.unfinished.map(({ planned, standing: current }): [string, string] => {
+    ...change.unfinished.map(({ planned, current }): [string, string] => {
       if (current.adopted)
         return [
           planned.datacenter,
           `${planned.id}: the state has no record of its files, so all are pushed; services whose files differ restart`,
         ];
-      const why = change.remade.find((each) => each.planned.id === planned.id)?.why.join(", ");
+      const why = change.recreatedUnfinished.find((each) => each.planned.id === planned.id)?.why.join(", ");
       return [
         planned.datacenter,
         `${planned.id}: ${why === undefined ? "setup is completed" : `recreated, ${why}`}; it has not served traffic yet`,
@@ -85,21 +85,21 @@ export function summarizeDiff(change: Change, deployed: Deployed, bundles: Recor
     }),
     ...change.waiting.map(({ planned, why }): [string, string] => [
       planned.datacenter,
-      `${planned.id}: change postponed (${why.join(", ")}) until ${firstOf(change).join(", ")} can serve traffic; then run \`pulumi up\` again`,
+      `${planned.id}: change postponed (${why.join(", ")}) until ${serversToRestoreFirst(change).join(", ")} can serve traffic; then run \`pulumi up\` again`,
     ]),
-    ...change.resized.map(({ planned, standing: current }): [string, string] => [
+    ...change.resized.map(({ planned, current }): [string, string] => [
       planned.datacenter,
       `${planned.id}: STOPPED and started again, ${current.flavor} → ${planned.flavor ?? ""}; one server at a time`,
     ]),
     ...change.replaced.map(({ planned, why }): [string, string] => [
       planned.datacenter,
-      `${planned.id}: DELETED and recreated, ${why.join(", ")}; ${ANEW[planned.role]}; one server at a time`,
+      `${planned.id}: DELETED and recreated, ${why.join(", ")}; ${RECREATION_NOTICES[planned.role]}; one server at a time`,
     ]),
     ...pushed.map(({ planned, files }): [string, string] => [
       planned.datacenter,
-      `${planned.id}: ${how(planned, files)}${meanwhile(change, planned)}`,
+      `${planned.id}: ${describeFileChanges(planned, files)}${describeTransition(change, planned)}`,
     ]),
-    ...change.kept.flatMap(({ planned: { id, datacenter }, standing: { lostPorts } }): [string, string][] =>
+    ...change.kept.flatMap(({ planned: { id, datacenter }, current: { lostPorts } }): [string, string][] =>
       lostPorts.length === 0 || replaced.has(id)
         ? []
         : [
@@ -109,7 +109,10 @@ export function summarizeDiff(change: Change, deployed: Deployed, bundles: Recor
             ],
           ],
     ),
-    ...again(change, deployed, [...replaced, ...[...change.resized, ...pushed].map(({ planned }) => planned.id)]),
+    ...describeRepeatedPushes(change, deployed, [
+      ...replaced,
+      ...[...change.resized, ...pushed].map(({ planned }) => planned.id),
+    ]),
     ...[...change.kept, ...change.unfinished].flatMap(({ planned: { id, datacenter } }) =>
       [change.logins[id], change.hostKeys[id]].flatMap((step): [string, string][] =>
         step?.due === true ? [[datacenter, `${id}: ${step.words}; nothing stops`]] : [],
@@ -118,7 +121,7 @@ export function summarizeDiff(change: Change, deployed: Deployed, bundles: Recor
     ...change.kept
       .filter(({ planned: { id } }) => !replaced.has(id))
       .flatMap(({ planned }): [string, string][] => {
-        const line = otherPassword(change, planned, bundles[planned.id]);
+        const line = describeServerPasswordChange(change, planned, bundles[planned.id]);
         return line === undefined ? [] : [[planned.datacenter, `${planned.id}: ${line}`]];
       }),
     ...change.leaving.map(({ id, role }): [string, string] => [
@@ -127,20 +130,20 @@ export function summarizeDiff(change: Change, deployed: Deployed, bundles: Recor
     ]),
   ];
   const others = [
-    ...everybodyAgain(deployed),
-    ...otherImages(change),
-    ...needless(change),
-    ...way(change),
-    ...inTurn(change.kept, deployed),
+    ...describeInterruptedRollout(deployed),
+    ...describeOutdatedImages(change),
+    ...describeLeftoverMayReplace(change),
+    ...describeZoneMoves(change),
+    ...describeCapacityChanges(change.kept, deployed),
     ...describeHealthTransition(change.healthTransition),
-    ...accepted(change),
-    ...forgotten(change),
-    ...noticed(deployed, bundles),
+    ...describePasswordOverlap(change),
+    ...describeKeyRemovals(change),
+    ...describeClientImpact(deployed, bundles),
   ];
   if (lines.length === 0) return others;
-  const sorted = lines.sort(([a, x], [b, y]) => compare(a, b) || compare(x, y));
+  const sorted = lines.sort(([a, x], [b, y]) => compareStrings(a, b) || compareStrings(x, y));
   const width = Math.max(...sorted.map(([datacenter]) => datacenter.length));
-  const restarted = pushed.filter(({ planned, files }) => restartOf(planned, files) !== undefined);
+  const restarted = pushed.filter(({ planned, files }) => describeRestart(planned, files) !== undefined);
   const forPassword = change.kept.filter(
     ({ planned }) => change.password?.due === true && restartsForPassword(planned, bundles[planned.id]),
   );
@@ -150,13 +153,13 @@ export function summarizeDiff(change: Change, deployed: Deployed, bundles: Recor
       `${(datacenter === sorted[index - 1]?.[0] ? "" : datacenter).padEnd(width)}  ${line}`.trimEnd(),
     ),
     ...others,
-    ...withoutMajority(stopped),
-    `customers: ${notice(change, stopped.length > 0, deployed)}`,
+    ...describeMajorityLoss(stopped),
+    `customers: ${describeCustomerImpact(change, stopped.length > 0, deployed)}`,
   ];
 }
 
 /** IDs of the servers that must be in service before any other server is stopped. */
-function firstOf({ unfinished, created }: Change): string[] {
+function serversToRestoreFirst({ unfinished, created }: Change): string[] {
   return [...unfinished.map(({ planned }) => planned), ...created].map(({ id }) => id);
 }
 
@@ -164,9 +167,9 @@ function firstOf({ unfinished, created }: Change): string[] {
  * Lists the servers that keep an image other than the configured one. Compares names only, because the cloud is not
  * queried.
  */
-function otherImages({ kept, replaced, waiting }: Change): string[] {
+function describeOutdatedImages({ kept, replaced, waiting }: Change): string[] {
   const outdated = kept.filter(
-    ({ planned, standing: current }) =>
+    ({ planned, current }) =>
       planned.image !== current.image && ![...replaced, ...waiting].some((each) => each.planned.id === planned.id),
   );
   if (outdated.length === 0) return [];
@@ -177,37 +180,41 @@ function otherImages({ kept, replaced, waiting }: Change): string[] {
 }
 
 /** Warns about leftover `mayReplace` entries, which would recreate the servers when the provider updates the image. */
-function needless({ needless: ids }: Change): string[] {
+function describeLeftoverMayReplace({ leftoverMayReplace: ids }: Change): string[] {
   if (ids.length === 0) return [];
   return [
     `mayReplace: ${ids.join(", ")} already ${ids.length === 1 ? "matches" : "match"} the stack file; remove the entry, or the next build of the image will trigger an unintended rebuild`,
   ];
 }
 
-function otherPassword({ password, versions }: Change, node: PlannedServer, files?: string): string | undefined {
+function describeServerPasswordChange(
+  { password, versions }: Change,
+  node: PlannedServer,
+  files?: string,
+): string | undefined {
   if (
     (node.role === "database" || node.role === "witness") &&
     password?.due === true &&
     restartsForPassword(node, files)
   )
-    return `gets new certificates with the new password; at the end ${RESTARTS[node.role]!.message}`;
+    return `gets new certificates with the new password; at the end ${RESTART_RULES[node.role]!.message}`;
   if (node.role === "app-server" && password?.due === true)
     return `gets the new database password; the application ${restartsForPassword(node) ? "restarts" : "reads it from its file"}`;
   if (node.role === "store" && password?.due === true && storeOf(node.store).passwords)
     return `gets new passwords together with the databases; ${restartsForPassword(node) ? `${storeOf(node.store).title} restarts twice, each time once its other servers are healthy` : "nothing stops"}`;
   if (node.role === "load-balancer" && versions.vrrpPassword.length > 1)
-    return `gets a new VRRP password; ${HANDED_OVER}`;
+    return `gets a new VRRP password; ${HANDOVER_SUMMARY}`;
   return undefined;
 }
 
 function restartsForPassword(node: PlannedServer, files = ""): boolean {
-  if (node.role === "database" || node.role === "witness") return tlsIn(files) !== "none";
+  if (node.role === "database" || node.role === "witness") return parseTlsStep(files) !== "none";
   if (node.role === "store") return storeOf(node.store).restartsForPasswords === true;
   return node.role === "app-server" && (!node.readsPasswordFile || node.uses.some((name) => storeOf(name).passwords));
 }
 
 /** Explains that the databases accept both passwords during a rotation, so no application is locked out. */
-function accepted({ password }: Change): string[] {
+function describePasswordOverlap({ password }: Change): string[] {
   if (password?.due !== true) return [];
   const versions = password.versions.join(" and ");
   return [
@@ -215,7 +222,7 @@ function accepted({ password }: Change): string[] {
   ];
 }
 
-function forgotten({ forgetting, hiding }: Change): string[] {
+function describeKeyRemovals({ forgetting, hiding }: Change): string[] {
   const dueVersions = (all: Change["forgetting"]): string | undefined =>
     Object.values(all)
       .find((each) => each.due)
@@ -230,7 +237,7 @@ function forgotten({ forgetting, hiding }: Change): string[] {
 }
 
 /** Describes a load balancer's transitional configuration, which it keeps until the servers behind it are updated. */
-function meanwhile({ moves }: Change, { id, role }: PlannedServer): string {
+function describeTransition({ moves }: Change, { id, role }: PlannedServer): string {
   const move = moves[id];
   return role === "load-balancer" && move?.due === true
     ? `; updated in two steps (transitional configuration: ${move.words})`
@@ -241,18 +248,22 @@ function meanwhile({ moves }: Change, { id, role }: PlannedServer): string {
  * Lists the servers whose planned files are unchanged, but which an interrupted run left with a transitional
  * configuration.
  */
-function again({ kept, after }: Change, deployed: Deployed, others: readonly string[]): [string, string][] {
+function describeRepeatedPushes(
+  { kept, after }: Change,
+  deployed: Deployed,
+  others: readonly string[],
+): [string, string][] {
   if (!deployed.rollout.ended) return [];
   return kept
     .filter(({ planned: { id } }) => !others.includes(id) && after[id] !== deployed.after[id])
     .map(({ planned: { id, datacenter, role } }) => [
       datacenter,
-      `${id}: its files are pushed again to finish an interrupted change (${after[id]!}); ${role === "load-balancer" ? HANDED_OVER : "services whose files differ restart"}`,
+      `${id}: its files are pushed again to finish an interrupted change (${after[id]!}); ${role === "load-balancer" ? HANDOVER_SUMMARY : "services whose files differ restart"}`,
     ]);
 }
 
 /** After an interrupted run, any server may have files that differ from the state. */
-function everybodyAgain({ bundles, rollout: { number, ended } }: Deployed): string[] {
+function describeInterruptedRollout({ bundles, rollout: { number, ended } }: Deployed): string[] {
   if (ended || Object.keys(bundles).length === 0) return [];
   return [
     `rollout ${number} was interrupted: scripts and files are pushed to every server again, one server at a time; servers that already have them are not affected`,
@@ -260,7 +271,7 @@ function everybodyAgain({ bundles, rollout: { number, ended } }: Deployed): stri
 }
 
 /** Describes the order of the zone moves, and the zones whose capacity must be probed first. */
-function way({ route: { steps, unasked } }: Change): string[] {
+function describeZoneMoves({ route: { steps, unasked } }: Change): string[] {
   if (steps.length < 2 && unasked.length === 0) return [];
   const moves = steps.map(
     ({ planned, beside }) =>
@@ -277,33 +288,33 @@ function way({ route: { steps, unasked } }: Change): string[] {
   ];
 }
 
-function how(planned: PlannedServer, files: string[]): string {
+function describeFileChanges(planned: PlannedServer, files: string[]): string {
   // Include the directory of a drop-in file, because its name alone is ambiguous.
   const names = files.map((path) => /([^/]+\.d\/)?[^/]+$/.exec(path)![0]);
   const shown = names.length > 4 ? `${names.slice(0, 3).join(", ")} and ${names.length - 3} more` : names.join(", ");
-  const needsHandover = planned.role === "load-balancer" && files.some((path) => HANDOVER.test(path));
+  const needsHandover = planned.role === "load-balancer" && files.some((path) => HANDOVER_FILES.test(path));
   const released = planned.role === "app-server" && planned.release !== undefined && files.includes(RELEASE_FILE);
   const effect =
-    restartOf(planned, files) ??
-    (needsHandover ? HANDED_OVER : released ? "it drains before switching to the new release" : "nothing stops");
+    describeRestart(planned, files) ??
+    (needsHandover ? HANDOVER_SUMMARY : released ? "it drains before switching to the new release" : "nothing stops");
   return `${shown} changed; ${effect}${files.includes(KEEP_FILE) ? "; old releases beyond the number to keep are deleted" : ""}`;
 }
 
-function restartOf(node: PlannedServer, files: string[]): string | undefined {
-  if (node.role === "store" && ownFiles(node).some(({ path }) => files.includes(path)))
+function describeRestart(node: PlannedServer, files: string[]): string | undefined {
+  if (node.role === "store" && storeConfigFiles(node).some(({ path }) => files.includes(path)))
     return `${storeOf(node.store).title} restarts once its other servers are healthy; its clients must reconnect`;
-  if (node.role === "app-server" && restartsForSample(node, files)) return RESTARTS[node.role]!.message;
-  const restart = RESTARTS[node.role];
+  if (node.role === "app-server" && restartsForSample(node, files)) return RESTART_RULES[node.role]!.message;
+  const restart = RESTART_RULES[node.role];
   return restart && files.some((path) => restart.path(path)) ? restart.message : undefined;
 }
 
-function notice({ first, leaving }: Change, stops: boolean, { rollout }: Deployed): string {
+function describeCustomerImpact({ first, leaving }: Change, stops: boolean, { rollout }: Deployed): string {
   if (first) return "no impact, because the cluster is new";
   if (stops) return "servers are briefly unavailable one at a time, while the others keep serving";
   if (!rollout.ended) return "no impact, unless a server's files differ from the state";
   return leaving.length > 0 ? "no impact; the remaining servers keep serving" : "no impact";
 }
 
-function compare(a: string, b: string): number {
+function compareStrings(a: string, b: string): number {
   return a < b ? -1 : a > b ? 1 : 0;
 }

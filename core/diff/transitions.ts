@@ -1,18 +1,24 @@
-import type { OwnAddress, Plan, PlannedAppServer, PlannedLoadBalancer, PlannedServer } from "../plan/plan";
-import { inTransition, type Transition } from "../plan/transition";
+import type { InterfaceAddress, Plan, PlannedAppServer, PlannedLoadBalancer, PlannedServer } from "../plan/plan";
+import { applyTransition, type Transition } from "../plan/transition";
 import { type Bind, isWebSocketBackend } from "../plan/haproxy";
-import { requestsIn, toAnswerFewer, toAnswerMore } from "./capacity";
-import { share } from "../tiers/app/capacity";
+import { parseRequestCapacities, describeCapacityDecrease, describeCapacityIncrease } from "./capacity";
+import { requestsPerService } from "../tiers/app/capacity";
 import { databaseOf } from "../tiers/database/cluster";
-import { advertOf, type Adverts, advertsIn, advertsOf, meanwhile } from "./adverts";
-import { endpointsIn, placeText, readersIn, readersOf } from "./database";
+import {
+  pickAdvertFields,
+  type AdvertsByInstance,
+  parseAdverts,
+  plannedAdverts,
+  findTransitionAdverts,
+} from "./adverts";
+import { findOldDatabaseEndpoints, formatEndpoint, findOldReadEndpoints, plannedReadEndpoint } from "./database";
 import type { Deployed } from "./deployed";
-import { fileIn } from "./files";
-import { isOpen, textsOf } from "./pushedBundles";
-import type { Pair } from "./matched";
+import { fileInBundle } from "./files";
+import { isInTransition, possibleBundlesOf } from "./pushedBundles";
+import type { ServerPair } from "./matched";
 import type { Samples } from "../tiers/app/samples";
 import type { ConfigFile } from "../base/file";
-import { appServerFiles, filesOf } from "../render/files";
+import { appServerFiles, renderServerFiles } from "../render/files";
 
 /**
  * A server's transitional configuration. It is needed when two sides must agree on a setting but are updated one server
@@ -22,7 +28,7 @@ import { appServerFiles, filesOf } from "../render/files";
  * First the load balancers support both the old and the new value. Then the servers behind them are updated, with
  * applications also answering on their old port. Finally every server gets its planned configuration.
  */
-export interface Move {
+export interface ServerTransition {
   /** Application servers only: old ports that the load balancers may still use. */
   former: number[];
   /** Load balancers only. */
@@ -38,15 +44,15 @@ export interface Move {
  * A wait for the connections opened before the load balancers were updated. They may still use an old port or exceed
  * the new capacity.
  */
-export interface Pause {
+export interface TransitionPause {
   words: string;
   due: boolean;
 }
 
 /** The settings that may currently be in effect, collected from all servers. */
-interface Found {
+interface CurrentSettings {
   /** The ports to which the load balancers connect, by application address. */
-  asked: ReadonlyMap<string, ReadonlySet<number>>;
+  backendPorts: ReadonlyMap<string, ReadonlySet<number>>;
   /** Database endpoints in use that differ from the planned one. */
   endpoints: Bind[];
   readers: Bind[] | undefined;
@@ -57,75 +63,79 @@ interface Found {
    * The connection limit per load balancer for each application that may not have its planned capacity yet, by address.
    */
   shares: Record<string, number>;
-  adverts: Adverts[];
+  adverts: AdvertsByInstance[];
   /** The old addresses that each load balancer may still have, by ID. Empty if no load balancer has any. */
-  formerly: Record<string, OwnAddress[]>;
+  formerly: Record<string, InterfaceAddress[]>;
 }
 
 /** Computes the transition of each kept server, by server ID. */
-export function movesOf(plan: Plan, kept: readonly Pair[], deployed: Deployed): Record<string, Move> {
-  const found = foundOf(plan, kept, deployed);
+export function planTransitions(
+  plan: Plan,
+  kept: readonly ServerPair[],
+  deployed: Deployed,
+): Record<string, ServerTransition> {
+  const found = collectCurrentSettings(plan, kept, deployed);
   return Object.fromEntries(
-    kept.flatMap(({ planned, standing: current }): [string, Move][] => {
+    kept.flatMap(({ planned, current }): [string, ServerTransition][] => {
       const { between } = current;
-      const { why, ...own } = moveOf(planned, textsOf(current, deployed), plan, found);
+      const { why, ...own } = planServerTransition(planned, possibleBundlesOf(current, deployed), plan, found);
       if (why.length > 0) {
         const label = why.join(", ");
         // Change the label so that Pulumi reruns the Command. The server may have been reconfigured since.
         return [[planned.id, { ...own, words: between === label ? `${label}, again` : label, due: true, open: true }]];
       }
       if (between === undefined) return [];
-      return [[planned.id, { ...own, words: between, due: false, open: isOpen(current, deployed) }]];
+      return [[planned.id, { ...own, words: between, due: false, open: isInTransition(current, deployed) }]];
     }),
   );
 }
 
-function foundOf(plan: Plan, kept: readonly Pair[], deployed: Deployed): Found {
+function collectCurrentSettings(plan: Plan, kept: readonly ServerPair[], deployed: Deployed): CurrentSettings {
   const [balancers, backendBundles] = [true, false].map((isBalancer) =>
     kept
       .filter(({ planned }) => (planned.role === "load-balancer") === isBalancer)
-      .flatMap(({ standing: current }) => textsOf(current, deployed)),
+      .flatMap(({ current }) => possibleBundlesOf(current, deployed)),
   ) as [string[], string[]];
-  const asked = portsAsked(balancers);
+  const asked = parseBackendPorts(balancers);
   return {
-    asked,
-    endpoints: endpointsIn(backendBundles, plan),
-    readers: readersIn(backendBundles, plan),
-    gateways: gatewaysIn(backendBundles, plan),
+    backendPorts: asked,
+    endpoints: findOldDatabaseEndpoints(backendBundles, plan),
+    readers: findOldReadEndpoints(backendBundles, plan),
+    gateways: findOldGateways(backendBundles, plan),
     ports: Object.fromEntries(
-      kept.flatMap(({ planned, standing: current }): [string, number][] => {
+      kept.flatMap(({ planned, current }): [string, number][] => {
         if (planned.role !== "app-server") return [];
-        const answered = portsAnswered(textsOf(current, deployed));
+        const answered = parseListeningPorts(possibleBundlesOf(current, deployed));
         const [port] = answered;
         return port === undefined || answered.includes(planned.port) ? [] : [[planned.internal, port]];
       }),
     ),
     shares: Object.fromEntries(
-      kept.flatMap(({ planned, standing: current }): [string, number][] => {
+      kept.flatMap(({ planned, current }): [string, number][] => {
         if (planned.role !== "app-server") return [];
-        const texts = textsOf(current, deployed);
+        const texts = possibleBundlesOf(current, deployed);
         const backends = plan.loadBalancers[0]!.haproxy.backends.filter(
           ({ name, servers }) =>
             !isWebSocketBackend(name) && servers.some(({ address }) => address === planned.internal),
         );
-        return toAnswerMore(planned, texts).map(() => [
+        return describeCapacityIncrease(planned, texts).map(() => [
           planned.internal,
-          share(Math.min(...requestsIn(planned, texts)), backends.length),
+          requestsPerService(Math.min(...parseRequestCapacities(planned, texts)), backends.length),
         ]);
       }),
     ),
-    adverts: balancers.map(advertsIn),
-    formerly: formerAddresses(kept, deployed),
+    adverts: balancers.map(parseAdverts),
+    formerly: findOldAddresses(kept, deployed),
   };
 }
 
 /** The old external addresses of each load balancer, in the address families that it keeps. */
-function formerAddresses(kept: readonly Pair[], deployed: Deployed): Found["formerly"] {
-  const found = kept.flatMap(({ planned, standing: current }): [string, OwnAddress[]][] => {
+function findOldAddresses(kept: readonly ServerPair[], deployed: Deployed): CurrentSettings["formerly"] {
+  const found = kept.flatMap(({ planned, current }): [string, InterfaceAddress[]][] => {
     if (planned.role !== "load-balancer") return [];
     const { ipv4, ipv6 } = planned.external;
-    const own = textsOf(current, deployed)
-      .flatMap((text) => [...fileIn(text, "/etc/ha-cluster/addresses").matchAll(/^(\S+) (\S+)\/(\d+) \S+$/gm)])
+    const own = possibleBundlesOf(current, deployed)
+      .flatMap((text) => [...fileInBundle(text, "/etc/ha-cluster/addresses").matchAll(/^(\S+) (\S+)\/(\d+) \S+$/gm)])
       .filter(([, device]) => device === planned.externalInterface)
       .map(([, , address, length]) => ({ address: address!, prefixLength: Number(length) }))
       .filter(({ address }) => ![ipv4, ipv6].includes(address) && (ipv6 !== undefined || !address.includes(":")));
@@ -135,40 +145,51 @@ function formerAddresses(kept: readonly Pair[], deployed: Deployed): Found["form
 }
 
 /** @returns an empty `why` if the planned configuration can be applied directly */
-function moveOf(
+function planServerTransition(
   node: PlannedServer,
   texts: readonly string[],
   plan: Plan,
-  { asked, endpoints, readers, gateways, ports, shares, adverts: currentAdverts, formerly }: Found,
-): Pick<Move, "former" | "transition"> & { why: string[] } {
-  const planned = readersOf(plan);
+  {
+    backendPorts: asked,
+    endpoints,
+    readers,
+    gateways,
+    ports,
+    shares,
+    adverts: currentAdverts,
+    formerly,
+  }: CurrentSettings,
+): Pick<ServerTransition, "former" | "transition"> & { why: string[] } {
+  const planned = plannedReadEndpoint(plan);
   if (node.role === "load-balancer") {
-    const adverts = advertsMeanwhile(node, currentAdverts);
+    const adverts = transitionalAdverts(node, currentAdverts);
     const why = [
       ...endpoints.map(({ address, port }) => `the database also at ${address}:${port}`),
       ...(readers
         ? [
-            `readers at ${[...(planned ? [planned] : []), ...readers].map(placeText).join(" and ") || placeText(databaseOf(plan))}`,
+            `readers at ${[...(planned ? [planned] : []), ...readers].map(formatEndpoint).join(" and ") || formatEndpoint(databaseOf(plan))}`,
           ]
         : []),
       ...gateways.map((each) => `${each} also a gateway`),
       ...(Object.keys(adverts).length > 0 ? [`${Object.keys(adverts).join(" and ")} as before`] : []),
-      ...ownAddresses(node.id, formerly),
+      ...labelAddressChange(node.id, formerly),
     ];
     const transition = { endpoints, ...(readers && { readers }), gateways, adverts, ports, shares, formerly };
     return { former: [], transition, why };
   }
-  const gateway = gatewaysIn(texts, plan).map((each) => `gateway ${each} to ${plan.internal.vip}`);
+  const gateway = findOldGateways(texts, plan).map((each) => `gateway ${each} to ${plan.internal.vip}`);
   if (node.role !== "app-server") return { former: [], why: gateway };
-  const former = formerPorts(node, asked);
+  const former = findOldPorts(node, asked);
   const why = [
     ...gateway,
     ...(former.length > 0 ? [`port ${former.join(" and ")} to ${node.port}`] : []),
-    ...endpointsIn(texts, plan).map(
+    ...findOldDatabaseEndpoints(texts, plan).map(
       ({ address, port }) => `database ${address}:${port} to ${databaseOf(plan).address}:${databaseOf(plan).port}`,
     ),
-    ...(readersIn(texts, plan) ? [planned ? `readers at ${placeText(planned)}` : "no port for readers"] : []),
-    ...toAnswerMore(node, texts),
+    ...(findOldReadEndpoints(texts, plan)
+      ? [planned ? `readers at ${formatEndpoint(planned)}` : "no port for readers"]
+      : []),
+    ...describeCapacityIncrease(node, texts),
   ];
   return { former, why };
 }
@@ -177,23 +198,30 @@ function moveOf(
  * Also labels a load balancer that has only its new address, as after an interrupted run, because its peers still
  * change theirs.
  */
-function ownAddresses(id: string, formerly: Found["formerly"]): string[] {
+function labelAddressChange(id: string, formerly: CurrentSettings["formerly"]): string[] {
   const own = formerly[id];
   if (own === undefined) return [];
   return [own.length > 0 ? `${own.map(({ address }) => address).join(" and ")} as well` : "neighbours that move"];
 }
 
 /** Whether the transition changes the addresses of this load balancer or of a peer. */
-export function changesAddresses(move: Move | undefined): boolean {
+export function changesAddresses(move: ServerTransition | undefined): boolean {
   return move?.due === true && Object.keys(move.transition?.formerly ?? {}).length > 0;
 }
 
-export function pauseOf(moves: Record<string, Move>, kept: readonly Pair[], deployed: Deployed): Pause | undefined {
+export function planPause(
+  moves: Record<string, ServerTransition>,
+  kept: readonly ServerPair[],
+  deployed: Deployed,
+): TransitionPause | undefined {
   const { pause: last } = deployed;
-  const why = kept.flatMap(({ planned, standing: current }) => {
+  const why = kept.flatMap(({ planned, current }) => {
     if (planned.role !== "app-server") return [];
     const move = moves[planned.id];
-    return [...(move?.open === true ? [move.words] : []), ...toAnswerFewer(planned, textsOf(current, deployed))];
+    return [
+      ...(move?.open === true ? [move.words] : []),
+      ...describeCapacityDecrease(planned, possibleBundlesOf(current, deployed)),
+    ];
   });
   if (why.length === 0) return last === undefined ? undefined : { words: last, due: false };
   const label = [...new Set(why)].join(", ");
@@ -204,18 +232,21 @@ export function pauseOf(moves: Record<string, Move>, kept: readonly Pair[], depl
  * The VRRP settings that differ from the plan during the transition. Empty if no safe transition exists, which
  * checks/transitions.ts refuses.
  */
-function advertsMeanwhile({ syncGroup }: PlannedLoadBalancer, found: readonly Adverts[]): Transition["adverts"] {
-  const wanted = advertsOf(syncGroup);
-  const transitional = meanwhile(found, wanted) ?? wanted;
+function transitionalAdverts(
+  { syncGroup }: PlannedLoadBalancer,
+  found: readonly AdvertsByInstance[],
+): Transition["adverts"] {
+  const wanted = plannedAdverts(syncGroup);
+  const transitional = findTransitionAdverts(found, wanted) ?? wanted;
   return Object.fromEntries(
     Object.entries(transitional).flatMap(([name, advert]) =>
-      JSON.stringify(advert) === JSON.stringify(wanted[name]) ? [] : [[name, advertOf(advert)]],
+      JSON.stringify(advert) === JSON.stringify(wanted[name]) ? [] : [[name, pickAdvertFields(advert)]],
     ),
   );
 }
 
 /** The backend ports in the pushed haproxy.cfg files, by server address. */
-function portsAsked(bundles: readonly string[]): Map<string, Set<number>> {
+function parseBackendPorts(bundles: readonly string[]): Map<string, Set<number>> {
   const asked = new Map<string, Set<number>>();
   for (const text of bundles) {
     for (const [, address, port] of text.matchAll(/^ +server \S+ ([0-9.]+):(\d+)/gm)) {
@@ -226,31 +257,36 @@ function portsAsked(bundles: readonly string[]): Map<string, Set<number>> {
 }
 
 /** The ports on which an application answers with every one of these bundles. */
-function portsAnswered(bundles: readonly string[]): number[] {
+function parseListeningPorts(bundles: readonly string[]): number[] {
   const [first = [], ...others] = bundles.map((text) => {
-    const [, listens] = /^LISTEN_PORT=(\d+)$/m.exec(fileIn(text, "/etc/ha-cluster/app.env")) ?? [];
-    const redirects = fileIn(text, "/etc/nftables.conf").matchAll(/tcp dport (\d+) redirect to :(\d+)/g);
+    const [, listens] = /^LISTEN_PORT=(\d+)$/m.exec(fileInBundle(text, "/etc/ha-cluster/app.env")) ?? [];
+    const redirects = fileInBundle(text, "/etc/nftables.conf").matchAll(/tcp dport (\d+) redirect to :(\d+)/g);
     return [listens, ...[...redirects].flatMap(([, from, to]) => (to === listens ? [from] : []))].map(Number);
   });
   return first.filter((port) => others.every((each) => each.includes(port)));
 }
 
-function formerPorts({ internal, port }: PlannedAppServer, asked: Found["asked"]): number[] {
+function findOldPorts({ internal, port }: PlannedAppServer, asked: CurrentSettings["backendPorts"]): number[] {
   return [...(asked.get(internal) ?? [])].filter((each) => each !== port).sort((a, b) => a - b);
 }
 
 /** The distinct gateways of the servers behind the load balancers, except for the planned gateway. */
-function gatewaysIn(bundles: readonly string[], { internal }: Plan): string[] {
+function findOldGateways(bundles: readonly string[], { internal }: Plan): string[] {
   const found = bundles.flatMap((text) => [
-    ...fileIn(text, "/etc/ha-cluster/addresses").matchAll(/^\S+ \S+\/\d+ ([0-9.]+)$/gm),
+    ...fileInBundle(text, "/etc/ha-cluster/addresses").matchAll(/^\S+ \S+\/\d+ ([0-9.]+)$/gm),
   ]);
   return [...new Set(found.map(([, gateway]) => gateway!))].filter((each) => each !== internal.vip);
 }
 
 /** Renders the files of a transitional push. */
-export function filesBetween(plan: Plan, node: PlannedServer, move: Move, samples: Samples): ConfigFile[] {
+export function renderTransitionFiles(
+  plan: Plan,
+  node: PlannedServer,
+  move: ServerTransition,
+  samples: Samples,
+): ConfigFile[] {
   // The release is deployed later, by its own push.
   if (node.role === "app-server") return appServerFiles(plan, { ...node, release: undefined }, samples, move.former);
-  const between = node.role === "load-balancer" ? inTransition(plan, node, move.transition!) : { plan, node };
-  return filesOf(between.plan, between.node, samples);
+  const between = node.role === "load-balancer" ? applyTransition(plan, node, move.transition!) : { plan, node };
+  return renderServerFiles(between.plan, between.node, samples);
 }

@@ -1,9 +1,9 @@
 import type { Role } from "../plan/servers";
 import type { PlannedServer } from "../plan/plan";
-import type { Pair } from "./matched";
+import type { ServerPair } from "./matched";
 
 /** A load balancer or database that moves to another zone. */
-export interface Step {
+export interface ZoneMove {
   planned: PlannedServer;
   /**
    * IDs of the servers of the same role that are in the target zone at the time of the move. The zone needs capacity
@@ -13,27 +13,27 @@ export interface Step {
 }
 
 /** The order in which servers move between zones. */
-export interface Route {
+export interface ZoneMovePlan {
   /** The moves that are possible, in order. */
-  steps: Step[];
+  steps: ZoneMove[];
   /** The steps that depend on zone capacity that has not been probed yet. */
-  unasked: Step[];
+  unasked: ZoneMove[];
   /** The moves that are impossible, because the target zone has no capacity for another server of that role. */
-  stuck: Step[];
+  stuck: ZoneMove[];
 }
 
 /**
- * Whether a zone has capacity for one more server of a role, keyed by {@link roomOf}. A missing key has not been
+ * Whether a zone has capacity for one more server of a role, keyed by {@link zoneCapacityKey}. A missing key has not been
  * probed.
  */
 export type ZoneCapacity = Readonly<Record<string, boolean>>;
 
-export function roomOf({ role, availabilityZone }: PlannedServer): string {
+export function zoneCapacityKey({ role, availabilityZone }: PlannedServer): string {
   return `${role} ${availabilityZone}`;
 }
 
 /** Roles whose servers never share a hypervisor. */
-export const APART: readonly Role[] = ["load-balancer", "database"];
+export const ANTI_AFFINITY_ROLES: readonly Role[] = ["load-balancer", "database"];
 
 /**
  * Orders the zone moves of one role. Its servers never share a hypervisor, and each is deleted before it is recreated.
@@ -43,11 +43,11 @@ export const APART: readonly Role[] = ["load-balancer", "database"];
  * @param moves the servers to move, in their default order
  * @param initialZones the zones of all deployed servers of this role, by ID
  */
-export function routeOf(
+export function planRoleZoneMoves(
   moves: readonly PlannedServer[],
   initialZones: ReadonlyMap<string, string>,
   capacity: ZoneCapacity,
-): Route {
+): ZoneMovePlan {
   const currentZones = new Map(initialZones);
   const occupants = ({ availabilityZone }: PlannedServer, where: ReadonlyMap<string, string>): string[] =>
     [...where].filter(([, zone]) => zone === availabilityZone).map(([id]) => id);
@@ -58,16 +58,16 @@ export function routeOf(
   };
   const fits = (node: PlannedServer, hasSpareCapacity: boolean): boolean =>
     occupants(node, currentZones).length < zoneLimit(node, hasSpareCapacity);
-  const [steps, unasked]: [Step[], Step[]] = [[], []];
+  const [steps, unasked]: [ZoneMove[], ZoneMove[]] = [[], []];
   const remaining = [...moves];
   while (remaining.length > 0) {
     const next =
       remaining.find((node) => fits(node, false)) ??
-      remaining.find((node) => fits(node, capacity[roomOf(node)] === true)) ??
-      remaining.find((node) => fits(node, capacity[roomOf(node)] ?? true));
+      remaining.find((node) => fits(node, capacity[zoneCapacityKey(node)] === true)) ??
+      remaining.find((node) => fits(node, capacity[zoneCapacityKey(node)] ?? true));
     if (next === undefined) break;
     const step = { planned: next, beside: occupants(next, currentZones) };
-    if (!fits(next, capacity[roomOf(next)] === true)) unasked.push(step);
+    if (!fits(next, capacity[zoneCapacityKey(next)] === true)) unasked.push(step);
     steps.push(step);
     currentZones.set(next.id, next.availabilityZone);
     remaining.splice(remaining.indexOf(next), 1);
@@ -76,21 +76,21 @@ export function routeOf(
 }
 
 /** Orders the zone moves of all replaced load balancers and databases. */
-export function routesOf(
-  kept: readonly Pair[],
-  replaced: readonly Pair[],
+export function planZoneMoves(
+  kept: readonly ServerPair[],
+  replaced: readonly ServerPair[],
   zones: Readonly<Record<string, string>>,
   capacity: ZoneCapacity,
-): Route {
+): ZoneMovePlan {
   const initialZones = new Map(
-    kept.map(({ planned, standing: current }) => [planned, zones[planned.id] ?? current.zone]),
+    kept.map(({ planned, current }) => [planned, zones[planned.id] ?? current.zone]),
   );
-  const routes = APART.map((role) => {
+  const routes = ANTI_AFFINITY_ROLES.map((role) => {
     const sameRole = [...initialZones].filter(([planned]) => planned.role === role);
     const moves = replaced
       .map(({ planned }) => planned)
       .filter((node) => sameRole.some(([each, zone]) => each.id === node.id && zone !== node.availabilityZone));
-    return routeOf(moves, new Map(sameRole.map(([{ id }, zone]) => [id, zone])), capacity);
+    return planRoleZoneMoves(moves, new Map(sameRole.map(([{ id }, zone]) => [id, zone])), capacity);
   });
   return {
     steps: routes.flatMap(({ steps }) => steps),
@@ -100,15 +100,15 @@ export function routesOf(
 }
 
 /** Reorders the moving servers among their own positions to match `steps`. All other servers keep their positions. */
-export function inOrder<T>(all: readonly T[], steps: readonly Step[], idOf: (each: T) => string): T[] {
+export function applyZoneMoveOrder<T>(all: readonly T[], steps: readonly ZoneMove[], idOf: (each: T) => string): T[] {
   const moving = steps.flatMap(({ planned }) => all.find((each) => idOf(each) === planned.id) ?? []);
   const ids = new Set(moving.map(idOf));
   return all.map((each) => (ids.has(idOf(each)) ? moving.shift()! : each));
 }
 
 /** The facts that determine the update order within a role. */
-export interface Order {
-  route: Route;
+export interface UpdateOrderFacts {
+  route: ZoneMovePlan;
   returning: readonly string[];
   unwell: readonly string[];
 }
@@ -117,7 +117,10 @@ export interface Order {
  * Sorts servers into update order. Unhealthy servers come first, because no other server restarts while one is down.
  * Servers that an interrupted run decommissioned come last; see components/rolloutOrder.ts.
  */
-export function inTheirOrder<T extends { id: string }>(nodes: readonly T[], { route, returning, unwell }: Order): T[] {
+export function sortForUpdate<T extends { id: string }>(
+  nodes: readonly T[],
+  { route, returning, unwell }: UpdateOrderFacts,
+): T[] {
   const rank = ({ id }: T): number => (returning.includes(id) ? 2 : Number(!unwell.includes(id)));
-  return inOrder(nodes, route.steps, ({ id }) => id).toSorted((a, b) => rank(a) - rank(b));
+  return applyZoneMoveOrder(nodes, route.steps, ({ id }) => id).toSorted((a, b) => rank(a) - rank(b));
 }

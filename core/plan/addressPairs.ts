@@ -1,26 +1,28 @@
 import { contains, containsNetwork, type Family, parseIp } from "../config/ip";
-import { MOST_PAIRS, type Spec } from "../config/spec";
-import { network } from "./addresses";
+import { DEFAULT_MAX_ADDRESS_PAIRS, type Spec } from "../config/spec";
+import { parseNetworkOrThrow } from "./addresses";
 
 /**
  * The allowed address pairs of a load balancer's external port: the VIPs, IPv4 first, so that adding IPv6 only appends
  * pairs in the preview. If the VIPs exceed Neutron's limit, the provider's ranges replace them. IPv6 ranges are tried
  * first, because a /64 for VIPs is not shared with other customers.
  */
-export function vipPairs({ vips, external }: Pick<Spec, "vips" | "external">): string[] {
+export function planVipAddressPairs({ vips, external }: Pick<Spec, "vips" | "external">): string[] {
   const pairs: Record<Family, string[]> = { ipv4: [], ipv6: [] };
   for (const family of ["ipv4", "ipv6"] as const) pairs[family] = vips.flatMap((vip) => vip[family] ?? []);
   for (const family of ["ipv6", "ipv4"] as const) {
-    if (pairs.ipv4.length + pairs.ipv6.length <= (external.mostPairs ?? MOST_PAIRS)) break;
-    const ranges = external.vipRanges.filter((range) => pairs[family].some((address) => isIn(range, address)));
-    const widest = ranges.filter((range) => !ranges.some((other) => other !== range && isIn(other, range)));
+    if (pairs.ipv4.length + pairs.ipv6.length <= (external.mostPairs ?? DEFAULT_MAX_ADDRESS_PAIRS)) break;
+    const ranges = external.vipRanges.filter((range) => pairs[family].some((address) => rangeContains(range, address)));
+    const widest = ranges.filter((range) => !ranges.some((other) => other !== range && rangeContains(other, range)));
     if (widest.length < pairs[family].length) pairs[family] = widest;
   }
   return [...pairs.ipv4, ...pairs.ipv6];
 }
 
 /** Whether `inner`, an address or a range, is contained in `range`. */
-export function isIn(range: string, inner: string): boolean {
+export function rangeContains(range: string, inner: string): boolean {
   const ip = parseIp(inner);
-  return ip ? contains(network(range), ip) : containsNetwork(network(range), network(inner));
+  return ip
+    ? contains(parseNetworkOrThrow(range), ip)
+    : containsNetwork(parseNetworkOrThrow(range), parseNetworkOrThrow(inner));
 }

@@ -3,7 +3,7 @@ import {
   containsNetwork,
   formatIp,
   formatNetwork,
-  growth,
+  expansionSubnets,
   type Ip,
   networkSize,
   nthIp,
@@ -12,7 +12,7 @@ import {
   parseNetwork,
   type Network,
 } from "../config/ip";
-import { type AppServers, BLOCK, MOST_DATACENTERS, type Spec } from "../config/spec";
+import { type AppServers, SERVERS_PER_SLOT, MAX_DATACENTERS, type Spec } from "../config/spec";
 import type { Role } from "./servers";
 
 /**
@@ -20,51 +20,57 @@ import type { Role } from "./servers";
  * row, so adding or removing another server never changes it. An application server's row depends on its group's slots
  * and its number.
  */
-const FIRST = { "load-balancer": 11, database: 21, witness: 21, "app-server": 31 };
+const FIRST_OFFSET_BY_ROLE = { "load-balancer": 11, database: 21, witness: 21, "app-server": 31 };
 
 /** The first offset of each row of store servers. These rows use the gaps between the other roles. */
-const STORE_ROWS = [14, 17, 24, 27];
+const STORE_ROW_OFFSETS = [14, 17, 24, 27];
 
 /**
  * A server's position: the slot of its datacenter (from 1), and its row among that datacenter's servers of its role
  * (from 0).
  */
-export interface Place {
+export interface ServerPosition {
   slot: number;
   row: number;
 }
 
-function offset(role: Role, { slot, row }: Place): bigint {
-  return BigInt((role === "store" ? STORE_ROWS[row]! : FIRST[role] + row * MOST_DATACENTERS) + slot - 1);
+function addressOffset(role: Role, { slot, row }: ServerPosition): bigint {
+  return BigInt(
+    (role === "store" ? STORE_ROW_OFFSETS[row]! : FIRST_OFFSET_BY_ROLE[role] + row * MAX_DATACENTERS) + slot - 1,
+  );
 }
 
 /**
  * The inverse of {@link internalAddress}. `builtAs` is the internal network's original range, which may have been
  * enlarged since.
  */
-export function placeOf(role: keyof typeof FIRST, ip: Ip, builtAs: Network): Place | undefined {
+export function positionOfAddress(
+  role: keyof typeof FIRST_OFFSET_BY_ROLE,
+  ip: Ip,
+  builtAs: Network,
+): ServerPosition | undefined {
   let skipped = 0n;
-  for (const subnet of growth(builtAs)) {
-    if (contains(subnet, ip)) return placeAt(role, skipped + ip.value - subnet.first);
-    skipped += hosts(subnet);
+  for (const subnet of expansionSubnets(builtAs)) {
+    if (contains(subnet, ip)) return positionAtOffset(role, skipped + ip.value - subnet.first);
+    skipped += countUsableAddresses(subnet);
   }
   return undefined;
 }
 
-function placeAt(role: keyof typeof FIRST, offset: bigint): Place | undefined {
-  const distance = Number(offset) - FIRST[role];
+function positionAtOffset(role: keyof typeof FIRST_OFFSET_BY_ROLE, offset: bigint): ServerPosition | undefined {
+  const distance = Number(offset) - FIRST_OFFSET_BY_ROLE[role];
   return distance < 0
     ? undefined
-    : { slot: (distance % MOST_DATACENTERS) + 1, row: Math.floor(distance / MOST_DATACENTERS) };
+    : { slot: (distance % MAX_DATACENTERS) + 1, row: Math.floor(distance / MAX_DATACENTERS) };
 }
 
 /** The row of a group's application server. `index` counts the group's servers in one datacenter from 0. */
-export function rowOf({ slots }: Pick<AppServers, "slots">, index: number): number {
-  return (slots[Math.floor(index / BLOCK)]! - 1) * BLOCK + (index % BLOCK);
+export function appServerRow({ slots }: Pick<AppServers, "slots">, index: number): number {
+  return (slots[Math.floor(index / SERVERS_PER_SLOT)]! - 1) * SERVERS_PER_SLOT + (index % SERVERS_PER_SLOT);
 }
 
-export function internalAddress(spec: Spec, role: Role, place: Place): string {
-  return formatIp(nthHost(spec.internal, offset(role, place)));
+export function internalAddress(spec: Spec, role: Role, place: ServerPosition): string {
+  return formatIp(nthUsableAddress(spec.internal, addressOffset(role, place)));
 }
 
 /**
@@ -72,20 +78,20 @@ export function internalAddress(spec: Spec, role: Role, place: Place): string {
  * replaced. So the first subnet is kept, and a larger network adds further subnets.
  */
 export function internalSubnets(internal: Spec["internal"]): string[] {
-  return subnetsOf(internal).map(formatNetwork);
+  return parseInternalSubnets(internal).map(formatNetwork);
 }
 
 /** Returns the entry of {@link internalSubnets} that contains the address. */
-export function subnetOf(internal: Spec["internal"], ip: string): string {
-  const found = internalSubnets(internal).find((each) => contains(network(each), parseIp(ip)!));
+export function findInternalSubnet(internal: Spec["internal"], ip: string): string {
+  const found = internalSubnets(internal).find((each) => contains(parseNetworkOrThrow(each), parseIp(ip)!));
   if (found === undefined) throw new Error(`${ip} is outside the internal network ${internal.cidr}`);
   return found;
 }
 
-function subnetsOf({ cidr, builtAs }: Spec["internal"]): Network[] {
-  const whole = network(cidr);
+function parseInternalSubnets({ cidr, builtAs }: Spec["internal"]): Network[] {
+  const whole = parseNetworkOrThrow(cidr);
   const found: Network[] = [];
-  for (const subnet of growth(network(builtAs))) {
+  for (const subnet of expansionSubnets(parseNetworkOrThrow(builtAs))) {
     if (!containsNetwork(whole, subnet)) break;
     found.push(subnet);
   }
@@ -96,18 +102,18 @@ function subnetsOf({ cidr, builtAs }: Spec["internal"]): Network[] {
  * The usable address at this offset, counted across the subnets. Neutron assigns neither the first nor the last address
  * of a subnet.
  */
-function nthHost(internal: Spec["internal"], offset: bigint): Ip {
+function nthUsableAddress(internal: Spec["internal"], offset: bigint): Ip {
   let remaining = offset;
-  for (const subnet of subnetsOf(internal)) {
-    if (remaining <= hosts(subnet)) return nthIp(subnet, remaining);
-    remaining -= hosts(subnet);
+  for (const subnet of parseInternalSubnets(internal)) {
+    if (remaining <= countUsableAddresses(subnet)) return nthIp(subnet, remaining);
+    remaining -= countUsableAddresses(subnet);
   }
   // The network is too small. Return an address outside it, which checkAddresses then reports.
-  const whole = network(internal.cidr);
-  return nthIp(whole, hosts(whole) + remaining);
+  const whole = parseNetworkOrThrow(internal.cidr);
+  return nthIp(whole, countUsableAddresses(whole) + remaining);
 }
 
-function hosts(subnet: Network): bigint {
+function countUsableAddresses(subnet: Network): bigint {
   return networkSize(subnet) - 2n;
 }
 
@@ -115,26 +121,31 @@ function hosts(subnet: Network): bigint {
  * A load balancer's own external addresses. IPv4 is the address that the provider assigned, or else is computed from
  * the server's offset. IPv6 is the first address of the server's /64.
  */
-export function externalAddress(spec: Spec, place: Place): { ipv4: string; ipv6?: string } {
+export function externalAddress(spec: Spec, place: ServerPosition): { ipv4: string; ipv6?: string } {
   const { cidr, loadBalancers } = spec.external.ipv4;
-  const ipv4 = loadBalancers?.[place.slot - 1] ?? formatIp(nthIp(network(cidr), offset("load-balancer", place)));
+  const ipv4 =
+    loadBalancers?.[place.slot - 1] ??
+    formatIp(nthIp(parseNetworkOrThrow(cidr), addressOffset("load-balancer", place)));
   const subnet = serverSubnet(spec, "load-balancer", place);
-  return subnet === undefined ? { ipv4 } : { ipv4, ipv6: formatIp(nthIp(network(subnet), 1n)) };
+  return subnet === undefined ? { ipv4 } : { ipv4, ipv6: formatIp(nthIp(parseNetworkOrThrow(subnet), 1n)) };
 }
 
 /**
  * The server's own /64 in the external prefix. Without `firstSubnet`, the /64s are numbered by the same offsets as the
  * IPv4 addresses, and /64 number 0 belongs to the provider.
  */
-export function serverSubnet({ external }: Spec, role: Role, place: Place): string | undefined {
+export function serverSubnet({ external }: Spec, role: Role, place: ServerPosition): string | undefined {
   if (!external.ipv6) return undefined;
   const { prefix, firstSubnet } = external.ipv6;
-  const first = FIRST["load-balancer"];
-  const start = firstSubnet === undefined ? nthSubnet(network(prefix), 64, BigInt(first)) : network(firstSubnet);
-  return formatNetwork(nthSubnet(start, 64, offset(role, place) - BigInt(first)));
+  const first = FIRST_OFFSET_BY_ROLE["load-balancer"];
+  const start =
+    firstSubnet === undefined
+      ? nthSubnet(parseNetworkOrThrow(prefix), 64, BigInt(first))
+      : parseNetworkOrThrow(firstSubnet);
+  return formatNetwork(nthSubnet(start, 64, addressOffset(role, place) - BigInt(first)));
 }
 
-export function network(text: string): Network {
+export function parseNetworkOrThrow(text: string): Network {
   const parsed = parseNetwork(text);
   if (!parsed) throw new Error(`Invalid network address: ${text}`);
   return parsed;

@@ -1,12 +1,12 @@
 import { endpoint } from "../config/ip";
 import { metricsBinds } from "./haproxy";
-import { type Plan, serversOf } from "./plan";
-import type { Login } from "../config/hosts";
-import { type AppServer, reachedBy, type Server } from "./servers";
+import { type Plan, listServers } from "./plan";
+import type { SshLogin } from "../config/hosts";
+import { type AppServer, jumpDatacenterOf, type Server } from "./servers";
 import { storeOf } from "../tiers/store/stores";
 
 /** The summary of a cluster for operators: its addresses, its servers, and how to log in to them. */
-export interface Description {
+export interface ClusterSummary {
   vips: Record<string, { ipv4?: string; ipv6?: string }>;
   urls: string[];
   servers: Record<string, ServerDescription>;
@@ -27,11 +27,11 @@ export interface ServerDescription {
   ipv6Subnet?: string;
 }
 
-export function describePlan(plan: Plan): Description {
-  const servers = serversOf(plan).sort((a, b) => (a.hostname < b.hostname ? -1 : 1));
+export function describePlan(plan: Plan): ClusterSummary {
+  const servers = listServers(plan).sort((a, b) => (a.hostname < b.hostname ? -1 : 1));
   return {
-    vips: Object.fromEntries(plan.vips.map(({ name, ipv4, ipv6 }) => [name, defined({ ipv4, ipv6 })])),
-    urls: urls(plan),
+    vips: Object.fromEntries(plan.vips.map(({ name, ipv4, ipv6 }) => [name, omitUndefined({ ipv4, ipv6 })])),
+    urls: listServiceUrls(plan),
     servers: Object.fromEntries(servers.map((server) => [server.hostname, describeServer(server)])),
     listeners: Object.fromEntries(
       plan.loadBalancers.map((node) => [
@@ -42,12 +42,12 @@ export function describePlan(plan: Plan): Description {
       ]),
     ),
     ssh: Object.fromEntries(servers.map((server) => [server.hostname, sshCommand(plan, server)])),
-    ...(plan.quorumRisk && { quorumRisk: riskOf(plan, plan.quorumRisk) }),
+    ...(plan.quorumRisk && { quorumRisk: describeQuorumRisk(plan, plan.quorumRisk) }),
   };
 }
 
 /** The text is a stack output. */
-function riskOf({ database, stores }: Plan, { acceptedBy, on }: NonNullable<Plan["quorumRisk"]>): string {
+function describeQuorumRisk({ database, stores }: Plan, { acceptedBy, on }: NonNullable<Plan["quorumRisk"]>): string {
   const storesNeedingQuorum = [...new Set(stores.map(({ store }) => store))].filter(
     (name) => storeOf(name).needsMajority,
   );
@@ -65,28 +65,32 @@ function riskOf({ database, stores }: Plan, { acceptedBy, on }: NonNullable<Plan
   return `two datacenters have no majority: ${consequences.join("; ")}. Accepted by ${acceptedBy} on ${on}`;
 }
 
-function urls(plan: Plan): string[] {
+function listServiceUrls(plan: Plan): string[] {
   const frontends = plan.loadBalancers[0]?.haproxy.frontends ?? [];
   return frontends.flatMap(({ scheme, binds }) => {
     if (scheme === undefined) return [];
     const defaultPort = scheme === "http" ? 80 : 443;
-    return binds.map(({ address, port }) => `${scheme}://${host(address)}${port === defaultPort ? "" : `:${port}`}/`);
+    return binds.map(
+      ({ address, port }) => `${scheme}://${bracketIpv6(address)}${port === defaultPort ? "" : `:${port}`}/`,
+    );
   });
 }
 
 function describeServer(server: Server & { external?: { ipv4: string; ipv6?: string } }): ServerDescription {
   const { id, role, datacenter, internal, external, ipv6Subnet } = server;
-  return defined({ id, role, datacenter, internal, external, ipv6Subnet });
+  return omitUndefined({ id, role, datacenter, internal, external, ipv6Subnet });
 }
 
 function sshCommand(plan: Plan, server: Server & Pick<AppServer, "host">): string {
   if (server.host) {
     const { login, jump } = server.host;
-    return ["ssh", ...(jump ? ["-J", `${jump.user}@${host(jump.host)}:${jump.port}`] : []), destination(login)].join(
-      " ",
-    );
+    return [
+      "ssh",
+      ...(jump ? ["-J", `${jump.user}@${bracketIpv6(jump.host)}:${jump.port}`] : []),
+      sshDestination(login),
+    ].join(" ");
   }
-  const balancer = plan.loadBalancers.find((node) => node.datacenter === reachedBy(server));
+  const balancer = plan.loadBalancers.find((node) => node.datacenter === jumpDatacenterOf(server));
   if (!balancer) throw new Error(`datacenter ${server.datacenter} has no load balancer`);
   return balancer.id === server.id
     ? `ssh ${plan.sshUser}@${balancer.external.ipv4}`
@@ -94,14 +98,14 @@ function sshCommand(plan: Plan, server: Server & Pick<AppServer, "host">): strin
 }
 
 /** The destination arguments for ssh(1), with `-p` unless the port is 22. */
-function destination({ user, host: name, port }: Login): string {
+function sshDestination({ user, host: name, port }: SshLogin): string {
   return `${port === 22 ? "" : `-p ${port} `}${user}@${name}`;
 }
 
-function host(address: string): string {
+function bracketIpv6(address: string): string {
   return address.includes(":") ? `[${address}]` : address;
 }
 
-function defined<T extends object>(value: T): T {
+function omitUndefined<T extends object>(value: T): T {
   return Object.fromEntries(Object.entries(value).filter(([, each]) => each !== undefined)) as T;
 }

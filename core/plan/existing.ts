@@ -1,13 +1,13 @@
 import { formatNetwork, parseNetwork } from "../config/ip";
 import type { ExistingBalancer } from "../config/hosts";
 import type { AppServers, ExistingMachines, Spec } from "../config/spec";
-import type { Haproxy } from "./haproxy";
+import type { HaproxyPlan } from "./haproxy";
 import type { AppServer, BackendServer, LoadBalancer, Server } from "./servers";
 import { basePriority } from "./vrrp";
-import { storeOf, variableOf } from "../tiers/store/stores";
+import { storeOf, storeVariableName } from "../tiers/store/stores";
 
 /** The load balancers on existing hosts, with the hosts' own addresses, in the order of their datacenters' slots. */
-export function existingBalancers(spec: Spec, machines: ExistingMachines): LoadBalancer[] {
+export function planExistingLoadBalancers(spec: Spec, machines: ExistingMachines): LoadBalancer[] {
   const hosts = new Map(machines.hosts.map((host) => [host.datacenter, host]));
   return spec.datacenters.map(({ name, availabilityZone, slot }) => {
     const host = hosts.get(name)!;
@@ -25,7 +25,7 @@ export function existingBalancers(spec: Spec, machines: ExistingMachines): LoadB
       release: host.release,
       host,
       configureIpv6: machines.configureIpv6,
-      ...ownSubnet(host),
+      ...ipv6SubnetOfHost(host),
     };
   });
 }
@@ -34,7 +34,7 @@ export function existingBalancers(spec: Spec, machines: ExistingMachines): LoadB
  * The default timeouts, in seconds, that haproxy.cfg will use because the stack file sets none. A host's hand-written
  * configuration may have longer ones, which a takeover must not shorten.
  */
-export function unsaidTimeouts({ backends, timers }: Haproxy): { server?: number; tunnel?: number } {
+export function defaultTimeoutsInUse({ backends, timers }: HaproxyPlan): { server?: number; tunnel?: number } {
   return {
     ...(backends.some(({ mode, serverTimeout }) => mode === "http" && serverTimeout === undefined) && {
       server: timers.server,
@@ -43,12 +43,12 @@ export function unsaidTimeouts({ backends, timers }: Haproxy): { server?: number
   };
 }
 
-function ownSubnet({ external: { ipv6 } }: ExistingBalancer): { ipv6Subnet?: string } {
+function ipv6SubnetOfHost({ external: { ipv6 } }: ExistingBalancer): { ipv6Subnet?: string } {
   return ipv6 === undefined ? {} : { ipv6Subnet: formatNetwork(parseNetwork(`${ipv6}/64`)!) };
 }
 
 /** Backend servers that ha-cluster does not manage. They are named after their group. */
-export function existingBackends(spec: Spec): BackendServer[] {
+export function planUnmanagedBackends(spec: Spec): BackendServer[] {
   return spec.appServers.flatMap(({ name, serversNamed, port, addresses }) =>
     addresses.map((internal, index) => ({ group: name, hostname: `${serversNamed}-${index + 1}`, internal, port })),
   );
@@ -57,7 +57,7 @@ export function existingBackends(spec: Spec): BackendServer[] {
 /**
  * The application servers on existing hosts. Their ids cannot be changed after creation, so they depend only on names.
  */
-export function existingApps(spec: Spec): AppServer[] {
+export function planExistingAppServers(spec: Spec): AppServer[] {
   const zones = new Map(spec.datacenters.map(({ name, availabilityZone }) => [name, availabilityZone]));
   return spec.appServers.flatMap((group) =>
     group.hosts.map((host) => ({
@@ -68,14 +68,17 @@ export function existingApps(spec: Spec): AppServer[] {
       availabilityZone: zones.get(host.datacenter)!,
       internal: host.internal,
       internalInterface: spec.interfaces.server,
-      ...applicationOf(spec, group),
+      ...planApplication(spec, group),
       host,
     })),
   );
 }
 
 /** The application settings that all servers of a group share. */
-export function applicationOf({ internal }: Spec, group: AppServers): Omit<AppServer, "role" | "host" | keyof Server> {
+export function planApplication(
+  { internal }: Spec,
+  group: AppServers,
+): Omit<AppServer, "role" | "host" | keyof Server> {
   return {
     group: group.name,
     serversNamed: group.serversNamed,
@@ -90,8 +93,8 @@ export function applicationOf({ internal }: Spec, group: AppServers): Omit<AppSe
     environment: [
       ...group.environment,
       ...group.uses.flatMap((name): [string, string][] => [
-        [variableOf(name, "HOST"), internal.vip],
-        [variableOf(name, "PORT"), String(storeOf(name).port)],
+        [storeVariableName(name, "HOST"), internal.vip],
+        [storeVariableName(name, "PORT"), String(storeOf(name).port)],
       ]),
     ],
     hasSecrets: group.secrets.length > 0 || group.uses.some((name) => storeOf(name).passwords),

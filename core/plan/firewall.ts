@@ -1,28 +1,28 @@
 import { formatNetwork, parseNetwork } from "../config/ip";
 import { RELEASE_PORT, type Spec } from "../config/spec";
 import type { DatabaseCluster } from "../tiers/database/cluster";
-import { engineOf, portsOf } from "../tiers/database/engines";
+import { engineOf, databasePortsOf } from "../tiers/database/engines";
 import { METRICS_PORT, PEERS_PORT } from "./haproxy";
 import { RELAY_PORT } from "./relay";
-import { vipPairs } from "./addressPairs";
-import type { AppServer, DatabaseServer, Servers, StoreServer, WitnessServer } from "./servers";
+import { planVipAddressPairs } from "./addressPairs";
+import type { AppServer, DatabaseServer, ServersByRole, StoreServer, WitnessServer } from "./servers";
 import { storeOf } from "../tiers/store/stores";
 import { AGENT_PORT } from "../tiers/app/agent";
 
 /** A firewall zone: one security group in the cloud, and one set of input rules on the servers. */
-export type Zone = "lb-external" | "lb-internal" | "database" | "app" | `store-${string}`;
+export type FirewallZone = "lb-external" | "lb-internal" | "database" | "app" | `store-${string}`;
 
-export function zonesOf({ flows }: Firewall): Zone[] {
-  return Object.keys(flows) as Zone[];
+export function listFirewallZones({ flows }: Firewall): FirewallZone[] {
+  return Object.keys(flows) as FirewallZone[];
 }
 
 /** The firewall zone of a server that is only on the internal network. */
-export function zoneOf(node: DatabaseServer | WitnessServer | StoreServer | AppServer): Zone {
+export function firewallZoneOf(node: DatabaseServer | WitnessServer | StoreServer | AppServer): FirewallZone {
   return node.role === "store" ? `store-${node.store}` : node.role === "app-server" ? "app" : "database";
 }
 
 /** A firewall rule that allows incoming traffic. */
-export interface Flow {
+export interface FirewallRule {
   family: "ipv4" | "ipv6";
   protocol: "tcp" | "udp" | "icmp" | "vrrp" | "any";
   /** TCP and UDP only. */
@@ -36,35 +36,35 @@ export interface Flow {
    * Never the zone of the gateways. Neutron allows every source address that the group's ports may use, including their
    * allowed address pairs, and a gateway forwards packets from any source.
    */
-  fromZone?: Exclude<Zone, "lb-internal">;
+  fromZone?: Exclude<FirewallZone, "lb-internal">;
   /** The rule's description. It is stored in the security group and in nftables.conf. */
   why: string;
 }
 
 /** The source of one security group rule; Neutron accepts one per rule. Without either field, any source is allowed. */
-export interface Sender {
-  zone?: Zone;
+export interface RuleSource {
+  zone?: FirewallZone;
   cidr?: string;
 }
 
-export function sendersOf({ from, fromZone }: Flow): Sender[] {
+export function listRuleSources({ from, fromZone }: FirewallRule): RuleSource[] {
   if (fromZone !== undefined) return [{ zone: fromZone }];
   return from.length === 0 ? [{}] : from.map((text) => ({ cidr: formatNetwork(parseNetwork(text)!) }));
 }
 
 export interface Firewall {
   /** The rules of the servers' own nftables. */
-  flows: Record<Zone, Flow[]>;
+  flows: Record<FirewallZone, FirewallRule[]>;
   /** The rules of the cloud's security groups. A gateway's port must also allow the traffic that it forwards. */
-  cloudFlows: Record<Zone, Flow[]>;
+  cloudFlows: Record<FirewallZone, FirewallRule[]>;
   /** The network whose packets the load balancers forward and masquerade. */
   masquerade: string;
   /** Set for database engines whose nodes trust every connection from another node's address. */
-  reserved?: Reserved;
+  reserved?: RestrictedPorts;
 }
 
 /** TCP ports at these addresses to which only the listed local users may connect. */
-export interface Reserved {
+export interface RestrictedPorts {
   addresses: readonly string[];
   ports: readonly number[];
   users: readonly string[];
@@ -72,29 +72,29 @@ export interface Reserved {
 
 export const SSH_PORT = 22;
 
-export function planFirewall(spec: Spec, servers: Servers, database: DatabaseCluster | undefined): Firewall {
-  const balancers: Senders = { from: servers.balancers.map((node) => node.internal).sort() };
+export function planFirewall(spec: Spec, servers: ServersByRole, database: DatabaseCluster | undefined): Firewall {
+  const balancers: RuleSources = { from: servers.balancers.map((node) => node.internal).sort() };
   const voters = servers.databases.map((node) => node.internal).concat(database?.witness?.address ?? []);
-  const databases: Senders = { from: voters.sort(), fromZone: "database" };
-  const apps: Senders = { from: servers.apps.map((node) => node.internal).sort(), fromZone: "app" };
-  const internal: Senders = { from: [spec.internal.cidr] };
-  const tcp = (port: number, senders: Senders, why: string): Flow => ({
+  const databases: RuleSources = { from: voters.sort(), fromZone: "database" };
+  const apps: RuleSources = { from: servers.apps.map((node) => node.internal).sort(), fromZone: "app" };
+  const internal: RuleSources = { from: [spec.internal.cidr] };
+  const tcp = (port: number, senders: RuleSources, why: string): FirewallRule => ({
     family: "ipv4",
     protocol: "tcp",
     port,
     ...senders,
     why,
   });
-  const ping: Flow = { family: "ipv4", protocol: "icmp", ...internal, why: "ping and errors" };
-  const flows: Record<Zone, Flow[]> = {
-    "lb-external": externalFlows(spec, servers),
+  const ping: FirewallRule = { family: "ipv4", protocol: "icmp", ...internal, why: "ping and errors" };
+  const flows: Record<FirewallZone, FirewallRule[]> = {
+    "lb-external": planExternalRules(spec, servers),
     "lb-internal": [
       { family: "ipv4", protocol: "vrrp", ...balancers, why: "VRRP between load balancers" },
       { ...tcp(RELAY_PORT, balancers, "relay to a load balancer that drains"), protocol: "udp" },
       ...(database && engineOf(database).writer === "sticky"
         ? [tcp(PEERS_PORT, balancers, "haproxy peers, which share the database writer")]
         : []),
-      ...(database ? portsOf(database) : []).map((port) => databaseFlow(port, spec.internal.cidr)),
+      ...(database ? databasePortsOf(database) : []).map((port) => databaseFrontendRule(port, spec.internal.cidr)),
       ...spec.stores.map(({ name }) => tcp(storeOf(name).port, internal, `${name} frontend`)),
       tcp(METRICS_PORT, internal, "Prometheus exporter"),
       ping,
@@ -111,12 +111,12 @@ export function planFirewall(spec: Spec, servers: Servers, database: DatabaseClu
     ],
   };
   for (const { name } of spec.stores) flows[`store-${name}`] = storeFlows(name);
-  const gateway: Flow = { family: "ipv4", protocol: "any", ...internal, why: "by way of the gateway" };
-  const reserved = database && reservedOf(database);
+  const gateway: FirewallRule = { family: "ipv4", protocol: "any", ...internal, why: "by way of the gateway" };
+  const reserved = database && planRestrictedPorts(database);
   const cloudFlows = { ...flows, "lb-internal": [gateway] };
   return { masquerade: spec.internal.cidr, flows, cloudFlows, ...(reserved && { reserved }) };
 
-  function storeFlows(name: string): Flow[] {
+  function storeFlows(name: string): FirewallRule[] {
     const { title, port, peerPorts } = storeOf(name);
     const from = servers.stores.filter(({ store }) => store === name).map((node) => node.internal);
     return [
@@ -127,7 +127,7 @@ export function planFirewall(spec: Spec, servers: Servers, database: DatabaseClu
     ];
   }
 
-  function databaseFlows(): Flow[] {
+  function databaseFlows(): FirewallRule[] {
     const { clients, status, nodes } = engineOf(database!).ports;
     return [
       tcp(SSH_PORT, balancers, "SSH by way of a load balancer"),
@@ -140,22 +140,24 @@ export function planFirewall(spec: Spec, servers: Servers, database: DatabaseClu
   }
 }
 
-function reservedOf(database: DatabaseCluster): Reserved | undefined {
-  const { ports, trusted: users } = engineOf(database);
+function planRestrictedPorts(database: DatabaseCluster): RestrictedPorts | undefined {
+  const { ports, trustedUsers: users } = engineOf(database);
   return users && { addresses: database.places, ports: [ports.status, ...ports.nodes].map(({ port }) => port), users };
 }
 
 /** @param cidr the internal network */
-export function databaseFlow(port: number, cidr: string): Flow {
+export function databaseFrontendRule(port: number, cidr: string): FirewallRule {
   return { family: "ipv4", protocol: "tcp", port, from: [cidr], why: "database frontend" };
 }
 
-type Senders = Pick<Flow, "from" | "fromZone">;
+type RuleSources = Pick<FirewallRule, "from" | "fromZone">;
 
-function externalFlows(spec: Spec, servers: Servers): Flow[] {
+function planExternalRules(spec: Spec, servers: ServersByRole): FirewallRule[] {
   const families = spec.external.ipv6 ? (["ipv4", "ipv6"] as const) : (["ipv4"] as const);
   // If a port may send from a whole range, a rule that names its security group would allow that whole range.
-  const sourceZone = vipPairs(spec).some((pair) => pair.includes("/")) ? {} : { fromZone: "lb-external" as const };
+  const sourceZone = planVipAddressPairs(spec).some((pair) => pair.includes("/"))
+    ? {}
+    : { fromZone: "lb-external" as const };
   return families.flatMap((family) => [
     { family, protocol: "icmp" as const, from: [], why: "ping and errors" },
     {
@@ -165,8 +167,8 @@ function externalFlows(spec: Spec, servers: Servers): Flow[] {
       ...sourceZone,
       why: "VRRP between load balancers",
     },
-    ...namedFlows(spec.ssh.allowedFrom, family, SSH_PORT, "SSH of the operators"),
-    ...namedFlows(spec.monitoring.from, family, METRICS_PORT, "Prometheus exporter"),
+    ...allowFromNetworks(spec.ssh.allowedFrom, family, SSH_PORT, "SSH of the operators"),
+    ...allowFromNetworks(spec.monitoring.from, family, METRICS_PORT, "Prometheus exporter"),
     ...servicePorts(spec, family).map((port) => ({
       family,
       protocol: "tcp" as const,
@@ -178,7 +180,7 @@ function externalFlows(spec: Spec, servers: Servers): Flow[] {
 }
 
 /** Opens a port to the networks that the stack file lists. */
-function namedFlows(networks: string[], family: "ipv4" | "ipv6", port: number, why: string): Flow[] {
+function allowFromNetworks(networks: string[], family: "ipv4" | "ipv6", port: number, why: string): FirewallRule[] {
   const from = networks.filter((text) => parseNetwork(text)?.family === family);
   if (from.length === 0) return [];
   const allowsAnySource = from.some((text) => text.endsWith("/0"));

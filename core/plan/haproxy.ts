@@ -1,16 +1,16 @@
 import type { ClientHeaders } from "./headers";
 import type { HttpCheck } from "./health";
-import type { HaproxyRelease } from "./releases";
-import { isMet, type Match } from "./routing";
+import type { HaproxyFeatures } from "./releases";
+import { matchesRequest, type RequestMatch } from "./routing";
 import type { HaproxyTimers, TcpKeepalive } from "./timers";
-import type { DialogueStep } from "../tiers/store/store";
+import type { TcpCheckStep } from "../tiers/store/store";
 
-export interface Haproxy {
+export interface HaproxyPlan {
   frontends: Frontend[];
   backends: Backend[];
   /** The features of this server's haproxy version. */
-  release: HaproxyRelease;
-  metrics: Metrics;
+  release: HaproxyFeatures;
+  metrics: MetricsListener;
   timers: HaproxyTimers;
   /** `option abortonclose`, for HTTP only. */
   abortOnClose: boolean;
@@ -29,7 +29,7 @@ export interface Peers {
  * The Prometheus exporter. It listens on the internal `address`, and on the `external` addresses for the networks in
  * `from` only.
  */
-export interface Metrics {
+export interface MetricsListener {
   address: string;
   port: number;
   external: string[];
@@ -42,7 +42,7 @@ export interface Frontend {
   /** Only in mode http. */
   scheme?: "http" | "https";
   binds: Bind[];
-  /** In seconds. Overrides the value in {@link Haproxy.timers}. */
+  /** In seconds. Overrides the value in {@link HaproxyPlan.timers}. */
   clientTimeout?: number;
   /** While this backend has no server, new clients wait for up to `seconds` instead of being refused. */
   waitsFor?: { backend: string; seconds: number };
@@ -54,7 +54,7 @@ export interface Frontend {
    * Applied in order. A rule without `destinations` matches all remaining requests. If services share an address and
    * port, every rule has a `match`, and a request that matches none gets a 404.
    */
-  rules: Rule[];
+  rules: RoutingRule[];
 }
 
 /** Limits on concurrent connections. */
@@ -78,11 +78,11 @@ export interface Bind {
   certificateList?: string;
 }
 
-export interface Rule {
+export interface RoutingRule {
   /** Name of the service. */
   service: string;
   destinations?: { addresses: string[]; port: number };
-  match?: Match;
+  match?: RequestMatch;
   action: { backend: string; webSocketBackend?: string } | { redirectToHttps: number };
 }
 
@@ -99,18 +99,18 @@ export interface UploadLimits {
 export interface Backend {
   name: string;
   mode: "http" | "tcp";
-  check: HttpCheck | { kind: "tcp" } | StatusCheck | DialogueCheck;
+  check: HttpCheck | { kind: "tcp" } | StatusCheck | ProtocolCheck;
   /** Only in mode http. */
   headers?: ClientHeaders;
   /** Set if the servers have a connection limit, or the service limits uploads. */
   uploads?: UploadLimits;
-  /** This and the next two timeouts are in seconds, and override the values in {@link Haproxy.timers}. */
+  /** This and the next two timeouts are in seconds, and override the values in {@link HaproxyPlan.timers}. */
   serverTimeout?: number;
   tunnelTimeout?: number;
   queueTimeout?: number;
   /** Set if the servers' `most` is computed from their threads. */
   hasComputedLimit?: true;
-  /** Overrides the value in {@link Haproxy.timers}. */
+  /** Overrides the value in {@link HaproxyPlan.timers}. */
   retries?: number;
   /** A server is marked down after this many consecutive failed connections, without waiting for a health check. */
   errorLimit?: number;
@@ -139,14 +139,14 @@ export interface StatusCheck {
   request: string;
   inter: number;
   fastInter: number;
-  /** Overrides the value in {@link Haproxy.timers}. */
+  /** Overrides the value in {@link HaproxyPlan.timers}. */
   fall?: number;
 }
 
 /** A `tcp-check` in the server's own protocol. One successful check marks the server up. */
-export interface DialogueCheck {
+export interface ProtocolCheck {
   kind: "dialogue";
-  steps: DialogueStep[];
+  steps: TcpCheckStep[];
   /** Seconds. */
   inter: number;
   /** Overrides `timeout check`, in seconds. */
@@ -154,11 +154,11 @@ export interface DialogueCheck {
 }
 
 /** Returns the rule that handles a request, or undefined if the request gets a 404. */
-export function ruleFor({ rules }: Frontend, bind: Bind, host: string, path: string): Rule | undefined {
+export function findRoutingRule({ rules }: Frontend, bind: Bind, host: string, path: string): RoutingRule | undefined {
   return rules.find(
     ({ destinations: destination, match = {} }) =>
       (!destination || (destination.port === bind.port && destination.addresses.includes(bind.address))) &&
-      isMet(match, host, path),
+      matchesRequest(match, host, path),
   );
 }
 
@@ -173,11 +173,11 @@ export const METRICS_PORT = 8404;
 
 export const PEERS_PORT = 8406;
 
-export function metricsBinds({ address, port, external }: Metrics): Bind[] {
+export function metricsBinds({ address, port, external }: MetricsListener): Bind[] {
   return [address, ...external].map((each) => ({ address: each, port }));
 }
 
-export function peerBinds({ peers }: Haproxy): Bind[] {
+export function peerBinds({ peers }: HaproxyPlan): Bind[] {
   return peers?.members.filter(({ name }) => name === peers.local) ?? [];
 }
 

@@ -1,5 +1,5 @@
 import type { HttpService } from "../config/spec";
-import type { HaproxyRelease } from "./releases";
+import type { HaproxyFeatures } from "./releases";
 
 /** How haproxy treats the request headers that identify the client. */
 export interface ClientHeaders {
@@ -10,13 +10,13 @@ export interface ClientHeaders {
 }
 
 /** The headers that haproxy sets itself. */
-const OURS = ["x-forwarded-for", "x-forwarded-proto", "x-real-ip"];
+const HEADERS_SET_BY_HAPROXY = ["x-forwarded-for", "x-forwarded-proto", "x-real-ip"];
 
 /**
  * Headers that applications trust as coming from a proxy, but that haproxy never sets. `proxy` is httpoxy
  * (CVE-2016-5385).
  */
-const NOBODYS = [
+const SPOOFABLE_HEADERS = [
   "client-ip",
   "forwarded",
   "proxy",
@@ -25,27 +25,30 @@ const NOBODYS = [
 ];
 
 /** Spelled with an underscore, some application servers read these as the path at which the application is mounted. */
-const PLACES = ["path-info", "script-name"];
+const MOUNT_PATH_HEADERS = ["path-info", "script-name"];
 
 /**
  * Applications cannot tell `X_Real_IP` from `X-Real-IP`, because RFC 3875 section 4.1.18 maps both to one variable. So
  * the spellings with underscores are deleted too. Unless the service sets `underscoresInHeaders`, so is every header
  * whose name contains anything but letters, digits and hyphens.
  */
-export function planHeaders(service: HttpService, { deleteByExpression }: HaproxyRelease): ClientHeaders {
+export function planHeaders(service: HttpService, { deleteByExpression }: HaproxyFeatures): ClientHeaders {
   const { trustedProxies, underscoresInHeaders } = service;
-  const known = [...OURS, ...NOBODYS, ...PLACES];
+  const known = [...HEADERS_SET_BY_HAPROXY, ...SPOOFABLE_HEADERS, ...MOUNT_PATH_HEADERS];
   if (!deleteByExpression) {
-    const names = [...known.flatMap(otherSpellings), ...NOBODYS];
+    const names = [...known.flatMap(underscoreSpellings), ...SPOOFABLE_HEADERS];
     return { trustedProxies, dropped: names.sort().map((name) => ({ name, expression: false })) };
   }
   const underscorePattern = `^(?=.*_)(${known.join("|").replaceAll("-", "[-_]")})$`;
-  const expressions = [underscoresInHeaders ? underscorePattern : "[^A-Za-z0-9-]", `^(${NOBODYS.join("|")})$`];
+  const expressions = [
+    underscoresInHeaders ? underscorePattern : "[^A-Za-z0-9-]",
+    `^(${SPOOFABLE_HEADERS.join("|")})$`,
+  ];
   return { trustedProxies, dropped: expressions.map((name) => ({ name, expression: true })) };
 }
 
 /** All spellings of the name in which at least one hyphen is replaced by an underscore. */
-function otherSpellings(name: string): string[] {
+function underscoreSpellings(name: string): string[] {
   const [first, ...rest] = name.split("-");
   const all = rest.reduce(
     (prefixes, part) => prefixes.flatMap((each) => [`${each}-${part}`, `${each}_${part}`]),

@@ -21,15 +21,15 @@ export function statusPattern({ accepts, status }: HttpCheck): string {
  * Plans a service's health check. It sends a Host header that clients use too, because applications may reject unknown
  * hosts.
  */
-export function planCheck(spec: Spec, service: HttpService): HttpCheck {
+export function planHttpCheck(spec: Spec, service: HttpService): HttpCheck {
   const certificate = spec.certificates.find(({ name }) => name === service.https?.certificate)?.certificate;
-  const certificateHost = certificate === undefined ? undefined : firstName(certificate);
+  const certificateHost = certificate === undefined ? undefined : firstCertificateHost(certificate);
   const serviceHost = service.hosts.find((host) => !host.startsWith("*"));
   const { path, status } = service.healthCheck;
   return {
     kind: "http",
     path: "/healthz",
-    host: serviceHost ?? certificateHost ?? firstAddress(spec, service),
+    host: serviceHost ?? certificateHost ?? firstVipAddress(spec, service),
     ...HTTP_CHECK,
     ...service.healthCheck,
     ...(path === undefined && status === undefined && { accepts: "default" }),
@@ -37,7 +37,7 @@ export function planCheck(spec: Spec, service: HttpService): HttpCheck {
 }
 
 /** The first DNS name of a PEM certificate, with `www` for a wildcard. Undefined if it has none or cannot be parsed. */
-export function firstName(certificate: string): string | undefined {
+export function firstCertificateHost(certificate: string): string | undefined {
   try {
     const names = new X509Certificate(certificate).subjectAltName ?? "";
     return /DNS:([^,]+)/.exec(names)?.[1]?.replace(/^\*\./, "www.");
@@ -46,7 +46,7 @@ export function firstName(certificate: string): string | undefined {
   }
 }
 
-function firstAddress({ vips }: Spec, service: HttpService): string {
+function firstVipAddress({ vips }: Spec, service: HttpService): string {
   const { ipv4, ipv6 } = vips.find(({ name }) => service.vips.includes(name))!;
   return ipv4 ?? `[${ipv6!}]`;
 }

@@ -1,11 +1,11 @@
 import type { Problem } from "../config/problems";
-import { NOTHING_KNOWN, type Standing } from "../config/slots";
+import { UNKNOWN_DEPLOYMENT, type DeployedLayout } from "../config/slots";
 import type { Secrets, Spec } from "../config/spec";
 import { validate } from "../config/validate";
-import { checkPlan, warnPlan } from "./lint/check";
-import { type Plan, plan } from "./plan";
+import { checkPlan, listPlanWarnings } from "./lint/check";
+import { type Plan, createPlan } from "./plan";
 
-export type Loaded =
+export type PlanResult =
   | { plan: Plan; spec: Spec; secrets: Secrets; problems: []; warnings: Problem[] }
   | { plan?: undefined; spec?: undefined; secrets?: undefined; problems: Problem[]; warnings: [] };
 
@@ -19,12 +19,12 @@ export function validateAndPlan(
   raw: Record<string, unknown>,
   stack: string,
   now: Date,
-  deployed: Standing = NOTHING_KNOWN,
-): Loaded {
+  deployed: DeployedLayout = UNKNOWN_DEPLOYMENT,
+): PlanResult {
   const { spec, secrets, problems } = validate(raw, stack, deployed);
   if (!spec) return { problems, warnings: [] };
-  const planned = plan(spec);
+  const planned = createPlan(spec);
   const planProblems = checkPlan(spec, planned, now, deployed);
   if (planProblems.length > 0) return { problems: planProblems, warnings: [] };
-  return { plan: planned, spec, secrets, problems: [], warnings: warnPlan(spec, planned, now, deployed) };
+  return { plan: planned, spec, secrets, problems: [], warnings: listPlanWarnings(spec, planned, now, deployed) };
 }

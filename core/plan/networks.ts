@@ -2,7 +2,7 @@ import type { Spec } from "../config/spec";
 import type { LoadBalancer } from "./servers";
 
 /** A network that a load balancer is attached to, with the addresses that should answer its pings. */
-export interface NeighbouringNetwork {
+export interface MonitoredNetwork {
   name: "external-ipv4" | "external-ipv6" | "internal";
   /** The load balancer's own address. */
   source: string;
@@ -12,7 +12,7 @@ export interface NeighbouringNetwork {
   peers: string[];
 }
 
-export function planNetworks(spec: Spec, node: LoadBalancer, balancers: LoadBalancer[]): NeighbouringNetwork[] {
+export function planMonitoredNetworks(spec: Spec, node: LoadBalancer, balancers: LoadBalancer[]): MonitoredNetwork[] {
   const others = balancers.filter((peer) => peer.id !== node.id);
   const { ipv4, ipv6 } = spec.external;
   const source6 = node.external.ipv6;

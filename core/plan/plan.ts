@@ -1,16 +1,16 @@
 import type { ExistingHost } from "../config/hosts";
-import { type AuthorizedKey, type Datacenter, type Spec, MOST_DATACENTERS } from "../config/spec";
+import { type AuthorizedKey, type Datacenter, type Spec, MAX_DATACENTERS } from "../config/spec";
 import type { DatabaseCluster } from "../tiers/database/cluster";
-import { externalAddress, internalAddress, type Place, rowOf, serverSubnet } from "./addresses";
-import { applicationOf, existingApps, existingBackends, existingBalancers } from "./existing";
+import { externalAddress, internalAddress, type ServerPosition, appServerRow, serverSubnet } from "./addresses";
+import { planApplication, planExistingAppServers, planUnmanagedBackends, planExistingLoadBalancers } from "./existing";
 import { planFirewall, type Firewall } from "./firewall";
-import type { Haproxy } from "./haproxy";
+import type { HaproxyPlan } from "./haproxy";
 import { planHaproxy } from "./planHaproxy";
-import { type NeighbouringNetwork, planNetworks } from "./networks";
-import { vipPairs } from "./addressPairs";
+import { type MonitoredNetwork, planMonitoredNetworks } from "./networks";
+import { planVipAddressPairs } from "./addressPairs";
 import { planRelay, type Relay } from "./relay";
 import type { AppServer, DatabaseServer, LoadBalancer, Role, Server, StoreServer, WitnessServer } from "./servers";
-import type { WantedVersions } from "./versions";
+import type { PlannedSecretVersions } from "./versions";
 import { basePriority, planVrrp, type SyncGroup } from "./vrrp";
 import { storeOf } from "../tiers/store/stores";
 import { planDatabase } from "./database/cluster";
@@ -20,23 +20,23 @@ import { allDatacenters } from "../config/slots";
  * Everything that is decided before any resource is created. The same spec always gives the same plan. It contains no
  * secrets.
  */
-export type Plan = CloudPlan | HostsPlan;
+export type Plan = CloudPlan | ExistingHostsPlan;
 
 /** The plan of a cluster whose servers are created in OpenStack. */
-export interface CloudPlan extends AnyPlan {
+export interface CloudPlan extends BasePlan {
   source: "openstack";
   database: DatabaseCluster;
 }
 
 /** The plan of a cluster on existing hosts. ha-cluster does not manage its database. */
-interface HostsPlan extends AnyPlan {
+interface ExistingHostsPlan extends BasePlan {
   source: "existing";
   database?: never;
   /** Digests of the lists of rules that the takeover may drop. */
   acceptLostRules: string[];
 }
 
-interface AnyPlan {
+interface BasePlan {
   customer: string;
   /** Used in the names of resources that cannot be renamed, so it cannot be changed after creation. */
   clusterName: string;
@@ -48,7 +48,7 @@ interface AnyPlan {
   /**
    * The versions from the stack file. For a deployed cluster, `withSecretVersions` adds the root secret's fingerprint.
    */
-  secretVersions: WantedVersions;
+  secretVersions: PlannedSecretVersions;
   external: Spec["external"];
   internal: Spec["internal"];
   vips: Spec["vips"];
@@ -75,11 +75,11 @@ interface AnyPlan {
 
 export interface PlannedLoadBalancer extends LoadBalancer {
   /** Previous external addresses that the load balancer keeps during a transition. */
-  formerly?: OwnAddress[];
+  formerly?: InterfaceAddress[];
   syncGroup: SyncGroup;
-  haproxy: Haproxy;
+  haproxy: HaproxyPlan;
   relay: Relay;
-  networks: NeighbouringNetwork[];
+  networks: MonitoredNetwork[];
   /**
    * The allowed address pairs of the external and internal ports: source addresses that the server may use besides its
    * own.
@@ -88,7 +88,7 @@ export interface PlannedLoadBalancer extends LoadBalancer {
   internalPairs: string[];
 }
 
-export interface OwnAddress {
+export interface InterfaceAddress {
   address: string;
   prefixLength: number;
 }
@@ -106,10 +106,10 @@ export type InternalServer = PlannedDatabase | WitnessServer | PlannedStoreServe
 export type PlannedServer = PlannedLoadBalancer | InternalServer;
 
 /** Lists all servers in rollout order. */
-export function serversOf(
+export function listServers(
   plan: Pick<Plan, "loadBalancers" | "databases" | "witness" | "stores" | "appServers">,
 ): PlannedServer[] {
-  return [...plan.loadBalancers, ...internalServersOf(plan)];
+  return [...plan.loadBalancers, ...listInternalServers(plan)];
 }
 
 /**
@@ -121,14 +121,14 @@ export function tierOf({ database }: Plan, node: PlannedServer): string | undefi
   return node.role === "app-server" ? node.runtime : node.role === "store" ? node.store : database!.engine;
 }
 
-export function internalServersOf(
+export function listInternalServers(
   plan: Pick<Plan, "databases" | "witness" | "stores" | "appServers">,
 ): InternalServer[] {
   return [...plan.databases, ...(plan.witness ? [plan.witness] : []), ...plan.stores, ...plan.appServers];
 }
 
 /** Returns the existing host of a server. Throws if the server is a cloud server. */
-export function hostOf(node: { id: string; host?: ExistingHost }): ExistingHost {
+export function requireExistingHost(node: { id: string; host?: ExistingHost }): ExistingHost {
   if (!node.host) throw new Error(`${node.id} is not an existing host`);
   return node.host;
 }
@@ -137,23 +137,23 @@ export function hostOf(node: { id: string; host?: ExistingHost }): ExistingHost 
  * The OS release assumed for cloud servers, whatever their image. Debian 13 accepts every configuration written for
  * Debian 12.
  */
-const MADE_RELEASE = "debian-12";
+const CLOUD_SERVER_RELEASE = "debian-12";
 
 /**
  * The allowed address pairs of a gateway's port, which forwards packets from any source. They cover all of IPv4 below
  * the multicast range, because Neutron rejects multicast and higher addresses.
  */
-export const ANY_SENDER = ["0.0.0.0/1", "128.0.0.0/2", "192.0.0.0/3"];
+export const ALL_UNICAST_RANGES = ["0.0.0.0/1", "128.0.0.0/2", "192.0.0.0/3"];
 
-export function plan(spec: Spec): Plan {
+export function createPlan(spec: Spec): Plan {
   const { machines } = spec;
   const existing = machines.source === "existing";
-  const balancers = (existing ? existingBalancers(spec, machines) : loadBalancers(spec)).toReversed();
-  const databases = existing ? [] : databaseServers(spec);
-  const apps = existing ? existingApps(spec) : appServers(spec);
-  const witness = spec.witness && witnessServer(spec, spec.witness);
-  const stores = storeServers(spec);
-  const servers = { balancers, databases, stores, apps: [...existingBackends(spec), ...apps] };
+  const balancers = (existing ? planExistingLoadBalancers(spec, machines) : planLoadBalancers(spec)).toReversed();
+  const databases = existing ? [] : planDatabaseServers(spec);
+  const apps = existing ? planExistingAppServers(spec) : planCloudAppServers(spec);
+  const witness = spec.witness && planWitnessServer(spec, spec.witness);
+  const stores = planCloudStoreServers(spec);
+  const servers = { balancers, databases, stores, apps: [...planUnmanagedBackends(spec), ...apps] };
   const database = existing ? undefined : planDatabase(spec, databases, witness);
   return {
     customer: spec.customer,
@@ -180,9 +180,9 @@ export function plan(spec: Spec): Plan {
         syncGroup: planVrrp(spec, node, balancers),
         haproxy,
         relay: planRelay(node, balancers, haproxy),
-        networks: planNetworks(spec, node, balancers),
-        externalPairs: vipPairs(spec),
-        internalPairs: [spec.internal.vip, ...ANY_SENDER],
+        networks: planMonitoredNetworks(spec, node, balancers),
+        externalPairs: planVipAddressPairs(spec),
+        internalPairs: [spec.internal.vip, ...ALL_UNICAST_RANGES],
       };
     }),
     databases: databases.toReversed().map((node, index) => ({ ...node, founder: index === 0 })),
@@ -197,34 +197,41 @@ export function plan(spec: Spec): Plan {
   };
 }
 
-function loadBalancers(spec: Spec): LoadBalancer[] {
+function planLoadBalancers(spec: Spec): LoadBalancer[] {
   return spec.datacenters.map((datacenter) => {
     const place = { slot: datacenter.slot, row: 0 };
     return {
-      ...server(spec, "load-balancer", `lb-${datacenter.name}`, datacenter, place, spec.loadBalancers),
+      ...planCloudServer(spec, "load-balancer", `lb-${datacenter.name}`, datacenter, place, spec.loadBalancers),
       role: "load-balancer" as const,
       externalInterface: spec.interfaces.external,
       internalInterface: spec.interfaces.internal,
       external: externalAddress(spec, place),
       basePriority: basePriority(datacenter.slot),
-      release: MADE_RELEASE,
+      release: CLOUD_SERVER_RELEASE,
       configureIpv6: true,
     };
   });
 }
 
-function databaseServers(spec: Spec): DatabaseServer[] {
+function planDatabaseServers(spec: Spec): DatabaseServer[] {
   return spec.datacenters.map((datacenter) => ({
-    ...server(spec, "database", `db-${datacenter.name}`, datacenter, { slot: datacenter.slot, row: 0 }, spec.database),
+    ...planCloudServer(
+      spec,
+      "database",
+      `db-${datacenter.name}`,
+      datacenter,
+      { slot: datacenter.slot, row: 0 },
+      spec.database,
+    ),
     role: "database" as const,
     internalInterface: spec.interfaces.server,
   }));
 }
 
-function witnessServer(spec: Spec, datacenter: Datacenter): WitnessServer {
+function planWitnessServer(spec: Spec, datacenter: Datacenter): WitnessServer {
   const { name, slot } = datacenter;
   return {
-    ...server(spec, "witness", `witness-${name}`, datacenter, { slot, row: 0 }, spec.database),
+    ...planCloudServer(spec, "witness", `witness-${name}`, datacenter, { slot, row: 0 }, spec.database),
     role: "witness",
     internalInterface: spec.interfaces.server,
   };
@@ -234,13 +241,13 @@ function witnessServer(spec: Spec, datacenter: Datacenter): WitnessServer {
  * The witness datacenter gets a full store server too. A store acknowledges a write once two servers have it, so a
  * member that only votes would not keep it available.
  */
-function storeServers(spec: Spec): StoreServer[] {
+function planCloudStoreServers(spec: Spec): StoreServer[] {
   return spec.stores.flatMap((store) =>
     allDatacenters(spec).map((datacenter) => {
       const { name, settings } = store;
-      const place = { slot: datacenter.slot, row: storeOf(name).row };
+      const place = { slot: datacenter.slot, row: storeOf(name).addressRow };
       return {
-        ...server(spec, "store", `${name}-${datacenter.name}`, datacenter, place, store),
+        ...planCloudServer(spec, "store", `${name}-${datacenter.name}`, datacenter, place, store),
         role: "store" as const,
         internalInterface: spec.interfaces.server,
         store: name,
@@ -250,13 +257,13 @@ function storeServers(spec: Spec): StoreServer[] {
   );
 }
 
-function appServers(spec: Spec): AppServer[] {
+function planCloudAppServers(spec: Spec): AppServer[] {
   return spec.appServers.flatMap((group) =>
     spec.datacenters.flatMap((datacenter) =>
       Array.from({ length: group.count[datacenter.name] ?? 0 }, (_, index) => {
-        const place = { slot: datacenter.slot, row: rowOf(group, index) };
+        const place = { slot: datacenter.slot, row: appServerRow(group, index) };
         return {
-          ...server(
+          ...planCloudServer(
             spec,
             "app-server",
             `${group.serversNamed}-${datacenter.name}-${index + 1}`,
@@ -266,19 +273,19 @@ function appServers(spec: Spec): AppServer[] {
           ),
           role: "app-server" as const,
           internalInterface: spec.interfaces.server,
-          ...applicationOf(spec, group),
+          ...planApplication(spec, group),
         };
       }),
     ),
   );
 }
 
-function server(
+function planCloudServer(
   spec: Spec,
   role: Role,
   id: string,
   datacenter: Datacenter,
-  place: Place,
+  place: ServerPosition,
   { flavor, image }: { flavor: Record<string, string>; image: string },
 ): Omit<Server, "role" | "internalInterface"> {
   const subnet = serverSubnet(spec, role, place);
@@ -334,12 +341,12 @@ export interface PlannedStoreServer extends StoreServer {
 function planStoreServers(spec: Spec, servers: readonly StoreServer[]): PlannedStoreServer[] {
   return servers.map((node) => {
     const members = servers.filter(({ store }) => store === node.store);
-    const { row } = storeOf(node.store);
+    const { addressRow: row } = storeOf(node.store);
     return {
       ...node,
       founder: members[0] === node,
       peers: members.filter((each) => each !== node).map(({ internal }) => internal),
-      places: Array.from({ length: MOST_DATACENTERS }, (_, index) =>
+      places: Array.from({ length: MAX_DATACENTERS }, (_, index) =>
         internalAddress(spec, "store", { slot: index + 1, row }),
       ),
     };

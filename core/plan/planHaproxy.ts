@@ -1,6 +1,6 @@
 import { parseNetwork } from "../config/ip";
 import type { HttpService, Service, Spec } from "../config/spec";
-import { requestsOf, share } from "../tiers/app/capacity";
+import { concurrentRequestsOf, requestsPerService } from "../tiers/app/capacity";
 import { RUNTIMES } from "../tiers/app/runtimes";
 import type { DatabaseCluster } from "../tiers/database/cluster";
 import { databaseBackends, databaseFrontends, planPeers } from "./database/haproxy";
@@ -10,28 +10,28 @@ import {
   certificatePath,
   type ConnectionLimits,
   type Frontend,
-  type Haproxy,
-  type Metrics,
+  type HaproxyPlan,
+  type MetricsListener,
   METRICS_PORT,
-  type Rule,
+  type RoutingRule,
   WEBSOCKET_SUFFIX,
 } from "./haproxy";
 import { planHeaders } from "./headers";
-import { planCheck } from "./health";
-import { type HaproxyRelease, ROWS } from "./releases";
-import { bySpecificity, matchesOf } from "./routing";
-import type { BackendServer, LoadBalancer, Servers } from "./servers";
+import { planHttpCheck } from "./health";
+import { type HaproxyFeatures, FEATURES_BY_RELEASE } from "./releases";
+import { compareBySpecificity, listRequestMatches } from "./routing";
+import type { BackendServer, LoadBalancer, ServersByRole } from "./servers";
 import { HAPROXY_TIMERS, STORE_TIMERS } from "./timers";
-import { backendOf, storeOf } from "../tiers/store/stores";
+import { storeBackendOf, storeOf } from "../tiers/store/stores";
 import { AGENT_PORT } from "../tiers/app/agent";
 
 export function planHaproxy(
   spec: Spec,
   node: LoadBalancer,
-  servers: Servers,
+  servers: ServersByRole,
   database: DatabaseCluster | undefined,
-): Haproxy {
-  const release = ROWS[node.release].haproxy;
+): HaproxyPlan {
+  const release = FEATURES_BY_RELEASE[node.release].haproxy;
   const serverTimeouts = spec.services.map(({ timeouts }) => timeouts.server ?? 0);
   const backends = spec.services.flatMap((service) => serviceBackends(spec, service, servers, release));
   const peers = database && planPeers(database, node, servers.balancers);
@@ -40,7 +40,7 @@ export function planHaproxy(
     ...(peers && { peers }),
     abortOnClose: spec.clients.abortOnClose,
     frontends: [
-      ...limited(spec, [...httpFrontends(spec, backends), ...tcpFrontends(spec)], release),
+      ...withConnectionLimits(spec, [...httpFrontends(spec, backends), ...tcpFrontends(spec)], release),
       ...(database ? databaseFrontends(database) : []),
       ...spec.stores.map(({ name }) => storeFrontend(spec, name)),
     ],
@@ -55,7 +55,7 @@ export function planHaproxy(
 }
 
 /** The exporter listens on an external address only if `monitoring.from` has a network of that address family. */
-function planMetrics({ monitoring: { from } }: Spec, { internal, external }: LoadBalancer): Metrics {
+function planMetrics({ monitoring: { from } }: Spec, { internal, external }: LoadBalancer): MetricsListener {
   const ipv4 = from.some((network) => parseNetwork(network)!.family === "ipv4");
   const ipv6 = from.some((network) => parseNetwork(network)!.family === "ipv6");
   return {
@@ -67,29 +67,33 @@ function planMetrics({ monitoring: { from } }: Spec, { internal, external }: Loa
 }
 
 /** haproxy's total connection capacity: half of `fd-hard-limit`, or else the global `maxconn`. */
-const ROOM = { byDescriptors: 25_000, byNumber: 20_000 };
+const CONNECTION_CAPACITY = { byDescriptors: 25_000, byNumber: 20_000 };
 
 /**
  * The public frontends share 80% of the capacity equally, so that connections remain for the database and the metrics.
  */
-function limited(spec: Spec, frontends: Omit<Frontend, "limits">[], { fdHardLimit }: HaproxyRelease): Frontend[] {
-  const capacity = fdHardLimit ? ROOM.byDescriptors : ROOM.byNumber;
+function withConnectionLimits(
+  spec: Spec,
+  frontends: Omit<Frontend, "limits">[],
+  { fdHardLimit }: HaproxyFeatures,
+): Frontend[] {
+  const capacity = fdHardLimit ? CONNECTION_CAPACITY.byDescriptors : CONNECTION_CAPACITY.byNumber;
   const limits: ConnectionLimits = {
     total: Math.floor((capacity * 0.8) / frontends.length),
     perClient: spec.clients.connections,
-    unlimited: unlimitedOf(spec),
+    unlimited: listExemptNetworks(spec),
   };
   return frontends.map((front) => ({ ...front, limits }));
 }
 
 /** The networks that are exempt from per-client limits, because many clients share one address there. */
-function unlimitedOf({ clients, services }: Spec): string[] {
+function listExemptNetworks({ clients, services }: Spec): string[] {
   const proxies = services.flatMap((service) => (service.kind === "http" ? service.trustedProxies : []));
   return [...new Set([...clients.unlimited, ...proxies])].sort();
 }
 
 function httpFrontends(spec: Spec, backends: Backend[]): Frontend[] {
-  const toServers = ({ name }: HttpService): Rule["action"] => {
+  const toServers = ({ name }: HttpService): RoutingRule["action"] => {
     const webSocketBackend = backends.find((each) => each.name === name + WEBSOCKET_SUFFIX)?.name;
     return { backend: name, ...(webSocketBackend !== undefined && { webSocketBackend }) };
   };
@@ -102,9 +106,9 @@ function httpFrontends(spec: Spec, backends: Backend[]): Frontend[] {
       name: "http-in",
       mode: "http",
       scheme: "http",
-      binds: shared(plain.flatMap((service) => binds(spec, service, service.http!))),
-      ...patience(plain),
-      rules: rules(
+      binds: mergeBinds(plain.flatMap((service) => planServiceBinds(spec, service, service.http!))),
+      ...planClientTimeout(plain),
+      rules: planRoutingRules(
         spec,
         plain,
         (service) => service.http!,
@@ -117,28 +121,28 @@ function httpFrontends(spec: Spec, backends: Backend[]): Frontend[] {
       name: "https-in",
       mode: "http",
       scheme: "https",
-      binds: shared(
-        secure.toSorted(takesAllFirst).flatMap((service) =>
-          binds(spec, service, service.https!.port).map((bind) => ({
+      binds: mergeBinds(
+        secure.toSorted(compareCatchAllFirst).flatMap((service) =>
+          planServiceBinds(spec, service, service.https!.port).map((bind) => ({
             ...bind,
             certificate: certificatePath(service.https!.certificate),
           })),
         ),
       ),
-      ...patience(secure),
-      rules: rules(spec, secure, (service) => service.https!.port, toServers),
+      ...planClientTimeout(secure),
+      rules: planRoutingRules(spec, secure, (service) => service.https!.port, toServers),
     });
   }
   return frontends;
 }
 
 /** Sorts services without `hosts` first, so that their certificate is the default for unknown host names. */
-function takesAllFirst(a: HttpService, b: HttpService): number {
+function compareCatchAllFirst(a: HttpService, b: HttpService): number {
   return Number(a.hosts.length > 0) - Number(b.hosts.length > 0);
 }
 
 /** Merges binds with the same address and port into one that has all their certificates. */
-function shared(binds: Bind[]): Bind[] {
+function mergeBinds(binds: Bind[]): Bind[] {
   const found = new Map<string, Bind>();
   for (const bind of binds) {
     const key = `${bind.address} ${bind.port}`;
@@ -159,17 +163,17 @@ function shared(binds: Bind[]): Bind[] {
 const MAX_INLINE_CERTIFICATES = 20;
 
 /** Raises a frontend's client timeout to the longest server timeout of its services. */
-function patience(services: HttpService[]): Pick<Frontend, "clientTimeout"> {
+function planClientTimeout(services: HttpService[]): Pick<Frontend, "clientTimeout"> {
   const longest = Math.max(...services.map(({ timeouts }) => timeouts.server ?? 0));
   return longest > HAPROXY_TIMERS.client ? { clientTimeout: longest } : {};
 }
 
-function rules(
+function planRoutingRules(
   spec: Spec,
   services: HttpService[],
   port: (service: HttpService) => number,
-  action: (service: HttpService) => Rule["action"],
-): Rule[] {
+  action: (service: HttpService) => RoutingRule["action"],
+): RoutingRule[] {
   const routesByHostOrPath = services.some(({ hosts, paths }) => hosts.length + paths.length > 0);
   if (services.length === 1 && !routesByHostOrPath)
     return [{ service: services[0]!.name, action: action(services[0]!) }];
@@ -180,8 +184,8 @@ function rules(
   }));
   if (!routesByHostOrPath) return all;
   return all
-    .flatMap((rule, index) => matchesOf(services[index]!).map((match) => ({ ...rule, match })))
-    .sort((a, b) => bySpecificity(a.match, b.match));
+    .flatMap((rule, index) => listRequestMatches(services[index]!).map((match) => ({ ...rule, match })))
+    .sort((a, b) => compareBySpecificity(a.match, b.match));
 }
 
 function tcpFrontends(spec: Spec): Frontend[] {
@@ -192,7 +196,7 @@ function tcpFrontends(spec: Spec): Frontend[] {
           {
             name: `${service.name}-in`,
             mode: "tcp" as const,
-            binds: binds(spec, service, service.port),
+            binds: planServiceBinds(spec, service, service.port),
             rules: [{ service: service.name, action: { backend: service.name } }],
           },
         ],
@@ -200,7 +204,7 @@ function tcpFrontends(spec: Spec): Frontend[] {
 }
 
 function storeFrontend({ internal }: Spec, name: string): Frontend {
-  const backend = backendOf(name);
+  const backend = storeBackendOf(name);
   return {
     name: `${name}.in`,
     mode: "tcp",
@@ -210,11 +214,11 @@ function storeFrontend({ internal }: Spec, name: string): Frontend {
   };
 }
 
-function storeBackend({ name, settings }: Spec["stores"][number], { stores }: Servers): Backend {
+function storeBackend({ name, settings }: Spec["stores"][number], { stores }: ServersByRole): Backend {
   const { check, port } = storeOf(name);
-  const silence = storeOf(name).silence?.(settings);
+  const silence = storeOf(name).checkTimeoutSeconds?.(settings);
   return {
-    name: backendOf(name),
+    name: storeBackendOf(name),
     mode: "tcp",
     check: {
       kind: "dialogue",
@@ -234,18 +238,21 @@ function connectionLimit(spec: Spec, service: Service, { group, capacity }: Back
   if (configured !== undefined) return configured === "unlimited" ? {} : { most: configured };
   if (!capacity) return {};
   return {
-    most: share(requestsOf(capacity), spec.services.filter(({ servers }) => servers === group).length),
+    most: requestsPerService(
+      concurrentRequestsOf(capacity),
+      spec.services.filter(({ servers }) => servers === group).length,
+    ),
   };
 }
 
-function uploads(
+function planUploadLimits(
   spec: Spec,
   { maxUploadsPerClient: perClient }: HttpService,
   servers: Backend["servers"],
-  { waitsForBody }: HaproxyRelease,
+  { waitsForBody }: HaproxyFeatures,
 ): Pick<Backend, "uploads"> {
   if (!waitsForBody || (perClient === undefined && servers.every(({ most }) => most === undefined))) return {};
-  return { uploads: { ...(perClient !== undefined && { perClient }), unlimited: unlimitedOf(spec) } };
+  return { uploads: { ...(perClient !== undefined && { perClient }), unlimited: listExemptNetworks(spec) } };
 }
 
 /**
@@ -256,7 +263,7 @@ function uploads(
  * and the whole queue. It must therefore be marked down before a request runs out of retries. With a single server,
  * retrying it is better.
  */
-function givingWay(apps: BackendServer[]): Pick<Backend, "errorLimit" | "agent"> {
+function planDrainSettings(apps: BackendServer[]): Pick<Backend, "errorLimit" | "agent"> {
   const managed = apps.filter(({ capacity }) => capacity !== undefined);
   return managed.length > 1
     ? { errorLimit: HAPROXY_TIMERS.retries - 1, agent: { port: AGENT_PORT, inter: HAPROXY_TIMERS.inter } }
@@ -264,17 +271,22 @@ function givingWay(apps: BackendServer[]): Pick<Backend, "errorLimit" | "agent">
 }
 
 /** The service's backend, and a second one for WebSockets if the first has a computed limit that does not apply to them. */
-function serviceBackends(spec: Spec, service: Service, { apps: all }: Servers, release: HaproxyRelease): Backend[] {
+function serviceBackends(
+  spec: Spec,
+  service: Service,
+  { apps: all }: ServersByRole,
+  release: HaproxyFeatures,
+): Backend[] {
   const apps = all.filter((app) => app.group === service.servers);
   const { server, tunnel, queue } = service.timeouts;
   const unlimited: Backend = {
     name: service.name,
     mode: service.kind,
-    check: service.kind === "http" ? planCheck(spec, service) : { kind: "tcp" },
+    check: service.kind === "http" ? planHttpCheck(spec, service) : { kind: "tcp" },
     ...(service.kind === "http" && { headers: planHeaders(service, release) }),
     ...(server !== undefined && { serverTimeout: server }),
     ...(tunnel !== undefined && { tunnelTimeout: tunnel }),
-    ...givingWay(apps),
+    ...planDrainSettings(apps),
     servers: apps.map((app) => ({ name: app.hostname, address: app.internal, port: app.port, backup: false })),
   };
   const servers = unlimited.servers.map((each, index) => ({
@@ -285,7 +297,7 @@ function serviceBackends(spec: Spec, service: Service, { apps: all }: Servers, r
   const backend: Backend = {
     ...unlimited,
     ...(queue !== undefined && { queueTimeout: queue }),
-    ...(service.kind === "http" && uploads(spec, service, servers, release)),
+    ...(service.kind === "http" && planUploadLimits(spec, service, servers, release)),
     ...(hasComputedLimit && { hasComputedLimit }),
     servers,
   };
@@ -295,7 +307,7 @@ function serviceBackends(spec: Spec, service: Service, { apps: all }: Servers, r
     : [backend];
 }
 
-function binds(spec: Spec, service: Service, port: number): Bind[] {
+function planServiceBinds(spec: Spec, service: Service, port: number): Bind[] {
   return vipAddresses(spec, service).map((address) => ({ address, port }));
 }
 

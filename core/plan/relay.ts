@@ -1,5 +1,5 @@
 import { parseIp } from "../config/ip";
-import type { Bind, Haproxy } from "./haproxy";
+import type { Bind, HaproxyPlan } from "./haproxy";
 import type { LoadBalancer } from "./servers";
 
 /** UDP ports on the load balancers' internal addresses, for the VXLAN tunnel (RFC 7348) and for drain announcements. */
@@ -11,8 +11,8 @@ export const DRAIN_PORT = 8405;
  * no state for to the draining former master, which still serves the connections that it accepted.
  */
 export interface Relay {
-  self: RelayEnd;
-  peers: RelayEnd[];
+  self: RelayEndpoint;
+  peers: RelayEndpoint[];
   externalInterface: string;
   internalInterface: string;
   /** The VIP addresses and ports that haproxy listens on, by address family. */
@@ -23,7 +23,7 @@ export interface Relay {
  * A load balancer's VXLAN endpoint. It is derived from the internal address only, so adding or removing a peer never
  * changes it.
  */
-export interface RelayEnd {
+export interface RelayEndpoint {
   internal: string;
   mac: string;
   linkLocal: string;
@@ -31,14 +31,14 @@ export interface RelayEnd {
   mark: string;
 }
 
-export function planRelay(node: LoadBalancer, balancers: LoadBalancer[], haproxy: Haproxy): Relay {
+export function planRelay(node: LoadBalancer, balancers: LoadBalancer[], haproxy: HaproxyPlan): Relay {
   const binds = haproxy.frontends.flatMap((frontend) => frontend.binds);
   const family = (address: string): "ipv4" | "ipv6" => (address.includes(":") ? "ipv6" : "ipv4");
   return {
-    self: relayEnd(node.internal),
+    self: deriveRelayEndpoint(node.internal),
     peers: balancers
       .filter((peer) => peer.id !== node.id)
-      .map((peer) => relayEnd(peer.internal))
+      .map((peer) => deriveRelayEndpoint(peer.internal))
       .sort((a, b) => (a.mac < b.mac ? -1 : 1)),
     externalInterface: node.externalInterface,
     internalInterface: node.internalInterface,
@@ -50,7 +50,7 @@ export function planRelay(node: LoadBalancer, balancers: LoadBalancer[], haproxy
 }
 
 /** Derives the VXLAN endpoint of the load balancer with this internal address. */
-export function relayEnd(internal: string): RelayEnd {
+export function deriveRelayEndpoint(internal: string): RelayEndpoint {
   const address = parseIp(internal);
   if (!address) throw new Error(`Invalid IP address: ${internal}`);
   const hex = address.value.toString(16).padStart(8, "0");

@@ -1,7 +1,7 @@
-import type { Release } from "../config/hosts";
+import type { OsRelease } from "../config/hosts";
 
 /** The features of an OS release's keepalived, taken from its keepalived.conf(5) and tested with its daemon. */
-export interface KeepalivedRelease {
+export interface KeepalivedFeatures {
   version: string;
   /** `keepalived -t` validates a configuration without running it (from 2.0.19). */
   configTest: boolean;
@@ -51,7 +51,7 @@ export interface KeepalivedRelease {
 }
 
 /** The features of an OS release's haproxy, taken from the configuration manual of that version. */
-export interface HaproxyRelease {
+export interface HaproxyFeatures {
   version: string;
   /** `haproxy -c -dW` treats warnings as errors. */
   strictCheck: boolean;
@@ -84,12 +84,12 @@ export interface HaproxyRelease {
   waitsForBody: boolean;
 }
 
-export interface ReleaseRow {
-  keepalived: KeepalivedRelease;
-  haproxy: HaproxyRelease;
+export interface DaemonFeatures {
+  keepalived: KeepalivedFeatures;
+  haproxy: HaproxyFeatures;
 }
 
-const KEEPALIVED_2_2: Omit<KeepalivedRelease, "version"> = {
+const KEEPALIVED_2_2: Omit<KeepalivedFeatures, "version"> = {
   configTest: true,
   reloadReport: true,
   scriptSecurity: true,
@@ -103,7 +103,7 @@ const KEEPALIVED_2_2: Omit<KeepalivedRelease, "version"> = {
   unicastTtl: true,
 };
 
-const HAPROXY_2_6: Omit<HaproxyRelease, "version"> = {
+const HAPROXY_2_6: Omit<HaproxyFeatures, "version"> = {
   strictCheck: true,
   masterSocket: true,
   chroot: true,
@@ -122,7 +122,7 @@ const HAPROXY_2_6: Omit<HaproxyRelease, "version"> = {
 };
 
 /** The keepalived and haproxy versions that each OS release ships, and their features. */
-export const ROWS: Record<Release, ReleaseRow> = {
+export const FEATURES_BY_RELEASE: Record<OsRelease, DaemonFeatures> = {
   "ubuntu-16.04": {
     keepalived: {
       version: "1.2.19",

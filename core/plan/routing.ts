@@ -3,7 +3,7 @@ import type { HttpService } from "../config/spec";
 /**
  * Selects a service's requests when several services share an address and port. An absent field matches every request.
  */
-export interface Match {
+export interface RequestMatch {
   /** Host names, without a port. */
   names?: string[];
   /** A domain suffix with its leading dot. Matches all subdomains. */
@@ -13,9 +13,9 @@ export interface Match {
 }
 
 /** Lists the conditions that select a service. A request must satisfy one of them. */
-export function matchesOf({ hosts, paths }: Pick<HttpService, "hosts" | "paths">): Match[] {
+export function listRequestMatches({ hosts, paths }: Pick<HttpService, "hosts" | "paths">): RequestMatch[] {
   const names = hosts.filter((host) => !host.startsWith("*"));
-  const byHost: Match[] = [
+  const byHost: RequestMatch[] = [
     ...(names.length > 0 ? [{ names }] : []),
     ...hosts.filter((host) => host.startsWith("*")).map((host) => ({ below: host.slice(1) })),
   ];
@@ -24,14 +24,14 @@ export function matchesOf({ hosts, paths }: Pick<HttpService, "hosts" | "paths">
 }
 
 /** Sorts the most specific match first: exact host names before wildcards, then longer paths before shorter ones. */
-export function bySpecificity(a: Match, b: Match): number {
-  const host = ({ names, below = "" }: Match): number => (names ? Infinity : below.length);
+export function compareBySpecificity(a: RequestMatch, b: RequestMatch): number {
+  const host = ({ names, below = "" }: RequestMatch): number => (names ? Infinity : below.length);
   const [x, y] = [host(a), host(b)];
   return x === y ? (b.path ?? "").length - (a.path ?? "").length : y > x ? 1 : -1;
 }
 
 /** Evaluates a match in the same way as the rules in the rendered haproxy.cfg. */
-export function isMet({ names, below, path }: Match, host: string, requestPath: string): boolean {
+export function matchesRequest({ names, below, path }: RequestMatch, host: string, requestPath: string): boolean {
   const name = host.toLowerCase().replace(/\.$/, "");
   return (
     (names?.includes(name) ?? true) &&
@@ -41,6 +41,6 @@ export function isMet({ names, below, path }: Match, host: string, requestPath: 
 }
 
 /** A sample request that satisfies the match, and normally no more specific one. */
-export function example({ names, below, path }: Match): { host: string; path: string } {
+export function sampleRequest({ names, below, path }: RequestMatch): { host: string; path: string } {
   return { host: names?.[0] ?? (below === undefined ? "" : `any-other-name${below}`), path: path ?? "/" };
 }

@@ -1,4 +1,4 @@
-import type { ExistingBalancer, ExistingHost, Release } from "../config/hosts";
+import type { ExistingBalancer, ExistingHost, OsRelease } from "../config/hosts";
 import type { Capacity } from "../tiers/app/capacity";
 
 /** The server roles, in rollout order. */
@@ -6,7 +6,7 @@ export const ROLES = ["load-balancer", "database", "witness", "store", "app-serv
 export type Role = (typeof ROLES)[number];
 
 /** Maps each component type to its role. The type appears in the URN of every resource that belongs to a server. */
-export const COMPONENTS: Readonly<Record<string, Role>> = {
+export const ROLE_BY_COMPONENT_TYPE: Readonly<Record<string, Role>> = {
   "ha-cluster:index:LoadBalancer": "load-balancer",
   "ha-cluster:index:DatabaseServer": "database",
   "ha-cluster:index:Witness": "witness",
@@ -15,16 +15,16 @@ export const COMPONENTS: Readonly<Record<string, Role>> = {
 };
 
 /** Whether a server of this role is added and removed only together with its datacenter. */
-export function isOfDatacenter({ role }: { role: Role }): boolean {
+export function isTiedToDatacenter({ role }: { role: Role }): boolean {
   return role === "load-balancer" || role === "database" || role === "witness";
 }
 
 /** The datacenter whose load balancer is the SSH jump host for this server. */
-export function reachedBy({ datacenter, jump }: Pick<Server, "datacenter" | "jump">): string {
+export function jumpDatacenterOf({ datacenter, jump }: Pick<Server, "datacenter" | "jump">): string {
   return jump ?? datacenter;
 }
 
-export function byRole<T>(valueFor: (role: Role) => T): Record<Role, T> {
+export function mapRoles<T>(valueFor: (role: Role) => T): Record<Role, T> {
   return Object.fromEntries(ROLES.map((role) => [role, valueFor(role)])) as Record<Role, T>;
 }
 
@@ -56,7 +56,7 @@ export interface LoadBalancer extends Server {
   externalInterface: string;
   external: { ipv4: string; ipv6?: string };
   basePriority: number;
-  release: Release;
+  release: OsRelease;
   /** Set for an existing host, and absent for a cloud server. */
   host?: ExistingBalancer;
   /** Whether ha-cluster configures the IPv6 address. An existing host may already have it. */
@@ -117,7 +117,7 @@ export interface AppServer extends Server, BackendServer {
   host?: ExistingHost;
 }
 
-export interface Servers {
+export interface ServersByRole {
   balancers: LoadBalancer[];
   databases: DatabaseServer[];
   stores: StoreServer[];

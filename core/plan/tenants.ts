@@ -1,8 +1,8 @@
-import type { NamedFile } from "../config/stackFiles";
+import type { NamedStackFile } from "../config/stackFiles";
 import type { Problem } from "../config/problems";
 import type { Spec } from "../config/spec";
 import { validate } from "../config/validate";
-import { type Plan, plan } from "./plan";
+import { type Plan, createPlan } from "./plan";
 
 /**
  * One customer of the provider, as described by its stack file. Its addresses must not conflict with another
@@ -21,13 +21,13 @@ export interface Tenant {
  * Plans the other customers from their stack files only; their deployed state is not read. An invalid file causes a
  * warning, because it must not block this stack.
  */
-export function tenantsOf(files: readonly NamedFile[]): { tenants: Tenant[]; warnings: Problem[] } {
+export function planTenants(files: readonly NamedStackFile[]): { tenants: Tenant[]; warnings: Problem[] } {
   const tenants: Tenant[] = [];
   const warnings: Problem[] = [];
   for (const { file, stack, raw, cloud, problems: unreadable } of files) {
     const { spec, problems } = unreadable.length > 0 ? { problems: unreadable } : validate(raw, stack);
     if (spec) {
-      tenants.push({ file, ...(cloud !== undefined && { cloud }), spec, plan: plan(spec) });
+      tenants.push({ file, ...(cloud !== undefined && { cloud }), spec, plan: createPlan(spec) });
       continue;
     }
     warnings.push({

@@ -55,7 +55,7 @@ export const HTTP_CHECK = {
  * Seconds for which a database connection may be idle. It is long, because pools keep connections open and queries can
  * be slow.
  */
-export const DATABASE_IDLE = 600;
+export const DATABASE_IDLE_SECONDS = 600;
 
 /** TCP keepalive, see tcp(7): the first probe after `idle` seconds, then one every `interval` seconds, `probes` in total. */
 export interface TcpKeepalive {
@@ -71,13 +71,13 @@ export const DATABASE_KEEPALIVE: TcpKeepalive = { idle: 15, interval: 5, probes:
  * The health check timers for databases in which every node accepts writes. `inter` also limits the time to connect, so
  * an unreachable node is marked down after 1.9 to 2.4 s, which is no sooner than its peers evict it.
  */
-export const DATABASE_CHECK = { inter: 0.5, fastInter: 0.2, fall: 3 };
+export const DATABASE_CHECK_TIMERS = { inter: 0.5, fastInter: 0.2, fall: 3 };
 
 /**
  * The health check timers for databases that elect their writer. Only the writer passes, so writes resume only after a
  * check detects the new one.
  */
-export const ELECTED_CHECK = { inter: 0.5, fastInter: 0.2 };
+export const ELECTED_WRITER_CHECK_TIMERS = { inter: 0.5, fastInter: 0.2 };
 
 /**
  * In seconds: the check interval of a store server, and how long a client waits while no server is up (about one
@@ -86,4 +86,4 @@ export const ELECTED_CHECK = { inter: 0.5, fastInter: 0.2 };
 export const STORE_TIMERS = { inter: 0.2, wait: 3 };
 
 /** The timers of keepalived's track scripts, in seconds. keepalived does not start a script that is still running. */
-export const SCRIPT_TIMERS = { interval: 1, timeout: 2 };
+export const TRACK_SCRIPT_TIMERS = { interval: 1, timeout: 2 };

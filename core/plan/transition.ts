@@ -1,14 +1,14 @@
-import { databaseFlow } from "./firewall";
+import { databaseFrontendRule } from "./firewall";
 import { type Bind, type Frontend, isDatabaseFrontend } from "./haproxy";
-import type { NeighbouringNetwork } from "./networks";
-import type { OwnAddress, Plan, PlannedLoadBalancer } from "./plan";
+import type { MonitoredNetwork } from "./networks";
+import type { InterfaceAddress, Plan, PlannedLoadBalancer } from "./plan";
 import { planRelay } from "./relay";
 import type { VrrpInstance } from "./vrrp";
-import { portsOf } from "../tiers/database/engines";
-import { isOfStore } from "../tiers/store/stores";
+import { databasePortsOf } from "../tiers/database/engines";
+import { isStoreSection } from "../tiers/store/stores";
 
 /** The settings that identify a VRRP instance's adverts to its peers. */
-export interface Advert {
+export interface TransitionAdvert {
   routerId: number;
   addresses: string[];
   transport: VrrpInstance["transport"];
@@ -28,7 +28,7 @@ export interface Transition {
   /** Previous internal VIPs that servers may still use as their gateway. */
   gateways: string[];
   /** Advert settings by instance name. Instances that are not listed advertise as planned. */
-  adverts: Record<string, Advert>;
+  adverts: Record<string, TransitionAdvert>;
   /** By server address, the previous port of each application that has not moved to its planned port yet. */
   ports: Record<string, number>;
   /**
@@ -37,11 +37,11 @@ export interface Transition {
    */
   shares: Record<string, number>;
   /** By load balancer id, the previous external addresses that it keeps in addition to the planned ones. */
-  formerly: Record<string, OwnAddress[]>;
+  formerly: Record<string, InterfaceAddress[]>;
 }
 
 /** Returns the plan and one of its load balancers with the transition applied. */
-export function inTransition(
+export function applyTransition(
   plan: Plan,
   node: PlannedLoadBalancer,
   { endpoints: writers, readers = [], gateways, adverts, ports, shares, formerly }: Transition,
@@ -50,13 +50,13 @@ export function inTransition(
   const endpoints = [...writers, ...readers];
   const flows = { ...firewall.flows };
   for (const port of new Set(endpoints.map((each) => each.port))) {
-    if (!portsOf(database!).includes(port))
-      flows["lb-internal"] = [...flows["lb-internal"], databaseFlow(port, firewall.masquerade)];
+    if (!databasePortsOf(database!).includes(port))
+      flows["lb-internal"] = [...flows["lb-internal"], databaseFrontendRule(port, firewall.masquerade)];
   }
   const retainedVips = [...new Set([...gateways, ...endpoints.map(({ address }) => address)])];
   const formerBinds = (frontend: Frontend): Bind[] => {
     if (isDatabaseFrontend(frontend)) return endpoints;
-    const vips = isOfStore(frontend.name) ? retainedVips.filter((address) => address !== plan.internal.vip) : [];
+    const vips = isStoreSection(frontend.name) ? retainedVips.filter((address) => address !== plan.internal.vip) : [];
     return vips.map((address) => ({ ...frontend.binds[0]!, address }));
   };
   const haproxy = {
@@ -80,12 +80,12 @@ export function inTransition(
       ...node,
       haproxy,
       formerly: formerly[node.id] ?? [],
-      networks: [...node.networks, ...formerNetworks(node.id, formerly)],
+      networks: [...node.networks, ...previousMonitoredNetworks(node.id, formerly)],
       relay: planRelay(node, plan.loadBalancers, haproxy),
       syncGroup: {
         ...node.syncGroup,
         instances: node.syncGroup.instances.map((instance) =>
-          advertising(instance, adverts[instance.name], instance.name === "INTERN" ? retainedVips : []),
+          withAdvertSettings(instance, adverts[instance.name], instance.name === "INTERN" ? retainedVips : []),
         ),
       },
     },
@@ -97,7 +97,7 @@ export function inTransition(
  * as up if a peer answers on either. This is needed because the first load balancer to move has no peers on the new
  * addresses yet.
  */
-function formerNetworks(id: string, formerly: Transition["formerly"]): NeighbouringNetwork[] {
+function previousMonitoredNetworks(id: string, formerly: Transition["formerly"]): MonitoredNetwork[] {
   const isIpv6 = (address: string): boolean => address.includes(":");
   return (formerly[id] ?? []).map(({ address: source }) => ({
     name: isIpv6(source) ? "external-ipv6" : "external-ipv4",
@@ -114,9 +114,9 @@ function formerNetworks(id: string, formerly: Transition["formerly"]): Neighbour
  *
  * @param extraAddresses addresses that the instance holds in addition to the planned ones
  */
-function advertising(
+function withAdvertSettings(
   instance: VrrpInstance,
-  advert: Advert | undefined,
+  advert: TransitionAdvert | undefined,
   extraAddresses: readonly string[],
 ): VrrpInstance {
   const { virtualAddress: own, furtherAddresses, excludedAddresses } = instance;

@@ -1,8 +1,8 @@
 import { SCRIPTS } from "../base/file";
 import type { Spec } from "../config/spec";
-import { type KeepalivedRelease, ROWS } from "./releases";
+import { type KeepalivedFeatures, FEATURES_BY_RELEASE } from "./releases";
 import type { LoadBalancer } from "./servers";
-import { SCRIPT_TIMERS } from "./timers";
+import { TRACK_SCRIPT_TIMERS } from "./timers";
 
 /** keepalived's vrrp_sync_group: all its instances are master on the same load balancer, or on none. */
 export interface SyncGroup {
@@ -10,7 +10,7 @@ export interface SyncGroup {
   instances: VrrpInstance[];
   scripts: TrackScript[];
   /** The features of this server's keepalived version. */
-  release: KeepalivedRelease;
+  release: KeepalivedFeatures;
 }
 
 export interface VrrpInstance {
@@ -71,7 +71,7 @@ export interface TrackScript {
  * keeps the sum above 0). `draining` applies only to backups, and ranks them below all healthy load balancers but above
  * failing ones.
  */
-const WEIGHT = { sticky: 50, haproxy: -80, network: -80, maintenance: -200, draining: -42 };
+const TRACK_SCRIPT_WEIGHTS = { sticky: 50, haproxy: -80, network: -80, maintenance: -200, draining: -42 };
 
 /**
  * Returns 128, 114 or 100. The differences are smaller than any weight. They break ties, and keep two backups from
@@ -86,28 +86,28 @@ export function planVrrp(spec: Spec, node: LoadBalancer, balancers: LoadBalancer
   return {
     name: "VG_1",
     instances: [
-      ...external4(spec, node, balancers),
-      ...external6(spec, node, balancers),
-      internal(spec, node, balancers),
+      ...planExternalIpv4Instance(spec, node, balancers),
+      ...planExternalIpv6Instance(spec, node, balancers),
+      planInternalInstance(spec, node, balancers),
     ],
     scripts: [
-      script("haproxy", WEIGHT.haproxy, 2),
-      script("network", WEIGHT.network, 3),
-      script("maintenance", WEIGHT.maintenance, 1),
-      script("master", WEIGHT.sticky, 1),
+      planTrackScript("haproxy", TRACK_SCRIPT_WEIGHTS.haproxy, 2),
+      planTrackScript("network", TRACK_SCRIPT_WEIGHTS.network, 3),
+      planTrackScript("maintenance", TRACK_SCRIPT_WEIGHTS.maintenance, 1),
+      planTrackScript("master", TRACK_SCRIPT_WEIGHTS.sticky, 1),
       // Existing hosts have no relay, so they never drain.
-      ...(spec.machines.source === "openstack" ? [script("draining", WEIGHT.draining, 1)] : []),
+      ...(spec.machines.source === "openstack" ? [planTrackScript("draining", TRACK_SCRIPT_WEIGHTS.draining, 1)] : []),
     ],
-    release: ROWS[node.release].keepalived,
+    release: FEATURES_BY_RELEASE[node.release].keepalived,
   };
 }
 
 /** `count` is both `fall` and `rise`: the number of consecutive results that change the script's state. */
-function script(name: string, weight: number, count: number): TrackScript {
-  return { name, script: `${SCRIPTS}/check-${name}.sh`, weight, ...SCRIPT_TIMERS, fall: count, rise: count };
+function planTrackScript(name: string, weight: number, count: number): TrackScript {
+  return { name, script: `${SCRIPTS}/check-${name}.sh`, weight, ...TRACK_SCRIPT_TIMERS, fall: count, rise: count };
 }
 
-function external4(spec: Spec, node: LoadBalancer, balancers: LoadBalancer[]): VrrpInstance[] {
+function planExternalIpv4Instance(spec: Spec, node: LoadBalancer, balancers: LoadBalancer[]): VrrpInstance[] {
   const device = spec.interfaces.external;
   const addresses = (advertised: boolean): VirtualAddress[] =>
     spec.vips
@@ -117,7 +117,7 @@ function external4(spec: Spec, node: LoadBalancer, balancers: LoadBalancer[]): V
   if (!first) return [];
   return [
     {
-      ...ofIpv4(spec, node, balancers, (each) => each.external.ipv4),
+      ...commonIpv4Settings(spec, node, balancers, (each) => each.external.ipv4),
       name: "EXTERN",
       interface: device,
       routerId: spec.vrrp.routerIds.ipv4,
@@ -134,11 +134,11 @@ function external4(spec: Spec, node: LoadBalancer, balancers: LoadBalancer[]): V
  * become a second master, unless another instance of its sync group still receives the master's adverts. Existing hosts
  * keep the version of their hand-written configuration.
  */
-function internal(spec: Spec, node: LoadBalancer, balancers: LoadBalancer[]): VrrpInstance {
+function planInternalInstance(spec: Spec, node: LoadBalancer, balancers: LoadBalancer[]): VrrpInstance {
   const device = spec.interfaces.internal;
   const isCloudServer = spec.machines.source === "openstack";
   return {
-    ...ofIpv4(spec, node, balancers, (each) => each.internal),
+    ...commonIpv4Settings(spec, node, balancers, (each) => each.internal),
     ...(isCloudServer ? { version: 3 as const, authentication: false } : {}),
     name: "INTERN",
     interface: device,
@@ -149,17 +149,17 @@ function internal(spec: Spec, node: LoadBalancer, balancers: LoadBalancer[]): Vr
   };
 }
 
-type Common = Pick<
+type CommonInstanceSettings = Pick<
   VrrpInstance,
   "priority" | "advertInterval" | "version" | "authentication" | "sourceIp" | "transport" | "peers" | "near"
 >;
 
-function ofIpv4(
+function commonIpv4Settings(
   { vrrp }: Spec,
   node: LoadBalancer,
   balancers: LoadBalancer[],
   address: (balancer: LoadBalancer) => string,
-): Common {
+): CommonInstanceSettings {
   return {
     priority: node.basePriority,
     advertInterval: vrrp.advertInterval,
@@ -167,9 +167,11 @@ function ofIpv4(
     authentication: vrrp.authentication,
     sourceIp: address(node),
     transport: vrrp.transport,
-    peers: others(node, balancers).map(address).sort(),
+    peers: otherLoadBalancers(node, balancers).map(address).sort(),
     // Every keepalived version sends IPv4 adverts with a TTL of 255.
-    near: ROWS[node.release].keepalived.unicastTtl ? others(node, balancers).map(address).sort() : [],
+    near: FEATURES_BY_RELEASE[node.release].keepalived.unicastTtl
+      ? otherLoadBalancers(node, balancers).map(address).sort()
+      : [],
   };
 }
 
@@ -177,7 +179,7 @@ function ofIpv4(
  * The IPv6 instance always uses unicast. Without an explicit source, keepalived would use a link-local address that the
  * peers do not expect.
  */
-function external6(spec: Spec, node: LoadBalancer, balancers: LoadBalancer[]): VrrpInstance[] {
+function planExternalIpv6Instance(spec: Spec, node: LoadBalancer, balancers: LoadBalancer[]): VrrpInstance[] {
   const device = spec.interfaces.external;
   const vips = spec.vips.flatMap(({ ipv6 }) =>
     ipv6 === undefined ? [] : [{ address: ipv6, prefixLength: 128, interface: device }],
@@ -186,7 +188,7 @@ function external6(spec: Spec, node: LoadBalancer, balancers: LoadBalancer[]): V
   if (vips.length === 0 || sourceIp === undefined) return [];
   const routerId = spec.vrrp.routerIds.ipv6;
   // If one load balancer needs the link-local address, all use it, because their adverts must match.
-  const linkLocalFirst = balancers.some((each) => ROWS[each.release].keepalived.linkLocalFirst);
+  const linkLocalFirst = balancers.some((each) => FEATURES_BY_RELEASE[each.release].keepalived.linkLocalFirst);
   const linkLocal = { address: `fe80::5:${routerId.toString(16)}`, prefixLength: 128, interface: device };
   const [first, ...excluded] = linkLocalFirst ? [linkLocal, ...vips] : vips;
   return [
@@ -197,11 +199,11 @@ function external6(spec: Spec, node: LoadBalancer, balancers: LoadBalancer[]): V
       authentication: false,
       sourceIp,
       transport: "unicast",
-      peers: others(node, balancers)
+      peers: otherLoadBalancers(node, balancers)
         .map((peer) => peer.external.ipv6!)
         .sort(),
-      near: others(node, balancers)
-        .filter((peer) => [node, peer].every(({ release }) => ROWS[release].keepalived.unicastTtl))
+      near: otherLoadBalancers(node, balancers)
+        .filter((peer) => [node, peer].every(({ release }) => FEATURES_BY_RELEASE[release].keepalived.unicastTtl))
         .map((peer) => peer.external.ipv6!)
         .sort(),
       name: "EXTERN6",
@@ -214,6 +216,6 @@ function external6(spec: Spec, node: LoadBalancer, balancers: LoadBalancer[]): V
   ];
 }
 
-function others(node: LoadBalancer, balancers: LoadBalancer[]): LoadBalancer[] {
+function otherLoadBalancers(node: LoadBalancer, balancers: LoadBalancer[]): LoadBalancer[] {
   return balancers.filter((peer) => peer.id !== node.id);
 }

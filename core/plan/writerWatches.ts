@@ -1,6 +1,6 @@
 import { databaseOf } from "../tiers/database/cluster";
 import { engineOf } from "../tiers/database/engines";
-import type { Watch } from "../tiers/elected/elected";
+import type { MonitorSettings } from "../tiers/elected/elected";
 import { storeOf } from "../tiers/store/stores";
 import type { Plan, PlannedDatabase, PlannedStoreServer } from "./plan";
 
@@ -8,7 +8,7 @@ import type { Plan, PlannedDatabase, PlannedStoreServer } from "./plan";
  * Plans the watchdog that speeds up a server's writer failover. Returns at most one, and none if the load balancers
  * choose the writer.
  */
-export function watchesOf(plan: Plan, node: PlannedDatabase | PlannedStoreServer): Watch[] {
+export function planWriterWatches(plan: Plan, node: PlannedDatabase | PlannedStoreServer): MonitorSettings[] {
   const cluster = databaseOf(plan);
   const [failover, members] =
     node.role === "store"

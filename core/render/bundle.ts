@@ -1,15 +1,15 @@
 import type { ConfigFile } from "../base/file";
 
 /** Starts the line before each file of a bundle. */
-export const HEADER = "==> ";
+export const BUNDLE_HEADER_PREFIX = "==> ";
 
 /**
  * Joins files into one plain text, which push.sh reads on stdin and in which `pulumi preview --diff` shows exactly the
  * changed lines. The last line distinguishes a complete bundle from one truncated by a broken connection.
  */
-export function bundle(files: readonly ConfigFile[]): string {
+export function bundleFiles(files: readonly ConfigFile[]): string {
   const sorted = [...files].sort((a, b) => (a.path < b.path ? -1 : 1));
-  return [...sorted.map(section), `${HEADER}end\n`].join("");
+  return [...sorted.map(renderBundleSection), `${BUNDLE_HEADER_PREFIX}end\n`].join("");
 }
 
 /**
@@ -18,15 +18,15 @@ export function bundle(files: readonly ConfigFile[]): string {
  *
  * @param texts the shared texts by name
  */
-export function abridged(text: string, texts: Readonly<Record<string, string>>): string {
+export function compactBundle(text: string, texts: Readonly<Record<string, string>>): string {
   const names = new Map(Object.entries(texts).map(([name, each]) => [each, name]));
-  return sections(text)
+  return splitBundleSections(text)
     .map(([header, body]) => `${[header, names.get(body) ?? []].flat().join(" ")}\n${names.has(body) ? "" : body}`)
     .join("");
 }
 
-/** The inverse of {@link abridged}. A reference to an unknown text is left as it is. */
-export function unabridged(text: string, texts: Readonly<Record<string, string>>): string {
+/** The inverse of {@link compactBundle}. A reference to an unknown text is left as it is. */
+export function expandBundle(text: string, texts: Readonly<Record<string, string>>): string {
   return text.replaceAll(/^(==> \S+ \S+ \S+) (\S+)\n/gm, (line, header: string, name: string) =>
     texts[name] === undefined ? line : `${header}\n${texts[name]}`,
   );
@@ -40,15 +40,15 @@ export function isScript(name: string): boolean {
   return /\.(sh|pl|py)$/.test(name);
 }
 
-/** Returns the shared texts for {@link abridged}: all files in the scripts bundle that are not scripts, by name. */
-export function besideScripts(scripts: string): Record<string, string> {
-  return Object.fromEntries(Object.entries(textsByName(scripts)).filter(([name]) => !isScript(name)));
+/** Returns the shared texts for {@link compactBundle}: all files in the scripts bundle that are not scripts, by name. */
+export function extractSharedTexts(scripts: string): Record<string, string> {
+  return Object.fromEntries(Object.entries(bundleTextsByName(scripts)).filter(([name]) => !isScript(name)));
 }
 
 /** Maps file names to contents, for a bundle whose files are all in one directory. */
-export function textsByName(text: string): Record<string, string> {
+export function bundleTextsByName(text: string): Record<string, string> {
   return Object.fromEntries(
-    sections(text).flatMap(([header, body]) => {
+    splitBundleSections(text).flatMap(([header, body]) => {
       const [, name] = /^==> \S*\/(\S+) /.exec(header) ?? [];
       return name === undefined ? [] : [[name, body]];
     }),
@@ -56,21 +56,23 @@ export function textsByName(text: string): Record<string, string> {
 }
 
 /** Splits a bundle into the header and content of each file. The last entry is the end marker. */
-function sections(text: string): [header: string, body: string][] {
+function splitBundleSections(text: string): [header: string, body: string][] {
   return text.split(/^(?===> )/m).map((section) => {
     const end = section.indexOf("\n");
     return [section.slice(0, end), section.slice(end + 1)];
   });
 }
 
-function section(file: ConfigFile): string {
+function renderBundleSection(file: ConfigFile): string {
   const text = file.text.endsWith("\n") ? file.text : `${file.text}\n`;
   if (text.includes("\r"))
     throw new Error(
       `${file.path} contains carriage returns, which would be read as part of the line: use Unix line endings`,
     );
-  if (text.split("\n").some((line) => line.startsWith(HEADER))) {
-    throw new Error(`${file.path} has a line that starts with "${HEADER}", which separates the files of a bundle`);
+  if (text.split("\n").some((line) => line.startsWith(BUNDLE_HEADER_PREFIX))) {
+    throw new Error(
+      `${file.path} has a line that starts with "${BUNDLE_HEADER_PREFIX}", which separates the files of a bundle`,
+    );
   }
-  return `${HEADER}${file.path} ${file.mode} root:${file.group ?? "root"}\n${text}`;
+  return `${BUNDLE_HEADER_PREFIX}${file.path} ${file.mode} root:${file.group ?? "root"}\n${text}`;
 }

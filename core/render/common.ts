@@ -3,8 +3,8 @@ import { basename } from "node:path";
 import { SCRIPTS, type ConfigFile, file } from "../base/file";
 import { RECOVER_SERVICE } from "./recoverService";
 import { DRAIN_SERVICE, RELAY_SERVICE } from "./relay";
-import type { AllScripts, Owners } from "./scripts";
-import { updatesFiles } from "./updates";
+import type { AllScripts, ScriptOwners } from "./scripts";
+import { updateExclusionFiles } from "./updates";
 import { renderReleaseService } from "./app/files";
 import { sampleFiles, type Samples } from "../tiers/app/samples";
 import { RUNTIMES } from "../tiers/app/runtimes";
@@ -17,7 +17,7 @@ import { AGENT_UNIT } from "../tiers/app/agent";
  * so the state stores them once instead of twice per server; see {@link abridged}. A changed text gets a new name,
  * which triggers a push to the servers that use it.
  */
-export function commonTexts(samples: Samples): AllScripts {
+export function collectSharedTexts(samples: Samples): AllScripts {
   const filesByOwner: Record<string, ConfigFile[]> = {
     "load-balancer": [
       file("ha-cluster-recover.service", RECOVER_SERVICE),
@@ -27,17 +27,17 @@ export function commonTexts(samples: Samples): AllScripts {
     database: [...BACKUP_UNITS],
     "app-server": [file("app-release@.service", renderReleaseService(`${SCRIPTS}/give-release.sh`)), AGENT_UNIT],
   };
-  for (const [name, { common, held, services }] of Object.entries(ENGINES))
-    filesByOwner[`database/${name}`] = [...common, ...updatesFiles(held, services)];
+  for (const [name, { commonFiles: common, heldPackages: held, services }] of Object.entries(ENGINES))
+    filesByOwner[`database/${name}`] = [...common, ...updateExclusionFiles(held, services)];
   for (const [name, { capacity, files }] of Object.entries(RUNTIMES))
     filesByOwner[`app-server/${name}`] = [...files(capacity), ...sampleFiles(name, samples)];
-  const owners: Owners = {};
+  const owners: ScriptOwners = {};
   for (const [owner, files] of Object.entries(filesByOwner))
-    for (const name of files.map(nameOf)) owners[name] = [owners[name] ?? [], owner].flat().join();
-  const all = [...updatesFiles(), ...Object.values(filesByOwner).flat()];
-  return { scripts: Object.fromEntries(all.map((each) => [nameOf(each), each.text])), owners };
+    for (const name of files.map(sharedTextName)) owners[name] = [owners[name] ?? [], owner].flat().join();
+  const all = [...updateExclusionFiles(), ...Object.values(filesByOwner).flat()];
+  return { scripts: Object.fromEntries(all.map((each) => [sharedTextName(each), each.text])), owners };
 }
 
-function nameOf({ path, text }: ConfigFile): string {
+function sharedTextName({ path, text }: ConfigFile): string {
   return `${basename(path)}-${createHash("sha256").update(text).digest("hex").slice(0, 12)}`;
 }

@@ -8,83 +8,86 @@ import type {
   PlannedServer,
 } from "../plan/plan";
 import { SCRIPTS, type ConfigFile, file, secretFile, VERSIONS_FILE } from "../base/file";
-import { confinedDaemon, HAPROXY_OTHERWISE, KEEPALIVED_OTHERWISE } from "../base/confinement";
-import { watchesOf } from "../plan/writerWatches";
-import { watchFile } from "../tiers/elected/elected";
-import { existingFiles } from "./existing";
+import { sandboxDropIn, HAPROXY_SANDBOX_OVERRIDES, KEEPALIVED_SANDBOX_OVERRIDES } from "../base/confinement";
+import { planWriterWatches } from "../plan/writerWatches";
+import { connectivityMonitorFile } from "../tiers/elected/elected";
+import { existingHostFiles } from "./existing";
 import { certificateLists, renderHaproxy } from "./haproxy";
-import { loginFiles, SSHD_LIMITS } from "./logins";
-import { PASSWORD_FILE, renderKeepalived, renderKeepalivedDropIn, renderVrrpPassword } from "./keepalived";
+import { operatorKeyFiles, SSHD_LIMITS } from "./logins";
+import { VRRP_PASSWORD_FILE, renderKeepalived, renderKeepalivedDropIn, renderVrrpPassword } from "./keepalived";
 import {
   DATABASE_SYSCTLS,
-  FORWARDING,
+  LOAD_BALANCER_SYSCTLS,
   internalStanzas,
   loadBalancerStanzas,
-  NEIGHBOURS_UNHEARD,
-  PROBING,
+  BASE_SYSCTLS,
+  APP_SERVER_SYSCTLS,
   renderAddresses,
   renderInterfaces,
   renderNameServers,
   renderNetworks,
   renderVips,
-  type Stanza,
+  type InterfaceStanza,
 } from "./network";
-import { type Extras, renderNftables } from "./nftables";
+import { type NftablesOptions, renderNftables } from "./nftables";
 import { HEALTH_FILE, HEALTH_SETTINGS_FILE, renderHealth, renderHealthSettings, renderProbes } from "./probes";
 import { RECOVER_SERVICE } from "./recoverService";
 import { relayFiles } from "./relay";
-import { updatesFiles } from "./updates";
-import { waitingFiles } from "./requestQueue";
+import { updateExclusionFiles } from "./updates";
+import { waitForServerFiles } from "./requestQueue";
 import {
   DATABASE_PASSWORD_FILE,
   environmentFiles,
-  limitFiles,
+  resourceLimitFiles,
   renderVariables,
-  SECRET_ENVIRONMENT,
-  SECRET_SETTINGS,
+  SECRET_ENVIRONMENT_FILE,
+  SECRET_SETTINGS_FILE,
 } from "./app/environment";
 import {
-  APP_SUPERVISION,
+  APP_OOM_POLICY_FILE,
   renderAppEnvironment,
   renderAppUnit,
-  renderNeighbours,
+  renderGroupPeers,
   releaseFiles,
-  helpingUnits,
+  appHelperUnits,
 } from "./app/files";
 import { sampleFiles, type Samples } from "../tiers/app/samples";
 import { workerFiles } from "./app/workers";
 import { runtimeFiles, runtimeOf } from "../tiers/app/runtimes";
 import { backupFiles, backupSecretFiles } from "../tiers/backup/files";
-import { type DatabaseCluster, databaseOf, nodeOf } from "../tiers/database/cluster";
-import { engineOf, type Account, accountOf } from "../tiers/database/engines";
-import { passwordsOf, storeBackupFiles, storeFiles, type StorePasswords, storeSecretFiles } from "./stores";
+import { type DatabaseCluster, databaseOf, databaseNodeOf } from "../tiers/database/cluster";
+import { engineOf, type DatabaseCredentials, databaseCredentialsOf } from "../tiers/database/engines";
+import { storePasswordVariables, storeBackupFiles, storeFiles, type StorePasswords, storeSecretFiles } from "./stores";
 import { storeOf } from "../tiers/store/stores";
-import { zoneOf } from "../plan/firewall";
+import { firewallZoneOf } from "../plan/firewall";
 import { usersFiles, usersSecretFiles } from "../tiers/database/users/users";
 import type { Secrets } from "../config/spec";
 import { witnessFiles } from "../tiers/database/witness";
 
-const SYSCTL = "/etc/sysctl.d/50-ha-cluster.conf";
+const SYSCTL_FILE = "/etc/sysctl.d/50-ha-cluster.conf";
 
-const CONNECTION_TABLE = file(
+const CONNTRACK_DROP_IN = file(
   "/etc/systemd/system/nftables.service.d/ha-cluster.conf",
   `[Service]\nExecStartPost=-${SCRIPTS}/connection-table.sh\n`,
 );
 
 /** Renders all files that ha-cluster installs on a server, except secrets. */
-export function filesOf(plan: Plan, node: PlannedServer, samples: Samples): ConfigFile[] {
+export function renderServerFiles(plan: Plan, node: PlannedServer, samples: Samples): ConfigFile[] {
   switch (node.role) {
     case "load-balancer":
       return loadBalancerFiles(plan, node);
     case "database":
       return databaseFiles(plan, node);
     case "witness":
-      return [...voterFiles(plan, node, engineOf(databaseOf(plan)).witness.trusted), ...witnessFiles(databaseOf(plan))];
+      return [
+        ...quorumMemberFiles(plan, node, engineOf(databaseOf(plan)).witness.trustedUsers),
+        ...witnessFiles(databaseOf(plan)),
+      ];
     case "store":
       return [
         ...internalServerFiles(plan, node),
         ...storeFiles(node),
-        ...watchesOf(plan, node).map(watchFile),
+        ...planWriterWatches(plan, node).map(connectivityMonitorFile),
         ...storeBackupFiles(plan, node),
       ];
     case "app-server":
@@ -97,7 +100,7 @@ export function filesOf(plan: Plan, node: PlannedServer, samples: Samples): Conf
  *
  * @param passwords the passwords, and the private keys by certificate name, in plain text
  */
-export function secretFilesOf(
+export function renderRoleSecretFiles(
   plan: Plan,
   node: PlannedServer,
   passwords: StorePasswords &
@@ -119,8 +122,8 @@ export function secretFilesOf(
       return storeSecretFiles(plan, node, passwords, passwords.backup);
     case "app-server":
       return appServerSecretFiles(
-        plan.database && accountOf(plan.database, passwords.database),
-        { ...passwords.environments?.[node.group], ...passwordsOf(node.uses, passwords) },
+        plan.database && databaseCredentialsOf(plan.database, passwords.database),
+        { ...passwords.environments?.[node.group], ...storePasswordVariables(node.uses, passwords) },
         node,
       );
   }
@@ -132,7 +135,7 @@ export function loadBalancerFiles(plan: Plan, node: PlannedLoadBalancer): Config
   const { flows, masquerade } = plan.firewall;
   const [external, internal] = [node.externalInterface, node.internalInterface];
   const files = [
-    ...bootFiles(plan, stanzas),
+    ...bootNetworkFiles(plan, stanzas),
     file("/etc/ha-cluster/addresses", renderAddresses(stanzas)),
     file("/etc/ha-cluster/vips", renderVips(node)),
     file("/etc/ha-cluster/networks", renderNetworks(node)),
@@ -144,7 +147,7 @@ export function loadBalancerFiles(plan: Plan, node: PlannedLoadBalancer): Config
     ),
     file("/etc/ha-cluster/probes", renderProbes(node.haproxy)),
     ...(plan.packages.length > 0 ? [file(VERSIONS_FILE, renderPackages(plan))] : []),
-    file(SYSCTL, FORWARDING),
+    file(SYSCTL_FILE, LOAD_BALANCER_SYSCTLS),
     file(
       "/etc/nftables.conf",
       renderNftables(
@@ -155,25 +158,25 @@ export function loadBalancerFiles(plan: Plan, node: PlannedLoadBalancer): Config
         { gateway: { internal, external, masquerade } },
       ),
     ),
-    CONNECTION_TABLE,
+    CONNTRACK_DROP_IN,
     ...relayFiles(node.relay),
     file("/etc/systemd/system/ha-cluster-recover.service", RECOVER_SERVICE),
     file("/etc/keepalived/keepalived.conf", renderKeepalived(node.hostname, node.syncGroup)),
     file("/etc/systemd/system/keepalived.service.d/ha-cluster.conf", renderKeepalivedDropIn(node.syncGroup)),
-    confinedDaemon("keepalived", KEEPALIVED_OTHERWISE),
+    sandboxDropIn("keepalived", KEEPALIVED_SANDBOX_OVERRIDES),
     file("/etc/haproxy/haproxy.cfg", renderHaproxy(node.haproxy)),
     ...certificateLists(node.haproxy),
-    ...waitingFiles(node.haproxy),
-    confinedDaemon("haproxy", HAPROXY_OTHERWISE),
-    ...loginFiles(plan),
+    ...waitForServerFiles(node.haproxy),
+    sandboxDropIn("haproxy", HAPROXY_SANDBOX_OVERRIDES),
+    ...operatorKeyFiles(plan),
     SSHD_LIMITS,
-    ...updatesFiles(),
+    ...updateExclusionFiles(),
   ];
-  return node.host ? existingFiles(plan, node, files) : files;
+  return node.host ? existingHostFiles(plan, node, files) : files;
 }
 
 /** The files that configure the network at the next boot; see boot-network.sh. */
-function bootFiles({ nameservers }: Plan, stanzas: readonly Stanza[]): ConfigFile[] {
+function bootNetworkFiles({ nameservers }: Plan, stanzas: readonly InterfaceStanza[]): ConfigFile[] {
   return [
     file("/etc/network/interfaces", renderInterfaces(stanzas, nameservers)),
     ...(nameservers.length > 0 ? [file("/etc/resolv.conf", renderNameServers(nameservers))] : []),
@@ -188,9 +191,9 @@ function renderPackages(plan: Plan): string {
 export function databaseFiles(plan: Plan, node: PlannedDatabase): ConfigFile[] {
   const cluster = databaseOf(plan);
   return [
-    ...voterFiles(plan, node),
-    ...engineOf(cluster).files(cluster, nodeOf(cluster, node.id)),
-    ...watchesOf(plan, node).map(watchFile),
+    ...quorumMemberFiles(plan, node),
+    ...engineOf(cluster).files(cluster, databaseNodeOf(cluster, node.id)),
+    ...planWriterWatches(plan, node).map(connectivityMonitorFile),
     ...backupFiles(cluster),
     ...usersFiles(cluster.access),
   ];
@@ -208,37 +211,37 @@ export function appServerFiles(
     // On an existing host, ha-cluster manages only the application.
     ...(node.host ? [] : internalServerFiles(plan, node, { redirects })),
     file("/etc/systemd/system/app.service", renderAppUnit(node, plan.database)),
-    APP_SUPERVISION,
+    APP_OOM_POLICY_FILE,
     ...runtimeFiles(node),
     file("/etc/ha-cluster/app.env", renderAppEnvironment(node, plan.database)),
     ...workerFiles(node),
     ...environmentFiles(node),
-    ...limitFiles(node),
+    ...resourceLimitFiles(node),
     ...sampleFiles(node.runtime, samples),
     ...releaseFiles(node),
-    file("/etc/ha-cluster/neighbours", renderNeighbours(node)),
+    file("/etc/ha-cluster/neighbours", renderGroupPeers(node)),
     file(HEALTH_FILE, renderHealth(plan.loadBalancers[0]!.haproxy, node)),
     file(HEALTH_SETTINGS_FILE, renderHealthSettings(plan.loadBalancers[0]!.haproxy, node)),
-    ...helpingUnits(node),
+    ...appHelperUnits(node),
   ];
 }
 
 const SYSCTLS_BY_ROLE: Partial<Record<InternalServer["role"], string>> = {
-  "app-server": PROBING,
+  "app-server": APP_SERVER_SYSCTLS,
   database: DATABASE_SYSCTLS,
 };
 
-function internalServerFiles(plan: Plan, node: InternalServer, extras?: Extras): ConfigFile[] {
+function internalServerFiles(plan: Plan, node: InternalServer, extras?: NftablesOptions): ConfigFile[] {
   const stanzas = internalStanzas(plan, node);
   return [
-    ...bootFiles(plan, stanzas),
+    ...bootNetworkFiles(plan, stanzas),
     file("/etc/ha-cluster/addresses", renderAddresses(stanzas)),
-    file(SYSCTL, SYSCTLS_BY_ROLE[node.role] ?? NEIGHBOURS_UNHEARD),
-    file("/etc/nftables.conf", renderNftables([{ flows: plan.firewall.flows[zoneOf(node)]! }], extras)),
-    CONNECTION_TABLE,
-    ...loginFiles(plan),
+    file(SYSCTL_FILE, SYSCTLS_BY_ROLE[node.role] ?? BASE_SYSCTLS),
+    file("/etc/nftables.conf", renderNftables([{ flows: plan.firewall.flows[firewallZoneOf(node)]! }], extras)),
+    CONNTRACK_DROP_IN,
+    ...operatorKeyFiles(plan),
     SSHD_LIMITS,
-    ...heldBack(plan, node),
+    ...updateExclusionsFor(plan, node),
   ];
 }
 
@@ -247,19 +250,19 @@ function internalServerFiles(plan: Plan, node: InternalServer, extras?: Extras):
  *
  * @param users the trusted users that exist on this server, if it lacks some: nft rejects an unknown user name
  */
-function voterFiles(plan: Plan, node: InternalServer, users?: string[]): ConfigFile[] {
+function quorumMemberFiles(plan: Plan, node: InternalServer, users?: string[]): ConfigFile[] {
   const { reserved } = plan.firewall;
   return internalServerFiles(plan, node, reserved && { reserved: { ...reserved, ...(users && { users }) } });
 }
 
-function heldBack(plan: Plan, node: InternalServer): ConfigFile[] {
-  if (node.role === "app-server") return updatesFiles(runtimeOf(node).held);
+function updateExclusionsFor(plan: Plan, node: InternalServer): ConfigFile[] {
+  if (node.role === "app-server") return updateExclusionFiles(runtimeOf(node).heldPackages);
   if (node.role !== "store") {
-    const { held, services, witness } = engineOf(databaseOf(plan));
-    return updatesFiles(held, node.role === "witness" ? [witness.service] : services);
+    const { heldPackages: held, services, witness } = engineOf(databaseOf(plan));
+    return updateExclusionFiles(held, node.role === "witness" ? [witness.service] : services);
   }
   const { packages, daemons } = storeOf(node.store);
-  return updatesFiles(
+  return updateExclusionFiles(
     packages.map((name) => `^${name}$`),
     daemons.map(({ unit }) => unit.replace(/\.service$/, "")),
   );
@@ -268,7 +271,7 @@ function heldBack(plan: Plan, node: InternalServer): ConfigFile[] {
 /** A load balancer's secret files: the VRRP password, and the certificates with their private keys. */
 export function loadBalancerSecretFiles(plan: Plan, vrrpPassword: string, keys: Record<string, string>): ConfigFile[] {
   return [
-    secretFile(PASSWORD_FILE, renderVrrpPassword(vrrpPassword)),
+    secretFile(VRRP_PASSWORD_FILE, renderVrrpPassword(vrrpPassword)),
     ...plan.certificates.map(({ name, certificate }) =>
       secretFile(certificatePath(name), `${certificate.trimEnd()}\n${(keys[name] ?? "").trimEnd()}\n`),
     ),
@@ -296,7 +299,7 @@ export function databaseSecretFiles(
  * @param environment the application's secret variables, by name
  */
 export function appServerSecretFiles(
-  account: Account | undefined,
+  account: DatabaseCredentials | undefined,
   environment: Readonly<Record<string, string>> = {},
   { readsPasswordFile }: Pick<PlannedAppServer, "readsPasswordFile"> = {},
 ): ConfigFile[] {
@@ -304,8 +307,8 @@ export function appServerSecretFiles(
   const { user, password } = account ?? {};
   const line = (name: string, value: string | undefined): string => (value === undefined ? "" : `${name}=${value}\n`);
   return [
-    secretFile(SECRET_SETTINGS, line("DATABASE_USER", user) + line("DATABASE_PASSWORD", password)),
-    ...(variables.length > 0 ? [secretFile(SECRET_ENVIRONMENT, renderVariables(variables))] : []),
+    secretFile(SECRET_SETTINGS_FILE, line("DATABASE_USER", user) + line("DATABASE_PASSWORD", password)),
+    ...(variables.length > 0 ? [secretFile(SECRET_ENVIRONMENT_FILE, renderVariables(variables))] : []),
     ...(readsPasswordFile && password !== undefined
       ? [{ path: DATABASE_PASSWORD_FILE, mode: "0640" as const, group: "www-data", text: `${password}\n` }]
       : []),

@@ -3,33 +3,33 @@ import type {
   Backend,
   Bind,
   ConnectionLimits,
-  DialogueCheck,
+  ProtocolCheck,
   Frontend,
-  Haproxy,
-  Rule,
+  HaproxyPlan,
+  RoutingRule,
   UploadLimits,
 } from "../plan/haproxy";
 import type { ClientHeaders } from "../plan/headers";
 import { type HttpCheck, statusPattern } from "../plan/health";
-import type { HaproxyRelease } from "../plan/releases";
+import type { HaproxyFeatures } from "../plan/releases";
 import { Acls } from "./acls";
 import { localPeer, peersSection, stickyWriterRules } from "./stickyWriter";
-import { waiting, waitingGlobal } from "./requestQueue";
+import { renderWaitForServer, renderLuaLoad } from "./requestQueue";
 
 /** Renders haproxy.cfg for the haproxy version of the server. */
-export function renderHaproxy(haproxy: Haproxy): string {
+export function renderHaproxy(haproxy: HaproxyPlan): string {
   return [
-    global(haproxy),
-    defaults(haproxy),
+    renderGlobalSection(haproxy),
+    renderDefaultsSection(haproxy),
     ...(haproxy.peers ? [peersSection(haproxy.peers)] : []),
-    ...haproxy.frontends.map((front) => frontend(front, haproxy.release)),
-    ...haproxy.backends.map((back) => backend(back, haproxy)),
-    metrics(haproxy),
+    ...haproxy.frontends.map((front) => renderFrontend(front, haproxy.release)),
+    ...haproxy.backends.map((back) => renderBackend(back, haproxy)),
+    renderMetricsFrontend(haproxy),
   ].join("\n");
 }
 
 /** The crt-list files that haproxy.cfg refers to. */
-export function certificateLists({ frontends }: Haproxy): ConfigFile[] {
+export function certificateLists({ frontends }: HaproxyPlan): ConfigFile[] {
   return frontends
     .flatMap(({ binds }) => binds)
     .flatMap(({ certificateList, otherCertificates = [] }) =>
@@ -39,14 +39,14 @@ export function certificateLists({ frontends }: Haproxy): ConfigFile[] {
     );
 }
 
-function global({ release, timers, frontends, peers }: Haproxy): string {
+function renderGlobalSection({ release, timers, frontends, peers }: HaproxyPlan): string {
   const expose = release.exposeListeners ? " expose-fd listeners" : "";
   const fdLimit = `    # maxconn follows from the machine's limit of open files, up to this; a fixed one would keep haproxy from starting
     # where the limit is lower.
     fd-hard-limit 50000
 `;
   const hardStop = `    # A reload leaves the old process to finish its connections, but not for ever.
-    hard-stop-after ${duration(timers.hardStopAfter)}
+    hard-stop-after ${formatHaproxyDuration(timers.hardStopAfter)}
 `;
   const curves = `    # Every client has one of them (RFC 8446 section 9.1). With P-384, which some ask for first, a handshake costs three times as much.
     ssl-default-bind-curves X25519:P-256
@@ -62,33 +62,33 @@ ${release.chroot ? "    chroot /var/lib/haproxy\n" : ""}    user haproxy
     server-state-file /var/lib/ha-cluster/haproxy-servers
 ${release.fdHardLimit ? fdLimit : "    maxconn 20000\n"}${release.hardStopAfter ? hardStop : ""}    ssl-default-bind-options ${tls} no-tls-tickets
     ssl-default-bind-ciphers ECDHE+AESGCM:ECDHE+CHACHA20
-${release.defaultCurves ? curves : ""}${waitingGlobal({ frontends })}${peers ? localPeer(peers) : ""}`;
+${release.defaultCurves ? curves : ""}${renderLuaLoad({ frontends })}${peers ? localPeer(peers) : ""}`;
 }
 
 /** `abortonclose` is here because haproxy 2.6 ignores it unless the frontend inherits it too. TCP backends turn it off again. */
-function defaults({ timers, abortOnClose }: Haproxy): string {
+function renderDefaultsSection({ timers, abortOnClose }: HaproxyPlan): string {
   return `defaults
     log global
     load-server-state-from-file global
     option dontlognull
     option redispatch
 ${abortOnClose ? "    option abortonclose\n" : ""}    retries ${timers.retries}
-    timeout connect ${duration(timers.connect)}
-    timeout client ${duration(timers.client)}
-    timeout server ${duration(timers.server)}
-    timeout queue ${duration(timers.queue)}
-    timeout tunnel ${duration(timers.tunnel)}
-    timeout client-fin ${duration(timers.fin)}
-    timeout server-fin ${duration(timers.fin)}
-    timeout http-request ${duration(timers.httpRequest)}
-    timeout http-keep-alive ${duration(timers.httpKeepAlive)}
-    timeout check ${duration(timers.check)}
-    default-server inter ${duration(timers.inter)} fall ${timers.fall} rise ${timers.rise}
+    timeout connect ${formatHaproxyDuration(timers.connect)}
+    timeout client ${formatHaproxyDuration(timers.client)}
+    timeout server ${formatHaproxyDuration(timers.server)}
+    timeout queue ${formatHaproxyDuration(timers.queue)}
+    timeout tunnel ${formatHaproxyDuration(timers.tunnel)}
+    timeout client-fin ${formatHaproxyDuration(timers.fin)}
+    timeout server-fin ${formatHaproxyDuration(timers.fin)}
+    timeout http-request ${formatHaproxyDuration(timers.httpRequest)}
+    timeout http-keep-alive ${formatHaproxyDuration(timers.httpKeepAlive)}
+    timeout check ${formatHaproxyDuration(timers.check)}
+    default-server inter ${formatHaproxyDuration(timers.inter)} fall ${timers.fall} rise ${timers.rise}
 `;
 }
 
 /** Formats a duration for haproxy.cfg: 500ms, 60s, 10m, 1h. */
-function duration(seconds: number): string {
+function formatHaproxyDuration(seconds: number): string {
   if (!Number.isInteger(seconds)) return `${Math.round(seconds * 1000)}ms`;
   if (seconds % 3600 === 0) return `${seconds / 3600}h`;
   return seconds > 60 && seconds % 60 === 0 ? `${seconds / 60}m` : `${seconds}s`;
@@ -102,7 +102,7 @@ function duration(seconds: number): string {
  * `idle-close-on-response`: after a reload, an idle connection is closed with its next response, not while the client
  * may be sending a request.
  */
-function frontend(front: Frontend, release: HaproxyRelease): string {
+function renderFrontend(front: Frontend, release: HaproxyFeatures): string {
   const http =
     front.mode === "http"
       ? `    option httplog
@@ -112,14 +112,14 @@ ${release.idleClose ? "    option idle-close-on-response\n" : ""}    option http
 `;
   return `frontend ${front.name}
     mode ${front.mode}
-${front.binds.map((each) => bind(each, release)).join("")}${front.limits ? limits(front.limits, release) : ""}${timeout("client", front.clientTimeout)}${clientKeepalive(front)}${http}${front.waitsFor ? waiting(front.waitsFor) : ""}${rules(front.rules, release)}`;
+${front.binds.map((each) => renderBind(each, release)).join("")}${front.limits ? renderConnectionLimits(front.limits, release) : ""}${renderTimeout("client", front.clientTimeout)}${renderClientKeepalive(front)}${http}${front.waitsFor ? renderWaitForServer(front.waitsFor) : ""}${renderRoutingRules(front.rules, release)}`;
 }
 
-function clientKeepalive({ clientKeepalive: keepalive }: Frontend): string {
+function renderClientKeepalive({ clientKeepalive: keepalive }: Frontend): string {
   if (!keepalive) return "";
   return `    option clitcpka
-    clitcpka-idle ${duration(keepalive.idle)}
-    clitcpka-intvl ${duration(keepalive.interval)}
+    clitcpka-idle ${formatHaproxyDuration(keepalive.idle)}
+    clitcpka-intvl ${formatHaproxyDuration(keepalive.interval)}
     clitcpka-cnt ${keepalive.probes}
 `;
 }
@@ -128,7 +128,7 @@ function clientKeepalive({ clientKeepalive: keepalive }: Frontend): string {
  * The `http-request` rules come first. haproxy applies them before it selects a backend, and warns about any other
  * order.
  */
-function rules(all: Rule[], release: HaproxyRelease): string {
+function renderRoutingRules(all: RoutingRule[], release: HaproxyFeatures): string {
   const acls = new Acls();
   const routesByHostOrPath = all.some(({ match }) => match);
   const actions = routesByHostOrPath
@@ -138,18 +138,18 @@ function rules(all: Rule[], release: HaproxyRelease): string {
       }))
     : all.map(({ action, destinations }) => ({
         action,
-        condition: destinations ? ` if ${at(destinations, acls)}` : "",
+        condition: destinations ? ` if ${renderDestinationCondition(destinations, acls)}` : "",
       }));
-  const selection = routesByHostOrPath ? choice(all, release, acls) : "";
+  const selection = routesByHostOrPath ? renderServiceSelection(all, release, acls) : "";
   return [
     acls.declarations,
     selection,
-    ...actions.filter(({ action }) => "redirectToHttps" in action).map(rule),
-    ...actions.filter(({ action }) => "backend" in action).map(rule),
+    ...actions.filter(({ action }) => "redirectToHttps" in action).map(renderRoutingAction),
+    ...actions.filter(({ action }) => "backend" in action).map(renderRoutingAction),
   ].join("");
 }
 
-function at({ addresses, port }: Rule["destinations"] & {}, acls: Acls): string {
+function renderDestinationCondition({ addresses, port }: RoutingRule["destinations"] & {}, acls: Acls): string {
   return `${acls.anyOf("dst", addresses)} { dst_port ${port} }`;
 }
 
@@ -160,12 +160,12 @@ const HOST_NAME = "hdr(host),field(1,:),regsub([.]$,)";
  * Selects the service by the first matching rule. `Host` may include a port. A slash is appended to the path, so that
  * /api does not match /apis.
  */
-function choice(all: Rule[], { httpReturn }: HaproxyRelease, acls: Acls): string {
+function renderServiceSelection(all: RoutingRule[], { httpReturn }: HaproxyFeatures, acls: Acls): string {
   const lines = all.map(({ service, destinations, match = {} }, index) => {
     const { names, below, path } = match;
     const conditions = [
       ...(index === 0 ? [] : ["!{ var(txn.service) -m found }"]),
-      ...(destinations ? [at(destinations, acls)] : []),
+      ...(destinations ? [renderDestinationCondition(destinations, acls)] : []),
       ...(names ? [acls.anyOf(`${HOST_NAME} -i`, names)] : []),
       ...(below === undefined ? [] : [`{ ${HOST_NAME} -i -m end ${below} }`]),
       ...(path === undefined ? [] : [`{ path,regsub(/*$,/) -m beg ${path}/ }`]),
@@ -181,9 +181,9 @@ function choice(all: Rule[], { httpReturn }: HaproxyRelease, acls: Acls): string
  * ip_nonlocal_bind. IPv6 addresses have no brackets, because haproxy 1.6 rejects them and every version accepts this
  * form.
  */
-function bind(
+function renderBind(
   { address, port, certificate, otherCertificates = [], certificateList }: Bind,
-  { modernTls }: HaproxyRelease,
+  { modernTls }: HaproxyFeatures,
 ): string {
   const others =
     certificateList === undefined
@@ -195,7 +195,10 @@ function bind(
 }
 
 /** Refused connections are counted in `haproxy_frontend_denied_connections_total`, but not logged. */
-function limits({ total, perClient, unlimited }: ConnectionLimits, { masksIpv6 }: HaproxyRelease): string {
+function renderConnectionLimits(
+  { total, perClient, unlimited }: ConnectionLimits,
+  { masksIpv6 }: HaproxyFeatures,
+): string {
   const lines = [
     `maxconn ${total}`,
     "stick-table type ipv6 size 100k expire 1m store conn_cur",
@@ -207,14 +210,14 @@ function limits({ total, perClient, unlimited }: ConnectionLimits, { masksIpv6 }
 }
 
 /** The largest request body, in bytes, that fits into haproxy's 16 kB buffer together with the headers. */
-const SMALL = 8192;
+const MAX_BUFFERED_BODY_BYTES = 8192;
 
 /**
  * An HTTP/2 GET does not announce whether a body follows, so haproxy waits for it too and then checks the length
  * received. Refused requests are logged.
  */
-function uploads({ perClient, unlimited }: UploadLimits): string {
-  const buffering = `    acl small req.hdr_val(content-length) le ${SMALL}
+function renderUploadLimits({ perClient, unlimited }: UploadLimits): string {
+  const buffering = `    acl small req.hdr_val(content-length) le ${MAX_BUFFERED_BODY_BYTES}
     acl small method GET HEAD DELETE OPTIONS
     http-request wait-for-body time 10s if small
 `;
@@ -224,12 +227,12 @@ function uploads({ perClient, unlimited }: UploadLimits): string {
   const track = "http-request track-sc1 src,ipmask(32,64) if";
   return `    stick-table type ipv6 size 100k expire 1m store conn_cur
 ${buffering}${acls.declarations}    ${track} !small${others}
-    ${track} { req.body_len gt ${SMALL} }${others}
+    ${track} { req.body_len gt ${MAX_BUFFERED_BODY_BYTES} }${others}
     http-request return status 429 if { sc1_conn_cur gt ${perClient} }
 `;
 }
 
-function rule({ condition, action }: Pick<Rule, "action"> & { condition: string }): string {
+function renderRoutingAction({ condition, action }: Pick<RoutingRule, "action"> & { condition: string }): string {
   if ("redirectToHttps" in action) {
     // A redirect keeps the port of the Host header, so the port is replaced first. haproxy 1.8 and 2.0 cannot parse ]
     // inside %[…].
@@ -247,12 +250,12 @@ function rule({ condition, action }: Pick<Rule, "action"> & { condition: string 
     : `${webSockets}    default_backend ${action.backend}\n`;
 }
 
-function backend(back: Backend, { release, abortOnClose }: Haproxy): string {
+function renderBackend(back: Backend, { release, abortOnClose }: HaproxyPlan): string {
   // In plain TCP, a client may close its sending side and still expect a response.
   const halfClose = abortOnClose && back.mode === "tcp" ? "    no option abortonclose\n" : "";
   const servers = back.servers.map((server) => {
     const maxconn = server.most === undefined ? "" : ` maxconn ${server.most}`;
-    return `    server ${server.name} ${server.address}:${server.port} check${serverCheck(back)}${maxconn}${server.backup ? " backup" : ""}\n`;
+    return `    server ${server.name} ${server.address}:${server.port} check${renderServerCheckOptions(back)}${maxconn}${server.backup ? " backup" : ""}\n`;
   });
   const retries = back.retries === undefined ? "" : `    retries ${back.retries}\n`;
   const observe =
@@ -261,20 +264,20 @@ function backend(back: Backend, { release, abortOnClose }: Haproxy): string {
       : `    default-server observe layer4 error-limit ${back.errorLimit} on-error mark-down\n`;
   return `backend ${back.name}
     mode ${back.mode}
-${back.stickyWriter ? stickyWriterRules(back) : ""}${halfClose}${checkOptions(back, release)}${back.uploads ? uploads(back.uploads) : ""}${back.headers ? clientHeaders(back.headers) : ""}${timeout("server", back.serverTimeout)}${timeout("tunnel", back.tunnelTimeout)}${timeout("queue", back.queueTimeout)}${retries}${observe}${servers.join("")}`;
+${back.stickyWriter ? stickyWriterRules(back) : ""}${halfClose}${renderBackendCheck(back, release)}${back.uploads ? renderUploadLimits(back.uploads) : ""}${back.headers ? renderClientHeaders(back.headers) : ""}${renderTimeout("server", back.serverTimeout)}${renderTimeout("tunnel", back.tunnelTimeout)}${renderTimeout("queue", back.queueTimeout)}${retries}${observe}${servers.join("")}`;
 }
 
-function serverCheck({ check, agent }: Backend): string {
-  if (agent) return ` agent-check agent-port ${agent.port} agent-inter ${duration(agent.inter)}`;
+function renderServerCheckOptions({ check, agent }: Backend): string {
+  if (agent) return ` agent-check agent-port ${agent.port} agent-inter ${formatHaproxyDuration(agent.inter)}`;
   const closeSessions = "on-marked-down shutdown-sessions";
-  if (check.kind === "dialogue") return ` inter ${duration(check.inter)} rise 1 ${closeSessions}`;
+  if (check.kind === "dialogue") return ` inter ${formatHaproxyDuration(check.inter)} rise 1 ${closeSessions}`;
   if (check.kind !== "status") return "";
   const fall = check.fall === undefined ? "" : ` fall ${check.fall}`;
-  return ` port ${check.port} inter ${duration(check.inter)} fastinter ${duration(check.fastInter)}${fall} ${closeSessions}`;
+  return ` port ${check.port} inter ${formatHaproxyDuration(check.inter)} fastinter ${formatHaproxyDuration(check.fastInter)}${fall} ${closeSessions}`;
 }
 
 /** Ensures that applications receive only the client identity that haproxy sets; see {@link ClientHeaders}. */
-function clientHeaders({ dropped, trustedProxies }: ClientHeaders): string {
+function renderClientHeaders({ dropped, trustedProxies }: ClientHeaders): string {
   const hasTrustedProxies = trustedProxies.length > 0;
   const [unlessForwarded, unlessTrusted] = hasTrustedProxies
     ? [" !{ req.hdr(X-Forwarded-Proto) -m found }", " unless trusted-proxy"]
@@ -297,11 +300,11 @@ function clientHeaders({ dropped, trustedProxies }: ClientHeaders): string {
   return lines.map((line) => `    ${line}\n`).join("");
 }
 
-function timeout(side: "check" | "client" | "queue" | "server" | "tunnel", seconds: number | undefined): string {
-  return seconds === undefined ? "" : `    timeout ${side} ${duration(seconds)}\n`;
+function renderTimeout(side: "check" | "client" | "queue" | "server" | "tunnel", seconds: number | undefined): string {
+  return seconds === undefined ? "" : `    timeout ${side} ${formatHaproxyDuration(seconds)}\n`;
 }
 
-function checkOptions({ check }: Backend, { checkSend }: HaproxyRelease): string {
+function renderBackendCheck({ check }: Backend, { checkSend }: HaproxyFeatures): string {
   switch (check.kind) {
     case "http":
       return `    balance roundrobin
@@ -312,14 +315,14 @@ ${
 `
     : `    option httpchk GET ${check.path} HTTP/1.1\\r\\nHost:\\ ${check.host}
 `
-}${expectedStatus(check)}${timeout("check", check.timeout)}    default-server inter ${duration(check.interval)} fall ${check.fall} rise ${check.rise}
+}${renderExpectedStatus(check)}${renderTimeout("check", check.timeout)}    default-server inter ${formatHaproxyDuration(check.interval)} fall ${check.fall} rise ${check.rise}
 `;
     case "status":
       return `    option httpchk ${check.request}
     http-check expect status 200
 `;
     case "dialogue":
-      return `${timeout("check", check.timeout)}    option tcp-check\n${check.steps.map(dialogue).join("")}`;
+      return `${renderTimeout("check", check.timeout)}    option tcp-check\n${check.steps.map(renderTcpCheckStep).join("")}`;
     case "tcp":
       return `    balance leastconn
 `;
@@ -329,13 +332,13 @@ ${
 }
 
 /** `rstatus`, because haproxy accepts a list of statuses only from 2.2. */
-function expectedStatus(check: HttpCheck): string {
+function renderExpectedStatus(check: HttpCheck): string {
   if (check.accepts !== undefined) return `    http-check expect rstatus ${statusPattern(check)}\n`;
   return check.status === undefined ? "" : `    http-check expect status ${check.status}\n`;
 }
 
 /** Without `min-recv`, haproxy waits until `timeout check` for more data after a response that does not match. */
-function dialogue({ send, expect, binary }: DialogueCheck["steps"][number]): string {
+function renderTcpCheckStep({ send, expect, binary }: ProtocolCheck["steps"][number]): string {
   const [sent, as] = binary ? [`send-binary ${send}`, "binary"] : [`send "${send}\\r\\n"`, "rstring"];
   return [sent, ...expect.map((each) => `expect min-recv 1 ${as} ${each}`)]
     .map((line) => `    tcp-check ${line}\n`)
@@ -346,13 +349,13 @@ function dialogue({ send, expect, binary }: DialogueCheck["steps"][number]): str
  * haproxy itself checks the source of external requests too, because ha-cluster does not manage the firewall of
  * existing hosts.
  */
-function metrics({ release, metrics: { address, port, external, from } }: Haproxy): string {
+function renderMetricsFrontend({ release, metrics: { address, port, external, from } }: HaproxyPlan): string {
   const acls = new Acls();
   const allowed = acls.anyOf("src", from);
   const externalBinds =
     external.length === 0
       ? ""
-      : `${external.map((each) => bind({ address: each, port }, release)).join("")}${acls.declarations}    tcp-request connection reject if { dst ${external.join(" ")} } !${allowed}
+      : `${external.map((each) => renderBind({ address: each, port }, release)).join("")}${acls.declarations}    tcp-request connection reject if { dst ${external.join(" ")} } !${allowed}
 `;
   const unmatchedAction = release.httpReturn ? "return status 404" : "deny";
   const rules = release.prometheus

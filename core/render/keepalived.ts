@@ -5,19 +5,19 @@ import type { SyncGroup, TrackScript, VirtualAddress, VrrpInstance } from "../pl
  * Contains the `authentication` block. It is a separate file, so that a preview can show keepalived.conf without the
  * password.
  */
-export const PASSWORD_FILE = "/etc/keepalived/password.conf";
+export const VRRP_PASSWORD_FILE = "/etc/keepalived/password.conf";
 
 /** Renders keepalived.conf(5). */
 export function renderKeepalived(hostname: string, group: SyncGroup): string {
   return [
-    globalDefinitions(hostname, group),
-    ...group.scripts.map(trackScript),
-    syncGroup(group),
-    ...group.instances.map((vrrp) => instance(vrrp, group)),
+    renderGlobalDefinitions(hostname, group),
+    ...group.scripts.map(renderVrrpScript),
+    renderSyncGroup(group),
+    ...group.instances.map((vrrp) => renderVrrpInstance(vrrp, group)),
   ].join("\n");
 }
 
-function globalDefinitions(hostname: string, { release }: SyncGroup): string {
+function renderGlobalDefinitions(hostname: string, { release }: SyncGroup): string {
   const security = `    script_user root
     enable_script_security
 `;
@@ -30,7 +30,7 @@ ${release.scriptSecurity ? security : ""}${release.garpRefresh ? refresh : ""}}
 `;
 }
 
-function trackScript(script: TrackScript): string {
+function renderVrrpScript(script: TrackScript): string {
   return `vrrp_script ${script.name} {
     script "${script.script}"
     interval ${script.interval}
@@ -42,9 +42,9 @@ function trackScript(script: TrackScript): string {
 `;
 }
 
-function tracking({ scripts }: SyncGroup): string {
+function renderTrackScriptList({ scripts }: SyncGroup): string {
   return `    track_script {
-${lines(
+${indentLines(
   8,
   scripts.map((each) => each.name),
 )}
@@ -52,20 +52,20 @@ ${lines(
 `;
 }
 
-function syncGroup(group: SyncGroup): string {
+function renderSyncGroup(group: SyncGroup): string {
   return `vrrp_sync_group ${group.name} {
     group {
-${lines(
+${indentLines(
   8,
   group.instances.map((each) => each.name),
 )}
     }
-${group.release.groupTracking ? tracking(group) : "    global_tracking\n"}    notify "${SCRIPTS}/notify.sh"
+${group.release.groupTracking ? renderTrackScriptList(group) : "    global_tracking\n"}    notify "${SCRIPTS}/notify.sh"
 }
 `;
 }
 
-function instance(vrrp: VrrpInstance, group: SyncGroup): string {
+function renderVrrpInstance(vrrp: VrrpInstance, group: SyncGroup): string {
   return `vrrp_instance ${vrrp.name} {
     state BACKUP
     interface ${vrrp.interface}
@@ -73,12 +73,12 @@ function instance(vrrp: VrrpInstance, group: SyncGroup): string {
     priority ${vrrp.priority}
     advert_int ${vrrp.advertInterval}
     version ${vrrp.version}
-${vrrp.version === 3 && !group.release.acceptsByDefault ? "    accept\n" : ""}${group.release.nativeIpv6 && vrrp.sourceIp.includes(":") ? "    native_ipv6\n" : ""}${travelling(vrrp, group)}${
-    vrrp.authentication ? `    include ${PASSWORD_FILE}\n` : ""
-  }${group.release.groupTracking ? "" : tracking(group)}    virtual_ipaddress {
-${lines(8, [vrrp.virtualAddress, ...vrrp.furtherAddresses].map(virtualAddress))}
+${vrrp.version === 3 && !group.release.acceptsByDefault ? "    accept\n" : ""}${group.release.nativeIpv6 && vrrp.sourceIp.includes(":") ? "    native_ipv6\n" : ""}${renderAdvertTransport(vrrp, group)}${
+    vrrp.authentication ? `    include ${VRRP_PASSWORD_FILE}\n` : ""
+  }${group.release.groupTracking ? "" : renderTrackScriptList(group)}    virtual_ipaddress {
+${indentLines(8, [vrrp.virtualAddress, ...vrrp.furtherAddresses].map(formatVirtualAddress))}
     }
-${excluded(vrrp.excludedAddresses)}}
+${renderExcludedAddresses(vrrp.excludedAddresses)}}
 `;
 }
 
@@ -86,11 +86,11 @@ ${excluded(vrrp.excludedAddresses)}}
  * Adverts are sent with a TTL of 255, which every router decrements (RFC 5798 section 5.1.1.3). By default, keepalived
  * checks the TTL only for multicast.
  */
-function travelling({ sourceIp, transport, peers, near }: VrrpInstance, { release }: SyncGroup): string {
+function renderAdvertTransport({ sourceIp, transport, peers, near }: VrrpInstance, { release }: SyncGroup): string {
   if (transport === "multicast") return `    mcast_src_ip ${sourceIp}\n`;
   return `${release.unicastTtl ? "    unicast_ttl 255\n" : ""}    unicast_src_ip ${sourceIp}
     unicast_peer {
-${lines(
+${indentLines(
   8,
   peers.map((peer) => (near.includes(peer) ? `${peer} min_ttl 255` : peer)),
 )}
@@ -98,19 +98,19 @@ ${lines(
 `;
 }
 
-function excluded(addresses: VirtualAddress[]): string {
+function renderExcludedAddresses(addresses: VirtualAddress[]): string {
   if (addresses.length === 0) return "";
   return `    virtual_ipaddress_excluded {
-${lines(8, addresses.map(virtualAddress))}
+${indentLines(8, addresses.map(formatVirtualAddress))}
     }
 `;
 }
 
-function virtualAddress(vip: VirtualAddress): string {
+function formatVirtualAddress(vip: VirtualAddress): string {
   return `${vip.address}/${vip.prefixLength} dev ${vip.interface}`;
 }
 
-function lines(indent: number, texts: readonly string[]): string {
+function indentLines(indent: number, texts: readonly string[]): string {
   return texts.map((text) => " ".repeat(indent) + text).join("\n");
 }
 
@@ -134,7 +134,7 @@ RestartSec=1
 `;
 }
 
-/** Renders {@link PASSWORD_FILE}. Only the first 8 characters of the password are used (RFC 2338). */
+/** Renders {@link VRRP_PASSWORD_FILE}. Only the first 8 characters of the password are used (RFC 2338). */
 export function renderVrrpPassword(password: string): string {
   return `authentication {
     auth_type PASS

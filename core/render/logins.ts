@@ -5,17 +5,20 @@ import { type ConfigFile, file } from "../base/file";
  * The name sorts early, because sshd uses the first value it reads and cloud images ship their own files
  * (`50-cloud-init.conf`).
  */
-const SETTING = "/etc/ssh/sshd_config.d/10-ha-cluster.conf";
+const SSHD_KEYS_CONFIG_FILE = "/etc/ssh/sshd_config.d/10-ha-cluster.conf";
 
 /**
  * Installs the operators' SSH keys in a separate root-owned file. The user's `authorized_keys`, which holds
  * ha-cluster's own key, is never modified. The file is outside /etc/ha-cluster, because sshd reads it as the login
  * user, who may have no access there.
  */
-export function loginFiles({ sshUser, authorizedKeys }: Pick<Plan, "sshUser" | "authorizedKeys">): ConfigFile[] {
+export function operatorKeyFiles({ sshUser, authorizedKeys }: Pick<Plan, "sshUser" | "authorizedKeys">): ConfigFile[] {
   if (authorizedKeys.length === 0) return [];
   return [
-    file(SETTING, "AuthorizedKeysFile .ssh/authorized_keys .ssh/authorized_keys2 /etc/ssh/authorized_keys.%u\n"),
+    file(
+      SSHD_KEYS_CONFIG_FILE,
+      "AuthorizedKeysFile .ssh/authorized_keys .ssh/authorized_keys2 /etc/ssh/authorized_keys.%u\n",
+    ),
     file(`/etc/ssh/authorized_keys.${sshUser}`, authorizedKeys.map(({ name, key }) => `${key} ${name}\n`).join("")),
   ];
 }

@@ -4,7 +4,7 @@ import type { Server } from "../plan/servers";
 import { DATABASE_KEEPALIVE } from "../plan/timers";
 
 /** One address of a server, with the fields that interfaces(5) and network.sh need. */
-export interface Stanza {
+export interface InterfaceStanza {
   device: string;
   address: string;
   prefixLength: number;
@@ -12,41 +12,41 @@ export interface Stanza {
 }
 
 /** A load balancer's static addresses. They never include a VIP, because only keepalived manages those. */
-export function loadBalancerStanzas(plan: Plan, node: PlannedLoadBalancer): Stanza[] {
+export function loadBalancerStanzas(plan: Plan, node: PlannedLoadBalancer): InterfaceStanza[] {
   const { ipv4, ipv6 } = plan.external;
   const device = node.externalInterface;
-  const stanzas: Stanza[] = [
-    { device, address: node.external.ipv4, prefixLength: prefixLength(ipv4.cidr), gateway: ipv4.gateway },
+  const stanzas: InterfaceStanza[] = [
+    { device, address: node.external.ipv4, prefixLength: parsePrefixLength(ipv4.cidr), gateway: ipv4.gateway },
   ];
   if (ipv6 && node.external.ipv6 !== undefined) {
     stanzas.push({
       device,
       address: node.external.ipv6,
-      prefixLength: prefixLength(ipv6.prefix),
+      prefixLength: parsePrefixLength(ipv6.prefix),
       gateway: ipv6.gateway,
     });
   }
   return [
     ...stanzas,
     ...(node.formerly ?? []).map((each) => ({ device, ...each })),
-    { device: node.internalInterface, address: node.internal, prefixLength: prefixLength(plan.internal.cidr) },
+    { device: node.internalInterface, address: node.internal, prefixLength: parsePrefixLength(plan.internal.cidr) },
   ];
 }
 
 /** Servers behind the load balancers: IPv4 only, and the internal VIP is their gateway. */
-export function internalStanzas(plan: Plan, node: Server): Stanza[] {
+export function internalStanzas(plan: Plan, node: Server): InterfaceStanza[] {
   return [
     {
       device: node.internalInterface,
       address: node.internal,
-      prefixLength: prefixLength(plan.internal.cidr),
+      prefixLength: parsePrefixLength(plan.internal.cidr),
       gateway: plan.internal.vip,
     },
   ];
 }
 
 /** /etc/network/interfaces, interfaces(5). */
-export function renderInterfaces(stanzas: readonly Stanza[], nameservers: readonly string[]): string {
+export function renderInterfaces(stanzas: readonly InterfaceStanza[], nameservers: readonly string[]): string {
   const devices = [...new Set(stanzas.map((each) => each.device))];
   const dns = nameservers.length > 0 ? `    dns-nameservers ${nameservers.join(" ")}\n` : "";
   return [
@@ -58,7 +58,7 @@ iface lo inet loopback
         `auto ${device}\n`,
         ...stanzas
           .filter((each) => each.device === device)
-          .map((each, k) => stanza(each, index === 0 && k === 0 ? dns : "")),
+          .map((each, k) => renderStanza(each, index === 0 && k === 0 ? dns : "")),
       ].join(""),
     ),
   ].join("\n");
@@ -72,18 +72,18 @@ export function renderNameServers(nameservers: readonly string[]): string {
 }
 
 /** Renders stanzas without `auto`, for interfaces that another file brings up. */
-export function renderStanzas(stanzas: readonly Stanza[]): string {
-  return stanzas.map((each) => stanza(each, "")).join("");
+export function renderStanzas(stanzas: readonly InterfaceStanza[]): string {
+  return stanzas.map((each) => renderStanza(each, "")).join("");
 }
 
-function stanza({ device, address, prefixLength: length, gateway }: Stanza, dns: string): string {
+function renderStanza({ device, address, prefixLength: length, gateway }: InterfaceStanza, dns: string): string {
   return `iface ${device} ${address.includes(":") ? "inet6" : "inet"} static
     address ${address}/${length}
 ${gateway === undefined ? "" : `    gateway ${gateway}\n`}${dns}`;
 }
 
 /** Renders the addresses for network.sh, which applies them to a running server without taking an interface down. */
-export function renderAddresses(stanzas: readonly Stanza[]): string {
+export function renderAddresses(stanzas: readonly InterfaceStanza[]): string {
   return stanzas.map((each) => `${each.device} ${each.address}/${each.prefixLength} ${each.gateway ?? "-"}\n`).join("");
 }
 
@@ -111,7 +111,7 @@ export function renderNetworks({ networks, externalInterface }: PlannedLoadBalan
  * daemons in a provider's image (systemd-networkd) ignore these settings, so the firewall drops router advertisements
  * too.
  */
-export const NEIGHBOURS_UNHEARD = `# A router that advertises itself would get all replies, before the gateway of /etc/network/interfaces.
+export const BASE_SYSCTLS = `# A router that advertises itself would get all replies, before the gateway of /etc/network/interfaces.
 net.ipv6.conf.*.accept_ra = 0
 # A prefix that is advertised would become one more address, of which nobody here knows.
 net.ipv6.conf.*.autoconf = 0
@@ -123,9 +123,9 @@ net.ipv6.conf.*.accept_redirects = 0
 /**
  * The kernel settings of a load balancer. `ip_nonlocal_bind` is not needed, because haproxy binds with `transparent`.
  */
-export const FORWARDING = `# A load balancer is the internal network's gateway. First, as the kernel then sets others anew.
+export const LOAD_BALANCER_SYSCTLS = `# A load balancer is the internal network's gateway. First, as the kernel then sets others anew.
 net.ipv4.ip_forward = 1
-${NEIGHBOURS_UNHEARD}`;
+${BASE_SYSCTLS}`;
 
 /**
  * The kernel settings of an application server. A client that waits for a response sends nothing, so by default it
@@ -133,7 +133,7 @@ ${NEIGHBOURS_UNHEARD}`;
  * common database drivers set. It is no shorter than the request timeout: after a handover, a probe also resets
  * outbound connections whose response would still have arrived through the former gateway.
  */
-export const PROBING = `${NEIGHBOURS_UNHEARD}# The load balancer that has taken over answers a probe with a reset.
+export const APP_SERVER_SYSCTLS = `${BASE_SYSCTLS}# The load balancer that has taken over answers a probe with a reset.
 net.ipv4.tcp_keepalive_time = 60
 `;
 
@@ -142,7 +142,7 @@ net.ipv4.tcp_keepalive_time = 60
  * their locks until the kernel gives up: by default after two hours on an idle connection, and after 15 minutes with unacknowledged data.
  * MariaDB and PostgreSQL set SO_KEEPALIVE on client connections and use these values.
  */
-export const DATABASE_SYSCTLS = `${NEIGHBOURS_UNHEARD}# Close an idle connection to a dead load balancer, which releases the locks of its session.
+export const DATABASE_SYSCTLS = `${BASE_SYSCTLS}# Close an idle connection to a dead load balancer, which releases the locks of its session.
 net.ipv4.tcp_keepalive_time = ${DATABASE_KEEPALIVE.idle}
 net.ipv4.tcp_keepalive_intvl = ${DATABASE_KEEPALIVE.interval}
 net.ipv4.tcp_keepalive_probes = ${DATABASE_KEEPALIVE.probes}
@@ -150,7 +150,7 @@ net.ipv4.tcp_keepalive_probes = ${DATABASE_KEEPALIVE.probes}
 net.ipv4.tcp_retries2 = 6
 `;
 
-function prefixLength(text: string): number {
+function parsePrefixLength(text: string): number {
   const network = parseNetwork(text);
   if (!network) throw new Error(`Invalid network address: ${text}`);
   return network.prefixLength;

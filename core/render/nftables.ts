@@ -1,50 +1,53 @@
-import { type Flow, type Reserved, SSH_PORT } from "../plan/firewall";
+import { type FirewallRule, type RestrictedPorts, SSH_PORT } from "../plan/firewall";
 import { DRAIN_PORT, RELAY_PORT } from "../plan/relay";
 
 /** The input rules of one interface, or of all interfaces if `device` is absent. */
 export interface InputRules {
   device?: string;
-  flows: readonly Flow[];
+  flows: readonly FirewallRule[];
 }
 
 /** The settings with which a load balancer acts as the gateway of the internal network. */
-export interface Gateway {
+export interface GatewaySettings {
   internal: string;
   external: string;
   masquerade: string;
 }
 
 /** Redirects incoming connections from one local port to another. */
-export interface Redirect {
+export interface PortRedirect {
   from: number;
   to: number;
 }
 
-export interface Extras {
-  gateway?: Gateway;
-  redirects?: readonly Redirect[];
-  reserved?: Reserved;
+export interface NftablesOptions {
+  gateway?: GatewaySettings;
+  redirects?: readonly PortRedirect[];
+  reserved?: RestrictedPorts;
 }
 
 /**
  * Renders /etc/nftables.conf, see nft(8). It replaces only ha-cluster's own table, in one transaction. Other tables are
  * kept, and no packet sees a partial rule set.
  */
-export function renderNftables(inputs: readonly InputRules[], { gateway, redirects, reserved }: Extras = {}): string {
+export function renderNftables(
+  inputs: readonly InputRules[],
+  { gateway, redirects, reserved }: NftablesOptions = {},
+): string {
   return `#!/usr/sbin/nft -f
 table inet ha_cluster
 delete table inet ha_cluster
 table inet ha_cluster {
-${TIMEOUTS}${gateway ? untracked(gateway) : ""}    chain input {
+${CONNTRACK_TIMEOUTS}${gateway ? renderNotrackChains(gateway) : ""}    chain input {
         type filter hook input priority filter; policy drop;
         # First, as conntrack takes some of these for answers. Routers and addresses are in files alone.
         icmpv6 type { nd-router-advert, nd-redirect } drop
         icmp type redirect drop
-${gateway ? FROM_OFF_THE_LINK : ""}        ct state established,related accept
-${gateway ? SSH_GOES_ON : ""}        iifname "lo" accept
-${SOON_FORGOTTEN}        icmpv6 type { nd-neighbor-solicit, nd-neighbor-advert } accept
-${inputs.flatMap(({ device, flows }) => flows.map((flow) => `        ${inputRule(flow, device)}\n`)).join("")}${gateway ? FROM_STRANGERS : ""}    }
-${output(reserved)}${redirects ? redirectChains(redirects) : ""}${gateway ? gatewayChains(gateway) : ""}}
+${gateway ? DROP_ROUTED_ADVERTS : ""}        ct state established,related accept
+${gateway ? ACCEPT_OPEN_SSH_SESSIONS : ""}        iifname "lo" accept
+${SET_CONNTRACK_TIMEOUTS}        icmpv6 type { nd-neighbor-solicit, nd-neighbor-advert } accept
+${inputs.flatMap(({ device, flows }) => flows.map((flow) => `        ${renderInputRule(flow, device)}\n`)).join("")}${gateway ? DROP_UNKNOWN_ADVERTS : ""}    }
+${renderOutputChain(reserved)}${redirects ? renderRedirectChains(redirects) : ""}${gateway ? renderGatewayChains(gateway) : ""}}
 `;
 }
 
@@ -54,11 +57,11 @@ ${output(reserved)}${redirects ? redirectChains(redirects) : ""}${gateway ? gate
  * SYN, for example from a forged source, stays for 60 s. Forwarded traffic keeps the defaults, because NAT relies on
  * the entries to keep ports apart.
  */
-const TIMEOUTS = `    ct timeout tcp4 { protocol tcp; l3proto ip; policy = { syn_recv : 10, time_wait : 10 }; }
+const CONNTRACK_TIMEOUTS = `    ct timeout tcp4 { protocol tcp; l3proto ip; policy = { syn_recv : 10, time_wait : 10 }; }
     ct timeout tcp6 { protocol tcp; l3proto ip6; policy = { syn_recv : 10, time_wait : 10 }; }
 `;
 
-const SOON_FORGOTTEN = `        ct state new meta nfproto ipv4 meta l4proto tcp ct timeout set "tcp4"
+const SET_CONNTRACK_TIMEOUTS = `        ct state new meta nfproto ipv4 meta l4proto tcp ct timeout set "tcp4"
         ct state new meta nfproto ipv6 meta l4proto tcp ct timeout set "tcp6"
 `;
 
@@ -66,7 +69,7 @@ const SOON_FORGOTTEN = `        ct state new meta nfproto ipv4 meta l4proto tcp 
  * Exempts from conntrack the traffic that must work even when the table is full: VRRP adverts, SSH to and through this
  * server, and draining. Forwarded traffic is never exempt, because masquerading needs conntrack.
  */
-function untracked({ external, masquerade: internal }: Gateway): string {
+function renderNotrackChains({ external, masquerade: internal }: GatewaySettings): string {
   const drain = `ip daddr ${internal} udp dport { ${RELAY_PORT}, ${DRAIN_PORT} } notrack`;
   return `    chain untracked_in {
         type filter hook prerouting priority raw; policy accept;
@@ -85,12 +88,12 @@ function untracked({ external, masquerade: internal }: Gateway): string {
 `;
 }
 
-const SSH_GOES_ON = `        # SSH that is under way, also that of a push which changes who may come. Who may begin one stands below.
+const ACCEPT_OPEN_SSH_SESSIONS = `        # SSH that is under way, also that of a push which changes who may come. Who may begin one stands below.
         ct state untracked tcp flags & (syn | ack) != syn accept
 `;
 
 /** Drops VRRP adverts that were routed. `ha-cluster verify` reads the counters. */
-const FROM_OFF_THE_LINK = `        # From off the link, whatever its source says: routers leave less than 255.
+const DROP_ROUTED_ADVERTS = `        # From off the link, whatever its source says: routers leave less than 255.
         meta l4proto vrrp ip ttl != 255 counter drop
         meta l4proto vrrp ip6 hoplimit != 255 counter drop
 `;
@@ -99,7 +102,7 @@ const FROM_OFF_THE_LINK = `        # From off the link, whatever its source says
  * Counts and drops unicast adverts from unknown senders. Multicast adverts are not counted, because other clusters on
  * the provider's network use them.
  */
-const FROM_STRANGERS = `        meta l4proto vrrp meta pkttype host counter drop
+const DROP_UNKNOWN_ADVERTS = `        meta l4proto vrrp meta pkttype host counter drop
 `;
 
 /**
@@ -107,16 +110,16 @@ const FROM_STRANGERS = `        meta l4proto vrrp meta pkttype host counter drop
  * user data, including the initial SSH host key. Only TCP is blocked, because some clouds serve DNS and NTP at these
  * addresses.
  */
-function output(reserved: Reserved | undefined): string {
+function renderOutputChain(reserved: RestrictedPorts | undefined): string {
   return `    chain output {
         type filter hook output priority filter; policy accept;
-${SOON_FORGOTTEN}        ip daddr 169.254.169.254 meta l4proto tcp meta skuid != 0 reject with tcp reset
+${SET_CONNTRACK_TIMEOUTS}        ip daddr 169.254.169.254 meta l4proto tcp meta skuid != 0 reject with tcp reset
         ip6 daddr fe80::a9fe:a9fe meta l4proto tcp meta skuid != 0 reject with tcp reset
-${reserved ? reservedRule(reserved) : ""}    }
+${reserved ? renderRestrictedPortsRule(reserved) : ""}    }
 `;
 }
 
-function reservedRule({ addresses, ports, users }: Reserved): string {
+function renderRestrictedPortsRule({ addresses, ports, users }: RestrictedPorts): string {
   const userList = users.map((user) => `"${user}"`).join(", ");
   return `        ip daddr { ${addresses.join(", ")} } tcp dport { ${ports.join(", ")} } meta skuid != { ${userList} } reject with tcp reset\n`;
 }
@@ -126,7 +129,7 @@ function reservedRule({ addresses, ports, users }: Reserved): string {
  * entries for a while, and drops a direct connection to the new port that has the same source port as one of them. The
  * empty input NAT chain lets the kernel assign a different source port instead.
  */
-function redirectChains(redirects: readonly Redirect[]): string {
+function renderRedirectChains(redirects: readonly PortRedirect[]): string {
   const chain = `    chain prerouting {
         type nat hook prerouting priority dstnat;
 ${redirects.map(({ from, to }) => `        tcp dport ${from} redirect to :${to}\n`).join("")}    }
@@ -137,7 +140,7 @@ ${redirects.map(({ from, to }) => `        tcp dport ${from} redirect to :${to}\
 ${redirects.length > 0 ? chain : ""}`;
 }
 
-function gatewayChains({ internal, external, masquerade }: Gateway): string {
+function renderGatewayChains({ internal, external, masquerade }: GatewaySettings): string {
   return `    chain forward {
         type filter hook forward priority filter; policy drop;
         # Nobody's but the link's (RFC 3927): the cloud's metadata service would take whoever asks for this machine.
@@ -152,22 +155,22 @@ function gatewayChains({ internal, external, masquerade }: Gateway): string {
 `;
 }
 
-function inputRule(flow: Flow, device?: string): string {
+function renderInputRule(flow: FirewallRule, device?: string): string {
   return [
     ...(device === undefined ? [] : [`iifname "${device}"`]),
-    sender(flow),
-    ...protocol(flow),
+    renderSourceMatch(flow),
+    ...renderProtocolMatch(flow),
     `accept comment "${flow.why}"`,
   ].join(" ");
 }
 
-function sender({ family, from }: Flow): string {
+function renderSourceMatch({ family, from }: FirewallRule): string {
   if (from.length === 0) return `meta nfproto ${family}`;
   const addresses = from.length === 1 ? from[0] : `{ ${from.join(", ")} }`;
   return `${family === "ipv4" ? "ip" : "ip6"} saddr ${addresses}`;
 }
 
-function protocol(flow: Flow): string[] {
+function renderProtocolMatch(flow: FirewallRule): string[] {
   switch (flow.protocol) {
     case "tcp":
     case "udp":

@@ -1,4 +1,4 @@
-import type { Backend, Haproxy } from "../plan/haproxy";
+import type { Backend, HaproxyPlan } from "../plan/haproxy";
 import type { HttpCheck } from "../plan/health";
 import type { PlannedAppServer } from "../plan/plan";
 import { HTTP_CHECK } from "../plan/timers";
@@ -7,7 +7,7 @@ import { HTTP_CHECK } from "../plan/timers";
  * Lists the listeners that probe.sh tests after a push, as "ADDRESS PORT http|https|tcp [CERTIFICATE]". The external
  * metrics addresses are omitted, because they reject the loopback address that the probes come from.
  */
-export function renderProbes({ frontends, metrics: { address, port } }: Haproxy): string {
+export function renderProbes({ frontends, metrics: { address, port } }: HaproxyPlan): string {
   const lines = frontends.flatMap(({ mode, binds }) =>
     binds.map((each) =>
       [each.address, each.port, ...(each.certificate ? ["https", each.certificate] : [mode])].join(" "),
@@ -20,11 +20,13 @@ export const HEALTH_FILE = "/etc/ha-cluster/health";
 export const HEALTH_SETTINGS_FILE = "/etc/ha-cluster/health-settings";
 
 /** The checks that load balancers run against an application server, one per line; see core/tiers/app/node/app-health.sh. */
-export function renderHealth(haproxy: Haproxy, node: PlannedAppServer): string {
-  return [...new Set(checksOf(haproxy, node).map(healthLine))].map((line) => `${line}\n`).join("");
+export function renderHealth(haproxy: HaproxyPlan, node: PlannedAppServer): string {
+  return [...new Set(listServerHealthChecks(haproxy, node).map(formatHealthCheckLine))]
+    .map((line) => `${line}\n`)
+    .join("");
 }
 
-export function healthLine(check: Backend["check"]): string {
+export function formatHealthCheckLine(check: Backend["check"]): string {
   return check.kind === "http" ? `http ${check.path} ${check.host} ${check.status ?? "any"}` : "tcp";
 }
 
@@ -32,14 +34,14 @@ export function healthLine(check: Backend["check"]): string {
  * The largest value of each timer among a server's checks, and the hosts for which /healthz may also return 401, 403 or 404.
  * This is a separate file because the scripts of earlier versions reject additional fields in {@link HEALTH_FILE}.
  */
-export function renderHealthSettings(haproxy: Haproxy, node: PlannedAppServer): string {
-  const all = checksOf(haproxy, node);
+export function renderHealthSettings(haproxy: HaproxyPlan, node: PlannedAppServer): string {
+  const all = listServerHealthChecks(haproxy, node);
   const timers = all.map((check) => (check.kind === "http" ? check : HTTP_CHECK));
   const largest = (key: keyof typeof HTTP_CHECK): number =>
     timers.length === 0 ? HTTP_CHECK[key] : Math.max(...timers.map((each) => each[key]));
   const checks = all.filter((check): check is HttpCheck => check.kind === "http");
-  const strict = checks.filter(({ accepts }) => accepts === undefined).map(healthLine);
-  const hosts = checks.filter((check) => !strict.includes(healthLine(check))).map(({ host }) => host);
+  const strict = checks.filter(({ accepts }) => accepts === undefined).map(formatHealthCheckLine);
+  const hosts = checks.filter((check) => !strict.includes(formatHealthCheckLine(check))).map(({ host }) => host);
   return `INTERVAL=${largest("interval")}
 TIMEOUT=${largest("timeout")}
 RISE=${largest("rise")}
@@ -49,11 +51,11 @@ DEFAULT_CHECK_HOSTS="${[...new Set(hosts)].join(" ")}"
 }
 
 /** Reads the hosts back from the text of {@link renderHealthSettings}. */
-export function defaultCheckHosts(settings: string): string[] {
+export function parseDefaultCheckHosts(settings: string): string[] {
   return /^DEFAULT_CHECK_HOSTS="(.+)"$/m.exec(settings)?.[1]?.split(" ") ?? [];
 }
 
-function checksOf({ backends }: Haproxy, { internal }: PlannedAppServer): Backend["check"][] {
+function listServerHealthChecks({ backends }: HaproxyPlan, { internal }: PlannedAppServer): Backend["check"][] {
   return backends
     .filter(({ servers }) => servers.some(({ address }) => address === internal))
     .map(({ check }) => check);

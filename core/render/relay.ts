@@ -1,7 +1,7 @@
 import type { Bind } from "../plan/haproxy";
 import { DRAIN_PORT, RELAY_PORT, type Relay } from "../plan/relay";
 import { SCRIPTS, type ConfigFile, file } from "../base/file";
-import { confined } from "../base/confinement";
+import { renderSandbox } from "../base/confinement";
 
 /** The VXLAN device that relay.sh creates. */
 const RELAY_DEVICE = "ha-relay";
@@ -10,7 +10,7 @@ const RELAY_DEVICE = "ha-relay";
  * Packet marks. `deliver`: deliver locally, even while the VIP is elsewhere. `relay`: forward to the peers. `answer`: a
  * peer's reply, to be forwarded to its client.
  */
-const MARK = { deliver: "0x68610001", relay: "0x68610002", answer: "0x68610003" };
+const PACKET_MARKS = { deliver: "0x68610001", relay: "0x68610002", answer: "0x68610003" };
 
 /** How long a load balancer counts as draining after its last announcement. It sends five announcements per second. */
 const DRAINING_SECONDS = 3;
@@ -18,9 +18,9 @@ const DRAINING_SECONDS = 3;
 /** The files that a load balancer needs for relaying and draining. */
 export function relayFiles(relay: Relay): ConfigFile[] {
   return [
-    file("/etc/ha-cluster/relay", renderSettings(relay)),
-    file("/etc/ha-cluster/relay-peers", renderPeers(relay)),
-    file("/etc/ha-cluster/relay.nft", renderRules(relay)),
+    file("/etc/ha-cluster/relay", renderRelaySettings(relay)),
+    file("/etc/ha-cluster/relay-peers", renderRelayPeers(relay)),
+    file("/etc/ha-cluster/relay.nft", renderRelayRules(relay)),
     file("/etc/systemd/system/ha-cluster-relay.service", RELAY_SERVICE),
     file("/etc/systemd/system/ha-cluster-drain.service", DRAIN_SERVICE),
     file("/etc/systemd/system/haproxy.service.d/ha-cluster.conf", HAPROXY_DROP_IN),
@@ -28,19 +28,19 @@ export function relayFiles(relay: Relay): ConfigFile[] {
 }
 
 /** Renders /etc/ha-cluster/relay for relay.sh and drain.sh. */
-function renderSettings(relay: Relay): string {
+function renderRelaySettings(relay: Relay): string {
   return `INTERNAL=${relay.self.internal}
 MAC=${relay.self.mac}
 PORT=${RELAY_PORT}
 MTU_OF=${relay.externalInterface}
 FAMILIES="${relay.services.ipv6.length > 0 ? "4 6" : "4"}"
-DELIVER_MARK=${MARK.deliver}
+DELIVER_MARK=${PACKET_MARKS.deliver}
 DRAIN_PORT=${DRAIN_PORT}
 `;
 }
 
 /** /etc/ha-cluster/relay-peers: "INTERNAL MAC LINK-LOCAL" of each other load balancer. */
-function renderPeers(relay: Relay): string {
+function renderRelayPeers(relay: Relay): string {
   return relay.peers.map((peer) => `${peer.internal} ${peer.mac} ${peer.linkLocal}\n`).join("");
 }
 
@@ -49,7 +49,7 @@ function renderPeers(relay: Relay): string {
  * family does not support `dup`. A route cannot replace `dup`: the VIP is a local address, and the local routing table
  * takes precedence.
  */
-function renderRules(relay: Relay): string {
+function renderRelayRules(relay: Relay): string {
   const { ipv4, ipv6 } = relay.services;
   const markByPeer = `ct mark set ether saddr map { ${relay.peers.map(({ mac, mark }) => `${mac} : ${mark}`).join(", ")} }`;
   return `#!/usr/sbin/nft -f
@@ -65,8 +65,8 @@ table inet ha_cluster_relay {
     }
     chain prerouting {
         type filter hook prerouting priority mangle; policy accept;
-        iifname { "${relay.internalInterface}", "lo" } ip saddr { ${[relay.self, ...relay.peers].map((end) => end.internal).join(", ")} } udp dport ${DRAIN_PORT} meta mark set ${MARK.relay} update @draining { meta mark } drop
-${answers("ip", ipv4)}${answers("ip6", ipv6)}${services("ip", ipv4)}${services("ip6", ipv6)}${neighbours(ipv6)}        iifname "${RELAY_DEVICE}" drop
+        iifname { "${relay.internalInterface}", "lo" } ip saddr { ${[relay.self, ...relay.peers].map((end) => end.internal).join(", ")} } udp dport ${DRAIN_PORT} meta mark set ${PACKET_MARKS.relay} update @draining { meta mark } drop
+${renderPeerReplyRule("ip", ipv4)}${renderPeerReplyRule("ip6", ipv6)}${renderServiceRule("ip", ipv4)}${renderServiceRule("ip6", ipv6)}${renderNeighbourAdvertRule(ipv6)}        iifname "${RELAY_DEVICE}" drop
     }
     chain service {
         # Answers go back the way that the client's last packet came: port security in a cloud drops them where it has not seen what
@@ -75,24 +75,24 @@ ${answers("ip", ipv4)}${answers("ip6", ipv6)}${services("ip", ipv4)}${services("
         iifname "${RELAY_DEVICE}" ip6 hoplimit 255 ${markByPeer}
         iifname != "${RELAY_DEVICE}" ct mark set 0
         # Relayed to this machine: what it knows, and nothing is relayed twice.
-        iifname "${RELAY_DEVICE}" ct state established,related meta mark set ${MARK.deliver} accept
+        iifname "${RELAY_DEVICE}" ct state established,related meta mark set ${PACKET_MARKS.deliver} accept
         iifname "${RELAY_DEVICE}" drop
         # Not of a connection of this machine.
         ct state new,invalid tcp flags & (fin | syn | rst | ack) != syn goto unknown
         # Also when the VIP has gone, or is still to come, and not everybody knows: haproxy listens all the same. Not asked for
         # here ("fib daddr type"), as it may go between the answer and the route.
-        meta mark set ${MARK.deliver}
+        meta mark set ${PACKET_MARKS.deliver}
     }
     chain unknown {
-        meta mark set ${MARK.relay}
+        meta mark set ${PACKET_MARKS.relay}
         meta mark @draining accept
         # The client learns at once that nobody has its connection, by a reset.
-        meta mark set ${MARK.deliver}
+        meta mark set ${PACKET_MARKS.deliver}
     }
     chain output {
         type route hook output priority mangle; policy accept;
         ct mark != 0 meta mark set ct mark
-${tooBig("ip", "icmp type destination-unreachable", ipv4)}${tooBig("ip6", "icmpv6 type packet-too-big", ipv6)}    }
+${renderPacketTooBigRule("ip", "icmp type destination-unreachable", ipv4)}${renderPacketTooBigRule("ip6", "icmpv6 type packet-too-big", ipv6)}    }
     chain postrouting {
         type filter hook postrouting priority mangle; policy accept;
         # By its mark the tunnel's own packet would go into the tunnel.
@@ -101,12 +101,12 @@ ${tooBig("ip", "icmp type destination-unreachable", ipv4)}${tooBig("ip6", "icmpv
         oifname "${RELAY_DEVICE}" ip6 hoplimit set 255
     }
 }
-${duplicates(
+${renderDupTable(
   "ip",
   relay.peers.map((peer) => peer.internal),
 )}${
     ipv6.length > 0
-      ? duplicates(
+      ? renderDupTable(
           "ip6",
           relay.peers.map((peer) => peer.linkLocal),
         )
@@ -114,28 +114,30 @@ ${duplicates(
   }`;
 }
 
-function services(family: "ip" | "ip6", binds: readonly Bind[]): string {
+function renderServiceRule(family: "ip" | "ip6", binds: readonly Bind[]): string {
   if (binds.length === 0) return "";
-  return `        ${family} daddr . tcp dport { ${pairs(binds)} } goto service\n`;
+  return `        ${family} daddr . tcp dport { ${formatEndpointSet(binds)} } goto service\n`;
 }
 
-const addresses = (binds: readonly Bind[]): string => [...new Set(binds.map(({ address }) => address))].join(", ");
+const formatAddressSet = (binds: readonly Bind[]): string =>
+  [...new Set(binds.map(({ address }) => address))].join(", ");
 
-const pairs = (binds: readonly Bind[]): string => binds.map(({ address, port }) => `${address} . ${port}`).join(", ");
+const formatEndpointSet = (binds: readonly Bind[]): string =>
+  binds.map(({ address, port }) => `${address} . ${port}`).join(", ");
 
 /** Marks the replies that a draining peer sends to its clients. */
-function answers(family: "ip" | "ip6", binds: readonly Bind[]): string {
+function renderPeerReplyRule(family: "ip" | "ip6", binds: readonly Bind[]): string {
   if (binds.length === 0) return "";
-  return `        iifname "${RELAY_DEVICE}" ${family} saddr . tcp sport { ${pairs(binds)} } meta mark set ${MARK.answer} accept\n`;
+  return `        iifname "${RELAY_DEVICE}" ${family} saddr . tcp sport { ${formatEndpointSet(binds)} } meta mark set ${PACKET_MARKS.answer} accept\n`;
 }
 
 /**
  * Delivers the kernel's own ICMP error that a reply is too big for the tunnel. The local TCP stack must receive it,
  * wherever the VIP is.
  */
-function tooBig(family: "ip" | "ip6", message: string, binds: readonly Bind[]): string {
+function renderPacketTooBigRule(family: "ip" | "ip6", message: string, binds: readonly Bind[]): string {
   if (binds.length === 0) return "";
-  return `        ${family} daddr { ${addresses(binds)} } ${message} meta mark set ${MARK.deliver}\n`;
+  return `        ${family} daddr { ${formatAddressSet(binds)} } ${message} meta mark set ${PACKET_MARKS.deliver}\n`;
 }
 
 /**
@@ -143,21 +145,21 @@ function tooBig(family: "ip" | "ip6", message: string, binds: readonly Bind[]): 
  * busy server. A neighbour solicitation in that gap is sent from the VIP. Without this rule, the reply is dropped and
  * the kernel retries only after a second (RFC 4861, RETRANS_TIMER).
  */
-function neighbours(binds: readonly Bind[]): string {
+function renderNeighbourAdvertRule(binds: readonly Bind[]): string {
   if (binds.length === 0) return "";
   return `        # The first answer to a new master, before the kernel has a route for the VIP that it has just added.
-        ip6 daddr { ${addresses(binds)} } icmpv6 type nd-neighbor-advert meta mark set ${MARK.deliver}
+        ip6 daddr { ${formatAddressSet(binds)} } icmpv6 type nd-neighbor-advert meta mark set ${PACKET_MARKS.deliver}
 `;
 }
 
-function duplicates(family: "ip" | "ip6", nextHops: readonly string[]): string {
+function renderDupTable(family: "ip" | "ip6", nextHops: readonly string[]): string {
   return `table ${family} ha_cluster_relay
 delete table ${family} ha_cluster_relay
 table ${family} ha_cluster_relay {
     chain prerouting {
         type filter hook prerouting priority mangle + 1; policy accept;
-        meta mark ${MARK.relay} ${nextHops.map((hop) => `dup to ${hop} device "${RELAY_DEVICE}"`).join(" ")} drop
-        meta mark ${MARK.answer} dup to ${family} daddr drop
+        meta mark ${PACKET_MARKS.relay} ${nextHops.map((hop) => `dup to ${hop} device "${RELAY_DEVICE}"`).join(" ")} drop
+        meta mark ${PACKET_MARKS.answer} dup to ${family} daddr drop
     }
 }
 `;
@@ -194,7 +196,7 @@ Before=haproxy.service
 [Service]
 ExecStart=${SCRIPTS}/drain.sh run
 ExecStopPost=/bin/rm -f /run/ha-cluster/draining
-${confined()}`;
+${renderSandbox()}`;
 
 /**
  * Lets draining connections finish when haproxy is stopped, or restarted by a package upgrade. Also disables systemd's

@@ -1,4 +1,4 @@
-import type { Frontend, Haproxy } from "../plan/haproxy";
+import type { Frontend, HaproxyPlan } from "../plan/haproxy";
 import { type ConfigFile, file } from "../base/file";
 
 /* Holds new client connections while a backend has no server, until one is available. */
@@ -7,7 +7,7 @@ import { type ConfigFile, file } from "../base/file";
  * haproxy reads this file only on a reload, and a change to this file alone triggers none. Rename the file whenever its
  * content changes.
  */
-const ACTION = file(
+const WAIT_ACTION_FILE = file(
   "/etc/haproxy/wait.lua",
   `-- haproxy looks at a condition anew only when the client says more, or at the end of inspect-delay.
 core.register_action("wait_for_server", { "tcp-req" }, function(txn, backend, seconds)
@@ -19,19 +19,19 @@ end, 2)
 `,
 );
 
-export function waitingFiles({ frontends }: Pick<Haproxy, "frontends">): ConfigFile[] {
-  return frontends.some(({ waitsFor }) => waitsFor) ? [ACTION] : [];
+export function waitForServerFiles({ frontends }: Pick<HaproxyPlan, "frontends">): ConfigFile[] {
+  return frontends.some(({ waitsFor }) => waitsFor) ? [WAIT_ACTION_FILE] : [];
 }
 
 /** Renders the lines for the `global` section. */
-export function waitingGlobal(haproxy: Pick<Haproxy, "frontends">): string {
-  return waitingFiles(haproxy)
+export function renderLuaLoad(haproxy: Pick<HaproxyPlan, "frontends">): string {
+  return waitForServerFiles(haproxy)
     .map(({ path }) => `    lua-load ${path}\n`)
     .join("");
 }
 
 /** Renders the lines for a frontend. A Lua action can only wait within `inspect-delay`. */
-export function waiting({ backend, seconds }: Frontend["waitsFor"] & {}): string {
+export function renderWaitForServer({ backend, seconds }: Frontend["waitsFor"] & {}): string {
   return `    tcp-request inspect-delay ${seconds + 1}s
     tcp-request content lua.wait_for_server ${backend} ${seconds} if { nbsrv(${backend}) eq 0 }
 `;

@@ -1,6 +1,6 @@
 import { createHash } from "node:crypto";
 import type { Role } from "../plan/servers";
-import { bundle, textsByName } from "./bundle";
+import { bundleFiles, bundleTextsByName } from "./bundle";
 
 /** The contents of the server scripts, by file name. */
 export type Scripts = Record<string, string>;
@@ -9,12 +9,12 @@ export type Scripts = Record<string, string>;
  * Maps a script's name to the servers that get it: `ROLE` or `ROLE/TIER`, separated by commas. All servers get the
  * unlisted scripts.
  */
-export type Owners = Partial<Record<string, string>>;
+export type ScriptOwners = Partial<Record<string, string>>;
 
 /** The scripts of all roles. */
 export interface AllScripts {
   scripts: Scripts;
-  owners: Owners;
+  owners: ScriptOwners;
 }
 
 /**
@@ -22,24 +22,24 @@ export interface AllScripts {
  *
  * @param tier the tier's folder name; if absent, the scripts of all the role's tiers are included
  */
-export function scriptsOf(all: AllScripts, role: Role, tier?: string): Scripts {
-  const selectedTiers = [undefined, ...(tier === undefined ? tiersOf(all, role) : [tier])];
+export function selectScripts(all: AllScripts, role: Role, tier?: string): Scripts {
+  const selectedTiers = [undefined, ...(tier === undefined ? listScriptTiers(all, role) : [tier])];
   return Object.fromEntries(
     Object.entries(all.scripts).filter(([name]) =>
-      tiersIn(all.owners[name], role).some((each) => selectedTiers.includes(each)),
+      parseOwnerTiers(all.owners[name], role).some((each) => selectedTiers.includes(each)),
     ),
   );
 }
 
 /** Lists the tiers of a role that have their own scripts. */
-export function tiersOf({ owners }: AllScripts, role: Role): string[] {
-  return [...new Set(Object.values(owners).flatMap((each) => tiersIn(each, role)))].filter(
+export function listScriptTiers({ owners }: AllScripts, role: Role): string[] {
+  return [...new Set(Object.values(owners).flatMap((each) => parseOwnerTiers(each, role)))].filter(
     (each) => each !== undefined,
   );
 }
 
 /** Lists the tiers of a role among a script's owners. `undefined` stands for the whole role. */
-function tiersIn(owners: string | undefined, role: Role): (string | undefined)[] {
+function parseOwnerTiers(owners: string | undefined, role: Role): (string | undefined)[] {
   // A witness queries the database nodes with the same scripts that the nodes use.
   const ownerRole = role === "witness" ? "database" : role;
   return (owners ?? ownerRole)
@@ -49,41 +49,42 @@ function tiersIn(owners: string | undefined, role: Role): (string | undefined)[]
     .map(([, tier]) => tier);
 }
 
-const MARK = "HA-CLUSTER-END-OF-SCRIPT";
+const HEREDOC_DELIMITER = "HA-CLUSTER-END-OF-SCRIPT";
 
 /** The scripts as a preview shows them, once for all servers. `ha-cluster verify` reads their contents from here. */
-export interface Shown {
+export interface ScriptManifest {
   /** One line per script with its digest, name and owners, so that a preview shows which scripts changed. */
   names: string;
-  /** The contents of all scripts, in the format of {@link bundle}. */
+  /** The contents of all scripts, in the format of {@link bundleFiles}. */
   texts: string;
 }
 
-export function shown({ scripts, owners }: AllScripts, directory: string): Shown {
+export function createScriptManifest({ scripts, owners }: AllScripts, directory: string): ScriptManifest {
   return {
-    names: namesOf(scripts)
+    names: sortedScriptNames(scripts)
       .map(
-        (name) => `${sum(withNewline(scripts[name]!)).slice(0, 12)} ${[name, owners[name] ?? []].flat().join(" ")}\n`,
+        (name) =>
+          `${sha256Hex(withNewline(scripts[name]!)).slice(0, 12)} ${[name, owners[name] ?? []].flat().join(" ")}\n`,
       )
       .join(""),
-    texts: bundle(
-      namesOf(scripts).map((name) => ({ path: `${directory}/${name}`, mode: "0755", text: scripts[name]! })),
+    texts: bundleFiles(
+      sortedScriptNames(scripts).map((name) => ({ path: `${directory}/${name}`, mode: "0755", text: scripts[name]! })),
     ),
   };
 }
 
-/** The inverse of {@link shown}. Earlier versions record no owners, because all their servers have every script. */
-export function readShown({ names, texts }: Shown): AllScripts {
+/** The inverse of {@link createScriptManifest}. Earlier versions record no owners, because all their servers have every script. */
+export function parseScriptManifest({ names, texts }: ScriptManifest): AllScripts {
   const owned = [...names.matchAll(/^\S+ (\S+) (\S+)$/gm)].map(([, name, role]) => [name!, role] as const);
-  return { scripts: textsByName(texts), owners: Object.fromEntries(owned) };
+  return { scripts: bundleTextsByName(texts), owners: Object.fromEntries(owned) };
 }
 
 /**
  * The version that identifies a set of scripts: a digest of all names and contents. upgrade.sh computes the same value.
  */
-export function versionOf(scripts: Scripts): string {
-  const lines = namesOf(scripts).map((name) => `${sum(withNewline(scripts[name]!))}  ${name}\n`);
-  return sum(lines.join("")).slice(0, 12);
+export function computeScriptsVersion(scripts: Scripts): string {
+  const lines = sortedScriptNames(scripts).map((name) => `${sha256Hex(withNewline(scripts[name]!))}  ${name}\n`);
+  return sha256Hex(lines.join("")).slice(0, 12);
 }
 
 /**
@@ -93,11 +94,11 @@ export function versionOf(scripts: Scripts): string {
  *
  * @param state the directory of the lock file that serializes pushes
  */
-export function selfExtracting(scripts: Scripts, directory: string, state: string): string {
-  const names = namesOf(scripts);
+export function renderScriptInstaller(scripts: Scripts, directory: string, state: string): string {
+  const names = sortedScriptNames(scripts);
   for (const name of names) {
-    if (scripts[name]!.split("\n").includes(MARK))
-      throw new Error(`${name} has a line ${MARK}, which is reserved as the here-document delimiter`);
+    if (scripts[name]!.split("\n").includes(HEREDOC_DELIMITER))
+      throw new Error(`${name} has a line ${HEREDOC_DELIMITER}, which is reserved as the here-document delimiter`);
   }
   return `{
 set -eu
@@ -113,7 +114,7 @@ umask 022
 rm -rf ${directory}.new
 mkdir -p ${directory}.new
 cd ${directory}.new
-${names.map((name) => `cat >${name} <<'${MARK}'\n${withNewline(scripts[name]!)}${MARK}\n`).join("")}chmod 0755 -- *
+${names.map((name) => `cat >${name} <<'${HEREDOC_DELIMITER}'\n${withNewline(scripts[name]!)}${HEREDOC_DELIMITER}\n`).join("")}chmod 0755 -- *
 code=0
 sh ./upgrade.sh "$@" || code=$?
 if [ -e ${directory}.new ]; then
@@ -126,11 +127,11 @@ exit $code
 `;
 }
 
-function namesOf(scripts: Scripts): string[] {
+function sortedScriptNames(scripts: Scripts): string[] {
   return Object.keys(scripts).sort();
 }
 
-function sum(text: string): string {
+function sha256Hex(text: string): string {
   return createHash("sha256").update(text).digest("hex");
 }
 

@@ -3,12 +3,17 @@ import type { Secrets } from "../config/spec";
 import type { Plan, PlannedServer } from "../plan/plan";
 import type { DerivedSecrets } from "../secrets/derive";
 import { databaseTlsFiles } from "./databaseTls";
-import { secretFilesOf } from "./files";
+import { renderRoleSecretFiles } from "./files";
 
 /** Renders all secret files of a server, in plain text.¶¶@param configured the secrets from the stack file */
-export function secretsOf(plan: Plan, node: PlannedServer, configured: Secrets, derived: DerivedSecrets): ConfigFile[] {
+export function renderServerSecrets(
+  plan: Plan,
+  node: PlannedServer,
+  configured: Secrets,
+  derived: DerivedSecrets,
+): ConfigFile[] {
   return [
-    ...secretFilesOf(plan, node, {
+    ...renderRoleSecretFiles(plan, node, {
       ...configured,
       vrrp: configured.vrrpPassword ?? derived.vrrpPassword(),
       database: plan.database ? derived.databasePassword(plan.database.user) : "",

@@ -1,9 +1,9 @@
 import type { Plan, PlannedStoreServer } from "../plan/plan";
-import type { Version } from "../plan/versions";
+import type { SecretVersion } from "../plan/versions";
 import { type ConfigFile, file, secretFile } from "../base/file";
 import type { DerivedSecrets } from "../secrets/derive";
-import { STORE_FACTS, STORE_SECRETS, userOf } from "../tiers/store/store";
-import { storeOf, variableOf } from "../tiers/store/stores";
+import { STORE_SETTINGS_FILE, STORE_SECRETS_FILE, userForPassword } from "../tiers/store/store";
+import { storeOf, storeVariableName } from "../tiers/store/stores";
 import { sourcesFile, type VendorSettings, versionFile } from "../tiers/store/vendor";
 import type { BackupSecrets } from "../tiers/backup/backup";
 import { backupFiles, backupSecretFiles } from "../tiers/backup/files";
@@ -18,12 +18,12 @@ PEERS="${node.peers.join(" ")}"
 PLACES="${node.places.join(" ")}"
 PACKAGES="${packages.join(" ")}"
 UNITS="${daemons.map(({ unit }) => unit).join(" ")}"
-RESTARTS_FOR="${ownFiles(node)
+RESTARTS_FOR="${storeConfigFiles(node)
     .map(({ path }) => path)
     .join(" ")}"
-${vendor?.oneWay === true ? "ONE_WAY=yes\n" : ""}${store.facts?.(node.settings) ?? ""}`;
+${vendor?.forbidsDowngrade === true ? "ONE_WAY=yes\n" : ""}${store.facts?.(node.settings) ?? ""}`;
   const sources = vendor ? [sourcesFile(vendor, node.settings as VendorSettings)] : [];
-  return [file(STORE_FACTS, facts), ...ownFiles(node), ...sources];
+  return [file(STORE_SETTINGS_FILE, facts), ...storeConfigFiles(node), ...sources];
 }
 
 export function storeBackupFiles({ database }: Plan, { store, settings }: PlannedStoreServer): ConfigFile[] {
@@ -32,7 +32,7 @@ export function storeBackupFiles({ database }: Plan, { store, settings }: Planne
 }
 
 /** The configuration files whose change restarts the store. */
-export function ownFiles({ store, settings, internal, places }: PlannedStoreServer): ConfigFile[] {
+export function storeConfigFiles({ store, settings, internal, places }: PlannedStoreServer): ConfigFile[] {
   const { vendor } = storeOf(store);
   return [
     ...storeOf(store).files(settings, internal, places),
@@ -50,7 +50,7 @@ export function storeSecretFiles(
 ): ConfigFile[] {
   const text = `CLIENT_PASSWORD=${secrets.storePassword(name, "clients")}\nPEER_PASSWORD=${secrets.storePassword(name, "peers")}\n`;
   return [
-    secretFile(STORE_SECRETS, storeOf(name).passwords ? text : ""),
+    secretFile(STORE_SECRETS_FILE, storeOf(name).passwords ? text : ""),
     ...(database?.backup && backupSecrets && settings["backup"] === true
       ? backupSecretFiles(database.backup, backupSecrets)
       : []),
@@ -58,22 +58,26 @@ export function storeSecretFiles(
 }
 
 /** Renders the input of store-passwords.sh: the passwords that a server accepts in addition to its own. */
-export function renderAccepted(name: string, secrets: StorePasswords, versions: readonly Version[]): string {
+export function renderAcceptedPasswords(
+  name: string,
+  secrets: StorePasswords,
+  versions: readonly SecretVersion[],
+): string {
   const passwordsFor = (audience: "clients" | "peers"): string =>
     versions.map((version) => secrets.storePassword(name, audience, version)).join(" ");
   return `OTHER_CLIENT_PASSWORDS="${passwordsFor("clients")}"\nOTHER_PEER_PASSWORDS="${passwordsFor("peers")}"\n`;
 }
 
 /** The secret variables of an application that uses these stores. */
-export function passwordsOf(uses: readonly string[], secrets: StorePasswords): Record<string, string> {
+export function storePasswordVariables(uses: readonly string[], secrets: StorePasswords): Record<string, string> {
   return Object.fromEntries(
     uses
       .filter((name) => storeOf(name).passwords)
       .flatMap((name): [string, string][] => {
         const password = secrets.storePassword(name, "clients");
-        const passwordVariable: [string, string] = [variableOf(name, "PASSWORD"), password];
+        const passwordVariable: [string, string] = [storeVariableName(name, "PASSWORD"), password];
         return storeOf(name).userPerPassword
-          ? [[variableOf(name, "USER"), userOf(password)], passwordVariable]
+          ? [[storeVariableName(name, "USER"), userForPassword(password)], passwordVariable]
           : [passwordVariable];
       }),
   );

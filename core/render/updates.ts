@@ -10,9 +10,9 @@ import { type ConfigFile, file } from "../base/file";
  * @param packages regular expressions for the packages of the server's runtime, database or store
  * @param services the services of its database or store
  */
-export function updatesFiles(packages: readonly string[] = [], services: readonly string[] = []): ConfigFile[] {
+export function updateExclusionFiles(packages: readonly string[] = [], services: readonly string[] = []): ConfigFile[] {
   return [
-    file("/etc/apt/apt.conf.d/52ha-cluster", renderUnattended(packages)),
+    file("/etc/apt/apt.conf.d/52ha-cluster", renderUnattendedUpgrades(packages)),
     file("/etc/needrestart/conf.d/ha-cluster.conf", renderNeedrestart(services)),
   ];
 }
@@ -21,7 +21,7 @@ export function updatesFiles(packages: readonly string[] = [], services: readonl
  * apt reads this file after 50unattended-upgrades. Each entry is a regular expression, matched from the start of a
  * package name.
  */
-function renderUnattended(packages: readonly string[]): string {
+function renderUnattendedUpgrades(packages: readonly string[]): string {
   const held = ["^keepalived$", "^haproxy$", "^nftables$", ...packages];
   return `// ha-cluster: npm run patch updates these, and reboots, one machine at a time.
 Unattended-Upgrade::Package-Blacklist {

@@ -3,12 +3,12 @@ import { basename, dirname, join, relative, sep } from "node:path";
 import { isScript } from "../render/bundle";
 import { RUNTIMES } from "../tiers/app/runtimes";
 import { STORES } from "../tiers/store/stores";
-import { commonTexts } from "../render/common";
-import type { AllScripts, Owners } from "../render/scripts";
+import { collectSharedTexts } from "../render/common";
+import type { AllScripts, ScriptOwners } from "../render/scripts";
 import { samplePaths, type Samples } from "../tiers/app/samples";
 import { ENGINES } from "../tiers/database/engines";
 
-/** The scripts that are installed on servers, the shared texts ({@link commonTexts}), and the scripts that are sent on demand. */
+/** The scripts that are installed on servers, the shared texts ({@link collectSharedTexts}), and the scripts that are sent on demand. */
 export interface NodeFiles extends AllScripts {
   /** The script that authorizes an SSH user. */
   login: string;
@@ -24,10 +24,10 @@ export interface NodeFiles extends AllScripts {
 const ROOT = join(__dirname, "..", "..");
 
 /** Folders of on-demand scripts, which are sent over SSH and never installed. */
-const VISITORS = ["inspect", "login", "preflight", "visitors"];
+const ON_DEMAND_FOLDERS = ["inspect", "login", "preflight", "visitors"];
 
 /** The folders whose scripts are installed only on certain roles. */
-const OWNERS: Owners = {
+const ROLES_BY_FOLDER: ScriptOwners = {
   "core/scripts/balancer": "load-balancer",
   "core/scripts/keepalived": "load-balancer",
   "core/tiers/app": "app-server",
@@ -41,9 +41,9 @@ const OWNERS: Owners = {
   "core/tiers/store": "store",
 };
 
-/** Reads one script that runs on servers; see {@link allToRun}. */
-export function readToRun(path: string): string {
-  return allToRun([path])[0]!;
+/** Reads one script that runs on servers; see {@link readScripts}. */
+export function readScript(path: string): string {
+  return readScripts([path])[0]!;
 }
 
 /**
@@ -52,7 +52,7 @@ export function readToRun(path: string): string {
  * @throws if any has Windows line endings: a server would look for the interpreter `/bin/sh\r`, and keepalived would
  * run without its checks
  */
-export function allToRun(paths: readonly string[]): string[] {
+export function readScripts(paths: readonly string[]): string[] {
   const texts = paths.map((path) => readFileSync(path, "utf8"));
   const withCrLf = paths.filter((_, index) => texts[index]!.includes("\r")).map((path) => relative(ROOT, path));
   if (withCrLf.length === 0) return texts;
@@ -65,20 +65,20 @@ export function allToRun(paths: readonly string[]): string[] {
 
 /** Reads all server scripts. On a server they are installed in a single folder, so their names must be unique. */
 export function readNodeFiles(): NodeFiles {
-  const [login, forget, hostKey] = allToRun(
+  const [login, forget, hostKey] = readScripts(
     ["login.sh", "forget.sh", "host-key.sh"].map((name) => join(__dirname, "login", name)),
   ) as [string, string, string];
   const engines = Object.keys(ENGINES);
-  const passwordScripts = allToRun(engines.map((name) => visitor(name, "passwords.sh")));
+  const passwordScripts = readScripts(engines.map((name) => onDemandScriptPath(name, "passwords.sh")));
   const passwords = Object.fromEntries(engines.map((name, index) => [name, passwordScripts[index]!]));
   const paths = samplePaths();
-  const texts = allToRun(paths.map((path) => join(ROOT, "core/tiers/app", path)));
+  const texts = readScripts(paths.map((path) => join(ROOT, "core/tiers/app", path)));
   const samples = Object.fromEntries(paths.map((path, index) => [path, texts[index]!]));
-  return { ...withScripts(commonTexts(samples)), login, forget, hostKey, passwords, samples };
+  return { ...withScripts(collectSharedTexts(samples)), login, forget, hostKey, passwords, samples };
 }
 
 /** Returns the path of an on-demand script of a database engine or store. */
-export function visitor(tier: string, name: string): string {
+export function onDemandScriptPath(tier: string, name: string): string {
   return join(ROOT, "core", "tiers", tier in ENGINES ? "database" : "store", tier, "visitors", name);
 }
 
@@ -87,19 +87,19 @@ function withScripts(texts: AllScripts): AllScripts {
     .flatMap((folder) =>
       readdirSync(join(ROOT, folder), { recursive: true, encoding: "utf8" }).map((path) => join(ROOT, folder, path)),
     )
-    .filter((path) => isScript(path) && ![...VISITORS, "sample"].includes(basename(dirname(path))));
+    .filter((path) => isScript(path) && ![...ON_DEMAND_FOLDERS, "sample"].includes(basename(dirname(path))));
   const [scripts, owners] = [{ ...texts.scripts }, { ...texts.owners }];
-  for (const [index, text] of allToRun(paths).entries()) {
+  for (const [index, text] of readScripts(paths).entries()) {
     const name = basename(paths[index]!);
     if (name in scripts) throw new Error(`two server scripts are named ${name}`);
     scripts[name] = text;
-    owners[name] = ownerOf(paths[index]!);
+    owners[name] = rolesOfScript(paths[index]!);
   }
   return { scripts, owners };
 }
 
-function ownerOf(path: string): string | undefined {
+function rolesOfScript(path: string): string | undefined {
   const [, top, folder, tier = ""] = relative(ROOT, path).split(sep);
-  const roles = OWNERS[`core/${top!}/${folder!}`];
+  const roles = ROLES_BY_FOLDER[`core/${top!}/${folder!}`];
   return tier in { ...ENGINES, ...RUNTIMES, ...STORES } ? `${roles!}/${tier}` : roles;
 }

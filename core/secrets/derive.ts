@@ -1,30 +1,35 @@
 import { createHmac, createPrivateKey, hkdfSync, type KeyObject, scryptSync } from "node:crypto";
-import { FIRST_VERSIONS, type Secrets } from "../config/spec";
-import { markOf, numberOf, type Version, type WantedVersions } from "../plan/versions";
+import { INITIAL_SECRET_VERSIONS, type Secrets } from "../config/spec";
+import {
+  rootFingerprintOf,
+  secretVersionNumber,
+  type SecretVersion,
+  type PlannedSecretVersions,
+} from "../plan/versions";
 import { type KeyKind, type KeyPair, keyPairFromSeed, SEED_BYTES } from "./openssh";
-import { authorityCertificate, serverCertificate } from "./x509";
+import { createCaCertificate, createServerCertificate } from "./x509";
 
 /**
  * The prefix of version 2 root secrets. These are stretched with scrypt and salted with the cluster name, so each
  * cluster derives different secrets. Root secrets without the prefix keep the original derivation.
  */
-export const SECOND = "v2.";
+export const ROOT_SECRET_V2_PREFIX = "v2.";
 
 /** Each guess costs 64 MiB and about 0.2 s. Every server exposes a public host key, which allows offline guessing. */
-const COST = { N: 2 ** 16, r: 8, p: 1, maxmem: 2 ** 27 };
+const SCRYPT_COST = { N: 2 ** 16, r: 8, p: 1, maxmem: 2 ** 27 };
 
 /** The key material of one root secret. For version 2 secrets, it is specific to the cluster. */
-class Root {
+class RootSecret {
   private readonly material: string | Buffer;
   private readonly salt: string;
 
   constructor(text: string, cluster: string) {
-    const isV2 = text.startsWith(SECOND);
-    this.material = isV2 ? scryptSync(text, `ha-cluster v2/${cluster}`, 32, COST) : text;
+    const isV2 = text.startsWith(ROOT_SECRET_V2_PREFIX);
+    this.material = isV2 ? scryptSync(text, `ha-cluster v2/${cluster}`, 32, SCRYPT_COST) : text;
     this.salt = isV2 ? "ha-cluster v2" : "ha-cluster v1";
   }
 
-  bytes(label: string, length: number): Buffer {
+  deriveBytes(label: string, length: number): Buffer {
     return Buffer.from(hkdfSync("sha256", this.material, this.salt, label, length));
   }
 }
@@ -34,8 +39,8 @@ class Root {
  * backed up or rotated, and every `pulumi up` derives the same secrets from it.
  */
 export class DerivedSecrets {
-  private readonly root: Root;
-  private readonly former: Root | undefined;
+  private readonly root: RootSecret;
+  private readonly former: RootSecret | undefined;
   private readonly pairs = new Map<string, KeyPair>();
 
   /**
@@ -44,30 +49,34 @@ export class DerivedSecrets {
    */
   constructor(
     root: string,
-    private readonly versions: WantedVersions = FIRST_VERSIONS,
+    private readonly versions: PlannedSecretVersions = INITIAL_SECRET_VERSIONS,
     cluster = "",
     former?: string,
   ) {
-    this.root = new Root(root, cluster);
-    this.former = former === undefined ? undefined : new Root(former, cluster);
+    this.root = new RootSecret(root, cluster);
+    this.former = former === undefined ? undefined : new RootSecret(former, cluster);
   }
 
   /** Creates the secrets of a stack. Existing hosts have no permanent cluster name, and need only the VRRP password. */
   static of(
     { root, formerRoot }: Pick<Secrets, "root" | "formerRoot">,
-    { source, clusterName, secretVersions }: { source: string; clusterName: string; secretVersions: WantedVersions },
+    {
+      source,
+      clusterName,
+      secretVersions,
+    }: { source: string; clusterName: string; secretVersions: PlannedSecretVersions },
   ): DerivedSecrets {
     return new DerivedSecrets(root, secretVersions, source === "existing" ? "" : clusterName, formerRoot);
   }
 
   /** The SSH key that ha-cluster uses to log in to every server. */
   clientKey(version = this.versions.sshKey): KeyPair {
-    return this.keyPair("ssh-client-key", version, "ha-cluster");
+    return this.deriveKeyPair("ssh-client-key", version, "ha-cluster");
   }
 
   /** The SSH host key of a server. */
   hostKey(server: string, version = this.versions.hostKeys): KeyPair {
-    return this.keyPair(`ssh-host-key/${server}`, version, server, kindOf(version));
+    return this.deriveKeyPair(`ssh-host-key/${server}`, version, server, hostKeyKindForVersion(version));
   }
 
   /**
@@ -76,16 +85,21 @@ export class DerivedSecrets {
    */
   firstHostKey(server: string, run: number): KeyPair {
     const version = this.versions.hostKeys;
-    return this.keyPair(`ssh-first-host-key/${server}/run ${run}`, version, server, kindOf(version));
+    return this.deriveKeyPair(
+      `ssh-first-host-key/${server}/run ${run}`,
+      version,
+      server,
+      hostKeyKindForVersion(version),
+    );
   }
 
   /** Has eight characters, because keepalived ignores the rest (see auth_pass in keepalived.conf(5)). */
   vrrpPassword(version = this.versions.vrrpPassword): string {
-    return this.text("vrrp-password", version, 8);
+    return this.derivePassword("vrrp-password", version, 8);
   }
 
   databasePassword(user: string, version = this.versions.databasePassword): string {
-    return this.text(`database-password/${user}`, version, 32);
+    return this.derivePassword(`database-password/${user}`, version, 32);
   }
 
   /**
@@ -93,7 +107,7 @@ export class DerivedSecrets {
    * password, and its private key is never stored on a server.
    */
   databaseAuthority(version = this.versions.databasePassword): string {
-    return authorityCertificate(this.tlsKey("authority", version));
+    return createCaCertificate(this.deriveTlsKey("authority", version));
   }
 
   /**
@@ -102,56 +116,61 @@ export class DerivedSecrets {
    * @param versions the versions that peers may still use, newest last. The earlier CAs cross-sign the newest one, so
    *   a peer that trusts any of them accepts the certificate.
    */
-  databaseCertificates(address: string, versions: readonly Version[] = [this.versions.databasePassword]): string {
-    const [key, authority] = [this.tlsKey("node", versions.at(-1)!), this.tlsKey("authority", versions.at(-1)!)];
+  databaseCertificates(address: string, versions: readonly SecretVersion[] = [this.versions.databasePassword]): string {
+    const [key, authority] = [
+      this.deriveTlsKey("node", versions.at(-1)!),
+      this.deriveTlsKey("authority", versions.at(-1)!),
+    ];
     return [
       ...versions.map((version) => this.databaseAuthority(version)),
       key.export({ format: "pem", type: "pkcs8" }).toString(),
-      serverCertificate(key, authority, address),
-      ...versions.slice(0, -1).map((version) => authorityCertificate(authority, this.tlsKey("authority", version))),
+      createServerCertificate(key, authority, address),
+      ...versions
+        .slice(0, -1)
+        .map((version) => createCaCertificate(authority, this.deriveTlsKey("authority", version))),
     ].join("");
   }
 
   /** The password that applications ("clients") or the store's own servers ("peers") use to log in to a store. */
   storePassword(store: string, purpose: "clients" | "peers", version = this.versions.databasePassword): string {
-    return this.text(`store-password/${store}/${purpose}`, version, 32);
+    return this.derivePassword(`store-password/${store}/${purpose}`, version, 32);
   }
 
   /**
    * Returns keyed fingerprints of `text`, which reveal nothing without the root secret: one for the current root
    * secret, and one for the previous root secret if there is one.
    */
-  marks(text: string): string[] {
+  fingerprints(text: string): string[] {
     return [this.root, this.former].flatMap((root) =>
-      root ? [createHmac("sha256", root.bytes("marks", 32)).update(text).digest("hex").slice(0, 16)] : [],
+      root ? [createHmac("sha256", root.deriveBytes("marks", 32)).update(text).digest("hex").slice(0, 16)] : [],
     );
   }
 
-  private tlsKey(purpose: "authority" | "node", version: Version): KeyObject {
-    return createPrivateKey(this.keyPair(`database-tls/${purpose}`, version, "").pkcs8);
+  private deriveTlsKey(purpose: "authority" | "node", version: SecretVersion): KeyObject {
+    return createPrivateKey(this.deriveKeyPair(`database-tls/${purpose}`, version, "").pkcs8);
   }
 
-  private keyPair(label: string, version: Version, comment: string, kind: KeyKind = "ed25519"): KeyPair {
+  private deriveKeyPair(label: string, version: SecretVersion, comment: string, kind: KeyKind = "ed25519"): KeyPair {
     const id = `${label} ${version}`;
-    const [root, name] = [this.rootOf(version), ofVersion(label, version)];
+    const [root, name] = [this.rootForVersion(version), versionedLabel(label, version)];
     const pair =
       this.pairs.get(id) ??
-      keyPairFromSeed(kind, root.bytes(name, SEED_BYTES[kind]), root.bytes(`${name}/check`, 4), comment);
+      keyPairFromSeed(kind, root.deriveBytes(name, SEED_BYTES[kind]), root.deriveBytes(`${name}/check`, 4), comment);
     this.pairs.set(id, pair);
     return pair;
   }
 
   /** Derives a password of letters and digits only, so that no file format needs to quote it. */
-  private text(label: string, version: Version, length: number): string {
-    return this.rootOf(version)
-      .bytes(ofVersion(label, version), 4 * length)
+  private derivePassword(label: string, version: SecretVersion, length: number): string {
+    return this.rootForVersion(version)
+      .deriveBytes(versionedLabel(label, version), 4 * length)
       .toString("base64")
       .replace(/[^A-Za-z0-9]/g, "")
       .slice(0, length);
   }
 
-  private rootOf(version: Version): Root {
-    if (markOf(version) === markOf(this.versions.sshKey)) return this.root;
+  private rootForVersion(version: SecretVersion): RootSecret {
+    if (rootFingerprintOf(version) === rootFingerprintOf(this.versions.sshKey)) return this.root;
     if (!this.former)
       throw new Error(`secret version ${version} was derived from a root secret that is not in the stack file`);
     return this.former;
@@ -161,11 +180,11 @@ export class DerivedSecrets {
 /**
  * Alternates the host key type between versions. sshd serves one key per type, so two consecutive versions can coexist.
  */
-export function kindOf(version: Version): KeyKind {
-  return numberOf(version) % 2 === 1 ? "ed25519" : "ecdsa";
+export function hostKeyKindForVersion(version: SecretVersion): KeyKind {
+  return secretVersionNumber(version) % 2 === 1 ? "ed25519" : "ecdsa";
 }
 
 /** Appends the version to a derivation label. Version 1 has no suffix, for compatibility with unversioned secrets. */
-function ofVersion(label: string, version: Version): string {
-  return numberOf(version) === 1 ? label : `${label}/version ${numberOf(version)}`;
+function versionedLabel(label: string, version: SecretVersion): string {
+  return secretVersionNumber(version) === 1 ? label : `${label}/version ${secretVersionNumber(version)}`;
 }

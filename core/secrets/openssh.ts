@@ -27,17 +27,17 @@ export const SEED_BYTES: Record<KeyKind, number> = { ed25519: 32, ecdsa: 40 };
  * @param check 4 bytes that OpenSSH uses to verify decryption (see PROTOCOL.key in the OpenSSH source)
  */
 export function keyPairFromSeed(kind: KeyKind, seed: Buffer, check: Buffer, comment: string): KeyPair {
-  const { type, key, publicParts, privateParts } = kind === "ed25519" ? ed25519(seed) : ecdsa(seed);
-  const publicBlob = Buffer.concat([type, ...publicParts].map(string));
-  const secret = Buffer.concat([check, check, publicBlob, ...[...privateParts, comment].map(string)]);
+  const { type, key, publicParts, privateParts } = kind === "ed25519" ? deriveEd25519Key(seed) : deriveEcdsaKey(seed);
+  const publicBlob = Buffer.concat([type, ...publicParts].map(encodeSshString));
+  const secret = Buffer.concat([check, check, publicBlob, ...[...privateParts, comment].map(encodeSshString)]);
   const blob = Buffer.concat([
     Buffer.from("openssh-key-v1\0"),
-    string("none"),
-    string("none"),
-    string(""),
-    uint32(1),
-    string(publicBlob),
-    string(padded(secret)),
+    encodeSshString("none"),
+    encodeSshString("none"),
+    encodeSshString(""),
+    encodeUint32(1),
+    encodeSshString(publicBlob),
+    encodeSshString(padToBlockSize(secret)),
   ]);
   return {
     kind,
@@ -53,13 +53,13 @@ export function keyPairFromSeed(kind: KeyKind, seed: Buffer, check: Buffer, comm
 }
 
 /** Returns the fingerprint that `ssh-keygen -l` prints, given a public key line or the raw key bytes. */
-export function fingerprint(key: string | Buffer): string {
+export function sshFingerprint(key: string | Buffer): string {
   const bytes = typeof key === "string" ? Buffer.from(key.split(" ")[1]!, "base64") : key;
   return `SHA256:${createHash("sha256").update(bytes).digest("base64").replace(/=+$/, "")}`;
 }
 
 /** Converts an Ed25519 PKCS #8 key to the format that all OpenSSH versions read. Returns other keys unchanged. */
-export function forOpenSsh(privateKey: string): string {
+export function toOpenSshPrivateKey(privateKey: string): string {
   const [, base64 = ""] = /^-----BEGIN PRIVATE KEY-----\n([^-]+)/.exec(privateKey) ?? [];
   const der = Buffer.from(base64, "base64");
   if (!der.subarray(0, PKCS8_PREFIX.length).equals(PKCS8_PREFIX)) return privateKey;
@@ -67,54 +67,54 @@ export function forOpenSsh(privateKey: string): string {
 }
 
 /** The fields of a key in OpenSSH's encoding, where the private fields follow the public ones. */
-interface Parts {
+interface KeyComponents {
   type: string;
   key: KeyObject;
   publicParts: (string | Buffer)[];
   privateParts: Buffer[];
 }
 
-function ed25519(seed: Buffer): Parts {
+function deriveEd25519Key(seed: Buffer): KeyComponents {
   const key = createPrivateKey({ key: Buffer.concat([PKCS8_PREFIX, seed]), format: "der", type: "pkcs8" });
   const point = Buffer.from(createPublicKey(key).export({ format: "jwk" }).x!, "base64url");
   return { type: "ssh-ed25519", key, publicParts: [point], privateParts: [Buffer.concat([seed, point])] };
 }
 
 /** The group order of the NIST P-256 curve (SEC 2). */
-const ORDER = 0xffffffff00000000ffffffffffffffffbce6faada7179e84f3b9cac2fc632551n;
+const P256_ORDER = 0xffffffff00000000ffffffffffffffffbce6faada7179e84f3b9cac2fc632551n;
 
 /** Derives a P-256 key using extra random bits (FIPS 186-5, A.2.1), because not every 32-byte number is a valid key. */
-function ecdsa(seed: Buffer): Parts {
-  const number = (BigInt(`0x${seed.toString("hex")}`) % (ORDER - 1n)) + 1n;
+function deriveEcdsaKey(seed: Buffer): KeyComponents {
+  const number = (BigInt(`0x${seed.toString("hex")}`) % (P256_ORDER - 1n)) + 1n;
   const bytes = Buffer.from(number.toString(16).padStart(64, "0"), "hex");
   const pair = createECDH("prime256v1");
   pair.setPrivateKey(bytes);
   const point = pair.getPublicKey();
   const [x, y, d] = [point.subarray(1, 33), point.subarray(33), bytes].map((each) => each.toString("base64url"));
   const key = createPrivateKey({ format: "jwk", key: { kty: "EC", crv: "P-256", x: x!, y: y!, d: d! } });
-  return { type: "ecdsa-sha2-nistp256", key, publicParts: ["nistp256", point], privateParts: [mpint(bytes)] };
+  return { type: "ecdsa-sha2-nistp256", key, publicParts: ["nistp256", point], privateParts: [encodeMpint(bytes)] };
 }
 
-function uint32(value: number): Buffer {
+function encodeUint32(value: number): Buffer {
   const buffer = Buffer.alloc(4);
   buffer.writeUInt32BE(value);
   return buffer;
 }
 
 /** RFC 4251 section 5: a length, then the bytes. */
-function string(value: string | Buffer): Buffer {
+function encodeSshString(value: string | Buffer): Buffer {
   const bytes = Buffer.from(value);
-  return Buffer.concat([uint32(bytes.length), bytes]);
+  return Buffer.concat([encodeUint32(bytes.length), bytes]);
 }
 
 /** Encodes an mpint (RFC 4251 section 5): no leading zero bytes, except one if the high bit is set. */
-function mpint(bytes: Buffer): Buffer {
+function encodeMpint(bytes: Buffer): Buffer {
   const digits = bytes.subarray(bytes.findIndex((byte) => byte !== 0));
   return digits[0]! < 0x80 ? digits : Buffer.concat([Buffer.alloc(1), digits]);
 }
 
 /** Pads with the bytes 1, 2, 3 … to the cipher's block size, which is 8 for the cipher "none". */
-function padded(secret: Buffer): Buffer {
+function padToBlockSize(secret: Buffer): Buffer {
   const missing = (8 - (secret.length % 8)) % 8;
   return Buffer.concat([secret, Buffer.from(Array.from({ length: missing }, (_, index) => index + 1))]);
 }

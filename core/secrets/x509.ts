@@ -12,41 +12,49 @@ const COMMON_NAME = "2.5.4.3";
 const VALIDITY = { notBefore: new Date("2020-01-01T00:00:00Z"), notAfter: new Date("9999-12-31T23:59:59Z") };
 
 /** Creates a CA certificate in PEM format, either self-signed or cross-signed by `issuer`. */
-export function authorityCertificate(key: KeyObject, issuer = key): string {
-  return certificate(key, issuer, [
-    extension(x509.id_ce_basicConstraints, new x509.BasicConstraints({ cA: true }), true),
-    extension(x509.id_ce_keyUsage, new x509.KeyUsage(x509.KeyUsageFlags.keyCertSign), true),
+export function createCaCertificate(key: KeyObject, issuer = key): string {
+  return signCertificate(key, issuer, [
+    createExtension(x509.id_ce_basicConstraints, new x509.BasicConstraints({ cA: true }), true),
+    createExtension(x509.id_ce_keyUsage, new x509.KeyUsage(x509.KeyUsageFlags.keyCertSign), true),
   ]);
 }
 
 /** Creates a PEM certificate for an IP address. It also allows client authentication, for connections between peers. */
-export function serverCertificate(key: KeyObject, issuer: KeyObject, address: string): string {
-  return certificate(key, issuer, [
-    extension(
+export function createServerCertificate(key: KeyObject, issuer: KeyObject, address: string): string {
+  return signCertificate(key, issuer, [
+    createExtension(
       x509.id_ce_subjectAltName,
       new x509.SubjectAlternativeName([new x509.GeneralName({ iPAddress: address })]),
     ),
-    extension(x509.id_ce_extKeyUsage, new x509.ExtendedKeyUsage([x509.id_kp_serverAuth, x509.id_kp_clientAuth])),
+    createExtension(x509.id_ce_extKeyUsage, new x509.ExtendedKeyUsage([x509.id_kp_serverAuth, x509.id_kp_clientAuth])),
   ]);
 }
 
-function certificate(key: KeyObject, issuer: KeyObject, extensions: x509.Extension[]): string {
-  const serial = digest(publicOf(key), ...extensions.map((each) => Buffer.from(AsnConvert.serialize(each))));
+function signCertificate(key: KeyObject, issuer: KeyObject, extensions: x509.Extension[]): string {
+  const serial = truncatedSha256(
+    exportPublicKey(key),
+    ...extensions.map((each) => Buffer.from(AsnConvert.serialize(each))),
+  );
   const tbsCertificate = new x509.TBSCertificate({
     version: x509.Version.v3,
     // The leading 1 keeps the serial number positive and free of leading zeros.
     serialNumber: Uint8Array.of(1, ...serial).buffer,
     signature: ED25519,
-    issuer: nameOf(issuer),
-    subject: nameOf(key),
+    issuer: distinguishedNameForKey(issuer),
+    subject: distinguishedNameForKey(key),
     validity: new x509.Validity(VALIDITY),
-    subjectPublicKeyInfo: AsnConvert.parse(publicOf(key), x509.SubjectPublicKeyInfo),
+    subjectPublicKeyInfo: AsnConvert.parse(exportPublicKey(key), x509.SubjectPublicKeyInfo),
     extensions: new x509.Extensions([
       ...extensions,
-      extension(x509.id_ce_subjectKeyIdentifier, new x509.SubjectKeyIdentifier(digest(publicOf(key)))),
-      extension(
+      createExtension(
+        x509.id_ce_subjectKeyIdentifier,
+        new x509.SubjectKeyIdentifier(truncatedSha256(exportPublicKey(key))),
+      ),
+      createExtension(
         x509.id_ce_authorityKeyIdentifier,
-        new x509.AuthorityKeyIdentifier({ keyIdentifier: new x509.KeyIdentifier(digest(publicOf(issuer))) }),
+        new x509.AuthorityKeyIdentifier({
+          keyIdentifier: new x509.KeyIdentifier(truncatedSha256(exportPublicKey(issuer))),
+        }),
       ),
     ]),
   });
@@ -55,22 +63,24 @@ function certificate(key: KeyObject, issuer: KeyObject, extensions: x509.Extensi
   return new X509Certificate(Buffer.from(AsnConvert.serialize(signed))).toString();
 }
 
-function extension(extnID: string, value: object, critical = false): x509.Extension {
+function createExtension(extnID: string, value: object, critical = false): x509.Extension {
   return new x509.Extension({ extnID, critical, extnValue: new OctetString(AsnConvert.serialize(value)) });
 }
 
 /** Derives the name from the key, because chains are built by name and two CAs coexist during a rotation. */
-function nameOf(key: KeyObject): x509.Name {
-  const value = new x509.AttributeValue({ utf8String: `ha-cluster-${digest(publicOf(key)).toString("hex")}` });
+function distinguishedNameForKey(key: KeyObject): x509.Name {
+  const value = new x509.AttributeValue({
+    utf8String: `ha-cluster-${truncatedSha256(exportPublicKey(key)).toString("hex")}`,
+  });
   return new x509.Name([
     new x509.RelativeDistinguishedName([new x509.AttributeTypeAndValue({ type: COMMON_NAME, value })]),
   ]);
 }
 
-function publicOf(key: KeyObject): Buffer {
+function exportPublicKey(key: KeyObject): Buffer {
   return createPublicKey(key).export({ format: "der", type: "spki" });
 }
 
-function digest(...parts: Buffer[]): Buffer {
+function truncatedSha256(...parts: Buffer[]): Buffer {
   return createHash("sha256").update(Buffer.concat(parts)).digest().subarray(0, 16);
 }

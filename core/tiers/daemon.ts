@@ -8,8 +8,8 @@ export interface Daemon {
   /** When it last read them: at the start of its main process, of HAProxy's newest worker, or at the unit's last start or reload. */
   since: "main" | "worker" | "unit";
   /** The unit is managed only on servers that have this file. Existing hosts may not have it. */
-  with?: string;
+  requiresFile?: string;
 }
 
 /** The `reads` pattern of a daemon without configuration files. */
-export const NOTHING = /^$/;
+export const READS_NO_FILES = /^$/;

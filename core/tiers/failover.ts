@@ -2,7 +2,7 @@
  * A tier's guarantees when its writer fails, which `ha-cluster drill` verifies. The tier's `visitors/writes.sh`
  * implements the functions listed in operations/measure/probes/writes.sh.
  */
-export interface Failover {
+export interface FailoverGuarantee {
   /** The longest time during which no write is acknowledged. */
   seconds: number;
   /** Whether every acknowledged write survives the failover. */

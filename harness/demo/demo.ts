@@ -3,25 +3,25 @@ import { mkdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { parse } from "yaml";
 import { runCommand } from "../../cli/runCommand";
-import { Cluster, type Family } from "../cluster";
-import { fromClient } from "../http";
-import { ownFolder } from "../../clients/privateFolder";
-import { clientCommand } from "../../clients/lab/lab";
-import { LAB_PASSPHRASE, ROOT, stackState } from "../../clients/lab/paths";
+import { LabCluster, type IpFamily } from "../cluster";
+import { requestFromClient } from "../http";
+import { createPrivateFolder } from "../../clients/privateFolder";
+import { buildLabClientCommand } from "../../clients/lab/lab";
+import { LAB_PASSPHRASE, ROOT, getLabStackStateFolder } from "../../clients/lab/paths";
 import { until } from "../../clients/poll";
 import { Stack } from "../../clients/pulumi/stack";
-import { gapsByUrl } from "../../operations/traffic/gap";
+import { measureGapsByUrl } from "../../operations/traffic/gap";
 import { Traffic } from "../../operations/traffic/traffic";
 import { StackFile } from "../stackFile";
-import { OtherCloud } from "../../operations/recover/decide";
-import { recover } from "../../operations/recover/run";
-import { Steps } from "./steps";
+import { WrongCloudError } from "../../operations/recover/decide";
+import { recoverStackState } from "../../operations/recover/run";
+import { DemoSteps } from "./steps";
 
-const BOTH: Family[] = ["ipv4", "ipv6"];
+const BOTH_FAMILIES: IpFamily[] = ["ipv4", "ipv6"];
 const STACK_FILE = join(ROOT, "Pulumi.dev.yaml");
 const VIP = { ipv4: "203.0.113.180", ipv6: "2001:db8:45:67bb::1" };
 
-const cluster = new Cluster({
+const cluster = new LabCluster({
   project: "dev",
   vips: [VIP],
   internalVip: "198.51.100.1",
@@ -32,30 +32,36 @@ const { lab } = cluster;
 /**
  * Deploys the dev stack on IPv4, adds IPv6, checks the cluster and demonstrates a failover. Leaves the cluster running.
  */
-async function demo(folder: string): Promise<void> {
-  const steps = new Steps();
+async function runDemo(folder: string): Promise<void> {
+  const steps = new DemoSteps();
   const caFile = join(folder, "ca.pem");
-  writeFileSync(caFile, certificate());
-  const ipv4Stack = await open(StackFile.read(STACK_FILE).withoutIpv6().write(join(folder, "Pulumi.dev.yaml")));
-  const dualStack = await open();
+  writeFileSync(caFile, readDevCertificate());
+  const ipv4Stack = await openDevStack(StackFile.read(STACK_FILE).withoutIpv6().write(join(folder, "Pulumi.dev.yaml")));
+  const dualStack = await openDevStack();
 
   await removeLeftovers(steps, dualStack);
-  await steps.run("pulumi up: deploy the cluster with IPv4 only", async () => resources(await ipv4Stack.up()));
-  await steps.look("openstack server list", servers);
-  await prove(steps, ["ipv4"], caFile);
+  await steps.run("pulumi up: deploy the cluster with IPv4 only", async () =>
+    extractResourceCounts(await ipv4Stack.up()),
+  );
+  await steps.runReadOnly("openstack server list", listServers);
+  await checkCluster(steps, ["ipv4"], caFile);
 
   await steps.run("pulumi preview --diff: what adding IPv6 will change", async () => {
     const { code, stdout } = await dualStack.preview(["--diff"]);
     if (code !== 0) throw new Error(stdout);
-    return changes(stdout);
+    return summarizePreview(stdout);
   });
-  await steps.run("pulumi up: add IPv6", async () => resources(await dualStack.up()));
-  await prove(steps, BOTH, caFile);
-  await steps.run("pulumi up: nothing to do", async () => resources(await dualStack.up(["--expect-no-changes"])));
-  await steps.run("remove an allowed address pair, then restore it with pulumi up --refresh", () => pair(dualStack));
-  await steps.run("power the active load balancer off and on again", failover);
+  await steps.run("pulumi up: add IPv6", async () => extractResourceCounts(await dualStack.up()));
+  await checkCluster(steps, BOTH_FAMILIES, caFile);
+  await steps.run("pulumi up: nothing to do", async () =>
+    extractResourceCounts(await dualStack.up(["--expect-no-changes"])),
+  );
+  await steps.run("remove an allowed address pair, then restore it with pulumi up --refresh", () =>
+    demonstrateDriftRepair(dualStack),
+  );
+  await steps.run("power the active load balancer off and on again", demonstrateFailover);
 
-  steps.summary();
+  steps.printSummary();
   console.log(`
 The cluster is running.
   eval "$(npm run --silent env)"                 pulumi, its stack dev and the cloud, for this shell
@@ -69,8 +75,8 @@ To remove it:
 `);
 }
 
-async function open(configFile?: string): Promise<Stack> {
-  const state = stackState("dev");
+async function openDevStack(configFile?: string): Promise<Stack> {
+  const state = getLabStackStateFolder("dev");
   mkdirSync(state, { recursive: true, mode: 0o700 });
   return Stack.open({
     name: "dev",
@@ -81,43 +87,45 @@ async function open(configFile?: string): Promise<Stack> {
   });
 }
 
-async function removeLeftovers(steps: Steps, stack: Stack): Promise<void> {
+async function removeLeftovers(steps: DemoSteps, stack: Stack): Promise<void> {
   const found: string[] = [];
-  await recover(stack, { unlock: false, lost: false, say: (line) => found.push(line) }).catch((error: unknown) => {
-    // The lab may have been wiped since the last demo, which leaves nothing to recover.
-    if (!(error instanceof OtherCloud)) throw error;
-  });
+  await recoverStackState(stack, { unlock: false, lost: false, say: (line) => found.push(line) }).catch(
+    (error: unknown) => {
+      // The lab may have been wiped since the last demo, which leaves nothing to recover.
+      if (!(error instanceof WrongCloudError)) throw error;
+    },
+  );
   if (found.length > 0)
     await steps.run("recover the state of an interrupted demo", () => Promise.resolve(found.join("\n")));
-  const { deployment } = JSON.parse(await stack.must(["stack", "export", "--stack", "dev"])) as {
+  const { deployment } = JSON.parse(await stack.runOrThrow(["stack", "export", "--stack", "dev"])) as {
     deployment: { resources?: unknown[] };
   };
   if ((deployment.resources ?? []).length === 0) return;
   await steps.run("pulumi destroy: the cluster of an earlier demo", async () => {
-    await stack.must(["state", "unprotect", "--all", "--yes", "--stack", "dev"]);
-    return resources(await stack.destroy());
+    await stack.runOrThrow(["state", "unprotect", "--all", "--yes", "--stack", "dev"]);
+    return extractResourceCounts(await stack.destroy());
   });
 }
 
-async function prove(steps: Steps, families: Family[], caFile: string): Promise<void> {
+async function checkCluster(steps: DemoSteps, families: IpFamily[], caFile: string): Promise<void> {
   for (const { url, family } of cluster.urls(families)) {
-    await steps.look(`${url}: all three application servers respond and see the client's address`, () =>
-      cluster.answeredByAll(url, family, caFile),
+    await steps.runReadOnly(`${url}: all three application servers respond and see the client's address`, () =>
+      cluster.assertAllServersRespond(url, family, caFile),
     );
   }
-  await steps.look("HAProxy listens on every VIP on every load balancer, without ip_nonlocal_bind", () =>
-    cluster.listensEverywhere(families),
+  await steps.runReadOnly("HAProxy listens on every VIP on every load balancer, without ip_nonlocal_bind", () =>
+    cluster.assertListeningOnAllVips(families),
   );
-  await steps.look("all VIPs and the gateway are on one load balancer", () =>
-    cluster.master(cluster.addresses(families)),
+  await steps.runReadOnly("all VIPs and the gateway are on one load balancer", () =>
+    cluster.waitForMaster(cluster.addresses(families)),
   );
-  await steps.look("a row written through one datacenter is read through another", async () => {
-    const { written, read } = await cluster.rowAcrossDatacenters(`demo-${families.join("-")}`);
+  await steps.runReadOnly("a row written through one datacenter is read through another", async () => {
+    const { written, read } = await cluster.writeAndReadAcrossDatacenters(`demo-${families.join("-")}`);
     return `written in ${written}, read in ${read}`;
   });
 }
 
-async function servers(): Promise<string> {
+async function listServers(): Promise<string> {
   const list = await lab.openstack<Record<"Name" | "Status" | "Availability Zone", string>[]>(
     "server",
     "list",
@@ -130,10 +138,10 @@ async function servers(): Promise<string> {
     .join("\n");
 }
 
-async function pair(stack: Stack): Promise<string> {
+async function demonstrateDriftRepair(stack: Stack): Promise<string> {
   const url = cluster.url("ipv6", "/healthz");
   const isReachable = (): Promise<boolean> =>
-    fromClient(lab, url).then(
+    requestFromClient(lab, url).then(
       ({ status }) => status === 200,
       () => false,
     );
@@ -153,25 +161,25 @@ async function pair(stack: Stack): Promise<string> {
   return `${VIP.ipv6} was unreachable while its allowed address pair was missing`;
 }
 
-async function failover(): Promise<string> {
-  const addresses = cluster.addresses(BOTH);
-  const oldMaster = await cluster.master(addresses);
-  const targets = BOTH.map((family) => ({ url: cluster.url(family, "/healthz") }));
-  const traffic = Traffic.start(targets, { perSecond: 100, via: clientCommand });
+async function demonstrateFailover(): Promise<string> {
+  const addresses = cluster.addresses(BOTH_FAMILIES);
+  const oldMaster = await cluster.waitForMaster(addresses);
+  const targets = BOTH_FAMILIES.map((family) => ({ url: cluster.url(family, "/healthz") }));
+  const traffic = Traffic.start(targets, { perSecond: 100, via: buildLabClientCommand });
   let newMaster: string;
   try {
-    await until("steady successful responses", () => Promise.resolve(traffic.steady(100)), Boolean);
+    await until("steady successful responses", () => Promise.resolve(traffic.isSteady(100)), Boolean);
     await lab.power(oldMaster, "off");
-    newMaster = await cluster.master(addresses);
+    newMaster = await cluster.waitForMaster(addresses);
     await lab.power(oldMaster, "on");
-    await cluster.backup(oldMaster);
-    await until("steady successful responses", () => Promise.resolve(traffic.steady(200)), Boolean);
+    await cluster.waitForBackup(oldMaster);
+    await until("steady successful responses", () => Promise.resolve(traffic.isSteady(200)), Boolean);
   } finally {
     if ((await lab.ssh(oldMaster, "true")).code !== 0) await lab.power(oldMaster, "on");
   }
-  const finalMaster = await cluster.master(addresses);
+  const finalMaster = await cluster.waitForMaster(addresses);
   if (finalMaster !== newMaster) throw new Error(`the VIPs moved again, from ${newMaster} to ${finalMaster}`);
-  const gaps = [...gapsByUrl(await traffic.stop())].map(
+  const gaps = [...measureGapsByUrl(await traffic.stop())].map(
     ([url, gap]) => `${url}: gap ${gap.longest} ms, ${gap.failed} of ${gap.sent} new connections failed`,
   );
   return [
@@ -181,7 +189,7 @@ async function failover(): Promise<string> {
 }
 
 /** Extracts the resource counts from the end of the output of `pulumi up`. */
-function resources(output: string): string {
+function extractResourceCounts(output: string): string {
   return (
     /Resources:\n([\s\S]*?)\n\n/
       .exec(output)?.[1]
@@ -191,7 +199,7 @@ function resources(output: string): string {
 }
 
 /** Reduces a preview to the names of the changed resources and their added and removed lines. */
-function changes(preview: string): string {
+function summarizePreview(preview: string): string {
   const shown: string[] = [];
   for (const line of preview.split("\n")) {
     const name = /\[urn=.*::([^:\]]+)\]/.exec(line)?.[1];
@@ -205,7 +213,7 @@ function changes(preview: string): string {
   return shown.join("\n");
 }
 
-function certificate(): string {
+function readDevCertificate(): string {
   const { config } = parse(readFileSync(STACK_FILE, "utf8")) as {
     config: { "ha-cluster:certificates": { www: { certificate: string } } };
   };
@@ -213,9 +221,9 @@ function certificate(): string {
 }
 
 async function main(): Promise<number> {
-  const folder = ownFolder("demo");
+  const folder = createPrivateFolder("demo");
   try {
-    await demo(folder);
+    await runDemo(folder);
     return 0;
   } finally {
     rmSync(folder, { recursive: true, force: true });

@@ -1,7 +1,7 @@
 import { interruption, unlessInterrupted } from "../../clients/interruption";
 
 /** Runs the steps of the demo in sequence, and prints how long each took. */
-export class Steps {
+export class DemoSteps {
   private readonly began = Date.now();
   private readonly done: { title: string; seconds: number }[] = [];
 
@@ -18,11 +18,11 @@ export class Steps {
   }
 
   /** Runs a step that changes nothing, and can therefore be abandoned as soon as the demo is interrupted. */
-  look(title: string, work: () => Promise<unknown>): Promise<void> {
+  runReadOnly(title: string, work: () => Promise<unknown>): Promise<void> {
     return this.run(title, () => unlessInterrupted(work()));
   }
 
-  summary(): void {
+  printSummary(): void {
     console.log("\nSummary");
     for (const { title, seconds } of this.done) console.log(`  ${seconds.toFixed(1).padStart(6)} s  ${title}`);
     console.log(`  ${((Date.now() - this.began) / 1000).toFixed(1).padStart(6)} s  total`);

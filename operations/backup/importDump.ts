@@ -5,9 +5,18 @@ import { SCRIPTS } from "../../core/base/file";
 import { type Fleet, SSH_FAILED } from "../../clients/ssh/fleet";
 import type { Engine } from "../../core/tiers/database/engine";
 import { deployedEngine } from "../../core/tiers/database/engines";
-import { about, hasBackups, must, type Node, type Nodes, queryNodes, type Server, the } from "./nodes";
+import {
+  scopeToDatabase,
+  hasBackups,
+  runBackupCommand,
+  type BackupNode,
+  type BackupNodes,
+  queryNodes,
+  type BackupServer,
+  requireNodeWithRole,
+} from "./nodes";
 import { checkDumpFile, readDump } from "./readDump";
-import { isShut, reopen } from "./restore";
+import { areApplicationsLockedOut, readmitApplications } from "./restore";
 
 /** Exit code of `backup.sh import replace`: it failed, and the database has its previous data. */
 const DATA_UNCHANGED = 3;
@@ -16,7 +25,7 @@ const PROGRESS_MS = 5000;
 export interface ImportTarget {
   database: string;
   engine: Engine;
-  nodes: Nodes;
+  nodes: BackupNodes;
   hasBackups: boolean;
 }
 
@@ -33,7 +42,7 @@ export interface ImportOptions {
 /** Queries the database servers, whether or not the stack has backups. */
 export async function findImportTarget(
   fleet: Pick<Fleet, "run">,
-  machines: readonly Server[],
+  machines: readonly BackupServer[],
   database: string,
 ): Promise<ImportTarget> {
   const servers = machines.filter(({ role }) => role === "database");
@@ -41,7 +50,7 @@ export async function findImportTarget(
   if (!deployed) throw new Error("This stack has no database servers. Add `database` to it and run pulumi up.");
   const outdated = "its scripts do not support imports yet. Run pulumi up first.";
   const script = `[ -e ${SCRIPTS}/import.sh ] || { echo '${outdated}' >&2; exit 1; }; ${SCRIPTS}/backup.sh --engine ${deployed.name}`;
-  const nodes = about(database, await queryNodes(fleet, machines, servers, script));
+  const nodes = scopeToDatabase(database, await queryNodes(fleet, machines, servers, script));
   return { database, engine: deployed.engine, nodes, hasBackups: servers.some(hasBackups) };
 }
 
@@ -49,7 +58,7 @@ export async function findImportTarget(
 export async function importDump(file: string, target: ImportTarget, options: ImportOptions): Promise<void> {
   const { database, nodes } = target;
   const { print, signal } = options;
-  const writer = the("writer", nodes);
+  const writer = requireNodeWithRole("writer", nodes);
   const id = randomBytes(4).toString("hex");
   let isEmpty: boolean;
   try {
@@ -64,8 +73,8 @@ export async function importDump(file: string, target: ImportTarget, options: Im
 
   print(`Locking applications out of database ${database}`);
   try {
-    await must(writer, "shut");
-    const disconnects = nodes.answered.map((node) => must(node, "disconnect"));
+    await runBackupCommand(writer, "shut");
+    const disconnects = nodes.answered.map((node) => runBackupCommand(node, "disconnect"));
     await Promise.allSettled(disconnects);
     await Promise.all(disconnects);
   } catch (error) {
@@ -88,14 +97,18 @@ export async function importDump(file: string, target: ImportTarget, options: Im
 
 /** Lets applications in after an interrupted import. @returns a message */
 export async function reopenDatabase({ database, nodes }: ImportTarget): Promise<string> {
-  if (!isShut(nodes)) return `Applications are not locked out of database ${database}.`;
-  await reopen(nodes);
+  if (!areApplicationsLockedOut(nodes)) return `Applications are not locked out of database ${database}.`;
+  await readmitApplications(nodes);
   return `Applications can connect to database ${database} again.`;
 }
 
 /** @returns whether the database is empty @throws if it must not be replaced */
-async function checkTarget(writer: Node, target: ImportTarget, { replace, confirm }: ImportOptions): Promise<boolean> {
-  const count = Number(await must(writer, "import count"));
+async function checkTarget(
+  writer: BackupNode,
+  target: ImportTarget,
+  { replace, confirm }: ImportOptions,
+): Promise<boolean> {
+  const count = Number(await runBackupCommand(writer, "import count"));
   if (count === 0) return true;
   const contents = `Database ${target.database} is not empty (tables, views and routines: ${count}).`;
   if (!replace) throw new Error(`${contents} Add --replace to overwrite it.`);
@@ -110,7 +123,7 @@ async function checkTarget(writer: Node, target: ImportTarget, { replace, confir
 
 async function uploadAndTry(file: string, id: string, target: ImportTarget, options: ImportOptions): Promise<void> {
   const { print, signal, skipEndCheck } = options;
-  const writer = the("writer", target.nodes);
+  const writer = requireNodeWithRole("writer", target.nodes);
   const size = checkDumpFile(file);
   const adapter = target.engine.dump.createAdapter(target.database);
   let printedAt = Date.now();
@@ -144,7 +157,8 @@ async function uploadAndTry(file: string, id: string, target: ImportTarget, opti
 
 /** An earlier restore or import may have left the database incomplete. Then it stays locked. */
 async function unlockAfterFailure(cause: string, { database, nodes }: ImportTarget): Promise<Error> {
-  const isOpen = !isShut(nodes) && (await the("writer", nodes).ask("resume")).code === 0;
+  const isOpen =
+    !areApplicationsLockedOut(nodes) && (await requireNodeWithRole("writer", nodes).ask("resume")).code === 0;
   const access = isOpen
     ? "Applications can connect again."
     : `Applications stay locked out until an import succeeds, or until: ha-cluster import --reopen --database ${database}`;

@@ -1,10 +1,10 @@
-import { columns } from "../../core/base/columns";
-import type { Nodes } from "./nodes";
-import { OWN } from "../../core/tiers/database/users/users";
+import { formatColumns } from "../../core/base/columns";
+import type { BackupNodes } from "./nodes";
+import { APP_DATABASE_NAME } from "../../core/tiers/database/users/users";
 import { STORES } from "../../core/tiers/store/stores";
 
 /** A restic snapshot: either a backup or a segment of a transaction log. */
-export interface Entry {
+export interface RepositoryEntry {
   /** Eight hexadecimal digits. */
   id: string;
   time: Date;
@@ -22,9 +22,9 @@ export interface Entry {
 }
 
 /** One backup, of one database. */
-export type Snapshot = Omit<Entry, "tags">;
+export type BackupSnapshot = Omit<RepositoryEntry, "tags">;
 
-const WHY: Record<string, string> = {
+const REASON_LABELS: Record<string, string> = {
   schedule: "scheduled",
   operator: "manual",
   restore: "before a restore",
@@ -32,15 +32,15 @@ const WHY: Record<string, string> = {
 };
 
 /** Lists all backups in the repository, oldest first. */
-export async function snapshotsOf(nodes: Nodes): Promise<Snapshot[]> {
-  return readSnapshots(await entriesOf(nodes));
+export async function listBackups(nodes: BackupNodes): Promise<BackupSnapshot[]> {
+  return parseBackups(await fetchSnapshotsJson(nodes));
 }
 
 /**
  * Returns the JSON of `restic snapshots` from the first node that can read the repository. A node that has lost its
  * data can still do so. Throws with the error of every node if none can.
  */
-export async function entriesOf({ answered, silent }: Nodes): Promise<string> {
+export async function fetchSnapshotsJson({ answered, silent }: BackupNodes): Promise<string> {
   const errors = [...silent];
   for (const { name, ask } of answered) {
     const { code, stdout, stderr } = await ask("list");
@@ -50,22 +50,31 @@ export async function entriesOf({ answered, silent }: Nodes): Promise<string> {
   throw new Error(["Cannot read the backup repository (docs/backups.md):", ...errors].join("\n"));
 }
 
-export function readSnapshots(json: string): Snapshot[] {
-  return readEntries(json).filter(({ why }) => why !== "base" && why !== "logs");
+export function parseBackups(json: string): BackupSnapshot[] {
+  return parseRepositoryEntries(json).filter(({ why }) => why !== "base" && why !== "logs");
 }
 
 /** Parses the output of `restic snapshots --json`, which is `null` for an empty repository. */
-export function readEntries(json: string): Entry[] {
+export function parseRepositoryEntries(json: string): RepositoryEntry[] {
   const all = JSON.parse(json) as
     { id: string; time: string; hostname: string; paths?: string[]; tags: string[] }[] | null;
   return (all ?? [])
     .map(({ id, time, hostname, paths = [], tags: rawTags }) => {
-      const tags: Entry["tags"] = Object.fromEntries(
-        rawTags.map((each) => each.split("=").map(plain) as [string, string]),
+      const tags: RepositoryEntry["tags"] = Object.fromEntries(
+        rawTags.map((each) => each.split("=").map(sanitizeLabel) as [string, string]),
       );
       const { engine = "", data = "", why = "" } = tags;
-      const database = /^\/dump-(\w+)\.sql$/.exec(paths.join())?.[1] ?? OWN;
-      return { id: id.slice(0, 8), time: new Date(time), cluster: plain(hostname), engine, data, why, database, tags };
+      const database = /^\/dump-(\w+)\.sql$/.exec(paths.join())?.[1] ?? APP_DATABASE_NAME;
+      return {
+        id: id.slice(0, 8),
+        time: new Date(time),
+        cluster: sanitizeLabel(hostname),
+        engine,
+        data,
+        why,
+        database,
+        tags,
+      };
     })
     .sort((a, b) => a.time.getTime() - b.time.getTime());
 }
@@ -74,36 +83,38 @@ export function readEntries(json: string): Entry[] {
  * Replaces unsafe characters. Any server that ever had the repository key can write tags and host names, and they end
  * up in terminal output and shell commands.
  */
-const plain = (text: string): string => text.replaceAll(/[^\w.-]/g, "_");
+const sanitizeLabel = (text: string): string => text.replaceAll(/[^\w.-]/g, "_");
 
-export const utc = (time: Date): string => `${time.toISOString().slice(0, 19).replace("T", " ")} UTC`;
+export const formatUtc = (time: Date): string => `${time.toISOString().slice(0, 19).replace("T", " ")} UTC`;
 
 /** Returns the store that a backup belongs to, or undefined for a database backup. */
-export const storeIn = ({ engine }: Snapshot): string | undefined =>
+export const storeOfBackup = ({ engine }: BackupSnapshot): string | undefined =>
   Object.hasOwn(STORES, engine) ? engine : undefined;
 
 /**
  * Selects the newest backup of each database, or of `store`, from the cluster that backed up most recently. Backups
  * created by a restore are ignored.
  */
-export function newestOfEach(snapshots: readonly Snapshot[], store?: string): Snapshot[] {
-  const candidates = snapshots.filter((each) => storeIn(each) === store && !["restore", "moment"].includes(each.why));
+export function selectLatestBackups(snapshots: readonly BackupSnapshot[], store?: string): BackupSnapshot[] {
+  const candidates = snapshots.filter(
+    (each) => storeOfBackup(each) === store && !["restore", "moment"].includes(each.why),
+  );
   const clusterBackups = candidates.filter(({ data }) => data === candidates.at(-1)!.data);
   return [...new Map(clusterBackups.map((each) => [each.database, each])).values()];
 }
 
 /** Formats backups as a table grouped by cluster. The cluster with the newest backup comes last. */
-export function table(snapshots: readonly Snapshot[]): string {
+export function formatBackupTable(snapshots: readonly BackupSnapshot[]): string {
   const clusters = [...new Set(snapshots.map(({ data }) => data).reverse())].reverse();
   const parts = clusters.map((data) => {
     const clusterBackups = snapshots.filter((each) => each.data === data);
-    const hasMultipleDatabases = clusterBackups.some(({ database }) => database !== OWN);
-    const rows = columns(
+    const hasMultipleDatabases = clusterBackups.some(({ database }) => database !== APP_DATABASE_NAME);
+    const rows = formatColumns(
       clusterBackups.map(({ id, time, database, why }) => [
         id,
-        utc(time),
+        formatUtc(time),
         ...(hasMultipleDatabases ? [database] : []),
-        WHY[why] ?? why,
+        REASON_LABELS[why] ?? why,
       ]),
     );
     return [
@@ -117,10 +128,10 @@ export function table(snapshots: readonly Snapshot[]): string {
 /**
  * Finds a backup by ID. Throws if it does not exist, or if it is a database backup from an engine other than `engine`.
  */
-export function snapshotCalled(id: string, snapshots: readonly Snapshot[], engine: string): Snapshot {
+export function findBackupById(id: string, snapshots: readonly BackupSnapshot[], engine: string): BackupSnapshot {
   const found = snapshots.find((each) => each.id === id);
-  if (!found) throw new Error(`Backup ${id} does not exist. Available backups:\n${table(snapshots)}`);
-  if (found.engine !== (storeIn(found) ?? engine))
+  if (!found) throw new Error(`Backup ${id} does not exist. Available backups:\n${formatBackupTable(snapshots)}`);
+  if (found.engine !== (storeOfBackup(found) ?? engine))
     throw new Error(
       `Backup ${id} is from ${found.engine}, but this cluster runs ${engine}. Restore it into a cluster with \`database.engine: ${found.engine}\`.`,
     );

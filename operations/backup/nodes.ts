@@ -1,39 +1,39 @@
-import { byAnyWay, type Reached } from "../../clients/ssh/anyJumpHost";
-import type { Result } from "../../clients/exec";
+import { runViaAnyJumpHost, type ServerRoute } from "../../clients/ssh/anyJumpHost";
+import type { ExecResult } from "../../clients/exec";
 import { type Fleet, SSH_FAILED } from "../../clients/ssh/fleet";
 import { SCRIPTS } from "../../core/base/file";
-import { BACKUP_FACTS } from "../../core/tiers/backup/files";
+import { BACKUP_SETTINGS_FILE } from "../../core/tiers/backup/files";
 import type { DeployedMachine } from "../../clients/pulumi/deployed";
-import { OWN } from "../../core/tiers/database/users/users";
+import { APP_DATABASE_NAME } from "../../core/tiers/database/users/users";
 
 /** A database or store server on which backup.sh can be run. */
-export interface Node {
+export interface BackupNode {
   name: string;
   /**
    * The flags printed by `backup.sh part`: `writer`, `taker` (takes the backups) and `shut` (applications are locked
    * out). For an additional database, the last one is `shut NAME`.
    */
   is: string[];
-  ask: Reached["run"];
+  ask: ServerRoute["run"];
 }
 
-export interface Nodes {
+export interface BackupNodes {
   /** The name of the store, or absent for the databases. Each server of a store locks out applications separately. */
   store?: string;
-  answered: Node[];
+  answered: BackupNode[];
   /** One error message for each server that could not be queried. */
   silent: string[];
 }
 
-export type Server = Pick<DeployedMachine, "name" | "role" | "files">;
+export type BackupServer = Pick<DeployedMachine, "name" | "role" | "files">;
 
-const factsOf = ({ files }: Server) => files.find(({ path }) => path === BACKUP_FACTS);
+const findBackupFactsFile = ({ files }: BackupServer) => files.find(({ path }) => path === BACKUP_SETTINGS_FILE);
 
-export const hasBackups = (server: Server): boolean => factsOf(server) !== undefined;
+export const hasBackups = (server: BackupServer): boolean => findBackupFactsFile(server) !== undefined;
 
 /** Returns the sorted names of the stores that have backups enabled. */
-export function storesWithBackups(machines: readonly Server[]): string[] {
-  const facts = machines.filter(({ role }) => role === "store").map((each) => factsOf(each)?.text ?? "");
+export function storesWithBackups(machines: readonly BackupServer[]): string[] {
+  const facts = machines.filter(({ role }) => role === "store").map((each) => findBackupFactsFile(each)?.text ?? "");
   return [...new Set(facts.flatMap((text) => /^ENGINE=(.+)$/m.exec(text)?.[1] ?? []))].sort();
 }
 
@@ -43,8 +43,12 @@ export function storesWithBackups(machines: readonly Server[]): string[] {
  *
  * @throws if backups are not configured
  */
-export async function nodesOf(fleet: Pick<Fleet, "run">, machines: readonly Server[], store?: string): Promise<Nodes> {
-  const servers = machines.filter((each) => factsOf(each) && storesWithBackups([each])[0] === store);
+export async function queryBackupNodes(
+  fleet: Pick<Fleet, "run">,
+  machines: readonly BackupServer[],
+  store?: string,
+): Promise<BackupNodes> {
+  const servers = machines.filter((each) => findBackupFactsFile(each) && storesWithBackups([each])[0] === store);
   if (servers.length === 0 && store !== undefined)
     throw new Error(
       `This cluster has no backups of ${store}. Set \`stores.${store}.backup: true\`, then run: pulumi up`,
@@ -60,12 +64,12 @@ export async function nodesOf(fleet: Pick<Fleet, "run">, machines: readonly Serv
 /** Queries the role of each of `servers`. @param script the command line of backup.sh, up to its subcommand */
 export async function queryNodes(
   fleet: Pick<Fleet, "run">,
-  machines: readonly Server[],
-  servers: readonly Server[],
+  machines: readonly BackupServer[],
+  servers: readonly BackupServer[],
   script: string,
-): Promise<Nodes> {
-  const queryNode = async (name: string): Promise<Node | string> => {
-    const { first, run } = await byAnyWay(fleet, machines, name, `${script} part`);
+): Promise<BackupNodes> {
+  const queryNode = async (name: string): Promise<BackupNode | string> => {
+    const { first, run } = await runViaAnyJumpHost(fleet, machines, name, `${script} part`);
     if (first.code !== 0) return `Cannot query ${name}: ${first.stderr.trim()}`;
     return { name, is: first.stdout.split("\n"), ask: (args, streams) => run(`${script} ${args}`, streams) };
   };
@@ -77,9 +81,9 @@ export async function queryNodes(
 }
 
 /** Returns the same nodes with their flags and commands scoped to `database` instead of the default database. */
-export function about(database: string, nodes: Nodes): Nodes {
-  if (database === OWN) return nodes;
-  const answered = nodes.answered.map(({ name, is, ask }): Node => ({
+export function scopeToDatabase(database: string, nodes: BackupNodes): BackupNodes {
+  if (database === APP_DATABASE_NAME) return nodes;
+  const answered = nodes.answered.map(({ name, is, ask }): BackupNode => ({
     name,
     is: is.filter((each) => each !== "shut").map((each) => (each === `shut ${database}` ? "shut" : each)),
     ask: (args, streams) => ask(`--database ${database} ${args}`, streams),
@@ -88,7 +92,7 @@ export function about(database: string, nodes: Nodes): Nodes {
 }
 
 /** Returns the reachable node with the given role, or throws if there is none. */
-export function the(role: "writer" | "taker", { answered, silent, store }: Nodes): Node {
+export function requireNodeWithRole(role: "writer" | "taker", { answered, silent, store }: BackupNodes): BackupNode {
   const node = answered.find(({ is }) => is.includes(role));
   if (node) return node;
   const duty = role === "writer" ? "accepts writes" : "is assigned to take backups";
@@ -101,13 +105,13 @@ export function the(role: "writer" | "taker", { answered, silent, store }: Nodes
 }
 
 /** Runs backup.sh on a node and returns its output. Throws with the script's output if it fails. */
-export async function must(node: Node, args: string): Promise<string> {
+export async function runBackupCommand(node: BackupNode, args: string): Promise<string> {
   const result = await node.ask(args);
   if (result.code === 0) return result.stdout.trimEnd();
-  throw new Error(whyOf(node, result));
+  throw new Error(describeBackupFailure(node, result));
 }
 
-export function whyOf({ name }: Node, { code, stdout, stderr }: Result): string {
+export function describeBackupFailure({ name }: BackupNode, { code, stdout, stderr }: ExecResult): string {
   const connectionNote =
     code === SSH_FAILED
       ? `\nThe connection to ${name} was lost. Any operation already started there keeps running.`

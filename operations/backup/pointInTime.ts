@@ -1,32 +1,32 @@
 import { shellConstant } from "../../core/base/shell";
-import { type Entry, entriesOf, readEntries, utc } from "./list";
-import { must, type Nodes, the, whyOf } from "./nodes";
+import { type RepositoryEntry, fetchSnapshotsJson, parseRepositoryEntries, formatUtc } from "./list";
+import { runBackupCommand, type BackupNodes, requireNodeWithRole, describeBackupFailure } from "./nodes";
 
 /**
  * A base backup and the unbroken sequence of log segments that follows it. Times are seconds since the epoch. See
  * core/tiers/backup/node/backup-logs.sh.
  */
-export interface Chain extends Pick<Entry, "cluster" | "data"> {
+export interface LogChain extends Pick<RepositoryEntry, "cluster" | "data"> {
   base: string;
   from: number;
   until: number;
   parts: { id: string; until: number }[];
 }
 
-export async function chainsOf(nodes: Nodes): Promise<Chain[]> {
-  return readChains(await entriesOf(nodes));
+export async function listLogChains(nodes: BackupNodes): Promise<LogChain[]> {
+  return parseLogChains(await fetchSnapshotsJson(nodes));
 }
 
 /** Parses the JSON of `restic snapshots` into log chains, oldest first. */
-export function readChains(json: string): Chain[] {
-  const all = readEntries(json);
+export function parseLogChains(json: string): LogChain[] {
+  const all = parseRepositoryEntries(json);
   return all
     .filter(({ why }) => why === "base")
     .flatMap(({ id: base, cluster, data }) => {
       // A node that is interrupted before recording an upload sends the segment again. The next segment continues from
       // the latest copy.
       const sent = new Map(all.filter(({ tags }) => tags.base === base).map((each) => [Number(each.tags.part), each]));
-      const parts: Chain["parts"] = [];
+      const parts: LogChain["parts"] = [];
       for (let next = sent.get(1); next; next = sent.get(parts.length + 1))
         parts.push({ id: next.id, until: Number(next.tags.until) });
       const [from, until] = [Number(sent.get(1)?.tags.from), Number(parts.at(-1)?.until)];
@@ -36,8 +36,8 @@ export function readChains(json: string): Chain[] {
 }
 
 /** Returns one line for each continuous period that is available for point-in-time recovery. */
-export function stretches(chains: readonly Chain[]): string[] {
-  const windows: Chain[] = [];
+export function describeRecoveryWindows(chains: readonly LogChain[]): string[] {
+  const windows: LogChain[] = [];
   for (const chain of chains) {
     const last = windows.findLast(({ data }) => data === chain.data);
     if (last && chain.from <= last.until + 1) last.until = Math.max(last.until, chain.until);
@@ -45,17 +45,17 @@ export function stretches(chains: readonly Chain[]): string[] {
   }
   return windows.map(
     ({ cluster, data, from, until }) =>
-      `any time from ${text(from)} to ${text(until)} of cluster ${cluster} (data ${data})`,
+      `any time from ${formatEpochSeconds(from)} to ${formatEpochSeconds(until)} of cluster ${cluster} (data ${data})`,
   );
 }
 
-const text = (targetTime: number): string => utc(new Date(targetTime * 1000));
+const formatEpochSeconds = (targetTime: number): string => formatUtc(new Date(targetTime * 1000));
 
 /**
  * Parses the value of `--at` into seconds since the epoch. The time zone is required, because the operator's zone may
  * differ from that of the logs they are reading.
  */
-export function readMoment(input: string): number {
+export function parseRecoveryTime(input: string): number {
   const [, date, time, zone] = /^(\d{4}-\d\d-\d\d)[T ](\d\d:\d\d:\d\d) ?(Z|UTC|[+-]\d\d:\d\d)$/.exec(input) ?? [];
   const local = `${date ?? ""}T${time ?? ""}`;
   const timestamp = Date.parse(`${local}${zone?.replace("UTC", "Z") ?? ""}`);
@@ -68,12 +68,12 @@ export function readMoment(input: string): number {
 }
 
 /** Finds the chain that covers the given time with the least log to replay. */
-export function chainWith(targetTime: number, chains: readonly Chain[]): Chain | undefined {
+export function findChainCovering(targetTime: number, chains: readonly LogChain[]): LogChain | undefined {
   return chains.findLast(({ from, until }) => from <= targetTime && targetTime <= until);
 }
 
 /** Formats the arguments "SECOND BASE PART…" for backup.sh. */
-export function replayOf({ base, parts }: Chain, targetTime: number): string {
+export function formatReplayArguments({ base, parts }: LogChain, targetTime: number): string {
   const needed = parts.slice(0, parts.findIndex(({ until }) => until >= targetTime) + 1);
   return [targetTime, base, ...needed.map(({ id }) => id)].join(" ");
 }
@@ -85,8 +85,8 @@ export function replayOf({ base, parts }: Chain, targetTime: number): string {
  * @returns the ID of the new backup
  * @throws if no log covers that time, listing the available periods
  */
-export async function backupAt(
-  nodes: Nodes,
+export async function createPointInTimeBackup(
+  nodes: BackupNodes,
   targetTime: number,
   sourceDataId: string | undefined,
   log: (text: string) => void,
@@ -94,23 +94,27 @@ export async function backupAt(
   // The last few minutes of the log are not in the repository yet, and may be on a node that no longer takes backups.
   for (const node of nodes.answered) {
     const sent = await node.ask("send");
-    if (sent.code !== 0) log(`${node.name} failed to upload its latest log: ${whyOf(node, sent)}`);
+    if (sent.code !== 0) log(`${node.name} failed to upload its latest log: ${describeBackupFailure(node, sent)}`);
   }
-  const backupNode = nodes.answered.find(({ is }) => is.includes("taker")) ?? the("writer", nodes);
-  const [chains, dataId] = [await chainsOf(nodes), sourceDataId ?? (await must(backupNode, "data"))];
-  const chain = chainWith(
+  const backupNode = nodes.answered.find(({ is }) => is.includes("taker")) ?? requireNodeWithRole("writer", nodes);
+  const [chains, dataId] = [await listLogChains(nodes), sourceDataId ?? (await runBackupCommand(backupNode, "data"))];
+  const chain = findChainCovering(
     targetTime,
     chains.filter(({ data }) => data === dataId),
   );
   if (!chain) {
     const available =
-      stretches(chains).join("\n") || "none. Logs are kept according to `backup.logDays` (docs/backups.md).";
+      describeRecoveryWindows(chains).join("\n") ||
+      "none. Logs are kept according to `backup.logDays` (docs/backups.md).";
     throw new Error(
-      `No log covers ${text(targetTime)} for data set ${dataId}. To use the log of another cluster, add --from with the ID of any of its backups. Available periods:\n${available}`,
+      `No log covers ${formatEpochSeconds(targetTime)} for data set ${dataId}. To use the log of another cluster, add --from with the ID of any of its backups. Available periods:\n${available}`,
     );
   }
   log(`replaying the log of cluster ${chain.cluster} on ${backupNode.name}`);
-  const output = await must(backupNode, `moment ${chain.cluster} ${chain.data} ${replayOf(chain, targetTime)}`);
+  const output = await runBackupCommand(
+    backupNode,
+    `moment ${chain.cluster} ${chain.data} ${formatReplayArguments(chain, targetTime)}`,
+  );
   log(output);
   return newSnapshotId(output);
 }

@@ -1,9 +1,9 @@
 import { shellConstant } from "../../core/base/shell";
 import { SSH_FAILED } from "../../clients/ssh/fleet";
-import { must, type Nodes, the, whyOf } from "./nodes";
+import { runBackupCommand, type BackupNodes, requireNodeWithRole, describeBackupFailure } from "./nodes";
 
 /** The exit code of `backup.sh replace` when it fails before changing any data. */
-const UNTOUCHED = 3;
+const EXIT_DATA_UNCHANGED = 3;
 
 /** Marks a scratch instance that does not fit on the disk. Older scripts and one store print "no room" instead of the code. */
 const DISK_FULL_MARKERS = [shellConstant("core/tiers/backup/node/backup-restore.sh", "SCRATCH_FULL_CODE"), "no room"];
@@ -16,8 +16,8 @@ const DISK_FULL_MARKERS = [shellConstant("core/tiers/backup/node/backup-restore.
  * @param signal aborts the restore until applications are locked out, and is ignored afterwards
  * @throws with the state of the data and the next step
  */
-export async function restore(
-  nodes: Nodes,
+export async function restoreFromBackup(
+  nodes: BackupNodes,
   id: string,
   {
     untried,
@@ -26,7 +26,7 @@ export async function restore(
     signal,
   }: { untried: boolean; discard: boolean; say: (text: string) => void; signal: AbortSignal },
 ): Promise<void> {
-  const writer = the("writer", nodes);
+  const writer = requireNodeWithRole("writer", nodes);
   const target = nodes.store === undefined ? "database" : "store";
   const retryCommand = `ha-cluster restore --from ${id}`;
   /**
@@ -34,13 +34,13 @@ export async function restore(
    * in which case applications stay locked out.
    */
   const abortUnchanged = async (cause: string): Promise<Error> => {
-    const resumed = isShut(nodes) ? undefined : await writer.ask("resume");
+    const resumed = areApplicationsLockedOut(nodes) ? undefined : await writer.ask("resume");
     if (resumed?.code === 0) {
       const message = `${cause}\nThe ${target} is unchanged.`;
-      return new Error(`${message} ${(await admit(nodes)) ?? "Applications can connect again."}`);
+      return new Error(`${message} ${(await reopenStoreReplicas(nodes)) ?? "Applications can connect again."}`);
     }
     const status = resumed
-      ? `This restore changed nothing, but access could not be reopened: ${whyOf(writer, resumed)}\n`
+      ? `This restore changed nothing, but access could not be reopened: ${describeBackupFailure(writer, resumed)}\n`
       : `The ${target} is unchanged. `;
     return new Error(
       `${cause}\n${status}Applications stay locked out until you run \`${retryCommand}\` or \`ha-cluster restore --reopen\`.`,
@@ -49,7 +49,7 @@ export async function restore(
 
   const testNode = untried ? writer : (nodes.answered.find(({ is }) => is.includes("taker")) ?? writer);
   log(`${untried ? "reading" : "test-restoring"} backup ${id} on ${testNode.name}`);
-  await must(testNode, `${untried ? "read" : "try"} ${id}`).catch((error: unknown) => {
+  await runBackupCommand(testNode, `${untried ? "read" : "try"} ${id}`).catch((error: unknown) => {
     const { message } = error as Error;
     const hint = DISK_FULL_MARKERS.some((marker) => message.includes(marker))
       ? ` To restore without a scratch instance, run: ${retryCommand} --skip-test-restore`
@@ -59,8 +59,8 @@ export async function restore(
   signal.throwIfAborted();
   log("locking out applications");
   try {
-    await must(writer, "shut");
-    const disconnects = nodes.answered.map((node) => must(node, "disconnect"));
+    await runBackupCommand(writer, "shut");
+    const disconnects = nodes.answered.map((node) => runBackupCommand(node, "disconnect"));
     // Wait for every node, so that none is still locking out applications when an error reopens access.
     await Promise.allSettled(disconnects);
     await Promise.all(disconnects);
@@ -71,12 +71,12 @@ export async function restore(
   const result = await writer.ask(`replace ${id}${discard ? " discard" : ""}`);
   if (result.code === 0) {
     log(result.stdout.trimEnd());
-    const stillLocked = await admit(nodes);
+    const stillLocked = await reopenStoreReplicas(nodes);
     if (stillLocked !== undefined) throw new Error(stillLocked);
     return;
   }
-  const cause = whyOf(writer, result);
-  if (result.code === UNTOUCHED)
+  const cause = describeBackupFailure(writer, result);
+  if (result.code === EXIT_DATA_UNCHANGED)
     throw await abortUnchanged(
       discard
         ? cause
@@ -93,19 +93,21 @@ export async function restore(
 }
 
 /** Whether applications were locked out when the nodes were queried. */
-export function isShut(nodes: Nodes): boolean {
-  return (nodes.store === undefined ? [the("writer", nodes)] : nodes.answered).some(({ is }) => is.includes("shut"));
+export function areApplicationsLockedOut(nodes: BackupNodes): boolean {
+  return (nodes.store === undefined ? [requireNodeWithRole("writer", nodes)] : nodes.answered).some(({ is }) =>
+    is.includes("shut"),
+  );
 }
 
 /** Lets applications connect again, regardless of the state of the data. Throws while a restore is running. */
-export async function reopen(nodes: Nodes): Promise<void> {
-  await must(the("writer", nodes), "open");
-  const stillLocked = await admit(nodes);
+export async function readmitApplications(nodes: BackupNodes): Promise<void> {
+  await runBackupCommand(requireNodeWithRole("writer", nodes), "open");
+  const stillLocked = await reopenStoreReplicas(nodes);
   if (stillLocked !== undefined) throw new Error(stillLocked);
 }
 
 /** Reopens a store's replicas after its writer has reopened. Returns an error message if any stay locked. */
-async function admit({ store, answered }: Nodes): Promise<string | undefined> {
+async function reopenStoreReplicas({ store, answered }: BackupNodes): Promise<string | undefined> {
   const replicas = store === undefined ? [] : answered.filter(({ is }) => !is.includes("writer"));
   const stillLocked = await Promise.all(
     replicas.map(async ({ name, ask }) => ((await ask("follow")).code === 0 ? [] : name)),

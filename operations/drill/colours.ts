@@ -2,7 +2,7 @@
  * CSS for the light and dark colour schemes. Adjacent colours differ in lightness as well as hue. Every SVG embeds this
  * CSS, so that it looks the same standalone as in the HTML report.
  */
-export const COLOURS = `
+export const COLOUR_STYLES = `
 .drill { --paper: #ffffff; --ink: #1d2733; --faint: #5d6b7a; --line: #d5dce3; --ok: #23805f; --bad: #c8324a; --shade: #c8324a14;
   --lane-0: #2f6fd0; --lane-1: #c06a08; --lane-2: #8450c4; --box: #f3f6f9; }
 @media (prefers-color-scheme: dark) {

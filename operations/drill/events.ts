@@ -1,8 +1,8 @@
-import type { Record, Sample } from "../measure/record";
-import { spansOf } from "../measure/spans";
-import { duration } from "./markup";
+import type { DrillRecord, BalancerSample } from "../measure/record";
+import { splitIntoSpans } from "../measure/spans";
+import { formatMilliseconds } from "./markup";
 
-export interface Event {
+export interface DrillEvent {
   /** Milliseconds since the epoch. */
   at: number;
   /** Relative to the fault, e.g. `+3.08 s`. */
@@ -11,26 +11,28 @@ export interface Event {
 }
 
 /** Lists the start and end of the fault and every state change of a load balancer, in chronological order. */
-export function events(record: Record): Event[] {
-  const entries: Omit<Event, "when">[] = [
+export function listDrillEvents(record: DrillRecord): DrillEvent[] {
+  const entries: Omit<DrillEvent, "when">[] = [
     { at: record.began, what: `fault: ${record.fault.does}` },
     { at: record.healed, what: "fault reverted" },
   ];
   for (const lane of record.lanes) {
-    const spans = spansOf(lane, record.began - 2500, record.ended);
+    const spans = splitIntoSpans(lane, record.began - 2500, record.ended);
     for (const [index, { from, sample }] of spans.entries()) {
       if (index === 0) continue;
-      const descriptions = sample ? changes(sample, spans[index - 1]!.sample) : ["stops reporting"];
+      const descriptions = sample ? describeSampleChanges(sample, spans[index - 1]!.sample) : ["stops reporting"];
       entries.push(...descriptions.map((what) => ({ at: from, what: `${lane.machine} ${what}` })));
     }
   }
-  return entries.sort((a, b) => a.at - b.at).map((event) => ({ ...event, when: relative(event.at - record.began) }));
+  return entries
+    .sort((a, b) => a.at - b.at)
+    .map((event) => ({ ...event, when: formatTimeOffset(event.at - record.began) }));
 }
 
-function changes(current: Sample, previous: Sample | undefined): string[] {
+function describeSampleChanges(current: BalancerSample, previous: BalancerSample | undefined): string[] {
   const descriptions: string[] = [];
-  if (!previous) descriptions.push(`resumes reporting, in state ${stateName(current.state)}`);
-  else if (previous.state !== current.state) descriptions.push(`becomes ${stateName(current.state)}`);
+  if (!previous) descriptions.push(`resumes reporting, in state ${formatVrrpState(current.state)}`);
+  else if (previous.state !== current.state) descriptions.push(`becomes ${formatVrrpState(current.state)}`);
   const [previousVips, currentVips] = [previous?.holds ?? [], current.holds];
   const [gained, lost] = [
     currentVips.filter((address) => !previousVips.includes(address)),
@@ -44,15 +46,15 @@ function changes(current: Sample, previous: Sample | undefined): string[] {
 }
 
 /** Summarizes the request counts and the duration of the fault in one sentence. */
-export function summary(record: Record): string {
+export function summarizeDrill(record: DrillRecord): string {
   const failed = record.attempts.filter(({ ok }) => !ok).length;
-  return `${record.attempts.length} requests, ${failed} of them failed; the fault lasted ${duration(record.healed - record.began)}`;
+  return `${record.attempts.length} requests, ${failed} of them failed; the fault lasted ${formatMilliseconds(record.healed - record.began)}`;
 }
 
-function relative(milliseconds: number): string {
+function formatTimeOffset(milliseconds: number): string {
   return `${milliseconds < 0 ? "−" : "+"}${(Math.abs(milliseconds) / 1000).toFixed(2)} s`;
 }
 
-function stateName(state: string): string {
+function formatVrrpState(state: string): string {
   return state === "-" ? "undecided" : state;
 }

@@ -1,28 +1,28 @@
-import type { Description } from "../../core/plan/describe";
-import type { Figures } from "../measure/figures";
-import type { Pledge } from "../measure/guarantees";
-import type { Trial } from "../measure/runTrial";
-import { COLOURS } from "./colours";
-import { events } from "./events";
-import { duration, escape } from "./markup";
-import { rows } from "./rows";
-import { timeline } from "./timeline";
-import { topology } from "./topology";
+import type { ClusterSummary } from "../../core/plan/describe";
+import type { DrillMetrics } from "../measure/figures";
+import type { Guarantee } from "../measure/guarantees";
+import type { DrillResult } from "../measure/runTrial";
+import { COLOUR_STYLES } from "./colours";
+import { listDrillEvents } from "./events";
+import { formatMilliseconds, escapeMarkup } from "./markup";
+import { buildMetricRows } from "./rows";
+import { renderTimeline } from "./timeline";
+import { renderTopology } from "./topology";
 
-export interface Report {
+export interface DrillReport {
   stack: string;
   /** The date of the drill, formatted for display. */
   date: string;
-  servers: Description["servers"];
-  trial: Trial;
-  figures: Figures;
-  pledges: Pledge[];
+  servers: ClusterSummary["servers"];
+  trial: DrillResult;
+  figures: DrillMetrics;
+  pledges: Guarantee[];
   /** Seconds between VRRP advertisements. */
   advertInterval: number;
 }
 
 /** Renders the report as a self-contained HTML page, without scripts or external resources. */
-export function page(report: Report): string {
+export function renderDrillReport(report: DrillReport): string {
   const { stack, date, servers, trial, figures, pledges, advertInterval } = report;
   const { record, after } = trial;
   const held = pledges.every((pledge) => pledge.held);
@@ -34,43 +34,43 @@ export function page(report: Report): string {
 <meta name="viewport" content="width=device-width, initial-scale=1">
 <meta name="color-scheme" content="light dark">
 <meta http-equiv="Content-Security-Policy" content="default-src 'none'; style-src 'unsafe-inline'">
-<title>${escape(`Drill ${record.fault.name}, stack ${stack}, ${date}`)}</title>
-<style>${COLOURS}${STYLE}</style>
+<title>${escapeMarkup(`Drill ${record.fault.name}, stack ${stack}, ${date}`)}</title>
+<style>${COLOUR_STYLES}${PAGE_STYLES}</style>
 </head>
 <body class="drill">
 <main>
 <header>
-<p class="eyebrow">Failover drill · stack ${escape(stack)} · <time>${escape(date)}</time></p>
-<h1>${escape(record.fault.name)} <span class="verdict ${held ? "held" : "broken"}">${held ? "all guarantees met" : "guarantees not met"}</span></h1>
-<p class="lead">${escape(sentence(record.fault.does))} VRRP advertisement interval: ${advertInterval} s.</p>
+<p class="eyebrow">Failover drill · stack ${escapeMarkup(stack)} · <time>${escapeMarkup(date)}</time></p>
+<h1>${escapeMarkup(record.fault.name)} <span class="verdict ${held ? "held" : "broken"}">${held ? "all guarantees met" : "guarantees not met"}</span></h1>
+<p class="lead">${escapeMarkup(formatAsSentence(record.fault.does))} VRRP advertisement interval: ${advertInterval} s.</p>
 </header>
 <section class="cards" aria-label="Key metrics">
-${cards(figures)}
+${renderMetricCards(figures)}
 </section>
 <div class="columns">
 <section aria-labelledby="promised"><h2 id="promised">Guarantees</h2>
 <ul class="pledges">
-${pledges.map(pledge).join("\n")}
+${pledges.map(renderGuarantee).join("\n")}
 </ul>
-${after.problems.length === 0 ? "" : `<p><strong>Problems after the drill:</strong></p><ul>${after.problems.map((problem) => `<li>${escape(problem)}</li>`).join("")}</ul>`}
+${after.problems.length === 0 ? "" : `<p><strong>Problems after the drill:</strong></p><ul>${after.problems.map((problem) => `<li>${escapeMarkup(problem)}</li>`).join("")}</ul>`}
 </section>
 <section aria-labelledby="measured"><h2 id="measured">Measurements</h2>
 <table><thead class="hidden"><tr><th scope="col">Metric</th><th scope="col">Value</th></tr></thead><tbody>
-${rows(figures).map(tableRow).join("\n")}
+${buildMetricRows(figures).map(renderMetricRow).join("\n")}
 </tbody></table>
 ${record.lag > 100 ? `<p class="faint">The machine that ran the drill was busy and sent requests up to ${Math.round(record.lag)} ms late. The measurements may be off by that much.</p>` : ""}
 </section>
 </div>
 <section aria-labelledby="over-time"><h2 id="over-time">Timeline</h2>
-<div class="scroll" role="region" aria-label="Timeline" tabindex="0">${timeline(record)}</div>
+<div class="scroll" role="region" aria-label="Timeline" tabindex="0">${renderTimeline(record)}</div>
 </section>
 <section aria-labelledby="where"><h2 id="where">Topology</h2>
-<div class="scroll" role="region" aria-label="Topology" tabindex="0">${topology(servers, record.vips, roles)}</div>
+<div class="scroll" role="region" aria-label="Topology" tabindex="0">${renderTopology(servers, record.vips, roles)}</div>
 </section>
 <section aria-labelledby="what"><h2 id="what">Events</h2>
 <ol class="events">
-${events(record)
-  .map(({ when, what }) => `<li><span>${escape(when)}</span> ${escape(what)}</li>`)
+${listDrillEvents(record)
+  .map(({ when, what }) => `<li><span>${escapeMarkup(when)}</span> ${escapeMarkup(what)}</li>`)
   .join("\n")}
 </ol>
 </section>
@@ -80,36 +80,40 @@ ${events(record)
 `;
 }
 
-function sentence(text: string): string {
+function formatAsSentence(text: string): string {
   return `${text.charAt(0).toUpperCase()}${text.slice(1)}.`;
 }
 
-function cards({ ipv4, ipv6, writes, heal }: Figures): string {
+function renderMetricCards({ ipv4, ipv6, writes, heal }: DrillMetrics): string {
   const families = [
     { name: "IPv4", figures: ipv4 },
     { name: "IPv6", figures: ipv6 },
   ].flatMap(({ name, figures }) => (figures ? [{ name, figures }] : []));
   return [
-    ...(writes ? [card(duration(writes.longest), "longest write outage")] : []),
-    ...families.map(({ name, figures }) => card(duration(figures.longest), `longest gap ${name}`)),
-    ...families.map(({ name, figures }) => card(String(figures.failed), `of ${figures.sent} failed, ${name}`)),
-    card(duration(heal), "recovery time"),
+    ...(writes ? [renderMetricCard(formatMilliseconds(writes.longest), "longest write outage")] : []),
+    ...families.map(({ name, figures }) =>
+      renderMetricCard(formatMilliseconds(figures.longest), `longest gap ${name}`),
+    ),
+    ...families.map(({ name, figures }) =>
+      renderMetricCard(String(figures.failed), `of ${figures.sent} failed, ${name}`),
+    ),
+    renderMetricCard(formatMilliseconds(heal), "recovery time"),
   ].join("\n");
 }
 
-function card(value: string, label: string): string {
-  return `<div class="card"><b>${escape(value)}</b><span>${escape(label)}</span></div>`;
+function renderMetricCard(value: string, label: string): string {
+  return `<div class="card"><b>${escapeMarkup(value)}</b><span>${escapeMarkup(label)}</span></div>`;
 }
 
-function pledge({ text, held }: Pledge): string {
-  return `<li class="${held ? "held" : "broken"}"><span class="hidden">${held ? "met:" : "not met:"}</span> ${escape(text)}</li>`;
+function renderGuarantee({ text, held }: Guarantee): string {
+  return `<li class="${held ? "held" : "broken"}"><span class="hidden">${held ? "met:" : "not met:"}</span> ${escapeMarkup(text)}</li>`;
 }
 
-function tableRow({ what, value, meaning }: ReturnType<typeof rows>[number]): string {
-  return `<tr><th scope="row">${escape(what)}<small>${escape(meaning)}</small></th><td>${escape(value)}</td></tr>`;
+function renderMetricRow({ what, value, meaning }: ReturnType<typeof buildMetricRows>[number]): string {
+  return `<tr><th scope="row">${escapeMarkup(what)}<small>${escapeMarkup(meaning)}</small></th><td>${escapeMarkup(value)}</td></tr>`;
 }
 
-const STYLE = `
+const PAGE_STYLES = `
 * { box-sizing: border-box; }
 body { margin: 0; font: 16px/1.5 system-ui, sans-serif; }
 main { max-width: 1040px; margin: 0 auto; padding: 1.5rem 1rem 3rem; }

@@ -1,7 +1,7 @@
-import type { Figures } from "../measure/figures";
-import { duration } from "./markup";
+import type { DrillMetrics } from "../measure/figures";
+import { formatMilliseconds } from "./markup";
 
-export interface Row {
+export interface MetricRow {
   what: string;
   value: string;
   /** A short explanation of the metric for first-time readers. */
@@ -9,10 +9,11 @@ export interface Row {
 }
 
 /** Formats the metrics of a drill as table rows. A metric that was not measured is shown as `–`. */
-export function rows(figures: Figures): Row[] {
+export function buildMetricRows(figures: DrillMetrics): MetricRow[] {
   const { ipv4, ipv6, writes } = figures;
-  const formatTime = (value: number | undefined): string => (value === undefined ? "–" : duration(value));
-  const formatFailures = (family: Figures["ipv4"]): string => (family ? `${family.failed} of ${family.sent}` : "–");
+  const formatTime = (value: number | undefined): string => (value === undefined ? "–" : formatMilliseconds(value));
+  const formatFailures = (family: DrillMetrics["ipv4"]): string =>
+    family ? `${family.failed} of ${family.sent}` : "–";
   return [
     ...(writes
       ? [

@@ -1,68 +1,72 @@
-import type { Attempt } from "../traffic/gap";
-import { familyOf, type Lane, type Record, type Vip } from "../measure/record";
-import { spansOf } from "../measure/spans";
-import { COLOURS, laneClass } from "./colours";
-import { events, summary } from "./events";
-import { escape, px } from "./markup";
+import type { RequestAttempt } from "../traffic/gap";
+import { ipFamilyOfUrl, type BalancerSamples, type DrillRecord, type DrillVip } from "../measure/record";
+import { splitIntoSpans } from "../measure/spans";
+import { COLOUR_STYLES, laneClass } from "./colours";
+import { listDrillEvents, summarizeDrill } from "./events";
+import { escapeMarkup, formatCoordinate } from "./markup";
 
 const WIDTH = 960;
-const LEFT = 150;
-const RIGHT = 14;
-const TOP = 46;
+const LEFT_MARGIN = 150;
+const RIGHT_MARGIN = 14;
+const TOP_MARGIN = 46;
 /** How many milliseconds before the fault the timeline starts. */
-const BEFORE = 3000;
+const SHOWN_BEFORE_FAULT_MS = 3000;
 
-interface Scale {
+interface TimeScale {
   from: number;
   to: number;
   x: (at: number) => number;
 }
 
 /** Renders a standalone SVG timeline of a drill: request results by IP family, and the VIPs of each load balancer. */
-export function timeline(record: Record): string {
+export function renderTimeline(record: DrillRecord): string {
   const { began, healed } = record;
   const timestamps = [...record.attempts, ...record.lanes.flatMap(({ samples }) => samples.slice(0, 1))].map(
     ({ at }) => at,
   );
   const from = timestamps.reduce((earliest, at) => Math.min(earliest, at), began);
-  const scale = scaleOf(Math.max(began - BEFORE, from), Math.max(record.ended, healed + 1000));
+  const scale = createTimeScale(Math.max(began - SHOWN_BEFORE_FAULT_MS, from), Math.max(record.ended, healed + 1000));
   const rows: string[] = [];
-  let y = TOP;
+  let y = TOP_MARGIN;
   const addRow = (height: number, draw: (y: number) => string): void => {
     rows.push(draw(y));
     y += height;
   };
-  for (const { name, unit, attempts, height } of strips(record))
-    if (attempts.length > 0) addRow(height + 20, (at) => strip(attempts, name, unit, at, height, scale));
-  addRow(26, (at) => `<text class="strong" x="10" y="${at + 14}">VIP ownership</text>${legend(at + 14)}`);
+  for (const { name, unit, attempts, height } of listTrafficCharts(record))
+    if (attempts.length > 0) addRow(height + 20, (at) => renderTrafficChart(attempts, name, unit, at, height, scale));
+  addRow(26, (at) => `<text class="strong" x="10" y="${at + 14}">VIP ownership</text>${renderLegend(at + 14)}`);
   for (const [index, lane] of record.lanes.entries()) {
     const role = lane.machine === record.active ? "active before" : "standby before";
-    addRow(48, (at) => laneRow(lane, index, role, record.vips, at, scale));
+    addRow(48, (at) => renderBalancerRow(lane, index, role, record.vips, at, scale));
   }
   const bottom = y + 4;
-  const text = [summary(record), ...events(record).map(({ when, what }) => `${when} ${what}`)].join(". ");
+  const text = [summarizeDrill(record), ...listDrillEvents(record).map(({ when, what }) => `${when} ${what}`)].join(
+    ". ",
+  );
   return `<svg class="drill" xmlns="http://www.w3.org/2000/svg" viewBox="0 0 ${WIDTH} ${bottom + 28}" role="img" aria-labelledby="timeline-title timeline-text">
-<title id="timeline-title">${escape(`${record.fault.name}: requests and VIPs over time`)}</title>
-<desc id="timeline-text">${escape(text)}</desc>
-<style>${COLOURS}</style>
-<rect class="shade" x="${px(scale.x(began))}" y="${TOP - 10}" width="${px(scale.x(healed) - scale.x(began))}" height="${bottom - TOP + 10}"/>
+<title id="timeline-title">${escapeMarkup(`${record.fault.name}: requests and VIPs over time`)}</title>
+<desc id="timeline-text">${escapeMarkup(text)}</desc>
+<style>${COLOUR_STYLES}</style>
+<rect class="shade" x="${formatCoordinate(scale.x(began))}" y="${TOP_MARGIN - 10}" width="${formatCoordinate(scale.x(healed) - scale.x(began))}" height="${bottom - TOP_MARGIN + 10}"/>
 ${rows.join("\n")}
-${mark(scale.x(began), "mark", "bad", "fault", bottom)}
-${mark(scale.x(healed), "healed", "ok", "reverted", bottom)}
-${axis(scale, began, bottom)}
+${renderTimeMarker(scale.x(began), "mark", "bad", "fault", bottom)}
+${renderTimeMarker(scale.x(healed), "healed", "ok", "reverted", bottom)}
+${renderTimeAxis(scale, began, bottom)}
 </svg>
 `;
 }
 
-function scaleOf(from: number, to: number): Scale {
-  const width = WIDTH - LEFT - RIGHT;
-  return { from, to, x: (at) => LEFT + (width * (Math.min(Math.max(at, from), to) - from)) / (to - from) };
+function createTimeScale(from: number, to: number): TimeScale {
+  const width = WIDTH - LEFT_MARGIN - RIGHT_MARGIN;
+  return { from, to, x: (at) => LEFT_MARGIN + (width * (Math.min(Math.max(at, from), to) - from)) / (to - from) };
 }
 
-function strips(record: Record): { name: string; unit: string; attempts: Attempt[]; height: number }[] {
+function listTrafficCharts(
+  record: DrillRecord,
+): { name: string; unit: string; attempts: RequestAttempt[]; height: number }[] {
   const internal = record.vips.find(({ kind }) => kind === "internal")?.address;
-  const attemptsForFamily = (which: "ipv4" | "ipv6"): Attempt[] =>
-    record.attempts.filter(({ url }) => familyOf(url) === which);
+  const attemptsForFamily = (which: "ipv4" | "ipv6"): RequestAttempt[] =>
+    record.attempts.filter(({ url }) => ipFamilyOfUrl(url) === which);
   const { writes } = record;
   return [
     ...(writes ? [{ name: "Writes", unit: `to ${writes.tier}`, attempts: writes.attempts, height: 54 }] : []),
@@ -78,13 +82,13 @@ function strips(record: Record): { name: string; unit: string; attempts: Attempt
 }
 
 /** Renders attempts over time as stacked columns, with the failed share on top of the successful share. */
-function strip(
-  attempts: readonly Attempt[],
+function renderTrafficChart(
+  attempts: readonly RequestAttempt[],
   name: string,
   unit: string,
   y: number,
   height: number,
-  scale: Scale,
+  scale: TimeScale,
 ): string {
   // Use fewer columns when there are few attempts, because an empty column would look like an outage.
   const columns = Array.from({ length: Math.min(200, Math.ceil(attempts.length / 2)) }, () => ({ ok: 0, failed: 0 }));
@@ -98,7 +102,7 @@ function strip(
     const total = columns[index]!.ok + columns[index]!.failed;
     const bottom = y + height * (1 - below / total);
     const [left, right] = [scale.x(scale.from + index * width), scale.x(scale.from + (index + 1) * width)];
-    return `M${px(left)} ${px(bottom)}H${px(right)}V${px(bottom - (amount / total) * height)}H${px(left)}Z`;
+    return `M${formatCoordinate(left)} ${formatCoordinate(bottom)}H${formatCoordinate(right)}V${formatCoordinate(bottom - (amount / total) * height)}H${formatCoordinate(left)}Z`;
   };
   const failed = attempts.filter(({ ok }) => !ok).length;
   return `<text class="strong" x="10" y="${y + 14}">${name}</text>
@@ -106,20 +110,27 @@ function strip(
 <text class="small ${failed > 0 ? "bad" : "faint"}" x="10" y="${y + 47}">${failed} of ${attempts.length} failed</text>
 <path class="ok" d="${columns.map(({ ok }, index) => bar(index, 0, ok)).join("")}"/>
 <path class="bad" d="${columns.map((each, index) => bar(index, each.ok, each.failed)).join("")}"/>
-<path class="grid" d="M${LEFT} ${px(y + height + 0.5)}H${WIDTH - RIGHT}"/>`;
+<path class="grid" d="M${LEFT_MARGIN} ${formatCoordinate(y + height + 0.5)}H${WIDTH - RIGHT_MARGIN}"/>`;
 }
 
-const KINDS: Vip["kind"][] = ["ipv4", "ipv6", "internal"];
+const VIP_KINDS: DrillVip["kind"][] = ["ipv4", "ipv6", "internal"];
 
-function legend(y: number): string {
-  return `<text class="faint small" x="${LEFT}" y="${y}">Top to bottom: IPv4, IPv6, internal. Grey: no data from the server. Red line: HAProxy is not responding.</text>`;
+function renderLegend(y: number): string {
+  return `<text class="faint small" x="${LEFT_MARGIN}" y="${y}">Top to bottom: IPv4, IPv6, internal. Grey: no data from the server. Red line: HAProxy is not responding.</text>`;
 }
 
-function laneRow(lane: Lane, index: number, role: string, vips: readonly Vip[], y: number, scale: Scale): string {
-  const spans = spansOf(lane, scale.from, scale.to);
+function renderBalancerRow(
+  lane: BalancerSamples,
+  index: number,
+  role: string,
+  vips: readonly DrillVip[],
+  y: number,
+  scale: TimeScale,
+): string {
+  const spans = splitIntoSpans(lane, scale.from, scale.to);
   const box = ({ from, to }: { from: number; to: number }, top: number, height: number, style: string): string =>
-    `<rect class="${style}" x="${px(scale.x(from))}" y="${px(top)}" width="${px(Math.max(0.6, scale.x(to) - scale.x(from)))}" height="${height}"/>`;
-  const bars = KINDS.flatMap((kind, row) => {
+    `<rect class="${style}" x="${formatCoordinate(scale.x(from))}" y="${formatCoordinate(top)}" width="${formatCoordinate(Math.max(0.6, scale.x(to) - scale.x(from)))}" height="${height}"/>`;
+  const bars = VIP_KINDS.flatMap((kind, row) => {
     const addresses = vips.filter((vip) => vip.kind === kind).map(({ address }) => address);
     return spans
       .filter(({ sample }) => addresses.some((address) => sample?.holds.includes(address)))
@@ -127,18 +138,18 @@ function laneRow(lane: Lane, index: number, role: string, vips: readonly Vip[], 
   });
   const silent = spans.filter(({ sample }) => !sample).map((span) => box(span, y + 1, 31, "silent"));
   const down = spans.filter(({ sample }) => sample && !sample.haproxy).map((span) => box(span, y + 35, 4, "bad"));
-  return `<text class="mono" x="10" y="${y + 14}">${escape(shorten(lane.machine))}</text>
+  return `<text class="mono" x="10" y="${y + 14}">${escapeMarkup(truncateHostName(lane.machine))}</text>
 <text class="faint small" x="10" y="${y + 31}">${role}</text>
 ${[...silent, ...bars, ...down].join("")}
-<path class="grid" d="M${LEFT} ${px(y + 42.5)}H${WIDTH - RIGHT}"/>`;
+<path class="grid" d="M${LEFT_MARGIN} ${formatCoordinate(y + 42.5)}H${WIDTH - RIGHT_MARGIN}"/>`;
 }
 
-function mark(x: number, line: string, colour: string, name: string, bottom: number): string {
-  return `<path class="${line}" d="M${px(x)} ${TOP - 14}V${bottom}"/>
-<text class="${colour} strong" x="${px(x)}" y="${TOP - 22}" text-anchor="middle">${name}</text>`;
+function renderTimeMarker(x: number, line: string, colour: string, name: string, bottom: number): string {
+  return `<path class="${line}" d="M${formatCoordinate(x)} ${TOP_MARGIN - 14}V${bottom}"/>
+<text class="${colour} strong" x="${formatCoordinate(x)}" y="${TOP_MARGIN - 22}" text-anchor="middle">${name}</text>`;
 }
 
-function axis(scale: Scale, faultStart: number, y: number): string {
+function renderTimeAxis(scale: TimeScale, faultStart: number, y: number): string {
   const seconds = (scale.to - scale.from) / 1000;
   const step = [1, 2, 5, 10, 20, 50].find((each) => seconds / each <= 16) ?? 100;
   const ticks: string[] = [];
@@ -147,7 +158,7 @@ function axis(scale: Scale, faultStart: number, y: number): string {
     faultStart + each * 1000 <= scale.to;
     each += step
   ) {
-    const x = px(scale.x(faultStart + each * 1000));
+    const x = formatCoordinate(scale.x(faultStart + each * 1000));
     ticks.push(
       `<path class="grid" d="M${x} ${y}v5"/><text class="faint small" x="${x}" y="${y + 18}" text-anchor="middle">${each} s</text>`,
     );
@@ -156,6 +167,6 @@ function axis(scale: Scale, faultStart: number, y: number): string {
 }
 
 /** Truncates a long host name at the start, because host names differ at the end. */
-function shorten(name: string): string {
+function truncateHostName(name: string): string {
   return name.length <= 17 ? name : `…${name.slice(-16)}`;
 }

@@ -1,9 +1,9 @@
-import type { Description, ServerDescription } from "../../core/plan/describe";
-import type { Vip } from "../measure/record";
-import { COLOURS, laneClass } from "./colours";
-import { escape } from "./markup";
+import type { ClusterSummary, ServerDescription } from "../../core/plan/describe";
+import type { DrillVip } from "../measure/record";
+import { COLOUR_STYLES, laneClass } from "./colours";
+import { escapeMarkup } from "./markup";
 
-export interface Roles {
+export interface DrillRoles {
   /** The load balancer that held the VIPs before the fault. `after` is the one that held them after the drill. */
   before: string;
   after: string | undefined;
@@ -14,14 +14,18 @@ export interface Roles {
 const WIDTH = 960;
 const MARGIN = 10;
 const GUTTER = 14;
-const BOX = 54;
-const STEP = BOX + 10;
+const BOX_HEIGHT = 54;
+const ROW_HEIGHT = BOX_HEIGHT + 10;
 
-type Named = [name: string, server: ServerDescription];
+type NamedServer = [name: string, server: ServerDescription];
 
 /** Renders a standalone SVG of the stack's servers, grouped by datacenter, with the external and internal networks. */
-export function topology(servers: Description["servers"], vips: readonly Vip[], roles: Roles): string {
-  const all: Named[] = Object.entries(servers);
+export function renderTopology(
+  servers: ClusterSummary["servers"],
+  vips: readonly DrillVip[],
+  roles: DrillRoles,
+): string {
+  const all: NamedServer[] = Object.entries(servers);
   const datacenters = [...new Set(all.map(([, { datacenter }]) => datacenter))].sort();
   const balancers = all.filter(([, { role }]) => role === "load-balancer").map(([name]) => name);
   const width = (WIDTH - 2 * MARGIN - GUTTER * (datacenters.length - 1)) / datacenters.length;
@@ -32,18 +36,18 @@ export function topology(servers: Description["servers"], vips: readonly Vip[], 
     others: all.filter(([name, server]) => server.datacenter === datacenter && !balancers.includes(name)),
   }));
   const [outer, top] = [MARGIN, 92];
-  const upper = Math.max(...columns.map((column) => column.balancers.length)) * STEP;
+  const upper = Math.max(...columns.map((column) => column.balancers.length)) * ROW_HEIGHT;
   const inner = top + 30 + upper;
-  const lower = Math.max(...columns.map((column) => column.others.length)) * STEP;
+  const lower = Math.max(...columns.map((column) => column.others.length)) * ROW_HEIGHT;
   const bottom = inner + 46 + lower;
-  const renderServer = machine(balancers, roles, width - 20);
+  const renderServer = createServerRenderer(balancers, roles, width - 20);
   const frames = columns.map(
     (
       column,
     ) => `<rect class="frame" x="${column.x}" y="${top - 12}" width="${width}" height="${bottom - top + 14}" rx="8"/>
-<text class="faint strong" x="${column.x + 10}" y="${top + 8}">${escape(column.datacenter)}</text>
-${column.balancers.map((server, row) => renderServer(server, column.x + 10, top + 20 + row * STEP)).join("\n")}
-${column.others.map((server, row) => renderServer(server, column.x + 10, inner + 44 + row * STEP)).join("\n")}`,
+<text class="faint strong" x="${column.x + 10}" y="${top + 8}">${escapeMarkup(column.datacenter)}</text>
+${column.balancers.map((server, row) => renderServer(server, column.x + 10, top + 20 + row * ROW_HEIGHT)).join("\n")}
+${column.others.map((server, row) => renderServer(server, column.x + 10, inner + 44 + row * ROW_HEIGHT)).join("\n")}`,
   );
   const addresses = (isInternal: boolean): string =>
     vips
@@ -52,23 +56,23 @@ ${column.others.map((server, row) => renderServer(server, column.x + 10, inner +
       .join("   ");
   return `<svg class="drill" xmlns="http://www.w3.org/2000/svg" viewBox="0 0 ${WIDTH} ${bottom + 12}" role="img" aria-labelledby="topology-title topology-text">
 <title id="topology-title">The machines of the stack</title>
-<desc id="topology-text">${escape(inWords(columns, roles))}</desc>
-<style>${COLOURS}</style>
+<desc id="topology-text">${escapeMarkup(describeTopology(columns, roles))}</desc>
+<style>${COLOUR_STYLES}</style>
 ${frames.join("\n")}
-${band(outer, "VIPs, external network", addresses(false))}
-${band(inner, "internal VIP, gateway of the servers", addresses(true))}
+${renderNetworkBand(outer, "VIPs, external network", addresses(false))}
+${renderNetworkBand(inner, "internal VIP, gateway of the servers", addresses(true))}
 </svg>
 `;
 }
 
-function band(y: number, name: string, addresses: string): string {
+function renderNetworkBand(y: number, name: string, addresses: string): string {
   return `<rect class="box" x="${MARGIN}" y="${y}" width="${WIDTH - 2 * MARGIN}" height="34" rx="6"/>
 <text class="strong" x="${MARGIN + 12}" y="${y + 22}">${name}</text>
-<text class="mono" x="${WIDTH - MARGIN - 12}" y="${y + 22}" text-anchor="end">${escape(addresses)}</text>`;
+<text class="mono" x="${WIDTH - MARGIN - 12}" y="${y + 22}" text-anchor="end">${escapeMarkup(addresses)}</text>`;
 }
 
-function machine(balancers: readonly string[], roles: Roles, width: number) {
-  return ([name, { role, internal, external }]: Named, x: number, y: number): string => {
+function createServerRenderer(balancers: readonly string[], roles: DrillRoles, width: number) {
+  return ([name, { role, internal, external }]: NamedServer, x: number, y: number): string => {
     const index = balancers.indexOf(name);
     const notes = [
       ...(name === roles.before ? ["active before"] : []),
@@ -76,15 +80,18 @@ function machine(balancers: readonly string[], roles: Roles, width: number) {
       ...(roles.hit.includes(name) ? ["affected"] : []),
     ];
     const stripe =
-      index < 0 ? "" : `<rect class="${laneClass(index)}" x="${x}" y="${y}" width="6" height="${BOX}" rx="2"/>`;
-    return `<rect class="box${roles.hit.includes(name) ? " hit" : ""}" x="${x}" y="${y}" width="${width}" height="${BOX}" rx="5"/>${stripe}
-<text class="strong mono" x="${x + 16}" y="${y + 21}">${escape(name)}</text>
+      index < 0 ? "" : `<rect class="${laneClass(index)}" x="${x}" y="${y}" width="6" height="${BOX_HEIGHT}" rx="2"/>`;
+    return `<rect class="box${roles.hit.includes(name) ? " hit" : ""}" x="${x}" y="${y}" width="${width}" height="${BOX_HEIGHT}" rx="5"/>${stripe}
+<text class="strong mono" x="${x + 16}" y="${y + 21}">${escapeMarkup(name)}</text>
 <text class="small ${roles.hit.includes(name) ? "bad" : "ok"} strong" x="${x + width - 10}" y="${y + 21}" text-anchor="end">${notes.join(", ")}</text>
-<text class="faint small" x="${x + 16}" y="${y + 41}">${escape((external ? [external.ipv4, internal] : [role.replace("-", " "), internal]).join(" · "))}</text>`;
+<text class="faint small" x="${x + 16}" y="${y + 41}">${escapeMarkup((external ? [external.ipv4, internal] : [role.replace("-", " "), internal]).join(" · "))}</text>`;
   };
 }
 
-function inWords(columns: { datacenter: string; balancers: Named[]; others: Named[] }[], roles: Roles): string {
+function describeTopology(
+  columns: { datacenter: string; balancers: NamedServer[]; others: NamedServer[] }[],
+  roles: DrillRoles,
+): string {
   const lists = columns.map(
     ({ datacenter, balancers, others }) =>
       `${datacenter}: ${[...balancers, ...others].map(([name, { role }]) => `${name} (${role})`).join(", ")}`,

@@ -3,7 +3,7 @@ import { type CloudAccess, CloudSession } from "../../clients/openstack/session"
 import { until } from "../../clients/poll";
 
 /** Hypervisor operations on a server. */
-export interface Cloud {
+export interface PowerControl {
   /** Cuts the power without a shutdown. */
   powerOff(machine: string): Promise<void>;
   powerOn(machine: string): Promise<void>;
@@ -13,7 +13,7 @@ export interface Cloud {
 }
 
 /** Controls the servers of an OpenStack project, addressed by name. */
-export async function openStackCloud(access: CloudAccess): Promise<Cloud> {
+export async function createOpenStackPowerControl(access: CloudAccess): Promise<PowerControl> {
   const nova = new Nova(await CloudSession.open(access));
   const servers = await nova.servers();
   const findServerId = (machine: string): string => {

@@ -1,19 +1,19 @@
 import type { Fleet } from "../../clients/ssh/fleet";
-import type { Cloud } from "./cloud";
+import type { PowerControl } from "./cloud";
 
 /** The healthy cluster that a fault is injected into. */
-export interface Field {
+export interface FaultContext {
   fleet: Fleet;
   /** Powers off and pauses servers. Only set if the cloud API is available. */
-  cloud?: Cloud;
+  cloud?: PowerControl;
   /** The load balancer that holds the VIPs. */
   active: string;
   /** For faults of the kind `writer`. */
-  writer?: Writer;
+  writer?: WriterServer;
 }
 
 /** The server that accepts writes for the database or a store, and its systemd units. */
-export interface Writer {
+export interface WriterServer {
   machine: string;
   units: string[];
 }
@@ -31,26 +31,26 @@ export interface Fault {
   /** Set if the fault needs the cloud API in addition to SSH. */
   needs?: "cloud";
   /** Returns the servers that the fault affects. */
-  hits(context: Field): string[];
+  hits(context: FaultContext): string[];
   /**
    * Injects the fault. Resolves once the fault has started or is scheduled to start within seconds. Unless it {@link
    * needs} the cloud, the fault reverts itself after `seconds`, even if the server is unreachable.
    */
-  inject(context: Field, seconds: number): Promise<Heal>;
+  inject(context: FaultContext, seconds: number): Promise<RevertFault>;
 }
 
 /** Reverts a fault and waits until that is complete. Safe to call more than once. */
-export type Heal = () => Promise<Moments>;
+export type RevertFault = () => Promise<FaultTimes>;
 
 /** When the fault started on the first server and was reverted on the last, in milliseconds since the epoch. */
-export interface Moments {
+export interface FaultTimes {
   began: number;
   healed: number;
 }
 
 /** Lists the servers of a datacenter. Load balancers come last, because they are the jump hosts for the others. */
-export function machinesOf(fleet: Fleet, datacenter: string): string[] {
-  const servers = fleet.names().filter((name) => fleet.outputs.servers[name]!.datacenter === datacenter);
+export function listDatacenterServers(fleet: Fleet, datacenter: string): string[] {
+  const servers = fleet.listServers().filter((name) => fleet.outputs.servers[name]!.datacenter === datacenter);
   const isBalancer = (name: string): boolean => fleet.outputs.servers[name]!.role === "load-balancer";
   return [...servers.filter((name) => !isBalancer(name)), ...servers.filter(isBalancer)];
 }
@@ -62,9 +62,9 @@ export function datacenterOf(fleet: Fleet, machine: string): string {
 /**
  * Lists the other datacenters that have a load balancer, in cyclic order starting after the datacenter of `machine`.
  */
-export function otherDatacenters(fleet: Fleet, machine: string): string[] {
+export function listOtherDatacenters(fleet: Fleet, machine: string): string[] {
   const ownDatacenter = datacenterOf(fleet, machine);
-  const all = [...new Set(fleet.names("load-balancer").map((name) => datacenterOf(fleet, name)))].sort();
+  const all = [...new Set(fleet.listServers("load-balancer").map((name) => datacenterOf(fleet, name)))].sort();
   const ownIndex = all.indexOf(ownDatacenter);
   return [...all.slice(ownIndex + 1), ...all.slice(0, ownIndex)];
 }

@@ -1,15 +1,17 @@
-import type { Scripts } from "./unit";
+import type { FaultScripts } from "./unit";
 
-export type Cards = string[];
+export type MacAddresses = string[];
 
 /** Faults use their own nftables table, so that deleting it leaves all other rules intact. */
-const TABLE = "ha_cluster_fault";
-const EARLY = "priority -300; policy accept;";
+const FAULT_TABLE = "ha_cluster_fault";
+const CHAIN_OPTIONS = "priority -300; policy accept;";
 
-const REMOVE = ["inet", "netdev"].map((family) => `nft delete table ${family} ${TABLE} 2>/dev/null || :`).join("\n");
+const DELETE_TABLES_SCRIPT = ["inet", "netdev"]
+  .map((family) => `nft delete table ${family} ${FAULT_TABLE} 2>/dev/null || :`)
+  .join("\n");
 
 /** Returns shell code that sets `$interface` to the network interface with this address. */
-export function ownInterface(address: string): string {
+export function findInterfaceScript(address: string): string {
   return `interface=$(ip -oneline address show | awk -v address='${address}' 'index($4, address "/") == 1 { print $2 }')
 [ -n "$interface" ]`;
 }
@@ -17,43 +19,43 @@ export function ownInterface(address: string): string {
 /**
  * Filters incoming and outgoing IP packets with nftables rules. The rules may use `$interface` if `prepare` sets it.
  */
-export function filtered(prepare: string, rules: { in: string; out: string }): Scripts {
+export function packetFilterScripts(prepare: string, rules: { in: string; out: string }): FaultScripts {
   return {
     begin: `${prepare}
 nft -f - <<END_OF_RULES
-table inet ${TABLE} {
+table inet ${FAULT_TABLE} {
     chain in {
-        type filter hook prerouting ${EARLY}
+        type filter hook prerouting ${CHAIN_OPTIONS}
         ${rules.in}
     }
     chain out {
-        type filter hook output ${EARLY}
+        type filter hook output ${CHAIN_OPTIONS}
         ${rules.out}
     }
 }
 END_OF_RULES`,
-    end: REMOVE,
+    end: DELETE_TABLES_SCRIPT,
   };
 }
 
 /** Shell code that sets `$devices` to all interfaces except loopback, in nftables list syntax. */
-const DEVICES = `devices=$(ls /sys/class/net | grep -vx lo | sed 's/.*/"&"/' | paste -sd,)`;
+const LIST_DEVICES_SCRIPT = `devices=$(ls /sys/class/net | grep -vx lo | sed 's/.*/"&"/' | paste -sd,)`;
 
 /** Installs chains for all interfaces in a netdev table, which filters frames of every protocol. */
-function ofFrames(chains: string): Scripts {
+function frameFilterScripts(chains: string): FaultScripts {
   return {
-    begin: `${DEVICES}
+    begin: `${LIST_DEVICES_SCRIPT}
 nft -f - <<END_OF_RULES
-table netdev ${TABLE} {
+table netdev ${FAULT_TABLE} {
 ${chains}}
 END_OF_RULES`,
-    end: REMOVE,
+    end: DELETE_TABLES_SCRIPT,
   };
 }
 
-function incoming(rule: string): string {
+function renderIngressChain(rule: string): string {
   return `    chain in {
-        type filter hook ingress devices = { $devices } ${EARLY}
+        type filter hook ingress devices = { $devices } ${CHAIN_OPTIONS}
         ${rule}
     }
 `;
@@ -66,9 +68,9 @@ function incoming(rule: string): string {
  *
  * @param addresses the IP addresses of the same servers, for which ARP broadcasts stay allowed
  */
-export function cutOff(macs: Cards, addresses: readonly string[]): Scripts {
-  return ofFrames(`${incoming(`ether saddr != { ${macs.join(", ")} } drop`)}    chain out {
-        type filter hook egress devices = { $devices } ${EARLY}
+export function partitionScripts(macs: MacAddresses, addresses: readonly string[]): FaultScripts {
+  return frameFilterScripts(`${renderIngressChain(`ether saddr != { ${macs.join(", ")} } drop`)}    chain out {
+        type filter hook egress devices = { $devices } ${CHAIN_OPTIONS}
         ether daddr { ${macs.join(", ")} } accept
         arp daddr ip { ${addresses.join(", ")} } accept
         drop
@@ -77,18 +79,18 @@ export function cutOff(macs: Cards, addresses: readonly string[]): Scripts {
 }
 
 /** Drops all incoming frames from the given MAC addresses. */
-export function dropFrom(macs: Cards): Scripts {
-  return ofFrames(incoming(`ether saddr { ${macs.join(", ")} } drop`));
+export function dropFramesFromScripts(macs: MacAddresses): FaultScripts {
+  return frameFilterScripts(renderIngressChain(`ether saddr { ${macs.join(", ")} } drop`));
 }
 
 /**
  * Simulates an unplugged cable. Unlike a real one, setting the interface down removes its IPv6 addresses and routes, so
  * the scripts save and restore them. VIPs are not restored, because keepalived manages them.
  */
-export function linkDown(address: string): Scripts {
+export function linkDownScripts(address: string): FaultScripts {
   const stateDirectory = "/run/ha-cluster-fault";
   return {
-    begin: `${ownInterface(address)}
+    begin: `${findInterfaceScript(address)}
 echo "$interface" >${stateDirectory}/interface
 ip -oneline -6 address show dev "$interface" scope global | awk '{ print $4 }' | while read -r each; do
     grep -qsF " $each" /etc/ha-cluster/vips || echo "$each"

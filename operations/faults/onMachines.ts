@@ -1,36 +1,36 @@
 import { type Fleet, SSH_FAILED } from "../../clients/ssh/fleet";
-import type { Fault, Field, Heal, Moments } from "./fault";
-import { HOME, prepareScript, startScript, stopScript, type Scripts } from "./unit";
+import type { Fault, FaultContext, RevertFault, FaultTimes } from "./fault";
+import { FAULT_DIRECTORY, prepareFaultScript, startFaultScript, stopFaultScript, type FaultScripts } from "./unit";
 
 /** The delay between scheduling a fault and its simultaneous start on all servers. */
-const LEAD = 2.5;
+const START_DELAY_SECONDS = 2.5;
 
-interface Definition {
+interface ScriptedFaultDefinition {
   name: string;
   does: string;
   kind: Fault["kind"];
-  hits: (context: Field) => string[];
+  hits: (context: FaultContext) => string[];
   /** Returns the shell scripts that inject and revert the fault, for each affected server. */
-  scripts: (context: Field) => Promise<Map<string, Scripts>> | Map<string, Scripts>;
+  scripts: (context: FaultContext) => Promise<Map<string, FaultScripts>> | Map<string, FaultScripts>;
 }
 
 /** Defines a fault that each affected server injects and reverts by itself, through a systemd unit. */
-export function onMachines({ scripts, ...fault }: Definition): Fault {
+export function defineScriptedFault({ scripts, ...fault }: ScriptedFaultDefinition): Fault {
   return {
     ...fault,
-    async inject(context: Field, seconds: number): Promise<Heal> {
+    async inject(context: FaultContext, seconds: number): Promise<RevertFault> {
       const scriptsByServer = await scripts(context);
       const { fleet } = context;
       const machines = [...scriptsByServer.keys()];
-      const revert = once(() => undo(fleet, machines, Date.now() / 1000 + seconds + 60));
+      const revert = once(() => revertFault(fleet, machines, Date.now() / 1000 + seconds + 60));
       try {
         // Preparing can take seconds on a busy server, so choose the start time afterwards. All servers must be
         // scheduled before then, because the fault on one server can block SSH access to the next.
-        await allEnded(
-          [...scriptsByServer].map(([machine, each]) => fleet.must(machine, prepareScript(each, seconds))),
+        await awaitAllThenThrow(
+          [...scriptsByServer].map(([machine, each]) => fleet.runOrThrow(machine, prepareFaultScript(each, seconds))),
         );
-        const at = Date.now() / 1000 + LEAD;
-        await allEnded(machines.map((machine) => start(fleet, machine, at)));
+        const at = Date.now() / 1000 + START_DELAY_SECONDS;
+        await awaitAllThenThrow(machines.map((machine) => scheduleFault(fleet, machine, at)));
       } catch (error) {
         await revert().catch(() => undefined);
         throw error;
@@ -40,8 +40,8 @@ export function onMachines({ scripts, ...fault }: Definition): Fault {
   };
 }
 
-async function start(fleet: Fleet, machine: string, at: number): Promise<void> {
-  const { code, stderr } = await fleet.run(machine, startScript(at), { seconds: 20 });
+async function scheduleFault(fleet: Fleet, machine: string, at: number): Promise<void> {
+  const { code, stderr } = await fleet.run(machine, startFaultScript(at), { seconds: 20 });
   // The fault may already have cut the SSH connection. Whether it started is checked when it is reverted.
   if (code === 0 || (code === SSH_FAILED && Date.now() / 1000 >= at)) return;
   throw new Error(`the fault could not be started on ${machine}: ${stderr.trim()}`);
@@ -51,19 +51,19 @@ async function start(fleet: Fleet, machine: string, at: number): Promise<void> {
  * Like `Promise.all`, but waits for every step before rejecting. A pending step could otherwise start the fault after
  * it was reverted.
  */
-async function allEnded(steps: Promise<unknown>[]): Promise<void> {
+async function awaitAllThenThrow(steps: Promise<unknown>[]): Promise<void> {
   await Promise.allSettled(steps);
   await Promise.all(steps);
 }
 
 /** Assigns the same scripts to every server. */
-export function same(machines: readonly string[], scripts: Scripts): Map<string, Scripts> {
+export function assignScripts(machines: readonly string[], scripts: FaultScripts): Map<string, FaultScripts> {
   return new Map(machines.map((machine) => [machine, scripts]));
 }
 
 /** Reverts the fault on each server as soon as it is reachable, and returns the start and end times recorded there. */
-async function undo(fleet: Fleet, machines: readonly string[], deadline: number): Promise<Moments> {
-  const all = await Promise.all(machines.map((machine) => undoOn(fleet, machine, deadline)));
+async function revertFault(fleet: Fleet, machines: readonly string[], deadline: number): Promise<FaultTimes> {
+  const all = await Promise.all(machines.map((machine) => revertFaultOnServer(fleet, machine, deadline)));
   const times = all.filter((each) => each !== undefined);
   if (times.length < all.length) {
     const missing = machines.filter((_, index) => all[index] === undefined);
@@ -77,16 +77,16 @@ async function undo(fleet: Fleet, machines: readonly string[], deadline: number)
   };
 }
 
-async function undoOn(fleet: Fleet, machine: string, deadline: number): Promise<Moments | undefined> {
+async function revertFaultOnServer(fleet: Fleet, machine: string, deadline: number): Promise<FaultTimes | undefined> {
   for (;;) {
-    const { code, stdout, stderr } = await fleet.run(machine, stopScript(), { seconds: 15 });
+    const { code, stdout, stderr } = await fleet.run(machine, stopFaultScript(), { seconds: 15 });
     if (code === 0) {
       const [began, healed] = stdout.trim().split(/\s+/).map(Number);
       return Number.isFinite(began) && Number.isFinite(healed) ? { began: began!, healed: healed! } : undefined;
     }
     if (Date.now() / 1000 > deadline)
       throw new Error(
-        `Cannot reach ${machine} to revert the fault: ${stderr.trim()}. The fault should have expired by itself; see ${HOME} on that server.`,
+        `Cannot reach ${machine} to revert the fault: ${stderr.trim()}. The fault should have expired by itself; see ${FAULT_DIRECTORY} on that server.`,
       );
     await new Promise((resolve) => setTimeout(resolve, 300));
   }

@@ -1,15 +1,15 @@
-import type { Cloud } from "./cloud";
-import type { Fault, Field, Heal } from "./fault";
+import type { PowerControl } from "./cloud";
+import type { Fault, FaultContext, RevertFault } from "./fault";
 
 /** Faults of a whole server, which require the cloud API. */
 export const powerFaults: Fault[] = [
-  byCloud(
+  definePowerFault(
     "power-off",
     "the active load balancer loses power",
     (cloud, machine) => cloud.powerOff(machine),
     (cloud, machine) => cloud.powerOn(machine),
   ),
-  byCloud(
+  definePowerFault(
     "frozen",
     "the active load balancer is paused by the hypervisor and later resumed",
     (cloud, machine) => cloud.freeze(machine),
@@ -17,11 +17,11 @@ export const powerFaults: Fault[] = [
   ),
 ];
 
-function byCloud(
+function definePowerFault(
   name: string,
   description: string,
-  inject: (cloud: Cloud, machine: string) => Promise<void>,
-  revert: (cloud: Cloud, machine: string) => Promise<void>,
+  inject: (cloud: PowerControl, machine: string) => Promise<void>,
+  revert: (cloud: PowerControl, machine: string) => Promise<void>,
 ): Fault {
   return {
     name,
@@ -29,11 +29,11 @@ function byCloud(
     kind: "crash",
     needs: "cloud",
     hits: ({ active }) => [active],
-    async inject({ cloud, active }: Field): Promise<Heal> {
+    async inject({ cloud, active }: FaultContext): Promise<RevertFault> {
       if (!cloud) throw new Error(`the fault ${name} requires access to the cloud API that manages ${active}`);
       const began = Date.now();
       let revertedAt: number | undefined;
-      const heal: Heal = async () => {
+      const heal: RevertFault = async () => {
         if (revertedAt === undefined) await revert(cloud, active);
         return { began, healed: (revertedAt ??= Date.now()) };
       };

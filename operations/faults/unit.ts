@@ -1,73 +1,73 @@
 /** The shell scripts that inject and revert a fault. Both run as root. */
-export interface Scripts {
+export interface FaultScripts {
   begin: string;
   /** Always runs, even if `begin` failed halfway, so it must tolerate missing state. */
   end: string;
 }
 
 /** On tmpfs, so that no fault survives a reboot. */
-export const HOME = "/run/ha-cluster-fault";
-const UNIT = "ha-cluster-fault.service";
+export const FAULT_DIRECTORY = "/run/ha-cluster-fault";
+const FAULT_UNIT = "ha-cluster-fault.service";
 
 /**
  * Returns shell code that installs a systemd unit for the fault. The unit reverts the fault after `seconds` or when
- * stopped, even if the server has become unreachable. Use {@link startScript} to start it.
+ * stopped, even if the server has become unreachable. Use {@link startFaultScript} to start it.
  */
-export function prepareScript({ begin, end }: Scripts, seconds: number): string {
+export function prepareFaultScript({ begin, end }: FaultScripts, seconds: number): string {
   const graceSeconds = 15;
   return `set -eu
-systemctl stop ${UNIT} 2>/dev/null || :
-rm -rf ${HOME}
-mkdir -m 0700 ${HOME}
-${file(
-  `${HOME}/run`,
-  `wait=$(date +%s.%N | awk -v at="$(cat ${HOME}/at)" '{ wait = at - $1; if (wait > ${graceSeconds}) exit 1; print (wait > 0 ? wait : 0) }')
+systemctl stop ${FAULT_UNIT} 2>/dev/null || :
+rm -rf ${FAULT_DIRECTORY}
+mkdir -m 0700 ${FAULT_DIRECTORY}
+${writeFileScript(
+  `${FAULT_DIRECTORY}/run`,
+  `wait=$(date +%s.%N | awk -v at="$(cat ${FAULT_DIRECTORY}/at)" '{ wait = at - $1; if (wait > ${graceSeconds}) exit 1; print (wait > 0 ? wait : 0) }')
 sleep "$wait"
-date +%s%3N >${HOME}/began.new
+date +%s%3N >${FAULT_DIRECTORY}/began.new
 ${begin}
-mv ${HOME}/began.new ${HOME}/began
+mv ${FAULT_DIRECTORY}/began.new ${FAULT_DIRECTORY}/began
 sleep ${seconds}`,
 )}
-${file(
-  `${HOME}/end`,
+${writeFileScript(
+  `${FAULT_DIRECTORY}/end`,
   `${end}
-date +%s%3N >${HOME}/ended`,
+date +%s%3N >${FAULT_DIRECTORY}/ended`,
 )}
-${file(
-  `/run/systemd/system/${UNIT}`,
+${writeFileScript(
+  `/run/systemd/system/${FAULT_UNIT}`,
   `[Unit]
 Description=A fault made on purpose, to see the cluster survive it; ends by itself
 
 [Service]
-ExecStart=/bin/sh -eu ${HOME}/run
-ExecStopPost=/bin/sh ${HOME}/end
+ExecStart=/bin/sh -eu ${FAULT_DIRECTORY}/run
+ExecStopPost=/bin/sh ${FAULT_DIRECTORY}/end
 RuntimeMaxSec=${seconds + graceSeconds}`,
 )}
 systemctl daemon-reload`;
 }
 
 /** Returns shell code that starts the prepared fault at time `at`, in seconds since the epoch on the server's clock. */
-export function startScript(at: number): string {
-  return `echo ${at.toFixed(3)} >${HOME}/at && systemctl start --no-block ${UNIT}`;
+export function startFaultScript(at: number): string {
+  return `echo ${at.toFixed(3)} >${FAULT_DIRECTORY}/at && systemctl start --no-block ${FAULT_UNIT}`;
 }
 
 /** Returns shell code that reverts the fault, waits for that, and prints its start and end times in milliseconds. */
-export function stopScript(): string {
-  return `systemctl stop ${UNIT} 2>/dev/null || :
-cat ${HOME}/began ${HOME}/ended 2>/dev/null || echo never
-if [ -e /run/systemd/system/${UNIT} ]; then
-    rm -f /run/systemd/system/${UNIT}
+export function stopFaultScript(): string {
+  return `systemctl stop ${FAULT_UNIT} 2>/dev/null || :
+cat ${FAULT_DIRECTORY}/began ${FAULT_DIRECTORY}/ended 2>/dev/null || echo never
+if [ -e /run/systemd/system/${FAULT_UNIT} ]; then
+    rm -f /run/systemd/system/${FAULT_UNIT}
     systemctl daemon-reload
-    systemctl reset-failed ${UNIT} 2>/dev/null || :
+    systemctl reset-failed ${FAULT_UNIT} 2>/dev/null || :
 fi`;
 }
 
 /** Returns shell code that signals every process of the given systemd units, regardless of their KillMode. */
-export function kill(signal: string, units: string): string {
+export function signalUnitsScript(signal: string, units: string): string {
   return `systemctl kill --kill-who=all --signal=SIG${signal} ${units}`;
 }
 
-function file(path: string, text: string): string {
+function writeFileScript(path: string, text: string): string {
   return `cat >${path} <<'END_OF_FILE'
 ${text}
 END_OF_FILE`;

@@ -1,33 +1,33 @@
 import type { Fault } from "./fault";
-import { filtered } from "./filters";
-import { onMachines, same } from "./onMachines";
-import { kill, type Scripts } from "./unit";
+import { packetFilterScripts } from "./filters";
+import { defineScriptedFault, assignScripts } from "./onMachines";
+import { signalUnitsScript, type FaultScripts } from "./unit";
 
 /** Faults of the server that accepts writes for the database or a store. */
 export const writerFaults: Fault[] = [
-  ofWriter("writer-killed", "all daemons of the writer are killed at once (SIGKILL)", (units) => ({
-    begin: kill("KILL", units),
+  defineWriterFault("writer-killed", "all daemons of the writer are killed at once (SIGKILL)", (units) => ({
+    begin: signalUnitsScript("KILL", units),
     end: `systemctl start --no-block ${units}`,
   })),
-  ofWriter("writer-stopped", "all daemons of the writer hang (SIGSTOP) and later resume", (units) => ({
-    begin: kill("STOP", units),
-    end: kill("CONT", units),
+  defineWriterFault("writer-stopped", "all daemons of the writer hang (SIGSTOP) and later resume", (units) => ({
+    begin: signalUnitsScript("STOP", units),
+    end: signalUnitsScript("CONT", units),
   })),
-  ofWriter("writer-cut-off", "the writer is partitioned from its peers and clients", () =>
+  defineWriterFault("writer-cut-off", "the writer is partitioned from its peers and clients", () =>
     // Keep SSH open so that the fault can be reverted.
-    filtered("", {
+    packetFilterScripts("", {
       in: "iif lo accept; tcp dport 22 accept; drop",
       out: "oif lo accept; tcp sport 22 accept; drop",
     }),
   ),
 ];
 
-function ofWriter(name: string, description: string, scripts: (units: string) => Scripts): Fault {
-  return onMachines({
+function defineWriterFault(name: string, description: string, scripts: (units: string) => FaultScripts): Fault {
+  return defineScriptedFault({
     name,
     does: description,
     kind: "writer",
     hits: ({ writer }) => [writer!.machine],
-    scripts: ({ writer }) => same([writer!.machine], scripts(writer!.units.join(" "))),
+    scripts: ({ writer }) => assignScripts([writer!.machine], scripts(writer!.units.join(" "))),
   });
 }

@@ -1,19 +1,19 @@
-import { type Gap, gapOf } from "../traffic/gap";
-import { familyOf, type Record, type Vip, type Writes } from "./record";
-import { sideBySide, type Span } from "./spans";
+import { type TrafficGap, measureGap } from "../traffic/gap";
+import { ipFamilyOfUrl, type DrillRecord, type DrillVip, type WriteProbeResults } from "./record";
+import { mergeBalancerSpans, type TimeSpan } from "./spans";
 
 /** The measured impact of a fault. Times are in milliseconds. */
-export interface Figures {
+export interface DrillMetrics {
   /** External requests by IP family, HTTP and HTTPS combined. */
-  ipv4?: FamilyFigures;
-  ipv6?: FamilyFigures;
+  ipv4?: IpFamilyMetrics;
+  ipv6?: IpFamilyMetrics;
   /**
    * The longest gap in an internal server's pings to an external address. `internalVip` is the same for pings to the
    * internal VIP.
    */
   gateway?: number;
   internalVip?: number;
-  writes?: WriteFigures;
+  writes?: WriteMetrics;
   /** The total time during which a VIP was on more than one load balancer. */
   twoMasters: number;
   /** The total time during which the IPv4 and IPv6 VIPs were both assigned, but to different load balancers. */
@@ -27,12 +27,12 @@ export interface Figures {
   heal: number;
 }
 
-export interface FamilyFigures extends Gap {
+export interface IpFamilyMetrics extends TrafficGap {
   /** By scheme: http, https. */
-  bySchemes: { [scheme: string]: Gap };
+  bySchemes: { [scheme: string]: TrafficGap };
 }
 
-export interface WriteFigures {
+export interface WriteMetrics {
   acknowledged: number;
   /** The number of acknowledged writes that were missing afterwards. Absent if the writes could not be read back. */
   lost?: number;
@@ -40,15 +40,15 @@ export interface WriteFigures {
   longest: number;
 }
 
-export function figuresOf(record: Record): Figures {
+export function computeDrillMetrics(record: DrillRecord): DrillMetrics {
   const { began, ended } = record;
-  const spans = sideBySide(record, began - 2000, ended);
-  const holdersOf = (vip: Vip, samples: (typeof spans)[number]["samples"]): string =>
+  const spans = mergeBalancerSpans(record, began - 2000, ended);
+  const holdersOf = (vip: DrillVip, samples: (typeof spans)[number]["samples"]): string =>
     record.lanes
       .filter((_, lane) => samples[lane]?.holds.includes(vip.address))
       .map(({ machine }) => machine)
       .join();
-  const vipsOfKind = (kind: Vip["kind"]): Vip[] => record.vips.filter((vip) => vip.kind === kind);
+  const vipsOfKind = (kind: DrillVip["kind"]): DrillVip[] => record.vips.filter((vip) => vip.kind === kind);
   const twoMasters = spans.filter(({ samples }) => record.vips.some((vip) => holdersOf(vip, samples).includes(",")));
   const [ipv4Vip, ipv6Vip] = [vipsOfKind("ipv4")[0], vipsOfKind("ipv6")[0]];
   const apart = spans.filter(({ samples }) => {
@@ -64,15 +64,15 @@ export function figuresOf(record: Record): Figures {
   const outboundPings = record.pings.filter(({ url }) => url !== internal?.address);
   const internalVipPings = record.pings.filter(({ url }) => url === internal?.address);
   return {
-    ...family(record, "ipv4"),
-    ...family(record, "ipv6"),
-    ...(outboundPings.length === 0 ? {} : { gateway: gapOf(outboundPings).longest }),
-    ...(internalVipPings.length === 0 ? {} : { internalVip: gapOf(internalVipPings).longest }),
-    ...(record.writes && { writes: writeFigures(record.writes, record.healed) }),
-    twoMasters: total(twoMasters),
-    apart: total(apart),
+    ...computeFamilyMetrics(record, "ipv4"),
+    ...computeFamilyMetrics(record, "ipv6"),
+    ...(outboundPings.length === 0 ? {} : { gateway: measureGap(outboundPings).longest }),
+    ...(internalVipPings.length === 0 ? {} : { internalVip: measureGap(internalVipPings).longest }),
+    ...(record.writes && { writes: computeWriteMetrics(record.writes, record.healed) }),
+    twoMasters: sumDurations(twoMasters),
+    apart: sumDurations(apart),
     moves: masters.filter((master, index) => index > 0 && master !== masters[index - 1]).length,
-    heal: Math.round(Math.max(0, lastTrouble(record) - record.healed)),
+    heal: Math.round(Math.max(0, findLastFailureTime(record) - record.healed)),
   };
 }
 
@@ -80,7 +80,10 @@ export function figuresOf(record: Record): Figures {
  * Measures gaps between acknowledgement times, because a write may wait for the next writer and then succeed. If writes
  * never resume, the gap extends to the end of the observation.
  */
-export function writeFigures({ attempts, kept }: Pick<Writes, "attempts" | "kept">, revertedAt: number): WriteFigures {
+export function computeWriteMetrics(
+  { attempts, kept }: Pick<WriteProbeResults, "attempts" | "kept">,
+  revertedAt: number,
+): WriteMetrics {
   const acknowledged = attempts.filter(({ ok }) => ok);
   const end = attempts.reduce((latest, { at }) => Math.max(latest, at), revertedAt);
   const times = acknowledged.map(({ at, milliseconds }) => at + milliseconds).sort((a, b) => a - b);
@@ -93,12 +96,12 @@ export function writeFigures({ attempts, kept }: Pick<Writes, "attempts" | "kept
   };
 }
 
-function family(record: Record, ipFamily: "ipv4" | "ipv6"): Partial<Figures> {
-  const attempts = record.attempts.filter(({ url }) => familyOf(url) === ipFamily);
+function computeFamilyMetrics(record: DrillRecord, ipFamily: "ipv4" | "ipv6"): Partial<DrillMetrics> {
+  const attempts = record.attempts.filter(({ url }) => ipFamilyOfUrl(url) === ipFamily);
   if (attempts.length === 0) return {};
   const schemes = [...new Set(attempts.map(({ url }) => new URL(url).protocol.replace(":", "")))].sort();
   const bySchemes = Object.fromEntries(
-    schemes.map((scheme) => [scheme, gapOf(attempts.filter(({ url }) => url.startsWith(`${scheme}:`)))]),
+    schemes.map((scheme) => [scheme, measureGap(attempts.filter(({ url }) => url.startsWith(`${scheme}:`)))]),
   );
   const all = Object.values(bySchemes);
   return {
@@ -112,18 +115,21 @@ function family(record: Record, ipFamily: "ipv4" | "ipv6"): Partial<Figures> {
 }
 
 /** Returns the last time that a request failed or VRRP was unhealthy, or -Infinity if neither happened. */
-function lastTrouble(record: Record): number {
+function findLastFailureTime(record: DrillRecord): number {
   const failures = [...record.attempts, ...record.pings, ...(record.writes?.attempts ?? [])]
     .filter(({ ok }) => !ok)
     .map(({ at, milliseconds }) => at + milliseconds);
-  const unhealthySpanEnds = sideBySide(record, record.began, record.ended)
-    .filter(({ samples }) => !wellPlaced(record, samples))
+  const unhealthySpanEnds = mergeBalancerSpans(record, record.began, record.ended)
+    .filter(({ samples }) => !isVrrpHealthy(record, samples))
     .map(({ to }) => to);
   return [...failures, ...unhealthySpanEnds].reduce((latest, each) => Math.max(latest, each), -Infinity);
 }
 
 /** Whether one load balancer holds every VIP and all others are ready to take over. */
-function wellPlaced(record: Record, samples: ReturnType<typeof sideBySide>[number]["samples"]): boolean {
+function isVrrpHealthy(
+  record: DrillRecord,
+  samples: ReturnType<typeof mergeBalancerSpans>[number]["samples"],
+): boolean {
   const masters = samples.filter((each) => each?.state === "MASTER");
   return (
     samples.every((each) => each !== undefined && each.haproxy && ["MASTER", "BACKUP"].includes(each.state)) &&
@@ -134,6 +140,6 @@ function wellPlaced(record: Record, samples: ReturnType<typeof sideBySide>[numbe
   );
 }
 
-function total(spans: readonly Span[]): number {
+function sumDurations(spans: readonly TimeSpan[]): number {
   return Math.round(spans.reduce((sum, { from, to }) => sum + to - from, 0));
 }

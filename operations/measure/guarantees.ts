@@ -1,9 +1,9 @@
 import { basePriority } from "../../core/plan/vrrp";
-import type { Figures } from "./figures";
-import type { Trial } from "./runTrial";
-import { WRITES_EVERY } from "./writes";
+import type { DrillMetrics } from "./figures";
+import type { DrillResult } from "./runTrial";
+import { WRITE_INTERVAL_MS } from "./writes";
 
-export interface Pledge {
+export interface Guarantee {
   text: string;
   held: boolean;
   /** Marks a timing guarantee, whose result depends on the load on the servers. */
@@ -13,15 +13,15 @@ export interface Pledge {
 export const NO_REQUEST_FAILS = "No request fails";
 
 /** How long the IPv4 and IPv6 VIPs may appear on different load balancers. Allows for a few sampling intervals. */
-const INSTANT = 500;
+const IP_FAMILY_SPLIT_TOLERANCE_MS = 500;
 /** How long recovery may take after a fault is reverted. Allows for a powered-off server to boot. */
-const RECOVERY = 60_000;
+const RECOVERY_LIMIT_MS = 60_000;
 
 /**
  * Returns the takeover time of the lowest-priority VRRP backup in milliseconds: 3 × advertisement interval + skew (RFC
  * 5798 section 6.1).
  */
-export function protocolLimit(advertInterval: number): number {
+export function vrrpTakeoverLimit(advertInterval: number): number {
   const lowestPriority = Math.min(...[1, 2, 3].map(basePriority));
   return 1000 * (3 * advertInterval + ((256 - lowestPriority) / 256) * advertInterval);
 }
@@ -32,29 +32,32 @@ export function protocolLimit(advertInterval: number): number {
  * @param advertInterval seconds between VRRP advertisements
  * @param interval milliseconds between two requests to one address, which is the resolution of the measured gaps
  */
-export function promises(
-  { record, after }: Trial,
-  figures: Figures,
+export function checkGuarantees(
+  { record, after }: DrillResult,
+  figures: DrillMetrics,
   advertInterval: number,
   interval: number,
-): Pledge[] {
+): Guarantee[] {
   const families = [figures.ipv4, figures.ipv6].filter((each) => each !== undefined);
-  const guarantees: Pledge[] = [
+  const guarantees: Guarantee[] = [
     {
       text: "After the drill, one load balancer holds all VIPs and the others are ready",
       held: after.problems.length === 0,
     },
-    { text: "The IPv4 and IPv6 VIPs stay on the same load balancer", held: figures.apart <= INSTANT },
     {
-      text: `The cluster recovers within ${RECOVERY / 1000} s of reverting the fault`,
-      held: figures.heal <= RECOVERY,
+      text: "The IPv4 and IPv6 VIPs stay on the same load balancer",
+      held: figures.apart <= IP_FAMILY_SPLIT_TOLERANCE_MS,
+    },
+    {
+      text: `The cluster recovers within ${RECOVERY_LIMIT_MS / 1000} s of reverting the fault`,
+      held: figures.heal <= RECOVERY_LIMIT_MS,
       speed: true,
     },
   ];
   if (record.fault.kind === "planned")
     guarantees.unshift({ text: NO_REQUEST_FAILS, held: families.every(({ failed }) => failed === 0) });
   if (record.fault.kind === "crash") {
-    const limit = protocolLimit(advertInterval);
+    const limit = vrrpTakeoverLimit(advertInterval);
     const longest = Math.max(...families.map((each) => each.longest));
     guarantees.unshift({
       text: `No gap exceeds the VRRP takeover time plus 10% (${((limit * 1.1) / 1000).toFixed(2)} s)`,
@@ -67,7 +70,7 @@ export function promises(
     const { longest, lost } = figures.writes;
     guarantees.unshift({
       text: `Writes resume within ${seconds} s`,
-      held: longest <= seconds * 1000 + 2 * WRITES_EVERY,
+      held: longest <= seconds * 1000 + 2 * WRITE_INTERVAL_MS,
       speed: true,
     });
     if (keepsAll) guarantees.unshift({ text: "Every acknowledged write is preserved", held: lost === 0 });

@@ -1,12 +1,12 @@
-import { holds, SHOW_ADDRESSES } from "../../clients/vipHolders";
+import { holdsVip, SHOW_ADDRESSES } from "../../clients/vipHolders";
 import { SHOW_BACKENDS } from "../../clients/haproxyStats";
 import { ELECTED_BACKEND } from "../../core/tiers/database/engines";
 import type { Fleet } from "../../clients/ssh/fleet";
-import type { Vip } from "./record";
+import type { DrillVip } from "./record";
 import type { Role } from "../../core/plan/servers";
 
 /** The health of a cluster, as reported by its load balancers. */
-export interface Health {
+export interface ClusterHealth {
   /** The load balancer that holds all VIPs. Undefined unless there is exactly one. */
   active?: string;
   /** One message per problem. Empty if the cluster is healthy. */
@@ -17,7 +17,7 @@ export interface Health {
  * Prints the state of a load balancer. A store's writer backend only has to be up as a whole. In all other backends,
  * every server must be up.
  */
-const LOOK = `for file in /run/ha-cluster/group-*; do [ -e "$file" ] && echo "state $(cat "$file")"; done
+const HEALTH_SCRIPT = `for file in /run/ha-cluster/group-*; do [ -e "$file" ] && echo "state $(cat "$file")"; done
 ${SHOW_ADDRESSES} | grep -xF -f /etc/ha-cluster/vips
 /opt/ha-cluster/check-haproxy.sh && echo haproxy
 [ ! -e /run/ha-cluster/maintenance ] || echo maintenance
@@ -27,14 +27,16 @@ ${SHOW_BACKENDS} |
         $1 == "${ELECTED_BACKEND}" { print "elected" }'
 true`;
 
-export async function healthOf(fleet: Fleet, vips: readonly Vip[]): Promise<Health> {
-  const names = fleet.names("load-balancer");
-  const results = await Promise.all(names.map((name) => fleet.run(name, LOOK, { seconds: 15 })));
+export async function checkClusterHealth(fleet: Fleet, vips: readonly DrillVip[]): Promise<ClusterHealth> {
+  const names = fleet.listServers("load-balancer");
+  const results = await Promise.all(names.map((name) => fleet.run(name, HEALTH_SCRIPT, { seconds: 15 })));
   const outputs = results.map(({ code, stdout }) => (code === 0 ? stdout.trim().split("\n") : undefined));
   const problems = names.flatMap((name, index) =>
-    outputs[index] ? problemsOf(name, outputs[index]) : [`${name} can't be reached: ${results[index]!.stderr.trim()}`],
+    outputs[index]
+      ? listBalancerProblems(name, outputs[index])
+      : [`${name} can't be reached: ${results[index]!.stderr.trim()}`],
   );
-  const holders = vips.map(({ address }) => names.filter((_, index) => holds(outputs[index] ?? [], address)));
+  const holders = vips.map(({ address }) => names.filter((_, index) => holdsVip(outputs[index] ?? [], address)));
   for (const [index, { address }] of vips.entries()) {
     const owners = holders[index]!;
     if (owners.length !== 1)
@@ -49,8 +51,9 @@ export async function healthOf(fleet: Fleet, vips: readonly Vip[]): Promise<Heal
     problems.push(
       `${firstOwner ?? "no load balancer"} holds the VIPs, but the VRRP MASTER is ${masters.join(" and ") || "missing"}`,
     );
-  problems.push(...(await ofPeers(fleet, "store")), ...(await ofPeers(fleet, "witness")));
-  if (outputs.some((lines) => lines?.includes("elected"))) problems.push(...(await ofPeers(fleet, "database")));
+  problems.push(...(await checkClusterMembers(fleet, "store")), ...(await checkClusterMembers(fleet, "witness")));
+  if (outputs.some((lines) => lines?.includes("elected")))
+    problems.push(...(await checkClusterMembers(fleet, "database")));
   return { ...(hasSingleOwner && firstOwner !== undefined ? { active: firstOwner } : {}), problems };
 }
 
@@ -58,15 +61,15 @@ export async function healthOf(fleet: Fleet, vips: readonly Vip[]): Promise<Heal
  * Checks each server of a role directly. Load balancers only track the writer, so a fault could otherwise take down the
  * last working replica.
  */
-async function ofPeers(fleet: Fleet, role: Role): Promise<string[]> {
-  const problems = fleet.names(role).map(async (name) => {
+async function checkClusterMembers(fleet: Fleet, role: Role): Promise<string[]> {
+  const problems = fleet.listServers(role).map(async (name) => {
     const { code, stderr } = await fleet.run(name, `/opt/ha-cluster/patch.sh ${role} serves`, { seconds: 30 });
     return code === 0 ? [] : [`${name} is not a healthy cluster member: ${stderr.trim()}`];
   });
   return (await Promise.all(problems)).flat();
 }
 
-function problemsOf(name: string, lines: readonly string[]): string[] {
+function listBalancerProblems(name: string, lines: readonly string[]): string[] {
   const state = lines.find((line) => line.startsWith("state "))?.slice(6);
   return [
     ...(state === "MASTER" || state === "BACKUP" ? [] : [`keepalived on ${name} is in state ${state ?? "unknown"}`]),

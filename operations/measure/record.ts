@@ -1,23 +1,23 @@
-import type { Failover } from "../../core/tiers/failover";
-import type { Attempt } from "../traffic/gap";
-import type { Fault, Moments } from "../faults/fault";
+import type { FailoverGuarantee } from "../../core/tiers/failover";
+import type { RequestAttempt } from "../traffic/gap";
+import type { Fault, FaultTimes } from "../faults/fault";
 
 /** All observations of one drill as plain data, sufficient to evaluate it. Times are milliseconds since the epoch. */
-export interface Record extends Moments {
+export interface DrillRecord extends FaultTimes {
   fault: Pick<Fault, "name" | "does" | "kind">;
   /** The load balancer that was active before the fault. */
   active: string;
   /** The servers affected by the fault. */
   hit: string[];
-  vips: Vip[];
+  vips: DrillVip[];
   /** Requests from outside. */
-  attempts: Attempt[];
+  attempts: RequestAttempt[];
   /** Echo requests from an internal server; `url` is the address. */
-  pings: Attempt[];
+  pings: RequestAttempt[];
   /** Set only for faults that target a writer. */
-  writes?: Writes;
+  writes?: WriteProbeResults;
   /** The samples of each load balancer, sorted by host name. */
-  lanes: Lane[];
+  lanes: BalancerSamples[];
   /** When the observation ended. */
   ended: number;
   /** The longest delay of the traffic generator behind its schedule. Measured gaps may be off by this much. */
@@ -25,27 +25,27 @@ export interface Record extends Moments {
 }
 
 /** The results of test writes to the database or a store through the internal VIP. */
-export interface Writes {
+export interface WriteProbeResults {
   tier: string;
-  promised: Failover;
+  promised: FailoverGuarantee;
   /** In each attempt, `url` holds the written value. */
-  attempts: Attempt[];
+  attempts: RequestAttempt[];
   /** The values read back after the drill. Absent if they could not be read. */
   kept?: string[];
 }
 
-export interface Vip {
+export interface DrillVip {
   address: string;
   kind: "ipv4" | "ipv6" | "internal";
 }
 
-export interface Lane {
+export interface BalancerSamples {
   machine: string;
-  samples: Sample[];
+  samples: BalancerSample[];
 }
 
-/** The state that a load balancer reported at one time. Valid until the next sample, or for at most {@link SILENT}. */
-export interface Sample {
+/** The state that a load balancer reported at one time. Valid until the next sample, or for at most {@link SAMPLE_TIMEOUT_MS}. */
+export interface BalancerSample {
   at: number;
   /** The keepalived state: MASTER, BACKUP, FAULT or STOP. "-" if keepalived has no state yet or is not running. */
   state: string;
@@ -56,33 +56,33 @@ export interface Sample {
 }
 
 /** A server with no sample for this long is off, paused or booting. Samples normally arrive five times a second. */
-export const SILENT = 1500;
+export const SAMPLE_TIMEOUT_MS = 1500;
 
 /** Returns the IP family of a URL whose host is an IP address. */
-export function familyOf(url: string): "ipv4" | "ipv6" {
+export function ipFamilyOfUrl(url: string): "ipv4" | "ipv6" {
   return new URL(url).hostname.startsWith("[") ? "ipv6" : "ipv4";
 }
 
 /** Parses the output of holders.pl. `offset` is how many milliseconds the server's clock is ahead of the local one. */
-export function readSamples(text: string, offset: number): Sample[] {
-  return lines(text).flatMap(([at, state, haproxy, ...holds]) =>
+export function parseBalancerSamples(text: string, offset: number): BalancerSample[] {
+  return splitCompleteLines(text).flatMap(([at, state, haproxy, ...holds]) =>
     state === undefined ? [] : [{ at: Number(at) - offset, state, haproxy: haproxy === "1", holds }],
   );
 }
 
 /** Parses the output of pings.pl. */
-export function readPings(text: string, offset: number): Attempt[] {
-  return attemptsIn(lines(text), offset);
+export function parsePings(text: string, offset: number): RequestAttempt[] {
+  return parseAttempts(splitCompleteLines(text), offset);
 }
 
 /** Parses the output of writes.sh. */
-export function readWrites(text: string, offset: number): Pick<Writes, "attempts" | "kept"> {
-  const all = lines(text);
+export function parseWrites(text: string, offset: number): Pick<WriteProbeResults, "attempts" | "kept"> {
+  const all = splitCompleteLines(text);
   const kept = all.at(-1)?.[0] === "kept" ? all.pop()!.slice(1) : undefined;
-  return { attempts: attemptsIn(all, offset), ...(kept && { kept }) };
+  return { attempts: parseAttempts(all, offset), ...(kept && { kept }) };
 }
 
-function attemptsIn(rows: readonly string[][], offset: number): Attempt[] {
+function parseAttempts(rows: readonly string[][], offset: number): RequestAttempt[] {
   return rows.flatMap(([at, url, elapsed]) =>
     elapsed === undefined
       ? []
@@ -98,7 +98,7 @@ function attemptsIn(rows: readonly string[][], offset: number): Attempt[] {
   );
 }
 
-function lines(text: string): string[][] {
+function splitCompleteLines(text: string): string[][] {
   // A power loss may have truncated the last line.
   const complete = text.slice(0, text.lastIndexOf("\n") + 1);
   return complete

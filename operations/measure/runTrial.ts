@@ -1,19 +1,19 @@
-import type { Cloud } from "../faults/cloud";
-import { datacenterOf, type Fault, type Field, type Heal, type Moments } from "../faults/fault";
+import type { PowerControl } from "../faults/cloud";
+import { datacenterOf, type Fault, type FaultContext, type RevertFault, type FaultTimes } from "../faults/fault";
 import type { Fleet } from "../../clients/ssh/fleet";
 import { until } from "../../clients/poll";
-import { type Target, Traffic, type TrafficOptions } from "../traffic/traffic";
-import { type Health, healthOf } from "./health";
-import { type Lane, type Record, SILENT, type Vip } from "./record";
-import { Watch } from "./watch";
-import { type DrilledTier, writerOf } from "./writes";
+import { type TrafficTarget, Traffic, type TrafficOptions } from "../traffic/traffic";
+import { type ClusterHealth, checkClusterHealth } from "./health";
+import { type BalancerSamples, type DrillRecord, SAMPLE_TIMEOUT_MS, type DrillVip } from "./record";
+import { DrillMonitor } from "./watch";
+import { type DrilledTier, findWriterServer } from "./writes";
 
 /** The cluster to run a drill on, and how to measure it. */
-export interface Setting {
+export interface DrillSetup {
   fleet: Fleet;
-  cloud?: Cloud;
-  vips: Vip[];
-  targets: Target[];
+  cloud?: PowerControl;
+  vips: DrillVip[];
+  targets: TrafficTarget[];
   /** Wraps the traffic generator's command to run it on another host. By default it runs locally. */
   via?: TrafficOptions["via"];
   /** New connections per second to each target (default 50). This limits the resolution of the measured gaps. */
@@ -22,7 +22,7 @@ export interface Setting {
   pings: string[];
   /** The database or store whose writer is targeted. Set only for faults of the kind `writer`. */
   tier?: DrilledTier;
-  /** The duration of the fault in seconds. See {@link holdOf}. */
+  /** The duration of the fault in seconds. See {@link faultDurationSeconds}. */
   hold?: number;
   /** Receives progress messages. */
   say?: (text: string) => void;
@@ -30,54 +30,54 @@ export interface Setting {
   signal?: AbortSignal;
 }
 
-export interface Trial {
-  record: Record;
+export interface DrillResult {
+  record: DrillRecord;
   /** The health of the cluster after the drill. */
-  after: Health;
+  after: ClusterHealth;
 }
 
 /** Thrown before any fault is injected if the cluster is already unhealthy. */
-export class Sick extends Error {
+export class UnhealthyClusterError extends Error {
   constructor(readonly problems: string[]) {
     super(`The cluster is not healthy, so no fault was injected:\n${problems.map((each) => `  ${each}`).join("\n")}`);
   }
 }
 
 /** How long the cluster may take to recover, and how long it is observed afterwards. */
-const RECOVERY = 90;
-const AFTERWARDS = 5;
+const RECOVERY_TIMEOUT_SECONDS = 90;
+const OBSERVE_AFTER_RECOVERY_SECONDS = 5;
 
 /**
  * Returns the duration of the fault (default 10 s). Writer faults last longer than the guaranteed failover time,
  * because a writer that returned sooner would not test the failover.
  */
-export function holdOf({ hold = 10, tier }: Pick<Setting, "hold" | "tier">): number {
+export function faultDurationSeconds({ hold = 10, tier }: Pick<DrillSetup, "hold" | "tier">): number {
   return tier ? Math.max(hold, Math.ceil(tier.promised.seconds) + 4) : hold;
 }
 
 /** Finds the active load balancer and the writer. @throws {@link Sick} if the cluster is unhealthy */
-export async function fieldOf({
+export async function prepareFaultContext({
   fleet,
   cloud,
   vips,
   tier,
-}: Pick<Setting, "fleet" | "cloud" | "vips" | "tier">): Promise<Field> {
-  const { active, problems } = await healthOf(fleet, vips);
-  if (active === undefined || problems.length > 0) throw new Sick(problems);
-  return { fleet, active, cloud, writer: tier && (await writerOf(fleet, active, tier)) };
+}: Pick<DrillSetup, "fleet" | "cloud" | "vips" | "tier">): Promise<FaultContext> {
+  const { active, problems } = await checkClusterHealth(fleet, vips);
+  if (active === undefined || problems.length > 0) throw new UnhealthyClusterError(problems);
+  return { fleet, active, cloud, writer: tier && (await findWriterServer(fleet, active, tier)) };
 }
 
 /** Injects one fault, measures its effect, reverts it, and checks that the cluster recovers. */
-export async function conduct(setup: Setting, fault: Fault): Promise<Trial> {
+export async function conductDrill(setup: DrillSetup, fault: Fault): Promise<DrillResult> {
   const { fleet, vips, targets, tier, say: log = () => undefined } = setup;
-  const hold = holdOf(setup);
-  const context = await fieldOf(setup);
+  const hold = faultDurationSeconds(setup);
+  const context = await prepareFaultContext(setup);
   const { active } = context;
   const affected = fault.hits(context);
-  const seconds = hold + RECOVERY + 120;
-  const pingSource = insideOf(fleet, affected);
+  const seconds = hold + RECOVERY_TIMEOUT_SECONDS + 120;
+  const pingSource = choosePingSource(fleet, affected);
   const writing = tier && { tier, from: tier.servers.find((name) => ![...affected, pingSource].includes(name))! };
-  const watch = await Watch.start(fleet, { inside: pingSource, pings: setup.pings, writing, seconds });
+  const watch = await DrillMonitor.start(fleet, { inside: pingSource, pings: setup.pings, writing, seconds });
   const traffic = Traffic.start(targets, {
     perSecond: setup.perSecond ?? 50,
     ...(setup.via ? { via: setup.via } : {}),
@@ -85,13 +85,13 @@ export async function conduct(setup: Setting, fault: Fault): Promise<Trial> {
   try {
     await until(
       "every address to respond for one second",
-      () => Promise.resolve(lastErrors(traffic)),
-      () => traffic.steady(setup.perSecond ?? 50),
+      () => Promise.resolve(listRecentErrors(traffic)),
+      () => traffic.isSteady(setup.perSecond ?? 50),
       { seconds: 30 },
     );
     log(`${fault.name}: ${fault.does} (${context.writer?.machine ?? active})`);
-    const faultTimes = await during(fault, context, hold, setup.signal, log);
-    const after = await recovery(setup, watch, active, seconds);
+    const faultTimes = await injectAndRevert(fault, context, hold, setup.signal, log);
+    const after = await waitForRecovery(setup, watch, active, seconds);
     const attempts = await traffic.stop();
     const probeResults = await watch.stop();
     const { name, does, kind } = fault;
@@ -107,12 +107,14 @@ export async function conduct(setup: Setting, fault: Fault): Promise<Trial> {
       lag: traffic.lag,
     };
     // The cloud carries out a request after a delay, so the server's last sample gives a more exact start time.
-    const began = (fault.needs === "cloud" && lastWord(probeResults.lanes, active, faultTimes)) || faultTimes.began;
+    const began =
+      (fault.needs === "cloud" && findLastSampleBeforeOutage(probeResults.lanes, active, faultTimes)) ||
+      faultTimes.began;
     return { record: { ...record, began, healed: faultTimes.healed }, after };
   } catch (error) {
     await traffic.stop().catch(() => undefined);
     await watch.stop().catch(() => undefined);
-    const { problems: remainingProblems } = await healthy(fleet, vips);
+    const { problems: remainingProblems } = await waitUntilHealthy(fleet, vips);
     log(
       remainingProblems.length === 0
         ? "The cluster is healthy."
@@ -123,25 +125,29 @@ export async function conduct(setup: Setting, fault: Fault): Promise<Trial> {
 }
 
 /** Returns the time of a server's last sample before it stopped reporting during the fault. */
-function lastWord(lanes: readonly Lane[], machine: string, { began, healed }: Moments): number | undefined {
+function findLastSampleBeforeOutage(
+  lanes: readonly BalancerSamples[],
+  machine: string,
+  { began, healed }: FaultTimes,
+): number | undefined {
   const { samples } = lanes.find((lane) => lane.machine === machine)!;
   return samples.findLast(
-    ({ at }, index) => at >= began && at < healed && (samples[index + 1]?.at ?? Infinity) - at > SILENT,
+    ({ at }, index) => at >= began && at < healed && (samples[index + 1]?.at ?? Infinity) - at > SAMPLE_TIMEOUT_MS,
   )?.at;
 }
 
 /** Injects the fault for `hold` seconds or until interrupted, and always reverts it. */
-async function during(
+async function injectAndRevert(
   fault: Fault,
-  context: Field,
+  context: FaultContext,
   hold: number,
   signal: AbortSignal | undefined,
   log: (text: string) => void,
-): Promise<Moments> {
+): Promise<FaultTimes> {
   signal?.throwIfAborted();
-  const revert: Heal = await fault.inject(context, hold);
+  const revert: RevertFault = await fault.inject(context, hold);
   try {
-    await pause(hold + 2.5, signal);
+    await sleepUnlessAborted(hold + 2.5, signal);
   } finally {
     log("Reverting the fault");
     await revert();
@@ -149,52 +155,52 @@ async function during(
   return revert();
 }
 
-async function recovery(
-  { fleet, vips, say: log }: Setting,
-  watch: Watch,
+async function waitForRecovery(
+  { fleet, vips, say: log }: DrillSetup,
+  watch: DrillMonitor,
   active: string,
   seconds: number,
-): Promise<Health> {
+): Promise<ClusterHealth> {
   log?.("Waiting for the cluster to recover");
   await until(
     `${active} to be reachable again`,
     () => fleet.run(active, "true", { seconds: 10 }),
     ({ code }) => code === 0,
-    { seconds: RECOVERY },
+    { seconds: RECOVERY_TIMEOUT_SECONDS },
   );
-  await watch.again(active, seconds);
-  const last = await healthy(fleet, vips);
+  await watch.restartProbeIfStopped(active, seconds);
+  const last = await waitUntilHealthy(fleet, vips);
   // A second VIP move or a stale neighbour cache entry takes a few seconds to show.
-  await pause(AFTERWARDS);
-  return last.problems.length > 0 ? last : healthOf(fleet, vips);
+  await sleepUnlessAborted(OBSERVE_AFTER_RECOVERY_SECONDS);
+  return last.problems.length > 0 ? last : checkClusterHealth(fleet, vips);
 }
 
 /** Waits until the cluster is healthy or the timeout expires, and returns the last health status. */
-async function healthy(fleet: Fleet, vips: readonly Vip[]): Promise<Health> {
-  let last: Health = { problems: [] };
+async function waitUntilHealthy(fleet: Fleet, vips: readonly DrillVip[]): Promise<ClusterHealth> {
+  let last: ClusterHealth = { problems: [] };
   await until(
     "the cluster to be healthy",
-    async () => (last = await healthOf(fleet, vips)),
+    async () => (last = await checkClusterHealth(fleet, vips)),
     ({ problems }) => problems.length === 0,
-    { seconds: RECOVERY, every: 500 },
+    { seconds: RECOVERY_TIMEOUT_SECONDS, every: 500 },
   ).catch(() => undefined);
   return last;
 }
 
 /** Chooses an internal server outside the affected datacenters, so that it and its jump host stay reachable. */
-function insideOf(fleet: Fleet, affected: readonly string[]): string | undefined {
+function choosePingSource(fleet: Fleet, affected: readonly string[]): string | undefined {
   const datacenters = new Set(affected.map((name) => datacenterOf(fleet, name)));
-  return [...fleet.names("app-server"), ...fleet.names("database")].find(
+  return [...fleet.listServers("app-server"), ...fleet.listServers("database")].find(
     (name) => !datacenters.has(datacenterOf(fleet, name)),
   );
 }
 
-function lastErrors(traffic: Traffic): string[] {
+function listRecentErrors(traffic: Traffic): string[] {
   const failed = traffic.attempts.slice(-200).filter(({ ok }) => !ok);
   return [...new Set(failed.map(({ url, error }) => `${url}: ${error ?? "failed"}`))];
 }
 
-function pause(seconds: number, signal?: AbortSignal): Promise<void> {
+function sleepUnlessAborted(seconds: number, signal?: AbortSignal): Promise<void> {
   return new Promise((resolve, reject) => {
     const timer = setTimeout(resolve, seconds * 1000);
     const stop = (): void => {

@@ -1,32 +1,32 @@
-import type { Lane, Record, Sample } from "./record";
-import { SILENT } from "./record";
+import type { BalancerSamples, DrillRecord, BalancerSample } from "./record";
+import { SAMPLE_TIMEOUT_MS } from "./record";
 
 /** A period during which no state changed. */
-export interface Span {
+export interface TimeSpan {
   from: number;
   to: number;
 }
 
 /** The state of a load balancer during a span. `sample` is undefined if it reported nothing. */
-export interface LaneSpan extends Span {
-  sample: Sample | undefined;
+export interface BalancerSpan extends TimeSpan {
+  sample: BalancerSample | undefined;
 }
 
 /** Converts the samples of a load balancer into contiguous spans that cover `from` to `to`. */
-export function spansOf({ samples }: Lane, from: number, to: number): LaneSpan[] {
-  const spans: LaneSpan[] = [];
-  const addSpan = (begin: number, end: number, sample: Sample | undefined): void => {
+export function splitIntoSpans({ samples }: BalancerSamples, from: number, to: number): BalancerSpan[] {
+  const spans: BalancerSpan[] = [];
+  const addSpan = (begin: number, end: number, sample: BalancerSample | undefined): void => {
     const span = { from: Math.max(begin, from), to: Math.min(end, to), sample };
     if (span.to <= span.from) return;
     const last = spans.at(-1);
-    if (last && equal(last.sample, sample)) last.to = span.to;
+    if (last && isSameState(last.sample, sample)) last.to = span.to;
     else spans.push(span);
   };
   addSpan(from, samples[0]?.at ?? to, undefined);
   for (const [index, sample] of samples.entries()) {
     const next = samples[index + 1]?.at ?? to;
     // Samples arrive five times a second. If the next one is overdue, assume that the server stopped at this one.
-    const end = next - sample.at > SILENT ? sample.at : next;
+    const end = next - sample.at > SAMPLE_TIMEOUT_MS ? sample.at : next;
     addSpan(sample.at, end, sample);
     addSpan(end, next, undefined);
   }
@@ -34,12 +34,12 @@ export function spansOf({ samples }: Lane, from: number, to: number): LaneSpan[]
 }
 
 /** Combines the samples of all load balancers into spans during which none of them changed state. */
-export function sideBySide(
-  record: Pick<Record, "lanes">,
+export function mergeBalancerSpans(
+  record: Pick<DrillRecord, "lanes">,
   from: number,
   to: number,
-): (Span & { samples: (Sample | undefined)[] })[] {
-  const lanes = record.lanes.map((lane) => spansOf(lane, from, to));
+): (TimeSpan & { samples: (BalancerSample | undefined)[] })[] {
+  const lanes = record.lanes.map((lane) => splitIntoSpans(lane, from, to));
   const boundaries = [...new Set(lanes.flatMap((spans) => spans.flatMap((span) => [span.from, span.to])))].sort(
     (a, b) => a - b,
   );
@@ -54,7 +54,7 @@ export function sideBySide(
   }));
 }
 
-function equal(one: Sample | undefined, other: Sample | undefined): boolean {
+function isSameState(one: BalancerSample | undefined, other: BalancerSample | undefined): boolean {
   if (!one || !other) return one === other;
   return one.state === other.state && one.haproxy === other.haproxy && one.holds.join() === other.holds.join();
 }

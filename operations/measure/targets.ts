@@ -2,10 +2,10 @@ import { X509Certificate } from "node:crypto";
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import type { Plan } from "../../core/plan/plan";
-import { firstName, statusPattern } from "../../core/plan/health";
-import { type Bind, type Frontend, type Haproxy, ruleFor } from "../../core/plan/haproxy";
-import type { Target } from "../traffic/traffic";
-import type { Vip } from "./record";
+import { firstCertificateHost, statusPattern } from "../../core/plan/health";
+import { type Bind, type Frontend, type HaproxyPlan, findRoutingRule } from "../../core/plan/haproxy";
+import type { TrafficTarget } from "../traffic/traffic";
+import type { DrillVip } from "./record";
 
 /**
  * Lists every HTTP and HTTPS address of a cluster, with the path of its service's health check. A self-signed
@@ -13,19 +13,27 @@ import type { Vip } from "./record";
  *
  * @param folder the directory to which self-signed certificates are written
  */
-export function targetsOf(plan: Plan, folder: string): Target[] {
+export function listDrillTargets(plan: Plan, folder: string): TrafficTarget[] {
   const haproxy = plan.loadBalancers[0]!.haproxy;
   return haproxy.frontends.flatMap((frontend) =>
-    frontend.scheme === undefined ? [] : frontend.binds.map((bind) => target(plan, haproxy, frontend, bind, folder)),
+    frontend.scheme === undefined
+      ? []
+      : frontend.binds.map((bind) => buildDrillTarget(plan, haproxy, frontend, bind, folder)),
   );
 }
 
-function target(plan: Plan, haproxy: Haproxy, frontend: Frontend, bind: Bind, folder: string): Target {
+function buildDrillTarget(
+  plan: Plan,
+  haproxy: HaproxyPlan,
+  frontend: Frontend,
+  bind: Bind,
+  folder: string,
+): TrafficTarget {
   const { address, port } = bind;
   const host = address.includes(":") ? `[${address}]` : address;
   const defaultPort = frontend.scheme === "http" ? 80 : 443;
   // A request without a host name may match no service, in which case the load balancer itself responds with 404.
-  const action = ruleFor(frontend, bind, "", "/")?.action;
+  const action = findRoutingRule(frontend, bind, "", "/")?.action;
   const backend = action && "backend" in action ? action.backend : undefined;
   const check = haproxy.backends.find(({ name }) => name === backend)?.check;
   const status = action === undefined ? 404 : "redirectToHttps" in action ? 301 : undefined;
@@ -33,15 +41,15 @@ function target(plan: Plan, haproxy: Haproxy, frontend: Frontend, bind: Bind, fo
     url: `${frontend.scheme!}://${host}${port === defaultPort ? "" : `:${port}`}${check?.kind === "http" ? check.path : "/"}`,
     ...(status !== undefined && { status }),
     ...(check?.kind === "http" && { statusPattern: statusPattern(check) }),
-    ...(bind.certificate === undefined ? {} : trust(plan, bind.certificate, folder)),
+    ...(bind.certificate === undefined ? {} : buildTlsOptions(plan, bind.certificate, folder)),
   };
 }
 
-function trust(plan: Plan, path: string, folder: string): Pick<Target, "caFile" | "servername"> {
+function buildTlsOptions(plan: Plan, path: string, folder: string): Pick<TrafficTarget, "caFile" | "servername"> {
   const name = path.replace(/^.*\//, "").replace(/\.pem$/, "");
   const pem = plan.certificates.find((each) => each.name === name)!.certificate;
   const certificate = new X509Certificate(pem);
-  const servername = firstName(pem);
+  const servername = firstCertificateHost(pem);
   const caFile = join(folder, `${name}.pem`);
   const isSelfSigned = certificate.checkIssued(certificate);
   if (isSelfSigned) writeFileSync(caFile, pem);
@@ -49,7 +57,7 @@ function trust(plan: Plan, path: string, folder: string): Pick<Target, "caFile" 
 }
 
 /** Lists the external and internal VIPs of a cluster. */
-export function vipsOf(plan: Plan): Vip[] {
+export function listDrillVips(plan: Plan): DrillVip[] {
   const vips = (["ipv4", "ipv6"] as const).flatMap((kind) =>
     plan.vips.flatMap((vip) => (vip[kind] === undefined ? [] : [{ address: vip[kind], kind }])),
   );

@@ -1,12 +1,12 @@
 import { join } from "node:path";
-import { allToRun, visitor } from "../../core/scripts/readNodeFiles";
-import { serversIn, SHOW_BACKENDS, showStickyWriter } from "../../clients/haproxyStats";
+import { readScripts, onDemandScriptPath } from "../../core/scripts/readNodeFiles";
+import { parseServerStatuses, SHOW_BACKENDS, showStickyWriter } from "../../clients/haproxyStats";
 import type { Plan } from "../../core/plan/plan";
 import type { Daemon } from "../../core/tiers/daemon";
 import { databaseBackendOf, engineOf } from "../../core/tiers/database/engines";
-import type { Failover } from "../../core/tiers/failover";
-import { backendOf, storeOf } from "../../core/tiers/store/stores";
-import type { Writer } from "../faults/fault";
+import type { FailoverGuarantee } from "../../core/tiers/failover";
+import { storeBackendOf, storeOf } from "../../core/tiers/store/stores";
+import type { WriterServer } from "../faults/fault";
 import type { Fleet } from "../../clients/ssh/fleet";
 
 /** The database or store that a drill writes to while failing its writer. */
@@ -22,15 +22,15 @@ export interface DrilledTier {
   daemons: Daemon[];
   /** The path of the engine-specific part of the write probe. */
   script: string;
-  promised: Failover;
+  promised: FailoverGuarantee;
 }
 
 /** The interval between test writes. Each write starts a new client process. */
-export const WRITES_EVERY = 200;
+export const WRITE_INTERVAL_MS = 200;
 
 /** Finds the database or store to drill. Throws if the stack has no such tier, or if failing its writer is unsafe. */
-export function drilledTier(plan: Plan, name: string): DrilledTier {
-  const all = [...ofDatabase(plan), ...ofStores(plan)];
+export function resolveDrilledTier(plan: Plan, name: string): DrilledTier {
+  const all = [...listDrillableDatabases(plan), ...listDrillableStores(plan)];
   const found = all.find((each) => each.name === name);
   if (!found) {
     const alternatives = all.map((each) => `--of ${each.name}`).join(" or ");
@@ -56,7 +56,7 @@ export function mayLoseWrites({ stores }: Plan, server: string): boolean {
   );
 }
 
-function ofDatabase({ database }: Plan): DrilledTier[] {
+function listDrillableDatabases({ database }: Plan): DrilledTier[] {
   if (!database) return [];
   const { daemons, failover } = engineOf(database);
   return [
@@ -67,24 +67,24 @@ function ofDatabase({ database }: Plan): DrilledTier[] {
       address: database.address,
       port: database.port,
       daemons,
-      script: visitor(database.engine, "writes.sh"),
+      script: onDemandScriptPath(database.engine, "writes.sh"),
       promised: failover(database.settings),
     },
   ];
 }
 
-function ofStores({ stores, internal }: Plan): DrilledTier[] {
+function listDrillableStores({ stores, internal }: Plan): DrilledTier[] {
   return [...new Map(stores.map(({ store, settings }) => [store, settings]))].flatMap(([name, settings]) => {
     const store = storeOf(name);
     if (!store.failover) return [];
     return {
       name,
       servers: stores.filter((each) => each.store === name).map(({ hostname }) => hostname),
-      backend: backendOf(name),
+      backend: storeBackendOf(name),
       address: internal.vip,
       port: store.port,
       daemons: store.daemons,
-      script: visitor(name, "writes.sh"),
+      script: onDemandScriptPath(name, "writes.sh"),
       promised: store.failover(settings),
     };
   });
@@ -95,8 +95,12 @@ function ofStores({ stores, internal }: Plan): DrilledTier[] {
  *
  * @throws if there is no such server, or if a server that might have to take over is out of rotation
  */
-export async function writerOf(fleet: Pick<Fleet, "must">, balancer: string, tier: DrilledTier): Promise<Writer> {
-  const servers = serversIn(await fleet.must(balancer, SHOW_BACKENDS))
+export async function findWriterServer(
+  fleet: Pick<Fleet, "runOrThrow">,
+  balancer: string,
+  tier: DrilledTier,
+): Promise<WriterServer> {
+  const servers = parseServerStatuses(await fleet.runOrThrow(balancer, SHOW_BACKENDS))
     .filter(({ backend }) => backend === tier.backend)
     .map(({ server, status }) => ({ machine: server, status }));
   const outOfRotation = servers.find(({ status }) => /^(DRAIN|MAINT)/.test(status));
@@ -105,7 +109,7 @@ export async function writerOf(fleet: Pick<Fleet, "must">, balancer: string, tie
       `No fault was injected: ${outOfRotation.machine} is out of rotation. To put it back, run: ha-cluster server ready ${outOfRotation.machine}`,
     );
   const up = servers.filter(({ status }) => status.startsWith("UP")).map(({ machine }) => machine);
-  const recorded = (await fleet.must(balancer, showStickyWriter(tier.backend))).trim();
+  const recorded = (await fleet.runOrThrow(balancer, showStickyWriter(tier.backend))).trim();
   const machine = up.includes(recorded) ? recorded : up[0];
   if (machine === undefined)
     throw new Error(
@@ -116,7 +120,7 @@ export async function writerOf(fleet: Pick<Fleet, "must">, balancer: string, tie
 }
 
 /** Returns the write probe's script, and its arguments after OUTPUT and SECONDS. See probes/writes.sh. */
-export function writesProbe({ script, address, port }: DrilledTier): { text: string; args: (string | number)[] } {
-  const text = allToRun([script, join(__dirname, "probes", "writes.sh")]).join("");
-  return { text, args: [WRITES_EVERY / 1000, address, port] };
+export function buildWriteProbe({ script, address, port }: DrilledTier): { text: string; args: (string | number)[] } {
+  const text = readScripts([script, join(__dirname, "probes", "writes.sh")]).join("");
+  return { text, args: [WRITE_INTERVAL_MS / 1000, address, port] };
 }

@@ -1,10 +1,10 @@
 /** The update status of one server, parsed from the output of `patch.sh ROLE look`. */
-export interface Facts {
+export interface PatchFacts {
   /** The kernel's boot ID, which changes on every boot. */
   boot: string;
-  updates: Update[];
+  updates: PackageUpdate[];
   /** Packages that are held back, with the reason for each. */
-  held: Held[];
+  held: HeldPackage[];
   /** Packages that an earlier update left partly installed. */
   half: string[];
   /** The role's daemons that still run from replaced files and will be restarted. */
@@ -13,7 +13,7 @@ export interface Facts {
   reboot: string[];
 }
 
-export interface Update {
+export interface PackageUpdate {
   name: string;
   /** The installed version. Absent for a new package, such as the next kernel. */
   from?: string;
@@ -21,7 +21,7 @@ export interface Update {
   security: boolean;
 }
 
-export interface Held {
+export interface HeldPackage {
   name: string;
   installed: string;
   candidate: string;
@@ -29,11 +29,11 @@ export interface Held {
 }
 
 /** The values of `--reboot`, which controls when a server is rebooted. */
-export const REBOOTS = ["needed", "always", "never"] as const;
-export type Reboot = (typeof REBOOTS)[number];
+export const REBOOT_POLICIES = ["needed", "always", "never"] as const;
+export type RebootPolicy = (typeof REBOOT_POLICIES)[number];
 
 /** Parses the output of `patch.sh ROLE look`. Throws if the output is truncated. */
-export function parseFacts(text: string): Facts {
+export function parsePatchFacts(text: string): PatchFacts {
   const lines = text.trim().split("\n");
   if (lines.at(-1) !== "end") throw new Error("the output of patch.sh is truncated");
   const valuesOf = (key: string): string[] =>
@@ -60,7 +60,7 @@ export function parseFacts(text: string): Facts {
 }
 
 /** Whether the server needs an update, a daemon restart or a reboot. Other servers are skipped. */
-export function hasWork({ updates, half, stale, reboot }: Facts, rebootPolicy: Reboot): boolean {
+export function needsPatching({ updates, half, stale, reboot }: PatchFacts, rebootPolicy: RebootPolicy): boolean {
   if (updates.length > 0 || half.length > 0 || stale.length > 0) return true;
   return rebootPolicy === "always" || (rebootPolicy === "needed" && reboot.length > 0);
 }

@@ -1,48 +1,48 @@
 import type { Role } from "../../core/plan/servers";
-import { type Facts, hasWork, type Reboot } from "./facts";
-import type { Server } from "./order";
+import { type PatchFacts, needsPatching, type RebootPolicy } from "./facts";
+import type { PatchTarget } from "./order";
 
-export interface Planned extends Server {
-  facts: Facts;
+export interface PlannedPatch extends PatchTarget {
+  facts: PatchFacts;
 }
 
 /** How many updates are listed per server without `--list`. The rest are only counted. */
-const NAMED = 6;
+const MAX_LISTED_UPDATES = 6;
 
 /** Formats the plan that is shown before patching: what happens to each server, in order. */
-export function planWords(
-  servers: readonly Planned[],
+export function formatPatchPlan(
+  servers: readonly PlannedPatch[],
   active: string | undefined,
-  rebootPolicy: Reboot,
+  rebootPolicy: RebootPolicy,
   listAll: boolean,
 ): string {
-  const affected = servers.filter(({ facts }) => hasWork(facts, rebootPolicy));
+  const affected = servers.filter(({ facts }) => needsPatching(facts, rebootPolicy));
   return [
     ...servers.flatMap((server, index) =>
-      serverWords(server, index + 1, server.name === active, rebootPolicy, listAll),
+      formatServerPlan(server, index + 1, server.name === active, rebootPolicy, listAll),
     ),
     "",
     ...(affected.length === 0
       ? ["nothing to do"]
       : [
           `Servers are patched one at a time, in this order. The cluster must be healthy before each one, and the first failure stops the run.`,
-          `Impact on clients: ${notice(affected.map(({ role }) => role))}`,
+          `Impact on clients: ${describeClientImpact(affected.map(({ role }) => role))}`,
         ]),
   ].join("\n");
 }
 
-function serverWords(
-  { name, facts }: Planned,
+function formatServerPlan(
+  { name, facts }: PlannedPatch,
   position: number,
   active: boolean,
-  rebootPolicy: Reboot,
+  rebootPolicy: RebootPolicy,
   listAll: boolean,
 ): string[] {
   const { updates, held, half, stale, reboot } = facts;
   const security = updates.filter((each) => each.security).length;
   const indent = (text: string): string => `       ${text}`;
   const lines = [
-    ...(updates.length === 0 ? [] : [indent(named(updates.map(updateWords), listAll))]),
+    ...(updates.length === 0 ? [] : [indent(formatTruncatedList(updates.map(formatPackageUpdate), listAll))]),
     ...(half.length === 0 ? [] : [indent(`partly installed by an earlier update: ${half.join(", ")}`)]),
     ...(stale.length === 0 ? [] : [indent(`will restart to load updated files: ${stale.join(", ")}`)]),
     ...held.map(({ name: what, installed, candidate, why }) =>
@@ -51,13 +51,13 @@ function serverWords(
     ...reboot.map((why) => indent(`reboot ${rebootPolicy === "never" ? "required, but skipped" : "required"}: ${why}`)),
   ];
   return [
-    `${String(position).padStart(3)}  ${name}${active ? " (active)" : ""}: ${summary(facts, security, rebootPolicy)}`,
+    `${String(position).padStart(3)}  ${name}${active ? " (active)" : ""}: ${summarizeServerPlan(facts, security, rebootPolicy)}`,
     ...lines,
   ];
 }
 
-function summary(facts: Facts, security: number, rebootPolicy: Reboot): string {
-  if (!hasWork(facts, rebootPolicy)) return "nothing to do, skipped";
+function summarizeServerPlan(facts: PatchFacts, security: number, rebootPolicy: RebootPolicy): string {
+  if (!needsPatching(facts, rebootPolicy)) return "nothing to do, skipped";
   const { updates, reboot } = facts;
   const count =
     updates.length === 0
@@ -69,16 +69,16 @@ function summary(facts: Facts, security: number, rebootPolicy: Reboot): string {
   return `${count}; ${willReboot ? "REBOOTS" : rebootNote}`;
 }
 
-function updateWords({ name, from, to }: Facts["updates"][number]): string {
+function formatPackageUpdate({ name, from, to }: PatchFacts["updates"][number]): string {
   return from === undefined ? `${name} ${to} (new)` : `${name} ${from} → ${to}`;
 }
 
-function named(items: readonly string[], listAll: boolean): string {
-  if (listAll || items.length <= NAMED) return items.join(", ");
-  return `${items.slice(0, NAMED).join(", ")} and ${items.length - NAMED} more (--list)`;
+function formatTruncatedList(items: readonly string[], listAll: boolean): string {
+  if (listAll || items.length <= MAX_LISTED_UPDATES) return items.join(", ");
+  return `${items.slice(0, MAX_LISTED_UPDATES).join(", ")} and ${items.length - MAX_LISTED_UPDATES} more (--list)`;
 }
 
-const NOTICED: Record<Role, string | undefined> = {
+const CLIENT_IMPACT_BY_ROLE: Record<Role, string | undefined> = {
   "load-balancer":
     "the active load balancer hands over its VIPs and drains for up to 60 s, so only longer downloads and WebSocket connections are dropped",
   database: "when the database writer stops, its sessions end and clients must reconnect",
@@ -88,7 +88,7 @@ const NOTICED: Record<Role, string | undefined> = {
   "app-server": undefined,
 };
 
-function notice(roles: readonly Role[]): string {
-  const items = [...new Set(roles)].flatMap((role) => NOTICED[role] ?? []);
+function describeClientImpact(roles: readonly Role[]): string {
+  const items = [...new Set(roles)].flatMap((role) => CLIENT_IMPACT_BY_ROLE[role] ?? []);
   return items.length === 0 ? "none, because the other servers keep serving" : items.join("; ");
 }

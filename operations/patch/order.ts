@@ -1,7 +1,7 @@
 import { type Role, ROLES } from "../../core/plan/servers";
 
 /** The properties of a server that determine its position in the patch order. */
-export interface Server {
+export interface PatchTarget {
   /** The host name. */
   name: string;
   /** The server ID, such as `lb-dc1`. */
@@ -17,17 +17,20 @@ export interface Server {
  * @param remaining the servers that have not been patched yet
  * @param active the load balancer that currently holds the VIPs
  */
-export function next<S extends Server>(remaining: readonly S[], active: string | undefined): S | undefined {
+export function nextServerToPatch<S extends PatchTarget>(
+  remaining: readonly S[],
+  active: string | undefined,
+): S | undefined {
   const role = ROLES.find((each) => remaining.some((server) => server.role === each));
-  const sameRole = remaining.filter((server) => server.role === role).sort((a, b) => natural(b.id, a.id));
+  const sameRole = remaining.filter((server) => server.role === role).sort((a, b) => compareNaturally(b.id, a.id));
   return sameRole.find(({ name }) => name !== active) ?? sameRole[0];
 }
 
 /** Returns the full patch order, assuming that the VIPs do not move until the active load balancer is patched. */
-export function order<S extends Server>(servers: readonly S[], active: string | undefined): S[] {
+export function sortInPatchOrder<S extends PatchTarget>(servers: readonly S[], active: string | undefined): S[] {
   const ordered: S[] = [];
   for (;;) {
-    const server = next(
+    const server = nextServerToPatch(
       servers.filter((each) => !ordered.includes(each)),
       active,
     );
@@ -37,14 +40,17 @@ export function order<S extends Server>(servers: readonly S[], active: string | 
 }
 
 /** Compares strings with numbers in natural order, so that `dc2` sorts before `dc10`. */
-function natural(a: string, b: string): number {
+function compareNaturally(a: string, b: string): number {
   return a.localeCompare(b, "en", { numeric: true });
 }
 
 /**
  * Selects servers by host name or ID, or all servers if `only` is empty. Returns an error message for an unknown name.
  */
-export function chosen<S extends Server>(servers: readonly S[], only: readonly string[]): S[] | string {
+export function selectServersByName<S extends PatchTarget>(
+  servers: readonly S[],
+  only: readonly string[],
+): S[] | string {
   const unknown = only.find((selector) => !servers.some(({ name, id }) => selector === name || selector === id));
   if (unknown !== undefined)
     return `Unknown server ${unknown}. Available servers: ${servers.map(({ name }) => name).join(", ")}`;

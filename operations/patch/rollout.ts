@@ -1,12 +1,12 @@
 import { shellConstant } from "../../core/base/shell";
-import type { Result } from "../../clients/exec";
+import type { ExecResult } from "../../clients/exec";
 import { until } from "../../clients/poll";
 import type { Role } from "../../core/plan/servers";
-import { hasWork, type Reboot } from "./facts";
-import { next } from "./order";
-import type { Planned } from "./formatPlan";
+import { needsPatching, type RebootPolicy } from "./facts";
+import { nextServerToPatch } from "./order";
+import type { PlannedPatch } from "./formatPlan";
 
-export interface Health {
+export interface PatchHealth {
   /** The load balancer that holds the VIPs. */
   active?: string;
   /** One message per problem. Empty if the cluster is healthy. */
@@ -14,21 +14,21 @@ export interface Health {
 }
 
 /** The operations that a patch run performs on servers. */
-export interface Hands {
-  health: () => Promise<Health>;
+export interface PatchActions {
+  health: () => Promise<PatchHealth>;
   /** Runs `patch.sh ROLE run`. Exit code 255 or 128 means that the connection was lost and the result is unknown. */
-  run: (server: Planned, rebootPolicy: Reboot) => Promise<Result>;
+  run: (server: PlannedPatch, rebootPolicy: RebootPolicy) => Promise<ExecResult>;
   /**
-   * Returns the server's boot ID and the exit code of the patch run in this boot, which is {@link NOT_BEGUN} if the run
+   * Returns the server's boot ID and the exit code of the patch run in this boot, which is {@link EXIT_NOT_STARTED} if the run
    * never started. Returns undefined while the server is unreachable.
    */
-  state: (server: Planned) => Promise<{ boot: string; ended?: number } | undefined>;
+  state: (server: PlannedPatch) => Promise<{ boot: string; ended?: number } | undefined>;
   /** Returns the reason why the server is not serving, or undefined if it is. */
-  serves: (server: Planned) => Promise<string | undefined>;
+  serves: (server: PlannedPatch) => Promise<string | undefined>;
   say: (text: string) => void;
 }
 
-export interface Outcome {
+export interface PatchOutcome {
   done: string[];
   /** The servers that needed no patching. */
   alone: string[];
@@ -39,7 +39,7 @@ export interface Outcome {
 }
 
 /** Timeouts of a patch run, in seconds. */
-export interface Limits {
+export interface PatchTimeouts {
   /** For patch.sh to finish after the connection was lost. */
   lost: number;
   /** For a server to be reachable again after a reboot. */
@@ -50,7 +50,7 @@ export interface Limits {
   well: number;
 }
 
-export const LIMITS: Limits = {
+export const DEFAULT_PATCH_TIMEOUTS: PatchTimeouts = {
   lost: 1800,
   reboot: 600,
   serve: { "load-balancer": 120, database: 1800, witness: 120, store: 600, "app-server": 120 },
@@ -58,10 +58,10 @@ export const LIMITS: Limits = {
 };
 
 /** 255 is an error of ssh itself, not of the remote command. 128 means that the local ssh process was killed. */
-const LOST = [255, 128];
+const CONNECTION_LOST_EXIT_CODES = [255, 128];
 
 /** The placeholder in the exit code file until `patch.sh` starts. */
-export const NOT_BEGUN = 255;
+export const EXIT_NOT_STARTED = 255;
 
 /**
  * Patches the servers that need it, one at a time and only while the cluster is healthy. Stops at the first failure.
@@ -69,37 +69,37 @@ export const NOT_BEGUN = 255;
  * @param health the result of a health check made just before the call
  * @param signal stops the run after the current server
  */
-export async function rollout(
-  planned: readonly Planned[],
-  rebootPolicy: Reboot,
-  health: Health,
-  actions: Hands,
+export async function runPatchRollout(
+  planned: readonly PlannedPatch[],
+  rebootPolicy: RebootPolicy,
+  health: PatchHealth,
+  actions: PatchActions,
   signal: AbortSignal,
-  timeouts = LIMITS,
-): Promise<Outcome> {
-  let remaining = planned.filter(({ facts }) => hasWork(facts, rebootPolicy));
+  timeouts = DEFAULT_PATCH_TIMEOUTS,
+): Promise<PatchOutcome> {
+  let remaining = planned.filter(({ facts }) => needsPatching(facts, rebootPolicy));
   const skipped = planned.filter((each) => !remaining.includes(each)).map(({ name }) => name);
   const done: string[] = [];
-  const stopped = (why: string, server?: string, serves?: boolean): Outcome => ({
+  const stopped = (why: string, server?: string, serves?: boolean): PatchOutcome => ({
     ...{ done, alone: skipped, left: remaining.map(({ name }) => name) },
     stopped: { why, ...(server === undefined ? {} : { server }), ...(serves === undefined ? {} : { serves }) },
   });
   let { active } = health;
   if (health.problems.length > 0) return stopped(health.problems.join("\n"));
   for (;;) {
-    const server = next(remaining, active);
+    const server = nextServerToPatch(remaining, active);
     if (server === undefined) return { done, alone: skipped, left: [] };
     if (signal.aborted) return stopped("interrupted by the operator");
     actions.say(`${server.name}: patching`);
     remaining = remaining.filter((each) => each !== server);
     try {
-      await one(server, rebootPolicy, actions, timeouts);
+      await patchServer(server, rebootPolicy, actions, timeouts);
     } catch (error) {
       const why = await actions.serves(server);
       const messages = [(error as Error).message, ...(why === undefined ? [] : [`the server is not serving: ${why}`])];
       return stopped(messages.join("\n"), server.name, why === undefined);
     }
-    const well = await wellAgain(actions, timeouts);
+    const well = await waitForHealthyCluster(actions, timeouts);
     if (well.problems.length > 0) {
       const messages = [
         `the cluster is still unhealthy ${timeouts.well} s after this server was patched:`,
@@ -116,11 +116,16 @@ export async function rollout(
 /** Begins the line that a server prints just before it reboots. */
 const REBOOT_TOKEN = shellConstant("core/scripts/push/patch.sh", "REBOOT_TOKEN");
 
-async function one(server: Planned, rebootPolicy: Reboot, actions: Hands, timeouts: Limits): Promise<void> {
+async function patchServer(
+  server: PlannedPatch,
+  rebootPolicy: RebootPolicy,
+  actions: PatchActions,
+  timeouts: PatchTimeouts,
+): Promise<void> {
   const result = await actions.run(server, rebootPolicy);
   let isRebooting = result.stdout.split("\n").some((line) => line.startsWith(REBOOT_TOKEN));
   let { code } = result;
-  if (LOST.includes(code) && !isRebooting) {
+  if (CONNECTION_LOST_EXIT_CODES.includes(code) && !isRebooting) {
     actions.say(`${server.name}: the connection was lost; waiting for patch.sh to finish`);
     const state = await until(
       `${server.name} to report the result of patch.sh`,
@@ -130,7 +135,7 @@ async function one(server: Planned, rebootPolicy: Reboot, actions: Hands, timeou
     );
     isRebooting = state!.boot !== server.facts.boot;
     code = state!.ended ?? 0;
-    if (code === NOT_BEGUN && !isRebooting)
+    if (code === EXIT_NOT_STARTED && !isRebooting)
       throw new Error(`the connection was lost before the updates began: ${result.stderr.trim()}`);
   }
   if (isRebooting) {
@@ -155,7 +160,7 @@ async function one(server: Planned, rebootPolicy: Reboot, actions: Hands, timeou
 /**
  * Polls until the cluster is healthy, because health checks and peers take a few seconds to notice a server's return.
  */
-async function wellAgain(actions: Hands, { well }: Limits): Promise<Health> {
+async function waitForHealthyCluster(actions: PatchActions, { well }: PatchTimeouts): Promise<PatchHealth> {
   const deadline = Date.now() + well * 1000;
   for (;;) {
     const health = await actions.health();

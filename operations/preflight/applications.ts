@@ -1,31 +1,36 @@
 import { endpoint } from "../../core/config/ip";
 import type { Fleet } from "../../clients/ssh/fleet";
-import type { AppHost } from "../../program/hosts/expected";
+import type { ExpectedAppHost } from "../../program/hosts/expected";
 import type { HostFacts } from "../../program/hosts/facts";
-import { covers, type HostFinding, reached, usable } from "../../program/hosts/findings";
-import { factsOf } from "./inspectHosts";
+import {
+  bindOverlaps,
+  type HostFinding,
+  checkHostReachable,
+  checkHostPrerequisites,
+} from "../../program/hosts/findings";
+import { readHostFacts } from "./inspectHosts";
 
 /** The inspection result of an existing host that will run an application. */
-export interface AppLook {
-  host: AppHost;
+export interface AppHostInspection {
+  host: ExpectedAppHost;
   unreachable?: string;
   facts?: HostFacts;
 }
 
 /** The required tools, and enough disk space for a runtime's packages and a few releases. */
-const NEEDED = { tools: ["systemctl", "ss", "ip", "perl", "python3", "sftp"], mib: 500 };
+const APP_HOST_REQUIREMENTS = { tools: ["systemctl", "ss", "ip", "perl", "python3", "sftp"], mib: 500 };
 
-export function lookAtApplications(fleet: Fleet, hosts: readonly AppHost[]): Promise<AppLook[]> {
+export function inspectAppHosts(fleet: Fleet, hosts: readonly ExpectedAppHost[]): Promise<AppHostInspection[]> {
   return Promise.all(
-    hosts.map(async (host) => ({ host, ...(await factsOf(fleet, host.name, "$(ls /sys/class/net)")) })),
+    hosts.map(async (host) => ({ host, ...(await readHostFacts(fleet, host.name, "$(ls /sys/class/net)")) })),
   );
 }
 
 /** Checks that a host can run its application. The first deployment repeats these checks in found-app-server.sh. */
-export function judgeApplication(inspection: AppLook): HostFinding[] {
+export function checkAppHost(inspection: AppHostInspection): HostFinding[] {
   const { host, facts } = inspection;
-  if (!facts) return reached(inspection);
-  const findings = usable(host, facts, NEEDED);
+  if (!facts) return checkHostReachable(inspection);
+  const findings = checkHostPrerequisites(host, facts, APP_HOST_REQUIREMENTS);
   const problem = (what: string, hint: string): void =>
     void findings.push({ level: "problem", host: host.name, what, mend: hint });
   if (!Object.values(facts.addresses).some((all) => all.some((each) => each.split("/")[0] === host.internal)))
@@ -41,7 +46,7 @@ export function judgeApplication(inspection: AppLook): HostFinding[] {
       "move it out of the way, or use another host",
     );
   for (const { address, port, process } of facts.listeners)
-    if (host.ports.includes(port) && covers(address, host.internal))
+    if (host.ports.includes(port) && bindOverlaps(address, host.internal))
       problem(
         `${process} listens on ${endpoint({ address, port })}, which the application or its helper services need`,
         `stop ${process}${port === host.ports[0] ? ", or choose another port for the group" : ""}`,

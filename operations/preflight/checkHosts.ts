@@ -1,13 +1,18 @@
 import { endpoint } from "../../core/config/ip";
-import { ROWS } from "../../core/plan/releases";
-import { type AppLook, judgeApplication } from "./applications";
-import type { Expected, Host } from "../../program/hosts/expected";
+import { FEATURES_BY_RELEASE } from "../../core/plan/releases";
+import { type AppHostInspection, checkAppHost } from "./applications";
+import type { HostRequirements, ExpectedLoadBalancer } from "../../program/hosts/expected";
 import type { HostFacts } from "../../program/hosts/facts";
-import { covers, type HostFinding, reached, usable } from "../../program/hosts/findings";
-import type { Packet } from "./packets";
-import type { Look } from "./inspectHosts";
+import {
+  bindOverlaps,
+  type HostFinding,
+  checkHostReachable,
+  checkHostPrerequisites,
+} from "../../program/hosts/findings";
+import type { VrrpTestPacket } from "./packets";
+import type { HostInspection } from "./inspectHosts";
 
-const NEEDED = { tools: ["systemctl", "ss", "ip", "perl", "openssl", "sftp"], mib: 200 };
+const LOAD_BALANCER_REQUIREMENTS = { tools: ["systemctl", "ss", "ip", "perl", "openssl", "sftp"], mib: 200 };
 const CLOCK_LIMIT_MS = 1000;
 
 /**
@@ -15,22 +20,22 @@ const CLOCK_LIMIT_MS = 1000;
  *
  * @param applications the hosts that will run an application
  */
-export function judgeHosts(
-  expected: Expected,
-  inspections: readonly Look[],
-  sent: readonly Packet[],
-  applications: readonly AppLook[] = [],
+export function checkHosts(
+  expected: HostRequirements,
+  inspections: readonly HostInspection[],
+  sent: readonly VrrpTestPacket[],
+  applications: readonly AppHostInspection[] = [],
 ): HostFinding[] {
   return [
     ...inspections.flatMap((inspection) => [
-      ...reached(inspection),
+      ...checkHostReachable(inspection),
       ...(inspection.facts
         ? [
-            ...usable(inspection.host, inspection.facts, NEEDED),
-            ...machine(inspection.host, inspection.facts),
-            ...addresses(expected, inspection.host, inspection.facts),
-            ...strangers(expected, inspection.host, inspection.facts),
-            ...timeouts(expected, inspection.host, inspection.facts),
+            ...checkHostPrerequisites(inspection.host, inspection.facts, LOAD_BALANCER_REQUIREMENTS),
+            ...checkHostSettings(inspection.host, inspection.facts),
+            ...checkHostAddresses(expected, inspection.host, inspection.facts),
+            ...checkSpoofingExposure(expected, inspection.host, inspection.facts),
+            ...checkHaproxyTimeouts(expected, inspection.host, inspection.facts),
           ]
         : []),
       ...inspection.silent.map((backend) => ({
@@ -40,14 +45,14 @@ export function judgeHosts(
         mend: "check the routes, the firewalls of both hosts and the cloud's security groups",
       })),
     ]),
-    ...applications.flatMap(judgeApplication),
-    ...clocks([...inspections, ...applications]),
-    ...foreignRouters(expected, inspections),
-    ...lost(inspections, sent),
+    ...applications.flatMap(checkAppHost),
+    ...checkHostClocks([...inspections, ...applications]),
+    ...checkVridConflicts(expected, inspections),
+    ...checkLostPackets(inspections, sent),
   ];
 }
 
-function machine(host: Host, facts: HostFacts): HostFinding[] {
+function checkHostSettings(host: ExpectedLoadBalancer, facts: HostFacts): HostFinding[] {
   const findings: HostFinding[] = [];
   const problem = (what: string, hint: string): void =>
     void findings.push({ level: "problem", host: host.name, what, mend: hint });
@@ -80,7 +85,11 @@ function machine(host: Host, facts: HostFacts): HostFinding[] {
   return findings;
 }
 
-function addresses({ vips, binds }: Expected, host: Host, facts: HostFacts): HostFinding[] {
+function checkHostAddresses(
+  { vips, binds }: HostRequirements,
+  host: ExpectedLoadBalancer,
+  facts: HostFacts,
+): HostFinding[] {
   const findings: HostFinding[] = [];
   const problem = (what: string, hint: string): void =>
     void findings.push({ level: "problem", host: host.name, what, mend: hint });
@@ -109,7 +118,7 @@ function addresses({ vips, binds }: Expected, host: Host, facts: HostFacts): Hos
     });
   for (const bind of binds)
     for (const { address, port, process } of facts.listeners)
-      if (port === bind.port && process !== "haproxy" && covers(address, bind.address))
+      if (port === bind.port && process !== "haproxy" && bindOverlaps(address, bind.address))
         problem(
           `${process} listens on ${endpoint({ address, port })}, but haproxy must bind ${endpoint(bind)}`,
           `stop ${process}, or bind it to the host's own address only`,
@@ -121,7 +130,11 @@ function addresses({ vips, binds }: Expected, host: Host, facts: HostFacts): Hos
  * Warns about forged router and VRRP advertisements. ha-cluster blocks them on servers that it creates; on existing
  * hosts, the operator must.
  */
-function strangers({ hosts }: Expected, host: Host, { obeysRouters, routesByRouter }: HostFacts): HostFinding[] {
+function checkSpoofingExposure(
+  { hosts }: HostRequirements,
+  host: ExpectedLoadBalancer,
+  { obeysRouters, routesByRouter }: HostFacts,
+): HostFinding[] {
   const name = host.interfaces.external;
   const file = "/etc/sysctl.d/60-neighbours.conf";
   const findings: HostFinding[] = [];
@@ -132,7 +145,9 @@ function strangers({ hosts }: Expected, host: Host, { obeysRouters, routesByRout
       `accepts router advertisements on ${name}, so any sender on that network can redirect all IPv6 replies`,
       `${routesByRouter.includes(name) ? "its default route comes from them: configure a static address and gateway first, then " : ""}echo 'net.ipv6.conf.${name}.accept_ra = 0' >>${file}; sysctl -p ${file}`,
     );
-  const outdated = hosts.filter(({ release }) => release !== undefined && !ROWS[release].keepalived.unicastTtl);
+  const outdated = hosts.filter(
+    ({ release }) => release !== undefined && !FEATURES_BY_RELEASE[release].keepalived.unicastTtl,
+  );
   if (outdated.length > 0)
     warning(
       `would accept VRRP packets with a forged source from beyond a router: keepalived before 2.1 on ${outdated.map((each) => each.name).join(", ")} cannot check the TTL and prevents the other hosts from doing so`,
@@ -142,7 +157,7 @@ function strangers({ hosts }: Expected, host: Host, { obeysRouters, routesByRout
 }
 
 /** Reports HAProxy timeouts that the takeover would shorten. The first deployment repeats this check in adopt.sh. */
-function timeouts(expected: Expected, host: Host, facts: HostFacts): HostFinding[] {
+function checkHaproxyTimeouts(expected: HostRequirements, host: ExpectedLoadBalancer, facts: HostFacts): HostFinding[] {
   return Object.entries(expected.timeouts).flatMap(([name, planned]) => {
     const current = facts.timeouts[name] ?? 0;
     if (current <= planned) return [];
@@ -153,7 +168,7 @@ function timeouts(expected: Expected, host: Host, facts: HostFacts): HostFinding
 }
 
 /** Compares each host's clock with the median of all hosts, because the local clock may be wrong. */
-function clocks(inspections: readonly { host: { name: string }; facts?: HostFacts }[]): HostFinding[] {
+function checkHostClocks(inspections: readonly { host: { name: string }; facts?: HostFacts }[]): HostFinding[] {
   const known = inspections.flatMap(({ host, facts }) => (facts ? [{ host, facts }] : []));
   const sorted = known.map(({ facts }) => facts.clockAhead).sort((a, b) => a - b);
   const median = sorted[Math.floor(sorted.length / 2)];
@@ -172,12 +187,15 @@ function clocks(inspections: readonly { host: { name: string }; facts?: HostFact
  * Reports foreign VRRP routers that use one of the cluster's VRIDs. They share its virtual MAC address, and their
  * advertisements look like the cluster's.
  */
-function foreignRouters({ hosts, routerIds }: Expected, inspections: readonly Look[]): HostFinding[] {
+function checkVridConflicts(
+  { hosts, routerIds }: HostRequirements,
+  inspections: readonly HostInspection[],
+): HostFinding[] {
   const clusterAddresses = new Set(hosts.flatMap((host) => [host.external.ipv4, host.external.ipv6, host.internal]));
   const seen = new Map<string, HostFinding>();
   for (const { host, heard } of inspections)
     for (const { interface: name, source, routerId } of heard?.adverts ?? [])
-      if (!clusterAddresses.has(source) && routerIds.includes(routerId) && !linkLocalOfOurs(source))
+      if (!clusterAddresses.has(source) && routerIds.includes(routerId) && !isLinkLocalSource(source))
         seen.set(`${host.name} ${routerId} ${source}`, {
           level: "problem",
           host: host.name,
@@ -190,7 +208,7 @@ function foreignRouters({ hosts, routerIds }: Expected, inspections: readonly Lo
 /**
  * IPv6 advertisements without a configured source come from a link-local address, which cannot be attributed to a host.
  */
-function linkLocalOfOurs(source: string): boolean {
+function isLinkLocalSource(source: string): boolean {
   return source.toLowerCase().startsWith("fe80:");
 }
 
@@ -198,19 +216,19 @@ function linkLocalOfOurs(source: string): boolean {
  * Reports test packets that did not arrive. A lost packet from a VIP is only reported if the path works from the host's
  * own address.
  */
-function lost(inspections: readonly Look[], sent: readonly Packet[]): HostFinding[] {
+function checkLostPackets(inspections: readonly HostInspection[], sent: readonly VrrpTestPacket[]): HostFinding[] {
   const captures = new Map(inspections.map((inspection) => [inspection.host.name, inspection.heard]));
   // A firewall may accept VRRP only from the hosts' own addresses, so a packet from a VIP only has to reach the
   // interface.
-  const arrived = ({ to, vip, word }: Packet): boolean =>
+  const arrived = ({ to, vip, word }: VrrpTestPacket): boolean =>
     captures.get(to.name)?.[vip ? "seen" : "passed"].has(word) ?? false;
   const testable = sent.filter(
     (packet) => captures.get(packet.to.name) !== undefined && captures.get(packet.from.name) !== undefined,
   );
   const lostFromHosts = testable.filter((packet) => !packet.vip && !arrived(packet));
-  const brokenPaths = new Set(lostFromHosts.map((packet) => way(packet)));
-  const byVip = new Map<string, Packet[]>();
-  for (const packet of testable.filter((each) => each.vip && !arrived(each) && !brokenPaths.has(way(each)))) {
+  const brokenPaths = new Set(lostFromHosts.map((packet) => getPathKey(packet)));
+  const byVip = new Map<string, VrrpTestPacket[]>();
+  for (const packet of testable.filter((each) => each.vip && !arrived(each) && !brokenPaths.has(getPathKey(each)))) {
     const key = `${packet.from.name} ${packet.source}`;
     byVip.set(key, [...(byVip.get(key) ?? []), packet]);
   }
@@ -230,6 +248,6 @@ function lost(inspections: readonly Look[], sent: readonly Packet[]): HostFindin
   ];
 }
 
-function way({ from, to, path }: Packet): string {
+function getPathKey({ from, to, path }: VrrpTestPacket): string {
   return `${from.name} ${to.name} ${path}`;
 }

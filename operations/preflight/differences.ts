@@ -1,17 +1,17 @@
 import { join } from "node:path";
 import type { Secrets } from "../../core/config/spec";
-import { readToRun } from "../../core/scripts/readNodeFiles";
+import { readScript } from "../../core/scripts/readNodeFiles";
 import type { Fleet } from "../../clients/ssh/fleet";
 import type { Plan, PlannedServer } from "../../core/plan/plan";
 import type { ConfigFile } from "../../core/base/file";
-import { filesOf, secretFilesOf } from "../../core/render/files";
+import { renderServerFiles, renderRoleSecretFiles } from "../../core/render/files";
 import type { Samples } from "../../core/tiers/app/samples";
 
 /** The diff functions that deployments use too. They redact passwords before any output leaves the host. */
-const DIFFERENCES = join(__dirname, "..", "..", "core", "scripts", "adopt", "differences.sh");
+const DIFF_SCRIPT = join(__dirname, "..", "..", "core", "scripts", "adopt", "differences.sh");
 
 /** The changes that the first deployment makes to the files of one host. */
-export interface Differences {
+export interface HostFileDiff {
   host: string;
   /** Unified diffs, plus one line per secret file and per change of mode or owner. Empty if nothing changes. */
   text: string;
@@ -20,28 +20,28 @@ export interface Differences {
 }
 
 /** Runs a script on a host and returns its output. Rejects if the script fails. */
-export type Ask = (script: string, input?: string) => Promise<string>;
+export type HostScriptRunner = (script: string, input?: string) => Promise<string>;
 
 /** Compares the files of one host with the planned files, without changing the host. */
-export async function differences(
+export async function diffHostFiles(
   fleet: Fleet,
   plan: Plan,
   node: PlannedServer,
   secrets: Secrets,
   samples: Samples,
-): Promise<Differences> {
+): Promise<HostFileDiff> {
   const host = node.hostname;
-  const runScript: Ask = async (script, input = "") => {
+  const runScript: HostScriptRunner = async (script, input = "") => {
     const { code, stdout, stderr } = await fleet.run(host, script, { input });
     if (code !== 0) throw new Error(stderr.trim() || `ssh exited with code ${code}`);
     return stdout;
   };
   // Render the secret files with empty secrets, because only their paths are needed.
   const emptySecrets = { vrrp: "", database: "", storePassword: () => "", certificateKeys: {} };
-  const paths = secretFilesOf(plan, node, emptySecrets).map(({ path }) => path);
+  const paths = renderRoleSecretFiles(plan, node, emptySecrets).map(({ path }) => path);
   try {
-    const text = await textOf(runScript, filesOf(plan, node, samples), paths);
-    return { host, text: hide(text, secrets.vrrpPassword) };
+    const text = await collectFileDiffs(runScript, renderServerFiles(plan, node, samples), paths);
+    return { host, text: maskPassword(text, secrets.vrrpPassword) };
   } catch (error) {
     return { host, text: "", unreachable: error instanceof Error ? error.message : String(error) };
   }
@@ -52,16 +52,16 @@ export async function differences(
  *
  * @param secretPaths files that are listed without comparing their content
  */
-export async function textOf(
-  runScript: Ask,
+export async function collectFileDiffs(
+  runScript: HostScriptRunner,
   files: readonly ConfigFile[],
   secretPaths: readonly string[],
 ): Promise<string> {
   let text = "";
   for (const { path, mode, text: content } of files)
-    text += await runScript(`${readToRun(DIFFERENCES)}\nrights ${path} ${mode}\ndifference ${path}`, content);
+    text += await runScript(`${readScript(DIFF_SCRIPT)}\nrights ${path} ${mode}\ndifference ${path}`, content);
   return (
-    text + (await runScript(`${readToRun(DIFFERENCES)}\n${secretPaths.map((path) => `secret ${path}`).join("\n")}`))
+    text + (await runScript(`${readScript(DIFF_SCRIPT)}\n${secretPaths.map((path) => `secret ${path}`).join("\n")}`))
   );
 }
 
@@ -69,6 +69,6 @@ export async function textOf(
  * Masks every occurrence of a known password. Short passwords are skipped because they may be ordinary words, as in
  * `redact` in common.sh.
  */
-function hide(text: string, password: string | undefined): string {
+function maskPassword(text: string, password: string | undefined): string {
   return password === undefined || password.length < 6 ? text : text.replaceAll(password, "***");
 }

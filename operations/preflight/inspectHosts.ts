@@ -1,16 +1,16 @@
 import { join } from "node:path";
 import { endpoint } from "../../core/config/ip";
-import { readToRun } from "../../core/scripts/readNodeFiles";
+import { readScript } from "../../core/scripts/readNodeFiles";
 import type { Fleet } from "../../clients/ssh/fleet";
 import { until } from "../../clients/poll";
-import type { Endpoint, Expected, Host } from "../../program/hosts/expected";
-import { type Heard, type HostFacts, parseFacts, parseHeard } from "../../program/hosts/facts";
-import { type Packet, packets } from "./packets";
+import type { Endpoint, HostRequirements, ExpectedLoadBalancer } from "../../program/hosts/expected";
+import { type VrrpCapture, type HostFacts, parseHostFacts, parseVrrpCapture } from "../../program/hosts/facts";
+import { type VrrpTestPacket, planTestPackets } from "./packets";
 
-const NODE = join(__dirname, "..", "..", "core", "scripts");
-const FACTS = ["balancer/timeouts.sh", "preflight/facts.sh"].map((path) => join(NODE, path));
-const VRRP_PROBE = join(NODE, "preflight", "vrrp-probe.pl");
-const ASK = join(NODE, "push", "ask.pl");
+const SERVER_SCRIPTS_FOLDER = join(__dirname, "..", "..", "core", "scripts");
+const FACTS_SCRIPTS = ["balancer/timeouts.sh", "preflight/facts.sh"].map((path) => join(SERVER_SCRIPTS_FOLDER, path));
+const VRRP_PROBE = join(SERVER_SCRIPTS_FOLDER, "preflight", "vrrp-probe.pl");
+const SOCKET_CLIENT_SCRIPT = join(SERVER_SCRIPTS_FOLDER, "push", "ask.pl");
 
 /** Long enough for all test packets and for three advertisements of a slow keepalived. The default interval is 1 s. */
 const LISTEN_SECONDS = 8;
@@ -19,31 +19,34 @@ const LISTEN_SECONDS = 8;
  * Inspects all load balancer hosts in parallel and tests VRRP between them. An unreachable host is recorded and
  * skipped.
  */
-export async function look(fleet: Fleet, expected: Expected): Promise<{ looks: Look[]; sent: Packet[] }> {
-  const inspections = await Promise.all(expected.hosts.map((host) => facts(fleet, host)));
+export async function inspectHosts(
+  fleet: Fleet,
+  expected: HostRequirements,
+): Promise<{ looks: HostInspection[]; sent: VrrpTestPacket[] }> {
+  const inspections = await Promise.all(expected.hosts.map((host) => inspectHost(fleet, host)));
   const reached = inspections.filter((each) => each.facts !== undefined);
   // An IPv6 address that the deployment has yet to add cannot be tested.
   const hosts = reached.map(({ host, facts }) => withoutMissingIpv6(host, facts!));
   await Promise.all(
     reached.map(async (each) => {
-      each.silent = await silent(fleet, each.host, expected.backends);
+      each.silent = await findUnreachableBackends(fleet, each.host, expected.backends);
     }),
   );
-  const sent = packets({ ...expected, hosts });
-  const captures = await listen(fleet, hosts, sent);
+  const sent = planTestPackets({ ...expected, hosts });
+  const captures = await captureVrrpPackets(fleet, hosts, sent);
   for (const each of reached) each.heard = captures.get(each.host.name)!;
   return { looks: inspections, sent };
 }
 
-function withoutMissingIpv6(host: Host, { addresses }: HostFacts): Host {
+function withoutMissingIpv6(host: ExpectedLoadBalancer, { addresses }: HostFacts): ExpectedLoadBalancer {
   const { ipv4, ipv6 } = host.external;
   const hasIpv6 = (addresses[host.interfaces.external] ?? []).some((each) => each.split("/")[0] === ipv6);
   return { ...host, external: { ipv4, ...(hasIpv6 && ipv6 !== undefined ? { ipv6 } : {}) } };
 }
 
-async function facts(fleet: Fleet, host: Host): Promise<Look> {
+async function inspectHost(fleet: Fleet, host: ExpectedLoadBalancer): Promise<HostInspection> {
   const { external, internal } = host.interfaces;
-  return { host, silent: [], ...(await factsOf(fleet, host.name, `${external} ${internal}`)) };
+  return { host, silent: [], ...(await readHostFacts(fleet, host.name, `${external} ${internal}`)) };
 }
 
 /**
@@ -51,7 +54,7 @@ async function facts(fleet: Fleet, host: Host): Promise<Look> {
  *
  * @param interfaces the interface names, as shell text that is expanded on the host
  */
-export async function factsOf(
+export async function readHostFacts(
   fleet: Fleet,
   name: string,
   interfaces: string,
@@ -59,30 +62,41 @@ export async function factsOf(
   // Open the connection first, so that its setup time does not widen the error of the clock measurement.
   const { code, stderr } = await fleet.run(name, "true");
   if (code !== 0) return { unreachable: stderr.trim() || `ssh exited with code ${code}` };
-  const input = FACTS.map(readToRun).join("set +e\n");
+  const input = FACTS_SCRIPTS.map(readScript).join("set +e\n");
   const startedAt = Date.now();
   const { stdout } = await fleet.run(name, `sh -s -- ${interfaces}`, { input });
-  return { facts: parseFacts(stdout, startedAt, Date.now()) };
+  return { facts: parseHostFacts(stdout, startedAt, Date.now()) };
 }
 
-async function silent(fleet: Fleet, host: Host, backends: readonly Endpoint[]): Promise<string[]> {
+async function findUnreachableBackends(
+  fleet: Fleet,
+  host: ExpectedLoadBalancer,
+  backends: readonly Endpoint[],
+): Promise<string[]> {
   const targets = backends.map(({ address, port }) => `${address}=${port}`).join(" ");
   const script = `t=$(mktemp) && cat >$t; for place in ${targets}; do perl $t tcp "\${place%=*}" "\${place#*=}" 2; done; rm -f $t`;
-  const { stdout } = await fleet.run(host.name, script, { input: readToRun(ASK), seconds: 30 + 3 * backends.length });
+  const { stdout } = await fleet.run(host.name, script, {
+    input: readScript(SOCKET_CLIENT_SCRIPT),
+    seconds: 30 + 3 * backends.length,
+  });
   const answers = stdout.split("\n");
   return backends.filter((_, index) => answers[index] !== "open").map(endpoint);
 }
 
 /** Starts a capture on every host, then sends the test packets. Returns each host's capture. */
-async function listen(fleet: Fleet, hosts: readonly Host[], sent: readonly Packet[]): Promise<Map<string, Heard>> {
-  const ready = new Set<Host>();
-  const listening = hosts.map(async (host): Promise<[string, Heard]> => {
+async function captureVrrpPackets(
+  fleet: Fleet,
+  hosts: readonly ExpectedLoadBalancer[],
+  sent: readonly VrrpTestPacket[],
+): Promise<Map<string, VrrpCapture>> {
+  const ready = new Set<ExpectedLoadBalancer>();
+  const listening = hosts.map(async (host): Promise<[string, VrrpCapture]> => {
     const { external, internal } = host.interfaces;
     const { stdout } = await fleet.run(host.name, `perl - listen ${LISTEN_SECONDS} ${external} ${internal}`, {
-      input: readToRun(VRRP_PROBE),
+      input: readScript(VRRP_PROBE),
       echo: (text) => text.includes("ready") && ready.add(host),
     });
-    return [host.name, parseHeard(stdout)];
+    return [host.name, parseVrrpCapture(stdout)];
   });
   try {
     await until(
@@ -91,26 +105,30 @@ async function listen(fleet: Fleet, hosts: readonly Host[], sent: readonly Packe
       (count) => count === hosts.length,
       { seconds: LISTEN_SECONDS / 2, every: 50 },
     );
-    await Promise.all(hosts.map((host) => send(fleet, host, sent)));
+    await Promise.all(hosts.map((host) => sendTestPackets(fleet, host, sent)));
   } finally {
     await Promise.allSettled(listening);
   }
   return new Map(await Promise.all(listening));
 }
 
-async function send(fleet: Fleet, host: Host, sent: readonly Packet[]): Promise<void> {
+async function sendTestPackets(
+  fleet: Fleet,
+  host: ExpectedLoadBalancer,
+  sent: readonly VrrpTestPacket[],
+): Promise<void> {
   const outgoing = sent.filter(({ from }) => from.name === host.name);
   const lines = outgoing.map(({ word, source, target }) => `perl $t send ${word} ${source} ${target}`).join("\n");
-  await fleet.run(host.name, `t=$(mktemp) && cat >$t\n${lines}\nrm -f $t`, { input: readToRun(VRRP_PROBE) });
+  await fleet.run(host.name, `t=$(mktemp) && cat >$t\n${lines}\nrm -f $t`, { input: readScript(VRRP_PROBE) });
 }
 
 /** The inspection result of one load balancer host. `facts` is undefined if the host was unreachable. */
-export interface Look {
-  host: Host;
+export interface HostInspection {
+  host: ExpectedLoadBalancer;
   /** Why the host could not be inspected. */
   unreachable?: string;
   facts?: HostFacts;
-  heard?: Heard;
+  heard?: VrrpCapture;
   /** The backends that the host could not connect to. */
   silent: string[];
 }

@@ -1,11 +1,11 @@
-import type { Expected, Host } from "../../program/hosts/expected";
+import type { HostRequirements, ExpectedLoadBalancer } from "../../program/hosts/expected";
 
 /** A raw VRRP packet that is sent to test whether it arrives. */
-export interface Packet {
+export interface VrrpTestPacket {
   /** A unique tag that identifies the packet in the capture. */
   word: string;
-  from: Host;
-  to: Host;
+  from: ExpectedLoadBalancer;
+  to: ExpectedLoadBalancer;
   source: string;
   target: string;
   /** The network path, as shown in messages. */
@@ -15,12 +15,12 @@ export interface Packet {
 }
 
 /** Plans one packet for every ordered pair of hosts, network path and source: the host's own address and each VIP. */
-export function packets({ hosts, vips }: Expected): Packet[] {
-  const sent: Omit<Packet, "word">[] = [];
+export function planTestPackets({ hosts, vips }: HostRequirements): VrrpTestPacket[] {
+  const sent: Omit<VrrpTestPacket, "word">[] = [];
   for (const from of hosts) {
     for (const to of hosts.filter((host) => host !== from)) {
       const addPath = (
-        name: Packet["path"],
+        name: VrrpTestPacket["path"],
         hostAddress: string | undefined,
         target: string | undefined,
         vipAddresses: string[],

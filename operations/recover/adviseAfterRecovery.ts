@@ -1,4 +1,4 @@
-import type { Deployed } from "../../clients/pulumi/deployed";
+import type { DeployedCluster } from "../../clients/pulumi/deployed";
 
 /** Returns Nova's status of a server, or undefined if the server does not exist. */
 type ReadServerStatus = (id: string, name: string) => Promise<string | undefined>;
@@ -9,7 +9,7 @@ type ReadServerStatus = (id: string, name: string) => Promise<string | undefined
  */
 export async function adviseAfterRecovery(
   stackName: string,
-  { machines, last }: Pick<Deployed, "machines" | "last">,
+  { machines, last }: Pick<DeployedCluster, "machines" | "last">,
   readServerStatus: ReadServerStatus,
 ): Promise<string> {
   const stackOption = `--stack ${stackName}`;

@@ -1,4 +1,4 @@
-import { byAnyWay, type Reached } from "../../clients/ssh/anyJumpHost";
+import { runViaAnyJumpHost, type ServerRoute } from "../../clients/ssh/anyJumpHost";
 import { type Fleet, SSH_FAILED } from "../../clients/ssh/fleet";
 import { SCRIPTS } from "../../core/base/file";
 import type { Engine } from "../../core/tiers/database/engine";
@@ -6,9 +6,9 @@ import { deployedEngine } from "../../core/tiers/database/engines";
 import type { DeployedMachine } from "../../clients/pulumi/deployed";
 import { deployedWitness } from "../../core/tiers/database/witness";
 
-type Machine = Pick<DeployedMachine, "id" | "name" | "role" | "files" | "server">;
+type RecoveryServer = Pick<DeployedMachine, "id" | "name" | "role" | "files" | "server">;
 
-export interface Hands {
+export interface DatabaseRecoveryActions {
   fleet: Pick<Fleet, "run">;
   /** Returns the Nova status of a server, or undefined if the server does not exist. */
   statusOf: (server: string, name: string) => Promise<string | undefined>;
@@ -19,34 +19,40 @@ export interface Hands {
 }
 
 /** The Nova statuses in which a server is not running. */
-const OFF = ["SHUTOFF", "SHELVED", "SHELVED_OFFLOADED"];
-const GONE = "gone";
+const POWERED_OFF_STATUSES = ["SHUTOFF", "SHELVED", "SHELVED_OFFLOADED"];
+const STATUS_DELETED = "gone";
 
-const ONE_AT_A_TIME =
+const START_ONE_AT_A_TIME_HINT =
   "start them one at a time, and wait for each to join. Two nodes that cannot reach the recovered node would form their own cluster from their old data";
 
 /** The recovery changed nothing, because the operator has to investigate or confirm first. */
-export class Undecided extends Error {}
+export class RecoveryRefusedError extends Error {}
 
 /**
  * Recovers a database cluster that has lost quorum. It continues from the reachable node with the newest data, without
  * the unreachable nodes. Those may still be running, so the cloud or the operator must confirm that each is down.
  *
  * @returns the final message for the operator
- * @throws an {@link Undecided} if recovery is unsafe and nothing was changed, or another error if it failed
+ * @throws an {@link RecoveryRefusedError} if recovery is unsafe and nothing was changed, or another error if it failed
  */
-export async function recoverDatabase(machines: readonly Machine[], actions: Hands): Promise<string> {
+export async function recoverDatabase(
+  machines: readonly RecoveryServer[],
+  actions: DatabaseRecoveryActions,
+): Promise<string> {
   const databases = machines.flatMap((machine) => {
     const found = deployedEngine(machine.files);
     return found ? { ...machine, address: /^NODE=(.*)$/m.exec(found.facts.text)![1]!, engine: found.engine } : [];
   });
   if (databases.length === 0) throw new Error("this stack has no database servers managed by ha-cluster");
-  const { without } = databases[0]!.engine;
+  const { quorumRecovery: without } = databases[0]!.engine;
   const script = `${SCRIPTS}/${without.script}`;
   const all = await Promise.all(
     databases
       .toSorted((a, b) => (a.address < b.address ? -1 : 1))
-      .map(async (each) => ({ ...each, ...(await byAnyWay(actions.fleet, machines, each.name, `${script} look`)) })),
+      .map(async (each) => ({
+        ...each,
+        ...(await runViaAnyJumpHost(actions.fleet, machines, each.name, `${script} look`)),
+      })),
   );
   const unreachable = all.filter(({ first }) => first.code === SSH_FAILED);
   const reachable = all.filter((each) => !unreachable.includes(each));
@@ -57,12 +63,12 @@ export async function recoverDatabase(machines: readonly Machine[], actions: Han
 
   const serving = reachable.find((each) => statusOutput(each) === "serves");
   if (serving) return `${serving.name} accepts writes, so no recovery is needed.`;
-  const refuse = (why: string): Error => new Undecided(`Nothing was changed: ${why}`);
+  const refuse = (why: string): Error => new RecoveryRefusedError(`Nothing was changed: ${why}`);
   const failedQuery = reachable.find(({ first }) => first.code !== 0);
   if (failedQuery) throw refuse(`${failedQuery.name} is reachable, but cannot report the state of its data`);
-  const isNamed = ({ id, name }: Machine): boolean => actions.named.includes(id) || actions.named.includes(name);
+  const isNamed = ({ id, name }: RecoveryServer): boolean => actions.named.includes(id) || actions.named.includes(name);
   // If the engine requires lost nodes to be deleted, the witness must not rejoin with its old state either.
-  const witness = without.lost === "deleted" ? await witnessOf(machines, actions) : undefined;
+  const witness = without.lost === "deleted" ? await reachWitness(machines, actions) : undefined;
   const unreachableWitnesses = witness?.first.code === SSH_FAILED ? [witness] : [];
   const invalidName = actions.named.find(
     (selector) =>
@@ -79,11 +85,11 @@ export async function recoverDatabase(machines: readonly Machine[], actions: Han
     throw refuse(
       "the database servers hold data from different clusters, and you must choose which to keep (docs/recover-a-database.md)",
     );
-  const mostAdvanced = copies.reduce((best, each) => (isMore(each.numbers, best.numbers) ? each : best));
-  const unconfirmed = (all: readonly Machine[]): Machine[] => all.filter((each) => !isNamed(each));
+  const mostAdvanced = copies.reduce((best, each) => (isAheadOf(each.numbers, best.numbers) ? each : best));
+  const unconfirmed = (all: readonly RecoveryServer[]): RecoveryServer[] => all.filter((each) => !isNamed(each));
   const objection =
-    (await doubtOf(unconfirmed(unreachable), mostAdvanced, without.lost, actions)) ??
-    (await doubtOf(unconfirmed(unreachableWitnesses), mostAdvanced, "off", actions));
+    (await checkServersAreDown(unconfirmed(unreachable), mostAdvanced, without.lost, actions)) ??
+    (await checkServersAreDown(unconfirmed(unreachableWitnesses), mostAdvanced, "off", actions));
   if (objection !== undefined) throw refuse(objection);
 
   const lost = unreachable.map(({ name }) => name).join(" and ");
@@ -91,7 +97,7 @@ export async function recoverDatabase(machines: readonly Machine[], actions: Han
     `The database will continue from the data on ${mostAdvanced.name}${lost && `, without ${lost}. ${without.costs}`}`,
   );
   if (unreachable.length > 1 && without.lost === "off")
-    actions.say(`When you bring the lost servers back, ${ONE_AT_A_TIME}.`);
+    actions.say(`When you bring the lost servers back, ${START_ONE_AT_A_TIME_HINT}.`);
   if (!(await actions.agreed())) throw refuse("the recovery was not confirmed. Add --yes to skip the prompt.");
   const empty = all.filter(({ name }) => !copies.some((each) => each.name === name));
   const reachableWitness = unreachableWitnesses.length === 0 ? witness : undefined;
@@ -102,13 +108,14 @@ export async function recoverDatabase(machines: readonly Machine[], actions: Han
   return stdout.trimEnd();
 }
 
-async function witnessOf(
-  machines: readonly Machine[],
-  { fleet }: Hands,
-): Promise<(Machine & Reached & { unit: string }) | undefined> {
+async function reachWitness(
+  machines: readonly RecoveryServer[],
+  { fleet }: DatabaseRecoveryActions,
+): Promise<(RecoveryServer & ServerRoute & { unit: string }) | undefined> {
   for (const machine of machines) {
     const unit = deployedWitness(machine.files)?.unit;
-    if (unit !== undefined) return { ...machine, unit, ...(await byAnyWay(fleet, machines, machine.name, "true")) };
+    if (unit !== undefined)
+      return { ...machine, unit, ...(await runViaAnyJumpHost(fleet, machines, machine.name, "true")) };
   }
   return undefined;
 }
@@ -118,21 +125,21 @@ async function witnessOf(
  *
  * @param runningServer detects a login to the wrong project, in which every server would appear to be deleted
  */
-async function doubtOf(
-  unreachable: readonly Machine[],
-  runningServer: Machine,
-  lost: Engine["without"]["lost"],
-  { statusOf }: Hands,
+async function checkServersAreDown(
+  unreachable: readonly RecoveryServer[],
+  runningServer: RecoveryServer,
+  lost: Engine["quorumRecovery"]["lost"],
+  { statusOf }: DatabaseRecoveryActions,
 ): Promise<string | undefined> {
   if (unreachable.length === 0) return undefined;
-  const queryStatus = async ({ server, name }: Machine): Promise<string> =>
+  const queryStatus = async ({ server, name }: RecoveryServer): Promise<string> =>
     server
-      ? ((await statusOf(server.id, name).catch((error: unknown) => (error as Error).message)) ?? GONE)
+      ? ((await statusOf(server.id, name).catch((error: unknown) => (error as Error).message)) ?? STATUS_DELETED)
       : "its server is not in the Pulumi state";
   const [runningStatus, ...statuses] = await Promise.all([runningServer, ...unreachable].map(queryStatus));
-  if (runningStatus === GONE)
+  if (runningStatus === STATUS_DELETED)
     return `${runningServer.name} is reachable, but OpenStack cannot find it. Log in to this stack's project.`;
-  const safeStatuses = [GONE, ...(lost === "off" ? OFF : [])];
+  const safeStatuses = [STATUS_DELETED, ...(lost === "off" ? POWERED_OFF_STATUSES : [])];
   const unsafe = unreachable.flatMap(({ name }, offset) =>
     safeStatuses.includes(statuses[offset]!) ? [] : `    ${name}: ${statuses[offset]!}`,
   );
@@ -142,12 +149,12 @@ async function doubtOf(
       ...unsafe,
       `${lost === "off" ? "Power them off (openstack server stop)" : "Delete them (openstack server delete)"}. If you are sure that they are ${lost}, name each with --lost instead.`,
     ].join("\n");
-  if (statuses.filter((each) => each !== GONE).length < 2) return undefined;
-  return `${unreachable.map(({ name }) => name).join(" and ")} are off, but together they could form a quorum. Delete one of them, or name each with --lost and later ${ONE_AT_A_TIME}.`;
+  if (statuses.filter((each) => each !== STATUS_DELETED).length < 2) return undefined;
+  return `${unreachable.map(({ name }) => name).join(" and ")} are off, but together they could form a quorum. Delete one of them, or name each with --lost and later ${START_ONE_AT_A_TIME_HINT}.`;
 }
 
 /** Compares two replication positions by the first number in which they differ. */
-function isMore(position: readonly number[], otherPosition: readonly number[]): boolean {
+function isAheadOf(position: readonly number[], otherPosition: readonly number[]): boolean {
   const offset = position.findIndex((each, index) => each !== otherPosition[index]);
   return offset >= 0 && position[offset]! > otherPosition[offset]!;
 }

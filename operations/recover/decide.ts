@@ -1,13 +1,13 @@
-import { CUSTOMER } from "../../core/plan/serverMetadata";
-import { nameOf } from "../../clients/pulumi/resources";
-import type { Inventory, Server } from "./inventory";
-import { KINDS } from "./match";
-import type { Adopted, Deployment, Resource } from "./state";
+import { CUSTOMER_METADATA_KEY } from "../../core/plan/serverMetadata";
+import { getUrnName } from "../../clients/pulumi/resources";
+import type { CloudInventory, InventoryServer } from "./inventory";
+import { RESOURCE_MATCHERS } from "./match";
+import type { AdoptedResource, ExportedDeployment, ExportedResource } from "./state";
 
 /** The changes that bring the Pulumi state back in line with the cloud. */
-export interface Decision {
+export interface RecoveryDecision {
   /** Resources to import: they exist in the cloud, but the state lacks them or has an obsolete ID. */
-  adopted: Adopted[];
+  adopted: AdoptedResource[];
   /** Resources that match more than one cloud object. */
   unclear: { urn: string; word: string; ids: string[] }[];
   /** The URNs of interrupted creates that left nothing in the cloud. */
@@ -16,7 +16,7 @@ export interface Decision {
   missing: string[];
 }
 
-export function nothing(): Decision {
+export function emptyRecoveryDecision(): RecoveryDecision {
   return { adopted: [], unclear: [], forgotten: [], missing: [] };
 }
 
@@ -25,21 +25,26 @@ export function nothing(): Decision {
  *
  * @param plannedCreates further resources to look for: those that a preview of the next run would create
  */
-export function decide(deployment: Deployment, cloud: Inventory, plannedCreates: readonly Resource[] = []): Decision {
-  const decision = nothing();
+export function reconcileStateWithCloud(
+  deployment: ExportedDeployment,
+  cloud: CloudInventory,
+  plannedCreates: readonly ExportedResource[] = [],
+): RecoveryDecision {
+  const decision = emptyRecoveryDecision();
   const { resources = [], pending_operations: pending = [] } = deployment;
   const knownIds = new Set(resources.flatMap(({ type, id }) => (id === undefined ? [] : [`${type} ${id}`])));
   const liveUrns = new Set(resources.filter((each) => each.delete !== true).map(({ urn }) => urn));
   const pendingCreates = pending
-    .filter(({ type, resource }) => type === "creating" && resource.type in KINDS)
+    .filter(({ type, resource }) => type === "creating" && resource.type in RESOURCE_MATCHERS)
     .map(({ resource }) => resource)
     .filter(({ urn }) => !liveUrns.has(urn));
-  const lost = lostIn(deployment, cloud);
+  const lost = findMissingResources(deployment, cloud);
   const otherCreates = plannedCreates.filter(
-    ({ urn, type }) => type in KINDS && !liveUrns.has(urn) && !pendingCreates.some((each) => each.urn === urn),
+    ({ urn, type }) =>
+      type in RESOURCE_MATCHERS && !liveUrns.has(urn) && !pendingCreates.some((each) => each.urn === urn),
   );
   for (const resource of [...pendingCreates, ...lost, ...otherCreates]) {
-    const kind = KINDS[resource.type]!;
+    const kind = RESOURCE_MATCHERS[resource.type]!;
     const ids = kind.find(resource.inputs ?? {}, cloud).filter((id) => !knownIds.has(`${resource.type} ${id}`));
     const [id, ...more] = ids;
     if (more.length > 0) decision.unclear.push({ urn: resource.urn, word: kind.word, ids });
@@ -52,60 +57,65 @@ export function decide(deployment: Deployment, cloud: Inventory, plannedCreates:
 }
 
 /** Finds resources that are in the state but not in the cloud. During a replacement, the state still has the old ID. */
-export function lostIn({ resources = [] }: Deployment, cloud: Inventory): Resource[] {
+export function findMissingResources(
+  { resources = [] }: ExportedDeployment,
+  cloud: CloudInventory,
+): ExportedResource[] {
   return resources.filter(({ type, id, delete: isPendingDelete }) => {
-    const ids = KINDS[type]?.ids(cloud);
+    const ids = RESOURCE_MATCHERS[type]?.ids(cloud);
     return isPendingDelete !== true && ids !== undefined && id !== undefined && !ids.includes(id);
   });
 }
 
 /** The state belongs to a different cloud or project, or all of its resources were deleted. */
-export class OtherCloud extends Error {
+export class WrongCloudError extends Error {
   constructor(readonly reason: string) {
     super(`Nothing was changed: ${reason}`);
   }
 }
 
-/** Throws {@link OtherCloud} if none of the state's resource IDs exist in the cloud. IDs are unique across clouds. */
-export function assertSame(deployment: Deployment, cloud: Inventory): void {
+/** Throws {@link WrongCloudError} if none of the state's resource IDs exist in the cloud. IDs are unique across clouds. */
+export function assertStateMatchesCloud(deployment: ExportedDeployment, cloud: CloudInventory): void {
   const { resources = [], pending_operations: pending = [] } = deployment;
   const deleted = new Set(pending.flatMap(({ type, resource }) => (type === "deleting" ? [resource.urn] : [])));
   const all = resources.filter(
     ({ type, id, delete: isPendingDelete }) =>
-      isPendingDelete !== true && id !== undefined && KINDS[type]?.ids(cloud) !== undefined,
+      isPendingDelete !== true && id !== undefined && RESOURCE_MATCHERS[type]?.ids(cloud) !== undefined,
   );
-  const lost = lostIn(deployment, cloud);
+  const lost = findMissingResources(deployment, cloud);
   // A new cluster starts with only a few resources, which may all have been deleted individually.
   if (lost.length === all.length && lost.filter(({ urn }) => !deleted.has(urn)).length > 3)
-    throw new OtherCloud(
+    throw new WrongCloudError(
       `none of the ${all.length} resources in the Pulumi state exist in this cloud. Check OS_CLOUD, the region and the project. If they are correct and everything was deleted, empty the state with: pulumi destroy`,
     );
 }
 
 /** Whether a server created by ha-cluster failed before its first boot, and so cannot hold any data. */
-export function neverRan({ status, metadata, "OS-SRV-USG:launched_at": launched }: Server): boolean {
-  return status === "ERROR" && (launched ?? null) === null && CUSTOMER in metadata;
+export function hasNeverBooted({ status, metadata, "OS-SRV-USG:launched_at": launched }: InventoryServer): boolean {
+  return status === "ERROR" && (launched ?? null) === null && CUSTOMER_METADATA_KEY in metadata;
 }
 
 /** Describes a decision for the operator, one line per finding. */
-export function saidOfAll({ adopted, unclear, forgotten }: Omit<Decision, "missing">): string[] {
-  const label = (type: string): string => KINDS[type]!.word;
+export function describeRecoveryDecision({ adopted, unclear, forgotten }: Omit<RecoveryDecision, "missing">): string[] {
+  const label = (type: string): string => RESOURCE_MATCHERS[type]!.word;
   return [
     ...adopted.map(({ resource: { urn, type }, id, instead }) =>
       instead === undefined
-        ? `${label(type)} ${nameOf(urn)}: found in the cloud (${id}), importing it into the state`
-        : `${label(type)} ${nameOf(urn)}: ${instead} no longer exists, replacing it with ${id} in the state`,
+        ? `${label(type)} ${getUrnName(urn)}: found in the cloud (${id}), importing it into the state`
+        : `${label(type)} ${getUrnName(urn)}: ${instead} no longer exists, replacing it with ${id} in the state`,
     ),
     ...unclear.map(
       ({ urn, word: what, ids }) =>
-        `${what} ${nameOf(urn)}: several cloud resources match (${ids.join(", ")}). Delete the unused ones, then rerun this command.`,
+        `${what} ${getUrnName(urn)}: several cloud resources match (${ids.join(", ")}). Delete the unused ones, then rerun this command.`,
     ),
-    ...(forgotten.length === 0 ? [] : [`interrupted before they were created: ${forgotten.map(nameOf).join(", ")}`]),
+    ...(forgotten.length === 0
+      ? []
+      : [`interrupted before they were created: ${forgotten.map(getUrnName).join(", ")}`]),
   ];
 }
 
 /** Lists cloud resources that are tagged as this cluster's but are not in the state, for the operator to review. */
-export function strangers({ resources = [] }: Deployment, cloud: Inventory): string[] {
+export function listUntrackedResources({ resources = [] }: ExportedDeployment, cloud: CloudInventory): string[] {
   const knownIds = new Set(resources.map(({ id }) => id));
   const network = resources.find(({ type }) => type === "openstack:networking/network:Network");
   const mark = network?.inputs?.["description"];
@@ -118,7 +128,7 @@ export function strangers({ resources = [] }: Deployment, cloud: Inventory): str
     ...lines(
       "server",
       cloud.servers.filter(
-        ({ id, metadata }) => !knownIds.has(id) && mark === `ha-cluster ${metadata[CUSTOMER] ?? ""}`,
+        ({ id, metadata }) => !knownIds.has(id) && mark === `ha-cluster ${metadata[CUSTOMER_METADATA_KEY] ?? ""}`,
       ),
     ),
     ...lines("port", cloud.ports.filter(isUntracked)),

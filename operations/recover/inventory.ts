@@ -1,27 +1,27 @@
 import { type CloudSession, httpStatusOf } from "../../clients/openstack/session";
-import type { Rule } from "../../clients/openstack/neutron";
+import type { NeutronRule } from "../../clients/openstack/neutron";
 
 /** The resources of an OpenStack project by type, in the format of the APIs. */
-export interface Inventory {
-  networks: Named[];
-  subnets: (Named & { network_id: string; cidr: string })[];
-  ports: (Named & { network_id: string; device_id: string; fixed_ips: { ip_address: string }[] })[];
-  groups: Named[];
-  rules: Rule[];
-  servers: Server[];
+export interface CloudInventory {
+  networks: NamedCloudResource[];
+  subnets: (NamedCloudResource & { network_id: string; cidr: string })[];
+  ports: (NamedCloudResource & { network_id: string; device_id: string; fixed_ips: { ip_address: string }[] })[];
+  groups: NamedCloudResource[];
+  rules: NeutronRule[];
+  servers: InventoryServer[];
   /** Absent if the user is not allowed to list them. */
-  serverGroups?: Omit<Named, "description">[];
+  serverGroups?: Omit<NamedCloudResource, "description">[];
   /** Key pairs are identified by name and belong to the current user. Absent if the user may not list them. */
   keyPairs?: { name: string; public_key: string }[];
 }
 
-export interface Named {
+export interface NamedCloudResource {
   id: string;
   name: string;
   description?: string;
 }
 
-export interface Server {
+export interface InventoryServer {
   id: string;
   name: string;
   /** E.g. `ACTIVE`, `BUILD`, `ERROR`. */
@@ -37,25 +37,27 @@ export interface Server {
  * Lists the project's resources. Filters by project ID, because an admin also sees other projects. Throws if the
  * credentials are not scoped to a project.
  */
-export async function readInventory(session: CloudSession): Promise<Inventory> {
+export async function readInventory(session: CloudSession): Promise<CloudInventory> {
   const { projectId } = session;
   if (projectId === undefined)
     throw new Error("The OpenStack credentials are not scoped to a project. Set OS_PROJECT_NAME.");
   const listNeutron = async <T extends { id: string }>(path: string): Promise<T[]> => {
     const key = path.replaceAll("-", "_");
-    return paged(session, "network", `v2.0/${path}?project_id=${encodeURIComponent(projectId)}`, key);
+    return readAllPages(session, "network", `v2.0/${path}?project_id=${encodeURIComponent(projectId)}`, key);
   };
   const [networks, subnets, ports, groups, rules, servers, serverGroups, keyPairs] = await Promise.all([
-    listNeutron<Inventory["networks"][number]>("networks"),
-    listNeutron<Inventory["subnets"][number]>("subnets"),
-    listNeutron<Inventory["ports"][number]>("ports"),
-    listNeutron<Named>("security-groups"),
-    listNeutron<Rule>("security-group-rules"),
-    paged<Server>(session, "compute", "servers/detail?", "servers"),
-    session.read<{ server_groups: Omit<Named, "description">[] }>("compute", "os-server-groups").catch(unlisted),
+    listNeutron<CloudInventory["networks"][number]>("networks"),
+    listNeutron<CloudInventory["subnets"][number]>("subnets"),
+    listNeutron<CloudInventory["ports"][number]>("ports"),
+    listNeutron<NamedCloudResource>("security-groups"),
+    listNeutron<NeutronRule>("security-group-rules"),
+    readAllPages<InventoryServer>(session, "compute", "servers/detail?", "servers"),
+    session
+      .read<{ server_groups: Omit<NamedCloudResource, "description">[] }>("compute", "os-server-groups")
+      .catch(ignoreForbiddenOrNotFound),
     session
       .read<{ keypairs: { keypair: { name: string; public_key: string } }[] }>("compute", "os-keypairs")
-      .catch(unlisted),
+      .catch(ignoreForbiddenOrNotFound),
   ]);
   return {
     ...{ networks, subnets, ports, groups, rules, servers },
@@ -64,12 +66,12 @@ export async function readInventory(session: CloudSession): Promise<Inventory> {
   };
 }
 
-function unlisted(error: unknown): undefined {
+function ignoreForbiddenOrNotFound(error: unknown): undefined {
   const status = httpStatusOf(error);
   if (status !== 403 && status !== 404) throw error;
 }
 
-async function paged<T extends { id: string }>(
+async function readAllPages<T extends { id: string }>(
   session: CloudSession,
   type: string,
   path: string,

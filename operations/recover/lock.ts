@@ -2,7 +2,7 @@ import { readdirSync, readFileSync, readlinkSync } from "node:fs";
 import { hostname, userInfo } from "node:os";
 
 /** A stack lock, as reported by a self-managed Pulumi backend (a local directory or an object store). */
-export interface Lock {
+export interface StackLock {
   user: string;
   host: string;
   pid: number;
@@ -10,11 +10,11 @@ export interface Lock {
   since: string;
 }
 
-const LINE = /created by (\S+)@(\S+) \(pid (\d+)\) at (\S+)/g;
+const LOCK_LINE_PATTERN = /created by (\S+)@(\S+) \(pid (\d+)\) at (\S+)/g;
 
 /** Parses the locks from Pulumi's "stack is locked" error. Returns an empty list for any other output. */
-export function locksIn(output: string): Lock[] {
-  return [...output.matchAll(LINE)].map(([, user, host, pid, since]) => ({
+export function parseStackLocks(output: string): StackLock[] {
+  return [...output.matchAll(LOCK_LINE_PATTERN)].map(([, user, host, pid, since]) => ({
     user: user!,
     host: host!,
     pid: Number(pid),
@@ -30,22 +30,25 @@ export function locksIn(output: string): Lock[] {
  * - `unseen`: it cannot be checked, because it ran on another machine or as another user, or because this process is
  *   in a container, which may share the host's name but sees only its own processes.
  */
-export type Holder = "works" | "gone" | "another" | "unseen";
+export type LockHolderStatus = "works" | "gone" | "another" | "unseen";
 
 /** Allows for rounding in the timestamps of Linux and Pulumi. */
-const ROUNDED = 2;
+const CLOCK_TOLERANCE_SECONDS = 2;
 
-export function holderOf({ user, host, pid, since }: Lock, local = seen()): Holder {
+export function checkLockHolder(
+  { user, host, pid, since }: StackLock,
+  local = inspectLocalProcesses(),
+): LockHolderStatus {
   if (host !== local.host) return "unseen";
   // A process in a container has a different PID there, and PIDs are reused, so compare all PIDs and the start time.
   const samePid = local.engines.filter(({ numbers }) => numbers.includes(pid));
-  if (samePid.some(({ began }) => !(began > Date.parse(since) / 1000 + ROUNDED))) return "works";
+  if (samePid.some(({ began }) => !(began > Date.parse(since) / 1000 + CLOCK_TOLERANCE_SECONDS))) return "works";
   if (samePid.length > 0) return "another";
   return local.all && user === local.user ? "gone" : "unseen";
 }
 
 /** What this process can see of the local machine. */
-export interface Seen {
+export interface LocalProcesses {
   host: string;
   user: string;
   /** Whether all processes of the machine are visible, at least those of this user. */
@@ -55,28 +58,28 @@ export interface Seen {
 }
 
 /** The inode of the initial PID namespace on Linux (PROC_PID_INIT_INO). */
-const FIRST = "pid:[4026531836]";
+const ROOT_PID_NAMESPACE = "pid:[4026531836]";
 
-function seen(): Seen {
-  const boot = Number(/^btime (\d+)$/m.exec(told("/proc/stat"))?.[1]);
-  const engines = processes().flatMap((pid) => {
-    if (told(`/proc/${pid}/comm`).trim() !== "pulumi") return [];
-    const [, numbers = String(pid)] = /^NSpid:\s*(.+)$/m.exec(told(`/proc/${pid}/status`)) ?? [];
-    return [{ numbers: numbers.split(/\s+/).map(Number), began: boot + beganAfterBoot(pid) }];
+function inspectLocalProcesses(): LocalProcesses {
+  const boot = Number(/^btime (\d+)$/m.exec(readProcFile("/proc/stat"))?.[1]);
+  const engines = listProcessIds().flatMap((pid) => {
+    if (readProcFile(`/proc/${pid}/comm`).trim() !== "pulumi") return [];
+    const [, numbers = String(pid)] = /^NSpid:\s*(.+)$/m.exec(readProcFile(`/proc/${pid}/status`)) ?? [];
+    return [{ numbers: numbers.split(/\s+/).map(Number), began: boot + processStartAfterBoot(pid) }];
   });
-  return { host: hostname(), user: userInfo().username, all: namespace() === FIRST, engines };
+  return { host: hostname(), user: userInfo().username, all: readPidNamespace() === ROOT_PID_NAMESPACE, engines };
 }
 
 /**
  * Returns a process's start time in seconds after boot: field 22 of /proc/PID/stat, in hundredths (see proc(5)). Field
  * 2 may contain spaces, and ends at the last parenthesis.
  */
-function beganAfterBoot(pid: number): number {
-  const stat = told(`/proc/${pid}/stat`);
+function processStartAfterBoot(pid: number): number {
+  const stat = readProcFile(`/proc/${pid}/stat`);
   return Number(stat.slice(stat.lastIndexOf(")") + 2).split(" ")[22 - 3]) / 100;
 }
 
-function processes(): number[] {
+function listProcessIds(): number[] {
   try {
     return readdirSync("/proc").map(Number).filter(Number.isInteger);
   } catch {
@@ -84,7 +87,7 @@ function processes(): number[] {
   }
 }
 
-function namespace(): string {
+function readPidNamespace(): string {
   try {
     return readlinkSync("/proc/self/ns/pid");
   } catch {
@@ -93,7 +96,7 @@ function namespace(): string {
 }
 
 /** Reads a file in /proc. Returns an empty string if the process has exited. */
-function told(path: string): string {
+function readProcFile(path: string): string {
   try {
     return readFileSync(path, "utf8");
   } catch {
@@ -102,7 +105,11 @@ function told(path: string): string {
 }
 
 /** Describes who holds a lock, and what to do if it is not known to be stale. */
-export function saidOf({ user, host, pid, since }: Lock, holder: Holder, unlock: boolean): string {
+export function describeStackLock(
+  { user, host, pid, since }: StackLock,
+  holder: LockHolderStatus,
+  unlock: boolean,
+): string {
   const prefix = `${user} on ${host} (pid ${pid}) has held the stack lock since ${since}`;
   if (holder === "works") return `${prefix}, and that Pulumi process is still running. Wait for it to finish.`;
   if (holder === "gone") return `${prefix}, but that process has exited. Removing the lock.`;

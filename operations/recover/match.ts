@@ -1,26 +1,26 @@
 import { parseIp } from "../../core/config/ip";
-import { CUSTOMER } from "../../core/plan/serverMetadata";
-import type { Rule } from "../../clients/openstack/neutron";
-import type { Inventory, Named } from "./inventory";
+import { CUSTOMER_METADATA_KEY } from "../../core/plan/serverMetadata";
+import type { NeutronRule } from "../../clients/openstack/neutron";
+import type { CloudInventory, NamedCloudResource } from "./inventory";
 
-export type Inputs = Readonly<Record<string, unknown>>;
+export type ResourceInputs = Readonly<Record<string, unknown>>;
 
 /** Finds the cloud objects that correspond to one type of Pulumi resource. */
-interface Kind {
+interface ResourceMatcher {
   /** The name of the resource type in messages. */
   word: string;
   /** Lists the IDs of all objects of this type. Returns undefined if the listing may be incomplete. */
-  ids: (cloud: Inventory) => string[] | undefined;
+  ids: (cloud: CloudInventory) => string[] | undefined;
   /** Returns the IDs of the objects that were created from these inputs. Names alone are not unique in OpenStack. */
-  find: (inputs: Inputs, cloud: Inventory) => string[];
+  find: (inputs: ResourceInputs, cloud: CloudInventory) => string[];
 }
 
 /** The matcher for each Pulumi resource type token. */
-export const KINDS: Readonly<Record<string, Kind>> = {
+export const RESOURCE_MATCHERS: Readonly<Record<string, ResourceMatcher>> = {
   "openstack:networking/network:Network": {
     word: "network",
     ids: ({ networks }) => networks.map(({ id }) => id),
-    find: (inputs, { networks }) => idsOf(networks.filter((each) => isMarked(inputs, each))),
+    find: (inputs, { networks }) => idsOf(networks.filter((each) => matchesNameAndDescription(inputs, each))),
   },
   "openstack:networking/subnet:Subnet": {
     word: "subnet",
@@ -39,19 +39,21 @@ export const KINDS: Readonly<Record<string, Kind>> = {
           (each) =>
             each.name === inputs.name &&
             each.network_id === inputs.networkId &&
-            addressesOf(inputs).some((address) => each.fixed_ips.some((fixedIp) => same(fixedIp.ip_address, address))),
+            listFixedIps(inputs).some((address) =>
+              each.fixed_ips.some((fixedIp) => isSameAddress(fixedIp.ip_address, address)),
+            ),
         ),
       ),
   },
   "openstack:networking/secGroup:SecGroup": {
     word: "security group",
     ids: ({ groups }) => groups.map(({ id }) => id),
-    find: (inputs, { groups }) => idsOf(groups.filter((each) => isMarked(inputs, each))),
+    find: (inputs, { groups }) => idsOf(groups.filter((each) => matchesNameAndDescription(inputs, each))),
   },
   "openstack:networking/secGroupRule:SecGroupRule": {
     word: "security group rule",
     ids: ({ rules }) => rules.map(({ id }) => id),
-    find: (inputs, { rules }) => idsOf(rules.filter((rule) => isRule(inputs, rule))),
+    find: (inputs, { rules }) => idsOf(rules.filter((rule) => matchesSecurityGroupRule(inputs, rule))),
   },
   "openstack:compute/serverGroup:ServerGroup": {
     word: "server group",
@@ -65,7 +67,10 @@ export const KINDS: Readonly<Record<string, Kind>> = {
     ids: () => undefined,
     find: (inputs, { keyPairs = [] }) =>
       keyPairs
-        .filter(({ name, public_key }) => name === inputs.name && public_key.trim() === text(inputs.publicKey).trim())
+        .filter(
+          ({ name, public_key }) =>
+            name === inputs.name && public_key.trim() === stringOrEmpty(inputs.publicKey).trim(),
+        )
         .map(({ name }) => name),
   },
   "openstack:compute/instance:Instance": {
@@ -79,9 +84,9 @@ export const KINDS: Readonly<Record<string, Kind>> = {
  * Finds the server that has the expected ports attached, since a port belongs to one server at a time. Falls back to
  * servers that have no ports and carry this cluster's metadata.
  */
-function findServer(inputs: Inputs, { servers, ports }: Inventory): string[] {
+function findServer(inputs: ResourceInputs, { servers, ports }: CloudInventory): string[] {
   const named = servers.filter(({ name }) => name === inputs.name);
-  const customer = ((inputs.metadata ?? {}) as Record<string, unknown>)[CUSTOMER];
+  const customer = ((inputs.metadata ?? {}) as Record<string, unknown>)[CUSTOMER_METADATA_KEY];
   const wantedPorts = ((inputs.networks ?? []) as { port?: unknown }[]).map(({ port }) => port);
   const portsOf = (server: string): string[] => ports.filter((each) => each.device_id === server).map(({ id }) => id);
   const owners = named.filter(({ id }) => portsOf(id).some((port) => wantedPorts.includes(port)));
@@ -89,36 +94,37 @@ function findServer(inputs: Inputs, { servers, ports }: Inventory): string[] {
     owners.length > 0
       ? owners
       : named.filter(
-          ({ id, metadata }) => customer !== undefined && metadata[CUSTOMER] === customer && portsOf(id).length === 0,
+          ({ id, metadata }) =>
+            customer !== undefined && metadata[CUSTOMER_METADATA_KEY] === customer && portsOf(id).length === 0,
         ),
   );
 }
 
 /** Matches on the name and on the description that identifies the cluster. Both are set when the object is created. */
-function isMarked(inputs: Inputs, { name, description = "" }: Named): boolean {
-  return name === inputs.name && text(inputs.description) !== "" && description === inputs.description;
+function matchesNameAndDescription(inputs: ResourceInputs, { name, description = "" }: NamedCloudResource): boolean {
+  return name === inputs.name && stringOrEmpty(inputs.description) !== "" && description === inputs.description;
 }
 
 /** Matches on all fields of a rule. Neutron rejects duplicate rules in a group, so at most one matches. */
-function isRule(inputs: Inputs, rule: Rule): boolean {
+function matchesSecurityGroupRule(inputs: ResourceInputs, rule: NeutronRule): boolean {
   return (
     rule.security_group_id === inputs.securityGroupId &&
     rule.direction === inputs.direction &&
     rule.ethertype === inputs.ethertype &&
-    (rule.protocol ?? "") === text(inputs.protocol) &&
+    (rule.protocol ?? "") === stringOrEmpty(inputs.protocol) &&
     (rule.port_range_min ?? undefined) === inputs.portRangeMin &&
     (rule.port_range_max ?? undefined) === inputs.portRangeMax &&
-    (rule.remote_group_id ?? "") === text(inputs.remoteGroupId) &&
-    same(rule.remote_ip_prefix ?? "", text(inputs.remoteIpPrefix))
+    (rule.remote_group_id ?? "") === stringOrEmpty(inputs.remoteGroupId) &&
+    isSameAddress(rule.remote_ip_prefix ?? "", stringOrEmpty(inputs.remoteIpPrefix))
   );
 }
 
-function addressesOf(inputs: Inputs): string[] {
-  return ((inputs.fixedIps ?? []) as { ipAddress?: unknown }[]).map(({ ipAddress }) => text(ipAddress));
+function listFixedIps(inputs: ResourceInputs): string[] {
+  return ((inputs.fixedIps ?? []) as { ipAddress?: unknown }[]).map(({ ipAddress }) => stringOrEmpty(ipAddress));
 }
 
 /** Compares addresses or CIDRs by value, because Neutron normalizes IPv6 addresses to the short form. */
-function same(one: string, other: string): boolean {
+function isSameAddress(one: string, other: string): boolean {
   const canonical = (value: string): string => {
     const [address = "", length = ""] = value.split("/");
     return `${parseIp(address)?.value ?? address}/${length}`;
@@ -130,6 +136,6 @@ function idsOf(found: readonly { id: string }[]): string[] {
   return found.map(({ id }) => id);
 }
 
-function text(value: unknown): string {
+function stringOrEmpty(value: unknown): string {
   return typeof value === "string" ? value : "";
 }

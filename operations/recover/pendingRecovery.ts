@@ -1,17 +1,17 @@
 import type { CloudSession } from "../../clients/openstack/session";
-import { assertSame, decide, saidOfAll } from "./decide";
+import { assertStateMatchesCloud, reconcileStateWithCloud, describeRecoveryDecision } from "./decide";
 import { readInventory } from "./inventory";
-import type { Deployment } from "./state";
+import type { ExportedDeployment } from "./state";
 
 /**
  * Describes what {@link recover} must do before the next deployment. Returns an empty list if the state matches the cloud.
  *
  * @param exported the output of `pulumi stack export`, with or without secrets
  */
-export async function toRecover(session: CloudSession, exported: string): Promise<string[]> {
-  const { deployment } = JSON.parse(exported) as { deployment: Deployment };
+export async function listPendingRecoverySteps(session: CloudSession, exported: string): Promise<string[]> {
+  const { deployment } = JSON.parse(exported) as { deployment: ExportedDeployment };
   const cloud = await readInventory(session);
-  assertSame(deployment, cloud);
-  const { adopted, unclear } = decide(deployment, cloud);
-  return saidOfAll({ adopted, unclear, forgotten: [] });
+  assertStateMatchesCloud(deployment, cloud);
+  const { adopted, unclear } = reconcileStateWithCloud(deployment, cloud);
+  return describeRecoveryDecision({ adopted, unclear, forgotten: [] });
 }

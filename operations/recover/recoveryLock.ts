@@ -12,7 +12,7 @@ import type { Stack } from "../../clients/pulumi/stack";
  * @returns a function that releases the mutex
  * @throws if another recovery of the stack is running on this machine
  */
-export function alone({ options, env }: Stack): Promise<() => void> {
+export function acquireRecoveryLock({ options, env }: Stack): Promise<() => void> {
   const stackKey = `${env["PULUMI_BACKEND_URL"] ?? ""} ${options.name}`;
   const path = `\0ha-cluster-recover-${createHash("sha256").update(stackKey).digest("hex")}`;
   return new Promise((resolve, reject) => {

@@ -1,24 +1,30 @@
 import { interruption } from "../../clients/interruption";
 import type { Stack } from "../../clients/pulumi/stack";
-import { ADOPTED, HALF_RECOVERED } from "../../core/plan/serverMetadata";
+import { ADOPTED_METADATA_KEY, HALF_RECOVERED } from "../../core/plan/serverMetadata";
 import { type CloudSession, openCloud } from "../../clients/openstack/session";
-import { deployed } from "../../clients/pulumi/deployed";
-import { readPlanned } from "../../clients/pulumi/previewSteps";
-import { COMMAND, exported, INSTANCE, nameOf } from "../../clients/pulumi/resources";
-import { alone } from "./recoveryLock";
-import { mendAttributes } from "./backend";
-import { assertSame, decide, neverRan, saidOfAll, strangers } from "./decide";
+import { parseDeployedCluster } from "../../clients/pulumi/deployed";
+import { previewUp } from "../../clients/pulumi/previewSteps";
+import { REMOTE_COMMAND_TYPE, exportStackState, INSTANCE_TYPE, getUrnName } from "../../clients/pulumi/resources";
+import { acquireRecoveryLock } from "./recoveryLock";
+import { removeEmptyAttributesFiles } from "./backend";
+import {
+  assertStateMatchesCloud,
+  reconcileStateWithCloud,
+  hasNeverBooted,
+  describeRecoveryDecision,
+  listUntrackedResources,
+} from "./decide";
 import { readInventory } from "./inventory";
-import { holderOf, locksIn, saidOf } from "./lock";
-import { KINDS } from "./match";
+import { checkLockHolder, parseStackLocks, describeStackLock } from "./lock";
+import { RESOURCE_MATCHERS } from "./match";
 import { SWITCHES } from "../../core/base/switches";
-import { inTheCloud, ROUNDS } from "./findInCloud";
-import { type Deployment, type Resource, withAdopted } from "./state";
-import { askForVersions } from "./secretVersions";
-import { atRest, gone, withoutLeaving } from "./wait";
+import { adoptFromCloud, MAX_ADOPTION_ROUNDS } from "./findInCloud";
+import { type ExportedDeployment, type ExportedResource, withAdoptedResources } from "./state";
+import { probeSecretVersions } from "./secretVersions";
+import { waitForServerBuilds, waitUntilServersDeleted, waitForPendingDeletes } from "./wait";
 
 /** The placeholder for an unknown value in a preview: `UnknownStringValue` in Pulumi's plugin protocol. */
-const OPEN = "04da6b54-80e4-46f7-96ec-b56ff0331ba9";
+const UNKNOWN_VALUE = "04da6b54-80e4-46f7-96ec-b56ff0331ba9";
 
 export interface RecoverOptions {
   /** Whether to remove a lock whose holder cannot be checked from this machine. */
@@ -29,7 +35,7 @@ export interface RecoverOptions {
   say: (line: string) => void;
 }
 
-export interface Recovered {
+export interface RecoveryResult {
   /** Whether the operator has to resolve something before the recovery can finish. */
   unclear: boolean;
   /**
@@ -45,43 +51,44 @@ export interface Recovered {
  *
  * @throws if the stack is in use, or if the state belongs to a different cloud
  */
-export async function recover(stack: Stack, options: RecoverOptions): Promise<Recovered> {
-  const releaseLock = await alone(stack);
+export async function recoverStackState(stack: Stack, options: RecoverOptions): Promise<RecoveryResult> {
+  const releaseLock = await acquireRecoveryLock(stack);
   try {
-    return await recoverAlone(stack, options);
+    return await recoverStateExclusively(stack, options);
   } finally {
     releaseLock();
   }
 }
 
-async function recoverAlone(stack: Stack, options: RecoverOptions): Promise<Recovered> {
+async function recoverStateExclusively(stack: Stack, options: RecoverOptions): Promise<RecoveryResult> {
   const { say } = options;
-  let initial = await read(stack).catch(async (error: unknown) => {
-    if (await mendAttributes(stack, error, say)) return read(stack);
+  let initial = await exportState(stack).catch(async (error: unknown) => {
+    if (await removeEmptyAttributesFiles(stack, error, say)) return exportState(stack);
     throw error;
   });
-  if (!isOfCloud(initial.deployment)) {
-    await unlock(stack, initial, options);
+  if (!hasCloudResources(initial.deployment)) {
+    await removeStaleLock(stack, initial, options);
     // An interrupted recovery may already have created the provider. Command resources indicate a stack of existing
     // hosts.
-    const hasConfiguredHosts = (initial.deployment.resources ?? []).some(({ type }) => type === COMMAND);
-    if (hasConfiguredHosts || !options.lost || !(await makeProvider(stack))) return { unclear: false, older: false };
+    const hasConfiguredHosts = (initial.deployment.resources ?? []).some(({ type }) => type === REMOTE_COMMAND_TYPE);
+    if (hasConfiguredHosts || !options.lost || !(await createCloudProvider(stack)))
+      return { unclear: false, older: false };
     say("The Pulumi state is empty. Importing the cluster's resources from the cloud.");
-    initial = await read(stack);
+    initial = await exportState(stack);
   }
-  const session = await openCloud(stack, deployed(initial.deployment.resources ?? []));
-  let cloud = await withoutLeaving(session, initial.deployment, say);
-  assertSame(initial.deployment, cloud);
-  const { deployment, decision } = inTheCloud(initial.deployment, cloud);
-  for (const line of saidOfAll(decision)) say(line);
+  const session = await openCloud(stack, parseDeployedCluster(initial.deployment.resources ?? []));
+  let cloud = await waitForPendingDeletes(session, initial.deployment, say);
+  assertStateMatchesCloud(initial.deployment, cloud);
+  const { deployment, decision } = adoptFromCloud(initial.deployment, cloud);
+  for (const line of describeRecoveryDecision(decision)) say(line);
   // Stop before importing, because an import discards the state's pending operations.
   if (decision.unclear.length > 0) return { unclear: true, older: false };
-  await write(stack, { ...initial, deployment }, options);
-  await settleIn(stack, session, say, decision.missing);
+  await importState(stack, { ...initial, deployment }, options);
+  await refreshAdoptedResources(stack, session, say, decision.missing);
 
   let wasStateOutdated = decision.adopted.some(({ instead }) => instead !== undefined);
-  for (let round = 0; round < ROUNDS; round++) {
-    const plannedCreates = await planned(stack);
+  for (let round = 0; round < MAX_ADOPTION_ROUNDS; round++) {
+    const plannedCreates = await previewCreates(stack);
     if (plannedCreates instanceof Error) {
       say(
         `Cannot preview the next deployment, so only resources already in the state were compared with the cloud: ${plannedCreates.message}`,
@@ -89,49 +96,53 @@ async function recoverAlone(stack: Stack, options: RecoverOptions): Promise<Reco
       return { unclear: true, older: wasStateOutdated };
     }
     cloud = await readInventory(session);
-    const latest = await read(stack);
-    const nextDecision = decide(latest.deployment, cloud, plannedCreates);
-    for (const line of saidOfAll(nextDecision)) say(line);
+    const latest = await exportState(stack);
+    const nextDecision = reconcileStateWithCloud(latest.deployment, cloud, plannedCreates);
+    for (const line of describeRecoveryDecision(nextDecision)) say(line);
     if (nextDecision.unclear.length > 0) return { unclear: true, older: wasStateOutdated };
     if (nextDecision.adopted.length === 0) break;
     wasStateOutdated = true;
-    await write(
+    await importState(
       stack,
-      { ...latest, deployment: withAdopted(latest.deployment, nextDecision.adopted, plannedCreates) },
+      { ...latest, deployment: withAdoptedResources(latest.deployment, nextDecision.adopted, plannedCreates) },
       options,
     );
-    await settleIn(stack, session, say);
+    await refreshAdoptedResources(stack, session, say);
   }
-  const latest = await read(stack);
-  const { deployment: after = latest.deployment, lockedOut } = await askForVersions(stack, latest.deployment, say);
+  const latest = await exportState(stack);
+  const { deployment: after = latest.deployment, lockedOut } = await probeSecretVersions(stack, latest.deployment, say);
   if (lockedOut) return { unclear: true, older: wasStateOutdated };
   if (after !== latest.deployment) {
     wasStateOutdated = true;
-    await write(stack, { ...latest, deployment: after }, options);
+    await importState(stack, { ...latest, deployment: after }, options);
   }
-  for (const each of strangers(after, cloud)) say(`Not in the Pulumi state, and left unchanged: ${each}`);
+  for (const each of listUntrackedResources(after, cloud)) say(`Not in the Pulumi state, and left unchanged: ${each}`);
   return { unclear: false, older: wasStateOutdated };
 }
 
-interface Exported {
+interface ExportedState {
   /** The raw output of `pulumi stack export`. */
   text: string;
   version: number;
-  deployment: Deployment;
+  deployment: ExportedDeployment;
 }
 
-async function read(stack: Stack): Promise<Exported> {
-  const text = await exported(stack, "--show-secrets");
-  return { text, ...(JSON.parse(text) as Omit<Exported, "text">) };
+async function exportState(stack: Stack): Promise<ExportedState> {
+  const text = await exportStackState(stack, "--show-secrets");
+  return { text, ...(JSON.parse(text) as Omit<ExportedState, "text">) };
 }
 
 /**
  * Imports the state. Call it even if nothing changed, because the import detects a lock and clears pending operations.
  */
-async function write(stack: Stack, { text, version, deployment }: Exported, options: RecoverOptions): Promise<void> {
+async function importState(
+  stack: Stack,
+  { text, version, deployment }: ExportedState,
+  options: RecoverOptions,
+): Promise<void> {
   const input = JSON.stringify({ version, deployment });
   const tryImport = async (): Promise<string | undefined> => {
-    if ((await read(stack)).text !== text)
+    if ((await exportState(stack)).text !== text)
       throw new Error(
         "The Pulumi state changed during the recovery. Wait until nobody else is using the stack, then rerun this command.",
       );
@@ -140,35 +151,36 @@ async function write(stack: Stack, { text, version, deployment }: Exported, opti
   };
   const errorOutput = await tryImport();
   if (errorOutput === undefined) return;
-  await takeAway(stack, errorOutput, options);
+  await removeReportedLocks(stack, errorOutput, options);
   const retryError = await tryImport();
   if (retryError !== undefined) throw new Error(retryError.trim());
 }
 
 /** Removes a stale lock from a stack without cloud resources. Pending operations on hosts are kept for the next run. */
-async function unlock(stack: Stack, initial: Exported, options: RecoverOptions): Promise<void> {
+async function removeStaleLock(stack: Stack, initial: ExportedState, options: RecoverOptions): Promise<void> {
   const [root] = initial.deployment.resources ?? [];
   if (root === undefined) {
-    await write(stack, initial, options);
+    await importState(stack, initial, options);
     return;
   }
   const edit = ["state", "unprotect", root.urn, "--yes", "--stack", stack.options.name];
   const { code, stdout, stderr } = await stack.pulumi(edit);
-  if (code !== 0 && locksIn(stdout + stderr).length > 0) await takeAway(stack, stdout + stderr, options);
+  if (code !== 0 && parseStackLocks(stdout + stderr).length > 0)
+    await removeReportedLocks(stack, stdout + stderr, options);
 }
 
 /**
  * Removes the locks named in Pulumi's error output. Throws if the error is not about a lock, or a lock may be in use.
  */
-async function takeAway(stack: Stack, errorOutput: string, options: RecoverOptions): Promise<void> {
-  const locks = locksIn(errorOutput);
+async function removeReportedLocks(stack: Stack, errorOutput: string, options: RecoverOptions): Promise<void> {
+  const locks = parseStackLocks(errorOutput);
   if (locks.length === 0) throw new Error(errorOutput.trim());
-  const checked = locks.map((lock) => ({ lock, holder: holderOf(lock) }));
-  const lines = checked.map(({ lock, holder }) => saidOf(lock, holder, options.unlock));
+  const checked = locks.map((lock) => ({ lock, holder: checkLockHolder(lock) }));
+  const lines = checked.map(({ lock, holder }) => describeStackLock(lock, holder, options.unlock));
   if (checked.some(({ holder }) => holder === "works" || (holder !== "gone" && !options.unlock)))
     throw new Error(lines.join("\n"));
   for (const line of lines) options.say(line);
-  await stack.must(["cancel", "--yes", "--stack", stack.options.name]);
+  await stack.runOrThrow(["cancel", "--yes", "--stack", stack.options.name]);
 }
 
 /**
@@ -178,39 +190,39 @@ async function takeAway(stack: Stack, errorOutput: string, options: RecoverOptio
  *
  * @param missing resources that the cloud no longer lists. The refresh drops them if a direct lookup also fails.
  */
-async function settleIn(
+async function refreshAdoptedResources(
   stack: Stack,
   session: CloudSession,
   say: RecoverOptions["say"],
   missing: readonly string[] = [],
 ): Promise<void> {
-  const { deployment } = await read(stack);
+  const { deployment } = await exportState(stack);
   const unrefreshed = (deployment.resources ?? []).filter(({ initErrors = [] }) => initErrors.includes(HALF_RECOVERED));
   if (unrefreshed.length + missing.length === 0) return;
-  const servers = await atRest(
+  const servers = await waitForServerBuilds(
     session,
-    unrefreshed.flatMap(({ type, id }) => (type === INSTANCE && id !== undefined ? [id] : [])),
+    unrefreshed.flatMap(({ type, id }) => (type === INSTANCE_TYPE && id !== undefined ? [id] : [])),
     say,
   );
   for (const server of servers) {
     interruption.throwIfAborted();
     const { id, name } = server;
-    if (neverRan(server)) {
+    if (hasNeverBooted(server)) {
       await session.call("compute", `servers/${id}`, "DELETE");
       say(`server ${name}: deleted ${id}, which was in ERROR and had never booted`);
     } else {
-      const body = { metadata: { [ADOPTED]: "yes" } };
+      const body = { metadata: { [ADOPTED_METADATA_KEY]: "yes" } };
       await session.call("compute", `servers/${id}/metadata`, "POST", { body });
     }
   }
-  await gone(session, servers.filter(neverRan), say);
+  await waitUntilServersDeleted(session, servers.filter(hasNeverBooted), say);
   const { name, configFile } = stack.options;
   const file = configFile === undefined ? [] : ["--config-file", configFile];
   const targets = [...unrefreshed.map(({ urn }) => urn), ...missing].flatMap((urn) => ["--target", urn]);
-  await stack.must(["refresh", "--yes", "--skip-preview", "--stack", name, ...file, ...targets]);
+  await stack.runOrThrow(["refresh", "--yes", "--skip-preview", "--stack", name, ...file, ...targets]);
   if (missing.length === 0) return;
-  const remainingUrns = new Set(((await read(stack)).deployment.resources ?? []).map(({ urn }) => urn));
-  const forgotten = missing.filter((urn) => !remainingUrns.has(urn)).map(nameOf);
+  const remainingUrns = new Set(((await exportState(stack)).deployment.resources ?? []).map(({ urn }) => urn));
+  const forgotten = missing.filter((urn) => !remainingUrns.has(urn)).map(getUrnName);
   if (forgotten.length > 0)
     say(
       `Removed from the state because they no longer exist in the cloud: ${forgotten.join(", ")}. Run \`pulumi up\` to recreate those that the stack file declares.`,
@@ -221,24 +233,24 @@ async function settleIn(
  * Creates the OpenStack provider, which an empty state needs before anything can be imported. Returns false if the
  * stack file declares no cloud resources.
  */
-async function makeProvider(stack: Stack): Promise<boolean> {
-  const plannedCreates = await planned(stack);
+async function createCloudProvider(stack: Stack): Promise<boolean> {
+  const plannedCreates = await previewCreates(stack);
   if (plannedCreates instanceof Error) throw plannedCreates;
-  const provider = plannedCreates.find(({ type }) => type in KINDS)?.provider;
+  const provider = plannedCreates.find(({ type }) => type in RESOURCE_MATCHERS)?.provider;
   if (provider === undefined) return false;
   const urn = provider.slice(0, provider.lastIndexOf("::"));
   await stack.up(["--target", urn], { env: { ...stack.env, [SWITCHES.recoveryRun]: "1" } });
   return true;
 }
 
-async function planned(stack: Stack): Promise<Resource[] | Error> {
+async function previewCreates(stack: Stack): Promise<ExportedResource[] | Error> {
   try {
-    const steps = await readPlanned(stack, [], { ...stack.env, [SWITCHES.recoveryRun]: "1" });
+    const steps = await previewUp(stack, [], { ...stack.env, [SWITCHES.recoveryRun]: "1" });
     return steps
       .flatMap(({ op, newState }) =>
-        op.startsWith("create") && newState ? [withoutSecrets(newState as Resource)] : [],
+        op.startsWith("create") && newState ? [withoutSecrets(newState as ExportedResource)] : [],
       )
-      .filter(isWhole);
+      .filter(hasKnownInputs);
   } catch (error) {
     interruption.throwIfAborted();
     return error instanceof Error ? error : new Error(String(error));
@@ -249,18 +261,18 @@ async function planned(stack: Stack): Promise<Resource[] | Error> {
  * Whether all inputs are known. The provider cannot read a resource with unknown inputs, so its dependencies are
  * adopted first.
  */
-function isWhole({ type, inputs }: Resource): boolean {
-  return !(type in KINDS) || !JSON.stringify(inputs).includes(OPEN);
+function hasKnownInputs({ type, inputs }: ExportedResource): boolean {
+  return !(type in RESOURCE_MATCHERS) || !JSON.stringify(inputs).includes(UNKNOWN_VALUE);
 }
 
 /** Removes secret inputs, which a preview replaces with "[secret]". */
-function withoutSecrets({ inputs = {}, ...resource }: Resource): Resource {
+function withoutSecrets({ inputs = {}, ...resource }: ExportedResource): ExportedResource {
   return {
     ...resource,
     inputs: Object.fromEntries(Object.entries(inputs).filter(([, value]) => value !== "[secret]")),
   };
 }
 
-function isOfCloud({ resources = [], pending_operations: pending = [] }: Deployment): boolean {
+function hasCloudResources({ resources = [], pending_operations: pending = [] }: ExportedDeployment): boolean {
   return [...resources, ...pending.map(({ resource }) => resource)].some(({ type }) => type.startsWith("openstack:"));
 }

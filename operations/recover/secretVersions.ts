@@ -1,21 +1,25 @@
-import type { Deployed, Versions } from "../../core/diff/deployed";
-import { loginOf, userAndKeys } from "../../core/diff/logins";
+import type { Deployed, ActiveSecretVersions } from "../../core/diff/deployed";
+import { encodeLogin, decodeLogin } from "../../core/diff/logins";
 import { withSecretVersions } from "../../core/diff/rootSecret";
 import { deployedLayout } from "../../core/diff/deployedLayout";
 import type { Fleet } from "../../clients/ssh/fleet";
 import type { Stack } from "../../clients/pulumi/stack";
 import { databaseOf } from "../../core/tiers/database/cluster";
-import { accountOf } from "../../core/tiers/database/engines";
+import { databaseCredentialsOf } from "../../core/tiers/database/engines";
 import { validateAndPlan } from "../../core/plan/load";
 import type { Plan } from "../../core/plan/plan";
-import { markOf, type Version, versionOf } from "../../core/plan/versions";
+import { rootFingerprintOf, type SecretVersion, formatSecretVersion } from "../../core/plan/versions";
 import { appServerSecretFiles } from "../../core/render/files";
-import { PASSWORD_FILE, renderVrrpPassword } from "../../core/render/keepalived";
+import { VRRP_PASSWORD_FILE, renderVrrpPassword } from "../../core/render/keepalived";
 import { DerivedSecrets } from "../../core/secrets/derive";
-import { deployed as machinesOf, type DeployedMachine, fleetOf } from "../../clients/pulumi/deployed";
-import { COMMAND, nameOf } from "../../clients/pulumi/resources";
-import type { Deployment, Resource } from "./state";
-import { deployed } from "../../core/diff/parseState";
+import {
+  parseDeployedCluster as machinesOf,
+  type DeployedMachine,
+  openDeployedFleet,
+} from "../../clients/pulumi/deployed";
+import { REMOTE_COMMAND_TYPE, getUrnName } from "../../clients/pulumi/resources";
+import type { ExportedDeployment, ExportedResource } from "./state";
+import { parseDeployedState } from "../../core/diff/parseState";
 
 /*
  * A restored state may predate a secret rotation, so ha-cluster would use an SSH key that servers no longer accept.
@@ -23,49 +27,52 @@ import { deployed } from "../../core/diff/parseState";
  */
 
 /** Versions 1 to this number are tried, in addition to those in the state and the stack file. */
-const MOST = 20;
+const MAX_SEARCHED_VERSION = 20;
 
 /** sshd allows at most six authentication attempts by default (MaxAuthTries). */
-const TRIED = 5;
+const MAX_SSH_KEY_ATTEMPTS = 5;
 
 /** The user that could log in to a server, and the concatenated contents of its files that hold secrets. */
-export interface Answer {
+export interface ServerSecretFiles {
   user: string;
   text: string;
 }
 
 /** The logins and secret versions found on the servers, to be written to the state. */
-export interface Learnt {
+export interface DetectedSecretVersions {
   /** The working login (see core/diff/logins.ts) by server ID, only for servers where it differs from the state. */
   logins: Record<string, string>;
-  versions: Versions;
+  versions: ActiveSecretVersions;
 }
 
-export interface Asked {
+export interface SecretVersionProbeResult {
   /** The deployment updated with the detected versions. Absent if the state is already correct. */
-  deployment?: Deployment;
+  deployment?: ExportedDeployment;
   /** Whether load balancers are reachable, but none accepted any of the SSH keys that were tried. */
   lockedOut: boolean;
 }
 
 /** Detects which secret versions each server has. Changes nothing on the servers. */
-export async function askForVersions(
+export async function probeSecretVersions(
   stack: Stack,
-  deployment: Deployment,
+  deployment: ExportedDeployment,
   log: (line: string) => void,
-): Promise<Asked> {
+): Promise<SecretVersionProbeResult> {
   const { resources = [] } = deployment;
   const all = machinesOf(resources);
   const machines = all.machines.filter(({ name }) => all.reach.ssh[name] !== undefined);
   if (machines.length === 0) return { lockedOut: false };
-  const deployedState = deployed(resources);
+  const deployedState = parseDeployedState(resources);
   const loaded = validateAndPlan(await stack.config(), stack.options.name, new Date(), deployedLayout(deployedState));
   if (!loaded.plan) return { lockedOut: false };
 
   const plan = withSecretVersions(loaded.plan, loaded.secrets, deployedState);
   const secrets = DerivedSecrets.of(loaded.secrets, plan);
-  const keys = likely(plan.secretVersions.sshKey, deployedState.rollout.versions?.sshKey).slice(0, TRIED);
-  const answers = new Map<string, Answer>();
+  const keys = listCandidateVersions(plan.secretVersions.sshKey, deployedState.rollout.versions?.sshKey).slice(
+    0,
+    MAX_SSH_KEY_ATTEMPTS,
+  );
+  const answers = new Map<string, ServerSecretFiles>();
   const refused = new Set<string>();
   const [sshPrivateKey = "", ...otherKeys] = keys.map((version) => secrets.clientKey(version).privateKey);
   // Try the SSH user from the state first, then the one from the stack file, which may have changed with the key.
@@ -75,10 +82,10 @@ export async function askForVersions(
         ([name, route]) => [name, route.replaceAll(/[^\s@]+@/g, userReplacement)] as const,
       ),
     );
-    const fleet = fleetOf({ ...all, reach: { ...all.reach, ssh, sshPrivateKey } }, { keys: otherKeys });
+    const fleet = openDeployedFleet({ ...all, reach: { ...all.reach, ssh, sshPrivateKey } }, { keys: otherKeys });
     try {
       const missing = machines.filter(({ id }) => !answers.has(id));
-      for (const { id, name, text } of await ask(fleet, missing, refused))
+      for (const { id, name, text } of await readServerSecretFiles(fleet, missing, refused))
         answers.set(id, { user: /([^\s@]+)@\S+$/.exec(ssh[name]!)![1]!, text });
     } finally {
       await fleet.close();
@@ -90,23 +97,23 @@ export async function askForVersions(
     log(
       `${[...refused].join(", ")}: SSH key versions ${keys.join(", ")} were all rejected. Set secretVersions.sshKey in the stack file to the version that the servers have, then rerun this command.`,
     );
-  const detected = learntFrom(deployedState, plan, secrets, answers);
+  const detected = detectSecretVersions(deployedState, plan, secrets, answers);
   if (!detected) return { lockedOut };
   const { sshKey, databasePassword, vrrpPassword } = detected.versions;
   log(
     `Secrets were rotated after this state was saved. The servers have SSH key version ${sshKey.join(" and ")}, database password version ${databasePassword.join(" and ")} and VRRP password version ${vrrpPassword.join(" and ")}. Updating the state. The next \`pulumi up\` reconfigures every server.`,
   );
-  return { deployment: withLearnt(deployment, detected), lockedOut };
+  return { deployment: withDetectedVersions(deployment, detected), lockedOut };
 }
 
 /** Reads the secret files of each reachable server. Adds load balancers that reject the SSH keys to `refused`. */
-async function ask(
+async function readServerSecretFiles(
   fleet: Fleet,
   machines: readonly DeployedMachine[],
   refused: Set<string>,
 ): Promise<{ id: string; name: string; text: string }[]> {
   const result: { id: string; name: string; text: string }[] = [];
-  const files = [...appServerSecretFiles(undefined), { path: PASSWORD_FILE }].map(({ path }) => path);
+  const files = [...appServerSecretFiles(undefined), { path: VRRP_PASSWORD_FILE }].map(({ path }) => path);
   const script = `home=$(getent passwd "\${SUDO_USER:-root}" | cut -d : -f 6)
 cat "$home/.ssh/authorized_keys" ${files.join(" ")} 2>/dev/null || :`;
   const balancers = machines.filter(({ role }) => role === "load-balancer");
@@ -127,7 +134,7 @@ cat "$home/.ssh/authorized_keys" ${files.join(" ")} 2>/dev/null || :`;
         const { code, stdout } = await fleet.run(
           name,
           script,
-          reached.includes(fleet.jump(name) ?? "") ? {} : { by: jumpHost },
+          reached.includes(fleet.getJumpHost(name) ?? "") ? {} : { by: jumpHost },
         );
         if (code === 0) result.push({ id, name, text: stdout });
       }),
@@ -136,12 +143,16 @@ cat "$home/.ssh/authorized_keys" ${files.join(" ")} 2>/dev/null || :`;
 }
 
 /** Lists the versions of a secret to try, most likely first. */
-function likely(wanted: Version, known: readonly Version[] = [1]): Version[] {
-  const mark = markOf(wanted);
+function listCandidateVersions(wanted: SecretVersion, known: readonly SecretVersion[] = [1]): SecretVersion[] {
+  const mark = rootFingerprintOf(wanted);
   // Versions of another root secret cannot be derived from the stack file.
-  const derivable = known.filter((version) => markOf(version) === mark);
+  const derivable = known.filter((version) => rootFingerprintOf(version) === mark);
   return [
-    ...new Set([wanted, ...derivable, ...Array.from({ length: MOST }, (_, index) => versionOf(index + 1, mark))]),
+    ...new Set([
+      wanted,
+      ...derivable,
+      ...Array.from({ length: MAX_SEARCHED_VERSION }, (_, index) => formatSecretVersion(index + 1, mark)),
+    ]),
   ];
 }
 
@@ -150,44 +161,44 @@ function likely(wanted: Version, known: readonly Version[] = [1]): Version[] {
  *
  * @param answers the secret files by server ID. Servers without an entry are ignored.
  */
-export function learntFrom(
+export function detectSecretVersions(
   { servers, rollout }: Pick<Deployed, "servers" | "rollout">,
   plan: Pick<Plan, "secretVersions" | "database">,
   secrets: DerivedSecrets,
-  answers: ReadonlyMap<string, Answer>,
-): Learnt | undefined {
+  answers: ReadonlyMap<string, ServerSecretFiles>,
+): DetectedSecretVersions | undefined {
   const database = databaseOf(plan);
-  const renderers: Partial<Record<keyof Versions, (version: Version) => string>> = {
+  const renderers: Partial<Record<keyof ActiveSecretVersions, (version: SecretVersion) => string>> = {
     sshKey: (version) => secrets.clientKey(version).publicKey.split(" ")[1]!,
     databasePassword: (version) =>
-      appServerSecretFiles(accountOf(database, secrets.databasePassword(database.user, version)))[0]!.text,
+      appServerSecretFiles(databaseCredentialsOf(database, secrets.databasePassword(database.user, version)))[0]!.text,
     vrrpPassword: (version) => renderVrrpPassword(secrets.vrrpPassword(version)),
   };
   const all = [...answers.values()].map(({ text }) => text).join("\n");
-  const findVersions = (kind: keyof Versions): { version: Version; text: string }[] =>
-    likely(plan.secretVersions[kind], rollout.versions?.[kind]).flatMap((version) => {
+  const findVersions = (kind: keyof ActiveSecretVersions): { version: SecretVersion; text: string }[] =>
+    listCandidateVersions(plan.secretVersions[kind], rollout.versions?.[kind]).flatMap((version) => {
       const text = renderers[kind]?.(version);
       return text !== undefined && all.includes(text) ? [{ version, text }] : [];
     });
-  const kinds = Object.keys(plan.secretVersions) as (keyof Versions)[];
+  const kinds = Object.keys(plan.secretVersions) as (keyof ActiveSecretVersions)[];
   const found = kinds.map((kind) => {
     const [known, present] = [rollout.versions?.[kind] ?? [1], findVersions(kind).map(({ version }) => version)];
     return { kind, known, now: present, isNew: present.some((version) => !known.includes(version)) };
   });
   const versions = Object.fromEntries(
     found.map(({ kind, known, now: present, isNew }) => [kind, isNew ? present : known]),
-  ) as Versions;
+  ) as ActiveSecretVersions;
   const clientKeys = findVersions("sshKey");
   const logins = Object.fromEntries(
     servers.flatMap(({ id, user: login }): [string, string][] => {
       const answer = answers.get(id);
       const keys = clientKeys.filter(({ text }) => answer?.text.includes(text)).map(({ version }) => version);
       if (!answer || keys.length === 0) return [];
-      const result = login === undefined ? undefined : userAndKeys(login);
+      const result = login === undefined ? undefined : decodeLogin(login);
       if (result?.user === answer.user && keys.includes(result.sshKey)) return [];
       const { hostKeys } = result ?? plan.secretVersions;
       const secretVersions = { ...plan.secretVersions, sshKey: keys[0]!, hostKeys };
-      return [[id, loginOf({ sshUser: answer.user, secretVersions })]];
+      return [[id, encodeLogin({ sshUser: answer.user, secretVersions })]];
     }),
   );
   return found.some(({ isNew }) => isNew) || Object.keys(logins).length > 0 ? { logins, versions } : undefined;
@@ -197,7 +208,10 @@ export function learntFrom(
  * Records the detected versions as if a run that rotated them had been interrupted. Other changes since the state was
  * saved are unknown, so this makes the next run reconfigure every server.
  */
-export function withLearnt(deployment: Deployment, { logins, versions }: Learnt): Deployment {
+export function withDetectedVersions(
+  deployment: ExportedDeployment,
+  { logins, versions }: DetectedSecretVersions,
+): ExportedDeployment {
   const { resources = [] } = deployment;
   const cluster = resources.find(({ type }) => type === "ha-cluster:index:Cluster");
   const rolloutRecord = {
@@ -207,11 +221,12 @@ export function withLearnt(deployment: Deployment, { logins, versions }: Learnt)
     made: [],
     ...(cluster?.outputs?.["rollout"] as object | undefined),
   };
-  const updateResource = (each: Resource): Resource => {
+  const updateResource = (each: ExportedResource): ExportedResource => {
     if (each === cluster) return { ...each, outputs: { ...each.outputs, rollout: { ...rolloutRecord, versions } } };
     if (each.type === "ha-cluster:index:Protection")
       return { ...each, outputs: { ...each.outputs, rollout: rolloutRecord.number - 1 } };
-    const login = each.type === COMMAND ? logins[/^(.+)-scripts$/.exec(nameOf(each.urn))?.[1] ?? ""] : undefined;
+    const login =
+      each.type === REMOTE_COMMAND_TYPE ? logins[/^(.+)-scripts$/.exec(getUrnName(each.urn))?.[1] ?? ""] : undefined;
     if (login === undefined) return each;
     const create = String(each.inputs?.["create"]).replace(/(?: # as \S+)?$/, ` # as ${login}`);
     return { ...each, inputs: { ...each.inputs, create } };

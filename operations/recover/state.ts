@@ -1,9 +1,9 @@
 import { createHash } from "node:crypto";
 import { HALF_RECOVERED } from "../../core/plan/serverMetadata";
-import { clear, COMMAND, INSTANCE, secret } from "../../clients/pulumi/resources";
+import { unwrapSecrets, REMOTE_COMMAND_TYPE, INSTANCE_TYPE, wrapSecret } from "../../clients/pulumi/resources";
 
 /** A resource in the output of `pulumi stack export`. Secrets and unknown fields are passed through unchanged. */
-export interface Resource {
+export interface ExportedResource {
   urn: string;
   type: string;
   id?: string;
@@ -19,15 +19,15 @@ export interface Resource {
   [more: string]: unknown;
 }
 
-export interface Deployment {
-  resources?: Resource[];
-  pending_operations?: { type: string; resource: Resource }[];
+export interface ExportedDeployment {
+  resources?: ExportedResource[];
+  pending_operations?: { type: string; resource: ExportedResource }[];
   [more: string]: unknown;
 }
 
-export interface Adopted {
+export interface AdoptedResource {
   /** The resource to add to the state. */
-  resource: Resource;
+  resource: ExportedResource;
   id: string;
   /** The obsolete ID in the state, which no longer exists in the cloud. */
   instead?: string;
@@ -39,44 +39,50 @@ export interface Adopted {
  *
  * @param planned the previewed resources, which supply any parents that the state lacks
  */
-export function withAdopted(
-  deployment: Deployment,
-  adopted: readonly Adopted[],
-  planned: readonly Resource[] = [],
-): Deployment {
+export function withAdoptedResources(
+  deployment: ExportedDeployment,
+  adopted: readonly AdoptedResource[],
+  planned: readonly ExportedResource[] = [],
+): ExportedDeployment {
   const newIds = new Map(adopted.flatMap(({ id, instead }) => (instead === undefined ? [] : [[instead, id] as const])));
-  const resources = (deployment.resources ?? []).map((each) => withIds(each, newIds));
+  const resources = (deployment.resources ?? []).map((each) => withReplacedIds(each, newIds));
   for (const { resource, id } of adopted) {
-    for (const parent of ancestors(resource, planned))
+    for (const parent of listAncestors(resource, planned))
       if (!resources.some(({ urn }) => urn === parent.urn))
-        insert(resources, withKnown(parent, new Set(resources.map(({ urn }) => urn))));
+        insertAfterDependencies(
+          resources,
+          withoutDanglingDependencies(parent, new Set(resources.map(({ urn }) => urn))),
+        );
     const position = resources.findIndex((each) => each.urn === resource.urn && each.delete !== true);
     const known = new Set(resources.map(({ urn }) => urn));
-    const rest = { ...(position < 0 ? withIds(resource, newIds) : resources[position]!) };
+    const rest = { ...(position < 0 ? withReplacedIds(resource, newIds) : resources[position]!) };
     delete rest.pendingReplacement;
-    const outputs = rest.outputs ?? outputsFrom(rest);
-    const entry = withKnown({ ...rest, id, outputs: { ...outputs, id }, initErrors: [HALF_RECOVERED] }, known);
-    if (position < 0) insert(resources, entry);
+    const outputs = rest.outputs ?? deriveOutputsFromInputs(rest);
+    const entry = withoutDanglingDependencies(
+      { ...rest, id, outputs: { ...outputs, id }, initErrors: [HALF_RECOVERED] },
+      known,
+    );
+    if (position < 0) insertAfterDependencies(resources, entry);
     else resources[position] = entry;
   }
   const pending = (deployment.pending_operations ?? []).map(({ type, resource }) => ({
     type,
-    resource: withIds(resource, newIds),
+    resource: withReplacedIds(resource, newIds),
   }));
   return { ...deployment, resources, pending_operations: pending };
 }
 
 /** Lists a resource's ancestors, outermost first. */
-function ancestors({ parent }: Resource, planned: readonly Resource[]): Resource[] {
+function listAncestors({ parent }: ExportedResource, planned: readonly ExportedResource[]): ExportedResource[] {
   const found = planned.find(({ urn }) => urn === parent);
-  return found === undefined ? [] : [...ancestors(found, planned), found];
+  return found === undefined ? [] : [...listAncestors(found, planned), found];
 }
 
 /**
  * Inserts a resource directly after its dependencies, because its dependents may already be in the state and must
  * follow it.
  */
-function insert(resources: Resource[], entry: Resource): void {
+function insertAfterDependencies(resources: ExportedResource[], entry: ExportedResource): void {
   const { parent, provider, dependencies = [] } = entry;
   const prerequisites = [parent, provider?.slice(0, provider.lastIndexOf("::")), ...dependencies];
   const position = Math.max(...prerequisites.map((urn) => resources.findLastIndex((each) => each.urn === urn)));
@@ -87,35 +93,35 @@ function insert(resources: Resource[], entry: Resource): void {
  * Builds provisional outputs for the first refresh. Without any outputs, the provider would treat the inputs as unknown
  * too.
  */
-function outputsFrom({ type, inputs = {} }: Resource): Record<string, unknown> {
+function deriveOutputsFromInputs({ type, inputs = {} }: ExportedResource): Record<string, unknown> {
   const known = withoutDefaults(inputs) as Record<string, unknown>;
   const { userData } = known;
-  if (type !== INSTANCE || userData === undefined) return known;
+  if (type !== INSTANCE_TYPE || userData === undefined) return known;
   const hash = createHash("sha1")
-    .update(String(clear(userData)))
+    .update(String(unwrapSecrets(userData)))
     .digest("hex");
-  return { ...known, userData: secret(hash) };
+  return { ...known, userData: wrapSecret(hash) };
 }
 
 /**
  * Replaces obsolete IDs in a resource. Commands keep the old ID, because they are not known to have run on the new
  * server.
  */
-function withIds(resource: Resource, newIds: ReadonlyMap<string, string>): Resource {
-  if (newIds.size === 0 || resource.type === COMMAND) return resource;
+function withReplacedIds(resource: ExportedResource, newIds: ReadonlyMap<string, string>): ExportedResource {
+  if (newIds.size === 0 || resource.type === REMOTE_COMMAND_TYPE) return resource;
   const { inputs, outputs } = resource;
   return {
     ...resource,
-    ...(inputs && { inputs: renamedIn(inputs, newIds) as Record<string, unknown> }),
-    ...(outputs && { outputs: renamedIn(outputs, newIds) as Record<string, unknown> }),
+    ...(inputs && { inputs: replaceIdsDeep(inputs, newIds) as Record<string, unknown> }),
+    ...(outputs && { outputs: replaceIdsDeep(outputs, newIds) as Record<string, unknown> }),
   };
 }
 
-function renamedIn(value: unknown, newIds: ReadonlyMap<string, string>): unknown {
+function replaceIdsDeep(value: unknown, newIds: ReadonlyMap<string, string>): unknown {
   if (typeof value === "string") return newIds.get(value) ?? value;
-  if (Array.isArray(value)) return value.map((each) => renamedIn(each, newIds));
+  if (Array.isArray(value)) return value.map((each) => replaceIdsDeep(each, newIds));
   if (typeof value !== "object" || value === null) return value;
-  return Object.fromEntries(Object.entries(value).map(([key, each]) => [key, renamedIn(each, newIds)]));
+  return Object.fromEntries(Object.entries(value).map(([key, each]) => [key, replaceIdsDeep(each, newIds)]));
 }
 
 /** Removes the `__defaults` keys, in which Pulumi records the inputs that it filled in. */
@@ -128,7 +134,7 @@ function withoutDefaults(value: unknown): unknown {
 }
 
 /** Drops dependencies on resources that are not in the state, which Pulumi would reject. The next run restores them. */
-function withKnown(resource: Resource, known: ReadonlySet<string>): Resource {
+function withoutDanglingDependencies(resource: ExportedResource, known: ReadonlySet<string>): ExportedResource {
   const { dependencies, propertyDependencies } = resource;
   const keepKnown = (urns: readonly string[]): string[] => urns.filter((urn) => known.has(urn));
   return {

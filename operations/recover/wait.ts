@@ -1,25 +1,25 @@
 import { setTimeout as sleep } from "node:timers/promises";
 import { interruption } from "../../clients/interruption";
 import type { CloudSession } from "../../clients/openstack/session";
-import { type Inventory, readInventory, type Server } from "./inventory";
-import type { Deployment } from "./state";
+import { type CloudInventory, readInventory, type InventoryServer } from "./inventory";
+import type { ExportedDeployment } from "./state";
 
-type Say = (line: string) => void;
+type LogLine = (line: string) => void;
 
-const PATIENCE_MS = 600_000;
+const NOVA_TIMEOUT_MS = 600_000;
 
 /**
  * Polls until no server is busy, for at most ten minutes. Returns the last inventory and the servers that are still
  * busy.
  */
-async function waitFor(
+async function waitForNova(
   session: CloudSession,
   action: string,
-  isBusy: (server: Server) => boolean,
-  log: Say,
-): Promise<{ cloud: Inventory; busy: string[] }> {
+  isBusy: (server: InventoryServer) => boolean,
+  log: LogLine,
+): Promise<{ cloud: CloudInventory; busy: string[] }> {
   let hasLogged = false;
-  for (const deadline = Date.now() + PATIENCE_MS; ;) {
+  for (const deadline = Date.now() + NOVA_TIMEOUT_MS; ;) {
     interruption.throwIfAborted();
     const cloud = await readInventory(session);
     const busy = cloud.servers.filter(isBusy).map(({ name }) => name);
@@ -34,15 +34,15 @@ async function waitFor(
  * Waits for Nova to finish the server deletions that an interrupted run started, and returns the inventory. A server
  * that Nova cannot delete stays in the state, so that the next run retries.
  */
-export async function withoutLeaving(
+export async function waitForPendingDeletes(
   session: CloudSession,
-  { resources = [] }: Deployment,
-  log: Say,
-): Promise<Inventory> {
+  { resources = [] }: ExportedDeployment,
+  log: LogLine,
+): Promise<CloudInventory> {
   const known = new Set(resources.map(({ id }) => id));
-  const isBeingDeleted = ({ id, "OS-EXT-STS:task_state": task }: Server): boolean =>
+  const isBeingDeleted = ({ id, "OS-EXT-STS:task_state": task }: InventoryServer): boolean =>
     task === "deleting" && known.has(id);
-  const { cloud, busy } = await waitFor(session, "delete", isBeingDeleted, log);
+  const { cloud, busy } = await waitForNova(session, "delete", isBeingDeleted, log);
   if (busy.length > 0)
     log(
       `Nova has not finished deleting ${busy.join(", ")}. Contact your cloud provider. The next \`pulumi up\` retries the deletion.`,
@@ -51,18 +51,28 @@ export async function withoutLeaving(
 }
 
 /** Waits for Nova to finish building the servers that an interrupted run created. Throws on timeout. */
-export async function atRest(session: CloudSession, ids: readonly string[], log: Say): Promise<Server[]> {
+export async function waitForServerBuilds(
+  session: CloudSession,
+  ids: readonly string[],
+  log: LogLine,
+): Promise<InventoryServer[]> {
   if (ids.length === 0) return [];
-  const isBuilding = ({ id, status }: Server): boolean => ids.includes(id) && status === "BUILD";
-  const { cloud, busy } = await waitFor(session, "build", isBuilding, log);
-  if (busy.length > 0) throw new Error(`waited ${PATIENCE_MS / 60_000} minutes for Nova to build ${busy.join(", ")}`);
+  const isBuilding = ({ id, status }: InventoryServer): boolean => ids.includes(id) && status === "BUILD";
+  const { cloud, busy } = await waitForNova(session, "build", isBuilding, log);
+  if (busy.length > 0)
+    throw new Error(`waited ${NOVA_TIMEOUT_MS / 60_000} minutes for Nova to build ${busy.join(", ")}`);
   return cloud.servers.filter(({ id }) => ids.includes(id));
 }
 
 /** Waits until the servers no longer exist. Throws on timeout. */
-export async function gone(session: CloudSession, servers: readonly Server[], log: Say): Promise<void> {
+export async function waitUntilServersDeleted(
+  session: CloudSession,
+  servers: readonly InventoryServer[],
+  log: LogLine,
+): Promise<void> {
   if (servers.length === 0) return;
-  const stillExists = ({ id }: Server): boolean => servers.some((each) => each.id === id);
-  const { busy } = await waitFor(session, "delete", stillExists, log);
-  if (busy.length > 0) throw new Error(`waited ${PATIENCE_MS / 60_000} minutes for Nova to delete ${busy.join(", ")}`);
+  const stillExists = ({ id }: InventoryServer): boolean => servers.some((each) => each.id === id);
+  const { busy } = await waitForNova(session, "delete", stillExists, log);
+  if (busy.length > 0)
+    throw new Error(`waited ${NOVA_TIMEOUT_MS / 60_000} minutes for Nova to delete ${busy.join(", ")}`);
 }

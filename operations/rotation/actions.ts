@@ -1,17 +1,22 @@
 import type { Fleet } from "../../clients/ssh/fleet";
 import { interruption } from "../../clients/interruption";
 import { SCRIPTS } from "../../core/base/file";
-import type { Deployed } from "../../clients/pulumi/deployed";
-import type { Hands } from "./drain";
+import type { DeployedCluster } from "../../clients/pulumi/deployed";
+import type { RotationActions } from "./drain";
 
 /** Must exceed the time that `rotation.sh` waits for a running configuration push to finish. */
-const ASK_SECONDS = 150;
+const ROTATION_TIMEOUT_SECONDS = 150;
 
 /** Creates the actions that run `rotation.sh` on the stack's load balancers over SSH. */
-export function handsOf(fleet: Fleet, { machines }: Pick<Deployed, "machines">, say: Hands["say"]): Hands {
+export function createRotationActions(
+  fleet: Fleet,
+  { machines }: Pick<DeployedCluster, "machines">,
+  say: RotationActions["say"],
+): RotationActions {
   return {
     balancers: machines.filter(({ role }) => role === "load-balancer").map(({ name }) => name),
-    ask: (balancer, args) => fleet.run(balancer, `${SCRIPTS}/rotation.sh ${args}`, { seconds: ASK_SECONDS }),
+    ask: (balancer, args) =>
+      fleet.run(balancer, `${SCRIPTS}/rotation.sh ${args}`, { seconds: ROTATION_TIMEOUT_SECONDS }),
     say,
     signal: interruption,
   };

@@ -1,19 +1,27 @@
-import type { Result } from "../../clients/exec";
+import type { ExecResult } from "../../clients/exec";
 import { until } from "../../clients/poll";
-import { type Drained, isUp, type Rotation, rotationOf } from "./rotationState";
-import { answered, command, drainedBy, noteOf, openAt, type Seen, why } from "./messages";
+import { type DrainRecord, isUp, type RotationState, parseRotationState } from "./rotationState";
+import {
+  listReachableBalancers,
+  formatServerCommand,
+  describeDrainRecord,
+  findDrainRecord,
+  countOpenConnections,
+  type RotationStates,
+  describeFailedChecks,
+} from "./messages";
 
 /** The load balancers of a stack and the operations needed to drain servers on them. */
-export interface Hands {
+export interface RotationActions {
   balancers: readonly string[];
   /** Runs core/scripts/balancer/rotation.sh on a load balancer with the given arguments. */
-  ask: (balancer: string, args: string) => Promise<Result>;
+  ask: (balancer: string, args: string) => Promise<ExecResult>;
   say: (text: string) => void;
   /** Aborts waiting. A change that has started always runs to completion. */
   signal: AbortSignal;
 }
 
-interface Way {
+interface DrainOptions {
   /** How long to wait for open connections to close. */
   seconds: number;
   /** Whether to drain even the last healthy server of a backend. */
@@ -21,29 +29,32 @@ interface Way {
 }
 
 /** The exit code of `rotation.sh drain` when no other server of the backend is up. */
-const LAST = 3;
+const EXIT_LAST_SERVER = 3;
 
 /** The shell's exit code for a missing script. Servers deployed by an earlier release have no `rotation.sh`. */
-const MISSING = 127;
+const EXIT_SCRIPT_MISSING = 127;
 
-export async function look({ balancers, ask }: Pick<Hands, "balancers" | "ask">): Promise<Seen> {
+export async function queryRotationStates({
+  balancers,
+  ask,
+}: Pick<RotationActions, "balancers" | "ask">): Promise<RotationStates> {
   return new Map(
-    await Promise.all(balancers.map(async (name) => [name, rotationIn(await ask(name, "show"))] as const)),
+    await Promise.all(balancers.map(async (name) => [name, parseRotationResult(await ask(name, "show"))] as const)),
   );
 }
 
 /** Returns the rotation state of a load balancer, or an error message. */
-function rotationIn(result: Result): Rotation | string {
-  if (result.code !== 0) return reason(result);
+function parseRotationResult(result: ExecResult): RotationState | string {
+  if (result.code !== 0) return describeScriptFailure(result);
   try {
-    return rotationOf(result.stdout);
+    return parseRotationState(result.stdout);
   } catch (error) {
     return (error as Error).message;
   }
 }
 
-function reason({ code, stderr }: Result): string {
-  if (code === MISSING) return "rotation.sh is not installed yet; run `pulumi up` to install it";
+function describeScriptFailure({ code, stderr }: ExecResult): string {
+  if (code === EXIT_SCRIPT_MISSING) return "rotation.sh is not installed yet; run `pulumi up` to install it";
   return stderr.trim().split("\n").at(-1) || `ssh exited with code ${code}`;
 }
 
@@ -52,54 +63,58 @@ function reason({ code, stderr }: Result): string {
  *
  * @returns whether every load balancer was updated and all connections closed in time
  */
-export async function drain(records: readonly Drained[], { seconds, force }: Way, actions: Hands): Promise<boolean> {
-  const before = await look(actions);
+export async function drainServers(
+  records: readonly DrainRecord[],
+  { seconds, force }: DrainOptions,
+  actions: RotationActions,
+): Promise<boolean> {
+  const before = await queryRotationStates(actions);
   const servers = records.map(({ server }) => server);
   const names = servers.join(", ");
-  const emptiedBackends = force ? [] : lastOf(before, servers);
+  const emptiedBackends = force ? [] : describeEmptiedBackends(before, servers);
   if (emptiedBackends.length > 0) {
     actions.say(
       `${names}: not drained, because a backend would have no healthy server left:\n${emptiedBackends.join("\n")}`,
     );
-    actions.say(WITHOUT);
+    actions.say(FORCE_DRAIN_HINT);
     return false;
   }
   const failures = new Map<string, string>();
   for (const [index, record] of records.entries()) {
-    if (await tellInTurn(record, force, { before, untold: failures }, actions)) continue;
-    if (index > 0) actions.say(stays(servers.slice(0, index)));
+    if (await drainOnEachBalancer(record, force, { before, untold: failures }, actions)) continue;
+    if (index > 0) actions.say(staysDrainedMessage(servers.slice(0, index)));
     return false;
   }
   for (const [name, cause] of failures) actions.say(`${name}: ${cause}`);
   const notified = actions.balancers.filter((name) => !failures.has(name));
   if (notified.length === 0) {
     actions.say(
-      `${names}: the drain failed on every load balancer. Check the current state with: ${command("status")}`,
+      `${names}: the drain failed on every load balancer. Check the current state with: ${formatServerCommand("status")}`,
     );
     return false;
   }
   actions.say(
     `${names}: new requests stopped on ${notified.join(", ")}. Waiting up to ${seconds} s for running requests.`,
   );
-  const hasDrained = await waitForEnd(servers, seconds, actions);
-  for (const line of alone(before, servers)) actions.say(line);
+  const hasDrained = await waitForConnectionsToClose(servers, seconds, actions);
+  for (const line of warnAboutSoleServers(before, servers)) actions.say(line);
   if (failures.size > 0)
     actions.say(
-      `A load balancer that was not updated still sends requests to the drained servers whenever it is active. Fix the errors above, then rerun: ${command("drain", ...servers)}`,
+      `A load balancer that was not updated still sends requests to the drained servers whenever it is active. Fix the errors above, then rerun: ${formatServerCommand("drain", ...servers)}`,
     );
-  actions.say(stays(servers));
+  actions.say(staysDrainedMessage(servers));
   return hasDrained && failures.size === 0;
 }
 
-function stays(servers: readonly string[]): string {
-  return `${servers.join(", ")}: drained, even across restarts, until you run: ${command("ready", ...servers)}`;
+function staysDrainedMessage(servers: readonly string[]): string {
+  return `${servers.join(", ")}: drained, even across restarts, until you run: ${formatServerCommand("ready", ...servers)}`;
 }
 
-const WITHOUT = `Run \`${command("status")}\` to see why the other servers are not up, or add --force to drain anyway.`;
+const FORCE_DRAIN_HINT = `Run \`${formatServerCommand("status")}\` to see why the other servers are not up, or add --force to drain anyway.`;
 
 /** Returns one message per load balancer on which draining `servers` would leave a backend without a healthy server. */
-function lastOf(states: Seen, servers: readonly string[]): string[] {
-  return answered(states).flatMap(([name, { places }]) => {
+function describeEmptiedBackends(states: RotationStates, servers: readonly string[]): string[] {
+  return listReachableBalancers(states).flatMap(([name, { places }]) => {
     const up = places.filter(isUp);
     const backends = new Set(up.filter(({ server }) => servers.includes(server)).map(({ backend }) => backend));
     for (const { backend, server } of up) if (!servers.includes(server)) backends.delete(backend);
@@ -113,51 +128,61 @@ function lastOf(states: Seen, servers: readonly string[]): string[] {
  * @param untold collects the load balancers that could not be updated, with the error of each
  * @returns false if a load balancer refused, in which case the drain is rolled back on the others
  */
-async function tellInTurn(
-  record: Drained,
+async function drainOnEachBalancer(
+  record: DrainRecord,
   force: boolean,
-  { before, untold: failures }: { before: Seen; untold: Map<string, string> },
-  actions: Hands,
+  { before, untold: failures }: { before: RotationStates; untold: Map<string, string> },
+  actions: RotationActions,
 ): Promise<boolean> {
   const { server } = record;
-  const existing = noteOf(before, server);
+  const existing = findDrainRecord(before, server);
   const { since, who, machine } = existing?.machine === record.machine ? existing : record;
   const args = `drain ${server} ${since} ${who} ${machine}${force ? " force" : ""}`;
   const notified: string[] = [];
   for (const name of actions.balancers) {
     const result = await actions.ask(name, args);
-    if (result.code === LAST) {
-      const toRevert = notified.filter((each) => !knows(before, each, server));
-      const remaining = await tell(toRevert, `ready ${server}`, actions);
+    if (result.code === EXIT_LAST_SERVER) {
+      const toRevert = notified.filter((each) => !hasDrainRecord(before, each, server));
+      const remaining = await runOnBalancers(toRevert, `ready ${server}`, actions);
       actions.say(
-        `${server}: not drained, because a backend would have no healthy server left:\n${name}: ${reason(result)}`,
+        `${server}: not drained, because a backend would have no healthy server left:\n${name}: ${describeScriptFailure(result)}`,
       );
-      actions.say(WITHOUT);
+      actions.say(FORCE_DRAIN_HINT);
       for (const [each, cause] of remaining)
         actions.say(
-          `${each}: ${cause}. ${server} is still drained on this load balancer. To undo that, run: ${command("ready", server)}`,
+          `${each}: ${cause}. ${server} is still drained on this load balancer. To undo that, run: ${formatServerCommand("ready", server)}`,
         );
       return false;
     }
     if (result.code === 0) notified.push(name);
-    else failures.set(name, reason(result));
+    else failures.set(name, describeScriptFailure(result));
   }
   return true;
 }
 
-function knows(states: Seen, balancer: string, server: string): boolean {
+function hasDrainRecord(states: RotationStates, balancer: string, server: string): boolean {
   const rotation = states.get(balancer);
   return typeof rotation === "object" && rotation.drained.some((each) => each.server === server);
 }
 
 /** Runs `rotation.sh` on the load balancers in parallel. Returns the name and error of each one that failed. */
-async function tell(balancers: readonly string[], args: string, { ask }: Hands): Promise<[string, string][]> {
+async function runOnBalancers(
+  balancers: readonly string[],
+  args: string,
+  { ask }: RotationActions,
+): Promise<[string, string][]> {
   const results = await Promise.all(balancers.map(async (name) => ({ name, result: await ask(name, args) })));
-  return results.flatMap(({ name, result }) => (result.code === 0 ? [] : [[name, reason(result)]]));
+  return results.flatMap(({ name, result }) => (result.code === 0 ? [] : [[name, describeScriptFailure(result)]]));
 }
 
-async function waitForEnd(servers: readonly string[], seconds: number, actions: Hands): Promise<boolean> {
-  const remaining = await settle(actions, seconds, (states) => servers.flatMap((server) => connected(states, server)));
+async function waitForConnectionsToClose(
+  servers: readonly string[],
+  seconds: number,
+  actions: RotationActions,
+): Promise<boolean> {
+  const remaining = await pollUntilResolved(actions, seconds, (states) =>
+    servers.flatMap((server) => describeOpenConnections(states, server)),
+  );
   if (remaining.length === 0) actions.say(`${servers.join(", ")}: all connections are closed`);
   else
     actions.say(
@@ -166,15 +191,18 @@ async function waitForEnd(servers: readonly string[], seconds: number, actions: 
   return remaining.length === 0;
 }
 
-function connected(states: Seen, server: string): string[] {
-  const open = answered(states).map(([name, rotation]) => ({ name, count: openAt(rotation, server) }));
+function describeOpenConnections(states: RotationStates, server: string): string[] {
+  const open = listReachableBalancers(states).map(([name, rotation]) => ({
+    name,
+    count: countOpenConnections(rotation, server),
+  }));
   const counts = open.filter(({ count }) => count > 0).map(({ name, count }) => `${count} through ${name}`);
   return counts.length === 0 ? [] : [`${server}: open connections: ${counts.join(", ")}`];
 }
 
 /** Warns about each server that is now the only healthy one in its backend, because restarting it causes an outage. */
-function alone(states: Seen, servers: readonly string[]): string[] {
-  const others = answered(states).flatMap(([, { places }]) => {
+function warnAboutSoleServers(states: RotationStates, servers: readonly string[]): string[] {
+  const others = listReachableBalancers(states).flatMap(([, { places }]) => {
     const backends = new Set(places.filter(({ server }) => servers.includes(server)).map(({ backend }) => backend));
     return [...backends].flatMap((backend) => {
       const up = places.filter((each) => each.backend === backend && !servers.includes(each.server) && isUp(each));
@@ -192,27 +220,38 @@ function alone(states: Seen, servers: readonly string[]): string[] {
  *
  * @returns whether every load balancer was updated and reports the servers as healthy
  */
-export async function ready(servers: readonly string[], seconds: number, actions: Hands): Promise<boolean> {
+export async function returnToRotation(
+  servers: readonly string[],
+  seconds: number,
+  actions: RotationActions,
+): Promise<boolean> {
   const failures = new Map<string, string>();
   for (const server of servers)
-    for (const [name, cause] of await tell(actions.balancers, `ready ${server}`, actions)) failures.set(name, cause);
+    for (const [name, cause] of await runOnBalancers(actions.balancers, `ready ${server}`, actions))
+      failures.set(name, cause);
   for (const [name, cause] of failures)
     actions.say(
-      `${name}: ${cause}. Drained servers stay drained on this load balancer. Fix the error, then rerun: ${command("ready", ...servers)}`,
+      `${name}: ${cause}. Drained servers stay drained on this load balancer. Fix the error, then rerun: ${formatServerCommand("ready", ...servers)}`,
     );
   if (failures.size === actions.balancers.length) return false;
-  const remaining = await settle(actions, seconds, (states) => servers.flatMap((server) => why(states, server)));
+  const remaining = await pollUntilResolved(actions, seconds, (states) =>
+    servers.flatMap((server) => describeFailedChecks(states, server)),
+  );
   if (remaining.length === 0) actions.say(`${servers.join(", ")}: up on every reachable load balancer`);
   else actions.say(`${remaining.join("\n")}\nA server receives requests as soon as it passes its health checks.`);
   return remaining.length === 0 && failures.size === 0;
 }
 
 /** Polls until no problem remains, the timeout expires or the operator interrupts. Returns the remaining problems. */
-async function settle(actions: Hands, seconds: number, findRemaining: (states: Seen) => string[]): Promise<string[]> {
+async function pollUntilResolved(
+  actions: RotationActions,
+  seconds: number,
+  findRemaining: (states: RotationStates) => string[],
+): Promise<string[]> {
   let remaining: string[] = [];
   await until(
     "the rotation change to take effect",
-    async () => (remaining = findRemaining(await look(actions))),
+    async () => (remaining = findRemaining(await queryRotationStates(actions))),
     () => remaining.length === 0 || actions.signal.aborted,
     { seconds, every: 500 },
   ).catch(() => undefined);
@@ -220,9 +259,11 @@ async function settle(actions: Hands, seconds: number, findRemaining: (states: S
 }
 
 /** Merges the drain records of all reachable load balancers into one record per server. */
-export function wishes(states: Seen): Drained[] {
+export function collectDrainRecords(states: RotationStates): DrainRecord[] {
   return [
-    ...new Map(answered(states).flatMap(([, { drained }]) => drained.map((each) => [each.server, each]))).values(),
+    ...new Map(
+      listReachableBalancers(states).flatMap(([, { drained }]) => drained.map((each) => [each.server, each])),
+    ).values(),
   ];
 }
 
@@ -230,15 +271,21 @@ export function wishes(states: Seen): Drained[] {
  * Updates the rotation after a server was recreated. A new load balancer receives the existing drain records. Any other
  * new server is put back into rotation.
  */
-export async function madeAnew({ name, role }: { name: string; role: string }, actions: Hands): Promise<void> {
-  const all = wishes(await look(actions));
+export async function syncRotationAfterReplace(
+  { name, role }: { name: string; role: string },
+  actions: RotationActions,
+): Promise<void> {
+  const all = collectDrainRecords(await queryRotationStates(actions));
   if (role === "load-balancer")
     for (const { server, since, who, machine } of all) {
-      const [failures] = await tell([name], `drain ${server} ${since} ${who} ${machine} force`, actions);
-      actions.say(`${name}: ${failures?.[1] ?? `copied the drain record of ${server} (${drainedBy({ since, who })})`}`);
+      const [failures] = await runOnBalancers([name], `drain ${server} ${since} ${who} ${machine} force`, actions);
+      actions.say(
+        `${name}: ${failures?.[1] ?? `copied the drain record of ${server} (${describeDrainRecord({ since, who })})`}`,
+      );
     }
   const staleRecord = all.find(({ server }) => server === name);
   if (staleRecord === undefined) return;
-  actions.say(`${name} was ${drainedBy(staleRecord)}. Putting its replacement into rotation.`);
-  for (const [each, cause] of await tell(actions.balancers, `ready ${name}`, actions)) actions.say(`${each}: ${cause}`);
+  actions.say(`${name} was ${describeDrainRecord(staleRecord)}. Putting its replacement into rotation.`);
+  for (const [each, cause] of await runOnBalancers(actions.balancers, `ready ${name}`, actions))
+    actions.say(`${each}: ${cause}`);
 }

@@ -1,8 +1,8 @@
-import { nearest } from "../../core/config/schema/messages";
+import { findClosestMatch } from "../../core/config/schema/messages";
 import { deployedEngine } from "../../core/tiers/database/engines";
-import type { Deployed } from "../../clients/pulumi/deployed";
+import type { DeployedCluster } from "../../clients/pulumi/deployed";
 
-export interface Named {
+export interface RotationTarget {
   server: string;
   /** The cloud ID of the server, or `-` if this stack does not manage it. */
   machine: string;
@@ -20,7 +20,11 @@ export interface Named {
  * @param known the names of all servers in the HAProxy configuration
  * @throws if HAProxy has no such server
  */
-export function serverOf(name: string, { machines }: Pick<Deployed, "machines">, known: readonly string[]): Named {
+export function resolveRotationTarget(
+  name: string,
+  { machines }: Pick<DeployedCluster, "machines">,
+  known: readonly string[],
+): RotationTarget {
   const found = machines.find((each) => each.id === name || each.name === name);
   const server = found?.name ?? name;
   if (found?.role === "load-balancer")
@@ -43,7 +47,7 @@ export function serverOf(name: string, { machines }: Pick<Deployed, "machines">,
   if (found?.role === "witness") throw new Error(`${server} is a witness and receives no requests`);
   if (found)
     throw new Error(`${server} receives no requests from the load balancers, because no service uses its group`);
-  const suggestion = nearest(name, [
+  const suggestion = findClosestMatch(name, [
     ...known,
     ...machines.filter(({ role }) => role !== "load-balancer").map(({ id }) => id),
   ]);

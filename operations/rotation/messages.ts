@@ -1,74 +1,78 @@
-import { columns } from "../../core/base/columns";
-import { type Drained, isUp, type Place, type Rotation } from "./rotationState";
-import { hasOneUp } from "../../core/tiers/store/stores";
+import { formatColumns } from "../../core/base/columns";
+import { type DrainRecord, isUp, type BackendServerStatus, type RotationState } from "./rotationState";
+import { isWriterBackend } from "../../core/tiers/store/stores";
 
 /** The rotation state of each load balancer, or an error message if it could not be queried. */
-export type Seen = ReadonlyMap<string, Rotation | string>;
+export type RotationStates = ReadonlyMap<string, RotationState | string>;
 
-export function command(action: "drain" | "ready" | "status", ...servers: readonly string[]): string {
+export function formatServerCommand(action: "drain" | "ready" | "status", ...servers: readonly string[]): string {
   return ["ha-cluster server", action, ...servers].join(" ");
 }
 
 /** Returns the load balancers that responded, with their rotation state. */
-export function answered(statesByBalancer: Seen): (readonly [balancer: string, rotation: Rotation])[] {
+export function listReachableBalancers(
+  statesByBalancer: RotationStates,
+): (readonly [balancer: string, rotation: RotationState])[] {
   return [...statesByBalancer].flatMap(([name, rotation]) =>
     typeof rotation === "string" ? [] : [[name, rotation] as const],
   );
 }
 
 /** Returns the sorted names of all servers configured on any load balancer. */
-export function serversIn(statesByBalancer: Seen): string[] {
+export function listBackendServers(statesByBalancer: RotationStates): string[] {
   return [
-    ...new Set(answered(statesByBalancer).flatMap(([, { places }]) => places.map(({ server }) => server))),
+    ...new Set(
+      listReachableBalancers(statesByBalancer).flatMap(([, { places }]) => places.map(({ server }) => server)),
+    ),
   ].sort();
 }
 
-export function noteOf(statesByBalancer: Seen, server: string): Drained | undefined {
-  return answered(statesByBalancer)
+export function findDrainRecord(statesByBalancer: RotationStates, server: string): DrainRecord | undefined {
+  return listReachableBalancers(statesByBalancer)
     .flatMap(([, { drained }]) => drained)
     .find((each) => each.server === server);
 }
 
-export function drainedBy({ who, since }: Pick<Drained, "who" | "since">): string {
+export function describeDrainRecord({ who, since }: Pick<DrainRecord, "who" | "since">): string {
   return `drained by ${who} since ${since.replace("T", " ").replace("Z", " UTC")}`;
 }
 
 /** Formats a table with a row per server and a column per load balancer, followed by details of any problems. */
-export function table(statesByBalancer: Seen, servers: readonly string[]): string {
+export function formatRotationTable(statesByBalancer: RotationStates, servers: readonly string[]): string {
   const rows = servers.map((server) => [
     server,
-    ...[...statesByBalancer.values()].map((rotation) => cell(rotation, server)),
+    ...[...statesByBalancer.values()].map((rotation) => formatStatusCell(rotation, server)),
   ]);
   return [
-    ...columns([["", ...statesByBalancer.keys()], ...rows]),
-    ...paragraph(servers.flatMap((server) => about(statesByBalancer, server))),
-    ...paragraph(silent(statesByBalancer)),
+    ...formatColumns([["", ...statesByBalancer.keys()], ...rows]),
+    ...prependBlankLine(servers.flatMap((server) => describeServerIssues(statesByBalancer, server))),
+    ...prependBlankLine(describeUnreachableBalancers(statesByBalancer)),
   ].join("\n");
 }
 
 /** Returns an error message for each load balancer that could not be queried. */
-export function silent(statesByBalancer: Seen): string[] {
+export function describeUnreachableBalancers(statesByBalancer: RotationStates): string[] {
   return [...statesByBalancer].flatMap(([name, error]) =>
     typeof error === "string" ? [`Cannot query ${name}: ${error}`] : [],
   );
 }
 
-function paragraph(lines: readonly string[]): string[] {
+function prependBlankLine(lines: readonly string[]): string[] {
   return lines.length === 0 ? [] : ["", ...lines];
 }
 
-function cell(rotation: Rotation | string, server: string): string {
+function formatStatusCell(rotation: RotationState | string, server: string): string {
   if (typeof rotation === "string") return "unknown";
   const places = rotation.places.filter((each) => each.server === server);
   const states = [
     ...(isDrained(rotation, server) ? ["drain"] : []),
-    ...new Set(places.filter((place) => place.status !== "DRAIN").map(state)),
+    ...new Set(places.filter((place) => place.status !== "DRAIN").map(formatServerState)),
   ];
-  const open = openAt(rotation, server);
+  const open = countOpenConnections(rotation, server);
   return `${states.join(", ") || "not configured"}${open === 0 ? "" : `, ${open} open`}`;
 }
 
-function isDrained({ places, drained }: Rotation, server: string): boolean {
+function isDrained({ places, drained }: RotationState, server: string): boolean {
   return (
     drained.some((each) => each.server === server) ||
     places.some((each) => each.server === server && each.status === "DRAIN")
@@ -76,45 +80,51 @@ function isDrained({ places, drained }: Rotation, server: string): boolean {
 }
 
 /** Normal states are lowercase. Abnormal states keep HAProxy's uppercase spelling, so that they stand out. */
-function state(place: Place): string {
-  return isUp(place) ? "up" : standsBy(place) ? "not the writer" : place.status;
+function formatServerState(place: BackendServerStatus): string {
+  return isUp(place) ? "up" : isStandbyReplica(place) ? "not the writer" : place.status;
 }
 
-function standsBy({ backend, status }: Place): boolean {
-  return hasOneUp(backend) && status.startsWith("DOWN");
+function isStandbyReplica({ backend, status }: BackendServerStatus): boolean {
+  return isWriterBackend(backend) && status.startsWith("DOWN");
 }
 
 /** Counts the requests or connections that one load balancer still has open to a server. */
-export function openAt({ places, earlier }: Rotation, server: string): number {
+export function countOpenConnections({ places, earlier }: RotationState, server: string): number {
   const now = places.filter((each) => each.server === server).reduce((sum, { open }) => sum + open, 0);
   return now + (earlier.get(server) ?? 0);
 }
 
-function about(statesByBalancer: Seen, server: string): string[] {
-  const record = noteOf(statesByBalancer, server);
-  const outOfSync = answered(statesByBalancer).filter(([, rotation]) => !isDrained(rotation, server));
+function describeServerIssues(statesByBalancer: RotationStates, server: string): string[] {
+  const record = findDrainRecord(statesByBalancer, server);
+  const outOfSync = listReachableBalancers(statesByBalancer).filter(([, rotation]) => !isDrained(rotation, server));
   return [
-    ...(record ? [`${server}: ${drainedBy(record)}. To put it back, run: ${command("ready", server)}`] : []),
     ...(record
-      ? outOfSync.map(([name]) => `${server}: not drained on ${name}. To fix that, run: ${command("drain", server)}`)
+      ? [`${server}: ${describeDrainRecord(record)}. To put it back, run: ${formatServerCommand("ready", server)}`]
       : []),
-    ...why(statesByBalancer, server),
+    ...(record
+      ? outOfSync.map(
+          ([name]) => `${server}: not drained on ${name}. To fix that, run: ${formatServerCommand("drain", server)}`,
+        )
+      : []),
+    ...describeFailedChecks(statesByBalancer, server),
   ];
 }
 
 /** Describes the failing HAProxy health checks of a server, per load balancer and backend. */
-export function why(statesByBalancer: Seen, server: string): string[] {
-  return answered(statesByBalancer).flatMap(([name, { places }]) =>
+export function describeFailedChecks(statesByBalancer: RotationStates, server: string): string[] {
+  return listReachableBalancers(statesByBalancer).flatMap(([name, { places }]) =>
     places
-      .filter((place) => place.server === server && !isUp(place) && !standsBy(place) && place.status !== "DRAIN")
+      .filter(
+        (place) => place.server === server && !isUp(place) && !isStandbyReplica(place) && place.status !== "DRAIN",
+      )
       .map(
         ({ backend, status, check, since }) =>
-          `${server}: ${status} on ${name} (${backend}) for ${duration(since)}: ${check || "not checked yet"}`,
+          `${server}: ${status} on ${name} (${backend}) for ${formatSeconds(since)}: ${check || "not checked yet"}`,
       ),
   );
 }
 
-function duration(seconds: number): string {
+function formatSeconds(seconds: number): string {
   if (seconds < 120) return `${seconds} s`;
   return seconds < 7200 ? `${Math.floor(seconds / 60)} min` : `${Math.floor(seconds / 3600)} h`;
 }

@@ -1,5 +1,5 @@
 /** The status of one server in one HAProxy backend on one load balancer. */
-export interface Place {
+export interface BackendServerStatus {
   backend: string;
   server: string;
   /**
@@ -16,7 +16,7 @@ export interface Place {
 }
 
 /** The record that load balancers store when an operator drains a server. See core/scripts/balancer/rotation.sh. */
-export interface Drained {
+export interface DrainRecord {
   server: string;
   /** ISO 8601, to the second. */
   since: string;
@@ -26,9 +26,9 @@ export interface Drained {
   machine: string;
 }
 
-export interface Rotation {
-  places: Place[];
-  drained: Drained[];
+export interface RotationState {
+  places: BackendServerStatus[];
+  drained: DrainRecord[];
   /** Connections still held by HAProxy processes from before a reload, by server name. */
   earlier: Map<string, number>;
 }
@@ -38,7 +38,7 @@ export interface Rotation {
  *
  * @throws if the output is truncated
  */
-export function rotationOf(text: string): Rotation {
+export function parseRotationState(text: string): RotationState {
   const lines = text.trimEnd().split("\n");
   if (lines.at(-1) !== "@end") throw new Error("the output of rotation.sh is truncated");
   const section = (name: string): string[] => {
@@ -50,29 +50,29 @@ export function rotationOf(text: string): Rotation {
   };
   const [header = "", ...rows] = section("servers").filter((line) => line !== "");
   const columns = header.replace(/^# /, "").split(",");
-  const entries = rows.map((row) => placeOf(columns, cellsOf(row)));
+  const entries = rows.map((row) => parseBackendServerStatus(columns, parseCsvRow(row)));
   return {
     places: entries,
     // Ignore records of removed servers. The next push that changes the HAProxy configuration deletes them.
     drained: section("drained")
-      .map(drainedOf)
+      .map(parseDrainRecord)
       .filter(({ server }) => entries.some((entry) => entry.server === server)),
     earlier: new Map(section("earlier").map((line) => [line.split(" ")[0]!, Number(line.split(" ")[1])])),
   };
 }
 
 /** Parses one line of a load balancer's list of drained servers. */
-export function drainedOf(line: string): Drained {
+export function parseDrainRecord(line: string): DrainRecord {
   const [server = "", since = "", who = "", machine = "-"] = line.split(" ");
   return { server, since, who, machine };
 }
 
-export function isUp({ status }: Place): boolean {
+export function isUp({ status }: BackendServerStatus): boolean {
   return /^(UP|no check)/.test(status);
 }
 
 /** Looks up columns by name, because new HAProxy versions add columns. */
-function placeOf(columns: readonly string[], cells: readonly string[]): Place {
+function parseBackendServerStatus(columns: readonly string[], cells: readonly string[]): BackendServerStatus {
   const cell = (name: string): string => cells[columns.indexOf(name)] ?? "";
   const checkDetails = [cell("check_status").replace(/^\* /, ""), cell("check_code"), cell("last_chk")];
   return {
@@ -87,7 +87,7 @@ function placeOf(columns: readonly string[], cells: readonly string[]): Place {
 }
 
 /** Splits a CSV row. HAProxy quotes fields that may contain a comma. */
-function cellsOf(row: string): string[] {
+function parseCsvRow(row: string): string[] {
   return [...row.matchAll(/(?:^|,)(?:"((?:[^"]|"")*)"|([^,]*))/g)].map(
     ([, quoted, plain]) => quoted?.replaceAll('""', '"') ?? plain ?? "",
   );

@@ -3,22 +3,22 @@ import * as http from "node:http";
 import * as https from "node:https";
 import { constants, setPriority } from "node:os";
 import { type ConnectionOptions, createSecureContext, type SecureContext } from "node:tls";
-import type { Batch, ClientTarget, Orders, Row } from "./protocol";
+import type { AttemptBatch, ClientTarget, TrafficClientConfig, AttemptRow } from "./protocol";
 
 /**
  * The load generator process. It opens connections at a fixed rate, without waiting for earlier responses (open loop).
- * When its standard input closes, it waits for the open requests and exits. Its only argument is an {@link Orders}
+ * When its standard input closes, it waits for the open requests and exits. Its only argument is an {@link TrafficClientConfig}
  * object as JSON.
  */
-class Client {
-  private rows: Row[] = [];
+class TrafficClient {
+  private rows: AttemptRow[] = [];
   private open = 0;
   private sent = 0;
   private ended = false;
   private readonly begin = performance.now();
   private readonly contexts: (SecureContext | undefined)[];
 
-  constructor(private readonly orders: Orders) {
+  constructor(private readonly orders: TrafficClientConfig) {
     // Create each TLS context once, because parsing the certificates costs more than a handshake.
     this.contexts = orders.targets.map(({ url, ca }) =>
       url.startsWith("https:") ? createSecureContext(ca === undefined ? {} : { ca }) : undefined,
@@ -26,8 +26,8 @@ class Client {
   }
 
   run(): void {
-    const sending = setInterval(() => this.send(), TICK);
-    const flushing = setInterval(() => this.flush(), FLUSH);
+    const sending = setInterval(() => this.send(), TICK_MS);
+    const flushing = setInterval(() => this.flush(), FLUSH_INTERVAL_MS);
     // The parent process has exited.
     process.stdout.on("error", () => process.exit(1));
     process.stdin.resume().on("end", () => {
@@ -38,7 +38,7 @@ class Client {
         clearInterval(closing);
         clearInterval(flushing);
         this.flush();
-      }, TICK);
+      }, TICK_MS);
     });
   }
 
@@ -63,7 +63,12 @@ class Client {
       isRecorded = true;
       clearTimeout(timer);
       this.open--;
-      const row: Row = [index, round(performance.timeOrigin + due), round(sent - due), round(performance.now() - sent)];
+      const row: AttemptRow = [
+        index,
+        roundToTenth(performance.timeOrigin + due),
+        roundToTenth(sent - due),
+        roundToTenth(performance.now() - sent),
+      ];
       if (error !== undefined) row.push(error);
       this.rows.push(row);
     };
@@ -82,16 +87,16 @@ class Client {
     request.on("response", (response) => {
       let body = "";
       response.setEncoding("latin1").on("data", (text: string) => (body += text));
-      response.on("end", () => record(whyWrong(target, response.statusCode, body)));
-      response.on("error", (error) => record(words(error)));
+      response.on("end", () => record(describeBadResponse(target, response.statusCode, body)));
+      response.on("error", (error) => record(describeRequestError(error)));
     });
-    request.on("error", (error) => record(words(error)));
+    request.on("error", (error) => record(describeRequestError(error)));
     request.end();
   }
 
   private flush(): void {
     const { user, system } = process.cpuUsage();
-    const batch: Batch = { rows: this.rows, cpu: (user + system) / 1e6 };
+    const batch: AttemptBatch = { rows: this.rows, cpu: (user + system) / 1e6 };
     this.rows = [];
     process.stdout.write(`${JSON.stringify(batch)}\n`);
   }
@@ -101,10 +106,10 @@ class Client {
  * Timer intervals in milliseconds. Node.js timers are no finer than 1 ms, so requests due within one tick are sent
  * together.
  */
-const TICK = 1;
-const FLUSH = 100;
+const TICK_MS = 1;
+const FLUSH_INTERVAL_MS = 100;
 
-function whyWrong(
+function describeBadResponse(
   { status, statusPattern, contains }: ClientTarget,
   actualStatus: number | undefined,
   body: string,
@@ -117,11 +122,11 @@ function whyWrong(
 }
 
 /** Describes an error without addresses or ports, so that errors of the same kind can be grouped. */
-function words(error: NodeJS.ErrnoException): string {
+function describeRequestError(error: NodeJS.ErrnoException): string {
   return error.code === undefined ? error.message : `${error.syscall ?? ""} ${error.code}`.trim();
 }
 
-function round(milliseconds: number): number {
+function roundToTenth(milliseconds: number): number {
   return Math.round(milliseconds * 10) / 10;
 }
 
@@ -129,7 +134,7 @@ function round(milliseconds: number): number {
  * Raises the CPU priority, so that scheduling delays are not mistaken for cluster outages. With autogroup scheduling
  * (sched(7)), the session's priority must be raised too, or the process priority only counts within the session.
  */
-function prefer(): void {
+function raisePriority(): void {
   try {
     setPriority(constants.priority.PRIORITY_HIGH);
     writeFileSync("/proc/self/autogroup", String(constants.priority.PRIORITY_HIGH));
@@ -138,5 +143,5 @@ function prefer(): void {
   }
 }
 
-prefer();
-new Client(JSON.parse(process.argv[2]!) as Orders).run();
+raisePriority();
+new TrafficClient(JSON.parse(process.argv[2]!) as TrafficClientConfig).run();

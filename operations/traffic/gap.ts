@@ -1,5 +1,5 @@
 /** One request, sent over a new connection. */
-export interface Attempt {
+export interface RequestAttempt {
   url: string;
   /** When the request was due, in Unix milliseconds. An overloaded client may send it later. */
   at: number;
@@ -12,7 +12,7 @@ export interface Attempt {
   error?: string;
 }
 
-export interface Gap {
+export interface TrafficGap {
   sent: number;
   failed: number;
   /** The longest time between the starts of two consecutive successful requests, in milliseconds. */
@@ -23,9 +23,9 @@ export interface Gap {
  * A request slower than this many milliseconds hit an outage, even if it succeeded: TCP retransmits a lost SYN after 1
  * s (RFC 6298).
  */
-export const RETRANSMITTED = 900;
+export const RETRANSMISSION_THRESHOLD_MS = 900;
 
-export function gapOf(attempts: readonly Attempt[]): Gap {
+export function measureGap(attempts: readonly RequestAttempt[]): TrafficGap {
   const successful = attempts
     .filter(({ ok }) => ok)
     .map(({ at }) => at)
@@ -38,12 +38,12 @@ export function gapOf(attempts: readonly Attempt[]): Gap {
 }
 
 /** Measures the gap for each URL, in the order of their first requests. */
-export function gapsByUrl(attempts: readonly Attempt[]): Map<string, Gap> {
-  const byUrl = new Map<string, Attempt[]>();
+export function measureGapsByUrl(attempts: readonly RequestAttempt[]): Map<string, TrafficGap> {
+  const byUrl = new Map<string, RequestAttempt[]>();
   for (const attempt of attempts) {
     const urlAttempts = byUrl.get(attempt.url);
     if (urlAttempts) urlAttempts.push(attempt);
     else byUrl.set(attempt.url, [attempt]);
   }
-  return new Map([...byUrl].map(([url, each]) => [url, gapOf(each)]));
+  return new Map([...byUrl].map(([url, each]) => [url, measureGap(each)]));
 }

@@ -1,24 +1,24 @@
-import { type Attempt, type Gap, gapOf, RETRANSMITTED } from "./gap";
+import { type RequestAttempt, type TrafficGap, measureGap, RETRANSMISSION_THRESHOLD_MS } from "./gap";
 
 /** Request statistics for one or more targets. Times are in milliseconds. */
-export interface Summary extends Gap {
+export interface TrafficSummary extends TrafficGap {
   /** The duration of the slowest successful request. */
   slowest: number;
   /** The number of successful requests that were slow enough to imply a TCP retransmission. */
   retransmitted: number;
 }
 
-export function summaryOf(attempts: readonly Attempt[]): Summary {
+export function summarizeAttempts(attempts: readonly RequestAttempt[]): TrafficSummary {
   const durations = attempts.filter(({ ok }) => ok).map(({ milliseconds }) => milliseconds);
   return {
-    ...gapOf(attempts),
+    ...measureGap(attempts),
     slowest: Math.round(durations.reduce((worst, each) => Math.max(worst, each), 0)),
-    retransmitted: durations.filter((each) => each > RETRANSMITTED).length,
+    retransmitted: durations.filter((each) => each > RETRANSMISSION_THRESHOLD_MS).length,
   };
 }
 
 /** A series of failures with the same URL and error, each within a second of the previous one. */
-export interface Failure {
+export interface FailureSeries {
   url: string;
   error: string;
   count: number;
@@ -28,8 +28,8 @@ export interface Failure {
 }
 
 /** Groups failed attempts into series. The attempts must be sorted by due time. */
-export function failuresOf(attempts: readonly Attempt[]): Failure[] {
-  const failures: Failure[] = [];
+export function groupFailures(attempts: readonly RequestAttempt[]): FailureSeries[] {
+  const failures: FailureSeries[] = [];
   for (const { url, at, ok, error = "" } of attempts) {
     if (ok) continue;
     const series = failures.findLast((each) => each.url === url && each.error === error && at - each.last < 1000);

@@ -4,10 +4,10 @@ import { join } from "node:path";
 import { createInterface } from "node:readline";
 import type { Readable, Writable } from "node:stream";
 import { IS_INSTALLED } from "../../clients/project";
-import type { Attempt } from "./gap";
-import type { Batch, Orders } from "./protocol";
+import type { RequestAttempt } from "./gap";
+import type { AttemptBatch, TrafficClientConfig } from "./protocol";
 
-export interface Target {
+export interface TrafficTarget {
   url: string;
   /** A PEM file with the CA that must have signed the certificate. Default: the CAs that Node.js trusts. */
   caFile?: string;
@@ -34,7 +34,9 @@ export interface TrafficOptions {
 }
 
 /** The arguments that make Node.js run the client: compiled in the installed package, or from its source. */
-const CLIENT = IS_INSTALLED ? [join(__dirname, "client.js")] : ["--import", "tsx", join(__dirname, "client.ts")];
+const CLIENT_ARGUMENTS = IS_INSTALLED
+  ? [join(__dirname, "client.js")]
+  : ["--import", "tsx", join(__dirname, "client.ts")];
 
 /**
  * Generates continuous traffic from a child process. Each request uses a new connection without TLS resumption, and is
@@ -42,7 +44,7 @@ const CLIENT = IS_INSTALLED ? [join(__dirname, "client.js")] : ["--import", "tsx
  * and {@link lag} reports the delay.
  */
 export class Traffic {
-  readonly attempts: Attempt[] = [];
+  readonly attempts: RequestAttempt[] = [];
   /** The CPU time that the client has used so far, in seconds. */
   cpu = 0;
   /** Successes since the last failure, by target. */
@@ -52,11 +54,11 @@ export class Traffic {
   private stopped = false;
 
   private constructor(
-    readonly targets: readonly Target[],
+    readonly targets: readonly TrafficTarget[],
     { perSecond, timeout = 800, via = (file, ...args) => [file, args] }: TrafficOptions,
   ) {
     this.streaks = targets.map(() => 0);
-    const clientConfig: Orders = {
+    const clientConfig: TrafficClientConfig = {
       targets: targets.map(({ url, caFile, servername, status = 200, statusPattern, contains }) => ({
         url,
         status,
@@ -68,7 +70,7 @@ export class Traffic {
       perSecond,
       timeout,
     };
-    const [file, args] = via(process.execPath, ...CLIENT, JSON.stringify(clientConfig));
+    const [file, args] = via(process.execPath, ...CLIENT_ARGUMENTS, JSON.stringify(clientConfig));
     // The client exits when its stdin closes, so it never outlives this process, even after a kill.
     this.child = spawn(file, args, {
       stdio: ["pipe", "pipe", "inherit"],
@@ -79,7 +81,7 @@ export class Traffic {
     this.child.stdin.on("error", () => undefined);
     const outputRead = new Promise<void>((resolve) => {
       createInterface({ input: this.child.stdout })
-        .on("line", (line) => this.take(JSON.parse(line) as Batch))
+        .on("line", (line) => this.recordBatch(JSON.parse(line) as AttemptBatch))
         .on("close", resolve);
     });
     this.closed = new Promise((resolve, reject) => {
@@ -93,12 +95,12 @@ export class Traffic {
     this.closed.catch(() => undefined);
   }
 
-  static start(targets: readonly Target[], options: TrafficOptions): Traffic {
+  static start(targets: readonly TrafficTarget[], options: TrafficOptions): Traffic {
     return new Traffic(targets, options);
   }
 
   /** Whether the last `count` requests to every target succeeded. */
-  steady(count: number): boolean {
+  isSteady(count: number): boolean {
     return this.streaks.every((streak) => streak >= count);
   }
 
@@ -108,14 +110,14 @@ export class Traffic {
   }
 
   /** Stops the client after its open requests finish. Returns all attempts, sorted by due time. */
-  async stop(): Promise<Attempt[]> {
+  async stop(): Promise<RequestAttempt[]> {
     if (!this.stopped) this.child.stdin.end();
     this.stopped = true;
     await this.closed;
     return this.attempts.sort((a, b) => a.at - b.at);
   }
 
-  private take({ rows, cpu }: Batch): void {
+  private recordBatch({ rows, cpu }: AttemptBatch): void {
     this.cpu = cpu;
     for (const [target, at, late, milliseconds, error] of rows) {
       const ok = error === undefined;

@@ -1,44 +1,50 @@
 import type { Role } from "../../core/plan/servers";
 import { ENGINES } from "../../core/tiers/database/engines";
-import { SILENT } from "./checks/services";
-import type { Copy } from "./databaseCopies";
-import { DISK, type Finding, LOST_DATABASE, LOST_DATABASES, REPAIR } from "./finding";
-import type { Deployed } from "../../clients/pulumi/deployed";
-import type { Step } from "../../clients/pulumi/previewSteps";
-import { COMMAND, INSTANCE, machineOf, roleOf, typeOf } from "../../clients/pulumi/resources";
+import { NOT_RESPONDING } from "./checks/services";
+import type { DatabaseCopy } from "./databaseCopies";
+import { DISK_SUBJECT, type Finding, LOST_DATABASE_HINT, DATABASE_OUTAGE_HINT, REPAIR_COMMAND } from "./finding";
+import type { DeployedCluster } from "../../clients/pulumi/deployed";
+import type { PreviewStep } from "../../clients/pulumi/previewSteps";
+import {
+  REMOTE_COMMAND_TYPE,
+  INSTANCE_TYPE,
+  getResourceMachineId,
+  getUrnRole,
+  getUrnType,
+} from "../../clients/pulumi/resources";
 
 /** The effect of a Pulumi run on one server. */
-export interface Consequence {
+export interface ServerEffect {
   name: string;
   role: Role;
   does: "delete" | "replace" | "make" | "resize" | "push";
 }
 
 /** Reduces the steps of a preview to one effect per affected server, sorted by server name. */
-export function consequences(steps: readonly Step[], { machines }: Deployed): Consequence[] {
-  const byServer = new Map<string, Consequence>();
+export function listServerEffects(steps: readonly PreviewStep[], { machines }: DeployedCluster): ServerEffect[] {
+  const byServer = new Map<string, ServerEffect>();
   for (const { op, urn, diffReasons = [] } of steps) {
-    const role = roleOf(urn);
-    const resized = op === "update" && typeOf(urn) === INSTANCE && diffReasons.includes("flavorName");
-    const does = resized ? "resize" : effect(op, typeOf(urn));
+    const role = getUrnRole(urn);
+    const resized = op === "update" && getUrnType(urn) === INSTANCE_TYPE && diffReasons.includes("flavorName");
+    const does = resized ? "resize" : classifyStep(op, getUrnType(urn));
     if (role === undefined || does === undefined) continue;
-    const id = machineOf({ urn, type: typeOf(urn) });
+    const id = getResourceMachineId({ urn, type: getUrnType(urn) });
     const name = machines.find((machine) => machine.id === id)?.name ?? id;
     const previous = byServer.get(id)?.does;
-    byServer.set(id, { name, role, does: previous === undefined ? does : stronger(previous, does) });
+    byServer.set(id, { name, role, does: previous === undefined ? does : combineEffects(previous, does) });
   }
   return [...byServer.values()].sort((a, b) => (a.name < b.name ? -1 : 1));
 }
 
-function effect(op: string, type: string): Consequence["does"] | undefined {
-  if (type === COMMAND) return op === "delete" ? undefined : "push";
-  if (type !== INSTANCE) return undefined;
+function classifyStep(op: string, type: string): ServerEffect["does"] | undefined {
+  if (type === REMOTE_COMMAND_TYPE) return op === "delete" ? undefined : "push";
+  if (type !== INSTANCE_TYPE) return undefined;
   if (op === "create") return "make";
   if (op === "delete") return "delete";
   return op === "replace" || op === "create-replacement" || op === "delete-replaced" ? "replace" : undefined;
 }
 
-function stronger(a: Consequence["does"], b: Consequence["does"]): Consequence["does"] {
+function combineEffects(a: ServerEffect["does"], b: ServerEffect["does"]): ServerEffect["does"] {
   const both = new Set([a, b]);
   if (both.has("replace") || (both.has("delete") && both.has("make"))) return "replace";
   return (["delete", "make", "resize", "push"] as const).find((does) => both.has(does))!;
@@ -47,7 +53,7 @@ function stronger(a: Consequence["does"], b: Consequence["does"]): Consequence["
 /**
  * Describes the planned effects: which servers are stopped, deleted or recreated, and which databases are redeployed.
  */
-export function announced(consequences: readonly Consequence[], findings: readonly Finding[]): string[] {
+export function describeServerEffects(consequences: readonly ServerEffect[], findings: readonly Finding[]): string[] {
   return consequences.flatMap(({ name, role, does }) => {
     switch (does) {
       case "delete":
@@ -59,7 +65,7 @@ export function announced(consequences: readonly Consequence[], findings: readon
       case "resize":
         return [`${name} will be stopped and resized to another flavor`];
       case "push":
-        return role === "database" ? [`${name} will be redeployed: ${pushed(name, findings)}`] : [];
+        return role === "database" ? [`${name} will be redeployed: ${describeDatabaseRedeploy(name, findings)}`] : [];
       default:
         return does satisfies never;
     }
@@ -67,12 +73,12 @@ export function announced(consequences: readonly Consequence[], findings: readon
 }
 
 /** Describes how redeploying affects the database on this server. */
-function pushed(name: string, findings: readonly Finding[]): string {
+function describeDatabaseRedeploy(name: string, findings: readonly Finding[]): string {
   const serverFindings = findings.filter(({ where }) => where === name);
-  if (serverFindings.some(({ check, found }) => check === "databases" && found.endsWith(SILENT)))
+  if (serverFindings.some(({ check, found }) => check === "databases" && found.endsWith(NOT_RESPONDING)))
     return "the database will be started";
   const files = serverFindings.filter(({ check }) => check === "files").map(({ what }) => what);
-  if (files.includes(DISK)) return "the database will copy all data from another node";
+  if (files.includes(DISK_SUBJECT)) return "the database will copy all data from another node";
   const restarts = Object.values(ENGINES).some(({ restartsFor }) => files.some(restartsFor));
   return restarts ? "the database will be restarted" : "the database keeps running if it is synced";
 }
@@ -82,39 +88,49 @@ function pushed(name: string, findings: readonly Finding[]): string {
  *
  * @param dataRisk why the authoritative copy of the data is unclear, if it is
  */
-export function objection(
-  consequences: readonly Consequence[],
-  copies: readonly Copy[],
+export function checkRepairSafety(
+  consequences: readonly ServerEffect[],
+  copies: readonly DatabaseCopy[],
   dataRisk: string | undefined,
   { replaceServers }: { replaceServers: boolean },
 ): string | undefined {
   const resized = consequences.filter(({ does }) => does === "resize");
   if (resized.length > 0)
-    return refused(
-      `${names(resized)} would be stopped and resized, because the flavor was changed outside Pulumi`,
+    return formatRepairRefusal(
+      `${joinServerNames(resized)} would be stopped and resized, because the flavor was changed outside Pulumi`,
       "To keep the new flavor, put it into the stack file and run `pulumi up --refresh`. To revert it, run `pulumi refresh`, then `pulumi up`",
     );
   const databases = consequences.filter(({ role }) => role === "database");
-  const deletesServer = (each: Consequence): boolean => each.does === "delete" || each.does === "replace";
+  const deletesServer = (each: ServerEffect): boolean => each.does === "delete" || each.does === "replace";
   const deleted = databases.filter(deletesServer);
-  if (deleted.length > 0) return refused(`${names(deleted)} would be deleted, with its data`, LOST_DATABASE);
+  if (deleted.length > 0)
+    return formatRepairRefusal(`${joinServerNames(deleted)} would be deleted, with its data`, LOST_DATABASE_HINT);
   if (dataRisk !== undefined && databases.length > 0) {
-    return refused(`${dataRisk}, and ${names(databases)} would be redeployed`, LOST_DATABASES);
+    return formatRepairRefusal(
+      `${dataRisk}, and ${joinServerNames(databases)} would be redeployed`,
+      DATABASE_OUTAGE_HINT,
+    );
   }
   const withoutDonor = databases.find(
     ({ name, does }) => does === "make" && !copies.some((copy) => copy.synced && copy.name !== name),
   );
   if (withoutDonor)
-    return refused(`${withoutDonor.name} would be recreated while no other database is synced`, LOST_DATABASES);
+    return formatRepairRefusal(
+      `${withoutDonor.name} would be recreated while no other database is synced`,
+      DATABASE_OUTAGE_HINT,
+    );
   const servers = consequences.filter((each) => each.role !== "database" && deletesServer(each));
   if (servers.length === 0 || replaceServers) return undefined;
-  return refused(`${names(servers)} would be deleted`, `To allow that, run: ${REPAIR} --replace-servers`);
+  return formatRepairRefusal(
+    `${joinServerNames(servers)} would be deleted`,
+    `To allow that, run: ${REPAIR_COMMAND} --replace-servers`,
+  );
 }
 
-function refused(reason: string, hint: string): string {
+function formatRepairRefusal(reason: string, hint: string): string {
   return `Repair refused, and nothing was changed: ${reason}. ${hint}`;
 }
 
-function names(effects: readonly Consequence[]): string {
+function joinServerNames(effects: readonly ServerEffect[]): string {
   return effects.map(({ name }) => name).join(", ");
 }

@@ -1,9 +1,9 @@
 import { deployedEngine } from "../../core/tiers/database/engines";
-import type { Deployed } from "../../clients/pulumi/deployed";
-import type { Look } from "./checks/vrrp";
+import type { DeployedCluster } from "../../clients/pulumi/deployed";
+import type { InspectedServer } from "./checks/vrrp";
 
 /** The replication state of one database server. */
-export interface Copy {
+export interface DatabaseCopy {
   name: string;
   /** Whether the server could be inspected. */
   seen: boolean;
@@ -15,12 +15,12 @@ export interface Copy {
 }
 
 /** Returns the state of every database server whose configuration has been deployed. */
-export function copiesOf({ machines }: Deployed, looks: readonly Look[]): Copy[] {
+export function listDatabaseCopies({ machines }: DeployedCluster, looks: readonly InspectedServer[]): DatabaseCopy[] {
   return machines
     .filter(({ role, commands }) => role === "database" && commands.config !== undefined)
     .map(({ name, files }) => {
       const status = looks.find(({ machine }) => machine.name === name)?.facts.database;
-      const state = status && deployedEngine(files)?.engine.read(status);
+      const state = status && deployedEngine(files)?.engine.parseStatus(status);
       return {
         name,
         seen: status !== undefined,
@@ -34,23 +34,26 @@ export function copiesOf({ machines }: Deployed, looks: readonly Look[]): Copy[]
 /**
  * Explains why an operator must decide which copy of the data is authoritative. Returns undefined if there is no doubt.
  */
-export function doubt(copies: readonly Copy[]): string | undefined {
+export function describeDataRisk(copies: readonly DatabaseCopy[]): string | undefined {
   if (copies.length === 0) return undefined;
   const synced = copies.filter((each) => each.synced);
   if (synced.length === 0)
     return copies.some(({ seen }) => seen) ? "no database is synced" : "no database is reachable";
   const clusters = [...new Set(copies.flatMap(({ cluster }) => cluster ?? []))];
   if (clusters.length > 1) {
-    const memberships = clusters.map((id) => `${namesOf(copies.filter(({ cluster }) => cluster === id))} in ${id}`);
+    const memberships = clusters.map(
+      (id) => `${joinCopyNames(copies.filter(({ cluster }) => cluster === id))} in ${id}`,
+    );
     return `the databases are in ${clusters.length} clusters: ${memberships.join("; ")}`;
   }
   // Estimate the number of partitions: each node of an n-node partition counts as 1/n. The sum can be fractional,
   // because nodes notice a joining node at different times.
   const components = synced.reduce((sum, { size }) => sum + 1 / Math.max(size, 1), 0);
-  if (components >= 1.5) return `the databases accept writes in separate partitions (split brain): ${namesOf(synced)}`;
+  if (components >= 1.5)
+    return `the databases accept writes in separate partitions (split brain): ${joinCopyNames(synced)}`;
   return undefined;
 }
 
-function namesOf(copies: readonly Copy[]): string {
+function joinCopyNames(copies: readonly DatabaseCopy[]): string {
   return copies.map(({ name }) => name).join(", ");
 }

@@ -1,8 +1,8 @@
-import type { Part } from "../../clients/pulumi/pushedFiles";
+import type { DeploymentPart } from "../../clients/pulumi/pushedFiles";
 
 /** How `--repair` fixes a finding. A finding without a repair needs manual action. */
-export type Repair =
-  | { kind: "push"; part: Part }
+export type RepairMethod =
+  | { kind: "push"; part: DeploymentPart }
   /** Deploy scripts, secrets and configuration to a server with an empty disk. */
   | { kind: "push-all" }
   /** Restore cloud resources with `pulumi up --refresh`. */
@@ -14,7 +14,7 @@ export type Repair =
   /** Delete a security group rule that Pulumi does not manage, through the Neutron API. */
   | { kind: "delete-rule"; id: string };
 
-export const CHECKS = [
+export const VERIFY_CHECKS = [
   "reachability",
   "files",
   "daemons",
@@ -37,10 +37,10 @@ export const CHECKS = [
   "stack",
 ] as const;
 
-export type Check = (typeof CHECKS)[number];
+export type VerifyCheck = (typeof VERIFY_CHECKS)[number];
 
 /** Drift in one of these checks means that the server may be unable to carry the service alone. */
-export const SERVING: readonly Check[] = [
+export const SERVING_CHECKS: readonly VerifyCheck[] = [
   "reachability",
   "daemons",
   "firewall",
@@ -53,7 +53,7 @@ export const SERVING: readonly Check[] = [
 
 /** One difference between the deployed and the actual state. It never contains a secret. */
 export interface Finding {
-  check: Check;
+  check: VerifyCheck;
   /** A server's host name, a URL, `cloud` or `stack`. */
   where: string;
   /** The affected file, unit, address, port or rule. */
@@ -64,29 +64,32 @@ export interface Finding {
   found: string;
   /** How to fix the finding. The field name is part of the JSON output. */
   mend: string;
-  repair?: Repair;
+  repair?: RepairMethod;
 }
 
 /** The `what` of a finding about an interrupted `pulumi up` that leaves nothing but unchanged files to redeploy. */
-export const LAST_RUN = "last pulumi up";
+export const LAST_RUN_SUBJECT = "last pulumi up";
 
 /** The `what` of a finding about a Pulumi state that does not match the cloud. `ha-cluster recover run` fixes that. */
-export const STATE = "state";
+export const STATE_SUBJECT = "state";
 
 /** The `what` of a finding about a cloud server as a whole. */
-export const SERVER = "server";
+export const SERVER_SUBJECT = "server";
 
 /** The `what` of a finding about a server that has lost all deployed files. */
-export const DISK = "disk";
+export const DISK_SUBJECT = "disk";
 
-export const REPAIR = "ha-cluster verify --repair";
+export const REPAIR_COMMAND = "ha-cluster verify --repair";
 
 /** Hints for the cases in which an operator must decide before a database server is recreated or started. */
-export const LOST_DATABASE = "See docs/recover-a-database.md";
-export const LOST_DATABASES =
+export const LOST_DATABASE_HINT = "See docs/recover-a-database.md";
+export const DATABASE_OUTAGE_HINT =
   "If no database accepts writes, start any stopped database servers, then run `ha-cluster recover database`. See docs/recover-a-database.md";
 
 /** Creates a drift finding that `--repair` fixes by redeploying `part` to the server. */
-export function pushable(part: Part, finding: Omit<Finding, "severity" | "mend" | "repair">): Finding {
-  return { ...finding, severity: "drift", mend: REPAIR, repair: { kind: "push", part } };
+export function createRedeployFinding(
+  part: DeploymentPart,
+  finding: Omit<Finding, "severity" | "mend" | "repair">,
+): Finding {
+  return { ...finding, severity: "drift", mend: REPAIR_COMMAND, repair: { kind: "push", part } };
 }

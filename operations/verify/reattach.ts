@@ -2,33 +2,38 @@ import type { Fleet } from "../../clients/ssh/fleet";
 import { interruption } from "../../clients/interruption";
 import { until } from "../../clients/poll";
 import type { Stack } from "../../clients/pulumi/stack";
-import { type Deployed, type DeployedMachine, readDeployed, fleetOf } from "../../clients/pulumi/deployed";
+import {
+  type DeployedCluster,
+  type DeployedMachine,
+  readDeployedCluster,
+  openDeployedFleet,
+} from "../../clients/pulumi/deployed";
 import { openCloud } from "../../clients/openstack/session";
 import { Nova } from "../../clients/openstack/nova";
 
 /** A server and the ports that it should have, in interface order. */
-export interface Reattached {
+export interface ServerPorts {
   name: string;
   server: string;
   ports: readonly string[];
 }
 
 /** How long to wait for a server to boot and accept SSH connections. */
-const BOOT_SECONDS = 300;
+const BOOT_TIMEOUT_SECONDS = 300;
 
 /**
  * Stops cloud-init from failing after a port was recreated. The config drive still lists the MAC address of the old
  * port, so cloud-init fails at every boot even with network configuration disabled (stages.py,
  * _find_networking_config). The `upgraded-network` file makes it skip reading the network data.
  */
-const LEAVES_NETWORKS_ALONE = `if [ -d /var/lib/cloud/data ]; then
+const CLOUD_INIT_WORKAROUND = `if [ -d /var/lib/cloud/data ]; then
     : >/var/lib/cloud/data/upgraded-network
     timeout 60 systemctl is-system-running --wait >/dev/null || :
     systemctl reset-failed cloud-init-local.service cloud-init.service 2>/dev/null || :
 fi`;
 
 /** Longer than Nova's timeout for a graceful shutdown. */
-const POWER_SECONDS = 300;
+const POWER_TIMEOUT_SECONDS = 300;
 
 /**
  * Stops a server, attaches its missing ports and starts it again. Interface names follow the order of the ports in
@@ -39,8 +44,8 @@ const POWER_SECONDS = 300;
  *
  * @throws the cloud's error. If attaching or detaching fails, the server is still started with the ports that it has.
  */
-export async function reattach(
-  { name, server, ports }: Reattached,
+export async function reattachPorts(
+  { name, server, ports }: ServerPorts,
   nova: Pick<Nova, "status" | "start" | "stop" | "portsOf" | "attach" | "detach">,
   intervalMs = 500,
 ): Promise<void> {
@@ -49,7 +54,7 @@ export async function reattach(
       `${name} to be ${wanted}`,
       () => nova.status(server),
       (actual) => actual === wanted,
-      { seconds: POWER_SECONDS, every: intervalMs },
+      { seconds: POWER_TIMEOUT_SECONDS, every: intervalMs },
     );
   const waitForPort = (port: string, wanted: boolean): Promise<string[]> =>
     until(
@@ -89,22 +94,22 @@ export async function reattach(
  *
  * @throws if a port was not created, a cloud request fails, or a server is unreachable afterwards
  */
-export async function giveBack(stack: Stack, names: readonly string[]): Promise<void> {
-  const deployed = await readDeployed(stack);
+export async function restoreServerPorts(stack: Stack, names: readonly string[]): Promise<void> {
+  const deployed = await readDeployedCluster(stack);
   const nova = new Nova(await openCloud(stack, deployed));
-  const fleet = fleetOf(deployed);
+  const fleet = openDeployedFleet(deployed);
   try {
     const errors: unknown[] = [];
     for (const name of names) {
       interruption.throwIfAborted();
       const machine = deployed.machines.find((each) => each.name === name)!;
       try {
-        await reattach(withPorts(machine), nova);
+        await reattachPorts(getServerPorts(machine), nova);
         await until(
           `${name} to become reachable after its ports were reattached`,
-          () => reachedBy(fleet, name, deployed),
+          () => tryCloudInitWorkaround(fleet, name, deployed),
           (reached) => reached,
-          { seconds: BOOT_SECONDS, every: 1000 },
+          { seconds: BOOT_TIMEOUT_SECONDS, every: 1000 },
         );
       } catch (error) {
         errors.push(error);
@@ -119,7 +124,7 @@ export async function giveBack(stack: Stack, names: readonly string[]): Promise<
   }
 }
 
-function withPorts({ name, server, ports }: DeployedMachine): Reattached {
+function getServerPorts({ name, server, ports }: DeployedMachine): ServerPorts {
   const untracked = ports.filter(({ urn }) => urn === undefined).map((port) => port.name);
   if (server === undefined || untracked.length > 0)
     throw new Error(
@@ -132,10 +137,10 @@ function withPorts({ name, server, ports }: DeployedMachine): Reattached {
  * Runs the cloud-init workaround through the usual jump host, then through each load balancer, until one attempt
  * succeeds.
  */
-async function reachedBy(fleet: Fleet, name: string, { machines }: Deployed): Promise<boolean> {
+async function tryCloudInitWorkaround(fleet: Fleet, name: string, { machines }: DeployedCluster): Promise<boolean> {
   const jumpOptions = machines.filter(({ role }) => role === "load-balancer").map((each) => ({ by: each.name }));
-  for (const route of [{}, ...(fleet.jump(name) === undefined ? [] : jumpOptions)]) {
-    if ((await fleet.run(name, LEAVES_NETWORKS_ALONE, { seconds: 90, ...route })).code === 0) return true;
+  for (const route of [{}, ...(fleet.getJumpHost(name) === undefined ? [] : jumpOptions)]) {
+    if ((await fleet.run(name, CLOUD_INIT_WORKAROUND, { seconds: 90, ...route })).code === 0) return true;
   }
   return false;
 }

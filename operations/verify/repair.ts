@@ -1,21 +1,21 @@
 import { SWITCHES } from "../../core/base/switches";
 import type { ExecOptions } from "../../clients/exec";
 import type { Stack } from "../../clients/pulumi/stack";
-import { ACTIVE } from "./checks/daemons";
-import { announced, consequences, objection } from "./consequences";
-import { copiesOf, doubt } from "./databaseCopies";
-import { type Finding, LAST_RUN, LOST_DATABASES, STATE } from "./finding";
+import { UNIT_ACTIVE } from "./checks/daemons";
+import { describeServerEffects, listServerEffects, checkRepairSafety } from "./consequences";
+import { listDatabaseCopies, describeDataRisk } from "./databaseCopies";
+import { type Finding, LAST_RUN_SUBJECT, DATABASE_OUTAGE_HINT, STATE_SUBJECT } from "./finding";
 import { openCloud } from "../../clients/openstack/session";
-import { type Deployed, type DeployedMachine, fleetOf } from "../../clients/pulumi/deployed";
-import { readPlanned } from "../../clients/pulumi/previewSteps";
+import { type DeployedCluster, type DeployedMachine, openDeployedFleet } from "../../clients/pulumi/deployed";
+import { previewUp } from "../../clients/pulumi/previewSteps";
 import { Neutron } from "../../clients/openstack/neutron";
-import { INSTANCE, PORT } from "../../clients/pulumi/resources";
-import { giveBack } from "./reattach";
-import type { Verdict } from "./verify";
+import { INSTANCE_TYPE, PORT_TYPE } from "../../clients/pulumi/resources";
+import { restoreServerPorts } from "./reattach";
+import type { VerifyResult } from "./verify";
 import { ROLES } from "../../core/plan/servers";
 
 /** The actions of one repair round. */
-export interface Repairs {
+export interface RepairPlan {
   /** IDs of the security group rules to delete. */
   rules: string[];
   /** Servers whose maintenance marker must be removed. */
@@ -36,7 +36,7 @@ export interface Repairs {
  * If a server lacks a port, all redeployments wait for the next round. They would fail on that server and on those that
  * use it as a jump host.
  */
-export function planRepairs(findings: readonly Finding[], { machines }: Deployed): Repairs {
+export function planRepairs(findings: readonly Finding[], { machines }: DeployedCluster): RepairPlan {
   const rules: string[] = [];
   const marked: string[] = [];
   const replaced = new Set<string>();
@@ -61,7 +61,8 @@ export function planRepairs(findings: readonly Finding[], { machines }: Deployed
     .sort((a, b) => ROLES.indexOf(a.role) - ROLES.indexOf(b.role))
     .map(({ name }) => name);
   if (attach.length > 0) replaced.clear();
-  if (attach.length > 0 && isAhead(findings)) return portsAlone({ rules, marked, attach }, machines, needsNewPort);
+  if (attach.length > 0 && hasPendingChanges(findings))
+    return planPortRepairs({ rules, marked, attach }, machines, needsNewPort);
   if (!refresh && replaced.size === 0) return { rules, marked, attach };
   const options = [...replaced].sort().flatMap((urn) => ["--replace", urn]);
   return { rules, marked, attach, up: [...(refresh ? ["--refresh"] : []), ...options] };
@@ -70,7 +71,7 @@ export function planRepairs(findings: readonly Finding[], { machines }: Deployed
 /**
  * Whether `pulumi up` would do more than repair, because the stack file has changed or the last run was interrupted.
  */
-function isAhead(findings: readonly Finding[]): boolean {
+function hasPendingChanges(findings: readonly Finding[]): boolean {
   return findings.some(({ check, severity }) => check === "stack" && severity === "warning");
 }
 
@@ -78,16 +79,16 @@ function isAhead(findings: readonly Finding[]): boolean {
  * Plans a run that only creates ports. With pending changes, a full `pulumi up` would deploy to all servers and fail on
  * the disconnected ones. Ports that are missing from the state come first, because a refresh cannot target them.
  */
-function portsAlone(
-  { rules, marked, attach }: Repairs,
+function planPortRepairs(
+  { rules, marked, attach }: RepairPlan,
   machines: readonly DeployedMachine[],
   needsNewPort: ReadonlySet<string>,
-): Repairs {
+): RepairPlan {
   const lost = machines.filter(({ name }) => needsNewPort.has(name));
   const untracked = lost.filter(({ ports }) => ports.some(({ urn }) => urn === undefined));
   const targeted = untracked.length > 0 ? untracked : lost;
   const deferred = lost.filter((each) => !targeted.includes(each)).map(({ name }) => name);
-  const targets = targeted.flatMap(portUrns).flatMap((urn) => ["--target", urn]);
+  const targets = targeted.flatMap(listPortUrns).flatMap((urn) => ["--target", urn]);
   const up = [...(untracked.length > 0 ? [] : ["--refresh"]), ...targets];
   return {
     ...{ rules, marked, attach: attach.filter((name) => !deferred.includes(name)) },
@@ -95,8 +96,8 @@ function portsAlone(
   };
 }
 
-function portUrns({ name, server, ports }: DeployedMachine): string[] {
-  const urnPrefix = server?.urn.replace(INSTANCE, PORT) ?? "";
+function listPortUrns({ name, server, ports }: DeployedMachine): string[] {
+  const urnPrefix = server?.urn.replace(INSTANCE_TYPE, PORT_TYPE) ?? "";
   return ports.map((port) => `${urnPrefix}${port.name.slice(name.length)}`);
 }
 
@@ -104,7 +105,7 @@ function portUrns({ name, server, ports }: DeployedMachine): string[] {
  * Returns the reason to refuse a repair that would also roll out pending changes. Missing ports can be repaired
  * regardless.
  */
-export function refusal(findings: readonly Finding[]): string | undefined {
+export function describeRepairRefusal(findings: readonly Finding[]): string | undefined {
   const reason = describeStackMismatch(findings, "a repair");
   return reason === undefined ? undefined : `Repair refused: ${reason}`;
 }
@@ -114,21 +115,21 @@ export function describeStackMismatch(
   findings: readonly Finding[],
   action: "a repair" | "a replacement",
 ): string | undefined {
-  const mismatches = findings.filter(({ check, what }) => check === "stack" && what !== LAST_RUN);
-  const stack = mismatches.find(({ what }) => what === STATE) ?? mismatches[0];
+  const mismatches = findings.filter(({ check, what }) => check === "stack" && what !== LAST_RUN_SUBJECT);
+  const stack = mismatches.find(({ what }) => what === STATE_SUBJECT) ?? mismatches[0];
   if (!stack) return undefined;
   if (stack.severity === "warning" && findings.some(({ repair: method }) => method?.kind === "attach"))
     return undefined;
-  if (stack.what === STATE) return `run ${stack.mend} first: ${stack.found}`;
+  if (stack.what === STATE_SUBJECT) return `run ${stack.mend} first: ${stack.found}`;
   return stack.severity === "unknown"
     ? `cannot compare the stack file with the deployed cluster: ${stack.found}`
     : `the stack file or the program has changed since the last deployment, or that deployment did not finish (${stack.found}), and ${action} would roll out those changes too. Review them with pulumi preview --diff, then run pulumi up`;
 }
 
 /** Explains why the repair skips the databases, if an operator must decide about their data. */
-export function leftAlone({ deployed, seen }: Verdict): string | undefined {
-  const reason = doubt(copiesOf(deployed, seen.looks));
-  return reason === undefined ? undefined : `The databases will not be repaired: ${reason}. ${LOST_DATABASES}`;
+export function describeSkippedDatabases({ deployed, seen }: VerifyResult): string | undefined {
+  const reason = describeDataRisk(listDatabaseCopies(deployed, seen.looks));
+  return reason === undefined ? undefined : `The databases will not be repaired: ${reason}. ${DATABASE_OUTAGE_HINT}`;
 }
 
 export interface RepairOptions extends ExecOptions {
@@ -143,31 +144,32 @@ export interface RepairOptions extends ExecOptions {
  *
  * @throws before any change if the repair is unsafe, or with Pulumi's error if `up` fails. Completed repairs are kept.
  */
-export async function repair(stack: Stack, verdict: Verdict, options: RepairOptions): Promise<void> {
+export async function runRepairRound(stack: Stack, verdict: VerifyResult, options: RepairOptions): Promise<void> {
   const { findings, deployed, seen } = verdict;
   const { rules, marked, up, attach } = planRepairs(findings, deployed);
   if (up !== undefined) {
-    const copies = copiesOf(deployed, seen.looks);
-    const effects = consequences(await readPlanned(stack, up, stack.env), deployed);
-    for (const line of announced(effects, findings)) options.say(`repair: ${line}`);
-    const reason = objection(effects, copies, doubt(copies), options);
+    const copies = listDatabaseCopies(deployed, seen.looks);
+    const effects = listServerEffects(await previewUp(stack, up, stack.env), deployed);
+    for (const line of describeServerEffects(effects, findings)) options.say(`repair: ${line}`);
+    const reason = checkRepairSafety(effects, copies, describeDataRisk(copies), options);
     if (reason !== undefined) throw new Error(reason);
   }
-  for (const name of attach) options.say(`repair: ${given(name, findings)}`);
+  for (const name of attach) options.say(`repair: ${describePortRepair(name, findings)}`);
   if (rules.length > 0) {
     const neutron = new Neutron(await openCloud(stack, deployed));
     for (const id of rules) await neutron.deleteRule(id);
   }
   if (marked.length > 0) {
-    const fleet = fleetOf(deployed);
+    const fleet = openDeployedFleet(deployed);
     try {
-      for (const name of marked) await fleet.must(name, "rm -f /run/ha-cluster/maintenance");
+      for (const name of marked) await fleet.runOrThrow(name, "rm -f /run/ha-cluster/maintenance");
     } finally {
       await fleet.close();
     }
   }
-  if (up !== undefined) await stack.up(up, { ...options, env: { ...stack.env, ...toldOf(findings, { up, attach }) } });
-  if (attach.length > 0) await giveBack(stack, attach);
+  if (up !== undefined)
+    await stack.up(up, { ...options, env: { ...stack.env, ...buildRepairEnvironment(findings, { up, attach }) } });
+  if (attach.length > 0) await restoreServerPorts(stack, attach);
 }
 
 /**
@@ -176,13 +178,13 @@ export async function repair(stack: Stack, verdict: Verdict, options: RepairOpti
  */
 function isOutage({ check, expected, repair: method }: Finding): boolean {
   if (method === undefined) return false;
-  return method.kind === "push-all" || check === "databases" || check === "stores" || expected === ACTIVE;
+  return method.kind === "push-all" || check === "databases" || check === "stores" || expected === UNIT_ACTIVE;
 }
 
 /** Returns environment variables that pass the Pulumi program what it cannot detect itself. */
-export function toldOf(
+export function buildRepairEnvironment(
   findings: readonly Finding[],
-  { up = [], attach }: Pick<Repairs, "up" | "attach">,
+  { up = [], attach }: Pick<RepairPlan, "up" | "attach">,
 ): Record<string, string> {
   const rebuilt = findings.filter(({ repair: method }) => method?.kind === "push-all");
   const outages = findings.filter(isOutage);
@@ -195,7 +197,7 @@ export function toldOf(
 }
 
 /** Describes the planned reattachment of a server's ports. */
-function given(name: string, findings: readonly Finding[]): string {
+function describePortRepair(name: string, findings: readonly Finding[]): string {
   const portFindings = findings.filter(({ where, repair: method }) => where === name && method?.kind === "attach");
   const needsNewPort = portFindings.some(({ repair: method }) => method?.kind === "attach" && method.needsNewPort);
   const ports = portFindings.map(({ what }) => what).join(", ");

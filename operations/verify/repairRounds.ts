@@ -1,17 +1,17 @@
-import { leftAlone, refusal } from "./repair";
-import { exitCode } from "./report";
-import type { Verdict } from "./verify";
+import { describeSkippedDatabases, describeRepairRefusal } from "./repair";
+import { getVerifyExitCode } from "./report";
+import type { VerifyResult } from "./verify";
 
 /** The result of a verification and its duration. */
-export interface Timed {
-  verdict: Verdict;
+export interface TimedVerification {
+  verdict: VerifyResult;
   seconds: number;
 }
 
 /** The operations that the repair loop calls. */
-export interface Hands {
-  look: () => Promise<Timed>;
-  repair: (verdict: Verdict) => Promise<void>;
+export interface RepairActions {
+  look: () => Promise<TimedVerification>;
+  repair: (verdict: VerifyResult) => Promise<void>;
   /** Prints refusals and errors. */
   say: (text: string) => void;
 }
@@ -20,12 +20,12 @@ export interface Hands {
  * Several rounds may be needed. For example, drift on a server only shows after the missing rule that blocked SSH is
  * restored.
  */
-const ROUNDS = 3;
+const MAX_REPAIR_ROUNDS = 3;
 
 /** Time for a repaired cluster to settle: health checks must pass and databases must catch up. */
 const SETTLE_SECONDS = 30;
 
-export function repairable({ verdict }: Timed): boolean {
+export function hasRepairableFindings({ verdict }: TimedVerification): boolean {
   return verdict.findings.some((finding) => finding.repair !== undefined);
 }
 
@@ -33,16 +33,16 @@ export function repairable({ verdict }: Timed): boolean {
  * Repairs until no repairable finding is left, a round fails, or the round limit is reached. Returns the last
  * verification.
  */
-export async function mended(
-  initial: Timed,
-  { look, repair, say }: Hands,
+export async function repairInRounds(
+  initial: TimedVerification,
+  { look, repair, say }: RepairActions,
   settleSeconds = SETTLE_SECONDS,
-): Promise<{ last: Timed; failed: boolean }> {
+): Promise<{ last: TimedVerification; failed: boolean }> {
   let last = initial;
-  const skipped = leftAlone(initial.verdict);
+  const skipped = describeSkippedDatabases(initial.verdict);
   if (skipped !== undefined) say(skipped);
-  for (let round = 0; round < ROUNDS && repairable(last); round++) {
-    const refused = refusal(last.verdict.findings);
+  for (let round = 0; round < MAX_REPAIR_ROUNDS && hasRepairableFindings(last); round++) {
+    const refused = describeRepairRefusal(last.verdict.findings);
     if (refused !== undefined) {
       say(refused);
       return { last, failed: true };
@@ -54,15 +54,15 @@ export async function mended(
       // Verify again, because a deployment step can fail after it has fixed the drift.
       return { last: await look(), failed: true };
     }
-    last = await settled(look, settleSeconds);
+    last = await verifyUntilSettled(look, settleSeconds);
   }
-  return { last, failed: leftAlone(last.verdict) !== undefined };
+  return { last, failed: describeSkippedDatabases(last.verdict) !== undefined };
 }
 
-async function settled(look: Hands["look"], seconds: number): Promise<Timed> {
+async function verifyUntilSettled(look: RepairActions["look"], seconds: number): Promise<TimedVerification> {
   const deadline = Date.now() + seconds * 1000;
   for (;;) {
     const result = await look();
-    if (exitCode(result.verdict.findings) !== 1 || Date.now() >= deadline) return result;
+    if (getVerifyExitCode(result.verdict.findings) !== 1 || Date.now() >= deadline) return result;
   }
 }

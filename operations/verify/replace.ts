@@ -1,30 +1,30 @@
 import { SWITCHES } from "../../core/base/switches";
-import { authorOf } from "../../clients/git";
+import { readAuthor } from "../../clients/git";
 import type { ExecOptions } from "../../clients/exec";
 import { findProjectFolder } from "../../clients/project";
 import type { Stack } from "../../clients/pulumi/stack";
-import { locksIn } from "../recover/lock";
-import { drainedOn } from "./checks/drained";
-import { announced, consequences } from "./consequences";
-import { type Copy, copiesOf, doubt } from "./databaseCopies";
-import { LOST_DATABASES, SERVING } from "./finding";
-import { type Deployed, type DeployedMachine, fleetOf } from "../../clients/pulumi/deployed";
-import { readPlanned } from "../../clients/pulumi/previewSteps";
+import { parseStackLocks } from "../recover/lock";
+import { listDrainedServers } from "./checks/drained";
+import { describeServerEffects, listServerEffects } from "./consequences";
+import { type DatabaseCopy, listDatabaseCopies, describeDataRisk } from "./databaseCopies";
+import { DATABASE_OUTAGE_HINT, SERVING_CHECKS } from "./finding";
+import { type DeployedCluster, type DeployedMachine, openDeployedFleet } from "../../clients/pulumi/deployed";
+import { previewUp } from "../../clients/pulumi/previewSteps";
 import { describeStackMismatch } from "./repair";
-import type { Seen, Verdict } from "./verify";
+import type { ClusterObservations, VerifyResult } from "./verify";
 import { datacenterOf } from "../../core/diff/checks/departures";
-import { hasOneUp, storeName } from "../../core/tiers/store/stores";
-import type { Author } from "../../core/diff/deployed";
+import { isWriterBackend, storeName } from "../../core/tiers/store/stores";
+import type { RunAuthor } from "../../core/diff/deployed";
 
 /** Slightly longer than the time limit of the decommission script, farewell.sh. */
-const FAREWELL_SECONDS = 310;
+const DECOMMISSION_TIMEOUT_SECONDS = 310;
 
 /**
  * Finds the server to replace by host name or ID.
  *
  * @throws if it is unknown, is missing from the state, or is an existing host
  */
-export function machineOf(name: string, { machines }: Deployed): DeployedMachine {
+export function findReplacementTarget(name: string, { machines }: DeployedCluster): DeployedMachine {
   const found = machines.find((each) => each.name === name || each.id === name);
   if (!found)
     throw new Error(`Unknown server ${name}. The servers are: ${machines.map((each) => each.name).join(", ")}`);
@@ -38,26 +38,28 @@ export function machineOf(name: string, { machines }: Deployed): DeployedMachine
 }
 
 /** Returns the reason why the server cannot be replaced safely now, or undefined if it can. Has no side effects. */
-export function objection(
+export function checkReplacementSafety(
   target: DeployedMachine,
-  verdict: Verdict,
+  verdict: VerifyResult,
   { skipDecommission = false }: { skipDecommission?: boolean } = {},
 ): string | undefined {
   const { deployed, seen, findings } = verdict;
-  const [lock] = seen.drift instanceof Error ? locksIn(seen.drift.message) : [];
+  const [lock] = seen.drift instanceof Error ? parseStackLocks(seen.drift.message) : [];
   if (lock)
     return `the stack has been locked by ${lock.user} on ${lock.host} since ${lock.since}. Wait for that run to finish. If it is no longer running, run: ha-cluster recover run`;
   // The replacement also completes an interrupted run. Otherwise a server that died during that run could never be
   // replaced.
   const stackMismatch = describeStackMismatch(
-    isCut(deployed) ? findings.filter(({ check, severity }) => check !== "stack" || severity !== "warning") : findings,
+    wasLastRunInterrupted(deployed)
+      ? findings.filter(({ check, severity }) => check !== "stack" || severity !== "warning")
+      : findings,
     "a replacement",
   );
   const port = findings.find(({ where, repair: method }) => where === target.name && method?.kind === "attach");
   if (port !== undefined && !skipDecommission)
     return `${port.what} of ${target.name} is ${port.found}. To restore the port without replacing the server, run: ha-cluster verify --repair. If that fails because the hypervisor is down, use --skip-decommission`;
   if (stackMismatch !== undefined) return stackMismatch;
-  const jump = target.role === "load-balancer" ? undefined : jumpOf(target, deployed);
+  const jump = target.role === "load-balancer" ? undefined : findJumpHost(target, deployed);
   if (jump !== undefined && !seen.looks.some(({ machine }) => machine.name === jump.name))
     return `${jump.name}, the jump host for ${target.name}, is unreachable. Repair or replace it first`;
   if (target.role === "database") {
@@ -66,12 +68,12 @@ export function objection(
     );
     if (joining.length > 0 && !skipDecommission)
       return `${joining.map(({ name }) => name).join(", ")} was recreated but is not configured yet. Run pulumi up first. If that fails because ${target.name} is permanently lost, use --skip-decommission`;
-    const copies = copiesOf(deployed, seen.looks);
+    const copies = listDatabaseCopies(deployed, seen.looks);
     const [own, others] = [true, false].map((isTarget) =>
       copies.filter(({ name }) => (name === target.name) === isTarget),
-    ) as [Copy[], Copy[]];
-    const reason = doubt(others);
-    if (reason !== undefined) return `${reason}. ${LOST_DATABASES}`;
+    ) as [DatabaseCopy[], DatabaseCopy[]];
+    const reason = describeDataRisk(others);
+    if (reason !== undefined) return `${reason}. ${DATABASE_OUTAGE_HINT}`;
     const unsynced = others.filter(({ synced }) => !synced).map(({ name }) => name);
     const hasHealthyWitness = seen.looks.some(
       ({ machine, facts }) => machine.role === "witness" && facts.store.length === 0,
@@ -81,26 +83,26 @@ export function objection(
       !hasHealthyWitness &&
       !skipDecommission &&
       own.some((each) => !each.seen) &&
-      writeWithMore(others)
+      hasOtherMembers(others)
     )
       return `${target.name} is running but unreachable over SSH, so it cannot leave the cluster cleanly, and ${others[0]!.name} would lose quorum. Restore SSH access first. With --skip-decommission, writes stop until you choose which node's data to keep (see docs/recover-a-database.md)`;
     // If two nodes are lost, one of them has to be replaced first. Removing a node that is not serving does no harm.
-    if (unsynced.length > 0 && !skipDecommission && own.some((each) => !each.seen) && writeWithMore(others))
+    if (unsynced.length > 0 && !skipDecommission && own.some((each) => !each.seen) && hasOtherMembers(others))
       return `${target.name} is unreachable, and the synced databases count one more member, without which they may lose quorum. Check whether that member is ${unsynced.join(" or ")}, and repair it first. If ${target.name} is permanently down, use --skip-decommission`;
     return unsynced.length === 0 || !own.some(({ synced }) => synced)
       ? undefined
       : `${unsynced.join(", ")} ${unsynced.length === 1 ? "is" : "are"} not synced. Fix that first, then replace ${target.name}`;
   }
   if (target.role === "witness") {
-    const unsynced = copiesOf(deployed, seen.looks).find(({ synced }) => !synced);
+    const unsynced = listDatabaseCopies(deployed, seen.looks).find(({ synced }) => !synced);
     if (unsynced === undefined || skipDecommission) return undefined;
     return `${unsynced.name} is not synced, and a single database has no quorum. Fix that first. If ${target.name} is not voting anyway, use --skip-decommission`;
   }
   // A server that receives no requests can always be replaced, even if its whole group is down.
-  if (target.role === "app-server" && !isAsked(target.name, seen.looks)) return undefined;
-  const kind = kindOf(target, deployed);
-  const peers = deployed.machines.filter((each) => each.name !== target.name && kindOf(each, deployed) === kind);
-  const drained = drainedOn(seen.looks).map(({ server }) => server);
+  if (target.role === "app-server" && !receivesRequests(target.name, seen.looks)) return undefined;
+  const kind = getPeerGroup(target, deployed);
+  const peers = deployed.machines.filter((each) => each.name !== target.name && getPeerGroup(each, deployed) === kind);
+  const drained = listDrainedServers(seen.looks).map(({ server }) => server);
   const describeFault = ({ name, commands }: DeployedMachine): string | undefined => {
     if (commands.config === undefined) return "was never configured";
     if (drained.includes(name)) return "is drained";
@@ -109,10 +111,10 @@ export function objection(
       (each) =>
         each.where === name &&
         each.severity === "drift" &&
-        (SERVING.includes(each.check) || each.repair?.kind === "push-all"),
+        (SERVING_CHECKS.includes(each.check) || each.repair?.kind === "push-all"),
     );
     if (drift) return `${drift.what}: ${drift.found}`;
-    return isAsked(name, seen.looks) ? undefined : "is not UP on any load balancer";
+    return receivesRequests(name, seen.looks) ? undefined : "is not UP on any load balancer";
   };
   const healthy = peers.filter((each) => describeFault(each) === undefined);
   const unhealthy = peers.filter((each) => !healthy.includes(each));
@@ -126,16 +128,16 @@ export function objection(
 }
 
 /** Whether a synced node reports more cluster members than there are synced nodes in `copies`. */
-function writeWithMore(copies: readonly Copy[]): boolean {
+function hasOtherMembers(copies: readonly DatabaseCopy[]): boolean {
   const synced = copies.filter((each) => each.synced);
   return synced.some(({ size }) => size > synced.length);
 }
 
 /** Whether any load balancer sends requests to the server. Also true if the server is in no load-balanced backend. */
-function isAsked(name: string, looks: Seen["looks"]): boolean {
+function receivesRequests(name: string, looks: ClusterObservations["looks"]): boolean {
   const entries = looks
     .flatMap(({ facts }) => facts.backends)
-    .filter(({ backend, server }) => server === name && !hasOneUp(backend));
+    .filter(({ backend, server }) => server === name && !isWriterBackend(backend));
   return entries.length === 0 || entries.some(({ status }) => /^(UP|no check)/.test(status));
 }
 
@@ -143,7 +145,7 @@ function isAsked(name: string, looks: Seen["looks"]): boolean {
  * Returns a key shared by interchangeable servers: the role, the store or the application group. Group and datacenter
  * names may both contain hyphens.
  */
-function kindOf({ id, role }: DeployedMachine, { machines }: Deployed): string {
+function getPeerGroup({ id, role }: DeployedMachine, { machines }: DeployedCluster): string {
   if (role === "store") return `store ${storeName({ id })}`;
   if (role !== "app-server") return role;
   const datacenters = machines
@@ -158,9 +160,9 @@ function kindOf({ id, role }: DeployedMachine, { machines }: Deployed): string {
  * Returns the load balancer in the server's datacenter. If there is none, as at a witness site, returns the jump host
  * of its SSH command.
  */
-function jumpOf(
+function findJumpHost(
   { id, name, role }: DeployedMachine,
-  { machines, reach: { ssh } }: Deployed,
+  { machines, reach: { ssh } }: DeployedCluster,
 ): DeployedMachine | undefined {
   const balancers = machines.filter((each) => each.role === "load-balancer").sort((a, b) => b.id.length - a.id.length);
   const own = balancers.find((each) => {
@@ -175,20 +177,29 @@ function jumpOf(
  *
  * @throws if other servers would be created, deleted or resized too
  */
-export async function planned(stack: Stack, target: DeployedMachine, deployed: Deployed): Promise<string[]> {
-  const effects = consequences(await readPlanned(stack, options(target), env(stack, target)), deployed);
+export async function previewReplacement(
+  stack: Stack,
+  target: DeployedMachine,
+  deployed: DeployedCluster,
+): Promise<string[]> {
+  const effects = listServerEffects(
+    await previewUp(stack, buildReplaceArguments(target), buildReplaceEnvironment(stack, target)),
+    deployed,
+  );
   const { last } = deployed;
   // Allow the resizes of an interrupted run, so that the operator need not revert them first.
-  const allowedActions = isCut(deployed) ? ["push", "resize"] : ["push"];
+  const allowedActions = wasLastRunInterrupted(deployed) ? ["push", "resize"] : ["push"];
   const others = effects.filter(({ name, does }) => name !== target.name && !allowedActions.includes(does));
   if (others.length > 0)
-    throw new Error(`The replacement would also affect other servers: ${announced(others, []).join("; ")}`);
+    throw new Error(`The replacement would also affect other servers: ${describeServerEffects(others, []).join("; ")}`);
   return [
-    ...announced(effects, []),
-    ...(last && isCut(deployed) ? [`pulumi up ${last.number} did not finish; the replacement will complete it`] : []),
+    ...describeServerEffects(effects, []),
+    ...(last && wasLastRunInterrupted(deployed)
+      ? [`pulumi up ${last.number} did not finish; the replacement will complete it`]
+      : []),
     ...(last &&
-    isCut(deployed) &&
-    !isAsThen(await authorOf(findProjectFolder(), `Pulumi.${stack.options.name}.yaml`), last.by)
+    wasLastRunInterrupted(deployed) &&
+    !isSameRevision(await readAuthor(findProjectFolder(), `Pulumi.${stack.options.name}.yaml`), last.by)
       ? [
           "the stack file or the program may have changed since that run, and those changes will be deployed too; see pulumi preview --diff",
         ]
@@ -197,15 +208,15 @@ export async function planned(stack: Stack, target: DeployedMachine, deployed: D
 }
 
 /** Whether two runs use the same stack file and commit, with no uncommitted changes. */
-function isAsThen(now: Author, then: Author): boolean {
+function isSameRevision(now: RunAuthor, then: RunAuthor): boolean {
   return now.file === then.file && now.commit === then.commit && now.changed !== true && then.changed !== true;
 }
 
-function isCut({ last }: Deployed): boolean {
+function wasLastRunInterrupted({ last }: DeployedCluster): boolean {
   return last?.ended === false;
 }
 
-export interface Steps extends ExecOptions {
+export interface ReplaceServerOptions extends ExecOptions {
   /** Whether to delete the server without decommissioning it (`--skip-decommission`). */
   skipDecommission: boolean;
   say: (text: string) => void;
@@ -216,16 +227,16 @@ export interface Steps extends ExecOptions {
  *
  * @throws with the cause and the steps to recover
  */
-export async function replace(
+export async function recreateServer(
   stack: Stack,
   target: DeployedMachine,
-  { deployed }: Verdict,
-  steps: Steps,
+  { deployed }: VerifyResult,
+  steps: ReplaceServerOptions,
 ): Promise<void> {
   const { say, skipDecommission, ...exec } = steps;
-  const wasDecommissioned = skipDecommission ? false : await tell(target, deployed, say);
+  const wasDecommissioned = skipDecommission ? false : await decommissionServer(target, deployed, say);
   try {
-    await stack.up(options(target), { ...exec, env: env(stack, target) });
+    await stack.up(buildReplaceArguments(target), { ...exec, env: buildReplaceEnvironment(stack, target) });
   } catch (error) {
     const hint = wasDecommissioned
       ? `${target.name} was decommissioned. If the old server still exists, run ha-cluster verify --repair to put it back into service. If it was deleted, run pulumi up to create it`
@@ -239,14 +250,18 @@ export async function replace(
  *
  * @throws if the script fails, or refuses because the remaining servers cannot keep the service up
  */
-async function tell(target: DeployedMachine, deployed: Deployed, say: (text: string) => void): Promise<boolean> {
-  const fleet = fleetOf(deployed, { ownSession: true });
+async function decommissionServer(
+  target: DeployedMachine,
+  deployed: DeployedCluster,
+  say: (text: string) => void,
+): Promise<boolean> {
+  const fleet = openDeployedFleet(deployed, { ownSession: true });
   try {
     const { code } = await fleet.run(target.name, "test -x /opt/ha-cluster/farewell.sh", { seconds: 20 });
     if (code === 0) {
       say(`decommissioning ${target.name}: it hands over and stops serving`);
       const command = `timeout -k 10 300 /opt/ha-cluster/farewell.sh ${target.role}`;
-      const result = await fleet.run(target.name, command, { seconds: FAREWELL_SECONDS });
+      const result = await fleet.run(target.name, command, { seconds: DECOMMISSION_TIMEOUT_SECONDS });
       if (result.code === 0) return true;
       throw new Error(
         `${result.stderr.trim()}\n${target.name} is still in service. If it is too broken to be decommissioned and the other servers can take over, use --skip-decommission`,
@@ -261,11 +276,11 @@ async function tell(target: DeployedMachine, deployed: Deployed, say: (text: str
   }
 }
 
-function options({ server }: DeployedMachine): string[] {
+function buildReplaceArguments({ server }: DeployedMachine): string[] {
   return ["--replace", server!.urn];
 }
 
 /** The Pulumi program only replaces a server that is named in this variable. */
-function env(stack: Stack, { name }: DeployedMachine): NodeJS.ProcessEnv {
+function buildReplaceEnvironment(stack: Stack, { name }: DeployedMachine): NodeJS.ProcessEnv {
   return { ...stack.env, [SWITCHES.serversToReplace]: name };
 }

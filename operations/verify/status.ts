@@ -1,13 +1,13 @@
 import { showStickyWriter } from "../../clients/haproxyStats";
-import { holds } from "../../clients/vipHolders";
+import { holdsVip } from "../../clients/vipHolders";
 import type { Fleet } from "../../clients/ssh/fleet";
-import type { Deployed } from "../../clients/pulumi/deployed";
+import type { DeployedCluster } from "../../clients/pulumi/deployed";
 import { databaseBackendOf, deployedEngine } from "../../core/tiers/database/engines";
-import { deployedStore, hasOneUp } from "../../core/tiers/store/stores";
-import { endsOf } from "./checks/certificates";
-import { pushedLines } from "./checks/network";
-import { isMaster, type Look } from "./checks/vrrp";
-import { lookAtAll, type Unreached } from "./gather/machine";
+import { deployedStore, isWriterBackend } from "../../core/tiers/store/stores";
+import { getCertificateExpiries } from "./checks/certificates";
+import { parseDeployedFile } from "./checks/network";
+import { isMaster, type InspectedServer } from "./checks/vrrp";
+import { inspectServers, type UnreachableServer } from "./gather/machine";
 
 /** The output of `ha-cluster status --json`, documented in docs/monitor.md. */
 export interface ClusterStatus {
@@ -46,8 +46,8 @@ export interface BackupStatus {
 }
 
 export interface StatusObservations {
-  looks: readonly Look[];
-  unreached: readonly Unreached[];
+  looks: readonly InspectedServer[];
+  unreached: readonly UnreachableServer[];
   /** The database writer that the load balancer has recorded, if it chooses the writer itself. */
   recordedWriter?: string;
 }
@@ -55,25 +55,29 @@ export interface StatusObservations {
 const DAY_MS = 86_400_000;
 
 /** Inspects all servers over SSH. Unlike `verify`, it neither queries the cloud nor runs a Pulumi preview. */
-export async function gatherStatus(fleet: Fleet, deployed: Deployed): Promise<ClusterStatus> {
+export async function gatherStatus(fleet: Fleet, deployed: DeployedCluster): Promise<ClusterStatus> {
   const provisioned = deployed.machines.filter(({ commands }) => Object.keys(commands).length > 0);
-  const observations = await lookAtAll(fleet, provisioned);
+  const observations = await inspectServers(fleet, provisioned);
   const [reporter, backend] = [chooseReporter(observations.looks), databaseBackend(deployed)];
   const recorded = reporter && backend ? await fleet.run(reporter.machine.name, showStickyWriter(backend)) : undefined;
   return summarizeStatus(deployed, { ...observations, recordedWriter: recorded?.stdout.trim() }, new Date());
 }
 
-export function summarizeStatus({ machines }: Deployed, observations: StatusObservations, now: Date): ClusterStatus {
+export function summarizeStatus(
+  { machines }: DeployedCluster,
+  observations: StatusObservations,
+  now: Date,
+): ClusterStatus {
   const { looks, unreached, recordedWriter } = observations;
-  const vipLines = machines.flatMap((machine) => pushedLines(machine, "/etc/ha-cluster/vips"));
+  const vipLines = machines.flatMap((machine) => parseDeployedFile(machine, "/etc/ha-cluster/vips"));
   const reporter = chooseReporter(looks);
   const backends = reporter ? listBackends(reporter) : [];
-  const findLook = (name: string): Look | undefined => looks.find(({ machine }) => machine.name === name);
+  const findLook = (name: string): InspectedServer | undefined => looks.find(({ machine }) => machine.name === name);
   const writer = findWriter(backends, databaseBackend({ machines }), recordedWriter);
   return {
     vips: [...new Set(vipLines.map(([, cidr]) => cidr!.split("/")[0]!))].map((address) => ({
       address,
-      holders: looks.filter(({ facts }) => holds(facts.addresses, address)).map(({ machine }) => machine.name),
+      holders: looks.filter(({ facts }) => holdsVip(facts.addresses, address)).map(({ machine }) => machine.name),
     })),
     reportedBy: reporter?.machine.name ?? null,
     backends,
@@ -85,7 +89,7 @@ export function summarizeStatus({ machines }: Deployed, observations: StatusObse
         const isReplica = state === "healthy" && writer !== undefined;
         return { server: name, role: name === writer ? "writer" : isReplica ? "replica" : "unknown", state };
       }),
-    certificates: Object.entries(endsOf(machines)).map(([name, expires]) => ({
+    certificates: Object.entries(getCertificateExpiries(machines)).map(([name, expires]) => ({
       name,
       expires,
       daysLeft: Math.floor(Date.parse(expires) / DAY_MS) - Math.floor(now.getTime() / DAY_MS),
@@ -100,22 +104,22 @@ export function summarizeStatus({ machines }: Deployed, observations: StatusObse
   };
 }
 
-function chooseReporter(looks: readonly Look[]): Look | undefined {
+function chooseReporter(looks: readonly InspectedServer[]): InspectedServer | undefined {
   const candidates = looks.filter(({ facts }) => facts.backends.length > 0);
   return candidates.find(isMaster) ?? candidates[0];
 }
 
-function listBackends({ facts }: Look): BackendStatus[] {
+function listBackends({ facts }: InspectedServer): BackendStatus[] {
   const servers = facts.backends.filter(({ server }) => server !== "BACKEND");
   return [...new Set(servers.map(({ backend }) => backend))].map((name) => ({
     name,
-    singleWriter: hasOneUp(name),
+    singleWriter: isWriterBackend(name),
     servers: servers.filter(({ backend }) => backend === name).map(({ server, status }) => ({ name: server, status })),
   }));
 }
 
 /** The name of the HAProxy backend for database writes, if the cluster has a database. */
-function databaseBackend({ machines }: Pick<Deployed, "machines">): string | undefined {
+function databaseBackend({ machines }: Pick<DeployedCluster, "machines">): string | undefined {
   const engine = deployedEngine(machines.flatMap(({ files }) => files))?.name;
   return engine === undefined ? undefined : databaseBackendOf({ engine });
 }
@@ -126,17 +130,17 @@ function findWriter(backends: BackendStatus[], backend?: string, recordedWriter?
   return (up?.find(({ name }) => name === recordedWriter) ?? up?.[0])?.name;
 }
 
-function describeDatabaseState(look: Look | undefined): string {
+function describeDatabaseState(look: InspectedServer | undefined): string {
   if (!look) return "unreachable";
   const { machine, facts } = look;
   if (machine.role === "witness") return facts.store.join("; ") || "healthy";
-  const state = deployedEngine(machine.files)?.engine.read(facts.database);
+  const state = deployedEngine(machine.files)?.engine.parseStatus(facts.database);
   if (!state) return "not responding";
   return state.lacks.map(({ what, found }) => `${what}: ${found}`).join("; ") || "healthy";
 }
 
 /** Every node of a database or store reads the same repository, so the first node that can read it is used. */
-function listBackups(looks: readonly Look[]): BackupStatus[] {
+function listBackups(looks: readonly InspectedServer[]): BackupStatus[] {
   const backups = new Map<string, BackupStatus>();
   for (const { machine, facts } of looks.filter((look) => look.facts.backup.size > 0)) {
     const tier = deployedStore(machine)?.title ?? "database";

@@ -1,5 +1,5 @@
 import * as openstack from "@pulumi/openstack";
-import { parseSpan } from "../../core/config/ip";
+import { parseAddressRange } from "../../core/config/ip";
 import type { Problem } from "../../core/config/problems";
 import type { Plan } from "../../core/plan/plan";
 
@@ -9,10 +9,10 @@ import type { Plan } from "../../core/plan/plan";
  */
 export async function warnAllocationPoolOverlap({ source, external }: Plan): Promise<Problem[]> {
   if (source === "existing") return [];
-  const pools = await poolsOf(external).catch(() => []);
+  const pools = await listAllocationPools(external).catch(() => []);
   return external.vipRanges.flatMap((range) =>
     pools
-      .filter((pool) => cross(range, pool))
+      .filter((pool) => rangesOverlap(range, pool))
       .map((pool) => ({
         path: "external.vipRanges",
         cause: `${range} overlaps the subnet's allocation pool ${pool}, so Neutron may allocate the range's unused addresses to other servers`,
@@ -22,14 +22,14 @@ export async function warnAllocationPoolOverlap({ source, external }: Plan): Pro
 }
 
 /** Returns each allocation pool as `first-last`. */
-async function poolsOf({ network: name, ipv4, ipv6 }: Plan["external"]): Promise<string[]> {
+async function listAllocationPools({ network: name, ipv4, ipv6 }: Plan["external"]): Promise<string[]> {
   const { id: networkId } = await openstack.networking.getNetwork({ name });
   const cidrs = [ipv4.cidr, ipv6?.prefix ?? []].flat();
   const subnets = await Promise.all(cidrs.map((cidr) => openstack.networking.getSubnet({ cidr, networkId })));
   return subnets.flatMap(({ allocationPools }) => allocationPools.map(({ start, end }) => `${start}-${end}`));
 }
 
-function cross(one: string, other: string): boolean {
-  const [a, b] = [parseSpan(one)!, parseSpan(other)!];
+function rangesOverlap(one: string, other: string): boolean {
+  const [a, b] = [parseAddressRange(one)!, parseAddressRange(other)!];
   return a.family === b.family && a.first <= b.last && b.first <= a.last;
 }

@@ -1,38 +1,44 @@
 import * as openstack from "@pulumi/openstack";
-import { type Change, type Cloud, everyServer, type Intent, repairedOf } from "../../core/diff/change";
-import { flavorOf, imageOf, pathOf } from "../../core/diff/checks/machines";
-import { zoneOf } from "../../core/diff/checks/zones";
+import {
+  type Change,
+  type CloudFacts,
+  managedServers,
+  type OperatorIntent,
+  serversToRepair,
+} from "../../core/diff/change";
+import { flavorKeyOf, imageKeyOf, serverKeyOf } from "../../core/diff/checks/machines";
+import { zoneKeyOf } from "../../core/diff/checks/zones";
 import type { Deployed } from "../../core/diff/deployed";
-import { firstOfEach, type Problem } from "../../core/config/problems";
+import { firstProblemPerPath, type Problem } from "../../core/config/problems";
 import { listNames } from "../../core/config/schema/messages";
 import type { Plan, PlannedServer } from "../../core/plan/plan";
 import type { CloudSession } from "../../clients/openstack/session";
 import { Nova } from "../../clients/openstack/nova";
-import { noSubnet } from "../cloud/portAddresses";
-import { imageId, otherReleases } from "./images";
-import { beyondMemory } from "./memory";
-import { beyondQuota } from "./quota";
-import { taken } from "./takenAddresses";
-import { whyOf } from "../cloud/providerError";
-import type { Matched, Pair } from "../../core/diff/matched";
+import { checkSubnetExists } from "../cloud/portAddresses";
+import { findImageId, checkImageReleases } from "./images";
+import { checkMemory } from "./memory";
+import { checkQuotas } from "./quota";
+import { checkTakenAddresses } from "./takenAddresses";
+import { providerErrorMessage } from "../cloud/providerError";
+import type { MatchedServers, ServerPair } from "../../core/diff/matched";
 
 /* Checks that require the cloud's API. They make as few requests as possible, because every preview waits for them. */
 
 /** Looks up the ids of the configured images, and the actual zone of each server whose zone differs between the stack file and the state. */
 export async function queryImagesAndZones(
   plan: Plan,
-  { created, kept, unfinished, rezoned }: Matched,
-  { mayReplace, mayRepair }: Pick<Intent, "mayReplace" | "mayRepair">,
-): Promise<{ cloud: Cloud; problems: Problem[] }> {
+  { created, kept, unfinished, rezoned }: MatchedServers,
+  { mayReplace, mayRepair }: Pick<OperatorIntent, "mayReplace" | "mayRepair">,
+): Promise<{ cloud: CloudFacts; problems: Problem[] }> {
   const replaceable = kept.filter(
-    ({ planned, standing: current }) => mayReplace.includes(planned.id) || mayRepair.includes(current.hostname),
+    ({ planned, current }) => mayReplace.includes(planned.id) || mayRepair.includes(current.hostname),
   );
   const toCreate = [...created, ...[...unfinished, ...replaceable].map(({ planned }) => planned)];
-  const names = [...new Set(everyServer(plan).flatMap(({ image }) => image ?? []))];
+  const names = [...new Set(managedServers(plan).flatMap(({ image }) => image ?? []))];
   const [images, zones, availableZones] = await Promise.all([
-    Promise.all(names.map(async (name) => [name, await imageId(name)] as const)),
-    Promise.all(rezoned.map(async (pair) => [pair, await nova(pair.standing.machine)] as const)),
-    toCreate.length > 0 ? zonesOfCloud() : undefined,
+    Promise.all(names.map(async (name) => [name, await findImageId(name)] as const)),
+    Promise.all(rezoned.map(async (pair) => [pair, await queryServer(pair.current.machine)] as const)),
+    toCreate.length > 0 ? listAvailabilityZones() : undefined,
   ]);
   return {
     cloud: {
@@ -43,20 +49,22 @@ export async function queryImagesAndZones(
         ),
       ),
     },
-    problems: firstOfEach([
+    problems: firstProblemPerPath([
       ...toCreate.flatMap((node) => {
         const reason = images.find(([name]) => name === node.image)?.[1].why;
-        return reason === undefined ? [] : [noImage(names.length === 1 ? "image" : imageOf(node), node, reason)];
+        return reason === undefined
+          ? []
+          : [imageNotFound(names.length === 1 ? "image" : imageKeyOf(node), node, reason)];
       }),
       ...toCreate.flatMap((node) =>
-        availableZones && !availableZones.includes(node.availabilityZone) ? [noZone(node, availableZones)] : [],
+        availableZones && !availableZones.includes(node.availabilityZone) ? [zoneNotFound(node, availableZones)] : [],
       ),
-      ...zones.flatMap(([pair, server]) => (typeof server === "string" ? [unasked(pair, server)] : [])),
+      ...zones.flatMap(([pair, server]) => (typeof server === "string" ? [zoneQueryFailed(pair, server)] : [])),
     ]),
   };
 }
 
-function noImage(path: string, node: PlannedServer, reason: string): Problem {
+function imageNotFound(path: string, node: PlannedServer, reason: string): Problem {
   return {
     path,
     cause: `image ${node.image!} was not found in this cloud: ${reason}`,
@@ -64,9 +72,9 @@ function noImage(path: string, node: PlannedServer, reason: string): Problem {
   };
 }
 
-function noZone(node: PlannedServer, names: readonly string[]): Problem {
+function zoneNotFound(node: PlannedServer, names: readonly string[]): Problem {
   return {
-    path: zoneOf(node),
+    path: zoneKeyOf(node),
     cause: `zone ${node.availabilityZone} was not found; this cloud has ${listNames(names)}`,
     mend: "use one of these zones",
   };
@@ -86,7 +94,7 @@ export async function findStoppedServers(
 }
 
 /** Returns the names of the available zones, or undefined if this user may not list them. */
-async function zonesOfCloud(): Promise<string[] | undefined> {
+async function listAvailabilityZones(): Promise<string[] | undefined> {
   try {
     return (await openstack.compute.getAvailabilityZones({})).names;
   } catch {
@@ -106,21 +114,21 @@ export async function checkCloudResources(
   openSession: () => Promise<CloudSession>,
 ): Promise<Problem[]> {
   const failed = change.kept.filter(
-    ({ planned, standing: current }) => current.failed !== undefined && change.held.includes(planned.id),
+    ({ planned, current }) => current.failed !== undefined && change.held.includes(planned.id),
   );
-  const releases = otherReleases(plan, deployed, change);
+  const releases = checkImageReleases(plan, deployed, change);
   const [addressProblems, quotaProblems, memoryProblems, network, ...problems] = await Promise.all([
-    taken(plan, deployed, change),
-    beyondQuota(plan, deployed, change, openSession),
-    beyondMemory(plan),
-    externalNetwork(plan, deployed),
-    ...failed.map(ofFailure),
-    ...change.resized.map((pair) => ofFlavor(pair, { onDisk: true })),
-    ...change.replaced.map((pair) => ofFlavor(pair, { onDisk: false })),
-    ...repairedOf(change).map((pair) => ofFlavor(pair, { onDisk: false, lost: true })),
+    checkTakenAddresses(plan, deployed, change),
+    checkQuotas(plan, deployed, change, openSession),
+    checkMemory(plan),
+    checkExternalNetwork(plan, deployed),
+    ...failed.map(checkFailedResize),
+    ...change.resized.map((pair) => checkFlavor(pair, { onDisk: true })),
+    ...change.replaced.map((pair) => checkFlavor(pair, { onDisk: false })),
+    ...serversToRepair(change).map((pair) => checkFlavor(pair, { onDisk: false, lost: true })),
   ]);
   return [
-    ...firstOfEach([...network, ...problems.flatMap((each) => each ?? []), ...(await releases)]),
+    ...firstProblemPerPath([...network, ...problems.flatMap((each) => each ?? []), ...(await releases)]),
     ...addressProblems,
     ...quotaProblems,
     ...memoryProblems,
@@ -128,14 +136,14 @@ export async function checkCloudResources(
 }
 
 /** Compares the network by id, because it may have been renamed. A different network would recreate the ports and their servers. */
-async function externalNetwork(plan: Plan, { externalNetwork: deployedId }: Deployed): Promise<Problem[]> {
+async function checkExternalNetwork(plan: Plan, { externalNetwork: deployedId }: Deployed): Promise<Problem[]> {
   if (plan.source === "existing") return [];
   const { network: name, ipv4, ipv6 } = plan.external;
   let networkId: string;
   try {
     networkId = (await openstack.networking.getNetwork({ name })).id;
   } catch (error) {
-    const cause = `network ${name} was not found in this cloud: ${whyOf(error)}`;
+    const cause = `network ${name} was not found in this cloud: ${providerErrorMessage(error)}`;
     return [{ path: "external.network", cause, mend: "use a name from `openstack network list`" }];
   }
   if (deployedId !== undefined && networkId !== deployedId)
@@ -150,25 +158,25 @@ async function externalNetwork(plan: Plan, { externalNetwork: deployedId }: Depl
     { path: "external.ipv4.cidr", cidr: ipv4.cidr },
     ...(ipv6 ? [{ path: "external.ipv6.prefix", cidr: ipv6.prefix }] : []),
   ];
-  const found = await Promise.all(subnets.map(({ path, cidr }) => noSubnet(path, cidr, name, networkId)));
+  const found = await Promise.all(subnets.map(({ path, cidr }) => checkSubnetExists(path, cidr, name, networkId)));
   return found.flatMap((each) => each ?? []);
 }
 
-function unasked({ planned, standing: current }: Pair, reason: string): Problem {
+function zoneQueryFailed({ planned, current }: ServerPair, reason: string): Problem {
   return {
-    path: zoneOf(planned),
+    path: zoneKeyOf(planned),
     cause: `is ${planned.availabilityZone}, but the state records ${current.zone}, and querying Nova for the zone of ${current.hostname} failed: ${reason}`,
     mend: "if the server was deleted, recreate it with `pulumi up --refresh` in the old zone, then change the zone",
   };
 }
 
 /** Detects a failed resize. The state records the new flavor even then, so Pulumi would not retry it. */
-async function ofFailure({ planned, standing: current }: Pair): Promise<Problem | undefined> {
-  const server = await nova(current.machine);
+async function checkFailedResize({ planned, current }: ServerPair): Promise<Problem | undefined> {
+  const server = await queryServer(current.machine);
   if (typeof server !== "string" && server.flavorName === current.flavor) return undefined;
   const detail = typeof server === "string" ? server : `it still has ${server.flavorName}`;
   return {
-    path: pathOf(planned),
+    path: serverKeyOf(planned),
     cause: `resizing ${current.hostname} to ${current.flavor} failed (${current.failed!}); ${detail}`,
     mend: "fix that error, run `pulumi refresh`, then run `pulumi up` with either the new or the old flavor",
   };
@@ -181,13 +189,13 @@ async function ofFailure({ planned, standing: current }: Pair): Promise<Problem 
  * @param options.lost the server may be broken, so `pulumi up` could resize neither it nor, until it is repaired,
  * others of its role
  */
-async function ofFlavor(
-  { planned, standing: current }: Pair,
+async function checkFlavor(
+  { planned, current }: ServerPair,
   { onDisk, lost = false }: { onDisk: boolean; lost?: boolean },
 ): Promise<Problem | undefined> {
   const wanted = planned.flavor ?? "";
-  const path = flavorOf(planned);
-  const [currentDisk, newDisk] = await Promise.all([disk(current.flavor), disk(wanted)]);
+  const path = flavorKeyOf(planned);
+  const [currentDisk, newDisk] = await Promise.all([queryDiskSize(current.flavor), queryDiskSize(wanted)]);
   if (typeof newDisk === "string") {
     const mend = `use a name from \`openstack flavor list\`${
       lost
@@ -206,18 +214,18 @@ async function ofFlavor(
 }
 
 /** Returns the flavor's disk size in GiB, or the error message. */
-async function disk(name: string): Promise<number | string> {
+async function queryDiskSize(name: string): Promise<number | string> {
   try {
     return (await openstack.compute.getFlavor({ name })).disk ?? 0;
   } catch (error) {
-    return whyOf(error);
+    return providerErrorMessage(error);
   }
 }
 
-async function nova(id: string): Promise<openstack.compute.GetInstanceV2Result | string> {
+async function queryServer(id: string): Promise<openstack.compute.GetInstanceV2Result | string> {
   try {
     return await openstack.compute.getInstanceV2({ id });
   } catch (error) {
-    return whyOf(error);
+    return providerErrorMessage(error);
   }
 }

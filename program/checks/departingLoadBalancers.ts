@@ -3,13 +3,13 @@ import { SWITCHES } from "../../core/base/switches";
 import type { Change } from "../../core/diff/change";
 import { datacenterOf } from "../../core/diff/checks/departures";
 import type { Problem } from "../../core/config/problems";
-import { pathText } from "../../core/config/schema/messages";
+import { formatKeyPath } from "../../core/config/schema/messages";
 
 /** Long enough for a lost packet to be retransmitted. */
-const ANSWER_SECONDS = 8;
+const CONNECT_TIMEOUT_SECONDS = 8;
 
 /** `refused`: the server is up, but sshd is not listening. */
-type Answer = "open" | "refused" | "none";
+type PortState = "open" | "refused" | "none";
 
 /**
  * Finds departing load balancers that are unreachable but not declared lost, and those that are declared lost but still
@@ -17,13 +17,13 @@ type Answer = "open" | "refused" | "none";
  */
 export async function checkDepartingLoadBalancers(
   { leaving, away }: Pick<Change, "leaving" | "away">,
-  probe: (host: string) => Promise<Answer> = (host) => answer(host, 22),
+  probe: (host: string) => Promise<PortState> = (host) => probePort(host, 22),
 ): Promise<Problem[]> {
   const problems = leaving.map(async ({ id, role, pushed, way: address, hostname }): Promise<Problem[]> => {
     if (role !== "load-balancer" || !pushed || address === undefined) return [];
     const portState = await probe(address);
     const datacenter = datacenterOf(id);
-    const path = pathText(["datacenters", datacenter]);
+    const path = formatKeyPath(["datacenters", datacenter]);
     if (away.includes(id))
       return portState === "none"
         ? []
@@ -47,14 +47,14 @@ export async function checkDepartingLoadBalancers(
   return (await Promise.all(problems)).flat();
 }
 
-export function answer(host: string, port: number): Promise<Answer> {
+export function probePort(host: string, port: number): Promise<PortState> {
   return new Promise((resolve) => {
     const socket = connect({ host, port });
-    const end = (state: Answer): void => {
+    const end = (state: PortState): void => {
       socket.destroy();
       resolve(state);
     };
-    socket.setTimeout(ANSWER_SECONDS * 1000, () => end("none"));
+    socket.setTimeout(CONNECT_TIMEOUT_SECONDS * 1000, () => end("none"));
     socket.once("connect", () => end("open"));
     socket.once("error", ({ code }: NodeJS.ErrnoException) => end(code === "ECONNREFUSED" ? "refused" : "none"));
   });

@@ -1,19 +1,19 @@
-import { hearEachOther } from "../../core/diff/checks/secrets";
+import { canRotateVrrpPassword } from "../../core/diff/checks/secrets";
 import type { Deployed } from "../../core/diff/deployed";
 import type { Problem } from "../../core/config/problems";
 import { listNames } from "../../core/config/schema/messages";
 import type { Secrets } from "../../core/config/spec";
 import { Fleet } from "../../clients/ssh/fleet";
-import { type Plan, serversOf } from "../../core/plan/plan";
-import { reachOf } from "../hosts/existing";
-import { NO_SFTP } from "../hosts/findings";
+import { type Plan, listServers } from "../../core/plan/plan";
+import { getPlannedSshAccess } from "../hosts/existing";
+import { SFTP_UNAVAILABLE } from "../hosts/findings";
 import { checkTakeover, type TakeoverHost } from "../hosts/takeover/checkTakeover";
 import { type HostConfig, readHostConfig } from "../hosts/takeover/hostConfig";
-import { PASSWORD_FILE } from "../../core/render/keepalived";
+import { VRRP_PASSWORD_FILE } from "../../core/render/keepalived";
 import { DerivedSecrets } from "../../core/secrets/derive";
 
 /** Facts read from an existing host. They are empty if the host is unreachable, which its push will report. */
-export interface Said {
+export interface ExistingHostFacts {
   name: string;
   refusesFiles: boolean;
   vrrpPassword?: string;
@@ -22,14 +22,14 @@ export interface Said {
 }
 
 /** Inspects all existing hosts in parallel. Read-only. */
-export async function inspectExistingHosts(plan: Plan, secrets: Secrets): Promise<Said[]> {
-  const fleet = Fleet.of(reachOf(plan, secrets));
+export async function inspectExistingHosts(plan: Plan, secrets: Secrets): Promise<ExistingHostFacts[]> {
+  const fleet = Fleet.fromOutputs(getPlannedSshAccess(plan, secrets));
   try {
     return await Promise.all(
-      serversOf(plan).map(async ({ hostname: name, role }) => {
+      listServers(plan).map(async ({ hostname: name, role }) => {
         const [refusesFiles, { stdout }] = await Promise.all([
-          fleet.refusesFiles(name),
-          fleet.run(name, `cat ${PASSWORD_FILE}`, { seconds: 30 }),
+          fleet.refusesSftp(name),
+          fleet.run(name, `cat ${VRRP_PASSWORD_FILE}`, { seconds: 30 }),
         ]);
         const [, vrrpPassword] = /auth_pass (\S+)/.exec(stdout) ?? [];
         const config = role === "load-balancer" ? await readHostConfig(fleet, name) : undefined;
@@ -48,7 +48,7 @@ export async function inspectExistingHosts(plan: Plan, secrets: Secrets): Promis
 
 /** Returns the problems that prevent a push to the existing hosts. */
 export function checkExistingHosts(
-  facts: readonly Said[],
+  facts: readonly ExistingHostFacts[],
   plan: Plan,
   secrets: Secrets,
   deployed: Deployed,
@@ -64,9 +64,11 @@ export function checkExistingHosts(
   return [
     ...findTakeoverProblems(facts, plan, deployed),
     ...Object.entries(withoutSftpByPath).flatMap(([path, names]) =>
-      names.length === 0 ? [] : [{ path, cause: `${listNames(names)}: ${NO_SFTP.cause}`, mend: NO_SFTP.mend }],
+      names.length === 0
+        ? []
+        : [{ path, cause: `${listNames(names)}: ${SFTP_UNAVAILABLE.cause}`, mend: SFTP_UNAVAILABLE.mend }],
     ),
-    ...(mismatched.length === 0 || hearEachOther(plan, deployed)
+    ...(mismatched.length === 0 || canRotateVrrpPassword(plan, deployed)
       ? []
       : [
           {
@@ -79,7 +81,7 @@ export function checkExistingHosts(
 }
 
 /** Refuses a takeover that would drop rules, or whose effect is unknown because a host's configuration cannot be read. */
-function findTakeoverProblems(hosts: readonly Said[], plan: Plan, deployed: Deployed): Problem[] {
+function findTakeoverProblems(hosts: readonly ExistingHostFacts[], plan: Plan, deployed: Deployed): Problem[] {
   const problems: Problem[] = [];
   const readable: TakeoverHost[] = [];
   for (const { id, hostname: name, datacenter } of plan.loadBalancers) {

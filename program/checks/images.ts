@@ -1,38 +1,38 @@
 import * as openstack from "@pulumi/openstack";
-import { type Change, repairedOf } from "../../core/diff/change";
-import { imageOf } from "../../core/diff/checks/machines";
+import { type Change, serversToRepair } from "../../core/diff/change";
+import { imageKeyOf } from "../../core/diff/checks/machines";
 import type { Deployed, DeployedServer } from "../../core/diff/deployed";
 import type { Problem } from "../../core/config/problems";
 import { listNames } from "../../core/config/schema/messages";
 import type { Plan, PlannedServer } from "../../core/plan/plan";
-import { whyOf } from "../cloud/providerError";
-import type { Pair } from "../../core/diff/matched";
+import { providerErrorMessage } from "../cloud/providerError";
+import type { ServerPair } from "../../core/diff/matched";
 import { engineOf } from "../../core/tiers/database/engines";
 
 /** Returns the Glance id of the newest image with that name, or the reason why none was found. */
-export async function imageId(name: string): Promise<{ id?: string; why?: string }> {
+export async function findImageId(name: string): Promise<{ id?: string; why?: string }> {
   try {
     return { id: (await openstack.images.getImage({ name, mostRecent: true })).id };
   } catch (error) {
-    return { why: whyOf(error) };
+    return { why: providerErrorMessage(error) };
   }
 }
 
 /**
  * Checks the operating system release of the images for new servers. A database or store server cannot exchange data
- * with peers of a different release, except in a supported upgrade ({@link upgradeOf}). Pinned package versions do not
+ * with peers of a different release, except in a supported upgrade ({@link findDatabaseUpgrade}). Pinned package versions do not
  * exist in a different release either. Images without release properties pass: at worst the new server fails to join or
  * to be configured, while the others keep serving.
  */
-export async function otherReleases(plan: Plan, { bundles }: Deployed, change: Change): Promise<Problem[]> {
+export async function checkImageReleases(plan: Plan, { bundles }: Deployed, change: Change): Promise<Problem[]> {
   const { packages } = plan;
-  const { created, remade } = change;
-  const replaced = [...change.replaced, ...repairedOf(change)];
+  const { created, recreatedUnfinished: remade } = change;
+  const replaced = [...change.replaced, ...serversToRepair(change)];
   const joining = [...created, ...[...replaced, ...remade].map(({ planned }) => planned)];
   const problems = await Promise.all([
     ...joining
       .filter(({ role }) => role === "database" || role === "store")
-      .map((node) => againstJoining(node, plan, change)),
+      .map((node) => checkJoiningServer(node, plan, change)),
     ...replaced
       .filter(({ planned }) => planned.role === "load-balancer")
       .map((pair) => {
@@ -40,7 +40,7 @@ export async function otherReleases(plan: Plan, { bundles }: Deployed, change: C
         const pinned = packages
           .map(({ name, version }) => `${name} ${version}`)
           .filter((line) => deployedLines.includes(line));
-        return pinned.length > 0 ? withVersions(pair, pinned) : undefined;
+        return pinned.length > 0 ? checkPinnedVersions(pair, pinned) : undefined;
       }),
   ]);
   return problems.flatMap((each) => each ?? []);
@@ -49,11 +49,11 @@ export async function otherReleases(plan: Plan, { bundles }: Deployed, change: C
 /** Warns that upgrading the databases to the next Debian release cannot be rolled back. */
 export async function warnIrreversibleUpgrade(plan: Plan, change: Change): Promise<Problem[]> {
   const node = change.replaced.find(({ planned }) => planned.role === "database")?.planned;
-  const upgrade = node && (await upgradeOf(node, plan, change));
+  const upgrade = node && (await findDatabaseUpgrade(node, plan, change));
   if (!upgrade || upgrade.older.length === 0) return [];
   return [
     {
-      path: imageOf(node),
+      path: imageKeyOf(node),
       cause: `${node.image!} has a newer ${upgrade.title}. Once two databases are upgraded, the only way to roll back is to restore a backup`,
       mend: `take a backup first (${upgrade.guide})`,
     },
@@ -62,20 +62,22 @@ export async function warnIrreversibleUpgrade(plan: Plan, change: Change): Promi
 
 function peersOf(node: PlannedServer, { kept }: Change): DeployedServer[] {
   return kept
-    .filter(({ planned }) => planned.id !== node.id && planned.role === node.role && imageOf(planned) === imageOf(node))
-    .map(({ standing: current }) => current);
+    .filter(
+      ({ planned }) => planned.id !== node.id && planned.role === node.role && imageKeyOf(planned) === imageKeyOf(node),
+    )
+    .map(({ current }) => current);
 }
 
 /** If the node's image is the engine's upgrade target, returns the peers on the previous release and whether any peer is already upgraded. */
-async function upgradeOf(node: PlannedServer, { database }: Plan, change: Change) {
+async function findDatabaseUpgrade(node: PlannedServer, { database }: Plan, change: Change) {
   if (node.role !== "database" || !database) return undefined;
   const { upgrade, title } = engineOf(database);
   const peers = peersOf(node, change);
   if (!upgrade || peers.length === 0) return undefined;
   try {
-    const { os_distro, os_version = "" } = await propertiesOf(node.image!);
+    const { os_distro, os_version = "" } = await queryImageProperties(node.image!);
     if (os_distro !== "debian" || !pointReleases(upgrade.to).includes(os_version)) return undefined;
-    const [from, to] = await Promise.all([buildsOf(upgrade.from), buildsOf(upgrade.to)]);
+    const [from, to] = await Promise.all([listDebianImageIds(upgrade.from), listDebianImageIds(upgrade.to)]);
     const older = peers.filter((peer) => from.includes(peer.imageId));
     return { title, guide: upgrade.guide, older, begun: peers.some((peer) => to.includes(peer.imageId)) };
   } catch {
@@ -83,14 +85,14 @@ async function upgradeOf(node: PlannedServer, { database }: Plan, change: Change
   }
 }
 
-async function againstJoining(node: PlannedServer, plan: Plan, change: Change): Promise<Problem[]> {
-  const upgrade = await upgradeOf(node, plan, change);
+async function checkJoiningServer(node: PlannedServer, plan: Plan, change: Change): Promise<Problem[]> {
+  const upgrade = await findDatabaseUpgrade(node, plan, change);
   const checkPeer = async (peer: DeployedServer): Promise<Problem | undefined> => {
-    if (!upgrade?.older.includes(peer)) return besides(node, peer);
+    if (!upgrade?.older.includes(peer)) return checkSameRelease(node, peer);
     // Replacing a lost server must not start an upgrade by accident.
     if (upgrade.begun || change.mayReplace.includes(node.id)) return undefined;
     return {
-      path: imageOf(node),
+      path: imageKeyOf(node),
       cause: `${node.image!} has a newer ${upgrade.title} than ${peer.hostname}, and ${node.id} would be the first to get it`,
       mend: `use an image of the same release as the other databases, or, to upgrade, add ${node.id} to \`mayReplace\` (${upgrade.guide})`,
     };
@@ -98,21 +100,21 @@ async function againstJoining(node: PlannedServer, plan: Plan, change: Change): 
   return (await Promise.all(peersOf(node, change).map(checkPeer))).flatMap((each) => each ?? []);
 }
 
-async function besides(node: PlannedServer, peer: DeployedServer): Promise<Problem | undefined> {
-  const wanted = await releaseUnlike(node.image!, peer.imageId);
+async function checkSameRelease(node: PlannedServer, peer: DeployedServer): Promise<Problem | undefined> {
+  const wanted = await findDifferentRelease(node.image!, peer.imageId);
   if (wanted === undefined) return undefined;
   return {
-    path: imageOf(node),
+    path: imageKeyOf(node),
     cause: `${node.image!} is ${wanted}, but ${peer.hostname} runs a different release, so ${node.id} could not exchange data with it`,
     mend: `use an image of the same release as ${peer.hostname}`,
   };
 }
 
-async function withVersions(
-  { planned, standing: current }: Pair,
+async function checkPinnedVersions(
+  { planned, current }: ServerPair,
   versions: readonly string[],
 ): Promise<Problem | undefined> {
-  const wanted = await releaseUnlike(planned.image!, current.imageId);
+  const wanted = await findDifferentRelease(planned.image!, current.imageId);
   if (wanted === undefined) return undefined;
   return {
     path: "loadBalancers.packages",
@@ -126,13 +128,16 @@ async function withVersions(
  * Glance properties os_distro and os_version. The provider cannot look up an image by id, so this lists all images with
  * matching properties.
  */
-async function releaseUnlike(name: string, id: string): Promise<string | undefined> {
+async function findDifferentRelease(name: string, id: string): Promise<string | undefined> {
   try {
-    const { os_distro, os_version } = await propertiesOf(name);
+    const { os_distro, os_version } = await queryImageProperties(name);
     if (os_distro === undefined || os_version === undefined) return undefined;
-    const [distribution, release] = await Promise.all([ids({ os_distro }), ids({ os_distro, os_version })]);
+    const [distribution, release] = await Promise.all([
+      listImageIds({ os_distro }),
+      listImageIds({ os_distro, os_version }),
+    ]);
     if (!distribution.includes(id) || release.includes(id)) return undefined;
-    const builds = os_distro === "debian" ? await buildsOf(os_version) : [];
+    const builds = os_distro === "debian" ? await listDebianImageIds(os_version) : [];
     return builds.includes(id) ? undefined : `${os_distro} ${os_version}`;
   } catch {
     // imageId reports a missing image.
@@ -140,13 +145,13 @@ async function releaseUnlike(name: string, id: string): Promise<string | undefin
   }
 }
 
-async function propertiesOf(name: string): Promise<Record<string, string | undefined>> {
+async function queryImageProperties(name: string): Promise<Record<string, string | undefined>> {
   return (await openstack.images.getImage({ name, mostRecent: true })).properties ?? {};
 }
 
 /** Returns the ids of all images of that Debian release. */
-async function buildsOf(version: string): Promise<string[]> {
-  const queries = pointReleases(version).map((os_version) => ids({ os_distro: "debian", os_version }));
+async function listDebianImageIds(version: string): Promise<string[]> {
+  const queries = pointReleases(version).map((os_version) => listImageIds({ os_distro: "debian", os_version }));
   return (await Promise.all(queries)).flat();
 }
 
@@ -156,6 +161,6 @@ function pointReleases(version: string): string[] {
   return [major!, ...Array.from({ length: 20 }, (_, point) => `${major}.${point}`)];
 }
 
-async function ids(properties: Record<string, string>): Promise<string[]> {
+async function listImageIds(properties: Record<string, string>): Promise<string[]> {
   return (await openstack.images.getImageIds({ properties })).ids;
 }

@@ -1,18 +1,20 @@
 import * as openstack from "@pulumi/openstack";
-import { flavorOf } from "../../core/diff/checks/machines";
-import { firstOfEach, type Problem } from "../../core/config/problems";
-import { pathText } from "../../core/config/schema/messages";
+import { flavorKeyOf } from "../../core/diff/checks/machines";
+import { firstProblemPerPath, type Problem } from "../../core/config/problems";
+import { formatKeyPath } from "../../core/config/schema/messages";
 import type { Plan } from "../../core/plan/plan";
-import { isUsual } from "../../core/tiers/app/capacity";
+import { isDefaultCapacity } from "../../core/tiers/app/capacity";
 import { runtimeOf } from "../../core/tiers/app/runtimes";
 
 /** Finds groups whose processes cannot fit into their servers' memory even with the smallest application. Skips default process counts and unknown flavors. */
-export async function beyondMemory({ source, appServers }: Plan): Promise<Problem[]> {
+export async function checkMemory({ source, appServers }: Plan): Promise<Problem[]> {
   if (source === "existing") return [];
-  const customized = appServers.filter((node) => !isUsual(node.capacity, runtimeOf(node)));
+  const customized = appServers.filter((node) => !isDefaultCapacity(node.capacity, runtimeOf(node)));
   const flavors = [...new Set(customized.map(({ flavor }) => flavor!))];
-  const memoryByFlavor = new Map(await Promise.all(flavors.map(async (name) => [name, await memoryOf(name)] as const)));
-  return firstOfEach(
+  const memoryByFlavor = new Map(
+    await Promise.all(flavors.map(async (name) => [name, await queryFlavorMemory(name)] as const)),
+  );
+  return firstProblemPerPath(
     customized.flatMap((node): Problem[] => {
       const { processes } = node.capacity;
       const { memory: perProcess = 0 } = runtimeOf(node);
@@ -20,9 +22,9 @@ export async function beyondMemory({ source, appServers }: Plan): Promise<Proble
       if (processes * perProcess <= available) return [];
       return [
         {
-          path: pathText(["appServers", node.group, "processes"]),
+          path: formatKeyPath(["appServers", node.group, "processes"]),
           cause: `${processes} processes need ${processes * perProcess} MiB of memory even with the smallest application, but ${node.flavor!} has ${available}`,
-          mend: `use at most ${Math.floor(available / perProcess)} (fewer if a process needs more than ${perProcess} MiB), or a larger \`${flavorOf(node)}\``,
+          mend: `use at most ${Math.floor(available / perProcess)} (fewer if a process needs more than ${perProcess} MiB), or a larger \`${flavorKeyOf(node)}\``,
         },
       ];
     }),
@@ -30,7 +32,7 @@ export async function beyondMemory({ source, appServers }: Plan): Promise<Proble
 }
 
 /** Returns the flavor's memory in MiB, or Infinity if it is unknown. */
-async function memoryOf(name: string): Promise<number> {
+async function queryFlavorMemory(name: string): Promise<number> {
   try {
     return (await openstack.compute.getFlavor({ name })).ram ?? Infinity;
   } catch {

@@ -1,29 +1,29 @@
 import * as openstack from "@pulumi/openstack";
 import * as pulumi from "@pulumi/pulumi";
 import type { Change } from "../../core/diff/change";
-import { flavorOf, pathOf } from "../../core/diff/checks/machines";
-import { type Deployed, vipPort } from "../../core/diff/deployed";
-import { firstOfEach, type Problem } from "../../core/config/problems";
+import { flavorKeyOf, serverKeyOf } from "../../core/diff/checks/machines";
+import { type Deployed, vipPortName } from "../../core/diff/deployed";
+import { firstProblemPerPath, type Problem } from "../../core/config/problems";
 import { internalSubnets } from "../../core/plan/addresses";
-import { sendersOf, zoneOf } from "../../core/plan/firewall";
+import { listRuleSources, firewallZoneOf } from "../../core/plan/firewall";
 import type { Plan, PlannedServer } from "../../core/plan/plan";
 import type { CloudSession } from "../../clients/openstack/session";
-import { whyOf } from "../cloud/providerError";
+import { providerErrorMessage } from "../cloud/providerError";
 
 /** The remaining amount and the limit of one quota. Both are `Infinity` if it is unlimited. */
-interface Left {
+interface QuotaHeadroom {
   left: number;
   limit: number;
 }
 
-interface Flavor {
+interface FlavorSize {
   vcpus: number;
   /** MiB. */
   ram: number;
 }
 
 /** Neutron adds two egress rules to each new security group. */
-const RULES_OF_GROUP = 2;
+const DEFAULT_RULES_PER_GROUP = 2;
 
 /**
  * Checks that the project's quotas cover the new resources. Otherwise Nova or Neutron would fail in the middle of the
@@ -31,41 +31,41 @@ const RULES_OF_GROUP = 2;
  *
  * @param openSession logs in to the cloud; only called if a server is to be created
  */
-export async function beyondQuota(
+export async function checkQuotas(
   plan: Plan,
   deployed: Deployed,
   { created }: Pick<Change, "created">,
   openSession: () => Promise<CloudSession>,
 ): Promise<Problem[]> {
   if (created.length === 0 || plan.source === "existing") return [];
-  const flavors = new Map<string, Flavor | string>();
-  for (const name of new Set(created.map(({ flavor }) => flavor!))) flavors.set(name, await flavorCalled(name));
+  const flavors = new Map<string, FlavorSize | string>();
+  for (const name of new Set(created.map(({ flavor }) => flavor!))) flavors.set(name, await queryFlavorSize(name));
   const unknown = created.flatMap((node): Problem[] => {
     const reason = flavors.get(node.flavor!);
     if (typeof reason !== "string") return [];
     const cause = `flavor ${node.flavor!} was not found in this cloud: ${reason}`;
-    return [{ path: flavorOf(node), cause, mend: "use a name from `openstack flavor list`" }];
+    return [{ path: flavorKeyOf(node), cause, mend: "use a name from `openstack flavor list`" }];
   });
-  if (unknown.length > 0) return firstOfEach(unknown);
-  const sum = (of: keyof Flavor): number =>
-    created.reduce((total, { flavor }) => total + (flavors.get(flavor!) as Flavor)[of], 0);
+  if (unknown.length > 0) return firstProblemPerPath(unknown);
+  const sum = (of: keyof FlavorSize): number =>
+    created.reduce((total, { flavor }) => total + (flavors.get(flavor!) as FlavorSize)[of], 0);
   const servers = { instances: created.length, cores: sum("vcpus"), "MiB of memory": sum("ram") };
   try {
     const session = await openSession();
-    const [nova, neutron] = await Promise.all([novaLeft(session), neutronLeft(session)]);
+    const [nova, neutron] = await Promise.all([queryNovaQuotas(session), queryNeutronQuotas(session)]);
     return [
-      ...tooMany({ ...servers, ...groupsOf(plan, deployed) }, nova),
-      ...tooMany(networkOf(plan, deployed, created), neutron),
-      ...fullGroups(plan, created, nova["members of a server group"]!.limit),
+      ...findExceededQuotas({ ...servers, ...countNewServerGroups(plan, deployed) }, nova),
+      ...findExceededQuotas(countNewNetworkResources(plan, deployed, created), neutron),
+      ...checkServerGroupSizes(plan, created, nova["members of a server group"]!.limit),
     ];
   } catch (error) {
-    const reason = whyOf(error);
+    const reason = providerErrorMessage(error);
     await pulumi.log.warn(`Skipped the quota check, because the project's quotas cannot be read: ${reason}`);
     return [];
   }
 }
 
-function tooMany(wanted: Record<string, number>, available: Record<string, Left>): Problem[] {
+function findExceededQuotas(wanted: Record<string, number>, available: Record<string, QuotaHeadroom>): Problem[] {
   return Object.entries(wanted).flatMap(([resource, count]) => {
     const { left, limit } = available[resource] ?? { left: Infinity, limit: Infinity };
     if (count <= left) return [];
@@ -80,14 +80,14 @@ function tooMany(wanted: Record<string, number>, available: Record<string, Left>
 }
 
 /** Checks Nova's limit on server group members. All servers of a role are in one group. */
-function fullGroups(plan: Plan, created: readonly PlannedServer[], limit: number): Problem[] {
+function checkServerGroupSizes(plan: Plan, created: readonly PlannedServer[], limit: number): Problem[] {
   const roles = [plan.loadBalancers, plan.databases, plan.stores, plan.appServers];
   return roles.flatMap((nodes) => {
     const newServer = created.find(({ role }) => role === nodes[0]?.role);
     if (newServer === undefined || nodes.length <= limit) return [];
     return [
       {
-        path: pathOf(newServer),
+        path: serverKeyOf(newServer),
         cause: `${nodes.length} servers would be in one server group, but the project's limit is ${limit} per group`,
         mend: "ask the provider for a larger quota `server-group-members`, or use fewer servers",
       },
@@ -95,60 +95,64 @@ function fullGroups(plan: Plan, created: readonly PlannedServer[], limit: number
   });
 }
 
-function groupsOf({ stores }: Plan, { serverGroups }: Deployed): Record<string, number> {
+function countNewServerGroups({ stores }: Plan, { serverGroups }: Deployed): Record<string, number> {
   return { "server groups": (stores.length > 0 ? 4 : 3) - Object.keys(serverGroups).length };
 }
 
-function networkOf(plan: Plan, deployed: Deployed, created: readonly PlannedServer[]): Record<string, number> {
-  const servers = created.filter(({ id }) => !deployed.traces.includes(id));
+function countNewNetworkResources(
+  plan: Plan,
+  deployed: Deployed,
+  created: readonly PlannedServer[],
+): Record<string, number> {
+  const servers = created.filter(({ id }) => !deployed.serversWithoutInstance.includes(id));
   const vips = (plan.external.reserveVips ? plan.vips : [])
     .flatMap(({ ipv4, ipv6 }) => [ipv4, ipv6])
-    .filter((address) => address !== undefined && !deployed.reserved.includes(vipPort(address)));
+    .filter((address) => address !== undefined && !deployed.reserved.includes(vipPortName(address)));
   const ports = vips.length + servers.reduce((sum, { role }) => sum + (role === "load-balancer" ? 2 : 1), 0);
   const isFirst = deployed.customer === undefined;
   const isNew = (zone: string): boolean => {
-    const zoneServers = plan.stores.filter((node) => zoneOf(node) === zone);
+    const zoneServers = plan.stores.filter((node) => firewallZoneOf(node) === zone);
     return isFirst || (zoneServers.length > 0 && zoneServers.every((node) => servers.includes(node)));
   };
   const zones = Object.entries(plan.firewall.cloudFlows).flatMap(([zone, flows]) => (isNew(zone) ? [flows] : []));
-  const rules = zones.flat().flatMap(sendersOf);
+  const rules = zones.flat().flatMap(listRuleSources);
   return {
     ports,
     ...(isFirst && { networks: 1, subnets: internalSubnets(plan.internal).length }),
     "security groups": zones.length,
-    "security group rules": rules.length + RULES_OF_GROUP * zones.length,
+    "security group rules": rules.length + DEFAULT_RULES_PER_GROUP * zones.length,
   };
 }
 
-async function flavorCalled(name: string): Promise<Flavor | string> {
+async function queryFlavorSize(name: string): Promise<FlavorSize | string> {
   try {
     const { vcpus = 0, ram = 0 } = await openstack.compute.getFlavor({ name });
     return { vcpus, ram };
   } catch (error) {
-    return whyOf(error);
+    return providerErrorMessage(error);
   }
 }
 
-async function novaLeft(session: CloudSession): Promise<Record<string, Left>> {
+async function queryNovaQuotas(session: CloudSession): Promise<Record<string, QuotaHeadroom>> {
   const { limits } = await session.read<{ limits: { absolute: Record<string, number> } }>("compute", "limits");
   const { absolute: all } = limits;
   return {
-    instances: left(all["maxTotalInstances"], all["totalInstancesUsed"]),
-    cores: left(all["maxTotalCores"], all["totalCoresUsed"]),
-    "MiB of memory": left(all["maxTotalRAMSize"], all["totalRAMUsed"]),
-    "server groups": left(all["maxServerGroups"], all["totalServerGroupsUsed"]),
-    "members of a server group": left(all["maxServerGroupMembers"], 0),
+    instances: toHeadroom(all["maxTotalInstances"], all["totalInstancesUsed"]),
+    cores: toHeadroom(all["maxTotalCores"], all["totalCoresUsed"]),
+    "MiB of memory": toHeadroom(all["maxTotalRAMSize"], all["totalRAMUsed"]),
+    "server groups": toHeadroom(all["maxServerGroups"], all["totalServerGroupsUsed"]),
+    "members of a server group": toHeadroom(all["maxServerGroupMembers"], 0),
   };
 }
 
-async function neutronLeft(session: CloudSession): Promise<Record<string, Left>> {
+async function queryNeutronQuotas(session: CloudSession): Promise<Record<string, QuotaHeadroom>> {
   const path = `v2.0/quotas/${session.projectId ?? ""}/details.json`;
   const { quota } = await session.read<{ quota: Record<string, { limit: number; used: number; reserved: number }> }>(
     "network",
     path,
   );
-  const of = (resource: string): Left =>
-    left(quota[resource]?.limit, (quota[resource]?.used ?? 0) + (quota[resource]?.reserved ?? 0));
+  const of = (resource: string): QuotaHeadroom =>
+    toHeadroom(quota[resource]?.limit, (quota[resource]?.used ?? 0) + (quota[resource]?.reserved ?? 0));
   return {
     ports: of("port"),
     networks: of("network"),
@@ -159,6 +163,6 @@ async function neutronLeft(session: CloudSession): Promise<Record<string, Left>>
 }
 
 /** Nova and Neutron both report an unlimited quota as -1. */
-function left(limit = -1, used = 0): Left {
+function toHeadroom(limit = -1, used = 0): QuotaHeadroom {
   return limit < 0 ? { left: Infinity, limit: Infinity } : { left: Math.max(limit - used, 0), limit };
 }

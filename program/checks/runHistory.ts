@@ -1,15 +1,15 @@
-import { noteOf } from "../../core/diff/author";
-import type { Author, Deployed } from "../../core/diff/deployed";
+import { formatRunNote } from "../../core/diff/author";
+import type { RunAuthor, Deployed } from "../../core/diff/deployed";
 import { checkOverwrite } from "../../core/diff/checkOverwrite";
 import type { Problem } from "../../core/config/problems";
-import { authorOf, lackingOf } from "../../clients/git";
+import { readAuthor, findMissingHistory } from "../../clients/git";
 import type { CloudSession } from "../../clients/openstack/session";
-import { Notes } from "../cloud/runNotes";
-import { isOfDatacenter } from "../../core/plan/servers";
+import { RunNotes } from "../cloud/runNotes";
+import { isTiedToDatacenter } from "../../core/plan/servers";
 
 /** The author of this run, and the problems that arise if it would overwrite a newer run. */
 export interface RunHistory {
-  by: Author;
+  by: RunAuthor;
   problems: Problem[];
   /** Records this run in the cloud before it starts. @returns the run note that the cloud holds afterwards */
   note: () => Promise<string | undefined>;
@@ -26,27 +26,32 @@ export async function checkRunHistory(
   openSession: () => Promise<CloudSession>,
 ): Promise<RunHistory> {
   const [folder, file] = [process.cwd(), `Pulumi.${stack}.yaml`];
-  const ids = servers.filter(isOfDatacenter).map(({ machine }) => machine);
+  const ids = servers.filter(isTiedToDatacenter).map(({ machine }) => machine);
   const [author, notes] = await Promise.all([
-    authorOf(folder, file),
-    ids.length === 0 ? undefined : read(ids, openSession),
+    readAuthor(folder, file),
+    ids.length === 0 ? undefined : tryReadRunNotes(ids, openSession),
   ]);
   const missing =
-    rollout.by === undefined ? { commit: false, file: false } : await lackingOf(folder, file, author, rollout.by);
+    rollout.by === undefined
+      ? { commit: false, file: false }
+      : await findMissingHistory(folder, file, author, rollout.by);
   return {
     by: author,
     problems: checkOverwrite(rollout, author, missing, notes?.texts ?? [], overwriteRun),
     note: async () => {
-      const text = noteOf(rollout.number + 1, author);
+      const text = formatRunNote(rollout.number + 1, author);
       return (await notes?.write(text)) === true ? text : rollout.note;
     },
   };
 }
 
 /** Returns undefined if the notes cannot be read, which must not block a change. */
-async function read(ids: readonly string[], openSession: () => Promise<CloudSession>): Promise<Notes | undefined> {
+async function tryReadRunNotes(
+  ids: readonly string[],
+  openSession: () => Promise<CloudSession>,
+): Promise<RunNotes | undefined> {
   try {
-    return await Notes.read(await openSession(), ids);
+    return await RunNotes.read(await openSession(), ids);
   } catch {
     return undefined;
   }

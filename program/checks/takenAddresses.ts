@@ -1,10 +1,10 @@
 import * as openstack from "@pulumi/openstack";
 import * as pulumi from "@pulumi/pulumi";
-import { type Deployed, vipPort } from "../../core/diff/deployed";
+import { type Deployed, vipPortName } from "../../core/diff/deployed";
 import type { Problem } from "../../core/config/problems";
 import type { Plan } from "../../core/plan/plan";
-import { whyOf } from "../cloud/providerError";
-import type { Matched } from "../../core/diff/matched";
+import { providerErrorMessage } from "../cloud/providerError";
+import type { MatchedServers } from "../../core/diff/matched";
 
 export interface NewAddress {
   path: string;
@@ -16,20 +16,20 @@ export interface NewAddress {
 /** Lists the addresses on the provider's network that the plan needs and the cluster does not have yet. */
 export function newExternalAddresses(
   plan: Plan,
-  { reserved, traces }: Deployed,
-  { created, kept }: Pick<Matched, "created" | "kept">,
+  { reserved, serversWithoutInstance: traces }: Deployed,
+  { created, kept }: Pick<MatchedServers, "created" | "kept">,
 ): NewAddress[] {
   const vips = plan.vips.flatMap(({ name, ...vip }) =>
     (["ipv4", "ipv6"] as const).flatMap((family): NewAddress[] => {
       const address = vip[family];
-      return address === undefined || reserved.includes(vipPort(address))
+      return address === undefined || reserved.includes(vipPortName(address))
         ? []
         : [{ path: `vips.${name}.${family}`, address }];
     }),
   );
   const balancers = [
     ...created.filter(({ id }) => !traces.includes(id)).map((node) => ({ node, has: [] as string[] })),
-    ...kept.map(({ planned: node, standing: current }) => ({
+    ...kept.map(({ planned: node, current }) => ({
       node,
       has: current.addresses.external ?? [],
       machine: current.machine,
@@ -48,10 +48,10 @@ export function newExternalAddresses(
 }
 
 /** Finds new addresses that are held by a port that this user can see. probeAddresses covers other projects' ports. */
-export async function taken(
+export async function checkTakenAddresses(
   plan: Plan,
   deployed: Deployed,
-  matched: Pick<Matched, "created" | "kept">,
+  matched: Pick<MatchedServers, "created" | "kept">,
 ): Promise<Problem[]> {
   if (plan.source === "existing") return [];
   const addresses = newExternalAddresses(plan, deployed, matched);
@@ -59,10 +59,10 @@ export async function taken(
   try {
     const networkId =
       deployed.externalNetwork ?? (await openstack.networking.getNetwork({ name: plan.external.network })).id;
-    const problems = await Promise.all(addresses.map((each) => holder(each, networkId)));
+    const problems = await Promise.all(addresses.map((each) => checkAddressIsFree(each, networkId)));
     return problems.flatMap((each) => each ?? []);
   } catch (error) {
-    const reason = whyOf(error);
+    const reason = providerErrorMessage(error);
     await pulumi.log.warn(
       `Could not check whether the new addresses are free, because querying Neutron failed: ${reason}`,
     );
@@ -70,7 +70,10 @@ export async function taken(
   }
 }
 
-async function holder({ path, address, machine }: NewAddress, networkId: string): Promise<Problem | undefined> {
+async function checkAddressIsFree(
+  { path, address, machine }: NewAddress,
+  networkId: string,
+): Promise<Problem | undefined> {
   const { ids } = await openstack.networking.getPortIds({ networkId, fixedIp: address });
   if (ids[0] === undefined) return undefined;
   const { id, name, deviceId } = await openstack.networking.getPort({ portId: ids[0], networkId });

@@ -1,17 +1,17 @@
 import * as openstack from "@pulumi/openstack";
 import type { Change } from "../../core/diff/change";
-import { keyOfMove } from "../../core/diff/checks/addresses";
+import { keyOfAddressChange } from "../../core/diff/checks/addresses";
 import { changesAddresses } from "../../core/diff/transitions";
 import { contains, parseIp } from "../../core/config/ip";
 import type { Problem } from "../../core/config/problems";
-import { network } from "../../core/plan/addresses";
-import { isIn } from "../../core/plan/addressPairs";
+import { parseNetworkOrThrow } from "../../core/plan/addresses";
+import { rangeContains } from "../../core/plan/addressPairs";
 import type { Plan, PlannedLoadBalancer } from "../../core/plan/plan";
 import type { CloudSession } from "../../clients/openstack/session";
 import { Neutron, type Subnet } from "../../clients/openstack/neutron";
-import { whyOf } from "./providerError";
+import { providerErrorMessage } from "./providerError";
 
-interface Moving {
+interface AddressChange {
   node: PlannedLoadBalancer;
   /** The Neutron id of its port on the external network. */
   port: string;
@@ -22,7 +22,7 @@ interface Moving {
 }
 
 /** Returns a problem if the stack file names a subnet that does not exist in Neutron. */
-export async function noSubnet(
+export async function checkSubnetExists(
   path: string,
   cidr: string,
   network: string,
@@ -34,7 +34,7 @@ export async function noSubnet(
   } catch (error) {
     return {
       path,
-      cause: `${cidr} is not a subnet of ${network}: ${whyOf(error)}`,
+      cause: `${cidr} is not a subnet of ${network}: ${providerErrorMessage(error)}`,
       mend: `use a subnet from \`openstack subnet list --network ${network}\``,
     };
   }
@@ -53,7 +53,7 @@ export async function addPortAddresses(
   { kept, moves }: Pick<Change, "kept" | "moves">,
   openSession: () => Promise<CloudSession>,
 ): Promise<Problem[]> {
-  const changes = kept.flatMap(({ planned: node, standing: current }): Moving[] => {
+  const changes = kept.flatMap(({ planned: node, current }): AddressChange[] => {
     const move = moves[node.id];
     if (node.role !== "load-balancer" || current.externalPort === undefined || !changesAddresses(move)) return [];
     const former = (move!.transition!.formerly[node.id] ?? []).map(({ address }) => address);
@@ -64,13 +64,13 @@ export async function addPortAddresses(
   const rollbacks: (() => Promise<void>)[] = [];
   try {
     const neutron = new Neutron(await openSession());
-    for (change of changes) rollbacks.unshift(await add(neutron, change));
+    for (change of changes) rollbacks.unshift(await addAddressesToPort(neutron, change));
   } catch (error) {
     // If the rollback fails too, `ha-cluster verify` reports the leftover addresses.
     for (const undo of rollbacks) await undo().catch(() => undefined);
     return [
       {
-        path: keyOfMove(Object.values(moves[change.node.id]!.transition!.formerly).flat()[0]!, plan),
+        path: keyOfAddressChange(Object.values(moves[change.node.id]!.transition!.formerly).flat()[0]!, plan),
         cause: `cannot add the new addresses to the port of ${change.node.id}: ${error instanceof Error ? error.message : String(error)}`,
         mend: "use addresses that are free and belong to a subnet of the same network",
       },
@@ -80,37 +80,43 @@ export async function addPortAddresses(
 }
 
 /** @returns a function that reverts the change */
-async function add(neutron: Neutron, { node, port: id, deployed, former }: Moving): Promise<() => Promise<void>> {
-  const port = await neutron.port(id);
-  const subnets = await neutron.subnets(port.network_id);
+async function addAddressesToPort(
+  neutron: Neutron,
+  { node, port: id, deployed, former }: AddressChange,
+): Promise<() => Promise<void>> {
+  const port = await neutron.getPort(id);
+  const subnets = await neutron.listSubnets(port.network_id);
   const { ipv4, ipv6 } = node.external;
   const planned = [ipv4, ...(ipv6 === undefined ? [] : [ipv6])];
   const wanted = [...planned, ...deployed, ...former];
   const keptIps = port.fixed_ips.filter(({ ip_address }) => wanted.includes(ip_address));
   // An interrupted run may have released addresses that the state still lists.
   const addedIps = [
-    ...new Set([...planned, ...deployed.filter((each) => subnetOf(each, subnets) !== undefined)]),
+    ...new Set([...planned, ...deployed.filter((each) => findSubnetId(each, subnets) !== undefined)]),
   ].filter((each) => !keptIps.some(({ ip_address }) => ip_address === each));
   // A range replaces the pairs that it covers, because Neutron limits the number of pairs.
   const pairs = port.allowed_address_pairs.filter(
-    ({ ip_address: pair }) => !node.externalPairs.some((each) => each !== pair && isIn(each, pair)),
+    ({ ip_address: pair }) => !node.externalPairs.some((each) => each !== pair && rangeContains(each, pair)),
   );
   const newPairs = node.externalPairs.filter((each) => !pairs.some(({ ip_address }) => ip_address === each));
-  await neutron.changePort(id, {
-    fixed_ips: [...keptIps, ...addedIps.map((each) => ({ subnet_id: known(each, subnets), ip_address: each }))],
+  await neutron.updatePort(id, {
+    fixed_ips: [
+      ...keptIps,
+      ...addedIps.map((each) => ({ subnet_id: requireSubnetId(each, subnets), ip_address: each })),
+    ],
     allowed_address_pairs: [...pairs, ...newPairs.map((each) => ({ ip_address: each }))],
   });
   const { fixed_ips, allowed_address_pairs } = port;
-  return () => neutron.changePort(id, { fixed_ips, allowed_address_pairs });
+  return () => neutron.updatePort(id, { fixed_ips, allowed_address_pairs });
 }
 
-function known(address: string, subnets: readonly Subnet[]): string {
-  const found = subnetOf(address, subnets);
+function requireSubnetId(address: string, subnets: readonly Subnet[]): string {
+  const found = findSubnetId(address, subnets);
   if (found === undefined) throw new Error(`no subnet of the network contains ${address}`);
   return found;
 }
 
-function subnetOf(address: string, subnets: readonly Subnet[]): string | undefined {
+function findSubnetId(address: string, subnets: readonly Subnet[]): string | undefined {
   const ip = parseIp(address)!;
-  return subnets.find(({ cidr }) => contains(network(cidr), ip))?.id;
+  return subnets.find(({ cidr }) => contains(parseNetworkOrThrow(cidr), ip))?.id;
 }

@@ -4,16 +4,16 @@ import type { Problem } from "../../core/config/problems";
 import type { Plan } from "../../core/plan/plan";
 import { type CloudSession, httpStatusOf } from "../../clients/openstack/session";
 import type { NewAddress } from "../checks/takenAddresses";
-import { whyOf } from "./providerError";
+import { providerErrorMessage } from "./providerError";
 
 /** Matches Neutron's error for an address in use. The error does not name the project that holds it. */
-const ALLOCATED = /already allocated/i;
-const ANOTHER = "use an address that the provider has assigned to this customer";
-const MEMBER =
+const ALREADY_ALLOCATED = /already allocated/i;
+const USE_ASSIGNED_ADDRESS_HINT = "use an address that the provider has assigned to this customer";
+const MEMBER_ROLE_HINT =
   "the cloud user (openstack:cloud) needs the role member, and the provider must allow fixed IP addresses and allowed address pairs; see docs/build-a-cluster.md";
 
 /** A security group id that does not exist. */
-const NO_GROUP = "00000000-0000-4000-8000-000000000000";
+const NONEXISTENT_GROUP_ID = "00000000-0000-4000-8000-000000000000";
 
 /** Refuses a login that has only the reader role: on a shared network, Neutron lets it create ports but not delete them. Read-only. */
 export async function checkCloudRole(
@@ -27,7 +27,7 @@ export async function checkCloudRole(
   } catch {
     return []; // probeAddresses reports a failed login.
   }
-  return [{ path: "external.network", cause: "the cloud user has only the role reader", mend: MEMBER }];
+  return [{ path: "external.network", cause: "the cloud user has only the role reader", mend: MEMBER_ROLE_HINT }];
 }
 
 /**
@@ -45,25 +45,31 @@ export async function probeAddresses(
   const { id: network } = await openstack.networking.getNetwork({ name: plan.external.network });
   try {
     const session = await openSession();
-    const probe = (subset: readonly NewAddress[]) => objection(session, network, plan, subset);
+    const probe = (subset: readonly NewAddress[]) => probePortCreation(session, network, plan, subset);
     if ((await probe(addresses)) === undefined) return [];
     const problems = addresses.map(async (each): Promise<Problem[]> => {
       const [{ path, address, machine }, rejection] = [each, await probe([each])];
       if (rejection === undefined) return [];
       const { why, status } = rejection;
       // An existing server needs no new port, so other reasons to refuse one, such as a full quota, do not apply.
-      if (machine !== undefined && !ALLOCATED.test(why)) return [];
-      if (!ALLOCATED.test(why))
+      if (machine !== undefined && !ALREADY_ALLOCATED.test(why)) return [];
+      if (!ALREADY_ALLOCATED.test(why))
         return [{ path, cause: `Neutron refuses to allocate ${address}: ${why}`, mend: fixForStatus(status) }];
-      if (await isSeen(session, network, address)) return [];
-      return [{ path, cause: `${address} is taken by a port that this project cannot see`, mend: ANOTHER }];
+      if (await isPortVisible(session, network, address)) return [];
+      return [
+        { path, cause: `${address} is taken by a port that this project cannot see`, mend: USE_ASSIGNED_ADDRESS_HINT },
+      ];
     });
     const found = (await Promise.all(problems)).flat();
     // Missing permissions and cloud failures affect every address, so report them once.
-    return found.filter((each) => each.mend === ANOTHER || each === found.find(({ mend }) => mend === each.mend));
+    return found.filter(
+      (each) => each.mend === USE_ASSIGNED_ADDRESS_HINT || each === found.find(({ mend }) => mend === each.mend),
+    );
   } catch (error) {
     if (error instanceof pulumi.RunError) throw error;
-    await pulumi.log.warn(`Could not check whether another project uses the new addresses: ${whyOf(error)}`);
+    await pulumi.log.warn(
+      `Could not check whether another project uses the new addresses: ${providerErrorMessage(error)}`,
+    );
     return [];
   }
 }
@@ -75,7 +81,7 @@ export async function probeAddresses(
  * With a plugin that uses another order this finds nothing, and the run fails at the cluster's own ports, which are
  * created first.
  */
-async function objection(
+async function probePortCreation(
   session: CloudSession,
   network: string,
   { clusterName, loadBalancers: [balancer] }: Plan,
@@ -86,30 +92,32 @@ async function objection(
     name: `ha-cluster-asks-${clusterName}`,
     network_id: network,
     admin_state_up: false,
-    security_groups: [NO_GROUP],
+    security_groups: [NONEXISTENT_GROUP_ID],
     fixed_ips: addresses.map(({ address }) => ({ ip_address: address })),
     ...(pairs && { allowed_address_pairs: pairs.map((each) => ({ ip_address: each })) }),
   };
   const response = await session
     .call("network", "v2.0/ports", "POST", { body: { port } })
-    .catch((error: unknown) => ({ why: whyOf(error), status: httpStatusOf(error) }));
-  if ("why" in response) return response.why.includes(NO_GROUP) ? undefined : response;
+    .catch((error: unknown) => ({ why: providerErrorMessage(error), status: httpStatusOf(error) }));
+  if ("why" in response) return response.why.includes(NONEXISTENT_GROUP_ID) ? undefined : response;
   // This cloud accepts unknown security groups, so the port was created.
   const created = (await response.json()) as { port: { id: string } };
   await session.call("network", `v2.0/ports/${created.port.id}`, "DELETE").catch((error: unknown) => {
     throw new pulumi.RunError(
-      `Cannot delete the port that probed the new addresses, and it still holds them (${whyOf(error)}). Run: openstack port delete ${created.port.id}`,
+      `Cannot delete the port that probed the new addresses, and it still holds them (${providerErrorMessage(error)}). Run: openstack port delete ${created.port.id}`,
     );
   });
   return undefined;
 }
 
 /** Whether this project can see the port. If so, checkTakenAddresses handles it: it may be the cluster's own, from an interrupted run. */
-async function isSeen(session: CloudSession, network: string, address: string): Promise<boolean> {
+async function isPortVisible(session: CloudSession, network: string, address: string): Promise<boolean> {
   const query = new URLSearchParams({ network_id: network, fixed_ips: `ip_address=${address}` });
   return (await session.read<{ ports: unknown[] }>("network", `v2.0/ports?${query.toString()}`)).ports.length > 0;
 }
 
 function fixForStatus(status = 0): string {
-  return status >= 400 && status < 500 ? MEMBER : "check with `openstack port list` that Neutron works, then try again";
+  return status >= 400 && status < 500
+    ? MEMBER_ROLE_HINT
+    : "check with `openstack port list` that Neutron works, then try again";
 }

@@ -1,22 +1,22 @@
 import { setTimeout as sleep } from "node:timers/promises";
 import * as openstack from "@pulumi/openstack";
 import type { Change } from "../../core/diff/change";
-import { BY_WAY_OF, zoneOf } from "../../core/diff/checks/zones";
+import { FREE_ZONE_HINT, zoneKeyOf } from "../../core/diff/checks/zones";
 import type { Deployed } from "../../core/diff/deployed";
-import { roomOf, type ZoneCapacity, type Step } from "../../core/diff/zoneMoves";
+import { zoneCapacityKey, type ZoneCapacity, type ZoneMove } from "../../core/diff/zoneMoves";
 import type { Problem } from "../../core/config/problems";
 import { listNames } from "../../core/config/schema/messages";
 import type { CloudSession } from "../../clients/openstack/session";
-import { probesOf, type Server } from "../../clients/openstack/nova";
+import { describeCapacityProbes, type NovaServer } from "../../clients/openstack/nova";
 
 /** The first Nova microversion that accepts `networks: "none"`. */
-const PORTLESS = "2.37";
+const NO_NETWORK_MICROVERSION = "2.37";
 
 /** Long enough for a hypervisor that has to fetch the image first. */
-const PATIENCE = 600_000;
+const PROBE_TIMEOUT_MS = 600_000;
 
 /** Matches Nova's fault when the scheduler, or the hypervisor that it chose, has no capacity. */
-const NO_ROOM = /no valid host|affinity/i;
+const NO_CAPACITY_FAULT = /no valid host|affinity/i;
 
 /**
  * Finds out whether the target zones have capacity for the servers that are to move. Tenants cannot list hypervisors,
@@ -43,8 +43,8 @@ export async function probeZoneCapacity(
   };
   const signals = ["SIGINT", "SIGTERM"] as const;
   for (const signal of signals) process.on(signal, stop);
-  let step: Step | undefined;
-  let prober: Prober | undefined;
+  let step: ZoneMove | undefined;
+  let prober: CapacityProber | undefined;
   try {
     for (;;) {
       const { route, images } = changeWith(capacity);
@@ -54,28 +54,32 @@ export async function probeZoneCapacity(
       const group = serverGroups[role];
       if (group === undefined) throw new Error(`the state has no server group for role ${role}`);
       const { id: flavorId } = await openstack.compute.getFlavor({ name: flavor! });
-      prober ??= await Prober.start(await openSession(), clusterName, pause, stopped.signal);
-      capacity[roomOf(step.planned)] = await prober.takes(step, { group, image: images[image!]!, flavor: flavorId });
+      prober ??= await CapacityProber.start(await openSession(), clusterName, pause, stopped.signal);
+      capacity[zoneCapacityKey(step.planned)] = await prober.hasCapacityFor(step, {
+        group,
+        image: images[image!]!,
+        flavor: flavorId,
+      });
     }
-    await prober?.clear();
+    await prober?.deleteProbes();
     return { rooms: capacity, problems: [] };
   } catch (error) {
-    await prober?.clear().catch(() => undefined);
-    return { rooms: capacity, problems: step ? [unasked(step, error)] : [] };
+    await prober?.deleteProbes().catch(() => undefined);
+    return { rooms: capacity, problems: step ? [probeFailed(step, error)] : [] };
   } finally {
     for (const signal of signals) process.off(signal, stop);
   }
 }
 
-function unasked({ planned, beside: neighbors }: Step, error: unknown): Problem {
+function probeFailed({ planned, beside: neighbors }: ZoneMove, error: unknown): Problem {
   return {
-    path: zoneOf(planned),
+    path: zoneKeyOf(planned),
     cause: `would move ${planned.id} to ${planned.availabilityZone} together with ${listNames(neighbors)}, but the zone's capacity could not be probed: ${error instanceof Error ? error.message : String(error)}`,
-    mend: `fix that error, or ${BY_WAY_OF}`,
+    mend: `fix that error, or ${FREE_ZONE_HINT}`,
   };
 }
 
-class Prober {
+class CapacityProber {
   constructor(
     private readonly session: CloudSession,
     private readonly clusterName: string,
@@ -83,49 +87,52 @@ class Prober {
     private readonly stopped: AbortSignal,
   ) {}
 
-  static async start(...args: ConstructorParameters<typeof Prober>): Promise<Prober> {
-    const prober = new Prober(...args);
-    await prober.clear();
+  static async start(...args: ConstructorParameters<typeof CapacityProber>): Promise<CapacityProber> {
+    const prober = new CapacityProber(...args);
+    await prober.deleteProbes();
     return prober;
   }
 
-  /** Creates a probe server and returns whether it started. Earlier probes keep using capacity until {@link clear}. */
-  async takes({ planned }: Step, { group, image, flavor }: Record<"group" | "image" | "flavor", string>) {
+  /** Creates a probe server and returns whether it started. Earlier probes keep using capacity until {@link deleteProbes}. */
+  async hasCapacityFor({ planned }: ZoneMove, { group, image, flavor }: Record<"group" | "image" | "flavor", string>) {
     const server = {
       name: `${planned.hostname}-room`,
       imageRef: image,
       flavorRef: flavor,
       availability_zone: planned.availabilityZone,
       networks: "none",
-      metadata: probesOf(this.clusterName).metadata,
+      metadata: describeCapacityProbes(this.clusterName).metadata,
     };
     const body = { server, "os:scheduler_hints": { group } };
-    const response = await this.session.call("compute", "servers", "POST", { body, microversion: PORTLESS });
-    return await this.fate(((await response.json()) as { server: { id: string } }).server.id);
+    const response = await this.session.call("compute", "servers", "POST", {
+      body,
+      microversion: NO_NETWORK_MICROVERSION,
+    });
+    return await this.waitForProbe(((await response.json()) as { server: { id: string } }).server.id);
   }
 
-  private async fate(id: string): Promise<boolean> {
-    for (const deadline = Date.now() + PATIENCE; Date.now() < deadline;) {
+  private async waitForProbe(id: string): Promise<boolean> {
+    for (const deadline = Date.now() + PROBE_TIMEOUT_MS; Date.now() < deadline;) {
       if (this.stopped.aborted) throw new Error("interrupted");
-      const { server } = await this.session.read<{ server: Server }>("compute", `servers/${id}`);
+      const { server } = await this.session.read<{ server: NovaServer }>("compute", `servers/${id}`);
       if (server.status === "ACTIVE") return true;
       if (server.status !== "ERROR") {
         await sleep(this.pause);
         continue;
       }
       const reason = server.fault?.message ?? "no reason given";
-      if (NO_ROOM.test(reason)) return false;
+      if (NO_CAPACITY_FAULT.test(reason)) return false;
       throw new Error(`the probe server is in state ERROR: ${reason}`);
     }
-    throw new Error(`the probe server did not start within ${PATIENCE / 60_000} minutes`);
+    throw new Error(`the probe server did not start within ${PROBE_TIMEOUT_MS / 60_000} minutes`);
   }
 
   /** Deletes all probe servers, including any whose creation was never confirmed, and waits until their capacity is released. */
-  async clear(): Promise<void> {
-    const { path, are: isProbe } = probesOf(this.clusterName);
+  async deleteProbes(): Promise<void> {
+    const { path, are: isProbe } = describeCapacityProbes(this.clusterName);
     const deleting = new Set<string>();
-    for (const deadline = Date.now() + PATIENCE; Date.now() < deadline;) {
-      const { servers } = await this.session.read<{ servers: Server[] }>("compute", path);
+    for (const deadline = Date.now() + PROBE_TIMEOUT_MS; Date.now() < deadline;) {
+      const { servers } = await this.session.read<{ servers: NovaServer[] }>("compute", path);
       const remaining = servers.filter(isProbe);
       if (remaining.length === 0) return;
       for (const { id } of remaining.filter((each) => !deleting.has(each.id))) {

@@ -1,19 +1,19 @@
 import * as pulumi from "@pulumi/pulumi";
 
 /** Matches the provider's error when it cannot reach the cloud or log in. */
-const NOT_IN = /^Error creating OpenStack .*?client: (.+)$/;
+const CLIENT_CREATION_ERROR = /^Error creating OpenStack .*?client: (.+)$/;
 
 /**
  * Extracts the cloud's own message from a provider error, as one line.
  *
  * @throws {pulumi.RunError} if the provider cannot connect or log in, because every other query would fail too
  */
-export function whyOf(error: unknown): string {
+export function providerErrorMessage(error: unknown): string {
   const text = error instanceof Error ? error.message : String(error);
   // The provider prefixes the message with the function's name and the number of errors.
   const [, detail = text] = /^\s*\* ([^]+)$/m.exec(text) ?? [];
   const message = detail.trim().replace(/\s+/g, " ");
-  const [, loginError] = NOT_IN.exec(message) ?? [];
+  const [, loginError] = CLIENT_CREATION_ERROR.exec(message) ?? [];
   if (loginError === undefined) return message;
   throw new pulumi.RunError(
     `Cannot connect to the cloud: ${loginError}. Nothing was changed. Check openstack:cloud or OS_CLOUD and clouds.yaml, or OS_AUTH_URL and the related variables. \`openstack token issue\` tests the same login`,

@@ -1,29 +1,29 @@
 import { setTimeout as pause } from "node:timers/promises";
-import { type Change, repairedOf } from "../../core/diff/change";
-import { flavorOf, pathOf } from "../../core/diff/checks/machines";
-import { zoneOf } from "../../core/diff/checks/zones";
+import { type Change, serversToRepair } from "../../core/diff/change";
+import { flavorKeyOf, serverKeyOf } from "../../core/diff/checks/machines";
+import { zoneKeyOf } from "../../core/diff/checks/zones";
 import type { Problem } from "../../core/config/problems";
-import { Nova, type Server } from "../../clients/openstack/nova";
-import { type CloudSession, isShutOut } from "../../clients/openstack/session";
+import { Nova, type NovaServer } from "../../clients/openstack/nova";
+import { type CloudSession, isUnauthorized } from "../../clients/openstack/session";
 import type { PlannedServer } from "../../core/plan/plan";
 
 /** Describes a failed server with Nova's fault message. The provider only reports "unexpected state 'ERROR' … %!s(<nil>)". */
-function problemOf(node: PlannedServer, { fault }: Server): Problem {
+function describeServerFault(node: PlannedServer, { fault }: NovaServer): Problem {
   const reason = fault!.message.trim();
   const cause = `Nova cannot create ${node.hostname} (${node.flavor!}) in ${node.availabilityZone}: ${reason}`;
   const nextStep = "then run `pulumi up`, which explains how to continue";
   return reason.includes("No valid host")
     ? {
-        path: flavorOf(node),
+        path: flavorKeyOf(node),
         cause,
-        mend: `the zone has no capacity for it: use a smaller flavor, change ${zoneOf(node)}, or contact the provider; ${nextStep}`,
+        mend: `the zone has no capacity for it: use a smaller flavor, change ${zoneKeyOf(node)}, or contact the provider; ${nextStep}`,
       }
-    : { path: pathOf(node), cause, mend: `report this error to the provider; ${nextStep}` };
+    : { path: serverKeyOf(node), cause, mend: `report this error to the provider; ${nextStep}` };
 }
 
-function problemsOf(nodes: readonly PlannedServer[], failed: readonly Server[]): Problem[] {
+function describeServerFaults(nodes: readonly PlannedServer[], failed: readonly NovaServer[]): Problem[] {
   return nodes.flatMap((node) =>
-    failed.filter(({ name }) => name === node.hostname).map((server) => problemOf(node, server)),
+    failed.filter(({ name }) => name === node.hostname).map((server) => describeServerFault(node, server)),
   );
 }
 
@@ -37,33 +37,40 @@ export async function watchServerFailures(
   openSession: () => Promise<CloudSession>,
   report: (problems: Problem[]) => void,
 ): Promise<void> {
-  const recreated = [...change.replaced, ...change.remade, ...change.unfinished, ...repairedOf(change)];
+  const recreated = [
+    ...change.replaced,
+    ...change.recreatedUnfinished,
+    ...change.unfinished,
+    ...serversToRepair(change),
+  ];
   const nodes = [...new Set([...change.created, ...recreated.map(({ planned }) => planned)])];
   if (nodes.length === 0) return;
   const session = await openSession().catch(() => undefined);
   if (!session) return;
-  const reported = new Set(recreated.map(({ standing: current }) => current.machine));
+  const reported = new Set(recreated.map(({ current }) => current.machine));
   for (;;) {
     await pause(2000, undefined, { ref: false });
-    const all = await new Nova(session).failed().catch((error: unknown) => (isShutOut(error) ? undefined : []));
+    const all = await new Nova(session)
+      .listFailedServers()
+      .catch((error: unknown) => (isUnauthorized(error) ? undefined : []));
     // Stop after a refused login: Keystone may lock a user after repeated failures.
     if (!all) return;
     // Nova sets the status before the fault.
     const newFailures = all.filter(({ id, fault }) => fault !== undefined && !reported.has(id));
     for (const { id } of newFailures) reported.add(id);
-    report(problemsOf(nodes, newFailures));
+    report(describeServerFaults(nodes, newFailures));
   }
 }
 
 /** Replaces the provider's error with Nova's fault message for the servers that an earlier run failed to create. */
 export async function withNovaFaults(change: Change, openSession: () => Promise<CloudSession>): Promise<Change> {
-  if (change.unfinished.every(({ standing: current }) => current.failed === undefined)) return change;
+  if (change.unfinished.every(({ current }) => current.failed === undefined)) return change;
   const all = await openSession()
-    .then((session) => new Nova(session).failed())
+    .then((session) => new Nova(session).listFailedServers())
     .catch(() => []);
   const unfinished = change.unfinished.map((pair): typeof pair => {
-    const failed = all.find(({ id }) => id === pair.standing.machine)?.fault?.message.trim();
-    return failed && pair.standing.failed ? { ...pair, standing: { ...pair.standing, failed } } : pair;
+    const failed = all.find(({ id }) => id === pair.current.machine)?.fault?.message.trim();
+    return failed && pair.current.failed ? { ...pair, current: { ...pair.current, failed } } : pair;
   });
   return { ...change, unfinished };
 }

@@ -1,14 +1,14 @@
 import { type ExistingMachines, RELEASE_PORT, type Secrets, type Spec } from "../../core/config/spec";
-import type { Outputs } from "../../clients/ssh/fleet";
+import type { ClusterOutputs } from "../../clients/ssh/fleet";
 import { describePlan } from "../../core/plan/describe";
-import { unsaidTimeouts } from "../../core/plan/existing";
-import { hostOf, type Plan, serversOf } from "../../core/plan/plan";
-import type { Expected } from "./expected";
+import { defaultTimeoutsInUse } from "../../core/plan/existing";
+import { requireExistingHost, type Plan, listServers } from "../../core/plan/plan";
+import type { HostRequirements } from "./expected";
 import { AGENT_PORT } from "../../core/tiers/app/agent";
 import { runtimeOf } from "../../core/tiers/app/runtimes";
 
 /** Derives the requirements for existing hosts from the configuration and the plan. */
-export function expectedOf(spec: Spec, machines: ExistingMachines, plan: Plan): Expected {
+export function getHostRequirements(spec: Spec, machines: ExistingMachines, plan: Plan): HostRequirements {
   const addresses = (family: "ipv4" | "ipv6"): string[] =>
     spec.vips.map((vip) => vip[family]).filter((address) => address !== undefined);
   const vips = { ipv4: addresses("ipv4"), ipv6: addresses("ipv6"), internal: spec.internal.vip };
@@ -28,25 +28,25 @@ export function expectedOf(spec: Spec, machines: ExistingMachines, plan: Plan): 
     vips,
     routerIds: [ipv4, ...(vips.ipv6.length > 0 ? [ipv6] : []), internal],
     binds: plan.loadBalancers[0]?.haproxy.frontends.flatMap((frontend) => frontend.binds) ?? [],
-    timeouts: unsaidTimeouts(plan.loadBalancers[0]!.haproxy),
+    timeouts: defaultTimeoutsInUse(plan.loadBalancers[0]!.haproxy),
     backends: spec.appServers.flatMap(({ addresses: servers, port }) => servers.map((address) => ({ address, port }))),
   };
 }
 
 /** Returns the SSH access to existing hosts before the first deployment, in the format of the stack outputs. */
-export function reachOf(plan: Plan, secrets: Secrets): Outputs {
-  const logins = serversOf(plan).flatMap((node) => {
-    const { login, jump } = hostOf(node);
+export function getPlannedSshAccess(plan: Plan, secrets: Secrets): ClusterOutputs {
+  const logins = listServers(plan).flatMap((node) => {
+    const { login, jump } = requireExistingHost(node);
     return jump ? [login, jump] : [login];
   });
   return {
     ...describePlan(plan),
     sshPrivateKey: secrets.sshPrivateKey ?? "",
-    sshKnownHosts: [...new Set(logins.map(({ host, port, hostKey }) => `${known(host, port)} ${hostKey}`))],
+    sshKnownHosts: [...new Set(logins.map(({ host, port, hostKey }) => `${formatKnownHost(host, port)} ${hostKey}`))],
   };
 }
 
 /** Formats a host for known_hosts; see SSH_KNOWN_HOSTS FILE FORMAT in sshd(8). */
-function known(host: string, port: number): string {
+function formatKnownHost(host: string, port: number): string {
   return port === 22 ? host : `[${host}]:${port}`;
 }

@@ -1,10 +1,10 @@
-import type { Release } from "../../core/config/hosts";
+import type { OsRelease } from "../../core/config/hosts";
 
 /** The requirements that existing hosts must meet, derived from the plan. */
-export interface Expected {
-  hosts: Host[];
+export interface HostRequirements {
+  hosts: ExpectedLoadBalancer[];
   /** The hosts that will run an application. */
-  applications: AppHost[];
+  applications: ExpectedAppHost[];
   vips: { ipv4: string[]; ipv6: string[]; internal: string };
   /** The `virtual_router_id` of every planned VRRP instance. */
   routerIds: number[];
@@ -16,23 +16,23 @@ export interface Expected {
   backends: Endpoint[];
 }
 
-export interface Host {
+export interface ExpectedLoadBalancer {
   name: string;
   external: { ipv4: string; ipv6?: string };
   internal: string;
   interfaces: { external: string; internal: string };
   /** The operating system release given in the stack file. */
-  release?: Release;
+  release?: OsRelease;
 }
 
-export interface AppHost {
+export interface ExpectedAppHost {
   name: string;
   internal: string;
   /** The ports that must be free. */
   ports: number[];
   /** The folder that the application's runtime writes to. */
   folder?: string | undefined;
-  release: Release;
+  release: OsRelease;
 }
 
 export interface Endpoint {

@@ -40,7 +40,7 @@ export interface HostFacts {
  * Parses the output of facts.sh. `startedAt` and `finishedAt` are the local times around the script, in Unix
  * milliseconds.
  */
-export function parseFacts(text: string, startedAt: number, finishedAt: number): HostFacts {
+export function parseHostFacts(text: string, startedAt: number, finishedAt: number): HostFacts {
   const lines = text.split("\n").map((line) => line.trim().split(" "));
   const rowsOf = (key: string): string[][] => lines.filter(([first]) => first === key).map(([, ...rest]) => rest);
   const firstValue = (key: string): string | undefined => rowsOf(key)[0]?.[0];
@@ -85,7 +85,7 @@ function parseEndpoint(text: string): Endpoint {
 }
 
 /** The VRRP traffic that vrrp-probe.pl captured on one host. */
-export interface Heard {
+export interface VrrpCapture {
   adverts: { interface: string; source: string; routerId: number }[];
   /** The tags of the test packets that reached the host's interface. */
   seen: Set<string>;
@@ -93,7 +93,7 @@ export interface Heard {
   passed: Set<string>;
 }
 
-export function parseHeard(text: string): Heard {
+export function parseVrrpCapture(text: string): VrrpCapture {
   const lines = text.split("\n").map((line) => line.split(" "));
   const tagsOf = (kind: string): Set<string> =>
     new Set(lines.filter(([first]) => first === kind).map(([, , , tag]) => tag!));

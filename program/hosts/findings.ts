@@ -1,5 +1,5 @@
 import type { HostFacts } from "./facts";
-import type { Release } from "../../core/config/hosts";
+import type { OsRelease } from "../../core/config/hosts";
 
 /** A `problem` would make the deployment fail or cause damage. A `warning` is worth knowing before deploying. */
 export interface HostFinding {
@@ -10,12 +10,18 @@ export interface HostFinding {
 }
 
 /** The message for a host without SFTP. It also applies to a deployed host whose sshd configuration has changed. */
-export const NO_SFTP = {
+export const SFTP_UNAVAILABLE = {
   cause: "sshd does not offer sftp, which is needed to copy the scripts",
   mend: "add `Subsystem sftp internal-sftp` to /etc/ssh/sshd_config; systemctl reload ssh",
 };
 
-export function reached({ host, unreachable }: { host: { name: string }; unreachable?: string }): HostFinding[] {
+export function checkHostReachable({
+  host,
+  unreachable,
+}: {
+  host: { name: string };
+  unreachable?: string;
+}): HostFinding[] {
   if (unreachable === undefined) return [];
   const hint = /sudo/.test(unreachable)
     ? "give the user passwordless sudo: `USER ALL=(ALL) NOPASSWD: ALL` in /etc/sudoers.d"
@@ -24,8 +30,8 @@ export function reached({ host, unreachable }: { host: { name: string }; unreach
 }
 
 /** Checks the basic requirements for deploying to a host: OS release, tools, and writable disk space. */
-export function usable(
-  host: { name: string; release?: Release },
+export function checkHostPrerequisites(
+  host: { name: string; release?: OsRelease },
   facts: HostFacts,
   needed: { tools: readonly string[]; mib: number },
 ): HostFinding[] {
@@ -41,7 +47,7 @@ export function usable(
   for (const tool of facts.missing.filter((each) => needed.tools.includes(each)))
     if (tool === "openssl")
       add("warning", "openssl is missing", "run apt-get install openssl; without it, deployments cannot check TLS");
-    else if (tool === "sftp") add("problem", NO_SFTP.cause, NO_SFTP.mend);
+    else if (tool === "sftp") add("problem", SFTP_UNAVAILABLE.cause, SFTP_UNAVAILABLE.mend);
     else add("problem", `${tool} is missing`, `install the package that provides ${tool}`);
   for (const [folder, mib] of Object.entries(facts.free))
     if (mib < needed.mib)
@@ -52,7 +58,7 @@ export function usable(
 }
 
 /** Whether a socket bound to `address` also occupies the same port on `other`. */
-export function covers(address: string, other: string): boolean {
+export function bindOverlaps(address: string, other: string): boolean {
   if (address === "*" || address === "::") return true;
   return address === other || (address === "0.0.0.0" && !other.includes(":"));
 }

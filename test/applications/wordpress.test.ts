@@ -70,7 +70,7 @@ describe("a WordPress site with MyISAM tables moves onto the cluster", () => {
     for (const name of cluster.loadBalancers) {
       await until(
         `${name} to report three application servers that are UP with status 404`,
-        () => lab.on(name, showStat),
+        () => lab.sshOrThrow(name, showStat),
         (csv) => csv.match(/-app-.*,UP,.*,L7OK,404,/g)?.length === 3,
       );
     }
@@ -98,6 +98,6 @@ describe("a WordPress site with MyISAM tables moves onto the cluster", () => {
     const database = await query("SELECT DATABASE()");
     const count = "SELECT COUNT(*) FROM wp_posts WHERE post_type = 'post' AND post_status = 'publish'";
     for (const name of cluster.databases)
-      assert.equal(Number(await lab.on(name, `mariadb -Ne "${count}" ${database}`)), posts.length, name);
+      assert.equal(Number(await lab.sshOrThrow(name, `mariadb -Ne "${count}" ${database}`)), posts.length, name);
   });
 });

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { chmodSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { run } from "../../clients/exec";
+import { execOrThrow } from "../../clients/exec";
 import type { Lab } from "../../clients/lab/lab";
 import { Site } from "../node/harness/site";
 
@@ -34,8 +34,8 @@ export async function buildRelease(folder: string): Promise<string> {
     for package in *.deb; do dpkg-deb -x "$package" packages; done
     rm packages/usr/share/wordpress/.htaccess
     cp -rL packages/usr/share/wordpress release`;
-  await run("apt-get", ["-o", "DPkg::Lock::Timeout=300", "update", "-qq"]);
-  await run("sh", ["-ec", script], { cwd: folder });
+  await execOrThrow("apt-get", ["-o", "DPkg::Lock::Timeout=300", "update", "-qq"]);
+  await execOrThrow("sh", ["-ec", script], { cwd: folder });
   const release = join(folder, "release");
   writeFileSync(join(release, "wp-config.php"), WP_CONFIG);
   return release;
@@ -74,7 +74,7 @@ foreach ($posts->titles as $title) {
   } finally {
     site.close();
   }
-  await run("gzip", [join(folder, "blog.sql")]);
+  await execOrThrow("gzip", [join(folder, "blog.sql")]);
   return join(folder, "blog.sql.gz");
 }
 

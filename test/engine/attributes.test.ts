@@ -3,7 +3,7 @@ import { mkdirSync, readdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { after, test } from "node:test";
 import { Stack } from "../../clients/pulumi/stack";
-import { mendAttributes } from "../../operations/recover/backend";
+import { removeEmptyAttributesFiles } from "../../operations/recover/backend";
 import { temporaryFolder } from "../support/folder";
 
 const folder = temporaryFolder();
@@ -23,12 +23,12 @@ for (const zstd of ["true", ""])
     const attributes = readdirSync(states).find((name) => /^killed\.json[^b]*\.attrs$/.test(name))!;
     writeFileSync(join(states, attributes), "");
     const said: string[] = [];
-    const read = (): Promise<string> => stack.must(["stack", "export", "--stack", "killed"]);
+    const read = (): Promise<string> => stack.runOrThrow(["stack", "export", "--stack", "killed"]);
     const error: unknown = await read().then(
       () => assert.fail("it was read"),
       (reason: unknown) => reason,
     );
-    assert.ok(await mendAttributes(stack, error, (line) => said.push(line)));
+    assert.ok(await removeEmptyAttributesFiles(stack, error, (line) => said.push(line)));
     assert.deepEqual(said, [
       `Deleted ${join(states, attributes)}, which a killed Pulumi process left empty. The state file itself is intact.`,
     ]);

@@ -80,7 +80,7 @@ test("and one that has the addresses of another stack's file beside it", async (
 });
 
 test("nothing was created", async () => {
-  const { deployment } = JSON.parse(await stack.must(["stack", "export", "--stack", "bad"])) as {
+  const { deployment } = JSON.parse(await stack.runOrThrow(["stack", "export", "--stack", "bad"])) as {
     deployment: { resources?: unknown[] };
   };
   assert.deepEqual(deployment.resources ?? [], []);

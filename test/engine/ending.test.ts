@@ -25,5 +25,5 @@ test("a program that ends while it waits for something fails, and what it has no
   await stack.up();
 
   await assert.rejects(stack.up([], { env: { ...stack.env, WAITS: "yes" } }), /promises were still active/);
-  assert.match(await stack.must(["stack", "export", "--stack", "ending"]), /test:index:Server::server/);
+  assert.match(await stack.runOrThrow(["stack", "export", "--stack", "ending"]), /test:index:Server::server/);
 });

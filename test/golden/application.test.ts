@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { after, before, describe, test } from "node:test";
 import { until } from "../../clients/poll";
-import { plan } from "../../core/plan/plan";
+import { createPlan } from "../../core/plan/plan";
 import { findImage } from "../node/harness/image";
 import { dualStack, specOf } from "../support/specs";
 import { gunicorn } from "./releases/gunicorn";
@@ -41,7 +41,7 @@ describe("an application behind haproxy", () => {
   let passage: Passage;
   before(async () => {
     const web = { http: 80, https: 443, certificate: "www", maxUploadsPerClient: 16 };
-    const planned = plan(specOf(dualStack({ services: { web } })));
+    const planned = createPlan(specOf(dualStack({ services: { web } })));
     const release = { "wsgi.py": WSGI, "gunicorn.conf.py": "import errno as gthread\nlimit_request_line = 100\n" };
     passage = await Passage.open(planned, findImage(), gunicorn(planned, release));
   });

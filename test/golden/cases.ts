@@ -1,5 +1,5 @@
 import { join } from "node:path";
-import { plan, type Plan } from "../../core/plan/plan";
+import { createPlan, type Plan } from "../../core/plan/plan";
 import type { ConfigFile } from "../../core/base/file";
 import { appServerFiles, databaseFiles, loadBalancerFiles } from "../../core/render/files";
 import {
@@ -15,14 +15,14 @@ import {
 } from "../support/specs";
 import { READERS } from "./releases/roots";
 import { SAMPLES } from "../support/samples";
-import { type Release, RELEASES } from "../../core/config/hosts";
+import { type OsRelease, OS_RELEASES } from "../../core/config/hosts";
 
 export interface GoldenCase {
   /** Name of the golden file. */
   name: string;
   role: "load-balancer" | "database" | "app-server";
   /** Whose daemons have to accept the files. */
-  release: Release;
+  release: OsRelease;
   files: ConfigFile[];
 }
 
@@ -31,7 +31,7 @@ export const EXPECTED = join(__dirname, "expected");
 const POSTGRESQL = dualStack({ database: { engine: "postgresql", readPort: 5433 } });
 
 function load(raw: Raw): Plan {
-  return plan(specOf(raw));
+  return createPlan(specOf(raw));
 }
 
 function balancer(name: string, raw: Raw, id: string): GoldenCase {
@@ -50,7 +50,7 @@ export function goldenCases(): GoldenCase[] {
   const dual = load(dualStack());
   const hosts = load(existingHosts({ environment: { DATABASE_HOST: "db.example.com" } }));
   return [
-    ...RELEASES.map((release) => balancer(`existing-${release}`, existing(release), "lb-dc1")),
+    ...OS_RELEASES.map((release) => balancer(`existing-${release}`, existing(release), "lb-dc1")),
     ...READERS.map((release) => balancer(`elaborate-${release}`, existingElaborate(release), "lb-dc1")),
     ...READERS.map((release) => balancer(`routed-${release}`, routed(release), "lb-dc1")),
     balancer("ipv4-lb-dc1", ipv4Only(), "lb-dc1"),

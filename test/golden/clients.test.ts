@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { after, before, describe, test } from "node:test";
-import { plan } from "../../core/plan/plan";
+import { createPlan } from "../../core/plan/plan";
 import { dualStack, existing, type Raw, specOf } from "../support/specs";
 import { Passage, VIP, VIP6 } from "./releases/passage";
 import { type Reader, READERS, readerRoots } from "./releases/roots";
@@ -35,7 +35,7 @@ for (const release of READERS) {
     describe(`${release}: ${title}`, () => {
       let passage: Passage;
       before(async () => {
-        passage = await Passage.open(plan(specOf(existing(release, web(more)))), roots[release]);
+        passage = await Passage.open(createPlan(specOf(existing(release, web(more)))), roots[release]);
       });
       after(() => passage.close());
       tests(() => passage);
@@ -147,7 +147,7 @@ for (const release of READERS) {
 describe("behind load balancers that know how much servers take", () => {
   let passage: Passage;
   before(async () => {
-    passage = await Passage.open(plan(specOf(dualStack())), roots["debian-12"]);
+    passage = await Passage.open(createPlan(specOf(dualStack())), roots["debian-12"]);
   });
   after(() => passage.close());
 

@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { before, describe, test, type TestContext } from "node:test";
 import { withRelaxedChecks } from "../../core/diff/healthTransition";
 import { until } from "../../clients/poll";
-import { plan, type Plan } from "../../core/plan/plan";
+import { createPlan, type Plan } from "../../core/plan/plan";
 import { existing, specOf } from "../support/specs";
 import { Passage, VIP } from "./releases/passage";
 import { type Reader, READERS, readerRoots } from "./releases/roots";
@@ -35,7 +35,7 @@ async function expectHomePage(passage: Passage, status: number): Promise<void> {
 
 for (const release of READERS) {
   const planWith = (healthCheck: object): Plan =>
-    plan(specOf(existing(release, { services: { web: { http: 80, healthCheck } } })));
+    createPlan(specOf(existing(release, { services: { web: { http: 80, healthCheck } } })));
 
   const open = async (t: TestContext, planned: Plan): Promise<Passage> => {
     const passage = await Passage.open(planned, roots[release]);

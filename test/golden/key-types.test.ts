@@ -4,7 +4,7 @@ import { mkdirSync } from "node:fs";
 import { before, test } from "node:test";
 import { until } from "../../clients/poll";
 import { checkKeyType } from "../../core/plan/lint/checkKeyType";
-import { plan } from "../../core/plan/plan";
+import { createPlan } from "../../core/plan/plan";
 import { loadBalancerFiles } from "../../core/render/files";
 import { createCertificate, KEY_TYPES, type KeyType } from "../support/keyTypes";
 import { existing, specOf } from "../support/specs";
@@ -20,7 +20,7 @@ before(async () => {
 // curl accepts explicit curve parameters in a self-signed certificate, so this test cannot show their rejection.
 for (const type of Object.keys(KEY_TYPES).filter((each) => each !== "explicit") as KeyType[])
   test(`${type} is refused exactly if curl cannot complete a handshake with HAProxy`, async () => {
-    const planned = plan(specOf(existing()));
+    const planned = createPlan(specOf(existing()));
     const node = planned.loadBalancers[0]!;
     const { certificate, key } = createCertificate(type);
     const tree = plant(loadBalancerFiles(planned, node), root);

@@ -5,7 +5,7 @@ import { after, before, describe, test } from "node:test";
 import { ROOT } from "../../clients/lab/paths";
 import { until } from "../../clients/poll";
 import { METRICS_PORT } from "../../core/plan/haproxy";
-import { plan, type Plan } from "../../core/plan/plan";
+import { createPlan, type Plan } from "../../core/plan/plan";
 import { existing, specOf } from "../support/specs";
 import { Passage, VIP, VIP6 } from "./releases/passage";
 import { type Reader, READERS, readerRoots } from "./releases/roots";
@@ -29,7 +29,7 @@ for (const release of READERS) {
       let passage: Passage;
       before(async () => {
         const clients = { connections: MOST, unlimited: [OFFICE] };
-        const planned = plan(specOf(existing(release, { clients, monitoring: { from: [OTHER, OTHER6] } })));
+        const planned = createPlan(specOf(existing(release, { clients, monitoring: { from: [OTHER, OTHER6] } })));
         change(planned);
         passage = await Passage.open(planned, roots[release]);
         for (const address of [SILENT, OTHER, OFFICE, SILENT6, SAME_64, OTHER6, OWN, OWN6])

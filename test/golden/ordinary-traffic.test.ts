@@ -2,8 +2,8 @@ import assert from "node:assert/strict";
 import { before, describe, test, type TestContext } from "node:test";
 import { until } from "../../clients/poll";
 import { METRICS_PORT } from "../../core/plan/haproxy";
-import { plan, type Plan } from "../../core/plan/plan";
-import { filesOf } from "../../core/render/files";
+import { createPlan, type Plan } from "../../core/plan/plan";
+import { renderServerFiles } from "../../core/render/files";
 import { checkRendered } from "../../core/render/lint/lint";
 import { appHost, existing, type Raw, specOf } from "../support/specs";
 import { Passage, VIP } from "./releases/passage";
@@ -44,12 +44,12 @@ for (const release of READERS) {
   const planWith = (web: Raw = {}, runtime = "python", others: Raw = {}): Plan => {
     const hosts = { web1: appHost(31), web2: appHost(32), web3: appHost(33) };
     const keys = { services: { web: { http: 80, ...web } }, appServers: { app: { runtime, hosts } }, ...others };
-    return plan(specOf(existing(release, keys)));
+    return createPlan(specOf(existing(release, keys)));
   };
 
   const open = async (t: TestContext, planned: Plan): Promise<Passage> => {
     assert.deepEqual(
-      checkRendered(planned, (node) => (node.role === "load-balancer" ? filesOf(planned, node, {}) : [])),
+      checkRendered(planned, (node) => (node.role === "load-balancer" ? renderServerFiles(planned, node, {}) : [])),
       [],
     );
     const passage = await Passage.open(planned, roots[release]);

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { plan } from "../../core/plan/plan";
-import { ROWS } from "../../core/plan/releases";
+import { createPlan } from "../../core/plan/plan";
+import { FEATURES_BY_RELEASE } from "../../core/plan/releases";
 import { dualStack, specOf } from "../support/specs";
 import { Passage, VIP } from "./releases/passage";
 import { type Reader, READERS, readerRoots } from "./releases/roots";
@@ -11,9 +11,9 @@ const REQUESTS = 30;
 
 /** The statuses that clients get when a server has just stopped listening, as for a release, and the others are busy. */
 async function answers(release: Reader, observed: boolean): Promise<string[]> {
-  const planned = plan(specOf(dualStack()));
+  const planned = createPlan(specOf(dualStack()));
   for (const { haproxy } of planned.loadBalancers) {
-    haproxy.release = ROWS[release].haproxy;
+    haproxy.release = FEATURES_BY_RELEASE[release].haproxy;
     // No health check comes to help.
     haproxy.timers = { ...haproxy.timers, inter: 3600 };
     // Databases only run behind Debian 12's haproxy or a later one.

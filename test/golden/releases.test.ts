@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { after, before, describe, test } from "node:test";
-import { type HaproxyRelease, type KeepalivedRelease, ROWS } from "../../core/plan/releases";
+import { type HaproxyFeatures, type KeepalivedFeatures, FEATURES_BY_RELEASE } from "../../core/plan/releases";
 import { type Answer, Tree } from "./releases/tree";
 import { type Reader, READERS, readerRoots } from "./releases/roots";
 
@@ -8,7 +8,7 @@ import { type Reader, READERS, readerRoots } from "./releases/roots";
 type Probes<Row> = { [Name in Exclude<keyof Row, "version">]: (tree: Tree) => boolean };
 
 /** `reloadReport` is for reloads.test.ts to see; no release here needs to be told to accept, or takes over late. */
-const KEEPALIVED: Probes<Omit<KeepalivedRelease, "reloadReport" | "acceptsByDefault" | "takesOverAtOnce">> = {
+const KEEPALIVED: Probes<Omit<KeepalivedFeatures, "reloadReport" | "acceptsByDefault" | "takesOverAtOnce">> = {
   configTest: (tree) => keepalived(tree, ""),
   scriptSecurity: (tree) => keepalived(tree, globals("script_user root", "enable_script_security")),
   garpRefresh: (tree) => keepalived(tree, globals("vrrp_garp_master_refresh 1")),
@@ -25,7 +25,7 @@ const KEEPALIVED: Probes<Omit<KeepalivedRelease, "reloadReport" | "acceptsByDefa
     ),
 };
 
-const HAPROXY: Probes<HaproxyRelease> = {
+const HAPROXY: Probes<HaproxyFeatures> = {
   // A frontend without timeouts is worth a warning to every release.
   strictCheck: (tree) => haproxy(tree, frontend(), "").status === 0 && haproxy(tree, frontend()).status !== 0,
   masterSocket: (tree) => tree.read("/usr/lib/systemd/system/haproxy.service").includes("-S /run/haproxy-master.sock"),
@@ -77,7 +77,7 @@ describe("the table of releases, as their daemons have it", () => {
       let tree: Tree;
       before(() => (tree = new Tree(roots[release])));
       after(() => tree.remove());
-      const row = ROWS[release];
+      const row = FEATURES_BY_RELEASE[release];
 
       test("versions", () => {
         assert.ok(tree.ask("keepalived --version").said.startsWith(`Keepalived v${row.keepalived.version} `));

@@ -7,7 +7,7 @@ import { join } from "node:path";
 import { after, before, describe, test, type TestContext } from "node:test";
 import { ROOT } from "../../clients/lab/paths";
 import { until } from "../../clients/poll";
-import { ROWS } from "../../core/plan/releases";
+import { FEATURES_BY_RELEASE } from "../../core/plan/releases";
 import type { Daemon } from "./releases/daemon";
 import { type Reader, READERS, readerRoots } from "./releases/roots";
 import { Tree } from "./releases/tree";
@@ -67,7 +67,7 @@ describe("a reload is seen by the functions of core/scripts/balancer, in each re
           "ip link set eth0 up",
         );
         try {
-          await keepalivedReloads(tree, daemon, ROWS[release].keepalived.reloadReport);
+          await keepalivedReloads(tree, daemon, FEATURES_BY_RELEASE[release].keepalived.reloadReport);
         } catch (error) {
           throw new Error(`keepalived said:\n${daemon.said}`, { cause: error });
         } finally {

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { after, before, describe, test } from "node:test";
-import { type Plan, plan } from "../../core/plan/plan";
-import { ruleFor } from "../../core/plan/haproxy";
+import { type Plan, createPlan } from "../../core/plan/plan";
+import { findRoutingRule } from "../../core/plan/haproxy";
 import { type Raw, routed, specOf } from "../support/specs";
 import { Passage, VIP, VIP6 } from "./releases/passage";
 import { type Reader, READERS, readerRoots } from "./releases/roots";
@@ -39,7 +39,7 @@ function told(release: string, change: (services: Record<string, Raw>) => void =
   for (const [name, service] of Object.entries(services)) service["servers"] = name;
   change(services);
   const groups = Object.keys(services).map((name) => [name, { addresses: [ADDRESSES[name]!] }]);
-  return plan(specOf({ ...raw, appServers: Object.fromEntries(groups) as Raw }));
+  return createPlan(specOf({ ...raw, appServers: Object.fromEntries(groups) as Raw }));
 }
 
 let roots: Record<Reader, string>;
@@ -67,7 +67,7 @@ for (const release of READERS) {
           assert.equal(served(passage.curl(`https://${VIP}${path}`, `${options} -H 'Host: ${host}'`)), service);
         const frontend = planned.loadBalancers[0]!.haproxy.frontends.find(({ name }) => name === "https-in")!;
         const [name] = /^(\[.*\]|[^:]*)/.exec(host)!;
-        const rule = ruleFor(frontend, frontend.binds[0]!, name, path.replace(/\?.*/, ""));
+        const rule = findRoutingRule(frontend, frontend.binds[0]!, name, path.replace(/\?.*/, ""));
         assert.equal(rule?.service, service);
       });
 

@@ -15,6 +15,7 @@ test("the first `pulumi up` builds a cluster that serves IPv4 and IPv6", async (
 
   const stack = await open(stackFile(), folder.path);
   assert.doesNotMatch(await stack.up(), /warning:/);
-  for (const { url, family } of cluster.urls(["ipv4", "ipv6"])) await cluster.answeredByAll(url, family, caFile);
-  await cluster.rowAcrossDatacenters("e2e");
+  for (const { url, family } of cluster.urls(["ipv4", "ipv6"]))
+    await cluster.assertAllServersRespond(url, family, caFile);
+  await cluster.writeAndReadAcrossDatacenters("e2e");
 });

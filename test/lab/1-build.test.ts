@@ -2,8 +2,8 @@ import assert from "node:assert/strict";
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { after, before, describe, test } from "node:test";
-import { secured } from "../../harness/cluster";
-import { fromClient, fromHost } from "../../harness/http";
+import { tlsOptionsForUrl } from "../../harness/cluster";
+import { requestFromClient, requestFromHost } from "../../harness/http";
 import type { Stack } from "../../clients/pulumi/stack";
 import { CERTIFICATE } from "../support/specs";
 import { resources } from "./deployedResources";
@@ -64,7 +64,7 @@ describe("`pulumi up` builds the cluster on IPv4", () => {
 
   for (const { url, family } of cluster.urls(["ipv4"])) {
     test(`${url} is answered by all application servers, with the client's address`, () =>
-      cluster.answeredByAll(url, family, caFile));
+      cluster.assertAllServersRespond(url, family, caFile));
   }
 
   test("HTTPS speaks HTTP/2 and TLS 1.2 or newer", async () => {
@@ -88,19 +88,19 @@ describe("`pulumi up` builds the cluster on IPv4", () => {
     assert.equal(stdout, "2");
     const old = await lab.client("curl", ...host, "--tlsv1.1", "--tls-max", "1.1", "https://www.example.com/healthz");
     assert.notEqual(old.code, 0);
-    assert.equal((await fromClient(lab, url, secured(url, caFile))).status, 200);
+    assert.equal((await requestFromClient(lab, url, tlsOptionsForUrl(url, caFile))).status, 200);
   });
 
   test("the host reaches the VIPs as the internet does", async () => {
-    assert.equal((await fromHost(`http://${VIPS.www.ipv4}/healthz`)).status, 200);
+    assert.equal((await requestFromHost(`http://${VIPS.www.ipv4}/healthz`)).status, 200);
   });
 
   test("a row written through one datacenter is read through another", async () => {
-    await cluster.rowAcrossDatacenters("e2e");
+    await cluster.writeAndReadAcrossDatacenters("e2e");
   });
 
   test("a client can't pretend to be another", async () => {
-    const spoofed = await fromClient(lab, `http://${VIPS.www.ipv4}/`, {
+    const spoofed = await requestFromClient(lab, `http://${VIPS.www.ipv4}/`, {
       headers: ["X-Real-IP: 192.0.2.1", "X-Forwarded-Proto: https"],
     });
     const { client } = JSON.parse(spoofed.body) as { client: { realIp: string; forwardedProto: string } };
@@ -109,7 +109,7 @@ describe("`pulumi up` builds the cluster on IPv4", () => {
   });
 
   test("all VIPs are on one load balancer, the internal one too", async () => {
-    await cluster.master(cluster.addresses(["ipv4"]));
+    await cluster.waitForMaster(cluster.addresses(["ipv4"]));
   });
 
   test("Neutron holds each VIP, and gives it to nobody", async () => {
@@ -124,7 +124,7 @@ describe("`pulumi up` builds the cluster on IPv4", () => {
   });
 
   test("haproxy listens on every VIP on every load balancer, without ip_nonlocal_bind", async () => {
-    await cluster.listensEverywhere(["ipv4"]);
+    await cluster.assertListeningOnAllVips(["ipv4"]);
   });
 
   test("the outputs say what haproxy listens on", async () => {
@@ -154,7 +154,7 @@ describe("`pulumi up` builds the cluster on IPv4", () => {
     };
     for (const [role, units] of Object.entries(services)) {
       const server = `test-${role}-dc1${role === "app" ? "-1" : ""}`;
-      const judged = await lab.on(server, `systemd-analyze security --no-pager ${units.join(" ")} | grep '^→'`);
+      const judged = await lab.sshOrThrow(server, `systemd-analyze security --no-pager ${units.join(" ")} | grep '^→'`);
       const exposure = [...judged.matchAll(/ (\S+)\.service: ([0-9.]+) /g)].map(([, unit, points]) => [unit, points]);
       assert.deepEqual(
         exposure.map(([unit]) => unit),
@@ -162,13 +162,13 @@ describe("`pulumi up` builds the cluster on IPv4", () => {
       );
       for (const [unit, points] of exposure) assert.ok(Number(points) <= 5, `${unit!}: ${points!} of 10`);
       const first = `/proc/$(systemctl show --property MainPID --value ${units[0]!})/status`;
-      assert.match(await lab.on(server, `grep NoNewPrivs ${first}`), /\t1$/m);
+      assert.match(await lab.sshOrThrow(server, `grep NoNewPrivs ${first}`), /\t1$/m);
     }
   });
 
   test("the three databases are one cluster", async () => {
     for (const name of cluster.databases) {
-      const status = await lab.on(
+      const status = await lab.sshOrThrow(
         name,
         `mariadb --skip-column-names --execute "show status like 'wsrep_cluster_size'"`,
       );
@@ -178,8 +178,8 @@ describe("`pulumi up` builds the cluster on IPv4", () => {
 
   test("servers behind the load balancers reach the outside by the internal VIP", async () => {
     for (const name of ["test-app-dc1-1", "test-db-dc2"]) {
-      assert.match(await lab.on(name, "ip route show default"), new RegExp(`via ${INTERNAL_VIP} `));
-      await lab.on(name, `ping -c 3 -W 2 ${CLIENT.ipv4}`);
+      assert.match(await lab.sshOrThrow(name, "ip route show default"), new RegExp(`via ${INTERNAL_VIP} `));
+      await lab.sshOrThrow(name, `ping -c 3 -W 2 ${CLIENT.ipv4}`);
     }
   });
 
@@ -189,7 +189,7 @@ describe("`pulumi up` builds the cluster on IPv4", () => {
   });
 
   test("the exporter answers inside and not outside", async () => {
-    const inside = await lab.on(
+    const inside = await lab.sshOrThrow(
       "test-app-dc1-1",
       "curl --silent --max-time 5 http://198.51.100.139:8404/metrics | grep -c ^haproxy_",
     );

@@ -22,9 +22,12 @@ describe("the IPv6 rollout", () => {
 
   test("`preview --diff` shows the very lines, dials no machine and changes nothing", async () => {
     const logins = async (): Promise<string> =>
-      lab.on("test-lb-dc1", "journalctl --quiet --unit ssh --grep 'Accepted publickey for debian' | wc -l");
+      lab.sshOrThrow("test-lb-dc1", "journalctl --quiet --unit ssh --grep 'Accepted publickey for debian' | wc -l");
     const files = async (): Promise<string> =>
-      lab.on("test-lb-dc1", "cat /etc/keepalived/keepalived.conf /etc/haproxy/haproxy.cfg /etc/network/interfaces");
+      lab.sshOrThrow(
+        "test-lb-dc1",
+        "cat /etc/keepalived/keepalived.conf /etc/haproxy/haproxy.cfg /etc/network/interfaces",
+      );
     const [loginsBefore, filesBefore] = [await logins(), await files()];
 
     const { code, stdout } = await stack.preview(["--diff"]);
@@ -57,20 +60,20 @@ describe("the IPv6 rollout", () => {
 
   for (const { url, family } of cluster.urls(BOTH)) {
     test(`${url} is answered by all application servers, with the client's address`, () =>
-      cluster.answeredByAll(url, family, caFile));
+      cluster.assertAllServersRespond(url, family, caFile));
   }
 
   test("both families and the gateway are on one load balancer", async () => {
-    await cluster.master(cluster.addresses(BOTH));
+    await cluster.waitForMaster(cluster.addresses(BOTH));
   });
 
   test("haproxy listens on both families on every load balancer, without ip_nonlocal_bind", async () => {
-    await cluster.listensEverywhere(BOTH);
+    await cluster.assertListeningOnAllVips(BOTH);
   });
 
   test("the operating system has its own address and no VIP", async () => {
     for (const [index, name] of cluster.loadBalancers.entries()) {
-      const interfaces = await lab.on(name, "cat /etc/network/interfaces");
+      const interfaces = await lab.sshOrThrow(name, "cat /etc/network/interfaces");
       assert.ok(interfaces.includes(`2001:db8:46:${(11 + index).toString(16)}::1/48`));
       for (const vip of cluster.addresses(BOTH)) assert.ok(!interfaces.includes(vip));
     }

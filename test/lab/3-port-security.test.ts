@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { after, before, describe, test } from "node:test";
-import { fromClient } from "../../harness/http";
+import { requestFromClient } from "../../harness/http";
 import { until } from "../../clients/poll";
 import type { Stack } from "../../clients/pulumi/stack";
 import { cluster, lab, open, stackFile, VIPS } from "./support";
@@ -11,7 +11,7 @@ const HEALTH4 = cluster.url("ipv4", "/healthz");
 const HEALTH6 = cluster.url("ipv6", "/healthz");
 
 async function status(url: string): Promise<number> {
-  return fromClient(lab, url).then(
+  return requestFromClient(lab, url).then(
     (answer) => answer.status,
     () => 0,
   );
@@ -53,11 +53,11 @@ describe("the hypervisor's ACL", () => {
   test("an address without a pair is of no use to a machine", async () => {
     const stolen = "203.0.113.250";
     try {
-      await lab.on("test-lb-dc1", `ip address add ${stolen}/32 dev eth0`);
+      await lab.sshOrThrow("test-lb-dc1", `ip address add ${stolen}/32 dev eth0`);
       const { code } = await lab.client("ping", "-c", "1", "-W", "1", stolen);
       assert.notEqual(code, 0);
     } finally {
-      await lab.on("test-lb-dc1", `ip address del ${stolen}/32 dev eth0`);
+      await lab.sshOrThrow("test-lb-dc1", `ip address del ${stolen}/32 dev eth0`);
     }
   });
 });

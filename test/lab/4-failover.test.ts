@@ -1,16 +1,16 @@
 import assert from "node:assert/strict";
 import { join } from "node:path";
 import { after, before, describe, test, type TestContext } from "node:test";
-import { type LabSetting, labSetting } from "../../harness/labSetting";
+import { type LabDrillSetup, openLabDrillSetup } from "../../harness/labSetting";
 import { faultByName } from "../../operations/faults";
-import { conduct, type Trial } from "../../operations/measure/runTrial";
-import { figuresOf } from "../../operations/measure/figures";
-import { healthOf } from "../../operations/measure/health";
-import { NO_REQUEST_FAILS, type Pledge, promises } from "../../operations/measure/guarantees";
+import { conductDrill, type DrillResult } from "../../operations/measure/runTrial";
+import { computeDrillMetrics } from "../../operations/measure/figures";
+import { checkClusterHealth } from "../../operations/measure/health";
+import { NO_REQUEST_FAILS, type Guarantee, checkGuarantees } from "../../operations/measure/guarantees";
 import { until } from "../../clients/poll";
 import type { Stack } from "../../clients/pulumi/stack";
-import type { Attempt } from "../../operations/traffic/gap";
-import { failuresOf } from "../../operations/traffic/summary";
+import type { RequestAttempt } from "../../operations/traffic/gap";
+import { groupFailures } from "../../operations/traffic/summary";
 import { listed } from "./deployedResources";
 import { cluster, lab, NAME, open, stackFile } from "./support";
 import { temporaryFolder } from "../support/folder";
@@ -35,26 +35,28 @@ const STARVED = { share: 0.25, trials: 3 };
 describe("failover", () => {
   const folder = temporaryFolder();
   let stack: Stack;
-  let setting: LabSetting;
+  let setting: LabDrillSetup;
 
   before(async () => {
     stack = await open(stackFile(), folder.path);
-    setting = await labSetting(stack, lab, join(folder.path, `Pulumi.${NAME}.yaml`), folder.path);
+    setting = await openLabDrillSetup(stack, lab, join(folder.path, `Pulumi.${NAME}.yaml`), folder.path);
   });
   after(async () => {
     await setting.fleet.close();
     folder.remove();
   });
 
-  async function tried(t: TestContext, name: string): Promise<{ trial: Trial; broken: Pledge[] }> {
+  async function tried(t: TestContext, name: string): Promise<{ trial: DrillResult; broken: Guarantee[] }> {
     for (let number = 1; ; number++) {
-      const health = (): Promise<string[]> => healthOf(setting.fleet, setting.vips).then(({ problems }) => problems);
+      const health = (): Promise<string[]> =>
+        checkClusterHealth(setting.fleet, setting.vips).then(({ problems }) => problems);
       await until("the cluster to be healthy", health, ({ length }) => length === 0, { seconds: 60, every: 500 });
-      const conducted = (): Promise<Trial> => conduct({ ...setting, hold: 8, perSecond: RATE }, faultByName(name));
+      const conducted = (): Promise<DrillResult> =>
+        conductDrill({ ...setting, hold: 8, perSecond: RATE }, faultByName(name));
       const { result: trial, readings } = await withReadings(conducted);
-      const pledges = promises(trial, figuresOf(trial.record), setting.advertInterval, 1000 / RATE);
+      const pledges = checkGuarantees(trial, computeDrillMetrics(trial.record), setting.advertInterval, 1000 / RATE);
       const broken = pledges.filter(({ held, speed }) => !held && speed === undefined);
-      const starved = ({ at, late, milliseconds, error = "" }: Attempt): boolean =>
+      const starved = ({ at, late, milliseconds, error = "" }: RequestAttempt): boolean =>
         error.startsWith("no answer") && stolen(readings, at, at + late + milliseconds) >= STARVED.share;
       const excused =
         broken.map(({ text }) => text).join() === NO_REQUEST_FAILS &&
@@ -67,9 +69,9 @@ describe("failover", () => {
   for (const name of FAULTS) {
     test(`${name}: what was promised held, and all is as before`, async (t) => {
       const { trial, broken } = await tried(t, name);
-      const { bySchemes: ipv4, ...figures4 } = figuresOf(trial.record).ipv4!;
-      const { bySchemes: ipv6, ...figures6 } = figuresOf(trial.record).ipv6!;
-      const { twoMasters, apart, heal, gateway } = figuresOf(trial.record);
+      const { bySchemes: ipv4, ...figures4 } = computeDrillMetrics(trial.record).ipv4!;
+      const { bySchemes: ipv6, ...figures6 } = computeDrillMetrics(trial.record).ipv6!;
+      const { twoMasters, apart, heal, gateway } = computeDrillMetrics(trial.record);
       t.diagnostic(JSON.stringify({ ipv4: figures4, ipv6: figures6, gateway, twoMasters, apart, heal }));
       assert.deepEqual(
         [ipv4, ipv6].map((each) => Object.keys(each)),
@@ -78,7 +80,7 @@ describe("failover", () => {
           ["http", "https"],
         ],
       );
-      const seen = failuresOf(trial.record.attempts).map((each) => JSON.stringify(each));
+      const seen = groupFailures(trial.record.attempts).map((each) => JSON.stringify(each));
       const said = [...broken.map(({ text }) => `broken: ${text}`), ...trial.after.problems, ...seen];
       assert.equal(broken.length, 0, [...said, `fault at ${trial.record.began}`].join("\n"));
       if (name !== "planned") assert.ok(figures4.failed > 0 && figures6.failed > 0, "the fault was real");
@@ -96,7 +98,7 @@ describe("failover", () => {
     await lab.openstackDo("server", "start", ...all);
     await until(
       "a row to be written and read again",
-      () => cluster.rowAcrossDatacenters("return").then(Boolean, () => false),
+      () => cluster.writeAndReadAcrossDatacenters("return").then(Boolean, () => false),
       Boolean,
       { seconds: 180, every: 1000 },
     );

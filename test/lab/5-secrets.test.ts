@@ -15,7 +15,16 @@ describe("what must not be known", () => {
   before(async () => {
     stack = await open(stackFile(), folder.path);
     const config = (path: string): Promise<string> =>
-      stack.must(["config", "get", "--path", path, "--stack", "test", "--config-file", stack.options.configFile!]);
+      stack.runOrThrow([
+        "config",
+        "get",
+        "--path",
+        path,
+        "--stack",
+        "test",
+        "--config-file",
+        stack.options.configFile!,
+      ]);
     const root = (await config("rootSecret")).trim();
     const secrets = new DerivedSecrets(root);
     const middle = (key: string): string => key.trim().split("\n")[2]!;
@@ -41,14 +50,14 @@ describe("what must not be known", () => {
   }
 
   test("the words searched for are those in use", async () => {
-    const file = await lab.on("test-lb-dc1", "cat /etc/keepalived/password.conf");
+    const file = await lab.sshOrThrow("test-lb-dc1", "cat /etc/keepalived/password.conf");
     assert.ok(file.includes(words[1]!));
-    const key = await lab.on("test-lb-dc1", "cat /etc/haproxy/certs/www.pem");
+    const key = await lab.sshOrThrow("test-lb-dc1", "cat /etc/haproxy/certs/www.pem");
     assert.ok(key.includes(words[5]!));
   });
 
   test("not in `pulumi stack export`", async () => {
-    noneIn(await stack.must(["stack", "export", "--stack", "test"]), "the state");
+    noneIn(await stack.runOrThrow(["stack", "export", "--stack", "test"]), "the state");
   });
 
   test("not in outputs, previews and updates", async () => {
@@ -61,7 +70,7 @@ describe("what must not be known", () => {
   test("a preview says which variable is new, and not what it is", async () => {
     const other = await open(stackFile(), folder.path);
     const [file, path] = [other.options.configFile!, "appServers.app.secrets.PROBE"];
-    await other.must([
+    await other.runOrThrow([
       "config",
       "set",
       "--secret",
@@ -104,8 +113,8 @@ describe("what must not be known", () => {
 
   test("no server shows the host key of its user data any more", async () => {
     for (const machine of [cluster.loadBalancers[0]!, cluster.databases[0]!, cluster.appServers[0]!]) {
-      const userData = await lab.on(machine, "cat /var/lib/cloud/instance/user-data.txt");
-      const shown = (await lab.on(machine, "ssh-keyscan 127.0.0.1 2>/dev/null")).trim().split("\n");
+      const userData = await lab.sshOrThrow(machine, "cat /var/lib/cloud/instance/user-data.txt");
+      const shown = (await lab.sshOrThrow(machine, "ssh-keyscan 127.0.0.1 2>/dev/null")).trim().split("\n");
       assert.ok(userData.includes('"ed25519_public":"ssh-ed25519 '), machine);
       assert.deepEqual(
         shown.map((line) => userData.includes(line.split(" ")[2] ?? "")),
@@ -122,7 +131,7 @@ describe("what must not be known", () => {
       ["test-db-dc1", ["/etc/ha-cluster/secrets/database"]],
       ["test-app-dc1-1", ["/etc/ha-cluster/secrets/app.env"]],
     ] as const) {
-      assert.match(await lab.on(machine, `stat --format %a:%U ${paths.join(" ")}`), /^(600:root\n)+$/);
+      assert.match(await lab.sshOrThrow(machine, `stat --format %a:%U ${paths.join(" ")}`), /^(600:root\n)+$/);
     }
   });
 });

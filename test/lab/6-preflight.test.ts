@@ -7,7 +7,7 @@ import { stringify } from "yaml";
 import { StackFile } from "../../harness/stackFile";
 import { LAB_PASSPHRASE, ROOT } from "../../clients/lab/paths";
 import { exec } from "../../clients/exec";
-import type { Outputs } from "../../clients/ssh/fleet";
+import type { ClusterOutputs } from "../../clients/ssh/fleet";
 import { Stack } from "../../clients/pulumi/stack";
 import type { HostFinding } from "../../program/hosts/findings";
 import { temporaryFolder } from "../support/folder";
@@ -15,7 +15,7 @@ import { digestsIn } from "../support/handwrittenConfigs";
 import { cluster, INTERNAL_VIP, lab, open, stackFile, VIPS } from "./support";
 
 /** A stack that calls the load balancers of this cluster hosts of somebody else. */
-function existingStack({ servers, sshPrivateKey, sshKnownHosts }: Outputs): object {
+function existingStack({ servers, sshPrivateKey, sshKnownHosts }: ClusterOutputs): object {
   const hosts = cluster.loadBalancers.map((hostname) => {
     const { datacenter, external, internal } = servers[hostname]!;
     const line = sshKnownHosts.find((known) => known.split(" ")[0]!.split(",").includes(external!.ipv4))!;
@@ -47,7 +47,7 @@ describe("preflight", () => {
 
   before(async () => {
     stack = await open(stackFile(), folder.path);
-    const config = Object.entries(existingStack(await stack.outputs<Outputs>({ secrets: true })));
+    const config = Object.entries(existingStack(await stack.outputs<ClusterOutputs>({ secrets: true })));
     const keys = Object.fromEntries(config.map(([key, value]) => [`ha-cluster:${key}`, value as unknown]));
     writeFileSync(file, stringify({ config: keys }), { mode: 0o600 });
     await Stack.open({ name: "hosts", configFile: file, state: folder.path, passphrase: LAB_PASSPHRASE });
@@ -85,7 +85,7 @@ describe("preflight", () => {
     try {
       await lab.openstackDo("port", "set", "--no-allowed-address", ...pairs, `${victim}-external`);
       await lab.sshWithInput(other, "nft -f -", filter);
-      await lab.on(app, "systemctl stop app");
+      await lab.sshOrThrow(app, "systemctl stop app");
       const { code, findings } = await preflight();
       assert.equal(code, 1);
       const said = findings.map(({ host, what }) => `${host} ${what}`).join("\n");
@@ -97,11 +97,11 @@ describe("preflight", () => {
       assert.match(said, new RegExp(`^${victim} cannot connect to the backend .*:8080$`, "m"));
       assert.ok(findings.every(({ level, mend }) => level === "problem" && mend !== ""));
     } finally {
-      await lab.on(app, "systemctl start app");
+      await lab.sshOrThrow(app, "systemctl start app");
       await lab.ssh(other, "nft delete table inet ha_cluster_test");
       await stack.up(["--refresh"]);
     }
     assert.deepEqual(await preflight(), { code: 0, findings: [] });
-    await cluster.master(cluster.addresses(["ipv4", "ipv6"]));
+    await cluster.waitForMaster(cluster.addresses(["ipv4", "ipv6"]));
   });
 });

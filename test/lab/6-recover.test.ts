@@ -55,6 +55,6 @@ describe("a second group, which sorts first, comes by a run that is cut, and goe
     await unnoticed(t, () => stack.up());
     assert.deepEqual(await servers(), standing);
     await stack.up(["--expect-no-changes"]);
-    await cluster.master(cluster.addresses(["ipv4", "ipv6"]));
+    await cluster.waitForMaster(cluster.addresses(["ipv4", "ipv6"]));
   });
 });

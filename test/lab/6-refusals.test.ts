@@ -18,13 +18,13 @@ describe("what is refused on a cluster that runs", () => {
   before(async () => {
     const content = join(folder.path, "image");
     writeFileSync(content, "no system\n");
-    await lab.admin("image", "delete", FORKY).catch(() => undefined);
+    await lab.runAsAdmin("image", "delete", FORKY).catch(() => undefined);
     const release = ["--property", "os_distro=debian", "--property", "os_version=14"];
-    await lab.admin("image", "create", "--public", "--file", content, "--disk-format", "raw", ...release, FORKY);
+    await lab.runAsAdmin("image", "create", "--public", "--file", content, "--disk-format", "raw", ...release, FORKY);
   });
   after(async () => {
     folder.remove();
-    await lab.admin("image", "delete", FORKY);
+    await lab.runAsAdmin("image", "delete", FORKY);
   });
 
   for (const [what, change, words] of [
@@ -63,7 +63,7 @@ describe("what is refused on a cluster that runs", () => {
     const changed = async (): Promise<Stack> => {
       const stack = await stackOf(stackFile());
       const set = ["config", "set", "--secret", "ha-cluster:rootSecret", ...args(stack)];
-      await stack.must(set, { input: "another root secret of the tests, also 32 long" });
+      await stack.runOrThrow(set, { input: "another root secret of the tests, also 32 long" });
       return stack;
     };
     await refused(changed, [/ha-cluster:rootSecret\n\s+is not the root secret of this cluster/]);

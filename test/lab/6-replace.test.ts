@@ -17,7 +17,7 @@ describe("`npm run replace`", () => {
 
   test("the active load balancer hands over first, and no client notices", async (t) => {
     const before = await servers();
-    const active = await cluster.master(cluster.addresses(["ipv4", "ipv6"]));
+    const active = await cluster.waitForMaster(cluster.addresses(["ipv4", "ipv6"]));
     const { output } = await unnoticed(t, async () => {
       const { code, stdout, stderr } = await verb("replace", stack, "--yes", active);
       assert.equal(code, 0, stdout + stderr);

@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { after, describe, test } from "node:test";
-import { fromClient } from "../../harness/http";
+import { requestFromClient } from "../../harness/http";
 import { type StackFile } from "../../harness/stackFile";
 import { ROOT } from "../../clients/lab/paths";
 import { temporaryFolder } from "../support/folder";
@@ -18,7 +18,8 @@ describe("a rollout that clients don't notice", () => {
 
   const released = async (): Promise<Set<string>> => {
     const bodies = new Set<string>();
-    for (let count = 0; count < 9; count++) bodies.add((await fromClient(lab, cluster.url("ipv4", "/release"))).body);
+    for (let count = 0; count < 9; count++)
+      bodies.add((await requestFromClient(lab, cluster.url("ipv4", "/release"))).body);
     return bodies;
   };
 

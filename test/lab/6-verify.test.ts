@@ -25,7 +25,7 @@ describe("`npm run verify`", () => {
   test("a cluster as it was built has no finding", () => verifier.clean());
 
   test("`status` shows the VIP holder, the backends, the database roles and the certificate", async () => {
-    const master = await cluster.master(ADDRESSES);
+    const master = await cluster.waitForMaster(ADDRESSES);
     const status = JSON.parse(await done("status", stack, "--json")) as ClusterStatus;
     assert.deepEqual(
       status.vips.map(({ address, holders }) => `${address} ${holders.join()}`).sort(),
@@ -47,7 +47,7 @@ describe("`npm run verify`", () => {
   });
 
   test("eighteen kinds of drift made by hand are found, each by its check, and mended by --repair", async (t) => {
-    const master = await cluster.master(ADDRESSES);
+    const master = await cluster.waitForMaster(ADDRESSES);
     const [first, second] = cluster.loadBalancers.filter((name) => name !== master) as [string, string];
     const drifts = driftsOn(master, first, second, folder.path);
     await Promise.all(drifts.map(({ make }) => make()));
@@ -67,6 +67,6 @@ describe("`npm run verify`", () => {
     await verifier.clean();
     const { code: same, stdout: preview } = await stack.preview(["--refresh", "--expect-no-changes"]);
     assert.equal(same, 0, preview);
-    await cluster.master(ADDRESSES);
+    await cluster.waitForMaster(ADDRESSES);
   });
 });

@@ -30,10 +30,10 @@ describe("`pulumi destroy`", () => {
   });
 
   test("leaves nothing in the state", async () => {
-    const { deployment } = JSON.parse(await stack.must(["stack", "export", "--stack", "test"])) as {
+    const { deployment } = JSON.parse(await stack.runOrThrow(["stack", "export", "--stack", "test"])) as {
       deployment: { resources?: unknown[] };
     };
     assert.deepEqual(deployment.resources ?? [], []);
-    await stack.must(["stack", "rm", "--yes", "--stack", "test"]);
+    await stack.runOrThrow(["stack", "rm", "--yes", "--stack", "test"]);
   });
 });

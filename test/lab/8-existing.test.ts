@@ -2,11 +2,11 @@ import assert from "node:assert/strict";
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { after, afterEach, before, describe, test } from "node:test";
-import { clientCommand } from "../../clients/lab/lab";
-import { run, type Result } from "../../clients/exec";
+import { buildLabClientCommand } from "../../clients/lab/lab";
+import { execOrThrow, type ExecResult } from "../../clients/exec";
 import { until } from "../../clients/poll";
 import type { Stack } from "../../clients/pulumi/stack";
-import { summaryOf } from "../../operations/traffic/summary";
+import { summarizeAttempts } from "../../operations/traffic/summary";
 import { Traffic } from "../../operations/traffic/traffic";
 import { temporaryFolder } from "../support/folder";
 import { digestsIn } from "../support/handwrittenConfigs";
@@ -37,7 +37,7 @@ describe("hosts that somebody else built", () => {
 
   before(async () => {
     writeFileSync(caFile, theirs.CERTIFICATE);
-    await run("ssh-keygen", ["-q", "-t", "ed25519", "-N", "", "-C", "ops", "-f", keyFile]);
+    await execOrThrow("ssh-keygen", ["-q", "-t", "ed25519", "-N", "", "-C", "ops", "-f", keyFile]);
     await theirs.makeHosts(`${keyFile}.pub`);
     stack = await openExisting(folder.path, keyFile);
     [found, cloud] = await Promise.all([theirs.footprints(), theirs.cloudPrint()]);
@@ -46,7 +46,7 @@ describe("hosts that somebody else built", () => {
         ...{ url: `${scheme}://${VIP.ipv4}/`, contains: "lb", caFile, servername: theirs.SERVER_NAME },
       })),
       // Longer than TCP waits for a SYN that was lost twice: such a request is slow, and not failed.
-      { perSecond: PER_SECOND, timeout: 5000, via: clientCommand },
+      { perSecond: PER_SECOND, timeout: 5000, via: buildLabClientCommand },
     );
   });
   // The hosts' journals are small.
@@ -55,11 +55,11 @@ describe("hosts that somebody else built", () => {
   });
   after(async () => {
     await traffic?.stop();
-    await lab.empty();
+    await lab.deleteResources();
     folder.remove();
   });
 
-  async function pulumi(on: Stack, ...command: string[]): Promise<Result> {
+  async function pulumi(on: Stack, ...command: string[]): Promise<ExecResult> {
     const args = [...command, "--stack", NAME, "--config-file", on.options.configFile!];
     const result = await on.pulumi(args, { echo: (text) => (printed += text) });
     return result;
@@ -117,8 +117,8 @@ describe("hosts that somebody else built", () => {
 
   test("a rule that is added after the acceptance stops up again", async () => {
     const file = "/etc/haproxy/haproxy.cfg";
-    await lab.on(LAST.name, `echo '    http-request deny if { path /late }' >>${file}`);
-    const refused = await pulumi(stack.ipv4, ...up).finally(() => lab.on(LAST.name, `sed -i '$d' ${file}`));
+    await lab.sshOrThrow(LAST.name, `echo '    http-request deny if { path /late }' >>${file}`);
+    const refused = await pulumi(stack.ipv4, ...up).finally(() => lab.sshOrThrow(LAST.name, `sed -i '$d' ${file}`));
     const output = refused.stdout + refused.stderr;
     assert.notEqual(refused.code, 0);
     assert.ok(output.includes(`${LAST.name} would lose`), output);
@@ -175,7 +175,7 @@ describe("hosts that somebody else built", () => {
   test("an adoption that is cut in the middle: the next up takes them over, and the second has nothing to do", async () => {
     await cut(stack.ipv4, up, FIRST, '[ "$(head -n 1 /var/lib/ha-cluster/journal 2>&1)" = files ]', "push.sh");
     // As a cut leaves it that comes while the list of what is ours is being written.
-    await lab.on(FIRST.name, "echo /etc/keepalived/keepalived.conf >>/var/lib/ha-cluster/owned/files.new");
+    await lab.sshOrThrow(FIRST.name, "echo /etc/keepalived/keepalived.conf >>/var/lib/ha-cluster/owned/files.new");
     const said = await must(stack.ipv4, ...up);
     assert.match(said, /an earlier push did not come to its end/);
     assert.match(said, /-\s+state EQUAL$/m);
@@ -216,7 +216,7 @@ describe("hosts that somebody else built", () => {
 
   test("the application answers load balancers on the host behind them", async () => {
     const { name, internal } = theirs.WEB;
-    const said = await lab.on(HOSTS[0]!.name, `curl --silent --max-time 5 http://${internal}:8080/healthz`);
+    const said = await lab.sshOrThrow(HOSTS[0]!.name, `curl --silent --max-time 5 http://${internal}:8080/healthz`);
     assert.deepEqual(JSON.parse(said), { server: name, datacenter: "dc1" });
   });
 
@@ -241,7 +241,7 @@ describe("hosts that somebody else built", () => {
       (sent) => sent > seen + 4 * PER_SECOND,
     );
     const attempts = await traffic.stop();
-    const { sent, slowest, retransmitted } = summaryOf(attempts);
+    const { sent, slowest, retransmitted } = summarizeAttempts(attempts);
     t.diagnostic(
       `${sent} requests, slowest ${slowest} ms, ${retransmitted} over 900 ms, client at most ${Math.round(traffic.lag)} ms late`,
     );

@@ -1,10 +1,10 @@
 import assert from "node:assert/strict";
 import type { TestContext } from "node:test";
-import { serversIn, SHOW_BACKENDS, showStickyWriter } from "../../clients/haproxyStats";
+import { parseServerStatuses, SHOW_BACKENDS, showStickyWriter } from "../../clients/haproxyStats";
 import { until } from "../../clients/poll";
 import type { Stack } from "../../clients/pulumi/stack";
 import { databaseBackendOf } from "../../core/tiers/database/engines";
-import { backendOf, STORES } from "../../core/tiers/store/stores";
+import { storeBackendOf, STORES } from "../../core/tiers/store/stores";
 import { lostWrites } from "../monitors/writes";
 import { servers } from "./deployedResources";
 import { cluster, lab, verb } from "./support";
@@ -14,7 +14,7 @@ const TOLD = ["database", ...Object.keys(STORES)].join("|").toUpperCase();
 /** Runs a shell's command with what the application there is told of its database and stores. */
 export function applicationIn(datacenter: string): (script: string) => Promise<string> {
   const told = `grep -zE '^(${TOLD})_' /proc/$(systemctl show -p MainPID --value app)/environ | xargs -0`;
-  return async (script) => (await lab.on(`test-app-${datacenter}-1`, `export $(${told})\n${script}`)).trim();
+  return async (script) => (await lab.sshOrThrow(`test-app-${datacenter}-1`, `export $(${told})\n${script}`)).trim();
 }
 
 /** @param meanwhile is given what cuts the power of all servers there; afterwards they have to be well again without a hand */
@@ -37,16 +37,16 @@ export async function withoutDatacenter(
  * @param underWay acknowledged writes that may be lost
  */
 export async function loseWritersDatacenter(t: TestContext, stack: Stack, kind: string, underWay = 0): Promise<void> {
-  const its = kind in STORES ? backendOf(kind) : databaseBackendOf({ engine: kind });
+  const its = kind in STORES ? storeBackendOf(kind) : databaseBackendOf({ engine: kind });
   for (let round = 0; round < 3; round++) {
-    const known = serversIn(await lab.on("test-lb-dc1", SHOW_BACKENDS));
+    const known = parseServerStatuses(await lab.sshOrThrow("test-lb-dc1", SHOW_BACKENDS));
     const up = known.filter(({ backend, status }) => backend === its && status.startsWith("UP"));
-    const recorded = (await lab.on("test-lb-dc1", showStickyWriter(its))).trim();
+    const recorded = (await lab.sshOrThrow("test-lb-dc1", showStickyWriter(its))).trim();
     const lost = (up.find(({ server }) => server === recorded) ?? up[0]!).server.slice(-3);
     const left = ["dc1", "dc2", "dc3"].filter((each) => each !== lost);
-    const master = () => cluster.master(cluster.addresses(["ipv4", "ipv6"]));
+    const master = () => cluster.waitForMaster(cluster.addresses(["ipv4", "ipv6"]));
     for (const what of ["stop", "start"]) {
-      for (const each of left) await lab.on(`test-lb-${each}`, `systemctl ${what} keepalived`);
+      for (const each of left) await lab.sshOrThrow(`test-lb-${each}`, `systemctl ${what} keepalived`);
       await until("the VIPs to be with the writer", master, (name) => name.endsWith(lost));
     }
     await withoutDatacenter(stack, lost, async (lose) => {

@@ -15,12 +15,12 @@ export async function startKeeper(): Promise<{ keys: Record<string, string>; pri
   const booted = () => lab.ssh(name, "cloud-init status");
   await until("its boot", booted, ({ stdout }) => stdout.includes("done"), { seconds: 120 });
   // As docs/backups.md has it.
-  const privateKey = await lab.on(
+  const privateKey = await lab.sshOrThrow(
     name,
     `useradd -m -p '*' acme && install -d -o acme -m 0700 /home/acme/.ssh /srv/backups/acme && ssh-keygen -q -t ed25519 -N '' -f /root/key &&
       echo "restrict,command=\\"internal-sftp\\" $(cat /root/key.pub)" >/home/acme/.ssh/authorized_keys && cat /root/key`,
   );
-  const hostKey = (await lab.on(name, "cat /etc/ssh/ssh_host_ed25519_key.pub")).trim();
+  const hostKey = (await lab.sshOrThrow(name, "cat /etc/ssh/ssh_host_ed25519_key.pub")).trim();
   return { keys: { host: address, user: "acme", hostKey, path: "/srv/backups/acme" }, privateKey };
 }
 

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import type { Stack } from "../../clients/pulumi/stack";
-import { cloudAccess, CloudSession } from "../../clients/openstack/session";
+import { resolveCloudAccess, CloudSession } from "../../clients/openstack/session";
 import { lab } from "./support";
 
 export interface Row {
@@ -14,7 +14,7 @@ export interface Row {
 
 /** What the state has, by type and name. */
 export async function resources(stack: Stack): Promise<Map<string, Row>> {
-  const text = await stack.must(["stack", "export", "--stack", stack.options.name]);
+  const text = await stack.runOrThrow(["stack", "export", "--stack", stack.options.name]);
   const { deployment } = JSON.parse(text) as { deployment: { resources?: Row[] } };
   return new Map((deployment.resources ?? []).map((each) => [each.urn.split("$").at(-1)!, each]));
 }
@@ -28,7 +28,7 @@ interface Server {
 
 /** What Nova has in the tests' project; asked directly, as the client of the command line takes seconds to start. */
 export async function listed(): Promise<Server[]> {
-  const session = await CloudSession.open(cloudAccess({}, await lab.environment()));
+  const session = await CloudSession.open(resolveCloudAccess({}, await lab.environment()));
   return (await session.read<{ servers: Server[] }>("compute", "servers/detail")).servers;
 }
 

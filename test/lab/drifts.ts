@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
-import { run } from "../../clients/exec";
+import { execOrThrow } from "../../clients/exec";
 import { until } from "../../clients/poll";
 import { lab, VIPS } from "./support";
 
@@ -23,49 +23,49 @@ export function driftsOn(master: string, first: string, second: string, folder: 
     {
       kind: "a line edited in haproxy.cfg",
       where: first,
-      make: () => lab.on(first, "sed -i 's/timeout connect 3s/timeout connect 4s/' /etc/haproxy/haproxy.cfg"),
+      make: () => lab.sshOrThrow(first, "sed -i 's/timeout connect 3s/timeout connect 4s/' /etc/haproxy/haproxy.cfg"),
       check: "files",
       what: /haproxy\.cfg/,
     },
     {
       kind: "another mode of keepalived.conf",
       where: first,
-      make: () => lab.on(first, "chmod 0666 /etc/keepalived/keepalived.conf"),
+      make: () => lab.sshOrThrow(first, "chmod 0666 /etc/keepalived/keepalived.conf"),
       check: "files",
       what: /keepalived\.conf/,
     },
     {
       kind: "a file removed",
       where: second,
-      make: () => lab.on(second, "rm /etc/sysctl.d/50-ha-cluster.conf"),
+      make: () => lab.sshOrThrow(second, "rm /etc/sysctl.d/50-ha-cluster.conf"),
       check: "files",
       what: /50-ha-cluster\.conf/,
     },
     {
       kind: "haproxy stopped",
       where: second,
-      make: () => lab.on(second, "systemctl stop haproxy"),
+      make: () => lab.sshOrThrow(second, "systemctl stop haproxy"),
       check: "daemons",
       what: /haproxy/,
     },
     {
       kind: "keepalived disabled",
       where: second,
-      make: () => lab.on(second, "systemctl disable keepalived"),
+      make: () => lab.sshOrThrow(second, "systemctl disable keepalived"),
       check: "daemons",
       what: /keepalived/,
     },
     {
       kind: "nftables flushed",
       where: "test-db-dc1",
-      make: () => lab.on("test-db-dc1", "nft flush ruleset"),
+      make: () => lab.sshOrThrow("test-db-dc1", "nft flush ruleset"),
       check: "firewall",
       what: /nftables/,
     },
     {
       kind: "the relay's rules deleted",
       where: second,
-      make: () => lab.on(second, "nft delete table inet ha_cluster_relay"),
+      make: () => lab.sshOrThrow(second, "nft delete table inet ha_cluster_relay"),
       check: "firewall",
       what: /nftables/,
     },
@@ -119,14 +119,14 @@ export function driftsOn(master: string, first: string, second: string, folder: 
     {
       kind: "ip_nonlocal_bind set",
       where: master,
-      make: () => lab.on(master, "sysctl -w net.ipv4.ip_nonlocal_bind=1"),
+      make: () => lab.sshOrThrow(master, "sysctl -w net.ipv4.ip_nonlocal_bind=1"),
       check: "network",
       what: /ip_nonlocal_bind/,
     },
     {
       kind: "a VIP added by hand on a backup",
       where: first,
-      make: () => lab.on(first, `ip addr add ${VIPS.www.ipv4}/32 dev eth0`),
+      make: () => lab.sshOrThrow(first, `ip addr add ${VIPS.www.ipv4}/32 dev eth0`),
       check: "vrrp",
       what: new RegExp(VIPS.www.ipv4.replaceAll(".", "\\.")),
     },
@@ -135,7 +135,7 @@ export function driftsOn(master: string, first: string, second: string, folder: 
       where: first,
       make: async () => {
         const [key, certificate] = [join(folder, "key.pem"), join(folder, "certificate.pem")];
-        await run("openssl", [
+        await execOrThrow("openssl", [
           ...["req", "-x509", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:prime256v1", "-nodes", "-days", "30"],
           ...["-subj", "/CN=www.example.com", "-keyout", key, "-out", certificate],
         ]);
@@ -149,28 +149,28 @@ export function driftsOn(master: string, first: string, second: string, folder: 
     {
       kind: "a maintenance mark forgotten",
       where: second,
-      make: () => lab.on(second, "touch /run/ha-cluster/maintenance"),
+      make: () => lab.sshOrThrow(second, "touch /run/ha-cluster/maintenance"),
       check: "vrrp",
       what: /maintenance/,
     },
     {
       kind: "an application stopped",
       where: "test-app-dc3-1",
-      make: () => lab.on("test-app-dc3-1", "systemctl stop app"),
+      make: () => lab.sshOrThrow("test-app-dc3-1", "systemctl stop app"),
       check: "daemons",
       what: /app\.service/,
     },
     {
       kind: "a database stopped",
       where: "test-db-dc3",
-      make: () => lab.on("test-db-dc3", "systemctl stop mariadb"),
+      make: () => lab.sshOrThrow("test-db-dc3", "systemctl stop mariadb"),
       check: "databases",
       what: /MariaDB/,
     },
     {
       kind: "a script edited",
       where: "test-app-dc2-1",
-      make: () => lab.on("test-app-dc2-1", "echo '# by hand' >>/opt/ha-cluster/validate.sh"),
+      make: () => lab.sshOrThrow("test-app-dc2-1", "echo '# by hand' >>/opt/ha-cluster/validate.sh"),
       check: "files",
       what: /validate\.sh/,
     },
@@ -181,11 +181,11 @@ export function driftsOn(master: string, first: string, second: string, folder: 
         const edit = (from: number, to: number): string =>
           `sed -i 's/timeout connect ${from}s/timeout connect ${to}s/' /etc/haproxy/haproxy.cfg`;
         const worker = (): Promise<string> =>
-          lab.on(master, "/opt/ha-cluster/ask.sh unix /run/haproxy/admin.sock 'show info' | grep ^Pid:");
+          lab.sshOrThrow(master, "/opt/ha-cluster/ask.sh unix /run/haproxy/admin.sock 'show info' | grep ^Pid:");
         const old = await worker();
-        await lab.on(master, `${edit(3, 5)} && systemctl reload haproxy`);
+        await lab.sshOrThrow(master, `${edit(3, 5)} && systemctl reload haproxy`);
         await until("a worker with the edited file", worker, (pid) => pid !== old);
-        await lab.on(master, edit(5, 3));
+        await lab.sshOrThrow(master, edit(5, 3));
       },
       check: "daemons",
       what: /haproxy/,

@@ -4,9 +4,9 @@ import { lab } from "./support";
 export async function makeFlavor(name: string, memory: number): Promise<void> {
   // A run that was killed left it.
   await removeFlavor(name).catch(() => undefined);
-  await lab.admin("flavor", "create", "--ram", `${memory}`, "--disk", "10", "--vcpus", "1", name);
+  await lab.runAsAdmin("flavor", "create", "--ram", `${memory}`, "--disk", "10", "--vcpus", "1", name);
 }
 
 export async function removeFlavor(name: string): Promise<void> {
-  await lab.admin("flavor", "delete", name);
+  await lab.runAsAdmin("flavor", "delete", name);
 }

@@ -3,7 +3,7 @@ import { mkdirSync, rmSync } from "node:fs";
 import { join } from "node:path";
 import type { StackFile } from "../../harness/stackFile";
 import { Lab } from "../../clients/lab/lab";
-import { LAB_PASSPHRASE, stackState } from "../../clients/lab/paths";
+import { LAB_PASSPHRASE, getLabStackStateFolder } from "../../clients/lab/paths";
 import { Stack } from "../../clients/pulumi/stack";
 import { lab, stackFile } from "./support";
 
@@ -30,26 +30,26 @@ export class Guest {
   async come(): Promise<void> {
     const { name } = this;
     await this.leave();
-    await lab.admin("project", "create", name);
-    await lab.admin("user", "create", "--project", name, "--password", this.password, name);
-    await lab.admin("role", "add", "--project", name, "--user", name, "member");
+    await lab.runAsAdmin("project", "create", name);
+    await lab.runAsAdmin("user", "create", "--project", name, "--password", this.password, name);
+    await lab.runAsAdmin("role", "add", "--project", name, "--user", name, "member");
     const { id } = await lab.openstack<{ id: string }>("network", "show", "external");
     const shared = ["--type", "network", "--action", "access_as_shared", "--target-project", name];
-    await lab.admin("network", "rbac", "create", ...shared, id);
+    await lab.runAsAdmin("network", "rbac", "create", ...shared, id);
   }
 
   /** With all that a run left that was killed. */
   async leave(): Promise<void> {
-    await new Lab("admin").empty(`${this.name}-`);
-    await lab.admin("user", "delete", this.name).catch(() => undefined);
-    await lab.admin("project", "delete", this.name).catch(() => undefined);
-    rmSync(stackState(this.name), { recursive: true, force: true });
+    await new Lab("admin").deleteResources(`${this.name}-`);
+    await lab.runAsAdmin("user", "delete", this.name).catch(() => undefined);
+    await lab.runAsAdmin("project", "delete", this.name).catch(() => undefined);
+    rmSync(getLabStackStateFolder(this.name), { recursive: true, force: true });
   }
 
   /** @param file a changed {@link guestFile} */
   open(file: StackFile, folder: string): Promise<Stack> {
     const { name } = this;
-    const state = stackState(name);
+    const state = getLabStackStateFolder(name);
     mkdirSync(state, { recursive: true, mode: 0o700 });
     return Stack.open({
       name,

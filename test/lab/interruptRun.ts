@@ -5,10 +5,10 @@ import { join } from "node:path";
 import { exec } from "../../clients/exec";
 import type { Stack } from "../../clients/pulumi/stack";
 import { until } from "../../clients/poll";
-import { readInventory, type Server } from "../../operations/recover/inventory";
-import { KINDS } from "../../operations/recover/match";
-import { CloudSession, cloudAccess } from "../../clients/openstack/session";
-import { typeOf } from "../../clients/pulumi/resources";
+import { readInventory, type InventoryServer } from "../../operations/recover/inventory";
+import { RESOURCE_MATCHERS } from "../../operations/recover/match";
+import { CloudSession, resolveCloudAccess } from "../../clients/openstack/session";
+import { getUrnType } from "../../clients/pulumi/resources";
 import { resources } from "./deployedResources";
 import { alive, childrenOf, engineOf } from "./engine";
 import { verb, watchedVerb } from "./support";
@@ -113,7 +113,7 @@ export async function cutAndRecovered(stack: Stack, cut: Cut): Promise<string> {
 }
 
 function openedFor({ options }: Stack): Promise<CloudSession> {
-  return CloudSession.open(cloudAccess({}, { ...process.env, ...options.environment }));
+  return CloudSession.open(resolveCloudAccess({}, { ...process.env, ...options.environment }));
 }
 
 /** Whether Nova has begun to make a server. */
@@ -130,7 +130,7 @@ export async function isLeaving(stack: Stack, name: string): Promise<boolean> {
 /** What Nova does with a server just now: null for nothing; undefined for one that is not there. */
 async function taskOf(stack: Stack, name: string): Promise<string | null | undefined> {
   const session = await openedFor(stack);
-  const { servers } = await session.read<{ servers: Server[] }>("compute", `servers/detail?name=^${name}$`);
+  const { servers } = await session.read<{ servers: InventoryServer[] }>("compute", `servers/detail?name=^${name}$`);
   return servers.map((each) => each["OS-EXT-STS:task_state"] ?? null)[0];
 }
 
@@ -158,10 +158,12 @@ export async function everythingIsKnown(stack: Stack): Promise<void> {
     rules: cloud.rules.filter((each) => groups.includes(each.security_group_id) && each.direction === "ingress"),
   };
   // Of key pairs nobody sees all.
-  const ids = Object.values(KINDS).flatMap((kind) => kind.ids(has) ?? []);
+  const ids = Object.values(RESOURCE_MATCHERS).flatMap((kind) => kind.ids(has) ?? []);
   const known = [...(await resources(stack)).values()]
     // What is between its delete and its create has the id of the old one.
-    .filter((each) => KINDS[typeOf(each.urn)]?.ids(has) !== undefined && each.pendingReplacement !== true)
+    .filter(
+      (each) => RESOURCE_MATCHERS[getUrnType(each.urn)]?.ids(has) !== undefined && each.pendingReplacement !== true,
+    )
     .map(({ id }) => id);
   assert.deepEqual(
     {

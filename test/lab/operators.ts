@@ -2,8 +2,8 @@ import assert from "node:assert/strict";
 import { mkdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { parse, stringify } from "yaml";
-import { run } from "../../clients/exec";
-import { LAB } from "../../clients/lab/lab";
+import { execOrThrow } from "../../clients/exec";
+import { LAB_SCRIPT } from "../../clients/lab/lab";
 import type { Stack } from "../../clients/pulumi/stack";
 import { lab } from "./support";
 
@@ -21,12 +21,15 @@ export async function anotherOperator(
   role: "member" | "reader" = "member",
 ): Promise<Record<string, string>> {
   const user = `test-${name}`;
-  await lab.admin("user", "create", "--or-show", "--project", "test", "--password", PASSWORD, user);
-  await lab.admin("role", "add", "--project", "test", "--user", user, "member");
+  await lab.runAsAdmin("user", "create", "--or-show", "--project", "test", "--password", PASSWORD, user);
+  await lab.runAsAdmin("role", "add", "--project", "test", "--user", user, "member");
   const as = ["--os-username", user, "--os-password", PASSWORD];
   const env = { ...process.env, OS_CLOUD: "lab-test" };
   const create = ["application", "credential", "create", "--role", role, "-f", "json", name];
-  const credential = JSON.parse(await run(LAB, ["openstack", ...as, ...create], { env })) as Record<string, string>;
+  const credential = JSON.parse(await execOrThrow(LAB_SCRIPT, ["openstack", ...as, ...create], { env })) as Record<
+    string,
+    string
+  >;
   const { OS_CLIENT_CONFIG_FILE } = await lab.environment();
   const { clouds } = parse(readFileSync(OS_CLIENT_CONFIG_FILE!, "utf8")) as {
     clouds: Record<string, { auth: { auth_url: string } }>;
@@ -48,7 +51,7 @@ export async function anotherOperator(
 
 /** The application credential goes with its user. */
 export function operatorLeaves(name: string): Promise<void> {
-  return lab.admin("user", "delete", `test-${name}`);
+  return lab.runAsAdmin("user", "delete", `test-${name}`);
 }
 
 /** An `up` is refused, as it would take back what was pushed last; then it is run as the refusal says. */

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import type { TestContext } from "node:test";
-import type { Result } from "../../clients/exec";
+import type { ExecResult } from "../../clients/exec";
 import { STORES } from "../../core/tiers/store/stores";
 import { writerFaults } from "../../operations/faults/writer";
 import type { Stack } from "../../clients/pulumi/stack";
@@ -12,7 +12,7 @@ export async function drill(
   stack: Stack,
   words: string[],
   echo: (text: string) => void = () => undefined,
-): Promise<Result> {
+): Promise<ExecResult> {
   const folder = temporaryFolder();
   try {
     return await watchedVerb("drill", stack, [...words, "--rate", "2", "--yes", "--out", folder.path], echo);

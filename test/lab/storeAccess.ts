@@ -6,26 +6,35 @@ import { lab, NAME } from "./support";
 
 /** @param passwords asked after the run @returns what `up` said, in which none of them is, nor in its preview or the state */
 export async function upInSecret(stack: Stack, passwords: () => Promise<string[]>): Promise<string> {
-  const before = await stack.must(["preview", "--diff", "--stack", NAME, "--config-file", stack.options.configFile!]);
+  const before = await stack.runOrThrow([
+    "preview",
+    "--diff",
+    "--stack",
+    NAME,
+    "--config-file",
+    stack.options.configFile!,
+  ]);
   const said = await stack.up();
-  const all = before + said + (await stack.must(["stack", "export", "--stack", NAME]));
+  const all = before + said + (await stack.runOrThrow(["stack", "export", "--stack", NAME]));
   for (const each of await passwords()) assert.ok(each.length > 15 && !all.includes(each));
   return said;
 }
 
 /** That of its clients, and that of its servers. */
 export async function passwordsOfStore(name: string): Promise<string[]> {
-  const found = (await lab.on(`test-${name}-dc1`, "cat /etc/ha-cluster/secrets/store")).match(/(?<=_PASSWORD=)\w+/g);
+  const found = (await lab.sshOrThrow(`test-${name}-dc1`, "cat /etc/ha-cluster/secrets/store")).match(
+    /(?<=_PASSWORD=)\w+/g,
+  );
   assert.equal(found?.length, 2);
   return found;
 }
 
 /** Applications reach no port of a store's server. */
 export async function assertClosed(name: string): Promise<void> {
-  const address = (await lab.on(`test-${name}-dc1`, ". /etc/ha-cluster/store; echo $NODE")).trim();
+  const address = (await lab.sshOrThrow(`test-${name}-dc1`, ". /etc/ha-cluster/store; echo $NODE")).trim();
   for (const { port } of storeOf(name).peerPorts) {
     const knock = `/opt/ha-cluster/ask.sh tcp ${address} ${port} 2`;
-    assert.match(await lab.on(`test-${name}-dc2`, knock), /open/);
+    assert.match(await lab.sshOrThrow(`test-${name}-dc2`, knock), /open/);
     assert.equal(await applicationIn("dc1")(knock), "silent");
   }
 }

@@ -2,9 +2,9 @@ import "../../harness/isolateEnvironment";
 import assert from "node:assert/strict";
 import { mkdirSync } from "node:fs";
 import { join } from "node:path";
-import { Cluster } from "../../harness/cluster";
-import { LAB_PASSPHRASE, ROOT, stackState } from "../../clients/lab/paths";
-import { exec, type Result } from "../../clients/exec";
+import { LabCluster } from "../../harness/cluster";
+import { LAB_PASSPHRASE, ROOT, getLabStackStateFolder } from "../../clients/lab/paths";
+import { exec, type ExecResult } from "../../clients/exec";
 import { Stack } from "../../clients/pulumi/stack";
 import { StackFile } from "../../harness/stackFile";
 
@@ -18,7 +18,7 @@ export const VIPS = {
 export const CLIENT = { ipv4: "203.0.113.254", ipv6: "2001:db8:46::c" };
 export const INTERNAL_VIP = "198.51.100.129";
 
-export const cluster = new Cluster({
+export const cluster = new LabCluster({
   project: "test",
   vips: [VIPS.www, VIPS.api],
   internalVip: INTERNAL_VIP,
@@ -44,7 +44,7 @@ export function patient(timers: Record<string, number>): Record<string, number> 
 }
 
 /** One of `npm run`'s verbs on the stack, as an operator calls it. */
-export function verb(name: string, stack: Stack, ...args: string[]): Promise<Result> {
+export function verb(name: string, stack: Stack, ...args: string[]): Promise<ExecResult> {
   return watchedVerb(name, stack, args, () => undefined);
 }
 
@@ -65,7 +65,7 @@ export function watchedVerb(
   args: readonly string[],
   echo: (text: string) => void,
   within: readonly string[] = [],
-): Promise<Result> {
+): Promise<ExecResult> {
   const file = options.configFile === undefined ? [] : ["--config-file", options.configFile];
   const [program, ...before] = [...within, process.execPath];
   return exec(
@@ -78,7 +78,7 @@ export function watchedVerb(
       env: {
         ...process.env,
         ...options.environment,
-        PULUMI_BACKEND_URL: `file://${stackState(options.name)}`,
+        PULUMI_BACKEND_URL: `file://${getLabStackStateFolder(options.name)}`,
         PULUMI_CONFIG_PASSPHRASE: LAB_PASSPHRASE,
       },
     },
@@ -91,7 +91,7 @@ export function watchedVerb(
  * @param checkout of another version of the program
  */
 export async function open(file: StackFile, folder: string, checkout = ROOT): Promise<Stack> {
-  const state = stackState(NAME);
+  const state = getLabStackStateFolder(NAME);
   mkdirSync(state, { recursive: true, mode: 0o700 });
   return Stack.open({
     name: NAME,

@@ -2,11 +2,11 @@ import assert from "node:assert/strict";
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import type { TestContext } from "node:test";
-import type { Cluster, Family } from "../../harness/cluster";
-import { fromClient } from "../../harness/http";
-import { type Rollout, underTraffic } from "../../harness/rollout";
-import { clientCommand, LAB } from "../../clients/lab/lab";
-import { failuresOf, summaryOf } from "../../operations/traffic/summary";
+import type { LabCluster, IpFamily } from "../../harness/cluster";
+import { requestFromClient } from "../../harness/http";
+import { type MeasuredRollout, runUnderTraffic } from "../../harness/rollout";
+import { buildLabClientCommand, LAB_SCRIPT } from "../../clients/lab/lab";
+import { groupFailures, summarizeAttempts } from "../../operations/traffic/summary";
 import { temporaryFolder } from "../support/folder";
 import { CERTIFICATE } from "../support/specs";
 import { record } from "../support/table";
@@ -29,7 +29,7 @@ export interface Row {
   /** As the table has it. */
   name: string;
   /** The cluster as it is before; as all tests have it unless given. */
-  of?: Cluster;
+  of?: LabCluster;
   /** The application server that holds the database session; one that stays. */
   session?: string;
   /** A certificate that clients trust beside the one that all tests have. */
@@ -42,26 +42,26 @@ export interface Row {
  * Makes a change while clients never stop asking, by content, and while downloads, WebSockets, kept connections and a session
  * of the database are open. No request may fail, and none of those may break more often than a server stops that it leads through.
  */
-export async function throughout(t: TestContext, row: Row, change: () => Promise<string>): Promise<Rollout> {
+export async function throughout(t: TestContext, row: Row, change: () => Promise<string>): Promise<MeasuredRollout> {
   const { name, of = cluster, session = "test-app-dc2-1", stops = {} } = row;
   const folder = temporaryFolder();
   const token = "written-before";
-  const says = (family: Family): string => `release=${RELEASE} row=${token} client=${CLIENT[family]} `;
+  const says = (family: IpFamily): string => `release=${RELEASE} row=${token} client=${CLIENT[family]} `;
   const caFile = join(folder.path, "ca.pem");
   const ca = `${CERTIFICATE}\n${row.trusted ?? ""}`;
   writeFileSync(caFile, ca);
-  const { status } = await fromClient(lab, of.url("ipv4", `/rows/${token}`), { method: "PUT" });
+  const { status } = await requestFromClient(lab, of.url("ipv4", `/rows/${token}`), { method: "PUT" });
   assert.equal(status, 201);
   const path = `/content/${token}`;
-  const witnesses = holders(new Witnesses(), of, path, says, clientCommand, ca);
-  databaseSession(witnesses, (script) => [LAB, ["ssh", "--project", of.facts.project, session, script]]);
+  const witnesses = holders(new Witnesses(), of, path, says, buildLabClientCommand, ca);
+  databaseSession(witnesses, (script) => [LAB_SCRIPT, ["ssh", "--project", of.facts.project, session, script]]);
   try {
     await witnesses.begun();
     const options = { families: ["ipv4", "ipv6"] as const, ...LOAD, caFile, path, contains: says };
-    const rollout = await underTraffic(of, options, change);
+    const rollout = await runUnderTraffic(of, options, change);
     const seen = await witnesses.stop();
-    const failures = failuresOf(rollout.attempts);
-    const { sent, failed, slowest, retransmitted } = summaryOf(rollout.attempts);
+    const failures = groupFailures(rollout.attempts);
+    const { sent, failed, slowest, retransmitted } = summarizeAttempts(rollout.attempts);
     const result = {
       row: COSTLY < RATE ? `${name} (${COSTLY} a second for content)` : name,
       rate: RATE,

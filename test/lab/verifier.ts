@@ -1,5 +1,5 @@
 import assert from "node:assert/strict";
-import type { Result } from "../../clients/exec";
+import type { ExecResult } from "../../clients/exec";
 import { until } from "../../clients/poll";
 import type { Stack } from "../../clients/pulumi/stack";
 import type { Finding } from "../../operations/verify/finding";
@@ -15,7 +15,7 @@ export class Verifier {
     private readonly within: readonly string[] = [],
   ) {}
 
-  run(...options: string[]): Promise<Result> {
+  run(...options: string[]): Promise<ExecResult> {
     return watchedVerb("verify", this.stack, options, () => undefined, this.within);
   }
 

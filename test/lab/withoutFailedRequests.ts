@@ -2,11 +2,11 @@ import assert from "node:assert/strict";
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import type { TestContext } from "node:test";
-import { type Rollout, type RolloutOptions, underTraffic } from "../../harness/rollout";
-import { failuresOf, summaryOf } from "../../operations/traffic/summary";
+import { type MeasuredRollout, type RolloutTrafficOptions, runUnderTraffic } from "../../harness/rollout";
+import { groupFailures, summarizeAttempts } from "../../operations/traffic/summary";
 import { temporaryFolder } from "../support/folder";
 import { CERTIFICATE } from "../support/specs";
-import type { Cluster } from "../../harness/cluster";
+import type { LabCluster } from "../../harness/cluster";
 import { cluster } from "./support";
 
 /** Modest, so that a busy machine is no reason for a request to fail; `npm run bench:rollouts` measures with more. */
@@ -25,8 +25,8 @@ export async function unnoticed(
     path,
     of = cluster,
     ...load
-  }: { path?: string; of?: Cluster } & Partial<Pick<RolloutOptions, "perSecond" | "inAll">> = {},
-): Promise<Rollout> {
+  }: { path?: string; of?: LabCluster } & Partial<Pick<RolloutTrafficOptions, "perSecond" | "inAll">> = {},
+): Promise<MeasuredRollout> {
   const folder = temporaryFolder();
   try {
     const caFile = join(folder.path, "ca.pem");
@@ -38,9 +38,9 @@ export async function unnoticed(
       caFile,
       ...(path !== undefined && { path }),
     };
-    const rollout = await underTraffic(of, options, change);
-    const failures = failuresOf(rollout.attempts);
-    const { sent, failed, slowest, retransmitted } = summaryOf(rollout.attempts);
+    const rollout = await runUnderTraffic(of, options, change);
+    const failures = groupFailures(rollout.attempts);
+    const { sent, failed, slowest, retransmitted } = summarizeAttempts(rollout.attempts);
     t.diagnostic(
       `${rollout.seconds.toFixed(1)} s; ${failed} of ${sent} requests failed, slowest ${slowest} ms, ${retransmitted} over 900 ms, client at most ${Math.round(rollout.lag)} ms late`,
     );

@@ -2,16 +2,16 @@ import assert from "node:assert/strict";
 import { readFileSync, truncateSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { after, before, describe, test, type TestContext } from "node:test";
-import { untilSteady } from "../../harness/rollout";
+import { waitForSteadyTraffic } from "../../harness/rollout";
 import { SHOW_BACKENDS } from "../../clients/haproxyStats";
 import { until } from "../../clients/poll";
 import { readReleases } from "../../clients/readReleases";
-import type { Attempt } from "../../operations/traffic/gap";
-import { failuresOf, summaryOf } from "../../operations/traffic/summary";
+import type { RequestAttempt } from "../../operations/traffic/gap";
+import { groupFailures, summarizeAttempts } from "../../operations/traffic/summary";
 import { Traffic } from "../../operations/traffic/traffic";
-import { plan } from "../../core/plan/plan";
+import { createPlan } from "../../core/plan/plan";
 import { HAPROXY_TIMERS } from "../../core/plan/timers";
-import { bundle } from "../../core/render/bundle";
+import { bundleFiles } from "../../core/render/bundle";
 import { appServerFiles, loadBalancerFiles } from "../../core/render/files";
 import type { Release } from "../../core/tiers/app/release";
 import { RATE } from "../lab/underLoad";
@@ -37,7 +37,7 @@ for (const [runtime, { says, broken }] of Object.entries(RELEASES))
   describe(`${runtime}: three servers behind a load balancer, under ${RATE} new connections a second and family`, () => {
     const folder = temporaryFolder();
     const spec = renderedSpec({ appServers: { app: { runtime, release: "shop" } } });
-    const planned = plan(spec);
+    const planned = createPlan(spec);
     const nodes = planned.appServers;
     let site: Site;
     let client: Client;
@@ -55,7 +55,7 @@ for (const [runtime, { says, broken }] of Object.entries(RELEASES))
     async function deploy(at: number, release: Release): Promise<Result> {
       assertDone(await bring(apps[at]!, release));
       const node = { ...nodes[at]!, release: release.path };
-      return pushApp(apps[at]!, node, bundle(appServerFiles(planned, node, SAMPLES)));
+      return pushApp(apps[at]!, node, bundleFiles(appServerFiles(planned, node, SAMPLES)));
     }
 
     async function allSay(word: string): Promise<void> {
@@ -78,16 +78,16 @@ for (const [runtime, { says, broken }] of Object.entries(RELEASES))
         "/opt/ha-cluster/ask.sh unix /run/haproxy/admin.sock 'show stat' | grep ^web,BACKEND | cut -d , -f 16,17",
       );
 
-    async function asked(change: () => Promise<unknown>): Promise<Attempt[]> {
+    async function asked(change: () => Promise<unknown>): Promise<RequestAttempt[]> {
       const traffic = Traffic.start(TARGETS, {
         perSecond: RATE,
         timeout: 5000,
         via: (...command) => client.inside(...command),
       });
       try {
-        await untilSteady(traffic, RATE);
+        await waitForSteadyTraffic(traffic, RATE);
         await change();
-        await untilSteady(traffic, RATE);
+        await waitForSteadyTraffic(traffic, RATE);
       } finally {
         await traffic.stop();
       }
@@ -96,9 +96,9 @@ for (const [runtime, { says, broken }] of Object.entries(RELEASES))
 
     async function unnoticed(t: TestContext, change: () => Promise<void>): Promise<void> {
       const attempts = await asked(change);
-      const { sent, failed, slowest } = summaryOf(attempts);
+      const { sent, failed, slowest } = summarizeAttempts(attempts);
       t.diagnostic(`${failed} of ${sent} requests failed, slowest ${slowest} ms`);
-      assert.deepEqual(failuresOf(attempts), []);
+      assert.deepEqual(groupFailures(attempts), []);
     }
 
     before(async () => {
@@ -111,7 +111,11 @@ for (const [runtime, { says, broken }] of Object.entries(RELEASES))
       for (const at of nodes.keys()) assertDone(await deploy(at, first));
       assertDone(await balancer.push("load-balancer", "secrets", secretsWith(await certificate(balancer, "www"))));
       assertDone(
-        await balancer.push("load-balancer", "files", bundle(loadBalancerFiles(planned, planned.loadBalancers[0]!))),
+        await balancer.push(
+          "load-balancer",
+          "files",
+          bundleFiles(loadBalancerFiles(planned, planned.loadBalancers[0]!)),
+        ),
       );
       await inRotation(3);
       for (const { url } of TARGETS)

@@ -2,8 +2,8 @@ import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { after, before, describe, test, type TestContext } from "node:test";
-import { advertsIn } from "../../core/diff/adverts";
-import { exec, type Result } from "../../clients/exec";
+import { parseAdverts } from "../../core/diff/adverts";
+import { exec, type ExecResult } from "../../clients/exec";
 import { Lab } from "../../clients/lab/lab";
 import { until } from "../../clients/poll";
 import { Provider, ROUTER, ROUTER_LEG } from "../lab/provider";
@@ -27,12 +27,12 @@ describe("an attacker with a server on the provider's network, and one behind a 
 
   before(async () => {
     await deploy(cluster);
-    await admin.empty(ATTACKER.name);
+    await admin.deleteResources(ATTACKER.name);
     const { id } = await lab.openstack<{ id: string }>("network", "show", "external");
     const fixed = [ATTACKER.ipv4, ATTACKER.ipv6].flatMap((address) => ["--fixed-ip", `ip-address=${address}`]);
-    await lab.admin("port", "create", "--network", id, ...fixed, ATTACKER.name);
+    await lab.runAsAdmin("port", "create", "--network", id, ...fixed, ATTACKER.name);
     const made = ["--image", "debian-12", "--flavor", "m1.small", "--port", ATTACKER.name, "--config-drive", "True"];
-    await lab.admin("server", "create", ...made, "--wait", ATTACKER.name);
+    await lab.runAsAdmin("server", "create", ...made, "--wait", ATTACKER.name);
     await until(
       "the attacker to have its addresses",
       () =>
@@ -49,13 +49,13 @@ describe("an attacker with a server on the provider's network, and one behind a 
   });
   after(async () => {
     await provider.takeBack();
-    await admin.empty(ATTACKER.name);
+    await admin.deleteResources(ATTACKER.name);
     await withdraw(cluster);
   });
 
-  const onServer = (script: string): Promise<Result> => admin.ssh(ATTACKER.name, script);
+  const onServer = (script: string): Promise<ExecResult> => admin.ssh(ATTACKER.name, script);
 
-  const behindRouter = (all: readonly Buffer[]): Promise<Result> =>
+  const behindRouter = (all: readonly Buffer[]): Promise<ExecResult> =>
     exec("ip", ["netns", "exec", ROUTER, ...sending(all, SECONDS, ROUTER_LEG)], { timeout: 120_000 });
 
   /** That each load balancer has the VIPs, as if the other ones said so, and that there is a better router. */
@@ -63,11 +63,15 @@ describe("an attacker with a server on the provider's network, and one behind a 
     const balancers = await Promise.all(
       cluster.loadBalancers.map(async (name) => {
         const [mac, ...lines] = (
-          await lab.on(name, "cat /sys/class/net/eth0/address /etc/keepalived/keepalived.conf")
+          await lab.sshOrThrow(name, "cat /sys/class/net/eth0/address /etc/keepalived/keepalived.conf")
         ).split("\n");
         const text = lines.join("\n");
         const sources = [...text.matchAll(/vrrp_instance (EXTERN6?) [^]*?unicast_src_ip (\S+)/g)];
-        return { mac: mac!, adverts: advertsIn(text), sources: new Map(sources.map(([, each, ip]) => [each!, ip!])) };
+        return {
+          mac: mac!,
+          adverts: parseAdverts(text),
+          sources: new Map(sources.map(([, each, ip]) => [each!, ip!])),
+        };
       }),
     );
     const adverts = balancers.flatMap(({ mac, adverts: said, sources }, index) =>
@@ -89,7 +93,7 @@ describe("an attacker with a server on the provider's network, and one behind a 
     return [...adverts, ...redirects, routerAdvertisement(router)];
   }
 
-  async function unmoved(t: TestContext, name: string, attack: () => Promise<Result>): Promise<void> {
+  async function unmoved(t: TestContext, name: string, attack: () => Promise<ExecResult>): Promise<void> {
     const { mastership } = await throughout(t, { name }, async () => {
       const { code, stdout, stderr } = await attack();
       assert.equal(code, 0, stderr);
@@ -103,14 +107,14 @@ describe("an attacker with a server on the provider's network, and one behind a 
     await unmoved(t, "forged adverts, routers and redirects, from a server", () => onServer(command.join(" ")));
     await unmoved(t, "the same, from behind a router", () => behindRouter(frames));
     for (const name of cluster.loadBalancers) {
-      const routes = await lab.on(name, `ip route get ${FAR.ipv4} && ip route get ${FAR.ipv6}`);
+      const routes = await lab.sshOrThrow(name, `ip route get ${FAR.ipv4} && ip route get ${FAR.ipv6}`);
       assert.deepEqual(routes.match(/via \S+/g), ["via 203.0.113.193", "via 2001:db8:46::1"]);
     }
   });
 
   test("a flood from forged addresses fails nobody", async (t) => {
-    const master = await cluster.master(cluster.addresses(["ipv4", "ipv6"]));
-    const to = (await lab.on(master, "cat /sys/class/net/eth0/address")).trim();
+    const master = await cluster.waitForMaster(cluster.addresses(["ipv4", "ipv6"]));
+    const to = (await lab.sshOrThrow(master, "cat /sys/class/net/eth0/address")).trim();
     const begun = Array.from({ length: SOURCES }, (_, index) => {
       const source = `2001:db8:bad::${index.toString(16)}`;
       return syn(80, { to, hops: 60, source, destination: VIPS.www.ipv6 });
@@ -119,7 +123,7 @@ describe("an attacker with a server on the provider's network, and one behind a 
   });
 
   test("idle connections block no other client, nor do slow uploads with maxUploadsPerClient", async (t) => {
-    const run = (words: string): Promise<Result> => onServer(`ulimit -n 9000; python3 /root/attacker.py ${words}`);
+    const run = (words: string): Promise<ExecResult> => onServer(`ulimit -n 9000; python3 /root/attacker.py ${words}`);
     await unmoved(t, "3,000 silent connections", () => run(`hold ${VIPS.www.ipv4} 443 3000 ${SECONDS}`));
     const folder = temporaryFolder();
     t.after(async () => {
@@ -132,7 +136,7 @@ describe("an attacker with a server on the provider's network, and one behind a 
 
   test("a port scan finds the services and SSH", async () => {
     const own = await Promise.all(
-      cluster.loadBalancers.map((name) => lab.on(name, "ip -o addr show dev eth0 scope global")),
+      cluster.loadBalancers.map((name) => lab.sshOrThrow(name, "ip -o addr show dev eth0 scope global")),
     );
     const vips = Object.values(VIPS).flatMap(({ ipv4, ipv6 }) => [ipv4, ipv6]);
     const addresses = [...own.join("\n").matchAll(/inet6? ([^ /]+)\//g)]

@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { randomBytes } from "node:crypto";
 import { join } from "node:path";
 import { after, before, describe, test } from "node:test";
-import { fromClient } from "../../harness/http";
+import { requestFromClient } from "../../harness/http";
 import { until } from "../../clients/poll";
 import type { Stack } from "../../clients/pulumi/stack";
 import { removeKeeper, startKeeper } from "../lab/backupHost";
@@ -11,7 +11,7 @@ import { unnoticed } from "../lab/withoutFailedRequests";
 import { Verifier } from "../lab/verifier";
 import { temporaryFolder } from "../support/folder";
 import { moment } from "../support/nextSecond";
-import { utc } from "../../operations/backup/list";
+import { formatUtc } from "../../operations/backup/list";
 
 const REDIS = { downAfter: 3000 };
 
@@ -25,10 +25,10 @@ describe("backups of a cluster that runs", () => {
 
   const where = ["--stack", "test", "--config-file", join(folder.path, "Pulumi.test.yaml")];
   const setSecret = (key: string, input: string): Promise<string> =>
-    stack.must(["config", "set", "--secret", "--path", `ha-cluster:${key}`, ...where], { input });
+    stack.runOrThrow(["config", "set", "--secret", "--path", `ha-cluster:${key}`, ...where], { input });
   const does = async (name: string, ...words: string[]) => done(name, stack, ...words);
   const row = async (token: string, method = "GET"): Promise<number | undefined> =>
-    (await fromClient(lab, cluster.url("ipv4", `/rows/${token}`), { method })).status;
+    (await requestFromClient(lab, cluster.url("ipv4", `/rows/${token}`), { method })).status;
 
   before(async () => {
     const keeper = await startKeeper();
@@ -52,11 +52,18 @@ describe("backups of a cluster that runs", () => {
   });
 
   test("come unnoticed, and no secret of them is in a preview, an up or the state", async (t) => {
-    let said = await stack.must(["preview", "--diff", "--stack", "test", "--config-file", stack.options.configFile!]);
+    let said = await stack.runOrThrow([
+      "preview",
+      "--diff",
+      "--stack",
+      "test",
+      "--config-file",
+      stack.options.configFile!,
+    ]);
     assert.match(said, /\+ +KEEP_DAYS=30/);
     await unnoticed(t, async () => (said += await stack.up()));
     assert.match(said, /the database restarts[^]*database\.users\.author: writes blog/);
-    said += await stack.must(["stack", "export", "--stack", "test"]);
+    said += await stack.runOrThrow(["stack", "export", "--stack", "test"]);
     for (const secret of [password, ofAuthor, privateKey.split("\n")[3]!]) assert.ok(!said.includes(secret));
   });
 
@@ -101,10 +108,13 @@ describe("backups of a cluster that runs", () => {
   test("another database goes back to the second before a mistake, and the application notices nothing", async (t) => {
     const connect = `pymysql.connect(host="${INTERNAL_VIP}", user="author", password="${ofAuthor}", database="blog", autocommit=True)`;
     const asAuthor = (statement: string): Promise<string> =>
-      lab.on("test-app-dc1-1", `python3 -c 'import pymysql; print(${connect}.cursor().execute("${statement}"))'`);
+      lab.sshOrThrow(
+        "test-app-dc1-1",
+        `python3 -c 'import pymysql; print(${connect}.cursor().execute("${statement}"))'`,
+      );
     await asAuthor("CREATE TABLE posts (id INT PRIMARY KEY)");
     await asAuthor("INSERT INTO posts VALUES (1), (2)");
-    const at = utc(new Date((await moment()) * 1000));
+    const at = formatUtc(new Date((await moment()) * 1000));
     await asAuthor("DROP TABLE posts");
     await unnoticed(t, async () => {
       const said = await does("restore", "--at", at, "--database", "blog", "--yes");
@@ -117,7 +127,7 @@ describe("backups of a cluster that runs", () => {
   test("Redis is restored, and a server of it that stays shut is found and opened", async (t) => {
     const login = ". /etc/ha-cluster/store; . /etc/ha-cluster/secrets/store; export REDISCLI_AUTH=$CLIENT_PASSWORD";
     const onAll = (words: string) =>
-      lab.on("test-redis-dc1", `${login}; for each in $PLACES; do redis-cli -h $each ${words}; done`);
+      lab.sshOrThrow("test-redis-dc1", `${login}; for each in $PLACES; do redis-cli -h $each ${words}; done`);
     await onAll("SET cart full");
     const [, taken] = /^backup (\w{8}): taken on test-redis/m.exec(await does("backup", "now"))!;
     await onAll("FLUSHALL");
@@ -127,17 +137,17 @@ describe("backups of a cluster that runs", () => {
       return said;
     });
     assert.match(await onAll("GET cart"), /^(full\s*){3}$/);
-    await lab.on("test-redis-dc2", "/opt/ha-cluster/backup.sh shut");
+    await lab.sshOrThrow("test-redis-dc2", "/opt/ha-cluster/backup.sh shut");
     assert.match((await verb("verify", stack)).stdout, /locked out by a running or unfinished restore.*\(redis\)/);
     await does("restore", "--reopen", "--yes");
     await new Verifier(stack).clean();
   });
 
   test("verify tells of a restore that was cut, and of a timer that was stopped", async () => {
-    await lab.on("test-db-dc1", "/opt/ha-cluster/backup.sh shut");
+    await lab.sshOrThrow("test-db-dc1", "/opt/ha-cluster/backup.sh shut");
     assert.match((await verb("verify", stack)).stdout, /locked out by a running or unfinished restore/);
     await does("restore", "--reopen", "--yes");
-    await lab.on("test-db-dc2", "systemctl stop ha-cluster-backup.timer");
+    await lab.sshOrThrow("test-db-dc2", "systemctl stop ha-cluster-backup.timer");
     assert.match(await does("verify", "--repair"), /test-db-dc2[^]*timer/);
   });
 
@@ -153,7 +163,7 @@ describe("backups of a cluster that runs", () => {
       [former, next, "2"],
       [next, former, "1"],
     ] as const) {
-      await stack.must(["config", "set", "--path", "ha-cluster:secretVersions.hostKeys", hostKeys, ...where]);
+      await stack.runOrThrow(["config", "set", "--path", "ha-cluster:secretVersions.hostKeys", hostKeys, ...where]);
       await setSecret("formerRootSecret", from);
       await setSecret("rootSecret", to);
       await stack.up();
@@ -165,13 +175,13 @@ describe("backups of a cluster that runs", () => {
     stack = await open(stackFile().set("stores", { redis: REDIS }), folder.path);
     await unnoticed(t, () => stack.up());
     assert.doesNotMatch(
-      await lab.on("test-redis-dc1", "ls -R /etc/ha-cluster; systemctl list-timers 'ha-*'"),
+      await lab.sshOrThrow("test-redis-dc1", "ls -R /etc/ha-cluster; systemctl list-timers 'ha-*'"),
       /backup/,
     );
     stack = await open(stackFile().set("mayDelete", ["redis"]), folder.path);
     await stack.up();
     assert.match((await verb("backup", stack, "now")).stderr, /This cluster has no backups/);
-    await lab.on("test-db-dc1", "mariadb -e 'DROP DATABASE blog'");
+    await lab.sshOrThrow("test-db-dc1", "mariadb -e 'DROP DATABASE blog'");
     await new Verifier(stack).clean();
   });
 });

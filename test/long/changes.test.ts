@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { after, before, describe, test, type TestContext } from "node:test";
-import { fromClient } from "../../harness/http";
+import { requestFromClient } from "../../harness/http";
 import type { StackFile } from "../../harness/stackFile";
 import type { Stack } from "../../clients/pulumi/stack";
 import { temporaryFolder } from "../support/folder";
@@ -36,13 +36,13 @@ describe("several changes in one run", () => {
 
   async function threeDatabases(): Promise<void> {
     for (const name of cluster.databases) {
-      const size = await lab.on(name, "mariadb -BNe \"SHOW STATUS LIKE 'wsrep_cluster_size'\"");
+      const size = await lab.sshOrThrow(name, "mariadb -BNe \"SHOW STATUS LIKE 'wsrep_cluster_size'\"");
       assert.match(size, /3/);
     }
   }
 
   async function rowIsThere(token: string): Promise<void> {
-    const { status, body } = await fromClient(lab, cluster.url("ipv4", `/rows/${token}`));
+    const { status, body } = await requestFromClient(lab, cluster.url("ipv4", `/rows/${token}`));
     assert.equal(status, 200, body);
     assert.match(body, new RegExp(token));
   }
@@ -54,7 +54,7 @@ describe("several changes in one run", () => {
   test("another flavor, image and zone: one server at a time hands over, goes and comes back", async (t) => {
     const before = await servers();
     const token = "written-before-the-servers-went";
-    await cluster.rowAcrossDatacenters(token);
+    await cluster.writeAndReadAcrossDatacenters(token);
     const flavor = { dc1: "m1.small", dc2: WIDE, dc3: "m1.small" };
     const file = stackFile()
       .set("loadBalancers", { flavor })
@@ -87,7 +87,7 @@ describe("several changes in one run", () => {
       );
     }
     for (const id of MOVED) {
-      assert.match(await lab.on(`test-${id}`, "cat /etc/cloud/build.info"), new RegExp(NEWER));
+      assert.match(await lab.sshOrThrow(`test-${id}`, "cat /etc/cloud/build.info"), new RegExp(NEWER));
       assert.equal(await zoneOf(`test-${id}`), SPARE);
     }
     await rowIsThere(token);

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { after, before, test } from "node:test";
-import { exec, run } from "../../clients/exec";
+import { exec, execOrThrow } from "../../clients/exec";
 import { until } from "../../clients/poll";
 import { App } from "../node/harness/app";
 import { behind, connected, keptAlive } from "../node/harness/handovers";
@@ -35,7 +35,7 @@ after(() => {
 /** What decides where a client's packets go, and who answers them: for the words of a failure. */
 async function scene(master: Machine): Promise<string> {
   const [file, args] = client.inside("ip", "-s", "neigh");
-  return `${await run(file, args)}${await master.output("nft list table inet ha_cluster_relay; ip -4 -o addr; ip -4 rule; cat /run/ha-cluster/group-*; journalctl -n 40 --no-pager -o short-precise")}`;
+  return `${await execOrThrow(file, args)}${await master.output("nft list table inet ha_cluster_relay; ip -4 -o addr; ip -4 rule; cat /run/ha-cluster/group-*; journalctl -n 40 --no-pager -o short-precise")}`;
 }
 
 test("when the machine that drains dies, what it had is reset", async () => {

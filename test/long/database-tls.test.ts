@@ -13,7 +13,7 @@ describe("TLS for the databases of a cluster that runs", () => {
   const at = (tls: string) => open(file.set("database.tls", tls), folder.path);
   const WRITING = { path: "/", perSecond: 5 };
   const ask = (how: string): Promise<string> =>
-    lab.on(
+    lab.sshOrThrow(
       "test-app-dc1-1",
       `. /etc/ha-cluster/secrets/app.env; MYSQL_PWD=$DATABASE_PASSWORD mariadb ${how} -h ${INTERNAL_VIP} -u app -Ne 'SELECT 1' 2>&1 || :`,
     );
@@ -31,7 +31,7 @@ describe("TLS for the databases of a cluster that runs", () => {
     });
 
   test("is turned over with the password, by a run that is killed and the next one", async (t) => {
-    await lab.on("test-app-dc1-1", "cp /etc/app-database-ca.pem /run/old.pem");
+    await lab.sshOrThrow("test-app-dc1-1", "cp /etc/app-database-ca.pem /run/old.pem");
     file.set("secretVersions", { databasePassword: 2 });
     const stack = await at("required");
     const turn = async (): Promise<string> => {
@@ -43,8 +43,8 @@ describe("TLS for the databases of a cluster that runs", () => {
     await unnoticed(t, turn, WRITING);
     assert.match(await ask("--ssl-verify-server-cert --ssl-ca=/run/old.pem"), /TLS\/SSL error/);
     assert.match(await ask("--ssl-verify-server-cert --ssl-ca=/etc/app-database-ca.pem"), /^1/);
-    const key = await lab.on("test-db-dc1", "sed -n 2p /etc/mysql/ha-cluster-tls/node.pem");
-    assert.ok(!(await stack.must(["stack", "export", "--stack", NAME])).includes(key.trim()));
+    const key = await lab.sshOrThrow("test-db-dc1", "sed -n 2p /etc/mysql/ha-cluster-tls/node.pem");
+    assert.ok(!(await stack.runOrThrow(["stack", "export", "--stack", NAME])).includes(key.trim()));
     await stack.up(["--expect-no-changes"]);
     await new Verifier(stack).clean();
   });

@@ -13,7 +13,7 @@ test("the datacenter of Galera's writer loses its power, and no write is lost", 
   loseWritersDatacenter(t, await opened(), "galera"));
 
 test("a client without a timeout, which waits for an answer, learns that its load balancer has died", async () => {
-  const active = await cluster.master(cluster.addresses(["ipv4", "ipv6"]));
+  const active = await cluster.waitForMaster(cluster.addresses(["ipv4", "ipv6"]));
   const lost = active.slice(-3);
   const client = applicationIn(lost === "dc1" ? "dc2" : "dc1");
   const sql = (statement: string) =>

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { after, before, describe, test } from "node:test";
-import { fromClient } from "../../harness/http";
+import { requestFromClient } from "../../harness/http";
 import { until } from "../../clients/poll";
 import type { Stack } from "../../clients/pulumi/stack";
 import { temporaryFolder } from "../support/folder";
@@ -21,20 +21,20 @@ describe("`npm run replace` of a database whose machine is dead", () => {
     const before = await servers();
     const [broken, other] = ["test-db-dc2", "test-db-dc1"];
     const token = "written-before-it-died";
-    await cluster.rowAcrossDatacenters(token);
-    await lab.on(other, "systemctl stop mariadb");
+    await cluster.writeAndReadAcrossDatacenters(token);
+    await lab.sshOrThrow(other, "systemctl stop mariadb");
     try {
       const { code, stderr } = await verb("replace", stack, "--yes", broken);
       assert.equal(code, 1, stderr);
       assert.match(stderr, new RegExp(`^Nothing was changed: ${other} is not synced\\. Fix that first`));
       assert.deepEqual(await servers(), before);
     } finally {
-      await lab.on(other, "systemctl start mariadb");
+      await lab.sshOrThrow(other, "systemctl start mariadb");
     }
     await lab.power(broken, "off");
     await until(
       `the others to do without ${broken}`,
-      () => lab.on(other, `mariadb -BNe "SHOW STATUS LIKE 'wsrep_%'"`),
+      () => lab.sshOrThrow(other, `mariadb -BNe "SHOW STATUS LIKE 'wsrep_%'"`),
       (shown) => /wsrep_cluster_size\t2\n/.test(shown) && /wsrep_cluster_status\tPrimary\n/.test(shown),
     );
     const { code, stdout, stderr } = await verb("replace", stack, "--yes", broken);
@@ -44,16 +44,16 @@ describe("`npm run replace` of a database whose machine is dead", () => {
       new RegExp(`${broken} cannot be decommissioned \\(unreachable over SSH\\) and will be deleted as it is`),
     );
     await onlyReplaced(broken, before);
-    const { status, body } = await fromClient(lab, cluster.url("ipv4", `/rows/${token}`));
+    const { status, body } = await requestFromClient(lab, cluster.url("ipv4", `/rows/${token}`));
     assert.equal(status, 200, body);
-    assert.match(await lab.on(broken, `mariadb -BNe "SHOW STATUS LIKE 'wsrep_cluster_size'"`), /3/);
+    assert.match(await lab.sshOrThrow(broken, `mariadb -BNe "SHOW STATUS LIKE 'wsrep_cluster_size'"`), /3/);
   });
 
   test("two are silent: `recover database` goes on when the cloud says that they are off, and they join when they are back", async (t) => {
     const lost = ["test-db-dc1", "test-db-dc2"];
     const token = "written-before-two-died";
-    await cluster.rowAcrossDatacenters(token);
-    const row = async () => (await fromClient(lab, cluster.url("ipv4", `/rows/${token}`))).status;
+    await cluster.writeAndReadAcrossDatacenters(token);
+    const row = async () => (await requestFromClient(lab, cluster.url("ipv4", `/rows/${token}`))).status;
     const recover = (...more: string[]) => verb("recover", stack, "database", "--yes", ...more);
     assert.match((await recover()).stdout, /accepts writes, so no recovery is needed/);
     await Promise.all(lost.map((name) => lab.power(name, "off")));
@@ -67,7 +67,7 @@ describe("`npm run replace` of a database whose machine is dead", () => {
     assert.match(stdout, /continue from the data on test-db-dc3, without test-db-dc1 and test-db-dc2/);
     t.diagnostic(stdout);
     await until("the row", row, (status) => status === 200);
-    const size = () => lab.on("test-db-dc3", `mariadb -BNe "SHOW STATUS LIKE 'wsrep_cluster_size'"`);
+    const size = () => lab.sshOrThrow("test-db-dc3", `mariadb -BNe "SHOW STATUS LIKE 'wsrep_cluster_size'"`);
     for (const [at, name] of lost.entries()) {
       await lab.openstackDo("server", "start", name);
       await until(`${name} to join`, size, (said) => said.includes(`${at + 2}`), { seconds: 180 });
@@ -83,7 +83,7 @@ describe("`npm run replace` of a database whose machine is dead", () => {
   test("a datacenter that is dead for good leaves when somebody says that it is, and nobody else is lost", async () => {
     const gone = ["test-lb-dc3", "test-db-dc3", "test-app-dc3-1"];
     const token = "written-before-the-datacenter-died";
-    await cluster.rowAcrossDatacenters(token);
+    await cluster.writeAndReadAcrossDatacenters(token);
     const before = await servers();
     for (const name of gone) await lab.power(name, "off");
     const two = stackFile()
@@ -103,7 +103,7 @@ describe("`npm run replace` of a database whose machine is dead", () => {
       (await verb("verify", stack)).stdout,
       /^two datacenters have no majority: .* Accepted by the tests on/m,
     );
-    const { status, body } = await fromClient(lab, cluster.url("ipv4", `/rows/${token}`));
+    const { status, body } = await requestFromClient(lab, cluster.url("ipv4", `/rows/${token}`));
     assert.equal(status, 200, body);
   });
 });

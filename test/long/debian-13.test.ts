@@ -31,7 +31,7 @@ describe("the next Debian release under load balancers and applications", () => 
   /** Debian's version on every server, by its role. */
   async function releases(): Promise<Record<string, string[]>> {
     const ask = (names: string[]): Promise<string[]> =>
-      Promise.all(names.map(async (name) => (await lab.on(name, "cat /etc/debian_version")).split(".")[0]!));
+      Promise.all(names.map(async (name) => (await lab.sshOrThrow(name, "cat /etc/debian_version")).split(".")[0]!));
     const { loadBalancers, databases, appServers } = cluster;
     return { lb: await ask(loadBalancers), db: await ask(databases), app: await ask(appServers) };
   }

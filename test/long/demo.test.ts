@@ -4,7 +4,7 @@ import { once } from "node:events";
 import { rmSync } from "node:fs";
 import { after, describe, test } from "node:test";
 import { Lab } from "../../clients/lab/lab";
-import { ROOT, stackState } from "../../clients/lab/paths";
+import { ROOT, getLabStackStateFolder } from "../../clients/lab/paths";
 import { until } from "../../clients/poll";
 import { engineOf } from "../lab/engine";
 
@@ -38,8 +38,8 @@ async function inTerminal(moment?: () => Promise<unknown>): Promise<string[]> {
 
 describe("npm run demo in a terminal", () => {
   after(async () => {
-    await lab.empty();
-    rmSync(stackState("dev"), { recursive: true, force: true });
+    await lab.deleteResources();
+    rmSync(getLabStackStateFolder("dev"), { recursive: true, force: true });
   });
 
   test("Ctrl-C while servers are made: it ends in order, and the next one goes on", async () => {
@@ -54,7 +54,7 @@ describe("npm run demo in a terminal", () => {
     assert.match(said!, /interrupted: waiting for /);
     assert.equal(settings, before);
     assert.doesNotMatch(left!, /pulumi|node/);
-    assert.equal(engineOf(stackState("dev"), "dev"), undefined);
+    assert.equal(engineOf(getLabStackStateFolder("dev"), "dev"), undefined);
 
     const [, again] = await inTerminal();
     assert.match(again!, /The cluster is running\./);

@@ -7,7 +7,7 @@ import { temporaryFolder } from "../support/folder";
 describe("a drill of the database's writer", () => {
   const folder = temporaryFolder();
   const opened = () => open(stackFile(), folder.path);
-  const sql = (statement: string): Promise<string> => lab.on("test-db-dc3", `mariadb -N app -e "${statement}"`);
+  const sql = (statement: string): Promise<string> => lab.sshOrThrow("test-db-dc3", `mariadb -N app -e "${statement}"`);
 
   afterEach(async () => assert.doesNotMatch(await sql("SET wsrep_sync_wait = 15; SHOW TABLES"), /drill/));
   after(() => folder.remove());

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { after, before, describe, test, type TestContext } from "node:test";
-import { Cluster } from "../../harness/cluster";
+import { LabCluster } from "../../harness/cluster";
 import type { StackFile } from "../../harness/stackFile";
 import { Provider } from "../lab/provider";
 import { servers } from "../lab/deployedResources";
@@ -131,8 +131,8 @@ describe("other places for load balancers in the same networks", () => {
 });
 
 /** The cluster as clients know it by the VIPs of a network. */
-function seenBy(family: Way["family"], { vips }: Network): Cluster {
-  return new Cluster({
+function seenBy(family: Way["family"], { vips }: Network): LabCluster {
+  return new LabCluster({
     ...cluster.facts,
     vips: cluster.facts.vips.map((vip, index) => ({ ...vip, [family]: vips[index]! })),
   });
@@ -179,7 +179,7 @@ async function moves(t: TestContext, file: StackFile, moving: Moving, of = clust
     const now = await servers();
     assert.deepEqual(new Map([...now].map(([name, where]) => [name, where.split(" ")[0]])), standing);
     for (const [index, name] of cluster.loadBalancers.entries()) {
-      const said = await lab.on(name, "systemctl stop watch; cat /run/watched");
+      const said = await lab.sshOrThrow(name, "systemctl stop watch; cat /run/watched");
       for (const { from, to } of Object.values(moving)) {
         assertMoved(name, said, from[index]!, to[index]!);
         assert.match(now.get(name)!, new RegExp(`"${to[index]!}"`));
@@ -198,7 +198,7 @@ async function moves(t: TestContext, file: StackFile, moving: Moving, of = clust
 async function watched(change: () => Promise<void>): Promise<void> {
   const watch =
     "systemctl stop watch 2>/dev/null; systemd-run -q --unit=watch sh -c 'exec ip -o monitor address >/run/watched'";
-  await Promise.all(cluster.loadBalancers.map((name) => lab.on(name, watch)));
+  await Promise.all(cluster.loadBalancers.map((name) => lab.sshOrThrow(name, watch)));
   await change();
 }
 

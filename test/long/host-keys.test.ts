@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { after, describe, test } from "node:test";
 import { DerivedSecrets } from "../../core/secrets/derive";
 import type { Stack } from "../../clients/pulumi/stack";
-import { stackState } from "../../clients/lab/paths";
+import { getLabStackStateFolder } from "../../clients/lab/paths";
 import { until } from "../../clients/poll";
 import { recovered } from "../lab/interruptRun";
 import { alive, childrenOf, engineOf } from "../lab/engine";
@@ -15,7 +15,7 @@ describe("host keys", () => {
 
   async function rootSecret(stack: Stack): Promise<string> {
     const file = ["--stack", "test", "--config-file", stack.options.configFile!];
-    return (await stack.must(["config", "get", "--path", "rootSecret", ...file])).trim();
+    return (await stack.runOrThrow(["config", "get", "--path", "rootSecret", ...file])).trim();
   }
 
   /** What an error must not show; of the key, a line from its middle. */
@@ -29,7 +29,7 @@ describe("host keys", () => {
 
   test("a machine whose host key has changed gets nothing", async () => {
     const key = "/etc/ssh/ssh_host_ed25519_key";
-    await lab.on(
+    await lab.sshOrThrow(
       "test-lb-dc3",
       `cp -p ${key} /root/kept-key && rm ${key} && ssh-keygen -q -t ed25519 -N '' -f ${key} && systemctl restart ssh`,
     );
@@ -46,11 +46,11 @@ describe("host keys", () => {
       ]);
       assert.notEqual(code, 0);
       assert.match(stdout + stderr, /host key mismatch|knownhosts|key mismatch/);
-      assert.ok(!(await lab.on("test-lb-dc3", "cat /etc/network/interfaces")).includes("203.0.113.253"));
+      assert.ok(!(await lab.sshOrThrow("test-lb-dc3", "cat /etc/network/interfaces")).includes("203.0.113.253"));
       const { vrrpPassword, privateKey } = secretsOf(await rootSecret(changed));
       for (const word of [vrrpPassword, privateKey]) assert.ok(!(stdout + stderr).includes(word));
     } finally {
-      await lab.on(
+      await lab.sshOrThrow(
         "test-lb-dc3",
         `mv /root/kept-key ${key} && ssh-keygen -y -f ${key} >${key}.pub && systemctl restart ssh`,
       );
@@ -63,11 +63,13 @@ describe("host keys", () => {
   test("a run that waits for a new server can be cut; the next one brings that its own key, though it is another by then", async () => {
     const name = "test-app-dc1-2";
     const grown = () => stackFile().set("appServers.app.perDatacenter", { dc1: 2, dc2: 1, dc3: 1 });
-    const standing = await Promise.all(["test-app-dc1-1", "test-db-dc1"].map((each) => lab.on(each, "hostname -I")));
+    const standing = await Promise.all(
+      ["test-app-dc1-1", "test-db-dc1"].map((each) => lab.sshOrThrow(each, "hostname -I")),
+    );
     const rule = `oifname != lo ip daddr != { ${standing.map((each) => each.trim()).join(", ")} } tcp dport 22 reject`;
     const stack = await open(grown(), folder.path);
     const up = ["up", "--yes", "--skip-preview", "--stack", NAME, "--config-file", stack.options.configFile!];
-    await lab.on(
+    await lab.sshOrThrow(
       "test-lb-dc1",
       `nft 'table inet mute { chain output { type filter hook output priority 0; ${rule}; }; }'`,
     );
@@ -81,7 +83,7 @@ describe("host keys", () => {
           (text) => text.includes("waiting for app-dc1-2 to answer SSH: "),
           { seconds: 240 },
         );
-        const engine = engineOf(stackState(NAME), NAME)!;
+        const engine = engineOf(getLabStackStateFolder(NAME), NAME)!;
         const all = [engine, ...(await childrenOf(await childrenOf([engine])))];
         process.kill(engine, signal);
         await until(
@@ -94,12 +96,12 @@ describe("host keys", () => {
         await recovered(stack);
       }
     } finally {
-      await lab.on("test-lb-dc1", "nft delete table inet mute");
+      await lab.sshOrThrow("test-lb-dc1", "nft delete table inet mute");
     }
     await (await open(grown().set("secretVersions", { hostKeys: 2 }), folder.path)).up();
     const { publicKey } = new DerivedSecrets(await rootSecret(stack)).hostKey("app-dc1-2", 2);
     assert.equal(
-      await lab.on(name, "ssh-keyscan 127.0.0.1 2>/dev/null | cut -d ' ' -f 3"),
+      await lab.sshOrThrow(name, "ssh-keyscan 127.0.0.1 2>/dev/null | cut -d ' ' -f 3"),
       `${publicKey.split(" ")[1]!}\n`,
     );
     await (await open(stackFile(), folder.path)).up();

@@ -3,8 +3,8 @@ import { randomBytes } from "node:crypto";
 import { appendFileSync } from "node:fs";
 import { join } from "node:path";
 import { after, test } from "node:test";
-import { fromClient } from "../../harness/http";
-import { run } from "../../clients/exec";
+import { requestFromClient } from "../../harness/http";
+import { execOrThrow } from "../../clients/exec";
 import { childrenOf, engineOf } from "../lab/engine";
 import { cluster, lab, NAME, open, stackFile, verb } from "../lab/support";
 import { temporaryFolder } from "../support/folder";
@@ -17,7 +17,7 @@ after(async () => {
   const stack = await open(stackFile(), folder.path);
   await verb("release", stack, "--to", "sample");
   await stack.up();
-  for (const at of [1, 2, 3]) await lab.on(`${NAME}-app-dc${at}-1`, "rm -rf /srv/app/releases/large-*");
+  for (const at of [1, 2, 3]) await lab.sshOrThrow(`${NAME}-app-dc${at}-1`, "rm -rf /srv/app/releases/large-*");
   folder.remove();
 });
 
@@ -25,9 +25,9 @@ test(`an archive of ${MEGABYTES} MB is served, and is neither in the state nor i
   const built = join(folder.path, "large");
   writeRelease(built, RELEASES["python"]!.says({ word: "large" }));
   for (let count = 0; count < MEGABYTES; count++) appendFileSync(join(built, "ballast"), randomBytes(1e6));
-  await run("tar", ["-cf", `${built}.tar`, "-C", built, "."]);
+  await execOrThrow("tar", ["-cf", `${built}.tar`, "-C", built, "."]);
   const stack = await open(stackFile().set("appServers.app.release", `${built}.tar`), folder.path);
-  const stateBytes = async (): Promise<number> => (await stack.must(["stack", "export", "--stack", NAME])).length;
+  const stateBytes = async (): Promise<number> => (await stack.runOrThrow(["stack", "export", "--stack", NAME])).length;
   const before = await stateBytes();
 
   const peaks: Record<string, number> = {};
@@ -35,7 +35,7 @@ test(`an archive of ${MEGABYTES} MB is served, and is neither in the state nor i
     const engine = [engineOf(stack.options.state!, NAME)!];
     const plugins = await childrenOf(engine);
     const all = [...engine, ...plugins, ...(await childrenOf(plugins))];
-    const status = await run(
+    const status = await execOrThrow(
       "cat",
       all.map((pid) => `/proc/${pid}/status`),
     );
@@ -49,7 +49,7 @@ test(`an archive of ${MEGABYTES} MB is served, and is neither in the state nor i
   const grown = (await stateBytes()) - before;
   t.diagnostic(`the state grew by ${grown} bytes; most MB: ${JSON.stringify(peaks)}`);
   for (let count = 0; count < 6; count++)
-    assert.equal((await fromClient(lab, cluster.url("ipv4", "/"))).body.trim(), "large");
+    assert.equal((await requestFromClient(lab, cluster.url("ipv4", "/"))).body.trim(), "large");
   assert.ok(grown < 200_000);
   for (const name of ["pulumi", "pulumi-resource", "node"]) assert.ok(peaks[name]! < MEGABYTES, name);
 });

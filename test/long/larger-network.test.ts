@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { after, describe, test } from "node:test";
-import { fromClient } from "../../harness/http";
+import { requestFromClient } from "../../harness/http";
 import type { StackFile } from "../../harness/stackFile";
 import { temporaryFolder } from "../support/folder";
 import { servers } from "../lab/deployedResources";
@@ -28,7 +28,7 @@ describe("a larger internal network", () => {
   test("and servers in it: in one run, on the same servers, and unnoticed", async (t) => {
     const before = await servers();
     const galera = await connections();
-    await Promise.all(everybody.map((name) => lab.on(name, WATCH)));
+    await Promise.all(everybody.map((name) => lab.sshOrThrow(name, WATCH)));
     const stack = await open(used(grown()), folder.path);
     await unnoticed(t, () => stack.up());
     const now = await servers();
@@ -46,11 +46,11 @@ describe("a larger internal network", () => {
       folder.path,
     );
     await unnoticed(t, () => stack.up());
-    const { status, body } = await fromClient(lab, `http://${VIPS.www.ipv4}:${PORT}/`);
+    const { status, body } = await requestFromClient(lab, `http://${VIPS.www.ipv4}:${PORT}/`);
     assert.equal(status, 200, body);
     assert.match(body, /test-more-dc\d-1/);
-    for (const name of everybody) await lab.on(name, `ping -c 1 -W 2 ${NEW.address}`);
-    assert.match(await lab.on(NEW.name, "ip -o -4 addr show; ip route"), new RegExp(`via ${INTERNAL_VIP} `));
+    for (const name of everybody) await lab.sshOrThrow(name, `ping -c 1 -W 2 ${NEW.address}`);
+    assert.match(await lab.sshOrThrow(NEW.name, "ip -o -4 addr show; ip route"), new RegExp(`via ${INTERNAL_VIP} `));
     const { code, stdout } = await verb("verify", stack);
     assert.equal(code, 0, stdout);
   });
@@ -61,7 +61,7 @@ describe("a larger internal network", () => {
     assert.match(stdout + stderr, new RegExp(`more-dc1-1 has ${NEW.address}, which is outside`));
     await up(grown());
     const before = await servers();
-    await Promise.all(everybody.map((name) => lab.on(name, WATCH)));
+    await Promise.all(everybody.map((name) => lab.sshOrThrow(name, WATCH)));
     await unnoticed(t, () => up(stackFile()));
     assert.deepEqual(await servers(), before);
     for (const name of everybody) await assertNeverLost(name, "24", "25");
@@ -74,7 +74,7 @@ const WATCH =
 
 /** Its own address came with the new length before it went with the old one; setting it again is said again. */
 async function assertNeverLost(name: string, before: string, now: string): Promise<void> {
-  const said = await lab.on(name, "systemctl stop watch; cat /run/watched");
+  const said = await lab.sshOrThrow(name, "systemctl stop watch; cat /run/watched");
   const own = [...said.matchAll(/^(Deleted )?.* inet (198\.51\.100\.\d+\/2\d) .*$/gm)].map(
     ([, gone = "", address]) => gone + address!.replace(/.*\//, "/"),
   );
@@ -85,7 +85,9 @@ async function assertNeverLost(name: string, before: string, now: string): Promi
 /** Of the databases among each other, by both ends: one that breaks comes back from another port. */
 async function connections(): Promise<string[]> {
   const all = await Promise.all(
-    cluster.databases.map((name) => lab.on(name, "ss -Htn state established '( sport = :4567 or dport = :4567 )'")),
+    cluster.databases.map((name) =>
+      lab.sshOrThrow(name, "ss -Htn state established '( sport = :4567 or dport = :4567 )'"),
+    ),
   );
   return all.flatMap((each) => [...each.matchAll(/(\S+:\d+) +(\S+:\d+)/g)].map(([, a, b]) => `${a} ${b}`)).sort();
 }

@@ -2,8 +2,8 @@ import assert from "node:assert/strict";
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { after, before, describe, test } from "node:test";
-import { stackState } from "../../clients/lab/paths";
-import { type Result } from "../../clients/exec";
+import { getLabStackStateFolder } from "../../clients/lab/paths";
+import { type ExecResult } from "../../clients/exec";
 import { until } from "../../clients/poll";
 import type { Stack } from "../../clients/pulumi/stack";
 import { temporaryFolder } from "../support/folder";
@@ -33,9 +33,9 @@ describe("two `pulumi up`s on the same stack", () => {
    *
    * @param waits a script for that machine, which is there before the push: that may take a second
    */
-  async function begin(changed: Stack, waits = "true"): Promise<{ ended: Promise<Result> }> {
+  async function begin(changed: Stack, waits = "true"): Promise<{ ended: Promise<ExecResult> }> {
     let printed = "";
-    const met = lab.on("test-lb-dc3", waits);
+    const met = lab.sshOrThrow("test-lb-dc3", waits);
     const ended = changed.pulumi(up(changed), { echo: (text) => (printed += text) });
     await until(
       "the first push",
@@ -68,16 +68,16 @@ describe("two `pulumi up`s on the same stack", () => {
     // The engine has noted what it does by the time that the machine does it: a kill while it writes its state is another
     // matter, see below.
     const { ended } = await begin(stack, UNDER_WAY);
-    await killEngine(stackState(NAME), NAME);
+    await killEngine(getLabStackStateFolder(NAME), NAME);
     assert.notEqual((await ended).code, 0);
 
     const refused = await stack.pulumi(up(stack));
     assert.notEqual(refused.code, 0);
     assert.match(refused.stdout + refused.stderr, /pulumi cancel/);
-    await stack.must(["cancel", "--yes", "--stack", NAME]);
+    await stack.runOrThrow(["cancel", "--yes", "--stack", NAME]);
     await stack.up();
     await stack.up(["--expect-no-changes"]);
-    await cluster.master(cluster.addresses(["ipv4", "ipv6"]));
+    await cluster.waitForMaster(cluster.addresses(["ipv4", "ipv6"]));
   });
 
   test("a machine that goes on when the connection breaks has the old files again after `up` with the old stack file", async () => {
@@ -85,7 +85,8 @@ describe("two `pulumi up`s on the same stack", () => {
     const changed = await open(stackFile().set("services.web.healthCheck", path), folder.path);
     const { ended } = await begin(changed, CUT_OFF);
     assert.notEqual((await ended).code, 0);
-    const asked = (): Promise<string> => lab.on("test-lb-dc3", "grep 'http-check send' /etc/haproxy/haproxy.cfg");
+    const asked = (): Promise<string> =>
+      lab.sshOrThrow("test-lb-dc3", "grep 'http-check send' /etc/haproxy/haproxy.cfg");
     await until("the machine to go on", asked, (text) => text.includes(path), { seconds: 60 });
 
     stack = await open(stackFile(), folder.path);
@@ -94,11 +95,11 @@ describe("two `pulumi up`s on the same stack", () => {
     await stack.up();
     assert.doesNotMatch(await asked(), /broken/);
     await stack.up(["--expect-no-changes"]);
-    await cluster.master(cluster.addresses(["ipv4", "ipv6"]));
+    await cluster.waitForMaster(cluster.addresses(["ipv4", "ipv6"]));
   });
 
   test("a kill in the moment of writing leaves attributes of the state empty; without them the next up converges", async () => {
-    const attributes = join(stackState(NAME), ".pulumi", "stacks", "ha-cluster", `${NAME}.json.zst.attrs`);
+    const attributes = join(getLabStackStateFolder(NAME), ".pulumi", "stacks", "ha-cluster", `${NAME}.json.zst.attrs`);
     writeFileSync(attributes, "");
     const { code, stderr } = await stack.pulumi(up(stack));
     assert.notEqual(code, 0);

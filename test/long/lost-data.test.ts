@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { after, before, describe, test } from "node:test";
-import { fromClient } from "../../harness/http";
+import { requestFromClient } from "../../harness/http";
 import { ROOT } from "../../clients/lab/paths";
 import { until } from "../../clients/poll";
 import type { Stack } from "../../clients/pulumi/stack";
@@ -45,7 +45,7 @@ describe("data that only a choice could lose", () => {
       // After a database was stopped the next one is asked within seconds.
       await until(
         "a row to be acknowledged",
-        () => fromClient(lab, url, { method: "PUT" }),
+        () => requestFromClient(lab, url, { method: "PUT" }),
         ({ status }) => status === 201,
       );
       acknowledged++;
@@ -53,7 +53,7 @@ describe("data that only a choice could lose", () => {
   }
 
   async function stop(name: string): Promise<void> {
-    await lab.on(name, "systemctl stop mariadb");
+    await lab.sshOrThrow(name, "systemctl stop mariadb");
   }
 
   async function lose(name: string): Promise<void> {
@@ -62,7 +62,10 @@ describe("data that only a choice could lose", () => {
   }
 
   async function position(name: string): Promise<string> {
-    return lab.on(name, "grep -E '^(uuid|seqno):' /var/lib/mysql/grastate.dat; systemctl is-active mariadb || :");
+    return lab.sshOrThrow(
+      name,
+      "grep -E '^(uuid|seqno):' /var/lib/mysql/grastate.dat; systemctl is-active mariadb || :",
+    );
   }
 
   /** As recover-a-database.md has it, on those that are left. */
@@ -70,19 +73,19 @@ describe("data that only a choice could lose", () => {
     const { every, newest, others } = steps();
     const found: { name: string; uuid: string; seqno: number }[] = [];
     for (const name of LEFT) {
-      const said = await lab.on(name, `${every} 2>&1`);
+      const said = await lab.sshOrThrow(name, `${every} 2>&1`);
       const [, uuid, seqno] = /--wsrep_start_position=([\w-]+):(\d+)/.exec(said) ?? assert.fail(said);
       found.push({ name, uuid: uuid!, seqno: Number(seqno) });
     }
     const { name: first, uuid } = found.reduce((most, each) => (each.seqno >= most.seqno ? each : most));
-    await lab.on(first, newest.replace("UUID", uuid));
-    for (const name of LEFT.filter((each) => each !== first)) await lab.on(name, others);
+    await lab.sshOrThrow(first, newest.replace("UUID", uuid));
+    for (const name of LEFT.filter((each) => each !== first)) await lab.sshOrThrow(name, others);
   }
 
   async function allHaveAll(): Promise<void> {
     const query = `SELECT COUNT(DISTINCT token) FROM app.ha_cluster_rows WHERE token LIKE '${mark}-%'`;
     for (const name of cluster.databases)
-      assert.equal((await lab.on(name, `mariadb -BNe "${query}"`)).trim(), `${acknowledged}`, name);
+      assert.equal((await lab.sshOrThrow(name, `mariadb -BNe "${query}"`)).trim(), `${acknowledged}`, name);
     const { code, stdout, stderr } = await verb("verify", stack);
     assert.equal(code, 0, stdout + stderr);
   }

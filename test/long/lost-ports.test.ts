@@ -66,18 +66,18 @@ describe("a port that somebody deleted", () => {
     await until("a clean verify", findings, (found) => found.length === 0, { seconds: 90 });
     const { code, stdout } = await stack.preview(["--refresh", "--expect-no-changes"]);
     assert.equal(code, 0, stdout);
-    await cluster.master(ADDRESSES);
+    await cluster.waitForMaster(ADDRESSES);
   }
 
   test("of a database is attached again, made anew, and it has each row", async (t) => {
     const [lost, before] = ["test-db-dc2", await ids()];
     const token = "written-before-the-port-went";
-    await cluster.rowAcrossDatacenters(token);
+    await cluster.writeAndReadAcrossDatacenters(token);
     const port = await portId(`${lost}-internal`);
     await lose(`${lost}-internal`);
     await until(
       "the others to do without it",
-      () => lab.on("test-db-dc1", `mariadb -BNe "SHOW STATUS LIKE 'wsrep_cluster_size'"`),
+      () => lab.sshOrThrow("test-db-dc1", `mariadb -BNe "SHOW STATUS LIKE 'wsrep_cluster_size'"`),
       (shown) => /\t2$/m.test(shown),
     );
     const found = (await findings()).filter(({ where }) => where === lost);
@@ -96,17 +96,17 @@ describe("a port that somebody deleted", () => {
     await whole(before);
     assert.notEqual(await portId(`${lost}-internal`), port);
     const query = `mariadb -BNe "SELECT COUNT(*) FROM app.ha_cluster_rows WHERE token = '${token}'"`;
-    assert.match(await lab.on(lost, query), /^[1-9]/);
+    assert.match(await lab.sshOrThrow(lost, query), /^[1-9]/);
   });
 
   test("of the active load balancer, towards customers and then inside, comes back under its name", async (t) => {
     const before = await ids();
     for (const which of ["external", "internal"]) {
-      const lost = await cluster.master(ADDRESSES);
+      const lost = await cluster.waitForMaster(ADDRESSES);
       await lose(`${lost}-${which}`);
       await until(
         "another to be active",
-        () => cluster.master(ADDRESSES),
+        () => cluster.waitForMaster(ADDRESSES),
         (active) => active !== lost,
       );
       const found = (await findings()).filter(({ where }) => where === lost);
@@ -122,7 +122,7 @@ describe("a port that somebody deleted", () => {
   test("and forgotten by a refresh is made by `up`, which says what is left to do", async (t) => {
     const [lost, before] = ["test-app-dc2-1", await ids()];
     await lose(`${lost}-internal`);
-    await stack.must(["refresh", "--yes", "--skip-preview", ...stackOptions()]);
+    await stack.runOrThrow(["refresh", "--yes", "--skip-preview", ...stackOptions()]);
     const output = await stack.up();
     assert.match(output, /app-dc2-1: its internal port is recreated; .*`ha-cluster verify --repair` attaches the port/);
     assert.doesNotMatch(await stack.up(), /port is recreated/);
@@ -138,7 +138,7 @@ describe("a port that somebody deleted", () => {
 
   test("is attached also after a repair that was killed in the middle", async (t) => {
     const before = await ids();
-    const active = await cluster.master(ADDRESSES);
+    const active = await cluster.waitForMaster(ADDRESSES);
     const lost = cluster.loadBalancers.find((name) => name !== active)!;
     await lose(`${lost}-external`);
     await stack.up(["--refresh"]);

@@ -1,10 +1,10 @@
 import assert from "node:assert/strict";
 import { rmSync } from "node:fs";
 import { after, describe, test } from "node:test";
-import { stackState } from "../../clients/lab/paths";
+import { getLabStackStateFolder } from "../../clients/lab/paths";
 import type { Stack } from "../../clients/pulumi/stack";
-import { KINDS } from "../../operations/recover/match";
-import { typeOf } from "../../clients/pulumi/resources";
+import { RESOURCE_MATCHERS } from "../../operations/recover/match";
+import { getUrnType } from "../../clients/pulumi/resources";
 import { everythingIsKnown, recovered } from "../lab/interruptRun";
 import { resources } from "../lab/deployedResources";
 import { NAME, open, stackFile, verb } from "../lab/support";
@@ -13,7 +13,7 @@ import { temporaryFolder } from "../support/folder";
 
 /** What the state has of the cloud's, and under which ids. */
 async function ids(stack: Stack): Promise<Map<string, string | undefined>> {
-  const rows = [...(await resources(stack)).values()].filter(({ urn }) => typeOf(urn) in KINDS);
+  const rows = [...(await resources(stack)).values()].filter(({ urn }) => getUrnType(urn) in RESOURCE_MATCHERS);
   return new Map(rows.map(({ urn, id }) => [urn, id] as const).sort());
 }
 
@@ -26,7 +26,7 @@ describe("a state that is lost, without a backup", () => {
     await stack.up();
     const before = await ids(stack);
     await unnoticed(t, async () => {
-      rmSync(stackState(NAME), { recursive: true });
+      rmSync(getLabStackStateFolder(NAME), { recursive: true });
       stack = await open(stackFile(), folder.path);
       const said = await recovered(stack);
       await everythingIsKnown(stack);

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { after, describe, test } from "node:test";
-import { Cluster } from "../../harness/cluster";
+import { LabCluster } from "../../harness/cluster";
 import type { StackFile } from "../../harness/stackFile";
 import { temporaryFolder } from "../support/folder";
 import { servers } from "../lab/deployedResources";
@@ -13,7 +13,7 @@ interface Way {
   what: string;
   there: (file: StackFile) => StackFile;
   /** The cluster as it is then, where the tests have to know. */
-  then?: Cluster;
+  then?: LabCluster;
   /** What is on the machines then, and on none of them before. */
   look: () => Promise<void>;
   back: () => Promise<void>;
@@ -38,16 +38,16 @@ const WAYS: Way[] = [
     look: async () => {
       const ask = `. /etc/ha-cluster/app.env; . /etc/ha-cluster/secrets/app.env; for _ in 1 2 3 4 5 6; do
 MYSQL_PWD=$DATABASE_PASSWORD mariadb -N -h $DATABASE_HOST -P $DATABASE_READ_PORT -u app -e 'SELECT @@hostname'; done | sort -u`;
-      assert.deepEqual((await lab.on("test-app-dc1-1", ask)).trim().split("\n"), cluster.databases);
+      assert.deepEqual((await lab.sshOrThrow("test-app-dc1-1", ask)).trim().split("\n"), cluster.databases);
     },
     back: async () => {
-      for (const name of cluster.loadBalancers) assert.doesNotMatch(await lab.on(name, "ss -Hltn"), /:3316 /);
+      for (const name of cluster.loadBalancers) assert.doesNotMatch(await lab.sshOrThrow(name, "ss -Hltn"), /:3316 /);
     },
   },
   {
     what: "another internal VIP",
     there: (file) => file.set("internal.vip", VIP),
-    then: new Cluster({ ...cluster.facts, internalVip: VIP }),
+    then: new LabCluster({ ...cluster.facts, internalVip: VIP }),
     look: async () => {
       await databaseAt(`${VIP}:3306`);
       await gatewayIs(VIP, INTERNAL_VIP);
@@ -107,7 +107,7 @@ test("a group under another name: no server is touched", async () => {
 
 async function applicationsListen(port: number, old: number): Promise<void> {
   for (const name of cluster.appServers) {
-    const rules = await lab.on(name, "ss -Hltn; nft list table inet ha_cluster");
+    const rules = await lab.sshOrThrow(name, "ss -Hltn; nft list table inet ha_cluster");
     assert.match(rules, new RegExp(`:${port} `));
     assert.doesNotMatch(rules, new RegExp(`\\b${old}\\b`));
   }
@@ -119,7 +119,7 @@ async function applicationsListen(port: number, old: number): Promise<void> {
 /** There, and nowhere else. */
 async function databaseAt(endpoint: string): Promise<void> {
   for (const name of cluster.loadBalancers) {
-    const listening = await lab.on(name, "ss -Hltn");
+    const listening = await lab.sshOrThrow(name, "ss -Hltn");
     const found = [...listening.matchAll(/ (198\.51\.100\.\d+:330\d) /g)].map(([, each]) => each);
     assert.deepEqual([...new Set(found)], [endpoint], name);
   }
@@ -128,11 +128,11 @@ async function databaseAt(endpoint: string): Promise<void> {
 async function gatewayIs(vip: string, old: string): Promise<void> {
   for (const name of [...cluster.appServers, ...cluster.databases]) {
     assert.match(
-      await lab.on(name, "ip route show default; cat /etc/network/interfaces"),
+      await lab.sshOrThrow(name, "ip route show default; cat /etc/network/interfaces"),
       new RegExp(`via ${vip} [^]*gateway ${vip}\n`),
     );
   }
-  const holders = await cluster.holders([vip, old]);
+  const holders = await cluster.findVipHolders([vip, old]);
   assert.deepEqual(
     holders.map(({ length }) => length),
     [1, 0],
@@ -141,14 +141,17 @@ async function gatewayIs(vip: string, old: string): Promise<void> {
 
 async function routerIds(ids: string): Promise<void> {
   for (const name of cluster.loadBalancers) {
-    const found = await lab.on(name, "awk '$1 == \"virtual_router_id\" { print $2 }' /etc/keepalived/keepalived.conf");
+    const found = await lab.sshOrThrow(
+      name,
+      "awk '$1 == \"virtual_router_id\" { print $2 }' /etc/keepalived/keepalived.conf",
+    );
     assert.equal(found.trim().replaceAll("\n", " "), ids, name);
   }
 }
 
 async function advertised(vip: string): Promise<void> {
   for (const name of cluster.loadBalancers) {
-    const text = await lab.on(name, "cat /etc/keepalived/keepalived.conf");
+    const text = await lab.sshOrThrow(name, "cat /etc/keepalived/keepalived.conf");
     assert.match(text, new RegExp(`vrrp_instance EXTERN \\{[^}]*\\}[^}]*virtual_ipaddress \\{\\s+${vip}/32`), name);
   }
 }

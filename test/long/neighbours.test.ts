@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { after, before, describe, test } from "node:test";
-import { Cluster } from "../../harness/cluster";
+import { LabCluster } from "../../harness/cluster";
 import type { StackFile } from "../../harness/stackFile";
 import type { Stack } from "../../clients/pulumi/stack";
 import { everythingIsKnown } from "../lab/interruptRun";
@@ -17,7 +17,7 @@ const OTHER = "neighbour";
 
 describe("two customers on one network, neither of whom sees the other", () => {
   const folder = temporaryFolder();
-  const other = new Cluster({ project: OTHER, vips: [GUEST_VIP], internalVip: INTERNAL_VIP, client: CLIENT });
+  const other = new LabCluster({ project: OTHER, vips: [GUEST_VIP], internalVip: INTERNAL_VIP, client: CLIENT });
   const guest = new Guest(OTHER);
   const caFile = join(folder.path, "ca.pem");
 
@@ -41,7 +41,7 @@ describe("two customers on one network, neither of whom sees the other", () => {
     ]);
     assert.notEqual(code, 0);
     for (const each of words) assert.match(stdout + stderr, each);
-    const { deployment } = JSON.parse(await stack.must(["stack", "export", "--stack", OTHER])) as {
+    const { deployment } = JSON.parse(await stack.runOrThrow(["stack", "export", "--stack", OTHER])) as {
       deployment: { resources?: { type: string }[] };
     };
     assert.deepEqual(
@@ -87,7 +87,8 @@ describe("two customers on one network, neither of whom sees the other", () => {
   });
 
   test("a user who may only read is told so, and no resource is made", async (t) => {
-    const role = (verb: string, name: string) => lab.admin("role", verb, "--project", OTHER, "--user", OTHER, name);
+    const role = (verb: string, name: string) =>
+      lab.runAsAdmin("role", verb, "--project", OTHER, "--user", OTHER, name);
     t.after(() => role("add", "member"));
     await role("add", "reader");
     await role("remove", "member");
@@ -98,11 +99,11 @@ describe("two customers on one network, neither of whom sees the other", () => {
   });
 
   test("what the project's quota has no room for is refused", async () => {
-    await lab.admin("quota", "set", "--instances", "8", OTHER);
+    await lab.runAsAdmin("quota", "set", "--instances", "8", OTHER);
     await refused(guestFile(), [
       /\(quota of instances\)\n\s+this change needs 9 more, but the project has 8 of 8 left/,
     ]);
-    await lab.admin("quota", "set", "--instances", "9", OTHER);
+    await lab.runAsAdmin("quota", "set", "--instances", "9", OTHER);
   });
 
   test("it is built while the first one's clients notice nothing, and both serve on both families", async (t) => {
@@ -111,19 +112,20 @@ describe("two customers on one network, neither of whom sees the other", () => {
     const { mastership } = await throughout(t, row, () => stack.up());
     assert.equal(mastership.handovers, 0, "same router ids, and nobody hears the other's adverts");
     for (const each of [cluster, other])
-      for (const { url, family } of each.urls(["ipv4", "ipv6"])) await each.answeredByAll(url, family, caFile);
+      for (const { url, family } of each.urls(["ipv4", "ipv6"]))
+        await each.assertAllServersRespond(url, family, caFile);
     await stack.up(["--expect-no-changes"]);
   });
 
   test("a failover of one moves nothing of the other", async () => {
-    const mine = await cluster.master(cluster.addresses(["ipv4", "ipv6"]));
-    const theirs = await other.master(other.addresses(["ipv4", "ipv6"]));
+    const mine = await cluster.waitForMaster(cluster.addresses(["ipv4", "ipv6"]));
+    const theirs = await other.waitForMaster(other.addresses(["ipv4", "ipv6"]));
     await other.lab.power(theirs, "off");
-    const next = await other.master(other.addresses(["ipv4", "ipv6"]));
+    const next = await other.waitForMaster(other.addresses(["ipv4", "ipv6"]));
     assert.notEqual(next, theirs);
-    assert.equal(await cluster.master(cluster.addresses(["ipv4", "ipv6"])), mine);
+    assert.equal(await cluster.waitForMaster(cluster.addresses(["ipv4", "ipv6"])), mine);
     await other.lab.power(theirs, "on");
-    await other.backup(theirs);
+    await other.waitForBackup(theirs);
   });
 
   test("it goes, and the first one stays", async (t) => {

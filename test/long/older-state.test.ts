@@ -18,7 +18,7 @@ describe("a state of before three servers came, and of before another was made a
   before(async () => {
     stack = await open(stackFile(), folder.path);
     await stack.up();
-    backup = await stack.must(["stack", "export", "--stack", NAME]);
+    backup = await stack.runOrThrow(["stack", "export", "--stack", NAME]);
     stack = await open(stackFile().set("appServers.app.perDatacenter", 2), folder.path);
     await stack.up();
     await lab.openstackDo("server", "delete", "--wait", REMADE);
@@ -28,7 +28,7 @@ describe("a state of before three servers came, and of before another was made a
 
   test("verify says so, and the same servers stay", async (t) => {
     const standing = await servers();
-    await stack.must(["stack", "import", "--stack", NAME], { input: backup });
+    await stack.runOrThrow(["stack", "import", "--stack", NAME], { input: backup });
     const { output } = await unnoticed(t, async () => {
       const { code, stdout, stderr } = await verb("verify", stack, "--repair");
       assert.equal(code, 1, stdout + stderr);

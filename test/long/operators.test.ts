@@ -2,8 +2,8 @@ import assert from "node:assert/strict";
 import { cpSync, symlinkSync } from "node:fs";
 import { join } from "node:path";
 import { after, before, describe, test } from "node:test";
-import { run } from "../../clients/exec";
-import { ROOT, stackState } from "../../clients/lab/paths";
+import { execOrThrow } from "../../clients/exec";
+import { ROOT, getLabStackStateFolder } from "../../clients/lab/paths";
 import { Stack } from "../../clients/pulumi/stack";
 import { temporaryFolder } from "../support/folder";
 import { recovered } from "../lab/interruptRun";
@@ -44,7 +44,7 @@ describe("another operator, by an application credential of the role member", ()
 
   test("who has a state of their own may not take back what was pushed since, unless that is meant", async () => {
     const state = join(folder.path, "state");
-    cpSync(stackState(NAME), state, { recursive: true });
+    cpSync(getLabStackStateFolder(NAME), state, { recursive: true });
     const other = await bob(state);
     await first.up(["--expect-no-changes"]);
     assert.match(await recovered(other), /^Next, run: /m);
@@ -54,10 +54,10 @@ describe("another operator, by an application credential of the role member", ()
 
   test("nor may anybody's checkout that is older than their own last one", async () => {
     const checkout = join(folder.path, "newer");
-    await run("git", ["clone", "--quiet", ROOT, checkout]);
+    await execOrThrow("git", ["clone", "--quiet", ROOT, checkout]);
     symlinkSync(join(ROOT, "node_modules"), join(checkout, "node_modules"));
     const ann = ["-c", "user.name=Ann", "-c", "user.email=ann@acme.example"];
-    await run("git", [...ann, "commit", "--quiet", "--allow-empty", "--message=newer"], { cwd: checkout });
+    await execOrThrow("git", [...ann, "commit", "--quiet", "--allow-empty", "--message=newer"], { cwd: checkout });
     await (await open(stackFile(), folder.path, checkout)).up();
     await upWhenTold(first, "checkout", []);
   });

@@ -2,8 +2,8 @@ import assert from "node:assert/strict";
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { after, afterEach, beforeEach, describe, test } from "node:test";
-import { Cluster } from "../../harness/cluster";
-import { run } from "../../clients/exec";
+import { LabCluster } from "../../harness/cluster";
+import { execOrThrow } from "../../clients/exec";
 import { LAB_PASSPHRASE } from "../../clients/lab/paths";
 import { Stack } from "../../clients/pulumi/stack";
 import type { ClusterStatus } from "../../operations/verify/status";
@@ -18,7 +18,7 @@ const NAME = "packaged";
 describe("in an empty folder, `ha-cluster init` and `pulumi up` build a serving cluster", () => {
   const folder = temporaryFolder();
   const guest = new Guest(NAME);
-  const cluster = new Cluster({ project: NAME, vips: [GUEST_VIP], internalVip: INTERNAL_VIP, client: CLIENT });
+  const cluster = new LabCluster({ project: NAME, vips: [GUEST_VIP], internalVip: INTERNAL_VIP, client: CLIENT });
 
   beforeEach(() => guest.come());
   afterEach(() => guest.leave());
@@ -37,12 +37,12 @@ describe("in an empty folder, `ha-cluster init` and `pulumi up` build a serving 
       };
 
       await haCluster("init", "--from", guestFile().write(join(folder.path, `Pulumi.${NAME}.yaml`)));
-      await run("pulumi", ["up", "--yes", "--non-interactive"], { cwd: project, env, timeout: 1_800_000 });
+      await execOrThrow("pulumi", ["up", "--yes", "--non-interactive"], { cwd: project, env, timeout: 1_800_000 });
 
       const caFile = join(folder.path, "ca.pem");
       writeFileSync(caFile, CERTIFICATE);
       for (const family of ["ipv4", "ipv6"] as const)
-        await cluster.answeredByAll(cluster.url(family, "/"), family, caFile);
+        await cluster.assertAllServersRespond(cluster.url(family, "/"), family, caFile);
 
       const status = JSON.parse(await haCluster("status", "--json")) as ClusterStatus;
       assert.deepEqual(

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { after, before, describe, test } from "node:test";
-import { localRepository } from "../../harness/packages";
-import type { Result } from "../../clients/exec";
+import { localRepositoryScript } from "../../harness/packages";
+import type { ExecResult } from "../../clients/exec";
 import type { Stack } from "../../clients/pulumi/stack";
 import { temporaryFolder } from "../support/folder";
 import { cluster, lab, open, stackFile, verb } from "../lab/support";
@@ -21,16 +21,16 @@ describe("`npm run patch`", () => {
     await stack.up();
     // A package that serves nobody, so that machines that stand in for each other go on with the same versions.
     await Promise.all(
-      IN_TURN.map((name) => lab.on(name, localRepository([{ package: "hostname", suffix: "+patched" }]))),
+      IN_TURN.map((name) => lab.sshOrThrow(name, localRepositoryScript([{ package: "hostname", suffix: "+patched" }]))),
     );
   });
   after(() => folder.remove());
 
-  const patch = (...options: string[]): Promise<Result> =>
+  const patch = (...options: string[]): Promise<ExecResult> =>
     verb("patch", stack, "--only", ...IN_TURN.map((name) => name.replace("test-", "")), ...options);
 
   async function boots(): Promise<Map<string, string>> {
-    const ask = (name: string): Promise<string> => lab.on(name, "cat /proc/sys/kernel/random/boot_id");
+    const ask = (name: string): Promise<string> => lab.sshOrThrow(name, "cat /proc/sys/kernel/random/boot_id");
     return new Map(await Promise.all(ALL.map(async (name) => [name, await ask(name)] as const)));
   }
 
@@ -51,7 +51,7 @@ describe("`npm run patch`", () => {
     const now = await boots();
     assert.deepEqual(ALL.filter((name) => now.get(name) !== before.get(name)).sort(), [...IN_TURN].sort());
     for (const name of IN_TURN) {
-      assert.match(await lab.on(name, "dpkg-query -W -f='${Version}' hostname"), /\+patched$/);
+      assert.match(await lab.sshOrThrow(name, "dpkg-query -W -f='${Version}' hostname"), /\+patched$/);
     }
   });
 
@@ -60,7 +60,7 @@ describe("`npm run patch`", () => {
     assert.equal(again.code, 0, again.stdout + again.stderr);
     assert.match(again.stdout, /test-lb-dc2: nothing to do, skipped.*\n\nnothing to do\n$/s);
 
-    await lab.on("test-app-dc3-1", "systemctl stop app");
+    await lab.sshOrThrow("test-app-dc3-1", "systemctl stop app");
     try {
       const refused = await patch("--reboot", "always", "--yes");
       assert.equal(refused.code, 1);
@@ -69,7 +69,7 @@ describe("`npm run patch`", () => {
         /is unhealthy\. Nothing was changed\.\n(.*\n)* {2}test-app-dc3-1 app\.service: inactive/,
       );
     } finally {
-      await lab.on("test-app-dc3-1", "systemctl start app");
+      await lab.sshOrThrow("test-app-dc3-1", "systemctl start app");
     }
   });
 });

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { after, before, describe, test } from "node:test";
-import { fromClient } from "../../harness/http";
+import { requestFromClient } from "../../harness/http";
 import type { StackFile } from "../../harness/stackFile";
 import { until } from "../../clients/poll";
 import type { Stack } from "../../clients/pulumi/stack";
@@ -27,7 +27,7 @@ describe("a resize that fails", () => {
     await makeFlavor(HUGE, 9_999_999);
     await (await stackOf(stackFile())).up();
     await deploy(cluster);
-    await cluster.rowAcrossDatacenters(token);
+    await cluster.writeAndReadAcrossDatacenters(token);
   });
   after(async () => {
     await withdraw(cluster);
@@ -47,7 +47,7 @@ describe("a resize that fails", () => {
 
   async function refresh(stack: Stack): Promise<void> {
     const args = ["refresh", "--yes", "--skip-preview", "--stack", NAME];
-    await stack.must([...args, "--config-file", stack.options.configFile!]);
+    await stack.runOrThrow([...args, "--config-file", stack.options.configFile!]);
   }
 
   async function flavorOf(name: string): Promise<string> {
@@ -74,10 +74,10 @@ describe("a resize that fails", () => {
   async function whole(before: Map<string, string>): Promise<void> {
     const stack = await stackOf(stackFile());
     assert.deepEqual(await servers(), before);
-    const { status, body } = await fromClient(lab, cluster.url("ipv4", `/rows/${token}`));
+    const { status, body } = await requestFromClient(lab, cluster.url("ipv4", `/rows/${token}`));
     assert.equal(status, 200, body);
     for (const name of cluster.databases)
-      assert.match(await lab.on(name, "mariadb -BNe \"SHOW STATUS LIKE 'wsrep_cluster_size'\""), /3/, name);
+      assert.match(await lab.sshOrThrow(name, "mariadb -BNe \"SHOW STATUS LIKE 'wsrep_cluster_size'\""), /3/, name);
     await stack.up(["--expect-no-changes"]);
     const { code, stdout, stderr } = await verb("verify", stack);
     assert.equal(code, 0, stdout + stderr);
@@ -115,14 +115,14 @@ describe("a resize that fails", () => {
       stops: { loadBalancers: 3, databases: 2 },
     };
     await throughout(t, row, async () => {
-      await lab.failsNext(LOAD_BALANCER, "resize");
+      await lab.failNextAction(LOAD_BALANCER, "resize");
       let stack = await wide();
       await failing(stack, /lb-dc2[^]*ERROR/);
       assert.match(await flavorOf(DATABASE), /m1\.small/, "the next one is not touched");
       await rebooted(LOAD_BALANCER);
       await refresh(stack);
 
-      await lab.failsNext(DATABASE, "resize");
+      await lab.failNextAction(DATABASE, "resize");
       await failing(stack, /db-dc2[^]*ERROR/);
       assert.match(await flavorOf(LOAD_BALANCER), new RegExp(WIDE), "it went on with the new file");
       await rebooted(DATABASE);

@@ -4,14 +4,14 @@ import { randomBytes } from "node:crypto";
 import { readdirSync } from "node:fs";
 import { join } from "node:path";
 import { after, before, describe, test, type TestContext } from "node:test";
-import type { Family } from "../../harness/cluster";
+import type { IpFamily } from "../../harness/cluster";
 import { SHOW_BACKENDS } from "../../clients/haproxyStats";
-import { fromClient } from "../../harness/http";
-import { type Rollout, underTraffic } from "../../harness/rollout";
+import { requestFromClient } from "../../harness/http";
+import { type MeasuredRollout, runUnderTraffic } from "../../harness/rollout";
 import type { StackFile } from "../../harness/stackFile";
 import { until } from "../../clients/poll";
 import type { Stack } from "../../clients/pulumi/stack";
-import { failuresOf, summaryOf } from "../../operations/traffic/summary";
+import { groupFailures, summarizeAttempts } from "../../operations/traffic/summary";
 import { HAPROXY_TIMERS } from "../../core/plan/timers";
 import { RUNTIMES } from "../../core/tiers/app/runtimes";
 import { cluster, lab, open, stackFile, verb } from "../lab/support";
@@ -34,7 +34,7 @@ async function isSeen(server: string, status: string): Promise<void> {
   const look = `${SHOW_BACKENDS} | sed -n 's/^[^ ]* ${server} //p'`;
   await until(
     `${server} ${status}`,
-    () => lab.on("test-lb-dc1", look),
+    () => lab.sshOrThrow("test-lb-dc1", look),
     (said) => said.trim() === status,
     { seconds: 120, every: 1000 },
   );
@@ -58,7 +58,8 @@ describe("a group of application servers for each runtime, in one cluster", () =
     return found.set("services.web.servers", "app");
   }
 
-  const url = (runtime: string, family: Family, path = "/"): string => cluster.url(family, `:${port(runtime)}${path}`);
+  const url = (runtime: string, family: IpFamily, path = "/"): string =>
+    cluster.url(family, `:${port(runtime)}${path}`);
 
   async function up(): Promise<string> {
     stack = await open(file(), folder.path);
@@ -77,22 +78,22 @@ describe("a group of application servers for each runtime, in one cluster", () =
 
   async function says(runtime: string, word: string): Promise<void> {
     for (let count = 0; count < 6; count++) {
-      const { status, body } = await fromClient(lab, url(runtime, "ipv4"));
+      const { status, body } = await requestFromClient(lab, url(runtime, "ipv4"));
       assert.deepEqual([status, body.trim()], [200, word]);
     }
   }
 
   /** Makes a change while clients ask this runtime's servers. */
-  function asked(runtime: string, change: () => Promise<string>): Promise<Rollout> {
+  function asked(runtime: string, change: () => Promise<string>): Promise<MeasuredRollout> {
     const targets = FAMILIES.map((family) => ({ url: url(runtime, family, "/healthz") }));
-    return underTraffic(cluster, { families: FAMILIES, perSecond: RATE, caFile: "", targets }, change);
+    return runUnderTraffic(cluster, { families: FAMILIES, perSecond: RATE, caFile: "", targets }, change);
   }
 
   async function unnoticed(t: TestContext, runtime: string, change: () => Promise<string>): Promise<string> {
     const { attempts, output, seconds } = await asked(runtime, change);
-    const { sent, failed, slowest } = summaryOf(attempts);
+    const { sent, failed, slowest } = summarizeAttempts(attempts);
     t.diagnostic(`${seconds.toFixed(1)} s; ${failed} of ${sent} requests failed, slowest ${slowest} ms`);
-    assert.deepEqual(failuresOf(attempts), []);
+    assert.deepEqual(groupFailures(attempts), []);
     return output;
   }
 
@@ -110,7 +111,7 @@ describe("a group of application servers for each runtime, in one cluster", () =
         await until(
           `${runtime} by all over ${family}`,
           async () => {
-            const { body } = await fromClient(lab, url(runtime, family));
+            const { body } = await requestFromClient(lab, url(runtime, family));
             const { server, client } = JSON.parse(body) as { server: string; client: { realIp: string } };
             assert.equal(client.realIp, cluster.facts.client[family]);
             return names.add(server).size;
@@ -178,14 +179,14 @@ describe("a group of application servers for each runtime, in one cluster", () =
         ...RELEASES[runtime]!.says({ word: "three" }),
         ballast: randomBytes(4_000_000).toString("base64"),
       });
-      await lab.on(first, CUTS_UPLOADS);
+      await lab.sshOrThrow(first, CUTS_UPLOADS);
       await unnoticed(t, runtime, async () => {
         try {
           await assert.rejects(up(), /^(?=.*release-copy)(?=.*upload of a release is interrupted.*`pulumi up` again)/s);
         } finally {
-          await lab.on(first, "nft delete table inet cut");
+          await lab.sshOrThrow(first, "nft delete table inet cut");
         }
-        const came = Number(await lab.on(first, "stat -c %s /home/*/.ha-cluster-release*"));
+        const came = Number(await lab.sshOrThrow(first, "stat -c %s /home/*/.ha-cluster-release*"));
         assert.ok(came > 0 && came < 4_000_000, `${came} bytes came`);
         await says(runtime, "one");
         return up();
@@ -197,7 +198,7 @@ describe("a group of application servers for each runtime, in one cluster", () =
       const unit = runtime === "php" ? "app-php" : "app";
       const worker = `main=$(systemctl show -p MainPID --value ${unit}); kill -9 $(pgrep -o -P $main || echo $main)`;
       for (const [what, fault] of Object.entries({
-        killed: () => lab.on(first, worker),
+        killed: () => lab.sshOrThrow(first, worker),
         off: () => lab.power(first, "off"),
       })) {
         const { attempts } = await asked(runtime, async () => {

@@ -15,7 +15,7 @@ describe("another version of the program", () => {
   const folder = temporaryFolder();
   const checkout = join(folder.path, "next");
   const everybody = [...cluster.loadBalancers, ...cluster.databases, ...cluster.appServers];
-  const scripts = () => Promise.all(everybody.map((name) => lab.on(name, "cat /opt/ha-cluster/* | sha256sum")));
+  const scripts = () => Promise.all(everybody.map((name) => lab.sshOrThrow(name, "cat /opt/ha-cluster/* | sha256sum")));
   let first: string[];
 
   async function upWith(text: string): Promise<string> {

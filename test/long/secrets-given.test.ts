@@ -2,10 +2,10 @@ import assert from "node:assert/strict";
 import { copyFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { after, before, describe, test } from "node:test";
-import { encrypted, newKeyPair } from "../../harness/certificate";
+import { encryptStackSecret, createSelfSignedCertificate } from "../../harness/certificate";
 import { exec } from "../../clients/exec";
-import { Fleet, type Outputs } from "../../clients/ssh/fleet";
-import { clientCommand } from "../../clients/lab/lab";
+import { Fleet, type ClusterOutputs } from "../../clients/ssh/fleet";
+import { buildLabClientCommand } from "../../clients/lab/lab";
 import { LAB_PASSPHRASE, ROOT } from "../../clients/lab/paths";
 import { Stack } from "../../clients/pulumi/stack";
 import { DerivedSecrets } from "../../core/secrets/derive";
@@ -23,7 +23,7 @@ describe("another secret of those that operators give", () => {
   const opened = () => open(file, folder.path);
   const operators = (...names: string[]) =>
     file.set("ssh.authorizedKeys", Object.fromEntries(names.map((name) => [name, keyOf(name).publicKey])));
-  const secret = async (text: string) => encrypted(await opened(), text);
+  const secret = async (text: string) => encryptStackSecret(await opened(), text);
 
   before(async () => {
     await deploy(cluster);
@@ -40,9 +40,12 @@ describe("another secret of those that operators give", () => {
     operators("bob", "carl");
     const stack = await opened();
     const letIn = async (name: string): Promise<number> => {
-      const fleet = Fleet.of({ ...(await stack.outputs<Outputs>()), sshPrivateKey: keyOf(name).privateKey });
+      const fleet = Fleet.fromOutputs({
+        ...(await stack.outputs<ClusterOutputs>()),
+        sshPrivateKey: keyOf(name).privateKey,
+      });
       try {
-        const answers = await Promise.all(fleet.names().map((each) => fleet.run(each, "true")));
+        const answers = await Promise.all(fleet.listServers().map((each) => fleet.run(each, "true")));
         return answers.filter(({ code }) => code === 0).length;
       } finally {
         await fleet.close();
@@ -58,11 +61,14 @@ describe("another secret of those that operators give", () => {
     const stack = await opened();
     const { begin } = await throughout(t, { name: "another VRRP password" }, () => stack.up());
     // The first that is changed.
-    const said = await lab.on("test-lb-dc3", `journalctl -q -o cat -u keepalived --since @${Math.floor(begin / 1000)}`);
+    const said = await lab.sshOrThrow(
+      "test-lb-dc3",
+      `journalctl -q -o cat -u keepalived --since @${Math.floor(begin / 1000)}`,
+    );
     assert.match(said, /\(EXTERN\) received an invalid passwd/);
     for (const at of [1, 2, 3])
-      assert.match(await lab.on(`test-lb-dc${at}`, "cat /etc/keepalived/password.conf"), /auth_pass s3cond\n/);
-    await cluster.master(cluster.addresses(["ipv4", "ipv6"]));
+      assert.match(await lab.sshOrThrow(`test-lb-dc${at}`, "cat /etc/keepalived/password.conf"), /auth_pass s3cond\n/);
+    await cluster.waitForMaster(cluster.addresses(["ipv4", "ipv6"]));
   });
 
   test("the passphrase: the old one opens nothing, and no server is touched", async (t) => {
@@ -71,7 +77,10 @@ describe("another secret of those that operators give", () => {
     // It takes no --config-file, but the one beside the project's.
     copyFileSync(join(ROOT, "Pulumi.yaml"), join(folder.path, "Pulumi.yaml"));
     const turn = (stack: Stack, input: string): Promise<string> =>
-      stack.must(["stack", "change-secrets-provider", "passphrase", "--stack", NAME], { input, cwd: folder.path });
+      stack.runOrThrow(["stack", "change-secrets-provider", "passphrase", "--stack", NAME], {
+        input,
+        cwd: folder.path,
+      });
     await throughout(t, { name: "another passphrase" }, async () => {
       await turn(old, "another one\n");
       try {
@@ -85,7 +94,7 @@ describe("another secret of those that operators give", () => {
   });
 
   test("a certificate's key: nobody shows the old one any more", async (t) => {
-    const { certificate, privateKey } = await newKeyPair(folder.path);
+    const { certificate, privateKey } = await createSelfSignedCertificate(folder.path);
     file.set("certificates.www", { certificate, privateKey: await secret(privateKey) });
     const stack = await opened();
     await throughout(t, { name: "another key of a certificate", trusted: certificate }, () => stack.up());
@@ -94,8 +103,11 @@ describe("another secret of those that operators give", () => {
       writeFileSync(ca, trusted);
       const to = ["--resolve", `www.example.com:443:${VIPS.www.ipv4}`, "https://www.example.com/healthz"];
       return (
-        (await exec(...clientCommand("curl", "-sf", "--noproxy", "*", "--max-time", "10", "--cacert", ca, ...to)))
-          .code === 0
+        (
+          await exec(
+            ...buildLabClientCommand("curl", "-sf", "--noproxy", "*", "--max-time", "10", "--cacert", ca, ...to),
+          )
+        ).code === 0
       );
     };
     assert.deepEqual([await isShown(CERTIFICATE), await isShown(certificate)], [false, true]);

@@ -1,10 +1,10 @@
 import assert from "node:assert/strict";
 import { randomBytes } from "node:crypto";
 import { after, before, describe, test } from "node:test";
-import type { Result } from "../../clients/exec";
+import type { ExecResult } from "../../clients/exec";
 import { until } from "../../clients/poll";
-import { Fleet, type Outputs } from "../../clients/ssh/fleet";
-import { stackState } from "../../clients/lab/paths";
+import { Fleet, type ClusterOutputs } from "../../clients/ssh/fleet";
+import { getLabStackStateFolder } from "../../clients/lab/paths";
 import type { Stack } from "../../clients/pulumi/stack";
 import { DerivedSecrets } from "../../core/secrets/derive";
 import { temporaryFolder } from "../support/folder";
@@ -42,7 +42,10 @@ describe("another secret", () => {
 
   /** What an application logs in with; `[client]` of my.cnf. */
   const login = (server: string): Promise<string> =>
-    lab.on(server, "sed -n 's/^DATABASE_PASSWORD=/[client]\\nuser=app\\npassword=/p' /etc/ha-cluster/secrets/app.env");
+    lab.sshOrThrow(
+      server,
+      "sed -n 's/^DATABASE_PASSWORD=/[client]\\nuser=app\\npassword=/p' /etc/ha-cluster/secrets/app.env",
+    );
 
   async function isTaken(options: string): Promise<boolean> {
     const client = `mariadb --defaults-extra-file=/dev/stdin -h ${INTERNAL_VIP} -N app -e 'SELECT 1'`;
@@ -59,18 +62,18 @@ describe("another secret", () => {
       (text) => text.includes("app-dc2-1-secrets updating"),
       { seconds: 180, every: 20 },
     );
-    await killEngine(stackState(NAME), NAME);
+    await killEngine(getLabStackStateFolder(NAME), NAME);
     assert.notEqual((await ended).code, 0);
-    await stack.must(["cancel", "--yes", "--stack", NAME]);
+    await stack.runOrThrow(["cancel", "--yes", "--stack", NAME]);
   }
 
   /** Names of the servers that are reached as the stack's outputs say, or else by other keys. */
-  async function reached(stack: Stack, keys: Partial<Outputs> = {}, role?: string): Promise<string[]> {
-    const fleet = Fleet.of({ ...(await stack.outputs<Outputs>({ secrets: true })), ...keys });
+  async function reached(stack: Stack, keys: Partial<ClusterOutputs> = {}, role?: string): Promise<string[]> {
+    const fleet = Fleet.fromOutputs({ ...(await stack.outputs<ClusterOutputs>({ secrets: true })), ...keys });
     try {
-      const found = fleet.names(role).map(async (name) => {
+      const found = fleet.listServers(role).map(async (name) => {
         const ask = () => fleet.run(name, "true");
-        const isSaid = ({ code, stderr }: Result): boolean => code === 0 || REFUSED.test(stderr);
+        const isSaid = ({ code, stderr }: ExecResult): boolean => code === 0 || REFUSED.test(stderr);
         return (await until(`an answer of ${name}`, ask, isSaid, { seconds: 120 })).code === 0 ? [name] : [];
       });
       return (await Promise.all(found)).flat();
@@ -144,21 +147,23 @@ describe("another secret", () => {
     const holders = async (stack: Stack): Promise<string[]> => {
       const fleet = await Fleet.open(stack);
       try {
-        const found = fleet.names().map(async (name) => ((await fleet.must(name, holds)).trim() === "0" ? [] : [name]));
+        const found = fleet
+          .listServers()
+          .map(async (name) => ((await fleet.runOrThrow(name, holds)).trim() === "0" ? [] : [name]));
         return (await Promise.all(found)).flat();
       } finally {
         await fleet.close();
       }
     };
     assert.equal((await holders(before)).length, 9);
-    const backup = await before.must(["stack", "export", "--stack", NAME]);
+    const backup = await before.runOrThrow(["stack", "export", "--stack", NAME]);
     const stack = await open(reading().set("secretVersions", { sshKey: 2 }), folder.path);
     const { mastership } = await throughout(t, { name: "another key of the program" }, () => stack.up());
     assert.equal(mastership.handovers, 0, "nothing stops");
     assert.deepEqual(await holders(stack), []);
     await stack.up(["--expect-no-changes"]);
 
-    await stack.must(["stack", "import", "--stack", NAME], { input: backup });
+    await stack.runOrThrow(["stack", "import", "--stack", NAME], { input: backup });
     assert.match(await recovered(stack), /^Secrets were rotated .* The servers have SSH key version 2, /m);
     await upWhenTold(stack, "state", ["--refresh"]);
     assert.deepEqual(await holders(stack), [], "the state of before lets nobody in again");
@@ -169,7 +174,7 @@ describe("another secret", () => {
 
   test("to recognise servers by is another one in the run after one that was killed, and the old one is refused", async (t) => {
     const before = await plain();
-    const { sshKnownHosts } = await before.outputs<Outputs>();
+    const { sshKnownHosts } = await before.outputs<ClusterOutputs>();
     const stack = await open(reading().set("secretVersions", { hostKeys: 2 }), folder.path);
     await killedAtSecondApplication(stack);
     assert.equal((await reached(stack)).length, 9, "nobody is locked out");
@@ -184,7 +189,7 @@ describe("another secret", () => {
 
   test("that all others are made of is another one, in the run after one that was killed, and nothing of the old one is taken", async (t) => {
     const before = await plain();
-    const { sshKnownHosts, sshPrivateKey } = await before.outputs<Outputs>({ secrets: true });
+    const { sshKnownHosts, sshPrivateKey } = await before.outputs<ClusterOutputs>({ secrets: true });
     const old = await login("test-app-dc1-1");
     const former = String((await before.config()).rootSecret);
     const root = `v2.${randomBytes(33).toString("base64")}`;
@@ -192,7 +197,7 @@ describe("another secret", () => {
       const stack = await open(reading().set("secretVersions", { hostKeys }), folder.path);
       const file = ["--stack", NAME, "--config-file", stack.options.configFile!];
       for (const [key, input] of Object.entries(roots))
-        await stack.must(["config", "set", "--secret", `ha-cluster:${key}`, ...file], { input });
+        await stack.runOrThrow(["config", "set", "--secret", `ha-cluster:${key}`, ...file], { input });
       return stack;
     };
     await killedAtSecondApplication(await withRoots({ rootSecret: root, formerRootSecret: former }, 2));

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { after, describe, test } from "node:test";
-import { healthOf } from "../../operations/measure/health";
+import { checkClusterHealth } from "../../operations/measure/health";
 import { applicationIn, loseWritersDatacenter } from "../lab/application";
 import { Fleet } from "../../clients/ssh/fleet";
 import { cutShort, recovered } from "../lab/interruptRun";
@@ -33,13 +33,13 @@ describe("Redis in a cluster that runs", () => {
     await new Verifier(await opened()).clean();
     const fleet = await Fleet.open(await opened());
     t.after(() => fleet.close());
-    assert.deepEqual((await healthOf(fleet, [{ address: INTERNAL_VIP, kind: "internal" }])).problems, []);
+    assert.deepEqual((await checkClusterHealth(fleet, [{ address: INTERNAL_VIP, kind: "internal" }])).problems, []);
   });
 
   test("an account that somebody has locked is found and mended", async () => {
     const lock =
       "set -a; . /etc/ha-cluster/store; echo ACL SETUSER default off | /opt/ha-cluster/redis-configure.sh tell_server";
-    for (const each of ["dc1", "dc2", "dc3"]) await lab.on(`test-redis-${each}`, lock);
+    for (const each of ["dc1", "dc2", "dc3"]) await lab.sshOrThrow(`test-redis-${each}`, lock);
     assert.match(await ask("GET first"), /WRONGPASS/);
     await does("verify", "--repair");
     assert.equal(await ask("GET first"), "kept");
@@ -59,7 +59,7 @@ describe("Redis in a cluster that runs", () => {
     await unnoticed(t, () => up());
     assert.equal(await ask("GET first"), "kept");
     assert.match(await ask("GET first", old), /WRONGPASS/);
-    assert.ok(!(await (await opened()).must(["stack", "export", "--stack", "test"])).includes(old));
+    assert.ok(!(await (await opened()).runOrThrow(["stack", "export", "--stack", "test"])).includes(old));
     await up("--expect-no-changes");
   });
 
@@ -69,8 +69,8 @@ describe("Redis in a cluster that runs", () => {
   });
 
   test("a daemon that somebody stopped is found and mended, before an earlier server that is due for a restart", async () => {
-    await lab.on("test-redis-dc3", "touch /etc/systemd/system/redis-server.service");
-    await lab.on("test-redis-dc2", "systemctl stop redis-sentinel");
+    await lab.sshOrThrow("test-redis-dc3", "touch /etc/systemd/system/redis-server.service");
+    await lab.sshOrThrow("test-redis-dc2", "systemctl stop redis-sentinel");
     const { code, stdout } = await verb("verify", await opened(), "--repair");
     assert.match(stdout, /Sentinel does not answer/);
     assert.match(stdout, /test-redis-dc3[^]*redis-server\.service/);

@@ -1,9 +1,9 @@
 import assert from "node:assert/strict";
 import { after, before, describe, test, type TestContext } from "node:test";
-import { Cluster } from "../../harness/cluster";
-import { fromClient } from "../../harness/http";
+import { LabCluster } from "../../harness/cluster";
+import { requestFromClient } from "../../harness/http";
 import type { StackFile } from "../../harness/stackFile";
-import type { Result } from "../../clients/exec";
+import type { ExecResult } from "../../clients/exec";
 import type { Stack } from "../../clients/pulumi/stack";
 import { makeFlavor, removeFlavor } from "../lab/flavors";
 import { resources, servers } from "../lab/deployedResources";
@@ -26,7 +26,7 @@ const sortsFirst = { ams: { availabilityZone: "dc1" }, ...others };
 const two = (): StackFile => stackFile().set("datacenters", others).set("quorumRisk", risk);
 const one = { loadBalancers: 1, databases: 1, appServers: 1 };
 const three = { loadBalancers: 3, databases: 3, appServers: 3 };
-const withAms = new Cluster({ ...cluster.facts, datacenters: ["ams", "dc2", "dc3"] });
+const withAms = new LabCluster({ ...cluster.facts, datacenters: ["ams", "dc2", "dc3"] });
 
 /** What was changed on a cluster that runs, in the order in which each leaves it as the next one needs it. */
 const ROWS: (Row & { file: () => StackFile; preview: RegExp[] })[] = [
@@ -121,7 +121,7 @@ describe("the whole table", () => {
     await makeFlavor(HUGE, 9_999_999);
     await (await stackOf(stackFile())).up();
     await deploy(cluster);
-    await cluster.rowAcrossDatacenters(token);
+    await cluster.writeAndReadAcrossDatacenters(token);
   });
   after(async () => {
     await withdraw(cluster);
@@ -162,9 +162,9 @@ describe("the whole table", () => {
     await throughout(t, { name: "`pulumi stack rename`, and back" }, async () => {
       const stack = await stackOf(stackFile());
       const { configFile } = stack.options;
-      await stack.must(["stack", "rename", "renamed", "--stack", NAME]);
+      await stack.runOrThrow(["stack", "rename", "renamed", "--stack", NAME]);
       try {
-        const output = await stack.must([
+        const output = await stack.runOrThrow([
           "up",
           "--yes",
           "--skip-preview",
@@ -176,7 +176,7 @@ describe("the whole table", () => {
         assert.deepEqual(await servers(), before);
         return output;
       } finally {
-        await stack.must(["stack", "rename", NAME, "--stack", "renamed"]);
+        await stack.runOrThrow(["stack", "rename", NAME, "--stack", "renamed"]);
       }
     });
     await (await stackOf(stackFile())).up(["--expect-no-changes"]);
@@ -184,7 +184,7 @@ describe("the whole table", () => {
   });
 
   test("metrics are shown to somebody outside, and no longer", async (t) => {
-    const ask = (): Promise<Result> =>
+    const ask = (): Promise<ExecResult> =>
       lab.client("curl", "--silent", "--max-time", "2", "http://203.0.113.203:8404/metrics");
     await throughout(t, { name: "metrics shown outside, and no longer" }, async () => {
       await (await stackOf(stackFile().set("monitoring", { from: [CLIENT.ipv4] }))).up();
@@ -199,7 +199,7 @@ describe("the whole table", () => {
       await previews(t, row);
       const stack = await stackOf(row.file());
       await throughout(t, row, () => stack.up());
-      const { status, body } = await fromClient(lab, cluster.url("ipv4", `/rows/${token}`));
+      const { status, body } = await requestFromClient(lab, cluster.url("ipv4", `/rows/${token}`));
       assert.equal(status, 200, body);
     });
   }

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { after, before, describe, test } from "node:test";
 import type { StackFile } from "../../harness/stackFile";
-import { stackState } from "../../clients/lab/paths";
+import { getLabStackStateFolder } from "../../clients/lab/paths";
 import { Fleet } from "../../clients/ssh/fleet";
 import { until } from "../../clients/poll";
 import type { Stack } from "../../clients/pulumi/stack";
@@ -27,8 +27,8 @@ describe("another user who logs in", () => {
   async function logins(stack: Stack): Promise<Map<string, string>> {
     const fleet = await Fleet.open(stack);
     try {
-      const found = fleet.names().map(async (name): Promise<[string, string]> => {
-        return [name, (await fleet.must(name, "echo $SUDO_USER")).trim()];
+      const found = fleet.listServers().map(async (name): Promise<[string, string]> => {
+        return [name, (await fleet.runOrThrow(name, "echo $SUDO_USER")).trim()];
       });
       return new Map(await Promise.all(found));
     } finally {
@@ -69,9 +69,9 @@ describe("another user who logs in", () => {
       ({ code }) => code === 0,
       { every: 20 },
     );
-    await killEngine(stackState(NAME), NAME);
+    await killEngine(getLabStackStateFolder(NAME), NAME);
     assert.notEqual((await ended).code, 0);
-    await back.must(["cancel", "--yes", "--stack", NAME]);
+    await back.runOrThrow(["cancel", "--yes", "--stack", NAME]);
 
     const onwards = await open(as("ops"), folder.path);
     await onwards.up();

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { after, describe, test } from "node:test";
-import { clientCommand } from "../../clients/lab/lab";
+import { buildLabClientCommand } from "../../clients/lab/lab";
 import { assertClosed, passwordsOfStore, upInSecret } from "../lab/storeAccess";
 import { drillWriter } from "../lab/runDrill";
 import { applicationIn, loseWritersDatacenter } from "../lab/application";
@@ -46,7 +46,7 @@ for (const { name, unit, write, read, list } of STORES)
     });
 
     test("comes unnoticed from its repository, by way of the load balancers, and verify finds all well", async (t) => {
-      repository = await serveRepository(name, CLIENT.ipv4, clientCommand);
+      repository = await serveRepository(name, CLIENT.ipv4, buildLabClientCommand);
       file.set("stores", { [name]: { ...repository.keys, ...patient({ downAfter: 15_000 }) } });
       file.set("appServers.app.uses", [name]);
       await unnoticed(t, async () => upInSecret(await opened(), () => passwordsOfStore(name)));
@@ -70,7 +70,7 @@ for (const { name, unit, write, read, list } of STORES)
       const said = await up();
       assert.notEqual(await asApplication(`echo $${name.toUpperCase()}_PASSWORD`), old);
       assert.match(await read(), /kept/);
-      assert.ok(!(said + (await (await opened()).must(["stack", "export", "--stack", "test"]))).includes(old));
+      assert.ok(!(said + (await (await opened()).runOrThrow(["stack", "export", "--stack", "test"]))).includes(old));
     });
 
     test("gets another version, its founder is made anew, and no write is lost", async (t) => {
@@ -81,7 +81,7 @@ for (const { name, unit, write, read, list } of STORES)
     });
 
     test("a daemon that somebody stopped is found and mended", async () => {
-      await lab.on(`test-${name}-dc2`, `systemctl stop ${unit}`);
+      await lab.sshOrThrow(`test-${name}-dc2`, `systemctl stop ${unit}`);
       assert.match(await does("verify", "--repair"), /does not answer/);
     });
 

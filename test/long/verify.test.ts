@@ -22,9 +22,9 @@ describe("what `npm run verify` tells apart from drift", () => {
   test("from a machine without IPv6, a load balancer asks those VIPs", async () => {
     const elsewhere = new Verifier(stack, ["perl", join(__dirname, "without-ipv6.pl")]);
     await elsewhere.clean();
-    const master = await cluster.master(ADDRESSES);
+    const master = await cluster.waitForMaster(ADDRESSES);
     const chain = "add chain ip6 deaf input { type filter hook input priority -200; }";
-    await lab.on(
+    await lab.sshOrThrow(
       master,
       `nft 'add table ip6 deaf; ${chain}; add rule ip6 deaf input tcp dport 80 reject with tcp reset'`,
     );
@@ -37,7 +37,7 @@ describe("what `npm run verify` tells apart from drift", () => {
       );
       for (const { found: error } of urls) assert.match(error, /, requested from test-lb-/);
     } finally {
-      await lab.on(master, "nft delete table ip6 deaf");
+      await lab.sshOrThrow(master, "nft delete table ip6 deaf");
     }
   });
 
@@ -61,7 +61,7 @@ describe("what `npm run verify` tells apart from drift", () => {
 
   test("a reboot that is due is a warning, and --strict counts it", async () => {
     const marks = "/run/reboot-required /run/reboot-required.pkgs";
-    await lab.on("test-db-dc1", `echo libc6 | tee ${marks}`);
+    await lab.sshOrThrow("test-db-dc1", `echo libc6 | tee ${marks}`);
     try {
       const { code, stdout, stderr } = await verifier.run("--strict", "--json");
       const { findings: found } = JSON.parse(stdout) as { findings: Shown[] };
@@ -71,14 +71,14 @@ describe("what `npm run verify` tells apart from drift", () => {
         stderr,
       );
     } finally {
-      await lab.on("test-db-dc1", `rm ${marks}`);
+      await lab.sshOrThrow("test-db-dc1", `rm ${marks}`);
     }
   });
 
   test("a stack file that has moved on is told apart from drift, and keeps --repair from rolling it out", async () => {
     const moved = await open(stackFile().set("services.web.healthCheck", "/"), folder.path);
     try {
-      await lab.on("test-app-dc1-1", "systemctl stop app");
+      await lab.sshOrThrow("test-app-dc1-1", "systemctl stop app");
       const { code, stdout, stderr } = await verifier.run("--repair", "--json");
       assert.equal(code, 1);
       assert.match(stderr, /Repair refused: the stack file or the program has changed/);
@@ -86,7 +86,7 @@ describe("what `npm run verify` tells apart from drift", () => {
       assert.ok(found.some(({ check, severity }) => check === "stack" && severity === "warning"));
       assert.ok(found.some(({ where, check }) => where === "test-app-dc1-1" && check === "daemons"));
     } finally {
-      await lab.on("test-app-dc1-1", "systemctl start app");
+      await lab.sshOrThrow("test-app-dc1-1", "systemctl start app");
       stack = await open(stackFile(), folder.path);
     }
     assert.equal(moved.options.configFile, stack.options.configFile);

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { after, before, describe, test } from "node:test";
-import { Cluster } from "../../harness/cluster";
-import { localRepository } from "../../harness/packages";
+import { LabCluster } from "../../harness/cluster";
+import { localRepositoryScript } from "../../harness/packages";
 import { applicationIn, withoutDatacenter } from "../lab/application";
 import { cutShort, recovered } from "../lab/interruptRun";
 import { drill } from "../lab/runDrill";
@@ -21,7 +21,7 @@ describe("a witness for two datacenters that run", () => {
   const atRisk = () => file.set("datacenters", AT_RISK.datacenters).set("quorumRisk", AT_RISK.quorumRisk);
   const opened = () => open(file, folder.path);
   const up = async (...options: string[]) => (await opened()).up(options);
-  const WRITING = { path: "/", perSecond: 2, of: new Cluster({ ...cluster.facts, datacenters: ["dc1", "dc2"] }) };
+  const WRITING = { path: "/", perSecond: 2, of: new LabCluster({ ...cluster.facts, datacenters: ["dc1", "dc2"] }) };
   const does = async (name: string, ...words: string[]) => done(name, await opened(), ...words);
 
   before(async () => {
@@ -64,13 +64,16 @@ describe("a witness for two datacenters that run", () => {
   });
 
   test("one that somebody stopped is found, and mended", async () => {
-    await lab.on("test-witness-dc3", "systemctl stop garb");
+    await lab.sshOrThrow("test-witness-dc3", "systemctl stop garb");
     assert.match(await does("verify", "--repair"), /test-witness-dc3[^]*garb does not run/);
   });
 
   test("is rebooted by patch, and made anew by replace, unnoticed", async (t) => {
     const standing = await servers();
-    await lab.on("test-witness-dc3", localRepository([{ package: "galera-arbitrator-4", suffix: "+patched" }]));
+    await lab.sshOrThrow(
+      "test-witness-dc3",
+      localRepositoryScript([{ package: "galera-arbitrator-4", suffix: "+patched" }]),
+    );
     await unnoticed(t, () => does("patch", "--yes", "--only", "witness-dc3", "--reboot", "always"), WRITING);
     await unnoticed(t, () => does("replace", "--yes", "witness-dc3"), WRITING);
     await onlyReplaced("test-witness-dc3", standing);

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { after, before, describe, test } from "node:test";
-import { fromClient } from "../../harness/http";
+import { requestFromClient } from "../../harness/http";
 import type { StackFile } from "../../harness/stackFile";
 import type { Stack } from "../../clients/pulumi/stack";
 import { resources, servers } from "../lab/deployedResources";
@@ -24,7 +24,7 @@ describe("two datacenters exchange their zones", () => {
     stack = await open(stackFile(), folder.path);
     await stack.up();
     await deploy(cluster);
-    await cluster.rowAcrossDatacenters(token);
+    await cluster.writeAndReadAcrossDatacenters(token);
   });
   after(async () => {
     await withdraw(cluster);
@@ -42,10 +42,10 @@ describe("two datacenters exchange their zones", () => {
   }
 
   async function nothingIsLost(): Promise<void> {
-    const { status, body } = await fromClient(lab, cluster.url("ipv4", `/rows/${token}`));
+    const { status, body } = await requestFromClient(lab, cluster.url("ipv4", `/rows/${token}`));
     assert.equal(status, 200, body);
     for (const name of cluster.databases)
-      assert.match(await lab.on(name, "mariadb -BNe \"SHOW STATUS LIKE 'wsrep_cluster_size'\""), /3/);
+      assert.match(await lab.sshOrThrow(name, "mariadb -BNe \"SHOW STATUS LIKE 'wsrep_cluster_size'\""), /3/);
   }
 
   test("where a zone has room beside the one there, they go one at a time, and no client notices", async (t) => {

@@ -1,6 +1,6 @@
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
-import type { Cluster, Family } from "../../harness/cluster";
+import type { LabCluster, IpFamily } from "../../harness/cluster";
 import type { Order } from "./client";
 import type { Witnesses } from "./monitors";
 
@@ -10,13 +10,13 @@ type Via = (...command: string[]) => [file: string, args: string[]];
 /** A download, a WebSocket and a kept connection by each family; HTTP and HTTPS take turns. */
 export function holders(
   witnesses: Witnesses,
-  cluster: Cluster,
+  cluster: LabCluster,
   path: string,
-  says: (family: Family) => string,
+  says: (family: IpFamily) => string,
   via: Via,
   ca: string,
 ): Witnesses {
-  const order = (kind: Order["kind"], family: Family, secure: boolean, to: string): Order => {
+  const order = (kind: Order["kind"], family: IpFamily, secure: boolean, to: string): Order => {
     const url = cluster.url(family, to);
     return {
       kind,

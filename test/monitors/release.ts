@@ -1,7 +1,7 @@
 import { copyFileSync, cpSync } from "node:fs";
 import { join } from "node:path";
-import type { Cluster } from "../../harness/cluster";
-import { run } from "../../clients/exec";
+import type { LabCluster } from "../../harness/cluster";
+import { execOrThrow } from "../../clients/exec";
 import { ROOT } from "../../clients/lab/paths";
 import { temporaryFolder } from "../support/folder";
 
@@ -12,12 +12,12 @@ const LINK = (path: string): string =>
   `ln -sfn ${path} /srv/app/next && mv -T /srv/app/next /srv/app/current && systemctl reload app`;
 
 /** Deploys it on one application server after the other, as docs/deploy.md says. */
-export async function deploy({ lab, appServers, facts }: Cluster): Promise<void> {
+export async function deploy({ lab, appServers, facts }: LabCluster): Promise<void> {
   const folder = temporaryFolder();
   try {
     cpSync(join(__dirname, "release"), folder.path, { recursive: true });
     copyFileSync(join(ROOT, "core", "tiers", "app", "python", "sample", "wsgi.py"), join(folder.path, "sample.py"));
-    const release = await run("sh", ["-c", 'tar -C "$0" -c . | base64', folder.path]);
+    const release = await execOrThrow("sh", ["-c", 'tar -C "$0" -c . | base64', folder.path]);
     for (const name of appServers) {
       const to = `/srv/app/releases/${RELEASE}`;
       const unpack = `mkdir -p ${to} && base64 -d | tar -x --no-same-owner -C ${to} && chmod -R a+rX ${to}`;
@@ -31,14 +31,14 @@ export async function deploy({ lab, appServers, facts }: Cluster): Promise<void>
 }
 
 /** Back to the sample, which the other tests ask. */
-export async function withdraw({ lab, appServers, facts }: Cluster): Promise<void> {
+export async function withdraw({ lab, appServers, facts }: LabCluster): Promise<void> {
   for (const name of appServers) {
-    await lab.on(name, LINK("releases/sample"));
+    await lab.sshOrThrow(name, LINK("releases/sample"));
     await answers({ lab, facts }, name);
   }
 }
 
-async function answers({ lab }: Pick<Cluster, "lab" | "facts">, name: string): Promise<void> {
+async function answers({ lab }: Pick<LabCluster, "lab" | "facts">, name: string): Promise<void> {
   const ask = '. /etc/ha-cluster/app.env && /opt/ha-cluster/ask.sh http "$LISTEN_ADDRESS" "$LISTEN_PORT" /healthz';
-  await lab.on(name, ask);
+  await lab.sshOrThrow(name, ask);
 }

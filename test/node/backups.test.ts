@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { after, before, test } from "node:test";
-import { backupAt } from "../../operations/backup/pointInTime";
-import { about, must, the } from "../../operations/backup/nodes";
+import { createPointInTimeBackup } from "../../operations/backup/pointInTime";
+import { scopeToDatabase, runBackupCommand, requireNodeWithRole } from "../../operations/backup/nodes";
 import { moment } from "../support/nextSecond";
 import { everyday } from "./backups/everyday";
 import { World } from "./backups/backupSite";
@@ -32,7 +32,7 @@ test("another user's database has, at the second before a mistake, the rows that
   const second = await moment();
   await write("DELETE FROM posts");
   assert.match(await world.askAs("author", "app", "SELECT 1"), /denied/);
-  const nodes = about("blog", await world.nodes());
-  const id = await backupAt(nodes, second, undefined, () => undefined);
-  assert.match(await must(the("taker", nodes), `try ${id}`), /^ +2 rows +\w+ +posts$/m);
+  const nodes = scopeToDatabase("blog", await world.nodes());
+  const id = await createPointInTimeBackup(nodes, second, undefined, () => undefined);
+  assert.match(await runBackupCommand(requireNodeWithRole("taker", nodes), `try ${id}`), /^ +2 rows +\w+ +posts$/m);
 });

@@ -5,10 +5,10 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, before, test } from "node:test";
 import { until } from "../../clients/poll";
-import { bundle } from "../../core/render/bundle";
+import { bundleFiles } from "../../core/render/bundle";
 import { readReleases } from "../../clients/readReleases";
 import type { Release } from "../../core/tiers/app/release";
-import { runningOf, target } from "../../core/tiers/app/runningRelease";
+import { parseServerReleases, resolveRelease } from "../../core/tiers/app/runningRelease";
 import { appFiles, bootApp, GROUP, letServeSample, pushApp } from "./harness/apps";
 import { assertDone } from "./harness/databases";
 import { ask, bring, deploy, push, running, says } from "./harness/releases";
@@ -168,16 +168,16 @@ test("what comes cut, or has no room, is not unpacked, and the message says what
 });
 
 test("lists what there is, and goes back to what ran before", async () => {
-  const seen = runningOf("app1", await founder.output("/opt/ha-cluster/switch-release.sh --list"));
+  const seen = parseServerReleases("app1", await founder.output("/opt/ha-cluster/switch-release.sh --list"));
   const { path } = await released("fresh");
   assert.deepEqual([`releases/${seen.runs}`, `releases/${seen.file}`], [path, path]);
-  const previous = target(seen, "previous")!;
+  const previous = resolveRelease(seen, "previous")!;
   assert.match(previous, /^next-/);
   assertDone(await founder.run(`/opt/ha-cluster/switch-release.sh ${previous}`));
   assert.equal(await ask(founder, FOUNDER), "next");
-  const after = runningOf("app1", await founder.output("/opt/ha-cluster/switch-release.sh --list"));
-  assert.deepEqual([after.runs, target(after, "previous")], [previous, seen.runs]);
-  assert.equal(target(after, "no-such"), undefined);
+  const after = parseServerReleases("app1", await founder.output("/opt/ha-cluster/switch-release.sh --list"));
+  assert.deepEqual([after.runs, resolveRelease(after, "previous")], [previous, seen.runs]);
+  assert.equal(resolveRelease(after, "no-such"), undefined);
 });
 
 test("what runs beside the application has its release and its settings, and goes with its line", async () => {
@@ -189,7 +189,7 @@ test("what runs beside the application has its release and its settings, and goe
       workers,
       environment: [["QUEUE", "a b"]] as [string, string][],
     };
-    return pushApp(founder, FOUNDER, bundle(appFiles(node)));
+    return pushApp(founder, FOUNDER, bundleFiles(appFiles(node)));
   };
   const said = (unit: string): Promise<string> => founder.output(`journalctl -q -o cat -u app-worker-${unit} -n 5`);
   const queue = "SHARE=100% sh -c 'echo \"$SHARE of $QUEUE in $(pwd)\"' && sleep 1000";
@@ -200,8 +200,8 @@ test("what runs beside the application has its release and its settings, and goe
   assert.match(assertDone(await told([["queue", queue]])).stdout, /not in force on this machine/);
   assert.equal(await founder.output("systemctl is-active app-worker-queue"), "active");
 
-  const previous = target(
-    runningOf("app1", await founder.output("/opt/ha-cluster/switch-release.sh --list")),
+  const previous = resolveRelease(
+    parseServerReleases("app1", await founder.output("/opt/ha-cluster/switch-release.sh --list")),
     "previous",
   )!;
   const switched = (name: string): Promise<Result> => founder.run(`/opt/ha-cluster/switch-release.sh ${name}`);
@@ -244,7 +244,7 @@ while True: server.accept()[0].sendall(b"hello")`;
     const schema = await build("schema", says("schema"));
     assertDone(await bring(founder, schema));
     const told = (migrate: string): Promise<Result> =>
-      pushApp(founder, FOUNDER, bundle(appFiles({ ...FOUNDER, release: schema.path, migrate, migrates: true })));
+      pushApp(founder, FOUNDER, bundleFiles(appFiles({ ...FOUNDER, release: schema.path, migrate, migrates: true })));
     const failed = await told("echo no such table; exit 3");
     assert.match(
       failed.stderr,

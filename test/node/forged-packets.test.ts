@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { type ChildProcess, spawn } from "node:child_process";
 import { once } from "node:events";
 import { after, before, test } from "node:test";
-import { advertsIn } from "../../core/diff/adverts";
+import { parseAdverts } from "../../core/diff/adverts";
 import { until } from "../../clients/poll";
 import { Traffic } from "../../operations/traffic/traffic";
 import { App } from "./harness/app";
@@ -86,7 +86,7 @@ async function adverts(hops: number): Promise<Buffer[]> {
   const source = (files: string, name: string): string =>
     new RegExp(`vrrp_instance ${name} [^]*?unicast_src_ip (\\S+)`).exec(files)![1]!;
   return ["EXTERN", "EXTERN6"].flatMap((name) => {
-    const said = advertsIn(files1)[name]!;
+    const said = parseAdverts(files1)[name]!;
     const [one, two] = [source(files1, name), source(files2, name)];
     return [
       advert(said, { to: macs[0]!, hops, source: two, destination: one }),
@@ -117,7 +117,7 @@ async function failed(during: () => Promise<void>): Promise<string[]> {
     { perSecond: 50, timeout: 30_000, via: (...command) => client.inside(...command) },
   );
   const steady = (): Promise<boolean> =>
-    until("steady traffic", () => Promise.resolve(running.steady(50)), Boolean, { seconds: 60 });
+    until("steady traffic", () => Promise.resolve(running.isSteady(50)), Boolean, { seconds: 60 });
   let before = 0;
   try {
     await steady();

@@ -2,9 +2,9 @@ import assert from "node:assert/strict";
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { after, before, test } from "node:test";
-import { run } from "../../clients/exec";
+import { execOrThrow } from "../../clients/exec";
 import { until } from "../../clients/poll";
-import type { Attempt } from "../../operations/traffic/gap";
+import type { RequestAttempt } from "../../operations/traffic/gap";
 import { Traffic } from "../../operations/traffic/traffic";
 import { App } from "./harness/app";
 import { behind, connected, keptAlive, talk } from "./harness/handovers";
@@ -41,7 +41,7 @@ const PER_SECOND = 100;
 /** Plain requests for each encrypted one, which costs client and haproxy 14 ms of a processor: at one for one a busy host falls behind. */
 const PLAIN = 4;
 
-async function withTraffic(during: (running: Traffic) => Promise<void>): Promise<Attempt[]> {
+async function withTraffic(during: (running: Traffic) => Promise<void>): Promise<RequestAttempt[]> {
   const https = { caFile, servername: "www" };
   const targets = HOSTS.flatMap((host) => [
     ...Array.from({ length: PLAIN }, () => ({ url: `http://${host}/`, contains: "served" })),
@@ -63,10 +63,10 @@ async function withTraffic(during: (running: Traffic) => Promise<void>): Promise
 }
 
 async function steady(running: Traffic): Promise<void> {
-  await until("steady traffic", () => Promise.resolve(running.steady(20)), Boolean, { seconds: 60 });
+  await until("steady traffic", () => Promise.resolve(running.isSteady(20)), Boolean, { seconds: 60 });
 }
 
-function failures(attempts: readonly Attempt[]): string[] {
+function failures(attempts: readonly RequestAttempt[]): string[] {
   const failed = attempts.filter(({ ok }) => !ok);
   return failed.map(({ url, at, error }) => `${url} ${Math.round(at - attempts[0]!.at)} ms: ${error ?? ""}`);
 }
@@ -165,7 +165,7 @@ async function arriveAtTheOldMaster(old: Machine, master: Machine): Promise<void
   const mac = (await old.output("cat /sys/class/net/eth0/address")).trim();
   const neighbour = async (verb: string, ...how: string[]): Promise<void> => {
     for (const address of VIPS.slice(0, 2))
-      await run(...client.inside("ip", "neigh", verb, address, "dev", "eth0", ...how));
+      await execOrThrow(...client.inside("ip", "neigh", verb, address, "dev", "eth0", ...how));
   };
   await neighbour("replace", "lladdr", mac, "nud", "permanent");
   try {

@@ -2,11 +2,11 @@ import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { after, before, describe, test } from "node:test";
-import type { Newcomer } from "../../components/machines/replaceFirstHostKey";
+import type { HostKeyReplacement } from "../../components/machines/replaceFirstHostKey";
 import { exec } from "../../clients/exec";
 import { ROOT } from "../../clients/lab/paths";
 import { DerivedSecrets } from "../../core/secrets/derive";
-import { fingerprint } from "../../core/secrets/openssh";
+import { sshFingerprint } from "../../core/secrets/openssh";
 import type { Machine } from "./harness/machine";
 import { Site } from "./harness/site";
 
@@ -114,12 +114,12 @@ describe("a server's host key", () => {
     const shown = () => machine.output(`ssh-keyscan ${HOST} 2>/dev/null | ssh-keygen -lf - | cut -d ' ' -f 2`);
 
     /** In the machine's network, which nobody else reaches. @returns why not */
-    async function give(version: number, seconds: number, changes: Partial<Newcomer> = {}): Promise<string> {
+    async function give(version: number, seconds: number, changes: Partial<HostKeyReplacement> = {}): Promise<string> {
       const own = key(version);
       const newcomer = {
         ssh: ssh(own.publicKey),
         own,
-        first: fingerprint(first.publicKey),
+        first: sshFingerprint(first.publicKey),
         script: SCRIPT,
         ...changes,
       };
@@ -144,7 +144,7 @@ describe("a server's host key", () => {
           await give(version, 30, { ssh: { ...ssh(key(version).publicKey), jump: ssh(first.publicKey) } }),
           "",
         );
-        assert.equal(await shown(), fingerprint(key(version).publicKey));
+        assert.equal(await shown(), sshFingerprint(key(version).publicKey));
         assert.equal(await give(version, 30, { script: "exit 1" }), "");
       });
 
@@ -152,12 +152,12 @@ describe("a server's host key", () => {
       await boot();
       const own = ssh(key(1).publicKey);
       for (const changes of [
-        { first: fingerprint(SECRETS.firstHostKey("app1", 2).publicKey) },
+        { first: sshFingerprint(SECRETS.firstHostKey("app1", 2).publicKey) },
         { ssh: { ...own, jump: own } },
       ])
         assert.match(await give(1, 0, changes), /127\.0\.0\.1: host key mismatch, the server presented SHA256:/);
       assert.match(await give(1, 0, { script: "echo no room >&2; exit 1" }), /last error: no room/);
-      assert.equal(await shown(), fingerprint(first.publicKey));
+      assert.equal(await shown(), sshFingerprint(first.publicKey));
     });
   });
 });

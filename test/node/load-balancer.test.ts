@@ -15,7 +15,7 @@ import {
 } from "./harness/load-balancers";
 import type { Machine } from "./harness/machine";
 import { until } from "../../clients/poll";
-import { type Scripts, selfExtracting, versionOf } from "../../core/render/scripts";
+import { type Scripts, renderScriptInstaller, computeScriptsVersion } from "../../core/render/scripts";
 import type { Result } from "./harness/shell";
 import { Site } from "./harness/site";
 
@@ -106,7 +106,10 @@ test("the same push again changes nothing", async () => {
 test("new scripts take their place under a keepalived that notices nothing, and those that fail here are refused", async () => {
   const scripts = readScripts("load-balancer");
   const bring = (what: Scripts): Promise<Result> =>
-    lb1.run(`sh -s load-balancer ${versionOf(what)}`, selfExtracting(what, "/opt/ha-cluster", "/var/lib/ha-cluster"));
+    lb1.run(
+      `sh -s load-balancer ${computeScriptsVersion(what)}`,
+      renderScriptInstaller(what, "/opt/ha-cluster", "/var/lib/ha-cluster"),
+    );
   const before = await footprint(lb1);
   const next = await bring({ ...scripts, "ask.sh": `${scripts["ask.sh"]!}# new\n` });
   assertDone(next);

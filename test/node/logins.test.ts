@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
 import { after, before, describe, test } from "node:test";
-import { bundle } from "../../core/render/bundle";
-import { loginFiles, SSHD_LIMITS } from "../../core/render/logins";
-import { updatesFiles } from "../../core/render/updates";
+import { bundleFiles } from "../../core/render/bundle";
+import { operatorKeyFiles, SSHD_LIMITS } from "../../core/render/logins";
+import { updateExclusionFiles } from "../../core/render/updates";
 import type { Machine } from "./harness/machine";
 import { Site } from "./harness/site";
 
@@ -33,7 +33,7 @@ describe("operators' own keys", () => {
     return machine.push(
       "app-server",
       "files",
-      bundle([...loginFiles({ sshUser: USER, authorizedKeys }), ...updatesFiles()]),
+      bundleFiles([...operatorKeyFiles({ sshUser: USER, authorizedKeys }), ...updateExclusionFiles()]),
     );
   };
 
@@ -75,7 +75,7 @@ describe("operators' own keys", () => {
   });
 
   test("the machine notes who has pushed what", async () => {
-    const text = bundle(updatesFiles().slice(1));
+    const text = bundleFiles(updateExclusionFiles().slice(1));
     const pushed = await machine.run("/opt/ha-cluster/push.sh app-server files ann@admin1:1a2b3c4d5e+", text);
     assert.equal(pushed.code, 0, pushed.text);
     const [last, before] = (await machine.output("cat /var/lib/ha-cluster/pushes")).split("\n").reverse();
@@ -123,7 +123,11 @@ describe("sshd's door", () => {
 
   test("was shut by 140 idle connections, and stays open to others", async () => {
     assert.ok(Number(await greeted()) < 40);
-    const { code, text } = await machine.push("app-server", "files", bundle([SSHD_LIMITS, ...updatesFiles()]));
+    const { code, text } = await machine.push(
+      "app-server",
+      "files",
+      bundleFiles([SSHD_LIMITS, ...updateExclusionFiles()]),
+    );
     assert.equal(code, 0, text);
     assert.equal(await greeted(), "40");
     const settings = await machine.output("/usr/sbin/sshd -T");
@@ -133,7 +137,7 @@ describe("sshd's door", () => {
 
   test("a setting that sshd doesn't know is refused before it is there", async () => {
     const unknown = { ...SSHD_LIMITS, text: SSHD_LIMITS.text.replace("MaxStartups", "MostStartups") };
-    const { code, text } = await machine.push("app-server", "files", bundle([unknown, ...updatesFiles()]));
+    const { code, text } = await machine.push("app-server", "files", bundleFiles([unknown, ...updateExclusionFiles()]));
     assert.equal(code, 1);
     assert.match(text, /refused, nothing was touched[^]*MostStartups/);
   });

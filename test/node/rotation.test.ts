@@ -3,9 +3,14 @@ import { spawn } from "node:child_process";
 import { after, before, test, type TestContext } from "node:test";
 import { setTimeout } from "node:timers/promises";
 import { until } from "../../clients/poll";
-import type { Drained } from "../../operations/rotation/rotationState";
-import { drain, type Hands, look, ready } from "../../operations/rotation/drain";
-import { answered, openAt, table } from "../../operations/rotation/messages";
+import type { DrainRecord } from "../../operations/rotation/rotationState";
+import {
+  drainServers,
+  type RotationActions,
+  queryRotationStates,
+  returnToRotation,
+} from "../../operations/rotation/drain";
+import { listReachableBalancers, countOpenConnections, formatRotationTable } from "../../operations/rotation/messages";
 import { App } from "./harness/app";
 import { edit } from "./harness/bundles";
 import { Client, assertDone, beginAt, certificate, secretsWith, vips } from "./harness/load-balancers";
@@ -23,7 +28,7 @@ let site: Site;
 let lb1: Machine, lb2: Machine;
 let client: Client;
 let app: App;
-let hands: Hands;
+let hands: RotationActions;
 const said: string[] = [];
 
 before(async () => {
@@ -54,13 +59,13 @@ after(() => {
   site.close();
 });
 
-function wish(server: string): Drained {
+function wish(server: string): DrainRecord {
   return { server, since: "2026-12-22T03:00:00Z", who: "ann@admin1", machine: "-" };
 }
 
 /** Of all three, for each load balancer. */
 async function statuses(): Promise<string[]> {
-  const seen = await look(hands);
+  const seen = await queryRotationStates(hands);
   return [...seen.values()].flatMap((rotation) =>
     [ONE, OTHER, THIRD].map((server) =>
       typeof rotation === "string" ? rotation : rotation.places.find((each) => each.server === server)!.status,
@@ -82,23 +87,25 @@ async function holdAtOne(context: TestContext): Promise<{ by: string; bodies: Pr
     bodies.push(client.get(`${URL}/held`, 300));
     const seen = await until(
       `${bodies.length} are held`,
-      async () => answered(await look(hands)),
+      async () => listReachableBalancers(await queryRotationStates(hands)),
       (all) => all.flatMap(([, { places }]) => places).reduce((sum, { open }) => sum + open, 0) === bodies.length,
     );
-    const by = seen.find(([, rotation]) => openAt(rotation, ONE) > 0)?.[0];
+    const by = seen.find(([, rotation]) => countOpenConnections(rotation, ONE) > 0)?.[0];
     if (by) return { by, bodies };
   }
-  assert.fail(`none of six went to ${ONE}:\n${table(await look(hands), [ONE, OTHER, THIRD])}`);
+  assert.fail(
+    `none of six went to ${ONE}:\n${formatRotationTable(await queryRotationStates(hands), [ONE, OTHER, THIRD])}`,
+  );
 }
 
 test("what is under way is waited for, and told of when the time is up", async (context) => {
   const { by, bodies } = await holdAtOne(context);
-  assert.match(table(await look(hands), [ONE]), /^dev-app-dc1-1 .*up, 1 open/m);
-  assert.equal(await drain([wish(ONE)], ONCE, hands), false);
+  assert.match(formatRotationTable(await queryRotationStates(hands), [ONE]), /^dev-app-dc1-1 .*up, 1 open/m);
+  assert.equal(await drainServers([wish(ONE)], ONCE, hands), false);
   assert.match(said.join("\n"), new RegExp(`^dev-app-dc1-1: open connections: 1 through ${by}$`, "m"));
   await (by === "lb1" ? lb1 : lb2).output("systemctl reload haproxy");
-  assert.equal(await drain([wish(ONE)], ONCE, hands), false, "the process from before the reload still has it");
-  const waits = drain([wish(ONE)], { ...ONCE, seconds: 30 }, hands);
+  assert.equal(await drainServers([wish(ONE)], ONCE, hands), false, "the process from before the reload still has it");
+  const waits = drainServers([wish(ONE)], { ...ONCE, seconds: 30 }, hands);
   assert.equal(await client.get(`${URL}/release`), "released");
   assert.equal(await waits, true, said.join("\n"));
   for (const body of await Promise.all(bodies)) assert.match(body, /\nend\n$/);
@@ -148,12 +155,12 @@ for (const [what, change] of [
   });
 
 test("the last ones stay, and who is ready is so after a restart, too", async () => {
-  assert.equal(await drain([wish(OTHER), wish(THIRD)], ONCE, hands), false);
+  assert.equal(await drainServers([wish(OTHER), wish(THIRD)], ONCE, hands), false);
   assert.match(said.at(-2)!, /^lb1: no other server is up for web$/m);
-  assert.equal(await drain([wish(THIRD)], ONCE, hands), true, said.join("\n"));
+  assert.equal(await drainServers([wish(THIRD)], ONCE, hands), true, said.join("\n"));
   const { code, stderr } = await lb1.run(`/opt/ha-cluster/rotation.sh drain ${OTHER} now ann -`);
   assert.deepEqual([code, stderr], [3, "no other server is up for web\n"]);
-  assert.equal(await ready([ONE, THIRD], 30, hands), true, said.join("\n"));
+  assert.equal(await returnToRotation([ONE, THIRD], 30, hands), true, said.join("\n"));
   const up = "UP,UP,UP,UP,UP,UP";
   assert.equal((await statuses()).join(), up);
   await lb1.output("systemctl restart haproxy");
@@ -197,7 +204,7 @@ test("sessions of a database end, so that nobody writes beside those on the next
       "timeout 20 perl -MIO::Socket::INET -e '$| = 1; $s = IO::Socket::INET->new(\"198.51.100.200:3306\"); print while sysread($s, $_, 99)'";
     const master = (await vips(lb1, RENDERED_VIPS)).length > 0 ? lb1 : lb2;
     const places = (server: string) => async () =>
-      [...(await look(hands)).values()].every(
+      [...(await queryRotationStates(hands)).values()].every(
         (seen) =>
           typeof seen !== "string" && seen.places.some((each) => each.server === server && /^UP/.test(each.status)),
       );
@@ -205,19 +212,19 @@ test("sessions of a database end, so that nobody writes beside those on the next
     const session = master.run(connect);
     await until(
       "a session",
-      () => look(hands),
-      (seen) => /up, 1 open/.test(table(seen, [FIRST])),
+      () => queryRotationStates(hands),
+      (seen) => /up, 1 open/.test(formatRotationTable(seen, [FIRST])),
     );
-    assert.equal(await drain([wish(FIRST)], { ...ONCE, seconds: 10 }, hands), true, said.join("\n"));
+    assert.equal(await drainServers([wish(FIRST)], { ...ONCE, seconds: 10 }, hands), true, said.join("\n"));
     assert.deepEqual((await session).stdout, DATABASES[0]);
     const next = master.run(connect);
     await until(
       "a session at the next one",
-      () => look(hands),
-      (seen) => /up, 1 open/.test(table(seen, [NEXT])),
+      () => queryRotationStates(hands),
+      (seen) => /up, 1 open/.test(formatRotationTable(seen, [NEXT])),
     );
-    assert.equal(await ready([FIRST], 10, hands), true);
-    assert.equal(await drain([wish(NEXT)], { ...ONCE, seconds: 10 }, hands), true, said.join("\n"));
+    assert.equal(await returnToRotation([FIRST], 10, hands), true);
+    assert.equal(await drainServers([wish(NEXT)], { ...ONCE, seconds: 10 }, hands), true, said.join("\n"));
     assert.equal((await next).stdout, DATABASES[1]);
   } finally {
     database.stdin.end();

@@ -2,11 +2,11 @@ import assert from "node:assert/strict";
 import { totalmem } from "node:os";
 import { dirname } from "node:path";
 import { after, before, describe, test } from "node:test";
-import { AGENT } from "../../core/tiers/app/agent";
+import { AGENT_DAEMON } from "../../core/tiers/app/agent";
 import { readNodeFiles } from "../../core/scripts/readNodeFiles";
 import { until } from "../../clients/poll";
-import { plan, type PlannedAppServer } from "../../core/plan/plan";
-import { bundle } from "../../core/render/bundle";
+import { createPlan, type PlannedAppServer } from "../../core/plan/plan";
+import { bundleFiles } from "../../core/render/bundle";
 import { appServerFiles, appServerSecretFiles } from "../../core/render/files";
 import { DATABASE_PASSWORD_FILE } from "../../core/render/app/environment";
 import { RUNTIMES } from "../../core/tiers/app/runtimes";
@@ -65,7 +65,7 @@ function tryRuntime(runtime: string, index: number, deep: boolean): void {
     );
     // The tests' network is smaller than a stack file may have.
     spec.internal = { ...spec.internal, cidr: "198.51.100.192/26", builtAs: "198.51.100.192/26" };
-    const planned = plan(spec);
+    const planned = createPlan(spec);
     const node: PlannedAppServer = { ...planned.appServers[0]!, internal: `198.51.100.${220 + index}`, neighbours: [] };
     // What load balancers ask it for goes by its address.
     for (const { servers } of planned.loadBalancers[0]!.haproxy.backends)
@@ -74,7 +74,11 @@ function tryRuntime(runtime: string, index: number, deep: boolean): void {
     let app: Machine;
 
     const push = (capacity = node.capacity): Promise<Result> =>
-      app.push("app-server", "files", bundle(appServerFiles(planned, { ...node, capacity }, readNodeFiles().samples)));
+      app.push(
+        "app-server",
+        "files",
+        bundleFiles(appServerFiles(planned, { ...node, capacity }, readNodeFiles().samples)),
+      );
     const ask = (path: string, options = ""): Promise<string> =>
       database.output(
         `curl -s --interface ${BALANCER} --max-time 20 -w ' %{http_code}' -H 'X-Real-IP: ${CLIENT}' ${options} ${url}${path}`,
@@ -94,7 +98,7 @@ function tryRuntime(runtime: string, index: number, deep: boolean): void {
     before(async () => {
       app = await bootApp(site, `app-${runtime}`, node);
       assertDone(
-        await app.push("app-server", "secrets", bundle(appServerSecretFiles({ password: PASSWORD }, { TOKEN }))),
+        await app.push("app-server", "secrets", bundleFiles(appServerSecretFiles({ password: PASSWORD }, { TOKEN }))),
       );
       await letServeSample(app);
       assertDone(await push());
@@ -140,10 +144,10 @@ function tryRuntime(runtime: string, index: number, deep: boolean): void {
         const told = async (password: string, as: PlannedAppServer): Promise<string> => {
           await database.output(`mariadb -e "ALTER USER app@'%' IDENTIFIED BY '${password}'; KILL USER app"`);
           return assertDone(
-            await app.push("app-server", "secrets", bundle(appServerSecretFiles({ password }, { TOKEN }, as))),
+            await app.push("app-server", "secrets", bundleFiles(appServerSecretFiles({ password }, { TOKEN }, as))),
           ).stdout;
         };
-        const files = bundle(appServerFiles(planned, reading, readNodeFiles().samples));
+        const files = bundleFiles(appServerFiles(planned, reading, readNodeFiles().samples));
         const main = (): Promise<string> => app.output("systemctl show -p MainPID --value app");
         await told(PASSWORD, reading);
         assertDone(await app.push("app-server", "files", files));
@@ -187,7 +191,7 @@ function tryRuntime(runtime: string, index: number, deep: boolean): void {
         )!;
         assert.ok(Number(exposure[1]) <= 5, `${unit}: ${exposure[1]!}`);
         t.diagnostic(`${unit}: exposure ${exposure[1]!}`);
-        if (unit === AGENT.unit) continue; // it runs nothing of the customer's
+        if (unit === AGENT_DAEMON.unit) continue; // it runs nothing of the customer's
         const [most, pid] = await Promise.all(
           ["MemoryMax", "MainPID"].map((name) => app.output(`systemctl show -p ${name} --value ${unit}`)),
         );

@@ -2,20 +2,20 @@ import assert from "node:assert/strict";
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { after, before, describe, test } from "node:test";
-import type { Resource } from "../../core/diff/deployed";
+import type { StateResource } from "../../core/diff/deployed";
 import { Fleet } from "../../clients/ssh/fleet";
 import { until } from "../../clients/poll";
 import type { Stack } from "../../clients/pulumi/stack";
-import { plan } from "../../core/plan/plan";
-import type { Deployment } from "../../operations/recover/state";
-import { askForVersions } from "../../operations/recover/secretVersions";
+import { createPlan } from "../../core/plan/plan";
+import type { ExportedDeployment } from "../../operations/recover/state";
+import { probeSecretVersions } from "../../operations/recover/secretVersions";
 import { DerivedSecrets } from "../../core/secrets/derive";
 import { temporaryFolder } from "../support/folder";
 import { dualStack, specOf } from "../support/specs";
 import { stateOf } from "../support/state";
 import type { Machine } from "./harness/machine";
 import { Site } from "./harness/site";
-import { deployed } from "../../core/diff/parseState";
+import { parseDeployedState } from "../../core/diff/parseState";
 
 const ADDRESS = "198.51.100.222";
 const ROOT = "of-the-tests-9xQ7-32-long-Lm4P-fGh2";
@@ -52,21 +52,21 @@ describe("what a machine is asked by SSH before anything is changed", () => {
     const raw = dualStack({ rootSecret: ROOT, secretVersions: { sshKey: 2 } });
     const connection = { host: ADDRESS, user: "debian", hostKey, privateKey: secrets.clientKey(1).privateKey };
     const cluster = { urn: "urn:pulumi:dev::ha-cluster::x::cluster", type: "ha-cluster:index:Cluster" };
-    const deployment: Deployment = {
-      resources: [cluster, ...stateOf(plan(specOf(dualStack())))].map((each: Resource) =>
+    const deployment: ExportedDeployment = {
+      resources: [cluster, ...stateOf(createPlan(specOf(dualStack())))].map((each: StateResource) =>
         each.urn.endsWith("::lb-dc1-config") ? { ...each, inputs: { ...each.inputs, connection } } : { ...each },
       ),
     };
     const stack = { options: { name: "dev" }, config: () => Promise.resolve(raw) } as unknown as Stack;
     const said: string[] = [];
-    const asked = await askForVersions(stack, deployment, (line) => said.push(line));
+    const asked = await probeSecretVersions(stack, deployment, (line) => said.push(line));
     assert.match(said.join("\n"), /^Secrets were rotated .* The servers have SSH key version 2, /);
-    const { servers, rollout } = deployed(asked.deployment!.resources!);
+    const { servers, rollout } = parseDeployedState(asked.deployment!.resources!);
     assert.equal(servers.find(({ id }) => id === "lb-dc1")!.user, "debian/2");
     assert.deepEqual(rollout.versions?.sshKey, [2]);
 
     await machine.output("mv ~debian/.ssh/authorized_keys ~debian/.ssh/away");
-    const out = await askForVersions(stack, deployment, (line) => said.push(line));
+    const out = await probeSecretVersions(stack, deployment, (line) => said.push(line));
     assert.deepEqual(out, { lockedOut: true });
     assert.match(
       said.at(-1)!,
@@ -78,11 +78,11 @@ describe("what a machine is asked by SSH before anything is changed", () => {
   test("whether it takes files", async () => {
     const ways = { ssh: { lb1: `ssh debian@${ADDRESS}` }, sshKnownHosts: [`${ADDRESS} ${hostKey}`] };
     const outputs = { ...ways, sshPrivateKey: secrets.clientKey(2).privateKey };
-    const fleet = Fleet.of({ ...outputs, urls: [], vips: {}, servers: {}, listeners: {} });
+    const fleet = Fleet.fromOutputs({ ...outputs, urls: [], vips: {}, servers: {}, listeners: {} });
     try {
-      assert.equal(await fleet.refusesFiles("lb1"), false);
+      assert.equal(await fleet.refusesSftp("lb1"), false);
       await machine.output("sed -i '/^Subsystem/d' /etc/ssh/sshd_config && systemctl reload ssh");
-      await until("sshd to have read it", () => fleet.refusesFiles("lb1"), Boolean);
+      await until("sshd to have read it", () => fleet.refusesSftp("lb1"), Boolean);
     } finally {
       await fleet.close();
     }

@@ -1,11 +1,11 @@
 import assert from "node:assert/strict";
 import { join } from "node:path";
 import { after, before, test } from "node:test";
-import { readToRun } from "../../core/scripts/readNodeFiles";
+import { readScript } from "../../core/scripts/readNodeFiles";
 import { ROOT } from "../../clients/lab/paths";
 import { findLostRules } from "../../program/hosts/takeover/checkTakeover";
 import { type HostConfig, parseHostConfig } from "../../program/hosts/takeover/hostConfig";
-import { renderAdoption } from "../../core/render/existing";
+import { renderTakeoverSettings } from "../../core/render/existing";
 import { renderHaproxy } from "../../core/render/haproxy";
 import { renderKeepalived } from "../../core/render/keepalived";
 import { Hosts, hostsPlan } from "./harness/hosts";
@@ -21,7 +21,7 @@ let site: Site;
 let machine: Machine;
 
 async function readConfig(): Promise<HostConfig> {
-  const script = readToRun(join(ROOT, "core", "scripts", "preflight", "load-balancer-config.sh"));
+  const script = readScript(join(ROOT, "core", "scripts", "preflight", "load-balancer-config.sh"));
   const { code, stdout, stderr } = await machine.run("sh", script);
   assert.deepEqual([code, stderr], [0, ""]);
   return parseHostConfig(stdout)!;
@@ -74,7 +74,7 @@ test("keepalived's includes and the -f options of haproxy.service are followed",
 });
 
 test("after an interrupted run, the operator's files are checked and the generated ones are not", async () => {
-  const adopted = await machine.run("/opt/ha-cluster/adopt.sh", renderAdoption(PLAN, NODE));
+  const adopted = await machine.run("/opt/ha-cluster/adopt.sh", renderTakeoverSettings(PLAN, NODE));
   assert.equal(adopted.code, 0, adopted.text);
   const expected = await lost();
   await machine.output(`printf '\\n bind :9003\\n' >>${HAPROXY}`);

@@ -21,7 +21,7 @@ export const WITNESS = 2;
 export function witnessCases(engine: string, make: (site: Site) => RenderedDatabases) {
   let site: Site;
   let cluster: RenderedDatabases;
-  const { services, witness, without } = engineOf({ engine });
+  const { services, witness, quorumRecovery: without } = engineOf({ engine });
   const faults = faultsOf(() => cluster, services.join(" "));
   const { on, powerOff, powerOn, cut, uncut, common, lostBy, losesNothing } = faults;
   const keepsWrites = async (t: TestContext, happens: Parameters<typeof lostWrites>[3]): Promise<void> => {

@@ -6,7 +6,7 @@ import { after, before, describe, test } from "node:test";
 import { parse } from "yaml";
 import type { ClusterConfig, ClusterOutputs, createCluster } from "../../api";
 import runCheckoutProgram from "../../index";
-import { exec, run } from "../../clients/exec";
+import { exec, execOrThrow } from "../../clients/exec";
 import { PACKAGE_ROOT } from "../../clients/project";
 import { Stack } from "../../clients/pulumi/stack";
 import { BOOKWORM, cloud, images, TRIXIE } from "../support/mockCloud";
@@ -39,7 +39,7 @@ describe("the package, installed from the `npm pack` tarball", () => {
   }
 
   async function readConfig(): Promise<Record<string, unknown>> {
-    const json = await run("pulumi", ["config", "--json", "--show-secrets"], { cwd: project, env });
+    const json = await execOrThrow("pulumi", ["config", "--json", "--show-secrets"], { cwd: project, env });
     const entries = Object.entries(JSON.parse(json) as Record<string, { value: string; objectValue?: unknown }>);
     return Object.fromEntries(
       entries.flatMap(([key, { value, objectValue }]) =>
@@ -62,7 +62,7 @@ describe("the package, installed from the `npm pack` tarball", () => {
     const names = readdirSync(join(installed, "dist", "cli", "commands")).filter((file) => file.endsWith(".js"));
     assert.ok(names.length > 10);
     const script = names.map((name) => `require("./dist/cli/commands/${name}");`).join("");
-    await run(process.execPath, ["-e", script], { cwd: installed });
+    await execOrThrow(process.execPath, ["-e", script], { cwd: installed });
     assert.match(await succeed("--version"), /^\d+\.\d+\.\d+\n$/);
   });
 
@@ -107,7 +107,7 @@ describe("the package, installed from the `npm pack` tarball", () => {
 
     const { cwd, variables, stderr, code } = await init("copy", "lab");
     assert.equal(code, 0, stderr);
-    const get = (key: string) => run("pulumi", ["config", "get", "--path", key], { cwd, env: variables });
+    const get = (key: string) => execOrThrow("pulumi", ["config", "get", "--path", key], { cwd, env: variables });
     assert.match(await get("certificates.www.privateKey"), /PRIVATE KEY/);
     assert.match(await get("rootSecret"), /^v2\./);
 
@@ -154,7 +154,7 @@ describe("the package, installed from the `npm pack` tarball", () => {
   });
 
   test("the package has every server script and sample of the checkout", async () => {
-    const tracked = (await run("git", ["ls-files"], { cwd: PACKAGE_ROOT })).split("\n");
+    const tracked = (await execOrThrow("git", ["ls-files"], { cwd: PACKAGE_ROOT })).split("\n");
     const scripts = tracked.filter((path) => /\/(keepalived|push|sample|visitors|probes)\//.test(path));
     const shipped = scripts.filter((path) => !/^(test|bench)\//.test(path));
     assert.ok(shipped.length > 30);

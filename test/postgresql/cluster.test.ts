@@ -1,12 +1,12 @@
 import assert from "node:assert/strict";
 import { randomBytes } from "node:crypto";
 import { after, before, describe, test } from "node:test";
-import { utc } from "../../operations/backup/list";
-import { fromClient } from "../../harness/http";
+import { formatUtc } from "../../operations/backup/list";
+import { requestFromClient } from "../../harness/http";
 import { applicationIn, loseWritersDatacenter } from "../lab/application";
-import { localRepository } from "../../harness/packages";
+import { localRepositoryScript } from "../../harness/packages";
 import { Fleet } from "../../clients/ssh/fleet";
-import { healthOf } from "../../operations/measure/health";
+import { checkClusterHealth } from "../../operations/measure/health";
 import { until } from "../../clients/poll";
 import { upInSecret } from "../lab/storeAccess";
 import { drillWriter } from "../lab/runDrill";
@@ -29,7 +29,7 @@ describe("a cluster with PostgreSQL", () => {
   const asApplication = applicationIn("dc1");
   const does = async (name: string, ...words: string[]) => done(name, await opened(), ...words);
   const row = async (token: string, method = "GET") =>
-    (await fromClient(lab, cluster.url("ipv4", `/rows/${token}`), { method })).status;
+    (await requestFromClient(lab, cluster.url("ipv4", `/rows/${token}`), { method })).status;
   const kept = async () => assert.equal(await row("first"), 200);
 
   before(() => removeLeftovers());
@@ -40,11 +40,11 @@ describe("a cluster with PostgreSQL", () => {
 
   test("is built by one run; verify and drill find all well", async (t) => {
     await upInSecret(await opened(), async () => [await asApplication("echo $DATABASE_PASSWORD")]);
-    await cluster.rowAcrossDatacenters("first");
+    await cluster.writeAndReadAcrossDatacenters("first");
     await clean();
     const fleet = await Fleet.open(await opened());
     t.after(() => fleet.close());
-    assert.deepEqual((await healthOf(fleet, [{ address: INTERNAL_VIP, kind: "internal" }])).problems, []);
+    assert.deepEqual((await checkClusterHealth(fleet, [{ address: INTERNAL_VIP, kind: "internal" }])).problems, []);
     await up("--expect-no-changes");
   });
 
@@ -58,7 +58,7 @@ describe("a cluster with PostgreSQL", () => {
     await unnoticed(t, () => up(), { path: "/" });
     const psql = `PGPASSWORD=${password!} psql -Xw -h $DATABASE_HOST -U ${user!} app -c '' 2>&1 || :`;
     assert.match(await asApplication(psql), /authentication failed/);
-    assert.ok(!(await (await opened()).must(["stack", "export", "--stack", "test"])).includes(password!));
+    assert.ok(!(await (await opened()).runOrThrow(["stack", "export", "--stack", "test"])).includes(password!));
   });
 
   test("its founder, which writes, is made anew, and no write is lost", async (t) => {
@@ -67,9 +67,9 @@ describe("a cluster with PostgreSQL", () => {
   });
 
   test("a daemon that somebody stopped is found and mended", async () => {
-    await lab.on("test-db-dc3", "systemctl stop patroni");
+    await lab.sshOrThrow("test-db-dc3", "systemctl stop patroni");
     const fleet = await Fleet.open(await opened());
-    const { problems } = await healthOf(fleet, [{ address: INTERNAL_VIP, kind: "internal" }]).finally(() =>
+    const { problems } = await checkClusterHealth(fleet, [{ address: INTERNAL_VIP, kind: "internal" }]).finally(() =>
       fleet.close(),
     );
     assert.match(problems.join(), /test-db-dc3 is not a healthy cluster member/);
@@ -79,7 +79,7 @@ describe("a cluster with PostgreSQL", () => {
   });
 
   test("all databases reboot in turn, and no write is lost", async (t) => {
-    for (const name of cluster.databases) await lab.on(name, localRepository([]));
+    for (const name of cluster.databases) await lab.sshOrThrow(name, localRepositoryScript([]));
     const patch = () => does("patch", "--reboot", "always", "--yes", "--only", "db-dc1", "db-dc2", "db-dc3");
     assert.equal(await lostWrites(t, "postgresql", asApplication, patch), 0);
     await clean();
@@ -94,7 +94,7 @@ describe("a cluster with PostgreSQL", () => {
     const password = randomBytes(24).toString("base64");
     const where = ["--stack", "test", "--config-file", stack.options.configFile!];
     for (const [key, input] of Object.entries({ privateKey, password }))
-      await stack.must(["config", "set", "--secret", "--path", `ha-cluster:backup.${key}`, ...where], { input });
+      await stack.runOrThrow(["config", "set", "--secret", "--path", `ha-cluster:backup.${key}`, ...where], { input });
     await unnoticed(t, () => upInSecret(stack, () => Promise.resolve([password, privateKey.split("\n")[3]!])));
 
     const found = (token: string) =>
@@ -105,7 +105,7 @@ describe("a cluster with PostgreSQL", () => {
       );
     const [, id] = /^backup (\w{8}): taken/m.exec(await done("backup", stack, "now"))!;
     assert.equal(await row("after-the-backup", "PUT"), 201);
-    const at = utc(new Date((await moment()) * 1000));
+    const at = formatUtc(new Date((await moment()) * 1000));
     assert.equal(await row("a-mistake", "PUT"), 201);
     assert.match(await done("backup", stack, "check"), /restored into a scratch instance/);
     t.diagnostic(await done("restore", stack, "--at", at, "--yes"));

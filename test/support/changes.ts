@@ -1,16 +1,16 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { computeChange } from "../../core/diff/change";
-import type { Pending, Resource } from "../../core/diff/deployed";
+import type { PendingOperation, StateResource } from "../../core/diff/deployed";
 import { deployedLayout } from "../../core/diff/deployedLayout";
 import { checkDiff } from "../../core/diff/checkDiff";
 import { withSecretVersions } from "../../core/diff/rootSecret";
 import { validate } from "../../core/config/validate";
 import { formatProblems, type Problem } from "../../core/config/problems";
-import { plan } from "../../core/plan/plan";
+import { createPlan } from "../../core/plan/plan";
 import { dualStack, type Raw, specOf } from "./specs";
 import { stateOf } from "./state";
-import { deployed } from "../../core/diff/parseState";
+import { parseDeployedState } from "../../core/diff/parseState";
 
 export const SECRETS = { root: "fGh2-of-the-tests-9xQ7-32-long-Lm4P", certificateKeys: {} };
 /** The same with all that a cluster may need, on machines of either source. */
@@ -27,15 +27,15 @@ export interface Case {
   now: Raw;
   stack?: string;
   before?: Raw;
-  state?: (resources: Resource[]) => Resource[];
+  state?: (resources: StateResource[]) => StateResource[];
   /** What a killed run had begun, of what stood before. */
-  pending?: (resources: Resource[]) => Pending[];
+  pending?: (resources: StateResource[]) => PendingOperation[];
 }
 
 /** Somebody deleted it, and the state was refreshed. */
 export const withoutPort =
   (name: string) =>
-  (all: Resource[]): Resource[] =>
+  (all: StateResource[]): StateResource[] =>
     all.filter(({ urn }) => !urn.endsWith(`Port::${name}`));
 
 export function found({
@@ -45,11 +45,11 @@ export function found({
   state = (all) => all,
   pending = () => [],
 }: Case): Problem[] {
-  const built = stateOf(plan(specOf(before)));
-  const standing = deployed(state(built), pending(built));
+  const built = stateOf(createPlan(specOf(before)));
+  const standing = parseDeployedState(state(built), pending(built));
   const { spec, problems } = validate(now, stack, deployedLayout(standing));
   if (!spec) throw new Error(formatProblems(problems, "test"));
-  const planned = withSecretVersions(plan(spec), SECRETS, standing);
+  const planned = withSecretVersions(createPlan(spec), SECRETS, standing);
   const intent = { mayDelete: spec.mayDelete, mayReplace: spec.mayReplace, mayRepair: [] };
   return checkDiff(planned, intent, SECRETS, standing, computeChange(planned, standing, intent));
 }

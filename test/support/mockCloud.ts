@@ -1,13 +1,13 @@
 import assert from "node:assert/strict";
 import * as pulumi from "@pulumi/pulumi";
 import { computeChange, matchServers } from "../../core/diff/change";
-import { type Resource, vipPort } from "../../core/diff/deployed";
+import { type StateResource, vipPortName } from "../../core/diff/deployed";
 import type { Problem } from "../../core/config/problems";
-import { plan } from "../../core/plan/plan";
+import { createPlan } from "../../core/plan/plan";
 import type { CloudSession } from "../../clients/openstack/session";
 import { dualStack, specOf } from "./specs";
 import { stateOf } from "./state";
-import { deployed } from "../../core/diff/parseState";
+import { parseDeployedState } from "../../core/diff/parseState";
 
 /*
  * A cloud that answers what is asked of it before anything is made, and what is said of its answers. The lab shows that a real one answers so
@@ -126,14 +126,14 @@ export const mocked = (): Promise<void> =>
 /** All that is said against a change of the cluster that a stack file made. */
 export async function said(
   changes: Parameters<typeof dualStack>[0],
-  state: Resource[] = standing(),
+  state: StateResource[] = standing(),
   open = (): Promise<CloudSession> => Promise.resolve(session),
   mayRepair: string[] = [],
 ): Promise<Problem[]> {
   const { queryImagesAndZones, checkCloudResources } = await import("../../program/checks/cloudResources");
   const spec = specOf(dualStack(changes));
-  const planned = plan(spec);
-  const now = deployed(state);
+  const planned = createPlan(spec);
+  const now = parseDeployedState(state);
   const intent = { mayDelete: [], mayReplace: spec.mayReplace, mayRepair };
   const { cloud: answers, problems } = await queryImagesAndZones(planned, matchServers(planned, now), intent);
   return [
@@ -142,8 +142,8 @@ export async function said(
   ];
 }
 
-export function standing(): Resource[] {
-  return stateOf(plan(specOf(dualStack())));
+export function standing(): StateResource[] {
+  return stateOf(createPlan(specOf(dualStack())));
 }
 
 /** Each image has what these properties say. */
@@ -157,10 +157,10 @@ export function images(debian12: Image["properties"], next: Image["properties"])
 export const paths = (problems: Problem[]): string[] => problems.map(({ path }) => path);
 
 /** The port that holds a VIP. */
-export function reservation(address: string): Resource {
+export function reservation(address: string): StateResource {
   const type = "openstack:networking/port:Port";
   return {
-    urn: `urn:pulumi:dev::ha-cluster::x$${type}::${vipPort(address)}`,
+    urn: `urn:pulumi:dev::ha-cluster::x$${type}::${vipPortName(address)}`,
     type,
     outputs: { networkId: "id-of-external" },
   };

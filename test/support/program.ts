@@ -7,7 +7,7 @@ import { join } from "node:path";
 import { text } from "node:stream/consumers";
 import { mock } from "node:test";
 import * as pulumi from "@pulumi/pulumi";
-import type { Pending, Resource } from "../../core/diff/deployed";
+import type { PendingOperation, StateResource } from "../../core/diff/deployed";
 import { answerInvoke, session } from "./mockCloud";
 import { temporaryFolder } from "./folder";
 import type { Raw } from "./specs";
@@ -15,8 +15,8 @@ import type { Raw } from "./specs";
 export interface Scenario {
   config: Raw;
   isPreview?: boolean;
-  state?: Resource[];
-  pending?: Pending[];
+  state?: StateResource[];
+  pending?: PendingOperation[];
   env?: Record<string, string>;
   /** Files in the project folder, by name. */
   files?: Record<string, string>;

@@ -1,20 +1,24 @@
-import { type Change, computeChange, type Cloud, everyServer, UNASKED } from "../../core/diff/change";
-import type { Resource } from "../../core/diff/deployed";
+import { type Change, computeChange, type CloudFacts, managedServers, NO_CLOUD_FACTS } from "../../core/diff/change";
+import type { StateResource } from "../../core/diff/deployed";
 import { checkDiff } from "../../core/diff/checkDiff";
-import { plan } from "../../core/plan/plan";
+import { createPlan } from "../../core/plan/plan";
 import { SECRETS } from "./changes";
 import { dualStack, type Raw, specOf } from "./specs";
 import { stateOf } from "./state";
-import { deployed } from "../../core/diff/parseState";
+import { parseDeployedState } from "../../core/diff/parseState";
 
 /** Of the plain dual stack: who there is. */
-export const ALL = everyServer(plan(specOf(dualStack()))).map(({ id }) => id);
+export const ALL = managedServers(createPlan(specOf(dualStack()))).map(({ id }) => id);
 
 /** What is to happen to it with this file, and what is refused. */
-export function look(now: Raw, cloud: Cloud = UNASKED, state: (all: Resource[]) => Resource[] = (all) => all) {
-  const standing = deployed(state(stateOf(plan(specOf(dualStack())))));
+export function look(
+  now: Raw,
+  cloud: CloudFacts = NO_CLOUD_FACTS,
+  state: (all: StateResource[]) => StateResource[] = (all) => all,
+) {
+  const standing = parseDeployedState(state(stateOf(createPlan(specOf(dualStack())))));
   const spec = specOf(now);
-  const planned = plan(spec);
+  const planned = createPlan(spec);
   const intent = { mayDelete: [], mayReplace: spec.mayReplace, mayRepair: [] };
   const change = computeChange(planned, standing, intent, cloud);
   return { planned, standing, change, problems: checkDiff(planned, intent, SECRETS, standing, change, cloud) };

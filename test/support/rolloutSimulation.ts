@@ -1,21 +1,21 @@
 import assert from "node:assert/strict";
 import { hash } from "node:crypto";
-import { type Change, computeChange, NOTHING_MEANT } from "../../core/diff/change";
-import type { Deployed, Resource } from "../../core/diff/deployed";
-import { requestsIn } from "../../core/diff/capacity";
-import { COMMAND } from "../../core/diff/commands";
+import { type Change, computeChange, NO_INTENT } from "../../core/diff/change";
+import type { Deployed, StateResource } from "../../core/diff/deployed";
+import { parseRequestCapacities } from "../../core/diff/capacity";
+import { COMMAND_TYPE } from "../../core/diff/commands";
 import { renderBundles } from "../../core/diff/files";
-import { changesAddresses, filesBetween } from "../../core/diff/transitions";
+import { changesAddresses, renderTransitionFiles } from "../../core/diff/transitions";
 import { createRolloutRecord, type RolloutRecord } from "../../core/diff/rollout";
 import { checkDiff } from "../../core/diff/checkDiff";
 import type { Plan, PlannedLoadBalancer } from "../../core/plan/plan";
-import { bundle } from "../../core/render/bundle";
-import { FREE, SENDERS } from "../../core/tiers/app/capacity";
+import { bundleFiles } from "../../core/render/bundle";
+import { HEALTH_CHECK_SLOTS, CONCURRENT_BALANCERS } from "../../core/tiers/app/capacity";
 import { SECRETS } from "./changes";
 import { BUILT, renderedFor, scriptsOf, type Setting } from "./setting";
 import { stateOf } from "./state";
 import { SAMPLES } from "./samples";
-import { deployed } from "../../core/diff/parseState";
+import { parseDeployedState } from "../../core/diff/parseState";
 
 /** A Command's text; what is compared is all of it. */
 interface Said {
@@ -47,7 +47,7 @@ const judged = new Set<string>();
 
 /** The state of the stack, and what is on the machines: the scripts and files that were last pushed to each. */
 export class World {
-  private readonly others: Resource[];
+  private readonly others: StateResource[];
   private readonly commands = new Map<string, Said>();
   private readonly machines = new Map<string, string>();
   private readonly scripts = new Map<string, string>();
@@ -87,7 +87,7 @@ export class World {
       type: `ha-cluster:index:${name}`,
       outputs: { rollout },
     }));
-    return deployed([...others, ...components, ...commands]);
+    return parseDeployedState([...others, ...components, ...commands]);
   }
 
   /**
@@ -100,14 +100,14 @@ export class World {
     const { plan: now, texts } = renderedFor(setting);
     const standing = this.standing();
     const change = computeChange(now, standing);
-    if (checkDiff(now, NOTHING_MEANT, SECRETS, standing, change).length > 0) return undefined;
+    if (checkDiff(now, NO_INTENT, SECRETS, standing, change).length > 0) return undefined;
     this.begun = createRolloutRecord(now, change, standing, SAMPLES);
     const steps: Step[] = [];
-    for (const { planned: node, standing: server } of change.kept) {
+    for (const { planned: node, current: server } of change.kept) {
       const move = change.moves[node.id];
       if (node.role === "load-balancer" && changesAddresses(move)) this.addAddresses(node);
       if (move?.due !== true) continue;
-      const stdin = bundle(filesBetween(now, node, move, SAMPLES));
+      const stdin = bundleFiles(renderTransitionFiles(now, node, move, SAMPLES));
       const said = { create: `push # ${move.words}`, stdin };
       steps.push({ name: `${node.id}-between`, id: node.id, host: server.way, said });
     }
@@ -251,10 +251,13 @@ export class World {
         .filter(([, , to]) => to === listens)
         .map(([, from]) => from);
       assert.ok([listens, ...redirected].includes(port), `${when}: ${id} asks ${app.id} at ${port!}`);
-      const [answered] = requestsIn(app, [own]);
+      const [answered] = parseRequestCapacities(app, [own]);
       const most = [...text.matchAll(new RegExp(`^ +server \\S+ ${address!}:.* maxconn (\\d+)`, "gm"))];
-      const sent = SENDERS * most.reduce((sum, [, share]) => sum + Number(share), 0);
-      assert.ok(sent + FREE <= answered!, `${when}: ${id} may send ${sent} to ${app.id}, which answers ${answered!}`);
+      const sent = CONCURRENT_BALANCERS * most.reduce((sum, [, share]) => sum + Number(share), 0);
+      assert.ok(
+        sent + HEALTH_CHECK_SLOTS <= answered!,
+        `${when}: ${id} may send ${sent} to ${app.id}, which answers ${answered!}`,
+      );
     }
   }
 
@@ -293,7 +296,11 @@ function allowed(node: PlannedLoadBalancer): string[] {
   return [...ownAddresses(node), ...node.externalPairs];
 }
 
-function resourceOf(name: string, said: Said): Resource {
+function resourceOf(name: string, said: Said): StateResource {
   const triggers = [`id-of-${name.replace(/-[a-z]+$/, "")}`];
-  return { urn: `urn:pulumi:dev::ha-cluster::x$${COMMAND}::${name}`, type: COMMAND, inputs: { ...said, triggers } };
+  return {
+    urn: `urn:pulumi:dev::ha-cluster::x$${COMMAND_TYPE}::${name}`,
+    type: COMMAND_TYPE,
+    inputs: { ...said, triggers },
+  };
 }

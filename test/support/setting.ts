@@ -1,5 +1,5 @@
 import { renderBundles } from "../../core/diff/files";
-import { plan, type Plan } from "../../core/plan/plan";
+import { createPlan, type Plan } from "../../core/plan/plan";
 import { SAMPLES } from "./samples";
 import { dualStack, specOf } from "./specs";
 
@@ -51,7 +51,7 @@ export function planned(setting: Setting): Plan {
     ipv6: `${network6}:67bb::${number}`,
     ...(primary === name && { primary: true }),
   });
-  return plan(
+  return createPlan(
     specOf(
       dualStack({
         appServers: { app: { port, processes, threads } },

@@ -1,5 +1,5 @@
-import type { Resource } from "../../core/diff/deployed";
-import { everyServer } from "../../core/diff/change";
+import type { StateResource } from "../../core/diff/deployed";
+import { managedServers } from "../../core/diff/change";
 import { renderBundles } from "../../core/diff/files";
 import { internalSubnets } from "../../core/plan/addresses";
 import type { Plan } from "../../core/plan/plan";
@@ -15,16 +15,16 @@ const COMPONENTS = {
 };
 
 /** The state of a cluster that was built as planned, as far as anybody reads it; as `pulumi stack export` prints it. */
-export function stateOf(plan: Plan): Resource[] {
+export function stateOf(plan: Plan): StateResource[] {
   const bundles = renderBundles(plan, SAMPLES);
-  const resource = (path: string, type: string, name: string, outputs: Record<string, unknown>): Resource => ({
+  const resource = (path: string, type: string, name: string, outputs: Record<string, unknown>): StateResource => ({
     urn: `${CLUSTER}${path}$${type}::${name}`,
     type,
     id: `id-of-${name}`,
     inputs: outputs,
     outputs,
   });
-  const brought = (component: string, id: string, release: string): Resource =>
+  const brought = (component: string, id: string, release: string): StateResource =>
     resource(component, "command:remote:Command", `${id}-release`, {
       create: `/opt/ha-cluster/bring-release.sh ${release.replace("releases/", "")} tar 5ha 12 FILE`,
     });
@@ -36,10 +36,10 @@ export function stateOf(plan: Plan): Resource[] {
       const name = index === 0 ? "internal-ipv4" : `internal-ipv4-${index + 1}`;
       return resource("", "openstack:networking/subnet:Subnet", name, { cidr });
     }),
-    ...everyServer(plan).flatMap((node) => {
+    ...managedServers(plan).flatMap((node) => {
       const component = `$ha-cluster:index:${COMPONENTS[node.role]}`;
       const path = `${component}$ha-cluster:openstack:Machine`;
-      const port = (name: string, addresses: (string | undefined)[]): Resource =>
+      const port = (name: string, addresses: (string | undefined)[]): StateResource =>
         resource(path, "openstack:networking/port:Port", `${node.id}-${name}`, {
           networkId: `id-of-${name}`,
           allFixedIps: addresses.filter((each) => each !== undefined),
@@ -72,7 +72,7 @@ export function stateOf(plan: Plan): Resource[] {
 }
 
 /** Of hosts that somebody else built the state has what was pushed to them, and no machine. */
-export function stateOfHosts(plan: Plan): Resource[] {
+export function stateOfHosts(plan: Plan): StateResource[] {
   return Object.entries(renderBundles(plan, SAMPLES)).flatMap(([id, stdin]) =>
     ["scripts", "adoption", "secrets", "config"].map((what) => ({
       urn: `urn:pulumi:dev::ha-cluster::x::${id}-${what}`,

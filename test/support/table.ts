@@ -1,7 +1,7 @@
 import { existsSync, mkdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { ROOT } from "../../clients/lab/paths";
-import type { Failure } from "../../operations/traffic/summary";
+import type { FailureSeries } from "../../operations/traffic/summary";
 import type { Seen } from "../monitors/lines";
 
 /** One change, and what clients noticed. Times in milliseconds, but for `seconds`. */
@@ -17,7 +17,7 @@ export interface Result {
   /** The most that the client itself was behind its clock. */
   late: number;
   handovers: number;
-  failures: Failure[];
+  failures: FailureSeries[];
   seen: Seen[];
 }
 

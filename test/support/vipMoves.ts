@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
-import type { Attempt } from "../../operations/traffic/gap";
-import { failuresOf } from "../../operations/traffic/summary";
+import type { RequestAttempt } from "../../operations/traffic/gap";
+import { groupFailures } from "../../operations/traffic/summary";
 
 /*
  * On load balancers that somebody else built there is no relay (docs/fail-over.md): what is in flight in the moment in which a VIP
@@ -23,16 +23,16 @@ const SETTLES = 200;
 const MOST = 2;
 
 /** Fails if a request failed for another reason than a move of the VIP. @returns how many did for that */
-export function assertOnlyCut(attempts: readonly Attempt[], moves: Iterable<number>): number {
+export function assertOnlyCut(attempts: readonly RequestAttempt[], moves: Iterable<number>): number {
   const during = [...moves].filter((moment) => moment > attempts[0]!.at);
   assert.notEqual(during.length, 0, "the VIP has moved");
   const cut = attempts.filter((attempt) => wasCut(attempt, during));
-  assert.deepEqual(failuresOf(attempts.filter((attempt) => !cut.includes(attempt))), []);
-  assert.ok(cut.length <= MOST, JSON.stringify(failuresOf(cut)));
+  assert.deepEqual(groupFailures(attempts.filter((attempt) => !cut.includes(attempt))), []);
+  assert.ok(cut.length <= MOST, JSON.stringify(groupFailures(cut)));
   return cut.length;
 }
 
-function wasCut({ at, late, milliseconds, error = "" }: Attempt, moves: readonly number[]): boolean {
+function wasCut({ at, late, milliseconds, error = "" }: RequestAttempt, moves: readonly number[]): boolean {
   const began = at + late;
   return (
     /(^| )(ECONNRESET|EPIPE)$/.test(error) &&

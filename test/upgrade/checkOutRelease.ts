@@ -1,6 +1,6 @@
 import { join } from "node:path";
 import { after, before } from "node:test";
-import { run } from "../../clients/exec";
+import { execOrThrow } from "../../clients/exec";
 import { ROOT } from "../../clients/lab/paths";
 import { removeLeftovers } from "../lab/leftovers";
 import { temporaryFolder } from "../support/folder";
@@ -11,12 +11,12 @@ export function earlier(release: string): { checkout: string; folder: string } {
   const checkout = join(folder.path, release);
   before(async () => {
     await removeLeftovers();
-    await run("git", ["worktree", "add", "--quiet", "--detach", checkout, release], { cwd: ROOT });
-    await run("npm", ["ci", "--silent", "--no-audit", "--no-fund"], { cwd: checkout, timeout: 300_000 });
+    await execOrThrow("git", ["worktree", "add", "--quiet", "--detach", checkout, release], { cwd: ROOT });
+    await execOrThrow("npm", ["ci", "--silent", "--no-audit", "--no-fund"], { cwd: checkout, timeout: 300_000 });
   });
   after(async () => {
     folder.remove();
-    await run("git", ["worktree", "prune"], { cwd: ROOT });
+    await execOrThrow("git", ["worktree", "prune"], { cwd: ROOT });
     await removeLeftovers();
   });
   return { checkout, folder: folder.path };

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { fromClient } from "../../harness/http";
+import { requestFromClient } from "../../harness/http";
 import { removeLeftovers } from "../lab/leftovers";
 import { cluster, lab, open, stackFile } from "../lab/support";
 import { unnoticed } from "../lab/withoutFailedRequests";
@@ -17,13 +17,14 @@ test("Galera goes to Debian 13 by `pulumi up`, while each request writes a row",
   await buildImage("debian-13");
   await removeLeftovers();
   await (await open(stackFile(), folder.path)).up();
-  await cluster.rowAcrossDatacenters("from-before");
+  await cluster.writeAndReadAcrossDatacenters("from-before");
 
   const stack = await madeOf("debian-13");
   const { output } = await unnoticed(t, () => stack.up(), { path: "/" });
   assert.match(output, /has a newer MariaDB\. Once two databases are upgraded/);
-  for (const name of cluster.databases) assert.match(await lab.on(name, "mariadb -Ne 'SELECT VERSION()'"), /^11\.8\./);
-  assert.equal((await fromClient(lab, cluster.url("ipv4", "/rows/from-before"))).status, 200);
+  for (const name of cluster.databases)
+    assert.match(await lab.sshOrThrow(name, "mariadb -Ne 'SELECT VERSION()'"), /^11\.8\./);
+  assert.equal((await requestFromClient(lab, cluster.url("ipv4", "/rows/from-before"))).status, 200);
   await stack.up(["--expect-no-changes"]);
   await new Verifier(stack).clean();
   await assert.rejects((await madeOf("debian-12")).up(), /is debian 12, but test-db-dc\d runs a different release/);

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { describe, test } from "node:test";
-import { clientCommand } from "../../clients/lab/lab";
+import { buildLabClientCommand } from "../../clients/lab/lab";
 import { applicationIn } from "../lab/application";
 import { servers } from "../lab/deployedResources";
 import { CLIENT, open, patient, stackFile } from "../lab/support";
@@ -22,7 +22,7 @@ describe(`a cluster with PostgreSQL and ${STORES.join(", ")} that ${RELEASE} bui
       .set("stores", { redis: patient({ downAfter: 3000 }) })
       .set("appServers.app.uses", STORES);
     for (const name of ["mongodb", "elasticsearch"] as const) {
-      const { keys, close } = await serveRepository(name, CLIENT.ipv4, clientCommand);
+      const { keys, close } = await serveRepository(name, CLIENT.ipv4, buildLabClientCommand);
       t.after(close);
       file.set(`stores.${name}`, { ...keys, ...patient({ downAfter: 15_000 }) });
     }

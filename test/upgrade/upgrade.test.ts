@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { before, describe, test } from "node:test";
-import { fromClient } from "../../harness/http";
+import { requestFromClient } from "../../harness/http";
 import type { Stack } from "../../clients/pulumi/stack";
 import { servers } from "../lab/deployedResources";
 import { cluster, lab, NAME, open, stackFile } from "../lab/support";
@@ -29,7 +29,7 @@ for (const [release, words] of Object.entries(RELEASES)) {
     before(async () => {
       await (await open(stackFile(checkout), folder, checkout)).up();
       built = await servers();
-      await cluster.rowAcrossDatacenters(token);
+      await cluster.writeAndReadAcrossDatacenters(token);
       stack = await open(stackFile(checkout), folder);
     });
 
@@ -44,7 +44,7 @@ for (const [release, words] of Object.entries(RELEASES)) {
       // Of the newest, each request writes a row.
       await unnoticed(t, () => stack.up(), { ...LOAD, ...(release === Object.keys(RELEASES).at(-1) && { path: "/" }) });
       assert.deepEqual(await servers(), built);
-      assert.equal((await fromClient(lab, cluster.url("ipv4", `/rows/${token}`))).status, 200);
+      assert.equal((await requestFromClient(lab, cluster.url("ipv4", `/rows/${token}`))).status, 200);
       await stack.up(["--expect-no-changes"]);
     });
 

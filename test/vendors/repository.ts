@@ -1,7 +1,7 @@
 import { spawn } from "node:child_process";
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
-import { exec, run } from "../../clients/exec";
+import { exec, execOrThrow } from "../../clients/exec";
 import { until } from "../../clients/poll";
 
 /** Those that build.sh has of each, the oldest one first. */
@@ -23,7 +23,7 @@ export async function serveRepository(
   address: string,
   within: (...command: string[]) => [file: string, args: string[]],
 ): Promise<Repository> {
-  const folder = (await run(join(__dirname, "build.sh"), [store], { timeout: 900_000 })).trim();
+  const folder = (await execOrThrow(join(__dirname, "build.sh"), [store], { timeout: 900_000 })).trim();
   const port = 8000 + Object.keys(VERSIONS).indexOf(store);
   const serve = ["python3", "-m", "http.server", "--bind", address, "--directory", folder, `${port}`];
   const server = spawn(...within("setpriv", "--pdeathsig", "TERM", ...serve), { stdio: "ignore" });

@@ -6,18 +6,18 @@ import { formatProblems } from "../../../core/config/problems";
 import { readPulumiConfig } from "../../../program/readPulumiConfig";
 import { readNodeFiles } from "../../../core/scripts/readNodeFiles";
 import { validateAndPlan } from "../../../core/plan/load";
-import { deployed } from "../../../core/diff/parseState";
+import { parseDeployedState } from "../../../core/diff/parseState";
 
 const { plan, secrets, problems } = validateAndPlan(readPulumiConfig(), pulumi.getStack(), new Date());
 if (!plan) throw new pulumi.RunError(formatProblems(problems, "bench"));
-const nothing = deployed([]);
-const change = computeChange(plan, nothing);
+const emptyState = parseDeployedState([]);
+const change = computeChange(plan, emptyState);
 const nodeFiles = readNodeFiles();
 new Cluster("cluster", {
   plan,
   secrets,
   nodeFiles,
   change,
-  begun: createRolloutRecord(plan, change, nothing, nodeFiles.samples),
+  begun: createRolloutRecord(plan, change, emptyState, nodeFiles.samples),
   mayDestroy: true,
 });

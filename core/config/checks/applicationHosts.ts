@@ -1,28 +1,31 @@
-import { readHost } from "../addresses";
+import { readHostAddress } from "../addresses";
 import { formatIp } from "../ip";
 import type { Problem } from "../problems";
-import { isGiven, names, sortedEntries, type Draft } from "../schema/draft";
-import { listNames, nearest, pathText, quote } from "../schema/messages";
-import { checkFree, checkHostname, checkReach, type Taken } from "./host";
+import { hasKey, sortedKeys, sortedEntries, type Draft } from "../schema/draft";
+import { listNames, findClosestMatch, formatKeyPath, quote } from "../schema/messages";
+import { checkAddressUnique, checkHostname, checkHostAccess, type UsedHostIdentifiers } from "./host";
 
 type DraftGroup = NonNullable<NonNullable<Draft["appServers"]>[string]>;
 
 /** OS releases supported on application hosts. The runtimes use the packages of Debian 12 and 13. */
-const RELEASES = ["debian-12", "debian-13"];
+const APP_HOST_OS_RELEASES = ["debian-12", "debian-13"];
 
-const EXAMPLE =
+const MISSING_SERVERS_HINT =
   'list the servers, for example `addresses: [198.51.100.31, 198.51.100.32]`. To have ha-cluster deploy the application to them, use `hosts: { web1: { datacenter: dc1, internal: 198.51.100.31, user: ops, hostKey: "ssh-ed25519 AAAA…" } }` instead';
 
 /**
  * Validates the application servers behind existing load balancers. A group lists either unmanaged servers
  * (`addresses`) or hosts that ha-cluster deploys the application to (`hosts`).
  */
-export function* checkBehind({ appServers, datacenters, internal }: Draft, taken: Taken): Generator<Problem> {
+export function* checkApplicationHosts(
+  { appServers, datacenters, internal }: Draft,
+  taken: UsedHostIdentifiers,
+): Generator<Problem> {
   for (const [name, group] of sortedEntries(appServers)) {
     if (!group) continue;
-    const path = pathText(["appServers", name, "addresses"]);
-    if (isGiven(group, "hosts")) {
-      if (isGiven(group, "addresses")) {
+    const path = formatKeyPath(["appServers", name, "addresses"]);
+    if (hasKey(group, "hosts")) {
+      if (hasKey(group, "addresses")) {
         yield {
           path,
           cause:
@@ -30,28 +33,28 @@ export function* checkBehind({ appServers, datacenters, internal }: Draft, taken
           mend: "remove one of the two keys, or split the servers into two groups",
         };
       }
-      yield* checkHosts(name, group, names(datacenters), internal?.vip, taken);
-    } else if (!isGiven(group, "addresses")) {
+      yield* checkManagedHosts(name, group, sortedKeys(datacenters), internal?.vip, taken);
+    } else if (!hasKey(group, "addresses")) {
       yield {
         path,
         cause: "is missing; with `machines.source: existing`, each group needs `addresses` or `hosts`",
-        mend: EXAMPLE,
+        mend: MISSING_SERVERS_HINT,
       };
     } else {
-      yield* checkAddresses(path, group);
+      yield* checkUnmanagedAddresses(path, group);
     }
   }
 }
 
-function* checkHosts(
+function* checkManagedHosts(
   group: string,
   { hosts }: DraftGroup,
   datacenters: readonly string[],
   vip: string | undefined,
-  taken: Taken,
+  taken: UsedHostIdentifiers,
 ): Generator<Problem> {
-  if (hosts && names(hosts).length === 0) {
-    const path = pathText(["appServers", group, "hosts"]);
+  if (hosts && sortedKeys(hosts).length === 0) {
+    const path = formatKeyPath(["appServers", group, "hosts"]);
     yield {
       path,
       cause: "is empty, so the group has no servers",
@@ -59,12 +62,12 @@ function* checkHosts(
     };
   }
   for (const [hostname, host] of sortedEntries(hosts)) {
-    const path = pathText(["appServers", group, "hosts", hostname]);
+    const path = formatKeyPath(["appServers", group, "hosts", hostname]);
     yield* checkHostname(path, path, hostname, taken);
     if (!host) continue;
-    yield* checkReach(path, host, RELEASES);
-    const ip = yield* readHost(`${path}.internal`, host.internal, "ipv4");
-    if (ip) yield* checkFree(`${path}.internal`, ip, taken);
+    yield* checkHostAccess(path, host, APP_HOST_OS_RELEASES);
+    const ip = yield* readHostAddress(`${path}.internal`, host.internal, "ipv4");
+    if (ip) yield* checkAddressUnique(`${path}.internal`, ip, taken);
     if (ip && formatIp(ip) === vip) {
       yield {
         path: `${path}.internal`,
@@ -74,7 +77,7 @@ function* checkHosts(
     }
     const { datacenter } = host;
     if (datacenter === undefined || datacenters.length === 0 || datacenters.includes(datacenter)) continue;
-    const suggestion = nearest(datacenter, datacenters);
+    const suggestion = findClosestMatch(datacenter, datacenters);
     yield {
       path: `${path}.datacenter`,
       cause: `${quote(datacenter)} is not listed in \`datacenters\``,
@@ -83,13 +86,13 @@ function* checkHosts(
   }
 }
 
-function* checkAddresses(path: string, { addresses }: DraftGroup): Generator<Problem> {
+function* checkUnmanagedAddresses(path: string, { addresses }: DraftGroup): Generator<Problem> {
   if (addresses?.length === 0) {
     yield { path, cause: "is empty, so the group has no servers", mend: "list the IPv4 addresses of the servers" };
   }
   const seen = new Set<string>();
   for (const [index, text] of (addresses ?? []).entries()) {
-    const ip = yield* readHost(`${path}[${index}]`, text, "ipv4");
+    const ip = yield* readHostAddress(`${path}[${index}]`, text, "ipv4");
     if (!ip) continue;
     const address = formatIp(ip);
     if (seen.has(address)) {

@@ -1,10 +1,10 @@
 import type { Problem } from "../problems";
 import { type Draft, sortedEntries } from "../schema/draft";
-import { pathText, quote } from "../schema/messages";
-import { isKey } from "./login";
+import { formatKeyPath, quote } from "../schema/messages";
+import { isPublicKeyOfType } from "./login";
 
 /** Key types that sshd accepts on every supported OS release, including FIDO security keys. DSA is not accepted. */
-const TYPES = [
+const AUTHORIZED_KEY_TYPES = [
   "ssh-ed25519",
   "sk-ssh-ed25519@openssh.com",
   "ecdsa-sha2-nistp256",
@@ -18,7 +18,7 @@ const TYPES = [
 export function* checkAuthorizedKeys({ ssh }: Draft): Generator<Problem> {
   const owners = new Map<string, string>();
   for (const [name, line] of sortedEntries(ssh?.authorizedKeys)) {
-    const path = pathText(["ssh", "authorizedKeys", name]);
+    const path = formatKeyPath(["ssh", "authorizedKeys", name]);
     if (!/^[A-Za-z0-9][A-Za-z0-9._-]{0,31}$/.test(name)) {
       yield {
         path,
@@ -27,12 +27,12 @@ export function* checkAuthorizedKeys({ ssh }: Draft): Generator<Problem> {
       };
     }
     if (line === undefined) continue;
-    const fault = faultOf(line);
+    const fault = findPublicKeyError(line);
     if (fault) {
       yield { path, ...fault };
       continue;
     }
-    const owner = owners.get(keyOf(line));
+    const owner = owners.get(stripKeyComment(line));
     if (owner !== undefined) {
       yield {
         path,
@@ -40,16 +40,16 @@ export function* checkAuthorizedKeys({ ssh }: Draft): Generator<Problem> {
         mend: "remove one of the two entries; otherwise revoking one of them would not revoke access",
       };
     }
-    owners.set(keyOf(line), name);
+    owners.set(stripKeyComment(line), name);
   }
 }
 
 /** Returns the key type and base64 data of a valid public key line, without its comment. */
-export function keyOf(line: string): string {
+export function stripKeyComment(line: string): string {
   return line.trim().split(/\s+/, 2).join(" ");
 }
 
-function faultOf(text: string): Omit<Problem, "path"> | undefined {
+function findPublicKeyError(text: string): Omit<Problem, "path"> | undefined {
   const mend = "use the line from `~/.ssh/id_ed25519.pub`, or one line of the output of `ssh-add -L`";
   if (text.includes("PRIVATE KEY")) {
     return {
@@ -60,7 +60,9 @@ function faultOf(text: string): Omit<Problem, "path"> | undefined {
   if (text.trim().includes("\n"))
     return { cause: "has more than one line", mend: "add each key as a separate entry with its own name" };
   const words = text.trim().split(/\s+/);
-  const typeIndex = words.findIndex((word, index) => TYPES.includes(word) && isKey(word, words[index + 1]));
+  const typeIndex = words.findIndex(
+    (word, index) => AUTHORIZED_KEY_TYPES.includes(word) && isPublicKeyOfType(word, words[index + 1]),
+  );
   if (typeIndex === 0) return undefined;
   if (typeIndex > 0)
     return {

@@ -1,12 +1,12 @@
 import type { Problem } from "../problems";
-import { type Draft, isGiven, sortedEntries } from "../schema/draft";
+import { type Draft, hasKey, sortedEntries } from "../schema/draft";
 import { quote } from "../schema/messages";
-import { checkKey, checkLogin } from "./login";
+import { checkSshPrivateKey, checkLogin } from "./login";
 
-const SHORTEST_PASSWORD = 20;
-const HOURS = [1, 2, 3, 4, 6, 8, 12, 24];
+const MIN_BACKUP_PASSWORD_LENGTH = 20;
+const BACKUP_INTERVAL_HOURS = [1, 2, 3, 4, 6, 8, 12, 24];
 
-const OF_HOST = {
+const SSH_SETTING_HINTS = {
   host: "the host name or IPv4 address of the backup host",
   user: "the user name on the backup host",
   hostKey: "the public SSH host key of the backup host, `ssh-ed25519 AAAA…`",
@@ -25,13 +25,13 @@ export function* checkBackup(draft: Draft): Generator<Problem> {
       };
   if (!backup) return;
   const { host, path, password, everyHours } = backup;
-  yield* checkWay(backup);
+  yield* checkBackupDestination(backup);
   yield* checkLogin(
     "backup",
     backup,
     "use the account that the database servers log in to on the backup host; it does not need sudo",
   );
-  yield* checkKey(["backup", "privateKey"], backup.privateKey);
+  yield* checkSshPrivateKey(["backup", "privateKey"], backup.privateKey);
   if (host?.includes(":"))
     yield {
       path: "backup.host",
@@ -45,17 +45,20 @@ export function* checkBackup(draft: Draft): Generator<Problem> {
       cause: `${quote(path)} may contain only letters, digits and \`_ . / -\`, and must not start with a dot or a hyphen`,
       mend: "use a path such as /srv/backups/acme, or backups/acme for a folder in the home directory of `backup.user`",
     };
-  if (typeof password === "string" && (password.trim().length < SHORTEST_PASSWORD || password.trim().includes("\n")))
+  if (
+    typeof password === "string" &&
+    (password.trim().length < MIN_BACKUP_PASSWORD_LENGTH || password.trim().includes("\n"))
+  )
     yield {
       path: "backup.password",
-      cause: `must be a single line of at least ${SHORTEST_PASSWORD} characters, because anyone with a copy of the backups can guess passwords offline`,
+      cause: `must be a single line of at least ${MIN_BACKUP_PASSWORD_LENGTH} characters, because anyone with a copy of the backups can guess passwords offline`,
       mend: "run `openssl rand -base64 24 | tee PASSWORD | pulumi config set --secret --path ha-cluster:backup.password`, and store the file PASSWORD in a safe place",
     };
-  if (everyHours !== undefined && !HOURS.includes(everyHours))
+  if (everyHours !== undefined && !BACKUP_INTERVAL_HOURS.includes(everyHours))
     yield {
       path: "backup.everyHours",
       cause: `${everyHours} is not a divisor of 24 hours`,
-      mend: `use one of ${HOURS.join(", ")}`,
+      mend: `use one of ${BACKUP_INTERVAL_HOURS.join(", ")}`,
     };
   if (backup.appendOnly === true && backup.keepDays !== undefined)
     yield {
@@ -66,15 +69,15 @@ export function* checkBackup(draft: Draft): Generator<Problem> {
 }
 
 /** Checks the destination: either SSH with all four SSH settings, or a mounted folder with none of them. */
-function* checkWay(backup: Draft["backup"] & {}): Generator<Problem> {
-  const keys = Object.keys(OF_HOST) as (keyof typeof OF_HOST)[];
-  const missing = keys.filter((key) => !isGiven(backup, key));
+function* checkBackupDestination(backup: Draft["backup"] & {}): Generator<Problem> {
+  const keys = Object.keys(SSH_SETTING_HINTS) as (keyof typeof SSH_SETTING_HINTS)[];
+  const missing = keys.filter((key) => !hasKey(backup, key));
   if (missing.length < keys.length) {
     for (const key of missing)
       yield {
         path: `backup.${key}`,
         cause: "is missing; it is required for backups over SSH, which other `backup` keys select",
-        mend: `set it to ${OF_HOST[key]}`,
+        mend: `set it to ${SSH_SETTING_HINTS[key]}`,
       };
     return;
   }

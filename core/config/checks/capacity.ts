@@ -1,8 +1,8 @@
-import { leastFor, requestsOf } from "../../tiers/app/capacity";
+import { minimumRequestsFor, concurrentRequestsOf } from "../../tiers/app/capacity";
 import { RUNTIMES } from "../../tiers/app/runtimes";
 import type { Problem } from "../problems";
-import { names, type Draft } from "../schema/draft";
-import { pathText } from "../schema/messages";
+import { sortedKeys, type Draft } from "../schema/draft";
+import { formatKeyPath } from "../schema/messages";
 
 /**
  * Validates `processes` and `threads` of an application group. Groups that set neither are not checked, so that
@@ -17,22 +17,22 @@ export function* checkCapacity(name: string, { appServers, services }: Draft): G
   if (fixed && explicitKeys.includes(fixed)) {
     const other = fixed === "threads" ? "processes" : "threads";
     yield {
-      path: pathText(["appServers", name, fixed]),
+      path: formatKeyPath(["appServers", name, fixed]),
       cause: `has no effect with runtime ${group.runtime!}, which handles each request in ${other === "threads" ? "a thread of a single process" : "a separate process"}`,
       mend: `remove it, and set \`${other}\` to the number of concurrent requests per server`,
     };
     return;
   }
   const { processes = capacity.processes, threads = capacity.threads } = group;
-  const requests = requestsOf({ processes, threads });
-  const isOnlyGroup = names(appServers).length === 1;
+  const requests = concurrentRequestsOf({ processes, threads });
+  const isOnlyGroup = sortedKeys(appServers).length === 1;
   const groupServices = Object.values(services ?? {}).filter(
     (each) => (each?.servers ?? (isOnlyGroup && name)) === name,
   );
-  const minimum = leastFor(Math.max(1, groupServices.length));
+  const minimum = minimumRequestsFor(Math.max(1, groupServices.length));
   if (requests >= minimum) return;
   yield {
-    path: pathText(["appServers", name, explicitKeys[0]!]),
+    path: formatKeyPath(["appServers", name, explicitKeys[0]!]),
     cause: `is too low: each server would handle only ${requests} concurrent requests (${processes} × ${threads}), so health checks would queue behind client requests`,
     mend: `raise processes × threads to at least ${minimum}: two for health checks, plus two for each service that uses this group`,
   };

@@ -1,14 +1,14 @@
 import type { Problem } from "../problems";
-import { names, sortedEntries, type Draft } from "../schema/draft";
-import { nearest, quote } from "../schema/messages";
-import { appServerIds, otherServerIds } from "./names";
+import { sortedKeys, sortedEntries, type Draft } from "../schema/draft";
+import { findClosestMatch, quote } from "../schema/messages";
+import { appServerIds, nonAppServerIds } from "./names";
 import { STORES } from "../../tiers/store/stores";
-import { servingOf } from "./quorum";
+import { servingDatacenterNames } from "./quorum";
 
 /** Validates `mayDelete`, `mayReplace` and `mayDestroy`, which confirm irreversible changes by naming their target. */
-export function* checkIntent(draft: Draft, stack: string): Generator<Problem> {
-  yield* checkDeletions(draft);
-  yield* checkReplacements(draft);
+export function* checkConfirmations(draft: Draft, stack: string): Generator<Problem> {
+  yield* checkMayDelete(draft);
+  yield* checkMayReplace(draft);
   const { mayDestroy } = draft;
   const cluster = draft.clusterName ?? draft.customer ?? stack;
   if (mayDestroy !== undefined && mayDestroy !== cluster) {
@@ -21,13 +21,13 @@ export function* checkIntent(draft: Draft, stack: string): Generator<Problem> {
 }
 
 /** `mayDelete` may list only database servers and stores that have been removed from the stack file. */
-function* checkDeletions({ mayDelete, datacenters, stores }: Draft): Generator<Problem> {
+function* checkMayDelete({ mayDelete, datacenters, stores }: Draft): Generator<Problem> {
   for (const [index, id] of (mayDelete ?? []).entries()) {
     const name = /^db-(.+)$/.exec(id ?? "")?.[1];
     if (id === undefined) continue;
     const path = `mayDelete[${index}]`;
     if (Object.hasOwn(STORES, id)) {
-      if (names(stores).includes(id))
+      if (sortedKeys(stores).includes(id))
         yield {
           path,
           cause: `allows deleting ${id}, but it is still listed in \`stores\``,
@@ -39,7 +39,7 @@ function* checkDeletions({ mayDelete, datacenters, stores }: Draft): Generator<P
         cause: `${quote(id)} is not a database server or a store; other servers are deleted without confirmation when you remove them from the stack file`,
         mend: "use the ID of a database server, for example db-dc3, or remove this entry",
       };
-    } else if (servingOf(datacenters).includes(name)) {
+    } else if (servingDatacenterNames(datacenters).includes(name)) {
       yield {
         path,
         cause: `allows deleting ${id}, but ${quote(name)} is still listed in \`datacenters\``,
@@ -50,16 +50,16 @@ function* checkDeletions({ mayDelete, datacenters, stores }: Draft): Generator<P
 }
 
 /** `mayReplace` may list only servers that the stack file defines. */
-function* checkReplacements({ mayReplace, datacenters, appServers, stores }: Draft): Generator<Problem> {
+function* checkMayReplace({ mayReplace, datacenters, appServers, stores }: Draft): Generator<Problem> {
   if (!datacenters) return;
-  const nonAppIds = [...otherServerIds({ datacenters, stores }).keys()];
+  const nonAppIds = [...nonAppServerIds({ datacenters, stores }).keys()];
   const appIds = sortedEntries(appServers).flatMap(([group, servers]) =>
-    appServerIds(group, servers, servingOf(datacenters)),
+    appServerIds(group, servers, servingDatacenterNames(datacenters)),
   );
   const ids = [...nonAppIds, ...appIds];
   for (const [index, id] of (mayReplace ?? []).entries()) {
     if (id === undefined || ids.includes(id)) continue;
-    const suggestion = nearest(id, ids);
+    const suggestion = findClosestMatch(id, ids);
     yield {
       path: `mayReplace[${index}]`,
       cause: `${quote(id)} is not a server of this stack`,

@@ -1,10 +1,10 @@
 import { ENGINES } from "../../tiers/database/engines";
-import { settingsIn } from "../../tiers/database/schema";
+import { pickEngineSettings } from "../../tiers/database/schema";
 import type { Problem } from "../problems";
 import { type Draft, sortedEntries } from "../schema/draft";
-import { listNames, pathText } from "../schema/messages";
+import { listNames, formatKeyPath } from "../schema/messages";
 import { checkDatabaseUsers } from "./databaseUsers";
-import { servingOf } from "./quorum";
+import { servingDatacenterNames } from "./quorum";
 
 /** Validates the settings that depend on the database engine. */
 export function* checkDatabase({ database, appServers, datacenters }: Draft): Generator<Problem> {
@@ -18,7 +18,7 @@ export function* checkDatabase({ database, appServers, datacenters }: Draft): Ge
       cause: `${port} is already the read-write port (\`database.port\`)`,
       mend: `choose a different port, for example ${port === 65535 ? port - 1 : port + 1}`,
     };
-  for (const key of Object.keys(settingsIn(database)).filter((each) => !(each in engine.keys))) {
+  for (const key of Object.keys(pickEngineSettings(database)).filter((each) => !(each in engine.keys))) {
     const supportingEngines = Object.keys(ENGINES).filter((each) => key in ENGINES[each]!.keys);
     yield {
       path: `database.${key}`,
@@ -26,9 +26,9 @@ export function* checkDatabase({ database, appServers, datacenters }: Draft): Ge
       mend: `remove it, or set \`engine: ${supportingEngines[0]!}\` if the cluster has not been deployed yet`,
     };
   }
-  for (const [key, value] of Object.entries(settingsIn(database))) {
+  for (const [key, value] of Object.entries(pickEngineSettings(database))) {
     const reason = engine.keys[key]?.needsThree;
-    if (reason !== undefined && value === true && servingOf(datacenters).length === 2)
+    if (reason !== undefined && value === true && servingDatacenterNames(datacenters).length === 2)
       yield {
         path: `database.${key}`,
         cause: `with two datacenters ${reason}`,
@@ -38,7 +38,7 @@ export function* checkDatabase({ database, appServers, datacenters }: Draft): Ge
   for (const [group, groupSettings] of sortedEntries(appServers)) {
     if (groupSettings?.readsPasswordFile !== true || !engine.loginOf) continue;
     yield {
-      path: pathText(["appServers", group, "readsPasswordFile"]),
+      path: formatKeyPath(["appServers", group, "readsPasswordFile"]),
       cause: `${engine.title} gets a new user name with each password rotation, so rereading only the password is not enough`,
       mend: "remove it; a password rotation then restarts the application, one server at a time",
     };

@@ -1,28 +1,28 @@
 import { ENGINES } from "../../tiers/database/engines";
-import { OWN } from "../../tiers/database/users/users";
+import { APP_DATABASE_NAME } from "../../tiers/database/users/users";
 import type { Problem } from "../problems";
 import { type Draft, sortedEntries } from "../schema/draft";
-import { listNames, pathText, quote } from "../schema/messages";
+import { listNames, formatKeyPath, quote } from "../schema/messages";
 
 /**
  * Names and passwords are inserted into shell commands and SQL without escaping, so their characters are restricted.
  */
-const NAME = /^[a-z][a-z0-9_]{0,31}$/;
-const PASSWORD = /^[\w+/=.,:@%^*~!?#-]{16,128}$/;
+const NAME_PATTERN = /^[a-z][a-z0-9_]{0,31}$/;
+const PASSWORD_PATTERN = /^[\w+/=.,:@%^*~!?#-]{16,128}$/;
 
 /** Names that ha-cluster generates: privilege roles, the application's logins, and databases restored as a copy. */
-const OURS = /^ha_cluster|_(owner|reader|[0-9a-f]{8})$/;
+const GENERATED_NAME_PATTERN = /^ha_cluster|_(owner|reader|[0-9a-f]{8})$/;
 
 export function* checkDatabaseUsers({ database }: Draft): Generator<Problem> {
   const listed = database?.databases;
   for (const [index, name] of (listed ?? []).entries())
-    if (name !== undefined) yield* checkName(`database.databases[${index}]`, name, "blog");
-  const known = [...new Set([OWN, ...(listed ?? []).filter((name) => name !== undefined)])];
+    if (name !== undefined) yield* checkDatabaseOrUserName(`database.databases[${index}]`, name, "blog");
+  const known = [...new Set([APP_DATABASE_NAME, ...(listed ?? []).filter((name) => name !== undefined)])];
   for (const [name, user] of sortedEntries(database?.users)) {
-    const path = pathText(["database", "users", name]);
-    yield* checkName(path, name, "reports");
+    const path = formatKeyPath(["database", "users", name]);
+    yield* checkDatabaseOrUserName(path, name, "reports");
     if (!user) continue;
-    if (typeof user.password === "string" && !PASSWORD.test(user.password.trim()))
+    if (typeof user.password === "string" && !PASSWORD_PATTERN.test(user.password.trim()))
       yield {
         path: `${path}.password`,
         cause: "must be 16 to 128 characters from letters, digits and `_ + / = . , : @ % ^ * ~ ! ? # -`",
@@ -32,7 +32,7 @@ export function* checkDatabaseUsers({ database }: Draft): Generator<Problem> {
       yield {
         path,
         cause: "has no access to any database",
-        mend: `grant access, for example \`reads: [${OWN}]\`, or remove the user`,
+        mend: `grant access, for example \`reads: [${APP_DATABASE_NAME}]\`, or remove the user`,
       };
     for (const key of ["reads", "writes"] as const)
       for (const [index, each] of (user[key] ?? []).entries())
@@ -45,16 +45,22 @@ export function* checkDatabaseUsers({ database }: Draft): Generator<Problem> {
   }
 }
 
-function* checkName(path: string, name: string, example: string): Generator<Problem> {
+function* checkDatabaseOrUserName(path: string, name: string, example: string): Generator<Problem> {
   const mend = `choose a different name, for example ${example}`;
-  if (name === OWN)
-    yield { path, cause: `${OWN} is reserved for the application and is always created`, mend: "remove it" };
-  else if (!NAME.test(name))
+  if (name === APP_DATABASE_NAME)
+    yield {
+      path,
+      cause: `${APP_DATABASE_NAME} is reserved for the application and is always created`,
+      mend: "remove it",
+    };
+  else if (!NAME_PATTERN.test(name))
     yield {
       path,
       cause: `${quote(name)} must start with a lowercase letter and have at most 32 lowercase letters, digits and underscores`,
       mend,
     };
-  else if ([OURS, ...Object.values(ENGINES).map(({ reserved }) => reserved)].some((each) => each.test(name)))
+  else if (
+    [GENERATED_NAME_PATTERN, ...Object.values(ENGINES).map(({ reserved }) => reserved)].some((each) => each.test(name))
+  )
     yield { path, cause: `${quote(name)} is reserved by the database server or by ha-cluster`, mend };
 }

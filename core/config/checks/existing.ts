@@ -1,52 +1,52 @@
-import { readHost, reservedInNetwork } from "../addresses";
+import { readHostAddress, checkReservedAddress } from "../addresses";
 import { contains, formatIp, formatNetwork, type Family, type Ip, type Network } from "../ip";
 import type { Problem } from "../problems";
-import { isGiven, names, sortedEntries, type Draft } from "../schema/draft";
-import { listNames, nearest, pathText, quote } from "../schema/messages";
-import { checkBehind } from "./applicationHosts";
+import { hasKey, sortedKeys, sortedEntries, type Draft } from "../schema/draft";
+import { listNames, findClosestMatch, formatKeyPath, quote } from "../schema/messages";
+import { checkApplicationHosts } from "./applicationHosts";
 import type { ExternalNetworks } from "./external";
-import { checkFree, checkHostname, checkReach, type Taken } from "./host";
-import { checkPrivateKey } from "./login";
-import { RELEASES } from "../hosts";
+import { checkAddressUnique, checkHostname, checkHostAccess, type UsedHostIdentifiers } from "./host";
+import { checkMachinesPrivateKey } from "./login";
+import { OS_RELEASES } from "../hosts";
 
 type DraftHost = NonNullable<NonNullable<NonNullable<Draft["machines"]>["loadBalancers"]>[string]>;
 
 /** Validates the load balancers and application servers of a stack with `machines.source: existing`. */
-export function* checkExisting(
+export function* checkExistingHosts(
   draft: Draft,
   external: ExternalNetworks,
   internal: Network | undefined,
 ): Generator<Problem> {
   const { machines } = draft;
   if (machines?.source !== "existing") return;
-  yield* checkPrivateKey(machines, isGiven(machines, "privateKey"));
-  if (!isGiven(machines, "loadBalancers")) {
+  yield* checkMachinesPrivateKey(machines, hasKey(machines, "privateKey"));
+  if (!hasKey(machines, "loadBalancers")) {
     yield {
       path: "machines.loadBalancers",
       cause: "is missing; expected one existing load balancer per datacenter",
       mend: 'add the hosts, for example `dc1: { hostname: lb1, external: { ipv4: 203.0.113.11 }, internal: 198.51.100.11, user: ubuntu, hostKey: "ssh-ed25519 AAAA…" }`',
     };
   }
-  yield* checkDatacenters(draft);
-  const taken: Taken = { addresses: new Map(), hostnames: new Map() };
+  yield* checkLoadBalancerPerDatacenter(draft);
+  const taken: UsedHostIdentifiers = { addresses: new Map(), hostnames: new Map() };
   for (const [name, host] of sortedEntries(machines.loadBalancers)) {
     if (!host) continue;
-    const path = pathText(["machines", "loadBalancers", name]);
+    const path = formatKeyPath(["machines", "loadBalancers", name]);
     yield* checkHostname(`${path}.hostname`, path, host.hostname, taken);
-    yield* checkAddresses(path, host, external, internal, taken);
-    yield* checkReach(path, host, RELEASES);
+    yield* checkLoadBalancerAddresses(path, host, external, internal, taken);
+    yield* checkHostAccess(path, host, OS_RELEASES);
   }
-  yield* checkBehind(draft, taken);
+  yield* checkApplicationHosts(draft, taken);
 }
 
 /** Checks that every datacenter has a load balancer, and that every load balancer is in a listed datacenter. */
-function* checkDatacenters({ machines, datacenters }: Draft): Generator<Problem> {
+function* checkLoadBalancerPerDatacenter({ machines, datacenters }: Draft): Generator<Problem> {
   if (!datacenters || !machines?.loadBalancers) return;
-  const known = names(datacenters);
-  for (const name of names(machines.loadBalancers).filter((each) => !known.includes(each))) {
-    const suggestion = nearest(name, known);
+  const known = sortedKeys(datacenters);
+  for (const name of sortedKeys(machines.loadBalancers).filter((each) => !known.includes(each))) {
+    const suggestion = findClosestMatch(name, known);
     yield {
-      path: pathText(["machines", "loadBalancers", name]),
+      path: formatKeyPath(["machines", "loadBalancers", name]),
       cause: `${quote(name)} is not listed in \`datacenters\``,
       mend: suggestion === undefined ? `use one of ${listNames(known)}` : `did you mean \`${suggestion}\`?`,
     };
@@ -61,15 +61,15 @@ function* checkDatacenters({ machines, datacenters }: Draft): Generator<Problem>
   }
 }
 
-function* checkAddresses(
+function* checkLoadBalancerAddresses(
   path: string,
   host: DraftHost,
   external: ExternalNetworks,
   internal: Network | undefined,
-  taken: Taken,
+  taken: UsedHostIdentifiers,
 ): Generator<Problem> {
   for (const family of ["ipv4", "ipv6"] as const) {
-    yield* checkOwnAddress(
+    yield* checkHostAddress(
       `${path}.external.${family}`,
       host.external?.[family],
       family,
@@ -77,8 +77,8 @@ function* checkAddresses(
       taken,
     );
   }
-  yield* checkOwnAddress(`${path}.internal`, host.internal, "ipv4", internal, taken);
-  const hasIpv6Address = isGiven(host.external, "ipv6");
+  yield* checkHostAddress(`${path}.internal`, host.internal, "ipv4", internal, taken);
+  const hasIpv6Address = hasKey(host.external, "ipv6");
   if (hasIpv6Address && !external.hasIpv6) {
     yield {
       path: `${path}.external.ipv6`,
@@ -94,23 +94,23 @@ function* checkAddresses(
   }
 }
 
-function* checkOwnAddress(
+function* checkHostAddress(
   path: string,
   text: string | undefined,
   family: Family,
   network: Network | undefined,
-  taken: Taken,
+  taken: UsedHostIdentifiers,
 ): Generator<Problem> {
-  const ip = yield* readHost(path, text, family);
+  const ip = yield* readHostAddress(path, text, family);
   if (!ip) return;
-  yield* checkInside(path, ip, network);
-  yield* checkFree(path, ip, taken);
+  yield* checkAddressInNetwork(path, ip, network);
+  yield* checkAddressUnique(path, ip, taken);
 }
 
-function* checkInside(path: string, ip: Ip, network: Network | undefined): Generator<Problem> {
+function* checkAddressInNetwork(path: string, ip: Ip, network: Network | undefined): Generator<Problem> {
   if (!network) return;
   if (contains(network, ip)) {
-    yield* reservedInNetwork(path, ip, network);
+    yield* checkReservedAddress(path, ip, network);
     return;
   }
   yield {

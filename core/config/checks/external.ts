@@ -1,4 +1,4 @@
-import { readGateway, readNetwork, readRange, readSpan, reservedInNetwork } from "../addresses";
+import { readGateway, readNetwork, readRange, readSpan, checkReservedAddress } from "../addresses";
 import {
   contains,
   containsNetwork,
@@ -9,11 +9,11 @@ import {
   type Ip,
   type Network,
   parseNetwork,
-  parseSpan,
-  type Span,
+  parseAddressRange,
+  type AddressRange,
 } from "../ip";
 import type { Problem } from "../problems";
-import { isGiven, type Draft } from "../schema/draft";
+import { hasKey, type Draft } from "../schema/draft";
 import { listNames } from "../schema/messages";
 
 /** The parts of `external` that parsed successfully, for the checks that depend on them. */
@@ -34,20 +34,32 @@ export interface ExternalNetworks {
 
 export function* checkExternal(draft: Draft): Generator<Problem, ExternalNetworks> {
   const { external } = draft;
-  const ipv4 = yield* checkNetwork("external.ipv4.cidr", external?.ipv4?.cidr, "ipv4", LENGTHS.ipv4);
-  const ipv6 = yield* checkNetwork("external.ipv6.prefix", external?.ipv6?.prefix, "ipv6", LENGTHS.ipv6);
+  const ipv4 = yield* checkNetwork("external.ipv4.cidr", external?.ipv4?.cidr, "ipv4", PREFIX_LENGTH_LIMITS.ipv4);
+  const ipv6 = yield* checkNetwork("external.ipv6.prefix", external?.ipv6?.prefix, "ipv6", PREFIX_LENGTH_LIMITS.ipv6);
   const networks = { ipv4, ipv6 };
   const former = {
-    ipv4: yield* checkFormer("external.ipv4.former", external?.ipv4, networks.ipv4, "ipv4", LENGTHS.ipv4),
-    ipv6: yield* checkFormer("external.ipv6.former", external?.ipv6, networks.ipv6, "ipv6", LENGTHS.ipv6),
+    ipv4: yield* checkFormerNetwork(
+      "external.ipv4.former",
+      external?.ipv4,
+      networks.ipv4,
+      "ipv4",
+      PREFIX_LENGTH_LIMITS.ipv4,
+    ),
+    ipv6: yield* checkFormerNetwork(
+      "external.ipv6.former",
+      external?.ipv6,
+      networks.ipv6,
+      "ipv6",
+      PREFIX_LENGTH_LIMITS.ipv6,
+    ),
   };
   const gateways = {
     ipv4: yield* checkGateway("external.ipv4.gateway", external?.ipv4?.gateway, "ipv4", ipv4),
     ipv6: yield* checkGateway("external.ipv6.gateway", external?.ipv6?.gateway, "ipv6", ipv6),
   };
-  yield* checkOwn(external?.ipv4?.loadBalancers, ipv4, gateways.ipv4);
+  yield* checkAssignedAddresses(external?.ipv4?.loadBalancers, ipv4, gateways.ipv4);
   yield* checkFirstSubnet(external?.ipv6?.firstSubnet, ipv6);
-  const hasIpv6 = external === undefined || isGiven(external, "ipv6");
+  const hasIpv6 = external === undefined || hasKey(external, "ipv6");
   const parsed: ExternalNetworks = {
     networks,
     former,
@@ -72,15 +84,15 @@ export function* checkExternal(draft: Draft): Generator<Problem, ExternalNetwork
       continue;
     }
     parsed.ranges.push(range);
-    yield* checkRange(path, range, parsed);
+    yield* checkVipRange(path, range, parsed);
   }
   return parsed;
 }
 
 /** The minimum and maximum prefix length of an external network. */
-const LENGTHS: Record<Family, readonly [number, number]> = { ipv4: [16, 26], ipv6: [16, 56] };
+const PREFIX_LENGTH_LIMITS: Record<Family, readonly [number, number]> = { ipv4: [16, 26], ipv6: [16, 56] };
 
-const WHY_LENGTH: Record<Family, string> = {
+const PREFIX_LENGTH_REASONS: Record<Family, string> = {
   ipv4: "a smaller network has too few addresses for the servers and VIPs, and a larger one is probably a typo",
   ipv6: "each server needs its own /64 from this prefix",
 };
@@ -95,7 +107,7 @@ function* checkNetwork(
   if (network && (network.prefixLength < minLength || network.prefixLength > maxLength)) {
     yield {
       path,
-      cause: `the prefix length must be /${minLength} to /${maxLength}, not /${network.prefixLength}: ${WHY_LENGTH[family]}`,
+      cause: `the prefix length must be /${minLength} to /${maxLength}, not /${network.prefixLength}: ${PREFIX_LENGTH_REASONS[family]}`,
       mend: `use a network with a prefix length from ${minLength} to ${maxLength}`,
     };
     // The user has to change this network, so skip the checks of addresses against it.
@@ -108,14 +120,14 @@ function* checkNetwork(
  * Validates `former`, the previous network during a renumbering. Its VIPs stay in service together with those of the
  * new network for as long as clients use them.
  */
-function* checkFormer(
+function* checkFormerNetwork(
   path: string,
   configured: { former?: string | undefined } | undefined,
   network: Network | undefined,
   family: Family,
   lengths: readonly [number, number],
 ): Generator<Problem, Network | false | undefined> {
-  if (configured === undefined || !isGiven(configured, "former")) return undefined;
+  if (configured === undefined || !hasKey(configured, "former")) return undefined;
   const former = yield* checkNetwork(path, configured.former, family, lengths);
   if (former && network && overlaps(former, network)) {
     yield {
@@ -128,7 +140,7 @@ function* checkFormer(
 }
 
 /** The IPv6 link-local subnet. Many providers use `fe80::1` as the gateway. */
-const LINK = parseNetwork("fe80::/64")!;
+const LINK_LOCAL_SUBNET = parseNetwork("fe80::/64")!;
 
 function* checkGateway(
   path: string,
@@ -138,8 +150,8 @@ function* checkGateway(
 ): Generator<Problem, Ip | undefined> {
   const gateway = yield* readGateway(path, text, family);
   if (!gateway || !network) return gateway;
-  if (contains(LINK, gateway)) {
-    yield* reservedInNetwork(path, gateway, LINK);
+  if (contains(LINK_LOCAL_SUBNET, gateway)) {
+    yield* checkReservedAddress(path, gateway, LINK_LOCAL_SUBNET);
     return gateway;
   }
   if (!contains(network, gateway)) {
@@ -149,17 +161,17 @@ function* checkGateway(
       mend: `use the provider's gateway address in ${formatNetwork(network)}`,
     };
   }
-  yield* reservedInNetwork(path, gateway, network);
+  yield* checkReservedAddress(path, gateway, network);
   return gateway;
 }
 
 /** Validates the load balancer addresses that the provider assigned in a network shared with other customers. */
-function* checkOwn(
+function* checkAssignedAddresses(
   configured: readonly (string | undefined)[] | undefined,
   network: Network | undefined,
   gateway: Ip | undefined,
 ): Generator<Problem> {
-  const earlierSpans: (Span & { text: string })[] = [];
+  const earlierSpans: (AddressRange & { text: string })[] = [];
   for (const [index, text] of (configured ?? []).entries()) {
     const path = `external.ipv4.loadBalancers[${index}]`;
     const span = yield* readSpan(path, text);
@@ -173,7 +185,7 @@ function* checkOwn(
       };
       continue;
     }
-    if (network) for (const ip of ends) yield* reservedInNetwork(path, ip, network);
+    if (network) for (const ip of ends) yield* checkReservedAddress(path, ip, network);
     if (gateway && gateway.value >= span.first && gateway.value <= span.last) {
       yield {
         path,
@@ -192,11 +204,11 @@ function* checkOwn(
  * Checks that `external.ipv4.loadBalancers` has an address for each datacenter's slot. Runs only after the whole file
  * has passed schema validation.
  */
-export function* checkOwnPlaces(
+export function* checkAddressPerSlot(
   { ipv4 }: { ipv4: { loadBalancers?: string[] | undefined } },
   slots: Record<string, number>,
 ): Generator<Problem> {
-  const spans = ipv4.loadBalancers?.map((text) => parseSpan(text));
+  const spans = ipv4.loadBalancers?.map((text) => parseAddressRange(text));
   if (!spans?.every((span) => span !== undefined)) return;
   const count = spans.reduce((sum, { first, last }) => sum + last - first + 1n, 0n);
   const unassigned = Object.entries(slots).filter(([, slot]) => BigInt(slot) > count);
@@ -227,7 +239,7 @@ function* checkFirstSubnet(text: string | undefined, prefix: Network | undefined
   }
 }
 
-function* checkRange(
+function* checkVipRange(
   path: string,
   range: Network,
   { networks, former, gateways, hasIpv6 }: ExternalNetworks,

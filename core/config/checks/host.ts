@@ -1,16 +1,16 @@
-import { readHost } from "../addresses";
+import { readHostAddress } from "../addresses";
 import { formatIp, type Ip } from "../ip";
 import type { Problem } from "../problems";
-import { listNames, nearest, quote } from "../schema/messages";
+import { listNames, findClosestMatch, quote } from "../schema/messages";
 import { checkLogin } from "./login";
 
 /** The addresses and host names seen so far, each with the path of its first use. Used to detect duplicates. */
-export interface Taken {
+export interface UsedHostIdentifiers {
   addresses: Map<string, string>;
   hostnames: Map<string, string>;
 }
 
-interface DraftReach {
+interface DraftHostAccess {
   release?: string;
   address?: string;
   user?: string;
@@ -23,13 +23,14 @@ interface DraftReach {
  *
  * @param releases the OS releases supported for this host's role
  */
-export function* checkReach(path: string, host: DraftReach, releases: readonly string[]): Generator<Problem> {
+export function* checkHostAccess(path: string, host: DraftHostAccess, releases: readonly string[]): Generator<Problem> {
   yield* checkLogin(path, { ...host, host: undefined });
   const { address, jump, release } = host;
-  if (address !== undefined) yield* readHost(`${path}.address`, address, address.includes(":") ? "ipv6" : "ipv4");
+  if (address !== undefined)
+    yield* readHostAddress(`${path}.address`, address, address.includes(":") ? "ipv6" : "ipv4");
   if (jump) yield* checkLogin(`${path}.jump`, jump);
   if (release === undefined || releases.includes(release)) return;
-  const suggestion = nearest(release, releases);
+  const suggestion = findClosestMatch(release, releases);
   yield {
     path: `${path}.release`,
     cause: `${quote(release)} is not a supported OS release for this host; supported: ${listNames(releases)}`,
@@ -49,7 +50,7 @@ export function* checkHostname(
   path: string,
   owner: string,
   hostname: string | undefined,
-  { hostnames }: Taken,
+  { hostnames }: UsedHostIdentifiers,
 ): Generator<Problem> {
   if (hostname === undefined) return;
   if (!/^[A-Za-z0-9]([A-Za-z0-9.-]{0,61}[A-Za-z0-9])?$/.test(hostname)) {
@@ -70,7 +71,7 @@ export function* checkHostname(
   hostnames.set(hostname, other ?? owner);
 }
 
-export function* checkFree(path: string, ip: Ip, { addresses }: Taken): Generator<Problem> {
+export function* checkAddressUnique(path: string, ip: Ip, { addresses }: UsedHostIdentifiers): Generator<Problem> {
   const address = formatIp(ip);
   const owner = addresses.get(address);
   if (owner !== undefined) {

@@ -1,10 +1,10 @@
-import { readHost, readNetwork, readRange, reservedInNetwork } from "../addresses";
+import { readHostAddress, readNetwork, readRange, checkReservedAddress } from "../addresses";
 import {
   contains,
   containsNetwork,
   formatIp,
   formatNetwork,
-  growth,
+  expansionSubnets,
   overlaps,
   type Network,
   parseNetwork,
@@ -13,7 +13,7 @@ import type { Problem } from "../problems";
 import type { Draft } from "../schema/draft";
 
 /** The longest prefix that leaves enough addresses for the servers, which start at the network's 11th address. */
-const LONGEST_PREFIX = 25;
+const MAX_INTERNAL_PREFIX_LENGTH = 25;
 
 /**
  * Validates `internal`, and returns the internal network if it parses.
@@ -26,7 +26,7 @@ export function* checkInternal(
   deployedCidr: string | undefined,
 ): Generator<Problem, Network | undefined> {
   const path = "internal.cidr";
-  const network = yield* readLarge(path, draft.internal?.cidr);
+  const network = yield* readInternalNetwork(path, draft.internal?.cidr);
   for (const [externalNetwork, key] of [
     [external, "external.ipv4.cidr"],
     [former, "external.ipv4.former"],
@@ -45,13 +45,13 @@ export function* checkInternal(
   return network;
 }
 
-function* readLarge(path: string, text: string | undefined): Generator<Problem, Network | undefined> {
+function* readInternalNetwork(path: string, text: string | undefined): Generator<Problem, Network | undefined> {
   const network = yield* readNetwork(path, text, "ipv4");
-  if (network && network.prefixLength > LONGEST_PREFIX) {
+  if (network && network.prefixLength > MAX_INTERNAL_PREFIX_LENGTH) {
     yield {
       path,
       cause: `/${network.prefixLength} is too small for the servers, whose addresses start at the network's 11th address`,
-      mend: `use a prefix length of ${LONGEST_PREFIX} or less, for example 198.51.100.0/24`,
+      mend: `use a prefix length of ${MAX_INTERNAL_PREFIX_LENGTH} or less, for example 198.51.100.0/24`,
     };
   }
   return network;
@@ -62,7 +62,7 @@ function* checkBuiltAs(
   network: Network | undefined,
 ): Generator<Problem, Network | undefined> {
   const path = "internal.builtAs";
-  const original = yield* readLarge(path, text);
+  const original = yield* readInternalNetwork(path, text);
   if (!original || !network || containsNetwork(network, original)) return original;
   yield {
     path,
@@ -78,7 +78,7 @@ function* checkInternalVip(
   builtAs: Network | undefined,
 ): Generator<Problem> {
   const path = "internal.vip";
-  const vip = yield* readHost(path, text, "ipv4");
+  const vip = yield* readHostAddress(path, text, "ipv4");
   if (!vip || !network) return;
   if (!contains(network, vip)) {
     yield {
@@ -87,16 +87,16 @@ function* checkInternalVip(
       mend: `use an address in ${formatNetwork(network)}, for example the first host address`,
     };
   }
-  yield* reservedInNetwork(path, vip, network);
+  yield* checkReservedAddress(path, vip, network);
   // Neutron has one subnet for the original network and one for each extension. Each has its own reserved addresses.
-  for (const subnet of growth(builtAs ?? network)) {
+  for (const subnet of expansionSubnets(builtAs ?? network)) {
     if (!containsNetwork(network, subnet)) break;
-    if (subnet.prefixLength !== network.prefixLength) yield* reservedInNetwork(path, vip, subnet);
+    if (subnet.prefixLength !== network.prefixLength) yield* checkReservedAddress(path, vip, subnet);
   }
 }
 
 /** Validates the addresses in `ssh.allowedFrom`, `monitoring.from` and `nameservers`. */
-export function* checkAccess(draft: Draft): Generator<Problem> {
+export function* checkAccessAndNameservers(draft: Draft): Generator<Problem> {
   if (draft.ssh?.allowedFrom?.length === 0) {
     yield {
       path: "ssh.allowedFrom",
@@ -111,6 +111,6 @@ export function* checkAccess(draft: Draft): Generator<Problem> {
     yield* readRange(`monitoring.from[${index}]`, text);
   }
   for (const [index, text] of (draft.nameservers ?? []).entries()) {
-    yield* readHost(`nameservers[${index}]`, text, "ipv4");
+    yield* readHostAddress(`nameservers[${index}]`, text, "ipv4");
   }
 }

@@ -2,13 +2,13 @@ import { createPrivateKey } from "node:crypto";
 import { Encrypted } from "../../base/encrypted";
 import type { Problem } from "../problems";
 import type { Draft } from "../schema/draft";
-import { setSecret } from "../schema/issues";
-import { pathText, quote } from "../schema/messages";
+import { setSecretHint } from "../schema/issues";
+import { formatKeyPath, quote } from "../schema/messages";
 
 /**
  * Host key types supported by both current sshd and the SSH client that deploys files (RFC 8709, RFC 5656, RFC 8332).
  */
-const KEY_TYPES = ["ssh-ed25519", "ecdsa-sha2-nistp256", "ecdsa-sha2-nistp384", "ecdsa-sha2-nistp521", "ssh-rsa"];
+const HOST_KEY_TYPES = ["ssh-ed25519", "ecdsa-sha2-nistp256", "ecdsa-sha2-nistp384", "ecdsa-sha2-nistp521", "ssh-rsa"];
 
 interface DraftLogin {
   host?: string;
@@ -51,14 +51,14 @@ function* checkHostKey(path: string, text: string): Generator<Problem> {
     return;
   }
   const words = text.trim().split(/\s+/);
-  const at = words.findIndex((word) => KEY_TYPES.includes(word));
-  if (at > 0 && isKey(words[at]!, words[at + 1])) {
+  const at = words.findIndex((word) => HOST_KEY_TYPES.includes(word));
+  if (at > 0 && isPublicKeyOfType(words[at]!, words[at + 1])) {
     yield {
       path,
       cause: `has ${quote(words.slice(0, at).join(" "))} before the key type, like a line of known_hosts`,
       mend: `remove that text, so that the value starts with ${words[at]}`,
     };
-  } else if (at !== 0 || !isKey(words[0]!, words[1])) {
+  } else if (at !== 0 || !isPublicKeyOfType(words[0]!, words[1])) {
     yield { path, cause: `${quote(text)} is not a public SSH host key`, mend };
   }
 }
@@ -67,7 +67,7 @@ function* checkHostKey(path: string, text: string): Generator<Problem> {
  * Whether the base64 data is a public key of the given type. A key is a sequence of fields, each preceded by a
  * four-byte length, and the first field is the key type (RFC 4253 section 6.6).
  */
-export function isKey(type: string, base64: string | undefined): boolean {
+export function isPublicKeyOfType(type: string, base64: string | undefined): boolean {
   const blob = Buffer.from(base64 ?? "", "base64");
   const fields: string[] = [];
   let at = 0;
@@ -79,20 +79,20 @@ export function isKey(type: string, base64: string | undefined): boolean {
   return at === blob.length && fields[0] === type && fields.slice(1).join("").length >= 32;
 }
 
-export function* checkPrivateKey(machines: NonNullable<Draft["machines"]>, isSet: boolean): Generator<Problem> {
+export function* checkMachinesPrivateKey(machines: NonNullable<Draft["machines"]>, isSet: boolean): Generator<Problem> {
   const parts = ["machines", "privateKey"];
   const cause = "is missing; expected the private SSH key for logging in to the hosts";
-  if (isSet) yield* checkKey(parts, machines.privateKey);
-  else yield { path: pathText(parts), cause, mend: setSecret(parts) };
+  if (isSet) yield* checkSshPrivateKey(parts, machines.privateKey);
+  else yield { path: formatKeyPath(parts), cause, mend: setSecretHint(parts) };
 }
 
 /**
  * Validates a private SSH key. Messages must not include the key, or OpenSSL's error text, which can quote its input.
  */
-export function* checkKey(parts: string[], privateKey: string | Encrypted | undefined): Generator<Problem> {
-  const [path, mend] = [pathText(parts), setSecret(parts)];
+export function* checkSshPrivateKey(parts: string[], privateKey: string | Encrypted | undefined): Generator<Problem> {
+  const [path, mend] = [formatKeyPath(parts), setSecretHint(parts)];
   if (privateKey === undefined || privateKey instanceof Encrypted) return;
-  switch (kindOf(privateKey)) {
+  switch (classifyPrivateKey(privateKey)) {
     case "usable":
       return;
     case "passphrase":
@@ -108,11 +108,12 @@ export function* checkKey(parts: string[], privateKey: string | Encrypted | unde
   }
 }
 
-const OPENSSH = /^-----BEGIN OPENSSH PRIVATE KEY-----\s([A-Za-z0-9+/=\s]+)-----END OPENSSH PRIVATE KEY-----\s*$/;
+const OPENSSH_KEY_PATTERN =
+  /^-----BEGIN OPENSSH PRIVATE KEY-----\s([A-Za-z0-9+/=\s]+)-----END OPENSSH PRIVATE KEY-----\s*$/;
 
-function kindOf(text: string): "usable" | "passphrase" | "none" {
-  const openssh = OPENSSH.exec(text.trim());
-  if (openssh) return kindOfOpenssh(Buffer.from(openssh[1]!, "base64"));
+function classifyPrivateKey(text: string): "usable" | "passphrase" | "none" {
+  const openssh = OPENSSH_KEY_PATTERN.exec(text.trim());
+  if (openssh) return classifyOpensshKey(Buffer.from(openssh[1]!, "base64"));
   if (text.includes("ENCRYPTED PRIVATE KEY") || text.includes("Proc-Type: 4,ENCRYPTED")) return "passphrase";
   try {
     createPrivateKey(text);
@@ -123,7 +124,7 @@ function kindOf(text: string): "usable" | "passphrase" | "none" {
 }
 
 /** The format starts with a magic string, followed by the cipher name. See PROTOCOL.key in the OpenSSH source. */
-function kindOfOpenssh(blob: Buffer): "usable" | "passphrase" | "none" {
+function classifyOpensshKey(blob: Buffer): "usable" | "passphrase" | "none" {
   const magic = "openssh-key-v1\0";
   if (blob.length < 64 || blob.toString("latin1", 0, magic.length) !== magic) return "none";
   const length = blob.readUInt32BE(magic.length);

@@ -1,11 +1,11 @@
 import type { Problem } from "../problems";
-import { names, type Draft } from "../schema/draft";
-import { listNames, nearest, pathText, quote, type PathPart } from "../schema/messages";
+import { sortedKeys, type Draft } from "../schema/draft";
+import { listNames, findClosestMatch, formatKeyPath, quote, type PathPart } from "../schema/messages";
 
-const SOURCES = ["existing", "openstack"];
+const MACHINE_SOURCES = ["existing", "openstack"];
 
 /** Keys that apply only when ha-cluster creates the servers in OpenStack. */
-const ONLY_MADE: PathPart[][] = [
+const OPENSTACK_ONLY_KEYS: PathPart[][] = [
   ["clusterName"],
   ["database"],
   ["backup"],
@@ -27,10 +27,10 @@ const ONLY_MADE: PathPart[][] = [
   ["secretVersions", "sshKey"],
   ["secretVersions", "hostKeys"],
 ];
-const ONLY_MADE_PER_GROUP = ["flavor", "image", "perDatacenter", "readsPasswordFile", "slots", "uses"];
+const OPENSTACK_ONLY_GROUP_KEYS = ["flavor", "image", "perDatacenter", "readsPasswordFile", "slots", "uses"];
 
 /** Group keys that apply only when ha-cluster deploys the application. */
-const ONLY_RUN = [
+const MANAGED_APPLICATION_KEYS = [
   "environment",
   "keepReleases",
   "migrate",
@@ -43,48 +43,48 @@ const ONLY_RUN = [
 ];
 
 /** Keys that apply only to existing hosts. */
-const ONLY_EXISTING: PathPart[][] = [
+const EXISTING_ONLY_KEYS: PathPart[][] = [
   ["machines", "privateKey"],
   ["machines", "configureIpv6"],
   ["machines", "acceptLostRules"],
   ["machines", "loadBalancers"],
 ];
-const ONLY_EXISTING_PER_GROUP = ["addresses", "hosts"];
+const EXISTING_ONLY_GROUP_KEYS = ["addresses", "hosts"];
 
 /**
  * Reports keys that have no effect with the configured `machines.source`, so that they are not silently ignored.
  *
  * @param raw the configuration as written; the draft also contains defaults for absent keys
  */
-export function* checkSource(
+export function* checkMachineSource(
   { machines, appServers, datacenters }: Draft,
   raw: Record<string, unknown>,
 ): Generator<Problem> {
   const source = machines?.source;
   if (source === undefined) return;
-  if (!SOURCES.includes(source)) {
-    const suggestion = nearest(source, SOURCES);
+  if (!MACHINE_SOURCES.includes(source)) {
+    const suggestion = findClosestMatch(source, MACHINE_SOURCES);
     yield {
       path: "machines.source",
-      cause: `${quote(source)} is not a supported machine source; supported: ${listNames(SOURCES)}`,
-      mend: suggestion === undefined ? `use one of ${listNames(SOURCES)}` : `did you mean \`${suggestion}\`?`,
+      cause: `${quote(source)} is not a supported machine source; supported: ${listNames(MACHINE_SOURCES)}`,
+      mend: suggestion === undefined ? `use one of ${listNames(MACHINE_SOURCES)}` : `did you mean \`${suggestion}\`?`,
     };
     return;
   }
-  const groups = names(appServers);
+  const groups = sortedKeys(appServers);
   const perGroup = (keys: string[], groupNames = groups): PathPart[][] =>
     groupNames.flatMap((group) => keys.map((key): PathPart[] => ["appServers", group, key]));
   const usesExistingHosts = source === "existing";
   const inapplicable = usesExistingHosts
     ? [
-        ...ONLY_MADE,
-        ...perGroup(ONLY_MADE_PER_GROUP),
-        ...names(datacenters).map((name) => ["datacenters", name, "witness"]),
+        ...OPENSTACK_ONLY_KEYS,
+        ...perGroup(OPENSTACK_ONLY_GROUP_KEYS),
+        ...sortedKeys(datacenters).map((name) => ["datacenters", name, "witness"]),
       ]
-    : [...ONLY_EXISTING, ...perGroup(ONLY_EXISTING_PER_GROUP)];
-  for (const path of inapplicable.filter((path) => isWritten(raw, path))) {
+    : [...EXISTING_ONLY_KEYS, ...perGroup(EXISTING_ONLY_GROUP_KEYS)];
+  for (const path of inapplicable.filter((path) => hasKeyAtPath(raw, path))) {
     yield {
-      path: pathText(path),
+      path: formatKeyPath(path),
       cause: usesExistingHosts
         ? "applies only to servers that ha-cluster creates, but `machines.source` is `existing`"
         : "applies only to existing hosts, but `machines.source` is `openstack`",
@@ -92,18 +92,18 @@ export function* checkSource(
     };
   }
   const unmanagedGroups = usesExistingHosts
-    ? groups.filter((group) => !isWritten(raw, ["appServers", group, "hosts"]))
+    ? groups.filter((group) => !hasKeyAtPath(raw, ["appServers", group, "hosts"]))
     : [];
-  for (const path of perGroup(ONLY_RUN, unmanagedGroups).filter((each) => isWritten(raw, each))) {
+  for (const path of perGroup(MANAGED_APPLICATION_KEYS, unmanagedGroups).filter((each) => hasKeyAtPath(raw, each))) {
     yield {
-      path: pathText(path),
+      path: formatKeyPath(path),
       cause: "applies only when ha-cluster deploys the application, but `addresses` lists unmanaged servers",
       mend: "remove it, or list the servers under `hosts` instead of `addresses`",
     };
   }
 }
 
-function isWritten(raw: unknown, path: readonly PathPart[]): boolean {
+function hasKeyAtPath(raw: unknown, path: readonly PathPart[]): boolean {
   let value = raw;
   for (const part of path) {
     if (typeof value !== "object" || value === null || !Object.hasOwn(value, part)) return false;

@@ -4,32 +4,32 @@ import { RELEASE_PORT } from "../spec";
 import { RUNTIMES } from "../../tiers/app/runtimes";
 import { ENGINES } from "../../tiers/database/engines";
 import { checkCapacity } from "./capacity";
-import { isGiven, names, sortedEntries, type Draft } from "../schema/draft";
-import { listNames, nearest, pathText, quote, type PathPart } from "../schema/messages";
-import { servingOf } from "./quorum";
+import { hasKey, sortedKeys, sortedEntries, type Draft } from "../schema/draft";
+import { listNames, findClosestMatch, formatKeyPath, quote, type PathPart } from "../schema/messages";
+import { servingDatacenterNames } from "./quorum";
 import { AGENT_PORT } from "../../tiers/app/agent";
 
 /** Ports that are already in use on every application server, each with its error message. */
-const TAKEN = new Map([
+const RESERVED_APP_SERVER_PORTS = new Map([
   [22, "is already used by SSH on every server"],
   [AGENT_PORT, "is already used by the HAProxy agent check, which drains application servers"],
   [RELEASE_PORT, "is already used to copy releases between application servers"],
 ]);
 
-export function* checkMachines(draft: Draft): Generator<Problem> {
-  const datacenters = draft.datacenters && names(draft.datacenters);
-  const serving = servingOf(draft.datacenters);
+export function* checkServerSettings(draft: Draft): Generator<Problem> {
+  const datacenters = draft.datacenters && sortedKeys(draft.datacenters);
+  const serving = servingDatacenterNames(draft.datacenters);
   yield* checkPerDatacenter(["loadBalancers", "flavor"], draft.loadBalancers?.flavor, datacenters, serving);
   yield* checkPerDatacenter(["database", "flavor"], draft.database?.flavor, datacenters);
   for (const [name, store] of sortedEntries(draft.stores))
     yield* checkPerDatacenter(["stores", name, "flavor"], store?.flavor, datacenters);
   for (const [name, version] of sortedEntries(draft.loadBalancers?.packages ?? {})) {
-    yield* checkVersion(`loadBalancers.packages.${name}`, version);
+    yield* checkPackageVersion(`loadBalancers.packages.${name}`, version);
   }
   yield* checkSupported("database.engine", draft.database?.engine, Object.keys(ENGINES));
   yield* checkDatabase(draft);
   if (!draft.appServers) return;
-  if (names(draft.appServers).length === 0) {
+  if (sortedKeys(draft.appServers).length === 0) {
     yield {
       path: "appServers",
       cause: "is empty; a cluster needs at least one group of application servers",
@@ -39,12 +39,14 @@ export function* checkMachines(draft: Draft): Generator<Problem> {
   for (const [name, group] of sortedEntries(draft.appServers)) {
     yield* checkPerDatacenter(["appServers", name, "perDatacenter"], group?.perDatacenter, datacenters, serving);
     yield* checkPerDatacenter(["appServers", name, "flavor"], group?.flavor, datacenters, serving);
-    yield* checkSupported(pathText(["appServers", name, "runtime"]), group?.runtime, Object.keys(RUNTIMES));
+    yield* checkSupported(formatKeyPath(["appServers", name, "runtime"]), group?.runtime, Object.keys(RUNTIMES));
     yield* checkCapacity(name, draft);
     yield* checkEnvironment(name, group);
-    for (const worker of names(group?.workers).filter((each) => !/^[a-z0-9]([a-z0-9-]{0,30}[a-z0-9])?$/.test(each))) {
+    for (const worker of sortedKeys(group?.workers).filter(
+      (each) => !/^[a-z0-9]([a-z0-9-]{0,30}[a-z0-9])?$/.test(each),
+    )) {
       yield {
-        path: pathText(["appServers", name, "workers", worker]),
+        path: formatKeyPath(["appServers", name, "workers", worker]),
         cause: "is not a valid worker name; it becomes part of a systemd unit name",
         mend: "use at most 32 lowercase letters, digits and hyphens, for example queue",
       };
@@ -52,16 +54,16 @@ export function* checkMachines(draft: Draft): Generator<Problem> {
     for (const key of ["migrate", "workers"] as const) {
       if (group?.[key] === undefined || group.release !== undefined) continue;
       yield {
-        path: pathText(["appServers", name, key]),
+        path: formatKeyPath(["appServers", name, key]),
         cause: "requires `release`, because it runs in the release folder",
         mend: "set `release` to the path of the application, or remove this key",
       };
     }
     const port = group?.port;
-    const conflict = port === undefined ? undefined : TAKEN.get(port);
+    const conflict = port === undefined ? undefined : RESERVED_APP_SERVER_PORTS.get(port);
     if (conflict !== undefined) {
       yield {
-        path: pathText(["appServers", name, "port"]),
+        path: formatKeyPath(["appServers", name, "port"]),
         cause: `${port} ${conflict}`,
         mend: "choose a different port, for example 8080",
       };
@@ -70,21 +72,24 @@ export function* checkMachines(draft: Draft): Generator<Problem> {
 }
 
 /** Environment variables that ha-cluster sets for every application. */
-const TOLD = /^(LISTEN_(ADDRESS|PORT)|SERVER_NAME|DATACENTER|RELEASE)$/;
+const RESERVED_VARIABLES = /^(LISTEN_(ADDRESS|PORT)|SERVER_NAME|DATACENTER|RELEASE)$/;
 /** Variables that ha-cluster sets only if it also manages the database. */
-const TOLD_OF_DATABASE = /^DATABASE_/;
+const RESERVED_DATABASE_VARIABLES = /^DATABASE_/;
 
 function* checkEnvironment(name: string, group: NonNullable<Draft["appServers"]>[string]): Generator<Problem> {
   for (const key of ["environment", "secrets"] as const) {
     for (const [variable, value] of sortedEntries<unknown>(group?.[key] ?? {})) {
-      const path = pathText(["appServers", name, key, variable]);
+      const path = formatKeyPath(["appServers", name, key, variable]);
       if (!/^[A-Za-z_][A-Za-z0-9_]*$/.test(variable)) {
         yield {
           path,
           cause: "is not a valid environment variable name",
           mend: "use letters, digits and `_`, and do not start with a digit",
         };
-      } else if (TOLD.test(variable) || (TOLD_OF_DATABASE.test(variable) && !isGiven(group ?? {}, "hosts"))) {
+      } else if (
+        RESERVED_VARIABLES.test(variable) ||
+        (RESERVED_DATABASE_VARIABLES.test(variable) && !hasKey(group ?? {}, "hosts"))
+      ) {
         yield {
           path,
           cause: "is reserved: ha-cluster sets this variable for the application",
@@ -112,19 +117,19 @@ function* checkPerDatacenter(
   required = datacenters ?? [],
 ): Generator<Problem> {
   if (typeof value !== "object" || value === null || !datacenters) return;
-  for (const name of names(value as Record<string, unknown>)) {
+  for (const name of sortedKeys(value as Record<string, unknown>)) {
     if (datacenters.includes(name)) {
       if (!required.includes(name))
         yield {
-          path: pathText([...path, name]),
+          path: formatKeyPath([...path, name]),
           cause: `${quote(name)} is a witness datacenter, which has no servers of this kind`,
           mend: "remove it",
         };
       continue;
     }
-    const suggestion = nearest(name, datacenters);
+    const suggestion = findClosestMatch(name, datacenters);
     yield {
-      path: pathText([...path, name]),
+      path: formatKeyPath([...path, name]),
       cause: `${quote(name)} is not listed in \`datacenters\``,
       mend: suggestion === undefined ? `use one of ${listNames(datacenters)}` : `did you mean \`${suggestion}\`?`,
     };
@@ -132,7 +137,7 @@ function* checkPerDatacenter(
   const missing = required.filter((name) => !Object.hasOwn(value, name));
   if (missing.length > 0) {
     yield {
-      path: pathText(path),
+      path: formatKeyPath(path),
       cause: `has no entry for ${listNames(missing)}`,
       mend: "add an entry for every datacenter, or use a single value for all of them",
     };
@@ -140,7 +145,7 @@ function* checkPerDatacenter(
 }
 
 /** Checks the syntax of deb-version(7). The version is passed to apt on the command line. */
-function* checkVersion(path: string, version: string | undefined): Generator<Problem> {
+function* checkPackageVersion(path: string, version: string | undefined): Generator<Problem> {
   if (version === undefined || /^(\d+:)?\d[A-Za-z0-9.+~-]*$/.test(version)) return;
   yield {
     path,
@@ -151,7 +156,7 @@ function* checkVersion(path: string, version: string | undefined): Generator<Pro
 
 function* checkSupported(path: string, value: string | undefined, supported: readonly string[]): Generator<Problem> {
   if (value === undefined || supported.includes(value)) return;
-  const suggestion = nearest(value, supported);
+  const suggestion = findClosestMatch(value, supported);
   yield {
     path,
     cause: `${quote(value)} is not supported by this version of ha-cluster; supported: ${listNames(supported)}`,

@@ -1,7 +1,7 @@
 import type { Problem } from "../problems";
-import { isGiven, names, sortedEntries, type Draft } from "../schema/draft";
-import { listNames, pathText, quote } from "../schema/messages";
-import { servingOf } from "./quorum";
+import { hasKey, sortedKeys, sortedEntries, type Draft } from "../schema/draft";
+import { listNames, formatKeyPath, quote } from "../schema/messages";
+import { servingDatacenterNames } from "./quorum";
 
 /** Group names that would clash with the IDs of load balancers (lb-…) and database servers (db-…). */
 const RESERVED_GROUPS = ["db", "lb"];
@@ -11,7 +11,7 @@ const RESERVED_SERVICES = ["database"];
 const RESERVED_TCP_SERVICES = ["http", "https"];
 
 /** The maximum length of a host name label (RFC 1035). */
-const LONGEST_HOSTNAME = 63;
+const MAX_HOSTNAME_LENGTH = 63;
 
 export function* checkNames(draft: Draft, stack: string): Generator<Problem> {
   yield* checkCustomer(draft, stack);
@@ -22,19 +22,27 @@ export function* checkNames(draft: Draft, stack: string): Generator<Problem> {
     ["services", 31],
     ["certificates", 31],
   ] as const) {
-    for (const name of names(draft[map])) {
-      if (isName(name, maxLength)) continue;
-      yield { path: pathText([map, name]), cause: `${quote(name)} is not a valid name`, mend: nameRule(maxLength) };
+    for (const name of sortedKeys(draft[map])) {
+      if (isValidName(name, maxLength)) continue;
+      yield {
+        path: formatKeyPath([map, name]),
+        cause: `${quote(name)} is not a valid name`,
+        mend: describeNameRule(maxLength),
+      };
     }
   }
   for (const [name, group] of sortedEntries(draft.appServers)) {
     const serversNamed = group?.serversNamed;
     const path = serversNamed === undefined ? ["appServers", name] : ["appServers", name, "serversNamed"];
-    if (serversNamed !== undefined && !isName(serversNamed, 15))
-      yield { path: pathText(path), cause: `${quote(serversNamed)} is not a valid name`, mend: nameRule(15) };
+    if (serversNamed !== undefined && !isValidName(serversNamed, 15))
+      yield {
+        path: formatKeyPath(path),
+        cause: `${quote(serversNamed)} is not a valid name`,
+        mend: describeNameRule(15),
+      };
     if (!RESERVED_GROUPS.includes(serversNamed ?? name)) continue;
     yield {
-      path: pathText(path),
+      path: formatKeyPath(path),
       cause: `\`${serversNamed ?? name}\` is reserved: ha-cluster names its own servers ${serversNamed ?? name}-…`,
       mend: "choose a different name for the group",
     };
@@ -48,8 +56,12 @@ export function* checkNames(draft: Draft, stack: string): Generator<Problem> {
       mend: "choose a different name for the service",
     };
   }
-  if (draft.clusterName !== undefined && !isName(draft.clusterName, 31))
-    yield { path: "clusterName", cause: `${quote(draft.clusterName)} is not a valid cluster name`, mend: nameRule(31) };
+  if (draft.clusterName !== undefined && !isValidName(draft.clusterName, 31))
+    yield {
+      path: "clusterName",
+      cause: `${quote(draft.clusterName)} is not a valid cluster name`,
+      mend: describeNameRule(31),
+    };
   yield* checkServerNames(draft, draft.customer ?? stack);
   yield* checkInterfaces(draft);
   if (draft.ssh?.user !== undefined && !/^[a-z_][a-z0-9_-]{0,31}$/.test(draft.ssh.user)) {
@@ -61,24 +73,24 @@ export function* checkNames(draft: Draft, stack: string): Generator<Problem> {
   }
 }
 
-function isName(name: string, maxLength: number): boolean {
+function isValidName(name: string, maxLength: number): boolean {
   return name.length <= maxLength && /^[a-z][a-z0-9-]*$/.test(name);
 }
 
-function nameRule(maxLength: number): string {
+function describeNameRule(maxLength: number): string {
   return `use at most ${maxLength} lowercase letters, digits and hyphens, starting with a letter`;
 }
 
 function* checkCustomer(draft: Draft, stack: string): Generator<Problem> {
   const { customer } = draft;
   if (customer !== undefined) {
-    if (!isName(customer, 31))
-      yield { path: "customer", cause: `${quote(customer)} is not a valid customer name`, mend: nameRule(31) };
-  } else if (!isGiven(draft, "customer") && !isName(stack, 31)) {
+    if (!isValidName(customer, 31))
+      yield { path: "customer", cause: `${quote(customer)} is not a valid customer name`, mend: describeNameRule(31) };
+  } else if (!hasKey(draft, "customer") && !isValidName(stack, 31)) {
     yield {
       path: "customer",
       cause: `is missing, and its default, the stack name ${quote(stack)}, is not a valid customer name`,
-      mend: `add \`customer\`: ${nameRule(31)}`,
+      mend: `add \`customer\`: ${describeNameRule(31)}`,
     };
   }
 }
@@ -88,8 +100,8 @@ function* checkCustomer(draft: Draft, stack: string): Generator<Problem> {
  * (`app-dc1-2`), so different names can combine to the same ID.
  */
 function* checkServerNames(draft: Draft, customer: string): Generator<Problem> {
-  const datacenters = servingOf(draft.datacenters);
-  const owners = otherServerIds(draft);
+  const datacenters = servingDatacenterNames(draft.datacenters);
+  const owners = nonAppServerIds(draft);
   for (const [group, servers] of sortedEntries(draft.appServers)) {
     const path = `appServers.${group}`;
     const ids = appServerIds(group, servers, datacenters);
@@ -102,12 +114,12 @@ function* checkServerNames(draft: Draft, customer: string): Generator<Problem> {
       };
     }
     for (const id of ids) owners.set(id, path);
-    const hostnames = isGiven(servers, "hosts") ? [] : ids.map((id) => `${customer}-${id}`);
-    const tooLong = hostnames.find((name) => name.length > LONGEST_HOSTNAME);
+    const hostnames = hasKey(servers, "hosts") ? [] : ids.map((id) => `${customer}-${id}`);
+    const tooLong = hostnames.find((name) => name.length > MAX_HOSTNAME_LENGTH);
     if (tooLong !== undefined) {
       yield {
         path,
-        cause: `would create server ${tooLong}, whose name has ${tooLong.length} characters; the limit for a host name is ${LONGEST_HOSTNAME}`,
+        cause: `would create server ${tooLong}, whose name has ${tooLong.length} characters; the limit for a host name is ${MAX_HOSTNAME_LENGTH}`,
         mend: "shorten the customer, group or datacenter name",
       };
     }
@@ -115,11 +127,11 @@ function* checkServerNames(draft: Draft, customer: string): Generator<Problem> {
 }
 
 /** Maps the ID of every server except application servers to the stack key that defines it. */
-export function otherServerIds({ datacenters, stores }: Pick<Draft, "datacenters" | "stores">): Map<string, string> {
-  const storeKeys = names(stores).map((name) => [name, `stores.${name}`] as const);
+export function nonAppServerIds({ datacenters, stores }: Pick<Draft, "datacenters" | "stores">): Map<string, string> {
+  const storeKeys = sortedKeys(stores).map((name) => [name, `stores.${name}`] as const);
   return new Map(
-    names(datacenters).flatMap((name) => {
-      const roleKeys: Record<string, string> = servingOf(datacenters).includes(name)
+    sortedKeys(datacenters).flatMap((name) => {
+      const roleKeys: Record<string, string> = servingDatacenterNames(datacenters).includes(name)
         ? { lb: "loadBalancers", db: "database" }
         : { witness: `datacenters.${name}` };
       return [...Object.entries(roleKeys), ...storeKeys].map(([kind, key]) => [`${kind}-${name}`, key] as const);
@@ -133,7 +145,8 @@ export function appServerIds(
   servers: NonNullable<Draft["appServers"]>[string],
   datacenters: readonly string[],
 ): string[] {
-  if (servers?.hosts) return names(servers.hosts).map((hostname) => `${servers.serversNamed ?? group}-${hostname}`);
+  if (servers?.hosts)
+    return sortedKeys(servers.hosts).map((hostname) => `${servers.serversNamed ?? group}-${hostname}`);
   return datacenters.flatMap((datacenter) => {
     const count = servers?.perDatacenter;
     const countInDatacenter = typeof count === "object" ? count[datacenter] : count;

@@ -1,24 +1,24 @@
 import type { Problem } from "../problems";
-import { isGiven, names, sortedEntries, type Draft } from "../schema/draft";
+import { hasKey, sortedKeys, sortedEntries, type Draft } from "../schema/draft";
 import { quote } from "../schema/messages";
 
 export function* checkDatacenters(draft: Draft): Generator<Problem> {
-  yield* checkCount(draft);
+  yield* checkDatacenterCount(draft);
   yield* checkWitnesses(draft);
-  yield* checkZones(draft);
-  yield* checkAcceptance(draft.quorumRisk);
+  yield* checkDistinctZones(draft);
+  yield* checkQuorumRiskDate(draft.quorumRisk);
 }
 
 /**
  * Returns the names of the datacenters with a load balancer, a database and application servers: all except a witness.
  */
-export function servingOf(datacenters: Draft["datacenters"]): string[] {
-  return names(datacenters).filter((name) => datacenters![name]?.witness !== true);
+export function servingDatacenterNames(datacenters: Draft["datacenters"]): string[] {
+  return sortedKeys(datacenters).filter((name) => datacenters![name]?.witness !== true);
 }
 
 function* checkWitnesses({ datacenters }: Draft): Generator<Problem> {
-  const serving = servingOf(datacenters);
-  const witness = names(datacenters).findLast((name) => !serving.includes(name));
+  const serving = servingDatacenterNames(datacenters);
+  const witness = sortedKeys(datacenters).findLast((name) => !serving.includes(name));
   if (witness === undefined || serving.length >= 2) return;
   yield {
     path: `datacenters.${witness}.witness`,
@@ -27,10 +27,10 @@ function* checkWitnesses({ datacenters }: Draft): Generator<Problem> {
   };
 }
 
-function* checkCount(draft: Draft): Generator<Problem> {
+function* checkDatacenterCount(draft: Draft): Generator<Problem> {
   if (!draft.datacenters) return;
-  const count = names(draft.datacenters).length;
-  const isRiskAccepted = isGiven(draft, "quorumRisk");
+  const count = sortedKeys(draft.datacenters).length;
+  const isRiskAccepted = hasKey(draft, "quorumRisk");
   if (count === 2 && !isRiskAccepted) {
     yield {
       path: "datacenters",
@@ -55,17 +55,17 @@ function* checkCount(draft: Draft): Generator<Problem> {
   if (count === 3 && isRiskAccepted) {
     yield {
       path: "quorumRisk",
-      cause: `is not needed: three datacenters keep quorum when one fails${servingOf(draft.datacenters).length < 3 ? ", even if one of them is a witness" : ""}`,
+      cause: `is not needed: three datacenters keep quorum when one fails${servingDatacenterNames(draft.datacenters).length < 3 ? ", even if one of them is a witness" : ""}`,
       mend: "remove it, because the risk no longer applies",
     };
   }
 }
 
 /** Two datacenters in one availability zone fail together. */
-function* checkZones(draft: Draft): Generator<Problem> {
+function* checkDistinctZones(draft: Draft): Generator<Problem> {
   const owners = new Map<string, string>();
   for (const [name, datacenter] of sortedEntries(draft.datacenters)) {
-    if (!datacenter || (isGiven(datacenter, "availabilityZone") && datacenter.availabilityZone === undefined)) continue;
+    if (!datacenter || (hasKey(datacenter, "availabilityZone") && datacenter.availabilityZone === undefined)) continue;
     const zone = datacenter.availabilityZone ?? name;
     const owner = owners.get(zone);
     if (owner !== undefined) {
@@ -79,8 +79,8 @@ function* checkZones(draft: Draft): Generator<Problem> {
   }
 }
 
-function* checkAcceptance(risk: Draft["quorumRisk"]): Generator<Problem> {
-  if (risk?.on !== undefined && readDate(risk.on) === undefined) {
+function* checkQuorumRiskDate(risk: Draft["quorumRisk"]): Generator<Problem> {
+  if (risk?.on !== undefined && normalizeDate(risk.on) === undefined) {
     yield {
       path: "quorumRisk.on",
       cause: `${quote(risk.on)} is not a valid date`,
@@ -93,7 +93,7 @@ function* checkAcceptance(risk: Draft["quorumRisk"]): Generator<Problem> {
  * Returns the date as `2026-11-22`, or `undefined` if it is invalid. Pulumi parses an unquoted YAML date as a timestamp
  * and passes it on as `2026-11-22 00:00:00 +0000 UTC` (seen with 3.259.0). It also writes that form back to the file.
  */
-export function readDate(text: string): string | undefined {
+export function normalizeDate(text: string): string | undefined {
   const date = /^(\d{4}-\d{2}-\d{2})( 00:00:00 \+0000 UTC)?$/.exec(text)?.[1];
   if (date === undefined) return undefined;
   // Date rolls 30 February over to March instead of refusing it.

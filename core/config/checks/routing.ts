@@ -4,7 +4,7 @@ import { quote } from "../schema/messages";
 
 type DraftService = NonNullable<NonNullable<Draft["services"]>[string]>;
 
-export function tidyPath(path: string): string {
+export function stripTrailingSlashes(path: string): string {
   return path.replace(/\/+$/, "");
 }
 
@@ -31,9 +31,10 @@ export function* checkRouting(path: (key: string) => string, service: DraftServi
  * Whether two services match the same requests with equal priority. An exact host name and a wildcard do not conflict,
  * and neither do a path and its parent, because the more specific one wins.
  */
-export function overlap(one: DraftService, other: DraftService): boolean {
+export function hasRouteConflict(one: DraftService, other: DraftService): boolean {
   return (
-    shareEntry(one.hosts, other.hosts, (host) => host.toLowerCase()) && shareEntry(one.paths, other.paths, tidyPath)
+    shareEntry(one.hosts, other.hosts, (host) => host.toLowerCase()) &&
+    shareEntry(one.paths, other.paths, stripTrailingSlashes)
   );
 }
 

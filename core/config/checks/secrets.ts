@@ -1,16 +1,16 @@
 import { createPrivateKey, X509Certificate, type KeyObject } from "node:crypto";
 import { Encrypted } from "../../base/encrypted";
-import { type Block, blocksOf, tidyPem } from "../pem";
+import { type PemBlock, splitPemBlocks, normalizePem } from "../pem";
 import type { Problem } from "../problems";
 import { sortedEntries, type Draft } from "../schema/draft";
-import { setSecret } from "../schema/issues";
-import { pathText } from "../schema/messages";
+import { setSecretHint } from "../schema/issues";
+import { formatKeyPath } from "../schema/messages";
 
-const SHORTEST_ROOT = 32;
-const FEWEST_CHARACTERS = 8;
+const MIN_ROOT_SECRET_LENGTH = 32;
+const MIN_DISTINCT_CHARACTERS = 8;
 
 /** The suggested fix for an unusable root secret. */
-export const NEW_ROOT =
+export const NEW_ROOT_SECRET_HINT =
   "generate a new root secret with `echo v2.$(openssl rand -base64 33) | pulumi config set --secret ha-cluster:rootSecret`";
 
 /**
@@ -18,15 +18,15 @@ export const NEW_ROOT =
  * quote its input.
  */
 export function* checkSecrets(draft: Draft): Generator<Problem> {
-  yield* checkRoot(draft.rootSecret);
+  yield* checkRootSecretStrength(draft.rootSecret);
   for (const [name, pair] of sortedEntries(draft.certificates)) {
     if (!pair) continue;
     const path = ["certificates", name];
-    const certificate = yield* readChain(pathText([...path, "certificate"]), pair.certificate);
-    const key = yield* readKey([...path, "privateKey"], pair.privateKey);
+    const certificate = yield* readCertificateChain(formatKeyPath([...path, "certificate"]), pair.certificate);
+    const key = yield* readCertificateKey([...path, "privateKey"], pair.privateKey);
     if (certificate && key && !certificate.checkPrivateKey(key)) {
       yield {
-        path: pathText([...path, "privateKey"]),
+        path: formatKeyPath([...path, "privateKey"]),
         cause: "does not match the first certificate in `certificate`",
         mend: "set the private key that the certificate was issued for, and put the server certificate before its chain",
       };
@@ -34,20 +34,20 @@ export function* checkSecrets(draft: Draft): Generator<Problem> {
   }
 }
 
-function* checkRoot(root: string | Encrypted | undefined): Generator<Problem> {
+function* checkRootSecretStrength(root: string | Encrypted | undefined): Generator<Problem> {
   if (root === undefined || root instanceof Encrypted) return;
   const path = "rootSecret";
-  if (root.length < SHORTEST_ROOT) {
+  if (root.length < MIN_ROOT_SECRET_LENGTH) {
     yield {
       path,
-      cause: `has ${root.length} characters, but needs at least ${SHORTEST_ROOT}, because the stack's other secrets are derived from it`,
-      mend: NEW_ROOT,
+      cause: `has ${root.length} characters, but needs at least ${MIN_ROOT_SECRET_LENGTH}, because the stack's other secrets are derived from it`,
+      mend: NEW_ROOT_SECRET_HINT,
     };
-  } else if (isRepetition(root) || isSequence(root) || new Set(root).size < FEWEST_CHARACTERS) {
+  } else if (isRepetition(root) || isSequence(root) || new Set(root).size < MIN_DISTINCT_CHARACTERS) {
     yield {
       path,
       cause: "is easy to guess: it is a repeated pattern, is a sequence, or has too few distinct characters",
-      mend: NEW_ROOT,
+      mend: NEW_ROOT_SECRET_HINT,
     };
   }
 }
@@ -70,7 +70,10 @@ function isSequence(text: string): boolean {
 }
 
 /** Parses a certificate chain and returns its first certificate, which is the server certificate. */
-function* readChain(path: string, text: string | undefined): Generator<Problem, X509Certificate | undefined> {
+function* readCertificateChain(
+  path: string,
+  text: string | undefined,
+): Generator<Problem, X509Certificate | undefined> {
   if (text === undefined) return undefined;
   if (text.includes("PRIVATE KEY-----")) {
     yield {
@@ -89,13 +92,13 @@ function* readChain(path: string, text: string | undefined): Generator<Problem, 
     return undefined;
   }
   const chain: (X509Certificate | undefined)[] = [];
-  for (const [index, block] of blocksOf(tidyPem(text)).entries()) {
+  for (const [index, block] of splitPemBlocks(normalizePem(text)).entries()) {
     const certificate = block.fault === undefined && isCertificate(block) ? parseCertificate(block.pem) : undefined;
     chain.push(certificate);
     if (certificate) continue;
     yield {
       path,
-      cause: `block ${index + 1} ${faultOf(block)}`,
+      cause: `block ${index + 1} ${describeBlockError(block)}`,
       mend: "copy the complete PEM text again, from -----BEGIN to -----END, and check it with `openssl x509 -noout -text`",
     };
   }
@@ -106,7 +109,7 @@ function isCertificate({ label }: { label: string }): boolean {
   return label === "CERTIFICATE";
 }
 
-function faultOf(block: Block): string {
+function describeBlockError(block: PemBlock): string {
   if (block.fault !== undefined) return block.fault;
   return isCertificate(block) ? "is not a valid certificate" : `is a ${block.label}, not a CERTIFICATE`;
 }
@@ -119,20 +122,23 @@ function parseCertificate(pem: string): X509Certificate | undefined {
   }
 }
 
-function* readKey(path: string[], text: string | Encrypted | undefined): Generator<Problem, KeyObject | undefined> {
+function* readCertificateKey(
+  path: string[],
+  text: string | Encrypted | undefined,
+): Generator<Problem, KeyObject | undefined> {
   if (text === undefined || text instanceof Encrypted) return undefined;
   if (text.includes("ENCRYPTED PRIVATE KEY") || text.includes("Proc-Type: 4,ENCRYPTED")) {
     yield {
-      path: pathText(path),
+      path: formatKeyPath(path),
       cause: "is protected by a passphrase, which the load balancers don't have",
       mend: "remove the passphrase with `openssl pkey`, and set the result with `pulumi config set --secret`",
     };
     return undefined;
   }
   try {
-    return createPrivateKey(tidyPem(text));
+    return createPrivateKey(normalizePem(text));
   } catch {
-    yield { path: pathText(path), cause: "is not a private key in PEM format", mend: setSecret(path) };
+    yield { path: formatKeyPath(path), cause: "is not a private key in PEM format", mend: setSecretHint(path) };
     return undefined;
   }
 }

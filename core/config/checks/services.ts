@@ -1,13 +1,13 @@
 import { readRange } from "../addresses";
 import type { Problem } from "../problems";
-import { checkRouting, overlap } from "./routing";
-import { isGiven, names, sortedEntries, type Draft } from "../schema/draft";
-import { listNames, nearest, pathText, quote } from "../schema/messages";
+import { checkRouting, hasRouteConflict } from "./routing";
+import { hasKey, sortedKeys, sortedEntries, type Draft } from "../schema/draft";
+import { listNames, findClosestMatch, formatKeyPath, quote } from "../schema/messages";
 
 type DraftService = NonNullable<NonNullable<Draft["services"]>[string]>;
 
 /** Ports that are already in use on every load balancer, each with its user. */
-const TAKEN = new Map([
+const RESERVED_LOAD_BALANCER_PORTS = new Map([
   [22, "SSH"],
   [8404, "HAProxy's metrics endpoint"],
 ]);
@@ -29,31 +29,31 @@ export function* checkServices(draft: Draft): Generator<Problem> {
   }
   for (const [name, service] of services) {
     if (!service) continue;
-    const path = (key: string) => pathText(["services", name, key]);
-    yield* checkKind(pathText(["services", name]), service);
+    const path = (key: string) => formatKeyPath(["services", name, key]);
+    yield* checkProtocol(formatKeyPath(["services", name]), service);
     yield* checkReferences(path, service, draft);
     yield* checkRouting(path, service);
-    yield* checkHealth(path("healthCheck"), service.healthCheck);
-    yield* checkProxies(path("trustedProxies"), service);
+    yield* checkHealthCheckSettings(path("healthCheck"), service.healthCheck);
+    yield* checkTrustedProxies(path("trustedProxies"), service);
   }
 }
 
 /** Checks that a service is either HTTP and/or HTTPS, or plain TCP, and has only the keys of its protocol. */
-function* checkKind(path: string, service: DraftService): Generator<Problem> {
-  const [http, https, tcp] = [isGiven(service, "http"), isGiven(service, "https"), isGiven(service, "tcp")];
+function* checkProtocol(path: string, service: DraftService): Generator<Problem> {
+  const [http, https, tcp] = [hasKey(service, "http"), hasKey(service, "https"), hasKey(service, "tcp")];
   if (!http && !https && !tcp) {
     yield { path, cause: "has no port to listen on", mend: "set a port in `http`, `https` or both, or in `tcp`" };
     return;
   }
   if (tcp) {
-    for (const key of names(service).filter((each) => !TCP_KEYS.includes(each))) {
+    for (const key of sortedKeys(service).filter((each) => !TCP_KEYS.includes(each))) {
       yield {
         path: `${path}.${key}`,
         cause: "applies only to HTTP, but this is a TCP service (`tcp`)",
         mend: `remove \`${key}\`, or move it to a separate HTTP service`,
       };
     }
-    if (isGiven(service.timeouts, "server")) {
+    if (hasKey(service.timeouts, "server")) {
       yield {
         path: `${path}.timeouts.server`,
         cause: "applies only to HTTP responses, but this is a TCP service (`tcp`)",
@@ -62,7 +62,7 @@ function* checkKind(path: string, service: DraftService): Generator<Problem> {
     }
     return;
   }
-  if (https && !isGiven(service, "certificate")) {
+  if (https && !hasKey(service, "certificate")) {
     yield {
       path: `${path}.certificate`,
       cause: "is missing; HTTPS requires a certificate",
@@ -78,7 +78,7 @@ function* checkKind(path: string, service: DraftService): Generator<Problem> {
   }
 }
 
-function* checkHealth(keyPath: string, configured: DraftService["healthCheck"]): Generator<Problem> {
+function* checkHealthCheckSettings(keyPath: string, configured: DraftService["healthCheck"]): Generator<Problem> {
   const { path, host } = typeof configured === "string" ? { path: configured } : (configured ?? {});
   if (path !== undefined && !/^\/[A-Za-z0-9._~/?=&%+,:@-]{0,200}$/.test(path)) {
     yield {
@@ -96,7 +96,7 @@ function* checkHealth(keyPath: string, configured: DraftService["healthCheck"]):
   }
 }
 
-function* checkProxies(path: string, { trustedProxies = [] }: DraftService): Generator<Problem> {
+function* checkTrustedProxies(path: string, { trustedProxies = [] }: DraftService): Generator<Problem> {
   for (const [index, text] of trustedProxies.entries()) {
     const network = yield* readRange(`${path}[${index}]`, text);
     if (network?.prefixLength !== 0) continue;
@@ -113,7 +113,7 @@ export function* checkClients({ clients }: Draft): Generator<Problem> {
     yield* readRange(`clients.unlimited[${index}]`, text);
 }
 
-type Names = Record<string, unknown> | undefined;
+type NamedEntries = Record<string, unknown> | undefined;
 
 function* checkReferences(path: (key: string) => string, service: DraftService, draft: Draft): Generator<Problem> {
   const vips = typeof service.vips === "string" ? [service.vips] : service.vips;
@@ -134,21 +134,21 @@ function* checkReferences(path: (key: string) => string, service: DraftService, 
   }
   yield* checkReference(path("certificate"), service.certificate, "certificates", draft.certificates);
   yield* checkReference(path("servers"), service.servers, "appServers", draft.appServers);
-  if (!isGiven(service, "servers") && draft.appServers && names(draft.appServers).length > 1) {
+  if (!hasKey(service, "servers") && draft.appServers && sortedKeys(draft.appServers).length > 1) {
     yield {
       path: path("servers"),
       cause: "is missing; it is required when `appServers` has more than one group",
-      mend: `use one of ${listNames(names(draft.appServers))}`,
+      mend: `use one of ${listNames(sortedKeys(draft.appServers))}`,
     };
   }
 }
 
-function* checkReference(path: string, name: string | undefined, map: string, known: Names): Generator<Problem> {
+function* checkReference(path: string, name: string | undefined, map: string, known: NamedEntries): Generator<Problem> {
   if (name === undefined || !known || Object.hasOwn(known, name)) return;
-  const candidates = names(known);
+  const candidates = sortedKeys(known);
   // An empty `vips` or `appServers` has its own error, so do not also report each reference to it.
   if (candidates.length === 0 && map !== "certificates") return;
-  const suggestion = nearest(name, candidates);
+  const suggestion = findClosestMatch(name, candidates);
   yield {
     path,
     cause: `${quote(name)} is not defined in \`${map}\``,
@@ -162,7 +162,7 @@ function* checkReference(path: string, name: string | undefined, map: string, kn
 }
 
 export function* checkPorts(draft: Draft): Generator<Problem> {
-  const listeners: Owners = new Map();
+  const listeners: ListenersByEndpoint = new Map();
   for (const [name, service] of sortedEntries(draft.services)) {
     if (!service) continue;
     if (service.http !== undefined && service.http === service.https) {
@@ -176,43 +176,48 @@ export function* checkPorts(draft: Draft): Generator<Problem> {
       const port = service[key];
       if (port === undefined || (key === "https" && port === service.http)) continue;
       const path = `services.${name}.${key}`;
-      yield* checkTaken(path, port);
-      yield* checkClash({ path, key, service }, port, vipsOf(service, draft), listeners);
+      yield* checkReservedPort(path, port);
+      yield* checkPortConflict({ path, key, service }, port, serviceVipNames(service, draft), listeners);
     }
   }
   for (const key of ["port", "readPort"] as const) {
     const port = draft.database?.[key];
-    if (port !== undefined) yield* checkTaken(`database.${key}`, port);
+    if (port !== undefined) yield* checkReservedPort(`database.${key}`, port);
   }
 }
 
-function* checkTaken(path: string, port: number): Generator<Problem> {
-  const user = TAKEN.get(port);
+function* checkReservedPort(path: string, port: number): Generator<Problem> {
+  const user = RESERVED_LOAD_BALANCER_PORTS.get(port);
   if (user !== undefined)
     yield { path, cause: `${port} is already used by ${user} on every load balancer`, mend: "choose a different port" };
 }
 
 /** A port that a service listens on, with the key that sets it. */
-interface Owner {
+interface PortListener {
   path: string;
   key: (typeof PORT_KEYS)[number];
   service: DraftService;
 }
 
 /** Listeners, keyed by `VIP:port`. */
-type Owners = Map<string, Owner[]>;
+type ListenersByEndpoint = Map<string, PortListener[]>;
 
 /**
  * Reports port conflicts. HTTP services may share a port if their `hosts` or `paths` differ. Each pair of services is
  * reported once, however many VIPs they share.
  */
-function* checkClash(listener: Owner, port: number, vips: string[], listeners: Owners): Generator<Problem> {
-  const clashes = new Map<Owner, string[]>();
+function* checkPortConflict(
+  listener: PortListener,
+  port: number,
+  vips: string[],
+  listeners: ListenersByEndpoint,
+): Generator<Problem> {
+  const clashes = new Map<PortListener, string[]>();
   for (const vip of vips) {
     const others = listeners.get(`${vip}:${port}`) ?? [];
     listeners.set(`${vip}:${port}`, [...others, listener]);
     const clash = others.find(
-      ({ key, service }) => key !== listener.key || key === "tcp" || overlap(service, listener.service),
+      ({ key, service }) => key !== listener.key || key === "tcp" || hasRouteConflict(service, listener.service),
     );
     if (clash) clashes.set(clash, [...(clashes.get(clash) ?? []), vip]);
   }
@@ -227,8 +232,8 @@ function* checkClash(listener: Owner, port: number, vips: string[], listeners: O
 }
 
 /** Returns the names of the VIPs that a service listens on, skipping invalid entries. The default is all VIPs. */
-function vipsOf(service: DraftService, draft: Draft): string[] {
-  if (!isGiven(service, "vips")) return names(draft.vips);
+function serviceVipNames(service: DraftService, draft: Draft): string[] {
+  if (!hasKey(service, "vips")) return sortedKeys(draft.vips);
   const configured = typeof service.vips === "string" ? [service.vips] : (service.vips ?? []);
   return [...new Set(configured.filter((name): name is string => name !== undefined))].sort();
 }

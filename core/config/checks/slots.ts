@@ -1,20 +1,20 @@
 import type { Problem } from "../problems";
 import { sortedEntries, type Draft } from "../schema/draft";
-import { pathText } from "../schema/messages";
+import { formatKeyPath } from "../schema/messages";
 
 /** Checks that no two datacenters, and no two application groups, have the same slot. */
-export function* checkPlaces({ datacenters, appServers }: Draft): Generator<Problem> {
-  yield* checkTwice(
+export function* checkSlots({ datacenters, appServers }: Draft): Generator<Problem> {
+  yield* checkDuplicateSlots(
     sortedEntries(datacenters).map(([name, datacenter]) => ({
-      path: pathText(["datacenters", name, "slot"]),
+      path: formatKeyPath(["datacenters", name, "slot"]),
       owner: name,
       slot: datacenter?.slot,
     })),
   );
-  yield* checkTwice(
+  yield* checkDuplicateSlots(
     sortedEntries(appServers).flatMap(([name, group]) =>
       (group?.slots ?? []).map((slot, index) => ({
-        path: pathText(["appServers", name, "slots", index]),
+        path: formatKeyPath(["appServers", name, "slots", index]),
         owner: name,
         slot,
       })),
@@ -22,7 +22,7 @@ export function* checkPlaces({ datacenters, appServers }: Draft): Generator<Prob
   );
 }
 
-function* checkTwice(entries: { path: string; owner: string; slot?: number }[]): Generator<Problem> {
+function* checkDuplicateSlots(entries: { path: string; owner: string; slot?: number }[]): Generator<Problem> {
   const owners = new Map<number, string>();
   for (const { path, owner, slot } of entries) {
     if (slot === undefined) continue;

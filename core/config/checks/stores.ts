@@ -1,12 +1,12 @@
-import { STORES, storeOf, variableOf } from "../../tiers/store/stores";
+import { STORES, storeOf, storeVariableName } from "../../tiers/store/stores";
 import type { Problem } from "../problems";
-import { type Draft, names, sortedEntries } from "../schema/draft";
-import { listNames, pathText, quote } from "../schema/messages";
+import { type Draft, sortedKeys, sortedEntries } from "../schema/draft";
+import { listNames, formatKeyPath, quote } from "../schema/messages";
 
 /** Checks the stores for port conflicts on the internal VIP, and validates the application groups that use them. */
 export function* checkStores({ stores, database, appServers }: Draft): Generator<Problem> {
   if (!stores) return;
-  for (const { port, title } of names(stores).map(storeOf)) {
+  for (const { port, title } of sortedKeys(stores).map(storeOf)) {
     for (const key of (["port", "readPort"] as const).filter((each) => database?.[each] === port))
       yield {
         path: `database.${key}`,
@@ -17,9 +17,9 @@ export function* checkStores({ stores, database, appServers }: Draft): Generator
   for (const [group, groupSettings] of sortedEntries(appServers)) {
     for (const [index, name] of (groupSettings?.uses ?? []).entries()) {
       if (name === undefined) continue;
-      if (!names(stores).includes(name)) {
+      if (!sortedKeys(stores).includes(name)) {
         yield {
-          path: pathText(["appServers", group, "uses", index]),
+          path: formatKeyPath(["appServers", group, "uses", index]),
           cause: `${quote(name)} is not defined in \`stores\``,
           mend: Object.hasOwn(STORES, name)
             ? `add \`ha-cluster:stores: { ${name}: {} }\``
@@ -29,12 +29,12 @@ export function* checkStores({ stores, database, appServers }: Draft): Generator
       }
       const user = storeOf(name).userPerPassword ? (["USER"] as const) : [];
       const reservedVariables = (["HOST", "PORT", "PASSWORD", ...user] as const).map((suffix) =>
-        variableOf(name, suffix),
+        storeVariableName(name, suffix),
       );
       for (const key of ["environment", "secrets"] as const)
-        for (const variable of names(groupSettings?.[key]).filter((each) => reservedVariables.includes(each)))
+        for (const variable of sortedKeys(groupSettings?.[key]).filter((each) => reservedVariables.includes(each)))
           yield {
-            path: pathText(["appServers", group, key, variable]),
+            path: formatKeyPath(["appServers", group, key, variable]),
             cause: `is reserved: ha-cluster sets this variable for applications that use \`${name}\``,
             mend: "remove it, or choose a different name",
           };

@@ -1,7 +1,7 @@
-import { readHost, reservedInNetwork } from "../addresses";
+import { readHostAddress, checkReservedAddress } from "../addresses";
 import { contains, formatIp, formatNetwork, networkSize, nthIp, type Family, type Ip } from "../ip";
 import type { Problem } from "../problems";
-import { isGiven, sortedEntries, type Draft } from "../schema/draft";
+import { hasKey, sortedEntries, type Draft } from "../schema/draft";
 import { listNames } from "../schema/messages";
 import type { ExternalNetworks } from "./external";
 
@@ -18,19 +18,19 @@ export function* checkVips(draft: Draft, external: ExternalNetworks): Generator<
     };
     return;
   }
-  yield* checkPrimary(vips);
+  yield* checkPrimaryVip(vips);
   yield* checkAdvertised(vips);
   const owners = new Map<string, string>();
   for (const [name, vip] of vips) {
     if (!vip) continue;
-    if (!isGiven(vip, "ipv4") && !isGiven(vip, "ipv6")) {
+    if (!hasKey(vip, "ipv4") && !hasKey(vip, "ipv6")) {
       yield { path: `vips.${name}`, cause: "has no address", mend: "set `ipv4`, `ipv6` or both" };
     }
     for (const family of ["ipv4", "ipv6"] as const) {
       const path = `vips.${name}.${family}`;
-      const ip = yield* readHost(path, vip[family], family);
+      const ip = yield* readHostAddress(path, vip[family], family);
       if (!ip) continue;
-      yield* checkPlace(path, ip, external);
+      yield* checkVipAddress(path, ip, external);
       const address = formatIp(ip);
       const owner = owners.get(address);
       if (owner !== undefined) {
@@ -49,7 +49,7 @@ export function* checkVips(draft: Draft, external: ExternalNetworks): Generator<
 /**
  * Checks that exactly one VIP is primary and that it has an IPv4 address. The VRRP instance is based on that address.
  */
-function* checkPrimary(vips: [string, DraftVip | undefined][]): Generator<Problem> {
+function* checkPrimaryVip(vips: [string, DraftVip | undefined][]): Generator<Problem> {
   const [firstVip, ...others] = vips;
   if (firstVip && others.length === 0) {
     const [name, vip] = firstVip;
@@ -60,10 +60,10 @@ function* checkPrimary(vips: [string, DraftVip | undefined][]): Generator<Proble
         mend: "remove the key",
       };
     }
-    yield* primaryNeedsIpv4(name, vip);
+    yield* checkPrimaryHasIpv4(name, vip);
     return;
   }
-  const hasInvalidEntry = vips.some(([, vip]) => !vip || (isGiven(vip, "primary") && vip.primary === undefined));
+  const hasInvalidEntry = vips.some(([, vip]) => !vip || (hasKey(vip, "primary") && vip.primary === undefined));
   const primaries = vips.filter(([, vip]) => vip?.primary === true);
   if (primaries.length === 0 && !hasInvalidEntry) {
     yield {
@@ -72,7 +72,7 @@ function* checkPrimary(vips: [string, DraftVip | undefined][]): Generator<Proble
       mend: "set `primary: true` on one VIP; VRRP advertises its address, and the choice does not affect clients",
     };
   }
-  for (const [name, vip] of primaries) yield* primaryNeedsIpv4(name, vip);
+  for (const [name, vip] of primaries) yield* checkPrimaryHasIpv4(name, vip);
   for (const [name] of primaries.slice(1)) {
     yield {
       path: `vips.${name}.primary`,
@@ -94,7 +94,7 @@ function* checkAdvertised(vips: [string, DraftVip | undefined][]): Generator<Pro
         cause: "is false, but the primary VIP is always included in VRRP advertisements",
         mend: "remove the key",
       };
-    } else if (vip?.advertised === true && !isGiven(vip, "ipv4")) {
+    } else if (vip?.advertised === true && !hasKey(vip, "ipv4")) {
       yield {
         path: `vips.${name}.advertised`,
         cause: "applies only to an IPv4 address, but this VIP has none",
@@ -104,8 +104,8 @@ function* checkAdvertised(vips: [string, DraftVip | undefined][]): Generator<Pro
   }
 }
 
-function* primaryNeedsIpv4(name: string, vip: DraftVip | undefined): Generator<Problem> {
-  if (!vip || isGiven(vip, "ipv4") || !isGiven(vip, "ipv6")) return;
+function* checkPrimaryHasIpv4(name: string, vip: DraftVip | undefined): Generator<Problem> {
+  if (!vip || hasKey(vip, "ipv4") || !hasKey(vip, "ipv6")) return;
   yield {
     path: `vips.${name}.ipv4`,
     cause: "is missing; the primary VIP needs an IPv4 address",
@@ -113,7 +113,7 @@ function* primaryNeedsIpv4(name: string, vip: DraftVip | undefined): Generator<P
   };
 }
 
-function* checkPlace(path: string, ip: Ip, external: ExternalNetworks): Generator<Problem> {
+function* checkVipAddress(path: string, ip: Ip, external: ExternalNetworks): Generator<Problem> {
   const address = formatIp(ip);
   if (ip.family === "ipv6" && !external.hasIpv6) {
     yield {
@@ -140,11 +140,11 @@ function* checkPlace(path: string, ip: Ip, external: ExternalNetworks): Generato
   }
   const link =
     ip.family === "ipv6" ? { family: ip.family, first: (ip.value >> 64n) << 64n, prefixLength: 64 } : network;
-  if (link) yield* reservedInNetwork(path, ip, link);
-  yield* checkRanges(path, ip, external);
+  if (link) yield* checkReservedAddress(path, ip, link);
+  yield* checkInVipRanges(path, ip, external);
 }
 
-function* checkRanges(path: string, ip: Ip, external: ExternalNetworks): Generator<Problem> {
+function* checkInVipRanges(path: string, ip: Ip, external: ExternalNetworks): Generator<Problem> {
   if (!external.rangesComplete || external.ranges.some((range) => contains(range, ip))) return;
   const ranges = external.ranges.filter((range) => range.family === ip.family);
   const familyName: Record<Family, string> = { ipv4: "IPv4", ipv6: "IPv6" };

@@ -1,19 +1,19 @@
 import { Encrypted } from "../../base/encrypted";
 import type { Problem } from "../problems";
-import { isGiven, type Draft } from "../schema/draft";
-import { setSecret } from "../schema/issues";
-import { listNames, nearest, quote } from "../schema/messages";
+import { hasKey, type Draft } from "../schema/draft";
+import { setSecretHint } from "../schema/issues";
+import { listNames, findClosestMatch, quote } from "../schema/messages";
 
 const TRANSPORTS = ["multicast", "unicast"];
 
 export function* checkVrrp(draft: Draft): Generator<Problem> {
   const { vrrp } = draft;
-  if (vrrp?.advertInterval !== undefined) yield* checkInterval(vrrp.advertInterval);
+  if (vrrp?.advertInterval !== undefined) yield* checkAdvertInterval(vrrp.advertInterval);
   yield* checkRouterIds(draft);
-  yield* checkVersion(vrrp);
-  yield* checkPassword(vrrp);
+  yield* checkVrrpVersion(vrrp);
+  yield* checkVrrpPassword(vrrp);
   if (vrrp?.transport !== undefined && !TRANSPORTS.includes(vrrp.transport)) {
-    const suggestion = nearest(vrrp.transport, TRANSPORTS);
+    const suggestion = findClosestMatch(vrrp.transport, TRANSPORTS);
     yield {
       path: "vrrp.transport",
       cause: `${quote(vrrp.transport)} is not a supported VRRP transport; supported: ${listNames(TRANSPORTS)}`,
@@ -25,7 +25,7 @@ export function* checkVrrp(draft: Draft): Generator<Problem> {
 type RouterIds = Record<"ipv4" | "ipv6" | "internal", number>;
 
 /** Returns the virtual router ID of each VRRP instance. IDs that are not set count up from `first`. */
-export function routerIdsOf(
+export function resolveRouterIds(
   first: number,
   configured: { [Instance in keyof RouterIds]?: number | undefined },
 ): RouterIds {
@@ -43,8 +43,8 @@ function* checkRouterIds({ vrrp, machines }: Draft): Generator<Problem> {
   const instances = machines?.source === "existing" ? external : ([...external, "internal"] as const);
   const { firstRouterId: first, routerIds: configured } = vrrp ?? {};
   for (const instance of instances) {
-    const usesDefault = first !== undefined && !isGiven(configured, instance);
-    const id = usesDefault ? routerIdsOf(first, {})[instance] : configured?.[instance];
+    const usesDefault = first !== undefined && !hasKey(configured, instance);
+    const id = usesDefault ? resolveRouterIds(first, {})[instance] : configured?.[instance];
     if (id === undefined) continue;
     const owner = owners.get(id);
     if (owner !== undefined) {
@@ -60,7 +60,7 @@ function* checkRouterIds({ vrrp, machines }: Draft): Generator<Problem> {
 
 type DraftVrrp = Draft["vrrp"];
 
-function* checkVersion(vrrp: DraftVrrp): Generator<Problem> {
+function* checkVrrpVersion(vrrp: DraftVrrp): Generator<Problem> {
   const interval = vrrp?.advertInterval;
   if (vrrp?.version === 2 && interval !== undefined && !Number.isInteger(interval)) {
     yield {
@@ -75,10 +75,10 @@ function* checkVersion(vrrp: DraftVrrp): Generator<Problem> {
  * The limit of RFC 2338 section 5.3.6. keepalived truncates longer passwords, and a hand-written configuration may rely
  * on that.
  */
-const LONGEST_PASSWORD = 8;
+const MAX_VRRP_PASSWORD_LENGTH = 8;
 
-function* checkPassword(vrrp: DraftVrrp): Generator<Problem> {
-  if (!vrrp || !isGiven(vrrp, "password")) return;
+function* checkVrrpPassword(vrrp: DraftVrrp): Generator<Problem> {
+  if (!vrrp || !hasKey(vrrp, "password")) return;
   const path = "vrrp.password";
   const isFractional = vrrp.advertInterval !== undefined && !Number.isInteger(vrrp.advertInterval);
   if (vrrp.authentication === false || vrrp.version === 3 || isFractional) {
@@ -92,22 +92,22 @@ function* checkPassword(vrrp: DraftVrrp): Generator<Problem> {
   const { password } = vrrp;
   if (password === undefined || password instanceof Encrypted) return;
   const text = password.trim();
-  if (text.length > LONGEST_PASSWORD) {
+  if (text.length > MAX_VRRP_PASSWORD_LENGTH) {
     yield {
       path,
-      cause: `has ${text.length} characters, but VRRP uses only ${LONGEST_PASSWORD}; keepalived ignores the rest`,
-      mend: `set it to the first ${LONGEST_PASSWORD} characters`,
+      cause: `has ${text.length} characters, but VRRP uses only ${MAX_VRRP_PASSWORD_LENGTH}; keepalived ignores the rest`,
+      mend: `set it to the first ${MAX_VRRP_PASSWORD_LENGTH} characters`,
     };
   } else if (!/^[A-Za-z0-9_.,:;+*/=@%^~-]+$/.test(text)) {
     yield {
       path,
       cause: "is empty, or contains a character that is special in keepalived.conf",
-      mend: setSecret(["vrrp", "password"]),
+      mend: setSecretHint(["vrrp", "password"]),
     };
   }
 }
 
-function* checkInterval(seconds: number): Generator<Problem> {
+function* checkAdvertInterval(seconds: number): Generator<Problem> {
   const path = "vrrp.advertInterval";
   if (seconds < 0.1 || seconds > 10) {
     yield {

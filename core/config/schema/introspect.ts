@@ -7,7 +7,7 @@ import type { PathPart } from "./messages";
  * purpose: https://zod.dev/packages/core
  */
 
-type Def =
+type ZodDefinition =
   | { type: "object"; shape: Record<string, z.ZodType> }
   | { type: "record"; valueType: z.ZodType }
   | { type: "array"; element: z.ZodType }
@@ -16,18 +16,18 @@ type Def =
   | { type: "default" | "prefault"; innerType: z.ZodType; defaultValue: unknown }
   | { type: "string" | "number" | "boolean" | "custom" };
 
-function def(schema: z.ZodType): Def {
-  return schema.def as unknown as Def;
+function getDefinition(schema: z.ZodType): ZodDefinition {
+  return schema.def as unknown as ZodDefinition;
 }
 
 /** Removes the `optional` and `default` wrappers from a schema. */
 function unwrap(schema: z.ZodType): z.ZodType {
-  const inner = def(schema);
+  const inner = getDefinition(schema);
   return "innerType" in inner ? unwrap(inner.innerType) : schema;
 }
 
-function child(schema: z.ZodType, part: PathPart): z.ZodType | undefined {
-  const inner = def(schema);
+function getChildSchema(schema: z.ZodType, part: PathPart): z.ZodType | undefined {
+  const inner = getDefinition(schema);
   switch (inner.type) {
     case "object":
       return Object.hasOwn(inner.shape, part) ? inner.shape[part] : undefined;
@@ -36,7 +36,7 @@ function child(schema: z.ZodType, part: PathPart): z.ZodType | undefined {
     case "array":
       return inner.element;
     case "union":
-      return inner.options.map((option) => child(unwrap(option), part)).find((found) => found !== undefined);
+      return inner.options.map((option) => getChildSchema(unwrap(option), part)).find((found) => found !== undefined);
     default:
       return undefined;
   }
@@ -44,7 +44,7 @@ function child(schema: z.ZodType, part: PathPart): z.ZodType | undefined {
 
 export function schemaAt(schema: z.ZodType, path: readonly PathPart[]): z.ZodType | undefined {
   return path.reduce<z.ZodType | undefined>((current, part) => {
-    const next = current && child(current, part);
+    const next = current && getChildSchema(current, part);
     return next && unwrap(next);
   }, unwrap(schema));
 }
@@ -64,17 +64,17 @@ export function isHidden(schema: z.ZodType, path: readonly PathPart[]): boolean 
 }
 
 /** Returns the object alternative of a union, or the schema itself if it has none. */
-function mapAmong(schema: z.ZodType): z.ZodType {
-  const inner = def(schema);
+function findObjectAlternative(schema: z.ZodType): z.ZodType {
+  const inner = getDefinition(schema);
   if (inner.type !== "union") return schema;
-  return inner.options.find((option) => def(option).type === "object") ?? schema;
+  return inner.options.find((option) => getDefinition(option).type === "object") ?? schema;
 }
 
 /** Returns the allowed keys of the map at a path, or `undefined` if the user chooses the keys. */
 export function knownKeys(schema: z.ZodType, path: readonly PathPart[]): string[] | undefined {
   const found = schemaAt(schema, path);
   if (!found) return undefined;
-  const inner = def(mapAmong(found));
+  const inner = getDefinition(findObjectAlternative(found));
   return inner.type === "object" ? Object.keys(inner.shape).sort() : undefined;
 }
 
@@ -84,13 +84,13 @@ export function knownKeys(schema: z.ZodType, path: readonly PathPart[]): string[
  */
 export function fillDefaults(schema: z.ZodType, value: unknown): void {
   if (typeof value !== "object" || value === null) return;
-  const inner = def(unwrap(schema));
+  const inner = getDefinition(unwrap(schema));
   const values = value as Record<string, unknown>;
   if (inner.type === "record") {
     for (const item of Object.values(values)) fillDefaults(inner.valueType, item);
   } else if (inner.type === "object") {
     for (const [key, field] of Object.entries(inner.shape)) {
-      const outer = def(field);
+      const outer = getDefinition(field);
       if (!Object.hasOwn(values, key) && "defaultValue" in outer) values[key] = structuredClone(outer.defaultValue);
       fillDefaults(field, values[key]);
     }
@@ -98,16 +98,16 @@ export function fillDefaults(schema: z.ZodType, value: unknown): void {
 }
 
 /** Lists every leaf key with its constant default. User-chosen names appear as `<name>`. */
-export function allKeys(schema: z.ZodType, prefix = ""): { key: string; fallback?: unknown }[] {
+export function listSchemaKeys(schema: z.ZodType, prefix = ""): { key: string; fallback?: unknown }[] {
   const unwrapped = unwrap(schema);
-  const map = mapAmong(unwrapped);
-  if (map !== unwrapped) return [{ key: prefix }, ...allKeys(map, prefix)];
-  const inner = def(unwrapped);
-  if (inner.type === "record") return allKeys(inner.valueType, `${prefix}.<name>`);
+  const map = findObjectAlternative(unwrapped);
+  if (map !== unwrapped) return [{ key: prefix }, ...listSchemaKeys(map, prefix)];
+  const inner = getDefinition(unwrapped);
+  if (inner.type === "record") return listSchemaKeys(inner.valueType, `${prefix}.<name>`);
   if (inner.type !== "object") return [{ key: prefix }];
   return Object.entries(inner.shape).flatMap(([key, field]) => {
-    const outer = def(field);
-    const found = allKeys(field, prefix === "" ? key : `${prefix}.${key}`);
+    const outer = getDefinition(field);
+    const found = listSchemaKeys(field, prefix === "" ? key : `${prefix}.${key}`);
     return outer.type === "default" && found.length === 1
       ? found.map((leaf) => ({ ...leaf, fallback: outer.defaultValue }))
       : found;

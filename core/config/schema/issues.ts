@@ -1,13 +1,13 @@
 import type { z } from "zod";
 import type { Problem } from "../problems";
 import { Encrypted } from "../../base/encrypted";
-import type { Fault } from "../../base/fields";
+import type { FieldFault } from "../../base/fields";
 import { fieldAt, isHidden, knownKeys } from "./introspect";
-import { stackFile } from "./stackFile";
-import { describe, listNames, nearest, pathText, type PathPart } from "./messages";
+import { stackFileSchema } from "./stackFile";
+import { describeValue, listNames, findClosestMatch, formatKeyPath, type PathPart } from "./messages";
 
 /** A schema violation, with the path of the value that it makes unusable. */
-export interface ShapeFinding {
+export interface SchemaViolation {
   kind: "unknown" | "missing" | "wrong";
   path: PathPart[];
   problem: Problem;
@@ -15,17 +15,17 @@ export interface ShapeFinding {
   meant?: string;
 }
 
-type Issue = z.core.$ZodIssue;
+type ZodIssue = z.core.$ZodIssue;
 
-export function explain(issue: Issue, raw: unknown): ShapeFinding[] {
-  return translate(issue, [], raw);
+export function explainZodIssue(issue: ZodIssue, raw: unknown): SchemaViolation[] {
+  return translateIssue(issue, [], raw);
 }
 
-function translate(issue: Issue, prefix: readonly PathPart[], raw: unknown): ShapeFinding[] {
+function translateIssue(issue: ZodIssue, prefix: readonly PathPart[], raw: unknown): SchemaViolation[] {
   const path = [...prefix, ...(issue.path as PathPart[])];
   switch (issue.code) {
     case "unrecognized_keys":
-      return issue.keys.map((key) => unknownKey(path, key));
+      return issue.keys.map((key) => reportUnknownKey(path, key));
     case "invalid_union": {
       // Report the alternative that matched deepest: a map with one invalid value is an invalid map, not an invalid
       // string.
@@ -33,31 +33,31 @@ function translate(issue: Issue, prefix: readonly PathPart[], raw: unknown): Sha
         issues.some((inner) => inner.path.length > 0 || inner.code === "unrecognized_keys"),
       );
       const rule = issue.errors.flat().find((inner) => inner.code === "custom");
-      if (deepest) return deepest.flatMap((inner) => translate(inner, path, raw));
-      return rule ? translate(rule, path, raw) : [missingOrWrongType(path, raw)];
+      if (deepest) return deepest.flatMap((inner) => translateIssue(inner, path, raw));
+      return rule ? translateIssue(rule, path, raw) : [reportMissingOrWrongType(path, raw)];
     }
     case "custom": {
-      const fault = issue.params as Fault | undefined;
+      const fault = issue.params as FieldFault | undefined;
       return fault
-        ? [{ kind: "wrong", path, problem: { path: pathText(path), cause: fault.cause, mend: fault.mend } }]
-        : [missingOrWrongType(path, raw)];
+        ? [{ kind: "wrong", path, problem: { path: formatKeyPath(path), cause: fault.cause, mend: fault.mend } }]
+        : [reportMissingOrWrongType(path, raw)];
     }
     default:
-      return [missingOrWrongType(path, raw)];
+      return [reportMissingOrWrongType(path, raw)];
   }
 }
 
 /** Builds the error for an unknown key, with a suggestion if a similar key exists. */
-export function unknownKey(parent: readonly PathPart[], key: string): ShapeFinding {
+export function reportUnknownKey(parent: readonly PathPart[], key: string): SchemaViolation {
   const path = [...parent, key];
-  const known = knownKeys(stackFile, parent) ?? [];
-  const meant = nearest(key, known);
+  const known = knownKeys(stackFileSchema, parent) ?? [];
+  const meant = findClosestMatch(key, known);
   return {
     kind: "unknown",
     path,
     meant,
     problem: {
-      path: pathText(path),
+      path: formatKeyPath(path),
       cause: "is not a known key",
       mend:
         meant === undefined
@@ -67,16 +67,16 @@ export function unknownKey(parent: readonly PathPart[], key: string): ShapeFindi
   };
 }
 
-function missingOrWrongType(path: PathPart[], raw: unknown): ShapeFinding {
-  const field = fieldAt(stackFile, path) ?? { what: "a different value", example: "…" };
+function reportMissingOrWrongType(path: PathPart[], raw: unknown): SchemaViolation {
+  const field = fieldAt(stackFileSchema, path) ?? { what: "a different value", example: "…" };
   const expected = field.what.replace(/,$/, "");
   const key = path.at(-1);
   const namespace = path.length === 1 ? "ha-cluster:" : "";
   const line = typeof key === "string" ? `${namespace}${key}: ${field.example}` : field.example;
-  const { present, value } = lookUp(raw, path);
-  const location = { path: pathText(path) || "(stack file)" };
+  const { present, value } = lookUpPath(raw, path);
+  const location = { path: formatKeyPath(path) || "(stack file)" };
   if (!present) {
-    const hint = field.secret === true ? setSecret(path) : `add it, for example \`${line}\``;
+    const hint = field.secret === true ? setSecretHint(path) : `add it, for example \`${line}\``;
     return { kind: "missing", path, problem: { ...location, cause: `is missing; expected ${expected}`, mend: hint } };
   }
   if (value === null || value === undefined || value === "") {
@@ -90,11 +90,15 @@ function missingOrWrongType(path: PathPart[], raw: unknown): ShapeFinding {
       },
     };
   }
-  const cause = `is ${describe(value, !isHidden(stackFile, path))}; expected ${expected}`;
-  return { kind: "wrong", path, problem: { ...location, cause, mend: mendType(value, line, key, field.example) } };
+  const cause = `is ${describeValue(value, !isHidden(stackFileSchema, path))}; expected ${expected}`;
+  return {
+    kind: "wrong",
+    path,
+    problem: { ...location, cause, mend: suggestTypeFix(value, line, key, field.example) },
+  };
 }
 
-function mendType(value: unknown, line: string, key: PathPart | undefined, example: string): string {
+function suggestTypeFix(value: unknown, line: string, key: PathPart | undefined, example: string): string {
   const formatLine = (text: string) => (typeof key === "string" ? `\`${key}: ${text}\`` : `\`${text}\``);
   const genericHint = `use for example \`${line}\``;
   if (value instanceof Encrypted)
@@ -117,12 +121,12 @@ function mendType(value: unknown, line: string, key: PathPart | undefined, examp
 }
 
 /** Returns a hint for setting a secret from a file, which keeps the value off the command line. */
-export function setSecret(path: readonly PathPart[]): string {
+export function setSecretHint(path: readonly PathPart[]): string {
   const nested = path.length > 1 ? "--path " : "";
-  return `set it with \`pulumi config set --secret ${nested}ha-cluster:${pathText(path)} < FILE\``;
+  return `set it with \`pulumi config set --secret ${nested}ha-cluster:${formatKeyPath(path)} < FILE\``;
 }
 
-function lookUp(raw: unknown, path: readonly PathPart[]): { present: boolean; value?: unknown } {
+function lookUpPath(raw: unknown, path: readonly PathPart[]): { present: boolean; value?: unknown } {
   let value = raw;
   for (const part of path) {
     if (typeof value !== "object" || value === null || !Object.hasOwn(value, part)) return { present: false };

@@ -1,8 +1,8 @@
 import { z } from "zod";
-import { fields, matching, secret, text, yesNo } from "../../base/fields";
-import { host } from "../../base/host";
+import { fields, textMatching, secret, text, yesNo } from "../../base/fields";
+import { EXISTING_HOST_KEYS } from "../../base/host";
 
-const balancer = z
+const existingLoadBalancerSchema = z
   .strictObject({
     hostname: text("the host's name", "lb1"),
     external: z
@@ -11,7 +11,7 @@ const balancer = z
         ipv6: text("the host's own IPv6 address", '"2001:db8:45:b::1"').optional(),
       })
       .register(fields, { what: "a map with the host's own external addresses", example: "{ ipv4: 203.0.113.11 }" }),
-    ...host,
+    ...EXISTING_HOST_KEYS,
   })
   .register(fields, {
     what: "a map that describes the host",
@@ -22,20 +22,20 @@ const balancer = z
 /**
  * The schema of `machines`: whether servers are created in OpenStack or already exist, and the existing load balancers.
  */
-export const machines = z
+export const machinesSchema = z
   .strictObject({
     source: text("the source of the servers (`openstack` or `existing`)", "existing").default("openstack"),
     privateKey: secret("the private SSH key (a secret)", "{ secure: … }").optional(),
     configureIpv6: yesNo().default(true),
     acceptLostRules: z
-      .array(matching(/^rules-[0-9a-f]{12}$/, "a digest printed by `ha-cluster preflight`", "rules-3fa9c1d2e4b5"))
+      .array(textMatching(/^rules-[0-9a-f]{12}$/, "a digest printed by `ha-cluster preflight`", "rules-3fa9c1d2e4b5"))
       .register(fields, {
         what: "a list of digests printed by `ha-cluster preflight`",
         example: "[rules-3fa9c1d2e4b5]",
       })
       .default([]),
     loadBalancers: z
-      .record(z.string(), balancer)
+      .record(z.string(), existingLoadBalancerSchema)
       .register(fields, {
         what: "a map with one host per datacenter",
         example: "{ dc1: { hostname: lb1, … }, dc2: { … }, dc3: { … } }",

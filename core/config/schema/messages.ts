@@ -4,7 +4,7 @@ import { Encrypted } from "../../base/encrypted";
 export type PathPart = string | number;
 
 /** Formats a key path in the syntax of `pulumi config set --path`: `external.vipRanges[1]`, `vips["a.b"].ipv4`. */
-export function pathText(parts: readonly PathPart[]): string {
+export function formatKeyPath(parts: readonly PathPart[]): string {
   return parts.reduce<string>((text, part) => {
     if (typeof part === "number") return `${text}[${part}]`;
     if (!/^[A-Za-z0-9_-]+$/.test(part)) return `${text}[${quote(part)}]`;
@@ -12,16 +12,16 @@ export function pathText(parts: readonly PathPart[]): string {
   }, "");
 }
 
-const LONGEST_QUOTE = 60;
+const MAX_QUOTE_LENGTH = 60;
 
 /** Formats a value for a message: quoted, on one line, and truncated if long. */
 export function quote(text: string): string {
-  const shown = text.length > LONGEST_QUOTE ? `${text.slice(0, LONGEST_QUOTE)}…` : text;
+  const shown = text.length > MAX_QUOTE_LENGTH ? `${text.slice(0, MAX_QUOTE_LENGTH)}…` : text;
   return JSON.stringify(shown);
 }
 
 /** Describes the type of a value for a message, and includes a scalar value if `show` is true. */
-export function describe(value: unknown, show: boolean): string {
+export function describeValue(value: unknown, show: boolean): string {
   if (value instanceof Encrypted) return "an encrypted value";
   if (Array.isArray(value)) return "a list";
   switch (typeof value) {
@@ -37,7 +37,7 @@ export function describe(value: unknown, show: boolean): string {
 }
 
 /** Returns the candidate most similar to a misspelled name, or `undefined` if none is close. */
-export function nearest(written: string, candidates: Iterable<string>): string | undefined {
+export function findClosestMatch(written: string, candidates: Iterable<string>): string | undefined {
   const lowercase = written.toLowerCase();
   let best: { candidate: string; distance: number } | undefined;
   for (const candidate of [...candidates].sort()) {

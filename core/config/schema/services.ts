@@ -21,7 +21,7 @@ const healthCheck = z
     example: "/healthz",
   });
 
-export const services = z
+export const servicesSchema = z
   .record(
     z.string(),
     z

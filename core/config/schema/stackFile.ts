@@ -1,12 +1,12 @@
 import { z } from "zod";
-import { MOST_DATACENTERS } from "../spec";
-import { appServers } from "../../tiers/app/schema";
-import { backup } from "../../tiers/backup/schema";
-import { database } from "../../tiers/database/schema";
-import { block, fields, flavor, image, secret, text, wholeNumber, yesNo } from "../../base/fields";
-import { machines } from "./machines";
-import { services } from "./services";
-import { stores } from "../../tiers/store/schema";
+import { MAX_DATACENTERS } from "../spec";
+import { appServersSchema } from "../../tiers/app/schema";
+import { backupSchema } from "../../tiers/backup/schema";
+import { databaseSchema } from "../../tiers/database/schema";
+import { multilineText, fields, flavor, image, secret, text, wholeNumber, yesNo } from "../../base/fields";
+import { machinesSchema } from "./machines";
+import { servicesSchema } from "./services";
+import { storesSchema } from "../../tiers/store/schema";
 
 /*
  * The schema of a stack file: keys, types, numeric ranges and constant defaults. Rules that involve several keys or
@@ -19,7 +19,7 @@ const datacenters = z
     z
       .strictObject({
         availabilityZone: text("the name of an availability zone", "ams-1").optional(),
-        slot: wholeNumber("a datacenter slot", 1, MOST_DATACENTERS, 1).optional(),
+        slot: wholeNumber("a datacenter slot", 1, MAX_DATACENTERS, 1).optional(),
         witness: yesNo().optional(),
       })
       .register(fields, {
@@ -105,7 +105,7 @@ const certificates = z
     z.string(),
     z
       .strictObject({
-        certificate: block("a certificate in PEM form", "`|` and the PEM text, indented, on the lines below"),
+        certificate: multilineText("a certificate in PEM form", "`|` and the PEM text, indented, on the lines below"),
         privateKey: secret("the certificate's private key (a secret)", "{ secure: … }"),
       })
       .register(fields, {
@@ -174,7 +174,7 @@ const ssh = z
       .register(fields, { what: "a list of networks", example: '[0.0.0.0/0, "::/0"]' })
       .default(["0.0.0.0/0", "::/0"]),
     authorizedKeys: z
-      .record(z.string(), block("an operator's public SSH key", "the line of `~/.ssh/id_ed25519.pub`"))
+      .record(z.string(), multilineText("an operator's public SSH key", "the line of `~/.ssh/id_ed25519.pub`"))
       .register(fields, { what: "a map of operators' public keys by name", example: "{ ann: ssh-ed25519 AAAA… }" })
       .optional(),
   })
@@ -217,24 +217,24 @@ const secretVersions = z
   .register(fields, { what: "a map of secret version numbers", example: "{ databasePassword: 2 }" })
   .prefault({});
 
-export const stackFile = z
+export const stackFileSchema = z
   .strictObject({
     customer: text("the customer's name", "acme").optional(),
     clusterName: text("the name that the cluster was created with", "acme").optional(),
-    machines,
+    machines: machinesSchema,
     datacenters,
     quorumRisk: quorumRisk.optional(),
     external,
     internal,
     vips,
-    services,
+    services: servicesSchema,
     clients,
     certificates,
     loadBalancers,
-    appServers,
-    database,
-    backup,
-    stores,
+    appServers: appServersSchema,
+    database: databaseSchema,
+    backup: backupSchema,
+    stores: storesSchema,
     vrrp,
     ssh,
     monitoring,
@@ -260,4 +260,4 @@ export const stackFile = z
   .register(fields, { what: "a map of settings", example: "datacenters: …" });
 
 /** A stack file that passed schema validation, with constant defaults filled in. */
-export type StackFile = z.output<typeof stackFile>;
+export type StackFile = z.output<typeof stackFileSchema>;

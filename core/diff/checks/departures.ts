@@ -1,28 +1,29 @@
 import type { Problem } from "../../config/problems";
-import { listNames, pathText } from "../../config/schema/messages";
+import { listNames, formatKeyPath } from "../../config/schema/messages";
 import type { Change } from "../change";
 import type { Deployed, DeployedServer } from "../deployed";
-import { isOfDatacenter, type Server } from "../../plan/servers";
+import { isTiedToDatacenter, type Server } from "../../plan/servers";
 
 /**
  * Checks the removal of datacenters. It must not be combined with adding one, which may be a rename, and must not
  * delete the last copy of the data.
  */
-export function departures(
+export function checkDatacenterRemoval(
   deployed: Deployed,
   { created, leaving, kept }: Change,
   mayDelete: readonly string[],
 ): Problem[] {
   const [switchedRole] = created.filter(
     (node) =>
-      isOfDatacenter(node) && leaving.some((each) => isOfDatacenter(each) && datacenterOf(each.id) === node.datacenter),
+      isTiedToDatacenter(node) &&
+      leaving.some((each) => isTiedToDatacenter(each) && datacenterOf(each.id) === node.datacenter),
   );
-  if (switchedRole) return [otherKind(switchedRole)];
+  if (switchedRole) return [witnessSwapProblem(switchedRole)];
   const removed = [
-    ...new Set(leaving.filter((each) => isOfDatacenter(each) && each.pushed).map(({ id }) => datacenterOf(id))),
+    ...new Set(leaving.filter((each) => isTiedToDatacenter(each) && each.pushed).map(({ id }) => datacenterOf(id))),
   ];
-  const added = [...new Set(created.filter(isOfDatacenter).map(({ datacenter }) => datacenter))].filter(
-    (name) => !deployed.servers.some((each) => isOfDatacenter(each) && datacenterOf(each.id) === name),
+  const added = [...new Set(created.filter(isTiedToDatacenter).map(({ datacenter }) => datacenter))].filter(
+    (name) => !deployed.servers.some((each) => isTiedToDatacenter(each) && datacenterOf(each.id) === name),
   );
   if (removed.length > 0 && added.length > 0) {
     const hintFor = (name: string): string =>
@@ -30,7 +31,7 @@ export function departures(
         ? "also keep the old name, and move the servers with `availabilityZone` and `mayReplace`"
         : `use two runs: first remove ${listNames(removed)} (with \`quorumRisk\` and \`mayDelete\`), then add \`${name}\``;
     return added.map((name) => ({
-      path: pathText(["datacenters", name]),
+      path: formatKeyPath(["datacenters", name]),
       cause: `is new, while ${listNames(removed)} would be deleted in the same run, with all servers in it`,
       mend: `if this is a rename, keep the old name: it is part of the server names and cannot be changed (\`availabilityZone\` can differ from it). Otherwise, ${hintFor(name)}`,
     }));
@@ -45,12 +46,12 @@ export function departures(
       },
     ];
   }
-  return databases.filter(({ id }) => !mayDelete.includes(id)).map(dataLeaves);
+  return databases.filter(({ id }) => !mayDelete.includes(id)).map(databaseDeletionProblem);
 }
 
-function otherKind({ datacenter, role }: Server): Problem {
+function witnessSwapProblem({ datacenter, role }: Server): Problem {
   return {
-    path: pathText(["datacenters", datacenter, "witness"]),
+    path: formatKeyPath(["datacenters", datacenter, "witness"]),
     cause: `would swap db-${datacenter} and witness-${datacenter}, but they share an address, which is only released at the end of a run`,
     mend: `use two runs: first remove \`${datacenter}\` (with \`quorumRisk\`${role === "witness" ? ` and \`mayDelete: [db-${datacenter}]\`` : ""}), then add it again with the new setting`,
   };
@@ -61,9 +62,9 @@ export function datacenterOf(id: string): string {
   return id.replace(/^[a-z]+-/, "");
 }
 
-function dataLeaves({ id, hostname }: DeployedServer): Problem {
+function databaseDeletionProblem({ id, hostname }: DeployedServer): Problem {
   return {
-    path: pathText(["datacenters", datacenterOf(id)]),
+    path: formatKeyPath(["datacenters", datacenterOf(id)]),
     cause: `was removed from the stack file, so ${hostname} would be deleted with its copy of the data`,
     mend: `restore the datacenter. To remove it, check with \`ha-cluster verify\` that the other databases are synced, and add \`ha-cluster:mayDelete: [${id}]\``,
   };

@@ -1,43 +1,44 @@
 import type { Problem } from "../../config/problems";
-import { listNames, pathText } from "../../config/schema/messages";
+import { listNames, formatKeyPath } from "../../config/schema/messages";
 import { isWebSocketBackend } from "../../plan/haproxy";
 import type { Plan } from "../../plan/plan";
 import type { Change } from "../change";
 import type { Deployed } from "../deployed";
-import { isOfStore } from "../../tiers/store/stores";
+import { isStoreSection } from "../../tiers/store/stores";
 
 /** The database backend is skipped here, because departures.ts checks its servers. */
-const DATABASE = "database";
+const DATABASE_BACKEND = "database";
 
 /**
  * Refuses a change that replaces all servers of a service at once, because its clients would get no response in the
  * meantime.
  */
-export function endpoints(plan: Plan, deployed: Deployed, { kept }: Change): Problem[] {
+export function checkServiceContinuity(plan: Plan, deployed: Deployed, { kept }: Change): Problem[] {
   const keptHostnames = new Set(kept.map(({ planned }) => planned.hostname));
   const problems: Problem[] = [];
   const backends = (plan.loadBalancers[0]?.haproxy.backends ?? []).filter(({ name }) => !isWebSocketBackend(name));
-  const before = backendsOf(deployed).filter((name) => !isOfStore(name) && !isWebSocketBackend(name));
+  const before = deployedBackendNames(deployed).filter((name) => !isStoreSection(name) && !isWebSocketBackend(name));
   // A backend that this run removes. Its clients may be moving to a renamed backend.
   const removedBackend = before.find(
-    (name) => isServed(name, deployed) && !backends.some((each) => each.name === name),
+    (name) => hasDeployedServer(name, deployed) && !backends.some((each) => each.name === name),
   );
   for (const { name, servers } of backends) {
     // A new backend may be the removed one under a new name. A backend whose servers are all lost may be recreated.
     const renamed = removedBackend !== undefined && !before.includes(name);
-    if (name === DATABASE || isOfStore(name) || servers.some((each) => keptHostnames.has(each.name))) continue;
-    if (!renamed && !isServed(name, deployed)) continue;
+    if (name === DATABASE_BACKEND || isStoreSection(name) || servers.some((each) => keptHostnames.has(each.name)))
+      continue;
+    if (!renamed && !hasDeployedServer(name, deployed)) continue;
     const group = plan.appServers.find(({ hostname }) => hostname === servers[0]?.name);
     const removedGroups = deployed.foundedGroups.filter(
       (each) => !plan.appServers.some((app) => app.serversNamed === each),
     );
     problems.push({
-      path: pathText(["services", name, "servers"]),
+      path: formatKeyPath(["services", name, "servers"]),
       cause: `every server behind \`${name}\` would be new (${listNames(servers.map((each) => each.name))}): clients would get 503 for minutes, until the servers are created${renamed ? `. This includes clients of \`${removedBackend}\`, which is removed in the same run` : ""}`,
       mend: `${
         !group || removedGroups.length !== 1
           ? ""
-          : `if you renamed the group \`${removedGroups[0]!}\`, add \`${pathText(["appServers", group.group, "serversNamed"])}: ${removedGroups[0]!}\` to keep its servers. Otherwise, `
+          : `if you renamed the group \`${removedGroups[0]!}\`, add \`${formatKeyPath(["appServers", group.group, "serversNamed"])}: ${removedGroups[0]!}\` to keep its servers. Otherwise, `
       }use two runs: add the new group while keeping the old one, run \`pulumi up\` and deploy your application to it. Then point this service at the new group and remove the old one`,
     });
   }
@@ -45,7 +46,7 @@ export function endpoints(plan: Plan, deployed: Deployed, { kept }: Change): Pro
 }
 
 /** The backend names in the deployed haproxy.cfg. */
-function backendsOf({ bundles }: Deployed): string[] {
+function deployedBackendNames({ bundles }: Deployed): string[] {
   return [
     ...new Set(
       Object.values(bundles).flatMap((text) => [...text.matchAll(/^backend (\S+)$/gm)].map(([, name]) => name!)),
@@ -54,7 +55,7 @@ function backendsOf({ bundles }: Deployed): string[] {
 }
 
 /** Whether the backend has a deployed, configured server in the deployed haproxy.cfg. */
-function isServed(backend: string, { bundles, servers }: Deployed): boolean {
+function hasDeployedServer(backend: string, { bundles, servers }: Deployed): boolean {
   const section = new RegExp(`^backend ${backend}\\n((?: .*\\n)*)`, "m");
   const members = Object.values(bundles).flatMap((text) => [
     ...(section.exec(text)?.[1] ?? "").matchAll(/^ +server (\S+)/gm),

@@ -1,44 +1,44 @@
 import type { Problem } from "../../config/problems";
-import { pathText } from "../../config/schema/messages";
+import { formatKeyPath } from "../../config/schema/messages";
 import type { Plan, PlannedAppServer } from "../../plan/plan";
 import type { Deployed } from "../deployed";
-import { fileIn } from "../files";
-import { runtimesOf } from "./identity";
+import { fileInBundle } from "../files";
+import { checkServerRuntimes } from "./identity";
 
-const SETTINGS = "/etc/ha-cluster/app.env";
+const APP_ENV_FILE = "/etc/ha-cluster/app.env";
 
 /**
  * Refuses changes to the runtime, address, port or ID of an existing host that runs an application. The load balancers
  * would keep using the old address and port.
  */
-export function hosts({ appServers }: Plan, { bundles }: Deployed): Problem[] {
-  const listeners = new Map(Object.entries(bundles).map(([id, text]) => [id, placeOf(text)]));
+export function checkHostChanges({ appServers }: Plan, { bundles }: Deployed): Problem[] {
+  const listeners = new Map(Object.entries(bundles).map(([id, text]) => [id, parseListenAddress(text)]));
   const served = appServers.filter(({ id }) => listeners.get(id) !== undefined);
   return [
-    ...runtimesOf(served, bundles),
-    ...served.flatMap((node) => moved(node, listeners.get(node.id)!)),
-    ...appServers.filter((node) => !served.includes(node)).flatMap((node) => known(node, listeners)),
+    ...checkServerRuntimes(served, bundles),
+    ...served.flatMap((node) => checkListenAddress(node, listeners.get(node.id)!)),
+    ...appServers.filter((node) => !served.includes(node)).flatMap((node) => checkHostIdChange(node, listeners)),
   ];
 }
 
-interface Place {
+interface ListenAddress {
   address: string;
   port: string;
 }
 
-function placeOf(text: string): Place | undefined {
-  const settings = fileIn(text, SETTINGS);
+function parseListenAddress(text: string): ListenAddress | undefined {
+  const settings = fileInBundle(text, APP_ENV_FILE);
   const [address, port] = ["ADDRESS", "PORT"].map((key) => new RegExp(`^LISTEN_${key}=(.+)$`, "m").exec(settings)?.[1]);
   return address === undefined || port === undefined ? undefined : { address, port };
 }
 
-function moved({ group, hostname, internal, port }: PlannedAppServer, previous: Place): Problem[] {
+function checkListenAddress({ group, hostname, internal, port }: PlannedAppServer, previous: ListenAddress): Problem[] {
   return [
     ...(previous.address === internal
       ? []
       : [
           {
-            path: pathText(["appServers", group, "hosts", hostname, "internal"]),
+            path: formatKeyPath(["appServers", group, "hosts", hostname, "internal"]),
             cause: `is ${internal}, but the load balancers connect to ${hostname} at ${previous.address} and would no longer reach it`,
             mend: `remove ${hostname} from the group and run \`pulumi up\`, then add it with its new address`,
           },
@@ -47,7 +47,7 @@ function moved({ group, hostname, internal, port }: PlannedAppServer, previous: 
       ? []
       : [
           {
-            path: pathText(["appServers", group, "port"]),
+            path: formatKeyPath(["appServers", group, "port"]),
             cause: `is ${port}, but the group's hosts listen on ${previous.port}; the load balancers would no longer reach any of them`,
             mend: `set it back to ${previous.port}. To change the port, remove some hosts from this group and run \`pulumi up\`, add them to a new group and run \`pulumi up\`, then use that group in \`services\``,
           },
@@ -59,21 +59,21 @@ function moved({ group, hostname, internal, port }: PlannedAppServer, previous: 
  * Refuses a new ID for a managed host. The run would take the host over under the new ID and then release it under the
  * old one.
  */
-function known(
+function checkHostIdChange(
   { id, group, hostname, internal }: PlannedAppServer,
-  listeners: Map<string, Place | undefined>,
+  listeners: Map<string, ListenAddress | undefined>,
 ): Problem[] {
   const [oldId] = [...listeners].find(([, place]) => place?.address === internal) ?? [];
   if (oldId === undefined) return [];
   const oldPrefix = oldId.endsWith(`-${hostname}`) ? oldId.slice(0, -hostname.length - 1) : undefined;
   return [
     {
-      path: pathText(["appServers", group, "hosts", hostname]),
+      path: formatKeyPath(["appServers", group, "hosts", hostname]),
       cause: `is deployed as ${oldId} and would become ${id}, so the same run would take the host over and then release it`,
       mend: `${
         oldPrefix === undefined
           ? ""
-          : `if you renamed the group, add \`${pathText(["appServers", group, "serversNamed"])}: ${oldPrefix}\`. Otherwise, `
+          : `if you renamed the group, add \`${formatKeyPath(["appServers", group, "serversNamed"])}: ${oldPrefix}\`. Otherwise, `
       }remove the host and run \`pulumi up\`, then add it here`,
     },
   ];

@@ -1,20 +1,20 @@
 import { contains, containsNetwork, parseIp } from "../../config/ip";
 import type { Problem } from "../../config/problems";
-import { listNames, pathText } from "../../config/schema/messages";
-import { network } from "../../plan/addresses";
+import { listNames, formatKeyPath } from "../../config/schema/messages";
+import { parseNetworkOrThrow } from "../../plan/addresses";
 import type { Plan, PlannedAppServer } from "../../plan/plan";
-import { markOf } from "../../plan/versions";
+import { rootFingerprintOf } from "../../plan/versions";
 import type { Change } from "../change";
 import type { Deployed } from "../deployed";
 import { ENGINES } from "../../tiers/database/engines";
-import { textsOf } from "../pushedBundles";
-import { fileIn } from "../files";
-import { loginOf } from "../logins";
-import type { Pair } from "../matched";
+import { possibleBundlesOf } from "../pushedBundles";
+import { fileInBundle } from "../files";
+import { encodeLogin } from "../logins";
+import type { ServerPair } from "../matched";
 
 /* Checks for settings that cannot be changed after creation, such as names, addresses and keys. */
 
-export function source({ servers }: Deployed): Problem {
+export function sourceChangeProblem({ servers }: Deployed): Problem {
   return {
     path: "machines.source",
     cause: `is \`existing\`, but the stack has ${servers.length} OpenStack servers, which would all be deleted`,
@@ -23,7 +23,7 @@ export function source({ servers }: Deployed): Problem {
 }
 
 /** Refuses a new cluster name. Server groups cannot be renamed, and replacing them would replace every server. */
-export function names(plan: Plan, { clusterName }: Deployed): Problem[] {
+export function checkClusterName(plan: Plan, { clusterName }: Deployed): Problem[] {
   if (clusterName === undefined || clusterName === plan.clusterName) return [];
   return [
     {
@@ -35,10 +35,10 @@ export function names(plan: Plan, { clusterName }: Deployed): Problem[] {
 }
 
 /** The internal network may be enlarged. It may shrink again as long as no server is in the removed range. */
-export function internalNetwork({ internal }: Plan, { internalCidr, servers }: Deployed): Problem[] {
+export function checkInternalNetwork({ internal }: Plan, { internalCidr, servers }: Deployed): Problem[] {
   if (internalCidr === undefined) return [];
-  const plannedNetwork = network(internal.cidr);
-  if (!containsNetwork(plannedNetwork, network(internalCidr))) {
+  const plannedNetwork = parseNetworkOrThrow(internal.cidr);
+  if (!containsNetwork(plannedNetwork, parseNetworkOrThrow(internalCidr))) {
     return [
       {
         path: "internal.cidr",
@@ -71,21 +71,21 @@ export function internalNetwork({ internal }: Plan, { internalCidr, servers }: D
 /**
  * Refuses a change to a server's internal address, which would disconnect the server before it could be reconfigured.
  */
-export function moves({ kept }: Change): Problem[] {
-  const readdressed = kept.filter(({ planned, standing: current }) =>
-    differs([planned.internal], current.addresses.internal),
+export function checkInternalAddresses({ kept }: Change): Problem[] {
+  const readdressed = kept.filter(({ planned, current }) =>
+    lacksPlannedAddress([planned.internal], current.addresses.internal),
   );
-  return bySlot(readdressed);
+  return slotProblems(readdressed);
 }
 
 /** Reports one problem for each changed slot. */
-function bySlot(moved: Pair[]): Problem[] {
+function slotProblems(moved: ServerPair[]): Problem[] {
   const found = new Map<string, Problem>();
-  for (const { planned, standing: current } of moved) {
+  for (const { planned, current } of moved) {
     const path =
       planned.role === "app-server"
-        ? pathText(["appServers", planned.group, "slots"])
-        : pathText(["datacenters", planned.datacenter, "slot"]);
+        ? formatKeyPath(["appServers", planned.group, "slots"])
+        : formatKeyPath(["datacenters", planned.datacenter, "slot"]);
     found.set(path, {
       path,
       cause: `would move ${planned.id} from ${current.addresses.internal!.join(" ")} to ${planned.internal}`,
@@ -96,28 +96,28 @@ function bySlot(moved: Pair[]): Problem[] {
   return (ofDatacenters.length > 0 ? ofDatacenters : [...found]).map(([, problem]) => problem);
 }
 
-function differs(planned: string[], now: string[] | undefined): boolean {
+function lacksPlannedAddress(planned: string[], now: string[] | undefined): boolean {
   // A port that was deleted outside Pulumi has no address. It is recreated with the planned one.
   return now !== undefined && now.length > 0 && !planned.every((address) => now.includes(address));
 }
 
 /** Refuses a new runtime for a deployed group, because the group's release only works with the current runtime. */
-export function runtimes({ kept }: Change, { bundles }: Deployed): Problem[] {
-  return runtimesOf(
+export function checkRuntimes({ kept }: Change, { bundles }: Deployed): Problem[] {
+  return checkServerRuntimes(
     kept.flatMap(({ planned }) => (planned.role === "app-server" ? [planned] : [])),
     bundles,
   );
 }
 
 /** @param bundles the last bundle pushed to each server, by ID */
-export function runtimesOf(servers: readonly PlannedAppServer[], bundles: Deployed["bundles"]): Problem[] {
+export function checkServerRuntimes(servers: readonly PlannedAppServer[], bundles: Deployed["bundles"]): Problem[] {
   const found = new Map<string, Problem>();
   for (const planned of servers) {
-    const unit = fileIn(bundles[planned.id] ?? "", "/etc/systemd/system/app.service");
+    const unit = fileInBundle(bundles[planned.id] ?? "", "/etc/systemd/system/app.service");
     const inUse = /^Description=Application \((.*)\)$/m.exec(unit)?.[1];
     if (inUse === undefined || inUse === planned.runtime) continue;
     found.set(planned.group, {
-      path: pathText(["appServers", planned.group, "runtime"]),
+      path: formatKeyPath(["appServers", planned.group, "runtime"]),
       cause: `is ${planned.runtime}, but the group's servers run a ${inUse} release`,
       mend: `set it back to ${inUse}. To switch to ${planned.runtime}, add a new group, run \`pulumi up\` and deploy to it. Then use that group in \`services\` and remove this one`,
     });
@@ -126,10 +126,10 @@ export function runtimesOf(servers: readonly PlannedAppServer[], bundles: Deploy
 }
 
 /** Refuses a new database engine. Departing databases count too, because new ones would start without their data. */
-export function engine({ database }: Plan, deployed: Deployed): Problem[] {
-  const texts = deployed.servers.flatMap((each) => (each.role === "database" ? textsOf(each, deployed) : []));
+export function checkEngine({ database }: Plan, deployed: Deployed): Problem[] {
+  const texts = deployed.servers.flatMap((each) => (each.role === "database" ? possibleBundlesOf(each, deployed) : []));
   const inUse = Object.keys(ENGINES).find(
-    (name) => name !== database?.engine && texts.some((text) => fileIn(text, `/etc/ha-cluster/${name}`) !== ""),
+    (name) => name !== database?.engine && texts.some((text) => fileInBundle(text, `/etc/ha-cluster/${name}`) !== ""),
   );
   if (inUse === undefined || !database) return [];
   return [
@@ -145,14 +145,14 @@ export function engine({ database }: Plan, deployed: Deployed): Problem[] {
  * Refuses a new SSH user or key while a server has no recorded login. The current user is then read from the stack
  * outputs, which are no longer reliable once an `up` with a new user has failed.
  */
-export function user(plan: Plan, { sshUser }: Deployed, { kept }: Change): Problem[] {
+export function checkSshUser(plan: Plan, { sshUser }: Deployed, { kept }: Change): Problem[] {
   const withoutLogin = kept
-    .filter(({ standing: current }) => current.user === undefined)
+    .filter(({ current }) => current.user === undefined)
     .map(({ planned }) => planned.id);
-  if (withoutLogin.length === 0 || sshUser === undefined || sshUser === loginOf(plan)) return [];
+  if (withoutLogin.length === 0 || sshUser === undefined || sshUser === encodeLogin(plan)) return [];
   if (sshUser === plan.sshUser) {
     const { sshKey } = plan.secretVersions;
-    const isRootRotation = markOf(sshKey) !== undefined;
+    const isRootRotation = rootFingerprintOf(sshKey) !== undefined;
     return [
       {
         path: isRootRotation ? "rootSecret" : `secretVersions.${sshKey === 1 ? "hostKeys" : "sshKey"}`,

@@ -1,15 +1,15 @@
 import type { Problem } from "../../config/problems";
-import { listNames, pathText } from "../../config/schema/messages";
+import { listNames, formatKeyPath } from "../../config/schema/messages";
 import type { Change } from "../change";
 import type { PlannedServer } from "../../plan/plan";
-import { isOfDatacenter } from "../../plan/servers";
+import { isTiedToDatacenter } from "../../plan/servers";
 
 /** Refuses to configure a server that Nova failed to create. Every attempt would take minutes and then fail. */
-export function unfinished({ unfinished: pairs }: Change): Problem[] {
+export function checkFailedServers({ unfinished: pairs }: Change): Problem[] {
   return pairs
-    .filter(({ standing: current }) => current.failed !== undefined)
-    .map(({ planned, standing: current }) => ({
-      path: pathOf(planned),
+    .filter(({ current }) => current.failed !== undefined)
+    .map(({ planned, current }) => ({
+      path: serverKeyOf(planned),
       cause: `${current.hostname} could not be created: ${current.failed!}`,
       mend: `fix the cause (such as quota or zone capacity), then run \`pulumi refresh\` and \`pulumi up --replace '**:Instance::${planned.id}'\`. The server has not served traffic yet`,
     }));
@@ -18,16 +18,16 @@ export function unfinished({ unfinished: pairs }: Change): Problem[] {
 /**
  * Refuses to stop a server whose scripts do not support decommissioning, because its work in progress would be lost.
  */
-export function unprepared({ resized, replaced, leaving }: Change): Problem[] {
+export function checkDecommissionSupport({ resized, replaced, leaving }: Change): Problem[] {
   const stopped = [
-    ...[...resized, ...replaced].map(({ standing: current }) => current),
+    ...[...resized, ...replaced].map(({ current }) => current),
     ...leaving.filter(({ role, pushed }) => role !== "app-server" && pushed),
   ];
-  const names = stopped.filter(({ knowsFarewell }) => !knowsFarewell).map(({ id }) => id);
+  const names = stopped.filter(({ supportsDecommission: knowsFarewell }) => !knowsFarewell).map(({ id }) => id);
   if (names.length === 0) return [];
   return [
     {
-      path: stopper({ resized, replaced }) ?? "datacenters",
+      path: keyThatStopsServers({ resized, replaced }) ?? "datacenters",
       cause: `${listNames(names)} would be stopped, but the installed scripts cannot hand over first: the last \`pulumi up\` used an older release of ha-cluster`,
       mend: "first run `pulumi up` without this change, then make the change",
     },
@@ -38,11 +38,11 @@ export function unprepared({ resized, replaced, leaving }: Change): Problem[] {
  * Refuses to stop servers while a datacenter is removed or a transition runs. A database is only decommissioned while
  * all others are synced, and a transition needs all servers running.
  */
-export function atOnce({ resized, replaced, leaving, moves }: Change): Problem[] {
-  const path = stopper({ resized, replaced });
+export function checkConcurrentStops({ resized, replaced, leaving, moves }: Change): Problem[] {
+  const path = keyThatStopsServers({ resized, replaced });
   const mend = "use two runs, one for each change";
   if (path === undefined) return [];
-  if (leaving.some((each) => isOfDatacenter(each) && each.pushed))
+  if (leaving.some((each) => isTiedToDatacenter(each) && each.pushed))
     return [{ path, cause: "would stop servers in the same run that removes a datacenter", mend }];
   const moving = Object.entries(moves).find(([, { due }]) => due);
   if (moving)
@@ -57,20 +57,20 @@ export function atOnce({ resized, replaced, leaving, moves }: Change): Problem[]
 }
 
 /** The configuration key that causes servers to be stopped, if any. */
-function stopper({ resized, replaced }: Pick<Change, "resized" | "replaced">): string | undefined {
-  return replaced.length > 0 ? "mayReplace" : resized[0] && flavorOf(resized[0].planned);
+function keyThatStopsServers({ resized, replaced }: Pick<Change, "resized" | "replaced">): string | undefined {
+  return replaced.length > 0 ? "mayReplace" : resized[0] && flavorKeyOf(resized[0].planned);
 }
 
-export function flavorOf(node: PlannedServer): string {
-  return ofKind(node, "flavor");
+export function flavorKeyOf(node: PlannedServer): string {
+  return roleSettingKey(node, "flavor");
 }
 
 /** The configuration key that sets the image for this server's role or group. */
-export function imageOf(node: PlannedServer): string {
-  return ofKind(node, "image");
+export function imageKeyOf(node: PlannedServer): string {
+  return roleSettingKey(node, "image");
 }
 
-function ofKind(node: PlannedServer, key: "flavor" | "image"): string {
+function roleSettingKey(node: PlannedServer, key: "flavor" | "image"): string {
   switch (node.role) {
     case "load-balancer":
       return `loadBalancers.${key}`;
@@ -80,14 +80,14 @@ function ofKind(node: PlannedServer, key: "flavor" | "image"): string {
     case "store":
       return `stores.${node.store}.${key}`;
     case "app-server":
-      return pathText(["appServers", node.group, key]);
+      return formatKeyPath(["appServers", node.group, key]);
   }
 }
 
 /** The configuration key that defines a server. */
-export function pathOf(planned: PlannedServer): string {
+export function serverKeyOf(planned: PlannedServer): string {
   if (planned.role === "store") return `stores.${planned.store}`;
   return planned.role === "app-server"
-    ? pathText(["appServers", planned.group])
-    : pathText(["datacenters", planned.datacenter]);
+    ? formatKeyPath(["appServers", planned.group])
+    : formatKeyPath(["datacenters", planned.datacenter]);
 }

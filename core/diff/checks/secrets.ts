@@ -1,30 +1,30 @@
 import { createHash } from "node:crypto";
-import { NEW_ROOT } from "../../config/checks/secrets";
+import { NEW_ROOT_SECRET_HINT } from "../../config/checks/secrets";
 import { UNREADABLE } from "../../base/encrypted";
 import { containsNetwork, parseNetwork } from "../../config/ip";
 import type { Problem } from "../../config/problems";
 import type { Secrets } from "../../config/spec";
 import type { Plan } from "../../plan/plan";
-import { markOf, numberOf } from "../../plan/versions";
-import { kindOf, SECOND } from "../../secrets/derive";
+import { rootFingerprintOf, secretVersionNumber } from "../../plan/versions";
+import { hostKeyKindForVersion, ROOT_SECRET_V2_PREFIX } from "../../secrets/derive";
 import type { Change } from "../change";
 import { isNewCluster } from "./access";
-import { advertOf, advertsIn, advertsOf, type Heard } from "../adverts";
+import { pickAdvertFields, parseAdverts, plannedAdverts, type AdvertSettings } from "../adverts";
 import type { Deployed } from "../deployed";
-import { textsOf } from "../pushedBundles";
-import { toldOfPasswords } from "../sshRoutes";
+import { possibleBundlesOf } from "../pushedBundles";
+import { findPasswordRotationTarget } from "../sshRoutes";
 
 /**
  * The databases accept at most two passwords, because client libraries retry with an alternative password only once.
  */
-const MOST_ACCEPTED = 2;
+const MAX_ACCEPTED_PASSWORDS = 2;
 
 /**
  * Refuses a password rotation if no database is reachable. Only for full runs: a targeted run rotates no password, and
  * may be the one that restores the missing ports.
  */
 export function checkPasswordRotation(change: Pick<Change, "password" | "kept" | "away">): Problem[] {
-  if (change.password?.due !== true || toldOfPasswords(change)) return [];
+  if (change.password?.due !== true || findPasswordRotationTarget(change)) return [];
   return [
     {
       path: "secretVersions.databasePassword",
@@ -35,8 +35,8 @@ export function checkPasswordRotation(change: Pick<Change, "password" | "kept" |
 }
 
 /** Refuses a third password version, which can only occur after an interrupted rotation. */
-export function databasePassword({ password }: Pick<Change, "password">): Problem[] {
-  if (password?.due !== true || password.versions.length <= MOST_ACCEPTED) return [];
+export function checkPasswordVersionCount({ password }: Pick<Change, "password">): Problem[] {
+  if (password?.due !== true || password.versions.length <= MAX_ACCEPTED_PASSWORDS) return [];
   const [wanted, oldVersions] = [password.versions.at(-1)!, password.versions.slice(0, -1)];
   return [
     {
@@ -51,24 +51,24 @@ export function databasePassword({ password }: Pick<Change, "password">): Proble
  * Refuses a new host key of the same type as a current one. sshd offers one key per type, and the new key must coexist
  * with the old ones until all servers have it.
  */
-export function hostKeys(
+export function checkHostKeyRotation(
   { hiding }: Pick<Change, "hiding">,
   { secretVersions: { hostKeys: wanted } }: Pick<Plan, "secretVersions">,
 ): Problem[] {
   const oldVersions = [...new Set(Object.values(hiding).flatMap((each) => (each.due ? each.versions : [])))];
-  const conflicting = oldVersions.find((version) => kindOf(version) === kindOf(wanted));
+  const conflicting = oldVersions.find((version) => hostKeyKindForVersion(version) === hostKeyKindForVersion(wanted));
   if (conflicting === undefined) return [];
   const other = oldVersions.find((version) => version !== conflicting);
-  const [number, conflictingNumber] = [wanted, conflicting].map(numberOf) as [number, number];
+  const [number, conflictingNumber] = [wanted, conflicting].map(secretVersionNumber) as [number, number];
   const why =
-    markOf(wanted) === markOf(conflicting)
+    rootFingerprintOf(wanted) === rootFingerprintOf(conflicting)
       ? `servers may still have host key version ${conflictingNumber}`
       : `servers still have host key version ${conflictingNumber} from the former root secret`;
   const mend =
     other === undefined
       ? `set it to ${conflictingNumber + 1}`
-      : markOf(other) === markOf(wanted)
-        ? `first run \`pulumi up\` with version ${numberOf(other)}, then set it to ${number}`
+      : rootFingerprintOf(other) === rootFingerprintOf(wanted)
+        ? `first run \`pulumi up\` with version ${secretVersionNumber(other)}, then set it to ${number}`
         : "first run `pulumi up` with the current `formerRootSecret` as the root secret, then rotate to the new one";
   return [
     {
@@ -83,30 +83,37 @@ export function hostKeys(
  * Whether the deployed load balancers stay in contact while only some have the new VRRP password. That requires an
  * unchanged VRRP instance without a password.
  */
-export function hearEachOther({ loadBalancers }: Pick<Plan, "loadBalancers">, deployed: Deployed): boolean {
+export function canRotateVrrpPassword({ loadBalancers }: Pick<Plan, "loadBalancers">, deployed: Deployed): boolean {
   const adverts = loadBalancers
     .filter(({ id }) => deployed.bundles[id] !== undefined)
-    .flatMap((node) => [advertsOf(node.syncGroup), ...textsOf({ id: node.id }, deployed).map(advertsIn)]);
+    .flatMap((node) => [
+      plannedAdverts(node.syncGroup),
+      ...possibleBundlesOf({ id: node.id }, deployed).map(parseAdverts),
+    ]);
   const [first] = adverts;
   return (
     first === undefined ||
     Object.keys(first).some((name) => {
       const one = adverts.map((each) => each[name]);
-      return one.every((each) => each !== undefined && !each.password && isSame(each, one[0]!));
+      return one.every((each) => each !== undefined && !each.password && isSameAdvert(each, one[0]!));
     })
   );
 }
 
 /** Refuses a VRRP password rotation that would split the load balancers, which get the new password one at a time. */
-export function vrrpPassword(
+export function checkVrrpPasswordRotation(
   { loadBalancers }: Plan,
   { vrrpPassword: configured }: Pick<Secrets, "vrrpPassword">,
   deployed: Deployed,
   { versions }: Pick<Change, "versions">,
 ): Problem[] {
-  if (configured !== undefined || versions.vrrpPassword.length === 1 || hearEachOther({ loadBalancers }, deployed))
+  if (
+    configured !== undefined ||
+    versions.vrrpPassword.length === 1 ||
+    canRotateVrrpPassword({ loadBalancers }, deployed)
+  )
     return [];
-  const isRootRotation = new Set(versions.vrrpPassword.map(markOf)).size > 1;
+  const isRootRotation = new Set(versions.vrrpPassword.map(rootFingerprintOf)).size > 1;
   return [
     {
       path: isRootRotation ? "rootSecret" : "secretVersions.vrrpPassword",
@@ -117,48 +124,52 @@ export function vrrpPassword(
   ];
 }
 
-function isSame(one: Heard, other: Heard): boolean {
+function isSameAdvert(one: AdvertSettings, other: AdvertSettings): boolean {
   return (
-    one.speech === other.speech &&
+    one.protocol === other.protocol &&
     one.near === other.near &&
-    JSON.stringify(advertOf(one)) === JSON.stringify(advertOf(other))
+    JSON.stringify(pickAdvertFields(one)) === JSON.stringify(pickAdvertFields(other))
   );
 }
 
 /** SHA-256 of the root secret in Pulumi.dev.yaml, whose passphrase is public. */
-const PUBLIC_ROOT = "f5149dccc4fce3c2932f7cb4342a015005af9cf6078b7890d1b871006109c95c";
+const DEV_ROOT_SECRET_HASH = "f5149dccc4fce3c2932f7cb4342a015005af9cf6078b7890d1b871006109c95c";
 
 /** The documentation ranges of RFC 5737. The lab cloud uses them, and no production cluster does. */
-const DOCUMENTATION = ["192.0.2.0/24", "198.51.100.0/24", "203.0.113.0/24"].map((each) => parseNetwork(each)!);
+const DOCUMENTATION_RANGES = ["192.0.2.0/24", "198.51.100.0/24", "203.0.113.0/24"].map((each) => parseNetwork(each)!);
 
 /** Checks the strength of a new cluster's root secret. A deployed cluster may keep its current one. */
-export function newRoot(plan: Plan, secrets: Pick<Secrets, "root">, deployed: Deployed): Problem[] {
-  return isNewCluster(deployed) ? weakRoot(plan, secrets) : [];
+export function checkNewRootSecret(plan: Plan, secrets: Pick<Secrets, "root">, deployed: Deployed): Problem[] {
+  return isNewCluster(deployed) ? checkRootSecretStrength(plan, secrets) : [];
 }
 
 /**
  * Refuses a guessable root secret. Every server exposes a public key derived from it, which allows offline guessing.
  */
-export function weakRoot({ external, source }: Plan, { root }: Pick<Secrets, "root">): Problem[] {
+export function checkRootSecretStrength({ external, source }: Plan, { root }: Pick<Secrets, "root">): Problem[] {
   // On existing hosts, at most the VRRP password is derived from it, and they may have used that password for a long
   // time.
   if (source === "existing" || root === UNREADABLE) return [];
   const path = "rootSecret";
-  const isLab = DOCUMENTATION.some((range) => containsNetwork(range, parseNetwork(external.ipv4.cidr)!));
-  if (!isLab && createHash("sha256").update(root.trim()).digest("hex") === PUBLIC_ROOT)
-    return [{ path, cause: "is the root secret of the dev stack, which is public", mend: NEW_ROOT }];
+  const isLab = DOCUMENTATION_RANGES.some((range) => containsNetwork(range, parseNetwork(external.ipv4.cidr)!));
+  if (!isLab && createHash("sha256").update(root.trim()).digest("hex") === DEV_ROOT_SECRET_HASH)
+    return [{ path, cause: "is the root secret of the dev stack, which is public", mend: NEW_ROOT_SECRET_HINT }];
   if (isPhrase(root))
     return [
       {
         path,
         cause: "consists of words, so a dictionary attack could find it and derive every key of the cluster",
-        mend: NEW_ROOT,
+        mend: NEW_ROOT_SECRET_HINT,
       },
     ];
-  if (isLab || root.startsWith(SECOND)) return [];
-  const cause = `does not begin with \`${SECOND}\`, so it would be cheap to brute-force and would produce the same keys in every stack`;
+  if (isLab || root.startsWith(ROOT_SECRET_V2_PREFIX)) return [];
+  const cause = `does not begin with \`${ROOT_SECRET_V2_PREFIX}\`, so it would be cheap to brute-force and would produce the same keys in every stack`;
   return [
-    { path, cause, mend: `${NEW_ROOT}. If the cluster already exists and its state is lost, see docs/recover.md` },
+    {
+      path,
+      cause,
+      mend: `${NEW_ROOT_SECRET_HINT}. If the cluster already exists and its state is lost, see docs/recover.md`,
+    },
   ];
 }
 

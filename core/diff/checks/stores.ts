@@ -1,21 +1,21 @@
 import type { Problem } from "../../config/problems";
 import { listNames } from "../../config/schema/messages";
 import type { Plan } from "../../plan/plan";
-import { storeName, storeOf, variableOf } from "../../tiers/store/stores";
+import { storeName, storeOf, storeVariableName } from "../../tiers/store/stores";
 import type { Change } from "../change";
 import type { Deployed } from "../deployed";
-import { textsOf } from "../pushedBundles";
+import { possibleBundlesOf } from "../pushedBundles";
 import type { VendorSettings } from "../../tiers/store/vendor";
 import { changedFiles } from "../files";
 import { VERSIONS_FILE } from "../../base/file";
-import { bundle } from "../../render/bundle";
-import { ownFiles } from "../../render/stores";
+import { bundleFiles } from "../../render/bundle";
+import { storeConfigFiles } from "../../render/stores";
 
 /**
  * Checks the removal of a whole store. It requires `mayDelete`, and no application may still use the store, because the
  * load balancers drop it first.
  */
-export function leavingStores(
+export function checkStoreRemoval(
   plan: Plan,
   deployed: Deployed,
   { leaving }: Change,
@@ -26,7 +26,9 @@ export function leavingStores(
     .filter((name) => !plan.stores.some(({ store }) => store === name))
     .flatMap((name) => {
       const path = `stores.${name}`;
-      const users = deployed.servers.filter((each) => textsOf(each, deployed).some((text) => isToldOf(name, text)));
+      const users = deployed.servers.filter((each) =>
+        possibleBundlesOf(each, deployed).some((text) => bundleUsesStore(name, text)),
+      );
       if (users.length > 0)
         return {
           path,
@@ -46,16 +48,16 @@ export function leavingStores(
  * Whether an application bundle uses the store. The host must be the internal VIP, because a user-defined variable of
  * the same name may point elsewhere.
  */
-function isToldOf(name: string, bundle: string): boolean {
+function bundleUsesStore(name: string, bundle: string): boolean {
   const [, vip] = /^DATABASE_HOST=(.+)$/m.exec(bundle) ?? [];
-  return vip !== undefined && bundle.includes(`\n${variableOf(name, "HOST")}="${vip}"\n`);
+  return vip !== undefined && bundle.includes(`\n${storeVariableName(name, "HOST")}="${vip}"\n`);
 }
 
 /**
  * Refuses to recreate a store server during a password rotation. It would know only the new password, and could become
  * the primary before the applications have it.
  */
-export function storePasswords({ password, replaced }: Change): Problem[] {
+export function checkStoreRecreation({ password, replaced }: Change): Problem[] {
   const recreated = replaced.filter(({ planned }) => planned.role === "store" && storeOf(planned.store).passwords);
   if (password?.due !== true || recreated.length === 0) return [];
   return [
@@ -71,7 +73,7 @@ export function storePasswords({ password, replaced }: Change): Problem[] {
  * Refuses a password rotation while a store that needs all its servers is missing one. A rotation in progress is
  * allowed, because rolling it back would be refused as well.
  */
-export function incompleteStores(
+export function checkIncompleteStores(
   { stores }: Plan,
   { password, kept, leaving, away, replaced }: Change,
   { rollout }: Deployed,
@@ -95,10 +97,10 @@ export function incompleteStores(
 /**
  * Refuses a store downgrade. This includes recreated servers, which could neither join newer peers nor load their data.
  */
-export function storeDowngrades({ stores }: Plan, { servers, bundles }: Deployed): Problem[] {
+export function checkStoreDowngrades({ stores }: Plan, { servers, bundles }: Deployed): Problem[] {
   return stores.flatMap(({ store, settings }) => {
     const { vendor, title } = storeOf(store);
-    if (vendor?.oneWay !== true) return [];
+    if (vendor?.forbidsDowngrade !== true) return [];
     const pushed = new RegExp(`^==> ${VERSIONS_FILE} .*\\n${vendor.package} (.+)$`, "m");
     const { version } = settings as VendorSettings;
     const newest = [version, ...servers.flatMap(({ id }) => pushed.exec(bundles[id] ?? "")?.[1] ?? [])]
@@ -117,13 +119,13 @@ export function storeDowngrades({ stores }: Plan, { servers, bundles }: Deployed
  * Refuses to restart a store while its members change. A server restarts only while all peers are healthy, and new or
  * decommissioned peers are not.
  */
-export function storeRestarts({ kept }: Change, { bundles }: Deployed): Problem[] {
+export function checkStoreRestarts({ kept }: Change, { bundles }: Deployed): Problem[] {
   return kept.flatMap(({ planned }) => {
     if (planned.role !== "store") return [];
     const pushed = bundles[planned.id] ?? "";
     if (pushed.includes(`\nPEERS="${planned.peers.join(" ")}"\n`)) return [];
-    const changed = changedFiles(pushed, bundle(ownFiles(planned)));
-    if (!ownFiles(planned).some(({ path }) => changed.includes(path))) return [];
+    const changed = changedFiles(pushed, bundleFiles(storeConfigFiles(planned)));
+    if (!storeConfigFiles(planned).some(({ path }) => changed.includes(path))) return [];
     return {
       path: `stores.${planned.store}`,
       cause: "would restart in the same run that adds or removes a datacenter",

@@ -2,13 +2,13 @@ import { SWITCHES } from "../../base/switches";
 import type { Problem } from "../../config/problems";
 import { listNames } from "../../config/schema/messages";
 import type { Plan } from "../../plan/plan";
-import { hasTls, TLS_STEPS, tlsIn, tlsOf, type TlsStep } from "../../tiers/database/tls";
+import { hasTls, TLS_STEPS, parseTlsStep, tlsStepOf, type TlsStep } from "../../tiers/database/tls";
 import type { Change } from "../change";
 import type { Deployed } from "../deployed";
-import { fileIn } from "../files";
-import { textsOf } from "../pushedBundles";
-import type { Pair } from "../matched";
-import { WITNESS_FACTS } from "../../tiers/database/cluster";
+import { fileInBundle } from "../files";
+import { possibleBundlesOf } from "../pushedBundles";
+import type { ServerPair } from "../matched";
+import { WITNESS_SETTINGS_FILE } from "../../tiers/database/cluster";
 
 /**
  * Refuses TLS changes that would leave databases or applications unable to communicate at any point of a run, including
@@ -16,11 +16,11 @@ import { WITNESS_FACTS } from "../../tiers/database/cluster";
  *
  * @param deployedMode see {@link SWITCHES.deployedDatabaseTls}
  */
-export function tlsSteps(plan: Plan, deployed: Deployed, change: Change, deployedMode?: string): Problem[] {
+export function checkTlsChange(plan: Plan, deployed: Deployed, change: Change, deployedMode?: string): Problem[] {
   const { database } = plan;
   if (!database) return [];
-  const wanted = tlsOf(database);
-  const otherModes = deployedMode === wanted ? [] : otherSteps(plan, deployed);
+  const wanted = tlsStepOf(database);
+  const otherModes = deployedMode === wanted ? [] : findOtherTlsModes(plan, deployed);
   const overrideHint = `If the state was restored from a backup and the servers already use ${wanted}, run: ${SWITCHES.deployedDatabaseTls}=${wanted} pulumi up`;
   const distance = (step: TlsStep): number => TLS_STEPS.indexOf(wanted) - TLS_STEPS.indexOf(step);
   const [furthest] = otherModes.toSorted((a, b) => Math.abs(distance(b)) - Math.abs(distance(a)));
@@ -57,7 +57,7 @@ export function tlsSteps(plan: Plan, deployed: Deployed, change: Change, deploye
   const unavailable = plan.databases
     .map(({ id }) => id)
     .filter((id) => {
-      const isThisServer = ({ planned }: Pair): boolean => planned.id === id;
+      const isThisServer = ({ planned }: ServerPair): boolean => planned.id === id;
       return !change.kept.some(isThisServer) || change.replaced.some(isThisServer) || change.away.includes(id);
     });
   if (unavailable.length === 0) return [];
@@ -70,7 +70,7 @@ export function tlsSteps(plan: Plan, deployed: Deployed, change: Change, deploye
   ];
 }
 
-const MEANS: Record<TlsStep, string> = {
+const TLS_MODE_SUMMARIES: Record<TlsStep, string> = {
   none: "all traffic is unencrypted, and clients that require TLS are REFUSED",
   offered: "the databases offer TLS but do not require it; applications do not get DATABASE_CA_FILE",
   used: "traffic between the databases requires TLS; applications get DATABASE_CA_FILE, but may still connect without TLS",
@@ -80,27 +80,27 @@ const MEANS: Record<TlsStep, string> = {
 
 /** Summary line for a change of `database.tls`. */
 export function describeTlsChange(plan: Plan, deployed: Deployed): string[] {
-  if (!plan.database || otherSteps(plan, deployed).length === 0) return [];
-  return [`database.tls: ${tlsOf(plan.database)}: ${MEANS[tlsOf(plan.database)]}`];
+  if (!plan.database || findOtherTlsModes(plan, deployed).length === 0) return [];
+  return [`database.tls: ${tlsStepOf(plan.database)}: ${TLS_MODE_SUMMARIES[tlsStepOf(plan.database)]}`];
 }
 
 /** The TLS modes that servers may currently use, except for the planned one. */
-function otherSteps({ database }: Plan, deployed: Deployed): TlsStep[] {
+function findOtherTlsModes({ database }: Plan, deployed: Deployed): TlsStep[] {
   const cluster = database!;
   const filesOf = (role: string, path: string): string[] =>
     deployed.servers
       .filter((server) => server.role === role)
-      .flatMap((server) => textsOf(server, deployed).map((text) => fileIn(text, path)))
+      .flatMap((server) => possibleBundlesOf(server, deployed).map((text) => fileInBundle(text, path)))
       .filter((text) => text !== "");
   const nodeModes = [
     ...filesOf("database", `/etc/ha-cluster/${cluster.engine}`),
-    ...filesOf("witness", WITNESS_FACTS),
-  ].map(tlsIn);
+    ...filesOf("witness", WITNESS_SETTINGS_FILE),
+  ].map(parseTlsStep);
   // An application's files only show whether the mode is at least `used`.
   const expectsCaFile = hasTls(cluster, "used");
   const hasOutdatedApp = filesOf("app-server", "/etc/ha-cluster/app.env").some(
     (text) => /^DATABASE_CA_FILE=/m.test(text) !== expectsCaFile,
   );
   const appModes: TlsStep[] = hasOutdatedApp ? [expectsCaFile ? "offered" : "used"] : [];
-  return [...nodeModes, ...appModes].filter((step) => step !== tlsOf(cluster));
+  return [...nodeModes, ...appModes].filter((step) => step !== tlsStepOf(cluster));
 }

@@ -1,30 +1,30 @@
 import type { Problem } from "../../config/problems";
-import { listNames, pathText } from "../../config/schema/messages";
+import { listNames, formatKeyPath } from "../../config/schema/messages";
 import { certificatePath } from "../../plan/haproxy";
 import type { Plan } from "../../plan/plan";
 import type { Transition } from "../../plan/transition";
 import { renderVips } from "../../render/network";
-import { bundle } from "../../render/bundle";
+import { bundleFiles } from "../../render/bundle";
 import { environmentFiles } from "../../render/app/environment";
 import { workerFiles } from "../../render/app/workers";
-import { type Adverts, advertsIn, advertsOf, meanwhile } from "../adverts";
+import { type AdvertsByInstance, parseAdverts, plannedAdverts, findTransitionAdverts } from "../adverts";
 import type { Change } from "../change";
-import { placeText, readersOf } from "../database";
+import { formatEndpoint, plannedReadEndpoint } from "../database";
 import type { Deployed } from "../deployed";
-import { changedFiles, fileIn } from "../files";
+import { changedFiles, fileInBundle } from "../files";
 import { changesAddresses } from "../transitions";
-import { textsOf } from "../pushedBundles";
-import { keyOfMove } from "./addresses";
+import { possibleBundlesOf } from "../pushedBundles";
+import { keyOfAddressChange } from "./addresses";
 
 /**
  * Refuses a VRRP change if an interrupted run left the load balancers so different that no transitional settings suit
  * all of them.
  */
-export function unheard(plan: Plan, deployed: Deployed, { kept }: Change): Problem[] {
+export function checkVrrpTransition(plan: Plan, deployed: Deployed, { kept }: Change): Problem[] {
   const found = kept
     .filter(({ planned }) => planned.role === "load-balancer")
-    .flatMap(({ standing: current }) => textsOf(current, deployed).map(advertsIn));
-  if (plan.loadBalancers.every(({ syncGroup }) => meanwhile(found, advertsOf(syncGroup)))) return [];
+    .flatMap(({ current }) => possibleBundlesOf(current, deployed).map(parseAdverts));
+  if (plan.loadBalancers.every(({ syncGroup }) => findTransitionAdverts(found, plannedAdverts(syncGroup)))) return [];
   return [
     {
       path: "vrrp.routerIds",
@@ -36,15 +36,15 @@ export function unheard(plan: Plan, deployed: Deployed, { kept }: Change): Probl
 }
 
 /** Refuses to change all VRRP instances at once on existing hosts, which get no transitional configuration. */
-export function unheardHosts(plan: Plan, deployed: Deployed): Problem[] {
-  const fingerprints = (adverts: Adverts): string[] =>
+export function checkVrrpChangeOnHosts(plan: Plan, deployed: Deployed): Problem[] {
+  const fingerprints = (adverts: AdvertsByInstance): string[] =>
     Object.entries(adverts).map(([name, { routerId, addresses, transport, near }]) =>
       [name, routerId, transport, near, ...addresses].join(" "),
     );
   const wouldLoseContact = plan.loadBalancers.some(({ id, syncGroup }) => {
-    const wanted = fingerprints(advertsOf(syncGroup));
-    return textsOf({ id }, deployed)
-      .map((text) => fingerprints(advertsIn(text)))
+    const wanted = fingerprints(plannedAdverts(syncGroup));
+    return possibleBundlesOf({ id }, deployed)
+      .map((text) => fingerprints(parseAdverts(text)))
       .some((now) => now.length > 0 && !now.some((each) => wanted.includes(each)));
   });
   if (!wouldLoseContact) return [];
@@ -63,7 +63,7 @@ export function unheardHosts(plan: Plan, deployed: Deployed): Problem[] {
  * updated. A new certificate is not on disk yet. A new VIP is not allowed on the ports yet, unless the ports are
  * updated first for new addresses.
  */
-export function transitions(
+export function checkTransitionPrerequisites(
   plan: Plan,
   { bundles, rollout }: Deployed,
   { kept, unfinished, moves }: Change,
@@ -73,20 +73,22 @@ export function transitions(
   if (due.length > 0 && interrupted.length > 0)
     return [
       {
-        path: keyOf(plan, moves[due[0]!.planned.id]!.transition!),
+        path: keyOfTransition(plan, moves[due[0]!.planned.id]!.transition!),
         cause: `cannot be changed while the setup of ${listNames(interrupted)} is unfinished: ${interrupted.length === 1 ? "it" : "they"} may already be running and would not be updated in time`,
         mend: "first run `pulumi up` with the previous stack file to finish the setup, then make this change",
       },
     ];
   const additions = [
     ...new Set(
-      due.flatMap(({ planned: { id } }) => newcomers(plan, id, bundles[id] ?? "", changesAddresses(moves[id]))),
+      due.flatMap(({ planned: { id } }) =>
+        findMissingPrerequisites(plan, id, bundles[id] ?? "", changesAddresses(moves[id])),
+      ),
     ),
   ].sort();
   if (additions.length === 0) return [];
   return [
     {
-      path: keyOf(plan, moves[due[0]!.planned.id]!.transition!),
+      path: keyOfTransition(plan, moves[due[0]!.planned.id]!.transition!),
       cause: `cannot be changed in the same run that adds ${listNames(additions)}: the load balancers would need ${additions.length === 1 ? "it" : "them"} too early`,
       mend: "use two runs, one for each change",
     },
@@ -97,10 +99,10 @@ export function transitions(
  * Refuses to use the old write port as the read port. Writes would be spread over all nodes, but only one node may take
  * them.
  */
-export function readersInPlaceOfWriter(plan: Plan, { moves }: Change): Problem[] {
-  const readers = readersOf(plan);
+export function checkReadPortReuse(plan: Plan, { moves }: Change): Problem[] {
+  const readers = plannedReadEndpoint(plan);
   const writers = Object.values(moves).flatMap(({ transition }) => transition?.endpoints ?? []);
-  if (!readers || !writers.map(placeText).includes(placeText(readers))) return [];
+  if (!readers || !writers.map(formatEndpoint).includes(formatEndpoint(readers))) return [];
   return [
     {
       path: "database.readPort",
@@ -114,15 +116,15 @@ export function readersInPlaceOfWriter(plan: Plan, { moves }: Change): Problem[]
  * Refuses to change an application's variables or workers during a transition. The transitional push precedes the
  * secrets and the release that they may need.
  */
-export function ownSettings({ bundles }: Deployed, { kept, moves }: Change): Problem[] {
+export function checkAppSettingsInTransition({ bundles }: Deployed, { kept, moves }: Change): Problem[] {
   return kept.flatMap(({ planned }) => {
     if (planned.role !== "app-server" || moves[planned.id]?.due !== true) return [];
-    const now = bundle([...environmentFiles(planned), ...workerFiles(planned)]);
-    const changed = changedFiles(bundles[planned.id] ?? "", now).filter((path) => OWN.test(path));
+    const now = bundleFiles([...environmentFiles(planned), ...workerFiles(planned)]);
+    const changed = changedFiles(bundles[planned.id] ?? "", now).filter((path) => USER_SETTINGS_FILES.test(path));
     if (changed.length === 0) return [];
     return [
       {
-        path: pathText(["appServers", planned.group]),
+        path: formatKeyPath(["appServers", planned.group]),
         cause: `changes variables or workers in the same run as the two-step change "${moves[planned.id]!.words}", which reaches the applications before their secrets and releases`,
         mend: "use two runs, one for each change",
       },
@@ -131,7 +133,7 @@ export function ownSettings({ bundles }: Deployed, { kept, moves }: Change): Pro
 }
 
 /** Matches the files that hold user-defined variables and worker units. */
-const OWN = /\/(environment(\.conf)?|app-worker-[^/]+\.service)$/;
+const USER_SETTINGS_FILES = /\/(environment(\.conf)?|app-worker-[^/]+\.service)$/;
 
 /**
  * Names the planned VIPs, IPv6 address and certificates that a load balancer does not have yet. The internal VIP is
@@ -139,11 +141,11 @@ const OWN = /\/(environment(\.conf)?|app-worker-[^/]+\.service)$/;
  *
  * @param allowed whether the ports already allow the new external addresses
  */
-function newcomers(plan: Plan, id: string, bundle: string, allowed: boolean): string[] {
+function findMissingPrerequisites(plan: Plan, id: string, bundle: string, allowed: boolean): string[] {
   const node = plan.loadBalancers.find((each) => each.id === id)!;
-  const vips = new Set(fileIn(bundle, "/etc/ha-cluster/vips").split("\n"));
-  const addresses = fileIn(bundle, "/etc/ha-cluster/addresses");
-  const haproxy = fileIn(bundle, "/etc/haproxy/haproxy.cfg");
+  const vips = new Set(fileInBundle(bundle, "/etc/ha-cluster/vips").split("\n"));
+  const addresses = fileInBundle(bundle, "/etc/ha-cluster/addresses");
+  const haproxy = fileInBundle(bundle, "/etc/haproxy/haproxy.cfg");
   const { ipv6 } = node.external;
   const used = node.haproxy.frontends.flatMap(({ binds }) =>
     binds.flatMap(({ certificate, otherCertificates = [] }) => [certificate, ...otherCertificates]),
@@ -160,16 +162,16 @@ function newcomers(plan: Plan, id: string, bundle: string, allowed: boolean): st
       .filter(({ name }) => !haproxy.includes(` crt ${certificatePath(name)} `))
       // The certificate may also be listed in a crt-list file.
       .filter(({ name }) => !bundle.includes(`\n${certificatePath(name)}\n`))
-      .map(({ name }) => pathText(["certificates", name])),
+      .map(({ name }) => formatKeyPath(["certificates", name])),
   ];
 }
 
-function keyOf(plan: Plan, { endpoints, readers, gateways, formerly, adverts }: Transition): string {
+function keyOfTransition(plan: Plan, { endpoints, readers, gateways, formerly, adverts }: Transition): string {
   if (gateways.length > 0) return "internal.vip";
   if (endpoints.length > 0) return "database.port";
   if (readers) return "database.readPort";
   const [former] = Object.values(formerly).flat();
-  if (former) return keyOfMove(former, plan);
+  if (former) return keyOfAddressChange(former, plan);
   const changesTransport = plan.loadBalancers[0]!.syncGroup.instances.some(
     ({ name, transport }) => (adverts[name]?.transport ?? transport) !== transport,
   );

@@ -1,27 +1,28 @@
 import type { Problem } from "../../config/problems";
-import { listNames, pathText } from "../../config/schema/messages";
-import type { Change, Cloud } from "../change";
-import { roomOf } from "../zoneMoves";
+import { listNames, formatKeyPath } from "../../config/schema/messages";
+import type { Change, CloudFacts } from "../change";
+import { zoneCapacityKey } from "../zoneMoves";
 import type { PlannedServer } from "../../plan/plan";
 
 /** A hint that always works, because a server that moves to an unused zone needs no second hypervisor there. */
-export const BY_WAY_OF = "move through an unused zone: move one server there and run `pulumi up`, then move the other";
+export const FREE_ZONE_HINT =
+  "move through an unused zone: move one server there and run `pulumi up`, then move the other";
 
 /**
  * Checks zones that differ between the stack file and the state. That is fine if the server already runs in the
  * configured zone, as after a provider's rename or a corrected typo. Otherwise the server must move, which requires
  * `mayReplace`.
  */
-export function strangers({ rezoned, replaced }: Change, { zones }: Cloud): Problem[] {
+export function checkZoneChanges({ rezoned, replaced }: Change, { zones }: CloudFacts): Problem[] {
   const moved = rezoned.filter(
     ({ planned }) => (zones[planned.id] ?? planned.availabilityZone) !== planned.availabilityZone,
   );
   return moved
     .filter(({ planned }) => !replaced.some((each) => each.planned.id === planned.id))
-    .map(({ planned, standing: current }) => {
+    .map(({ planned, current }) => {
       const ids = moved.map((each) => each.planned).filter(({ datacenter }) => datacenter === planned.datacenter);
       return {
-        path: zoneOf(planned),
+        path: zoneKeyOf(planned),
         cause: `is ${planned.availabilityZone}, but ${current.hostname} runs in ${zones[planned.id]!}: it would have to be deleted and recreated in the new zone`,
         mend: `set it to ${zones[planned.id]!}. To move the servers one at a time, add \`ha-cluster:mayReplace: [${ids.map(({ id }) => id).join(", ")}]\``,
       };
@@ -32,19 +33,19 @@ export function strangers({ rezoned, replaced }: Change, { zones }: Cloud): Prob
  * Refuses a move to a zone that is occupied and has no spare capacity. Load balancers never share a hypervisor, nor do
  * databases, and a server is deleted before it is recreated. If Nova then found no host, the server would be lost.
  */
-export function checkZoneCapacity({ route: { stuck } }: Change, { rooms = {} }: Cloud): Problem[] {
+export function checkZoneCapacity({ route: { stuck } }: Change, { rooms = {} }: CloudFacts): Problem[] {
   return stuck.map(({ planned, beside }) => ({
-    path: zoneOf(planned),
+    path: zoneKeyOf(planned),
     cause: `would move ${planned.id} to ${planned.availabilityZone} alongside ${listNames(beside)}: servers of the same role cannot share a hypervisor, and ${
-      rooms[roomOf(planned)] === false
+      rooms[zoneCapacityKey(planned)] === false
         ? "Nova has no capacity for another one in that zone"
         : "the zone may have no capacity for another one"
     }`,
-    mend: BY_WAY_OF,
+    mend: FREE_ZONE_HINT,
   }));
 }
 
 /** The configuration key of a server's zone. */
-export function zoneOf({ datacenter }: PlannedServer): string {
-  return `${pathText(["datacenters", datacenter])}.availabilityZone`;
+export function zoneKeyOf({ datacenter }: PlannedServer): string {
+  return `${formatKeyPath(["datacenters", datacenter])}.availabilityZone`;
 }

@@ -1,9 +1,9 @@
-import { MOST_DATACENTERS, type Spec } from "../../config/spec";
+import { MAX_DATACENTERS, type Spec } from "../../config/spec";
 import { internalAddress } from "../addresses";
 import type { Server } from "../servers";
 import { engineOf } from "../../tiers/database/engines";
 import type { DatabaseCluster, DatabaseNode } from "../../tiers/database/cluster";
-import { OWN } from "../../tiers/database/users/users";
+import { APP_DATABASE_NAME } from "../../tiers/database/users/users";
 import { allDatacenters } from "../../config/slots";
 
 export function planDatabase(spec: Spec, servers: Server[], witness?: Server): DatabaseCluster {
@@ -22,10 +22,10 @@ export function planDatabase(spec: Spec, servers: Server[], witness?: Server): D
     ...(spec.database.readPort !== undefined && { readPort: spec.database.readPort }),
     statusPort: engineOf(spec.database).ports.status.port,
     settings: spec.database.settings,
-    database: OWN,
-    user: OWN,
+    database: APP_DATABASE_NAME,
+    user: APP_DATABASE_NAME,
     ...(spec.database.access && { access: spec.database.access }),
-    places: Array.from({ length: MOST_DATACENTERS }, (_, index) =>
+    places: Array.from({ length: MAX_DATACENTERS }, (_, index) =>
       internalAddress(spec, "database", { slot: index + 1, row: 0 }),
     ),
     nodes: servers.map(node),

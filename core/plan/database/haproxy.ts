@@ -1,6 +1,12 @@
 import { type Backend, DATABASE_FRONTEND, type Frontend, type Peers, PEERS_PORT, type StatusCheck } from "../haproxy";
 import type { LoadBalancer } from "../servers";
-import { DATABASE_CHECK, DATABASE_IDLE, DATABASE_KEEPALIVE, ELECTED_CHECK, STORE_TIMERS } from "../timers";
+import {
+  DATABASE_CHECK_TIMERS,
+  DATABASE_IDLE_SECONDS,
+  DATABASE_KEEPALIVE,
+  ELECTED_WRITER_CHECK_TIMERS,
+  STORE_TIMERS,
+} from "../timers";
 import type { DatabaseCluster } from "../../tiers/database/cluster";
 import { databaseBackendOf, engineOf, READERS_BACKEND } from "../../tiers/database/engines";
 
@@ -13,7 +19,7 @@ export function databaseFrontends(database: DatabaseCluster): Frontend[] {
     name,
     mode: "tcp",
     binds: [{ address, port }],
-    clientTimeout: DATABASE_IDLE,
+    clientTimeout: DATABASE_IDLE_SECONDS,
     clientKeepalive: DATABASE_KEEPALIVE,
     rules: [{ service: "database", action: { backend } }],
   });
@@ -37,8 +43,8 @@ export function databaseBackends(database: DatabaseCluster): Backend[] {
     name,
     mode: "tcp",
     check: { kind: "status", port: database.statusPort, ...check },
-    serverTimeout: DATABASE_IDLE,
-    tunnelTimeout: DATABASE_IDLE,
+    serverTimeout: DATABASE_IDLE_SECONDS,
+    tunnelTimeout: DATABASE_IDLE_SECONDS,
     servers: database.nodes.map((node, index) => ({
       name: node.hostname,
       address: node.address,
@@ -47,7 +53,7 @@ export function databaseBackends(database: DatabaseCluster): Backend[] {
     })),
   });
   const { request, reading } = ports.status;
-  const timers = writer === "elected" ? ELECTED_CHECK : DATABASE_CHECK;
+  const timers = writer === "elected" ? ELECTED_WRITER_CHECK_TIMERS : DATABASE_CHECK_TIMERS;
   return [
     {
       ...backend(databaseBackendOf(database), { request, ...timers }, true),
@@ -58,7 +64,7 @@ export function databaseBackends(database: DatabaseCluster): Backend[] {
     },
     ...(database.readPort === undefined
       ? []
-      : [backend(READERS_BACKEND, { request: reading, ...DATABASE_CHECK }, false)]),
+      : [backend(READERS_BACKEND, { request: reading, ...DATABASE_CHECK_TIMERS }, false)]),
   ];
 }
 

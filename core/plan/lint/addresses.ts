@@ -1,21 +1,25 @@
 import { contains, containsNetwork, formatIp, parseIp } from "../../config/ip";
 import type { Problem } from "../../config/problems";
 import type { Spec } from "../../config/spec";
-import { network } from "../addresses";
-import { internalServersOf, type Plan, serversOf } from "../plan";
+import { parseNetworkOrThrow } from "../addresses";
+import { listInternalServers, type Plan, listServers } from "../plan";
 
 /** Finds conflicts with the addresses assigned to the servers, and networks that are too small for the servers. */
 export function checkAddresses(spec: Spec, planned: Plan): Problem[] {
-  return [...clashes(spec, planned), ...room(spec, planned), ...subnets(spec, planned)];
+  return [
+    ...checkServerAddressConflicts(spec, planned),
+    ...checkInternalNetworkSize(spec, planned),
+    ...checkSubnetsFitPrefix(spec, planned),
+  ];
 }
 
-function clashes(spec: Spec, planned: Plan): Problem[] {
+function checkServerAddressConflicts(spec: Spec, planned: Plan): Problem[] {
   const owners = new Map<string, string>();
   for (const node of planned.loadBalancers) {
     owners.set(node.external.ipv4, node.id);
     if (node.external.ipv6 !== undefined) owners.set(node.external.ipv6, node.id);
   }
-  for (const node of serversOf(planned)) {
+  for (const node of listServers(planned)) {
     owners.set(node.internal, node.id);
   }
   const configured: [path: string, address: string | undefined, what: string][] = [
@@ -49,7 +53,10 @@ function clashes(spec: Spec, planned: Plan): Problem[] {
     const address = vip.ipv6 === undefined ? undefined : parseIp(vip.ipv6);
     const owner = planned.loadBalancers.find(
       (node) =>
-        address && node.ipv6Subnet && vip.ipv6 !== node.external.ipv6 && contains(network(node.ipv6Subnet), address),
+        address &&
+        node.ipv6Subnet &&
+        vip.ipv6 !== node.external.ipv6 &&
+        contains(parseNetworkOrThrow(node.ipv6Subnet), address),
     );
     if (owner) {
       problems.push({
@@ -63,11 +70,11 @@ function clashes(spec: Spec, planned: Plan): Problem[] {
 }
 
 /** Checks that the servers' /64s, which are counted from `firstSubnet`, all fit into the prefix. */
-function subnets({ external: { ipv6 } }: Spec, planned: Plan): Problem[] {
+function checkSubnetsFitPrefix({ external: { ipv6 } }: Spec, planned: Plan): Problem[] {
   if (ipv6?.firstSubnet === undefined) return [];
-  const prefix = network(ipv6.prefix);
-  const outside = serversOf(planned).filter(
-    ({ ipv6Subnet }) => ipv6Subnet !== undefined && !containsNetwork(prefix, network(ipv6Subnet)),
+  const prefix = parseNetworkOrThrow(ipv6.prefix);
+  const outside = listServers(planned).filter(
+    ({ ipv6Subnet }) => ipv6Subnet !== undefined && !containsNetwork(prefix, parseNetworkOrThrow(ipv6Subnet)),
   );
   const [first] = outside;
   if (!first) return [];
@@ -80,10 +87,10 @@ function subnets({ external: { ipv6 } }: Spec, planned: Plan): Problem[] {
   ];
 }
 
-function room(spec: Spec, planned: Plan): Problem[] {
-  const servers = internalServersOf(planned);
+function checkInternalNetworkSize(spec: Spec, planned: Plan): Problem[] {
+  const servers = listInternalServers(planned);
   if (servers.length === 0 || planned.source === "existing") return [];
-  const internal = network(spec.internal.cidr);
+  const internal = parseNetworkOrThrow(spec.internal.cidr);
   const addresses = servers.map((node) => parseIp(node.internal)!);
   const last = addresses.reduce((a, b) => (a.value > b.value ? a : b));
   // The last address of an IPv4 network is its broadcast address.

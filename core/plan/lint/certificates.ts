@@ -1,39 +1,52 @@
-import type { Standing } from "../../config/slots";
+import type { DeployedLayout } from "../../config/slots";
 import type { Problem } from "../../config/problems";
 import type { Spec } from "../../config/spec";
 import type { Plan } from "../plan";
-import { AGAIN, certificatesOf, day, digestOf, endOf, faultsOf, missingIssuer } from "./chain";
+import {
+  NEW_CERTIFICATE_HINT,
+  parseCertificates,
+  formatDay,
+  digestPem,
+  earliestExpiry,
+  findChainDefects,
+  checkMissingIssuer,
+} from "./chain";
 import { checkKeyType, KEY_TYPE_FIX } from "./checkKeyType";
-import { contradiction } from "./report";
+import { internalPlanError } from "./report";
 
-const DAY = 24 * 60 * 60 * 1000;
+const DAY_MS = 24 * 60 * 60 * 1000;
 
 /** A certificate causes a warning this many days before it expires. Let's Encrypt clients renew 30 days before. */
-export const RENEW_BEFORE = 21;
+export const EXPIRY_WARNING_DAYS = 21;
 
-type Known = Pick<Standing, "certificates">;
+type DeployedCertificates = Pick<DeployedLayout, "certificates">;
 
 /**
  * Checks that browsers accept every certificate in use at the time `now`. Deployed certificates only cause warnings.
  */
-export function* checkCertificates(spec: Spec, planned: Plan, now: Date, deployed: Known): Iterable<Problem> {
+export function* checkCertificates(
+  spec: Spec,
+  planned: Plan,
+  now: Date,
+  deployed: DeployedCertificates,
+): Iterable<Problem> {
   const plannedPems = new Map(planned.certificates.map(({ name, certificate }) => [name, certificate]));
   const configuredPems = new Map(spec.certificates.map(({ name, certificate }) => [name, certificate]));
-  for (const [name, services] of shown(spec)) {
+  for (const [name, services] of servicesByCertificate(spec)) {
     if (plannedPems.has(name) && plannedPems.get(name) === configuredPems.get(name)) continue;
-    yield contradiction(
+    yield internalPlanError(
       `${services[0]!}.certificate`,
       `the certificate ${name} is not deployed to any load balancer`,
       "core/plan/plan.ts",
     );
   }
-  for (const { path, certificate } of used(spec, planned)) {
-    const keyProblem = checkKeyType(certificatesOf(certificate)[0]!);
+  for (const { path, certificate } of listCertificatesInUse(spec, planned)) {
+    const keyProblem = checkKeyType(parseCertificates(certificate)[0]!);
     // Refused without the deployed state too: clients cannot connect, so no working service depends on such a key.
-    if (keyProblem?.isUnusable && !deployed.certificates?.includes(digestOf(certificate)))
+    if (keyProblem?.isUnusable && !deployed.certificates?.includes(digestPem(certificate)))
       yield { path, cause: keyProblem.cause, mend: KEY_TYPE_FIX };
-    if (mayRun(certificate, deployed)) continue;
-    for (const { cause, mend } of faultsOf(certificatesOf(certificate), now)) yield { path, cause, mend };
+    if (mayBeDeployed(certificate, deployed)) continue;
+    for (const { cause, mend } of findChainDefects(parseCertificates(certificate), now)) yield { path, cause, mend };
   }
 }
 
@@ -41,24 +54,33 @@ export function* checkCertificates(spec: Spec, planned: Plan, now: Date, deploye
  * Warns about certificates that expire soon or lack an issuer, and about defects of deployed certificates. Those
  * defects are not errors, because they would block every other fix.
  */
-export function* warnCertificates(spec: Spec, planned: Plan, now: Date, deployed: Known): Iterable<Problem> {
-  for (const { path, certificate } of used(spec, planned)) {
-    const chain = certificatesOf(certificate);
-    const faults = mayRun(certificate, deployed) ? [...faultsOf(chain, now)] : [];
+export function* warnCertificates(
+  spec: Spec,
+  planned: Plan,
+  now: Date,
+  deployed: DeployedCertificates,
+): Iterable<Problem> {
+  for (const { path, certificate } of listCertificatesInUse(spec, planned)) {
+    const chain = parseCertificates(certificate);
+    const faults = mayBeDeployed(certificate, deployed) ? [...findChainDefects(chain, now)] : [];
     for (const { cause, mend } of faults) yield { path, cause, mend };
     const keyProblem = checkKeyType(chain[0]!);
     if (keyProblem) yield { path, cause: keyProblem.cause, mend: KEY_TYPE_FIX };
-    const expiry = endOf(chain);
-    const days = Math.floor((expiry - now.getTime()) / DAY);
-    if (days >= 0 && days < RENEW_BEFORE)
-      yield { path, cause: `expires on ${day(expiry)}, in ${days} days`, mend: `renew it now: ${AGAIN}` };
-    const missing = faults.length === 0 && missingIssuer(chain);
+    const expiry = earliestExpiry(chain);
+    const days = Math.floor((expiry - now.getTime()) / DAY_MS);
+    if (days >= 0 && days < EXPIRY_WARNING_DAYS)
+      yield {
+        path,
+        cause: `expires on ${formatDay(expiry)}, in ${days} days`,
+        mend: `renew it now: ${NEW_CERTIFICATE_HINT}`,
+      };
+    const missing = faults.length === 0 && checkMissingIssuer(chain);
     if (missing) yield { path, ...missing };
   }
   for (const service of spec.services) {
     if (service.kind !== "http" || !service.https) continue;
     const { certificate: name } = service.https;
-    const [first] = certificatesOf(spec.certificates.find((each) => each.name === name)?.certificate ?? "");
+    const [first] = parseCertificates(spec.certificates.find((each) => each.name === name)?.certificate ?? "");
     const uncoveredHosts = service.hosts.filter(
       (host) => first && !first.checkHost(host.replace("*", "any-other-name")),
     );
@@ -71,12 +93,12 @@ export function* warnCertificates(spec: Spec, planned: Plan, now: Date, deployed
   }
 }
 
-function mayRun(certificate: string, { certificates }: Known): boolean {
-  return certificates === undefined || certificates.includes(digestOf(certificate));
+function mayBeDeployed(certificate: string, { certificates }: DeployedCertificates): boolean {
+  return certificates === undefined || certificates.includes(digestPem(certificate));
 }
 
 /** Maps each certificate to the services that use it. Unused certificates are not checked. */
-function shown(spec: Spec): Map<string, string[]> {
+function servicesByCertificate(spec: Spec): Map<string, string[]> {
   const services = new Map<string, string[]>();
   for (const service of spec.services) {
     if (service.kind !== "http" || !service.https) continue;
@@ -86,8 +108,8 @@ function shown(spec: Spec): Map<string, string[]> {
   return services;
 }
 
-function used(spec: Spec, planned: Plan): { path: string; certificate: string }[] {
-  const names = shown(spec);
+function listCertificatesInUse(spec: Spec, planned: Plan): { path: string; certificate: string }[] {
+  const names = servicesByCertificate(spec);
   return planned.certificates
     .filter(({ name }) => names.has(name))
     .map(({ name, certificate }) => ({ path: `certificates.${name}.certificate`, certificate }));

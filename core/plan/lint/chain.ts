@@ -3,9 +3,9 @@ import { createSecureContext, rootCertificates } from "node:tls";
 import type { Problem } from "../../config/problems";
 
 /** A defect of a certificate chain that does not depend on the service that uses it. */
-export interface Fault extends Omit<Problem, "path"> {
+export interface CertificateDefect extends Omit<Problem, "path"> {
   /** Set if every kind of client rejects the chain. */
-  grave?: true;
+  isFatal?: true;
 }
 
 /** RFC 5280 section 4.2.1.12; Node's `keyUsage` lists these. */
@@ -15,43 +15,45 @@ const ANY_PURPOSE = "2.5.29.37.0";
 /**
  * OpenSSL security level 2, which Debian and browsers require: 112 bits of security (SSL_CTX_set_security_level(3)).
  */
-const LEVEL = "DEFAULT@SECLEVEL=2";
+const OPENSSL_SECURITY_LEVEL = "DEFAULT@SECLEVEL=2";
 
-export const AGAIN =
+export const NEW_CERTIFICATE_HINT =
   "request it from your certificate authority, and set the certificate and its key as described in docs/configuration.md";
 
 /** Parses the certificates in a PEM text, and ignores any private key. */
-export function certificatesOf(pem: string): X509Certificate[] {
+export function parseCertificates(pem: string): X509Certificate[] {
   const found = pem.match(/-----BEGIN CERTIFICATE-----[\s\S]*?-----END CERTIFICATE-----/g) ?? [];
   return found.map((each) => new X509Certificate(each));
 }
 
 /** The digest that identifies a PEM text in the deployed state. */
-export function digestOf(pem: string): string {
+export function digestPem(pem: string): string {
   return createHash("sha256").update(pem).digest("hex");
 }
 
 /** Lists the reasons why clients or load balancers reject the chain at the time `now`. */
-export function* faultsOf(chain: readonly X509Certificate[], now: Date): Generator<Fault> {
-  const brokenIndex = chain.findIndex((each, index) => index + 1 < chain.length && !issued(chain[index + 1]!, each));
+export function* findChainDefects(chain: readonly X509Certificate[], now: Date): Generator<CertificateDefect> {
+  const brokenIndex = chain.findIndex(
+    (each, index) => index + 1 < chain.length && !isIssuerOf(chain[index + 1]!, each),
+  );
   if (brokenIndex >= 0) {
     yield {
-      cause: `block ${brokenIndex + 2} (${subject(chain[brokenIndex + 1]!)}) did not issue block ${brokenIndex + 1} (${subject(chain[brokenIndex]!)}), so clients cannot verify the chain`,
+      cause: `block ${brokenIndex + 2} (${shortSubject(chain[brokenIndex + 1]!)}) did not issue block ${brokenIndex + 1} (${shortSubject(chain[brokenIndex]!)}), so clients cannot verify the chain`,
       mend: "put the server certificate first, and follow each certificate with its issuer",
-      grave: true,
+      isFatal: true,
     };
     // The first block may not be the server certificate, so further checks would be misleading.
     return;
   }
-  yield* namesOf(chain[0]!);
+  yield* checkNamesAndKeyUsage(chain[0]!);
   for (const [index, each] of chain.entries()) {
-    const blockLabel = index === 0 ? "" : `block ${index + 1} (${subject(each)}) `;
-    yield* datesOf(each, blockLabel, now);
-    const weakness = weaknessOf(each);
+    const blockLabel = index === 0 ? "" : `block ${index + 1} (${shortSubject(each)}) `;
+    yield* checkValidityPeriod(each, blockLabel, now);
+    const weakness = findWeakness(each);
     if (weakness === undefined) continue;
     yield {
       cause: `${blockLabel}${weakness}, so browsers and Debian's OpenSSL reject it`,
-      mend: `get a certificate with an ECDSA P-256 or RSA 2048 key, signed with SHA-256: ${AGAIN}`,
+      mend: `get a certificate with an ECDSA P-256 or RSA 2048 key, signed with SHA-256: ${NEW_CERTIFICATE_HINT}`,
     };
   }
 }
@@ -62,33 +64,33 @@ export function* faultsOf(chain: readonly X509Certificate[], now: Date): Generat
  *
  * @param roots the root certificates that clients trust
  */
-export function missingIssuer(
+export function checkMissingIssuer(
   chain: readonly X509Certificate[],
   roots: readonly string[] = rootCertificates,
 ): Omit<Problem, "path"> | undefined {
   const last = chain.at(-1)!;
-  if (issued(last, last) || roots.some((root) => issued(new X509Certificate(root), last))) return undefined;
+  if (isIssuerOf(last, last) || roots.some((root) => isIssuerOf(new X509Certificate(root), last))) return undefined;
   const url = /CA Issuers - URI:(\S+)/.exec(last.infoAccess ?? "")?.[1];
   return {
-    cause: `ends with block ${chain.length} (${subject(last)}), whose issuer (${lastLine(last.issuer)}) is missing: browsers often download a missing issuer, but curl, phones and other servers do not`,
+    cause: `ends with block ${chain.length} (${shortSubject(last)}), whose issuer (${lastLine(last.issuer)}) is missing: browsers often download a missing issuer, but curl, phones and other servers do not`,
     mend: `append the issuer's certificate${url === undefined ? "" : ` from ${url} (\`openssl x509 -inform der\` converts it to PEM)`}; for a private CA, append its root certificate`,
   };
 }
 
 /** The earliest expiry time in the chain, in milliseconds since 1970. */
-export function endOf(chain: readonly X509Certificate[]): number {
+export function earliestExpiry(chain: readonly X509Certificate[]): number {
   return Math.min(...chain.map((each) => Date.parse(each.validTo)));
 }
 
-function issued(issuer: X509Certificate, certificate: X509Certificate): boolean {
+function isIssuerOf(issuer: X509Certificate, certificate: X509Certificate): boolean {
   return certificate.checkIssued(issuer) && certificate.verify(issuer.publicKey);
 }
 
-function* namesOf(certificate: X509Certificate): Generator<Fault> {
+function* checkNamesAndKeyUsage(certificate: X509Certificate): Generator<CertificateDefect> {
   if (!/\b(DNS|IP Address):/.test(certificate.subjectAltName ?? "")) {
     yield {
       cause: "has no DNS name or IP address in subjectAltName, and browsers ignore the common name (RFC 9525)",
-      mend: `get a certificate for the service's host names: ${AGAIN}`,
+      mend: `get a certificate for the service's host names: ${NEW_CERTIFICATE_HINT}`,
     };
   }
   // A certificate without the extension is valid for any purpose. Node's types omit that it can be undefined.
@@ -96,20 +98,28 @@ function* namesOf(certificate: X509Certificate): Generator<Fault> {
   if (purposes && !purposes.includes(SERVER_AUTH) && !purposes.includes(ANY_PURPOSE)) {
     yield {
       cause: "is not a server certificate: its extended key usage lacks serverAuth, so clients reject it",
-      mend: `get a server certificate: ${AGAIN}`,
+      mend: `get a server certificate: ${NEW_CERTIFICATE_HINT}`,
     };
   }
 }
 
-function* datesOf(certificate: X509Certificate, blockLabel: string, now: Date): Generator<Fault> {
+function* checkValidityPeriod(
+  certificate: X509Certificate,
+  blockLabel: string,
+  now: Date,
+): Generator<CertificateDefect> {
   const [from, to] = [Date.parse(certificate.validFrom), Date.parse(certificate.validTo)];
   if (to < now.getTime()) {
-    yield { cause: `${blockLabel}expired on ${day(to)}`, mend: `renew it: ${AGAIN}`, grave: true };
+    yield {
+      cause: `${blockLabel}expired on ${formatDay(to)}`,
+      mend: `renew it: ${NEW_CERTIFICATE_HINT}`,
+      isFatal: true,
+    };
   } else if (from > now.getTime()) {
     yield {
       cause: `${blockLabel}is not valid before ${new Date(from).toISOString()}, and the current time is ${now.toISOString()}`,
       mend: "correct this machine's clock, or keep the previous certificate until this one is valid",
-      grave: true,
+      isFatal: true,
     };
   }
 }
@@ -117,9 +127,9 @@ function* datesOf(certificate: X509Certificate, blockLabel: string, now: Date): 
 /**
  * Loads the certificate with OpenSSL, as haproxy does, and explains a failure. OpenSSL ignores a root's own signature.
  */
-function weaknessOf(certificate: X509Certificate): string | undefined {
+function findWeakness(certificate: X509Certificate): string | undefined {
   try {
-    createSecureContext({ cert: certificate.toString(), ciphers: LEVEL });
+    createSecureContext({ cert: certificate.toString(), ciphers: OPENSSL_SECURITY_LEVEL });
     return undefined;
   } catch (error) {
     const { code } = error as NodeJS.ErrnoException;
@@ -129,7 +139,7 @@ function weaknessOf(certificate: X509Certificate): string | undefined {
   }
 }
 
-function subject(certificate: X509Certificate): string {
+function shortSubject(certificate: X509Certificate): string {
   return lastLine(certificate.subject);
 }
 
@@ -137,6 +147,6 @@ function lastLine(name: string): string {
   return name.split("\n").at(-1)!;
 }
 
-export function day(moment: number): string {
+export function formatDay(moment: number): string {
   return new Date(moment).toISOString().slice(0, 10);
 }

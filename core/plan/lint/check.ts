@@ -1,14 +1,14 @@
-import { NOTHING_STANDS, type Standing } from "../../config/slots";
+import { NOTHING_DEPLOYED, type DeployedLayout } from "../../config/slots";
 import type { Problem } from "../../config/problems";
 import type { Spec } from "../../config/spec";
 import type { Plan } from "../plan";
 import { checkAddresses } from "./addresses";
-import { checkBeforeBuilding } from "./newCluster";
+import { checkNewCluster } from "./newCluster";
 import { checkCertificates, warnCertificates } from "./certificates";
-import { warnConnections } from "./connections";
+import { warnDatabaseConnections } from "./connections";
 import { checkFirewall } from "./firewall";
 import { checkListeners } from "./listeners";
-import { checkTimers, warnTimers } from "./timers";
+import { checkTimers, warnSlowFailover } from "./timers";
 import { checkVips } from "./vips";
 import { checkVrrp } from "./vrrp";
 
@@ -20,7 +20,7 @@ import { checkVrrp } from "./vrrp";
  * @param now the time at which certificates must be valid
  * @param deployed the deployed state; defects of certificates that are already deployed do not block a run
  */
-export function checkPlan(spec: Spec, planned: Plan, now: Date, deployed = NOTHING_STANDS): Problem[] {
+export function checkPlan(spec: Spec, planned: Plan, now: Date, deployed = NOTHING_DEPLOYED): Problem[] {
   return [
     ...checkAddresses(spec, planned),
     ...checkVips(spec, planned),
@@ -29,16 +29,16 @@ export function checkPlan(spec: Spec, planned: Plan, now: Date, deployed = NOTHI
     ...checkFirewall(spec, planned),
     ...checkCertificates(spec, planned, now, deployed),
     ...checkTimers(planned),
-    ...(deployed.built === false ? checkBeforeBuilding(spec, planned, now) : []),
+    ...(deployed.built === false ? checkNewCluster(spec, planned, now) : []),
   ];
 }
 
 /** Finds problems that do not block a run, but should be fixed. */
-export function warnPlan(spec: Spec, planned: Plan, now: Date, deployed: Standing): Problem[] {
+export function listPlanWarnings(spec: Spec, planned: Plan, now: Date, deployed: DeployedLayout): Problem[] {
   return [
     ...warnCertificates(spec, planned, now, deployed),
-    ...warnTimers(planned),
-    ...warnConnections(planned),
-    ...(deployed.built === false ? [] : checkBeforeBuilding(spec, planned, now)),
+    ...warnSlowFailover(planned),
+    ...warnDatabaseConnections(planned),
+    ...(deployed.built === false ? [] : checkNewCluster(spec, planned, now)),
   ];
 }

@@ -1,18 +1,18 @@
 import { parseNetwork, type Family } from "../../config/ip";
 import type { Problem } from "../../config/problems";
 import type { Service, Spec } from "../../config/spec";
-import { SSH_PORT, type Flow, type Zone, zoneOf } from "../firewall";
+import { SSH_PORT, type FirewallRule, type FirewallZone, firewallZoneOf } from "../firewall";
 import { METRICS_PORT } from "../haproxy";
 import type { Plan } from "../plan";
-import { contradiction, groupBy } from "./report";
+import { internalPlanError, groupBy } from "./report";
 
-const FILE = "core/plan/firewall.ts";
-const ANYBODY = "anybody";
+const SOURCE_FILE = "core/plan/firewall.ts";
+const ANY_SOURCE = "anybody";
 
 /** Incoming traffic that the firewall must allow. All other traffic must be blocked. */
-export interface Opening {
+export interface RequiredTraffic {
   family: Family;
-  protocol: Flow["protocol"];
+  protocol: FirewallRule["protocol"];
   port?: number;
   from: string[];
   /** The stack key that requires this traffic. */
@@ -23,24 +23,24 @@ export interface Opening {
 export function* checkFirewall(spec: Spec, planned: Plan): Iterable<Problem> {
   // ha-cluster does not manage the firewall of existing hosts.
   if (planned.source === "existing") return;
-  yield* checkOpenings(planned, "lb-external", outside(spec), { among: isAskedFor });
+  yield* checkAllowedTraffic(planned, "lb-external", requiredExternalTraffic(spec), { among: isRequiredByStackKey });
   if (planned.firewall.masquerade !== spec.internal.cidr) {
     const cause = `load balancers masquerade ${planned.firewall.masquerade}, but the internal network is ${spec.internal.cidr}`;
-    yield contradiction("internal.cidr", cause, FILE);
+    yield internalPlanError("internal.cidr", cause, SOURCE_FILE);
   }
 }
 
 /** Whether a stack key requires this rule. The ICMP and VRRP rules are added by the plan itself. */
-export function isAskedFor({ protocol }: Flow): boolean {
+export function isRequiredByStackKey({ protocol }: FirewallRule): boolean {
   return protocol !== "icmp" && protocol !== "vrrp";
 }
 
 /** Checks that both firewalls of a zone allow exactly the given traffic. */
-export function* checkOpenings(
+export function* checkAllowedTraffic(
   planned: Plan,
-  zone: Zone,
-  required: Opening[],
-  { inCloud = required, among = () => true }: { inCloud?: Opening[]; among?: (flow: Flow) => boolean },
+  zone: FirewallZone,
+  required: RequiredTraffic[],
+  { inCloud = required, among = () => true }: { inCloud?: RequiredTraffic[]; among?: (flow: FirewallRule) => boolean },
 ): Iterable<Problem> {
   const { flows, cloudFlows } = planned.firewall;
   const members = zoneMembers(planned);
@@ -50,13 +50,13 @@ export function* checkOpenings(
     cloudFlows[zone]?.filter(among) ?? [],
     inCloud,
     ({ fromZone, from, family }) =>
-      fromZone === undefined ? from : [...members[fromZone]![family], ...passedOn(planned, fromZone)],
+      fromZone === undefined ? from : [...members[fromZone]![family], ...allowedPairRanges(planned, fromZone)],
   );
 }
 
-export type Members = Record<Zone, Record<Family, string[]>>;
+export type ZoneMembers = Record<FirewallZone, Record<Family, string[]>>;
 
-export function zoneMembers({ loadBalancers, databases, witness, stores, appServers }: Plan): Members {
+export function zoneMembers({ loadBalancers, databases, witness, stores, appServers }: Plan): ZoneMembers {
   const internalAddresses = (nodes: { internal: string }[]): Record<Family, string[]> => ({
     ipv4: nodes.map((node) => node.internal),
     ipv6: [],
@@ -69,7 +69,9 @@ export function zoneMembers({ loadBalancers, databases, witness, stores, appServ
     "lb-internal": internalAddresses(loadBalancers),
     database: internalAddresses(witness ? [...databases, witness] : databases),
     app: internalAddresses(appServers),
-    ...Object.fromEntries([...groupBy(stores, zoneOf)].map(([zone, nodes]) => [zone, internalAddresses(nodes)])),
+    ...Object.fromEntries(
+      [...groupBy(stores, firewallZoneOf)].map(([zone, nodes]) => [zone, internalAddresses(nodes)]),
+    ),
   };
 }
 
@@ -77,17 +79,17 @@ export function zoneMembers({ loadBalancers, databases, witness, stores, appServ
  * The extra sources that Neutron allows when a rule names this zone's security group: its allowed address pairs that
  * are ranges.
  */
-function passedOn({ loadBalancers }: Plan, zone: Zone): string[] {
+function allowedPairRanges({ loadBalancers }: Plan, zone: FirewallZone): string[] {
   if (zone !== "lb-external" && zone !== "lb-internal") return [];
   const pairs = loadBalancers.flatMap((node) => (zone === "lb-internal" ? node.internalPairs : node.externalPairs));
   return [...new Set(pairs.filter((pair) => pair.includes("/")))];
 }
 
-function outside(spec: Spec): Opening[] {
+function requiredExternalTraffic(spec: Spec): RequiredTraffic[] {
   const families: Family[] = spec.external.ipv6 ? ["ipv4", "ipv6"] : ["ipv4"];
-  return families.flatMap((family): Opening[] => {
+  return families.flatMap((family): RequiredTraffic[] => {
     const served = new Set(spec.vips.filter((vip) => vip[family] !== undefined).map((vip) => vip.name));
-    const allowNetworks = (path: string, port: number, networks: string[]): Opening[] => {
+    const allowNetworks = (path: string, port: number, networks: string[]): RequiredTraffic[] => {
       const from = networks.filter((text) => parseNetwork(text)?.family === family);
       return from.length === 0 ? [] : [{ family, protocol: "tcp", port, from, path }];
     };
@@ -96,13 +98,13 @@ function outside(spec: Spec): Opening[] {
       ...allowNetworks("monitoring.from", METRICS_PORT, spec.monitoring.from),
       ...spec.services
         .filter((service) => service.vips.some((name) => served.has(name)))
-        .flatMap(ports)
-        .map(({ path, port }): Opening => ({ family, protocol: "tcp", port, from: [], path })),
+        .flatMap(listServicePorts)
+        .map(({ path, port }): RequiredTraffic => ({ family, protocol: "tcp", port, from: [], path })),
     ];
   });
 }
 
-function ports(service: Service): { path: string; port: number }[] {
+function listServicePorts(service: Service): { path: string; port: number }[] {
   const path = `services.${service.name}`;
   if (service.kind === "tcp") return [{ path: `${path}.tcp`, port: service.port }];
   return [
@@ -113,52 +115,60 @@ function ports(service: Service): { path: string; port: number }[] {
 
 function* checkZone(
   firewallName: string,
-  flows: Flow[],
-  required: Opening[],
-  sources: (flow: Flow) => readonly string[],
+  flows: FirewallRule[],
+  required: RequiredTraffic[],
+  sources: (flow: FirewallRule) => readonly string[],
 ): Iterable<Problem> {
   const open = new Map<string, Set<string>>();
-  for (const flow of flows) admit(open, flow, sources(flow));
+  for (const flow of flows) addAllowedSources(open, flow, sources(flow));
   const needed = new Map<string, Set<string>>();
   const paths = new Map<string, string>();
   for (const opening of required) {
-    admit(needed, opening, opening.from);
-    if (!paths.has(label(opening))) paths.set(label(opening), opening.path);
+    addAllowedSources(needed, opening, opening.from);
+    if (!paths.has(formatTraffic(opening))) paths.set(formatTraffic(opening), opening.path);
   }
   for (const [traffic, from] of needed) {
     const allowed = open.get(traffic);
     const path = paths.get(traffic)!;
     if (!allowed) {
-      yield contradiction(path, `${firewallName} does not allow ${traffic} from ${[...from].join(", ")}`, FILE);
+      yield internalPlanError(
+        path,
+        `${firewallName} does not allow ${traffic} from ${[...from].join(", ")}`,
+        SOURCE_FILE,
+      );
       continue;
     }
     const blocked = [...from].filter((sender) => !allowed.has(sender));
     const unexpected = [...allowed].filter((sender) => !from.has(sender));
     if (unexpected.length > 0) {
       const cause = `${firewallName} allows ${traffic} from ${unexpected.join(", ")}, but should allow it from ${[...from].join(", ")} only`;
-      yield contradiction(path, cause, FILE);
+      yield internalPlanError(path, cause, SOURCE_FILE);
     } else if (blocked.length > 0) {
-      yield contradiction(path, `${firewallName} does not allow ${traffic} from ${blocked.join(", ")}`, FILE);
+      yield internalPlanError(
+        path,
+        `${firewallName} does not allow ${traffic} from ${blocked.join(", ")}`,
+        SOURCE_FILE,
+      );
     }
   }
   for (const traffic of open.keys()) {
     if (!needed.has(traffic))
-      yield contradiction("(firewall)", `${firewallName} allows ${traffic}, which no service needs`, FILE);
+      yield internalPlanError("(firewall)", `${firewallName} allows ${traffic}, which no service needs`, SOURCE_FILE);
   }
 }
 
 /** Records the allowed sources of a protocol and port. "Any source" replaces all individual sources. */
-function admit(
+function addAllowedSources(
   openings: Map<string, Set<string>>,
-  flow: Omit<Opening, "path" | "from">,
+  flow: Omit<RequiredTraffic, "path" | "from">,
   from: readonly string[],
 ): void {
-  const sources = openings.get(label(flow)) ?? new Set();
+  const sources = openings.get(formatTraffic(flow)) ?? new Set();
   const all = [...sources, ...from];
-  const allowsAnySource = from.length === 0 || all.some((sender) => sender === ANYBODY || sender.endsWith("/0"));
-  openings.set(label(flow), new Set(allowsAnySource ? [ANYBODY] : all));
+  const allowsAnySource = from.length === 0 || all.some((sender) => sender === ANY_SOURCE || sender.endsWith("/0"));
+  openings.set(formatTraffic(flow), new Set(allowsAnySource ? [ANY_SOURCE] : all));
 }
 
-function label({ family, protocol, port }: Omit<Opening, "path" | "from">): string {
+function formatTraffic({ family, protocol, port }: Omit<RequiredTraffic, "path" | "from">): string {
   return `${family} ${protocol}${port === undefined ? "" : ` ${port}`}`;
 }

@@ -1,15 +1,23 @@
 import { endpoint } from "../../config/ip";
 import type { Problem } from "../../config/problems";
 import type { Service, Spec } from "../../config/spec";
-import { certificatePath, METRICS_PORT, ruleFor, type Bind, type Frontend, type Haproxy, type Rule } from "../haproxy";
+import {
+  certificatePath,
+  METRICS_PORT,
+  findRoutingRule,
+  type Bind,
+  type Frontend,
+  type HaproxyPlan,
+  type RoutingRule,
+} from "../haproxy";
 import type { Plan, PlannedLoadBalancer } from "../plan";
-import { example, type Match, matchesOf } from "../routing";
-import { contradiction, onEach, repeated } from "./report";
+import { sampleRequest, type RequestMatch, listRequestMatches } from "../routing";
+import { internalPlanError, checkEachLoadBalancer, findDuplicates } from "./report";
 import { databaseBackendOf, READERS_BACKEND } from "../../tiers/database/engines";
-import { backendOf, storeOf } from "../../tiers/store/stores";
+import { storeBackendOf, storeOf } from "../../tiers/store/stores";
 
 /** A port that haproxy must listen on, and where its requests must go. */
-interface Listener {
+interface ExpectedListener {
   path: string;
   port: number;
   /** The IPv4 and IPv6 addresses of all its VIPs. */
@@ -17,12 +25,12 @@ interface Listener {
   mode: Frontend["mode"];
   scheme?: Frontend["scheme"];
   certificate?: string;
-  action: Rule["action"];
+  action: RoutingRule["action"];
   /** The requests on this port that belong to the service. */
-  matches: Match[];
+  matches: RequestMatch[];
 }
 
-const FILE = "core/plan/planHaproxy.ts";
+const SOURCE_FILE = "core/plan/planHaproxy.ts";
 
 /**
  * Checks that each service is bound on every address of its VIPs and routed to its backend, and that nothing else is
@@ -30,9 +38,9 @@ const FILE = "core/plan/planHaproxy.ts";
  */
 export function* checkListeners(spec: Spec, planned: Plan): Iterable<Problem> {
   const addresses = new Map(spec.vips.map((vip) => [vip.name, [vip.ipv4, vip.ipv6].filter((ip) => ip !== undefined)]));
-  const required: Listener[] = [
+  const required: ExpectedListener[] = [
     ...spec.services.flatMap((service) =>
-      listenersOf(
+      expectedListeners(
         service,
         service.vips.flatMap((name) => addresses.get(name) ?? []),
       ),
@@ -43,27 +51,29 @@ export function* checkListeners(spec: Spec, planned: Plan): Iterable<Problem> {
     ...(spec.database.readPort === undefined
       ? []
       : [internalListener(spec, "database.readPort", spec.database.readPort, READERS_BACKEND)]),
-    ...spec.stores.map(({ name }) => internalListener(spec, `stores.${name}`, storeOf(name).port, backendOf(name))),
+    ...spec.stores.map(({ name }) =>
+      internalListener(spec, `stores.${name}`, storeOf(name).port, storeBackendOf(name)),
+    ),
   ];
-  yield* onEach(planned, function* (node) {
+  yield* checkEachLoadBalancer(planned, function* (node) {
     yield* checkBinds(node.haproxy, required);
     yield* checkMetrics(spec, node);
   });
 }
 
-function internalListener({ internal }: Spec, path: string, port: number, backend: string): Listener {
+function internalListener({ internal }: Spec, path: string, port: number, backend: string): ExpectedListener {
   return { path, port, addresses: [internal.vip], mode: "tcp", action: { backend }, matches: [{}] };
 }
 
-function listenersOf(service: Service, addresses: string[]): Listener[] {
+function expectedListeners(service: Service, addresses: string[]): ExpectedListener[] {
   const path = `services.${service.name}`;
   const toServers = { backend: service.name };
   if (service.kind === "tcp") {
     return [{ path: `${path}.tcp`, port: service.port, addresses, mode: "tcp", action: toServers, matches: [{}] }];
   }
   const { http, https, redirect } = service;
-  const matches = matchesOf(service);
-  const listeners: Listener[] = [];
+  const matches = listRequestMatches(service);
+  const listeners: ExpectedListener[] = [];
   if (http !== undefined) {
     const action = redirect && https ? { redirectToHttps: https.port } : toServers;
     listeners.push({ path: `${path}.http`, port: http, addresses, mode: "http", scheme: "http", action, matches });
@@ -76,7 +86,7 @@ function listenersOf(service: Service, addresses: string[]): Listener[] {
   return listeners;
 }
 
-function* checkBinds({ frontends }: Haproxy, required: Listener[]): Iterable<Problem> {
+function* checkBinds({ frontends }: HaproxyPlan, required: ExpectedListener[]): Iterable<Problem> {
   const bound = frontends.flatMap((frontend) => frontend.binds.map((bind) => ({ frontend, bind })));
   const binds = new Map(bound.map((each) => [endpoint(each.bind), each]));
   const unclaimed = new Map(binds);
@@ -86,42 +96,47 @@ function* checkBinds({ frontends }: Haproxy, required: Listener[]): Iterable<Pro
       const found = binds.get(key);
       unclaimed.delete(key);
       if (found) yield* checkBind(found.frontend, found.bind, listener);
-      else yield contradiction(listener.path, `haproxy has no bind for ${key}, so it refuses connections there`, FILE);
+      else
+        yield internalPlanError(
+          listener.path,
+          `haproxy has no bind for ${key}, so it refuses connections there`,
+          SOURCE_FILE,
+        );
     }
   }
   for (const [key, { frontend }] of unclaimed) {
-    yield contradiction("(haproxy)", `${frontend.name} binds ${key}, which no service uses`, FILE);
+    yield internalPlanError("(haproxy)", `${frontend.name} binds ${key}, which no service uses`, SOURCE_FILE);
   }
   // haproxy accepts a duplicate bind, and the kernel then distributes connections between the two sockets.
-  for (const key of repeated(bound.map(({ bind }) => endpoint(bind)))) {
-    yield contradiction("(haproxy)", `${key} is bound twice`, FILE);
+  for (const key of findDuplicates(bound.map(({ bind }) => endpoint(bind)))) {
+    yield internalPlanError("(haproxy)", `${key} is bound twice`, SOURCE_FILE);
   }
 }
 
 /** The messages omit the address, so that the same mistake on several VIPs is reported once. */
-function* checkBind(frontend: Frontend, bind: Bind, listener: Listener): Iterable<Problem> {
+function* checkBind(frontend: Frontend, bind: Bind, listener: ExpectedListener): Iterable<Problem> {
   const { path, mode, scheme, certificate } = listener;
   if (frontend.mode !== mode || frontend.scheme !== scheme) {
     const [actual, expected] = [frontend, listener].map((each) => each.scheme ?? each.mode);
-    yield contradiction(
+    yield internalPlanError(
       path,
       `is bound in the frontend ${frontend.name}, which uses ${actual} rather than ${expected}`,
-      FILE,
+      SOURCE_FILE,
     );
   }
   if (bind.certificate !== certificate && !bind.otherCertificates?.includes(certificate!)) {
     const cause = `is bound with the certificate ${bind.certificate ?? "(none)"} rather than ${certificate ?? "none"}`;
-    yield contradiction(path, cause, FILE);
+    yield internalPlanError(path, cause, SOURCE_FILE);
   }
-  for (const { host, path: requestPath } of listener.matches.map(example)) {
-    const rule = ruleFor(frontend, bind, host, requestPath);
-    const [actualTarget, expectedTarget] = [rule?.action, listener.action].map(describe);
+  for (const { host, path: requestPath } of listener.matches.map(sampleRequest)) {
+    const rule = findRoutingRule(frontend, bind, host, requestPath);
+    const [actualTarget, expectedTarget] = [rule?.action, listener.action].map(describeAction);
     if (actualTarget !== expectedTarget)
-      yield contradiction(path, `is routed to ${actualTarget} rather than to ${expectedTarget}`, FILE);
+      yield internalPlanError(path, `is routed to ${actualTarget} rather than to ${expectedTarget}`, SOURCE_FILE);
   }
 }
 
-function describe(action: Rule["action"] | undefined): string {
+function describeAction(action: RoutingRule["action"] | undefined): string {
   if (!action) return "nothing";
   return "backend" in action ? `the backend ${action.backend}` : `a redirect to port ${action.redirectToHttps}`;
 }
@@ -130,25 +145,25 @@ function describe(action: Rule["action"] | undefined): string {
 function* checkMetrics({ monitoring }: Spec, { haproxy, internal, external }: PlannedLoadBalancer): Iterable<Problem> {
   const { address, port, external: externalBinds, from } = haproxy.metrics;
   if (port !== METRICS_PORT) {
-    yield contradiction(
+    yield internalPlanError(
       "(haproxy)",
       `the metrics are bound on port ${port}, but the firewall opens port ${METRICS_PORT}`,
-      FILE,
+      SOURCE_FILE,
     );
   }
   if (address !== internal) {
     const cause = `the metrics are bound on ${address}, not on the internal address ${internal}`;
-    yield contradiction("(haproxy)", cause, FILE);
+    yield internalPlanError("(haproxy)", cause, SOURCE_FILE);
   }
   const required = Object.values(external).filter((own) =>
     monitoring.from.some((network) => network.includes(":") === own.includes(":")),
   );
   if (externalBinds.join(" ") !== required.join(" ")) {
     const cause = `the metrics are bound externally on ${externalBinds.join(", ") || "nothing"} rather than on ${required.join(", ") || "nothing"}`;
-    yield contradiction("monitoring.from", cause, FILE);
+    yield internalPlanError("monitoring.from", cause, SOURCE_FILE);
   }
   if (from.join(" ") !== monitoring.from.join(" ")) {
     const cause = `haproxy serves its metrics to ${from.join(", ") || "nobody"} rather than to ${monitoring.from.join(", ") || "nobody"}`;
-    yield contradiction("monitoring.from", cause, FILE);
+    yield internalPlanError("monitoring.from", cause, SOURCE_FILE);
   }
 }

@@ -1,23 +1,23 @@
 import { contains, parseIp } from "../../config/ip";
 import type { Problem } from "../../config/problems";
 import type { Spec } from "../../config/spec";
-import { network } from "../addresses";
-import { type Plan, serversOf } from "../plan";
+import { parseNetworkOrThrow } from "../addresses";
+import { type Plan, listServers } from "../plan";
 
-const DAY = 24 * 60 * 60 * 1000;
+const DAY_MS = 24 * 60 * 60 * 1000;
 
 /**
  * Problems that block only the creation of a cluster. For a deployed cluster they are warnings, because it works and
  * the fix may depend on other people.
  */
-export function* checkBeforeBuilding(spec: Spec, planned: Plan, now: Date): Iterable<Problem> {
-  yield* checkSignature(spec, now);
-  yield* checkGateway(spec, planned);
+export function* checkNewCluster(spec: Spec, planned: Plan, now: Date): Iterable<Problem> {
+  yield* checkAcceptanceDate(spec, now);
+  yield* checkIpv6Gateway(spec, planned);
 }
 
 /** Rejects an acceptance date in the future. One day is tolerated for time zones. */
-function* checkSignature({ quorumRisk }: Spec, now: Date): Iterable<Problem> {
-  if (quorumRisk === undefined || Date.parse(quorumRisk.on) <= now.getTime() + DAY) return;
+function* checkAcceptanceDate({ quorumRisk }: Spec, now: Date): Iterable<Problem> {
+  if (quorumRisk === undefined || Date.parse(quorumRisk.on) <= now.getTime() + DAY_MS) return;
   yield {
     path: "quorumRisk.on",
     cause: `${quorumRisk.on} is in the future: today is ${now.toISOString().slice(0, 10)}`,
@@ -25,15 +25,15 @@ function* checkSignature({ quorumRisk }: Spec, now: Date): Iterable<Problem> {
   };
 }
 
-function* checkGateway({ external: { ipv6 } }: Spec, planned: Plan): Iterable<Problem> {
+function* checkIpv6Gateway({ external: { ipv6 } }: Spec, planned: Plan): Iterable<Problem> {
   // Existing hosts may share a /64 with their gateway.
   if (ipv6 === undefined || planned.source === "existing") return;
   const gateway = parseIp(ipv6.gateway)!;
-  const servers = serversOf(planned);
+  const servers = listServers(planned);
   const owner = servers.find(
     ({ ipv6Subnet, ...node }) =>
       ipv6Subnet !== undefined &&
-      contains(network(ipv6Subnet), gateway) &&
+      contains(parseNetworkOrThrow(ipv6Subnet), gateway) &&
       !("external" in node && node.external.ipv6 === ipv6.gateway),
   );
   if (!owner) return;

@@ -5,7 +5,7 @@ import type { Plan, PlannedLoadBalancer } from "../plan";
  * An internal error: two things that were generated from the same stack file disagree. `file` is the source file to
  * fix.
  */
-export function contradiction(path: string, cause: string, file: string): Problem {
+export function internalPlanError(path: string, cause: string, file: string): Problem {
   return {
     path,
     cause,
@@ -14,7 +14,7 @@ export function contradiction(path: string, cause: string, file: string): Proble
 }
 
 /** Runs a check on every load balancer. Identical problems are merged into one that lists the affected servers. */
-export function onEach(
+export function checkEachLoadBalancer(
   { loadBalancers }: Pick<Plan, "loadBalancers">,
   check: (node: PlannedLoadBalancer) => Iterable<Problem>,
 ): Iterable<Problem> {
@@ -33,7 +33,7 @@ export function onEach(
 }
 
 /** Returns the values that occur more than once. */
-export function repeated<T>(values: Iterable<T>): T[] {
+export function findDuplicates<T>(values: Iterable<T>): T[] {
   const seen = new Set<T>();
   const duplicates = new Set<T>();
   for (const value of values) (seen.has(value) ? duplicates : seen).add(value);

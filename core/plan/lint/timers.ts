@@ -1,60 +1,65 @@
 import type { Problem } from "../../config/problems";
-import { pathText } from "../../config/schema/messages";
-import type { Haproxy, StatusCheck } from "../haproxy";
+import { formatKeyPath } from "../../config/schema/messages";
+import type { HaproxyPlan, StatusCheck } from "../haproxy";
 import type { Plan, PlannedLoadBalancer } from "../plan";
 import type { HaproxyTimers } from "../timers";
 import type { TrackScript } from "../vrrp";
-import { contradiction, onEach } from "./report";
+import { internalPlanError, checkEachLoadBalancer } from "./report";
 
-const FILE = "core/plan/timers.ts";
+const SOURCE_FILE = "core/plan/timers.ts";
 
 /** Any single failure must be detected within this many seconds, which is about as long as a user waits for a page. */
-export const GOAL = 10;
+export const MAX_DETECTION_SECONDS = 10;
 
 /** Seconds for which haproxy's socket may not respond while a reload hands it to the new worker. */
-export const RELOAD = 1;
+export const RELOAD_SECONDS = 1;
 
 /** A constraint between timers, with the reason for it. */
-interface Rule<T> {
+interface TimerRule<T> {
   name: string;
   why: string;
   /** Returns a duration and its limit, in seconds, each followed by its label for the message. */
-  most: (timers: T) => [seconds: number, what: string, limit: number, limitWhat: string];
+  measure: (timers: T) => [seconds: number, what: string, limit: number, limitWhat: string];
 }
 
 /**
  * See `vrrp_script` in keepalived.conf(5): `interval` counts from start to start, and a script that is still running is
  * not started again.
  */
-const SCRIPT_RULES: Rule<TrackScript>[] = [
+const SCRIPT_RULES: TimerRule<TrackScript>[] = [
   {
     name: "a script run skips at most one interval",
     why: "keepalived does not start a script that is still running, so a long run delays the detection of a failure",
-    most: ({ timeout, interval }) => [timeout, "timeout", 2 * interval, "2 × interval"],
+    measure: ({ timeout, interval }) => [timeout, "timeout", 2 * interval, "2 × interval"],
   },
   {
     name: "a failure moves the VIPs within the detection limit",
     why: "clients of the load balancer get no response while a script hangs",
-    most: ({ timeout, interval, fall }) => [
+    measure: ({ timeout, interval, fall }) => [
       interval + fall * Math.max(timeout, interval),
       "interval + fall × timeout",
-      GOAL,
+      MAX_DETECTION_SECONDS,
       "the detection limit",
     ],
   },
 ];
 
 /** These apply only to the track script that checks haproxy. */
-const HAPROXY_SCRIPT_RULES: Rule<TrackScript & { backend: HaproxyTimers }>[] = [
+const HAPROXY_SCRIPT_RULES: TimerRule<TrackScript & { backend: HaproxyTimers }>[] = [
   {
     name: "a reload does not count as a failure",
     why: "otherwise every change to haproxy.cfg moves the VIPs",
-    most: ({ fall, interval }) => [RELOAD, "a reload", (fall - 1) * interval, "(fall - 1) × interval of the script"],
+    measure: ({ fall, interval }) => [
+      RELOAD_SECONDS,
+      "a reload",
+      (fall - 1) * interval,
+      "(fall - 1) × interval of the script",
+    ],
   },
   {
     name: "a backend server is marked down before a load balancer fails over",
     why: "a stall that affects both must remove one server, not drop all connections",
-    most: ({ backend, fall, interval }) => [
+    measure: ({ backend, fall, interval }) => [
       backend.fall * backend.inter,
       "haproxy's fall × inter",
       fall * interval,
@@ -68,26 +73,26 @@ const HAPROXY_SCRIPT_RULES: Rule<TrackScript & { backend: HaproxyTimers }>[] = [
  * `inter` to connect, and `timeout check` to respond. The next check starts `inter` later. So `timeout connect` may
  * exceed `inter`.
  */
-const HAPROXY_RULES: Rule<HaproxyTimers>[] = [
+const HAPROXY_RULES: TimerRule<HaproxyTimers>[] = [
   {
     name: "a check times out within the time needed to mark a refusing server down",
     why: "haproxy does not start a second check of a server while one is running",
-    most: ({ check, inter, fall }) => [check, "timeout check", fall * inter, "fall × inter"],
+    measure: ({ check, inter, fall }) => [check, "timeout check", fall * inter, "fall × inter"],
   },
   {
     name: "a hanging server is marked down within the detection limit",
     why: "it receives its share of the requests until then",
-    most: ({ check, inter, fall }) => [
+    measure: ({ check, inter, fall }) => [
       fall * (inter + check),
       "fall × (inter + timeout check)",
-      GOAL,
+      MAX_DETECTION_SECONDS,
       "the detection limit",
     ],
   },
   {
     name: "retries last until the failed server is marked down",
     why: "the last retry goes to another server (option redispatch), so the failed server must be marked down by then",
-    most: ({ fall, inter, connect, retries }) => [
+    measure: ({ fall, inter, connect, retries }) => [
       fall * (inter + Math.min(connect, inter)),
       "fall × (inter + the check's connection)",
       retries * connect,
@@ -97,17 +102,17 @@ const HAPROXY_RULES: Rule<HaproxyTimers>[] = [
   {
     name: "the request timeout expires before the client timeout",
     why: "`timeout client` would otherwise close the connection without a 408 response",
-    most: ({ httpRequest, client }) => [httpRequest, "timeout http-request", client, "timeout client"],
+    measure: ({ httpRequest, client }) => [httpRequest, "timeout http-request", client, "timeout client"],
   },
   {
     name: "an idle connection is kept no longer than a busy one",
     why: "`timeout client` closes it anyway",
-    most: ({ httpKeepAlive, client }) => [httpKeepAlive, "timeout http-keep-alive", client, "timeout client"],
+    measure: ({ httpKeepAlive, client }) => [httpKeepAlive, "timeout http-keep-alive", client, "timeout client"],
   },
 ];
 
 /** The timeouts of a connection from a frontend to one of its backends. */
-interface Passage {
+interface RouteTimeouts {
   client: number;
   server: number;
   /** The longest `timeout server` among the frontend's backends. */
@@ -115,11 +120,11 @@ interface Passage {
   hardStopAfter: number;
 }
 
-const PASSAGE_RULES: Rule<Passage>[] = [
+const ROUTE_RULES: TimerRule<RouteTimeouts>[] = [
   {
     name: "a reload closes no connection before its timeout",
     why: "the old process exits after hard-stop-after and closes its remaining connections",
-    most: ({ client, server, hardStopAfter }) => [
+    measure: ({ client, server, hardStopAfter }) => [
       Math.max(client, server),
       "the longer of timeout client and timeout server",
       hardStopAfter,
@@ -129,28 +134,28 @@ const PASSAGE_RULES: Rule<Passage>[] = [
   {
     name: "the client timeout covers the server timeout",
     why: "the HAProxy manual recommends equal values, because the shorter timeout closes the connection",
-    most: ({ client, server }) => [server, "timeout server", client, "timeout client"],
+    measure: ({ client, server }) => [server, "timeout server", client, "timeout client"],
   },
   {
     name: "the server timeout covers the client timeout",
     why: "the HAProxy manual recommends equal values, because the shorter timeout closes the connection",
-    most: ({ client, slowest }) => [client, "timeout client", slowest, "the longest timeout server behind it"],
+    measure: ({ client, slowest }) => [client, "timeout client", slowest, "the longest timeout server behind it"],
   },
 ];
 
-const DATABASE_RULES: Rule<StatusCheck & { timers: HaproxyTimers }>[] = [
+const DATABASE_RULES: TimerRule<StatusCheck & { timers: HaproxyTimers }>[] = [
   {
     name: "a failing database is checked more often",
     why: "fastinter replaces inter after the first unexpected response",
-    most: ({ inter, fastInter }) => [fastInter, "fastinter", inter, "inter"],
+    measure: ({ inter, fastInter }) => [fastInter, "fastinter", inter, "inter"],
   },
   {
     name: "a hanging database is marked down within the detection limit",
     why: "all writes go to it until then",
-    most: ({ inter, fastInter, timers, fall = timers.fall }) => [
+    measure: ({ inter, fastInter, timers, fall = timers.fall }) => [
       inter + timers.check + (fall - 1) * (fastInter + timers.check),
       "inter + timeout check + (fall - 1) × (fastinter + timeout check)",
-      GOAL,
+      MAX_DETECTION_SECONDS,
       "the detection limit",
     ],
   },
@@ -158,36 +163,42 @@ const DATABASE_RULES: Rule<StatusCheck & { timers: HaproxyTimers }>[] = [
 
 /** Checks that the timers of keepalived and haproxy are consistent with each other. */
 export function* checkTimers(planned: Plan): Iterable<Problem> {
-  yield* onEach(planned, function* ({ syncGroup, haproxy }) {
+  yield* checkEachLoadBalancer(planned, function* ({ syncGroup, haproxy }) {
     for (const script of syncGroup.scripts) {
-      yield* check(SCRIPT_RULES, `keepalived's script ${script.name}`, script);
+      yield* checkTimerRules(SCRIPT_RULES, `keepalived's script ${script.name}`, script);
       if (script.name !== "haproxy") continue;
-      yield* check(HAPROXY_SCRIPT_RULES, "keepalived's script haproxy", { ...script, backend: haproxy.timers });
+      yield* checkTimerRules(HAPROXY_SCRIPT_RULES, "keepalived's script haproxy", {
+        ...script,
+        backend: haproxy.timers,
+      });
     }
-    yield* check(HAPROXY_RULES, "haproxy", haproxy.timers);
+    yield* checkTimerRules(HAPROXY_RULES, "haproxy", haproxy.timers);
     for (const backend of haproxy.backends) {
       if (backend.check.kind !== "status") continue;
-      yield* check(DATABASE_RULES, `haproxy's backend ${backend.name}`, { ...backend.check, timers: haproxy.timers });
+      yield* checkTimerRules(DATABASE_RULES, `haproxy's backend ${backend.name}`, {
+        ...backend.check,
+        timers: haproxy.timers,
+      });
     }
-    for (const [where, passage] of passages(haproxy)) yield* check(PASSAGE_RULES, where, passage);
+    for (const [where, passage] of listRouteTimeouts(haproxy)) yield* checkTimerRules(ROUTE_RULES, where, passage);
   });
 }
 
-function* check<T>(rules: Rule<T>[], where: string, timers: T): Iterable<Problem> {
-  for (const { name, why, most } of rules) {
+function* checkTimerRules<T>(rules: TimerRule<T>[], where: string, timers: T): Iterable<Problem> {
+  for (const { name, why, measure: most } of rules) {
     const [seconds, label, limit, limitLabel] = most(timers);
     if (seconds <= limit) continue;
     const cause = `${where} violates the rule “${name}”: ${label} (${seconds} s) exceeds ${limitLabel} (${limit} s); ${why}`;
-    yield contradiction("(timers)", cause, FILE);
+    yield internalPlanError("(timers)", cause, SOURCE_FILE);
   }
 }
 
-function passages({ frontends, backends, timers }: Haproxy): [where: string, passage: Passage][] {
+function listRouteTimeouts({ frontends, backends, timers }: HaproxyPlan): [where: string, passage: RouteTimeouts][] {
   const servers = new Map(backends.map((backend) => [backend.name, backend.serverTimeout ?? timers.server]));
   return frontends.flatMap(({ name, clientTimeout = timers.client, rules }) => {
     const targets = rules.flatMap(({ action }) => ("backend" in action ? [action.backend] : []));
     const slowest = Math.max(timers.server, ...targets.map((target) => servers.get(target) ?? 0));
-    return [...new Set(targets)].flatMap((target): [string, Passage][] => {
+    return [...new Set(targets)].flatMap((target): [string, RouteTimeouts][] => {
       const server = servers.get(target);
       const where = `haproxy's frontend ${name} to backend ${target}`;
       return server === undefined
@@ -200,21 +211,21 @@ function passages({ frontends, backends, timers }: Haproxy): [where: string, pas
 /**
  * Warns about settings that work, but make a load balancer failover slower than the recovery from any other failure.
  */
-export function* warnTimers({ loadBalancers }: Plan): Iterable<Problem> {
+export function* warnSlowFailover({ loadBalancers }: Plan): Iterable<Problem> {
   const slowNode = loadBalancers.find(({ syncGroup }) => !syncGroup.release.takesOverAtOnce);
   if (slowNode) {
     const { release, instances } = slowNode.syncGroup;
     yield {
-      path: pathText(["machines", "loadBalancers", slowNode.datacenter, "release"]),
+      path: formatKeyPath(["machines", "loadBalancers", slowNode.datacenter, "release"]),
       cause: `${slowNode.release} has keepalived ${release.version}, which takes over the VIPs in two steps: \`pulumi up\` bridges the gap, but a manual handover leaves the VIPs unreachable for up to ${(3 * instances[0]!.advertInterval).toFixed(1)} s`,
       mend: "put the load balancer into maintenance only when traffic is low, or upgrade to Ubuntu 20.04 or later, which has no such gap",
     };
   }
-  const slowest = Math.max(...loadBalancers.map(downAfter));
-  if (slowest <= GOAL) return;
+  const slowest = Math.max(...loadBalancers.map(masterDownInterval));
+  if (slowest <= MAX_DETECTION_SECONDS) return;
   yield {
     path: "vrrp.advertInterval",
-    cause: `a failed load balancer is detected only after ${slowest.toFixed(1)} s (three advert intervals plus the skew time), whereas health checks detect other failures within ${GOAL} s`,
+    cause: `a failed load balancer is detected only after ${slowest.toFixed(1)} s (three advert intervals plus the skew time), whereas health checks detect other failures within ${MAX_DETECTION_SECONDS} s`,
     mend: "set it to 1 or 2, or to a fraction such as 0.2 for a faster failover",
   };
 }
@@ -223,7 +234,7 @@ export function* warnTimers({ loadBalancers }: Plan): Iterable<Problem> {
  * Master_Down_Interval (section 6.1 of RFC 3768 and RFC 5798): the seconds without an advert after which this backup
  * takes over.
  */
-function downAfter({ syncGroup }: PlannedLoadBalancer): number {
+function masterDownInterval({ syncGroup }: PlannedLoadBalancer): number {
   const each = syncGroup.instances.map(({ priority, advertInterval, version }) => {
     const skew = ((256 - priority) / 256) * (version === 2 ? 1 : advertInterval);
     return 3 * advertInterval + skew;

@@ -1,12 +1,12 @@
 import type { Family } from "../../config/ip";
 import type { Problem } from "../../config/problems";
-import { MOST_PAIRS, type Spec } from "../../config/spec";
-import { isIn } from "../addressPairs";
-import { ANY_SENDER, type Plan, type PlannedLoadBalancer } from "../plan";
+import { DEFAULT_MAX_ADDRESS_PAIRS, type Spec } from "../../config/spec";
+import { rangeContains } from "../addressPairs";
+import { ALL_UNICAST_RANGES, type Plan, type PlannedLoadBalancer } from "../plan";
 import type { VrrpInstance } from "../vrrp";
-import { contradiction, onEach, repeated } from "./report";
+import { internalPlanError, checkEachLoadBalancer, findDuplicates } from "./report";
 
-interface VipAddress {
+interface ExpectedVip {
   /** Its key in the stack file. */
   path: string;
   address: string;
@@ -14,12 +14,12 @@ interface VipAddress {
   prefixLength: number;
 }
 
-const INSTANCE: Record<Family, VrrpInstance["name"]> = { ipv4: "EXTERN", ipv6: "EXTERN6" };
-const LENGTH: Record<Family, number> = { ipv4: 32, ipv6: 128 };
+const INSTANCE_BY_FAMILY: Record<Family, VrrpInstance["name"]> = { ipv4: "EXTERN", ipv6: "EXTERN6" };
+const HOST_PREFIX_LENGTH: Record<Family, number> = { ipv4: 32, ipv6: 128 };
 
 /** Checks that the load balancers' ports stay within Neutron's limit on allowed address pairs. */
-function* checkQuota({ external, vips }: Spec, { source, loadBalancers: [node] }: Plan): Iterable<Problem> {
-  const [maxPairs, pairs] = [external.mostPairs ?? MOST_PAIRS, node?.externalPairs.length ?? 0];
+function* checkAddressPairQuota({ external, vips }: Spec, { source, loadBalancers: [node] }: Plan): Iterable<Problem> {
+  const [maxPairs, pairs] = [external.mostPairs ?? DEFAULT_MAX_ADDRESS_PAIRS, node?.externalPairs.length ?? 0];
   if (source === "existing" || pairs <= maxPairs) return;
   yield {
     path: "vips",
@@ -35,38 +35,38 @@ function* checkQuota({ external, vips }: Spec, { source, loadBalancers: [node] }
 export function* checkVips(spec: Spec, planned: Plan): Iterable<Problem> {
   for (const key of ["external", "internal", "vips"] as const) {
     if (JSON.stringify(planned[key]) === JSON.stringify(spec[key])) continue;
-    yield contradiction(key, "the plan differs from the stack file", "core/plan/plan.ts");
+    yield internalPlanError(key, "the plan differs from the stack file", "core/plan/plan.ts");
   }
-  yield* checkQuota(spec, planned);
+  yield* checkAddressPairQuota(spec, planned);
   const externalVips = spec.vips.flatMap((vip) =>
-    (["ipv4", "ipv6"] as const).flatMap((family): VipAddress[] =>
+    (["ipv4", "ipv6"] as const).flatMap((family): ExpectedVip[] =>
       vip[family] === undefined
         ? []
         : [
             {
               path: `vips.${vip.name}.${family}`,
               address: vip[family],
-              instance: INSTANCE[family],
-              prefixLength: LENGTH[family],
+              instance: INSTANCE_BY_FAMILY[family],
+              prefixLength: HOST_PREFIX_LENGTH[family],
             },
           ],
     ),
   );
-  const internalVip: VipAddress = {
+  const internalVip: ExpectedVip = {
     path: "internal.vip",
     address: spec.internal.vip,
     instance: "INTERN",
-    prefixLength: LENGTH.ipv4,
+    prefixLength: HOST_PREFIX_LENGTH.ipv4,
   };
-  const forwardedRanges = ANY_SENDER.map((address) => ({ path: "internal.cidr", address }));
-  yield* onEach(planned, function* (node) {
-    yield* checkPairs("external", node.externalPairs, externalVips, spec.external.vipRanges);
-    yield* checkPairs("internal", node.internalPairs, [internalVip, ...forwardedRanges]);
-    yield* checkInstances(node, [...externalVips, internalVip]);
+  const forwardedRanges = ALL_UNICAST_RANGES.map((address) => ({ path: "internal.cidr", address }));
+  yield* checkEachLoadBalancer(planned, function* (node) {
+    yield* checkAddressPairs("external", node.externalPairs, externalVips, spec.external.vipRanges);
+    yield* checkAddressPairs("internal", node.internalPairs, [internalVip, ...forwardedRanges]);
+    yield* checkInstanceAddresses(node, [...externalVips, internalVip]);
   });
 }
 
-function* checkPairs(
+function* checkAddressPairs(
   port: string,
   pairs: readonly string[],
   required: { path: string; address: string }[],
@@ -75,22 +75,22 @@ function* checkPairs(
   const file = "core/plan/addressPairs.ts";
   const unclaimed = new Set(pairs);
   for (const { path, address } of required) {
-    const range = pairs.find((pair) => ranges.includes(pair) && isIn(pair, address));
+    const range = pairs.find((pair) => ranges.includes(pair) && rangeContains(pair, address));
     if (unclaimed.delete(range ?? address) || range !== undefined) continue;
     const cause = `${address} is not an allowed address pair of the ${port} port, so the hypervisor drops packets from it`;
-    yield contradiction(path, cause, file);
+    yield internalPlanError(path, cause, file);
   }
   for (const address of unclaimed) {
     const cause = `the ${port} port may send from ${address}, which is not a VIP`;
-    yield contradiction("(allowed address pairs)", cause, file);
+    yield internalPlanError("(allowed address pairs)", cause, file);
   }
   // Neutron rejects a port with a duplicate pair.
-  for (const address of repeated(pairs)) {
-    yield contradiction("(allowed address pairs)", `${address} is listed twice on the ${port} port`, file);
+  for (const address of findDuplicates(pairs)) {
+    yield internalPlanError("(allowed address pairs)", `${address} is listed twice on the ${port} port`, file);
   }
 }
 
-function* checkInstances(node: PlannedLoadBalancer, required: VipAddress[]): Iterable<Problem> {
+function* checkInstanceAddresses(node: PlannedLoadBalancer, required: ExpectedVip[]): Iterable<Problem> {
   const file = "core/plan/vrrp.ts";
   const missing = new Map(required.map((vip) => [vip.address, vip]));
   const seen = new Set<string>();
@@ -106,24 +106,28 @@ function* checkInstances(node: PlannedLoadBalancer, required: VipAddress[]): Ite
       const vip = missing.get(address);
       missing.delete(address);
       if (seen.has(address)) {
-        yield contradiction("(keepalived)", `${address} is a virtual address twice, the second time in ${name}`, file);
+        yield internalPlanError(
+          "(keepalived)",
+          `${address} is a virtual address twice, the second time in ${name}`,
+          file,
+        );
       } else if (!vip) {
-        yield contradiction("(keepalived)", `${name} has the virtual address ${address}, which is not a VIP`, file);
+        yield internalPlanError("(keepalived)", `${name} has the virtual address ${address}, which is not a VIP`, file);
       } else if (vip.instance !== name) {
-        yield contradiction(
+        yield internalPlanError(
           vip.path,
           `${address} is in the VRRP instance ${name}, but belongs in ${vip.instance}`,
           file,
         );
       } else if (prefixLength !== vip.prefixLength || actualDevice !== device) {
         const cause = `${address} is set as /${prefixLength} on ${actualDevice}, but should be /${vip.prefixLength} on ${device}`;
-        yield contradiction(vip.path, cause, file);
+        yield internalPlanError(vip.path, cause, file);
       }
       seen.add(address);
     }
   }
   for (const { path, address, instance } of missing.values()) {
-    yield contradiction(
+    yield internalPlanError(
       path,
       `${address} is not in any VRRP instance (it belongs in ${instance}), so it is unreachable`,
       file,

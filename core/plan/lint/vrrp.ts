@@ -2,16 +2,18 @@ import type { Problem } from "../../config/problems";
 import type { Spec } from "../../config/spec";
 import type { Plan } from "../plan";
 import type { SyncGroup, VrrpInstance } from "../vrrp";
-import { contradiction, groupBy, onEach } from "./report";
+import { internalPlanError, groupBy, checkEachLoadBalancer } from "./report";
 
-const FILE = "core/plan/vrrp.ts";
-const PATH = "(keepalived)";
+const SOURCE_FILE = "core/plan/vrrp.ts";
+const PROBLEM_PATH = "(keepalived)";
 
 /** Checks that the load balancers' VRRP instances are compatible, and that they all elect the same master. */
 export function* checkVrrp(spec: Spec, planned: Plan): Iterable<Problem> {
-  yield* onEach(planned, (node) => node.syncGroup.instances.flatMap((each) => [...checkVersion(spec, each)]));
-  yield* checkAgreement(planned);
-  yield* checkPrimary(spec, planned);
+  yield* checkEachLoadBalancer(planned, (node) =>
+    node.syncGroup.instances.flatMap((each) => [...checkVrrpVersion(spec, each)]),
+  );
+  yield* checkAdvertsMatch(planned);
+  yield* checkPrimaryVip(spec, planned);
   yield* checkPriorities(planned);
 }
 
@@ -19,26 +21,37 @@ export function* checkVrrp(spec: Spec, planned: Plan): Iterable<Problem> {
  * The advert interval is in whole seconds in version 2 (RFC 3768 section 5.3.7), and a 12-bit number of centiseconds in
  * version 3 (RFC 5798 section 5.2.7).
  */
-function* checkVersion(spec: Spec, { name, version, advertInterval, authentication }: VrrpInstance): Iterable<Problem> {
+function* checkVrrpVersion(
+  spec: Spec,
+  { name, version, advertInterval, authentication }: VrrpInstance,
+): Iterable<Problem> {
   if (version === 2 && name === "EXTERN6") {
-    yield contradiction(PATH, `${name} uses VRRPv2, which does not support IPv6 (RFC 3768)`, FILE);
+    yield internalPlanError(PROBLEM_PATH, `${name} uses VRRPv2, which does not support IPv6 (RFC 3768)`, SOURCE_FILE);
   } else if (version === 2 && !(Number.isInteger(advertInterval) && advertInterval >= 1 && advertInterval <= 255)) {
-    yield contradiction(PATH, `${name} uses VRRPv2, which cannot advertise every ${advertInterval} s`, FILE);
+    yield internalPlanError(
+      PROBLEM_PATH,
+      `${name} uses VRRPv2, which cannot advertise every ${advertInterval} s`,
+      SOURCE_FILE,
+    );
   } else if (version === 3 && !(advertInterval >= 0.01 && advertInterval <= 40.95)) {
-    yield contradiction(PATH, `${name} uses VRRPv3, which cannot advertise every ${advertInterval} s`, FILE);
+    yield internalPlanError(
+      PROBLEM_PATH,
+      `${name} uses VRRPv3, which cannot advertise every ${advertInterval} s`,
+      SOURCE_FILE,
+    );
   }
   if (authentication !== (version === 2 && spec.vrrp.authentication)) {
     const cause = authentication
       ? "VRRPv3 with a password, which that version does not support"
       : "VRRPv2 without a password";
-    yield contradiction(PATH, `${name} uses ${cause} (RFC 5798 section 9)`, FILE);
+    yield internalPlanError(PROBLEM_PATH, `${name} uses ${cause} (RFC 5798 section 9)`, SOURCE_FILE);
   }
 }
 
 /**
  * The fields of an advert. If one differs between load balancers, the advert is discarded or a second master appears.
  */
-const CARRIED: [what: string, value: (instance: VrrpInstance) => string | number][] = [
+const ADVERT_FIELDS: [what: string, value: (instance: VrrpInstance) => string | number][] = [
   ["virtual_router_id", (each) => each.routerId],
   ["VRRP version", (each) => each.version],
   ["advert interval", (each) => each.advertInterval],
@@ -49,20 +62,20 @@ const CARRIED: [what: string, value: (instance: VrrpInstance) => string | number
   ],
 ];
 
-function* checkAgreement({ loadBalancers, source }: Plan): Iterable<Problem> {
+function* checkAdvertsMatch({ loadBalancers, source }: Plan): Iterable<Problem> {
   const members = groupBy(
     loadBalancers.flatMap(({ id, syncGroup }) => syncGroup.instances.map((instance) => ({ id, instance }))),
     ({ instance }) => instance.name,
   );
   for (const [name, instances] of members) {
-    for (const [field, value] of CARRIED) {
+    for (const [field, value] of ADVERT_FIELDS) {
       const values = groupBy(instances, ({ instance }) => value(instance));
       if (values.size < 2) continue;
       const descriptions = [...values].map(([text, on]) => `${text} on ${on.map(({ id }) => id).join(", ")}`);
-      yield contradiction(
-        PATH,
+      yield internalPlanError(
+        PROBLEM_PATH,
         `${name} has a different ${field} on some load balancers: ${descriptions.join("; ")}`,
-        FILE,
+        SOURCE_FILE,
       );
     }
   }
@@ -81,7 +94,7 @@ function* checkAgreement({ loadBalancers, source }: Plan): Iterable<Problem> {
     // Existing hosts may share an id between instances on different networks. The stack file validation checks that
     // case.
     if (names.length < 2 || differing || source === "existing") continue;
-    yield contradiction("vrrp.routerIds", `${names.join(" and ")} share the virtual_router_id ${id}`, FILE);
+    yield internalPlanError("vrrp.routerIds", `${names.join(" and ")} share the virtual_router_id ${id}`, SOURCE_FILE);
   }
 }
 
@@ -89,7 +102,7 @@ function* checkAgreement({ loadBalancers, source }: Plan): Iterable<Problem> {
  * The address in virtual_ipaddress cannot be changed after creation, so it must be the primary VIP, which is permanent
  * too.
  */
-function* checkPrimary(spec: Spec, { loadBalancers }: Plan): Iterable<Problem> {
+function* checkPrimaryVip(spec: Spec, { loadBalancers }: Plan): Iterable<Problem> {
   const primary = spec.vips.find((vip) => vip.primary);
   const advertised = loadBalancers.flatMap(({ syncGroup }) =>
     syncGroup.instances.filter(({ name }) => name === "EXTERN").map((each) => each.virtualAddress.address),
@@ -97,7 +110,7 @@ function* checkPrimary(spec: Spec, { loadBalancers }: Plan): Iterable<Problem> {
   const [only, ...others] = new Set(advertised);
   if (!primary || only === undefined || others.length > 0 || only === primary.ipv4) return;
   const cause = `EXTERN advertises ${only}, but the primary VIP is ${primary.ipv4 ?? "IPv6-only"}`;
-  yield contradiction(`vips.${primary.name}.primary`, cause, FILE);
+  yield internalPlanError(`vips.${primary.name}.primary`, cause, SOURCE_FILE);
 }
 
 /**
@@ -111,20 +124,24 @@ function* checkPriorities({ loadBalancers }: Plan): Iterable<Problem> {
     const differing = syncGroup.instances.filter((each) => each.priority !== basePriority);
     if (differing.length === 0) continue;
     const names = differing.map((each) => `${each.name} ${each.priority}`).join(", ");
-    yield contradiction(
-      PATH,
+    yield internalPlanError(
+      PROBLEM_PATH,
       `${id}: the base priority is ${basePriority}, but these instances differ: ${names}`,
-      FILE,
+      SOURCE_FILE,
     );
   }
   for (const [priority, equal] of groupBy(loadBalancers, (node) => node.basePriority)) {
     if (equal.length < 2) continue;
     const ids = equal.map(({ id }) => id).join(", ");
-    yield contradiction(PATH, `${ids} have the same priority ${priority}, so the election is ambiguous`, FILE);
+    yield internalPlanError(
+      PROBLEM_PATH,
+      `${ids} have the same priority ${priority}, so the election is ambiguous`,
+      SOURCE_FILE,
+    );
   }
   const bases = loadBalancers.map((node) => node.basePriority);
   const [lowest, highest] = [Math.min(...bases), Math.max(...bases)];
-  yield* onEach({ loadBalancers }, ({ syncGroup }) => checkWeights(syncGroup, lowest, highest));
+  yield* checkEachLoadBalancer({ loadBalancers }, ({ syncGroup }) => checkWeights(syncGroup, lowest, highest));
 }
 
 /**
@@ -135,20 +152,20 @@ function* checkPriorities({ loadBalancers }: Plan): Iterable<Problem> {
 function* checkWeights({ scripts }: SyncGroup, lowest: number, highest: number): Iterable<Problem> {
   const sticky = scripts.reduce((sum, { weight }) => sum + Math.max(0, weight), 0);
   if (lowest + sticky <= highest) {
-    yield contradiction(
-      PATH,
+    yield internalPlanError(
+      PROBLEM_PATH,
       `a master with priority ${lowest} + ${sticky} loses the VIPs to a healthy backup with priority ${highest}`,
-      FILE,
+      SOURCE_FILE,
     );
   }
   // The `draining` check applies only to backups.
   for (const { name, weight } of scripts.filter((each) => each.weight < 0 && each.name !== "draining")) {
     if (highest + sticky + weight < lowest) continue;
     const cause = `a master with priority ${highest} + ${sticky} keeps the VIPs although its check ${name} fails (weight ${weight})`;
-    yield contradiction(PATH, `${cause}: a backup has priority ${lowest}`, FILE);
+    yield internalPlanError(PROBLEM_PATH, `${cause}: a backup has priority ${lowest}`, SOURCE_FILE);
   }
   // A failed check may clamp a priority to the lower limit. That is harmless while every healthy priority is above it.
   if (lowest > LOWEST && highest + sticky <= HIGHEST) return;
   const cause = `priorities range from ${lowest} to ${highest + sticky}, but keepalived limits them to the range ${LOWEST} to ${HIGHEST}`;
-  yield contradiction(PATH, cause, FILE);
+  yield internalPlanError(PROBLEM_PATH, cause, SOURCE_FILE);
 }

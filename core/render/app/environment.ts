@@ -3,10 +3,10 @@ import { type ConfigFile, file } from "../../base/file";
 import { runtimeFiles } from "../../tiers/app/runtimes";
 import { workerFiles } from "./workers";
 
-const ENVIRONMENT = "/etc/ha-cluster/environment";
+const ENVIRONMENT_FILE = "/etc/ha-cluster/environment";
 /** The secrets that ha-cluster itself passes to the application, such as the database password. */
-export const SECRET_SETTINGS = "/etc/ha-cluster/secrets/app.env";
-export const SECRET_ENVIRONMENT = "/etc/ha-cluster/secrets/environment";
+export const SECRET_SETTINGS_FILE = "/etc/ha-cluster/secrets/app.env";
+export const SECRET_ENVIRONMENT_FILE = "/etc/ha-cluster/secrets/environment";
 /** Outside /etc/ha-cluster, which only root can read. */
 export const DATABASE_PASSWORD_FILE = "/etc/app-database-password";
 export const DATABASE_CA_FILE = "/etc/app-database-ca.pem";
@@ -17,7 +17,10 @@ export const DATABASE_CA_FILE = "/etc/app-database-ca.pem";
  */
 export function environmentFiles(node: PlannedAppServer): ConfigFile[] {
   const { environment, hasSecrets } = node;
-  const files = [...(environment.length > 0 ? [ENVIRONMENT] : []), ...(hasSecrets ? [SECRET_ENVIRONMENT] : [])];
+  const files = [
+    ...(environment.length > 0 ? [ENVIRONMENT_FILE] : []),
+    ...(hasSecrets ? [SECRET_ENVIRONMENT_FILE] : []),
+  ];
   const lines = files.map((path) => `EnvironmentFile=${path}\n`);
   // An application that still used the variable would work until the password is rotated, and then fail on all servers
   // at once.
@@ -25,8 +28,8 @@ export function environmentFiles(node: PlannedAppServer): ConfigFile[] {
   if (lines.length === 0) return [];
   const dropIn = `[Service]\n${lines.join("")}`;
   return [
-    ...unitsOf(node).map((unit) => file(`${unit}.d/environment.conf`, dropIn)),
-    ...(environment.length > 0 ? [file(ENVIRONMENT, renderVariables(environment))] : []),
+    ...listAppUnitPaths(node).map((unit) => file(`${unit}.d/environment.conf`, dropIn)),
+    ...(environment.length > 0 ? [file(ENVIRONMENT_FILE, renderVariables(environment))] : []),
   ];
 }
 
@@ -35,13 +38,13 @@ export function environmentFiles(node: PlannedAppServer): ConfigFile[] {
  * server's cgroup limit or else its memory (systemd.resource-control(5)), so a leaking process is killed before sshd or
  * the journal run out of memory. The file name sorts first, so that an operator's own drop-ins override it.
  */
-export function limitFiles(node: PlannedAppServer): ConfigFile[] {
-  return unitsOf(node).map((unit) =>
+export function resourceLimitFiles(node: PlannedAppServer): ConfigFile[] {
+  return listAppUnitPaths(node).map((unit) =>
     file(`${unit}.d/00-ha-cluster.conf`, "[Service]\nMemoryMax=90%\nLimitNOFILE=65536:524288\n"),
   );
 }
 
-function unitsOf(node: PlannedAppServer): string[] {
+function listAppUnitPaths(node: PlannedAppServer): string[] {
   const paths = [...runtimeFiles(node), ...workerFiles(node)].map(({ path }) => path);
   return ["/etc/systemd/system/app.service", ...paths.filter((path) => path.endsWith(".service"))];
 }

@@ -3,7 +3,7 @@ import type { DatabaseCluster } from "../../tiers/database/cluster";
 import { engineOf } from "../../tiers/database/engines";
 import type { PlannedAppServer } from "../../plan/plan";
 import { type ConfigFile, file, SCRIPTS } from "../../base/file";
-import { confined } from "../../base/confinement";
+import { renderSandbox } from "../../base/confinement";
 import { DATABASE_CA_FILE, DATABASE_PASSWORD_FILE } from "./environment";
 import { KEEP_FILE, MIGRATE_FILE, RELEASE_FILE } from "../../tiers/app/release";
 import { runtimeOf } from "../../tiers/app/runtimes";
@@ -28,7 +28,7 @@ EnvironmentFile=/etc/ha-cluster/app.env
 EnvironmentFile=/etc/ha-cluster/secrets/app.env
 ${start(database?.engine)}Restart=on-failure
 RestartSec=2
-${confined()}
+${renderSandbox()}
 [Install]
 WantedBy=multi-user.target
 `;
@@ -38,7 +38,7 @@ WantedBy=multi-user.target
  * A separate drop-in, because systemd applies it to a running service without a restart. If the kernel kills one
  * process for lack of memory, its parent replaces it. By default, systemd would stop the whole service.
  */
-export const APP_SUPERVISION = file(
+export const APP_OOM_POLICY_FILE = file(
   "/etc/systemd/system/app.service.d/supervision.conf",
   `[Service]
 OOMPolicy=continue
@@ -54,10 +54,10 @@ export function renderAppEnvironment(app: PlannedAppServer, database: DatabaseCl
 LISTEN_PORT=${app.port}
 SERVER_NAME=${app.hostname}
 DATACENTER=${app.datacenter}
-${database ? renderDatabase(database) : ""}${app.readsPasswordFile ? `DATABASE_PASSWORD_FILE=${DATABASE_PASSWORD_FILE}\n` : ""}`;
+${database ? renderDatabaseVariables(database) : ""}${app.readsPasswordFile ? `DATABASE_PASSWORD_FILE=${DATABASE_PASSWORD_FILE}\n` : ""}`;
 }
 
-function renderDatabase(cluster: DatabaseCluster): string {
+function renderDatabaseVariables(cluster: DatabaseCluster): string {
   const { variables, loginOf } = engineOf(cluster);
   const all = {
     DATABASE_HOST: cluster.address,
@@ -75,7 +75,7 @@ function renderDatabase(cluster: DatabaseCluster): string {
 }
 
 /** Lists the internal addresses of the group's other servers, which exchange the running release with this one. */
-export function renderNeighbours(app: PlannedAppServer): string {
+export function renderGroupPeers(app: PlannedAppServer): string {
   return app.neighbours.map((address) => `${address}\n`).join("");
 }
 
@@ -91,7 +91,7 @@ export function releaseFiles({ release, migrates, migrate, keepReleases }: Plann
 }
 
 /** The units that serve the release to the group's other servers, and the agent that reports to the load balancers. */
-export function helpingUnits(app: PlannedAppServer): ConfigFile[] {
+export function appHelperUnits(app: PlannedAppServer): ConfigFile[] {
   return [
     file("/etc/systemd/system/app-release.socket", renderReleaseSocket(app)),
     file("/etc/systemd/system/app-release@.service", renderReleaseService(`${SCRIPTS}/give-release.sh`)),
@@ -112,7 +112,7 @@ MaxConnections=32
 MaxConnectionsPerSource=4
 # By default systemd stops a socket for good that is asked more than 200 times in 2 s (systemd.socket(5)).
 TriggerLimitIntervalSec=0
-${app.host ? renderAllowed(app) : ""}
+${app.host ? renderIpAllowList(app) : ""}
 [Install]
 WantedBy=sockets.target
 `;
@@ -122,7 +122,7 @@ WantedBy=sockets.target
  * Replaces the firewall rule that cloud servers have. The server's own address is allowed because a push connects from
  * it.
  */
-function renderAllowed({ internal, neighbours }: PlannedAppServer): string {
+function renderIpAllowList({ internal, neighbours }: PlannedAppServer): string {
   return `IPAddressDeny=any\nIPAddressAllow=${[internal, ...neighbours].join(" ")}\n`;
 }
 
@@ -141,6 +141,6 @@ StandardInput=socket
 StandardError=journal
 RuntimeMaxSec=600
 CapabilityBoundingSet=CAP_DAC_READ_SEARCH
-${confined({ ProtectSystem: "strict" })}InaccessiblePaths=-/etc/ha-cluster/secrets
+${renderSandbox({ ProtectSystem: "strict" })}InaccessiblePaths=-/etc/ha-cluster/secrets
 `;
 }

@@ -1,6 +1,6 @@
 import type { PlannedAppServer } from "../../plan/plan";
 import { type ConfigFile, file } from "../../base/file";
-import { confined } from "../../base/confinement";
+import { renderSandbox } from "../../base/confinement";
 import { CURRENT_RELEASE } from "../../tiers/app/runtime";
 
 /**
@@ -23,10 +23,10 @@ Group=www-data
 WorkingDirectory=${CURRENT_RELEASE}
 EnvironmentFile=/etc/ha-cluster/app.env
 EnvironmentFile=/etc/ha-cluster/secrets/app.env
-ExecStart=/bin/sh -c ${quoted(command)}
+ExecStart=/bin/sh -c ${quoteSystemdArgument(command)}
 Restart=always
 RestartSec=2
-${confined()}
+${renderSandbox()}
 [Install]
 WantedBy=multi-user.target
 `,
@@ -35,6 +35,6 @@ WantedBy=multi-user.target
 }
 
 /** Quotes one argument of a command line for systemd.service(5). `%` and `$` are special even inside quotes. */
-function quoted(argument: string): string {
+function quoteSystemdArgument(argument: string): string {
   return `"${argument.replaceAll(/["\\]/g, "\\$&").replaceAll("%", "%%").replaceAll("$", "$$$$")}"`;
 }

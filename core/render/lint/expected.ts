@@ -1,11 +1,11 @@
-import { type Flow, zoneOf } from "../../plan/firewall";
+import { type FirewallRule, firewallZoneOf } from "../../plan/firewall";
 import { type Bind, metricsBinds } from "../../plan/haproxy";
 import type { Plan, PlannedServer } from "../../plan/plan";
 import type { VirtualAddress } from "../../plan/vrrp";
 
 /* Lists a server's planned settings as sentences, which are compared with the sentences parsed from its rendered files. */
 
-export function meantHaproxy(node: PlannedServer): string[] {
+export function expectedHaproxyFacts(node: PlannedServer): string[] {
   if (node.role !== "load-balancer") return [];
   const { frontends, backends, metrics } = node.haproxy;
   const describeBind = ({ address, port, certificate, otherCertificates = [], certificateList }: Bind): string =>
@@ -20,11 +20,11 @@ export function meantHaproxy(node: PlannedServer): string[] {
       const routes = rules
         .flatMap(({ action }) => ("backend" in action ? [action.backend, action.webSocketBackend ?? []].flat() : []))
         .map((backend) => `routes to ${backend}`);
-      return of(`frontend ${name}`, [`has mode ${mode}`, ...binds.map(describeBind), ...new Set(routes)]);
+      return prefixFacts(`frontend ${name}`, [`has mode ${mode}`, ...binds.map(describeBind), ...new Set(routes)]);
     }),
-    ...of("frontend metrics", ["has mode http", ...metricsBinds(metrics).map(describeBind)]),
+    ...prefixFacts("frontend metrics", ["has mode http", ...metricsBinds(metrics).map(describeBind)]),
     ...backends.flatMap(({ name, mode, servers }) =>
-      of(`backend ${name}`, [
+      prefixFacts(`backend ${name}`, [
         `has mode ${mode}`,
         ...servers.map(
           (each) => `checks ${each.name} at ${each.address}:${each.port}${each.backup ? ", a backup" : ""}`,
@@ -34,42 +34,42 @@ export function meantHaproxy(node: PlannedServer): string[] {
   ];
 }
 
-export function meantVrrp(node: PlannedServer): string[] {
+export function expectedKeepalivedFacts(node: PlannedServer): string[] {
   if (node.role !== "load-balancer") return [];
   const formatVip = (vip: VirtualAddress): string => `${vip.address}/${vip.prefixLength} dev ${vip.interface}`;
   return node.syncGroup.instances.flatMap((each) => [
     `${node.syncGroup.name} has group ${each.name}`,
-    ...of(`${each.name} has`, [
+    ...prefixFacts(`${each.name} has`, [
       `interface ${each.interface}`,
       `virtual_router_id ${each.routerId}`,
       `priority ${each.priority}`,
       `advert_int ${each.advertInterval}`,
       `version ${each.version}`,
       ...(each.transport === "unicast"
-        ? [`unicast_src_ip ${each.sourceIp}`, ...of("unicast_peer", each.peers)]
+        ? [`unicast_src_ip ${each.sourceIp}`, ...prefixFacts("unicast_peer", each.peers)]
         : [`mcast_src_ip ${each.sourceIp}`]),
-      ...of("virtual_ipaddress", [each.virtualAddress, ...each.furtherAddresses].map(formatVip)),
-      ...of("virtual_ipaddress_excluded", each.excludedAddresses.map(formatVip)),
+      ...prefixFacts("virtual_ipaddress", [each.virtualAddress, ...each.furtherAddresses].map(formatVip)),
+      ...prefixFacts("virtual_ipaddress_excluded", each.excludedAddresses.map(formatVip)),
     ]),
   ]);
 }
 
 /** Empty for existing hosts, whose firewall ha-cluster does not manage. */
-export function meantFlows(node: PlannedServer, { source, firewall: { flows } }: Plan): string[] {
+export function expectedNftablesFacts(node: PlannedServer, { source, firewall: { flows } }: Plan): string[] {
   if (source === "existing") return [];
-  const describeRule = ({ family, protocol, port, from }: Flow): string =>
+  const describeRule = ({ family, protocol, port, from }: FirewallRule): string =>
     `allows ${family} ${protocol}${port === undefined ? "" : ` ${port}`} from ${from.join(", ") || "anybody"}`;
   return [
     "the policy is drop",
     ...(node.role === "load-balancer"
       ? [
-          ...of(node.externalInterface, flows["lb-external"].map(describeRule)),
-          ...of(node.internalInterface, flows["lb-internal"].map(describeRule)),
+          ...prefixFacts(node.externalInterface, flows["lb-external"].map(describeRule)),
+          ...prefixFacts(node.internalInterface, flows["lb-internal"].map(describeRule)),
         ]
-      : of("every interface", flows[zoneOf(node)]!.map(describeRule))),
+      : prefixFacts("every interface", flows[firewallZoneOf(node)]!.map(describeRule))),
   ];
 }
 
-function of(subject: string, facts: readonly string[]): string[] {
+function prefixFacts(subject: string, facts: readonly string[]): string[] {
   return facts.map((fact) => `${subject} ${fact}`);
 }

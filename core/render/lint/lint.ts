@@ -1,14 +1,19 @@
 import type { ConfigFile } from "../../base/file";
 import type { Problem } from "../../config/problems";
-import { contradiction, groupBy } from "../../plan/lint/report";
-import { type Plan, type PlannedServer, serversOf } from "../../plan/plan";
-import { meantFlows, meantHaproxy, meantVrrp } from "./expected";
-import { readHaproxy, readKeepalived, readNftables } from "./parse";
+import { internalPlanError, groupBy } from "../../plan/lint/report";
+import { type Plan, type PlannedServer, listServers } from "../../plan/plan";
+import { expectedNftablesFacts, expectedHaproxyFacts, expectedKeepalivedFacts } from "./expected";
+import { parseHaproxyFacts, parseKeepalivedFacts, parseNftablesFacts } from "./parse";
 
-const FILES = [
-  { daemon: "haproxy", path: "/etc/haproxy/haproxy.cfg", meant: meantHaproxy, read: readHaproxy },
-  { daemon: "keepalived", path: "/etc/keepalived/keepalived.conf", meant: meantVrrp, read: readKeepalived },
-  { daemon: "nftables", path: "/etc/nftables.conf", meant: meantFlows, read: readNftables },
+const CHECKED_FILES = [
+  { daemon: "haproxy", path: "/etc/haproxy/haproxy.cfg", meant: expectedHaproxyFacts, read: parseHaproxyFacts },
+  {
+    daemon: "keepalived",
+    path: "/etc/keepalived/keepalived.conf",
+    meant: expectedKeepalivedFacts,
+    read: parseKeepalivedFacts,
+  },
+  { daemon: "nftables", path: "/etc/nftables.conf", meant: expectedNftablesFacts, read: parseNftablesFacts },
 ];
 
 /**
@@ -16,24 +21,24 @@ const FILES = [
  * checks accept a missing or extra bind, peer or rule. The same mistake on several servers is reported once.
  */
 export function checkRendered(plan: Plan, filesOf: (node: PlannedServer) => ConfigFile[]): Problem[] {
-  const found = serversOf(plan).flatMap((node) => {
+  const found = listServers(plan).flatMap((node) => {
     const files = filesOf(node);
-    return FILES.flatMap(({ daemon, path, meant, read }) => {
+    return CHECKED_FILES.flatMap(({ daemon, path, meant, read }) => {
       const [expected, actual] = [meant(node, plan), read(files.find((each) => each.path === path)?.text ?? "")];
       return [
-        ...without(expected, actual).map((fact) => `${path} lacks a planned setting: ${fact}`),
-        ...without(actual, expected).map((fact) => `${path} has an unplanned setting: ${fact}`),
+        ...subtractFacts(expected, actual).map((fact) => `${path} lacks a planned setting: ${fact}`),
+        ...subtractFacts(actual, expected).map((fact) => `${path} has an unplanned setting: ${fact}`),
       ].map((cause) => ({ id: node.id, daemon, cause }));
     });
   });
   return [...groupBy(found, ({ cause }) => cause)].map(([cause, on]) => {
     const [{ daemon }, ids] = [on[0]!, on.map(({ id }) => id).sort()];
-    return contradiction(`(${daemon})`, `${ids.join(", ")}: ${cause}`, `core/render/${daemon}.ts`);
+    return internalPlanError(`(${daemon})`, `${ids.join(", ")}: ${cause}`, `core/render/${daemon}.ts`);
   });
 }
 
 /** The multiset difference: a fact that occurs twice must be removed twice. */
-function without(facts: string[], removed: string[]): string[] {
+function subtractFacts(facts: string[], removed: string[]): string[] {
   const counts = groupBy(removed, (fact) => fact);
   return facts.filter((fact) => counts.get(fact)?.pop() === undefined);
 }

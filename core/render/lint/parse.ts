@@ -1,15 +1,15 @@
 /* Parses rendered files into sentences for comparison with the plan. Only the layout that ha-cluster renders is supported. */
 
 /** Lists the frontends with their binds, certificates and backends, and the backends with their servers. */
-export function readHaproxy(text: string): string[] {
-  return matches(text, /^((?:front|back)end \S+)\n((?: .*\n)*)/gm).flatMap(([section, body]) =>
+export function parseHaproxyFacts(text: string): string[] {
+  return captureGroups(text, /^((?:front|back)end \S+)\n((?: .*\n)*)/gm).flatMap(([section, body]) =>
     [
-      ...matches(body, /^ +mode (\S+)/gm).map(([mode]) => `has mode ${mode}`),
-      ...matches(body, /^ +bind (\S+)(.*)/gm).map(([address, options]) =>
-        [`binds ${address}`, ...matches(options, / crt(?:-list)? (\S+)/g).flat()].join(" with "),
+      ...captureGroups(body, /^ +mode (\S+)/gm).map(([mode]) => `has mode ${mode}`),
+      ...captureGroups(body, /^ +bind (\S+)(.*)/gm).map(([address, options]) =>
+        [`binds ${address}`, ...captureGroups(options, / crt(?:-list)? (\S+)/g).flat()].join(" with "),
       ),
-      ...new Set(matches(body, /^ +(?:use|default)_backend (\S+)/gm).map(([name]) => `routes to ${name}`)),
-      ...matches(body, /^ +server (\S+) (\S+)(.*)/gm).map(([name, address, options]) => {
+      ...new Set(captureGroups(body, /^ +(?:use|default)_backend (\S+)/gm).map(([name]) => `routes to ${name}`)),
+      ...captureGroups(body, /^ +server (\S+) (\S+)(.*)/gm).map(([name, address, options]) => {
         const has = (word: string): boolean => options.split(" ").includes(word);
         return `${has("check") ? "checks" : "never checks"} ${name} at ${address}${has("backup") ? ", a backup" : ""}`;
       }),
@@ -18,26 +18,26 @@ export function readHaproxy(text: string): string[] {
 }
 
 /** Lists the sync group's members, and the addresses and peers of each VRRP instance. */
-export function readKeepalived(text: string): string[] {
-  return matches(text, /^vrrp_(?:instance|sync_group) (\S+) \{\n([^]*?)^\}/gm).flatMap(([name, body]) =>
+export function parseKeepalivedFacts(text: string): string[] {
+  return captureGroups(text, /^vrrp_(?:instance|sync_group) (\S+) \{\n([^]*?)^\}/gm).flatMap(([name, body]) =>
     [
-      ...matches(body, /^ +((?:interface|virtual_router_id|priority|advert_int|version|\w+_src_ip) .*)/gm).flat(),
-      ...matches(body, /^ +(group|unicast_peer|virtual_ipaddress\w*) \{\n([^}]*)/gm).flatMap(([list, items]) =>
-        matches(items, /^ +(\S+(?: dev \S+)?)/gm).map(([item]) => `${list} ${item}`),
+      ...captureGroups(body, /^ +((?:interface|virtual_router_id|priority|advert_int|version|\w+_src_ip) .*)/gm).flat(),
+      ...captureGroups(body, /^ +(group|unicast_peer|virtual_ipaddress\w*) \{\n([^}]*)/gm).flatMap(([list, items]) =>
+        captureGroups(items, /^ +(\S+(?: dev \S+)?)/gm).map(([item]) => `${list} ${item}`),
       ),
     ].map((fact) => `${name} has ${fact}`),
   );
 }
 
 /** The rules that every server has, whatever the plan: replies, loopback and neighbour discovery. */
-const NO_FLOW = /^(ct state (established|untracked)|iifname "lo"$|icmpv6 type )/;
+const STANDARD_RULE_PATTERN = /^(ct state (established|untracked)|iifname "lo"$|icmpv6 type )/;
 
 /** Lists the traffic that the input chain allows. */
-export function readNftables(text: string): string[] {
-  return matches(text, /hook input priority filter; policy (\w+);\n([^]*?)^ +\}/gm).flatMap(([policy, body]) => [
+export function parseNftablesFacts(text: string): string[] {
+  return captureGroups(text, /hook input priority filter; policy (\w+);\n([^]*?)^ +\}/gm).flatMap(([policy, body]) => [
     `the policy is ${policy}`,
-    ...matches(body, /^ +([^#\n]*?) ?\baccept(?: comment .*)?$/gm)
-      .filter(([rule]) => !NO_FLOW.test(rule))
+    ...captureGroups(body, /^ +([^#\n]*?) ?\baccept(?: comment .*)?$/gm)
+      .filter(([rule]) => !STANDARD_RULE_PATTERN.test(rule))
       .map(([rule]) => {
         const device = /iifname "(\S+)"/.exec(rule)?.[1] ?? "every interface";
         const family = /ip6 saddr|nfproto ipv6/.test(rule)
@@ -54,6 +54,6 @@ export function readNftables(text: string): string[] {
 }
 
 /** Returns the capture groups of each match, up to three. */
-function matches(text: string, pattern: RegExp): [string, string, string][] {
+function captureGroups(text: string, pattern: RegExp): [string, string, string][] {
   return [...text.matchAll(pattern)].map((match) => match.slice(1) as [string, string, string]);
 }

@@ -1,6 +1,6 @@
-import { confined } from "../../base/confinement";
+import { renderSandbox } from "../../base/confinement";
 import { type ConfigFile, file, SCRIPTS } from "../../base/file";
-import { type Daemon, NOTHING } from "../daemon";
+import { type Daemon, READS_NO_FILES } from "../daemon";
 
 // The HAProxy agent check, through which a server asks all load balancers to drain it before its application stops. An
 // agent that does not answer leaves the server's state unchanged.
@@ -25,11 +25,17 @@ ExecStart=${SCRIPTS}/app-agent.pl \${LISTEN_ADDRESS} ${AGENT_PORT}
 Restart=always
 RestartSec=1
 CapabilityBoundingSet=CAP_NET_BIND_SERVICE
-${confined({ ProtectSystem: "strict" })}InaccessiblePaths=-/etc/ha-cluster/secrets
+${renderSandbox({ ProtectSystem: "strict" })}InaccessiblePaths=-/etc/ha-cluster/secrets
 
 [Install]
 WantedBy=multi-user.target
 `,
 );
 
-export const AGENT: Daemon = { unit: UNIT, runs: "always", reads: NOTHING, since: "main", with: AGENT_UNIT.path };
+export const AGENT_DAEMON: Daemon = {
+  unit: UNIT,
+  runs: "always",
+  reads: READS_NO_FILES,
+  since: "main",
+  requiresFile: AGENT_UNIT.path,
+};

@@ -9,17 +9,17 @@ export interface Capacity {
 }
 
 /** How many load balancers can send requests at the same time: during a handover, the old one drains while the new one serves. */
-export const SENDERS = 2;
+export const CONCURRENT_BALANCERS = 2;
 
 /** The request slots reserved for health checks, so that a server that is busy with slow requests is not marked down. */
-export const FREE = 2;
+export const HEALTH_CHECK_SLOTS = 2;
 
-export function requestsOf({ processes, threads }: Capacity): number {
+export function concurrentRequestsOf({ processes, threads }: Capacity): number {
   return processes * threads;
 }
 
 /** The limits for a process count that is derived from the server's size. */
-export interface Room {
+export interface ProcessLimits {
   least: number;
   perCore: number;
   /** The memory that each process requires, in MiB. */
@@ -27,24 +27,24 @@ export interface Room {
 }
 
 /** For interpreters that run one thread at a time. At least two processes, so that one can crash. */
-export const ONE_PER_CORE: Room = { least: 2, perCore: 1, memory: 1536 };
+export const ONE_PER_CORE: ProcessLimits = { least: 2, perCore: 1, memory: 1536 };
 
 /** Returns a shell command that prints the process count. It falls back to the minimum after a rollback to a version without the script. */
-export function countProcesses(capacity: Capacity, { least, perCore, memory }: Room): string {
-  return `${SCRIPTS}/app-processes.sh ${least} ${perCore} ${memory} ${requestsOf(capacity)} || echo ${least}`;
+export function processCountCommand(capacity: Capacity, { least, perCore, memory }: ProcessLimits): string {
+  return `${SCRIPTS}/app-processes.sh ${least} ${perCore} ${memory} ${concurrentRequestsOf(capacity)} || echo ${least}`;
 }
 
 /** Whether the capacity equals the runtime's default. */
-export function isUsual({ processes, threads }: Capacity, { capacity }: { capacity: Capacity }): boolean {
+export function isDefaultCapacity({ processes, threads }: Capacity, { capacity }: { capacity: Capacity }): boolean {
   return processes === capacity.processes && threads === capacity.threads;
 }
 
 /** How many concurrent requests one load balancer may send to a server for each of the services that share it. */
-export function share(requests: number, services: number): number {
-  return Math.max(1, Math.floor((requests - FREE) / SENDERS / services));
+export function requestsPerService(requests: number, services: number): number {
+  return Math.max(1, Math.floor((requests - HEALTH_CHECK_SLOTS) / CONCURRENT_BALANCERS / services));
 }
 
-/** The minimum number of concurrent requests that a server must handle for every service to get a {@link share}. */
-export function leastFor(services: number): number {
-  return FREE + SENDERS * services;
+/** The minimum number of concurrent requests that a server must handle for every service to get a {@link requestsPerService}. */
+export function minimumRequestsFor(services: number): number {
+  return HEALTH_CHECK_SLOTS + CONCURRENT_BALANCERS * services;
 }

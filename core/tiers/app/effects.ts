@@ -1,4 +1,4 @@
-import { existing, IMAGE, type KeyEffect, wayTo } from "../../base/effect";
+import { keyEffect, IMAGE_EFFECT, type KeyEffect, sshKeyEffects } from "../../base/effect";
 
 /** What changing each key of an application group does to a running cluster. */
 export const APP_EFFECTS: Record<string, KeyEffect> = {
@@ -54,28 +54,28 @@ export const APP_EFFECTS: Record<string, KeyEffect> = {
     effect: "stop",
     words: "Servers are drained and resized one at a time",
   },
-  "appServers.<name>.image": IMAGE,
+  "appServers.<name>.image": IMAGE_EFFECT,
   "appServers.<name>.slots": { effect: "refused", words: "A server's slot cannot be changed after creation" },
   "appServers.<name>.serversNamed": {
     effect: "refused",
     words:
       "Server names cannot be changed after creation. When you rename a group, set this key to the old name to keep its servers",
   },
-  "appServers.<name>.addresses": existing(
+  "appServers.<name>.addresses": keyEffect(
     "handover",
     "The application servers are not touched. [Switching to or from `hosts`](change-a-cluster.md#change-existing-application-hosts) takes a single run",
   ),
-  "appServers.<name>.hosts.<name>.datacenter": existing(
+  "appServers.<name>.hosts.<name>.datacenter": keyEffect(
     "restart",
     "The application restarts with the new datacenter name",
   ),
-  "appServers.<name>.hosts.<name>.release": existing(
+  "appServers.<name>.hosts.<name>.release": keyEffect(
     "nothing",
     "The push fails if the host runs a different operating system release",
   ),
-  "appServers.<name>.hosts.<name>.internal": existing(
+  "appServers.<name>.hosts.<name>.internal": keyEffect(
     "refused",
     "Load balancers send requests to this address. Remove the host, run `pulumi up`, then add it with the new address",
   ),
-  ...wayTo("appServers.<name>.hosts.<name>", "restart"),
+  ...sshKeyEffects("appServers.<name>.hosts.<name>", "restart"),
 };

@@ -7,22 +7,22 @@ export interface Release {
   /** A readable listing: one line per file, with the start of its SHA-256. */
   files: string;
   /** Absent if the release is not on this machine but all servers already have it. */
-  archive?: Archive;
+  archive?: ReleaseArchive;
 }
 
 /** Releases by group name. */
 export type Releases = Readonly<Record<string, Release>>;
 
 /** The archive in which a release is uploaded; see bring-release.sh. */
-export interface Archive {
+export interface ReleaseArchive {
   kind: "tar" | "zip";
   /** The unpacked size. */
   kib: number;
   /** Creates the archive on first use, which takes seconds for a large folder. */
-  packed: () => Promise<Packed>;
+  packed: () => Promise<PackedArchive>;
 }
 
-export interface Packed {
+export interface PackedArchive {
   path: string;
   sha256: string;
   kib: number;
@@ -38,28 +38,28 @@ export const KEEP_FILE = "/etc/ha-cluster/keep-releases";
 export const MIGRATE_FILE = "/etc/ha-cluster/migrate";
 
 /** The part of each release that is saved in the state. */
-export type Known = Readonly<Record<string, Pick<Release, "from" | "path" | "files">>>;
+export type RecordedReleases = Readonly<Record<string, Pick<Release, "from" | "path" | "files">>>;
 
-export function known(releases: Releases): Known {
+export function toRecordedReleases(releases: Releases): RecordedReleases {
   return Object.fromEntries(
     Object.entries(releases).map(([group, { from, path, files }]) => [group, { from, path, files }]),
   );
 }
 
 /** Describes the changed releases and their changed files for the operator, one line per group. */
-export function describeReleaseChanges(releases: Releases, before: Known): string[] {
+export function describeReleaseChanges(releases: Releases, before: RecordedReleases): string[] {
   const lines = Object.entries(releases).flatMap(([group, { path, files }]) => {
     const former = before[group];
     if (former?.path === path) return [];
     if (!former) return [`${group}: deploys ${path}`];
-    const [old, now] = [filesIn(former.files), filesIn(files)];
+    const [old, now] = [parseFileListing(former.files), parseFileListing(files)];
     const changed = [...now].filter(([file, checksum]) => old.has(file) && old.get(file) !== checksum);
     const parts: [string, string[]][] = [
       ["changed", changed.map(([file]) => file)],
       ["new", [...now.keys()].filter((file) => !old.has(file))],
       ["removed", [...old.keys()].filter((file) => !now.has(file))],
     ];
-    const summaries = parts.flatMap(([label, all]) => (all.length === 0 ? [] : [`${label} ${some(all)}`]));
+    const summaries = parts.flatMap(([label, all]) => (all.length === 0 ? [] : [`${label} ${abbreviateList(all)}`]));
     return [`${group}: deploys ${path}, replacing ${former.path}; ${summaries.join("; ")}`];
   });
   // Printed in advance: the provider only reports that it failed to write a file, and the program's output after that
@@ -68,7 +68,7 @@ export function describeReleaseChanges(releases: Releases, before: Known): strin
   return lines.length === 0 ? [] : [...lines, retryHint];
 }
 
-function filesIn(listing: string): Map<string, string> {
+function parseFileListing(listing: string): Map<string, string> {
   const lines = listing.split("\n").filter((line) => line !== "");
   return new Map(
     lines.map((line) => {
@@ -78,7 +78,7 @@ function filesIn(listing: string): Map<string, string> {
   );
 }
 
-function some(files: readonly string[]): string {
+function abbreviateList(files: readonly string[]): string {
   const [first, more] = [files.slice(0, 5), files.length - 5];
   return `${first.join(", ")}${more > 0 ? ` and ${more} more` : ""}`;
 }

@@ -1,5 +1,5 @@
 /** The output of `switch-release.sh --list` on one application server. Releases are folder names in /srv/app/releases. */
-export interface Running {
+export interface ServerReleases {
   /** The server's host name. */
   name: string;
   /** The current release. */
@@ -12,7 +12,7 @@ export interface Running {
   has: string[];
 }
 
-export function runningOf(name: string, text: string): Running {
+export function parseServerReleases(name: string, text: string): ServerReleases {
   const valuesOf = (word: string): string[] =>
     [...text.matchAll(new RegExp(`^${word} (?:releases/)?(.+)$`, "gm"))].map(([, release]) => release!);
   const [runs = "", previous, file] = ["runs", "previous", "file"].map((word) => valuesOf(word)[0]);
@@ -24,18 +24,18 @@ export function runningOf(name: string, text: string): Running {
 }
 
 /** Resolves a release name, or `previous`, on one server. Returns undefined if the server does not have that release. */
-export function target({ previous, has }: Running, wanted: string): string | undefined {
+export function resolveRelease({ previous, has }: ServerReleases, wanted: string): string | undefined {
   const release = wanted === "previous" ? previous : wanted;
   return release !== undefined && has.includes(release) ? release : undefined;
 }
 
 /** The release to switch to, with the servers that have it and those that do not; or an error message. */
-export type Switch = { release: string; servers: Running[]; without: Running[] } | string;
+export type ReleaseSwitch = { release: string; servers: ServerReleases[]; without: ServerReleases[] } | string;
 
 /** @param wanted a release name, or `previous`, which must be the same release on all servers. It is not if some have already rolled back. */
-export function switchTo(wanted: string, all: readonly Running[]): Switch {
-  const servers = all.filter((each) => target(each, wanted) !== undefined);
-  const [release, ...others] = new Set(servers.map((each) => target(each, wanted)!));
+export function planReleaseSwitch(wanted: string, all: readonly ServerReleases[]): ReleaseSwitch {
+  const servers = all.filter((each) => resolveRelease(each, wanted) !== undefined);
+  const [release, ...others] = new Set(servers.map((each) => resolveRelease(each, wanted)!));
   const names = all.map(({ name }) => name).join(", ");
   if (release === undefined) return `there is no release ${wanted} on ${names}`;
   if (others.length > 0) return `${wanted} is not the same release on all servers; specify the release by name`;

@@ -30,12 +30,12 @@ export interface Runtime {
   /** A folder in /var/cache that the runtime owns. An existing host that already has it is refused, and releasing a host deletes it. */
   folder?: string;
   /** Patterns that extract the configurable numbers of {@link capacity} from {@link files}. */
-  says: RegExp[];
+  capacityPatterns: RegExp[];
   /**
    * Regular expressions for the packages that only `ha-cluster patch` updates. The application loads some of their
    * files lazily, and would mix old and new ones until it restarts.
    */
-  held: string[];
+  heldPackages: string[];
   /** The files of the sample application, relative to `sample/`. */
   sample: string[];
 }

@@ -6,21 +6,23 @@ export type Samples = Readonly<Record<string, string>>;
 
 /** Lists the sample files of all runtimes, relative to this folder. */
 export function samplePaths(): string[] {
-  return Object.entries(RUNTIMES).flatMap(([name, { sample }]) => sample.map((path) => pathOf(name, path)));
+  return Object.entries(RUNTIMES).flatMap(([name, { sample }]) => sample.map((path) => samplePathOf(name, path)));
 }
 
-const SAMPLE = "/srv/app/releases/sample/";
+const SAMPLE_DIRECTORY = "/srv/app/releases/sample/";
 
 /** Whether changing these files restarts the application: the server runs the sample, they belong to it, and the runtime cannot reload. */
 export function restartsForSample(server: { runtime: string; release?: unknown }, files: readonly string[]): boolean {
   const reloads = runtimeOf(server).service.start().includes("ExecReload=");
-  return server.release === undefined && !reloads && files.some((path) => path.startsWith(SAMPLE));
+  return server.release === undefined && !reloads && files.some((path) => path.startsWith(SAMPLE_DIRECTORY));
 }
 
 export function sampleFiles(runtime: string, samples: Samples): ConfigFile[] {
-  return runtimeOf({ runtime }).sample.map((path) => file(SAMPLE + path, samples[pathOf(runtime, path)]!));
+  return runtimeOf({ runtime }).sample.map((path) =>
+    file(SAMPLE_DIRECTORY + path, samples[samplePathOf(runtime, path)]!),
+  );
 }
 
-function pathOf(runtime: string, path: string): string {
+function samplePathOf(runtime: string, path: string): string {
   return `${runtime}/sample/${path}`;
 }

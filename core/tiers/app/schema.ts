@@ -1,24 +1,24 @@
 import { z } from "zod";
 import { fields, flavor, image, perDatacenter, port, secret, text, wholeNumber, yesNo } from "../../base/fields";
-import { host } from "../../base/host";
+import { EXISTING_HOST_KEYS } from "../../base/host";
 
 /** More than fit into the largest internal network. */
-const MOST_SLOTS = 2200;
+const MAX_SLOTS = 2200;
 
 /** The number of concurrent requests that Apache accepts in front of PHP. */
-const MOST_PROCESSES = 400;
+const MAX_PROCESSES = 400;
 
 /** Each thread needs a client socket and a database connection, and a process may open 1024 files. */
-const MOST_THREADS = 400;
+const MAX_THREADS = 400;
 
-export const appServers = z
+export const appServersSchema = z
   .record(
     z.string(),
     z
       .strictObject({
         runtime: text("the name of a runtime", "python").default("python"),
-        processes: wholeNumber("a number of processes", 1, MOST_PROCESSES, 4).optional(),
-        threads: wholeNumber("a number of threads", 1, MOST_THREADS, 12).optional(),
+        processes: wholeNumber("a number of processes", 1, MAX_PROCESSES, 4).optional(),
+        threads: wholeNumber("a number of threads", 1, MAX_THREADS, 12).optional(),
         port: port(8080).default(8080),
         perDatacenter: perDatacenter(wholeNumber("a number of servers", 1, 20, 1), "a number of servers", "1").default(
           1,
@@ -26,7 +26,7 @@ export const appServers = z
         flavor: flavor().default("m1.small"),
         image: image().optional(),
         slots: z
-          .array(wholeNumber("a slot", 1, MOST_SLOTS, 1))
+          .array(wholeNumber("a slot", 1, MAX_SLOTS, 1))
           .register(fields, { what: "a list of slots", example: "[1]" })
           .optional(),
         serversNamed: text("the name prefix of the group's servers", "app").optional(),
@@ -64,10 +64,12 @@ export const appServers = z
         hosts: z
           .record(
             z.string(),
-            z.strictObject({ datacenter: text("the name of a datacenter", "dc1"), ...host }).register(fields, {
-              what: "a map that describes the host",
-              example: '{ datacenter: dc1, internal: 198.51.100.31, user: ops, hostKey: "ssh-ed25519 AAAA…" }',
-            }),
+            z
+              .strictObject({ datacenter: text("the name of a datacenter", "dc1"), ...EXISTING_HOST_KEYS })
+              .register(fields, {
+                what: "a map that describes the host",
+                example: '{ datacenter: dc1, internal: 198.51.100.31, user: ops, hostKey: "ssh-ed25519 AAAA…" }',
+              }),
           )
           .register(fields, { what: "a map of hosts by name", example: "{ web1: { datacenter: dc1, … } }" })
           .optional(),

@@ -1,13 +1,13 @@
 import { createHash } from "node:crypto";
 import { SCRIPTS, type ConfigFile, file, secretFile } from "../../base/file";
-import { confined } from "../../base/confinement";
+import { renderSandbox } from "../../base/confinement";
 import type { Backup, BackupSecrets } from "./backup";
 
 /** The backup settings. A server takes part in backups if it has this file. */
-export const BACKUP_FACTS = "/etc/ha-cluster/backup";
+export const BACKUP_SETTINGS_FILE = "/etc/ha-cluster/backup";
 
 /** The settings file names this path, which keeps the key on a server for as long as it is needed; see `leaving` in core/scripts/push/files.sh. */
-const KEY = "/etc/ha-cluster/secrets/backup-key";
+const BACKUP_KEY_FILE = "/etc/ha-cluster/secrets/backup-key";
 
 /** The service checks in the repository whether a backup is due. A failed backup is therefore retried, and any node can take over from one that is down. */
 export const BACKUP_UNITS = [
@@ -32,7 +32,7 @@ Description=Backup of the database, when one is due
 Type=oneshot
 ExecStart=${SCRIPTS}/backup.sh due
 TimeoutStartSec=20h
-${confined()}`,
+${renderSandbox()}`,
   ),
 ];
 
@@ -51,30 +51,30 @@ export function backupFiles(
   const { ssh } = backup;
   const facts = `ENGINE=${engine}
 CLUSTER=${name}
-${ssh ? `HOST=${ssh.host}\nPORT=${ssh.port}\nUSER=${ssh.user}\nKEY=${KEY}\n` : ""}FOLDER=${backup.path}
+${ssh ? `HOST=${ssh.host}\nPORT=${ssh.port}\nUSER=${ssh.user}\nKEY=${BACKUP_KEY_FILE}\n` : ""}FOLDER=${backup.path}
 APPEND_ONLY=${String(backup.appendOnly)}
-PLACE=${placeOf(backup)}
+PLACE=${destinationFingerprint(backup)}
 HOUR=${backup.hour}
 EVERY_HOURS=${backup.everyHours}
 KEEP_DAYS=${backup.keepDays}
 ${backup.logDays > 0 ? `LOG_DAYS=${backup.logDays}\n` : ""}${createsRepository ? "" : "MAKES=no\n"}`;
   return [
-    file(BACKUP_FACTS, facts),
-    ...(ssh ? [file(`${BACKUP_FACTS}-host-key`, `backup ${ssh.hostKey}\n`)] : []),
+    file(BACKUP_SETTINGS_FILE, facts),
+    ...(ssh ? [file(`${BACKUP_SETTINGS_FILE}-host-key`, `backup ${ssh.hostKey}\n`)] : []),
     ...BACKUP_UNITS,
   ];
 }
 
 export function backupSecretFiles(backup: Backup, { password, privateKey }: BackupSecrets): ConfigFile[] {
   return [
-    ...(backup.ssh ? [secretFile(KEY, `${privateKey.trimEnd()}\n`)] : []),
+    ...(backup.ssh ? [secretFile(BACKUP_KEY_FILE, `${privateKey.trimEnd()}\n`)] : []),
     secretFile("/etc/ha-cluster/secrets/backup-password", `PASSWORD=${password}\n`),
-    secretFile("/etc/ha-cluster/secrets/backup-place", `PLACE=${placeOf(backup)}\n`),
+    secretFile("/etc/ha-cluster/secrets/backup-place", `PLACE=${destinationFingerprint(backup)}\n`),
   ];
 }
 
 /** A fingerprint of the destination. Settings and secrets are pushed separately, and a server tests them only once both carry the same fingerprint. */
-function placeOf({ ssh, path, appendOnly }: Backup): string {
+function destinationFingerprint({ ssh, path, appendOnly }: Backup): string {
   const all = JSON.stringify([ssh?.host, ssh?.port, ssh?.user, ssh?.hostKey, path, appendOnly]);
   return createHash("sha256").update(all).digest("hex").slice(0, 12);
 }

@@ -2,9 +2,9 @@ import { z } from "zod";
 import type { KeyEffect } from "../../base/effect";
 import { fields, port, secret, text, wholeNumber, yesNo } from "../../base/fields";
 
-export const KEEP_DAYS = 30;
+export const DEFAULT_KEEP_DAYS = 30;
 
-export const backup = z
+export const backupSchema = z
   .strictObject({
     host: text("the name or IPv4 address of the backup host", "backup.example.com").optional(),
     port: port(22).default(22),
@@ -16,7 +16,7 @@ export const backup = z
     appendOnly: yesNo().default(false),
     hour: wholeNumber("an hour of the day, UTC", 0, 23, 3).default(3),
     everyHours: wholeNumber("a number of hours", 1, 24, 24).default(24),
-    keepDays: wholeNumber("a number of days", 1, 3650, KEEP_DAYS).optional(),
+    keepDays: wholeNumber("a number of days", 1, 3650, DEFAULT_KEEP_DAYS).optional(),
     logDays: wholeNumber("a number of days", 0, 14, 7).default(0),
   })
   .register(fields, {
@@ -26,18 +26,18 @@ export const backup = z
   })
   .optional();
 
-const TRIED: KeyEffect = {
+const DESTINATION_EFFECT: KeyEffect = {
   effect: "reload",
   words: "The first database server tests the new setting, and the push fails if it cannot back up",
 };
 
 /** What changing each backup key does to a running cluster. */
 export const BACKUP_EFFECTS: Record<string, KeyEffect> = {
-  "backup.host": { effect: "reload", words: `${TRIED.words}. Existing backups are not moved` },
-  "backup.port": TRIED,
-  "backup.user": TRIED,
-  "backup.hostKey": TRIED,
-  "backup.privateKey": TRIED,
+  "backup.host": { effect: "reload", words: `${DESTINATION_EFFECT.words}. Existing backups are not moved` },
+  "backup.port": DESTINATION_EFFECT,
+  "backup.user": DESTINATION_EFFECT,
+  "backup.hostKey": DESTINATION_EFFECT,
+  "backup.privateKey": DESTINATION_EFFECT,
   "backup.path": {
     effect: "reload",
     words: "Creates a repository if the new path has none. Existing backups are not moved",
@@ -47,7 +47,7 @@ export const BACKUP_EFFECTS: Record<string, KeyEffect> = {
     words:
       "The new password is added to the repository, and [the previous one keeps working](backups.md#rotate-the-backup-credentials)",
   },
-  "backup.appendOnly": TRIED,
+  "backup.appendOnly": DESTINATION_EFFECT,
   "backup.hour": { effect: "reload", words: "" },
   "backup.everyHours": { effect: "reload", words: "" },
   "backup.keepDays": {

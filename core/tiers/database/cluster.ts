@@ -1,5 +1,5 @@
 import type { Backup } from "../backup/backup";
-import type { Access } from "./users/users";
+import type { DatabaseAccess } from "./users/users";
 
 export interface DatabaseCluster {
   /** The engine's name, which is also the name of its subfolder. */
@@ -18,7 +18,7 @@ export interface DatabaseCluster {
   database: string;
   user: string;
   /** Absent if the stack file defines no additional database or user. */
-  access?: Access;
+  access?: DatabaseAccess;
   /**
    * The addresses at which a starting node looks for its peers. They cover all possible datacenter slots, so adding or
    * removing a datacenter restarts no node.
@@ -50,14 +50,14 @@ export function databaseOf({ database }: { database?: DatabaseCluster }): Databa
 }
 
 /** @param id the server's id */
-export function nodeOf({ nodes }: DatabaseCluster, id: string): DatabaseNode {
+export function databaseNodeOf({ nodes }: DatabaseCluster, id: string): DatabaseNode {
   return nodes.find((node) => node.id === id)!;
 }
 
-/** Renders the membership lines of the engine's settings file and of {@link WITNESS_FACTS}. */
+/** Renders the membership lines of the engine's settings file and of {@link WITNESS_SETTINGS_FILE}. */
 export function renderMembers({ nodes, witness }: DatabaseCluster, { address }: DatabaseNode): string {
   return `NODE=${address}\nNODES="${nodes.map((node) => node.address).join(" ")}"${witness ? `\nWITNESS=${witness.address}` : ""}`;
 }
 
 /** The witness's counterpart of the engine's settings file; see role-witness.sh. */
-export const WITNESS_FACTS = "/etc/ha-cluster/witness";
+export const WITNESS_SETTINGS_FILE = "/etc/ha-cluster/witness";

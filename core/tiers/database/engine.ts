@@ -2,7 +2,7 @@ import type { z } from "zod";
 import type { KeyEffect } from "../../base/effect";
 import type { ConfigFile } from "../../base/file";
 import type { Daemon } from "../daemon";
-import type { Failover } from "../failover";
+import type { FailoverGuarantee } from "../failover";
 import type { DatabaseCluster, DatabaseNode } from "./cluster";
 import type { DumpFormat } from "./dump";
 
@@ -29,36 +29,36 @@ export interface Engine {
   /** For engines with one password per account: derives a login name from the password, so that two passwords can be valid during a rotation. */
   loginOf?: (user: string, password: string) => string;
   /** For engines that trust their peers by address: the only local users who may connect to the peers' ports. */
-  trusted?: string[];
+  trustedUsers?: string[];
   /** The ports that each node listens on. */
   ports: {
     /** For client connections, which the load balancers forward. */
-    clients: Opening;
+    clients: FirewallPort;
     /** The HTTP health check for load balancers and peers. It answers 200 to `request` while the node is writable, and to `reading` while it is readable. */
-    status: Opening & { request: string; reading: string };
+    status: FirewallPort & { request: string; reading: string };
     /** Open only to the other nodes. */
-    nodes: (Opening & { protocol: "tcp" | "udp" })[];
+    nodes: (FirewallPort & { protocol: "tcp" | "udp" })[];
   };
   /** The engine-specific files of a node. They must include `/etc/ha-cluster/NAME`, with the lines `NODE=` and `NODES=`. */
   files: (cluster: DatabaseCluster, node: DatabaseNode) => ConfigFile[];
   /** The subset of {@link files} that is identical in every cluster. */
-  common: ConfigFile[];
+  commonFiles: ConfigFile[];
   /** Whether a change of this file restarts the node. */
   restartsFor: (path: string) => boolean;
   /** Its services, without `.service`. They are started by a push, never by a package update. */
   services: string[];
   daemons: Daemon[];
-  failover: (settings: DatabaseCluster["settings"]) => Failover;
+  failover: (settings: DatabaseCluster["settings"]) => FailoverGuarantee;
   /** The Debian packages that must have the same version on every node. */
   packages: string[];
   /** Regular expressions for the packages that only `ha-cluster patch` updates, and unattended-upgrades skips. */
-  held: string[];
+  heldPackages: string[];
   /** The supported upgrade between Debian releases: a node on `to` can join nodes on `from`. Absent if there is none. */
   upgrade?: { from: string; to: string; guide: string };
-  /** The statement that makes a table replicated. Absent if {@link NodeState.unreplicated} reports such tables instead. */
+  /** The statement that makes a table replicated. Absent if {@link DatabaseNodeStatus.unreplicated} reports such tables instead. */
   replicates?: string;
   /** How the surviving nodes resume after losing quorum, without the lost nodes. */
-  without: {
+  quorumRecovery: {
     /** Runs on a node. With `look` it prints `serves`, `nothing` or `has CLUSTER NUMBER…` (higher means more data). With the lost nodes' addresses it resumes service. */
     script: string;
     /** The state that the lost servers must be in, to rule out a split brain. */
@@ -66,24 +66,24 @@ export interface Engine {
     /** A sentence that describes the possible data loss. */
     costs: string;
   };
-  witness: Witness;
+  witness: WitnessDefinition;
   dump: DumpFormat;
   /** The server script that permits the first node to bootstrap the cluster. */
-  founding: string;
+  bootstrapScript: string;
   /** Parses the "KEY VALUE" lines of `visitors/look.sh`. Returns undefined if the node does not answer. */
-  read: (facts: ReadonlyMap<string, string>) => NodeState | undefined;
+  parseStatus: (facts: ReadonlyMap<string, string>) => DatabaseNodeStatus | undefined;
 }
 
 /** The quorum member of a two-node cluster, on a server without data. Its shell functions are in `node/witness-NAME.sh`. */
-export interface Witness {
+export interface WitnessDefinition {
   /** The service's name, without `.service`. */
   service: string;
   /** Renders the service's unit. A change restarts the service. */
   unit: (cluster: DatabaseCluster, node: DatabaseNode) => string;
   /** Additional settings lines for its scripts. */
   facts: (cluster: DatabaseCluster, node: DatabaseNode) => string;
-  /** The users of {@link Engine.trusted} that exist on a witness. */
-  trusted?: string[];
+  /** The users of {@link Engine.trustedUsers} that exist on a witness. */
+  trustedUsers?: string[];
 }
 
 export interface EngineKey extends KeyEffect {
@@ -92,7 +92,7 @@ export interface EngineKey extends KeyEffect {
   needsThree?: string;
 }
 
-interface Opening {
+interface FirewallPort {
   port: number;
   /** The description of the firewall rule. */
   why: string;
@@ -115,7 +115,7 @@ export interface UnreplicatedTable {
 }
 
 /** The status that a database node reports. */
-export interface NodeState {
+export interface DatabaseNodeStatus {
   /** The reasons why the node is not healthy. Empty if it is synced. */
   lacks: Difference[];
   /** Configuration drift that a push repairs. */

@@ -24,17 +24,20 @@ export function databaseBackendOf(cluster: { engine: string }): string {
 export const READERS_BACKEND = "database.readers";
 
 /** The database ports on the internal VIP. */
-export function portsOf({ port, readPort }: Pick<DatabaseCluster, "port" | "readPort">): number[] {
+export function databasePortsOf({ port, readPort }: Pick<DatabaseCluster, "port" | "readPort">): number[] {
   return readPort === undefined ? [port] : [port, readPort];
 }
 
 /** An application's secret credentials. They include the user name if it is derived from the password. */
-export interface Account {
+export interface DatabaseCredentials {
   user?: string;
   password: string;
 }
 
-export function accountOf(cluster: Pick<DatabaseCluster, "engine" | "user">, password: string): Account {
+export function databaseCredentialsOf(
+  cluster: Pick<DatabaseCluster, "engine" | "user">,
+  password: string,
+): DatabaseCredentials {
   const user = engineOf(cluster).loginOf?.(cluster.user, password);
   return { password, ...(user !== undefined && { user }) };
 }

@@ -4,9 +4,9 @@ import { fields, flavor, image, port, text } from "../../base/fields";
 import { ENGINES } from "./engines";
 import { ACCESS_KEYS } from "./users/schema";
 
-const KEYS = Object.values(ENGINES).flatMap(({ keys }) => Object.entries(keys));
+const ENGINE_KEYS = Object.values(ENGINES).flatMap(({ keys }) => Object.entries(keys));
 
-export const database = z
+export const databaseSchema = z
   .strictObject({
     engine: text("the name of a database engine", "galera").default("galera"),
     port: port(3306).optional(),
@@ -14,19 +14,19 @@ export const database = z
     ...ACCESS_KEYS,
     flavor: flavor().default("m1.small"),
     image: image().optional(),
-    ...(Object.fromEntries(KEYS.map(([key, { shape }]) => [key, shape.optional()])) as object),
+    ...(Object.fromEntries(ENGINE_KEYS.map(([key, { shape }]) => [key, shape.optional()])) as object),
   })
   .register(fields, { what: "a map that describes the database", example: "{ engine: galera }" })
   .prefault({});
 
 /** What changing each engine-specific key does to a running cluster. */
 export const ENGINE_EFFECTS: Record<string, KeyEffect> = Object.fromEntries(
-  KEYS.map(([key, { effect, words }]) => [`database.${key}`, { effect, words }]),
+  ENGINE_KEYS.map(([key, { effect, words }]) => [`database.${key}`, { effect, words }]),
 );
 
 /** Picks the engine-specific keys from the `database` section of a stack file. */
-export function settingsIn(section: object): Record<string, unknown> {
+export function pickEngineSettings(section: object): Record<string, unknown> {
   return Object.fromEntries(
-    Object.entries(section).filter(([name, value]) => value !== undefined && KEYS.some(([key]) => key === name)),
+    Object.entries(section).filter(([name, value]) => value !== undefined && ENGINE_KEYS.some(([key]) => key === name)),
   );
 }

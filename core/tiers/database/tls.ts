@@ -1,4 +1,4 @@
-import { matching } from "../../base/fields";
+import { textMatching } from "../../base/fields";
 import type { DatabaseCluster } from "./cluster";
 import type { EngineKey } from "./engine";
 
@@ -18,7 +18,7 @@ export type TlsStep = (typeof TLS_STEPS)[number];
  * rotation.
  */
 export const TLS_KEY: EngineKey = {
-  shape: matching(new RegExp(`^(${TLS_STEPS.join("|")})$`), `one of ${TLS_STEPS.join(", ")}`, "offered"),
+  shape: textMatching(new RegExp(`^(${TLS_STEPS.join("|")})$`), `one of ${TLS_STEPS.join(", ")}`, "offered"),
   effect: "restart",
   words:
     "Moves [one step per run](database-tls.md). Servers restart one at a time, except between `used` and `required`",
@@ -27,16 +27,16 @@ export const TLS_KEY: EngineKey = {
 /** The PEM file on each node with the trusted CAs, the node's key and its certificate chain. */
 export const CERTIFICATES_FILE = "/etc/ha-cluster/secrets/database-tls";
 
-export function tlsOf({ settings }: Pick<DatabaseCluster, "settings">): TlsStep {
+export function tlsStepOf({ settings }: Pick<DatabaseCluster, "settings">): TlsStep {
   return (settings.tls as TlsStep | undefined) ?? "none";
 }
 
 /** Whether the cluster is at this TLS step or a later one. */
 export function hasTls(cluster: Pick<DatabaseCluster, "settings">, step: TlsStep): boolean {
-  return TLS_STEPS.indexOf(tlsOf(cluster)) >= TLS_STEPS.indexOf(step);
+  return TLS_STEPS.indexOf(tlsStepOf(cluster)) >= TLS_STEPS.indexOf(step);
 }
 
 /** Reads a node's TLS step from the text of its files. */
-export function tlsIn(text: string): TlsStep {
+export function parseTlsStep(text: string): TlsStep {
   return (/^TLS=(\w+)$/m.exec(text)?.[1] ?? "none") as TlsStep;
 }

@@ -1,6 +1,6 @@
 import { type ConfigFile, file } from "../../base/file";
 import type { Daemon } from "../daemon";
-import { type DatabaseCluster, renderMembers, WITNESS_FACTS } from "./cluster";
+import { type DatabaseCluster, renderMembers, WITNESS_SETTINGS_FILE } from "./cluster";
 import { engineOf } from "./engines";
 
 /** Renders the witness-specific files. See docs/witness.md. */
@@ -9,7 +9,7 @@ export function witnessFiles(cluster: DatabaseCluster): ConfigFile[] {
   const node = cluster.witness!;
   return [
     file(
-      WITNESS_FACTS,
+      WITNESS_SETTINGS_FILE,
       `ENGINE=${cluster.engine}\nSERVICE=${service}\n${renderMembers(cluster, node)}\n${facts(cluster, node)}`,
     ),
     file(`/etc/systemd/system/${service}.service`, unit(cluster, node)),
@@ -18,7 +18,7 @@ export function witnessFiles(cluster: DatabaseCluster): ConfigFile[] {
 
 /** Returns the voting daemon of the server that has these files, or undefined if the server is not a witness. */
 export function deployedWitness(files: readonly { path: string; text: string }[]): Daemon | undefined {
-  const service = /^SERVICE=(.+)$/m.exec(files.find(({ path }) => path === WITNESS_FACTS)?.text ?? "")?.[1];
+  const service = /^SERVICE=(.+)$/m.exec(files.find(({ path }) => path === WITNESS_SETTINGS_FILE)?.text ?? "")?.[1];
   if (service === undefined) return undefined;
   return { unit: `${service}.service`, runs: "always", reads: new RegExp(`/${service}\\.service$`), since: "main" };
 }

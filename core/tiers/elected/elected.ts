@@ -1,6 +1,6 @@
-import { confined } from "../../base/confinement";
+import { renderSandbox } from "../../base/confinement";
 import { type ConfigFile, file, SCRIPTS } from "../../base/file";
-import { type Daemon, NOTHING } from "../daemon";
+import { type Daemon, READS_NO_FILES } from "../daemon";
 
 /*
  * An elected writer keeps its role for as long as its peers can reach it, even if no client can. Each server therefore
@@ -11,13 +11,19 @@ import { type Daemon, NOTHING } from "../daemon";
  * a garbage collection pause, but a kernel that answers no ping is known to be unreachable.
  */
 
-const UNIT = "ha-cluster-elected.service";
-const PATH = `/etc/systemd/system/${UNIT}`;
+const MONITOR_UNIT = "ha-cluster-elected.service";
+const MONITOR_UNIT_PATH = `/etc/systemd/system/${MONITOR_UNIT}`;
 
-export const ELECTED_WATCH: Daemon = { unit: UNIT, runs: "always", reads: NOTHING, since: "main", with: PATH };
+export const CONNECTIVITY_MONITOR: Daemon = {
+  unit: MONITOR_UNIT,
+  runs: "always",
+  reads: READS_NO_FILES,
+  since: "main",
+  requiresFile: MONITOR_UNIT_PATH,
+};
 
 /** The settings of the connectivity monitor. All addresses are on the internal network. */
-export type Watch = {
+export type MonitorSettings = {
   /** The other servers that can be elected. */
   peers: readonly string[];
   /** How long pings must go unanswered before the monitor acts. */
@@ -25,7 +31,7 @@ export type Watch = {
 } & ({ does: "yield"; role: string; vip: string; balancers: readonly string[] } | { does: "hang up"; port: number });
 
 /** Renders the monitor's unit. Changing it restarts only the monitor. */
-export function watchFile(monitor: Watch): ConfigFile {
+export function connectivityMonitorFile(monitor: MonitorSettings): ConfigFile {
   const { description, command, variables, capability } =
     monitor.does === "yield"
       ? {
@@ -41,7 +47,7 @@ export function watchFile(monitor: Watch): ConfigFile {
           capability: "CAP_NET_ADMIN",
         };
   return file(
-    PATH,
+    MONITOR_UNIT_PATH,
     `[Unit]
 Description=${description}
 After=network-online.target
@@ -55,7 +61,7 @@ ExecStart=${command.join(" ")}
 Restart=always
 RestartSec=1
 CapabilityBoundingSet=CAP_NET_RAW ${capability}
-${confined()}
+${renderSandbox()}
 [Install]
 WantedBy=multi-user.target
 `,

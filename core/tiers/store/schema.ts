@@ -1,21 +1,21 @@
 import { z } from "zod";
-import { IMAGE, type KeyEffect } from "../../base/effect";
+import { IMAGE_EFFECT, type KeyEffect } from "../../base/effect";
 import { fields, flavor, image } from "../../base/fields";
 import type { Store } from "./store";
 import { STORES } from "./stores";
 
-const shapeOf = ({ title, keys }: Store) =>
+const storeSchemaOf = ({ title, keys }: Store) =>
   z
     .strictObject({ flavor: flavor().default("m1.small"), image: image().optional(), ...keys })
     .register(fields, { what: `a map that describes ${title}`, example: "{ flavor: m1.small }" })
     .optional();
 
-export const stores = z
-  .strictObject(Object.fromEntries(Object.entries(STORES).map(([name, store]) => [name, shapeOf(store)])))
+export const storesSchema = z
+  .strictObject(Object.fromEntries(Object.entries(STORES).map(([name, store]) => [name, storeSchemaOf(store)])))
   .register(fields, { what: "a map of stores by name", example: "{ redis: {} }" })
   .prefault({});
 
-const FLAVOR: KeyEffect = {
+const FLAVOR_EFFECT: KeyEffect = {
   effect: "stop",
   words: "Servers are resized one at a time, and only while the others are healthy",
 };
@@ -23,6 +23,9 @@ const FLAVOR: KeyEffect = {
 /** What changing each key of a store does to a running cluster. */
 export const STORE_EFFECTS: Record<string, KeyEffect> = Object.fromEntries(
   Object.entries(STORES).flatMap(([name, { effects }]) =>
-    Object.entries({ flavor: FLAVOR, image: IMAGE, ...effects }).map(([key, each]) => [`stores.${name}.${key}`, each]),
+    Object.entries({ flavor: FLAVOR_EFFECT, image: IMAGE_EFFECT, ...effects }).map(([key, each]) => [
+      `stores.${name}.${key}`,
+      each,
+    ]),
   ),
 );

@@ -3,8 +3,8 @@ import type { z } from "zod";
 import type { KeyEffect } from "../../base/effect";
 import type { ConfigFile } from "../../base/file";
 import type { Daemon } from "../daemon";
-import type { Failover } from "../failover";
-import type { Vendor } from "./vendor";
+import type { FailoverGuarantee } from "../failover";
+import type { VendorRepository } from "./vendor";
 
 /**
  * A data service for applications, with one server in each datacenter, reached at the internal VIP. Each store has a
@@ -19,15 +19,15 @@ export interface Store<Keys extends z.ZodRawShape = z.ZodRawShape> {
   /** What changing each key does to a running cluster. */
   effects: Record<keyof Keys, KeyEffect>;
   /** Selects the internal addresses of its servers. It must be unique among stores and never change. See core/plan/addresses.ts. */
-  row: 0 | 1 | 2 | 3;
+  addressRow: 0 | 1 | 2 | 3;
   /** The TCP port on each server and on the internal VIP. */
   port: number;
   /** The TCP ports on which its servers connect to each other. */
   peerPorts: { port: number; why: string }[];
   /** The health check with which load balancers select the one server that receives all clients. */
-  check: DialogueStep[];
+  check: TcpCheckStep[];
   /** The seconds after which load balancers mark a hung server down (default 4). Until then its clients cannot move to a new writer. */
-  silence?(settings: z.output<z.ZodObject<Keys>>): number;
+  checkTimeoutSeconds?(settings: z.output<z.ZodObject<Keys>>): number;
   /** Which servers pass the check in a healthy store. With `all`, the first one receives the clients and the others are backups. */
   passes: "writer" | "all";
   /** Whether it needs a majority, and therefore stops when one of two servers is down. */
@@ -38,11 +38,11 @@ export interface Store<Keys extends z.ZodRawShape = z.ZodRawShape> {
   passwordsNeedAll?: true;
   /** Set if its servers read the passwords only at startup. */
   restartsForPasswords?: true;
-  /** Set if a user can have only one password. Each password then gets its own user; see {@link userOf}. */
+  /** Set if a user can have only one password. Each password then gets its own user; see {@link userForPassword}. */
   userPerPassword?: true;
   /** The vendor's package repository. If set, `keys` must include `vendorKeys`. */
-  vendor?: Vendor;
-  /** Additional lines for {@link STORE_FACTS}: settings that its scripts apply without a restart. */
+  vendor?: VendorRepository;
+  /** Additional lines for {@link STORE_SETTINGS_FILE}: settings that its scripts apply without a restart. */
   facts?(settings: z.output<z.ZodObject<Keys>>): string;
   /**
    * The store-specific files of a server. Changing one restarts it. Only root can read /etc/ha-cluster.
@@ -52,24 +52,24 @@ export interface Store<Keys extends z.ZodRawShape = z.ZodRawShape> {
   files(settings: z.output<z.ZodObject<Keys>>, address: string, memberAddresses: readonly string[]): ConfigFile[];
   daemons: Daemon[];
   /** If absent, `ha-cluster drill` does not test a failure of its writer. */
-  failover?(settings: z.output<z.ZodObject<Keys>>): Failover;
+  failover?(settings: z.output<z.ZodObject<Keys>>): FailoverGuarantee;
   /** Installed by the first push. Only `ha-cluster patch` updates them (except the vendor's), and `verify` compares their versions. */
   packages: string[];
 }
 
 /** One step of a health check: a line to send, and regular expressions without spaces that the response must match. If `binary`, both are hex bytes. */
-export interface DialogueStep {
+export interface TcpCheckStep {
   send: string;
   expect: string[];
   binary?: true;
 }
 
 /** Derives the user name from a password. The scripts of stores with `userPerPassword` must derive the same name. */
-export function userOf(password: string): string {
+export function userForPassword(password: string): string {
   return `app-${createHash("sha256").update(password).digest("hex").slice(0, 8)}`;
 }
 
 /** The KEY=VALUE file on each server that its scripts and units read; see role-store.sh. */
-export const STORE_FACTS = "/etc/ha-cluster/store";
-export const STORE_SECRETS = "/etc/ha-cluster/secrets/store";
-export const STORE_ACCEPTED = "/var/lib/ha-cluster/store-accepted";
+export const STORE_SETTINGS_FILE = "/etc/ha-cluster/store";
+export const STORE_SECRETS_FILE = "/etc/ha-cluster/secrets/store";
+export const STORE_ACCEPTED_PASSWORDS_FILE = "/var/lib/ha-cluster/store-accepted";

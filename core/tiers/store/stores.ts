@@ -23,21 +23,23 @@ export function deployedStore(machine: { id: string; role: string }): Store | un
 }
 
 /** The name of a store's HAProxy backend. The dot distinguishes it from services, and the suffix shows how many servers should be up. */
-export function backendOf(name: string): string {
+export function storeBackendOf(name: string): string {
   return `${name}.${storeOf(name).passes}`;
 }
 
-export function isOfStore(section: string): boolean {
+export function isStoreSection(section: string): boolean {
   return section.includes(".");
 }
 
 /** Whether exactly one server of this backend is up in a healthy cluster. */
-export function hasOneUp(backend: string): boolean {
+export function isWriterBackend(backend: string): boolean {
   return backend.endsWith(".writer");
 }
 
 /** Returns a warning for each store that loses its majority while one of these servers is stopped. */
-export function withoutMajority(stopped: readonly { id: string; role: string; peers?: readonly string[] }[]): string[] {
+export function describeMajorityLoss(
+  stopped: readonly { id: string; role: string; peers?: readonly string[] }[],
+): string[] {
   const stores = stopped.flatMap((each) => (each.peers?.length === 1 ? (deployedStore(each) ?? []) : []));
   return [...new Set(stores)]
     .filter(({ needsMajority }) => needsMajority)
@@ -47,6 +49,6 @@ export function withoutMajority(stopped: readonly { id: string; role: string; pe
 }
 
 /** The name of an environment variable through which applications find the store. */
-export function variableOf(name: string, what: "HOST" | "PORT" | "USER" | "PASSWORD"): string {
+export function storeVariableName(name: string, what: "HOST" | "PORT" | "USER" | "PASSWORD"): string {
   return `${name.toUpperCase()}_${what}`;
 }

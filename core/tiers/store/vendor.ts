@@ -1,10 +1,10 @@
 import type { z } from "zod";
 import type { KeyEffect } from "../../base/effect";
-import { matching } from "../../base/fields";
+import { textMatching } from "../../base/fields";
 import { type ConfigFile, file, VERSIONS_FILE } from "../../base/file";
 
 /** The vendor's apt repository, for a store that Debian does not package. */
-export interface Vendor {
+export interface VendorRepository {
   /** The package to install from it, in the version that the stack file specifies. */
   package: string;
   /** The repository, and its suite; the component is `main`. */
@@ -13,25 +13,25 @@ export interface Vendor {
   /** The supported versions, which can run together in one cluster. */
   versions: { pattern: RegExp; words: string; example: string };
   /** The URL of the repository's signing key. */
-  keyAt: string;
+  keyUrl: string;
   /** Whether a downgrade is impossible, because older versions cannot read data that a newer one has opened. */
-  oneWay: boolean;
+  forbidsDowngrade: boolean;
 }
 
 const PUBLIC_KEY =
   /^\s*-----BEGIN PGP PUBLIC KEY BLOCK-----\r?\n(?:[ -,.-~][ -~]*\r?\n|\r?\n)+-----END PGP PUBLIC KEY BLOCK-----\s*$/;
 
 /** Keys of the stack file, for {@link Store.keys}. */
-export function vendorKeys({ url, versions, keyAt }: Vendor) {
+export function vendorKeys({ url, versions, keyUrl: keyAt }: VendorRepository) {
   return {
-    version: matching(versions.pattern, versions.words, versions.example),
+    version: textMatching(versions.pattern, versions.words, versions.example),
     // No credentials, because the URL is shown in every preview.
-    repository: matching(
+    repository: textMatching(
       /^https?:\/\/[\w.~:/[\]%+-]+$/,
       "the URL of an apt repository, without a user or a password",
       url,
     ).default(url),
-    repositoryKey: matching(
+    repositoryKey: textMatching(
       PUBLIC_KEY,
       `the text of the public OpenPGP key that signs the repository (${keyAt})`,
       "-----BEGIN PGP PUBLIC KEY BLOCK----- …",
@@ -42,7 +42,7 @@ export function vendorKeys({ url, versions, keyAt }: Vendor) {
 type VendorKeys = ReturnType<typeof vendorKeys>;
 export type VendorSettings = z.output<z.ZodObject<VendorKeys>>;
 
-export function vendorEffects({ oneWay }: Vendor): Record<keyof VendorKeys, KeyEffect> {
+export function vendorEffects({ forbidsDowngrade: oneWay }: VendorRepository): Record<keyof VendorKeys, KeyEffect> {
   return {
     version: {
       effect: "restart",
@@ -53,12 +53,12 @@ export function vendorEffects({ oneWay }: Vendor): Record<keyof VendorKeys, KeyE
   };
 }
 
-export function versionFile(vendor: Vendor, { version }: VendorSettings): ConfigFile {
+export function versionFile(vendor: VendorRepository, { version }: VendorSettings): ConfigFile {
   return file(VERSIONS_FILE, `${vendor.package} ${version}\n`);
 }
 
 /** Renders the sources.list(5) entry. The key is trusted only for this repository; inline keys require Debian 12. */
-export function sourcesFile({ suite }: Vendor, { repository, repositoryKey }: VendorSettings): ConfigFile {
+export function sourcesFile({ suite }: VendorRepository, { repository, repositoryKey }: VendorSettings): ConfigFile {
   const key = repositoryKey
     .trim()
     .split("\n")

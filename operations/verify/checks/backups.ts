@@ -1,48 +1,55 @@
 import { deployedEngine } from "../../../core/tiers/database/engines";
-import { type Finding, pushable } from "../finding";
-import type { Look } from "./vrrp";
+import { type Finding, createRedeployFinding } from "../finding";
+import type { InspectedServer } from "./vrrp";
 import { deployedStore } from "../../../core/tiers/store/stores";
 
 /** Extra time for a backup to finish or to be retried. */
 const GRACE_HOURS = 2;
 
 /** The transaction log is uploaded every ten minutes, except while a backup is running. */
-const LOG_MINUTES = 60;
+const MAX_LOG_AGE_MINUTES = 60;
 
-const NOW = "ha-cluster backup now";
+const BACKUP_NOW_COMMAND = "ha-cluster backup now";
 
 /**
  * Checks that every database and store server with backups can take one, and that the newest backup is on schedule. The
  * facts come from `look` in backup.sh.
  */
-export function checkBackups(looks: readonly Look[]): Finding[] {
+export function checkBackups(looks: readonly InspectedServer[]): Finding[] {
   const withBackups = looks.filter(({ facts }) => facts.backup.size > 0);
   const stores = new Set(withBackups.map(({ machine }) => deployedStore(machine)));
-  return [...stores].flatMap((store) => ofAlike(withBackups.filter(({ machine }) => deployedStore(machine) === store)));
+  return [...stores].flatMap((store) =>
+    checkTierBackups(withBackups.filter(({ machine }) => deployedStore(machine) === store)),
+  );
 }
 
-function ofAlike(withBackups: readonly Look[]): Finding[] {
+function checkTierBackups(withBackups: readonly InspectedServer[]): Finding[] {
   // Findings that apply to the whole tier are reported for one server only.
-  const first = (key: string): Look[] => withBackups.filter(({ facts }) => facts.backup.has(key)).slice(0, 1);
+  const first = (key: string): InspectedServer[] =>
+    withBackups.filter(({ facts }) => facts.backup.has(key)).slice(0, 1);
   return [
-    ...withBackups.flatMap(ofNode),
-    ...first("shut").map(shutOut),
-    ...first("omits").flatMap(omitted),
+    ...withBackups.flatMap(checkNodeBackups),
+    ...first("shut").map(createLockoutFinding),
+    ...first("omits").flatMap(checkOmittedData),
     ...first("newest").flatMap((look) =>
-      [...look.facts.backup.keys()].filter((key) => key.startsWith("newest")).flatMap((key) => ofNewest(look, key)),
+      [...look.facts.backup.keys()]
+        .filter((key) => key.startsWith("newest"))
+        .flatMap((key) => checkBackupAge(look, key)),
     ),
-    ...first("log").flatMap(ofLog),
+    ...first("log").flatMap(checkLogUploadAge),
   ];
 }
 
-function ofNode({ machine: { name: where }, facts: { backup } }: Look): Finding[] {
+function checkNodeBackups({ machine: { name: where }, facts: { backup } }: InspectedServer): Finding[] {
   const base = { check: "backups", where } as const;
   const [timer = "unknown", trouble, failed] = ["timer", "trouble", "failed"].map((key) => backup.get(key));
   const findings: Finding[] = [];
   if (timer !== "enabled")
-    findings.push(pushable("config", { ...base, what: "timer", expected: "active and enabled", found: timer }));
+    findings.push(
+      createRedeployFinding("config", { ...base, what: "timer", expected: "active and enabled", found: timer }),
+    );
   if (trouble !== undefined) {
-    const hint = `fix the repository, or the \`backup\` setting in the stack file (see docs/backups.md), then run ${NOW}`;
+    const hint = `fix the repository, or the \`backup\` setting in the stack file (see docs/backups.md), then run ${BACKUP_NOW_COMMAND}`;
     findings.push({
       ...base,
       what: "repository",
@@ -52,13 +59,13 @@ function ofNode({ machine: { name: where }, facts: { backup } }: Look): Finding[
       mend: hint,
     });
   } else if (failed !== undefined) {
-    const hint = `the backup is retried within an hour; to retry now, run ${NOW}`;
+    const hint = `the backup is retried within an hour; to retry now, run ${BACKUP_NOW_COMMAND}`;
     findings.push({ ...base, what: "last try", severity: "warning", expected: "succeeded", found: failed, mend: hint });
   }
   return findings;
 }
 
-function omitted({ machine, facts: { backup } }: Look): Finding[] {
+function checkOmittedData({ machine, facts: { backup } }: InspectedServer): Finding[] {
   const tables = backup.get("omits");
   if (!tables) return [];
   const base = { check: "backups", where: machine.name, severity: "warning" } as const;
@@ -81,7 +88,7 @@ function omitted({ machine, facts: { backup } }: Look): Finding[] {
   ];
 }
 
-function shutOut({ machine, facts }: Look): Finding {
+function createLockoutFinding({ machine, facts }: InspectedServer): Finding {
   return {
     check: "backups",
     where: machine.name,
@@ -98,13 +105,13 @@ function shutOut({ machine, facts }: Look): Finding {
  *
  * @param key `newest` for the application's database, or `newest-NAME` for an additional one
  */
-function ofNewest({ machine, facts: { backup, clock } }: Look, key: string): Finding[] {
+function checkBackupAge({ machine, facts: { backup, clock } }: InspectedServer, key: string): Finding[] {
   const [newest, intervalHours] = [Number(backup.get(key)), Number(backup.get("hours"))];
   const base = {
     check: "backups",
     where: machine.name,
     what: key.replace("newest", "newest backup").replace("-", " of "),
-    mend: NOW,
+    mend: BACKUP_NOW_COMMAND,
   } as const;
   const expected = `at most ${intervalHours} h old`;
   if (newest === 0) return [{ ...base, severity: "warning", expected, found: "this cluster has no backup yet" }];
@@ -113,12 +120,12 @@ function ofNewest({ machine, facts: { backup, clock } }: Look, key: string): Fin
   return [{ ...base, severity: "drift", expected, found: `${Math.floor(hours)} h old` }];
 }
 
-function ofLog({ machine, facts: { backup, clock } }: Look): Finding[] {
+function checkLogUploadAge({ machine, facts: { backup, clock } }: InspectedServer): Finding[] {
   const uploadedAt = Number(backup.get("log"));
   const minutes = (clock.now - uploadedAt) / 60;
-  if (minutes <= LOG_MINUTES) return [];
+  if (minutes <= MAX_LOG_AGE_MINUTES) return [];
   const found = uploadedAt === 0 ? "this cluster has not uploaded a log yet" : `${Math.floor(minutes)} minutes ago`;
-  const severity = uploadedAt > 0 && minutes > LOG_MINUTES + GRACE_HOURS * 60 ? "drift" : "warning";
+  const severity = uploadedAt > 0 && minutes > MAX_LOG_AGE_MINUTES + GRACE_HOURS * 60 ? "drift" : "warning";
   return [
     {
       check: "backups",
@@ -127,7 +134,7 @@ function ofLog({ machine, facts: { backup, clock } }: Look): Finding[] {
       severity,
       expected: "uploaded every 10 minutes",
       found,
-      mend: NOW,
+      mend: BACKUP_NOW_COMMAND,
     },
   ];
 }

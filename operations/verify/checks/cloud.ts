@@ -1,15 +1,15 @@
-import { type Finding, LAST_RUN, REPAIR, STATE } from "../finding";
-import type { Deployed } from "../../../clients/pulumi/deployed";
-import type { Step } from "../../../clients/pulumi/previewSteps";
-import type { Rule } from "../../../clients/openstack/neutron";
-import { PROBE, type Server } from "../../../clients/openstack/nova";
-import { COMMAND, COPY, nameOf, typeOf } from "../../../clients/pulumi/resources";
+import { type Finding, LAST_RUN_SUBJECT, REPAIR_COMMAND, STATE_SUBJECT } from "../finding";
+import type { DeployedCluster } from "../../../clients/pulumi/deployed";
+import type { PreviewStep } from "../../../clients/pulumi/previewSteps";
+import type { NeutronRule } from "../../../clients/openstack/neutron";
+import { PROBE_METADATA_KEY, type NovaServer } from "../../../clients/openstack/nova";
+import { REMOTE_COMMAND_TYPE, COPY_TYPE, getUrnName, getUrnType } from "../../../clients/pulumi/resources";
 
 /**
  * Earlier releases created a key pair. Only the user who created it can see it, and no server needs it, so it is not
  * checked.
  */
-const KEY_PAIR = "openstack:compute/keypair:Keypair";
+const KEY_PAIR_TYPE = "openstack:compute/keypair:Keypair";
 
 /**
  * Reports cloud resources that differ from the deployed state, such as address pairs, addresses, rules and power
@@ -17,31 +17,37 @@ const KEY_PAIR = "openstack:compute/keypair:Keypair";
  *
  * @param reportedUrns resources to skip because they already have a finding
  */
-export function checkDrift(steps: readonly Step[], reportedUrns: ReadonlySet<string>): Finding[] {
+export function checkCloudDrift(steps: readonly PreviewStep[], reportedUrns: ReadonlySet<string>): Finding[] {
   return steps
-    .filter(({ urn }) => typeOf(urn).startsWith("openstack:") && typeOf(urn) !== KEY_PAIR && !reportedUrns.has(urn))
+    .filter(
+      ({ urn }) =>
+        getUrnType(urn).startsWith("openstack:") && getUrnType(urn) !== KEY_PAIR_TYPE && !reportedUrns.has(urn),
+    )
     .flatMap((step) => {
       const base = {
         check: "cloud",
         where: "cloud",
         severity: "drift",
-        mend: REPAIR,
+        mend: REPAIR_COMMAND,
         repair: { kind: "refresh" },
       } as const;
-      const what = `${typeOf(step.urn).split(":").at(-1)!} ${nameOf(step.urn)}`;
+      const what = `${getUrnType(step.urn).split(":").at(-1)!} ${getUrnName(step.urn)}`;
       if (step.op === "delete") return [{ ...base, what, expected: "present", found: "missing" }];
       const keys = step.diffReasons ?? [];
       return (keys.length === 0 ? ["properties"] : keys).map((key) => ({
         ...base,
         what: `${what} ${key}`,
-        expected: shown(step.oldState?.outputs?.[key]),
-        found: shown(step.newState?.outputs?.[key]),
+        expected: formatPropertyValue(step.oldState?.outputs?.[key]),
+        found: formatPropertyValue(step.newState?.outputs?.[key]),
       }));
     });
 }
 
 /** Reports rules that were added to the cluster's security groups outside Pulumi. They allow unplanned traffic. */
-export function checkRules(rules: readonly Rule[], { groups, rules: managedRuleIds }: Deployed["cloud"]): Finding[] {
+export function checkUnmanagedRules(
+  rules: readonly NeutronRule[],
+  { groups, rules: managedRuleIds }: DeployedCluster["cloud"],
+): Finding[] {
   return rules
     .filter((rule) => !managedRuleIds.has(rule.id) && !isDefaultEgress(rule))
     .map((rule) => ({
@@ -51,7 +57,7 @@ export function checkRules(rules: readonly Rule[], { groups, rules: managedRuleI
       severity: "drift",
       expected: "only rules that were deployed",
       found: describeRule(rule, groups),
-      mend: `${REPAIR} deletes the rule; to keep this access, configure it in the stack file`,
+      mend: `${REPAIR_COMMAND} deletes the rule; to keep this access, configure it in the stack file`,
       repair: { kind: "delete-rule", id: rule.id },
     }));
 }
@@ -60,9 +66,11 @@ export function checkRules(rules: readonly Rule[], { groups, rules: managedRuleI
  * Reports capacity probe servers left behind by a killed `pulumi up`. They use up the capacity that they were testing
  * for.
  */
-export function checkProbes(servers: readonly Server[], hostnames: ReadonlySet<string>): Finding[] {
+export function checkLeftoverProbes(servers: readonly NovaServer[], hostnames: ReadonlySet<string>): Finding[] {
   return servers
-    .filter(({ name = "", metadata = {} }) => PROBE in metadata && hostnames.has(name.replace(/-room$/, "")))
+    .filter(
+      ({ name = "", metadata = {} }) => PROBE_METADATA_KEY in metadata && hostnames.has(name.replace(/-room$/, "")),
+    )
     .map(({ id, name = "" }) => ({
       check: "cloud",
       where: "cloud",
@@ -75,7 +83,7 @@ export function checkProbes(servers: readonly Server[], hostnames: ReadonlySet<s
 }
 
 /** Neutron adds one allow-all egress rule per address family to every new security group. */
-function isDefaultEgress(rule: Rule): boolean {
+function isDefaultEgress(rule: NeutronRule): boolean {
   return (
     rule.direction === "egress" &&
     rule.protocol === null &&
@@ -84,7 +92,7 @@ function isDefaultEgress(rule: Rule): boolean {
   );
 }
 
-function describeRule(rule: Rule, groups: Deployed["cloud"]["groups"]): string {
+function describeRule(rule: NeutronRule, groups: DeployedCluster["cloud"]["groups"]): string {
   const { port_range_min: first, port_range_max: last } = rule;
   const ports = first === null ? "" : first === last || last === null ? ` ${first}` : ` ${first}-${last}`;
   const group = rule.remote_group_id;
@@ -98,33 +106,33 @@ function describeRule(rule: Rule, groups: Deployed["cloud"]["groups"]): string {
  *
  * @param reason the explanation from operations/recover/decide.ts
  */
-export function checkLoss(reason: string): Finding {
+export function createCloudMismatchFinding(reason: string): Finding {
   return {
-    ...{ check: "stack", where: "stack", what: STATE, severity: "drift", expected: "matches the cloud" },
+    ...{ check: "stack", where: "stack", what: STATE_SUBJECT, severity: "drift", expected: "matches the cloud" },
     found: reason,
     mend: "pulumi up --refresh (after checking that this is the right cloud)",
   };
 }
 
 /** Reports an outdated Pulumi state. Repairs based on it would be rejected by the cloud. */
-export function checkState(lines: readonly string[]): Finding[] {
+export function checkOutdatedState(lines: readonly string[]): Finding[] {
   if (lines.length === 0) return [];
   const found = `a run was interrupted or is still in progress, or the state is outdated: ${lines.slice(0, 3).join("; ")}${lines.length > 3 ? ` and ${lines.length - 3} more` : ""}`;
-  const base = { check: "stack", where: "stack", what: STATE, severity: "drift" } as const;
+  const base = { check: "stack", where: "stack", what: STATE_SUBJECT, severity: "drift" } as const;
   return [{ ...base, expected: "matches the cloud", found, mend: "ha-cluster recover run" }];
 }
 
 /** Reports the changes that the next `pulumi up` would make. A repair would roll them out too. */
-export function checkAhead(steps: readonly Step[]): Finding[] {
+export function checkPendingChanges(steps: readonly PreviewStep[]): Finding[] {
   if (steps.length === 0) return [];
   const base = { check: "stack", where: "stack", severity: "warning" } as const;
   // Ignore the script uploads. A new script version also shows in the Command that installs the scripts.
-  const pushes = steps.filter(({ urn }) => typeOf(urn) !== COPY);
-  if (pushes.length > 0 && pushes.every(isAgain)) {
+  const pushes = steps.filter(({ urn }) => getUrnType(urn) !== COPY_TYPE);
+  if (pushes.length > 0 && pushes.every(isUnchangedRedeploy)) {
     const found = `interrupted, and it is unknown which servers it reached; the next run redeploys the same files (${pushes.length} steps)`;
-    return [{ ...base, what: LAST_RUN, expected: "finished", found, mend: "pulumi up" }];
+    return [{ ...base, what: LAST_RUN_SUBJECT, expected: "finished", found, mend: "pulumi up" }];
   }
-  const names = steps.map(({ urn }) => nameOf(urn)).sort();
+  const names = steps.map(({ urn }) => getUrnName(urn)).sort();
   const more = names.length > 5 ? ` and ${names.length - 5} more` : "";
   return [
     {
@@ -140,12 +148,12 @@ export function checkAhead(steps: readonly Step[]): Finding[] {
 /**
  * Whether the step redeploys unchanged files: only the `# after:` comment of its command differs (see core/diff/pushTriggers.ts).
  */
-function isAgain({ urn, diffReasons = [], oldState, newState }: Step): boolean {
+function isUnchangedRedeploy({ urn, diffReasons = [], oldState, newState }: PreviewStep): boolean {
   const [before, after] = [oldState, newState].map((state) =>
     String(state?.inputs?.["create"]).replace(/ # after: .*?(?= # as \S+$|$)/, ""),
   );
   return (
-    typeOf(urn) === COMMAND &&
+    getUrnType(urn) === REMOTE_COMMAND_TYPE &&
     diffReasons.length > 0 &&
     diffReasons.every((key) => key === "create" || key === "update") &&
     before === after
@@ -153,8 +161,8 @@ function isAgain({ urn, diffReasons = [], oldState, newState }: Step): boolean {
 }
 
 /** Formats a resource property for display. Address objects are reduced to their IP address. */
-function shown(value: unknown): string {
-  if (Array.isArray(value)) return value.length === 0 ? "none" : value.map(shown).join(", ");
+function formatPropertyValue(value: unknown): string {
+  if (Array.isArray(value)) return value.length === 0 ? "none" : value.map(formatPropertyValue).join(", ");
   if (typeof value === "object" && value !== null) {
     return "ipAddress" in value ? String(value.ipAddress) : JSON.stringify(value);
   }

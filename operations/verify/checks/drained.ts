@@ -1,33 +1,33 @@
-import type { Drained } from "../../rotation/rotationState";
-import { command, drainedBy } from "../../rotation/messages";
+import type { DrainRecord } from "../../rotation/rotationState";
+import { formatServerCommand, describeDrainRecord } from "../../rotation/messages";
 import type { Finding } from "../finding";
 import type { DeployedMachine } from "../../../clients/pulumi/deployed";
-import type { Look } from "./vrrp";
+import type { InspectedServer } from "./vrrp";
 
 /**
  * Reports drained servers as warnings. It is drift if the load balancers disagree, or if the server was recreated after
  * the drain.
  */
-export function checkDrained(balancers: readonly Look[], machines: readonly DeployedMachine[]): Finding[] {
-  return drainedOn(balancers).map((drained) => {
+export function checkDrained(balancers: readonly InspectedServer[], machines: readonly DeployedMachine[]): Finding[] {
+  return listDrainedServers(balancers).map((drained) => {
     const { server, machine } = drained;
     const currentId = machines.find(({ name }) => name === server)?.server?.id ?? machine;
     const notDrainedOn = balancers
       .filter(({ facts }) => !facts.drained.some((each) => each.server === server))
       .map((look) => look.machine.name);
     const base = { check: "backends", where: server, what: "rotation", expected: "in rotation" } as const;
-    const readyHint = `${command("ready", server)} puts it back into rotation`;
-    const found = drainedBy(drained);
+    const readyHint = `${formatServerCommand("ready", server)} puts it back into rotation`;
+    const found = describeDrainRecord(drained);
     if (currentId !== machine)
       return { ...base, severity: "drift", found: `${found}, and recreated since`, mend: readyHint };
     if (notDrainedOn.length === 0) return { ...base, severity: "warning", found, mend: readyHint };
-    const hint = `${command("drain", server)} drains it on ${notDrainedOn.join(", ")} too; ${readyHint}`;
+    const hint = `${formatServerCommand("drain", server)} drains it on ${notDrainedOn.join(", ")} too; ${readyHint}`;
     return { ...base, severity: "drift", found: `${found}, but not on ${notDrainedOn.join(", ")}`, mend: hint };
   });
 }
 
 /** Lists each drained server once, omitting servers that are no longer in any backend. */
-export function drainedOn(balancers: readonly Look[]): Drained[] {
+export function listDrainedServers(balancers: readonly InspectedServer[]): DrainRecord[] {
   const all = balancers.flatMap(({ facts: { drained, backends } }) =>
     drained.filter(({ server }) => backends.some((each) => each.server === server)),
   );

@@ -1,21 +1,21 @@
 import type { X509Certificate } from "node:crypto";
-import { certificatesOf } from "../../../core/plan/lint/chain";
+import { parseCertificates } from "../../../core/plan/lint/chain";
 import type { Finding } from "../finding";
 import type { DeployedMachine } from "../../../clients/pulumi/deployed";
-import { type Answer, hasNoWay } from "../gather/endpoints";
-import { certificateFiles } from "./certificates";
+import { type UrlProbeResult, lacksLocalRoute } from "../gather/endpoints";
+import { listCertificateFiles } from "./certificates";
 
 /** Checks that every URL responds and serves the deployed certificate. */
-export function checkAnswers(answers: readonly Answer[], machines: readonly DeployedMachine[]): Finding[] {
-  return answers.flatMap((answer) => checkAnswer(answer, machines));
+export function checkUrlResponses(answers: readonly UrlProbeResult[], machines: readonly DeployedMachine[]): Finding[] {
+  return answers.flatMap((answer) => checkUrlResponse(answer, machines));
 }
 
-function checkAnswer(answer: Answer, machines: readonly DeployedMachine[]): Finding[] {
+function checkUrlResponse(answer: UrlProbeResult, machines: readonly DeployedMachine[]): Finding[] {
   const { url, status, error, fingerprint, from } = answer;
   const base = { check: "outside", where: url, what: "answer" } as const;
   const origin = from === undefined ? "" : `, requested from ${from}`;
   if (error !== undefined) {
-    const isLocalProblem = hasNoWay(answer);
+    const isLocalProblem = lacksLocalRoute(answer);
     return [
       {
         ...base,
@@ -39,7 +39,7 @@ function checkAnswer(answer: Answer, machines: readonly DeployedMachine[]): Find
       },
     ];
   }
-  const certificate = certificateOf(url, machines);
+  const certificate = findCertificateForUrl(url, machines);
   if (certificate === undefined || certificate.fingerprint256 === fingerprint) return [];
   return [
     {
@@ -54,7 +54,7 @@ function checkAnswer(answer: Answer, machines: readonly DeployedMachine[]): Find
 }
 
 /** Returns the certificate that the deployed haproxy.cfg assigns to the URL's address and port. */
-export function certificateOf(url: string, machines: readonly DeployedMachine[]): X509Certificate | undefined {
+export function findCertificateForUrl(url: string, machines: readonly DeployedMachine[]): X509Certificate | undefined {
   if (!url.startsWith("https:")) return undefined;
   const { hostname, port } = new URL(url);
   const bind = `${hostname.replace(/^\[|\]$/g, "")}:${port || "443"}`;
@@ -62,8 +62,8 @@ export function certificateOf(url: string, machines: readonly DeployedMachine[])
     const config = files.find(({ path }) => path === "/etc/haproxy/haproxy.cfg")?.text ?? "";
     const line = config.split("\n").find((each) => each.trim().startsWith(`bind ${bind} `));
     const path = / crt (\S+)/.exec(line ?? "")?.[1];
-    const file = certificateFiles(machines).find((each) => each.path === path);
-    if (file) return certificatesOf(file.text)[0];
+    const file = listCertificateFiles(machines).find((each) => each.path === path);
+    if (file) return parseCertificates(file.text)[0];
   }
   return undefined;
 }

@@ -1,6 +1,6 @@
 import { dirname } from "node:path";
 import { SCRIPTS } from "../../../core/base/file";
-import { type Finding, pushable } from "../finding";
+import { type Finding, createRedeployFinding } from "../finding";
 import type { DeployedMachine } from "../../../clients/pulumi/deployed";
 import type { FileFacts, MachineFacts } from "../gather/facts";
 import type { PushedFile } from "../../../clients/pulumi/pushedFiles";
@@ -14,12 +14,12 @@ export function checkFiles(machine: DeployedMachine, facts: MachineFacts): Findi
     ...machine.files.flatMap((file) =>
       checkFile(machine.name, file, facts.files.get(file.path) ?? { state: "absent" }),
     ),
-    ...(hasScriptContents ? [] : checkVersion(machine, facts)),
+    ...(hasScriptContents ? [] : checkScriptVersion(machine, facts)),
     ...(hasScriptContents ? facts.scripts : [])
       .map((name) => `${SCRIPTS}/${name}`)
       .filter((path) => !deployedPaths.has(path))
       .map((path) =>
-        pushable("scripts", {
+        createRedeployFinding("scripts", {
           check: "files",
           where: machine.name,
           what: path,
@@ -29,19 +29,25 @@ export function checkFiles(machine: DeployedMachine, facts: MachineFacts): Findi
       ),
     ...facts.ownedMissing
       .filter((path) => !deployedPaths.has(path) && dirname(path) !== SCRIPTS)
-      .map((path) => missing(machine.name, path, "config")),
-    ...(facts.interrupted === undefined ? [] : [interrupted(machine.name, facts.interrupted)]),
+      .map((path) => createMissingFileFinding(machine.name, path, "config")),
+    ...(facts.interrupted === undefined ? [] : [createInterruptedPushFinding(machine.name, facts.interrupted)]),
   ];
 }
 
-function checkVersion({ name, scripts }: DeployedMachine, { version }: MachineFacts): Finding[] {
+function checkScriptVersion({ name, scripts }: DeployedMachine, { version }: MachineFacts): Finding[] {
   if (scripts === undefined || version === scripts) return [];
   const base = { check: "files", where: name, what: SCRIPTS } as const;
-  return [pushable("scripts", { ...base, expected: `scripts ${scripts}`, found: `different scripts (${version})` })];
+  return [
+    createRedeployFinding("scripts", {
+      ...base,
+      expected: `scripts ${scripts}`,
+      found: `different scripts (${version})`,
+    }),
+  ];
 }
 
 /** Reports the parts that the last deployment did not finish on this server. It uses only the Pulumi state. */
-export function checkFinished(machine: DeployedMachine): Finding[] {
+export function checkUnfinishedParts(machine: DeployedMachine): Finding[] {
   const parts = (["scripts", "secrets", "config"] as const).filter((part) => machine.commands[part] === undefined);
   if (parts.length === 0) return [];
   return [
@@ -59,15 +65,18 @@ export function checkFinished(machine: DeployedMachine): Finding[] {
 
 function checkFile(where: string, file: PushedFile, facts: FileFacts): Finding[] {
   const base = { check: "files", where, what: file.path } as const;
-  if (facts.state === "absent") return [missing(where, file.path, file.part)];
+  if (facts.state === "absent") return [createMissingFileFinding(where, file.path, file.part)];
   if (facts.state === "other") {
-    return [pushable(file.part, { ...base, expected: "a file", found: "a link, a directory or a device" })];
+    return [
+      createRedeployFinding(file.part, { ...base, expected: "a file", found: "a link, a directory or a device" }),
+    ];
   }
   const findings: Finding[] = [];
-  if (!facts.same) findings.push(pushable(file.part, { ...base, ...difference(file, facts.text) }));
+  if (!facts.same)
+    findings.push(createRedeployFinding(file.part, { ...base, ...describeFirstDifference(file, facts.text) }));
   if (facts.mode !== file.mode || facts.owner !== file.owner) {
     findings.push(
-      pushable(file.part, {
+      createRedeployFinding(file.part, {
         ...base,
         expected: `mode ${file.mode}, owner ${file.owner}`,
         found: `mode ${facts.mode}, owner ${facts.owner}`,
@@ -77,12 +86,18 @@ function checkFile(where: string, file: PushedFile, facts: FileFacts): Finding[]
   return findings;
 }
 
-function missing(where: string, path: string, part: PushedFile["part"]): Finding {
-  return pushable(part, { check: "files", where, what: path, expected: "the deployed file", found: "missing" });
+function createMissingFileFinding(where: string, path: string, part: PushedFile["part"]): Finding {
+  return createRedeployFinding(part, {
+    check: "files",
+    where,
+    what: path,
+    expected: "the deployed file",
+    found: "missing",
+  });
 }
 
-function interrupted(where: string, bundle: string): Finding {
-  return pushable(bundle === "secrets" ? "secrets" : "config", {
+function createInterruptedPushFinding(where: string, bundle: string): Finding {
+  return createRedeployFinding(bundle === "secrets" ? "secrets" : "config", {
     check: "files",
     where,
     what: `push of ${bundle}`,
@@ -92,15 +107,18 @@ function interrupted(where: string, bundle: string): Finding {
 }
 
 /** Describes the first line that differs. The content of a secret file is never shown. */
-function difference(file: PushedFile, text: string | undefined): { expected: string; found: string } {
+function describeFirstDifference(file: PushedFile, text: string | undefined): { expected: string; found: string } {
   if (file.part === "secrets" || text === undefined) {
     return { expected: "the deployed content (secret)", found: "different content" };
   }
   const [expected, found] = [file.text.split("\n"), text.split("\n")];
   const at = expected.findIndex((line, index) => line !== found[index]);
-  return { expected: `line ${at + 1}: ${quoted(expected[at])}`, found: `line ${at + 1}: ${quoted(found[at])}` };
+  return {
+    expected: `line ${at + 1}: ${formatFileLine(expected[at])}`,
+    found: `line ${at + 1}: ${formatFileLine(found[at])}`,
+  };
 }
 
-function quoted(line: string | undefined): string {
+function formatFileLine(line: string | undefined): string {
   return line === undefined || line === "" ? "(nothing)" : line.trim();
 }

@@ -1,12 +1,12 @@
-import { FIRST_HOST_KEY } from "../../../core/plan/serverMetadata";
-import { DISK, type Finding, LOST_DATABASE, REPAIR, SERVER } from "../finding";
+import { HOST_KEY_METADATA_KEY } from "../../../core/plan/serverMetadata";
+import { DISK_SUBJECT, type Finding, LOST_DATABASE_HINT, REPAIR_COMMAND, SERVER_SUBJECT } from "../finding";
 import type { DeployedMachine } from "../../../clients/pulumi/deployed";
 import type { MachineFacts } from "../gather/facts";
-import type { Unreached } from "../gather/machine";
-import type { Server } from "../../../clients/openstack/nova";
+import type { UnreachableServer } from "../gather/machine";
+import type { NovaServer } from "../../../clients/openstack/nova";
 
 /** A server with a fault that affects it as a whole. */
-export interface Broken {
+export interface BrokenServer {
   finding: Finding;
   /** Whether this fault explains everything else that is wrong with the server, so that other findings are omitted. */
   whole: boolean;
@@ -22,24 +22,38 @@ export interface Broken {
  */
 export function checkMachine(
   machine: DeployedMachine,
-  server?: Server,
+  server?: NovaServer,
   facts?: MachineFacts,
   sshError = "",
-): Broken | undefined {
+): BrokenServer | undefined {
   const { name, role, commands, ports, ours } = machine;
   const wasProvisioned = Object.keys(commands).length > 0;
   const drift = (what: string, expected: string, found: string, hint: string): Finding => ({
-    ...{ check: what === DISK ? "files" : "cloud", where: name, what, severity: "drift", expected, found, mend: hint },
+    ...{
+      check: what === DISK_SUBJECT ? "files" : "cloud",
+      where: name,
+      what,
+      severity: "drift",
+      expected,
+      found,
+      mend: hint,
+    },
   });
   if (ours && machine.server === undefined) {
     if (wasProvisioned)
-      return { finding: drift(SERVER, "in Pulumi's state", "missing", forgotten(machine)), whole: !facts };
+      return {
+        finding: drift(SERVER_SUBJECT, "in Pulumi's state", "missing", getUntrackedServerHint(machine)),
+        whole: !facts,
+      };
     const found = ports.length === 0 ? "not created" : "not created; only its ports exist";
-    return { finding: drift(SERVER, "created by the last deployment", found, "pulumi up"), whole: true };
+    return { finding: drift(SERVER_SUBJECT, "created by the last deployment", found, "pulumi up"), whole: true };
   }
   if (server?.status === "ERROR") {
     const found = `in ERROR: ${server.fault?.message ?? "the cloud reports no cause"}`;
-    return { finding: drift(SERVER, "ACTIVE", found, revive(machine, wasProvisioned)), whole: !facts };
+    return {
+      finding: drift(SERVER_SUBJECT, "ACTIVE", found, getServerErrorHint(machine, wasProvisioned)),
+      whole: !facts,
+    };
   }
   if (!wasProvisioned) {
     const found = ours ? "created but never configured" : "never configured";
@@ -49,13 +63,14 @@ export function checkMachine(
     };
     return { finding, whole: true };
   }
-  if (!(facts ? isEmpty(machine, facts) : wasRebuilt(machine, server, sshError))) return undefined;
+  if (!(facts ? hasEmptyDisk(machine, facts) : wasRebuilt(machine, server, sshError))) return undefined;
   const evidence = facts
     ? "all deployed files are missing"
     : "its host key has changed, and Nova has relaunched it since the last deployment";
   const found = `the disk is empty, probably after a rebuild or an evacuation: ${evidence}`;
-  const hint = role === "database" ? `${REPAIR}: the node rejoins and copies the data from another node` : REPAIR;
-  const finding = drift(DISK, "the deployed files", found, hint);
+  const hint =
+    role === "database" ? `${REPAIR_COMMAND}: the node rejoins and copies the data from another node` : REPAIR_COMMAND;
+  const finding = drift(DISK_SUBJECT, "the deployed files", found, hint);
   return { finding: { ...finding, repair: { kind: "push-all" } }, whole: true };
 }
 
@@ -63,10 +78,10 @@ export function checkMachine(
  * Whether Nova relaunched the server after the last deployment. The initial host key from its user data is then trusted
  * again. Only Nova's data counts as evidence, because anyone who has read that key could present it.
  */
-function wasRebuilt({ pushedAt = "" }: DeployedMachine, server: Server | undefined, sshError: string): boolean {
+function wasRebuilt({ pushedAt = "" }: DeployedMachine, server: NovaServer | undefined, sshError: string): boolean {
   return (
     sshError.includes("Host key verification failed") &&
-    server?.metadata?.[FIRST_HOST_KEY] !== undefined &&
+    server?.metadata?.[HOST_KEY_METADATA_KEY] !== undefined &&
     Date.parse(`${server["OS-SRV-USG:launched_at"]}Z`) > Date.parse(pushedAt)
   );
 }
@@ -75,33 +90,33 @@ function wasRebuilt({ pushedAt = "" }: DeployedMachine, server: Server | undefin
  * Folders that only deployments write to. Elsewhere the image may have files of the same name, such as
  * /etc/nftables.conf.
  */
-const OURS = /^\/(opt|etc)\/ha-cluster\//;
+const MANAGED_FOLDERS = /^\/(opt|etc)\/ha-cluster\//;
 
-function isEmpty({ files }: DeployedMachine, facts: MachineFacts): boolean {
+function hasEmptyDisk({ files }: DeployedMachine, facts: MachineFacts): boolean {
   const seen = files.map(({ path }) => ({ path, file: facts.files.get(path) ?? { state: "absent" as const } }));
-  const own = seen.filter(({ path }) => OURS.test(path));
+  const own = seen.filter(({ path }) => MANAGED_FOLDERS.test(path));
   if (own.length === 0 || own.some(({ file }) => file.state !== "absent")) return false;
   return !seen.some(({ file }) => file.state === "present" && file.same);
 }
 
-function forgotten({ name, role }: DeployedMachine): string {
+function getUntrackedServerHint({ name, role }: DeployedMachine): string {
   const first = `check with openstack server show ${name}, and delete the server if it exists`;
   return role === "database"
-    ? `${first}, which destroys its data. ${LOST_DATABASE}`
+    ? `${first}, which destroys its data. ${LOST_DATABASE_HINT}`
     : `${first}; then pulumi up recreates it`;
 }
 
 /**
  * Returns the hint for a server in ERROR. A server that was never configured has no data and can simply be recreated.
  */
-function revive({ id, name, role }: DeployedMachine, wasProvisioned: boolean): string {
+function getServerErrorHint({ id, name, role }: DeployedMachine, wasProvisioned: boolean): string {
   const replaceCommand = `pulumi up --replace '**:Instance::${id}'`;
   if (!wasProvisioned) return `fix the cause, then run ${replaceCommand}`;
   const rebootCommand = `openstack server reboot --hard ${name}`;
-  return `${rebootCommand}; if that fails: ${role === "database" ? LOST_DATABASE : replaceCommand}`;
+  return `${rebootCommand}; if that fails: ${role === "database" ? LOST_DATABASE_HINT : replaceCommand}`;
 }
 
-export function checkUnreached({ name, reason, jump }: Unreached): Finding {
+export function createUnreachableFinding({ name, reason, jump }: UnreachableServer): Finding {
   const base = {
     check: "reachability",
     where: name,

@@ -1,23 +1,23 @@
 import { endpoint } from "../../../core/config/ip";
-import { type Finding, pushable } from "../finding";
+import { type Finding, createRedeployFinding } from "../finding";
 import type { DeployedMachine } from "../../../clients/pulumi/deployed";
 import type { MachineFacts } from "../gather/facts";
 
-const ADDRESSES = "/etc/ha-cluster/addresses";
-const LISTENERS = "/etc/ha-cluster/listeners";
-const SYSCTL = "/etc/sysctl.d/50-ha-cluster.conf";
-export const FIREWALL = "/etc/nftables.conf";
+const ADDRESSES_FILE = "/etc/ha-cluster/addresses";
+const LISTENERS_FILE = "/etc/ha-cluster/listeners";
+const SYSCTL_FILE = "/etc/sysctl.d/50-ha-cluster.conf";
+export const FIREWALL_FILE = "/etc/nftables.conf";
 
 /**
  * Whether ha-cluster deploys this file to the server. On existing hosts, the firewall and the sysctls belong to the
  * operator.
  */
-export function owns(machine: DeployedMachine, path: string): boolean {
+export function managesFile(machine: DeployedMachine, path: string): boolean {
   return machine.files.some((file) => file.path === path);
 }
 
 /** Splits each line of a deployed file into its space-separated fields. */
-export function pushedLines(machine: DeployedMachine, path: string): string[][] {
+export function parseDeployedFile(machine: DeployedMachine, path: string): string[][] {
   const text = machine.files.find((file) => file.path === path)?.text ?? "";
   return text
     .split("\n")
@@ -26,30 +26,30 @@ export function pushedLines(machine: DeployedMachine, path: string): string[][] 
 }
 
 /** Returns the deployed sysctl values by name. A name may contain wildcards. */
-export function pushedSysctls(machine: DeployedMachine): Map<string, string> {
-  const settings = pushedLines(machine, SYSCTL).filter(([, equals]) => equals === "=");
+export function getDeployedSysctls(machine: DeployedMachine): Map<string, string> {
+  const settings = parseDeployedFile(machine, SYSCTL_FILE).filter(([, equals]) => equals === "=");
   return new Map(settings.map(([name, , value]) => [name!, value!]));
 }
 
 /** Checks the addresses, default routes and sysctls that are in effect in the kernel. */
 export function checkNetwork(machine: DeployedMachine, facts: MachineFacts): Finding[] {
   const createFinding = (what: string, expected: string, found: string): Finding =>
-    pushable("config", { check: "network", where: machine.name, what, expected, found });
+    createRedeployFinding("config", { check: "network", where: machine.name, what, expected, found });
   const findings: Finding[] = [];
-  for (const [device, address, gateway] of pushedLines(machine, ADDRESSES)) {
+  for (const [device, address, gateway] of parseDeployedFile(machine, ADDRESSES_FILE)) {
     if (!facts.addresses.has(`${device} ${address}`)) findings.push(createFinding(address!, `on ${device}`, "missing"));
     if (gateway !== "-" && !facts.routes.has(`${device} ${gateway}`)) {
       findings.push(createFinding("default route", `via ${gateway} on ${device}`, "missing"));
     }
   }
-  for (const [name, value] of pushedSysctls(machine)) {
+  for (const [name, value] of getDeployedSysctls(machine)) {
     // A wildcard matches nothing on a kernel without IPv6, which is not drift.
     const found = facts.sysctls.get(name) ?? (name.includes("*") ? value : "unknown");
     if (found !== value) findings.push(createFinding(name, value, found));
   }
   if (machine.role !== "load-balancer") return findings;
 
-  if (owns(machine, SYSCTL)) findings.push(...checkNonlocalBind(facts, createFinding));
+  if (managesFile(machine, SYSCTL_FILE)) findings.push(...checkNonlocalBind(facts, createFinding));
   for (const line of facts.strayVips) {
     const [file = "", number = "", text = ""] = line.split(/:(\d+):/);
     const finding = createFinding(
@@ -57,7 +57,7 @@ export function checkNetwork(machine: DeployedMachine, facts: MachineFacts): Fin
       "no VIP, because only keepalived may assign them",
       `line ${number}: ${text.trim()}`,
     );
-    findings.push(byHand(finding, `remove the line from ${file} on ${machine.name}`));
+    findings.push(withManualFix(finding, `remove the line from ${file} on ${machine.name}`));
   }
   return findings;
 }
@@ -75,47 +75,47 @@ function checkNonlocalBind(
     findings.push(
       sourceLine === undefined
         ? finding
-        : byHand(finding, `remove the line from ${sourceLine}, then sysctl -w ${name}=0`),
+        : withManualFix(finding, `remove the line from ${sourceLine}, then sysctl -w ${name}=0`),
     );
   }
   return findings;
 }
 
 /** Replaces the automatic repair with a manual hint, because deployments never change files that they do not manage. */
-function byHand({ check, where, what, severity, expected, found }: Finding, hint: string): Finding {
+function withManualFix({ check, where, what, severity, expected, found }: Finding, hint: string): Finding {
   return { check, where, what, severity, expected, found, mend: hint };
 }
 
 /** Checks that the loaded nftables rules match /etc/nftables.conf. */
 export function checkFirewall(machine: DeployedMachine, facts: MachineFacts): Finding[] {
-  if (facts.firewall.length === 0 || !owns(machine, FIREWALL)) return [];
+  if (facts.firewall.length === 0 || !managesFile(machine, FIREWALL_FILE)) return [];
   const linesWithPrefix = (sign: string): string[] =>
     facts.firewall.filter((line) => line.startsWith(sign)).map((line) => line.slice(1).trim());
   const [missing, added] = [linesWithPrefix("<"), linesWithPrefix(">")];
   return [
-    pushable("config", {
+    createRedeployFinding("config", {
       check: "firewall",
       where: machine.name,
       what: "nftables",
-      expected: missing.length === 0 ? "only the rules of /etc/nftables.conf" : shortened(missing),
-      found: added.length === 0 ? "not loaded" : shortened(added),
+      expected: missing.length === 0 ? "only the rules of /etc/nftables.conf" : summarizeLines(missing),
+      found: added.length === 0 ? "not loaded" : summarizeLines(added),
     }),
   ];
 }
 
-function shortened(lines: readonly string[]): string {
+function summarizeLines(lines: readonly string[]): string {
   const more = lines.length > 1 ? ` (and ${lines.length - 1} more lines)` : "";
   return `${lines[0]!}${more}`;
 }
 
 /** Checks that HAProxy listens on exactly the planned endpoints, even on a load balancer that holds no VIP. */
 export function checkListeners(machine: DeployedMachine, facts: MachineFacts): Finding[] {
-  const expected = pushedLines(machine, LISTENERS).map(([address, port]) =>
+  const expected = parseDeployedFile(machine, LISTENERS_FILE).map(([address, port]) =>
     endpoint({ address: address!, port: Number(port) }),
   );
   const findings: Finding[] = [];
   const finding = (what: string, wanted: string, found: string): Finding =>
-    pushable("config", { check: "listeners", where: machine.name, what, expected: wanted, found });
+    createRedeployFinding("config", { check: "listeners", where: machine.name, what, expected: wanted, found });
   for (const listener of expected) {
     const programs = facts.listeners.filter((each) => each.endpoint === listener).map((each) => each.program);
     if (!programs.includes("haproxy")) {
@@ -129,24 +129,24 @@ export function checkListeners(machine: DeployedMachine, facts: MachineFacts): F
       findings.push(finding(listener, "haproxy does not listen", "haproxy listens"));
     }
   }
-  return unique(findings);
+  return deduplicateFindings(findings);
 }
 
 /** Removes duplicate findings, which occur because HAProxy has one socket per thread on each endpoint. */
-function unique(findings: Finding[]): Finding[] {
+function deduplicateFindings(findings: Finding[]): Finding[] {
   return [...new Map(findings.map((each) => [each.what, each])).values()];
 }
 
 /** Warn when the conntrack table is this full. A full table rejects all new connections. */
-const MANY_CONNECTIONS = 0.8;
+const CONNTRACK_WARNING_RATIO = 0.8;
 
-export function checkConnections({ name }: DeployedMachine, { sysctls }: MachineFacts): Finding[] {
+export function checkConntrackUsage({ name }: DeployedMachine, { sysctls }: MachineFacts): Finding[] {
   const [count, limit] = ["count", "max"].map((each) => Number(sysctls.get(`net.netfilter.nf_conntrack_${each}`) ?? 0));
-  if (!limit || count! < MANY_CONNECTIONS * limit) return [];
+  if (!limit || count! < CONNTRACK_WARNING_RATIO * limit) return [];
   return [
     {
       ...{ check: "network", where: name, what: "table of connections", severity: "warning" },
-      expected: `less than ${MANY_CONNECTIONS * 100} % full`,
+      expected: `less than ${CONNTRACK_WARNING_RATIO * 100} % full`,
       found: `${count!} of ${limit}`,
       mend: `see /proc/net/nf_conntrack on ${name} for the sources; raise the limit until the next boot with sysctl net.netfilter.nf_conntrack_max=${2 * limit}, or permanently by adding memory`,
     },

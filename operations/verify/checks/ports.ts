@@ -1,17 +1,17 @@
-import { type Finding, REPAIR } from "../finding";
+import { type Finding, REPAIR_COMMAND } from "../finding";
 import type { DeployedMachine, DeployedPort } from "../../../clients/pulumi/deployed";
-import { type Step } from "../../../clients/pulumi/previewSteps";
-import type { Port } from "../../../clients/openstack/neutron";
-import { machineOf, PORT, typeOf } from "../../../clients/pulumi/resources";
+import { type PreviewStep } from "../../../clients/pulumi/previewSteps";
+import type { NeutronPort } from "../../../clients/openstack/neutron";
+import { getResourceMachineId, PORT_TYPE, getUrnType } from "../../../clients/pulumi/resources";
 
 /** Reports Neutron ports that are missing, replaced, detached or absent from the Pulumi state. */
-export function checkPorts(machines: readonly DeployedMachine[], ports: readonly Port[]): Finding[] {
+export function checkPorts(machines: readonly DeployedMachine[], ports: readonly NeutronPort[]): Finding[] {
   return machines.flatMap((machine) =>
     machine.ports.flatMap((port) => {
       const actual = ports.find(({ id }) => id === port.id);
-      if (!actual) return [lost(machine, port, ports)];
-      if (port.urn === undefined) return [forgotten(machine, actual)];
-      return machine.server === undefined ? [] : checkPlace(machine, machine.server.id, actual);
+      if (!actual) return [createMissingPortFinding(machine, port, ports)];
+      if (port.urn === undefined) return [createUntrackedPortFinding(machine, actual)];
+      return machine.server === undefined ? [] : checkPortAttachment(machine, machine.server.id, actual);
     }),
   );
 }
@@ -20,12 +20,15 @@ export function checkPorts(machines: readonly DeployedMachine[], ports: readonly
  * Returns the URNs of missing ports and of servers with port findings, so that the Pulumi refresh does not report them
  * again.
  */
-export function saidOfPorts(machines: readonly DeployedMachine[], ports: readonly Port[]): Set<string> {
+export function listUrnsWithPortFindings(
+  machines: readonly DeployedMachine[],
+  ports: readonly NeutronPort[],
+): Set<string> {
   return new Set(
     machines
-      .filter((machine) => isCutOff(machine, ports) || machine.ports.some((port) => isLost(port, ports)))
+      .filter((machine) => isDisconnected(machine, ports) || machine.ports.some((port) => isPortMissing(port, ports)))
       .flatMap(({ server, ports: deployedPorts }) => [
-        ...deployedPorts.filter((port) => isLost(port, ports)).flatMap(({ urn }) => urn ?? []),
+        ...deployedPorts.filter((port) => isPortMissing(port, ports)).flatMap(({ urn }) => urn ?? []),
         ...(server ? [server.urn] : []),
       ]),
   );
@@ -34,56 +37,73 @@ export function saidOfPorts(machines: readonly DeployedMachine[], ports: readonl
 /**
  * Whether the step creates a missing port that a refresh has removed from the state. Such a port already has a finding.
  */
-export function isForgotten({ op, urn }: Step, machines: readonly DeployedMachine[], ports: readonly Port[]): boolean {
-  const type = typeOf(urn);
-  if (op !== "create" || type !== PORT) return false;
-  const machine = machines.find(({ id }) => id === machineOf({ urn, type }));
-  return machine?.ports.some((port) => port.urn === undefined && isLost(port, ports)) === true;
+export function createsMissingPort(
+  { op, urn }: PreviewStep,
+  machines: readonly DeployedMachine[],
+  ports: readonly NeutronPort[],
+): boolean {
+  const type = getUrnType(urn);
+  if (op !== "create" || type !== PORT_TYPE) return false;
+  const machine = machines.find(({ id }) => id === getResourceMachineId({ urn, type }));
+  return machine?.ports.some((port) => port.urn === undefined && isPortMissing(port, ports)) === true;
 }
 
 /** Returns the names of the servers that lack a port. That may cause any other problem on those servers. */
-export function cutOff(machines: readonly DeployedMachine[], ports: readonly Port[]): string[] {
-  return machines.filter((machine) => isCutOff(machine, ports)).map(({ name }) => name);
+export function listDisconnectedServers(machines: readonly DeployedMachine[], ports: readonly NeutronPort[]): string[] {
+  return machines.filter((machine) => isDisconnected(machine, ports)).map(({ name }) => name);
 }
 
-function isCutOff(machine: DeployedMachine, ports: readonly Port[]): boolean {
+function isDisconnected(machine: DeployedMachine, ports: readonly NeutronPort[]): boolean {
   const { server } = machine;
   return machine.ports.some((port) => {
-    const actual = ports.find(({ id }) => id === port.id) ?? inItsPlace(machine, port, ports);
+    const actual = ports.find(({ id }) => id === port.id) ?? findSubstitutePort(machine, port, ports);
     return actual === undefined || (server !== undefined && actual.device_id !== server.id);
   });
 }
 
-function isLost({ id }: DeployedPort, ports: readonly Port[]): boolean {
+function isPortMissing({ id }: DeployedPort, ports: readonly NeutronPort[]): boolean {
   return !ports.some((each) => each.id === id);
 }
 
-function lost(machine: DeployedMachine, port: DeployedPort, ports: readonly Port[]): Finding {
+function createMissingPortFinding(
+  machine: DeployedMachine,
+  port: DeployedPort,
+  ports: readonly NeutronPort[],
+): Finding {
   const { name, server, commands } = machine;
-  const substitute = inItsPlace(machine, port, ports);
+  const substitute = findSubstitutePort(machine, port, ports);
   const found = substitute ? `replaced by another port (${substitute.id})` : "missing";
-  const finding = about(name, port.name, port.id === "" ? "present" : `the deployed port (${port.id})`, found);
+  const finding = createPortFinding(
+    name,
+    port.name,
+    port.id === "" ? "present" : `the deployed port (${port.id})`,
+    found,
+  );
   if (substitute) {
     const detachCommand =
       server && substitute.device_id === server.id ? `openstack server remove port ${name} ${substitute.id}; ` : "";
     const disconnectNote = detachCommand === "" ? "" : " (the server is disconnected until then)";
     return {
       ...finding,
-      mend: `${detachCommand}openstack port delete ${substitute.id}; then ${REPAIR} recreates the original port${disconnectNote}`,
+      mend: `${detachCommand}openstack port delete ${substitute.id}; then ${REPAIR_COMMAND} recreates the original port${disconnectNote}`,
     };
   }
   // An unconfigured server has nothing to preserve, and a missing server gets its ports when it is created.
   if (server === undefined || commands.config === undefined)
     return { ...finding, mend: "pulumi up --refresh", repair: { kind: "refresh" } };
-  return { ...finding, mend: `${REPAIR}: ${back(name)}`, repair: { kind: "attach", needsNewPort: true } };
+  return {
+    ...finding,
+    mend: `${REPAIR_COMMAND}: ${describeReattachment(name)}`,
+    repair: { kind: "attach", needsNewPort: true },
+  };
 }
 
 /** Finds an unmanaged port that holds this port's address, or that is attached to the server in its place. */
-function inItsPlace(
+function findSubstitutePort(
   { server, ports: deployedPorts }: DeployedMachine,
   port: DeployedPort,
-  ports: readonly Port[],
-): Port | undefined {
+  ports: readonly NeutronPort[],
+): NeutronPort | undefined {
   const unmanaged = ports.filter(({ id }) => !deployedPorts.some((each) => each.id === id));
   return (
     unmanaged.find(
@@ -97,28 +117,33 @@ function inItsPlace(
   );
 }
 
-function about(where: string, port: string, expected: string, found: string): Omit<Finding, "mend" | "repair"> {
+function createPortFinding(
+  where: string,
+  port: string,
+  expected: string,
+  found: string,
+): Omit<Finding, "mend" | "repair"> {
   return { check: "cloud", where, what: `port ${port}`, severity: "drift", expected, found };
 }
 
-function back(name: string): string {
+function describeReattachment(name: string): string {
   return `stops ${name}, attaches the port and starts the server again; its disk is kept`;
 }
 
-function forgotten({ name }: DeployedMachine, { id, name: port }: Port): Finding {
+function createUntrackedPortFinding({ name }: DeployedMachine, { id, name: port }: NeutronPort): Finding {
   return {
-    ...about(name, port, `in Pulumi's state (${id})`, "only in the cloud"),
+    ...createPortFinding(name, port, `in Pulumi's state (${id})`, "only in the cloud"),
     mend: `import an older state that contains the port (pulumi stack import); otherwise pulumi up would try to create a second port with the same address for ${name}`,
   };
 }
 
-function checkPlace(
+function checkPortAttachment(
   { name, commands }: DeployedMachine,
   server: string,
-  { id, device_id, name: port }: Port,
+  { id, device_id, name: port }: NeutronPort,
 ): Finding[] {
   if (device_id === server) return [];
-  const finding = about(
+  const finding = createPortFinding(
     name,
     port,
     `attached to ${name} (${server})`,
@@ -128,5 +153,11 @@ function checkPlace(
     return [
       { ...finding, mend: `openstack server add port ${name} ${id}${device_id === "" ? "" : ", once it is free"}` },
     ];
-  return [{ ...finding, mend: `${REPAIR}: ${back(name)}`, repair: { kind: "attach", needsNewPort: false } }];
+  return [
+    {
+      ...finding,
+      mend: `${REPAIR_COMMAND}: ${describeReattachment(name)}`,
+      repair: { kind: "attach", needsNewPort: false },
+    },
+  ];
 }

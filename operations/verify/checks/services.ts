@@ -1,12 +1,12 @@
-import { command } from "../../rotation/messages";
+import { formatServerCommand } from "../../rotation/messages";
 import type { Engine } from "../../../core/tiers/database/engine";
 import { deployedEngine } from "../../../core/tiers/database/engines";
-import { type Finding, pushable } from "../finding";
+import { type Finding, createRedeployFinding } from "../finding";
 import type { DeployedMachine } from "../../../clients/pulumi/deployed";
 import type { MachineFacts } from "../gather/facts";
 import { checkUnreplicatedTables } from "./unreplicatedTables";
-import type { Look } from "./vrrp";
-import { hasOneUp } from "../../../core/tiers/store/stores";
+import type { InspectedServer } from "./vrrp";
+import { isWriterBackend } from "../../../core/tiers/store/stores";
 
 /**
  * Checks that HAProxy on this load balancer reports every backend server as UP.
@@ -17,7 +17,7 @@ export function checkBackends(machine: DeployedMachine, facts: MachineFacts, bro
   const drained = new Set(facts.drained.map(({ server }) => server));
   return facts.backends
     .filter(({ server, status }) => server !== "BACKEND" && !/^UP\b/.test(status) && !broken.has(server))
-    .filter(({ backend, server }) => !drained.has(server) && !hasOneUp(backend))
+    .filter(({ backend, server }) => !drained.has(server) && !isWriterBackend(backend))
     .map(({ backend, server, status }) => ({
       check: "backends",
       where: machine.name,
@@ -26,7 +26,7 @@ export function checkBackends(machine: DeployedMachine, facts: MachineFacts, bro
       expected: "UP",
       found: status,
       mend: /^(DRAIN(?! 0%)|MAINT)/.test(status)
-        ? `the state was set manually in haproxy; to undo that, run ${command("ready", server)}`
+        ? `the state was set manually in haproxy; to undo that, run ${formatServerCommand("ready", server)}`
         : `fix any findings for ${server} first, then check systemctl --failed on it`,
     }));
 }
@@ -40,14 +40,14 @@ export function checkStores(
   { store, storeWarnings, backends }: MachineFacts,
 ): Finding[] {
   const base = { check: role === "witness" ? "databases" : "stores", where } as const;
-  const writers = writersIn(backends).flatMap(({ what, up }): Finding[] => {
+  const writers = listElectedWriters(backends).flatMap(({ what, up }): Finding[] => {
     if (up.length === 1) return [];
     const found = up.join(" and ") || "none";
     const hint = "fix any findings for the servers of this backend first, then check that they can reach each other";
     return [{ ...base, check: "backends", what, severity: "drift", expected: "one server UP", found, mend: hint }];
   });
   return [
-    ...store.map((found) => pushable("config", { ...base, what: "its part", expected: "healthy", found })),
+    ...store.map((found) => createRedeployFinding("config", { ...base, what: "its part", expected: "healthy", found })),
     ...storeWarnings.map((line): Finding => {
       const [found = "", hint = ""] = line.split(" => ");
       return { ...base, what: "its outlook", severity: "warning", expected: "keeps serving", found, mend: hint };
@@ -57,17 +57,17 @@ export function checkStores(
 }
 
 /** Lists the servers that HAProxy sees as the writer, for each backend whose servers elect one. */
-function writersIn(backends: MachineFacts["backends"]): { what: string; up: string[] }[] {
+function listElectedWriters(backends: MachineFacts["backends"]): { what: string; up: string[] }[] {
   const up = backends.filter(({ server, status }) => server !== "BACKEND" && /^UP\b/.test(status));
   return [...new Set(backends.map(({ backend }) => backend))]
-    .filter(hasOneUp)
+    .filter(isWriterBackend)
     .map((what) => ({ what, up: up.filter(({ backend }) => backend === what).map(({ server }) => server) }));
 }
 
 /** Checks that all load balancers see the same writer. During a partition, each datacenter may have its own. */
-export function checkWriters(balancers: readonly Look[]): Finding[] {
+export function checkWriters(balancers: readonly InspectedServer[]): Finding[] {
   const writers = balancers.flatMap(({ machine, facts }) =>
-    writersIn(facts.backends).flatMap(({ what, up }) =>
+    listElectedWriters(facts.backends).flatMap(({ what, up }) =>
       up.length === 1 ? { by: machine.name, what, writer: up[0]! } : [],
     ),
   );
@@ -82,33 +82,34 @@ export function checkWriters(balancers: readonly Look[]): Finding[] {
 }
 
 /** The end of the `found` text for a database that does not respond on a reachable server. */
-export const SILENT = "does not answer";
+export const NOT_RESPONDING = "does not answer";
 
 /**
  * Checks that every database is synced and that all of them form one cluster.
  *
  * @param absent the number of nodes that are not synced and have a finding of their own
  */
-export function checkDatabases(looks: readonly Look[], absent: number): Finding[] {
+export function checkDatabases(looks: readonly InspectedServer[], absent: number): Finding[] {
   const nodes = looks.flatMap(({ machine, facts }) => {
     const deployed = deployedEngine(machine.files);
-    return deployed ? checkNode(machine.name, deployed, facts.database, absent) : [];
+    return deployed ? checkDatabaseNode(machine.name, deployed, facts.database, absent) : [];
   });
   return [...nodes, ...checkUnreplicatedTables(looks)];
 }
 
-function checkNode(
+function checkDatabaseNode(
   where: string,
-  { engine: { title, read, ports }, facts }: { engine: Engine; facts: { text: string } },
+  { engine: { title, parseStatus: read, ports }, facts }: { engine: Engine; facts: { text: string } },
   status: ReadonlyMap<string, string>,
   absent: number,
 ): Finding[] {
   const base = { check: "databases", where } as const;
   const state = read(status);
-  const problems = state?.lacks ?? [{ what: title, expected: "responding", found: `${title} ${SILENT}` }];
-  if (!state || problems.length > 0) return problems.map((each) => pushable("config", { ...base, ...each }));
+  const problems = state?.lacks ?? [{ what: title, expected: "responding", found: `${title} ${NOT_RESPONDING}` }];
+  if (!state || problems.length > 0)
+    return problems.map((each) => createRedeployFinding("config", { ...base, ...each }));
   const expectedSize = (/^NODES="(.*)"$/m.exec(facts.text)?.[1] ?? "").split(" ").length;
-  const findings = state.astray.map((each) => pushable("config", { ...base, ...each }));
+  const findings = state.astray.map((each) => createRedeployFinding("config", { ...base, ...each }));
   if (state.outlook) findings.push({ ...base, severity: "warning", ...state.outlook });
   if (state.size === expectedSize || (state.size < expectedSize && state.size >= expectedSize - absent))
     return findings;

@@ -3,29 +3,29 @@ import { deployedEngine } from "../../../core/tiers/database/engines";
 import type { Finding } from "../finding";
 import type { DeployedMachine } from "../../../clients/pulumi/deployed";
 import type { MachineFacts, SpaceFacts } from "../gather/facts";
-import type { Look } from "./vrrp";
+import type { InspectedServer } from "./vrrp";
 import { deployedStore } from "../../../core/tiers/store/stores";
 
 /**
  * Less free space than this fraction is drift, and less than twice as much is a warning. A full disk breaks
  * deployments, databases and logging.
  */
-export const FREE_SPACE = 0.05;
+export const MIN_FREE_RATIO = 0.05;
 
 /** The tolerated clock difference. One second is enough to correlate logs and validate certificates. */
-export const CLOCK_SECONDS = 1;
+export const MAX_CLOCK_OFFSET_SECONDS = 1;
 
 export function checkDisk(machine: DeployedMachine, facts: MachineFacts): Finding[] {
   const checkMount = (kind: string, { mount, total, free }: SpaceFacts): Finding[] => {
     const freeRatio = total === 0 ? 1 : free / total;
-    if (freeRatio >= 2 * FREE_SPACE) return [];
+    if (freeRatio >= 2 * MIN_FREE_RATIO) return [];
     return [
       {
         check: "disk",
         where: machine.name,
         what: `${mount} (${kind})`,
-        severity: freeRatio < FREE_SPACE ? "drift" : "warning",
-        expected: `at least ${FREE_SPACE * 100} % free`,
+        severity: freeRatio < MIN_FREE_RATIO ? "drift" : "warning",
+        expected: `at least ${MIN_FREE_RATIO * 100} % free`,
         found: `${(freeRatio * 100).toFixed(1)} % free`,
         mend: `free up space on ${machine.name}: du -xh --max-depth=2 ${mount} | sort -h | tail; journalctl --vacuum-size=200M`,
       },
@@ -47,12 +47,12 @@ export function checkClock(machine: DeployedMachine, facts: MachineFacts): Findi
   const ahead = clock.now - localTimes.after;
   const behind = localTimes.before - clock.now;
   const base = { check: "clock", where: machine.name, what: "clock" } as const;
-  if (Math.max(ahead, behind) > CLOCK_SECONDS) {
+  if (Math.max(ahead, behind) > MAX_CLOCK_OFFSET_SECONDS) {
     const offset = `${Math.max(ahead, behind).toFixed(1)} s ${ahead > 0 ? "ahead of" : "behind"} the local clock`;
     findings.push({
       ...base,
       severity: "drift",
-      expected: `within ${CLOCK_SECONDS} s of the local clock`,
+      expected: `within ${MAX_CLOCK_OFFSET_SECONDS} s of the local clock`,
       found: `at least ${offset}`,
       mend: "check timedatectl on both machines, then run systemctl restart systemd-timesyncd (or chrony) on the one that is wrong",
     });
@@ -71,7 +71,7 @@ export function checkClock(machine: DeployedMachine, facts: MachineFacts): Findi
 }
 
 /** Reports failed systemd units, except those of deployed daemons, which have their own check. */
-export function checkUnits(machine: DeployedMachine, facts: MachineFacts): Finding[] {
+export function checkFailedUnits(machine: DeployedMachine, facts: MachineFacts): Finding[] {
   return facts.failedUnits
     .filter((unit) => !facts.units.has(unit))
     .map((unit) => ({
@@ -104,19 +104,19 @@ export function checkUpdates({ name, ours }: DeployedMachine, { updates, reboot 
 }
 
 /** Lists the packages whose versions must match between interchangeable servers. */
-export function comparedPackages({ id, role, files }: Pick<DeployedMachine, "id" | "role" | "files">): string[] {
+export function listComparedPackages({ id, role, files }: Pick<DeployedMachine, "id" | "role" | "files">): string[] {
   if (role === "load-balancer") return ["keepalived", "haproxy", "nftables"];
   return (deployedStore({ id, role }) ?? deployedEngine(files)?.engine)?.packages ?? [];
 }
 
 /** Checks that interchangeable servers have the same package versions. */
-export function checkVersions(looks: readonly Look[]): Finding[] {
-  const compared = looks.map((look) => ({ ...look, packages: comparedPackages(look.machine) }));
+export function checkVersions(looks: readonly InspectedServer[]): Finding[] {
+  const compared = looks.map((look) => ({ ...look, packages: listComparedPackages(look.machine) }));
   return [...new Set(compared.flatMap(({ packages }) => packages))].flatMap((name) => {
     const versions = compared
       .filter(({ packages }) => packages.includes(name))
       .map(({ machine, facts }) => ({ where: machine.name, version: facts.packages.get(name) ?? "not installed" }));
-    const commonVersion = mostFrequent(versions.map(({ version }) => version));
+    const commonVersion = findMostFrequent(versions.map(({ version }) => version));
     return versions
       .filter(({ version }) => version !== commonVersion)
       .map(({ where, version }): Finding => ({
@@ -132,7 +132,7 @@ export function checkVersions(looks: readonly Look[]): Finding[] {
 }
 
 /** Reports servers with outdated scripts, which an interrupted or refused upgrade leaves behind. */
-export function checkScripts(looks: readonly Look[], newest: Record<Role, string[]> | undefined): Finding[] {
+export function checkScripts(looks: readonly InspectedServer[], newest: Record<Role, string[]> | undefined): Finding[] {
   return looks.flatMap(({ machine: { name, role, scripts } }): Finding[] =>
     newest === undefined || newest[role].includes(scripts ?? "")
       ? []
@@ -147,7 +147,7 @@ export function checkScripts(looks: readonly Look[], newest: Record<Role, string
   );
 }
 
-function mostFrequent(values: readonly string[]): string {
+function findMostFrequent(values: readonly string[]): string {
   const count = (value: string): number => values.filter((each) => each === value).length;
   return [...values].sort((a, b) => count(b) - count(a) || (a < b ? -1 : 1))[0] ?? "";
 }

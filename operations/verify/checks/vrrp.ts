@@ -1,11 +1,11 @@
-import { holds } from "../../../clients/vipHolders";
-import { type Finding, pushable, REPAIR } from "../finding";
+import { holdsVip } from "../../../clients/vipHolders";
+import { type Finding, createRedeployFinding, REPAIR_COMMAND } from "../finding";
 import type { DeployedMachine } from "../../../clients/pulumi/deployed";
 import type { MachineFacts } from "../gather/facts";
-import { pushedLines } from "./network";
+import { parseDeployedFile } from "./network";
 
 /** A deployed server and the facts collected from it. */
-export interface Look {
+export interface InspectedServer {
   machine: DeployedMachine;
   facts: MachineFacts;
 }
@@ -16,23 +16,28 @@ export interface Look {
  *
  * @param allInspected whether every load balancer was inspected. If not, the master may be an unreachable one.
  */
-export function checkVrrp(looks: readonly Look[], allInspected: boolean): Finding[] {
+export function checkVrrp(looks: readonly InspectedServer[], allInspected: boolean): Finding[] {
   const balancers = looks.filter(({ machine }) => machine.role === "load-balancer");
-  const groups = unique(balancers.flatMap(({ facts }) => [...facts.marks.keys()].filter((name) => isGroup(name))));
+  const groups = unique(
+    balancers.flatMap(({ facts }) => [...facts.marks.keys()].filter((name) => isSyncGroupMarker(name))),
+  );
   return [
     ...groups.flatMap((group) => checkMasters(balancers, group, allInspected)),
     ...checkVips(balancers, allInspected),
-    ...balancers.flatMap(({ machine, facts }) => [...checkMarks(machine, facts), ...checkStrangers(machine, facts)]),
+    ...balancers.flatMap(({ machine, facts }) => [
+      ...checkMaintenanceMarker(machine, facts),
+      ...checkForeignAdverts(machine, facts),
+    ]),
   ];
 }
 
-const isGroup = (mark: string): boolean => mark.startsWith("group-") && !mark.endsWith(".new");
+const isSyncGroupMarker = (mark: string): boolean => mark.startsWith("group-") && !mark.endsWith(".new");
 
-export function isMaster({ facts }: Look): boolean {
-  return [...facts.marks].some(([mark, state]) => isGroup(mark) && state === "MASTER");
+export function isMaster({ facts }: InspectedServer): boolean {
+  return [...facts.marks].some(([mark, state]) => isSyncGroupMarker(mark) && state === "MASTER");
 }
 
-function checkMasters(balancers: readonly Look[], group: string, allInspected: boolean): Finding[] {
+function checkMasters(balancers: readonly InspectedServer[], group: string, allInspected: boolean): Finding[] {
   const masters = balancers
     .filter(({ facts }) => facts.marks.get(group) === "MASTER")
     .map(({ machine }) => machine.name);
@@ -50,14 +55,14 @@ function checkMasters(balancers: readonly Look[], group: string, allInspected: b
   ];
 }
 
-function checkVips(balancers: readonly Look[], allInspected: boolean): Finding[] {
-  const vips = new Set(balancers.flatMap(({ machine }) => vipsOf(machine)));
+function checkVips(balancers: readonly InspectedServer[], allInspected: boolean): Finding[] {
+  const vips = new Set(balancers.flatMap(({ machine }) => listDeployedVips(machine)));
   return [...vips].flatMap((vip) => {
-    const holders = balancers.filter(({ facts }) => holds(facts.addresses, vip));
+    const holders = balancers.filter(({ facts }) => holdsVip(facts.addresses, vip));
     const [device, address] = vip.split(" ");
     const backupHolders = holders.filter((look) => !isMaster(look));
     const findings = backupHolders.map(({ machine }) =>
-      pushable("config", {
+      createRedeployFinding("config", {
         check: "vrrp",
         where: machine.name,
         what: address!,
@@ -69,7 +74,7 @@ function checkVips(balancers: readonly Look[], allInspected: boolean): Finding[]
     const master = balancers.find(isMaster)?.machine.name;
     if (master !== undefined) {
       findings.push(
-        pushable("config", {
+        createRedeployFinding("config", {
           check: "vrrp",
           where: master,
           what: address!,
@@ -92,7 +97,7 @@ function checkVips(balancers: readonly Look[], allInspected: boolean): Finding[]
   });
 }
 
-function checkMarks(machine: DeployedMachine, facts: MachineFacts): Finding[] {
+function checkMaintenanceMarker(machine: DeployedMachine, facts: MachineFacts): Finding[] {
   if (!facts.marks.has("maintenance")) return [];
   return [
     {
@@ -102,14 +107,14 @@ function checkMarks(machine: DeployedMachine, facts: MachineFacts): Finding[] {
       severity: "drift",
       expected: "no maintenance marker, unless maintenance is in progress",
       found: "marked for maintenance, so it gives up its VIPs",
-      mend: `rm /run/ha-cluster/maintenance on ${machine.name}, or ${REPAIR}`,
+      mend: `rm /run/ha-cluster/maintenance on ${machine.name}, or ${REPAIR_COMMAND}`,
       repair: { kind: "unmark" },
     },
   ];
 }
 
 /** Reports VRRP advertisements from unknown senders. They are harmless as long as the firewall drops them. */
-function checkStrangers({ name }: DeployedMachine, { droppedAdverts }: MachineFacts): Finding[] {
+function checkForeignAdverts({ name }: DeployedMachine, { droppedAdverts }: MachineFacts): Finding[] {
   if (droppedAdverts <= 0) return [];
   return [
     {
@@ -125,8 +130,8 @@ function checkStrangers({ name }: DeployedMachine, { droppedAdverts }: MachineFa
 }
 
 /** Returns the server's VIPs as `DEVICE ADDRESS/LENGTH`. */
-function vipsOf(machine: DeployedMachine): string[] {
-  return pushedLines(machine, "/etc/ha-cluster/vips").map((fields) => fields.join(" "));
+function listDeployedVips(machine: DeployedMachine): string[] {
+  return parseDeployedFile(machine, "/etc/ha-cluster/vips").map((fields) => fields.join(" "));
 }
 
 function unique<T>(values: readonly T[]): T[] {

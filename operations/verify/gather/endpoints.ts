@@ -5,7 +5,7 @@ import { connect, TLSSocket } from "node:tls";
 import type { Fleet } from "../../../clients/ssh/fleet";
 
 /** The result of one request to a URL. */
-export interface Answer {
+export interface UrlProbeResult {
   url: string;
   /** The load balancer that sent the request, if the local machine has no route to the URL. */
   from?: string;
@@ -16,13 +16,13 @@ export interface Answer {
   error?: string;
 }
 
-const LIMIT_MS = 5000;
+const URL_TIMEOUT_MS = 5000;
 
 /** These errors mean that the local machine cannot use the address family. They are not a fault of the cluster. */
-const NO_WAY_THERE = new Set(["ENETUNREACH", "EADDRNOTAVAIL", "EAFNOSUPPORT"]);
+const NO_LOCAL_ROUTE_ERRORS = new Set(["ENETUNREACH", "EADDRNOTAVAIL", "EAFNOSUPPORT"]);
 
-export function hasNoWay({ error, from }: Answer): boolean {
-  return from === undefined && error !== undefined && NO_WAY_THERE.has(error);
+export function lacksLocalRoute({ error, from }: UrlProbeResult): boolean {
+  return from === undefined && error !== undefined && NO_LOCAL_ROUTE_ERRORS.has(error);
 }
 
 /**
@@ -32,7 +32,7 @@ export function hasNoWay({ error, from }: Answer): boolean {
  * @param serverName sent in the TLS handshake (SNI)
  * @param tunnel a stream to use instead of a direct connection
  */
-export function ask(url: string, serverName?: string, tunnel?: Duplex): Promise<Answer> {
+export function probeUrl(url: string, serverName?: string, tunnel?: Duplex): Promise<UrlProbeResult> {
   return new Promise((resolve) => {
     const tlsOptions = { rejectUnauthorized: false, ...(serverName !== undefined && { servername: serverName }) };
     const options = tunnel === undefined ? { agent: false } : { createConnection: () => tunnel };
@@ -43,9 +43,9 @@ export function ask(url: string, serverName?: string, tunnel?: Duplex): Promise<
       : http.get(url, options);
     // The `timeout` option only works with a real socket, not with a tunnel.
     const timeoutError = Object.assign(new Error("timeout"), { code: "ETIMEDOUT" });
-    const timer = setTimeout(() => request.destroy(timeoutError), LIMIT_MS);
+    const timer = setTimeout(() => request.destroy(timeoutError), URL_TIMEOUT_MS);
     request.on("response", (response) => {
-      const answer: Answer = { url, status: response.statusCode ?? 0 };
+      const answer: UrlProbeResult = { url, status: response.statusCode ?? 0 };
       if (response.socket instanceof TLSSocket) {
         answer.fingerprint = response.socket.getPeerCertificate().fingerprint256;
       }
@@ -61,11 +61,16 @@ export function ask(url: string, serverName?: string, tunnel?: Duplex): Promise<
  * Probes a URL from a load balancer. It must hold no VIPs, because a request to a local address does not test the
  * network path.
  */
-export async function askFrom(fleet: Fleet, name: string, url: string, serverName?: string): Promise<Answer> {
+export async function probeUrlFrom(
+  fleet: Fleet,
+  name: string,
+  url: string,
+  serverName?: string,
+): Promise<UrlProbeResult> {
   const { hostname, port, protocol } = new URL(url);
   const endpoint = {
     address: hostname.replace(/^\[|\]$/g, ""),
     port: Number(port || (protocol === "https:" ? 443 : 80)),
   };
-  return { ...(await ask(url, serverName, fleet.dial(name, endpoint))), from: name };
+  return { ...(await probeUrl(url, serverName, fleet.openTunnel(name, endpoint))), from: name };
 }

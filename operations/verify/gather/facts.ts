@@ -1,5 +1,5 @@
-import { type Drained, drainedOf } from "../../rotation/rotationState";
-import { type ServerStatus, statusOf } from "../../../clients/haproxyStats";
+import { type DrainRecord, parseDrainRecord } from "../../rotation/rotationState";
+import { type ServerStatus, parseStatusLine } from "../../../clients/haproxyStats";
 
 /** The facts collected from one server. inspect.sh prints one section for each. */
 export interface MachineFacts {
@@ -47,7 +47,7 @@ export interface MachineFacts {
   listeners: { endpoint: string; program: string }[];
   backends: ServerStatus[];
   /** The servers that an operator has drained on this load balancer. */
-  drained: Drained[];
+  drained: DrainRecord[];
   /** Lines of the operating system's network configuration that contain a VIP, as `FILE:LINE:TEXT`. */
   strayVips: string[];
   sysctlFiles: string[];
@@ -84,8 +84,8 @@ export interface SpaceFacts {
 }
 
 /** Parses the output of inspect.sh. Throws if the output is truncated. */
-export function parseFacts(name: string, output: string, localTimes: MachineFacts["asked"]): MachineFacts {
-  const sections = sectionsOf(output);
+export function parseMachineFacts(name: string, output: string, localTimes: MachineFacts["asked"]): MachineFacts {
+  const sections = splitSections(output);
   if (!sections.has("end")) throw new Error("the inspection output was truncated");
   const lines = (section: string): string[] => (sections.get(section) ?? []).filter((line) => line !== "");
   const fields = (section: string): string[][] => lines(section).map((line) => line.split(/\s+/));
@@ -100,17 +100,17 @@ export function parseFacts(name: string, output: string, localTimes: MachineFact
     asked: localTimes,
     clock: { now, uptime },
     sync: { container: lines("sync")[0] !== "none", synchronized: lines("sync").includes("yes") },
-    files: fileFacts(sections.get("files") ?? []),
+    files: parseFileFacts(sections.get("files") ?? []),
     scripts: lines("scripts"),
     version: lines("version")[0] ?? "",
     ownedMissing: lines("owned"),
     ...(interrupted === undefined ? {} : { interrupted }),
     marks: pairs("marks"),
-    units: unitFacts(sections.get("units") ?? [], booted),
+    units: parseUnitFacts(sections.get("units") ?? [], booted),
     started: new Map(fields("started").map(([pid, seconds]) => [Number(pid), booted + Number(seconds)])),
     failedUnits: lines("failed"),
-    disk: fields("disk").map(space),
-    inodes: fields("inodes").map(space),
+    disk: fields("disk").map(parseSpaceFacts),
+    inodes: fields("inodes").map(parseSpaceFacts),
     sysctls: pairs("sysctls"),
     addresses: new Set(lines("addresses")),
     routes: new Set(lines("routes")),
@@ -123,8 +123,8 @@ export function parseFacts(name: string, output: string, localTimes: MachineFact
     ...(worker === undefined ? {} : { worker: Number(worker) }),
     droppedAdverts: fields("dropped").reduce((_, [before, now]) => Number(now) - Number(before), 0),
     listeners: fields("listeners").map(([endpoint, program]) => ({ endpoint: endpoint!, program: program ?? "" })),
-    backends: lines("backends").map(statusOf),
-    drained: lines("drained").map(drainedOf),
+    backends: lines("backends").map(parseStatusLine),
+    drained: lines("drained").map(parseDrainRecord),
     strayVips: lines("strays"),
     sysctlFiles: lines("sysctlfiles"),
     database: pairs("database"),
@@ -134,7 +134,7 @@ export function parseFacts(name: string, output: string, localTimes: MachineFact
   };
 }
 
-function sectionsOf(output: string): Map<string, string[]> {
+function splitSections(output: string): Map<string, string[]> {
   const sections = new Map<string, string[]>();
   let current: string[] = [];
   for (const line of output.split("\n")) {
@@ -144,7 +144,7 @@ function sectionsOf(output: string): Map<string, string[]> {
   return sections;
 }
 
-function fileFacts(lines: readonly string[]): Map<string, FileFacts> {
+function parseFileFacts(lines: readonly string[]): Map<string, FileFacts> {
   const files = new Map<string, FileFacts>();
   let last: FileFacts | undefined;
   for (const line of lines) {
@@ -165,7 +165,7 @@ function fileFacts(lines: readonly string[]): Map<string, FileFacts> {
 }
 
 /** Parses the output of `systemctl show`, which separates units with an empty line. */
-function unitFacts(lines: readonly string[], booted: number): Map<string, UnitFacts> {
+function parseUnitFacts(lines: readonly string[], booted: number): Map<string, UnitFacts> {
   const blocks = lines.join("\n").split(/\n\n+/);
   return new Map(
     blocks.flatMap((block) => {
@@ -185,6 +185,6 @@ function unitFacts(lines: readonly string[], booted: number): Map<string, UnitFa
   );
 }
 
-function space([mount, total, free]: string[]): SpaceFacts {
+function parseSpaceFacts([mount, total, free]: string[]): SpaceFacts {
   return { mount: mount!, total: Number(total), free: Number(free) };
 }

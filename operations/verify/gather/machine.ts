@@ -1,25 +1,25 @@
 import { createHash } from "node:crypto";
 import { existsSync } from "node:fs";
 import { join } from "node:path";
-import { readToRun, visitor } from "../../../core/scripts/readNodeFiles";
-import { STATUS_LINES } from "../../../clients/haproxyStats";
+import { readScript, onDemandScriptPath } from "../../../core/scripts/readNodeFiles";
+import { STATUS_LINE_FILTER } from "../../../clients/haproxyStats";
 import { SHOW_ADDRESSES } from "../../../clients/vipHolders";
-import type { Result } from "../../../clients/exec";
+import type { ExecResult } from "../../../clients/exec";
 import { type Fleet, SSH_FAILED } from "../../../clients/ssh/fleet";
 import { deployedEngine } from "../../../core/tiers/database/engines";
-import type { Look } from "../checks/vrrp";
-import { daemonsOf } from "../checks/daemons";
-import { pushedSysctls } from "../checks/network";
-import { comparedPackages } from "../checks/system";
+import type { InspectedServer } from "../checks/vrrp";
+import { listDaemons } from "../checks/daemons";
+import { getDeployedSysctls } from "../checks/network";
+import { listComparedPackages } from "../checks/system";
 import type { DeployedMachine } from "../../../clients/pulumi/deployed";
-import { type MachineFacts, parseFacts } from "./facts";
+import { type MachineFacts, parseMachineFacts } from "./facts";
 
 /** Long enough for a server under load. A server that hangs longer is reported as unreachable. */
-const LIMIT_SECONDS = 30;
+const INSPECTION_TIMEOUT_SECONDS = 30;
 
-const NODE = join(__dirname, "..", "..", "..", "core", "scripts");
+const SERVER_SCRIPTS_FOLDER = join(__dirname, "..", "..", "..", "core", "scripts");
 
-export interface Unreached {
+export interface UnreachableServer {
   name: string;
   reason: string;
   /** The server's usual jump host. Set only if that host and all other load balancers are unreachable. */
@@ -29,13 +29,17 @@ export interface Unreached {
 /**
  * Inspects all servers in parallel. Servers whose jump host is unreachable are retried through another load balancer.
  */
-export async function lookAtAll(
+export async function inspectServers(
   fleet: Fleet,
   machines: readonly DeployedMachine[],
-): Promise<{ looks: Look[]; unreached: Unreached[] }> {
-  const first = await Promise.all(machines.map(async (machine) => ({ machine, facts: await lookAt(fleet, machine) })));
-  const looks: Look[] = first.flatMap(({ machine, facts }) => (typeof facts === "string" ? [] : [{ machine, facts }]));
-  const unreached: Unreached[] = [];
+): Promise<{ looks: InspectedServer[]; unreached: UnreachableServer[] }> {
+  const first = await Promise.all(
+    machines.map(async (machine) => ({ machine, facts: await inspectServer(fleet, machine) })),
+  );
+  const looks: InspectedServer[] = first.flatMap(({ machine, facts }) =>
+    typeof facts === "string" ? [] : [{ machine, facts }],
+  );
+  const unreached: UnreachableServer[] = [];
   const failures = new Map(
     first.flatMap(({ machine, facts }) => (typeof facts === "string" ? [[machine.name, facts] as const] : [])),
   );
@@ -46,10 +50,10 @@ export async function lookAtAll(
       .map(async (machine) => {
         const { name } = machine;
         const reason = failures.get(name)!;
-        const jump = fleet.jump(name);
+        const jump = fleet.getJumpHost(name);
         if (jump === undefined || !failures.has(jump)) return unreached.push({ name, reason });
         if (other === undefined) return unreached.push({ name, reason, jump });
-        const facts = await lookAt(fleet, machine, other);
+        const facts = await inspectServer(fleet, machine, other);
         if (typeof facts !== "string") return looks.push({ machine, facts });
         return unreached.push({ name, reason: `${facts} (tried through ${other}, because ${jump} is unreachable)` });
       }),
@@ -62,11 +66,19 @@ export async function lookAtAll(
  *
  * @param by the load balancer to use as the jump host instead of the usual one
  */
-export async function lookAt(fleet: Fleet, machine: DeployedMachine, by?: string): Promise<MachineFacts | string> {
-  const inspect = async (): Promise<Result & { before: number; after: number }> => {
+export async function inspectServer(
+  fleet: Fleet,
+  machine: DeployedMachine,
+  by?: string,
+): Promise<MachineFacts | string> {
+  const inspect = async (): Promise<ExecResult & { before: number; after: number }> => {
     const before = Date.now() / 1000;
     const route = by === undefined ? {} : { by };
-    const result = await fleet.run(machine.name, "sh", { input: script(machine), seconds: LIMIT_SECONDS, ...route });
+    const result = await fleet.run(machine.name, "sh", {
+      input: buildInspectionScript(machine),
+      seconds: INSPECTION_TIMEOUT_SECONDS,
+      ...route,
+    });
     return { ...result, before, after: Date.now() / 1000 };
   };
   let attempt = await inspect();
@@ -75,7 +87,7 @@ export async function lookAt(fleet: Fleet, machine: DeployedMachine, by?: string
   const { code, stdout, stderr, before, after } = attempt;
   if (code === 0) {
     try {
-      return parseFacts(machine.name, stdout, { before, after });
+      return parseMachineFacts(machine.name, stdout, { before, after });
     } catch (error) {
       return (error as Error).message;
     }
@@ -85,29 +97,29 @@ export async function lookAt(fleet: Fleet, machine: DeployedMachine, by?: string
 }
 
 /** Builds the inspection script for a server. It is sent on stdin, so its contents appear on no command line. */
-export function script(machine: DeployedMachine): string {
+export function buildInspectionScript(machine: DeployedMachine): string {
   const wanted = machine.files.map(({ path, text, part }) => {
     const sum = createHash("sha256").update(text).digest("hex");
     return `${sum} ${part === "secrets" ? "secret" : "shown"} ${path}`;
   });
-  const units = daemonsOf(machine).map(({ unit }) => unit);
+  const units = listDaemons(machine).map(({ unit }) => unit);
   const engine = deployedEngine(machine.files)?.name;
-  const roleScript = join(NODE, "inspect", `${machine.role}.sh`);
+  const roleScript = join(SERVER_SCRIPTS_FOLDER, "inspect", `${machine.role}.sh`);
   return [
     `show_addresses() { ${SHOW_ADDRESSES}; }`,
-    `status_lines() { ${STATUS_LINES}; }`,
-    `ASK=${quote(readToRun(join(NODE, "push", "ask.pl")))}`,
-    `SYSCTLS=${quote([...pushedSysctls(machine).keys()].join(" "))}`,
-    `UNITS=${quote(units.join(" "))}`,
-    `PACKAGES=${quote(comparedPackages(machine).join(" "))}`,
-    `WANTED=${quote(wanted.join("\n"))}`,
-    `LOOK=${quote(engine === undefined ? "" : readToRun(visitor(engine, "look.sh")))}`,
-    readToRun(join(NODE, "inspect", "inspect.sh")),
-    existsSync(roleScript) ? readToRun(roleScript) : "",
+    `status_lines() { ${STATUS_LINE_FILTER}; }`,
+    `ASK=${quoteForShell(readScript(join(SERVER_SCRIPTS_FOLDER, "push", "ask.pl")))}`,
+    `SYSCTLS=${quoteForShell([...getDeployedSysctls(machine).keys()].join(" "))}`,
+    `UNITS=${quoteForShell(units.join(" "))}`,
+    `PACKAGES=${quoteForShell(listComparedPackages(machine).join(" "))}`,
+    `WANTED=${quoteForShell(wanted.join("\n"))}`,
+    `LOOK=${quoteForShell(engine === undefined ? "" : readScript(onDemandScriptPath(engine, "look.sh")))}`,
+    readScript(join(SERVER_SCRIPTS_FOLDER, "inspect", "inspect.sh")),
+    existsSync(roleScript) ? readScript(roleScript) : "",
     "sections\n",
   ].join("\n");
 }
 
-function quote(text: string): string {
+function quoteForShell(text: string): string {
   return `'${text.replaceAll("'", `'\\''`)}'`;
 }

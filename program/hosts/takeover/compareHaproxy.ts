@@ -1,5 +1,12 @@
 import { endpoint, formatIp, parseIp } from "../../../core/config/ip";
-import { type Backend, type Bind, type Frontend, type Haproxy, type Rule, ruleFor } from "../../../core/plan/haproxy";
+import {
+  type Backend,
+  type Bind,
+  type Frontend,
+  type HaproxyPlan,
+  type RoutingRule,
+  findRoutingRule,
+} from "../../../core/plan/haproxy";
 import { renderHaproxy } from "../../../core/render/haproxy";
 import { type HostConfig, type LostRule, splitConfigLines } from "./hostConfig";
 import {
@@ -48,7 +55,7 @@ interface PlannedListener {
 interface Comparison {
   existing: HaproxySection[];
   generated: HaproxySection[];
-  planned: Haproxy;
+  planned: HaproxyPlan;
   vips: readonly string[];
   stockFiles: readonly string[];
 }
@@ -58,7 +65,7 @@ interface Comparison {
  *
  * @param vips the external VIPs, on which a wildcard `bind` has to be served
  */
-export function findLostHaproxyRules(config: HostConfig, planned: Haproxy, vips: readonly string[]): LostRule[] {
+export function findLostHaproxyRules(config: HostConfig, planned: HaproxyPlan, vips: readonly string[]): LostRule[] {
   const existing = parseHaproxy(config.haproxy);
   // Without a proxy HAProxy serves nothing. This covers the stock file of every release.
   if (!existing.some(({ kind }) => PROXY_KINDS.includes(kind))) return [];
@@ -188,7 +195,7 @@ function backendsOf(proxy: HaproxySection, comparison: Comparison): Backend[] {
   return backends.filter(({ name }) => routed.some((action) => "backend" in action && action.backend === name));
 }
 
-function actionsOf({ frontend, bind }: PlannedListener): Rule["action"][] {
+function actionsOf({ frontend, bind }: PlannedListener): RoutingRule["action"][] {
   return frontend.rules
     .filter(({ destinations: only }) => !only || (only.port === bind.port && only.addresses.includes(bind.address)))
     .map(({ action }) => action);
@@ -217,7 +224,7 @@ function isRouteKept([, name, ...condition]: string[], proxy: HaproxySection, co
   const requests = sampleRequests(condition, proxy);
   if (!target || !requests) return false;
   const actions = listenersOf(proxy, comparison).flatMap(({ frontend, bind }) =>
-    requests.map(({ host, path }) => ruleFor(frontend, bind, host, path)?.action),
+    requests.map(({ host, path }) => findRoutingRule(frontend, bind, host, path)?.action),
   );
   const replacements = comparison.planned.backends.filter((backend) => sharesServer(target, backend));
   return allOf(

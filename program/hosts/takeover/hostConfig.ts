@@ -1,5 +1,5 @@
 import { join } from "node:path";
-import { readToRun } from "../../../core/scripts/readNodeFiles";
+import { readScript } from "../../../core/scripts/readNodeFiles";
 import type { Fleet } from "../../../clients/ssh/fleet";
 
 const SCRIPT = join(__dirname, "..", "..", "..", "core", "scripts", "preflight", "load-balancer-config.sh");
@@ -28,7 +28,7 @@ export interface LostRule extends ConfigLine {
 
 /** Reads the configuration over SSH. An error never contains the script's standard output. */
 export async function readHostConfig(fleet: Fleet, host: string): Promise<HostConfig | { error: string }> {
-  const { code, stdout, stderr } = await fleet.run(host, readToRun(SCRIPT));
+  const { code, stdout, stderr } = await fleet.run(host, readScript(SCRIPT));
   const config = code === 0 ? parseHostConfig(stdout) : undefined;
   return config ?? { error: stderr.trim() || `the output is incomplete (exit code ${code})` };
 }

@@ -1,13 +1,13 @@
 import { join } from "node:path";
-import { run } from "../../../clients/exec";
+import { execOrThrow } from "../../../clients/exec";
 import { findImage } from "../../node/harness/image";
-import type { Release } from "../../../core/config/hosts";
+import type { OsRelease } from "../../../core/config/hosts";
 
 /** The releases whose daemons read files here; Ubuntu's archive is not on Debian's mirrors. */
-export const READERS = ["debian-11", "debian-12", "debian-13"] as const satisfies readonly Release[];
+export const READERS = ["debian-11", "debian-12", "debian-13"] as const satisfies readonly OsRelease[];
 export type Reader = (typeof READERS)[number];
 
-export function isReader(release: Release): release is Reader {
+export function isReader(release: OsRelease): release is Reader {
   return READERS.some((reader) => reader === release);
 }
 
@@ -18,5 +18,5 @@ export async function readerRoots(): Promise<Record<Reader, string>> {
 }
 
 async function build(suite: string): Promise<string> {
-  return (await run(join(__dirname, "build.sh"), [suite], { timeout: 900_000 })).trim();
+  return (await execOrThrow(join(__dirname, "build.sh"), [suite], { timeout: 900_000 })).trim();
 }

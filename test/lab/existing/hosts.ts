@@ -1,5 +1,5 @@
 import assert from "node:assert/strict";
-import { holds, SHOW_ADDRESSES } from "../../../clients/vipHolders";
+import { holdsVip, SHOW_ADDRESSES } from "../../../clients/vipHolders";
 import { until } from "../../../clients/poll";
 import { footprint, type HandMade, theirHaproxy, theirKeepalived } from "../../support/handwrittenConfigs";
 import { MASTERS, movesIn } from "../../support/vipMoves";
@@ -127,7 +127,7 @@ async function furnish({ name, internal }: Host): Promise<void> {
 }
 
 export function footprints(): Promise<string[]> {
-  return Promise.all([...HOSTS, WEB].map(({ name }) => lab.on(name, footprint([VIP.ipv4, INTERNAL_VIP]))));
+  return Promise.all([...HOSTS, WEB].map(({ name }) => lab.sshOrThrow(name, footprint([VIP.ipv4, INTERNAL_VIP]))));
 }
 
 /** What the cloud has of the project. */
@@ -139,10 +139,10 @@ export function cloudPrint(): Promise<string> {
 export async function oneHolder(...addresses: string[]): Promise<string> {
   const holders = async (): Promise<string[][]> => {
     const shown = await Promise.all(
-      HOSTS.map(async ({ name }) => ({ name, text: await lab.on(name, SHOW_ADDRESSES) })),
+      HOSTS.map(async ({ name }) => ({ name, text: await lab.sshOrThrow(name, SHOW_ADDRESSES) })),
     );
     return addresses.map((address) =>
-      shown.filter(({ text }) => holds(text.split("\n"), address)).map(({ name }) => name),
+      shown.filter(({ text }) => holdsVip(text.split("\n"), address)).map(({ name }) => name),
     );
   };
   const seen = await until(
@@ -156,5 +156,5 @@ export async function oneHolder(...addresses: string[]): Promise<string> {
 
 /** When the VIP moved. */
 export async function moves(): Promise<number[]> {
-  return movesIn(await Promise.all(HOSTS.map(({ name }) => lab.on(name, MASTERS))));
+  return movesIn(await Promise.all(HOSTS.map(({ name }) => lab.sshOrThrow(name, MASTERS))));
 }

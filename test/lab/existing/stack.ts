@@ -4,7 +4,7 @@ import { join } from "node:path";
 import { stringify } from "yaml";
 import { LAB_PASSPHRASE, ROOT } from "../../../clients/lab/paths";
 import { StackFile } from "../../../harness/stackFile";
-import { exec, type Result } from "../../../clients/exec";
+import { exec, type ExecResult } from "../../../clients/exec";
 import { Stack } from "../../../clients/pulumi/stack";
 import { STATS_PASSWORD } from "../../support/handwrittenConfigs";
 import { INTERNAL_VIP, lab } from "../support";
@@ -41,7 +41,7 @@ export async function openExisting(folder: string, keyFile: string): Promise<Exi
   };
   for (const [key, value] of Object.entries(secrets)) {
     const where = ["--path", `ha-cluster:${key}`, "--stack", NAME, "--config-file", path];
-    await ipv4.must(["config", "set", "--secret", ...where], { input: value });
+    await ipv4.runOrThrow(["config", "set", "--secret", ...where], { input: value });
   }
   const middle = (key: string): string => key.trim().split("\n")[2] ?? key;
   return {
@@ -72,7 +72,7 @@ function withIpv6(path: string): StackFile {
 async function inTheClear(): Promise<Record<string, unknown>> {
   const [first] = HOSTS as [(typeof HOSTS)[number]];
   const keys = await Promise.all(
-    [...HOSTS, WEB].map(({ name }) => lab.on(name, "cat /etc/ssh/ssh_host_ed25519_key.pub")),
+    [...HOSTS, WEB].map(({ name }) => lab.sshOrThrow(name, "cat /etc/ssh/ssh_host_ed25519_key.pub")),
   );
   const hostKeys = keys.map((line) => line.split(" ").slice(0, 2).join(" ").trim());
   const jump = { host: first.external.ipv4, user: USER, hostKey: hostKeys[0] };
@@ -115,7 +115,7 @@ export function cli(
   command: "preflight" | "verify" | "recover",
   { options }: Stack,
   ...more: string[]
-): Promise<Result> {
+): Promise<ExecResult> {
   const stack = ["--stack", NAME, "--config-file", options.configFile!];
   return exec(process.execPath, ["--import", "tsx", "cli/main.ts", command, ...stack, ...more], {
     cwd: ROOT,

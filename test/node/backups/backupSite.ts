@@ -1,8 +1,8 @@
-import { type Snapshot, snapshotsOf } from "../../../operations/backup/list";
-import { about, type Node, type Nodes, nodesOf } from "../../../operations/backup/nodes";
-import { restore } from "../../../operations/backup/restore";
+import { type BackupSnapshot, listBackups } from "../../../operations/backup/list";
+import { scopeToDatabase, type BackupNode, type BackupNodes, queryBackupNodes } from "../../../operations/backup/nodes";
+import { restoreFromBackup } from "../../../operations/backup/restore";
 import { until } from "../../../clients/poll";
-import { BACKUP_FACTS } from "../../../core/tiers/backup/files";
+import { BACKUP_SETTINGS_FILE } from "../../../core/tiers/backup/files";
 import type { Machine } from "../harness/machine";
 import { RenderedDatabases } from "../harness/rendered-databases";
 import type { Result } from "../harness/shell";
@@ -58,31 +58,31 @@ export class World extends Kept {
   }
 
   /** As the verbs find them; on a busy machine a node may be out of its cluster for a moment. */
-  nodes(): Promise<Nodes> {
+  nodes(): Promise<BackupNodes> {
     const { servers } = this.cluster;
-    const files = [{ path: BACKUP_FACTS, mode: "0644", owner: "root:root", text: "", part: "config" as const }];
+    const files = [{ path: BACKUP_SETTINGS_FILE, mode: "0644", owner: "root:root", text: "", part: "config" as const }];
     const find = () =>
-      nodesOf(
+      queryBackupNodes(
         { run: (name, script) => this.machine({ name }).run(script) },
         servers.map(({ name }) => ({ name, role: "database", files })),
       );
-    const hasBoth = ({ answered }: Nodes) =>
+    const hasBoth = ({ answered }: BackupNodes) =>
       ["writer", "taker"].every((part) => answered.some(({ is }) => is.includes(part)));
     return until("a writer and a taker", find, hasBoth, { seconds: 90 });
   }
 
-  machine({ name }: Pick<Node, "name">): Machine {
+  machine({ name }: Pick<BackupNode, "name">): Machine {
     return this.cluster.servers.find((each) => each.name === name)!;
   }
 
-  async snapshots(): Promise<Snapshot[]> {
-    return snapshotsOf(await this.nodes());
+  async snapshots(): Promise<BackupSnapshot[]> {
+    return listBackups(await this.nodes());
   }
 
   /** @returns what it has said */
   async restore(id: string, { untried = true, discard = false, database = "app" } = {}): Promise<string> {
     const said: string[] = [];
-    await restore(about(database, await this.nodes()), id, {
+    await restoreFromBackup(scopeToDatabase(database, await this.nodes()), id, {
       untried,
       discard,
       say: (text) => said.push(text),

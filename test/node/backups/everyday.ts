@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { must, the } from "../../../operations/backup/nodes";
+import { runBackupCommand, requireNodeWithRole } from "../../../operations/backup/nodes";
 import { until } from "../../../clients/poll";
 import { assertDone, assertRefused } from "../harness/databases";
 import { ROWS } from "./dialects";
@@ -32,20 +32,20 @@ export function everyday(world: () => World): void {
 
   test("of three timers one takes a backup, on a node that does not write; then none is due", async () => {
     const nodes = await world().nodes();
-    assert.notEqual(the("taker", nodes), the("writer", nodes));
+    assert.notEqual(requireNodeWithRole("taker", nodes), requireNodeWithRole("writer", nodes));
     for (let round = 0; round < 2; round++) {
       assert.equal(await world().tick(), "");
       assert.equal((await world().snapshots()).length, 1);
     }
     id = (await world().snapshots())[0]!.id;
-    const look = await must(the("writer", nodes), "look");
+    const look = await runBackupCommand(requireNodeWithRole("writer", nodes), "look");
     assert.ok(Date.now() / 1000 - Number(/^newest (\d+)$/m.exec(look)?.[1]) < 600, look);
     assert.equal(await world().keeper.output(`grep -rl -e Zoë -e 'line items' ${REPOSITORY} || :`), "");
   });
 
   test("check restores it into a scratch instance, counts the rows of every table, and leaves nothing", async () => {
-    const taker = the("taker", await world().nodes());
-    const said = await must(taker, `check ${id}`);
+    const taker = requireNodeWithRole("taker", await world().nodes());
+    const said = await runBackupCommand(taker, `check ${id}`);
     assert.match(said, new RegExp(`^ +${ROWS} rows +\\w{16} +\\S*orders$`, "m"));
     assert.match(said, /^ +3 rows +\w{16} +\S*line items"?$/m);
     assert.match(said, /^ +0 rows +0{16} +\S*none"?$/m);
@@ -70,7 +70,7 @@ export function everyday(world: () => World): void {
       "",
     );
     const session = world().ask(dialect.stays);
-    const writer = the("writer", await world().nodes());
+    const writer = requireNodeWithRole("writer", await world().nodes());
     await until(
       "a session",
       () =>
@@ -89,9 +89,9 @@ export function everyday(world: () => World): void {
     assert.equal(await world().ask("INSERT INTO orders (words) VALUES ('after')"), "");
 
     const before = idIn(said);
-    await must(writer, `beside ${before}`);
+    await runBackupCommand(writer, `beside ${before}`);
     assert.equal(await world().ask("SELECT id FROM later", `app_${before}`), "7");
-    await assert.rejects(must(writer, `beside ${before}`), /there is a database app_\w+ already/);
+    await assert.rejects(runBackupCommand(writer, `beside ${before}`), /there is a database app_\w+ already/);
     assert.equal(await world().ask("SELECT COUNT(*) FROM orders"), `${ROWS + 1}`);
   });
 }

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { after, before, test } from "node:test";
-import { must, the } from "../../../operations/backup/nodes";
+import { runBackupCommand, requireNodeWithRole } from "../../../operations/backup/nodes";
 import { until } from "../../../clients/poll";
 import { DIALECTS } from "./dialects";
 import { everyday } from "./everyday";
@@ -23,9 +23,9 @@ export function whole(engine: string): void {
   });
   after(() => site.close());
 
-  const taker = async () => the("taker", await world.nodes());
-  const writer = async () => the("writer", await world.nodes());
-  const now = async (): Promise<string> => idIn(await must(await taker(), "now"));
+  const taker = async () => requireNodeWithRole("taker", await world.nodes());
+  const writer = async () => requireNodeWithRole("writer", await world.nodes());
+  const now = async (): Promise<string> => idIn(await runBackupCommand(await taker(), "now"));
   const ids = async (): Promise<string[]> => (await world.snapshots()).map(({ id }) => id);
 
   everyday(() => world);
@@ -35,10 +35,10 @@ export function whole(engine: string): void {
   test("known-bad: a dump that comes back with other rows, and one that ends early", async () => {
     const other = await world.forge(`${dialect.treacherous}\n${WHOLE}`, "other");
     await assert.rejects(
-      must(await taker(), `check ${other}`),
+      runBackupCommand(await taker(), `check ${other}`),
       /other rows than it has[^]*in the backup 1 [^]*restored +0 /,
     );
-    await assert.rejects(must(await writer(), `beside ${other}`), /other rows than it has/);
+    await assert.rejects(runBackupCommand(await writer(), `beside ${other}`), /other rows than it has/);
     assert.match(await world.ask("SELECT 1", `app_${other}`), /Unknown database|does not exist/);
     await assert.rejects(
       world.restore(await world.forge(dialect.treacherous, "other")),
@@ -64,26 +64,27 @@ export function whole(engine: string): void {
     const said = await world.restore(bad).then(String, String);
     assert.match(said, /does not load: .*NONSENSE[^]*applications stay locked out/);
     assert.match(await world.ask("SELECT 1"), dialect.shut);
-    assert.match(await must(await taker(), "look"), /^shut app$/m);
+    assert.match(await runBackupCommand(await taker(), "look"), /^shut app$/m);
     await assert.rejects(now(), /a restore has not come to its end/);
     // As a second operator's verb does, which began before the first one's and has touched nothing.
     await assert.rejects(
-      must(the("writer", await world.nodes()), "resume"),
+      runBackupCommand(requireNodeWithRole("writer", await world.nodes()), "resume"),
       /another restore has left database app half/,
     );
     assertDone(await world.push());
     assert.match(await world.ask("SELECT 1"), dialect.shut);
     await world.restore(idIn(said));
-    for (const verb of ["shut", "resume"]) await must(the("writer", await world.nodes()), verb);
+    for (const verb of ["shut", "resume"])
+      await runBackupCommand(requireNodeWithRole("writer", await world.nodes()), verb);
     assert.equal(await world.ask(dialect.everything), everything);
   });
 
   test("a table that is not replicated is told of", async () => {
     // Galera's other nodes refuse the table, so it is created on the node that takes the backup.
-    const node = engine === "galera" ? await taker() : the("writer", await world.nodes());
+    const node = engine === "galera" ? await taker() : requireNodeWithRole("writer", await world.nodes());
     assertDone(await world.machine(node).run(dialect.operator, dialect.local));
-    assert.match(await must(await taker(), "now"), /WARNING: .*: local$/);
-    assert.match(await must(await taker(), "look"), /^omits local$/m);
+    assert.match(await runBackupCommand(await taker(), "now"), /WARNING: .*: local$/);
+    assert.match(await runBackupCommand(await taker(), "look"), /^omits local$/m);
     assert.equal(await world.ask("DROP TABLE IF EXISTS local"), "");
   });
 
@@ -109,14 +110,14 @@ export function whole(engine: string): void {
         await standby.output("pkill -CONT -x pg_dump");
       }
       assert.match((await taking).stderr, /the next tries read from the writer/);
-      await must(node, `check ${await now()}`);
+      await runBackupCommand(node, `check ${await now()}`);
     });
 
   test("a repository that is gone is told of, and no timer makes another", async () => {
     await world.keeper.output(`mv ${REPOSITORY} ${REPOSITORY}-aside`);
     try {
       assert.match(await world.tick(), /can't go to .*unable to open config file/);
-      assert.match(await must(await writer(), "look"), /^trouble /m);
+      assert.match(await runBackupCommand(await writer(), "look"), /^trouble /m);
     } finally {
       await world.keeper.output(`mv -T ${REPOSITORY}-aside ${REPOSITORY}`);
     }
@@ -182,7 +183,10 @@ export function whole(engine: string): void {
     const node = await taker();
     await world.keeper.output("systemctl stop ssh");
     assert.match(await world.tick(), /can't go to .*Connection refused/);
-    assert.match(await must(node, "look"), /^failed .*Connection refused[^]*^trouble .*Connection refused/m);
+    assert.match(
+      await runBackupCommand(node, "look"),
+      /^failed .*Connection refused[^]*^trouble .*Connection refused/m,
+    );
     await world.keeper.output("systemctl start ssh");
     const away = world.machine(node);
     await away.output("systemctl stop mariadb patroni 2>/dev/null || :");
@@ -211,12 +215,12 @@ export function whole(engine: string): void {
     await world.wants({ appendOnly: true }, `${PASSWORD}, but a fourth`);
     assertDone(await world.push());
     const check = `check ${await now()}`;
-    assert.match(await must(await taker(), check), /lets these servers delete nothing/);
+    assert.match(await runBackupCommand(await taker(), check), /lets these servers delete nothing/);
     await now();
     await rclone("");
-    await assert.rejects(must(await taker(), check), /lets these servers delete backups/);
+    await assert.rejects(runBackupCommand(await taker(), check), /lets these servers delete backups/);
     await world.allow("restrict");
-    await assert.rejects(must(await taker(), check), /runs whatever these servers ask/);
+    await assert.rejects(runBackupCommand(await taker(), check), /runs whatever these servers ask/);
   });
 
   test("all machines are lost: a cluster that is built anew keeps the backups of the old one, and gets every row", async (t) => {

@@ -1,7 +1,11 @@
 import assert from "node:assert/strict";
 import { after, before, test } from "node:test";
-import { backupAt, chainsOf, stretches } from "../../../operations/backup/pointInTime";
-import { about, must, the } from "../../../operations/backup/nodes";
+import {
+  createPointInTimeBackup,
+  listLogChains,
+  describeRecoveryWindows,
+} from "../../../operations/backup/pointInTime";
+import { scopeToDatabase, runBackupCommand, requireNodeWithRole } from "../../../operations/backup/nodes";
 import { until } from "../../../clients/poll";
 import { lostWrites } from "../../monitors/writes";
 import { faultsOf } from "../harness/database-faults";
@@ -33,15 +37,15 @@ export function moments(engine: string): void {
   });
   after(() => site.close());
 
-  const chains = async () => chainsOf(await world.nodes());
-  const taker = async () => the("taker", await world.nodes());
+  const chains = async () => listLogChains(await world.nodes());
+  const taker = async () => requireNodeWithRole("taker", await world.nodes());
   const at = async (second: number, database = "app", say: (text: string) => void = () => undefined) =>
-    backupAt(about(database, await world.nodes()), second, undefined, say);
+    createPointInTimeBackup(scopeToDatabase(database, await world.nodes()), second, undefined, say);
   const post = async (id: number) =>
     assert.equal(await world.askAs("author", "blog", `INSERT INTO posts VALUES (${id})`), "");
   async function postsAt(second: number): Promise<string> {
     const id = await at(second, "blog");
-    await must(the("writer", about("blog", await world.nodes())), `beside ${id}`);
+    await runBackupCommand(requireNodeWithRole("writer", scopeToDatabase("blog", await world.nodes())), `beside ${id}`);
     return (await world.askAs("author", `blog_${id}`, "SELECT id FROM posts ORDER BY 1")).replaceAll("\n", " ");
   }
   const { common, lostBy } = faultsOf(() => world.cluster, "");
@@ -55,7 +59,7 @@ export function moments(engine: string): void {
     });
     assert.equal(lost, 0);
     assert.equal((await chains()).length, 1);
-    assert.match(await must(await taker(), "look"), /^log \d{10}$/m);
+    assert.match(await runBackupCommand(await taker(), "look"), /^log \d{10}$/m);
   });
 
   test("the second before a mistake comes back row by row, though no timer has sent it yet", async (t) => {
@@ -100,7 +104,7 @@ export function moments(engine: string): void {
     await assert.rejects(at(from - 1), /No log covers .*\nany time from/);
     const second = await moment();
     await world.keeper.output("touch /run/before");
-    await must(await taker(), "send");
+    await runBackupCommand(await taker(), "send");
     const flip = (packs: string) =>
       world.keeper.output(
         `perl -e 'for (@ARGV) { open F, "+<", $_; seek F, 30, 0; read F, $b, 1; seek F, 30, 0; print F $b ^ "\\1" }' ${packs}`,
@@ -124,9 +128,9 @@ export function moments(engine: string): void {
     const ids = [await forge(3.1), await forge(2.9), await world.forge("x", data, daysAgo(4))];
     const node = await taker();
     await world.machine(node).output(`awk '{ $3 -= 86400; print }' ${CHAIN} >/run/chain && cp /run/chain ${CHAIN}`);
-    await must(node, "now");
+    await runBackupCommand(node, "now");
     const all = await chains();
-    assert.deepEqual([all.length, stretches(all).length], [2, 1]);
+    assert.deepEqual([all.length, describeRecoveryWindows(all).length], [2, 1]);
     const { stdout } = await world.restic("snapshots");
     assert.deepEqual(
       ids.map((id) => stdout.includes(id)),
@@ -139,7 +143,7 @@ export function moments(engine: string): void {
     const missed = await moment();
     await world.machine(await taker()).output(LOSES[engine]!);
     assert.equal(await world.tick(), "");
-    assert.equal(stretches(await chains()).length, 2);
+    assert.equal(describeRecoveryWindows(await chains()).length, 2);
     await assert.rejects(at(missed), /No log covers/);
   });
 
@@ -180,7 +184,7 @@ awk '{ $3 -= 86400; print }' chain >/run/chain && cp /run/chain chain && printf 
     await world.serves();
     await assert.rejects(at(good.second), /add --from/);
     const { data } = (await world.snapshots()).find(({ why }) => why === "moment")!;
-    await world.restore(await backupAt(await world.nodes(), good.second, data, () => undefined));
+    await world.restore(await createPointInTimeBackup(await world.nodes(), good.second, data, () => undefined));
     assert.equal(await world.ask(world.dialect.everything), good.everything);
   });
 

@@ -1,10 +1,16 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { snapshotsOf } from "../../../operations/backup/list";
-import { must, type Node, type Nodes, nodesOf, the } from "../../../operations/backup/nodes";
-import { isShut, reopen, restore } from "../../../operations/backup/restore";
+import { listBackups } from "../../../operations/backup/list";
+import {
+  runBackupCommand,
+  type BackupNode,
+  type BackupNodes,
+  queryBackupNodes,
+  requireNodeWithRole,
+} from "../../../operations/backup/nodes";
+import { areApplicationsLockedOut, readmitApplications, restoreFromBackup } from "../../../operations/backup/restore";
 import { until } from "../../../clients/poll";
-import { BACKUP_FACTS } from "../../../core/tiers/backup/files";
+import { BACKUP_SETTINGS_FILE } from "../../../core/tiers/backup/files";
 import { storeOf } from "../../../core/tiers/store/stores";
 import { assertDone, assertRefused } from "../harness/databases";
 import { ALL, type StoreServers } from "../harness/stores";
@@ -33,26 +39,32 @@ export function isBackedUp(
   const kept = new Kept();
   let id: string, whole: string;
   const onAll = (script: string) => Promise.all(store().servers.map((each) => each.output(script)));
-  const machine = ({ name }: Pick<Node, "name">) => store().servers.find((each) => each.name === name)!;
+  const machine = ({ name }: Pick<BackupNode, "name">) => store().servers.find((each) => each.name === name)!;
   const tick = async () =>
     (
       await onAll("systemctl start ha-cluster-backup.service 2>/dev/null || cat /var/lib/ha-cluster/backup/failed")
     ).join("");
   const served = () => store().writer().then(everything);
 
-  function nodes(servers = store().servers): Promise<Nodes> {
+  function nodes(servers = store().servers): Promise<BackupNodes> {
     const text = `ENGINE=${store().name}\n`;
-    const files = [{ path: BACKUP_FACTS, mode: "0644", owner: "root:root", text, part: "config" as const }];
+    const files = [{ path: BACKUP_SETTINGS_FILE, mode: "0644", owner: "root:root", text, part: "config" as const }];
     const all = servers.map(({ name }) => ({ name, role: "store" as const, files }));
-    const find = () => nodesOf({ run: (name, script) => machine({ name }).run(script) }, all, store().name);
-    const hasBoth = ({ answered }: Nodes) => answered.filter(({ is }) => /writer|taker/.test(is.join())).length === 2;
+    const find = () => queryBackupNodes({ run: (name, script) => machine({ name }).run(script) }, all, store().name);
+    const hasBoth = ({ answered }: BackupNodes) =>
+      answered.filter(({ is }) => /writer|taker/.test(is.join())).length === 2;
     return until("a writer, and another that has the turn", find, hasBoth, { seconds: 180 });
   }
 
   async function restored(from: string, { untried = true, discard = true, servers = store().servers } = {}) {
     const said: string[] = [];
     const say = (text: string) => said.push(text);
-    await restore(await nodes(servers), from, { untried, discard, say, signal: new AbortController().signal });
+    await restoreFromBackup(await nodes(servers), from, {
+      untried,
+      discard,
+      say,
+      signal: new AbortController().signal,
+    });
     return said.join("\n");
   }
 
@@ -87,16 +99,16 @@ export function isBackedUp(
 
   test("of three timers one takes a backup; then none is due", async () => {
     const found = await nodes();
-    assert.match(await must(the("writer", found), "look"), /^newest 0$/m);
+    assert.match(await runBackupCommand(requireNodeWithRole("writer", found), "look"), /^newest 0$/m);
     for (let round = 0; round < 2; round++) assert.equal(await tick(), "");
-    const [taken, ...others] = await snapshotsOf(found);
+    const [taken, ...others] = await listBackups(found);
     assert.deepEqual([taken?.engine, others], [store().name, []]);
     id = taken!.id;
-    assert.match(await must(the("writer", found), "look"), /^newest \d{10}$/m);
+    assert.match(await runBackupCommand(requireNodeWithRole("writer", found), "look"), /^newest \d{10}$/m);
   });
 
   test("check loads it into a scratch instance, and leaves nothing", async (t) => {
-    const said = await must(the("taker", await nodes()), `check ${id}`);
+    const said = await runBackupCommand(requireNodeWithRole("taker", await nodes()), `check ${id}`);
     t.diagnostic(said);
     assert.match(said, counted);
     const left = "ls -d /var/lib/ha-cluster-s* /opt/ha-cluster/*/ 2>/dev/null; pgrep -f 'ha-cluster-[s]cratch' || :";
@@ -115,7 +127,8 @@ export function isBackedUp(
     assert.equal(await everything(), whole);
   });
 
-  test("a backup shows no secret", async () => assertTakenInSecret(machine(the("taker", await nodes()))));
+  test("a backup shows no secret", async () =>
+    assertTakenInSecret(machine(requireNodeWithRole("taker", await nodes()))));
 
   test("a restore brings everything back, and keeps what was there", async (t) => {
     await spoil();
@@ -124,14 +137,14 @@ export function isBackedUp(
     const said = await restored(id, { discard: false });
     t.diagnostic(said);
     assert.equal(await served(), whole);
-    assert.ok(!isShut(await nodes()));
+    assert.ok(!areApplicationsLockedOut(await nodes()));
     await restored(idIn(said));
     assert.equal(await served(), spoilt);
   });
 
   test("it comes beside the data, once, which stay as they are; a copy that differs is taken away", async (t) => {
     const spoilt = await served();
-    const beside = async () => must(the("writer", await nodes()), `beside ${id}`);
+    const beside = async () => runBackupCommand(requireNodeWithRole("writer", await nodes()), `beside ${id}`);
     await assert.rejects(carelessly(beside), /comes back with (an)?other /);
     assert.equal(await everything(), spoilt);
     const said = await beside();
@@ -147,7 +160,7 @@ export function isBackedUp(
       carelessly(() => restored(id)),
       /comes back with (an)?other [^]*stay locked out/,
     );
-    const writer = machine(the("writer", await nodes()));
+    const writer = machine(requireNodeWithRole("writer", await nodes()));
     writer.powerOff();
     await writer.powerOn();
     await until(
@@ -156,7 +169,7 @@ export function isBackedUp(
       ({ text }) => text === "",
       { seconds: 180 },
     );
-    const lost = store().servers.indexOf(machine(the("taker", await nodes())));
+    const lost = store().servers.indexOf(machine(requireNodeWithRole("taker", await nodes())));
     store().servers[lost]!.powerOff();
     await store().make(lost, "store-late");
     assertDone(await store().push(lost));
@@ -170,7 +183,10 @@ export function isBackedUp(
         ),
       );
     assert.deepEqual(await letIn(), [false, false, false]);
-    await assert.rejects(must(the("taker", await nodes()), "now"), /a restore has not come to its end/);
+    await assert.rejects(
+      runBackupCommand(requireNodeWithRole("taker", await nodes()), "now"),
+      /a restore has not come to its end/,
+    );
     const { keys } = store();
     store().keys = { ...keys, backup: false };
     assertRefused(
@@ -180,7 +196,10 @@ export function isBackedUp(
       /--reopen/,
     );
     const found = await nodes();
-    await reopen({ ...found, answered: [the("writer", found), the("taker", found)] });
+    await readmitApplications({
+      ...found,
+      answered: [requireNodeWithRole("writer", found), requireNodeWithRole("taker", found)],
+    });
     assert.deepEqual((await letIn()).sort(), [false, true, true]);
     assert.equal(await tick(), "");
     assert.deepEqual(await letIn(), [true, true, true]);
@@ -197,29 +216,38 @@ export function isBackedUp(
     await onAll("systemctl stop 'ha-cluster-backup.*'");
     assert.equal(await served(), whole);
     const found = await nodes();
-    assert.notEqual(await must(the("taker", found), "data"), (await snapshotsOf(found))[0]!.data);
+    assert.notEqual(
+      await runBackupCommand(requireNodeWithRole("taker", found), "data"),
+      (await listBackups(found))[0]!.data,
+    );
   });
 
   test("old ones are removed when nobody else uses the repository", async () => {
     const found = await nodes();
     const [file] = /^\/.*/m.exec((await kept.restic(`ls ${id}`)).stdout)!;
-    const tags = `ha-cluster,why=schedule,data=${await must(the("taker", found), "data")}`;
+    const tags = `ha-cluster,why=schedule,data=${await runBackupCommand(requireNodeWithRole("taker", found), "data")}`;
     assertDone(
       await kept.restic(`backup --stdin --stdin-filename ${file} --tag ${tags} --time '${daysAgo(40)}'`, "old"),
     );
-    const [old] = await snapshotsOf(found);
+    const [old] = await listBackups(found);
     await kept.keeper.output(
       `systemd-run -q --unit other --uid acme -E "RESTIC_PASSWORD=${PASSWORD}" -p KillSignal=INT sh -c 'tail -f /dev/null | restic --no-cache -r ${REPOSITORY} backup --stdin'`,
     );
     const locks = () => kept.keeper.output(`ls ${REPOSITORY}/locks`);
     await until("its lock", locks, Boolean);
-    assert.match(await must(the("taker", found), "now"), /taken[^]*removed later/);
+    assert.match(await runBackupCommand(requireNodeWithRole("taker", found), "now"), /taken[^]*removed later/);
     await kept.keeper.output("systemctl stop other");
     await kept.restic("unlock");
     assert.equal(await tick(), "");
-    const ids = (await snapshotsOf(found)).map((each) => each.id);
+    const ids = (await listBackups(found)).map((each) => each.id);
     assert.deepEqual([ids.includes(old!.id), ids.includes(id)], [false, true]);
   });
 
-  return { kept, nodes, restored, machine, now: async () => must(the("taker", await nodes()), "now") };
+  return {
+    kept,
+    nodes,
+    restored,
+    machine,
+    now: async () => runBackupCommand(requireNodeWithRole("taker", await nodes()), "now"),
+  };
 }

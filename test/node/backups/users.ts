@@ -1,9 +1,9 @@
 import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { after, before, test } from "node:test";
-import { newestOfEach } from "../../../operations/backup/list";
-import { about, must, the } from "../../../operations/backup/nodes";
-import { visitor } from "../../../core/scripts/readNodeFiles";
+import { selectLatestBackups } from "../../../operations/backup/list";
+import { scopeToDatabase, runBackupCommand, requireNodeWithRole } from "../../../operations/backup/nodes";
+import { onDemandScriptPath } from "../../../core/scripts/readNodeFiles";
 import { until } from "../../../clients/poll";
 import { engineOf } from "../../../core/tiers/database/engines";
 import { assertDone } from "../harness/databases";
@@ -39,11 +39,11 @@ export function users(engine: string): void {
   const table = (name: string): string => `CREATE TABLE ${name} (id INT PRIMARY KEY); INSERT INTO ${name} VALUES (1);`;
   const writer = async () => world.cluster.servers[await world.cluster.writer()]!;
   const newest = async (name: string) =>
-    newestOfEach(await world.snapshots()).find(({ database }) => database === name)!.id;
+    selectLatestBackups(await world.snapshots()).find(({ database }) => database === name)!.id;
   async function astray(): Promise<string | undefined> {
-    const said = await world.cluster.servers[1]!.output(readFileSync(visitor(engine, "look.sh"), "utf8"));
+    const said = await world.cluster.servers[1]!.output(readFileSync(onDemandScriptPath(engine, "look.sh"), "utf8"));
     const pairs = said.split("\n").map((line) => /^(\S*) ?(.*)$/.exec(line)!.slice(1) as [string, string]);
-    return engineOf({ engine }).read(new Map(pairs))!.astray[0]?.found;
+    return engineOf({ engine }).parseStatus(new Map(pairs))!.astray[0]?.found;
   }
   /** @returns when it is connected */
   async function session(user: string, database: string): Promise<{ ended: Promise<string> }> {
@@ -111,24 +111,27 @@ export function users(engine: string): void {
     assert.equal(await world.askAs("reports", "order", "SELECT * FROM v; SELECT * FROM since"), "1\n1");
     assert.equal(await world.askAs("user", "a_p", "SELECT * FROM t"), "");
     const id = await newest("a_p");
-    await must(the("writer", about("a_p", await world.nodes())), `beside ${id}`);
+    await runBackupCommand(requireNodeWithRole("writer", scopeToDatabase("a_p", await world.nodes())), `beside ${id}`);
     assert.equal(await astray(), undefined);
     assert.equal(await world.askAs("user", `a_p_${id}`, "SELECT * FROM v"), "1");
   });
 
   test("one that a restore has left shut stays so through a push, and keeps no other from its applications or its backup", async () => {
-    const nodes = about("a_p", await world.nodes());
-    await must(the("writer", nodes), "shut");
+    const nodes = scopeToDatabase("a_p", await world.nodes());
+    await runBackupCommand(requireNodeWithRole("writer", nodes), "shut");
     assertDone(await world.push([1]));
     assert.match(await world.askAs("user", "a_p", "SELECT 1"), world.dialect.shut);
     assert.equal(await world.ask("SELECT 1"), "1");
-    assert.ok(the("writer", about("a_p", await world.nodes())).is.includes("shut"));
-    assert.match(await must(the("taker", nodes), "look"), /^shut a_p$[^]*^newest-order \d{10}$/m);
+    assert.ok(requireNodeWithRole("writer", scopeToDatabase("a_p", await world.nodes())).is.includes("shut"));
+    assert.match(
+      await runBackupCommand(requireNodeWithRole("taker", nodes), "look"),
+      /^shut a_p$[^]*^newest-order \d{10}$/m,
+    );
     await assert.rejects(
-      must(the("taker", nodes), "now"),
+      runBackupCommand(requireNodeWithRole("taker", nodes), "now"),
       /SQL of app\n.*SQL of order\nno backup was taken of a_p: a restore/,
     );
-    await must(the("writer", nodes), "open");
+    await runBackupCommand(requireNodeWithRole("writer", nodes), "open");
     assert.equal(await world.askAs("user", "a_p", "SELECT 1"), "1");
   });
 
@@ -140,8 +143,11 @@ export function users(engine: string): void {
       assert.equal(await world.askAs("user", "a_p", trap), "");
       const unwary = await (await writer()).run(`${world.dialect.operator} a_p`, "SELECT 1::oid = to_regrole('app')");
       assert.match(unwary.text, /as postgres/);
-      await must(the("taker", await world.nodes()), "now");
-      assert.doesNotMatch(await must(the("writer", about("a_p", await world.nodes())), "open"), /WARNING/);
+      await runBackupCommand(requireNodeWithRole("taker", await world.nodes()), "now");
+      assert.doesNotMatch(
+        await runBackupCommand(requireNodeWithRole("writer", scopeToDatabase("a_p", await world.nodes())), "open"),
+        /WARNING/,
+      );
     });
   else
     test("a restore is refused while an account that was made by hand may write", async () => {

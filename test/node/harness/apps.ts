@@ -1,6 +1,6 @@
-import { plan, type PlannedAppServer } from "../../../core/plan/plan";
+import { createPlan, type PlannedAppServer } from "../../../core/plan/plan";
 import type { ConfigFile } from "../../../core/base/file";
-import { bundle } from "../../../core/render/bundle";
+import { bundleFiles } from "../../../core/render/bundle";
 import { appServerFiles, appServerSecretFiles } from "../../../core/render/files";
 import { dualStack, specOf } from "../../support/specs";
 import { readNodeFiles } from "../../../core/scripts/readNodeFiles";
@@ -11,7 +11,7 @@ import type { Site } from "./site";
 const spec = specOf(dualStack({ internal: { cidr: "198.51.100.0/24", vip: "198.51.100.200" } }));
 // The tests' network is smaller than a stack file may have.
 spec.internal = { ...spec.internal, cidr: "198.51.100.192/26", builtAs: "198.51.100.192/26" };
-const planned = plan(spec);
+const planned = createPlan(spec);
 
 export type App = PlannedAppServer;
 
@@ -23,7 +23,7 @@ export const STRANGER = "198.51.100.240";
 
 /** What the program pushes, as the release before knew it: without what gives and takes releases. */
 export function filesBefore(node: App): string {
-  return bundle(appFiles(node).filter(({ path }) => !/neighbours$|app-(release|agent)/.test(path)));
+  return bundleFiles(appFiles(node).filter(({ path }) => !/neighbours$|app-(release|agent)/.test(path)));
 }
 
 export function appFiles(node: App): ConfigFile[] {
@@ -38,11 +38,11 @@ export async function bootApp(site: Site, name: string, { internal, runtime }: A
   return machine;
 }
 
-export async function pushApp(machine: Machine, node: App, files = bundle(appFiles(node))): Promise<Result> {
+export async function pushApp(machine: Machine, node: App, files = bundleFiles(appFiles(node))): Promise<Result> {
   const secrets = await machine.push(
     "app-server",
     "secrets",
-    bundle(appServerSecretFiles({ password: "a password of the tests" })),
+    bundleFiles(appServerSecretFiles({ password: "a password of the tests" })),
   );
   return secrets.code === 0 ? machine.push("app-server", "files", files) : secrets;
 }

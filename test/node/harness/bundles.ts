@@ -2,13 +2,13 @@ import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { readNodeFiles } from "../../../core/scripts/readNodeFiles";
 import type { Role } from "../../../core/plan/servers";
-import { type Scripts, scriptsOf } from "../../../core/render/scripts";
+import { type Scripts, selectScripts } from "../../../core/render/scripts";
 
 const FIXTURES = join(__dirname, "../fixtures");
 
 /** What a machine of that role has in /opt/ha-cluster, by name. */
 export function readScripts(role: Role, tier?: string): Scripts {
-  return scriptsOf(readNodeFiles(), role, tier);
+  return selectScripts(readNodeFiles(), role, tier);
 }
 
 /** A fixture is a bundle with names like @ADDRESS@ in it; every name must have a value, and every value be used. */

@@ -1,5 +1,5 @@
 import { type Ip, parseIp } from "../../../core/config/ip";
-import type { Heard } from "../../../core/diff/adverts";
+import type { AdvertSettings } from "../../../core/diff/adverts";
 import type { Client } from "./load-balancers";
 import { type Result, run } from "./shell";
 
@@ -16,7 +16,10 @@ export interface Forged {
 const PROTOCOL = { icmp: 1, tcp: 6, icmp6: 58, vrrp: 112 };
 
 /** Ethernet frame with a VRRPv3 advert (RFC 5798 section 5) of the highest priority that a server may have. */
-export function advert({ routerId, addresses }: Pick<Heard, "routerId" | "addresses">, forged: Forged): Buffer {
+export function advert(
+  { routerId, addresses }: Pick<AdvertSettings, "routerId" | "addresses">,
+  forged: Forged,
+): Buffer {
   const head = Buffer.from([0x31, routerId, 254, addresses.length, 0, 30, 0, 0]);
   return frame(forged, PROTOCOL.vrrp, Buffer.concat([head, ...addresses.map(bytes)]), 6);
 }

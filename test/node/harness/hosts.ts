@@ -1,9 +1,9 @@
-import { holds, SHOW_ADDRESSES } from "../../../clients/vipHolders";
+import { holdsVip, SHOW_ADDRESSES } from "../../../clients/vipHolders";
 import { RELEASE } from "./image";
 import { until } from "../../../clients/poll";
-import { type Plan, plan, type PlannedLoadBalancer } from "../../../core/plan/plan";
-import { bundle } from "../../../core/render/bundle";
-import { renderAdoption } from "../../../core/render/existing";
+import { type Plan, createPlan, type PlannedLoadBalancer } from "../../../core/plan/plan";
+import { bundleFiles } from "../../../core/render/bundle";
+import { renderTakeoverSettings } from "../../../core/render/existing";
 import { loadBalancerFiles, loadBalancerSecretFiles } from "../../../core/render/files";
 import { dualStack, type Raw, specOf } from "../../support/specs";
 import { assertDone } from "./load-balancers";
@@ -32,7 +32,7 @@ export function hostsPlan(ipv6: boolean, changes: Raw = {}): Plan {
   };
   const made = dualStack();
   delete made.database;
-  return plan(
+  return createPlan(
     specOf({
       ...made,
       machines,
@@ -81,7 +81,7 @@ export class Hosts {
   }
 
   /** One host, as components/push.ts does it. */
-  async push(planned: Plan, node: PlannedLoadBalancer, facts = renderAdoption(planned, node)): Promise<string> {
+  async push(planned: Plan, node: PlannedLoadBalancer, facts = renderTakeoverSettings(planned, node)): Promise<string> {
     const machine = this.get(node);
     const adopted = await machine.run("/opt/ha-cluster/adopt.sh", facts);
     if (adopted.code !== 0) throw new Error(adopted.text);
@@ -90,7 +90,7 @@ export class Hosts {
       ["secrets", loadBalancerSecretFiles(planned, PASSWORD, {})],
       ["files", loadBalancerFiles(planned, node)],
     ] as const) {
-      const result = await machine.push("load-balancer", what, bundle(files));
+      const result = await machine.push("load-balancer", what, bundleFiles(files));
       assertDone(result);
       text += result.text;
     }
@@ -112,6 +112,6 @@ export class Hosts {
     const shown = await Promise.all(
       this.all.map(async (each) => [each.name, (await each.run(SHOW_ADDRESSES)).stdout] as const),
     );
-    return shown.filter(([, text]) => holds(text.split("\n"), address)).map(([name]) => name);
+    return shown.filter(([, text]) => holdsVip(text.split("\n"), address)).map(([name]) => name);
   }
 }

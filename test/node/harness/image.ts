@@ -1,8 +1,8 @@
 import { existsSync, readdirSync, statSync } from "node:fs";
 import { join } from "node:path";
 import { readNodeFiles } from "../../../core/scripts/readNodeFiles";
-import { run } from "../../../clients/exec";
-import { LAB } from "../../../clients/lab/lab";
+import { execOrThrow } from "../../../clients/exec";
+import { LAB_SCRIPT } from "../../../clients/lab/lab";
 import { RUNTIMES } from "../../../core/tiers/app/runtimes";
 
 const FIRST = "debian-12";
@@ -39,14 +39,14 @@ export function findImage(release = FIRST): string {
 
 /** Unless it is there. */
 export async function buildImage(release: string): Promise<void> {
-  await run(LAB, ["image", release], { timeout: 1_200_000 });
+  await execOrThrow(LAB_SCRIPT, ["image", release], { timeout: 1_200_000 });
 }
 
 /** Root of a fresh host of {@link RELEASE}, whose archive has what load balancers and applications ask for. Minutes, the first time. */
 export async function bareImage(): Promise<string> {
   const { scripts } = readNodeFiles();
   const asking = Object.keys(RUNTIMES).map((name) => `${scripts[`runtime-${name}.sh`]!}\n${name}_packages\n`);
-  const packages = await run("sh", ["-c", `app_driver() { echo "$1"; }\n${asking.join("")}`]);
+  const packages = await execOrThrow("sh", ["-c", `app_driver() { echo "$1"; }\n${asking.join("")}`]);
   const words = [
     RELEASE === FIRST ? "bookworm" : "trixie",
     "apache2",
@@ -54,5 +54,5 @@ export async function bareImage(): Promise<string> {
     "keepalived",
     ...packages.trim().split("\n"),
   ];
-  return (await run(join(__dirname, "bare.sh"), words, { timeout: 1_200_000 })).trim();
+  return (await execOrThrow(join(__dirname, "bare.sh"), words, { timeout: 1_200_000 })).trim();
 }

@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
-import { holds, SHOW_ADDRESSES } from "../../../clients/vipHolders";
-import { type Relay, relayEnd } from "../../../core/plan/relay";
+import { holdsVip, SHOW_ADDRESSES } from "../../../clients/vipHolders";
+import { type Relay, deriveRelayEndpoint } from "../../../core/plan/relay";
 import { file } from "../../../core/base/file";
-import { bundle } from "../../../core/render/bundle";
+import { bundleFiles } from "../../../core/render/bundle";
 import { RECOVER_SERVICE } from "../../../core/render/recoverService";
 import { relayFiles } from "../../../core/render/relay";
 import { edit, fixture } from "./bundles";
@@ -34,8 +34,8 @@ function withRelay(self: string, peer: string, values: Record<string, string>): 
     .split("\n")
     .map((line) => ({ address: line.split(" ")[0]!, port: Number(line.split(" ")[1]) }));
   const relay: Relay = {
-    self: relayEnd(`198.51.100.${self}`),
-    peers: [relayEnd(`198.51.100.${peer}`)],
+    self: deriveRelayEndpoint(`198.51.100.${self}`),
+    peers: [deriveRelayEndpoint(`198.51.100.${peer}`)],
     externalInterface: "eth0",
     internalInterface: "eth1",
     services: {
@@ -46,7 +46,7 @@ function withRelay(self: string, peer: string, values: Record<string, string>): 
   return edit(
     text,
     "==> end\n",
-    bundle([...relayFiles(relay), file("/etc/systemd/system/ha-cluster-recover.service", RECOVER_SERVICE)]),
+    bundleFiles([...relayFiles(relay), file("/etc/systemd/system/ha-cluster-recover.service", RECOVER_SERVICE)]),
   );
 }
 
@@ -89,7 +89,7 @@ export async function certificate(machine: Machine, name: string): Promise<strin
 /** Those that the machine holds. */
 export async function vips(machine: Machine, of: readonly string[] = VIPS): Promise<string[]> {
   const addresses = (await machine.output(SHOW_ADDRESSES)).split("\n");
-  return of.filter((vip) => holds(addresses, vip));
+  return of.filter((vip) => holdsVip(addresses, vip));
 }
 
 export async function untilMaster(machine: Machine, all: readonly string[] = VIPS): Promise<void> {

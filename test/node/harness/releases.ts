@@ -1,5 +1,5 @@
 import { readFileSync } from "node:fs";
-import { bundle } from "../../../core/render/bundle";
+import { bundleFiles } from "../../../core/render/bundle";
 import type { Release } from "../../../core/tiers/app/release";
 import { type App, appFiles, pushApp } from "./apps";
 import { assertDone } from "./databases";
@@ -25,7 +25,7 @@ export async function bring(machine: Machine, { path, archive }: Release, kib = 
 }
 
 export const push = (machine: Machine, node: App, { path }: Release, port = node.port): Promise<Result> =>
-  pushApp(machine, node, bundle(appFiles({ ...node, port, release: path })));
+  pushApp(machine, node, bundleFiles(appFiles({ ...node, port, release: path })));
 
 export const ask = (machine: Machine, { internal, port }: App, path = "/healthz"): Promise<string> =>
   machine.output(`/opt/ha-cluster/ask.sh http ${internal} ${port} ${path} 10`);

@@ -1,23 +1,28 @@
 import { readFileSync } from "node:fs";
-import { visitor } from "../../../core/scripts/readNodeFiles";
-import type { NodeState } from "../../../core/tiers/database/engine";
+import { onDemandScriptPath } from "../../../core/scripts/readNodeFiles";
+import type { DatabaseNodeStatus } from "../../../core/tiers/database/engine";
 import { SSH_FAILED } from "../../../clients/ssh/fleet";
 import { SHOW_BACKENDS, showStickyWriter } from "../../../clients/haproxyStats";
 import { until } from "../../../clients/poll";
 import {
-  plan,
+  createPlan,
   type Plan,
   type InternalServer,
-  internalServersOf,
+  listInternalServers,
   type PlannedLoadBalancer,
 } from "../../../core/plan/plan";
 import { recoverDatabase } from "../../../operations/recover/database";
-import { bundle } from "../../../core/render/bundle";
+import { bundleFiles } from "../../../core/render/bundle";
 import { databaseTlsFiles } from "../../../core/render/databaseTls";
 import { DerivedSecrets } from "../../../core/secrets/derive";
-import { databaseSecretFiles, filesOf } from "../../../core/render/files";
+import { databaseSecretFiles, renderServerFiles } from "../../../core/render/files";
 import type { BackupSecrets } from "../../../core/tiers/backup/backup";
-import { accountOf, databaseBackendOf, engineOf, READERS_BACKEND } from "../../../core/tiers/database/engines";
+import {
+  databaseCredentialsOf,
+  databaseBackendOf,
+  engineOf,
+  READERS_BACKEND,
+} from "../../../core/tiers/database/engines";
 import { SAMPLES } from "../../support/samples";
 import type { Raw } from "../../support/specs";
 import { assertDone } from "./databases";
@@ -51,7 +56,7 @@ export class RenderedDatabases {
     public keys: object = {},
     public rest: Raw = {},
   ) {
-    this.nodes = internalServersOf(this.plan).slice(0, 3);
+    this.nodes = listInternalServers(this.plan).slice(0, 3);
   }
 
   async found(places = [0, 1, 2]): Promise<this> {
@@ -63,13 +68,13 @@ export class RenderedDatabases {
   async foundAnew(places = [0, 1, 2]): Promise<this> {
     for (const machine of this.servers) machine.powerOff();
     await Promise.all(places.map((at) => this.make(at)));
-    await this.servers[0]!.output(`/opt/ha-cluster/${engineOf(this).founding}`);
+    await this.servers[0]!.output(`/opt/ha-cluster/${engineOf(this).bootstrapScript}`);
     for (const at of places) assertDone(await this.push(at));
     return this;
   }
 
   get plan(): Plan {
-    return plan(renderedSpec({ database: { engine: this.engine, ...this.keys }, ...this.rest }));
+    return createPlan(renderedSpec({ database: { engine: this.engine, ...this.keys }, ...this.rest }));
   }
 
   /** The load balancer, of the datacenter that never leaves. */
@@ -94,8 +99,8 @@ export class RenderedDatabases {
 
   push(at: number, edit = (text: string): string => text): Promise<Result> {
     const planned = this.plan;
-    const node = internalServersOf(planned).find(({ id }) => id === this.nodes[at]!.id)!;
-    return this.servers[at]!.push(node.role, "files", edit(bundle(filesOf(planned, node, SAMPLES))));
+    const node = listInternalServers(planned).find(({ id }) => id === this.nodes[at]!.id)!;
+    return this.servers[at]!.push(node.role, "files", edit(bundleFiles(renderServerFiles(planned, node, SAMPLES))));
   }
 
   pushSecrets(at: number): Promise<Result> {
@@ -104,28 +109,32 @@ export class RenderedDatabases {
     return this.servers[at]!.push(
       role,
       "secrets",
-      bundle([...files, ...databaseTlsFiles(this.plan, role, this.derived)]),
+      bundleFiles([...files, ...databaseTlsFiles(this.plan, role, this.derived)]),
     );
   }
 
   /** A script of `visitors/`, after these lines. */
   visit(at: number, name: string, before = ""): Promise<Result> {
-    return this.servers[at]!.run("sh -s -- app", before + readFileSync(visitor(this.engine, name), "utf8"));
+    return this.servers[at]!.run("sh -s -- app", before + readFileSync(onDemandScriptPath(this.engine, name), "utf8"));
   }
 
   /** As `verify` reads it. */
-  async state(at: number): Promise<NodeState> {
+  async state(at: number): Promise<DatabaseNodeStatus> {
     const lines = assertDone(await this.visit(at, "look.sh")).stdout.matchAll(/^(\S+) ?(.*)$/gm);
-    return engineOf(this).read(new Map([...lines].map(([, key, value]) => [key!, value!])))!;
+    return engineOf(this).parseStatus(new Map([...lines].map(([, key, value]) => [key!, value!])))!;
   }
 
   /** `npm run recover -- database`, with a cloud that says of these that they are gone. */
   recover(...gone: number[]): Promise<string> {
     const planned = this.plan;
-    const there = this.nodes.filter((node) => internalServersOf(planned).some(({ id }) => id === node.id));
+    const there = this.nodes.filter((node) => listInternalServers(planned).some(({ id }) => id === node.id));
     const machines = there.map((node, at) => ({
       ...{ id: node.id, name: node.hostname, role: node.role, server: { id: `${at}`, urn: "" } },
-      files: filesOf(planned, node, SAMPLES).map((file) => ({ ...file, owner: "root:root", part: "config" as const })),
+      files: renderServerFiles(planned, node, SAMPLES).map((file) => ({
+        ...file,
+        owner: "root:root",
+        part: "config" as const,
+      })),
     }));
     const run = async (name: string, command: string) => {
       const at = this.nodes.findIndex(({ hostname }) => hostname === name);
@@ -141,7 +150,7 @@ export class RenderedDatabases {
   /** A shell's command with an application's variables. */
   readonly client = (script: string, password = this.password): Promise<string> => {
     const { database } = this.plan;
-    const told = `DATABASE_USER=${accountOf(database!, password).user ?? database!.user} DATABASE_PASSWORD=${password}`;
+    const told = `DATABASE_USER=${databaseCredentialsOf(database!, password).user ?? database!.user} DATABASE_PASSWORD=${password}`;
     return this.balancer.output(
       `export DATABASE_HOST=${database!.address} DATABASE_PORT=${database!.port} DATABASE_NAME=app ${told}\n${script}`,
     );

@@ -1,14 +1,14 @@
 import type { Spec } from "../../../core/config/spec";
 import { computeChange } from "../../../core/diff/change";
-import { plan, type Plan, type PlannedLoadBalancer } from "../../../core/plan/plan";
+import { createPlan, type Plan, type PlannedLoadBalancer } from "../../../core/plan/plan";
 import type { ConfigFile } from "../../../core/base/file";
-import { bundle } from "../../../core/render/bundle";
+import { bundleFiles } from "../../../core/render/bundle";
 import { loadBalancerFiles } from "../../../core/render/files";
 import { dualStack, type Raw, specOf } from "../../support/specs";
 import { stateOf } from "../../support/state";
 import { SAMPLES } from "../../support/samples";
-import { deployed } from "../../../core/diff/parseState";
-import { filesBetween } from "../../../core/diff/transitions";
+import { parseDeployedState } from "../../../core/diff/parseState";
+import { renderTransitionFiles } from "../../../core/diff/transitions";
 
 /** The first server that the rendered files name for the application; there are no others. */
 export const RENDERED_APP = "198.51.100.223";
@@ -45,21 +45,21 @@ export function renderedSpec(changes: Raw = {}): Spec {
 
 /** The files bundles of the load balancers of three datacenters, as the program renders them for a stack file. */
 export function rendered(changes: Raw = {}): Bundles {
-  const planned = plan(renderedSpec(changes));
+  const planned = createPlan(renderedSpec(changes));
   return ofEach(planned, (node) => loadBalancerFiles(planned, node));
 }
 
 /** Those for the time between the one and the other. */
 export function renderedBetween(before: Raw, now: Raw): Bundles {
-  const planned = plan(renderedSpec(now));
-  const { moves } = computeChange(planned, deployed(stateOf(plan(renderedSpec(before)))));
-  return ofEach(planned, (node) => filesBetween(planned, node, moves[node.id]!, SAMPLES));
+  const planned = createPlan(renderedSpec(now));
+  const { moves } = computeChange(planned, parseDeployedState(stateOf(createPlan(renderedSpec(before)))));
+  return ofEach(planned, (node) => renderTransitionFiles(planned, node, moves[node.id]!, SAMPLES));
 }
 
 type Bundles = [lb1: string, lb2: string, lb3: string];
 
 function ofEach({ loadBalancers }: Plan, files: (node: PlannedLoadBalancer) => ConfigFile[]): Bundles {
   const nodes = [...loadBalancers].sort((a, b) => (a.id < b.id ? -1 : 1));
-  const [lb1, lb2, lb3] = nodes.map((node) => bundle(files(node)));
+  const [lb1, lb2, lb3] = nodes.map((node) => bundleFiles(files(node)));
   return [lb1!, lb2!, lb3!];
 }

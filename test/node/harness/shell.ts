@@ -1,5 +1,5 @@
 import { spawnSync } from "node:child_process";
-import { type Result as Ended, exec, type ExecOptions } from "../../../clients/exec";
+import { type ExecResult as Ended, exec, type ExecOptions } from "../../../clients/exec";
 
 export interface Result extends Ended {
   /** Both, as an operator sees them. */

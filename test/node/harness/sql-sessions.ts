@@ -1,6 +1,6 @@
 import { randomUUID } from "node:crypto";
 import { until } from "../../../clients/poll";
-import { accountOf } from "../../../core/tiers/database/engines";
+import { databaseCredentialsOf } from "../../../core/tiers/database/engines";
 import type { Machine } from "./machine";
 import type { RenderedDatabases } from "./rendered-databases";
 import type { Site } from "./site";
@@ -15,7 +15,7 @@ export async function bootClient(site: Site, cluster: RenderedDatabases, index: 
 /** A command that runs the SQL on its standard input through the write port. It never reconnects. */
 export function sqlCommand({ plan, engine, password }: RenderedDatabases): string {
   const database = plan.database!;
-  const user = accountOf(database, password).user ?? database.user;
+  const user = databaseCredentialsOf(database, password).user ?? database.user;
   return engine === "galera"
     ? `MYSQL_PWD=${password} mariadb -N --unbuffered --skip-reconnect -h ${database.address} -u ${user} app`
     : `PGPASSWORD=${password} psql -XqtAw -v ON_ERROR_STOP=1 -h ${database.address} -U ${user} app`;

@@ -1,9 +1,9 @@
 import assert from "node:assert/strict";
 import { test, type TestContext } from "node:test";
 import { SHOW_BACKENDS } from "../../../clients/haproxyStats";
-import { writeFigures } from "../../../operations/measure/figures";
-import { readWrites } from "../../../operations/measure/record";
-import { drilledTier, writesProbe } from "../../../operations/measure/writes";
+import { computeWriteMetrics } from "../../../operations/measure/figures";
+import { parseWrites } from "../../../operations/measure/record";
+import { resolveDrilledTier, buildWriteProbe } from "../../../operations/measure/writes";
 import { until } from "../../../clients/poll";
 import { storeOf } from "../../../core/tiers/store/stores";
 import { lostWrites } from "../../monitors/writes";
@@ -91,14 +91,14 @@ export function storeFaults(store: () => StoreServers, title: string, whom: () =
   async function probed(t: TestContext): Promise<void> {
     const server = store().servers[await store().writer()]!;
     const other = others(server)[0]!;
-    const { text, args } = writesProbe(drilledTier(store().planned, store().name));
+    const { text, args } = buildWriteProbe(resolveDrilledTier(store().planned, store().name));
     const ended = other.run(`cat >/run/probe && sh /run/probe /run/probed 20 ${args.join(" ")}`, text);
-    const seen = async () => readWrites((await other.run("cat /run/probed")).stdout, 0);
+    const seen = async () => parseWrites((await other.run("cat /run/probed")).stdout, 0);
     await until("a write", seen, ({ attempts }) => attempts.some(({ ok }) => ok));
     await signal("KILL")(server);
     assertDone(await ended);
     const writes = await seen();
-    const { acknowledged, lost } = writeFigures(writes, 0);
+    const { acknowledged, lost } = computeWriteMetrics(writes, 0);
     t.diagnostic(`${String(lost)} of ${acknowledged} acknowledged writes lost; ${writes.attempts.length} were tried`);
     assert.ok(lost !== undefined && lost <= underWay && writes.attempts.at(-1)!.ok);
     await store().writer();

@@ -3,12 +3,17 @@ import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { until } from "../../../clients/poll";
 import { SHOW_BACKENDS } from "../../../clients/haproxyStats";
-import { plan, type Plan } from "../../../core/plan/plan";
-import { bundle } from "../../../core/render/bundle";
-import { filesOf } from "../../../core/render/files";
+import { createPlan, type Plan } from "../../../core/plan/plan";
+import { bundleFiles } from "../../../core/render/bundle";
+import { renderServerFiles } from "../../../core/render/files";
 import { DerivedSecrets } from "../../../core/secrets/derive";
-import { passwordsOf, renderAccepted, type StorePasswords, storeSecretFiles } from "../../../core/render/stores";
-import { storeOf, variableOf } from "../../../core/tiers/store/stores";
+import {
+  storePasswordVariables,
+  renderAcceptedPasswords,
+  type StorePasswords,
+  storeSecretFiles,
+} from "../../../core/render/stores";
+import { storeOf, storeVariableName } from "../../../core/tiers/store/stores";
 import { RISK } from "../../support/changes";
 import { SAMPLES } from "../../support/samples";
 import { assertDone } from "./databases";
@@ -46,7 +51,7 @@ export class StoreServers {
   ) {}
 
   get planned(): Plan {
-    return plan(renderedSpec({ ...this.otherKeys, stores: { [this.name]: this.keys } }));
+    return createPlan(renderedSpec({ ...this.otherKeys, stores: { [this.name]: this.keys } }));
   }
 
   async build(): Promise<this> {
@@ -76,7 +81,11 @@ export class StoreServers {
 
   push(at: number): Promise<Result> {
     const { planned } = this;
-    return this.servers[at]!.push("store", "files", bundle(filesOf(planned, planned.stores[at]!, SAMPLES)));
+    return this.servers[at]!.push(
+      "store",
+      "files",
+      bundleFiles(renderServerFiles(planned, planned.stores[at]!, SAMPLES)),
+    );
   }
 
   async pushSecrets(at: number): Promise<void> {
@@ -84,7 +93,7 @@ export class StoreServers {
       await this.servers[at]!.push(
         "store",
         "secrets",
-        bundle(storeSecretFiles(this.planned, this.planned.stores[at]!, passwords(this.version), this.backup)),
+        bundleFiles(storeSecretFiles(this.planned, this.planned.stores[at]!, passwords(this.version), this.backup)),
       ),
     );
   }
@@ -92,15 +101,17 @@ export class StoreServers {
   /** Has each server accept the passwords of these versions beside its own. */
   async accept(...versions: number[]): Promise<void> {
     for (const each of this.servers)
-      assertDone(await each.run("/opt/ha-cluster/store-passwords.sh", renderAccepted(this.name, DERIVED, versions)));
+      assertDone(
+        await each.run("/opt/ha-cluster/store-passwords.sh", renderAcceptedPasswords(this.name, DERIVED, versions)),
+      );
   }
 
   /** A shell's command with an application's variables. */
   readonly client = (script: string, version = this.version): Promise<string> => {
     const told = Object.entries({
-      [variableOf(this.name, "HOST")]: this.planned.internal.vip,
-      [variableOf(this.name, "PORT")]: storeOf(this.name).port,
-      ...passwordsOf([this.name], passwords(version)),
+      [storeVariableName(this.name, "HOST")]: this.planned.internal.vip,
+      [storeVariableName(this.name, "PORT")]: storeOf(this.name).port,
+      ...storePasswordVariables([this.name], passwords(version)),
     });
     return this.balancer.output(`export ${told.map((each) => each.join("=")).join(" ")}\n${script}`);
   };

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { localRepository } from "../../../harness/packages";
+import { localRepositoryScript } from "../../../harness/packages";
 import { lostWrites } from "../../monitors/writes";
 import { assertDone } from "./databases";
 import type { Machine } from "./machine";
@@ -21,7 +21,7 @@ export function survivesUpdates(
 ): void {
   async function inTurn(suffix: string): Promise<void> {
     for (const machine of cluster().servers) {
-      await machine.output(localRepository(packages.map((name) => ({ package: name, suffix }))));
+      await machine.output(localRepositoryScript(packages.map((name) => ({ package: name, suffix }))));
       const cursor = await machine.output("journalctl -q -n 0 --show-cursor | sed 's/.* //'");
       assert.match(assertDone(await machine.patch(role, "run", "never")).stdout, /updated[^]*serves again/);
       assert.equal(

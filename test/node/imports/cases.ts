@@ -10,11 +10,11 @@ import {
   type ImportOptions,
   reopenDatabase,
 } from "../../../operations/backup/importDump";
-import { must, the } from "../../../operations/backup/nodes";
+import { runBackupCommand, requireNodeWithRole } from "../../../operations/backup/nodes";
 import type { ScriptOptions } from "../../../clients/ssh/fleet";
 import { until } from "../../../clients/poll";
-import { internalServersOf } from "../../../core/plan/plan";
-import { filesOf } from "../../../core/render/files";
+import { listInternalServers } from "../../../core/plan/plan";
+import { renderServerFiles } from "../../../core/render/files";
 import { temporaryFolder } from "../../support/folder";
 import { SAMPLES } from "../../support/samples";
 import { idIn, World } from "../backups/backupSite";
@@ -51,7 +51,7 @@ export function importCases(engine: string): void {
 
   function findTarget(database = "app") {
     const { plan, servers } = world.cluster;
-    const files = filesOf(plan, internalServersOf(plan)[0]!, SAMPLES).map((file) => ({
+    const files = renderServerFiles(plan, listInternalServers(plan)[0]!, SAMPLES).map((file) => ({
       ...file,
       owner: "root:root",
       part: "config" as const,
@@ -119,7 +119,7 @@ export function importCases(engine: string): void {
   });
 
   test("the server runs no client command, even if it is uploaded", async () => {
-    const writer = the("writer", (await findTarget()).nodes);
+    const writer = requireNodeWithRole("writer", (await findTarget()).nodes);
     const input = Readable.from([gzipSync(smallDump("\\! touch /tmp/ran"))]);
     const { code, stderr } = await writer.ask("import try 1", { input });
     assert.equal(code, 1);
@@ -145,7 +145,7 @@ export function importCases(engine: string): void {
   });
 
   test("--reopen lets applications in after an interrupted import", async () => {
-    await must(the("writer", (await findTarget()).nodes), "shut");
+    await runBackupCommand(requireNodeWithRole("writer", (await findTarget()).nodes), "shut");
     assert.match(await world.ask("SELECT 1"), world.dialect.shut);
     await reopenDatabase(await findTarget());
     assert.equal(await world.ask("SELECT 1"), "1");

@@ -3,7 +3,7 @@ import { after, before, test } from "node:test";
 import type { Plan, PlannedLoadBalancer } from "../../../core/plan/plan";
 import { until } from "../../../clients/poll";
 import { Traffic } from "../../../operations/traffic/traffic";
-import { renderAdoption } from "../../../core/render/existing";
+import { renderTakeoverSettings } from "../../../core/render/existing";
 import { footprint, theirHaproxy, theirKeepalived } from "../../support/handwrittenConfigs";
 import { assertOnlyCut, MASTERS, movesIn } from "../../support/vipMoves";
 import { Hosts, hostsPlan, INTERNAL_VIP, NUMBERS, PASSWORD, VIP } from "../harness/hosts";
@@ -37,7 +37,7 @@ async function answers(url: string): Promise<void> {
 
 /** The last host in turn counts as one whose keepalived does not say when it has reloaded, as before 2.2. */
 function adoption(planned: Plan, node: PlannedLoadBalancer): string {
-  const facts = renderAdoption(planned, node);
+  const facts = renderTakeoverSettings(planned, node);
   return node === planned.loadBalancers.at(-1) ? facts.replace("KEEPALIVED_RELOAD=yes", "KEEPALIVED_RELOAD=no") : facts;
 }
 
@@ -81,7 +81,7 @@ after(() => site.close());
 test("a host that is not what the stack file says is left alone", async () => {
   const [node] = hostsPlan(true).loadBalancers;
   const machine = hosts.get(node!);
-  const facts = renderAdoption(hostsPlan(true), node!);
+  const facts = renderTakeoverSettings(hostsPlan(true), node!);
   const other = await machine.run("/opt/ha-cluster/adopt.sh", facts.replace(/debian-\d+/, "ubuntu-16.04"));
   assert.notEqual(other.code, 0);
   assert.match(other.stderr, /write `release: debian-1[23]`/);

@@ -1,13 +1,13 @@
 import assert from "node:assert/strict";
 import { after, before, test } from "node:test";
 import { readNodeFiles } from "../../../core/scripts/readNodeFiles";
-import { serversIn, SHOW_BACKENDS } from "../../../clients/haproxyStats";
+import { parseServerStatuses, SHOW_BACKENDS } from "../../../clients/haproxyStats";
 import { until } from "../../../clients/poll";
-import { plan } from "../../../core/plan/plan";
-import { bundle } from "../../../core/render/bundle";
+import { createPlan } from "../../../core/plan/plan";
+import { bundleFiles } from "../../../core/render/bundle";
 import { appServerFiles, loadBalancerFiles } from "../../../core/render/files";
-import { rotationOf } from "../../../operations/rotation/rotationState";
-import { AGENT, AGENT_PORT, AGENT_UNIT } from "../../../core/tiers/app/agent";
+import { parseRotationState } from "../../../operations/rotation/rotationState";
+import { AGENT_DAEMON, AGENT_PORT, AGENT_UNIT } from "../../../core/tiers/app/agent";
 import { bootApp, letServeSample, pushApp } from "../harness/apps";
 import { assertDone, certificate, secretsWith } from "../harness/load-balancers";
 import type { Machine } from "../harness/machine";
@@ -16,7 +16,7 @@ import { Site } from "../harness/site";
 
 /* That no request meets a server whose release is switched, test/load shows. */
 
-const planned = plan(renderedSpec({}));
+const planned = createPlan(renderedSpec({}));
 const [node, lb] = [planned.appServers[0]!, planned.loadBalancers[0]!];
 const files = appServerFiles(planned, node, readNodeFiles().samples);
 let site: Site, balancer: Machine, app: Machine;
@@ -29,8 +29,8 @@ const ask = (command: string) => balancer.output(`/opt/ha-cluster/ask.sh unix /r
 async function becomes(status: string): Promise<void> {
   const seen = async () =>
     [
-      ...serversIn(await balancer.output(SHOW_BACKENDS)),
-      ...rotationOf(await balancer.output("/opt/ha-cluster/rotation.sh show")).places,
+      ...parseServerStatuses(await balancer.output(SHOW_BACKENDS)),
+      ...parseRotationState(await balancer.output("/opt/ha-cluster/rotation.sh show")).places,
     ]
       .filter(({ server }) => server === node.hostname)
       .map((each) => each.status);
@@ -39,14 +39,14 @@ async function becomes(status: string): Promise<void> {
 
 async function reload(): Promise<void> {
   lb.haproxy.timers = { ...lb.haproxy.timers, queue: lb.haproxy.timers.queue + 1 };
-  assertDone(await balancer.push("load-balancer", "files", bundle(loadBalancerFiles(planned, lb))));
+  assertDone(await balancer.push("load-balancer", "files", bundleFiles(loadBalancerFiles(planned, lb))));
 }
 
 before(async () => {
   site = Site.open();
   [balancer, app] = await Promise.all([site.boot("lb1", ["external", "internal"]), bootApp(site, "app1", node)]);
   await letServeSample(app);
-  assertDone(await pushApp(app, node, bundle(files)));
+  assertDone(await pushApp(app, node, bundleFiles(files)));
   assertDone(await balancer.push("load-balancer", "secrets", secretsWith(await certificate(balancer, "www"))));
   await reload();
 });
@@ -80,11 +80,11 @@ test("an operator's drain outlasts it", async () => {
 test("an agent that ended after it said so drains no longer than until a reload, and a push starts it", async () => {
   await leaves(true);
   await becomes("DRAIN 0%");
-  await app.output(`systemctl stop ${AGENT.unit}`);
+  await app.output(`systemctl stop ${AGENT_DAEMON.unit}`);
   await leaves(false);
   await reload();
   await becomes("UP");
-  assert.match((await pushApp(app, node, bundle(files))).stdout, /app-agent[^]*in force again/);
+  assert.match((await pushApp(app, node, bundleFiles(files))).stdout, /app-agent[^]*in force again/);
 });
 
 test("it goes, and leaves nobody drained; it comes where its port is free; both without a restart of the application", async () => {
@@ -92,13 +92,16 @@ test("it goes, and leaves nobody drained; it comes where its port is free; both 
   const running = await pid("app");
   await leaves(true);
   await becomes("DRAIN 0%");
-  assertDone(await pushApp(app, node, bundle(files.filter((each) => each !== AGENT_UNIT))));
-  assert.deepEqual([await pid(AGENT.unit), await app.output(`find /etc/systemd -name ${AGENT.unit}`)], ["0", ""]);
+  assertDone(await pushApp(app, node, bundleFiles(files.filter((each) => each !== AGENT_UNIT))));
+  assert.deepEqual(
+    [await pid(AGENT_DAEMON.unit), await app.output(`find /etc/systemd -name ${AGENT_DAEMON.unit}`)],
+    ["0", ""],
+  );
   await becomes("UP");
   await app.output(`systemd-run -q -u theirs --socket-property ListenStream=${AGENT_PORT} tail -f /dev/null`);
-  assert.match((await pushApp(app, node, bundle(files))).stderr, /cannot listen on port 920[^]*files are back/);
+  assert.match((await pushApp(app, node, bundleFiles(files))).stderr, /cannot listen on port 920[^]*files are back/);
   await app.output("systemctl stop 'theirs.*'");
-  assertDone(await pushApp(app, node, bundle(files)));
-  assert.notEqual(await pid(AGENT.unit), "0");
+  assertDone(await pushApp(app, node, bundleFiles(files)));
+  assert.notEqual(await pid(AGENT_DAEMON.unit), "0");
   assert.equal(await pid("app"), running);
 });

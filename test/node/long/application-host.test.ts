@@ -4,9 +4,9 @@ import { readNodeFiles } from "../../../core/scripts/readNodeFiles";
 import { noteFootprint } from "../harness/footprint";
 import { until } from "../../../clients/poll";
 import { bareImage, RELEASE } from "../harness/image";
-import { plan, type PlannedAppServer } from "../../../core/plan/plan";
-import { bundle } from "../../../core/render/bundle";
-import { renderAppAdoption } from "../../../core/render/existing";
+import { createPlan, type PlannedAppServer } from "../../../core/plan/plan";
+import { bundleFiles } from "../../../core/render/bundle";
+import { renderAppTakeoverSettings } from "../../../core/render/existing";
 import { appServerFiles, appServerSecretFiles } from "../../../core/render/files";
 import { appHost, existing, specOf } from "../../support/specs";
 import { letServeSample } from "../harness/apps";
@@ -21,7 +21,7 @@ const STRANGER = "198.51.100.240";
 
 const OTHERS = { blog: "php", crm: "rails", api: "java" };
 
-const planned = plan(
+const planned = createPlan(
   specOf(
     existing(RELEASE, {
       appServers: {
@@ -60,7 +60,7 @@ let assertAsFound: () => Promise<void>;
 
 const files = (node: PlannedAppServer) => appServerFiles(planned, node, readNodeFiles().samples);
 
-const adopt = (node: PlannedAppServer, facts = renderAppAdoption(node, files(node))) =>
+const adopt = (node: PlannedAppServer, facts = renderAppTakeoverSettings(node, files(node))) =>
   hosts.get(node)!.run("/opt/ha-cluster/adopt.sh", facts);
 
 /** As components/push.ts does it. */
@@ -69,8 +69,8 @@ async function push(node: PlannedAppServer): Promise<string> {
   const adopted = await adopt(node);
   assert.equal(adopted.code, 0, adopted.text);
   const secrets = appServerSecretFiles(undefined, node.hasSecrets ? { DATABASE_PASSWORD: SECRET } : {});
-  assertDone(await machine.push("app-server", "secrets", bundle(secrets)));
-  const result = await machine.push("app-server", "files", bundle(files(node)));
+  assertDone(await machine.push("app-server", "secrets", bundleFiles(secrets)));
+  const result = await machine.push("app-server", "files", bundleFiles(files(node)));
   assertDone(result);
   return result.text;
 }
@@ -106,7 +106,7 @@ test("a host that does not suit is left alone, and the reason says what to do", 
     assert.notEqual(code, 0);
     assert.match(stderr, why);
   };
-  const facts = renderAppAdoption(FIRST, files(FIRST));
+  const facts = renderAppTakeoverSettings(FIRST, files(FIRST));
   await refused(new RegExp(`write \`release: ${RELEASE}\``), facts.replace(RELEASE, "debian-11"));
   await refused(/does not have the address 198\.51\.100\.99/, facts.replace(/^ADDRESS=.*/m, "ADDRESS=198.51.100.99"));
   await machine.output("mkdir /srv/app");

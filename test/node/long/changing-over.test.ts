@@ -3,7 +3,7 @@ import { chmodSync, mkdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { after, before, test } from "node:test";
 import { stringify } from "yaml";
-import { exec, run } from "../../../clients/exec";
+import { exec, execOrThrow } from "../../../clients/exec";
 import { ROOT } from "../../../clients/lab/paths";
 import { StackFile } from "../../../harness/stackFile";
 import { until } from "../../../clients/poll";
@@ -69,7 +69,7 @@ async function makeBalancer(machine: Machine, index: number): Promise<void> {
 before(async () => {
   site = Site.open();
   client = Client.on(site);
-  await run("ssh-keygen", ["-q", "-t", "ed25519", "-N", "", "-f", keyFile]);
+  await execOrThrow("ssh-keygen", ["-q", "-t", "ed25519", "-N", "", "-f", keyFile]);
   balancers = await Promise.all(NUMBERS.map((number) => site.boot(`lb${number}`, ["external", "internal"])));
   hosts = await Promise.all(Object.keys(WEB).map((name) => site.boot(name, ["internal"])));
   await Promise.all(balancers.map(makeBalancer));
@@ -135,7 +135,7 @@ before(async () => {
     "vrrp.password": HAND_MADE.password,
   })) {
     const where = ["--path", `ha-cluster:${key}`, "--stack", "hosts", "--config-file", before];
-    await stack.must(["config", "set", "--secret", ...where], { input });
+    await stack.runOrThrow(["config", "set", "--secret", ...where], { input });
   }
   StackFile.read(before).set("appServers.app", ours).write(now);
   traffic = Traffic.start([{ url: `http://${VIP}/`, contains: "rs" }], {

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { after, before, test } from "node:test";
-import { localRepository } from "../../../harness/packages";
-import { requestsOf } from "../../../core/tiers/app/capacity";
+import { localRepositoryScript } from "../../../harness/packages";
+import { concurrentRequestsOf } from "../../../core/tiers/app/capacity";
 import { python } from "../../../core/tiers/app/python/python";
 import { until } from "../../../clients/poll";
 import { Application, PASSWORD, appFiles, assertDone } from "../harness/application";
@@ -75,7 +75,7 @@ test("who says farewell stops only while the others are synced, and the next pus
 test("an application answers as long as one of its threads is free, whichever worker's it is", async () => {
   const peer = databases[1]!;
   // Each has a thread for itself until its request is whole.
-  const last = 10 + requestsOf(python.capacity) - 1;
+  const last = 10 + concurrentRequestsOf(python.capacity) - 1;
   const open = `for fd in $(seq 11 ${last}); do eval "exec $fd<>/dev/tcp/198.51.100.221/8000"; printf 'GET /healthz HTTP/1.0\\r\\n' >&$fd; sleep 0.2; done
 touch /run/busy; while [ -e /run/busy ]; do sleep 0.1; done`;
   const busy = peer.run(`bash -c "$(cat <<'END'\n${open}\nEND\n)"`);
@@ -120,7 +120,7 @@ test("MariaDB is updated only while the others are synced; its package does not 
   const [db1, db2] = databases as [Machine, Machine];
   const version = (): Promise<string> => db1.output("dpkg-query -W -f='${Version}' mariadb-server");
   const [before, process] = [await version(), "systemctl show -p MainPID --value mariadb"];
-  await db1.output(localRepository([{ package: "mariadb-server", suffix: "+next" }]));
+  await db1.output(localRepositoryScript([{ package: "mariadb-server", suffix: "+next" }]));
   assert.match((await db1.patch("database", "look")).stdout, new RegExp(`^update mariadb-server .* other$`, "m"));
 
   await db2.output("systemctl stop mariadb");
@@ -152,7 +152,7 @@ test("MariaDB is updated only while the others are synced; its package does not 
 });
 
 test("an application server is updated while nobody asks it, and answers again", async () => {
-  await app.output(localRepository([{ package: "gunicorn", suffix: "+next" }]));
+  await app.output(localRepositoryScript([{ package: "gunicorn", suffix: "+next" }]));
   const done = assertDone(await app.patch("app-server", "run", "needed"));
   assert.match(done.stdout, /serves no more.*updated.*app: answers.*serves again/s);
   assert.match(await app.output("dpkg-query -W -f='${Version}' gunicorn"), /\+next$/);

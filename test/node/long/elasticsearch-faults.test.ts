@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { until } from "../../../clients/poll";
-import { ELECTED_WATCH } from "../../../core/tiers/elected/elected";
+import { CONNECTIVITY_MONITOR } from "../../../core/tiers/elected/elected";
 import { lostWrites } from "../../monitors/writes";
 import { others } from "../harness/database-faults";
 import { assertDone } from "../harness/databases";
@@ -49,7 +49,10 @@ test("a silent machine is hung up on, once; where it drops pings alone it is bac
     await green(3);
   });
   assert.equal(lost, 0);
-  assert.match(await said(ELECTED_WATCH.unit), new RegExp(`^${store().address(at)} is silent: [1-9]\\d* conn.*$`));
+  assert.match(
+    await said(CONNECTIVITY_MONITOR.unit),
+    new RegExp(`^${store().address(at)} is silent: [1-9]\\d* conn.*$`),
+  );
 });
 
 test("each write is flushed by all that have a copy", (t) =>

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { after, afterEach, before, test } from "node:test";
 import { until } from "../../../clients/poll";
-import { ELECTED_WATCH } from "../../../core/tiers/elected/elected";
+import { CONNECTIVITY_MONITOR } from "../../../core/tiers/elected/elected";
 import { lostWrites } from "../../monitors/writes";
 import { assertDone } from "../harness/databases";
 import type { Machine } from "../harness/machine";
@@ -11,7 +11,7 @@ import { Site } from "../harness/site";
 
 /* When a writer yields, and when not: by Redis, which is the quickest. That each engine does, its own faults show. */
 
-const { unit } = ELECTED_WATCH;
+const { unit } = CONNECTIVITY_MONITOR;
 
 let site: Site;
 let redis: Redis;

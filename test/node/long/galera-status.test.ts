@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { after, before, test } from "node:test";
-import { readToRun, visitor } from "../../../core/scripts/readNodeFiles";
+import { readScript, onDemandScriptPath } from "../../../core/scripts/readNodeFiles";
 import { galera } from "../../../core/tiers/database/galera/galera";
 import { until } from "../../../clients/poll";
 import { ALL, faultsOf } from "../harness/database-faults";
@@ -81,12 +81,14 @@ test("a setting that was changed by hand comes back by a push, without a restart
 
 test("an account that was changed by hand is told of, and comes back by a push; one that a restore has locked stays so", async () => {
   const astray = async (): Promise<string | undefined> => {
-    const { stdout } = assertDone(await cluster.servers[0]!.run("sh -s", readToRun(visitor("galera", "look.sh"))));
+    const { stdout } = assertDone(
+      await cluster.servers[0]!.run("sh -s", readScript(onDemandScriptPath("galera", "look.sh"))),
+    );
     const pairs = stdout
       .trim()
       .split("\n")
       .map((line) => [line.split(" ")[0]!, line.split(" ").slice(1).join(" ")] as const);
-    return galera.read(new Map(pairs))!.astray[0]?.found;
+    return galera.parseStatus(new Map(pairs))!.astray[0]?.found;
   };
   const logsIn = () =>
     cluster.client("MYSQL_PWD=$DATABASE_PASSWORD mariadb -N -h $DATABASE_HOST -u app app -e 'SELECT 1' 2>&1 || :");

@@ -1,10 +1,10 @@
 import assert from "node:assert/strict";
 import { randomUUID } from "node:crypto";
 import { after, before, test, type TestContext } from "node:test";
-import { FIRST_VERSIONS } from "../../../core/config/spec";
-import { readNodeFiles, readToRun, visitor } from "../../../core/scripts/readNodeFiles";
+import { INITIAL_SECRET_VERSIONS } from "../../../core/config/spec";
+import { readNodeFiles, readScript, onDemandScriptPath } from "../../../core/scripts/readNodeFiles";
 import { until } from "../../../clients/poll";
-import { bundle } from "../../../core/render/bundle";
+import { bundleFiles } from "../../../core/render/bundle";
 import { databaseTlsFiles } from "../../../core/render/databaseTls";
 import { appServerFiles, appServerSecretFiles } from "../../../core/render/files";
 import { DerivedSecrets } from "../../../core/secrets/derive";
@@ -21,7 +21,7 @@ let site: Site;
 let cluster: RenderedDatabases;
 
 const derived = (databasePassword: number) =>
-  new DerivedSecrets("of the tests", { ...FIRST_VERSIONS, databasePassword });
+  new DerivedSecrets("of the tests", { ...INITIAL_SECRET_VERSIONS, databasePassword });
 const { on, powerOff, powerOn } = faultsOf(() => cluster, "mariadb");
 
 before(async () => {
@@ -125,7 +125,7 @@ test("required: restarts nobody, and refuses such clients; a state transfer can'
 });
 
 test("what was changed by hand is found, and mended by a push", async () => {
-  const look = () => on(1, readToRun(visitor("galera", "look.sh")));
+  const look = () => on(1, readScript(onDemandScriptPath("galera", "look.sh")));
   for (const hand of ["mariadb -e 'SET GLOBAL require_secure_transport = 0'", "rm /etc/mysql/ha-cluster-tls/ca.pem"]) {
     await on(1, hand);
     assert.match(await look(), /^tls \w/m);
@@ -159,7 +159,7 @@ for (const runtime of Object.keys(RUNTIMES))
         ...appServerSecretFiles({ password: PASSWORD }),
         ...databaseTlsFiles(plan, "app-server", derived(version)),
       ];
-      assertDone(await app.push("app-server", "secrets", bundle(files)));
+      assertDone(await app.push("app-server", "secrets", bundleFiles(files)));
     };
     const answer = async () => {
       await on(2, "mariadb -e 'KILL USER app'");
@@ -167,7 +167,7 @@ for (const runtime of Object.keys(RUNTIMES))
     };
     await trusts(3);
     await letServeSample(app);
-    assertDone(await app.push("app-server", "files", bundle(appServerFiles(plan, node, readNodeFiles().samples))));
+    assertDone(await app.push("app-server", "files", bundleFiles(appServerFiles(plan, node, readNodeFiles().samples))));
     assert.match(await answer(), / 50\d$/);
     for (const version of [1, 2]) {
       await trusts(version);

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { describe, after, before, test, type TestContext } from "node:test";
-import { must, the } from "../../../operations/backup/nodes";
-import { backupAt } from "../../../operations/backup/pointInTime";
+import { runBackupCommand, requireNodeWithRole } from "../../../operations/backup/nodes";
+import { createPointInTimeBackup } from "../../../operations/backup/pointInTime";
 import { moment } from "../../support/nextSecond";
 import { lostWrites } from "../../monitors/writes";
 import { idIn, World } from "../backups/backupSite";
@@ -22,7 +22,7 @@ for (const tls of ["used", "none"])
     const { on, powerOff, common, lostBy } = faultsOf(() => world.cluster, "mariadb");
     const onAll = (sql: string) => Promise.all(ALL.map((at) => on(at, `mariadb -N app -e "${sql}"`)));
     const everything = () => world.serves().then(() => world.ask(world.dialect.everything));
-    const now = async () => must(the("taker", await world.nodes()), "now");
+    const now = async () => runBackupCommand(requireNodeWithRole("taker", await world.nodes()), "now");
 
     async function leaves(at: number): Promise<void> {
       await on(at, "/opt/ha-cluster/farewell.sh database");
@@ -117,7 +117,7 @@ for (const tls of ["used", "none"])
       const later = await world.ask("CREATE TABLE later (a CHAR PRIMARY KEY) CHARSET utf8mb4; SHOW CREATE TABLE later");
       const second = await moment();
       await world.ask("DROP TABLE later");
-      await world.restore(await backupAt(await world.nodes(), second, undefined, () => undefined));
+      await world.restore(await createPointInTimeBackup(await world.nodes(), second, undefined, () => undefined));
       assert.deepEqual([await everything(), await world.ask("SHOW CREATE TABLE later")], [whole, later]);
     });
   });

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { FIRST_VERSIONS } from "../../../core/config/spec";
+import { INITIAL_SECRET_VERSIONS } from "../../../core/config/spec";
 import { DerivedSecrets } from "../../../core/secrets/derive";
 import { WITH_WITNESS } from "../../support/specs";
 import { ALL } from "../harness/database-faults";
@@ -70,7 +70,7 @@ test("TLS comes, is turned over, and goes; the witness votes by it", async (t) =
   await keepsWrites(t, async () => {
     await steps("offered", "used");
     await accept(1, 2);
-    cluster().derived = new DerivedSecrets("of the tests", { ...FIRST_VERSIONS, databasePassword: 2 });
+    cluster().derived = new DerivedSecrets("of the tests", { ...INITIAL_SECRET_VERSIONS, databasePassword: 2 });
     await steps("used");
     await accept(2);
   });

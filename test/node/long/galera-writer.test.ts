@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
 import { after, before, test } from "node:test";
-import { serversIn, SHOW_BACKENDS, showStickyWriter } from "../../../clients/haproxyStats";
+import { parseServerStatuses, SHOW_BACKENDS, showStickyWriter } from "../../../clients/haproxyStats";
 import { until } from "../../../clients/poll";
-import { bundle } from "../../../core/render/bundle";
+import { bundleFiles } from "../../../core/render/bundle";
 import { loadBalancerFiles } from "../../../core/render/files";
 import { App } from "../harness/app";
 import { assertDone } from "../harness/databases";
@@ -33,7 +33,7 @@ function balancerFiles(index: number, sticky = true): string {
     delete node.haproxy.peers;
     for (const backend of node.haproxy.backends) delete backend.stickyWriter;
   }
-  return bundle(loadBalancerFiles(plan, node));
+  return bundleFiles(loadBalancerFiles(plan, node));
 }
 
 async function createBalancer(index: number, name: string, sticky = true): Promise<void> {
@@ -46,7 +46,7 @@ async function createBalancer(index: number, name: string, sticky = true): Promi
 async function untilUp(...names: string[]): Promise<void> {
   for (const machine of balancers) {
     const read = async () =>
-      serversIn(await machine.output(SHOW_BACKENDS))
+      parseServerStatuses(await machine.output(SHOW_BACKENDS))
         .filter(({ backend, status }) => backend === "database" && status.startsWith("UP"))
         .map(({ server }) => server.slice(-3));
     await until(`${names.join()} to be up`, read, (up) => up.join() === names.join(), { seconds: 120 });

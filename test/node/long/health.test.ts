@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { after, before, test } from "node:test";
-import { plan } from "../../../core/plan/plan";
-import { bundle } from "../../../core/render/bundle";
+import { createPlan } from "../../../core/plan/plan";
+import { bundleFiles } from "../../../core/render/bundle";
 import { HEALTH_FILE, HEALTH_SETTINGS_FILE, renderHealth, renderHealthSettings } from "../../../core/render/probes";
 import { dualStack, specOf } from "../../support/specs";
 import { appFiles, bootApp, GROUP, letServeSample, pushApp } from "../harness/apps";
@@ -42,7 +42,7 @@ function push(release: string | undefined, healthCheck: object | undefined): Pro
   const services = {
     web: { https: 443, certificate: "www", healthCheck: { host: "www.example.com", ...healthCheck } },
   };
-  const { loadBalancers, appServers } = plan(specOf(dualStack({ services })));
+  const { loadBalancers, appServers } = createPlan(specOf(dualStack({ services })));
   const texts: Record<string, string> = {
     [HEALTH_FILE]: renderHealth(loadBalancers[0]!.haproxy, appServers[0]!),
     [HEALTH_SETTINGS_FILE]: renderHealthSettings(loadBalancers[0]!.haproxy, appServers[0]!),
@@ -50,7 +50,7 @@ function push(release: string | undefined, healthCheck: object | undefined): Pro
   const files = appFiles({ ...NODE, ...(release !== undefined && { release: `releases/${release}` }) })
     .filter(({ path }) => healthCheck !== undefined || path !== HEALTH_SETTINGS_FILE)
     .map((file) => ({ ...file, text: texts[file.path] ?? file.text }));
-  return pushApp(machine, NODE, bundle(files));
+  return pushApp(machine, NODE, bundleFiles(files));
 }
 
 const served = (): Promise<string> => ask(machine, NODE, "/");

@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { mkdirSync } from "node:fs";
 import { join } from "node:path";
 import { after, before, test } from "node:test";
-import { must, the } from "../../../operations/backup/nodes";
+import { runBackupCommand, requireNodeWithRole } from "../../../operations/backup/nodes";
 import { temporaryFolder } from "../../support/folder";
 import { PASSWORD } from "../backups/backupHost";
 import { World } from "../backups/backupSite";
@@ -56,10 +56,10 @@ test("what one server has put into a shared folder another one restores", async 
 });
 
 test("a server that has lost the mount says so, and writes nothing to its own disk", async () => {
-  const taker = the("taker", await world.nodes());
+  const taker = requireNodeWithRole("taker", await world.nodes());
   await world.machine(taker).output(`umount ${MOUNT}`);
-  assert.match(await must(taker, "look"), /^trouble .*own disk/m);
+  assert.match(await runBackupCommand(taker, "look"), /^trouble .*own disk/m);
   assert.match(await world.tick(), /own disk/);
-  await assert.rejects(must(taker, "now"), /own disk/);
+  await assert.rejects(runBackupCommand(taker, "now"), /own disk/);
   assert.equal(await world.machine(taker).output(`ls -A ${PATH}`), "");
 });

@@ -1,10 +1,10 @@
 import assert from "node:assert/strict";
 import { after, before, test } from "node:test";
-import { localRepository } from "../../../harness/packages";
+import { localRepositoryScript } from "../../../harness/packages";
 import { until } from "../../../clients/poll";
-import { parseFacts, type Facts } from "../../../operations/patch/facts";
-import { updatesFiles } from "../../../core/render/updates";
-import { bundle } from "../../../core/render/bundle";
+import { parsePatchFacts, type PatchFacts } from "../../../operations/patch/facts";
+import { updateExclusionFiles } from "../../../core/render/updates";
+import { bundleFiles } from "../../../core/render/bundle";
 import { edit } from "../harness/bundles";
 import {
   assertDone,
@@ -21,7 +21,7 @@ import type { Machine } from "../harness/machine";
 import { Site } from "../harness/site";
 
 const ROLE = "load-balancer";
-const OWN_FILES = edit(bundle(updatesFiles()), "==> end\n", "");
+const OWN_FILES = edit(bundleFiles(updateExclusionFiles()), "==> end\n", "");
 
 let site: Site;
 let client: Client;
@@ -42,7 +42,7 @@ before(async () => {
     assertDone(await machine.push(ROLE, "files", machine === lb1 ? files.lb1 : files.lb2));
   }
   await beginAt(lb1, [lb2]);
-  await Promise.all([lb1, lb2].map((machine) => machine.output(localRepository([]))));
+  await Promise.all([lb1, lb2].map((machine) => machine.output(localRepositoryScript([]))));
   installed = { haproxy: await version("haproxy"), keepalived: await version("keepalived") };
 });
 after(() => site.close());
@@ -51,10 +51,10 @@ function version(name: string): Promise<string> {
   return lb1.output(`dpkg-query -W -f='\${Version}' ${name}`);
 }
 
-async function look(machine: Machine): Promise<Facts> {
+async function look(machine: Machine): Promise<PatchFacts> {
   const result = await machine.patch(ROLE, "look");
   assert.equal(result.code, 0, result.text);
-  return parseFacts(result.stdout);
+  return parsePatchFacts(result.stdout);
 }
 
 const pids = (machine: Machine): Promise<string> => machine.output("systemctl show -p MainPID haproxy keepalived");
@@ -124,7 +124,7 @@ test("an archive that does not answer is an error, and no update that was overlo
 test("the active one hands over, is updated but for what the stack file names, and serves again", async () => {
   assertDone(await lb1.push(ROLE, "files", withPin("keepalived", installed.keepalived)));
   await lb1.output(
-    localRepository([
+    localRepositoryScript([
       { package: "haproxy", suffix: "+next" },
       { package: "keepalived", suffix: "+next" },
     ]),
@@ -170,7 +170,7 @@ test("an update that can't be configured ends in apt's words, and the machine se
   await active();
   assertDone(await lb1.push(ROLE, "files", files.lb1));
   await lb1.output(
-    localRepository([
+    localRepositoryScript([
       { package: "haproxy", suffix: "+worse", unconfigurable: true },
       { package: "haproxy", suffix: "+xbetter" },
     ]),
@@ -193,7 +193,7 @@ test("an update that can't be configured ends in apt's words, and the machine se
 
 test("without anybody to hand over to, nothing is touched", async () => {
   await active();
-  await lb1.output(localRepository([{ package: "haproxy", suffix: "+last" }]));
+  await lb1.output(localRepositoryScript([{ package: "haproxy", suffix: "+last" }]));
   await lb2.output("systemctl stop keepalived");
   const before = await pids(lb1);
   const refused = await lb1.patch(ROLE, "run", "always");

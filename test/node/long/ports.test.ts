@@ -2,10 +2,10 @@ import assert from "node:assert/strict";
 import { after, before, test, type TestContext } from "node:test";
 import { readNodeFiles } from "../../../core/scripts/readNodeFiles";
 import { until } from "../../../clients/poll";
-import { failuresOf, summaryOf } from "../../../operations/traffic/summary";
+import { groupFailures, summarizeAttempts } from "../../../operations/traffic/summary";
 import { Traffic } from "../../../operations/traffic/traffic";
-import { plan, type Plan } from "../../../core/plan/plan";
-import { abridged, bundle } from "../../../core/render/bundle";
+import { createPlan, type Plan } from "../../../core/plan/plan";
+import { compactBundle, bundleFiles } from "../../../core/render/bundle";
 import { appServerFiles, appServerSecretFiles, loadBalancerFiles } from "../../../core/render/files";
 import { RISK } from "../../support/changes";
 import { letServeSample } from "../harness/apps";
@@ -19,12 +19,12 @@ import { Site } from "../harness/site";
 function planned(port: number, more: Raw = {}): Plan {
   const { perDatacenter = 1, ...others } = more;
   const appServers = { app: { port, perDatacenter } };
-  return plan(renderedSpec({ datacenters: { dc1: {}, dc2: {} }, quorumRisk: RISK, appServers, ...others }));
+  return createPlan(renderedSpec({ datacenters: { dc1: {}, dc2: {} }, quorumRisk: RISK, appServers, ...others }));
 }
 
 function balancer(port: number, more?: Raw): string {
   const now = planned(port, more);
-  return bundle(
+  return bundleFiles(
     loadBalancerFiles(
       now,
       now.loadBalancers.find(({ id }) => id === "lb-dc1")!,
@@ -35,7 +35,10 @@ function balancer(port: number, more?: Raw): string {
 function application(index: number, port: number, former: number[] = []): string {
   const now = planned(port);
   const node = now.appServers.find(({ id }) => id === `app-dc${index + 1}-1`)!;
-  return abridged(bundle(appServerFiles(now, node, readNodeFiles().samples, former)), readNodeFiles().scripts);
+  return compactBundle(
+    bundleFiles(appServerFiles(now, node, readNodeFiles().samples, former)),
+    readNodeFiles().scripts,
+  );
 }
 
 /** Milliseconds after which haproxy would try the same server again. */
@@ -65,15 +68,15 @@ async function unnoticed(t: TestContext, change: (steady: () => Promise<boolean>
     via: (...command) => client.inside(...command),
   });
   const steady = (): Promise<boolean> =>
-    until("a steady second", () => Promise.resolve(traffic.steady(20)), Boolean, { seconds: 30 });
+    until("a steady second", () => Promise.resolve(traffic.isSteady(20)), Boolean, { seconds: 30 });
   try {
     await steady();
     await change(steady);
     await steady();
     const attempts = await traffic.stop();
-    const { sent, slowest } = summaryOf(attempts);
-    t.diagnostic(`${failuresOf(attempts).length} of ${sent} requests failed, slowest ${slowest} ms`);
-    assert.deepEqual(failuresOf(attempts), []);
+    const { sent, slowest } = summarizeAttempts(attempts);
+    t.diagnostic(`${groupFailures(attempts).length} of ${sent} requests failed, slowest ${slowest} ms`);
+    assert.deepEqual(groupFailures(attempts), []);
     assert.ok(slowest < GIVEN_UP, `${slowest} ms`);
   } finally {
     await traffic.stop();
@@ -95,7 +98,9 @@ before(async () => {
   ]);
   [lb, apps] = [first, others];
   for (const [index, app] of apps.entries()) {
-    assertDone(await app.push("app-server", "secrets", bundle(appServerSecretFiles({ password: "of no database" }))));
+    assertDone(
+      await app.push("app-server", "secrets", bundleFiles(appServerSecretFiles({ password: "of no database" }))),
+    );
     await letServeSample(app);
     assertDone(await app.push("app-server", "files", application(index, 8080)));
   }

@@ -2,10 +2,10 @@ import assert from "node:assert/strict";
 import { after, before, test } from "node:test";
 import { readNodeFiles } from "../../../core/scripts/readNodeFiles";
 import { until } from "../../../clients/poll";
-import { bundle } from "../../../core/render/bundle";
+import { bundleFiles } from "../../../core/render/bundle";
 import { appServerFiles, appServerSecretFiles } from "../../../core/render/files";
 import { RUNTIMES } from "../../../core/tiers/app/runtimes";
-import { accountOf } from "../../../core/tiers/database/engines";
+import { databaseCredentialsOf } from "../../../core/tiers/database/engines";
 import { bootApp, letServeSample } from "../harness/apps";
 import { assertDone } from "../harness/databases";
 import { Postgres } from "../harness/postgresql";
@@ -38,10 +38,14 @@ for (const runtime of Object.keys(RUNTIMES))
     });
     await cluster.ask("DROP TABLE IF EXISTS ha_cluster_rows");
     assertDone(
-      await app.push("app-server", "secrets", bundle(appServerSecretFiles(accountOf(plan.database!, PASSWORD)))),
+      await app.push(
+        "app-server",
+        "secrets",
+        bundleFiles(appServerSecretFiles(databaseCredentialsOf(plan.database!, PASSWORD))),
+      ),
     );
     await letServeSample(app);
-    assertDone(await app.push("app-server", "files", bundle(appServerFiles(plan, node, readNodeFiles().samples))));
+    assertDone(await app.push("app-server", "files", bundleFiles(appServerFiles(plan, node, readNodeFiles().samples))));
     const ask = (path: string, options = ""): Promise<string> =>
       cluster.client(`curl -s --max-time 20 -w ' %{http_code}' ${options} http://${node.internal}:${node.port}${path}`);
 

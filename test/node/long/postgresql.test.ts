@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { after, afterEach, before, test } from "node:test";
 import { readScripts } from "../harness/bundles";
-import { selfExtracting, versionOf } from "../../../core/render/scripts";
+import { renderScriptInstaller, computeScriptsVersion } from "../../../core/render/scripts";
 import { until } from "../../../clients/poll";
 import { lostWrites } from "../../monitors/writes";
 import { assertDone, assertRefused, databaseFiles } from "../harness/databases";
@@ -172,8 +172,8 @@ test("nobody stops or restarts while another one is away, and a push brings that
 test("files that Patroni can't read, and those of another engine, are refused", async () => {
   assertRefused(await cluster.push(writer, (text) => text.replace("watchdog:", "watchdog: [")), /patroni refuses/);
   const [machine, scripts] = [cluster.servers[writer]!, readScripts("database", "galera")];
-  const text = selfExtracting(scripts, "/opt/ha-cluster", "/var/lib/ha-cluster");
-  const { stderr } = await machine.run(`sh -s database ${versionOf(scripts)}`, text);
+  const text = renderScriptInstaller(scripts, "/opt/ha-cluster", "/var/lib/ha-cluster");
+  const { stderr } = await machine.run(`sh -s database ${computeScriptsVersion(scripts)}`, text);
   assert.match(stderr, /refused, nothing was touched: on this machine patch\.sh fails/);
   machine.hasScripts("galera");
   const pushed = await machine.push("database", "files", databaseFiles(211));

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { after, before, test } from "node:test";
-import { must, the } from "../../../operations/backup/nodes";
+import { runBackupCommand, requireNodeWithRole } from "../../../operations/backup/nodes";
 import { until } from "../../../clients/poll";
 import { REPOSITORY } from "../backups/backupHost";
 import { isBackedUp } from "../backups/stores";
@@ -70,7 +70,7 @@ p.execute()`);
 });
 
 test("a backup waits for whoever has the repository alone", async () => {
-  const taker = machine(the("taker", await nodes()));
+  const taker = machine(requireNodeWithRole("taker", await nodes()));
   // It has its lock, and waits for a file that never comes.
   await kept.keeper.output("mkfifo -m 666 /tmp/password");
   const other = kept.restic("key passwd --new-password-file /tmp/password");
@@ -85,20 +85,23 @@ test("a backup waits for whoever has the repository alone", async () => {
 test("a key that would hold the writer up does not come beside the data, nor does any other then", async () => {
   await python(`r.setrange("large", 33 << 20, "x")`);
   const id = idIn(await now());
-  await assert.rejects(must(the("writer", await nodes()), `beside ${id}`), /would hold the writer up/);
+  await assert.rejects(
+    runBackupCommand(requireNodeWithRole("writer", await nodes()), `beside ${id}`),
+    /would hold the writer up/,
+  );
   assert.equal(await python(`print(r.delete("large"), r.keys("restored-*"))`), "1 []");
 });
 
 test("one that does not fit into memory twice is refused, and so is one that does not fit beside the data", async () => {
   const id = idIn(await now());
-  const writer = the("writer", await nodes());
+  const writer = requireNodeWithRole("writer", await nodes());
   const limit = (bytes: string) =>
     machine(writer).output(
       `. /etc/ha-cluster/store; . /etc/ha-cluster/secrets/store; REDISCLI_AUTH=$PEER_PASSWORD redis-cli -h $NODE --user peer CONFIG SET maxmemory ${bytes}`,
     );
   await limit(await python(`r.setrange("large", 100 << 20, "x"); print(r.info("memory")["used_memory"] * 6 // 5)`));
-  await must(writer, `read ${id}`);
-  await assert.rejects(must(writer, `beside ${id}`), /0 can be restored here/);
+  await runBackupCommand(writer, `read ${id}`);
+  await assert.rejects(runBackupCommand(writer, `beside ${id}`), /0 can be restored here/);
   await limit("1mb");
   await assert.rejects(restored(id), /larger stores.redis.flavor\nNothing was changed/);
 });

@@ -2,13 +2,13 @@ import assert from "node:assert/strict";
 import { copyFileSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { after, before, describe, test } from "node:test";
-import { exec, type Result } from "../../../clients/exec";
+import { exec, type ExecResult } from "../../../clients/exec";
 import { temporaryFolder } from "../../support/folder";
 
 const ROOT = join(__dirname, "..", "..", "..");
 const EXAMPLES = join(ROOT, "docs", "examples");
 
-function plan(...args: string[]): Promise<Result> {
+function plan(...args: string[]): Promise<ExecResult> {
   return exec(process.execPath, ["--import", "tsx", join(ROOT, "cli", "main.ts"), "plan", ...args], { cwd: ROOT });
 }
 

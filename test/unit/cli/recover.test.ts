@@ -2,13 +2,13 @@ import assert from "node:assert/strict";
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
-import { exec, type Result } from "../../../clients/exec";
+import { exec, type ExecResult } from "../../../clients/exec";
 import { temporaryFolder } from "../../support/folder";
 
 const ROOT = join(__dirname, "..", "..", "..");
 
 /** `recover run` on a stack whose state has nothing. @param preview what pulumi answers, and with which exit code */
-async function recovered(preview: object, code: number): Promise<Result> {
+async function recovered(preview: object, code: number): Promise<ExecResult> {
   const folder = temporaryFolder();
   try {
     const pulumi = `#!/bin/sh

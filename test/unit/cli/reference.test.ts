@@ -4,7 +4,7 @@ import { basename, join } from "node:path";
 import { test } from "node:test";
 import { createProgram, SUBCOMMANDS } from "../../../cli/program";
 import { renderReference } from "../../../cli/renderReference";
-import { run } from "../../../clients/exec";
+import { execOrThrow } from "../../../clients/exec";
 import { PACKAGE_ROOT } from "../../../clients/project";
 
 const NAMES = Object.keys(SUBCOMMANDS);
@@ -44,7 +44,7 @@ test("the top-level help loads no subcommand", async () => {
   const script = `process.argv = ["node", "ha-cluster", "--help"];
 process.on("exit", () => console.log(Object.keys(require.cache).join("\\n")));
 require("./cli/bin.js");`;
-  const output = await run(process.execPath, ["-e", script], { cwd: PACKAGE_ROOT });
+  const output = await execOrThrow(process.execPath, ["-e", script], { cwd: PACKAGE_ROOT });
   assert.match(output, /Usage: ha-cluster[^]*cli\/program\.ts/);
   assert.doesNotMatch(output, /cli\/commands\/|@pulumi|node_modules\/zod/);
 });

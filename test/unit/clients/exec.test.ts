@@ -4,7 +4,7 @@ import { test } from "node:test";
 import { exec } from "../../../clients/exec";
 
 test("where nobody heeds signals, a program that has to end in order stays within the terminal's reach", async () => {
-  const { stdout } = await exec("cat", ["/proc/self/stat"], { orderly: "it" });
+  const { stdout } = await exec("cat", ["/proc/self/stat"], { gracefulShutdown: "it" });
   const group = (stat: string): string => stat.split(" ")[4]!;
   assert.equal(group(stdout), group(readFileSync("/proc/self/stat", "utf8")));
 });

@@ -2,8 +2,8 @@ import assert from "node:assert/strict";
 import { appendFileSync, mkdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { after, before, describe, test } from "node:test";
-import { authorOf, lackingOf } from "../../../clients/git";
-import { run } from "../../../clients/exec";
+import { readAuthor, findMissingHistory } from "../../../clients/git";
+import { execOrThrow } from "../../../clients/exec";
 import { temporaryFolder } from "../../support/folder";
 
 const FILE = "Pulumi.acme.yaml";
@@ -12,10 +12,10 @@ describe("what one checkout lacks of another", () => {
   const folder = temporaryFolder();
   const [ann, bob] = [join(folder.path, "ann"), join(folder.path, "bob")];
   const git = (where: string, ...args: string[]): Promise<string> =>
-    run("git", ["-C", where, "-c", "user.name=Ann", "-c", "user.email=ann@acme.example", ...args]);
+    execOrThrow("git", ["-C", where, "-c", "user.name=Ann", "-c", "user.email=ann@acme.example", ...args]);
   const commit = (where: string): Promise<string> => git(where, "commit", "--quiet", "-am", "change");
-  const lacks = async (who: string, whose: string, theirs = authorOf(whose, FILE)) =>
-    lackingOf(who, FILE, await authorOf(who, FILE), await theirs);
+  const lacks = async (who: string, whose: string, theirs = readAuthor(whose, FILE)) =>
+    findMissingHistory(who, FILE, await readAuthor(who, FILE), await theirs);
 
   before(async () => {
     mkdirSync(ann);
@@ -30,14 +30,14 @@ describe("what one checkout lacks of another", () => {
 
   test("nothing, where both are the same", async () => {
     assert.deepEqual(await lacks(bob, ann), { commit: false, file: false });
-    const { who, commit: at, changed } = await authorOf(bob, FILE);
+    const { who, commit: at, changed } = await readAuthor(bob, FILE);
     assert.match(who, /^\S+@\S+$/);
     assert.deepEqual([at?.length, changed], [40, false]);
   });
 
   test("a stack file that was pushed before it was committed, until it is, and has been fetched", async () => {
     appendFileSync(join(ann, FILE), "nameservers: []\n");
-    const pushed = await authorOf(ann, FILE);
+    const pushed = await readAuthor(ann, FILE);
     assert.equal(pushed.changed, true);
     assert.deepEqual(await lacks(bob, ann, Promise.resolve(pushed)), { commit: false, file: true });
     await commit(ann);
@@ -59,7 +59,7 @@ describe("what one checkout lacks of another", () => {
 
   test("not a commit that was squashed when it was merged, but one that takes something back", async () => {
     const commitAt = (where: string, seconds: number): Promise<string> =>
-      run(
+      execOrThrow(
         "git",
         ["-C", where, "-c", "user.name=Ann", "-c", "user.email=ann@acme.example", "commit", "-qam", "change"],
         {
@@ -88,7 +88,7 @@ describe("what one checkout lacks of another", () => {
     assert.deepEqual(await lacks(shallow, ann), { commit: false, file: false });
     const archive = join(folder.path, "archive");
     mkdirSync(archive);
-    const mine = await authorOf(archive, FILE);
+    const mine = await readAuthor(archive, FILE);
     assert.deepEqual([mine.commit, mine.file], [undefined, undefined]);
     assert.deepEqual(await lacks(archive, ann), { commit: false, file: false });
   });

@@ -2,8 +2,8 @@ import { appendFileSync, existsSync } from "node:fs";
 import { join } from "node:path";
 import { confirm } from "../../../cli/confirm";
 import { runCommand } from "../../../cli/runCommand";
-import { Steps } from "../../../harness/demo/steps";
-import { answerWith } from "../../../clients/interruption";
+import { DemoSteps } from "../../../harness/demo/steps";
+import { setInterruptHandlers } from "../../../clients/interruption";
 import { until } from "../../../clients/poll";
 import { Stack } from "../../../clients/pulumi/stack";
 
@@ -15,17 +15,17 @@ const [folder, does] = process.argv.slice(2) as [string, keyof typeof WORK];
 const log = (line: string): void => appendFileSync(join(folder, "log"), `${line}\n`);
 
 const WORK = {
-  up: (steps: Steps, stack: Stack) => steps.run("up", () => stack.up()),
-  both: (steps: Steps, stack: Stack) => steps.run("both", () => Promise.allSettled([stack.up(), stack.preview()])),
-  look: (steps: Steps) => steps.look("look", () => begun(() => false)),
-  work: (steps: Steps) => steps.run("work", () => begun(() => false)),
-  late: (steps: Steps, stack: Stack) =>
+  up: (steps: DemoSteps, stack: Stack) => steps.run("up", () => stack.up()),
+  both: (steps: DemoSteps, stack: Stack) => steps.run("both", () => Promise.allSettled([stack.up(), stack.preview()])),
+  look: (steps: DemoSteps) => steps.runReadOnly("look", () => begun(() => false)),
+  work: (steps: DemoSteps) => steps.run("work", () => begun(() => false)),
+  late: (steps: DemoSteps, stack: Stack) =>
     steps.run("late", async () => {
       await Promise.allSettled([stack.up()]);
       await begun(() => false);
     }),
-  own: (steps: Steps) => {
-    answerWith({ first: () => log("first"), later: () => log("later") });
+  own: (steps: DemoSteps) => {
+    setInterruptHandlers({ first: () => log("first"), later: () => log("later") });
     return steps.run("own", async () => {
       await begun(() => existsSync(join(folder, "finish")));
       throw new Error("put back, in its own words");
@@ -46,7 +46,7 @@ log(`verb runs as ${process.pid}`);
 process.on("exit", (code) => log(`exit ${code}`));
 
 async function main(): Promise<number> {
-  const steps = new Steps();
+  const steps = new DemoSteps();
   const stack = await Stack.existing({ name: "acme" });
   try {
     await WORK[does](steps, stack);

@@ -1,13 +1,13 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { holds } from "../../../clients/vipHolders";
+import { holdsVip } from "../../../clients/vipHolders";
 
 test("a VIP is not taken for one that begins or ends alike, nor for the same on another interface", () => {
   const shown = ["eth0 203.0.113.100/32", "eth0 2001:db8::10/128"];
   const held = ["203.0.113.100", "2001:db8::10", "eth0 203.0.113.100/32"];
   const alike = ["203.0.113.10", "2001:db8::1", "::10", "eth1 203.0.113.100/32", "eth0 203.0.113.100/24"];
   assert.deepEqual(
-    [...held, ...alike].filter((vip) => holds(shown, vip)),
+    [...held, ...alike].filter((vip) => holdsVip(shown, vip)),
     held,
   );
 });

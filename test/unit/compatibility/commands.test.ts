@@ -3,14 +3,14 @@ import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { describe, test } from "node:test";
 import { parse, stringify } from "yaml";
-import { exec, type Result } from "../../../clients/exec";
+import { exec, type ExecResult } from "../../../clients/exec";
 import { assertStillHas, type Config, listFields, releasedState, ROOT, STACKS } from "./released";
 import { Sandbox } from "./sandbox";
 
 const { scripts } = JSON.parse(readFileSync(join(ROOT, "package.json"), "utf8")) as { scripts: Record<string, string> };
 
 /** Runs `npm run SCRIPT -- ARGUMENTS` without the start-up time of npm. */
-function npmRun(sandbox: Sandbox, commandLine: string): Promise<Result> {
+function npmRun(sandbox: Sandbox, commandLine: string): Promise<ExecResult> {
   const [script, ...args] = commandLine.split(" ");
   const env = { ...sandbox.env, PATH: `${sandbox.env["PATH"]!}:${join(ROOT, "node_modules", ".bin")}` };
   return exec("sh", ["-c", `${scripts[script!]!} "$@"`, "sh", ...args], { cwd: ROOT, env });
@@ -53,7 +53,7 @@ const COMMAND_LINES = [
 ];
 
 /** The fake `pulumi` has no such stack. A command that asks for it has accepted its arguments, and then stops. */
-async function queriesStack(commandLine: string): Promise<{ queried: boolean; result: Result }> {
+async function queriesStack(commandLine: string): Promise<{ queried: boolean; result: ExecResult }> {
   const sandbox = new Sandbox();
   const result = await npmRun(sandbox, `${commandLine} --stack acme --config-file ${writeStackFile(sandbox)}`);
   return { queried: /--stack acme\b/.test(sandbox.pulumiCalls()), result };

@@ -23,7 +23,7 @@ function listSecrets(rootSecret: string, version: number): string[] {
     "store-password/peers": secrets.storePassword("redis", "peers"),
     "database-tls/authority": digest(secrets.databaseAuthority()),
     "database-tls/node": digest(secrets.databaseCertificates("198.51.100.1")),
-    marks: secrets.marks("some text").join(),
+    marks: secrets.fingerprints("some text").join(),
   };
   return [
     ...Object.entries(keyPairs).map(([label, pair]) => `${label} ${pair.publicKey} ${digest(pair.privateKey)}`),

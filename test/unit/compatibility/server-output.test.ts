@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { newSnapshotId } from "../../../operations/backup/pointInTime";
-import { restore } from "../../../operations/backup/restore";
-import { noteOf, parseRunNote } from "../../../core/diff/author";
+import { restoreFromBackup } from "../../../operations/backup/restore";
+import { formatRunNote, parseRunNote } from "../../../core/diff/author";
 import { readNodeFiles } from "../../../core/scripts/readNodeFiles";
 
 /* Servers keep the scripts of 1ccc81ab until the next `pulumi up`. The texts below are what those scripts print. */
@@ -24,7 +24,7 @@ test("`restore` suggests --skip-test-restore after the released disk space error
   const suggestsSkipping = async (stderr: string): Promise<boolean> => {
     const writer = { name: "db1", is: ["writer"], ask: () => Promise.resolve({ code: 1, stdout: "", stderr }) };
     const options = { untried: false, discard: false, say: () => undefined, signal: new AbortController().signal };
-    return restore({ answered: [writer], silent: [] }, "0123abcd", options).then(
+    return restoreFromBackup({ answered: [writer], silent: [] }, "0123abcd", options).then(
       () => assert.fail("the restore succeeded"),
       (error: unknown) => (error as Error).message.includes("--skip-test-restore"),
     );
@@ -37,7 +37,7 @@ test("`restore` suggests --skip-test-restore after the released disk space error
 test("run notes in the cloud keep the released format", () => {
   const run = { number: 14, who: "ann@admin1" };
   assert.deepEqual(parseRunNote("pulumi up 14, ann@admin1 at 2026-12-01 10:00:00 UTC, commit 1ccc81ab00"), run);
-  const note = noteOf(run.number, { who: run.who, name: "Ann", at: "2026-12-01T10:00:00Z" });
+  const note = formatRunNote(run.number, { who: run.who, name: "Ann", at: "2026-12-01T10:00:00Z" });
   assert.match(note, /^pulumi up 14, ann@admin1 /);
   assert.deepEqual(parseRunNote(note), run);
 });

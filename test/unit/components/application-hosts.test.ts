@@ -3,12 +3,12 @@ import { before, describe, test } from "node:test";
 import * as pulumi from "@pulumi/pulumi";
 import { computeChange } from "../../../core/diff/change";
 import { readNodeFiles } from "../../../core/scripts/readNodeFiles";
-import { plan } from "../../../core/plan/plan";
+import { createPlan } from "../../../core/plan/plan";
 import { type Release, withReleases } from "../../../core/tiers/app/release";
 import { ALL_SECRETS } from "../../support/changes";
 import { appHost, existing, specOf } from "../../support/specs";
 import { stateOfHosts } from "../../support/state";
-import { deployed } from "../../../core/diff/parseState";
+import { parseDeployedState } from "../../../core/diff/parseState";
 
 const JUMP = {
   host: "203.0.113.9",
@@ -17,7 +17,7 @@ const JUMP = {
 };
 
 const stack = (...names: string[]) =>
-  plan(
+  createPlan(
     specOf(
       existing("debian-12", {
         appServers: {
@@ -64,7 +64,7 @@ describe("resource graph of applications on hosts that somebody else built", () 
       new Cluster("cluster", {
         plan: planned,
         nodeFiles: readNodeFiles(),
-        change: computeChange(planned, deployed(stateOfHosts(stack("web1", "web2")))),
+        change: computeChange(planned, parseDeployedState(stateOfHosts(stack("web1", "web2")))),
         begun: { number: 1, left: {}, steps: [], made: [] },
         releases: { app },
         mayDestroy: false,

@@ -3,9 +3,9 @@ import { before, test } from "node:test";
 import * as pulumi from "@pulumi/pulumi";
 import { computeChange } from "../../../core/diff/change";
 import { readNodeFiles } from "../../../core/scripts/readNodeFiles";
-import { plan } from "../../../core/plan/plan";
+import { createPlan } from "../../../core/plan/plan";
 import { ipv4Only, specOf } from "../../support/specs";
-import { deployed } from "../../../core/diff/parseState";
+import { parseDeployedState } from "../../../core/diff/parseState";
 
 const ignored: Record<string, string[] | undefined> = {};
 const seen: { name: string; inputs: Record<string, unknown> }[] = [];
@@ -25,12 +25,12 @@ before(async () => {
       if (name.endsWith("-founding")) ignored[name] = opts.ignoreChanges;
       return undefined;
     });
-    const planned = plan(specOf(ipv4Only()));
+    const planned = createPlan(specOf(ipv4Only()));
     new Cluster("cluster", {
       plan: planned,
       secrets: { root: "a root secret of the tests, 32 long", certificateKeys: { www: "key" } },
       nodeFiles: readNodeFiles(),
-      change: { ...computeChange(planned, deployed([])), founded: true, foundedGroups: ["app"] },
+      change: { ...computeChange(planned, parseDeployedState([])), founded: true, foundedGroups: ["app"] },
       begun: { number: 1, left: {}, steps: [], made: [] },
       mayDestroy: false,
     });

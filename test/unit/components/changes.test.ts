@@ -3,11 +3,11 @@ import { before, describe, test } from "node:test";
 import * as pulumi from "@pulumi/pulumi";
 import { computeChange } from "../../../core/diff/change";
 import { readNodeFiles } from "../../../core/scripts/readNodeFiles";
-import { plan } from "../../../core/plan/plan";
-import { fingerprint } from "../../../core/secrets/openssh";
+import { createPlan } from "../../../core/plan/plan";
+import { sshFingerprint } from "../../../core/secrets/openssh";
 import { dualStack, specOf } from "../../support/specs";
 import { stateOf } from "../../support/state";
-import { deployed } from "../../../core/diff/parseState";
+import { parseDeployedState } from "../../../core/diff/parseState";
 
 interface Connection {
   user: string;
@@ -39,9 +39,9 @@ describe("another user and another port of the applications, in one run", () => 
     });
     const { Cluster } = await import("../../../components/cluster");
     await pulumi.runtime.runInPulumiStack(() => {
-      const standing = deployed(stateOf(plan(specOf(dualStack()))));
+      const standing = parseDeployedState(stateOf(createPlan(specOf(dualStack()))));
       const ssh = { user: "ops", allowedFrom: ["192.0.2.0/24"] };
-      const planned = plan(specOf(dualStack({ ssh, appServers: { app: { port: 9000 } } })));
+      const planned = createPlan(specOf(dualStack({ ssh, appServers: { app: { port: 9000 } } })));
       new Cluster("cluster", {
         plan: planned,
         secrets: { root: "a root secret of the tests, 32 long", certificateKeys: { www: "key" } },
@@ -95,7 +95,7 @@ describe("another user and another port of the applications, in one run", () => 
   test("a new machine is made with the user", () => {
     const { metadata, userData } = seen[at("server app-dc1-1")]!.inputs;
     const { value } = userData as { value: string };
-    const first = fingerprint(/"ed25519_public":"([^"]+)"/.exec(value)![1]!);
+    const first = sshFingerprint(/"ed25519_public":"([^"]+)"/.exec(value)![1]!);
     assert.deepEqual(metadata, { sshUser: "ops", "ha-cluster-customer": "dev", "ha-cluster-first-host-key": first });
     const cloudConfig = JSON.parse(value.replace("#cloud-config\n", "")) as {
       users: [string, { name: string; ssh_authorized_keys: string[] }];

@@ -5,14 +5,14 @@ import * as pulumi from "@pulumi/pulumi";
 import { computeChange } from "../../../core/diff/change";
 import { renderBundles } from "../../../core/diff/files";
 import { readNodeFiles } from "../../../core/scripts/readNodeFiles";
-import { sendersOf } from "../../../core/plan/firewall";
-import { plan } from "../../../core/plan/plan";
-import { abridged, isScript } from "../../../core/render/bundle";
+import { listRuleSources } from "../../../core/plan/firewall";
+import { createPlan } from "../../../core/plan/plan";
+import { compactBundle, isScript } from "../../../core/render/bundle";
 import { DerivedSecrets } from "../../../core/secrets/derive";
 import { ENGINES } from "../../../core/tiers/database/engines";
 import { RUNTIMES } from "../../../core/tiers/app/runtimes";
 import { BACKUP, dualStack, specOf } from "../../support/specs";
-import { deployed } from "../../../core/diff/parseState";
+import { parseDeployedState } from "../../../core/diff/parseState";
 
 interface Seen {
   type: string;
@@ -47,12 +47,12 @@ describe("resource graph of a dual-stack cluster", () => {
         if (opts.ignoreChanges) ignored.set(name, opts.ignoreChanges);
         return undefined;
       });
-      const planned = plan(specOf(dualStack()));
+      const planned = createPlan(specOf(dualStack()));
       new Cluster("cluster", {
         plan: planned,
         secrets: { root: ROOT_SECRET, certificateKeys: { www: CERTIFICATE_KEY } },
         nodeFiles: readNodeFiles(),
-        change: computeChange(planned, deployed([])),
+        change: computeChange(planned, parseDeployedState([])),
         begun: { number: 1, left: {}, steps: [], made: [] },
         mayDestroy: false,
       });
@@ -97,9 +97,9 @@ describe("resource graph of a dual-stack cluster", () => {
   });
 
   test("as many rules of the cloud are made as its quota was asked for", () => {
-    const { cloudFlows } = plan(specOf(dualStack())).firewall;
+    const { cloudFlows } = createPlan(specOf(dualStack())).firewall;
     const rules = of("openstack:networking/secGroupRule:SecGroupRule");
-    assert.equal(rules.length, Object.values(cloudFlows).flat().flatMap(sendersOf).length);
+    assert.equal(rules.length, Object.values(cloudFlows).flat().flatMap(listRuleSources).length);
     assert.equal(new Set(rules.map(({ name }) => name)).size, rules.length);
   });
 
@@ -126,8 +126,8 @@ describe("resource graph of a dual-stack cluster", () => {
       ...Object.keys(ENGINES).map((engine) => ({ database: { engine } })),
       { backup: BACKUP },
     ].flatMap((keys) => {
-      const planned = plan(specOf(dualStack(keys)));
-      return Object.values(renderBundles(planned, samples)).map((text) => abridged(text, scripts));
+      const planned = createPlan(specOf(dualStack(keys)));
+      return Object.values(renderBundles(planned, samples)).map((text) => compactBundle(text, scripts));
     });
     const names = [...pushed.map(({ inputs }) => String(inputs.stdin)), ...elsewhere].flatMap((text) =>
       [...text.matchAll(/^==> \S+ 0644 root:root (\S+)$/gm)].map(([, name]) => name!),

@@ -3,10 +3,10 @@ import { before, describe, test } from "node:test";
 import * as pulumi from "@pulumi/pulumi";
 import { computeChange } from "../../../core/diff/change";
 import { readNodeFiles } from "../../../core/scripts/readNodeFiles";
-import { plan } from "../../../core/plan/plan";
+import { createPlan } from "../../../core/plan/plan";
 import { ALL_SECRETS } from "../../support/changes";
 import { existing, specOf } from "../../support/specs";
-import { deployed } from "../../../core/diff/parseState";
+import { parseDeployedState } from "../../../core/diff/parseState";
 
 interface Seen {
   type: string;
@@ -27,11 +27,11 @@ describe("resource graph on load balancers that somebody else built", () => {
     });
     const { Cluster } = await import("../../../components/cluster");
     await pulumi.runtime.runInPulumiStack(() => {
-      const planned = plan(specOf(existing()));
+      const planned = createPlan(specOf(existing()));
       new Cluster("cluster", {
         plan: planned,
         nodeFiles: readNodeFiles(),
-        change: computeChange(planned, deployed([])),
+        change: computeChange(planned, parseDeployedState([])),
         begun: { number: 1, left: {}, steps: [], made: [] },
         mayDestroy: false,
         secrets: ALL_SECRETS,

@@ -3,10 +3,10 @@ import { before, describe, test } from "node:test";
 import * as pulumi from "@pulumi/pulumi";
 import { computeChange } from "../../../core/diff/change";
 import { readNodeFiles } from "../../../core/scripts/readNodeFiles";
-import { plan } from "../../../core/plan/plan";
+import { createPlan } from "../../../core/plan/plan";
 import { dualStack, specOf } from "../../support/specs";
 import { stateOf } from "../../support/state";
-import { deployed } from "../../../core/diff/parseState";
+import { parseDeployedState } from "../../../core/diff/parseState";
 
 interface Connection {
   host: string;
@@ -33,12 +33,12 @@ describe("load balancers that move to another external network", () => {
         ipv6: { prefix: "2001:db8:46::/48", gateway: "2001:db8:46::1", former: "2001:db8:45::/48" },
         vipRanges: ["203.0.113.96/28", "2001:db8:45:67bb::/64"],
       };
-      const planned = plan(specOf(dualStack({ external })));
+      const planned = createPlan(specOf(dualStack({ external })));
       new Cluster("cluster", {
         plan: planned,
         secrets: { root: "a root secret of the tests, 32 long", certificateKeys: { www: "key" } },
         nodeFiles: readNodeFiles(),
-        change: computeChange(planned, deployed(stateOf(plan(specOf(dualStack()))))),
+        change: computeChange(planned, parseDeployedState(stateOf(createPlan(specOf(dualStack()))))),
         begun: { number: 1, left: {}, steps: [], made: [] },
         mayDestroy: false,
       });

@@ -3,9 +3,9 @@ import { before, describe, test } from "node:test";
 import * as pulumi from "@pulumi/pulumi";
 import { computeChange } from "../../../core/diff/change";
 import { planHealthTransition } from "../../../core/diff/healthTransition";
-import { deployed } from "../../../core/diff/parseState";
+import { parseDeployedState } from "../../../core/diff/parseState";
 import { readNodeFiles } from "../../../core/scripts/readNodeFiles";
-import { plan, type Plan } from "../../../core/plan/plan";
+import { createPlan, type Plan } from "../../../core/plan/plan";
 import { withReleases } from "../../../core/tiers/app/release";
 import { ALL_SECRETS } from "../../support/changes";
 import { appHost, dualStack, existing, specOf } from "../../support/specs";
@@ -18,17 +18,18 @@ function withRelease(planned: Plan, name: string): Plan {
 }
 
 function inCloud(release: string, healthCheck: HealthCheck): Plan {
-  return withRelease(plan(specOf(dualStack({ services: { web: { http: 80, healthCheck } } }))), release);
+  return withRelease(createPlan(specOf(dualStack({ services: { web: { http: 80, healthCheck } } }))), release);
 }
 
 function onHosts(release: string, healthCheck: HealthCheck): Plan {
   const appServers = { app: { hosts: { web1: appHost(31), web2: appHost(32) } } };
   const services = { web: { http: 80, healthCheck } };
-  return withRelease(plan(specOf(existing("debian-12", { appServers, services }))), release);
+  return withRelease(createPlan(specOf(existing("debian-12", { appServers, services }))), release);
 }
 
 describe("a transition is planned", () => {
-  const relaxed = (from: Plan, to: Plan): string[] => planHealthTransition(to, deployed(stateOf(from)))?.backends ?? [];
+  const relaxed = (from: Plan, to: Plan): string[] =>
+    planHealthTransition(to, parseDeployedState(stateOf(from)))?.backends ?? [];
 
   test("when the release changes and the check has a new path or becomes strict", () => {
     assert.deepEqual(relaxed(inCloud("one", "/old"), inCloud("two", "/new")), ["web"]);
@@ -43,8 +44,8 @@ describe("a transition is planned", () => {
 
   test("when the stack file is reverted after one server has switched", () => {
     const [old, next] = [inCloud("one", "/old"), inCloud("two", "/new")];
-    const state = deployed(stateOf(old));
-    state.bundles["app-dc1-1"] = deployed(stateOf(next)).bundles["app-dc1-1"]!;
+    const state = parseDeployedState(stateOf(old));
+    state.bundles["app-dc1-1"] = parseDeployedState(stateOf(next)).bundles["app-dc1-1"]!;
     assert.deepEqual(planHealthTransition(old, state)?.backends, ["web"]);
   });
 });
@@ -91,7 +92,7 @@ describe("resource graph of a transition", () => {
         new Cluster(name, {
           plan: planned,
           nodeFiles: readNodeFiles(),
-          change: computeChange(planned, deployed(state)),
+          change: computeChange(planned, parseDeployedState(state)),
           begun: { number: 2, left: {}, steps: [], made: [] },
           mayDestroy: false,
           secrets: ALL_SECRETS,

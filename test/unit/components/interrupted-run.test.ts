@@ -3,19 +3,19 @@ import { basename } from "node:path";
 import { before, describe, test } from "node:test";
 import * as pulumi from "@pulumi/pulumi";
 import { computeChange } from "../../../core/diff/change";
-import { COMMAND, nameOf } from "../../../core/diff/commands";
-import type { Resource } from "../../../core/diff/deployed";
+import { COMMAND_TYPE, resourceName } from "../../../core/diff/commands";
+import type { StateResource } from "../../../core/diff/deployed";
 import { createRolloutRecord, type RolloutRecord } from "../../../core/diff/rollout";
 import { readNodeFiles } from "../../../core/scripts/readNodeFiles";
-import { plan, type Plan } from "../../../core/plan/plan";
+import { createPlan, type Plan } from "../../../core/plan/plan";
 import { SCRIPTS } from "../../../core/base/file";
-import { shown } from "../../../core/render/scripts";
+import { createScriptManifest } from "../../../core/render/scripts";
 import { ALL_SECRETS } from "../../support/changes";
 import { dualStack, existing, specOf } from "../../support/specs";
 import { stateOf } from "../../support/state";
-import { deployed } from "../../../core/diff/parseState";
+import { parseDeployedState } from "../../../core/diff/parseState";
 
-const seen: Resource[] = [];
+const seen: StateResource[] = [];
 
 before(async () => {
   await pulumi.runtime.setMocks({
@@ -32,8 +32,8 @@ before(async () => {
 const COPY = "command:remote:CopyToRemote";
 
 /** What one run brings to machines, in its order, on what the state has. */
-async function run(planned: Plan, state: Resource[]): Promise<Resource[]> {
-  const standing = deployed(state);
+async function run(planned: Plan, state: StateResource[]): Promise<StateResource[]> {
+  const standing = parseDeployedState(state);
   const nodeFiles = readNodeFiles();
   const change = computeChange(planned, standing);
   const { Cluster } = await import("../../../components/cluster");
@@ -50,26 +50,26 @@ async function run(planned: Plan, state: Resource[]): Promise<Resource[]> {
     return Promise.resolve({});
   });
   await pulumi.runtime.disconnect();
-  return seen.filter(({ type }) => type === COMMAND || type === COPY);
+  return seen.filter(({ type }) => type === COMMAND_TYPE || type === COPY);
 }
 
-function noted(number: number, ended: number): Resource[] {
+function noted(number: number, ended: number): StateResource[] {
   const begun: RolloutRecord = { number, left: {}, steps: [], made: [] };
   return Object.entries({ Cluster: begun, Protection: ended }).map(([name, rollout]) => ({
     urn: `urn:pulumi:dev::ha-cluster::x::${name}`,
     type: `ha-cluster:index:${name}`,
-    inputs: { ...shown(readNodeFiles(), SCRIPTS) },
+    inputs: { ...createScriptManifest(readNodeFiles(), SCRIPTS) },
     outputs: { rollout },
   }));
 }
 
-const texts = (all: Resource[]): Record<string, string> =>
+const texts = (all: StateResource[]): Record<string, string> =>
   Object.fromEntries(
-    all.filter(({ type }) => type === COMMAND).map((each) => [nameOf(each), String(each.inputs!["create"])]),
+    all.filter(({ type }) => type === COMMAND_TYPE).map((each) => [resourceName(each), String(each.inputs!["create"])]),
   );
 
 /** Names of the files that are copied, which follow from their texts. */
-const copied = (all: Resource[]): Promise<string[]> =>
+const copied = (all: StateResource[]): Promise<string[]> =>
   Promise.all(
     all
       .filter(({ type }) => type === COPY)
@@ -77,16 +77,21 @@ const copied = (all: Resource[]): Promise<string[]> =>
   );
 
 for (const [who, planned, machines, pushes] of [
-  ["servers that we made", plan(specOf(dualStack())), stateOf(plan(specOf(dualStack()))), ["scripts", "secrets"]],
-  ["hosts that somebody else built", plan(specOf(existing())), [], ["scripts", "adoption", "secrets"]],
+  [
+    "servers that we made",
+    createPlan(specOf(dualStack())),
+    stateOf(createPlan(specOf(dualStack()))),
+    ["scripts", "secrets"],
+  ],
+  ["hosts that somebody else built", createPlan(specOf(existing())), [], ["scripts", "adoption", "secrets"]],
 ] as const) {
   describe(`after a run that was cut, ${who}`, () => {
-    const others = machines.filter(({ type }) => type !== COMMAND);
-    let whole: Resource[], built: Resource[], cut: Resource[], through: Resource[];
+    const others = machines.filter(({ type }) => type !== COMMAND_TYPE);
+    let whole: StateResource[], built: StateResource[], cut: StateResource[], through: StateResource[];
 
     before(async () => {
       whole = await run(planned, [...others, ...noted(1, 1)]);
-      const state = (commands: Resource[]): Resource[] => [...others, ...commands];
+      const state = (commands: StateResource[]): StateResource[] => [...others, ...commands];
       built = await run(planned, [...state(whole), ...noted(1, 1)]);
       cut = await run(planned, [...state(built), ...noted(7, 6)]);
       through = await run(planned, [...state(cut), ...noted(8, 8)]);

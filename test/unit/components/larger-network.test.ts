@@ -3,9 +3,9 @@ import { before, describe, test } from "node:test";
 import * as pulumi from "@pulumi/pulumi";
 import { computeChange } from "../../../core/diff/change";
 import { readNodeFiles } from "../../../core/scripts/readNodeFiles";
-import { plan } from "../../../core/plan/plan";
+import { createPlan } from "../../../core/plan/plan";
 import { dualStack, specOf } from "../../support/specs";
-import { deployed } from "../../../core/diff/parseState";
+import { parseDeployedState } from "../../../core/diff/parseState";
 
 interface Resource {
   type: string;
@@ -29,12 +29,12 @@ describe("an internal network that was built as its upper half", () => {
     const { Cluster } = await import("../../../components/cluster");
     await pulumi.runtime.runInPulumiStack(() => {
       const internal = { cidr: "198.51.100.0/24", builtAs: "198.51.100.128/25", vip: "198.51.100.129" };
-      const planned = plan(specOf(dualStack({ internal, appServers: { app: {}, more: { slots: [5] } } })));
+      const planned = createPlan(specOf(dualStack({ internal, appServers: { app: {}, more: { slots: [5] } } })));
       new Cluster("cluster", {
         plan: planned,
         secrets: { root: "a root secret of the tests, 32 long", certificateKeys: { www: "key" } },
         nodeFiles: readNodeFiles(),
-        change: computeChange(planned, deployed([])),
+        change: computeChange(planned, parseDeployedState([])),
         begun: { number: 1, left: {}, steps: [], made: [] },
         mayDestroy: false,
       });

@@ -4,13 +4,13 @@ import { setTimeout } from "node:timers/promises";
 import * as pulumi from "@pulumi/pulumi";
 import { computeChange } from "../../../core/diff/change";
 import { readNodeFiles } from "../../../core/scripts/readNodeFiles";
-import { plan } from "../../../core/plan/plan";
+import { createPlan } from "../../../core/plan/plan";
 import { DerivedSecrets } from "../../../core/secrets/derive";
 import type { KeyPair } from "../../../core/secrets/openssh";
 import { ALL_SECRETS } from "../../support/changes";
 import { dualStack, specOf } from "../../support/specs";
 import { stateOf } from "../../support/state";
-import { deployed } from "../../../core/diff/parseState";
+import { parseDeployedState } from "../../../core/diff/parseState";
 
 /** Mocks stand for the engine only to see who is told what, and when. */
 describe("another password of the databases, another key of the program, and other host keys", () => {
@@ -21,7 +21,7 @@ describe("another password of the databases, another key of the program, and oth
     return found;
   };
   const tiers = { stores: { redis: {} }, database: { tls: "required" } };
-  const planned = plan(
+  const planned = createPlan(
     specOf(dualStack({ ...tiers, secretVersions: { databasePassword: 2, sshKey: 2, hostKeys: 2 } })),
   );
   const derived = new DerivedSecrets(ALL_SECRETS.root, planned.secretVersions);
@@ -50,7 +50,7 @@ describe("another password of the databases, another key of the program, and oth
         plan: planned,
         secrets: ALL_SECRETS,
         nodeFiles: readNodeFiles(),
-        change: computeChange(planned, deployed(stateOf(plan(specOf(dualStack(tiers)))))),
+        change: computeChange(planned, parseDeployedState(stateOf(createPlan(specOf(dualStack(tiers)))))),
         begun: { number: 1, left: {}, steps: [], made: [] },
         mayDestroy: false,
       });

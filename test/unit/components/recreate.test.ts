@@ -2,12 +2,12 @@ import assert from "node:assert/strict";
 import { before, test } from "node:test";
 import * as pulumi from "@pulumi/pulumi";
 import { type Change, computeChange } from "../../../core/diff/change";
-import type { Resource } from "../../../core/diff/deployed";
+import type { StateResource } from "../../../core/diff/deployed";
 import { readNodeFiles } from "../../../core/scripts/readNodeFiles";
-import { plan } from "../../../core/plan/plan";
+import { createPlan } from "../../../core/plan/plan";
 import { dualStack, specOf } from "../../support/specs";
 import { stateOf } from "../../support/state";
-import { deployed } from "../../../core/diff/parseState";
+import { parseDeployedState } from "../../../core/diff/parseState";
 
 /*
  * Which servers the engine may make anew, and for what. Who is resized by Nova, and who rebuilt in place, which must never be,
@@ -27,8 +27,8 @@ interface Server {
 const servers = new Map<string, Server>();
 
 /** db-dc3 was never finished; lb-dc1 may be replaced by a repair; the file wants another image for all, and names app-dc1-1. */
-function change(finished: boolean, adopted: boolean): { change: Change; planned: ReturnType<typeof plan> } {
-  const state = (all: Resource[]): Resource[] =>
+function change(finished: boolean, adopted: boolean): { change: Change; planned: ReturnType<typeof createPlan> } {
+  const state = (all: StateResource[]): StateResource[] =>
     all
       .filter(({ urn }) => finished || !urn.endsWith("::db-dc3-config"))
       .map((each) =>
@@ -36,11 +36,11 @@ function change(finished: boolean, adopted: boolean): { change: Change; planned:
           ? { ...each, outputs: { ...each.outputs, allMetadata: { "ha-cluster-adopted": "yes" } } }
           : each,
       );
-  const standing = deployed(state(stateOf(plan(specOf(dualStack())))));
+  const standing = parseDeployedState(state(stateOf(createPlan(specOf(dualStack())))));
   const flavor = { dc1: "m1.small", dc2: "m1.medium", dc3: "m1.small" };
   const spec = specOf(dualStack({ image: NEWER, mayReplace: ["app-dc1-1"], database: { flavor } }));
   const intent = { mayDelete: [], mayReplace: spec.mayReplace, mayRepair: ["dev-lb-dc1"] };
-  const planned = plan(spec);
+  const planned = createPlan(spec);
   return { change: computeChange(planned, standing, intent, CLOUD), planned };
 }
 

@@ -3,10 +3,10 @@ import { before, test } from "node:test";
 import * as pulumi from "@pulumi/pulumi";
 import { computeChange } from "../../../core/diff/change";
 import { readNodeFiles } from "../../../core/scripts/readNodeFiles";
-import { plan } from "../../../core/plan/plan";
-import { type Packed, type Release, withReleases } from "../../../core/tiers/app/release";
+import { createPlan } from "../../../core/plan/plan";
+import { type PackedArchive, type Release, withReleases } from "../../../core/tiers/app/release";
 import { dualStack, specOf } from "../../support/specs";
-import { deployed } from "../../../core/diff/parseState";
+import { parseDeployedState } from "../../../core/diff/parseState";
 
 const SHOP = "releases/shop-0123456789ab";
 const API = "releases/api-0123456789ab";
@@ -33,7 +33,7 @@ before(async () => {
       waits[name] = all.map((each) => String(each.__name));
       return undefined;
     });
-    const packed = (): Promise<Packed> => {
+    const packed = (): Promise<PackedArchive> => {
       packings += 1;
       return Promise.resolve({ path: __filename, sha256: "5ha", kib: 5 });
     };
@@ -42,12 +42,15 @@ before(async () => {
       api: { from: "api", path: API, files: "1 b\n" },
     };
     const services = { web: { http: 80, servers: "shop" }, api: { http: 81, servers: "api" } };
-    const planned = withReleases(plan(specOf(dualStack({ services, appServers: { shop: {}, api: {} } }))), releases);
+    const planned = withReleases(
+      createPlan(specOf(dualStack({ services, appServers: { shop: {}, api: {} } }))),
+      releases,
+    );
     new Cluster("cluster", {
       plan: planned,
       secrets: { root: "a root secret of the tests, 32 long", certificateKeys: { www: "key" } },
       nodeFiles: readNodeFiles(),
-      change: { ...computeChange(planned, deployed([])), supplied: ["shop-dc1-1", "api-dc1-1"] },
+      change: { ...computeChange(planned, parseDeployedState([])), supplied: ["shop-dc1-1", "api-dc1-1"] },
       begun: { number: 1, left: {}, steps: [], made: [] },
       releases,
       mayDestroy: false,

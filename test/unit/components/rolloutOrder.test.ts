@@ -2,15 +2,15 @@ import assert from "node:assert/strict";
 import { describe, test } from "node:test";
 import type * as pulumi from "@pulumi/pulumi";
 import { computeChange } from "../../../core/diff/change";
-import type { Resource } from "../../../core/diff/deployed";
+import type { StateResource } from "../../../core/diff/deployed";
 import { deployedLayout } from "../../../core/diff/deployedLayout";
-import { inTurn } from "../../../components/rolloutOrder";
+import { declareInRolloutOrder } from "../../../components/rolloutOrder";
 import { validate } from "../../../core/config/validate";
-import { plan, serversOf } from "../../../core/plan/plan";
+import { createPlan, listServers } from "../../../core/plan/plan";
 import { draws, fc } from "../../support/randomCases";
 import { dualStack, AT_RISK, type Raw, specOf, WITH_WITNESS } from "../../support/specs";
 import { stateOf } from "../../support/state";
-import { deployed } from "../../../core/diff/parseState";
+import { parseDeployedState } from "../../../core/diff/parseState";
 
 const RISK = { acceptedBy: "J. Doe", on: "2026-11-22" };
 
@@ -18,11 +18,11 @@ const RISK = { acceptedBy: "J. Doe", on: "2026-11-22" };
 function order(
   before: Raw,
   now: Raw,
-  state: (all: Resource[]) => Resource[] = (all) => all,
+  state: (all: StateResource[]) => StateResource[] = (all) => all,
   unwell: string[] = [],
 ): Map<string, string[]> {
-  const standing = deployed(state(stateOf(plan(specOf(before)))));
-  const planned = plan(validate(now, "dev", deployedLayout(standing)).spec!);
+  const standing = parseDeployedState(state(stateOf(createPlan(specOf(before)))));
+  const planned = createPlan(validate(now, "dev", deployedLayout(standing)).spec!);
   const waits = new Map<string, string[]>();
   const made = (id: string, gate: pulumi.Resource[], way: string[] = []): { done: pulumi.Resource } => {
     waits.set(id, [...new Set([...(gate as unknown as string[]), ...way])].sort());
@@ -30,7 +30,7 @@ function order(
   };
   const { mayDelete, mayReplace } = specOf(now);
   const change = computeChange(planned, standing, { mayDelete, mayReplace, mayRepair: [], unwell });
-  inTurn(planned, change, ["gone" as unknown as pulumi.Resource], {
+  declareInRolloutOrder(planned, change, ["gone" as unknown as pulumi.Resource], {
     pause: (gate) => (change.pause?.due === true ? [...gate, "pause" as unknown as pulumi.Resource] : gate),
     balancer: (node, gate) => made(node.id, gate),
     database: (node, jump, gate) => made(node.id, gate, [jump.done as unknown as string]),
@@ -57,7 +57,7 @@ function allBefore(waits: Map<string, string[]>, id: string): Set<string> {
 describe("the order of a change", () => {
   test("of each kind, whoever does not serve comes before all that do", () => {
     const raw = dualStack({ stores: { redis: {} } });
-    const servers = serversOf(plan(specOf(raw)));
+    const servers = listServers(createPlan(specOf(raw)));
     assert.equal(new Set(servers.map(({ role }) => role)).size, 4);
     const property = fc.property(fc.subarray([...servers]), (unwell) => {
       const waits = order(
@@ -83,7 +83,7 @@ describe("the order of a change", () => {
 
   test("a witness that is lost or does not vote comes before the databases, unless one of these is unwell", () => {
     const raw = dualStack(WITH_WITNESS);
-    const isFirst = (unwell: string[], state?: (all: Resource[]) => Resource[]): boolean =>
+    const isFirst = (unwell: string[], state?: (all: StateResource[]) => StateResource[]): boolean =>
       allBefore(order(raw, raw, state, unwell), "db-dc2").has("witness-dc3");
     const cases = [[], ["dev-witness-dc3"], ["dev-witness-dc3", "dev-db-dc1"]];
     assert.deepEqual(
@@ -121,7 +121,7 @@ describe("the order of a change", () => {
       "app-dc3-1",
       "app-dc2-1",
       "app-dc1-1",
-      ...plan(specOf(now))
+      ...createPlan(specOf(now))
         .appServers.filter(({ founder }) => founder)
         .map(({ id }) => id),
     ];
@@ -224,7 +224,7 @@ describe("the order of a change", () => {
 
   test("who was sent away by a run that was cut comes back when all others know of it", () => {
     for (const gone of ["dc1", "dc2", "dc3"]) {
-      const said = (all: Resource[]): Resource[] => [
+      const said = (all: StateResource[]): StateResource[] => [
         ...all,
         ...["lb", "db"].map((kind) => ({
           urn: `urn:pulumi:dev::ha-cluster::x$command:remote:Command::${kind}-${gone}-farewell`,

@@ -4,7 +4,7 @@ import { createServer } from "node:http";
 import type { AddressInfo } from "node:net";
 import { join } from "node:path";
 import { test } from "node:test";
-import { exec, run } from "../../../clients/exec";
+import { exec, execOrThrow } from "../../../clients/exec";
 import { ROOT } from "../../../clients/lab/paths";
 import { temporaryFolder } from "../../support/folder";
 
@@ -48,12 +48,12 @@ const inherited = {
 const inheritedNames = (names: string[]): string[] => names.filter((name) => /^(OS_|PULUMI_|KEPT)/.test(name));
 
 test("the set-up script of the tests, demo and benchmarks removes OS_* and PULUMI_*", async () => {
-  const names = await run("bash", ["-c", ". cli/setup.sh; compgen -e"], { cwd: ROOT, env: inherited });
+  const names = await execOrThrow("bash", ["-c", ". cli/setup.sh; compgen -e"], { cwd: ROOT, env: inherited });
   assert.deepEqual(inheritedNames(names.split("\n")), ["KEPT"]);
 });
 
 test("test files that are run directly remove OS_* and PULUMI_*", async () => {
   const args = ["--import", "tsx", "--print", 'require("./test/support/folder"); Object.keys(process.env).join()'];
-  const names = await run(process.execPath, args, { cwd: ROOT, env: inherited });
+  const names = await execOrThrow(process.execPath, args, { cwd: ROOT, env: inherited });
   assert.deepEqual(inheritedNames(names.trim().split(",")), ["KEPT"]);
 });

@@ -1,13 +1,13 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { mastershipOf, transitionsIn } from "../../../harness/mastership";
+import { summarizeVrrpTransitions, parseVrrpTransitions } from "../../../harness/mastership";
 
 test("transitions are read from what notify.sh writes of groups, and of nothing else", () => {
   const journal = `1763850001.500000 lb1 ha-cluster[7]: keepalived: GROUP VG_1 is now MASTER
 1763850002.000000 lb1 ha-cluster[8]: relay: up
 1763850003.250000 lb1 ha-cluster[9]: keepalived: GROUP VG_1 is now BACKUP
 `;
-  assert.deepEqual(transitionsIn("lb1", journal), [
+  assert.deepEqual(parseVrrpTransitions("lb1", journal), [
     { at: 1763850001500, name: "lb1", state: "MASTER" },
     { at: 1763850003250, name: "lb1", state: "BACKUP" },
   ]);
@@ -21,6 +21,6 @@ test("handovers and the time with two masters", () => {
     { at: 6000, name: "lb1", state: "MASTER" },
     { at: 7000, name: "lb3", state: "BACKUP" },
   ];
-  const { handovers, twoMasters } = mastershipOf(transitions, "lb1");
+  const { handovers, twoMasters } = summarizeVrrpTransitions(transitions, "lb1");
   assert.deepEqual({ handovers, twoMasters }, { handovers: 2, twoMasters: 40 });
 });

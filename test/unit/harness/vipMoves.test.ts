@@ -1,11 +1,11 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import type { Attempt } from "../../../operations/traffic/gap";
+import type { RequestAttempt } from "../../../operations/traffic/gap";
 import { assertOnlyCut, movesIn } from "../../support/vipMoves";
 
 const START = 1_795_741_700_000;
 
-function attempts(failures: Record<number, string>): Attempt[] {
+function attempts(failures: Record<number, string>): RequestAttempt[] {
   return Array.from({ length: 200 }, (_, index) => {
     const error = failures[index];
     const what = { url: "https://203.0.113.241/", at: START + 50 * index, late: 0, milliseconds: 5 };

@@ -1,9 +1,9 @@
 import assert from "node:assert/strict";
 import { beforeEach, describe, test } from "node:test";
 import { stringify } from "yaml";
-import type { Resource } from "../../../core/diff/deployed";
+import type { StateResource } from "../../../core/diff/deployed";
 import program from "../../../index";
-import { plan } from "../../../core/plan/plan";
+import { createPlan } from "../../../core/plan/plan";
 import { loadStack } from "../../../program/loadStack";
 import { readRunOptions } from "../../../program/options";
 import { BOOKWORM, cloud, images, TRIXIE } from "../../support/mockCloud";
@@ -15,10 +15,10 @@ import { stateOf } from "../../support/state";
 const ROOT_SECRET = "v2.fGh2Kd81mWq0zT9xQ7bV5nLr3Yc6Lm4PjA8sE1uH";
 const COMMON = { certificates: {}, services: { web: { http: 80, servers: "app" } }, rootSecret: ROOT_SECRET };
 const config = (changes: Raw = {}): Raw => dualStack({ ...COMMON, ssh: { allowedFrom: ["192.0.2.0/24"] }, ...changes });
-const deployed = (): Resource[] => stateOf(plan(specOf(config())));
+const deployed = (): StateResource[] => stateOf(createPlan(specOf(config())));
 
 /** A deployed cluster whose state records run 1. */
-const afterFirstRun = (): Resource[] => [
+const afterFirstRun = (): StateResource[] => [
   ...deployed(),
   {
     urn: "urn:pulumi:dev::ha-cluster::ha-cluster:index:Cluster::cluster",

@@ -2,12 +2,12 @@ import { file } from "../../../base/file";
 import type { Capacity } from "../capacity";
 import { CURRENT_RELEASE, type Runtime } from "../runtime";
 
-const SETTINGS = "/etc/app/tomcat.xml";
-const TOMCAT = "/usr/share/tomcat10/bin";
+const TOMCAT_CONFIG = "/etc/app/tomcat.xml";
+const TOMCAT_BIN = "/usr/share/tomcat10/bin";
 /** Tomcat's working directory for uploads and compiled pages. It is on disk because /run is small and systemd depends on it. */
-const BASE = "/var/cache/app";
+const CATALINA_BASE = "/var/cache/app";
 /** The path of the engine's JDBC driver, which is on every application's class path. */
-const driverOf = (engine: string | undefined): string =>
+const jdbcDriverOf = (engine: string | undefined): string =>
   `/usr/share/java/${engine === "postgresql" ? "postgresql" : "mariadb-java-client"}.jar`;
 
 /** Servlets and JSP on Tomcat 10. A release is an unpacked WAR file. Debian's Tomcat unit is not used, because it cannot be given a listen address. */
@@ -21,19 +21,19 @@ export const java: Runtime = {
 SupplementaryGroups=tomcat
 CacheDirectory=app
 # Pages of another release may be as old as this one's, and would be taken for them.
-ExecStartPre=/bin/rm -rf ${BASE}/temp ${BASE}/work
-ExecStartPre=/bin/mkdir ${BASE}/temp
-ExecStartPre=/bin/ln -sfn /etc/tomcat10 ${BASE}/conf
-ExecStart=/bin/sh -c 'exec java -Drelease="$$(readlink -e ${CURRENT_RELEASE})" -XX:MaxRAMPercentage=50 -Djava.awt.headless=true -Djava.io.tmpdir=${BASE}/temp -Dlisten.address=\${LISTEN_ADDRESS} -Dlisten.port=\${LISTEN_PORT} -Dcatalina.home=/usr/share/tomcat10 -Dcatalina.base=${BASE} -classpath ${TOMCAT}/bootstrap.jar:${TOMCAT}/tomcat-juli.jar:${driverOf(engine)} org.apache.catalina.startup.Bootstrap -config ${SETTINGS} start'
+ExecStartPre=/bin/rm -rf ${CATALINA_BASE}/temp ${CATALINA_BASE}/work
+ExecStartPre=/bin/mkdir ${CATALINA_BASE}/temp
+ExecStartPre=/bin/ln -sfn /etc/tomcat10 ${CATALINA_BASE}/conf
+ExecStart=/bin/sh -c 'exec java -Drelease="$$(readlink -e ${CURRENT_RELEASE})" -XX:MaxRAMPercentage=50 -Djava.awt.headless=true -Djava.io.tmpdir=${CATALINA_BASE}/temp -Dlisten.address=\${LISTEN_ADDRESS} -Dlisten.port=\${LISTEN_PORT} -Dcatalina.home=/usr/share/tomcat10 -Dcatalina.base=${CATALINA_BASE} -classpath ${TOMCAT_BIN}/bootstrap.jar:${TOMCAT_BIN}/tomcat-juli.jar:${jdbcDriverOf(engine)} org.apache.catalina.startup.Bootstrap -config ${TOMCAT_CONFIG} start'
 # What a Java program says that was told to end.
 SuccessExitStatus=143
 KillMode=mixed
 `,
   },
-  files: (capacity) => [file(SETTINGS, renderTomcat(capacity))],
-  folder: BASE,
-  says: [/ maxThreads="(\d+)"/],
-  held: ["^tomcat", "^openjdk-", "^lib.*-java$"],
+  files: (capacity) => [file(TOMCAT_CONFIG, renderTomcat(capacity))],
+  folder: CATALINA_BASE,
+  capacityPatterns: [/ maxThreads="(\d+)"/],
+  heldPackages: ["^tomcat", "^openjdk-", "^lib.*-java$"],
   sample: ["index.jsp", "WEB-INF/web.xml"],
 };
 
@@ -44,7 +44,7 @@ function renderTomcat({ threads }: Capacity): string {
   <Service name="app">
     <Connector address="\${listen.address}" port="\${listen.port}" maxThreads="${threads}" maxPostSize="-1" />
     <Engine name="app" defaultHost="app">
-      <Host name="app" appBase="${BASE}/none" autoDeploy="false" deployOnStartup="false">
+      <Host name="app" appBase="${CATALINA_BASE}/none" autoDeploy="false" deployOnStartup="false">
         <Valve className="org.apache.catalina.valves.RemoteIpValve" internalProxies=".*" remoteIpHeader="X-Real-IP" protocolHeader="X-Forwarded-Proto" />
         <Valve className="org.apache.catalina.valves.ErrorReportValve" showReport="false" showServerInfo="false" />
         <Context path="" docBase="\${release}">

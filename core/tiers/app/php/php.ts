@@ -1,16 +1,16 @@
 import { type ConfigFile, file } from "../../../base/file";
-import { confined } from "../../../base/confinement";
-import { type Capacity, countProcesses, type Room } from "../capacity";
+import { renderSandbox } from "../../../base/confinement";
+import { type Capacity, processCountCommand, type ProcessLimits } from "../capacity";
 import { CURRENT_RELEASE, type Runtime } from "../runtime";
 
-const APACHE = "/etc/app/apache.conf";
-const FPM = "/etc/app/php-fpm.conf";
+const APACHE_CONFIG = "/etc/app/apache.conf";
+const FPM_CONFIG = "/etc/app/php-fpm.conf";
 /** A copy of the configuration with the computed process count. A variable in the original would fail the check in earlier versions' scripts. */
-const FITTED = "/run/app-php/php-fpm.conf";
+const FITTED_FPM_CONFIG = "/run/app-php/php-fpm.conf";
 const SOCKET = "/run/app-php/php.sock";
 
 /** The limits for idle processes. The memory is php.ini's `memory_limit`. */
-const SPARE: Room = { least: 4, perCore: 4, memory: 128 };
+const SPARE_PROCESS_LIMITS: ProcessLimits = { least: 4, perCore: 4, memory: 128 };
 
 const MODULES = [
   ...["mpm_event", "authz_core", "authz_host", "authz_user", "authn_core", "authn_file", "auth_basic", "access_compat"],
@@ -33,13 +33,17 @@ After=app-php.service
 `,
     type: "simple",
     start: () => `RuntimeDirectory=app
-ExecStart=/bin/sh -c 'RELEASE=$$(readlink -e ${CURRENT_RELEASE}) exec apache2 -D FOREGROUND -f ${APACHE}'
+ExecStart=/bin/sh -c 'RELEASE=$$(readlink -e ${CURRENT_RELEASE}) exec apache2 -D FOREGROUND -f ${APACHE_CONFIG}'
 KillMode=mixed
 `,
   },
-  files: (capacity) => [file(APACHE, renderApache()), file(FPM, renderFpm(capacity)), fpmService(capacity)],
-  says: [/^pm\.max_children = (\d+)$/m],
-  held: ["^php", "^apache2"],
+  files: (capacity) => [
+    file(APACHE_CONFIG, renderApache()),
+    file(FPM_CONFIG, renderFpm(capacity)),
+    fpmService(capacity),
+  ],
+  capacityPatterns: [/^pm\.max_children = (\d+)$/m],
+  heldPackages: ["^php", "^apache2"],
   sample: ["index.php"],
 };
 
@@ -113,8 +117,10 @@ decorate_workers_output = no
 
 /** The unit finds the php-fpm binary by pattern, because its name contains the PHP version. */
 function fpmService(capacity: Capacity): ConfigFile {
-  const spare = `s/^pm.max_spare_servers .*/pm.max_spare_servers = $$(${countProcesses(capacity, SPARE)})/`;
-  const [fit, settings] = capacity.fitted ? [`sed "${spare}" ${FPM} >${FITTED} && `, FITTED] : ["", FPM];
+  const spare = `s/^pm.max_spare_servers .*/pm.max_spare_servers = $$(${processCountCommand(capacity, SPARE_PROCESS_LIMITS)})/`;
+  const [fit, settings] = capacity.fitted
+    ? [`sed "${spare}" ${FPM_CONFIG} >${FITTED_FPM_CONFIG} && `, FITTED_FPM_CONFIG]
+    : ["", FPM_CONFIG];
   return file(
     "/etc/systemd/system/app-php.service",
     `[Unit]
@@ -134,6 +140,6 @@ KillMode=mixed
 Restart=on-failure
 RestartSec=1
 OOMPolicy=continue
-${confined()}`,
+${renderSandbox()}`,
   );
 }

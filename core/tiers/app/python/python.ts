@@ -1,8 +1,8 @@
 import { file } from "../../../base/file";
-import { type Capacity, countProcesses, ONE_PER_CORE, requestsOf } from "../capacity";
+import { type Capacity, processCountCommand, ONE_PER_CORE, concurrentRequestsOf } from "../capacity";
 import { CURRENT_RELEASE, type Runtime } from "../runtime";
 
-const SETTINGS = "/etc/gunicorn.conf.py";
+const GUNICORN_CONFIG = "/etc/gunicorn.conf.py";
 
 /** WSGI applications under gunicorn. */
 export const python: Runtime = {
@@ -11,14 +11,14 @@ export const python: Runtime = {
   service: {
     type: "notify",
     start:
-      () => `ExecStart=/usr/bin/gunicorn --config ${SETTINGS} --bind \${LISTEN_ADDRESS}:\${LISTEN_PORT} wsgi:application
+      () => `ExecStart=/usr/bin/gunicorn --config ${GUNICORN_CONFIG} --bind \${LISTEN_ADDRESS}:\${LISTEN_PORT} wsgi:application
 ExecReload=/bin/kill -HUP $MAINPID
 KillMode=mixed
 `,
   },
-  files: (capacity) => [file(SETTINGS, settings(capacity))],
-  says: [/^workers = (\d+)$/m, /^threads = worker_connections = (\d+)$/m],
-  held: ["^gunicorn$", "^python3", "^libpython3"],
+  files: (capacity) => [file(GUNICORN_CONFIG, renderGunicorn(capacity))],
+  capacityPatterns: [/^workers = (\d+)$/m, /^threads = worker_connections = (\d+)$/m],
+  heldPackages: ["^gunicorn$", "^python3", "^libpython3"],
   sample: ["wsgi.py"],
 };
 
@@ -26,13 +26,13 @@ KillMode=mixed
  * Renders the gunicorn configuration: the release's own settings, overridden by those that load balancers and
  * deployments rely on. It also keeps a busy worker from accepting connections that an idle one could serve.
  */
-function settings(capacity: Capacity): string {
+function renderGunicorn(capacity: Capacity): string {
   const { processes, threads, fitted } = capacity;
   const fittedSettings = `
 # A larger machine has more processes for as many requests.
-with os.popen("${countProcesses(capacity, ONE_PER_CORE)}") as counted:
+with os.popen("${processCountCommand(capacity, ONE_PER_CORE)}") as counted:
     workers = int(counted.read())
-threads = worker_connections = ${requestsOf(capacity)} // workers
+threads = worker_connections = ${concurrentRequestsOf(capacity)} // workers
 `;
   return `import errno
 ${fitted ? "import os\n" : ""}import sys

@@ -1,8 +1,8 @@
 import { file } from "../../../base/file";
-import { type Capacity, countProcesses, ONE_PER_CORE, requestsOf } from "../capacity";
+import { type Capacity, processCountCommand, ONE_PER_CORE, concurrentRequestsOf } from "../capacity";
 import { CURRENT_RELEASE, type Runtime } from "../runtime";
 
-const SETTINGS = "/etc/app/puma.rb";
+const PUMA_CONFIG = "/etc/app/puma.rb";
 
 /**
  * Rails and other Rack applications on Puma. A release with a Gemfile uses the gems listed there; others use Debian's.
@@ -18,13 +18,13 @@ export const rails: Runtime = {
     type: "simple",
     start: () => `WorkingDirectory=${CURRENT_RELEASE}
 Environment=RAILS_ENV=production RACK_ENV=production RAILS_LOG_TO_STDOUT=1 RAILS_SERVE_STATIC_FILES=1
-ExecStart=/bin/sh -c '[ ! -e Gemfile ] || exec bundle exec puma --config ${SETTINGS}; exec puma --config ${SETTINGS}'
+ExecStart=/bin/sh -c '[ ! -e Gemfile ] || exec bundle exec puma --config ${PUMA_CONFIG}; exec puma --config ${PUMA_CONFIG}'
 KillMode=mixed
 `,
   },
-  files: (capacity) => [file(SETTINGS, renderPuma(capacity))],
-  says: [/^workers (\d+)$/m, /^threads (\d+), /m],
-  held: ["^puma$", "^ruby", "^libruby", "^rake$"],
+  files: (capacity) => [file(PUMA_CONFIG, renderPuma(capacity))],
+  capacityPatterns: [/^workers (\d+)$/m, /^threads (\d+), /m],
+  heldPackages: ["^puma$", "^ruby", "^libruby", "^rake$"],
   sample: ["config.ru"],
 };
 
@@ -32,9 +32,9 @@ function renderPuma(capacity: Capacity): string {
   const { processes, threads, fitted } = capacity;
   const fittedSettings = `
 # A larger machine has more processes for as many requests.
-counted = Integer(%x(${countProcesses(capacity, ONE_PER_CORE)}))
+counted = Integer(%x(${processCountCommand(capacity, ONE_PER_CORE)}))
 workers counted
-threads ${requestsOf(capacity)} / counted, ${requestsOf(capacity)} / counted
+threads ${concurrentRequestsOf(capacity)} / counted, ${concurrentRequestsOf(capacity)} / counted
 `;
   return `# A release may bring settings of its own. What is set below is set after them.
 instance_eval(File.read("config/puma.rb"), "config/puma.rb") if File.exist?("config/puma.rb")

@@ -1,14 +1,14 @@
 import { SCRIPTS, type ConfigFile, file } from "../../../base/file";
-import { confined, confinedDaemon } from "../../../base/confinement";
+import { renderSandbox, sandboxDropIn } from "../../../base/confinement";
 import { type DatabaseCluster, type DatabaseNode, renderMembers } from "../cluster";
-import { CERTIFICATES_FILE, hasTls, tlsOf } from "../tls";
-import type { Witness } from "../engine";
+import { CERTIFICATES_FILE, hasTls, tlsStepOf } from "../tls";
+import type { WitnessDefinition } from "../engine";
 
 /** The configuration that MariaDB reads only at startup. */
-export const CONFIG = "/etc/mysql/mariadb.conf.d/60-ha-cluster.cnf";
+export const MARIADB_STARTUP_CONFIG = "/etc/mysql/mariadb.conf.d/60-ha-cluster.cnf";
 
 /** See node/galera-tls.sh. */
-const TLS = { ca: "/etc/mysql/ha-cluster-tls/ca.pem", node: "/etc/mysql/ha-cluster-tls/node.pem" };
+const TLS_PATHS = { ca: "/etc/mysql/ha-cluster-tls/ca.pem", node: "/etc/mysql/ha-cluster-tls/node.pem" };
 
 /**
  * The joining node chooses the SST method. From the TLS step `used` on it is mariabackup, which `encrypt` secures with
@@ -18,9 +18,9 @@ const TLS = { ca: "/etc/mysql/ha-cluster-tls/ca.pem", node: "/etc/mysql/ha-clust
 const TLS_SECTIONS = `wsrep_sst_auth = mysql:
 
 [mysqld]
-ssl-ca = ${TLS.ca}
-ssl-cert = ${TLS.node}
-ssl-key = ${TLS.node}
+ssl-ca = ${TLS_PATHS.ca}
+ssl-cert = ${TLS_PATHS.node}
+ssl-key = ${TLS_PATHS.node}
 
 [sst]
 encrypt = 4
@@ -47,7 +47,7 @@ loose_slave_connections_needed_for_purge = 0
  * default collation would produce different tables (MDEV-25829). With snapshot isolation (MDEV-35124), applications
  * would get error 1020 instead of waiting.
  */
-const AS_BEFORE = `[mariadb-11.8]
+const DEBIAN_12_DEFAULTS = `[mariadb-11.8]
 character_set_collations = ""
 collation_server = utf8mb4_general_ci
 innodb_snapshot_isolation = OFF
@@ -60,13 +60,13 @@ export const COMMON_FILES = [
 
 export function galeraFiles(cluster: DatabaseCluster, node: DatabaseNode): ConfigFile[] {
   return [
-    file(CONFIG, renderGalera(cluster, node)),
-    file("/etc/mysql/mariadb.conf.d/61-ha-cluster-at-once.cnf", renderSettings(cluster, node)),
-    file("/etc/mysql/mariadb.conf.d/62-ha-cluster-as-before.cnf", AS_BEFORE),
-    file("/etc/ha-cluster/galera", renderFacts(cluster, node)),
+    file(MARIADB_STARTUP_CONFIG, renderGalera(cluster, node)),
+    file("/etc/mysql/mariadb.conf.d/61-ha-cluster-at-once.cnf", renderLiveSettings(cluster, node)),
+    file("/etc/mysql/mariadb.conf.d/62-ha-cluster-as-before.cnf", DEBIAN_12_DEFAULTS),
+    file("/etc/ha-cluster/galera", renderScriptSettings(cluster, node)),
     file("/etc/systemd/system/mariadb.service.d/ha-cluster.conf", renderDropIn(SCRIPTS)),
     // As in Debian's unit: `SELECT … INTO OUTFILE '/tmp/…'` is for others to read.
-    confinedDaemon("mariadb", { PrivateTmp: undefined }),
+    sandboxDropIn("mariadb", { PrivateTmp: undefined }),
     file("/etc/systemd/system/galera-status.socket", renderStatusSocket(cluster, node)),
     ...transferFiles(cluster),
     ...COMMON_FILES,
@@ -78,14 +78,14 @@ function transferFiles(cluster: DatabaseCluster): ConfigFile[] {
   const above = cluster.settings.mariabackupAbove as number | undefined;
   return above === undefined
     ? []
-    : [file("/etc/mysql/ha-cluster-transfers", `ABOVE=${above}\nTLS=${tlsOf(cluster)}\n`)];
+    : [file("/etc/mysql/ha-cluster-transfers", `ABOVE=${above}\nTLS=${tlsStepOf(cluster)}\n`)];
 }
 
 /**
  * Renders wsrep_provider_options. The evs timings, mainly suspect_timeout, cut the write outage after losing the writer
  * from 6 s to under 3 s. The segment reduces traffic between datacenters.
  */
-function optionsOf(cluster: DatabaseCluster, segment: number, { ca, node }: typeof TLS): string {
+function renderProviderOptions(cluster: DatabaseCluster, segment: number, { ca, node }: typeof TLS_PATHS): string {
   return [
     `gmcast.segment=${segment}`,
     "evs.keepalive_period=PT0.3S",
@@ -96,14 +96,14 @@ function optionsOf(cluster: DatabaseCluster, segment: number, { ca, node }: type
     ...(hasTls(cluster, "offered")
       ? ["socket.ssl=yes", `socket.ssl_ca=${ca}`, `socket.ssl_cert=${node}`, `socket.ssl_key=${node}`]
       : []),
-    ...(tlsOf(cluster) === "offered" ? ["socket.dynamic=true"] : []),
+    ...(tlsStepOf(cluster) === "offered" ? ["socket.dynamic=true"] : []),
   ].join(";");
 }
 
 /** garbd keeps its default name, "garb", by which the nodes recognize that it cannot be a donor. */
-export const WITNESS: Witness = {
+export const GALERA_WITNESS: WitnessDefinition = {
   service: "garb",
-  facts: renderTlsFacts,
+  facts: renderTlsSettings,
   unit: (cluster, { segment }) => `[Unit]
 Description=Galera arbitrator, which votes with the databases
 After=network-online.target nftables.service
@@ -113,12 +113,12 @@ StartLimitIntervalSec=0
 [Service]
 ExecStart=${SCRIPTS}/galera-arbitrate.sh --group ${cluster.name} --address gcomm://${cluster.places.join(",")} \\
     --donor ${cluster.nodes.at(-1)!.name}, \\
-    --options "${optionsOf(cluster, segment, { ca: "/run/garb/ca.pem", node: "/run/garb/node.pem" })}"
+    --options "${renderProviderOptions(cluster, segment, { ca: "/run/garb/ca.pem", node: "/run/garb/node.pem" })}"
 RuntimeDirectory=garb
 TimeoutStopSec=15
 Restart=always
 RestartSec=1
-${confined()}
+${renderSandbox()}
 [Install]
 WantedBy=multi-user.target
 `,
@@ -140,7 +140,7 @@ wsrep_cluster_address = gcomm://${cluster.places.join(",")}
 wsrep_node_address = ${address}
 wsrep_node_name = ${name}
 wsrep_sst_method = ${hasTls(cluster, "used") ? "mariabackup" : "rsync"}
-wsrep_provider_options = "${optionsOf(cluster, segment, TLS)}"
+wsrep_provider_options = "${renderProviderOptions(cluster, segment, TLS_PATHS)}"
 ${hasTls(cluster, "offered") ? TLS_SECTIONS : ""}`;
 }
 
@@ -153,7 +153,7 @@ ${hasTls(cluster, "offered") ? TLS_SECTIONS : ""}`;
  * A donor serves no clients, so the last node is preferred, and the writer is used only as a last resort (the trailing
  * comma). At each start, galera-guard.sh removes the current writer from the list.
  */
-function renderSettings(cluster: DatabaseCluster, node: DatabaseNode): string {
+function renderLiveSettings(cluster: DatabaseCluster, node: DatabaseNode): string {
   const donors = cluster.nodes.filter(({ id }) => id !== node.id).toReversed();
   // Galera replicates only InnoDB. wsrep_mode = STRICT_REPLICATION is no alternative: it lets CREATE TABLE … SELECT through, and
   // refuses to drop a database that has a MyISAM table.
@@ -165,15 +165,15 @@ ${enforce}${hasTls(cluster, "used") ? `require_secure_transport = ${Number(hasTl
 }
 
 /** Renders the settings for the node's scripts. They do not name the bootstrap node, because a recreated server gets the same file. */
-function renderFacts(cluster: DatabaseCluster, node: DatabaseNode): string {
+function renderScriptSettings(cluster: DatabaseCluster, node: DatabaseNode): string {
   return `${renderMembers(cluster, node)}
 DATABASE=${cluster.database}
 DATABASE_USER=${cluster.user}
-${renderTlsFacts(cluster)}`;
+${renderTlsSettings(cluster)}`;
 }
 
-function renderTlsFacts(cluster: DatabaseCluster): string {
-  return hasTls(cluster, "offered") ? `TLS=${tlsOf(cluster)}\nCERTIFICATES=${CERTIFICATES_FILE}\n` : "";
+function renderTlsSettings(cluster: DatabaseCluster): string {
+  return hasTls(cluster, "offered") ? `TLS=${tlsStepOf(cluster)}\nCERTIFICATES=${CERTIFICATES_FILE}\n` : "";
 }
 
 /** HAProxy checks this socket to see whether the node is synced. An unsynced node accepts connections but returns error 1047. */
@@ -213,7 +213,7 @@ StateDirectory=galera-status
 # Nobody would take it away when another node writes.
 ExecStopPost=rm -f /var/lib/galera-status/writes
 CapabilityBoundingSet=
-${confined()}`;
+${renderSandbox()}`;
 }
 
 /**
@@ -243,7 +243,7 @@ ConditionPathExists=/var/lib/ha-cluster/galera-joined
 
 [Service]
 ExecStart=${script}
-${confined()}
+${renderSandbox()}
 [Install]
 WantedBy=multi-user.target
 `;

@@ -2,11 +2,11 @@ import type { Engine, UnreplicatedTable } from "../engine";
 import { SCRIPTS } from "../../../base/file";
 import { wholeNumber, yesNo } from "../../../base/fields";
 import { shellWords } from "../../../base/shell";
-import { NOTHING } from "../../daemon";
+import { READS_NO_FILES } from "../../daemon";
 import { TLS_KEY } from "../tls";
 import { MARIADB_DUMP } from "./dump";
-import { COMMON_FILES, CONFIG, galeraFiles, WITNESS } from "./files";
-import { accountsAstray } from "../users/users";
+import { COMMON_FILES, MARIADB_STARTUP_CONFIG, galeraFiles, GALERA_WITNESS } from "./files";
+import { findAccountDrift } from "../users/users";
 
 const [STATE, READY, COMPONENT] = shellWords("core/tiers/database/galera/node/galera-history.sh", "GALERA_SYNCED") as [
   string,
@@ -48,29 +48,29 @@ export const galera: Engine = {
     ],
   },
   files: galeraFiles,
-  common: COMMON_FILES,
-  restartsFor: (path) => path === CONFIG,
+  commonFiles: COMMON_FILES,
+  restartsFor: (path) => path === MARIADB_STARTUP_CONFIG,
   services: ["mariadb"],
   daemons: [
-    { unit: "mariadb.service", runs: "always", reads: new RegExp(`^${CONFIG}$`), since: "main" },
+    { unit: "mariadb.service", runs: "always", reads: new RegExp(`^${MARIADB_STARTUP_CONFIG}$`), since: "main" },
     { unit: "galera-status.socket", runs: "always", reads: /\/galera-status\.socket$/, since: "unit" },
-    { unit: "galera-boot.service", runs: "boot", reads: NOTHING, since: "unit" },
+    { unit: "galera-boot.service", runs: "boot", reads: READS_NO_FILES, since: "unit" },
   ],
   // evs.inactive_timeout: by then the other nodes have evicted the writer, even if they disagreed at first.
   failover: () => ({ seconds: 4, keepsAll: true }),
   packages: ["mariadb-server", "galera-4"],
-  held: ["^mariadb-", "^galera-"],
+  heldPackages: ["^mariadb-", "^galera-"],
   upgrade: { from: "12", to: "13", guide: "docs/change-a-cluster.md" },
-  without: {
+  quorumRecovery: {
     script: "galera-without.sh",
     lost: "off",
     costs:
       "Writes that the lost nodes acknowledged after this node lost contact with them are missing. If all nodes lost power together, the writer's last transactions may be missing.",
   },
-  witness: WITNESS,
+  witness: GALERA_WITNESS,
   dump: MARIADB_DUMP,
-  founding: "galera-founding.sh",
-  read: (facts) => {
+  bootstrapScript: "galera-founding.sh",
+  parseStatus: (facts) => {
     if (facts.size === 0) return undefined;
     const value = (name: string): string => facts.get(`wsrep_${name}`) ?? "";
     const wanted = [
@@ -88,7 +88,7 @@ export const galera: Engine = {
     return {
       lacks,
       astray: [
-        ...accountsAstray(facts),
+        ...findAccountDrift(facts),
         ...(tls ? [{ what: "TLS", expected: "as pushed", found: tls }] : []),
         ...(version
           ? [{ what: "its tables", expected: "upgraded to the running MariaDB version", found: version }]

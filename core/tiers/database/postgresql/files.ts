@@ -1,9 +1,9 @@
 import { SCRIPTS, type ConfigFile, file } from "../../../base/file";
-import { confined } from "../../../base/confinement";
-import { type DatabaseCluster, type DatabaseNode, renderMembers, WITNESS_FACTS } from "../cluster";
-import type { Witness } from "../engine";
+import { renderSandbox } from "../../../base/confinement";
+import { type DatabaseCluster, type DatabaseNode, renderMembers, WITNESS_SETTINGS_FILE } from "../cluster";
+import type { WitnessDefinition } from "../engine";
 
-export const PORTS = { clients: 5432, patroni: 8008, etcd: 2379, raft: 2380 };
+export const POSTGRESQL_PORTS = { clients: 5432, patroni: 8008, etcd: 2379, raft: 2380 };
 
 export const PATRONI_CONFIG = "/etc/patroni/config.yml";
 export const ETCD_UNIT = "/etc/systemd/system/etcd.service";
@@ -28,14 +28,14 @@ OOMPolicy=continue
 TimeoutStopSec=180
 Restart=always
 RestartSec=1
-${confined()}
+${renderSandbox()}
 [Install]
 WantedBy=multi-user.target
 `,
 );
 
 /** Gives the sandboxed unit access to /dev/watchdog. The kernel's softdog is used if the server has no watchdog device. */
-export const WATCHDOG = file(
+export const WATCHDOG_DROP_IN = file(
   "/etc/systemd/system/patroni.service.d/watchdog.conf",
   `[Service]
 ExecStartPre=-+/bin/sh -c '[ -c /dev/watchdog ] || modprobe softdog; chown postgres /dev/watchdog'
@@ -46,7 +46,7 @@ DeviceAllow=/dev/char/10:130 rw
 );
 
 /** The PostgreSQL keys of the stack file, with defaults applied. */
-export interface Settings {
+export interface PostgresqlSettings {
   /** Whether writes block while there is no synchronous standby. */
   strict: boolean;
   /** The seconds for which an unreachable writer keeps the leader lock. */
@@ -55,25 +55,29 @@ export interface Settings {
   watchdog: boolean;
 }
 
-export function postgresqlFiles(cluster: DatabaseCluster, node: DatabaseNode, settings: Settings): ConfigFile[] {
+export function postgresqlFiles(
+  cluster: DatabaseCluster,
+  node: DatabaseNode,
+  settings: PostgresqlSettings,
+): ConfigFile[] {
   return [
-    file("/etc/ha-cluster/postgresql", renderFacts(cluster, node, settings)),
+    file("/etc/ha-cluster/postgresql", renderScriptSettings(cluster, node, settings)),
     file(PATRONI_CONFIG, renderPatroni(cluster, node, settings)),
     PATRONI_UNIT,
-    ...(settings.watchdog ? [WATCHDOG] : []),
+    ...(settings.watchdog ? [WATCHDOG_DROP_IN] : []),
     file(ETCD_UNIT, renderEtcd(cluster, node)),
   ];
 }
 
-export const WITNESS: Witness = {
+export const ETCD_WITNESS: WitnessDefinition = {
   service: "etcd",
-  unit: (cluster, node) => renderEtcd(cluster, node, WITNESS_FACTS),
+  unit: (cluster, node) => renderEtcd(cluster, node, WITNESS_SETTINGS_FILE),
   facts: (cluster, { name }) => `NAME=${name}\nCLUSTER=${cluster.name}\n`,
-  trusted: ["root", "etcd"],
+  trustedUsers: ["root", "etcd"],
 };
 
 /** Renders the settings for the node's scripts, and all settings that follow the stack file. Changing them restarts nothing. */
-function renderFacts(cluster: DatabaseCluster, node: DatabaseNode, settings: Settings): string {
+function renderScriptSettings(cluster: DatabaseCluster, node: DatabaseNode, settings: PostgresqlSettings): string {
   const { leaderTtl, strict } = settings;
   // Patroni requires loop_wait + 2 × retry_timeout ≤ ttl.
   const retry = Math.floor((leaderTtl - 1) / 2);
@@ -98,7 +102,7 @@ SETTINGS="synchronous_mode=true synchronous_mode_strict=${String(strict)} ttl=${
 function renderPatroni(
   { name: scope, places }: DatabaseCluster,
   { name, address }: DatabaseNode,
-  { watchdog }: Settings,
+  { watchdog }: PostgresqlSettings,
 ): string {
   // The default margin of 5 s leaves no time for one slow etcd response. A hung etcd can still cause a reset of the
   // writer.
@@ -107,11 +111,11 @@ function renderPatroni(
   return `scope: "${scope}"
 name: "${name}"
 restapi:
-  listen: ${address}:${PORTS.patroni}
-  connect_address: ${address}:${PORTS.patroni}
+  listen: ${address}:${POSTGRESQL_PORTS.patroni}
+  connect_address: ${address}:${POSTGRESQL_PORTS.patroni}
   allowlist: [${places.join(", ")}]
 etcd:
-  hosts: ${places.map((each) => `${each}:${PORTS.etcd}`).join(",")}
+  hosts: ${places.map((each) => `${each}:${POSTGRESQL_PORTS.etcd}`).join(",")}
 watchdog:
   ${watchdogConfig}
 bootstrap:
@@ -126,8 +130,8 @@ bootstrap:
         wal_keep_size: 1GB
         max_slot_wal_keep_size: 2GB
 postgresql:
-  listen: ${address}:${PORTS.clients}
-  connect_address: ${address}:${PORTS.clients}
+  listen: ${address}:${POSTGRESQL_PORTS.clients}
+  connect_address: ${address}:${POSTGRESQL_PORTS.clients}
   data_dir: /var/lib/postgresql/ha-cluster
   bin_dir: /run/postgresql-programs
   use_unix_socket: true
@@ -152,7 +156,7 @@ ${trusted.map((each) => `    - host ${each}/32 trust\n`).join("")}    - host all
 /** The unit's type is not `notify`, which would block the boot until etcd has a majority. */
 function renderEtcd({ name: token }: DatabaseCluster, { name, address }: DatabaseNode, ...facts: string[]): string {
   const script = (what: string): string => [`+${SCRIPTS}/postgresql-etcd.sh`, what, ...facts].join(" ");
-  const [clients, peers] = [PORTS.etcd, PORTS.raft].map((port) => `http://${address}:${port}`);
+  const [clients, peers] = [POSTGRESQL_PORTS.etcd, POSTGRESQL_PORTS.raft].map((port) => `http://${address}:${port}`);
   return `[Unit]
 Description=etcd, in which databases elect their writer
 After=network-online.target nftables.service
@@ -171,7 +175,7 @@ ExecStart=/usr/bin/etcd --name ${name} --data-dir /var/lib/etcd/ha-cluster --ini
 ExecStartPost=${script("vote")}
 Restart=always
 RestartSec=2
-${confined()}
+${renderSandbox()}
 [Install]
 WantedBy=multi-user.target
 `;

@@ -6,15 +6,15 @@ import {
   ETCD_UNIT,
   PATRONI_CONFIG,
   PATRONI_UNIT,
-  PORTS,
+  POSTGRESQL_PORTS,
   postgresqlFiles,
-  type Settings,
-  WATCHDOG,
-  WITNESS,
+  type PostgresqlSettings,
+  WATCHDOG_DROP_IN,
+  ETCD_WITNESS,
 } from "./files";
-import { accountsAstray } from "../users/users";
+import { findAccountDrift } from "../users/users";
 
-const DEFAULTS: Settings = { strict: false, leaderTtl: 8, watchdog: false };
+const DEFAULTS: PostgresqlSettings = { strict: false, leaderTtl: 8, watchdog: false };
 
 /** One writer, a synchronous standby and a second standby, managed by Patroni with a dedicated etcd. See docs/postgresql.md. */
 export const postgresql: Engine = {
@@ -40,25 +40,25 @@ export const postgresql: Engine = {
   variables: { DATABASE_ENGINE: "postgresql" },
   loginOf: (user, password) => `${user}_${createHash("sha256").update(password).digest("hex").slice(0, 8)}`,
   ports: {
-    clients: { port: PORTS.clients, why: "PostgreSQL by way of a load balancer" },
+    clients: { port: POSTGRESQL_PORTS.clients, why: "PostgreSQL by way of a load balancer" },
     // OPTIONS, because HAProxy does not wait for a body, and Patroni logs a traceback for each body that it cannot
     // send.
     status: {
-      port: PORTS.patroni,
+      port: POSTGRESQL_PORTS.patroni,
       request: "OPTIONS /primary",
       reading: "OPTIONS /read-only?lag=16MB",
       why: "Patroni says who writes",
     },
     nodes: [
-      { port: PORTS.clients, protocol: "tcp", why: "replication of PostgreSQL" },
-      { port: PORTS.etcd, protocol: "tcp", why: "Patroni asks etcd" },
-      { port: PORTS.raft, protocol: "tcp", why: "members of etcd agree" },
+      { port: POSTGRESQL_PORTS.clients, protocol: "tcp", why: "replication of PostgreSQL" },
+      { port: POSTGRESQL_PORTS.etcd, protocol: "tcp", why: "Patroni asks etcd" },
+      { port: POSTGRESQL_PORTS.raft, protocol: "tcp", why: "members of etcd agree" },
     ],
   },
-  trusted: ["root", "postgres", "etcd"],
+  trustedUsers: ["root", "postgres", "etcd"],
   files: (cluster, node) => postgresqlFiles(cluster, node, { ...DEFAULTS, ...cluster.settings }),
-  common: [PATRONI_UNIT],
-  restartsFor: (path) => [PATRONI_CONFIG, PATRONI_UNIT.path, WATCHDOG.path, ETCD_UNIT].includes(path),
+  commonFiles: [PATRONI_UNIT],
+  restartsFor: (path) => [PATRONI_CONFIG, PATRONI_UNIT.path, WATCHDOG_DROP_IN.path, ETCD_UNIT].includes(path),
   services: ["patroni", "etcd"],
   daemons: [
     { unit: "patroni.service", runs: "always", reads: /\/patroni(\/config\.yml|\.service)$/, since: "main" },
@@ -76,17 +76,17 @@ export const postgresql: Engine = {
   // The server package's name contains its major version, so libpq5, which is built from the same source, stands in for
   // it.
   packages: ["libpq5", "patroni", "etcd-server"],
-  held: ["^postgresql", "^libpq5$", "^patroni$", "^etcd-"],
+  heldPackages: ["^postgresql", "^libpq5$", "^patroni$", "^etcd-"],
   replicates: "ALTER TABLE … SET LOGGED",
-  without: {
+  quorumRecovery: {
     script: "postgresql-promote.sh",
     lost: "deleted",
     costs: "If this node was neither the writer nor its synchronous standby, the last commits may be missing.",
   },
-  witness: WITNESS,
+  witness: ETCD_WITNESS,
   dump: POSTGRESQL_DUMP,
-  founding: "postgresql-founding.sh",
-  read: (facts) => {
+  bootstrapScript: "postgresql-founding.sh",
+  parseStatus: (facts) => {
     if (facts.size === 0) return undefined;
     const [cluster, lacking, watchdog] = ["cluster", "lacking", "watchdog"].map((each) => facts.get(each));
     return {
@@ -95,7 +95,7 @@ export const postgresql: Engine = {
         .filter(({ healthy, found }) => !healthy.includes(found))
         .map(({ what, healthy, found }) => ({ what, expected: healthy.join(" or "), found })),
       astray: [
-        ...accountsAstray(facts),
+        ...findAccountDrift(facts),
         ...(lacking
           ? [{ what: "Patroni's settings", expected: lacking, found: "different values, set manually" }]
           : []),

@@ -2,33 +2,33 @@ import { z } from "zod";
 import type { KeyEffect } from "../../../base/effect";
 import { fields, secret, text } from "../../../base/fields";
 
-const databases = () =>
+const databaseListSchema = () =>
   z
     .array(text("the name of a database", "blog"))
     .register(fields, { what: "a list of databases", example: "[blog]" })
     .default([]);
 
-const USER = "{ password: { secure: … }, reads: [app] }";
+const USER_EXAMPLE = "{ password: { secure: … }, reads: [app] }";
 
 /** The keys of `database` that define additional databases and users. */
 export const ACCESS_KEYS = {
-  databases: databases(),
+  databases: databaseListSchema(),
   users: z
     .record(
       z.string(),
       z
         .strictObject({
           password: secret("the user's password, as a secret,", "{ secure: … }"),
-          reads: databases(),
-          writes: databases(),
+          reads: databaseListSchema(),
+          writes: databaseListSchema(),
         })
-        .register(fields, { what: "a map that describes a user", example: USER, hidden: true }),
+        .register(fields, { what: "a map that describes a user", example: USER_EXAMPLE, hidden: true }),
     )
-    .register(fields, { what: "a map of users by name", example: `{ reports: ${USER} }`, hidden: true })
+    .register(fields, { what: "a map of users by name", example: `{ reports: ${USER_EXAMPLE} }`, hidden: true })
     .optional(),
 };
 
-const AT_LOGIN: KeyEffect = {
+const PRIVILEGE_EFFECT: KeyEffect = {
   effect: "reload",
   words: "The push to the first node applies it to all nodes. Open sessions may keep their old privileges",
 };
@@ -44,6 +44,6 @@ export const ACCESS_EFFECTS: Record<string, KeyEffect> = {
     words:
       "The old password stops working immediately; see [how to rotate without failed requests](databases-and-users.md#change-a-users-password). A removed user is locked, and its sessions are closed",
   },
-  "database.users.<name>.reads": AT_LOGIN,
-  "database.users.<name>.writes": AT_LOGIN,
+  "database.users.<name>.reads": PRIVILEGE_EFFECT,
+  "database.users.<name>.writes": PRIVILEGE_EFFECT,
 };

@@ -2,24 +2,24 @@ import { createHash } from "node:crypto";
 import { type ConfigFile, file, secretFile } from "../../../base/file";
 
 /** The name of the database that every cluster has, and of the account that applications use. */
-export const OWN = "app";
+export const APP_DATABASE_NAME = "app";
 
 /** The additional databases and users; see docs/databases-and-users.md. All lists are sorted. */
-export interface Access {
+export interface DatabaseAccess {
   databases: string[];
-  users: User[];
+  users: DatabaseUser[];
 }
 
-export interface User {
+export interface DatabaseUser {
   name: string;
   /** The databases that the user may read, including those in `writes`. */
   reads: string[];
   writes: string[];
 }
 
-export const USERS_FACTS = "/etc/ha-cluster/database-users";
+export const DATABASE_USERS_FILE = "/etc/ha-cluster/database-users";
 
-export function usersFiles(access: Access | undefined): ConfigFile[] {
+export function usersFiles(access: DatabaseAccess | undefined): ConfigFile[] {
   if (!access) return [];
   const lists: [string, string[]][] = [
     ["DATABASES", access.databases],
@@ -30,30 +30,33 @@ export function usersFiles(access: Access | undefined): ConfigFile[] {
     ]),
   ];
   const lines = lists.map(([key, names]) => `${key}="${names.join(" ")}"\n`);
-  return [file(USERS_FACTS, `${lines.join("")}LIST=${markOf(access)}\n`)];
+  return [file(DATABASE_USERS_FILE, `${lines.join("")}LIST=${accessFingerprint(access)}\n`)];
 }
 
-/** @param text the content of {@link USERS_FACTS}; empty if the file does not exist */
-export function accessIn(text: string): Access {
+/** @param text the content of {@link DATABASE_USERS_FILE}; empty if the file does not exist */
+export function parseDatabaseAccess(text: string): DatabaseAccess {
   const list = (key: string): string[] => new RegExp(`^${key}="(.+)"$`, "m").exec(text)?.[1]!.split(" ") ?? [];
   const users = list("USERS").map((name) => ({ name, reads: list(`READS_${name}`), writes: list(`WRITES_${name}`) }));
   return { databases: list("DATABASES"), users };
 }
 
 /** @param passwords by user */
-export function usersSecretFiles(access: Access | undefined, passwords: Record<string, string> = {}): ConfigFile[] {
+export function usersSecretFiles(
+  access: DatabaseAccess | undefined,
+  passwords: Record<string, string> = {},
+): ConfigFile[] {
   if (!access) return [];
   const lines = Object.entries(passwords).map(([name, password]) => `PASSWORD_${name}=${password}\n`);
-  return [secretFile("/etc/ha-cluster/secrets/database-users", `${lines.join("")}FOR=${markOf(access)}\n`)];
+  return [secretFile("/etc/ha-cluster/secrets/database-users", `${lines.join("")}FOR=${accessFingerprint(access)}\n`)];
 }
 
 /** A fingerprint that shows whether the user list and the passwords belong together; see users_agree in database-users.sh. */
-function markOf(access: Access): string {
+function accessFingerprint(access: DatabaseAccess): string {
   return createHash("sha256").update(JSON.stringify(access)).digest("hex").slice(0, 12);
 }
 
 /** Lists the accounts that differ from what was pushed. @param facts the output of an engine's `visitors/look.sh` */
-export function accountsAstray(facts: ReadonlyMap<string, string>): Record<"what" | "expected" | "found", string>[] {
+export function findAccountDrift(facts: ReadonlyMap<string, string>): Record<"what" | "expected" | "found", string>[] {
   return Object.entries({ account: "the application's account", users: "databases and users" }).flatMap(
     ([key, what]) => {
       const found = facts.get(key);

@@ -1,21 +1,21 @@
 import { wholeNumber } from "../../../base/fields";
 import { SCRIPTS, file } from "../../../base/file";
-import { confined } from "../../../base/confinement";
-import { type Store, STORE_ACCEPTED, STORE_FACTS, STORE_SECRETS } from "../store";
-import { type Vendor, vendorEffects, vendorKeys } from "../vendor";
+import { renderSandbox } from "../../../base/confinement";
+import { type Store, STORE_ACCEPTED_PASSWORDS_FILE, STORE_SETTINGS_FILE, STORE_SECRETS_FILE } from "../store";
+import { type VendorRepository, vendorEffects, vendorKeys } from "../vendor";
 import { BACKUP_KEY_EFFECTS, BACKUP_KEYS } from "../backup";
 
 const PORT = 9200;
 const TRANSPORT_PORT = 9300;
 const FOLDER = "/etc/elasticsearch-ha-cluster";
 
-const vendor: Vendor = {
+const vendor: VendorRepository = {
   package: "elasticsearch",
   url: "https://artifacts.elastic.co/packages/8.x/apt",
   suite: "stable",
   versions: { pattern: /^8\.19\.(0|[1-9]\d*)$/, words: "a version of Elasticsearch 8.19", example: "8.19.21" },
-  keyAt: "https://artifacts.elastic.co/GPG-KEY-elasticsearch",
-  oneWay: true,
+  keyUrl: "https://artifacts.elastic.co/GPG-KEY-elasticsearch",
+  forbidsDowngrade: true,
 };
 
 const keys = {
@@ -36,7 +36,7 @@ export const elasticsearch: Store<typeof keys> = {
       words: "Servers restart one at a time, each once the others have a copy of every shard",
     },
   },
-  row: 2,
+  addressRow: 2,
   port: PORT,
   peerPorts: [
     { port: PORT, why: "a server asks the others before it stops" },
@@ -142,9 +142,9 @@ RuntimeDirectory=elasticsearch
 LimitNOFILE=65535
 LimitNPROC=4096
 TasksMax=infinity
-EnvironmentFile=${STORE_FACTS}
-EnvironmentFile=${STORE_SECRETS}
-EnvironmentFile=-${STORE_ACCEPTED}
+EnvironmentFile=${STORE_SETTINGS_FILE}
+EnvironmentFile=${STORE_SECRETS_FILE}
+EnvironmentFile=-${STORE_ACCEPTED_PASSWORDS_FILE}
 EnvironmentFile=-/var/lib/ha-cluster/elasticsearch-founds
 Environment=ES_PATH_CONF=/run/elasticsearch
 # The package's scripts read that, and it leads them to the configuration which its installation has made up.
@@ -156,7 +156,7 @@ SuccessExitStatus=143
 Restart=always
 RestartSec=1
 CapabilityBoundingSet=
-${confined({ SystemCallFilter: "@system-service seccomp" })}
+${renderSandbox({ SystemCallFilter: "@system-service seccomp" })}
 [Install]
 WantedBy=multi-user.target
 `;

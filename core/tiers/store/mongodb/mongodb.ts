@@ -1,20 +1,20 @@
 import { wholeNumber } from "../../../base/fields";
 import { file } from "../../../base/file";
-import { confined } from "../../../base/confinement";
+import { renderSandbox } from "../../../base/confinement";
 import type { Store } from "../store";
-import { type Vendor, vendorEffects, vendorKeys } from "../vendor";
+import { type VendorRepository, vendorEffects, vendorKeys } from "../vendor";
 import { BACKUP_KEY_EFFECTS, BACKUP_KEYS } from "../backup";
 
 const PORT = 27017;
 const FOLDER = "/etc/mongodb-ha-cluster";
 
-const vendor: Vendor = {
+const vendor: VendorRepository = {
   package: "mongodb-org-server",
   url: "https://repo.mongodb.org/apt/debian",
   suite: "bookworm/mongodb-org/8.0",
   versions: { pattern: /^8\.0\.(0|[1-9]\d*)$/, words: "a version of MongoDB 8.0", example: "8.0.23" },
-  keyAt: "https://pgp.mongodb.com/server-8.0.asc",
-  oneWay: false,
+  keyUrl: "https://pgp.mongodb.com/server-8.0.asc",
+  forbidsDowngrade: false,
 };
 
 const keys = {
@@ -42,7 +42,7 @@ export const mongodb: Store<typeof keys> = {
     ...vendorEffects(vendor),
     downAfter: { effect: "reload", words: "The push to the first server applies it to the whole replica set" },
   },
-  row: 1,
+  addressRow: 1,
   port: PORT,
   peerPorts: [{ port: PORT, why: "replication and elections of MongoDB" }],
   check: [{ binary: true, send: HELLO, expect: [`08${hex("isWritablePrimary\0")}01`] }],
@@ -110,7 +110,7 @@ ExecStart=/usr/bin/mongod --config ${FOLDER}/mongod.conf
 Restart=always
 RestartSec=1
 CapabilityBoundingSet=
-${confined()}
+${renderSandbox()}
 [Install]
 WantedBy=multi-user.target
 `;

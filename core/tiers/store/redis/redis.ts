@@ -1,7 +1,7 @@
 import { wholeNumber, yesNo } from "../../../base/fields";
 import { SCRIPTS, file } from "../../../base/file";
-import { confined } from "../../../base/confinement";
-import { type Store, STORE_ACCEPTED, STORE_FACTS, STORE_SECRETS } from "../store";
+import { renderSandbox } from "../../../base/confinement";
+import { type Store, STORE_ACCEPTED_PASSWORDS_FILE, STORE_SETTINGS_FILE, STORE_SECRETS_FILE } from "../store";
 import { BACKUP_KEY_EFFECTS, BACKUP_KEYS } from "../backup";
 
 const PORT = 6379;
@@ -27,7 +27,7 @@ export const redis: Store<typeof keys> = {
     },
     downAfter: { effect: "restart", words: "Same as `cache`; the load balancers also get a new haproxy.cfg" },
   },
-  row: 0,
+  addressRow: 0,
   port: PORT,
   peerPorts: [
     { port: PORT, why: "replication of Redis" },
@@ -39,7 +39,7 @@ export const redis: Store<typeof keys> = {
     { send: "AUTH check none", expect: ["^[+]OK"] },
     { send: "INFO replication", expect: ["role:master", "min_slaves_good_slaves:[1-9]"] },
   ],
-  silence: ({ downAfter }) => downAfter / 1000,
+  checkTimeoutSeconds: ({ downAfter }) => downAfter / 1000,
   passes: "writer",
   needsMajority: true,
   passwords: true,
@@ -107,16 +107,16 @@ User=redis
 Group=redis
 UMask=0077
 LimitNOFILE=16384
-EnvironmentFile=${STORE_FACTS}
-EnvironmentFile=${STORE_SECRETS}
-EnvironmentFile=-${STORE_ACCEPTED}
+EnvironmentFile=${STORE_SETTINGS_FILE}
+EnvironmentFile=${STORE_SECRETS_FILE}
+EnvironmentFile=-${STORE_ACCEPTED_PASSWORDS_FILE}
 ExecStartPre=${SCRIPTS}/redis-configure.sh ${daemon}
 ExecStart=/usr/bin/redis-server ${start}
 ${daemon === "server" ? `ExecStartPost=${SCRIPTS}/redis-return.sh\n` : ""}TimeoutStartSec=infinity
 Restart=always
 RestartSec=${restartMilliseconds}ms
 CapabilityBoundingSet=
-${confined()}
+${renderSandbox()}
 [Install]
 WantedBy=multi-user.target
 `;

@@ -6,7 +6,7 @@ import { join } from "node:path";
 import { after, before, test } from "node:test";
 import { type ParsedKey, Server, utils } from "ssh2";
 import { runSshSession } from "../../../../clients/ssh/sshSession";
-import type { Reach } from "../../../../clients/pulumi/sshAccess";
+import type { SshAccess } from "../../../../clients/pulumi/sshAccess";
 import { temporaryFolder } from "../../../support/folder";
 
 // OpenSSH's client and agent against one SSH server on loopback, which is both the jump host and the target.
@@ -47,7 +47,7 @@ function readTemporaryFiles(): string {
     .join("\n");
 }
 
-function reach(pinnedKey = hostKey.public): Reach {
+function reach(pinnedKey = hostKey.public): SshAccess {
   return {
     ssh: {
       "lb-1": `ssh broken@127.0.0.1:${port}`,

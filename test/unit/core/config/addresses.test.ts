@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { describe, test } from "node:test";
-import { readHost, readNetwork, readRange } from "../../../../core/config/addresses";
+import { readHostAddress, readNetwork, readRange } from "../../../../core/config/addresses";
 import { formatIp, formatNetwork, type Ip, type Network } from "../../../../core/config/ip";
 import type { Problem } from "../../../../core/config/problems";
 
@@ -25,44 +25,50 @@ function refused(reader: Generator<Problem, Ip | Network | undefined>, cause: st
 
 describe("one address", () => {
   test("in canonical form or not is accepted", () => {
-    const { value, problems } = run(readHost("x", "2001:0DB8::0:1", "ipv6"));
+    const { value, problems } = run(readHostAddress("x", "2001:0DB8::0:1", "ipv6"));
     assert.deepEqual(problems, []);
     assert.equal(formatIp(value!), "2001:db8::1");
   });
   test("that is missing is left to schema validation", () => {
-    assert.deepEqual(run(readHost("x", undefined, "ipv4")), { value: undefined, problems: [] });
+    assert.deepEqual(run(readHostAddress("x", undefined, "ipv4")), { value: undefined, problems: [] });
   });
   test("with a length", () =>
     refused(
-      readHost("x", "203.0.113.100/24", "ipv4"),
+      readHostAddress("x", "203.0.113.100/24", "ipv4"),
       "has a prefix length",
       "remove the prefix length: 203.0.113.100",
     ));
   test("with spaces", () =>
-    refused(readHost("x", " 203.0.113.1", "ipv4"), "has spaces around it", "remove the spaces: 203.0.113.1"));
-  test("with brackets", () => refused(readHost("x", "[2001:db8::1]", "ipv6"), "has brackets or a port", "2001:db8::1"));
+    refused(readHostAddress("x", " 203.0.113.1", "ipv4"), "has spaces around it", "remove the spaces: 203.0.113.1"));
+  test("with brackets", () =>
+    refused(readHostAddress("x", "[2001:db8::1]", "ipv6"), "has brackets or a port", "2001:db8::1"));
   test("with brackets and a port", () =>
-    refused(readHost("x", "[2001:db8::1]:80", "ipv6"), "has brackets or a port", "2001:db8::1"));
-  test("with a port", () => refused(readHost("x", "203.0.113.1:80", "ipv4"), "has brackets or a port", "203.0.113.1"));
+    refused(readHostAddress("x", "[2001:db8::1]:80", "ipv6"), "has brackets or a port", "2001:db8::1"));
+  test("with a port", () =>
+    refused(readHostAddress("x", "203.0.113.1:80", "ipv4"), "has brackets or a port", "203.0.113.1"));
   test("with leading zeros", () =>
-    refused(readHost("x", "203.0.113.010", "ipv4"), "has leading zeros", "remove the leading zeros: 203.0.113.10"));
-  test("with a zone id", () => refused(readHost("x", "fe80::1%eth0", "ipv6"), 'zone ID ("%eth0")', "without %"));
-  test("mapped", () => refused(readHost("x", "::ffff:203.0.113.9", "ipv6"), "IPv4-mapped", "203.0.113.9"));
+    refused(
+      readHostAddress("x", "203.0.113.010", "ipv4"),
+      "has leading zeros",
+      "remove the leading zeros: 203.0.113.10",
+    ));
+  test("with a zone id", () => refused(readHostAddress("x", "fe80::1%eth0", "ipv6"), 'zone ID ("%eth0")', "without %"));
+  test("mapped", () => refused(readHostAddress("x", "::ffff:203.0.113.9", "ipv6"), "IPv4-mapped", "203.0.113.9"));
   test("mapped, in hexadecimal", () =>
-    refused(readHost("x", "::ffff:cb00:7109", "ipv6"), "IPv4-mapped", "203.0.113.9"));
+    refused(readHostAddress("x", "::ffff:cb00:7109", "ipv6"), "IPv4-mapped", "203.0.113.9"));
   test("IPv4-mapped, where IPv4 is expected", () =>
-    refused(readHost("x", "::ffff:203.0.113.9", "ipv4"), "IPv4-mapped", "203.0.113.9"));
+    refused(readHostAddress("x", "::ffff:203.0.113.9", "ipv4"), "IPv4-mapped", "203.0.113.9"));
   test("of the other family", () =>
-    refused(readHost("x", "2001:db8::1", "ipv4"), "is IPv6; expected an IPv4 address", "203.0.113.100"));
+    refused(readHostAddress("x", "2001:db8::1", "ipv4"), "is IPv6; expected an IPv4 address", "203.0.113.100"));
   test("that is a name", () =>
-    refused(readHost("x", "gw.example", "ipv4"), "is not a valid IPv4 address", "203.0.113.100"));
+    refused(readHostAddress("x", "gw.example", "ipv4"), "is not a valid IPv4 address", "203.0.113.100"));
   for (const text of ["0.0.0.0", "127.8.8.8", "169.254.0.1", "239.1.1.1", "255.255.255.255"]) {
     test(`${text} cannot be assigned to a host`, () =>
-      refused(readHost("x", text, "ipv4"), text, "routable unicast IPv4 address"));
+      refused(readHostAddress("x", text, "ipv4"), text, "routable unicast IPv4 address"));
   }
   for (const text of ["::", "::1", "fe80::1", "febf::1", "ff02::1"]) {
     test(`${text} cannot be assigned to a host`, () =>
-      refused(readHost("x", text, "ipv6"), text, "routable unicast IPv6 address"));
+      refused(readHostAddress("x", text, "ipv6"), text, "routable unicast IPv6 address"));
   }
 });
 

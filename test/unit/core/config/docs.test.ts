@@ -3,8 +3,8 @@ import { readFileSync } from "node:fs";
 import path from "node:path";
 import { describe, test } from "node:test";
 import { readStackFile } from "../../../../core/config/readStackFile";
-import { allKeys } from "../../../../core/config/schema/introspect";
-import { stackFile } from "../../../../core/config/schema/stackFile";
+import { listSchemaKeys } from "../../../../core/config/schema/introspect";
+import { stackFileSchema } from "../../../../core/config/schema/stackFile";
 import { validate } from "../../../../core/config/validate";
 
 const DOCS = path.join(__dirname, "../../../../docs");
@@ -27,7 +27,7 @@ test("the example stack is valid and has every key except one-off keys and `back
       "quorumRisk",
       "secretVersions",
     ].sort(),
-    Object.keys(stackFile.shape).sort(),
+    Object.keys(stackFileSchema.shape).sort(),
   );
 });
 
@@ -52,13 +52,13 @@ describe("docs/configuration.md", () => {
   test("explains every key, and no other", () => {
     assert.deepEqual(
       [...documented.keys()].sort(),
-      allKeys(stackFile)
+      listSchemaKeys(stackFileSchema)
         .map(({ key }) => key)
         .sort(),
     );
   });
 
-  for (const { key, fallback } of allKeys(stackFile)) {
+  for (const { key, fallback } of listSchemaKeys(stackFileSchema)) {
     if (fallback === undefined) continue;
     test(`gives the default of ${key}`, () => {
       assert.equal(documented.get(key), `\`${typeof fallback === "string" ? fallback : JSON.stringify(fallback)}\``);

@@ -5,7 +5,7 @@ import {
   containsNetwork,
   formatIp,
   formatNetwork,
-  growth,
+  expansionSubnets,
   networkSize,
   nthIp,
   nthSubnet,
@@ -92,7 +92,7 @@ test("a network and what it grows by make each larger network that contains it, 
       const length = Math.max(0, net.prefixLength - shorter);
       const whole = { ...net, prefixLength: length, first: (net.first >> width(net, length)) << width(net, length) };
       const parts = [];
-      for (const each of growth(net)) {
+      for (const each of expansionSubnets(net)) {
         if (!containsNetwork(whole, each)) break;
         parts.push(each);
       }

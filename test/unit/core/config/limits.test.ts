@@ -3,10 +3,15 @@ import { readFileSync, truncateSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { after, describe, test } from "node:test";
 import { parseStackFile, readStackFile } from "../../../../core/config/readStackFile";
-import { hasYamlExtension, otherStackFiles, checkAmbiguousValues, stackOf } from "../../../../core/config/stackFiles";
+import {
+  hasYamlExtension,
+  readOtherStackFiles,
+  checkAmbiguousValues,
+  parseStackName,
+} from "../../../../core/config/stackFiles";
 import { LIMITS } from "../../../../core/config/limits";
 import { validate } from "../../../../core/config/validate";
-import { tenantsOf } from "../../../../core/plan/tenants";
+import { planTenants } from "../../../../core/plan/tenants";
 import { temporaryFolder } from "../../../support/folder";
 import { dualStack } from "../../../support/specs";
 
@@ -105,7 +110,7 @@ describe("limits of a stack file", () => {
     const { problems } = readStackFile(huge);
     assert.match(problems[0]!.cause, /1 MiB/);
     assert.deepEqual(checkAmbiguousValues(folder.path, "huge", {}), problems);
-    const { tenants, warnings } = tenantsOf(otherStackFiles(folder.path, "acme"));
+    const { tenants, warnings } = planTenants(readOtherStackFiles(folder.path, "acme"));
     assert.deepEqual([tenants, warnings.map(({ path }) => path)], [[], ["(Pulumi.huge.yaml)"]]);
   });
 
@@ -143,7 +148,7 @@ describe("invisible characters", () => {
 
 test("a stack file may end in .yml or in upper case", () => {
   for (const extension of ["yaml", "yml", "YAML", "Yml"])
-    assert.equal(stackOf(`Pulumi.acme.eu.${extension}`), "acme.eu");
-  assert.equal(stackOf("Pulumi.acme.json"), undefined);
+    assert.equal(parseStackName(`Pulumi.acme.eu.${extension}`), "acme.eu");
+  assert.equal(parseStackName("Pulumi.acme.json"), undefined);
   assert.equal(hasYamlExtension("acme"), false);
 });

@@ -1,11 +1,11 @@
 import assert from "node:assert/strict";
 import { describe, test } from "node:test";
-import { listNames, nearest, pathText, quote } from "../../../../core/config/schema/messages";
+import { listNames, findClosestMatch, formatKeyPath, quote } from "../../../../core/config/schema/messages";
 
 test("key paths use the syntax of `pulumi config set --path`", () => {
-  assert.equal(pathText(["external", "vipRanges", 1]), "external.vipRanges[1]");
-  assert.equal(pathText(["services", "web.shop", "http"]), 'services["web.shop"].http');
-  assert.equal(pathText([]), "");
+  assert.equal(formatKeyPath(["external", "vipRanges", 1]), "external.vipRanges[1]");
+  assert.equal(formatKeyPath(["services", "web.shop", "http"]), 'services["web.shop"].http');
+  assert.equal(formatKeyPath([]), "");
 });
 
 describe("a suggestion", () => {
@@ -18,7 +18,7 @@ describe("a suggestion", () => {
     ["gateway", undefined],
     ["x", undefined],
   ] as const) {
-    test(`for ${written} is ${meant}`, () => assert.equal(nearest(written, keys), meant));
+    test(`for ${written} is ${meant}`, () => assert.equal(findClosestMatch(written, keys), meant));
   }
 });
 

@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { execFileSync } from "node:child_process";
 import { describe, test } from "node:test";
 import { Encrypted } from "../../../../core/base/encrypted";
-import { blocksOf, tidyPem } from "../../../../core/config/pem";
+import { splitPemBlocks, normalizePem } from "../../../../core/config/pem";
 import { validate } from "../../../../core/config/validate";
 import { goodStack } from "./fixtures/bad-stacks";
 import { CERTIFICATE, OTHER_CERTIFICATE, PRIVATE_KEY } from "./fixtures/pem";
@@ -18,15 +18,17 @@ describe("line breaks in PEM certificates are normalized", () => {
     ["indented", CHAIN.replaceAll("\n", "\n    ")],
     ["of another system's line breaks", CHAIN.replaceAll("\n", "\r\n")],
   ] as const) {
-    test(what, () => assert.equal(tidyPem(text), CHAIN));
+    test(what, () => assert.equal(normalizePem(text), CHAIN));
   }
   test("line breaks in PEM keys are normalized", () =>
-    assert.equal(tidyPem(PRIVATE_KEY.replaceAll("\n", " ")), PRIVATE_KEY));
+    assert.equal(normalizePem(PRIVATE_KEY.replaceAll("\n", " ")), PRIVATE_KEY));
 });
 
 test("a malformed block is reported with its number", () => {
   const faults = (text: string): string[] =>
-    blocksOf(tidyPem(text)).flatMap(({ fault }, index) => (fault === undefined ? [] : [`${index + 1} ${fault}`]));
+    splitPemBlocks(normalizePem(text)).flatMap(({ fault }, index) =>
+      fault === undefined ? [] : [`${index + 1} ${fault}`],
+    );
   const lines = OTHER_CERTIFICATE.trim().split("\n");
   assert.deepEqual(faults(CHAIN), []);
   assert.deepEqual(faults(CERTIFICATE + lines.slice(0, -1).join("\n")), [

@@ -1,10 +1,10 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { isNewCluster, checkSshExposure } from "../../../../core/diff/checks/access";
-import { plan } from "../../../../core/plan/plan";
+import { createPlan } from "../../../../core/plan/plan";
 import { dualStack, specOf } from "../../../support/specs";
 import { stateOf } from "../../../support/state";
-import { deployed } from "../../../../core/diff/parseState";
+import { parseDeployedState } from "../../../../core/diff/parseState";
 
 test("SSH from everywhere has to be written", () => {
   const made = { source: "openstack" as const };
@@ -19,8 +19,8 @@ test("SSH from everywhere has to be written", () => {
 });
 
 test("a stack whose servers are gone was built all the same", () => {
-  const all = stateOf(plan(specOf(dualStack())));
-  assert.ok(isNewCluster(deployed([])));
-  assert.ok(!isNewCluster(deployed(all)));
-  assert.ok(!isNewCluster(deployed(all.filter(({ type }) => type === "command:remote:Command"))));
+  const all = stateOf(createPlan(specOf(dualStack())));
+  assert.ok(isNewCluster(parseDeployedState([])));
+  assert.ok(!isNewCluster(parseDeployedState(all)));
+  assert.ok(!isNewCluster(parseDeployedState(all.filter(({ type }) => type === "command:remote:Command"))));
 });

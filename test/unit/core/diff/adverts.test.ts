@@ -1,28 +1,33 @@
 import assert from "node:assert/strict";
 import { describe, test } from "node:test";
-import { type Adverts, advertsIn, advertsOf, meanwhile } from "../../../../core/diff/adverts";
+import {
+  type AdvertsByInstance,
+  parseAdverts,
+  plannedAdverts,
+  findTransitionAdverts,
+} from "../../../../core/diff/adverts";
 import { computeChange } from "../../../../core/diff/change";
 import { renderBundles } from "../../../../core/diff/files";
-import { plan, type Plan } from "../../../../core/plan/plan";
-import { bundle } from "../../../../core/render/bundle";
+import { createPlan, type Plan } from "../../../../core/plan/plan";
+import { bundleFiles } from "../../../../core/render/bundle";
 import { fc } from "../../../support/randomCases";
 import { dualStack, ipv4Only, type Raw, specOf } from "../../../support/specs";
 import { stateOf } from "../../../support/state";
 import { SAMPLES } from "../../../support/samples";
-import { deployed } from "../../../../core/diff/parseState";
-import { filesBetween } from "../../../../core/diff/transitions";
+import { parseDeployedState } from "../../../../core/diff/parseState";
+import { renderTransitionFiles } from "../../../../core/diff/transitions";
 
-const planned = (raw: Raw): Plan => plan(specOf(raw));
-const wanted = (raw: Raw): Adverts => advertsOf(planned(raw).loadBalancers[0]!.syncGroup);
-const pushed = (raw: Raw): Adverts => {
+const planned = (raw: Raw): Plan => createPlan(specOf(raw));
+const wanted = (raw: Raw): AdvertsByInstance => plannedAdverts(planned(raw).loadBalancers[0]!.syncGroup);
+const pushed = (raw: Raw): AdvertsByInstance => {
   const { loadBalancers } = planned(raw);
-  return advertsIn(renderBundles(planned(raw), SAMPLES)[loadBalancers[0]!.id]!);
+  return parseAdverts(renderBundles(planned(raw), SAMPLES)[loadBalancers[0]!.id]!);
 };
 
 const VIPS = ["203.0.113.100", "203.0.113.101"] as const;
 
 /** By some instance, of which nothing that they recognise each other by may differ. */
-function hears(one: Adverts, other: Adverts): boolean {
+function hears(one: AdvertsByInstance, other: AdvertsByInstance): boolean {
   return Object.entries(one).some(([name, { routerId, addresses, transport }]) => {
     const said = other[name];
     return (
@@ -40,7 +45,7 @@ describe("what load balancers hear of each other", () => {
 
   test("who speaks to all hears nobody who speaks to each, and the other way round", () => {
     const vrrp = (transport: string): Raw => ({ vrrp: { transport } });
-    const way = meanwhile([pushed(ipv4Only(vrrp("unicast")))], wanted(ipv4Only(vrrp("multicast"))))!;
+    const way = findTransitionAdverts([pushed(ipv4Only(vrrp("unicast")))], wanted(ipv4Only(vrrp("multicast"))))!;
     assert.deepEqual(
       Object.entries(way).map(([name, { transport }]) => [name, transport]),
       [
@@ -50,15 +55,15 @@ describe("what load balancers hear of each other", () => {
     );
     // EXTERN6 is always unicast.
     const both = wanted(dualStack(vrrp("multicast")));
-    assert.deepEqual(meanwhile([pushed(dualStack(vrrp("unicast")))], both), both);
+    assert.deepEqual(findTransitionAdverts([pushed(dualStack(vrrp("unicast")))], both), both);
   });
 
   test("by IPv6 is nothing, where a release has 64 hops left and the next one wants 255", () => {
     const { EXTERN6, ...ipv4 } = pushed(dualStack());
     const before = { ...ipv4, EXTERN6: { ...EXTERN6!, near: false } };
     const next = wanted(dualStack({ vrrp: { routerIds: { ipv4: 61, internal: 63 } } }));
-    assert.deepEqual(meanwhile([pushed(dualStack())], next), next);
-    const { EXTERN, INTERN } = meanwhile([before], next)!;
+    assert.deepEqual(findTransitionAdverts([pushed(dualStack())], next), next);
+    const { EXTERN, INTERN } = findTransitionAdverts([before], next)!;
     assert.equal([EXTERN!.routerId === 61, INTERN!.routerId === 63].filter(Boolean).length, 1);
   });
 
@@ -69,9 +74,9 @@ describe("what load balancers hear of each other", () => {
         vrrp: { transport: "multicast", routerIds: { internal } },
       });
     const next = wanted(raw(63, "192.0.2.0/24", "192.0.2.1"));
-    assert.deepEqual(meanwhile([pushed(ipv4Only({ vrrp: { transport: "multicast" } }))], next), next);
+    assert.deepEqual(findTransitionAdverts([pushed(ipv4Only({ vrrp: { transport: "multicast" } }))], next), next);
     const byEach = pushed(ipv4Only());
-    const between = meanwhile([byEach], wanted(raw(63, "192.0.2.0/24", "192.0.2.1")))!;
+    const between = findTransitionAdverts([byEach], wanted(raw(63, "192.0.2.0/24", "192.0.2.1")))!;
     assert.ok(hears(between, byEach) && hears(between, next));
   });
 
@@ -81,9 +86,11 @@ describe("what load balancers hear of each other", () => {
       ["multicast", "unicast"],
     ] as const) {
       const raw = (transport: string): Raw => ipv4Only({ vrrp: { transport } });
-      const { moves } = computeChange(planned(raw(now)), deployed(stateOf(planned(raw(before)))));
+      const { moves } = computeChange(planned(raw(now)), parseDeployedState(stateOf(planned(raw(before)))));
       for (const node of planned(raw(now)).loadBalancers) {
-        const between = advertsIn(bundle(filesBetween(planned(raw(now)), node, moves[node.id]!, SAMPLES)));
+        const between = parseAdverts(
+          bundleFiles(renderTransitionFiles(planned(raw(now)), node, moves[node.id]!, SAMPLES)),
+        );
         const { transport, members } = between["INTERN"]!;
         assert.deepEqual([between["EXTERN"]!.transport, transport], [now, before]);
         const own = planned(raw(now)).loadBalancers.map(({ internal }) => internal);
@@ -107,7 +114,7 @@ describe("what load balancers hear of each other", () => {
       fc.property(setting, fc.array(run, { minLength: 1, maxLength: 5 }), (first, runs) => {
         let machines = [first, first, first];
         for (const { setting: next, cut = 6 } of runs) {
-          const way = meanwhile(machines, next);
+          const way = findTransitionAdverts(machines, next);
           const uniform = machines.every((each) => JSON.stringify(each) === JSON.stringify(machines[0]));
           assert.ok(way ?? !uniform, "a cluster that no run was cut on may become anything");
           if (!way) continue;
@@ -126,9 +133,9 @@ describe("what load balancers hear of each other", () => {
     const vrrp = (advertInterval: number, internal: number): Raw =>
       ipv4Only({ vrrp: { version: 2, advertInterval, routerIds: { ipv4: 51, internal } } });
     const now = pushed(vrrp(1, 53));
-    assert.deepEqual(meanwhile([now], wanted(vrrp(2, 53))), wanted(vrrp(2, 53)));
-    const way = meanwhile([now], wanted(vrrp(2, 63)))!;
-    assert.deepEqual([way["EXTERN"]!.speech, way["INTERN"]!.routerId], ["2, every 2 s, with a password", 53]);
-    assert.deepEqual(meanwhile([now], wanted(vrrp(1, 63))), wanted(vrrp(1, 63)));
+    assert.deepEqual(findTransitionAdverts([now], wanted(vrrp(2, 53))), wanted(vrrp(2, 53)));
+    const way = findTransitionAdverts([now], wanted(vrrp(2, 63)))!;
+    assert.deepEqual([way["EXTERN"]!.protocol, way["INTERN"]!.routerId], ["2, every 2 s, with a password", 53]);
+    assert.deepEqual(findTransitionAdverts([now], wanted(vrrp(1, 63))), wanted(vrrp(1, 63)));
   });
 });

@@ -1,13 +1,13 @@
 import assert from "node:assert/strict";
 import { describe, test } from "node:test";
-import type { Resource } from "../../../../core/diff/deployed";
+import type { StateResource } from "../../../../core/diff/deployed";
 import { deployedLayout } from "../../../../core/diff/deployedLayout";
-import { NOTHING_STANDS } from "../../../../core/config/slots";
+import { NOTHING_DEPLOYED } from "../../../../core/config/slots";
 import { type Case, found, RISK, withoutPort } from "../../../support/changes";
-import { plan } from "../../../../core/plan/plan";
+import { createPlan } from "../../../../core/plan/plan";
 import { dualStack, type Raw, specOf } from "../../../support/specs";
 import { stateOf } from "../../../support/state";
-import { deployed } from "../../../../core/diff/parseState";
+import { parseDeployedState } from "../../../../core/diff/parseState";
 
 function allows(title: string, changed: Case): void {
   test(title, () => assert.deepEqual(found(changed), []));
@@ -86,15 +86,16 @@ function withoutIpv6(): Raw {
 }
 
 test("a server that was never pushed to may go anywhere: it serves nobody", () => {
-  const nothing = (all: Resource[]): Resource[] => all.filter(({ type }) => type !== "command:remote:Command");
+  const nothing = (all: StateResource[]): StateResource[] =>
+    all.filter(({ type }) => type !== "command:remote:Command");
   assert.deepEqual(found({ now: dualStack({ appServers: { app: { slots: [2] } } }), state: nothing }), []);
 });
 
 test("a server whose port is gone stands where it did, also the only one of its datacenter and group", () => {
   const before = dualStack({ appServers: { api: { perDatacenter: 1 }, app: {} } });
-  const built = stateOf(plan(specOf(before)));
-  const whole = deployed(built);
-  const cut = deployed(built.filter(({ type }) => type !== "openstack:networking/port:Port"));
+  const built = stateOf(createPlan(specOf(before)));
+  const whole = parseDeployedState(built);
+  const cut = parseDeployedState(built.filter(({ type }) => type !== "openstack:networking/port:Port"));
   assert.deepEqual(deployedLayout(cut), deployedLayout(whole));
   assert.deepEqual(
     cut.servers.map(({ addresses }) => addresses),
@@ -107,5 +108,5 @@ test("a server whose port is gone stands where it did, also the only one of its 
 });
 
 test("nothing stands before the first build", () => {
-  assert.deepEqual(deployedLayout(deployed([])), NOTHING_STANDS);
+  assert.deepEqual(deployedLayout(parseDeployedState([])), NOTHING_DEPLOYED);
 });

@@ -1,10 +1,10 @@
 import assert from "node:assert/strict";
 import { describe, test } from "node:test";
-import type { Resource } from "../../../../core/diff/deployed";
-import { plan } from "../../../../core/plan/plan";
+import type { StateResource } from "../../../../core/diff/deployed";
+import { createPlan } from "../../../../core/plan/plan";
 import { dualStack, specOf } from "../../../support/specs";
 import { stateOf } from "../../../support/state";
-import { deployed } from "../../../../core/diff/parseState";
+import { parseDeployedState } from "../../../../core/diff/parseState";
 
 const GROUP = { perDatacenter: 1 };
 const hyphens = dualStack({
@@ -14,11 +14,11 @@ const hyphens = dualStack({
 });
 
 describe("groups that were founded, and whose servers take their release from each other for ever", () => {
-  const groups = (state: Resource[]): string[] => deployed(state).foundedGroups;
-  const all = stateOf(plan(specOf(hyphens)));
-  const config = (id: string): Resource => all.find(({ urn }) => urn.endsWith(`::${id}-config`))!;
+  const groups = (state: StateResource[]): string[] => parseDeployedState(state).foundedGroups;
+  const all = stateOf(createPlan(specOf(hyphens)));
+  const config = (id: string): StateResource => all.find(({ urn }) => urn.endsWith(`::${id}-config`))!;
   /** As Pulumi has it: below the component that it belongs to. */
-  const pushed = (id: string, component = "AppServer"): Resource => ({
+  const pushed = (id: string, component = "AppServer"): StateResource => ({
     ...config(id),
     urn: `urn:pulumi:dev::ha-cluster::ha-cluster:index:Cluster$ha-cluster:index:${component}$command:remote:Command::${id}-config`,
   });

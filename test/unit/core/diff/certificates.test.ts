@@ -1,17 +1,17 @@
 import assert from "node:assert/strict";
 import { describe, test } from "node:test";
 import { computeChange } from "../../../../core/diff/change";
-import type { Deployed, Resource } from "../../../../core/diff/deployed";
+import type { Deployed, StateResource } from "../../../../core/diff/deployed";
 import { createRolloutRecord } from "../../../../core/diff/rollout";
 import { deployedLayout } from "../../../../core/diff/deployedLayout";
 import { Encrypted } from "../../../../core/base/encrypted";
-import { plan } from "../../../../core/plan/plan";
+import { createPlan } from "../../../../core/plan/plan";
 import { validateAndPlan } from "../../../../core/plan/load";
 import { dualStack, existing, type Raw, specOf } from "../../../support/specs";
 import { stateOf, stateOfHosts } from "../../../support/state";
 import { CERTIFICATE, OTHER_CERTIFICATE } from "../config/fixtures/pem";
 import { SAMPLES } from "../../../support/samples";
-import { deployed } from "../../../../core/diff/parseState";
+import { parseDeployedState } from "../../../../core/diff/parseState";
 
 /** When every certificate of the tests has expired. */
 const LATER = new Date("2200-01-01T00:00:00Z");
@@ -24,16 +24,16 @@ const SECOND = withCertificate(OTHER_CERTIFICATE);
 
 /** What the state has once a run has begun with this file, or has ended. */
 function after(raw: Raw, before: Deployed, ended: boolean): Deployed {
-  const planned = plan(specOf(raw));
+  const planned = createPlan(specOf(raw));
   const rollout = createRolloutRecord(planned, computeChange(planned, before), before, SAMPLES);
-  const component = (name: string, noted: unknown): Resource => ({
+  const component = (name: string, noted: unknown): StateResource => ({
     urn: `urn:pulumi:dev::ha-cluster::x::${name}`,
     type: `ha-cluster:index:${name}`,
     outputs: { rollout: noted },
   });
   const number = ended ? rollout.number : rollout.number - 1;
   const built = planned.source === "existing" ? stateOfHosts(planned) : stateOf(planned);
-  return deployed([...built, component("Cluster", rollout), component("Protection", number)]);
+  return parseDeployedState([...built, component("Cluster", rollout), component("Protection", number)]);
 }
 
 /** What is said of a certificate that has expired, and whether nothing else can be done for it. */
@@ -46,7 +46,7 @@ function said(raw: Raw, standing: Deployed): [string, string[]] {
 const EXPIRED = ["expired on 2126-10-29"];
 
 describe("a certificate that has expired", () => {
-  const nothing = deployed([]);
+  const nothing = parseDeployedState([]);
   const built = after(FIRST, nothing, true);
 
   test("is refused where nothing stands, or another one runs", () => {
@@ -67,7 +67,7 @@ describe("a certificate that has expired", () => {
   });
 
   test("blocks nothing where a release before has built the cluster, which noted none", () => {
-    assert.deepEqual(said(FIRST, deployed(stateOf(plan(specOf(FIRST))))), ["warned of", EXPIRED]);
+    assert.deepEqual(said(FIRST, parseDeployedState(stateOf(createPlan(specOf(FIRST))))), ["warned of", EXPIRED]);
   });
 
   test("blocks nothing on hosts that somebody else built, either", () => {

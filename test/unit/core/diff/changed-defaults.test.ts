@@ -1,21 +1,21 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { noticed } from "../../../../core/diff/clientImpact";
-import { deployed } from "../../../../core/diff/parseState";
-import { plan } from "../../../../core/plan/plan";
+import { describeClientImpact } from "../../../../core/diff/clientImpact";
+import { parseDeployedState } from "../../../../core/diff/parseState";
+import { createPlan } from "../../../../core/plan/plan";
 import { dualStack, type Raw, specOf } from "../../../support/specs";
 import { stateOf } from "../../../support/state";
 
-function deploy(web: Raw, clients: Raw): ReturnType<typeof deployed> {
+function deploy(web: Raw, clients: Raw): ReturnType<typeof parseDeployedState> {
   const keys = { services: { web: { http: 80, ...web } }, clients, appServers: { app: { runtime: "java" } } };
-  return deployed(stateOf(plan(specOf(dualStack(keys)))));
+  return parseDeployedState(stateOf(createPlan(specOf(dualStack(keys)))));
 }
 
 const STRICT = { healthCheck: { path: "/healthz", timeout: 2 }, maxUploadsPerClient: 16, maxConnectionsPerServer: 11 };
 
 test("the preview names each relaxed limit once, with the key that restores it", () => {
   const strict = deploy(STRICT, { abortOnClose: false });
-  const keys = noticed(strict, deploy({}, {}).bundles).map((line) => /`(.*?)`/.exec(line)![1]);
+  const keys = describeClientImpact(strict, deploy({}, {}).bundles).map((line) => /`(.*?)`/.exec(line)![1]);
   assert.deepEqual(keys, [
     "services.<name>.healthCheck.path: /healthz",
     "services.<name>.healthCheck.timeout: 2",
@@ -23,5 +23,5 @@ test("the preview names each relaxed limit once, with the key that restores it",
     "services.<name>.maxConnectionsPerServer",
     "services.web.maxUploadsPerClient: 16",
   ]);
-  assert.deepEqual(noticed(strict, strict.bundles), []);
+  assert.deepEqual(describeClientImpact(strict, strict.bundles), []);
 });

@@ -1,14 +1,14 @@
 import assert from "node:assert/strict";
 import { describe, test } from "node:test";
 import { computeChange } from "../../../../core/diff/change";
-import type { Resource } from "../../../../core/diff/deployed";
+import type { StateResource } from "../../../../core/diff/deployed";
 import { checkDiff } from "../../../../core/diff/checkDiff";
-import { plan } from "../../../../core/plan/plan";
+import { createPlan } from "../../../../core/plan/plan";
 import { DerivedSecrets } from "../../../../core/secrets/derive";
 import { found, refuses, RISK, SECRETS } from "../../../support/changes";
 import { dualStack, existing, specOf } from "../../../support/specs";
 import { stateOf } from "../../../support/state";
-import { deployed } from "../../../../core/diff/parseState";
+import { parseDeployedState } from "../../../../core/diff/parseState";
 
 /** As the provider puts it. */
 const NOVAS = `creating urn:pulumi:dev::ha-cluster::x$Instance::app-dc2-1: 1 error occurred:
@@ -160,7 +160,7 @@ describe("what it may not", () => {
   const another = { publicKey: new DerivedSecrets("another root secret, also 32 long").clientKey().publicKey };
   const CLUSTER = "ha-cluster:index:Cluster";
   const KEY_PAIR = "openstack:compute/keypair:Keypair";
-  for (const [title, noted] of Object.entries<Resource[]>({
+  for (const [title, noted] of Object.entries<StateResource[]>({
     "another root secret": [
       { urn: `urn:pulumi:dev::ha-cluster::${CLUSTER}::cluster`, type: CLUSTER, outputs: another },
     ],
@@ -185,8 +185,8 @@ describe("what it may not", () => {
     ]);
   });
   test("machines that exist, where OpenStack made them", () => {
-    const standing = deployed(stateOf(plan(specOf(dualStack()))));
-    const planned = plan(specOf(existing()));
+    const standing = parseDeployedState(stateOf(createPlan(specOf(dualStack()))));
+    const planned = createPlan(specOf(existing()));
     const problems = checkDiff(planned, { mayDelete: [] }, SECRETS, standing, computeChange(planned, standing));
     assert.deepEqual(
       problems.map(({ path }) => path),

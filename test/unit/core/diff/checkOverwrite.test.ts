@@ -1,10 +1,10 @@
 import assert from "node:assert/strict";
 import { describe, test } from "node:test";
-import { noteOf, configAuthors } from "../../../../core/diff/author";
+import { formatRunNote, configAuthors } from "../../../../core/diff/author";
 import { checkOverwrite } from "../../../../core/diff/checkOverwrite";
-import type { Author } from "../../../../core/diff/deployed";
+import type { RunAuthor } from "../../../../core/diff/deployed";
 
-const ANN: Author = {
+const ANN: RunAuthor = {
   who: "ann@admin1",
   name: "Ann",
   at: "2026-12-17T23:50:11Z",
@@ -13,7 +13,7 @@ const ANN: Author = {
 };
 const BOB = { who: "bob@admin2" };
 const NOTHING = { commit: false, file: false };
-const LAST = { number: 14, by: ANN, note: noteOf(14, ANN) };
+const LAST = { number: 14, by: ANN, note: formatRunNote(14, ANN) };
 
 const paths = (...args: Parameters<typeof checkOverwrite>): string[] => checkOverwrite(...args).map(({ path }) => path);
 
@@ -39,7 +39,7 @@ describe("a run that would take back what was pushed", () => {
       { ...LAST, by: { ...ANN, committed: 100 } },
       { commit: true, file: true },
     ];
-    const from = (me: Pick<Author, "who">, committed: number, allowed?: string) =>
+    const from = (me: Pick<RunAuthor, "who">, committed: number, allowed?: string) =>
       paths(last, { ...me, committed }, lacking, [], allowed);
     assert.deepEqual(
       [from(ANN, 99), from(ANN, 100), from(ANN, 101), from(ANN, 99, "14")],
@@ -56,27 +56,27 @@ describe("a run that would take back what was pushed", () => {
 });
 
 describe("a state that knows nothing of what was pushed last", () => {
-  const other = noteOf(15, { ...ANN, at: "2026-12-18T00:00:00Z" });
+  const other = formatRunNote(15, { ...ANN, at: "2026-12-18T00:00:00Z" });
 
   test("is told by the cloud", () => {
     assert.deepEqual(paths(LAST, BOB, NOTHING, [other], undefined), ["(state)"]);
     // Two states count for themselves.
-    assert.deepEqual(paths({ ...LAST, number: 99, note: noteOf(99, ANN) }, BOB, NOTHING, [other], undefined), [
+    assert.deepEqual(paths({ ...LAST, number: 99, note: formatRunNote(99, ANN) }, BOB, NOTHING, [other], undefined), [
       "(state)",
     ]);
     assert.deepEqual(paths(LAST, BOB, { commit: true, file: true }, [other], "15"), []);
   });
 
   test("also of one's own runs, but for one that may have been cut as it began", () => {
-    assert.deepEqual(paths(LAST, ANN, NOTHING, [noteOf(16, ANN)], undefined), ["(state)"]);
-    assert.deepEqual(paths(LAST, ANN, NOTHING, [noteOf(16, ANN)], "16"), []);
+    assert.deepEqual(paths(LAST, ANN, NOTHING, [formatRunNote(16, ANN)], undefined), ["(state)"]);
+    assert.deepEqual(paths(LAST, ANN, NOTHING, [formatRunNote(16, ANN)], "16"), []);
     assert.deepEqual(paths(LAST, ANN, NOTHING, [other], undefined), []);
   });
 
   test("one that never noted anything there, as there was no server yet, goes by the number", () => {
     const first = { number: 1, by: ANN };
-    assert.deepEqual(paths(first, BOB, NOTHING, [noteOf(2, ANN)], undefined), ["(state)"]);
-    assert.deepEqual(paths({ ...first, number: 2 }, BOB, NOTHING, [noteOf(2, ANN)], undefined), []);
+    assert.deepEqual(paths(first, BOB, NOTHING, [formatRunNote(2, ANN)], undefined), ["(state)"]);
+    assert.deepEqual(paths({ ...first, number: 2 }, BOB, NOTHING, [formatRunNote(2, ANN)], undefined), []);
   });
 
   test("a server that could not be written to says nothing against it, nor do words of others", () =>

@@ -3,17 +3,17 @@ import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
 import { EFFECTS } from "../../../../core/diff/effects";
-import { effectTable } from "../../../../core/diff/effectTable";
-import { allKeys } from "../../../../core/config/schema/introspect";
-import { stackFile } from "../../../../core/config/schema/stackFile";
+import { renderEffectTable } from "../../../../core/diff/effectTable";
+import { listSchemaKeys } from "../../../../core/config/schema/introspect";
+import { stackFileSchema } from "../../../../core/config/schema/stackFile";
 import { ROOT } from "../../../../clients/lab/paths";
 
 test("every key of the stack file says what changing it does, and nothing else does", () => {
-  const keys = allKeys(stackFile).map(({ key }) => key);
+  const keys = listSchemaKeys(stackFileSchema).map(({ key }) => key);
   assert.deepEqual(Object.keys(EFFECTS).sort(), keys.sort());
 });
 
 test("docs/effects.md has the table as it is in the code", () => {
   const text = readFileSync(join(ROOT, "docs", "effects.md"), "utf8");
-  assert.ok(text.includes(effectTable()), `the table is:\n${effectTable()}`);
+  assert.ok(text.includes(renderEffectTable()), `the table is:\n${renderEffectTable()}`);
 });

@@ -1,16 +1,16 @@
 import assert from "node:assert/strict";
 import { describe, test } from "node:test";
-import { meanwhile, advertsOf } from "../../../../core/diff/adverts";
+import { findTransitionAdverts, plannedAdverts } from "../../../../core/diff/adverts";
 import { computeChange } from "../../../../core/diff/change";
-import type { Resource } from "../../../../core/diff/deployed";
+import type { StateResource } from "../../../../core/diff/deployed";
 import { renderBundles } from "../../../../core/diff/files";
 import { summarizeDiff } from "../../../../core/diff/summarizeDiff";
-import { plan, type Plan } from "../../../../core/plan/plan";
+import { createPlan, type Plan } from "../../../../core/plan/plan";
 import { found, refuses, RISK, withoutPort } from "../../../support/changes";
 import { dualStack, ipv4Only, type Raw, specOf } from "../../../support/specs";
 import { stateOf } from "../../../support/state";
 import { SAMPLES } from "../../../support/samples";
-import { deployed } from "../../../../core/diff/parseState";
+import { parseDeployedState } from "../../../../core/diff/parseState";
 
 const OLD = { prefix: "2001:db8:45::/48", gateway: "2001:db8:45::1" };
 const NEW = { prefix: "2001:db8:46::/48", gateway: "2001:db8:46::1" };
@@ -27,7 +27,7 @@ const moved = (changes: Raw = {}): Raw =>
     ...changes,
   });
 
-const planned = (raw: Raw): Plan => plan(specOf(raw));
+const planned = (raw: Raw): Plan => createPlan(specOf(raw));
 
 describe("another external network", () => {
   test("goes, with VIPs that come in it, and other things that both sides must agree on", () => {
@@ -46,7 +46,7 @@ describe("another external network", () => {
 
   test("is told in words, of each load balancer", () => {
     const now = planned(moved());
-    const standing = deployed(stateOf(planned(dualStack())));
+    const standing = parseDeployedState(stateOf(planned(dualStack())));
     const said = summarizeDiff(computeChange(now, standing), standing, renderBundles(now, SAMPLES));
     assert.match(
       said.join("\n"),
@@ -56,8 +56,11 @@ describe("another external network", () => {
   });
 
   test("has a load balancer reached by what it was told, whatever its port has beside, in Neutron's order", () => {
-    const reached = (allFixedIps: string[], change = (all: Resource[]): Resource[] => all): string | undefined =>
-      deployed(
+    const reached = (
+      allFixedIps: string[],
+      change = (all: StateResource[]): StateResource[] => all,
+    ): string | undefined =>
+      parseDeployedState(
         change(
           stateOf(planned(dualStack())).map((each) =>
             each.urn.endsWith("::lb-dc1-external") ? { ...each, outputs: { ...each.outputs, allFixedIps } } : each,
@@ -82,15 +85,15 @@ describe("another external network", () => {
 
   test("is no move where IPv6 goes, nor where it comes", () => {
     const [with6, without] = [dualStack(), ipv4Only()].map(planned) as [Plan, Plan];
-    assert.deepEqual(computeChange(without, deployed(stateOf(with6))).moves, {});
-    assert.deepEqual(computeChange(with6, deployed(stateOf(without))).moves, {});
+    assert.deepEqual(computeChange(without, parseDeployedState(stateOf(with6))).moves, {});
+    assert.deepEqual(computeChange(with6, parseDeployedState(stateOf(without))).moves, {});
   });
 
   test("leaves nobody hearing the others by the instance whose addresses are other ones", () => {
-    const adverts = (raw: Raw) => advertsOf(planned(raw).loadBalancers[0]!.syncGroup);
+    const adverts = (raw: Raw) => plannedAdverts(planned(raw).loadBalancers[0]!.syncGroup);
     const ids = { vrrp: { routerIds: { ipv4: 61, ipv6: 52, internal: 63 } } };
     // EXTERN6 alone has its id, but it speaks from the new addresses: INTERN has to stay as it is meanwhile.
-    const way = meanwhile([adverts(dualStack())], adverts(moved({ ...ids, vips: { www: WWW } })))!;
+    const way = findTransitionAdverts([adverts(dualStack())], adverts(moved({ ...ids, vips: { www: WWW } })))!;
     assert.deepEqual([way["EXTERN"]!.routerId, way["INTERN"]!.routerId], [61, 53]);
   });
 

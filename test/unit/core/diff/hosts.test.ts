@@ -1,19 +1,19 @@
 import assert from "node:assert/strict";
 import { describe, test } from "node:test";
 import { computeChange } from "../../../../core/diff/change";
-import type { Resource } from "../../../../core/diff/deployed";
+import type { StateResource } from "../../../../core/diff/deployed";
 import { checkDiff } from "../../../../core/diff/checkDiff";
-import { plan } from "../../../../core/plan/plan";
+import { createPlan } from "../../../../core/plan/plan";
 import { withReleases } from "../../../../core/tiers/app/release";
 import { ALL_SECRETS } from "../../../support/changes";
 import { appHost, existing, existingHosts, type Raw, specOf } from "../../../support/specs";
 import { stateOfHosts } from "../../../support/state";
-import { deployed } from "../../../../core/diff/parseState";
+import { parseDeployedState } from "../../../../core/diff/parseState";
 
 /** What is refused where `before` stands, with its mend. */
 function refused(before: Raw, now: Raw): string[] {
-  const standing = deployed(stateOfHosts(plan(specOf(before))));
-  const planned = plan(specOf(now));
+  const standing = parseDeployedState(stateOfHosts(createPlan(specOf(before))));
+  const planned = createPlan(specOf(now));
   const change = computeChange(planned, standing);
   return checkDiff(planned, { mayDelete: [] }, ALL_SECRETS, standing, change).map(
     ({ path, cause, mend }) => `${path} ${cause} → ${mend}`,
@@ -64,8 +64,10 @@ describe("applications on hosts that somebody else built", () => {
 
   test("a group is founded once, and a release brought once to each host", () => {
     const release = "releases/shop-0123456789ab";
-    const planned = withReleases(plan(specOf(existingHosts())), { app: { from: "shop", path: release, files: "" } });
-    const brought = (id: string, hostKey: string): Resource => ({
+    const planned = withReleases(createPlan(specOf(existingHosts())), {
+      app: { from: "shop", path: release, files: "" },
+    });
+    const brought = (id: string, hostKey: string): StateResource => ({
       urn: `urn:pulumi:dev::ha-cluster::x::${id}-release`,
       type: "command:remote:Command",
       inputs: { create: "/opt/ha-cluster/bring-release.sh shop-0123456789ab tar 5ha 12 FILE", triggers: [hostKey] },
@@ -75,7 +77,7 @@ describe("applications on hosts that somebody else built", () => {
       ...each,
       urn: each.urn.replace("::x::app", "::x$ha-cluster:index:AppServer$y::app"),
     }));
-    const standing = deployed([
+    const standing = parseDeployedState([
       ...state,
       brought("app-web1", host!.login.hostKey),
       brought("app-web2", "ssh-ed25519 of another machine"),

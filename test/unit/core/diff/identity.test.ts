@@ -1,20 +1,20 @@
 import assert from "node:assert/strict";
 import { describe, test } from "node:test";
 import { Document, parse } from "yaml";
-import { everyServer } from "../../../../core/diff/change";
+import { managedServers } from "../../../../core/diff/change";
 import { deployedLayout } from "../../../../core/diff/deployedLayout";
 import { renderBundles } from "../../../../core/diff/files";
 import { validate } from "../../../../core/config/validate";
-import { NOTHING_STANDS, type Standing } from "../../../../core/config/slots";
+import { NOTHING_DEPLOYED, type DeployedLayout } from "../../../../core/config/slots";
 import { formatProblems } from "../../../../core/config/problems";
 import type { Spec } from "../../../../core/config/spec";
-import { plan, type Plan } from "../../../../core/plan/plan";
-import { pin } from "../../../../core/diff/pinSlots";
+import { createPlan, type Plan } from "../../../../core/plan/plan";
+import { pinSlots } from "../../../../core/diff/pinSlots";
 import { draws, fc } from "../../../support/randomCases";
 import { dualStack, type Raw } from "../../../support/specs";
 import { stateOf } from "../../../support/state";
 import { SAMPLES } from "../../../support/samples";
-import { deployed } from "../../../../core/diff/parseState";
+import { parseDeployedState } from "../../../../core/diff/parseState";
 
 /** What an operator adds, removes and grows; everything else of the file stays. */
 interface File {
@@ -102,7 +102,7 @@ function rawOf(file: File): Raw {
   });
 }
 
-function specOf(file: File, standing: Standing): Spec | undefined {
+function specOf(file: File, standing: DeployedLayout): Spec | undefined {
   const { spec, problems } = validate(rawOf(file), "dev", standing);
   // Two names may give one server, which is refused.
   if (!spec && problems.every(({ cause }) => /but .* already uses that name/.test(cause))) return undefined;
@@ -113,7 +113,7 @@ function specOf(file: File, standing: Standing): Spec | undefined {
 /** All that is a server's own: nothing of it may change because of a neighbour. */
 function identities(planned: Plan): Map<string, string> {
   return new Map(
-    everyServer(planned).map((node) => [
+    managedServers(planned).map((node) => [
       node.id,
       JSON.stringify({
         hostname: node.hostname,
@@ -133,17 +133,17 @@ function identities(planned: Plan): Map<string, string> {
 function assertStays(before: Plan, after: Plan): void {
   const [old, now] = [identities(before), identities(after)];
   for (const [id, identity] of old) if (now.has(id)) assert.equal(now.get(id), identity, id);
-  const addresses = everyServer(after).map(({ internal }) => internal);
+  const addresses = managedServers(after).map(({ internal }) => internal);
   assert.equal(new Set(addresses).size, addresses.length, "two servers have one address");
   // Whoever comes waits for nobody's address to become free, if there is another.
   const left = new Set(
-    everyServer(before)
+    managedServers(before)
       .filter(({ id }) => !now.has(id))
       .map(({ internal }) => internal),
   );
-  for (const node of everyServer(after)) {
+  for (const node of managedServers(after)) {
     if (!old.has(node.id) && node.role === "app-server") {
-      const sameGroup = everyServer(before).some((each) => "group" in each && each.group === node.group);
+      const sameGroup = managedServers(before).some((each) => "group" in each && each.group === node.group);
       if (!sameGroup) assert.ok(!left.has(node.internal), `${node.id} takes ${node.internal} over`);
     }
   }
@@ -151,7 +151,7 @@ function assertStays(before: Plan, after: Plan): void {
 
 /** What names a server that came or went. */
 function tokens(before: Plan, after: Plan): string[] {
-  const [old, now] = [everyServer(before), everyServer(after)];
+  const [old, now] = [managedServers(before), managedServers(after)];
   const others = [
     ...old.filter(({ id }) => !now.some((node) => node.id === id)),
     ...now.filter(({ id }) => !old.some((node) => node.id === id)),
@@ -200,25 +200,25 @@ function escaped(text: string): string {
 function pinned(file: File, spec: Spec): File {
   const keys = ["datacenters", "appServers", "vips", "services"] as const;
   const config = Object.fromEntries(keys.map((key) => [`ha-cluster:${key}`, file[key]]));
-  const written = parse(pin(new Document({ config }), spec).toString()) as { config: Record<string, unknown> };
+  const written = parse(pinSlots(new Document({ config }), spec).toString()) as { config: Record<string, unknown> };
   return Object.fromEntries(keys.map((key) => [key, written.config[`ha-cluster:${key}`]])) as unknown as File;
 }
 
 const steps = fc.array(step, { minLength: 1, maxLength: 12 });
 
 describe("any sequence of datacenters, groups, VIPs and services that come, go and grow leaves all others where they are", () => {
-  const through = (next: (file: File, spec: Spec, planned: Plan) => { file: File; standing: Standing }): void =>
+  const through = (next: (file: File, spec: Spec, planned: Plan) => { file: File; standing: DeployedLayout }): void =>
     fc.assert(
       fc.property(steps, (all) => {
-        let { file, standing } = { file: FIRST, standing: NOTHING_STANDS };
+        let { file, standing } = { file: FIRST, standing: NOTHING_DEPLOYED };
         let spec = specOf(file, standing)!;
-        let before = plan(spec);
+        let before = createPlan(spec);
         for (const each of all) {
           ({ file, standing } = next(file, spec, before));
           const target = changed(file, each);
           const now = specOf(target, standing);
           if (!now) continue;
-          const after = plan(now);
+          const after = createPlan(now);
           assertStays(before, after);
           [file, spec, before] = [target, now, after];
         }
@@ -227,11 +227,11 @@ describe("any sequence of datacenters, groups, VIPs and services that come, go a
     );
 
   test("when the file says nothing, by what the state has", () => {
-    through((file, _, planned) => ({ file, standing: deployedLayout(deployed(stateOf(planned))) }));
+    through((file, _, planned) => ({ file, standing: deployedLayout(parseDeployedState(stateOf(planned))) }));
   });
 
   test("when the slots are written down, by the file alone", () => {
-    through((file, spec) => ({ file: pinned(file, spec), standing: NOTHING_STANDS }));
+    through((file, spec) => ({ file: pinned(file, spec), standing: NOTHING_DEPLOYED }));
   });
 });
 
@@ -239,12 +239,12 @@ test("files of those that stay differ only in lines that name who came or went",
   fc.assert(
     fc.property(steps, (all) => {
       let file = FIRST;
-      let before = plan(specOf(file, NOTHING_STANDS)!);
+      let before = createPlan(specOf(file, NOTHING_DEPLOYED)!);
       for (const each of all.filter(({ kind }) => ["datacenter", "group", "grow"].includes(kind))) {
         const target = changed(file, each);
-        const spec = specOf(target, deployedLayout(deployed(stateOf(before))));
+        const spec = specOf(target, deployedLayout(parseDeployedState(stateOf(before))));
         if (!spec) continue;
-        const after = plan(spec);
+        const after = createPlan(spec);
         const names = tokens(before, after);
         const [old, now] = [renderBundles(before, SAMPLES), renderBundles(after, SAMPLES)];
         const stay = Object.keys(old).filter((id) => id in now);
@@ -264,20 +264,20 @@ test("a group under another name, with its first one noted, is the same to every
     appServers: { [name]: { perDatacenter: 12, ...more }, other: {} },
     services: { web: { http: 80, https: 443, certificate: "www", servers: name, healthCheck: "/healthz" } },
   });
-  const specOfRaw = (raw: Raw, standing = NOTHING_STANDS): Spec => {
+  const specOfRaw = (raw: Raw, standing = NOTHING_DEPLOYED): Spec => {
     const { spec, problems } = validate(raw, "dev", standing);
     if (!spec) throw new Error(formatProblems(problems, "test"));
     return spec;
   };
-  const built = plan(specOfRaw(dualStack(groups("app"))));
-  const standing = deployedLayout(deployed(stateOf(built)));
+  const built = createPlan(specOfRaw(dualStack(groups("app"))));
+  const standing = deployedLayout(parseDeployedState(stateOf(built)));
   // It sorts after the other one, whose slot it must not take.
   const spec = specOfRaw(dualStack(groups("web", { serversNamed: "app" })), standing);
-  const renamed = plan(spec);
+  const renamed = createPlan(spec);
   assert.deepEqual(renderBundles(renamed, SAMPLES), renderBundles(built, SAMPLES));
   const byUrn = (planned: Plan): Map<string, unknown> => new Map(stateOf(planned).map((each) => [each.urn, each]));
   assert.deepEqual(byUrn(renamed), byUrn(built));
-  assert.deepEqual(pin(new Document({ config: {} }), spec).toJS(), {
+  assert.deepEqual(pinSlots(new Document({ config: {} }), spec).toJS(), {
     config: {
       "ha-cluster:datacenters": { dc1: { slot: 1 }, dc2: { slot: 2 }, dc3: { slot: 3 } },
       "ha-cluster:internal": { builtAs: "198.51.100.0/24" },
@@ -292,9 +292,9 @@ test("a group that comes gets no address of one that goes in the same run: that 
   const addresses = ({ appServers }: Plan, group: string): string[] =>
     appServers.filter((each) => each.group === group).map(({ internal }) => internal);
   const { spec: before } = validate(groups("app", "old"), "dev");
-  const built = plan(before!);
-  const { spec } = validate(groups("app", "neu"), "dev", deployedLayout(deployed(stateOf(built))));
-  const now = plan(spec!);
+  const built = createPlan(before!);
+  const { spec } = validate(groups("app", "neu"), "dev", deployedLayout(parseDeployedState(stateOf(built))));
+  const now = createPlan(spec!);
   assert.deepEqual(addresses(now, "app"), addresses(built, "app"));
   for (const each of addresses(now, "neu")) assert.ok(!addresses(built, "old").includes(each), each);
 });

@@ -1,16 +1,16 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { computeChange, NOTHING_MEANT } from "../../../../core/diff/change";
-import type { Resource } from "../../../../core/diff/deployed";
+import { computeChange, NO_INTENT } from "../../../../core/diff/change";
+import type { StateResource } from "../../../../core/diff/deployed";
 import { renderBundles } from "../../../../core/diff/files";
-import { type Login, loginOf, userAndKeys } from "../../../../core/diff/logins";
+import { type LoginStep, encodeLogin, decodeLogin } from "../../../../core/diff/logins";
 import { checkDiff } from "../../../../core/diff/checkDiff";
 import { createRolloutRecord, type RolloutRecord } from "../../../../core/diff/rollout";
 import { withSecretVersions } from "../../../../core/diff/rootSecret";
 import { summarizeDiff } from "../../../../core/diff/summarizeDiff";
-import { FIRST_VERSIONS } from "../../../../core/config/spec";
-import { FIRST_HOST_KEY } from "../../../../core/plan/serverMetadata";
-import { plan } from "../../../../core/plan/plan";
+import { INITIAL_SECRET_VERSIONS } from "../../../../core/config/spec";
+import { HOST_KEY_METADATA_KEY } from "../../../../core/plan/serverMetadata";
+import { createPlan } from "../../../../core/plan/plan";
 import { DerivedSecrets } from "../../../../core/secrets/derive";
 import type { KeyKind } from "../../../../core/secrets/openssh";
 import { draws, fc } from "../../../support/randomCases";
@@ -18,10 +18,10 @@ import { SECRETS } from "../../../support/changes";
 import { dualStack, specOf } from "../../../support/specs";
 import { stateOf } from "../../../support/state";
 import { SAMPLES } from "../../../support/samples";
-import { deployed } from "../../../../core/diff/parseState";
+import { parseDeployedState } from "../../../../core/diff/parseState";
 
 const withKeys = (secretVersions: { sshKey?: number; hostKeys?: number }, user = "debian") =>
-  plan(specOf(dualStack({ ssh: { user }, secretVersions })));
+  createPlan(specOf(dualStack({ ssh: { user }, secretVersions })));
 const BUILT = withKeys({});
 const IDS = [...BUILT.loadBalancers, ...BUILT.databases, ...BUILT.appServers].map(({ id }) => id);
 
@@ -69,7 +69,7 @@ class World {
   private ended = 1;
 
   standing() {
-    const state = stateOf(BUILT).map((each): Resource => {
+    const state = stateOf(BUILT).map((each): StateResource => {
       const text = this.said.get(each.urn.slice(each.urn.lastIndexOf("::") + 2));
       return text === undefined ? each : { ...each, inputs: { ...each.inputs, create: text } };
     });
@@ -84,7 +84,7 @@ class World {
       type: "command:remote:Command",
       inputs: { create },
     }));
-    return deployed([...state, ...commands, ...components]);
+    return parseDeployedState([...state, ...commands, ...components]);
   }
 
   /** As components/ do it; it ends after so many steps, of the last of which the state may know nothing. */
@@ -96,9 +96,9 @@ class World {
     if (checkDiff(now, { mayDelete: [] }, secrets, standing, change).length > 0) return false;
     this.begun = createRolloutRecord(now, change, standing, SAMPLES);
     const derived = DerivedSecrets.of(secrets, now);
-    const login = loginOf(now);
+    const login = encodeLogin(now);
     const who = (each: string): string => {
-      const { user: name, sshKey } = userAndKeys(each);
+      const { user: name, sshKey } = decodeLogin(each);
       return `${name} ${derived.clientKey(sshKey).publicKey}`;
     };
     const all: Step[] = IDS.flatMap((id) => [
@@ -123,7 +123,7 @@ class World {
     }
     all.slice(0, steps).forEach(({ name, id, by, text, does }, index) => {
       const { letsIn, shows } = this.servers.get(id)!;
-      const { kind, publicKey } = derived.hostKey(id, userAndKeys(by).hostKeys);
+      const { kind, publicKey } = derived.hostKey(id, decodeLogin(by).hostKeys);
       assert.ok(letsIn.has(who(by)), `${name}: ${by} is not let in`);
       assert.equal(shows.get(kind), publicKey, `${name}: it is not recognised as ${by}`);
       if (does) assert.notEqual(text, this.said.get(name), "Pulumi would not run it");
@@ -145,7 +145,7 @@ class World {
   }
 }
 
-function told(id: string, what: string, found: Login | undefined, does: (server: Server) => void): Step[] {
+function told(id: string, what: string, found: LoginStep | undefined, does: (server: Server) => void): Step[] {
   return found?.due === true ? [{ name: `${id}-${what}`, id, by: found.by, text: `sh # ${found.words}`, does }] : [];
 }
 
@@ -164,7 +164,7 @@ test("other keys get in by those before, wherever runs are cut, and at the end t
       const world = new World();
       for (const { file: each, steps, known } of runs) world.up(each, steps, known);
       world.settle(last);
-      const derived = new DerivedSecrets(ROOTS[last.root]!, { ...FIRST_VERSIONS, ...last });
+      const derived = new DerivedSecrets(ROOTS[last.root]!, { ...INITIAL_SECRET_VERSIONS, ...last });
       for (const [id, { letsIn, shows }] of world.servers) {
         assert.ok(letsIn.has(`${last.user} ${derived.clientKey().publicKey}`));
         for (const each of letsIn) assert.ok(each.endsWith(derived.clientKey().publicKey), each);
@@ -178,8 +178,8 @@ test("other keys get in by those before, wherever runs are cut, and at the end t
 test("a server that was to leave while the others got another key, and stays, forgets the old one too", () => {
   const versions = { databasePassword: [1], vrrpPassword: [1], sshKey: [2] };
   const last = { number: 7, left: {}, steps: [], made: [], versions };
-  const standing = deployed([
-    ...stateOf(BUILT).map((each): Resource => {
+  const standing = parseDeployedState([
+    ...stateOf(BUILT).map((each): StateResource => {
       const isTold = each.urn.endsWith("-scripts") && !each.urn.endsWith("::db-dc3-scripts");
       return isTold ? { ...each, inputs: { ...each.inputs, create: "sh # as debian/2" } } : each;
     }),
@@ -241,7 +241,7 @@ test("who was to leave when others got new keys, and stays as its deletion was c
   }));
   const { forgetting, hiding } = computeChange(
     withKeys({ sshKey: 2, hostKeys: 2 }),
-    deployed([...stateOf(BUILT), ...notes]),
+    parseDeployedState([...stateOf(BUILT), ...notes]),
   );
   assert.deepEqual(forgetting["db-dc1"], { versions: [1], words: "without key 1", due: true });
   assert.deepEqual(hiding["db-dc1"], { versions: [1], words: "without host key 1", due: true });
@@ -250,14 +250,14 @@ test("who was to leave when others got new keys, and stays as its deletion was c
 test("the host key of user data is believed of those alone that nobody has logged in to, or that were rebuilt", () => {
   const some = fc.subarray(IDS);
   const property = fc.property(some, some, some, (have, fresh, rebuilt) => {
-    const state = stateOf(BUILT).map((each): Resource => {
+    const state = stateOf(BUILT).map((each): StateResource => {
       const id = each.urn.split("::").at(-1)!;
       if (!have.includes(id)) return each;
-      const outputs = { ...each.outputs, allMetadata: { [FIRST_HOST_KEY]: `of ${id}` } };
+      const outputs = { ...each.outputs, allMetadata: { [HOST_KEY_METADATA_KEY]: `of ${id}` } };
       return { ...each, outputs, ...(fresh.includes(id) && { id: "another" }) };
     });
-    const { firstHostKeys } = computeChange(BUILT, deployed(state), {
-      ...NOTHING_MEANT,
+    const { firstHostKeys } = computeChange(BUILT, parseDeployedState(state), {
+      ...NO_INTENT,
       rebuilt: rebuilt.map((id) => `dev-${id}`),
     });
     const believed = have.filter((id) => [...fresh, ...rebuilt].includes(id));

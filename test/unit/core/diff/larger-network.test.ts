@@ -1,10 +1,10 @@
 import assert from "node:assert/strict";
 import { describe, test } from "node:test";
 import { Document, parse } from "yaml";
-import { computeChange, everyServer } from "../../../../core/diff/change";
+import { computeChange, managedServers } from "../../../../core/diff/change";
 import { deployedLayout } from "../../../../core/diff/deployedLayout";
 import { renderBundles, changedFiles } from "../../../../core/diff/files";
-import { pin } from "../../../../core/diff/pinSlots";
+import { pinSlots } from "../../../../core/diff/pinSlots";
 import {
   contains,
   containsNetwork,
@@ -15,19 +15,19 @@ import {
   parseIp,
   parseNetwork,
 } from "../../../../core/config/ip";
-import { NOTHING_STANDS, type Standing } from "../../../../core/config/slots";
+import { NOTHING_DEPLOYED, type DeployedLayout } from "../../../../core/config/slots";
 import { formatProblems } from "../../../../core/config/problems";
 import type { Spec } from "../../../../core/config/spec";
 import { validate } from "../../../../core/config/validate";
-import { internalSubnets, network, subnetOf } from "../../../../core/plan/addresses";
+import { internalSubnets, parseNetworkOrThrow, findInternalSubnet } from "../../../../core/plan/addresses";
 import { checkPlan } from "../../../../core/plan/lint/check";
-import { plan, type Plan } from "../../../../core/plan/plan";
+import { createPlan, type Plan } from "../../../../core/plan/plan";
 import { draws, fc } from "../../../support/randomCases";
 import { dualStack, type Raw } from "../../../support/specs";
 import { stateOf } from "../../../support/state";
 import { NOW } from "../plan/break";
 import { SAMPLES } from "../../../support/samples";
-import { deployed } from "../../../../core/diff/parseState";
+import { parseDeployedState } from "../../../../core/diff/parseState";
 
 interface Internal {
   cidr: string;
@@ -36,7 +36,7 @@ interface Internal {
 }
 
 /** A group of ten servers in each datacenter for each of these slots, beside the first; who stands has to know its own. */
-function file(internal: Internal, slots: readonly number[], { groups: known }: Standing): Raw {
+function file(internal: Internal, slots: readonly number[], { groups: known }: DeployedLayout): Raw {
   const groups = slots.map((slot) => {
     const name = `more${slot}`;
     return [name, { perDatacenter: 10, ...(name in known ? {} : { slots: [slot] }) }];
@@ -44,24 +44,24 @@ function file(internal: Internal, slots: readonly number[], { groups: known }: S
   return dualStack({ internal, appServers: { app: {}, ...Object.fromEntries(groups) } });
 }
 
-function specOf(internal: Internal, slots: readonly number[], standing: Standing = NOTHING_STANDS): Spec {
+function specOf(internal: Internal, slots: readonly number[], standing: DeployedLayout = NOTHING_DEPLOYED): Spec {
   const { spec, problems } = validate(file(internal, slots, standing), "dev", standing);
   if (!spec) throw new Error(formatProblems(problems, "test"));
   return spec;
 }
 
 /** How many slots there is room for. */
-function room(internal: Internal, slots: readonly number[], standing: Standing): number {
+function room(internal: Internal, slots: readonly number[], standing: DeployedLayout): number {
   const fits = (count: number): boolean => {
     const spec = specOf(internal, slots.slice(0, count), standing);
-    return checkPlan(spec, plan(spec), NOW).length === 0;
+    return checkPlan(spec, createPlan(spec), NOW).length === 0;
   };
   const first = slots.findIndex((_, index) => !fits(index + 1));
   return first < 0 ? slots.length : first;
 }
 
 const addresses = (planned: Plan): Map<string, string> =>
-  new Map(everyServer(planned).map(({ id, internal }) => [id, internal]));
+  new Map(managedServers(planned).map(({ id, internal }) => [id, internal]));
 
 /** What it is built as and grows to, and slots that groups get as far as there is room. */
 const story = fc
@@ -79,7 +79,7 @@ const story = fc
 
 /** What the file says, and what is known of the one before. */
 interface Known {
-  standing: Standing;
+  standing: DeployedLayout;
   builtAs?: string;
 }
 
@@ -87,20 +87,20 @@ describe("an internal network that grows, however often, leaves all servers wher
   const through = (next: (spec: Spec) => Known): void =>
     fc.assert(
       fc.property(story, ({ cidrs: [first, ...larger], slots }) => {
-        const vip = formatIp(nthIp(network(first!), 1n));
-        let known: Known = { standing: NOTHING_STANDS };
+        const vip = formatIp(nthIp(parseNetworkOrThrow(first!), 1n));
+        let known: Known = { standing: NOTHING_DEPLOYED };
         let before: Plan | undefined;
         for (const cidr of [first!, ...larger]) {
           const internal = { cidr, vip, ...(known.builtAs !== undefined && { builtAs: known.builtAs }) };
           const placed = slots.slice(0, room(internal, slots, known.standing));
           const spec = specOf(internal, placed, known.standing);
-          const after = plan(spec);
+          const after = createPlan(spec);
           const now = addresses(after);
           for (const [id, address] of before ? addresses(before) : []) assert.equal(now.get(id), address, id);
           assert.equal(new Set(now.values()).size, now.size, "two servers have one address");
           assertSubnets(after.internal, before?.internal, [...now.values()]);
           // In one step it is the same.
-          assert.deepEqual(addresses(plan(specOf({ cidr, vip, builtAs: first! }, placed))), now);
+          assert.deepEqual(addresses(createPlan(specOf({ cidr, vip, builtAs: first! }, placed))), now);
           known = next(spec);
           before = after;
         }
@@ -109,18 +109,18 @@ describe("an internal network that grows, however often, leaves all servers wher
     );
 
   test("by what the state has", () => {
-    through((spec) => ({ standing: deployedLayout(deployed(stateOf(plan(spec)))) }));
+    through((spec) => ({ standing: deployedLayout(parseDeployedState(stateOf(createPlan(spec)))) }));
   });
 
   test("by the file alone, when it says what it was built as", () => {
-    through((spec) => ({ standing: NOTHING_STANDS, builtAs: pinned(spec) }));
+    through((spec) => ({ standing: NOTHING_DEPLOYED, builtAs: pinned(spec) }));
   });
 });
 
 /** What `npm run plan -- --pin` writes. */
 function pinned(spec: Spec): string {
   const { cidr, vip } = spec.internal;
-  const written = pin(new Document({ config: { "ha-cluster:internal": { cidr, vip } } }), spec).toString();
+  const written = pinSlots(new Document({ config: { "ha-cluster:internal": { cidr, vip } } }), spec).toString();
   return (parse(written) as { config: { "ha-cluster:internal": Internal } }).config["ha-cluster:internal"].builtAs!;
 }
 
@@ -128,12 +128,12 @@ function assertSubnets(internal: Plan["internal"], before: Plan["internal"] | un
   const subnets = internalSubnets(internal);
   const standing = before ? internalSubnets(before) : [];
   assert.deepEqual(subnets.slice(0, standing.length), standing, "one would be replaced");
-  const size = subnets.reduce((sum, each) => sum + networkSize(network(each)), 0n);
-  assert.equal(size, networkSize(network(internal.cidr)));
+  const size = subnets.reduce((sum, each) => sum + networkSize(parseNetworkOrThrow(each)), 0n);
+  assert.equal(size, networkSize(parseNetworkOrThrow(internal.cidr)));
   for (const address of all) {
-    const subnet = network(subnetOf(internal, address));
+    const subnet = parseNetworkOrThrow(findInternalSubnet(internal, address));
     const ip = parseIp(address)!;
-    assert.ok(containsNetwork(network(internal.cidr), subnet));
+    assert.ok(containsNetwork(parseNetworkOrThrow(internal.cidr), subnet));
     for (const neighbour of [-1n, 1n]) {
       assert.ok(contains(subnet, { ...ip, value: ip.value + neighbour }), `${address} is reserved in its subnet`);
     }
@@ -143,13 +143,13 @@ function assertSubnets(internal: Plan["internal"], before: Plan["internal"] | un
 describe("a larger internal network", () => {
   const old = { cidr: "198.51.100.128/25", vip: "198.51.100.129" };
   const now = { ...old, cidr: "198.51.100.0/24" };
-  const built = plan(specOf(old, [2]));
-  const standing = deployed(stateOf(built));
-  const grown = plan(specOf(now, [2], deployedLayout(standing)));
+  const built = createPlan(specOf(old, [2]));
+  const standing = parseDeployedState(stateOf(built));
+  const grown = createPlan(specOf(now, [2], deployedLayout(standing)));
 
   test("begins with the one that stands, in the cloud", () => {
     assert.deepEqual(internalSubnets(grown.internal), [old.cidr, "198.51.100.0/25"]);
-    assert.deepEqual(internalSubnets(plan(specOf(now, [2])).internal), [now.cidr]);
+    assert.deepEqual(internalSubnets(createPlan(specOf(now, [2])).internal), [now.cidr]);
   });
 
   test("is told to every server, and restarts nothing", () => {
@@ -164,7 +164,7 @@ describe("a larger internal network", () => {
     }
     assert.deepEqual(
       computeChange(grown, standing).otherLength,
-      everyServer(grown).map(({ id }) => id),
+      managedServers(grown).map(({ id }) => id),
     );
     assert.deepEqual(computeChange(built, standing).otherLength, []);
   });
@@ -179,8 +179,8 @@ describe("a larger internal network", () => {
   test("has no VIP where a part of it ends, whether the file says what it was built as or not", () => {
     const internal = { cidr: "198.51.100.0/24", vip: "198.51.100.127" };
     for (const [written, standing] of [
-      [internal, { ...NOTHING_STANDS, internal: "198.51.100.0/25" }],
-      [{ ...internal, builtAs: "198.51.100.0/25" }, NOTHING_STANDS],
+      [internal, { ...NOTHING_DEPLOYED, internal: "198.51.100.0/25" }],
+      [{ ...internal, builtAs: "198.51.100.0/25" }, NOTHING_DEPLOYED],
     ] as const) {
       const { problems } = validate(dualStack({ internal: written }), "dev", standing);
       assert.deepEqual(
@@ -193,7 +193,7 @@ describe("a larger internal network", () => {
 
   test("is counted through, past what each part gives to nobody", () => {
     const at = (slot: number): string =>
-      plan(specOf({ ...now, builtAs: old.cidr }, [slot])).appServers.find(({ id }) => id === `more${slot}-dc1-1`)!
+      createPlan(specOf({ ...now, builtAs: old.cidr }, [slot])).appServers.find(({ id }) => id === `more${slot}-dc1-1`)!
         .internal;
     assert.deepEqual([2, 5].map(at), ["198.51.100.189", "198.51.100.25"]);
   });
@@ -201,7 +201,7 @@ describe("a larger internal network", () => {
   test("that is full says so, whichever end it grew at", () => {
     const full = specOf({ ...now, builtAs: old.cidr }, [9]);
     assert.deepEqual(
-      checkPlan(full, plan(full), NOW).map(({ path }) => path),
+      checkPlan(full, createPlan(full), NOW).map(({ path }) => path),
       ["internal.cidr"],
     );
   });

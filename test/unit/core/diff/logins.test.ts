@@ -1,27 +1,27 @@
 import assert from "node:assert/strict";
 import { describe, test } from "node:test";
-import { computeChange, NOTHING_MEANT } from "../../../../core/diff/change";
-import type { Resource } from "../../../../core/diff/deployed";
+import { computeChange, NO_INTENT } from "../../../../core/diff/change";
+import type { StateResource } from "../../../../core/diff/deployed";
 import { deployedLayout } from "../../../../core/diff/deployedLayout";
 import { renderBundles } from "../../../../core/diff/files";
-import type { Login } from "../../../../core/diff/logins";
+import type { LoginStep } from "../../../../core/diff/logins";
 import { summarizeDiff } from "../../../../core/diff/summarizeDiff";
 import { validate } from "../../../../core/config/validate";
-import { plan } from "../../../../core/plan/plan";
+import { createPlan } from "../../../../core/plan/plan";
 import { found } from "../../../support/changes";
 import { dualStack, type Raw, specOf } from "../../../support/specs";
 import { stateOf } from "../../../support/state";
 import { SAMPLES } from "../../../support/samples";
-import { deployed } from "../../../../core/diff/parseState";
+import { parseDeployedState } from "../../../../core/diff/parseState";
 
-type State = (all: Resource[]) => Resource[];
+type State = (all: StateResource[]) => StateResource[];
 
 const as = (user: string): Raw => dualStack({ ssh: { user, allowedFrom: ["192.0.2.0/24"] } });
 
 /** What is to be done to each server that was built with user debian, when the file says another one. */
-function logins(now: Raw, ...states: State[]): Record<string, Login> {
-  const resources = states.reduce((all, state) => state(all), stateOf(plan(specOf(as("debian")))));
-  return computeChange(plan(specOf(now)), deployed(resources)).logins;
+function logins(now: Raw, ...states: State[]): Record<string, LoginStep> {
+  const resources = states.reduce((all, state) => state(all), stateOf(createPlan(specOf(as("debian")))));
+  return computeChange(createPlan(specOf(now)), parseDeployedState(resources)).logins;
 }
 
 /** One that the run before came as far as to push to. */
@@ -51,7 +51,7 @@ const without =
     all.filter(({ urn }) => !names.some((name) => urn.endsWith(`::${name}`)));
 
 const machine =
-  (id: string, changed: Partial<Resource>): State =>
+  (id: string, changed: Partial<StateResource>): State =>
   (all) =>
     all.map((each) => (each.urn.endsWith(`Instance::${id}`) ? { ...each, ...changed } : each));
 
@@ -78,9 +78,9 @@ describe("another user", () => {
   });
 
   test("is no matter of one that `npm run replace` makes anew, as it may be dead", () => {
-    const standing = deployed(stateOf(plan(specOf(as("debian")))));
-    const intent = { ...NOTHING_MEANT, mayRepair: ["dev-db-dc1"] };
-    const told = Object.keys(computeChange(plan(specOf(as("ops"))), standing, intent).logins);
+    const standing = parseDeployedState(stateOf(createPlan(specOf(as("debian")))));
+    const intent = { ...NO_INTENT, mayRepair: ["dev-db-dc1"] };
+    const told = Object.keys(computeChange(createPlan(specOf(as("ops"))), standing, intent).logins);
     assert.deepEqual([told.length, told.includes("db-dc1")], [8, false]);
   });
 
@@ -119,13 +119,13 @@ describe("another user", () => {
     const cut = pushedAs(
       "lb-dc1",
       "ops",
-    )(stateOf(plan(specOf(as("debian"))))).map((each) => {
+    )(stateOf(createPlan(specOf(as("debian"))))).map((each) => {
       const create = each.inputs?.["create"];
       return each.urn.endsWith("::lb-dc1-scripts") && typeof create === "string"
         ? { ...each, inputs: { ...each.inputs, create: create.replace(" # as", " # after: rollout 7 was cut # as") } }
         : each;
     });
-    const { servers, othersAfter } = deployed(cut);
+    const { servers, othersAfter } = parseDeployedState(cut);
     assert.equal(servers.find(({ id }) => id === "lb-dc1")!.user, "ops");
     assert.equal(othersAfter.scripts["lb-dc1"], "rollout 7 was cut");
     assert.equal(othersAfter.scripts["lb-dc2"], undefined);
@@ -152,8 +152,8 @@ describe("another user", () => {
   });
 
   test("in words", () => {
-    const standing = deployed(stateOf(plan(specOf(as("debian")))));
-    const planned = plan(validate(as("ops"), "dev", deployedLayout(standing)).spec!);
+    const standing = parseDeployedState(stateOf(createPlan(specOf(as("debian")))));
+    const planned = createPlan(validate(as("ops"), "dev", deployedLayout(standing)).spec!);
     const lines = summarizeDiff(computeChange(planned, standing), standing, renderBundles(planned, SAMPLES));
     assert.equal(lines[0], "dc1  app-dc1-1: debian lets ops in; nothing stops");
     assert.equal(lines.length, 10);

@@ -1,49 +1,49 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import type * as pulumi from "@pulumi/pulumi";
-import { computeChange, NOTHING_MEANT } from "../../../../core/diff/change";
-import type { Resource } from "../../../../core/diff/deployed";
+import { computeChange, NO_INTENT } from "../../../../core/diff/change";
+import type { StateResource } from "../../../../core/diff/deployed";
 import { renderBundles } from "../../../../core/diff/files";
 import { withMigrationServers } from "../../../../core/diff/releases";
 import { createRolloutRecord } from "../../../../core/diff/rollout";
 import { summarizeDiff } from "../../../../core/diff/summarizeDiff";
-import { inTurn } from "../../../../components/rolloutOrder";
-import { type Plan, plan } from "../../../../core/plan/plan";
+import { declareInRolloutOrder } from "../../../../components/rolloutOrder";
+import { type Plan, createPlan } from "../../../../core/plan/plan";
 import { withReleases } from "../../../../core/tiers/app/release";
 import { draws, fc } from "../../../support/randomCases";
 import { dualStack, type Raw, specOf } from "../../../support/specs";
 import { SAMPLES } from "../../../support/samples";
 import { stateOf } from "../../../support/state";
-import { deployed } from "../../../../core/diff/parseState";
+import { parseDeployedState } from "../../../../core/diff/parseState";
 
 const APPS = ["app-dc3-1", "app-dc2-1", "app-dc1-1"];
 
 function told(release: string | undefined, changes: Raw = {}): Plan {
-  const planned = plan(specOf(dualStack(changes)));
+  const planned = createPlan(specOf(dualStack(changes)));
   return release === undefined
     ? planned
     : withReleases(planned, { app: { from: "shop", path: `releases/${release}`, files: "" } });
 }
 
 test("a server is supplied when that very machine was brought that very release", () => {
-  const standing = deployed(stateOf(told("one")));
+  const standing = parseDeployedState(stateOf(told("one")));
   assert.deepEqual(computeChange(told("one"), standing).supplied, APPS);
   assert.deepEqual(computeChange(told("two"), standing).supplied, []);
   assert.deepEqual(computeChange(told(undefined), standing).supplied, []);
   const grown = told("one", { appServers: { app: { perDatacenter: 2 } } });
   assert.deepEqual(computeChange(grown, standing).supplied, APPS);
 
-  const repaired = { ...NOTHING_MEANT, mayRepair: ["dev-app-dc2-1"] };
+  const repaired = { ...NO_INTENT, mayRepair: ["dev-app-dc2-1"] };
   assert.deepEqual(computeChange(told("one"), standing, repaired).supplied, ["app-dc3-1", "app-dc1-1"]);
-  const replaced = { ...NOTHING_MEANT, mayReplace: ["app-dc3-1"] };
+  const replaced = { ...NO_INTENT, mayReplace: ["app-dc3-1"] };
   const newer = told("one", { image: "debian-13" });
   assert.deepEqual(computeChange(newer, standing, replaced).supplied, ["app-dc2-1", "app-dc1-1"]);
 });
 
 test("what did not arrive is brought again", () => {
-  const cut = (all: Resource[]): Resource[] =>
+  const cut = (all: StateResource[]): StateResource[] =>
     all.map((each) => (each.urn.endsWith("::app-dc1-1-release") ? { ...each, initErrors: ["no room"] } : each));
-  assert.deepEqual(computeChange(told("one"), deployed(cut(stateOf(told("one"))))).supplied, [
+  assert.deepEqual(computeChange(told("one"), parseDeployedState(cut(stateOf(told("one"))))).supplied, [
     "app-dc3-1",
     "app-dc2-1",
   ]);
@@ -51,7 +51,7 @@ test("what did not arrive is brought again", () => {
 
 test("in words", () => {
   const lines = (before: string | undefined, now: string | undefined): string[] => {
-    const standing = deployed(stateOf(told(before)));
+    const standing = parseDeployedState(stateOf(told(before)));
     return summarizeDiff(computeChange(told(now), standing), standing, renderBundles(told(now), SAMPLES));
   };
   const runs = "app-dc1-1: release changed; it drains before switching to the new release";
@@ -75,12 +75,12 @@ test("what a release needs once is done by one server before any other of its gr
     });
   fc.assert(
     fc.property(steps, (all) => {
-      let [state, former]: [Resource[], string | undefined] = [[], undefined];
+      let [state, former]: [StateResource[], string | undefined] = [[], undefined];
       for (const [step, lost] of all) {
         const found = state.filter(
           ({ urn, type }) => !lost || !type.includes("Instance") || !urn.endsWith(`::${former}`),
         );
-        const standing = deployed(found);
+        const standing = parseDeployedState(found);
         const now = withMigrationServers(of(step), standing);
         const ids = now.appServers.filter(({ group }) => group === "app");
         const chosen = ids.filter(({ migrates }) => migrates).map(({ id }) => id);
@@ -90,7 +90,13 @@ test("what a release needs once is done by one server before any other of its gr
           return { done: id as unknown as pulumi.Resource };
         };
         const change = computeChange(now, standing);
-        inTurn(now, change, [], { pause: (gate) => gate, balancer: made, database: made, store: made, app: made });
+        declareInRolloutOrder(now, change, [], {
+          pause: (gate) => gate,
+          balancer: made,
+          database: made,
+          store: made,
+          app: made,
+        });
         assert.deepEqual(chosen, [order.find((id) => ids.some((each) => each.id === id))]);
         if (!lost && ids.some(({ id }) => id === former)) assert.deepEqual(chosen, [former]);
         const noted = createRolloutRecord(now, change, standing, SAMPLES).steps.map(({ id }) => id);
@@ -107,11 +113,11 @@ test("what a release needs once is done by one server before any other of its gr
 });
 
 test("how many releases stay comes to every server of the group, and stops none", () => {
-  const standing = deployed(stateOf(told("one")));
+  const standing = parseDeployedState(stateOf(told("one")));
   const now = told("one", { appServers: { app: { keepReleases: 9 } } });
   const bundles = renderBundles(now, SAMPLES);
   for (const { id } of now.appServers) assert.match(bundles[id]!, /keep-releases .*\n9\n/);
-  const [first] = summarizeDiff(computeChange(now, standing, NOTHING_MEANT), standing, bundles);
+  const [first] = summarizeDiff(computeChange(now, standing, NO_INTENT), standing, bundles);
   assert.equal(
     first,
     "dc1  app-dc1-1: keep-releases changed; nothing stops; old releases beyond the number to keep are deleted",

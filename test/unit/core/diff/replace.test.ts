@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { describe, test } from "node:test";
-import { type Cloud, UNASKED } from "../../../../core/diff/change";
-import type { Resource } from "../../../../core/diff/deployed";
+import { type CloudFacts, NO_CLOUD_FACTS } from "../../../../core/diff/change";
+import type { StateResource } from "../../../../core/diff/deployed";
 import { renderBundles } from "../../../../core/diff/files";
 import { summarizeDiff } from "../../../../core/diff/summarizeDiff";
 import { fc } from "../../../support/randomCases";
@@ -12,7 +12,7 @@ import { SAMPLES } from "../../../support/samples";
 const NEWER = "debian-12-next";
 
 /** What Glance says where `debian-12` is a newer build than the one that servers were made of. */
-const REBUILT: Cloud = { images: { "debian-12": "id-of-a-newer-build" }, zones: {} };
+const REBUILT: CloudFacts = { images: { "debian-12": "id-of-a-newer-build" }, zones: {} };
 
 describe("another image", () => {
   test("is brought to those that the file names, and to nobody else", () => {
@@ -55,8 +55,8 @@ describe("another image", () => {
   });
 
   test("is for servers that can say farewell, and not for the run in which a datacenter leaves", () => {
-    const old = (all: Resource[]): Resource[] => all.filter(({ urn }) => !urn.endsWith("-scripts"));
-    const { problems } = look(dualStack({ image: NEWER, mayReplace: ["lb-dc1"] }), UNASKED, old);
+    const old = (all: StateResource[]): StateResource[] => all.filter(({ urn }) => !urn.endsWith("-scripts"));
+    const { problems } = look(dualStack({ image: NEWER, mayReplace: ["lb-dc1"] }), NO_CLOUD_FACTS, old);
     assert.deepEqual(
       problems.map(({ path, mend }) => [path, mend]),
       [["mayReplace", "first run `pulumi up` without this change, then make the change"]],
@@ -97,7 +97,7 @@ describe("another image", () => {
 describe("while a server is lost, or was never finished", () => {
   const without =
     (...patterns: RegExp[]) =>
-    (all: Resource[]): Resource[] =>
+    (all: StateResource[]): StateResource[] =>
       all.filter(({ urn }) => !patterns.some((each) => each.test(urn)));
   const lost = (id: string) => without(new RegExp(`Instance::${id}$`), new RegExp(`Command::${id}-`));
   const unfinished = (id: string) => without(new RegExp(`Command::${id}-config$`));
@@ -106,13 +106,17 @@ describe("while a server is lost, or was never finished", () => {
   test("nobody else is stopped, whoever it is", () => {
     fc.assert(
       fc.property(fc.constantFrom(...ALL), fc.boolean(), (id, gone) => {
-        const { change } = look(now({ database: { flavor: "m1.medium" } }), UNASKED, gone ? lost(id) : unfinished(id));
+        const { change } = look(
+          now({ database: { flavor: "m1.medium" } }),
+          NO_CLOUD_FACTS,
+          gone ? lost(id) : unfinished(id),
+        );
         assert.deepEqual([ids(change), change.resized, change.farewells], [[], [], {}]);
         assert.deepEqual(
           change.waiting.map(({ planned }) => planned.id).sort(),
           ALL.filter((each) => each !== id).sort(),
         );
-        assert.deepEqual(change.needless, []);
+        assert.deepEqual(change.leftoverMayReplace, []);
       }),
     );
   });
@@ -130,8 +134,8 @@ describe("while a server is lost, or was never finished", () => {
   });
 
   test("in words: who is first, and what it is made of", () => {
-    const told = (raw: Raw, state: (all: Resource[]) => Resource[]): string[] => {
-      const { change, standing, planned } = look(raw, UNASKED, state);
+    const told = (raw: Raw, state: (all: StateResource[]) => StateResource[]): string[] => {
+      const { change, standing, planned } = look(raw, NO_CLOUD_FACTS, state);
       return summarizeDiff(change, standing, renderBundles(planned, SAMPLES));
     };
     const lines = told(dualStack({ image: NEWER, mayReplace: ["lb-dc1"] }), unfinished("lb-dc3"));
@@ -152,8 +156,8 @@ describe("while a server is lost, or was never finished", () => {
   });
 
   test("it follows the file, unless only a newer build has come under the same name while it joins", () => {
-    const remade = (raw: Raw, cloud: Cloud = UNASKED): string[] =>
-      look(raw, cloud, unfinished("db-dc3")).change.remade.map(({ planned }) => planned.id);
+    const remade = (raw: Raw, cloud: CloudFacts = NO_CLOUD_FACTS): string[] =>
+      look(raw, cloud, unfinished("db-dc3")).change.recreatedUnfinished.map(({ planned }) => planned.id);
     assert.deepEqual(remade(dualStack({ image: NEWER })), ["db-dc3"]);
     assert.deepEqual(remade(moved({ dc3: "dc4" }, [])), ["db-dc3"]);
     assert.deepEqual(remade(dualStack(), REBUILT), []);

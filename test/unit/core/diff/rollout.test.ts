@@ -1,24 +1,24 @@
 import assert from "node:assert/strict";
 import { describe, test } from "node:test";
-import { afterOf } from "../../../../core/diff/pushTriggers";
+import { computePushTrigger } from "../../../../core/diff/pushTriggers";
 import { computeChange } from "../../../../core/diff/change";
-import type { Pending, Resource } from "../../../../core/diff/deployed";
-import { renderBundles, difference, patched } from "../../../../core/diff/files";
+import type { PendingOperation, StateResource } from "../../../../core/diff/deployed";
+import { renderBundles, diffBundles, applyBundleDiff } from "../../../../core/diff/files";
 import { createRolloutRecord, type RolloutRecord, compactRolloutRecord } from "../../../../core/diff/rollout";
 import type * as pulumi from "@pulumi/pulumi";
-import { inTurn } from "../../../../components/rolloutOrder";
+import { declareInRolloutOrder } from "../../../../components/rolloutOrder";
 import { summarizeDiff } from "../../../../core/diff/summarizeDiff";
-import { plan } from "../../../../core/plan/plan";
+import { createPlan } from "../../../../core/plan/plan";
 import { dualStack, existing, specOf } from "../../../support/specs";
 import { stateOf, stateOfHosts } from "../../../support/state";
 import { SAMPLES } from "../../../support/samples";
-import { deployed } from "../../../../core/diff/parseState";
+import { parseDeployedState } from "../../../../core/diff/parseState";
 
-const BUILT = plan(specOf(dualStack()));
-const CHANGED = plan(specOf(dualStack({ appServers: { app: { port: 9000 } } })));
-const HOSTS = plan(specOf(existing()));
+const BUILT = createPlan(specOf(dualStack()));
+const CHANGED = createPlan(specOf(dualStack({ appServers: { app: { port: 9000 } } })));
+const HOSTS = createPlan(specOf(existing()));
 
-function noted(begun: RolloutRecord, ended: number): Resource[] {
+function noted(begun: RolloutRecord, ended: number): StateResource[] {
   return Object.entries({ Cluster: begun, Protection: ended }).map(([name, rollout]) => ({
     urn: `urn:pulumi:dev::ha-cluster::x::${name}`,
     type: `ha-cluster:index:${name}`,
@@ -35,7 +35,7 @@ describe("a run that did not come to its end", () => {
   ] as const) {
     test(`has the next one push to everybody once more, ${who}, and then no more`, () => {
       const ids = Object.keys(renderBundles(planned, SAMPLES));
-      const cut = deployed([...state, ...noted(NOTHING, 6)]);
+      const cut = parseDeployedState([...state, ...noted(NOTHING, 6)]);
       const change = computeChange(planned, cut);
       const { adoption, ...others } = change.othersAfter;
       for (const after of [change.after, ...Object.values(others), ...(planned === HOSTS ? [adoption] : [])])
@@ -51,7 +51,7 @@ describe("a run that did not come to its end", () => {
           : "push # after: rollout 7 was cut";
         return each.type.startsWith("command:") ? { ...each, inputs: { ...each.inputs, create } } : each;
       });
-      const through = deployed([...mended, ...noted({ ...NOTHING, number: 8 }, 8)]);
+      const through = parseDeployedState([...mended, ...noted({ ...NOTHING, number: 8 }, 8)]);
       const next = computeChange(planned, through);
       assert.deepEqual([next.after, next.othersAfter], [change.after, change.othersAfter]);
       assert.deepEqual(
@@ -63,7 +63,7 @@ describe("a run that did not come to its end", () => {
 
   test("has also the scripts pushed anew of a server that it left unfinished", () => {
     const state = stateOf(BUILT).filter(({ urn }) => !urn.endsWith("::app-dc1-1-config"));
-    const change = computeChange(BUILT, deployed([...state, ...noted(NOTHING, 6)]));
+    const change = computeChange(BUILT, parseDeployedState([...state, ...noted(NOTHING, 6)]));
     assert.deepEqual(
       change.unfinished.map(({ planned: { id } }) => id),
       ["app-dc1-1"],
@@ -73,9 +73,9 @@ describe("a run that did not come to its end", () => {
   });
 
   test("may mean a moment without a server, whatever else is changed", () => {
-    const now = plan(specOf(dualStack({ ssh: { allowedFrom: ["203.0.113.0/24"] } })));
+    const now = createPlan(specOf(dualStack({ ssh: { allowedFrom: ["203.0.113.0/24"] } })));
     const told = (ended: number): string => {
-      const standing = deployed([...stateOf(BUILT), ...noted(NOTHING, ended)]);
+      const standing = parseDeployedState([...stateOf(BUILT), ...noted(NOTHING, ended)]);
       return summarizeDiff(computeChange(now, standing), standing, renderBundles(now, SAMPLES)).at(-1)!;
     };
     assert.equal(told(7), "customers: no impact");
@@ -83,18 +83,21 @@ describe("a run that did not come to its end", () => {
   });
 
   test("is told in other words each time, or Pulumi would not run the push", () => {
-    assert.equal(afterOf("leaves", ["leaves"], true, { number: 7, ended: true }), "leaves; again");
-    assert.equal(afterOf("leaves", ["leaves"], false, { number: 7, ended: true }), "leaves");
-    assert.equal(afterOf("leaves", ["leaves"], false, { number: 7, ended: false }), "leaves; rollout 7 was cut");
+    assert.equal(computePushTrigger("leaves", ["leaves"], true, { number: 7, ended: true }), "leaves; again");
+    assert.equal(computePushTrigger("leaves", ["leaves"], false, { number: 7, ended: true }), "leaves");
+    assert.equal(
+      computePushTrigger("leaves", ["leaves"], false, { number: 7, ended: false }),
+      "leaves; rollout 7 was cut",
+    );
   });
 
   test("may have brought what it had got to, and nothing that waits for that", () => {
-    const standing = deployed([...stateOf(BUILT), ...noted(NOTHING, 7)]);
+    const standing = parseDeployedState([...stateOf(BUILT), ...noted(NOTHING, 7)]);
     assert.deepEqual(standing.rollout, { number: 7, ended: true, brings: {} });
     const begun = createRolloutRecord(CHANGED, computeChange(CHANGED, standing), standing, SAMPLES);
     assert.equal(begun.number, 8);
     const first = begun.steps[0]!;
-    const { rollout } = deployed([...stateOf(BUILT), ...noted(begun, 7)]);
+    const { rollout } = parseDeployedState([...stateOf(BUILT), ...noted(begun, 7)]);
     assert.deepEqual(rollout, { number: 8, ended: false, brings: { [first.id]: [first.text] } });
     assert.deepEqual(first.between, computeChange(CHANGED, standing).moves[first.id]!.words);
   });
@@ -103,24 +106,24 @@ describe("a run that did not come to its end", () => {
     const [before, after] = [BUILT, CHANGED].map((planned) => Object.values(renderBundles(planned, SAMPLES)));
     for (const old of before!) {
       for (const text of after!) {
-        const changes = difference(old, text);
-        assert.equal(patched(old, changes), text);
-        assert.equal(patched(text, changes), text, "what has arrived is known by that");
+        const changes = diffBundles(old, text);
+        assert.equal(applyBundleDiff(old, changes), text);
+        assert.equal(applyBundleDiff(text, changes), text, "what has arrived is known by that");
       }
     }
-    const standing = deployed([...stateOf(BUILT), ...noted(NOTHING, 7)]);
+    const standing = parseDeployedState([...stateOf(BUILT), ...noted(NOTHING, 7)]);
     const begun = createRolloutRecord(CHANGED, computeChange(CHANGED, standing), standing, SAMPLES);
     const short = compactRolloutRecord(begun, standing);
     assert.ok(JSON.stringify(short).length < JSON.stringify(begun).length / 3);
     for (const state of [stateOf(BUILT), stateOf(CHANGED)]) {
-      const read = (rollout: RolloutRecord): unknown => deployed([...state, ...noted(rollout, 7)]).rollout;
+      const read = (rollout: RolloutRecord): unknown => parseDeployedState([...state, ...noted(rollout, 7)]).rollout;
       assert.deepEqual(read(short), read(begun));
     }
   });
 
   test("that went back has its last pushes in doubt as well, also where they carry what the state has", () => {
     const built = stateOf(BUILT);
-    const move = computeChange(CHANGED, deployed(built)).moves["app-dc1-1"]!;
+    const move = computeChange(CHANGED, parseDeployedState(built)).moves["app-dc1-1"]!;
     const between = built
       .filter(({ urn }) => urn.endsWith("::app-dc1-1-config"))
       .map((each) => ({
@@ -128,7 +131,7 @@ describe("a run that did not come to its end", () => {
         urn: each.urn.replace("-config", "-between"),
         inputs: { create: `push # ${move.words}`, stdin: "between" },
       }));
-    const half = deployed([...built, ...between, ...noted(NOTHING, 6)]);
+    const half = parseDeployedState([...built, ...between, ...noted(NOTHING, 6)]);
     const change = computeChange(BUILT, half);
     const { steps, ...begun } = createRolloutRecord(BUILT, change, half, SAMPLES);
     const last = steps.filter(({ id, between: words }) => id === "app-dc1-1" && words === undefined);
@@ -137,7 +140,7 @@ describe("a run that did not come to its end", () => {
       last.map((step) => [step.text, step.after]),
       [[text, change.after["app-dc1-1"]]],
     );
-    const cut = deployed([...built, ...between, ...noted({ ...begun, steps: last }, 7)]);
+    const cut = parseDeployedState([...built, ...between, ...noted({ ...begun, steps: last }, 7)]);
     assert.deepEqual(cut.rollout.brings["app-dc1-1"], [text]);
   });
 
@@ -152,15 +155,21 @@ describe("a run that did not come to its end", () => {
           inputs: { create: "farewell.sh # leaves" },
         })),
       ];
-      const standing = deployed(state);
-      const now = plan(specOf(dualStack({ nameservers: ["203.0.113.9"] })));
+      const standing = parseDeployedState(state);
+      const now = createPlan(specOf(dualStack({ nameservers: ["203.0.113.9"] })));
       const change = computeChange(now, standing);
       const order: string[] = [];
       const made = (node: { id: string }): { done: pulumi.Resource } => {
         order.push(node.id);
         return { done: node.id as unknown as pulumi.Resource };
       };
-      inTurn(now, change, [], { pause: (gate) => gate, balancer: made, database: made, store: made, app: made });
+      declareInRolloutOrder(now, change, [], {
+        pause: (gate) => gate,
+        balancer: made,
+        database: made,
+        store: made,
+        app: made,
+      });
       const { steps, made: newcomers } = createRolloutRecord(now, change, standing, SAMPLES);
       assert.deepEqual(
         steps.map(({ id }) => id),
@@ -170,17 +179,17 @@ describe("a run that did not come to its end", () => {
   });
 
   test("is forgotten when one has come to its end", () => {
-    const standing = deployed([...stateOf(BUILT), ...noted({ ...NOTHING, left: { "lb-dc1": ["one"] } }, 7)]);
+    const standing = parseDeployedState([...stateOf(BUILT), ...noted({ ...NOTHING, left: { "lb-dc1": ["one"] } }, 7)]);
     assert.deepEqual(createRolloutRecord(BUILT, computeChange(BUILT, standing), standing, SAMPLES).left, {});
   });
 
   test("that is cut again at the same place notes nothing twice", () => {
     let state = [...stateOf(BUILT), ...noted(NOTHING, 7)];
     const sizes = [1, 2, 3].map(() => {
-      const standing = deployed(state);
+      const standing = parseDeployedState(state);
       const begun = createRolloutRecord(CHANGED, computeChange(CHANGED, standing), standing, SAMPLES);
       state = [...stateOf(BUILT), ...noted(begun, 7)];
-      return Object.values(deployed(state).rollout.brings).flat().length;
+      return Object.values(parseDeployedState(state).rollout.brings).flat().length;
     });
     assert.deepEqual(sizes, [1, 1, 1]);
   });
@@ -198,18 +207,21 @@ describe("a run that did not come to its end", () => {
         ? { ...each, inputs: { ...each.inputs, create: "push # after: leaves; rollout 7 was cut" } }
         : each,
     );
-    const { rollout } = deployed([...state, ...noted({ number: 8, left, steps, made: ["app-dc1-1", "app-dc9-1"] }, 7)]);
+    const { rollout } = parseDeployedState([
+      ...state,
+      ...noted({ number: 8, left, steps, made: ["app-dc1-1", "app-dc9-1"] }, 7),
+    ]);
     assert.deepEqual(rollout.brings, { "lb-dc1": ["one", "four"], "app-dc9-1": [] });
   });
 
   test("of a release that noted nothing is what Pulumi says was begun", () => {
     const state = stateOf(BUILT);
-    const pending = (name: string, type: string): Pending[] =>
+    const pending = (name: string, type: string): PendingOperation[] =>
       state.filter(({ urn }) => urn.endsWith(name)).map((resource) => ({ type, resource }));
-    assert.deepEqual(deployed(state).rollout, { number: 0, ended: true, brings: {} });
+    assert.deepEqual(parseDeployedState(state).rollout, { number: 0, ended: true, brings: {} });
     // It is there, and stays pending until a refresh.
-    assert.equal(deployed(state, pending("::lb-dc1-config", "creating")).rollout.ended, true);
-    const { rollout } = deployed(state, pending("::lb-dc1-config", "updating"));
+    assert.equal(parseDeployedState(state, pending("::lb-dc1-config", "creating")).rollout.ended, true);
+    const { rollout } = parseDeployedState(state, pending("::lb-dc1-config", "updating"));
     assert.deepEqual(rollout, {
       number: 0,
       ended: false,

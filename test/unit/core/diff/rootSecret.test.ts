@@ -3,16 +3,16 @@ import { createDecipheriv, pbkdf2Sync, randomBytes } from "node:crypto";
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { describe, test } from "node:test";
-import { NOTHING_MEANT, computeChange } from "../../../../core/diff/change";
+import { NO_INTENT, computeChange } from "../../../../core/diff/change";
 import { checkDiff } from "../../../../core/diff/checkDiff";
-import { withSecretVersions, rootSecret } from "../../../../core/diff/rootSecret";
+import { withSecretVersions, checkRootSecret } from "../../../../core/diff/rootSecret";
 import { DerivedSecrets } from "../../../../core/secrets/derive";
 import { LAB_PASSPHRASE, ROOT } from "../../../../clients/lab/paths";
-import { plan } from "../../../../core/plan/plan";
+import { createPlan } from "../../../../core/plan/plan";
 import { draws, fc } from "../../../support/randomCases";
 import { dualStack, existing, specOf } from "../../../support/specs";
 import { stateOf } from "../../../support/state";
-import { deployed } from "../../../../core/diff/parseState";
+import { parseDeployedState } from "../../../../core/diff/parseState";
 
 /** As Pulumi's passphrase provider encrypts it (sdk/go/common/resource/config/crypt.go): `v1:nonce:text`, PBKDF2 and AES-256-GCM. */
 function rootOfDev(): string {
@@ -27,9 +27,9 @@ function rootOfDev(): string {
 }
 
 describe("the root secret of a new cluster", () => {
-  const [made, theirs] = [plan(specOf(dualStack())), plan(specOf(existing()))];
-  const refused = (root: string, planned = made, standing = deployed([])): string[] =>
-    checkDiff(planned, NOTHING_MEANT, { root, certificateKeys: {} }, standing, computeChange(planned, standing)).map(
+  const [made, theirs] = [createPlan(specOf(dualStack())), createPlan(specOf(existing()))];
+  const refused = (root: string, planned = made, standing = parseDeployedState([])): string[] =>
+    checkDiff(planned, NO_INTENT, { root, certificateKeys: {} }, standing, computeChange(planned, standing)).map(
       ({ path, cause }) => `${path} ${cause}`,
     );
   const PHRASES = [
@@ -61,7 +61,7 @@ describe("the root secret of a new cluster", () => {
   });
 
   test("may be one where the cluster stands", () => {
-    for (const phrase of PHRASES) assert.deepEqual(refused(phrase, made, deployed(stateOf(made))), []);
+    for (const phrase of PHRASES) assert.deepEqual(refused(phrase, made, parseDeployedState(stateOf(made))), []);
   });
 
   test("is taken when it is random, however it is written", () => {
@@ -86,13 +86,13 @@ describe("the root secret of a new cluster", () => {
 });
 
 test("no turnover to a weak root secret begins; one that servers may have is gone on with", () => {
-  const made = plan(specOf(dualStack()));
+  const made = createPlan(specOf(dualStack()));
   const secrets = { root: "correct horse battery staple acme", formerRoot: "the first", certificateKeys: {} };
   const { publicKey } = new DerivedSecrets(secrets.formerRoot).clientKey();
-  const standing = { ...deployed(stateOf(made)), publicKey };
+  const standing = { ...parseDeployedState(stateOf(made)), publicKey };
   const next = withSecretVersions(made, secrets, standing);
   const change = computeChange(next, standing);
-  assert.match(rootSecret(next, secrets, standing, change)[0]!.cause, /consists of words/);
+  assert.match(checkRootSecret(next, secrets, standing, change)[0]!.cause, /consists of words/);
   const cut = { ...standing, rollout: { ...standing.rollout, versions: change.versions } };
-  assert.deepEqual(rootSecret(next, secrets, cut, change), []);
+  assert.deepEqual(checkRootSecret(next, secrets, cut, change), []);
 });

@@ -1,27 +1,27 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import type { Resource } from "../../../../core/diff/deployed";
+import type { StateResource } from "../../../../core/diff/deployed";
 import { describeScriptUpgrade } from "../../../../core/diff/scriptVersions";
 import { readNodeFiles } from "../../../../core/scripts/readNodeFiles";
-import { plan, serversOf, tierOf } from "../../../../core/plan/plan";
-import { scriptsOf, versionOf } from "../../../../core/render/scripts";
+import { createPlan, listServers, tierOf } from "../../../../core/plan/plan";
+import { selectScripts, computeScriptsVersion } from "../../../../core/render/scripts";
 import { dualStack, specOf } from "../../../support/specs";
-import { deployed } from "../../../../core/diff/parseState";
+import { parseDeployedState } from "../../../../core/diff/parseState";
 
 const ALL = readNodeFiles();
-const PLAN = plan(specOf(dualStack()));
-const NEWEST = versionOf(scriptsOf(ALL, "load-balancer"));
+const PLAN = createPlan(specOf(dualStack()));
+const NEWEST = computeScriptsVersion(selectScripts(ALL, "load-balancer"));
 
-const command = (id: string, inputs: Record<string, unknown>): Resource => ({
+const command = (id: string, inputs: Record<string, unknown>): StateResource => ({
   urn: `urn:pulumi:dev::ha-cluster::x$command:remote:Command::${id}-scripts`,
   type: "command:remote:Command",
   inputs,
 });
-const installs = (id: string, version: string, more = ""): Resource =>
+const installs = (id: string, version: string, more = ""): StateResource =>
   command(id, { create: `sudo -n timeout -k 300 900 sh .ha-cluster-scripts database ${version}${more} # as debian` });
 
 test("an upgrade says how many servers get which version in the place of which", () => {
-  const standing = deployed([
+  const standing = parseDeployedState([
     installs("lb-dc1", NEWEST),
     installs("lb-dc2", "bbbbbbbbbbbb", " # after: rollout 7 was cut"),
     command("lb-dc3", { create: "sudo -n sh # as debian", stdin: "install_script farewell.sh" }),
@@ -37,13 +37,15 @@ test("an upgrade says how many servers get which version in the place of which",
 });
 
 test("nothing is said of a first build, nor where all have it", () => {
-  assert.deepEqual(describeScriptUpgrade(ALL, PLAN, deployed([])), []);
-  assert.deepEqual(describeScriptUpgrade(ALL, PLAN, deployed([installs("lb-dc1", NEWEST)])), []);
+  assert.deepEqual(describeScriptUpgrade(ALL, PLAN, parseDeployedState([])), []);
+  assert.deepEqual(describeScriptUpgrade(ALL, PLAN, parseDeployedState([installs("lb-dc1", NEWEST)])), []);
 });
 
 test("a script that changes concerns the tiers that run it, and no other", () => {
-  const standing = deployed(
-    serversOf(PLAN).map((node) => installs(node.id, versionOf(scriptsOf(ALL, node.role, tierOf(PLAN, node))))),
+  const standing = parseDeployedState(
+    listServers(PLAN).map((node) =>
+      installs(node.id, computeScriptsVersion(selectScripts(ALL, node.role, tierOf(PLAN, node)))),
+    ),
   );
   const concerned = (name: string): string[] =>
     describeScriptUpgrade({ ...ALL, scripts: { ...ALL.scripts, [name]: "another" } }, PLAN, standing).map(

@@ -10,13 +10,13 @@ import {
 import { createRolloutRecord, type RolloutRecord } from "../../../../core/diff/rollout";
 import { Encrypted } from "../../../../core/base/encrypted";
 import type { Secrets } from "../../../../core/config/spec";
-import { plan } from "../../../../core/plan/plan";
+import { createPlan } from "../../../../core/plan/plan";
 import { DerivedSecrets } from "../../../../core/secrets/derive";
 import { dualStack, specOf } from "../../../support/specs";
 import { SAMPLES } from "../../../support/samples";
 import { stateOf } from "../../../support/state";
 import { CERTIFICATE, OTHER_CERTIFICATE } from "../config/fixtures/pem";
-import { deployed } from "../../../../core/diff/parseState";
+import { parseDeployedState } from "../../../../core/diff/parseState";
 
 const ROOT = "a root secret of the tests, 32 long";
 const OTHER_ROOT = "another root secret of the tests, 32 long";
@@ -29,8 +29,8 @@ const FILE: Secrets = {
   environments: { app: { API_KEY: "hidden02", SMTP: "hidden03" } },
 };
 
-function planned(certificate = CERTIFICATE): ReturnType<typeof plan> {
-  return plan(specOf(dualStack({ certificates: { www: { certificate, privateKey: new Encrypted() } } })));
+function planned(certificate = CERTIFICATE): ReturnType<typeof createPlan> {
+  return createPlan(specOf(dualStack({ certificates: { www: { certificate, privateKey: new Encrypted() } } })));
 }
 
 function derived({ root, formerRoot }: Secrets): DerivedSecrets {
@@ -39,7 +39,7 @@ function derived({ root, formerRoot }: Secrets): DerivedSecrets {
 
 /** What the state has after a run with these. */
 function after(secrets?: Secrets): Deployed {
-  const nothing = deployed([]);
+  const nothing = parseDeployedState([]);
   const begun: RolloutRecord = {
     ...createRolloutRecord(planned(), computeChange(planned(), nothing), nothing, SAMPLES),
     ...(secrets && { secrets: fingerprintSecrets(planned(), secrets, derived(secrets)) }),
@@ -50,7 +50,7 @@ function after(secrets?: Secrets): Deployed {
     type: `ha-cluster:index:${name}`,
     outputs: { rollout },
   }));
-  return deployed([...stateOf(planned()), ...noted]);
+  return parseDeployedState([...stateOf(planned()), ...noted]);
 }
 
 describe("secrets that the state can't show are told to be others", () => {
@@ -114,5 +114,5 @@ test("a certificate that load balancers don't have is told of, and until when it
     describeCertificateChanges(planned(OTHER_CERTIFICATE), after()).join(),
     /^certificates\.www: changed, valid until \d{4}-\d\d-\d\d; the load balancers are updated one at a time, .*; nothing stops$/,
   );
-  assert.deepEqual(describeCertificateChanges(planned(), deployed([])), [], "nothing is built yet");
+  assert.deepEqual(describeCertificateChanges(planned(), parseDeployedState([])), [], "nothing is built yet");
 });

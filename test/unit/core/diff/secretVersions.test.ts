@@ -1,27 +1,28 @@
 import assert from "node:assert/strict";
 import { describe, test } from "node:test";
-import { computeChange, NOTHING_MEANT, UNASKED } from "../../../../core/diff/change";
-import type { Resource } from "../../../../core/diff/deployed";
+import { computeChange, NO_INTENT, NO_CLOUD_FACTS } from "../../../../core/diff/change";
+import type { StateResource } from "../../../../core/diff/deployed";
 import { checkPasswordRotation } from "../../../../core/diff/checks/secrets";
 import { renderBundles } from "../../../../core/diff/files";
 import { checkDiff } from "../../../../core/diff/checkDiff";
 import { createRolloutRecord, type RolloutRecord } from "../../../../core/diff/rollout";
-import { toldOfPasswords } from "../../../../core/diff/sshRoutes";
+import { findPasswordRotationTarget } from "../../../../core/diff/sshRoutes";
 import { summarizeDiff } from "../../../../core/diff/summarizeDiff";
-import { plan } from "../../../../core/plan/plan";
-import type { Version } from "../../../../core/plan/versions";
+import { createPlan } from "../../../../core/plan/plan";
+import type { SecretVersion } from "../../../../core/plan/versions";
 import { SECRETS } from "../../../support/changes";
 import { fc } from "../../../support/randomCases";
 import { dualStack, existing, existingIpv4, ipv4Only, type Raw, specOf } from "../../../support/specs";
 import { stateOf } from "../../../support/state";
 import { SAMPLES } from "../../../support/samples";
-import { deployed } from "../../../../core/diff/parseState";
+import { parseDeployedState } from "../../../../core/diff/parseState";
 
-const BUILT = plan(specOf(dualStack()));
+const BUILT = createPlan(specOf(dualStack()));
 const MACHINES = stateOf(BUILT);
-const withPassword = (databasePassword: number) => plan(specOf(dualStack({ secretVersions: { databasePassword } })));
+const withPassword = (databasePassword: number) =>
+  createPlan(specOf(dualStack({ secretVersions: { databasePassword } })));
 
-const noted = (begun: RolloutRecord, ended: number): Resource[] =>
+const noted = (begun: RolloutRecord, ended: number): StateResource[] =>
   Object.entries({ Cluster: begun, Protection: ended }).map(([name, rollout]) => ({
     urn: `urn:pulumi:dev::ha-cluster::x::${name}`,
     type: `ha-cluster:index:${name}`,
@@ -32,7 +33,7 @@ const NOTHING: RolloutRecord = { number: 1, left: {}, steps: [], made: [] };
 
 /** Databases and applications, and what the state knows of them. */
 class World {
-  accepted: Version[] = [1];
+  accepted: SecretVersion[] = [1];
   readonly applications = [1, 1, 1];
   private begun = NOTHING;
   private ended = 1;
@@ -44,7 +45,7 @@ class World {
       type: "command:remote:Command",
       inputs: { create: `sh # ${text}` },
     }));
-    return deployed([...MACHINES, ...commands, ...noted(this.begun, this.ended)]);
+    return parseDeployedState([...MACHINES, ...commands, ...noted(this.begun, this.ended)]);
   }
 
   /** As components/ do it; it ends after so many steps, of the last of which the state may know nothing. */
@@ -55,7 +56,7 @@ class World {
     if (checkDiff(now, { mayDelete: [] }, SECRETS, standing, change).length > 0) return;
     this.begun = createRolloutRecord(now, change, standing, SAMPLES);
     const { password } = change;
-    const tell = (step: "database-passwords" | "database-password", accepted: Version[]): void => {
+    const tell = (step: "database-passwords" | "database-password", accepted: SecretVersion[]): void => {
       if (password!.words[step] === this.said[step]) throw new Error(`Pulumi would not run ${step}`);
       this.accepted = accepted;
     };
@@ -109,7 +110,7 @@ describe("another version of the databases' password", () => {
       number: 2,
       versions: { databasePassword: versions, vrrpPassword: [1], sshKey: [1], hostKeys: [1] },
     };
-    return deployed([...MACHINES, ...noted(both, 1)]);
+    return parseDeployedState([...MACHINES, ...noted(both, 1)]);
   };
 
   test("a third one is refused while two are about", () => {
@@ -122,9 +123,11 @@ describe("another version of the databases' password", () => {
   });
 
   test("is told to a database that is there, by way of a load balancer that is", () => {
-    const [now, standing] = [withPassword(2), deployed(MACHINES)];
+    const [now, standing] = [withPassword(2), parseDeployedState(MACHINES)];
     const told = (mayRepair: string[], off: string[]): (string | undefined)[] => {
-      const found = toldOfPasswords(computeChange(now, standing, { ...NOTHING_MEANT, mayRepair }, { ...UNASKED, off }));
+      const found = findPasswordRotationTarget(
+        computeChange(now, standing, { ...NO_INTENT, mayRepair }, { ...NO_CLOUD_FACTS, off }),
+      );
       return [found?.database.id, found?.way.id];
     };
     assert.deepEqual(told([], []), ["db-dc3", "lb-dc3"]);
@@ -134,9 +137,9 @@ describe("another version of the databases' password", () => {
 
   test("is refused while no database can be told: applications would come with what nobody accepts", () => {
     const cables = MACHINES.filter(({ urn }) => !/Port::lb-.*-external$/.test(urn));
-    const refused = (version: number, resources: Resource[], off: string[] = []): string[] =>
+    const refused = (version: number, resources: StateResource[], off: string[] = []): string[] =>
       checkPasswordRotation(
-        computeChange(withPassword(version), deployed(resources), NOTHING_MEANT, { ...UNASKED, off }),
+        computeChange(withPassword(version), parseDeployedState(resources), NO_INTENT, { ...NO_CLOUD_FACTS, off }),
       ).map(({ path }) => path);
     const why = ["secretVersions.databasePassword"];
     assert.deepEqual(
@@ -151,7 +154,7 @@ describe("another version of the databases' password", () => {
   });
 
   test("stops nobody where applications read it from a file", () => {
-    const [built, standing] = [withPassword(2), deployed(MACHINES)];
+    const [built, standing] = [withPassword(2), parseDeployedState(MACHINES)];
     const now = {
       ...built,
       appServers: built.appServers.map((node) => ({ ...node, readsPasswordFile: true as const })),
@@ -162,7 +165,7 @@ describe("another version of the databases' password", () => {
   });
 
   test("is told before", () => {
-    const [now, standing] = [withPassword(2), deployed(MACHINES)];
+    const [now, standing] = [withPassword(2), parseDeployedState(MACHINES)];
     const lines = summarizeDiff(computeChange(now, standing), standing, renderBundles(BUILT, SAMPLES));
     assert.deepEqual(lines, [
       "dc1  app-dc1-1: gets the new database password; the application restarts",
@@ -171,21 +174,21 @@ describe("another version of the databases' password", () => {
       "databases: accept password versions 1 and 2 until every application has version 2, then only that version",
       "customers: servers are briefly unavailable one at a time, while the others keep serving",
     ]);
-    const first = deployed([]);
+    const first = parseDeployedState([]);
     assert.equal(computeChange(now, first).password, undefined);
   });
 });
 
 describe("another version of the VRRP password", () => {
   const refused = (raw: Raw, beside: Raw = {}): string[] => {
-    const before = plan(specOf(raw));
-    const now = plan(specOf({ ...raw, ...beside, secretVersions: { vrrpPassword: 2 } }));
+    const before = createPlan(specOf(raw));
+    const now = createPlan(specOf({ ...raw, ...beside, secretVersions: { vrrpPassword: 2 } }));
     const made = Object.entries(renderBundles(before, SAMPLES)).map(([id, stdin]) => ({
       urn: `urn:pulumi:dev::ha-cluster::x$command:remote:Command::${id}-config`,
       type: "command:remote:Command",
       inputs: { stdin },
     }));
-    const standing = deployed(before.source === "existing" ? made : stateOf(before));
+    const standing = parseDeployedState(before.source === "existing" ? made : stateOf(before));
     return checkDiff(now, { mayDelete: [] }, SECRETS, standing, computeChange(now, standing)).map(({ path }) => path);
   };
 
@@ -204,8 +207,8 @@ describe("another version of the VRRP password", () => {
   });
 
   test("is told before", () => {
-    const now = plan(specOf(dualStack({ secretVersions: { vrrpPassword: 2 } })));
-    const standing = deployed(MACHINES);
+    const now = createPlan(specOf(dualStack({ secretVersions: { vrrpPassword: 2 } })));
+    const standing = parseDeployedState(MACHINES);
     const [first] = summarizeDiff(computeChange(now, standing), standing, renderBundles(BUILT, SAMPLES));
     assert.equal(first, "dc1  lb-dc1: gets a new VRRP password; if active, it hands over the VIPs and drains first");
   });

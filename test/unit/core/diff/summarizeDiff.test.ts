@@ -1,22 +1,26 @@
 import assert from "node:assert/strict";
 import { describe, test } from "node:test";
 import { computeChange } from "../../../../core/diff/change";
-import type { Resource } from "../../../../core/diff/deployed";
+import type { StateResource } from "../../../../core/diff/deployed";
 import { deployedLayout } from "../../../../core/diff/deployedLayout";
 import { renderBundles, changedFiles } from "../../../../core/diff/files";
 import { summarizeDiff } from "../../../../core/diff/summarizeDiff";
 import { validate } from "../../../../core/config/validate";
-import { plan } from "../../../../core/plan/plan";
+import { createPlan } from "../../../../core/plan/plan";
 import { dualStack, ipv4Only, type Raw, specOf } from "../../../support/specs";
 import { stateOf } from "../../../support/state";
 import { SAMPLES } from "../../../support/samples";
-import { deployed } from "../../../../core/diff/parseState";
+import { parseDeployedState } from "../../../../core/diff/parseState";
 
 const RISK = { acceptedBy: "J. Doe", on: "2026-11-22" };
 
-function told(now: Raw, before: Raw = dualStack(), state: (all: Resource[]) => Resource[] = (all) => all): string[] {
-  const standing = deployed(state(stateOf(plan(specOf(before)))));
-  const planned = plan(validate(now, "dev", deployedLayout(standing)).spec!);
+function told(
+  now: Raw,
+  before: Raw = dualStack(),
+  state: (all: StateResource[]) => StateResource[] = (all) => all,
+): string[] {
+  const standing = parseDeployedState(state(stateOf(createPlan(specOf(before)))));
+  const planned = createPlan(validate(now, "dev", deployedLayout(standing)).spec!);
   return summarizeDiff(computeChange(planned, standing), standing, renderBundles(planned, SAMPLES));
 }
 
@@ -24,10 +28,10 @@ describe("what a change does, in words", () => {
   test("nothing", () => assert.deepEqual(told(dualStack()), []));
 
   test("another sample restarts the applications that can't reload", () => {
-    const older = (all: Resource[]) =>
+    const older = (all: StateResource[]) =>
       JSON.parse(
         JSON.stringify(all).replaceAll(/(releases\/sample\/\S+ 0644 root:root\\n)/g, "$1older\\n"),
-      ) as Resource[];
+      ) as StateResource[];
     const of = (runtime: string): string => {
       const raw = dualStack({ appServers: { app: { runtime } } });
       return told(raw, raw, older).join("\n");
@@ -104,10 +108,10 @@ describe("what a change does, in words", () => {
   });
 
   test("back, after a run that was cut: who may have other files than the state says", () => {
-    const pushed = (all: Resource[]): Resource[] => {
-      const before = plan(specOf(dualStack()));
-      const planned = plan(specOf(dualStack({ database: { port: 3307 } })));
-      const moves = computeChange(planned, deployed(all)).moves;
+    const pushed = (all: StateResource[]): StateResource[] => {
+      const before = createPlan(specOf(dualStack()));
+      const planned = createPlan(specOf(dualStack({ database: { port: 3307 } })));
+      const moves = computeChange(planned, parseDeployedState(all)).moves;
       assert.deepEqual(Object.keys(moves).length, before.loadBalancers.length + before.appServers.length);
       const urn = all
         .find((each) => each.urn.endsWith("::lb-dc3-config"))!
@@ -125,7 +129,8 @@ describe("what a change does, in words", () => {
   });
 
   test("a port that is gone, and what is left to do", () => {
-    const without = (all: Resource[]): Resource[] => all.filter(({ urn }) => !urn.endsWith("Port::db-dc2-internal"));
+    const without = (all: StateResource[]): StateResource[] =>
+      all.filter(({ urn }) => !urn.endsWith("Port::db-dc2-internal"));
     assert.deepEqual(told(dualStack(), dualStack(), without), [
       "dc2  db-dc2: its internal port is recreated; the server is disconnected from that network until `ha-cluster verify --repair` attaches the port",
       "customers: no impact",
@@ -179,7 +184,7 @@ test("files that differ, came or went", () => {
 
 describe("farewells", () => {
   const resized = dualStack({ database: { flavor: { dc1: "m1.small", dc2: "m1.medium", dc3: "m1.small" } } });
-  const said = (why: string) => (all: Resource[]) => [
+  const said = (why: string) => (all: StateResource[]) => [
     ...all,
     {
       urn: "urn:pulumi:dev::ha-cluster::x$command:remote:Command::db-dc2-farewell",
@@ -187,9 +192,12 @@ describe("farewells", () => {
       inputs: { create: `sudo -n timeout -k 10 300 /opt/ha-cluster/farewell.sh database # ${why}` },
     },
   ];
-  const farewells = (now: Raw, state: (all: Resource[]) => Resource[] = (all) => all): Record<string, string> => {
-    const standing = deployed(state(stateOf(plan(specOf(dualStack())))));
-    return computeChange(plan(specOf(now)), standing).farewells;
+  const farewells = (
+    now: Raw,
+    state: (all: StateResource[]) => StateResource[] = (all) => all,
+  ): Record<string, string> => {
+    const standing = parseDeployedState(state(stateOf(createPlan(specOf(dualStack())))));
+    return computeChange(createPlan(specOf(now)), standing).farewells;
   };
 
   test("are said before a stop, and by nobody else", () => {
@@ -209,15 +217,15 @@ describe("farewells", () => {
   });
 
   test("are not said again by who has left, once a peer's firewall may shut it out", () => {
-    const two = plan(specOf(dualStack({ datacenters: { dc1: {}, dc3: { slot: 3 } }, quorumRisk: RISK })));
-    const pushed = (id: string, inputs: object) => (each: Resource) =>
+    const two = createPlan(specOf(dualStack({ datacenters: { dc1: {}, dc3: { slot: 3 } }, quorumRisk: RISK })));
+    const pushed = (id: string, inputs: object) => (each: StateResource) =>
       each.urn.endsWith(`::${id}-config`) ? { ...each, inputs: { ...each.inputs, ...inputs } } : each;
     const forgets = (id: string) => pushed(id, { stdin: renderBundles(two, SAMPLES)[id] });
-    const next = (state: Resource[]): unknown[] => {
-      const { forgotten, farewells } = computeChange(two, deployed(state));
+    const next = (state: StateResource[]): unknown[] => {
+      const { forgotten, farewells } = computeChange(two, parseDeployedState(state));
       return [forgotten, farewells["db-dc2"]];
     };
-    const built = stateOf(plan(specOf(dualStack())));
+    const built = stateOf(createPlan(specOf(dualStack())));
     const left = said("leaves")(built);
     assert.deepEqual(next(left.map(forgets("db-dc3"))), [["db-dc2"], "leaves"]);
     assert.deepEqual(next(left.map(forgets("lb-dc3"))), [[], "leaves, again"]);

@@ -1,14 +1,14 @@
 import assert from "node:assert/strict";
 import { describe, test } from "node:test";
-import { computeChange, NOTHING_MEANT } from "../../../../core/diff/change";
+import { computeChange, NO_INTENT } from "../../../../core/diff/change";
 import { renderBundles } from "../../../../core/diff/files";
 import { checkDiff } from "../../../../core/diff/checkDiff";
 import { Encrypted } from "../../../../core/base/encrypted";
-import { plan } from "../../../../core/plan/plan";
+import { createPlan } from "../../../../core/plan/plan";
 import { refuses, SECRETS } from "../../../support/changes";
 import { CERTIFICATE, dualStack, existing, ipv4Only, specOf } from "../../../support/specs";
 import { SAMPLES } from "../../../support/samples";
-import { deployed } from "../../../../core/diff/parseState";
+import { parseDeployedState } from "../../../../core/diff/parseState";
 
 const withOther = {
   certificates: {
@@ -129,15 +129,15 @@ describe("what both sides have to agree on", () => {
     ],
   ] as const) {
     test(`on hosts that somebody else built, ${title}: ${refused ? "refused" : "goes"}`, () => {
-      const built = plan(specOf(existing()));
+      const built = createPlan(specOf(existing()));
       const state = Object.entries(renderBundles(built, SAMPLES)).map(([id, stdin]) => ({
         urn: `urn:pulumi:dev::ha-cluster::x$command:remote:Command::${id}-config`,
         type: "command:remote:Command",
         inputs: { stdin: release(stdin) },
       }));
-      const planned = plan(specOf(existing("debian-12", { vrrp: { routerIds, transport: "multicast" } })));
-      const standing = deployed(state);
-      const problems = checkDiff(planned, NOTHING_MEANT, SECRETS, standing, computeChange(planned, standing));
+      const planned = createPlan(specOf(existing("debian-12", { vrrp: { routerIds, transport: "multicast" } })));
+      const standing = parseDeployedState(state);
+      const problems = checkDiff(planned, NO_INTENT, SECRETS, standing, computeChange(planned, standing));
       assert.deepEqual(
         problems.map(({ path, mend }) => [path, mend]),
         refused

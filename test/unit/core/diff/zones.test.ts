@@ -10,7 +10,7 @@ import { SAMPLES } from "../../../support/samples";
 
 /** Nova knows servers where the state has them. */
 const asStated = (change: Pick<Change, "kept">): Record<string, string> =>
-  Object.fromEntries(change.kept.map(({ planned, standing }) => [planned.id, standing.zone]));
+  Object.fromEntries(change.kept.map(({ planned, current: standing }) => [planned.id, standing.zone]));
 
 function refusedMoves(zones: Record<string, string>, mayReplace: string[]): Record<string, string> {
   const now = moved(zones, mayReplace);
@@ -131,7 +131,7 @@ describe("another zone", () => {
         });
         assert.equal(problems.length > 0, closed.length > 0);
         if (problems.length > 0) return;
-        const at = new Map(change.kept.map(({ planned, standing }) => [planned.id, standing.zone]));
+        const at = new Map(change.kept.map(({ planned, current: standing }) => [planned.id, standing.zone]));
         for (const { planned } of change.replaced.filter(({ planned: { role } }) => role !== "app-server")) {
           at.delete(planned.id);
           const there = [...at].filter(

@@ -1,12 +1,12 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { deployedLayout } from "../../../../core/diff/deployedLayout";
-import { plan } from "../../../../core/plan/plan";
+import { createPlan } from "../../../../core/plan/plan";
 import { validateAndPlan } from "../../../../core/plan/load";
 import { dualStack, type Raw, specOf } from "../../../support/specs";
 import { stateOf } from "../../../support/state";
 import { NOW } from "./break";
-import { deployed } from "../../../../core/diff/parseState";
+import { parseDeployedState } from "../../../../core/diff/parseState";
 
 const RANGES = ["203.0.113.96/28", "2001:db8:45:67bb::/64"];
 
@@ -24,7 +24,7 @@ function withVips(count: number, vipRanges?: string[]): Raw {
   });
 }
 
-const pairsOf = (raw: Raw): string[] => plan(specOf(raw)).loadBalancers[0]!.externalPairs;
+const pairsOf = (raw: Raw): string[] => createPlan(specOf(raw)).loadBalancers[0]!.externalPairs;
 
 test("each VIP has its own address pair while they fit Neutron's limit", () => {
   const pairs = pairsOf(withVips(5));
@@ -54,12 +54,12 @@ test("too many VIPs without a range are refused, and the error names Neutron's s
 });
 
 test("a deployed cluster that already exceeds the default limit keeps its pairs", () => {
-  const before = plan({ ...specOf(withVips(6)) });
+  const before = createPlan({ ...specOf(withVips(6)) });
   const state = stateOf(before).map((each) =>
     each.urn.endsWith("-external")
       ? { ...each, outputs: { ...each.outputs, allowedAddressPairs: Array.from({ length: 12 }, () => ({})) } }
       : each,
   );
-  const { plan: planned } = validateAndPlan(withVips(6), "dev", NOW, deployedLayout(deployed(state)));
+  const { plan: planned } = validateAndPlan(withVips(6), "dev", NOW, deployedLayout(parseDeployedState(state)));
   assert.equal(planned!.loadBalancers[0]!.externalPairs.length, 12);
 });

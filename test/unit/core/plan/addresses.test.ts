@@ -2,14 +2,14 @@ import assert from "node:assert/strict";
 import { describe, test } from "node:test";
 import { contains, parseIp, parseNetwork } from "../../../../core/config/ip";
 import { checkPlan } from "../../../../core/plan/lint/check";
-import { type Plan, plan, serversOf } from "../../../../core/plan/plan";
+import { type Plan, createPlan, listServers } from "../../../../core/plan/plan";
 import { fc } from "../../../support/randomCases";
 import { dualStack, specOf } from "../../../support/specs";
 
 describe("addresses assigned by the provider", () => {
   const given = (loadBalancers: string[], firstSubnet: string, changes = {}): Plan => {
     const { ipv4, ipv6, vipRanges } = dualStack().external as { ipv4: object; ipv6: object; vipRanges: string[] };
-    return plan(
+    return createPlan(
       specOf(
         dualStack({
           external: { ipv4: { ...ipv4, loadBalancers }, ipv6: { ...ipv6, firstSubnet }, vipRanges },
@@ -21,8 +21,8 @@ describe("addresses assigned by the provider", () => {
 
   test("give the same plan as the defaults when they equal the defaults", () => {
     const written = given(["203.0.113.11-203.0.113.13"], "2001:db8:45:b::/64");
-    const { external } = plan(specOf(dualStack()));
-    assert.deepEqual({ ...written, external }, plan(specOf(dualStack())));
+    const { external } = createPlan(specOf(dualStack()));
+    assert.deepEqual({ ...written, external }, createPlan(specOf(dualStack())));
   });
 
   test("are assigned to the slots in the listed order, from the start of each range", () => {
@@ -62,7 +62,7 @@ describe("addresses assigned by the provider", () => {
     const ipv6 = { prefix: "2001:db8:45:6700::/56", gateway: "2001:db8:45:6700::1" };
     const problems = (firstSubnet: string) => {
       const spec = specOf(dualStack({ external: { ipv4, ipv6: { ...ipv6, firstSubnet }, vipRanges } }));
-      return checkPlan(spec, plan(spec), new Date("2026-11-27"));
+      return checkPlan(spec, createPlan(spec), new Date("2026-11-27"));
     };
     // The last of nine is the application server in slot 3: number 33 of 11.
     assert.deepEqual(problems("2001:db8:45:67e9::/64"), []);
@@ -83,13 +83,13 @@ describe("addresses", () => {
     dc3: fc.integer({ min: 1, max: 20 }),
   });
   const withCounts = (app: object, worker: object): Plan =>
-    plan(specOf(dualStack({ appServers: { app: { perDatacenter: app }, worker: { perDatacenter: worker } } })));
+    createPlan(specOf(dualStack({ appServers: { app: { perDatacenter: app }, worker: { perDatacenter: worker } } })));
 
   test("no two servers share an address or a /64, and all addresses are inside their networks", () => {
     const internal = parseNetwork("198.51.100.0/24")!;
     fc.assert(
       fc.property(counts, counts, (app, worker) => {
-        const servers = serversOf(withCounts(app, worker));
+        const servers = listServers(withCounts(app, worker));
         assert.equal(new Set(servers.map((node) => node.internal)).size, servers.length);
         assert.equal(new Set(servers.map((node) => node.ipv6Subnet)).size, servers.length);
         for (const node of servers) assert.ok(contains(internal, parseIp(node.internal)!), node.internal);
@@ -101,9 +101,9 @@ describe("addresses", () => {
     fc.assert(
       fc.property(fc.integer({ min: 1, max: 9 }), (count) => {
         const one = { dc1: 1, dc2: 1, dc3: 1 };
-        const before = serversOf(withCounts({ ...one, dc1: count }, one));
+        const before = listServers(withCounts({ ...one, dc1: count }, one));
         const after = new Map(
-          serversOf(withCounts({ ...one, dc1: count + 1 }, one)).map((node) => [node.id, node.internal]),
+          listServers(withCounts({ ...one, dc1: count + 1 }, one)).map((node) => [node.id, node.internal]),
         );
         for (const node of before) assert.equal(after.get(node.id), node.internal);
       }),
@@ -112,8 +112,8 @@ describe("addresses", () => {
 
   test("adding a third datacenter changes no address in the first two", () => {
     const risk = { acceptedBy: "J. Doe", on: "2026-11-22" };
-    const two = serversOf(plan(specOf(dualStack({ datacenters: { dc1: {}, dc2: {} }, quorumRisk: risk }))));
-    const three = new Map(serversOf(plan(specOf(dualStack()))).map((node) => [node.id, node.internal]));
+    const two = listServers(createPlan(specOf(dualStack({ datacenters: { dc1: {}, dc2: {} }, quorumRisk: risk }))));
+    const three = new Map(listServers(createPlan(specOf(dualStack()))).map((node) => [node.id, node.internal]));
     for (const node of two) assert.equal(three.get(node.id), node.internal);
   });
 });

@@ -4,7 +4,7 @@ import type { Problem } from "../../../../core/config/problems";
 import { checkDecisions } from "./expected/decisions";
 import type { Spec } from "../../../../core/config/spec";
 import { checkPlan } from "../../../../core/plan/lint/check";
-import { plan, type Plan, type PlannedLoadBalancer } from "../../../../core/plan/plan";
+import { createPlan, type Plan, type PlannedLoadBalancer } from "../../../../core/plan/plan";
 import type { Backend, Frontend } from "../../../../core/plan/haproxy";
 import type { TrackScript, VrrpInstance } from "../../../../core/plan/vrrp";
 import { specOf, type Raw } from "../../../support/specs";
@@ -14,7 +14,7 @@ export const NOW = new Date("2026-12-01T00:00:00Z");
 
 /** Whose plan has no part in common with itself, so that a change of one place is one. */
 export function freshPlan(spec: Spec): Plan {
-  return JSON.parse(JSON.stringify(plan(spec))) as Plan;
+  return JSON.parse(JSON.stringify(createPlan(spec))) as Plan;
 }
 
 export function problemsOf(raw: Raw, mutate: (planned: Plan) => void = () => undefined, now = NOW): Problem[] {

@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
 import { describe, test } from "node:test";
 import { Encrypted } from "../../../../core/base/encrypted";
-import { NOTHING_STANDS } from "../../../../core/config/slots";
-import { certificatesOf, missingIssuer } from "../../../../core/plan/lint/chain";
+import { NOTHING_DEPLOYED } from "../../../../core/config/slots";
+import { parseCertificates, checkMissingIssuer } from "../../../../core/plan/lint/chain";
 import { validateAndPlan } from "../../../../core/plan/load";
 import { dualStack, type Raw } from "../../../support/specs";
 import { breaking, NOW, problemsOf } from "./break";
@@ -85,10 +85,10 @@ describe("warnings", () => {
     assert.match(cut!, /ends with block 1 \(CN=www\.example\.com\), .*\(CN=Example Intermediate\) is missing/);
     assert.deepEqual(others, []);
     assert.deepEqual(warnings(withCertificate(LEAF + INTERMEDIATE + ROOT), NOW), []);
-    const chain = certificatesOf(LEAF + INTERMEDIATE);
-    assert.match(missingIssuer(chain)!.cause, /ends with block 2/);
-    assert.equal(missingIssuer(chain, [LEAF, ROOT]), undefined, "clients have the root");
-    assert.match(missingIssuer(certificatesOf(OFFERED))!.mend, /from http:\/\/ca\.example\/issuer\.der/);
+    const chain = parseCertificates(LEAF + INTERMEDIATE);
+    assert.match(checkMissingIssuer(chain)!.cause, /ends with block 2/);
+    assert.equal(checkMissingIssuer(chain, [LEAF, ROOT]), undefined, "clients have the root");
+    assert.match(checkMissingIssuer(parseCertificates(OFFERED))!.mend, /from http:\/\/ca\.example\/issuer\.der/);
   });
 
   test("an advert interval that makes failover slower than the detection limit", () => {
@@ -100,7 +100,7 @@ describe("warnings", () => {
 
   test("no warnings are reported together with an error", () => {
     const raw = dualStack({ vrrp: { advertInterval: 4 } });
-    const { problems, warnings: beside } = validateAndPlan(raw, "dev", AFTER, NOTHING_STANDS);
+    const { problems, warnings: beside } = validateAndPlan(raw, "dev", AFTER, NOTHING_DEPLOYED);
     assert.deepEqual([problems.map(({ path }) => path), beside], [["certificates.www.certificate"], []]);
   });
 });

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { describe, test } from "node:test";
-import type { Flow, Zone } from "../../../../core/plan/firewall";
+import type { FirewallRule, FirewallZone } from "../../../../core/plan/firewall";
 import { ENGINES } from "../../../../core/tiers/database/engines";
 import type { Plan } from "../../../../core/plan/plan";
 import { dualStack, elaborate } from "../../../support/specs";
@@ -8,16 +8,16 @@ import { breaking, drop, problemsOf } from "./break";
 
 type Layer = "flows" | "cloudFlows";
 
-function flow(plan: Plan, layer: Layer, zone: Zone, which: Partial<Flow>): Flow {
+function flow(plan: Plan, layer: Layer, zone: FirewallZone, which: Partial<FirewallRule>): FirewallRule {
   return plan.firewall[layer][zone]!.find((each) => matches(each, which))!;
 }
 
-function close(plan: Plan, layer: Layer, zone: Zone, which: Partial<Flow>): void {
+function close(plan: Plan, layer: Layer, zone: FirewallZone, which: Partial<FirewallRule>): void {
   drop(plan.firewall[layer][zone]!, (each) => matches(each, which));
 }
 
-function matches(each: Flow, which: Partial<Flow>): boolean {
-  return Object.entries(which).every(([key, value]) => each[key as keyof Flow] === value);
+function matches(each: FirewallRule, which: Partial<FirewallRule>): boolean {
+  return Object.entries(which).every(([key, value]) => each[key as keyof FirewallRule] === value);
 }
 
 describe("the firewall of the load balancers", () => {

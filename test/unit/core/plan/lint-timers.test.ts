@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { describe, test } from "node:test";
 import { checkTimers } from "../../../../core/plan/lint/timers";
-import { plan } from "../../../../core/plan/plan";
+import { createPlan } from "../../../../core/plan/plan";
 import type { HaproxyTimers } from "../../../../core/plan/timers";
 import type { TrackScript } from "../../../../core/plan/vrrp";
 import { dualStack, elaborate, ipv4Only, specOf } from "../../../support/specs";
@@ -24,7 +24,7 @@ function keepalived(title: string, name: string, changes: Partial<TrackScript>, 
 describe("timers", () => {
   test("the default timers satisfy all rules", () => {
     for (const raw of [dualStack(), ipv4Only(), elaborate()]) {
-      assert.deepEqual([...checkTimers(plan(specOf(raw)))], []);
+      assert.deepEqual([...checkTimers(createPlan(specOf(raw)))], []);
     }
   });
 

@@ -1,11 +1,11 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { advertsOf } from "../../../../core/diff/adverts";
-import { warnTimers } from "../../../../core/plan/lint/timers";
-import { plan } from "../../../../core/plan/plan";
+import { plannedAdverts } from "../../../../core/diff/adverts";
+import { warnSlowFailover } from "../../../../core/plan/lint/timers";
+import { createPlan } from "../../../../core/plan/plan";
 import { fc } from "../../../support/randomCases";
 import { existing, specOf } from "../../../support/specs";
-import { RELEASES } from "../../../../core/config/hosts";
+import { OS_RELEASES } from "../../../../core/config/hosts";
 
 const BEFORE_2 = ["ubuntu-16.04", "ubuntu-18.04"];
 
@@ -21,22 +21,22 @@ for (const release of [...BEFORE_2, "ubuntu-20.04"])
           ...(dual.includes(name) && { ipv6: `2001:db8:45:67bb::${index + 1}` }),
         },
       ]);
-      return plan(specOf(existing(release, { vips: Object.fromEntries(vips) }))).loadBalancers[0]!.syncGroup;
+      return createPlan(specOf(existing(release, { vips: Object.fromEntries(vips) }))).loadBalancers[0]!.syncGroup;
     };
-    const all = advertsOf(groupWith(names));
+    const all = plannedAdverts(groupWith(names));
     fc.assert(
       fc.property(fc.subarray(names, { minLength: 1 }), (dual) => {
         const group = groupWith(dual);
-        assert.deepEqual(advertsOf(group), all);
+        assert.deepEqual(plannedAdverts(group), all);
         assert.equal(group.instances[1]!.excludedAddresses.length, dual.length);
       }),
     );
   });
 
 test("releases with a gap in the handover cause a warning", () => {
-  const warnings = (release: string) => [...warnTimers(plan(specOf(existing(release))))];
+  const warnings = (release: string) => [...warnSlowFailover(createPlan(specOf(existing(release))))];
   assert.deepEqual(
-    RELEASES.filter((release) => warnings(release).length > 0),
+    OS_RELEASES.filter((release) => warnings(release).length > 0),
     BEFORE_2,
   );
   const [warning] = warnings("ubuntu-16.04");

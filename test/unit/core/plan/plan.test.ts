@@ -2,18 +2,18 @@ import assert from "node:assert/strict";
 import { describe, test } from "node:test";
 import { checkPlan } from "../../../../core/plan/lint/check";
 import { describePlan } from "../../../../core/plan/describe";
-import { type Plan, plan } from "../../../../core/plan/plan";
+import { type Plan, createPlan } from "../../../../core/plan/plan";
 import { dualStack, elaborate, existingElaborate, ipv4Only, type Raw, specOf } from "../../../support/specs";
 
 describe("plan", () => {
   test("the same spec gives the same plan, byte for byte, whatever the order of its keys", () => {
     const raw = dualStack();
     const reversed = Object.fromEntries(Object.entries(raw).reverse());
-    assert.equal(JSON.stringify(plan(specOf(reversed))), JSON.stringify(plan(specOf(raw))));
+    assert.equal(JSON.stringify(createPlan(specOf(reversed))), JSON.stringify(createPlan(specOf(raw))));
   });
 
   test("one load balancer and one database server per datacenter, in its zone", () => {
-    const planned = plan(specOf(elaborate()));
+    const planned = createPlan(specOf(elaborate()));
     for (const nodes of [planned.loadBalancers, planned.databases]) {
       assert.deepEqual(nodes.map((node) => `${node.datacenter} ${node.availabilityZone}`).sort(), [
         "ams ams-1",
@@ -23,32 +23,32 @@ describe("plan", () => {
   });
 
   test("load balancers are changed lowest priority first", () => {
-    const priorities = plan(specOf(dualStack())).loadBalancers.map((node) => node.basePriority);
+    const priorities = createPlan(specOf(dualStack())).loadBalancers.map((node) => node.basePriority);
     assert.deepEqual(priorities, [100, 114, 128]);
   });
 
   test("only the first database server bootstraps the cluster", () => {
     assert.deepEqual(
-      plan(specOf(dualStack())).databases.map((node) => node.founder),
+      createPlan(specOf(dualStack())).databases.map((node) => node.founder),
       [true, false, false],
     );
   });
 
   test("the allowed address pairs are the VIPs on the external port, and the gateway's ranges on the internal port", () => {
-    for (const node of plan(specOf(dualStack())).loadBalancers) {
+    for (const node of createPlan(specOf(dualStack())).loadBalancers) {
       assert.deepEqual(node.externalPairs, ["203.0.113.100", "2001:db8:45:67bb::1"]);
       assert.deepEqual(node.internalPairs, ["198.51.100.1", "0.0.0.0/1", "128.0.0.0/2", "192.0.0.0/3"]);
     }
   });
 
   test("an IPv4-only stack has no IPv6 in its plan", () => {
-    assert.doesNotMatch(JSON.stringify(describePlan(plan(specOf(ipv4Only())))), /2001:|ipv6/);
+    assert.doesNotMatch(JSON.stringify(describePlan(createPlan(specOf(ipv4Only())))), /2001:|ipv6/);
   });
 });
 
 test("the quorum risk of two datacenters lists only the consequences that apply to the cluster", () => {
   const two = { datacenters: { dc1: {}, dc2: {} }, quorumRisk: { acceptedBy: "J. Doe", on: "2026-11-22" } };
-  const said = (changes: object) => describePlan(plan(specOf(dualStack({ ...changes })))).quorumRisk;
+  const said = (changes: object) => describePlan(createPlan(specOf(dualStack({ ...changes })))).quorumRisk;
   assert.equal(said({}), undefined);
   assert.match(said(two)!, /both sides have the VIPs; .*recover -- database\)\. Accepted by J\. Doe on 2026-11-22$/);
   assert.match(
@@ -63,7 +63,7 @@ describe("connections", () => {
     ["ubuntu-18.04", 5333],
   ] as const)
     test(`strangers leave a fifth of them to the database and the metrics: ${release}`, () => {
-      const [node] = plan(specOf(existingElaborate(release))).loadBalancers;
+      const [node] = createPlan(specOf(existingElaborate(release))).loadBalancers;
       const totals = node!.haproxy.frontends.map(({ limits }) => limits!.total);
       assert.deepEqual(totals, [each, each, each]);
     });
@@ -71,7 +71,7 @@ describe("connections", () => {
   test("trusted proxies and database connections are exempt from the per-client limit", () => {
     const trusting = { http: 80, trustedProxies: ["198.51.100.0/24"] };
     const raw = dualStack({ services: { web: trusting }, clients: { connections: 50, unlimited: ["192.0.2.1"] } });
-    const [web, database] = plan(specOf(raw)).loadBalancers[0]!.haproxy.frontends;
+    const [web, database] = createPlan(specOf(raw)).loadBalancers[0]!.haproxy.frontends;
     assert.deepEqual(web!.limits, { total: 20_000, perClient: 50, unlimited: ["192.0.2.1/32", "198.51.100.0/24"] });
     assert.equal(database!.limits, undefined);
   });
@@ -79,15 +79,15 @@ describe("connections", () => {
   test("uploads per client are limited only on request, and small bodies are buffered only where connections are limited", () => {
     const room = (planned: Plan): unknown => planned.loadBalancers[0]!.haproxy.backends[0]!.uploads;
     const clients = { unlimited: ["192.0.2.1"] };
-    assert.deepEqual(room(plan(specOf(dualStack({ clients })))), { unlimited: ["192.0.2.1/32"] });
+    assert.deepEqual(room(createPlan(specOf(dualStack({ clients })))), { unlimited: ["192.0.2.1/32"] });
     const services = { web: { http: 80, maxUploadsPerClient: 16 } };
-    assert.deepEqual(room(plan(specOf(dualStack({ services })))), { perClient: 16, unlimited: [] });
-    assert.equal(room(plan(specOf(existingElaborate("debian-12")))), undefined);
+    assert.deepEqual(room(createPlan(specOf(dualStack({ services })))), { perClient: 16, unlimited: [] });
+    assert.equal(room(createPlan(specOf(existingElaborate("debian-12")))), undefined);
   });
 });
 
 describe("VRRP", () => {
-  const [node] = plan(specOf(elaborate())).loadBalancers.slice(-1);
+  const [node] = createPlan(specOf(elaborate())).loadBalancers.slice(-1);
 
   test("both families and the gateway are one sync group", () => {
     assert.deepEqual(
@@ -115,7 +115,7 @@ describe("VRRP", () => {
         [3, false],
       ],
     );
-    const fraction = plan(specOf(dualStack())).loadBalancers[0]!.syncGroup.instances;
+    const fraction = createPlan(specOf(dualStack())).loadBalancers[0]!.syncGroup.instances;
     assert.deepEqual(
       fraction.map((each) => [each.name, each.version, each.authentication]),
       [
@@ -128,14 +128,14 @@ describe("VRRP", () => {
 
   test("during a rollout, at least one instance of the sync group receives the master's adverts, whatever the timers", () => {
     for (const raw of [dualStack(), ipv4Only(), elaborate(), ipv4Only({ vrrp: { advertInterval: 2 } })]) {
-      for (const { syncGroup } of plan(specOf(raw)).loadBalancers) {
+      for (const { syncGroup } of createPlan(specOf(raw)).loadBalancers) {
         assert.ok(syncGroup.instances.some(({ version, authentication }) => version === 3 && !authentication));
       }
     }
   });
 
   test("a healthy backup outranks a failing or demoted master, and no backup outranks a healthy master", () => {
-    const balancers = plan(specOf(dualStack())).loadBalancers;
+    const balancers = createPlan(specOf(dualStack())).loadBalancers;
     const weight = Object.fromEntries(balancers[0]!.syncGroup.scripts.map((each) => [each.name, each.weight]));
     const highest = Math.max(...balancers.map((each) => each.basePriority));
     const lowest = Math.min(...balancers.map((each) => each.basePriority));
@@ -146,7 +146,7 @@ describe("VRRP", () => {
   });
 
   test("a draining backup ranks below all healthy load balancers and above failing ones", () => {
-    const balancers = plan(specOf(dualStack())).loadBalancers;
+    const balancers = createPlan(specOf(dualStack())).loadBalancers;
     const weight = Object.fromEntries(balancers[0]!.syncGroup.scripts.map((each) => [each.name, each.weight]));
     const bases = balancers.map((each) => each.basePriority);
     assert.ok(Math.max(...bases) + weight.draining! < Math.min(...bases));
@@ -155,7 +155,7 @@ describe("VRRP", () => {
 });
 
 describe("firewall", () => {
-  const { flows, cloudFlows } = plan(specOf(elaborate())).firewall;
+  const { flows, cloudFlows } = createPlan(specOf(elaborate())).firewall;
 
   test("VRRP is allowed only from load balancers, in both address families", () => {
     for (const flow of [...flows["lb-external"], ...flows["lb-internal"]].filter((each) => each.protocol === "vrrp")) {
@@ -189,11 +189,11 @@ describe("firewall", () => {
 
   test("external metrics are served only to the networks in the stack file, on addresses of their family", () => {
     const open = (raw: Raw): [string, string[]][] =>
-      plan(specOf(raw))
+      createPlan(specOf(raw))
         .firewall.flows["lb-external"].filter((each) => each.port === 8404)
         .map((each) => [each.family, each.from]);
     const bound = (raw: Raw): string[] =>
-      plan(specOf(raw)).loadBalancers.find(({ id }) => id === "lb-dc1")!.haproxy.metrics.external;
+      createPlan(specOf(raw)).loadBalancers.find(({ id }) => id === "lb-dc1")!.haproxy.metrics.external;
     const both = { monitoring: { from: ["203.0.113.9", "2001:db8:ffff::/48"] } };
     const [ipv4, ipv6] = [
       ["ipv4", ["203.0.113.9/32"]],
@@ -222,7 +222,7 @@ describe("firewall", () => {
 describe("errors that need a plan", () => {
   const paths = (changes: Record<string, unknown>): string[] => {
     const spec = specOf(dualStack(changes));
-    return checkPlan(spec, plan(spec), new Date("2026-12-01")).map((problem) => problem.path);
+    return checkPlan(spec, createPlan(spec), new Date("2026-12-01")).map((problem) => problem.path);
   };
 
   test("a good stack has no problem", () => assert.deepEqual(paths({}), []));

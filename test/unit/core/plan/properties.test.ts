@@ -3,8 +3,8 @@ import { test } from "node:test";
 import { formatProblems } from "../../../../core/config/problems";
 import { checkDecisions } from "./expected/decisions";
 import { checkPlan } from "../../../../core/plan/lint/check";
-import { plan } from "../../../../core/plan/plan";
-import { filesOf } from "../../../../core/render/files";
+import { createPlan } from "../../../../core/plan/plan";
+import { renderServerFiles } from "../../../../core/render/files";
 import { checkRendered } from "../../../../core/render/lint/lint";
 import { SAMPLES } from "../../../support/samples";
 import { fc } from "../../../support/randomCases";
@@ -14,7 +14,7 @@ import { NOW } from "./break";
 
 test("the plan for existing load balancers has no errors", () => {
   const spec = specOf(existingStack());
-  const planned = plan(spec);
+  const planned = createPlan(spec);
   assert.deepEqual([...checkPlan(spec, planned, NOW), ...checkDecisions(spec, planned)], []);
 });
 
@@ -125,11 +125,11 @@ test("the plan of a valid stack has no errors", () => {
   fc.assert(
     fc.property(stack, (raw) => {
       const spec = specOf(raw);
-      const planned = plan(spec);
+      const planned = createPlan(spec);
       const problems = [
         ...checkPlan(spec, planned, NOW),
         ...checkDecisions(spec, planned),
-        ...checkRendered(planned, (node) => filesOf(planned, node, SAMPLES)),
+        ...checkRendered(planned, (node) => renderServerFiles(planned, node, SAMPLES)),
       ];
       assert.deepEqual(problems, [], formatProblems(problems, "plan"));
     }),

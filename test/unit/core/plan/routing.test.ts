@@ -1,40 +1,46 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { NOTHING_STANDS } from "../../../../core/config/slots";
+import { NOTHING_DEPLOYED } from "../../../../core/config/slots";
 import type { Spec } from "../../../../core/config/spec";
-import { checkPlan, warnPlan } from "../../../../core/plan/lint/check";
-import { plan } from "../../../../core/plan/plan";
-import { bySpecificity, example, isMet, type Match, matchesOf } from "../../../../core/plan/routing";
+import { checkPlan, listPlanWarnings } from "../../../../core/plan/lint/check";
+import { createPlan } from "../../../../core/plan/plan";
+import {
+  compareBySpecificity,
+  sampleRequest,
+  matchesRequest,
+  type RequestMatch,
+  listRequestMatches,
+} from "../../../../core/plan/routing";
 import { fc } from "../../../support/randomCases";
 import { dualStack, specOf } from "../../../support/specs";
 import { frontend, NOW } from "./break";
 
-const match: fc.Arbitrary<Match> = fc.record(
+const match: fc.Arbitrary<RequestMatch> = fc.record(
   {
     names: fc.subarray(["a.org", "b.a.org", "c.b.a.org"], { minLength: 1 }),
     path: fc.constantFrom("/x", "/x/y", "/xy"),
   },
   { requiredKeys: [] },
 );
-const below: fc.Arbitrary<Match> = fc
+const below: fc.Arbitrary<RequestMatch> = fc
   .tuple(match, fc.constantFrom(".a.org", ".b.a.org"))
   .map(([{ path }, suffix]) => ({ below: suffix, ...(path !== undefined && { path }) }));
 
 test("the most specific match comes first, across all services", () => {
   fc.assert(
     fc.property(fc.array(fc.oneof(match, below), { minLength: 2, maxLength: 8 }), (all) => {
-      const sorted = all.toSorted(bySpecificity);
+      const sorted = all.toSorted(compareBySpecificity);
       for (const [index, one] of sorted.entries())
-        for (const later of sorted.slice(index + 1)) assert.ok(bySpecificity(one, later) <= 0);
+        for (const later of sorted.slice(index + 1)) assert.ok(compareBySpecificity(one, later) <= 0);
       for (const one of all) {
-        const { host, path } = example(one);
-        assert.ok(isMet(one, host, path), JSON.stringify(one));
+        const { host, path } = sampleRequest(one);
+        assert.ok(matchesRequest(one, host, path), JSON.stringify(one));
       }
     }),
   );
   assert.deepEqual(
-    matchesOf({ hosts: ["*.a.org", "a.org", "b.org"], paths: ["/x", "/y"] })
-      .toSorted(bySpecificity)
+    listRequestMatches({ hosts: ["*.a.org", "a.org", "b.org"], paths: ["/x", "/y"] })
+      .toSorted(compareBySpecificity)
       .map(({ names, below: suffix, path }) => `${names?.join() ?? suffix!}${path!}`),
     ["a.org,b.org/x", "a.org,b.org/y", ".a.org/x", ".a.org/y"],
   );
@@ -52,7 +58,7 @@ const shared = (hosts = ["shop.example.com"]): Spec =>
 
 test("lint finds a rule that gives one service's requests to another", () => {
   const spec = shared();
-  const planned = plan(spec);
+  const planned = createPlan(spec);
   assert.deepEqual(checkPlan(spec, planned, NOW), []);
   frontend(planned, "lb-dc1", "https-in").rules.reverse();
   const [problem] = checkPlan(spec, planned, NOW);
@@ -63,7 +69,7 @@ test("lint finds a rule that gives one service's requests to another", () => {
 test("a certificate that does not cover a service's hosts causes a warning", () => {
   const causes = (hosts: string[]): string[] => {
     const spec = shared(hosts);
-    return warnPlan(spec, plan(spec), NOW, NOTHING_STANDS)
+    return listPlanWarnings(spec, createPlan(spec), NOW, NOTHING_DEPLOYED)
       .filter(({ path }) => path === "services.shop.hosts")
       .map(({ cause }) => cause);
   };

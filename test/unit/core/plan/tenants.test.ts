@@ -2,17 +2,17 @@ import assert from "node:assert/strict";
 import { mkdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { describe, test } from "node:test";
-import { otherStackFiles } from "../../../../core/config/stackFiles";
+import { readOtherStackFiles } from "../../../../core/config/stackFiles";
 import { addressesInUse } from "../../../../core/diff/addressesInUse";
 import type { Problem } from "../../../../core/config/problems";
-import { plan } from "../../../../core/plan/plan";
-import { checkTenants, type Held, NOTHING_HELD } from "../../../../core/plan/lint/tenants";
-import { type Tenant, tenantsOf } from "../../../../core/plan/tenants";
+import { createPlan } from "../../../../core/plan/plan";
+import { checkTenants, type NetworkUsage, NO_NETWORK_USAGE } from "../../../../core/plan/lint/tenants";
+import { type Tenant, planTenants } from "../../../../core/plan/tenants";
 import { fc } from "../../../support/randomCases";
 import { temporaryFolder } from "../../../support/folder";
 import { dualStack, existing, type Raw, specOf } from "../../../support/specs";
 import { stateOf } from "../../../support/state";
-import { deployed } from "../../../../core/diff/parseState";
+import { parseDeployedState } from "../../../../core/diff/parseState";
 
 /** What the provider gave a customer, each a number of its own. */
 interface Given {
@@ -54,11 +54,11 @@ function rawOf({ own, vip, first, vip6 }: Given): Raw {
 
 function tenant(raw: Raw, name: string, cloud = "provider"): Tenant {
   const spec = specOf(raw, name);
-  return { file: `Pulumi.${name}.yaml`, cloud, spec, plan: plan(spec) };
+  return { file: `Pulumi.${name}.yaml`, cloud, spec, plan: createPlan(spec) };
 }
 
 /** Of a stack that was not built yet. */
-const refused = (own: Tenant, other: Tenant, held: Held = NOTHING_HELD): Problem[] => {
+const refused = (own: Tenant, other: Tenant, held: NetworkUsage = NO_NETWORK_USAGE): Problem[] => {
   const found = checkTenants(own, [other], held);
   if (!held.built) assert.deepEqual(found.warnings, []);
   return found.problems;
@@ -158,7 +158,7 @@ describe("stack files of customers on one network", () => {
   test("a conflict is a warning if the stack already uses the address, and an error otherwise", () => {
     const [own, other] = [of(given(1)), of({ ...given(1), name: "copy" })];
     const all = refused(own, other);
-    const held = addressesInUse(deployed(stateOf(own.plan)));
+    const held = addressesInUse(parseDeployedState(stateOf(own.plan)));
     assert.deepEqual(checkTenants(own, [other], held), { problems: [], warnings: all });
 
     // Each of them by itself, on a stack that has all others.
@@ -186,7 +186,7 @@ describe("stack files of customers on one network", () => {
     assert.match(problem!.cause, /^is also acme in Pulumi\.two\.yaml, which uses the same project/);
     const renamed = (number: number, clusterName: string): Tenant =>
       tenant({ ...rawOf(given(number)), customer: "acme", clusterName }, clusterName);
-    const alike = checkTenants(renamed(1, "web"), [renamed(2, "shop")], NOTHING_HELD);
+    const alike = checkTenants(renamed(1, "web"), [renamed(2, "shop")], NO_NETWORK_USAGE);
     assert.deepEqual([alike.problems, alike.warnings.map(({ path }) => path)], [[], ["customer"]]);
     assert.deepEqual(refused(named(1, "one"), named(2, "two", "another")), []);
     const first = tenant({ ...rawOf(given(2)), customer: "b", clusterName: "acme" }, "two");
@@ -260,14 +260,14 @@ test("the other stack files in a folder are read even if one is invalid", () => 
     const secret =
       '  ha-cluster:rootSecret: { secure: "v1:AAAA:AAAA" }\n  ha-cluster:services: { web: { http: 80 } }\n';
     write("Pulumi.good.yaml", "");
-    assert.deepEqual(otherStackFiles(folder.path, "own"), [], "a folder of no project");
+    assert.deepEqual(readOtherStackFiles(folder.path, "own"), [], "a folder of no project");
     write("Pulumi.yaml", "name: ha-cluster\n");
     write("Pulumi.own.yaml", "no: yaml: at all\n");
     write("Pulumi.good.yaml", `config:\n  openstack:cloud: theirs\n${good}${secret}`);
     write("Pulumi.bad.yaml", "config:\n  ha-cluster:vips: {}\n");
     write("Pulumi.tab.yaml", "config:\n\tx: 1\n");
     mkdirSync(join(folder.path, "Pulumi.folder.yaml"));
-    const { tenants, warnings } = tenantsOf(otherStackFiles(folder.path, "own"));
+    const { tenants, warnings } = planTenants(readOtherStackFiles(folder.path, "own"));
     assert.deepEqual(
       tenants.map(({ file, cloud, spec }) => [file, cloud, spec.customer]),
       [["Pulumi.good.yaml", "theirs", "good"]],

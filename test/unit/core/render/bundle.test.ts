@@ -1,11 +1,11 @@
 import assert from "node:assert/strict";
 import { describe, test } from "node:test";
-import { abridged, besideScripts, bundle, unabridged } from "../../../../core/render/bundle";
+import { compactBundle, extractSharedTexts, bundleFiles, expandBundle } from "../../../../core/render/bundle";
 import { fc } from "../../../support/randomCases";
 
 describe("bundle", () => {
   test("files are sorted by path, each has a header, and the end is marked", () => {
-    const text = bundle([
+    const text = bundleFiles([
       { path: "/etc/b", mode: "0600", text: "secret" },
       { path: "/etc/a", mode: "0644", text: "one\ntwo\n" },
     ]);
@@ -15,14 +15,14 @@ describe("bundle", () => {
   test("a file with carriage returns is refused", () => {
     const text = "#!/bin/sh\r\nexit 0\r\n";
     assert.throws(
-      () => bundle([{ path: "/opt/ha-cluster/check.sh", mode: "0755", text }]),
+      () => bundleFiles([{ path: "/opt/ha-cluster/check.sh", mode: "0755", text }]),
       /check\.sh contains carriage returns/,
     );
   });
 
   test("a file that contains a bundle header is refused", () => {
     assert.throws(
-      () => bundle([{ path: "/etc/a", mode: "0644", text: "x\n==> /etc/shadow 0644 root:root\n" }]),
+      () => bundleFiles([{ path: "/etc/a", mode: "0644", text: "x\n==> /etc/shadow 0644 root:root\n" }]),
       /\/etc\/a/,
     );
   });
@@ -32,14 +32,14 @@ describe("bundle", () => {
     fc.assert(
       fc.property(texts, fc.subarray(["a\n", "b\n", "a\nb\n"]), (all, common) => {
         const scripts = common.map((text, index) => ({ path: `/opt/${index}.conf`, mode: "0755" as const, text }));
-        const known = besideScripts(bundle([...scripts, { path: "/opt/push.sh", mode: "0755", text: "a" }]));
+        const known = extractSharedTexts(bundleFiles([...scripts, { path: "/opt/push.sh", mode: "0755", text: "a" }]));
         assert.deepEqual(Object.values(known), common);
-        const whole = bundle(all.map((text, index) => ({ path: `/etc/${index}`, mode: "0644", text })));
-        const short = abridged(whole, known);
-        assert.equal(unabridged(short, known), whole);
+        const whole = bundleFiles(all.map((text, index) => ({ path: `/etc/${index}`, mode: "0644", text })));
+        const short = compactBundle(whole, known);
+        assert.equal(expandBundle(short, known), whole);
         const named = all.filter((text) => common.includes(text.endsWith("\n") ? text : `${text}\n`));
         assert.equal(short.match(/^==> \S+ \S+ \S+ \d\.conf$/gm)?.length ?? 0, named.length);
-        assert.equal(unabridged(short, {}), short);
+        assert.equal(expandBundle(short, {}), short);
       }),
     );
   });

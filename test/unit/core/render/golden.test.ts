@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { readFileSync, readdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { describe, test } from "node:test";
-import { bundle } from "../../../../core/render/bundle";
+import { bundleFiles } from "../../../../core/render/bundle";
 import { EXPECTED, goldenCases } from "../../../golden/cases";
 
 /** `UPDATE_GOLDEN=1` writes them anew; the diff in git is then what has to be read. */
@@ -14,7 +14,7 @@ describe("golden files", () => {
   for (const { name, files } of cases) {
     test(name, () => {
       const path = join(EXPECTED, `${name}.txt`);
-      const text = bundle(files);
+      const text = bundleFiles(files);
       if (update) writeFileSync(path, text);
       assert.equal(text, readFileSync(path, "utf8"));
     });

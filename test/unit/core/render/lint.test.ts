@@ -1,9 +1,9 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { RELEASES } from "../../../../core/config/hosts";
+import { OS_RELEASES } from "../../../../core/config/hosts";
 import type { Problem } from "../../../../core/config/problems";
-import { plan, type Plan } from "../../../../core/plan/plan";
-import { filesOf } from "../../../../core/render/files";
+import { createPlan, type Plan } from "../../../../core/plan/plan";
+import { renderServerFiles } from "../../../../core/render/files";
 import { checkRendered } from "../../../../core/render/lint/lint";
 import { fc } from "../../../support/randomCases";
 import { SAMPLES } from "../../../support/samples";
@@ -23,12 +23,12 @@ const PLANS = [
   ...[dualStack(), ipv4Only(), elaborate(), routed(), existingHosts(), dualStack(AT_RISK)],
   dualStack({ ...WITH_WITNESS, database: { engine: "postgresql", readPort: 5433 }, stores: { redis: {} } }),
   existing("debian-12", { vrrp: { routerIds: { ipv4: 12, ipv6: 14, internal: 13 }, transport: "multicast" } }),
-  ...RELEASES.map((release) => existing(release)),
-].map((raw) => plan(specOf(raw)));
+  ...OS_RELEASES.map((release) => existing(release)),
+].map((raw) => createPlan(specOf(raw)));
 
 function problemsWith(planned: Plan, edit: (text: string) => string): Problem[] {
   return checkRendered(planned, (node) =>
-    filesOf(planned, node, SAMPLES).map((file) => ({ ...file, text: edit(file.text) })),
+    renderServerFiles(planned, node, SAMPLES).map((file) => ({ ...file, text: edit(file.text) })),
   );
 }
 
@@ -43,7 +43,7 @@ test("a dropped, duplicated or altered routing or firewall line is detected", ()
   fc.assert(
     fc.property(fc.constantFrom(...PLANS), fc.nat(), fc.constantFrom(...edits), (planned, at, edit) => {
       const lines = [planned.loadBalancers[0]!, ...planned.databases.slice(0, 1)]
-        .flatMap((node) => filesOf(planned, node, SAMPLES))
+        .flatMap((node) => renderServerFiles(planned, node, SAMPLES))
         .filter(({ path }) => /(haproxy\.cfg|keepalived\.conf|nftables\.conf)$/.test(path))
         .flatMap(({ text }) => text.match(decides) ?? []);
       const line = lines[at % lines.length]!;

@@ -3,12 +3,12 @@ import { execFileSync } from "node:child_process";
 import { join } from "node:path";
 import { test } from "node:test";
 import { ROOT } from "../../../../clients/lab/paths";
-import { plan } from "../../../../core/plan/plan";
+import { createPlan } from "../../../../core/plan/plan";
 import { renderHaproxy } from "../../../../core/render/haproxy";
 import { dualStack, specOf } from "../../../support/specs";
 
 function fallSeconds(healthCheck: object): number {
-  const { haproxy } = plan(specOf(dualStack({ services: { web: { http: 80, healthCheck } } }))).loadBalancers[0]!;
+  const { haproxy } = createPlan(specOf(dualStack({ services: { web: { http: 80, healthCheck } } }))).loadBalancers[0]!;
   const script = `. ${join(ROOT, "core/scripts/balancer/haproxy.sh")}; haproxy_fall_seconds`;
   return Number(execFileSync("sh", ["-c", script], { input: renderHaproxy(haproxy), encoding: "utf8" }));
 }

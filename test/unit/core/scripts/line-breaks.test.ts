@@ -3,7 +3,7 @@ import { execFileSync } from "node:child_process";
 import { copyFileSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { after, test } from "node:test";
-import { allToRun } from "../../../../core/scripts/readNodeFiles";
+import { readScripts } from "../../../../core/scripts/readNodeFiles";
 import { temporaryFolder } from "../../../support/folder";
 
 /* keepalived can't run `#!/bin/sh\r`: each of its checks counts as failed, and nobody takes over any more. */
@@ -17,9 +17,9 @@ test("what has line breaks of another system is not sent, and one error names al
   const others = ["a.sh", "b.sh"].map((name) => join(folder.path, name));
   for (const path of others) writeFileSync(path, TEXT.replaceAll("\n", "\r\n"));
   writeFileSync(SCRIPT, TEXT);
-  assert.deepEqual(allToRun([SCRIPT]), [TEXT]);
+  assert.deepEqual(readScripts([SCRIPT]), [TEXT]);
   assert.throws(
-    () => allToRun([SCRIPT, ...others]),
+    () => readScripts([SCRIPT, ...others]),
     /\S*a\.sh and 1 more .* Windows line endings.*Nothing was changed/,
   );
 });

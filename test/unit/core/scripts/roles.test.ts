@@ -6,15 +6,21 @@ import { ENGINES } from "../../../../core/tiers/database/engines";
 import { RUNTIMES } from "../../../../core/tiers/app/runtimes";
 import { STORES } from "../../../../core/tiers/store/stores";
 import { readNodeFiles } from "../../../../core/scripts/readNodeFiles";
-import { plan, serversOf } from "../../../../core/plan/plan";
+import { createPlan, listServers } from "../../../../core/plan/plan";
 import { type Role, ROLES } from "../../../../core/plan/servers";
 import { SCRIPTS } from "../../../../core/base/file";
-import { readShown, type Scripts, scriptsOf, shown, tiersOf } from "../../../../core/render/scripts";
+import {
+  parseScriptManifest,
+  type Scripts,
+  selectScripts,
+  createScriptManifest,
+  listScriptTiers,
+} from "../../../../core/render/scripts";
 import { dualStack, specOf, WITH_WITNESS } from "../../../support/specs";
 
 const ALL = readNodeFiles();
 const KINDS = ROLES.flatMap((role): [Role, string?][] =>
-  role === "load-balancer" ? [[role]] : tiersOf(ALL, role).map((tier) => [role, tier]),
+  role === "load-balancer" ? [[role]] : listScriptTiers(ALL, role).map((tier) => [role, tier]),
 );
 
 /** The files of such a machine. */
@@ -27,8 +33,8 @@ function bundleOf(role: Role, tier = ""): string {
     store: { stores: { [tier]: role === "store" && leastOf(tier) } },
     "app-server": { appServers: { app: { runtime: tier } } },
   }[role];
-  const planned = plan(specOf(dualStack(keys)));
-  return renderBundles(planned, ALL.samples)[serversOf(planned).find((each) => each.role === role)!.id]!;
+  const planned = createPlan(specOf(dualStack(keys)));
+  return renderBundles(planned, ALL.samples)[listServers(planned).find((each) => each.role === role)!.id]!;
 }
 
 test("every tier has scripts of its own", () => {
@@ -49,7 +55,7 @@ function found(pattern: RegExp, scripts: Scripts): Set<string> {
 
 for (const [role, tier] of KINDS)
   describe(`the scripts of a ${role} of ${tier ?? "the core"}`, () => {
-    const own = scriptsOf(ALL, role, tier);
+    const own = selectScripts(ALL, role, tier);
     const files = bundleOf(role, tier);
 
     test("use no function and no constant of another's, which would fail on a machine in mid-change", () => {
@@ -76,6 +82,6 @@ for (const [role, tier] of KINDS)
     });
 
     test("are known from the state", () => {
-      assert.deepEqual(scriptsOf(readShown(shown(ALL, SCRIPTS)), role, tier), own);
+      assert.deepEqual(selectScripts(parseScriptManifest(createScriptManifest(ALL, SCRIPTS)), role, tier), own);
     });
   });

@@ -5,9 +5,9 @@ import { type AddressInfo, createServer } from "node:net";
 import { join } from "node:path";
 import { after, test } from "node:test";
 import { newSnapshotId } from "../../../../operations/backup/pointInTime";
-import { restore } from "../../../../operations/backup/restore";
+import { restoreFromBackup } from "../../../../operations/backup/restore";
 import { readNodeFiles } from "../../../../core/scripts/readNodeFiles";
-import { exec, type Result } from "../../../../clients/exec";
+import { exec, type ExecResult } from "../../../../clients/exec";
 import { temporaryFolder } from "../../../support/folder";
 
 /* Each test feeds the output of one script to the code that acts on it. The commands that the scripts call are stubs. */
@@ -17,7 +17,7 @@ const folder = temporaryFolder();
 after(() => folder.remove());
 for (const [name, text] of Object.entries(scripts)) writeFileSync(join(folder.path, name), text, { mode: 0o755 });
 
-function shell(sourced: readonly string[], code: string): Promise<Result> {
+function shell(sourced: readonly string[], code: string): Promise<ExecResult> {
   const sources = ["common.sh", ...sourced].map((name) => `. "$HERE/${name}"`).join("\n");
   const env = { ...process.env, HERE: folder.path, WORK: folder.path };
   return exec("sh", ["-euc", `${sources}\nINCOMING=$WORK\n${code}`], { env, cwd: folder.path });
@@ -104,7 +104,10 @@ test("`restore` suggests --skip-test-restore when the scratch instance does not 
   ]) {
     const writer = { name: "db1", is: ["writer"], ask: () => shell(["backup-restore.sh"], `${stubs}\n${code}`) };
     const options = { untried: false, discard: false, say: () => undefined, signal: new AbortController().signal };
-    await assert.rejects(restore({ answered: [writer], silent: [] }, "0123abcd", options), /--skip-test-restore/);
+    await assert.rejects(
+      restoreFromBackup({ answered: [writer], silent: [] }, "0123abcd", options),
+      /--skip-test-restore/,
+    );
   }
 });
 

@@ -4,7 +4,7 @@ import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { after, test } from "node:test";
 import { ROOT } from "../../../../clients/lab/paths";
-import { updatesFiles } from "../../../../core/render/updates";
+import { updateExclusionFiles } from "../../../../core/render/updates";
 import { temporaryFolder } from "../../../support/folder";
 
 const folder = temporaryFolder();
@@ -60,7 +60,7 @@ test("an update waits where apt has a newer version of what unattended-upgrades 
     assert.equal(status, 0, stderr);
     return stdout;
   };
-  const [unattended] = updatesFiles(["^libssl"]);
+  const [unattended] = updateExclusionFiles(["^libssl"]);
   assert.equal(waiting(unattended!.text), "haproxy 2\nlibssl-dev 2\n");
   assert.equal(waiting(""), "");
 });

@@ -4,7 +4,7 @@ import { chmodSync, mkdirSync, readdirSync, readFileSync, renameSync, statSync, 
 import { join } from "node:path";
 import { afterEach, beforeEach, describe, test } from "node:test";
 import { readNodeFiles } from "../../../../core/scripts/readNodeFiles";
-import { type Scripts, selfExtracting, versionOf } from "../../../../core/render/scripts";
+import { type Scripts, renderScriptInstaller, computeScriptsVersion } from "../../../../core/render/scripts";
 import { type Folder, temporaryFolder } from "../../../support/folder";
 
 const REAL: Scripts = readNodeFiles().scripts;
@@ -31,8 +31,8 @@ describe("a new version of the scripts on a machine", () => {
   });
   afterEach(() => folder.remove());
 
-  const textOf = (scripts: Scripts): string => selfExtracting(scripts, live, join(folder.path, "state"));
-  const bring = (scripts: Scripts, { version = versionOf(scripts), text = textOf(scripts) } = {}) =>
+  const textOf = (scripts: Scripts): string => renderScriptInstaller(scripts, live, join(folder.path, "state"));
+  const bring = (scripts: Scripts, { version = computeScriptsVersion(scripts), text = textOf(scripts) } = {}) =>
     spawnSync("sh", ["-s", "load-balancer", version], {
       input: text,
       encoding: "utf8",
@@ -66,7 +66,10 @@ describe("a new version of the scripts on a machine", () => {
     runs(REAL);
     const next: Scripts = { ...REAL, "ask.sh": `${REAL["ask.sh"]!}# new\n`, "more.sh": "#!/bin/sh\n" };
     delete next["leave.sh"];
-    assert.match(done(bring(next)), new RegExp(`${versionOf(next)}: in the place of ${versionOf(REAL)}`));
+    assert.match(
+      done(bring(next)),
+      new RegExp(`${computeScriptsVersion(next)}: in the place of ${computeScriptsVersion(REAL)}`),
+    );
     runs(next);
     assert.match(done(bring(next)), /they run already/);
     runs(next);
@@ -155,7 +158,10 @@ describe("a new version of the scripts on a machine", () => {
       const own = `#!/bin/sh\n[ "\${0%.new/*}" != "$0" ]\n`;
       const { status, stderr } = bring({ ...FEW, "check-own.sh": own, "new.sh": "#!/bin/sh\n" });
       assert.notEqual(status, 0);
-      assert.match(stderr, new RegExp(`check-own\\.sh failed once .*; scripts ${versionOf(former)} are back`));
+      assert.match(
+        stderr,
+        new RegExp(`check-own\\.sh failed once .*; scripts ${computeScriptsVersion(former)} are back`),
+      );
       runs(former);
     });
 

@@ -5,8 +5,8 @@ import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { describe, test } from "node:test";
-import { FIRST_VERSIONS, type SecretVersions } from "../../../../core/config/spec";
-import { forOpenSsh } from "../../../../core/secrets/openssh";
+import { INITIAL_SECRET_VERSIONS, type SecretVersions } from "../../../../core/config/spec";
+import { toOpenSshPrivateKey } from "../../../../core/secrets/openssh";
 import { DerivedSecrets } from "../../../../core/secrets/derive";
 import { fc } from "../../../support/randomCases";
 
@@ -74,7 +74,7 @@ describe("derived secrets", () => {
 
   test("another version of one is another one, and all others stay", () => {
     const all = (versions: Partial<SecretVersions>): Record<keyof SecretVersions, string> => {
-      const given = { ...FIRST_VERSIONS, ...versions };
+      const given = { ...INITIAL_SECRET_VERSIONS, ...versions };
       const of = new DerivedSecrets("another horse battery staple, thirty-two at least", given);
       return {
         databasePassword: of.databasePassword("app"),
@@ -83,7 +83,7 @@ describe("derived secrets", () => {
         hostKeys: of.hostKey("lb-dc1").publicKey,
       };
     };
-    const kind = fc.constantFrom(...(Object.keys(FIRST_VERSIONS) as (keyof SecretVersions)[]));
+    const kind = fc.constantFrom(...(Object.keys(INITIAL_SECRET_VERSIONS) as (keyof SecretVersions)[]));
     fc.assert(
       fc.property(kind, fc.integer({ min: 2, max: 1_000_000 }), (changed, version) => {
         const [before, now] = [all({}), all({ [changed]: version })];
@@ -118,8 +118,8 @@ describe("derived secrets", () => {
         assert.match(publicKey, version % 2 === 1 ? /^ssh-ed25519 / : /^ecdsa-sha2-nistp256 /);
       }
       const { privateKey, pkcs8, publicKey } = secrets.clientKey();
-      assert.equal(read(forOpenSsh(pkcs8)), publicKey.replace(/ [^ ]+$/, ""));
-      assert.equal(forOpenSsh(privateKey), privateKey);
+      assert.equal(read(toOpenSshPrivateKey(pkcs8)), publicKey.replace(/ [^ ]+$/, ""));
+      assert.equal(toOpenSshPrivateKey(privateKey), privateKey);
     } finally {
       rmSync(folder, { recursive: true });
     }

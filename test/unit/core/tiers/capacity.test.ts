@@ -1,12 +1,12 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { requestsIn } from "../../../../core/diff/capacity";
+import { parseRequestCapacities } from "../../../../core/diff/capacity";
 import { SAMPLES } from "../../../support/samples";
-import { commonTexts } from "../../../../core/render/common";
+import { collectSharedTexts } from "../../../../core/render/common";
 import { validateAndPlan } from "../../../../core/plan/load";
-import { plan } from "../../../../core/plan/plan";
-import { abridged, bundle } from "../../../../core/render/bundle";
-import { FREE, requestsOf, SENDERS } from "../../../../core/tiers/app/capacity";
+import { createPlan } from "../../../../core/plan/plan";
+import { compactBundle, bundleFiles } from "../../../../core/render/bundle";
+import { HEALTH_CHECK_SLOTS, concurrentRequestsOf, CONCURRENT_BALANCERS } from "../../../../core/tiers/app/capacity";
 import { RUNTIMES, runtimeFiles } from "../../../../core/tiers/app/runtimes";
 import { fc } from "../../../support/randomCases";
 import { appHost, dualStack, existing, specOf } from "../../../support/specs";
@@ -21,11 +21,15 @@ test("however many services lead to a server, its health checks find a thread th
           Array.from({ length: count }, (_, at) => [`web${at}`, { http: 8000 + at }]),
         );
         const spec = specOf(dualStack({ services, appServers: { app: { runtime } } }));
-        for (const { haproxy } of plan(spec).loadBalancers) {
+        for (const { haproxy } of createPlan(spec).loadBalancers) {
           const servers = haproxy.backends.flatMap((backend) => (backend.hasComputedLimit ? backend.servers : []));
           const most = servers.filter(({ name }) => name === "dev-app-dc1-1").map((server) => server.most!);
           assert.equal(most.length, count);
-          assert.ok(SENDERS * most.reduce((sum, each) => sum + each) + FREE <= requestsOf(capacity), String(most));
+          assert.ok(
+            CONCURRENT_BALANCERS * most.reduce((sum, each) => sum + each) + HEALTH_CHECK_SLOTS <=
+              concurrentRequestsOf(capacity),
+            String(most),
+          );
         }
       },
     ),
@@ -36,26 +40,30 @@ test("whatever a runtime is told, its settings say it, and it is read from them 
   for (const [runtime, { fixed }] of Object.entries(RUNTIMES)) {
     for (const most of [4, 24, 400]) {
       const written = fixed === "processes" ? { threads: most } : { processes: most };
-      const [node] = plan(specOf(dualStack({ appServers: { app: { runtime, ...written } } }))).appServers;
-      assert.deepEqual(requestsIn(node!, [bundle(runtimeFiles(node!))]), [requestsOf(node!.capacity)], runtime);
-      assert.equal(requestsOf(node!.capacity), fixed === undefined ? most * 12 : most);
+      const [node] = createPlan(specOf(dualStack({ appServers: { app: { runtime, ...written } } }))).appServers;
+      assert.deepEqual(
+        parseRequestCapacities(node!, [bundleFiles(runtimeFiles(node!))]),
+        [concurrentRequestsOf(node!.capacity)],
+        runtime,
+      );
+      assert.equal(concurrentRequestsOf(node!.capacity), fixed === undefined ? most * 12 : most);
     }
   }
 });
 
 test("settings of which the state has the name alone are the usual ones", () => {
   for (const [runtime, { capacity }] of Object.entries(RUNTIMES)) {
-    const [node] = plan(specOf(dualStack({ appServers: { app: { runtime } } }))).appServers;
-    const named = abridged(bundle(runtimeFiles(node!)), commonTexts(SAMPLES).scripts);
+    const [node] = createPlan(specOf(dualStack({ appServers: { app: { runtime } } }))).appServers;
+    const named = compactBundle(bundleFiles(runtimeFiles(node!)), collectSharedTexts(SAMPLES).scripts);
     assert.doesNotMatch(named, /workers|max_children|maxThreads/);
-    assert.deepEqual(requestsIn(node!, [named, ""]), [requestsOf(capacity), NaN], runtime);
+    assert.deepEqual(parseRequestCapacities(node!, [named, ""]), [concurrentRequestsOf(capacity), NaN], runtime);
   }
 });
 
 test("processes follow the machine unless either number is written", () => {
   const follows = (app: object): boolean => {
-    const [node] = plan(specOf(dualStack({ appServers: { app } }))).appServers;
-    return bundle(runtimeFiles(node!)).includes("app-processes.sh");
+    const [node] = createPlan(specOf(dualStack({ appServers: { app } }))).appServers;
+    return bundleFiles(runtimeFiles(node!)).includes("app-processes.sh");
   };
   for (const runtime of ["python", "rails", "php"])
     assert.deepEqual([{ runtime }, { runtime, processes: 24 }].map(follows), [true, false], runtime);
@@ -64,7 +72,7 @@ test("processes follow the machine unless either number is written", () => {
 
 test("a group's only server is tried again, and not taken out for refusing", () => {
   const limits = [{ web1: appHost(221) }, { web1: appHost(221), web2: appHost(222) }].map((hosts) => {
-    const { loadBalancers } = plan(specOf(existing("debian-12", { appServers: { app: { hosts } } })));
+    const { loadBalancers } = createPlan(specOf(existing("debian-12", { appServers: { app: { hosts } } })));
     return loadBalancers[0]!.haproxy.backends[0]!.errorLimit;
   });
   assert.deepEqual(limits, [undefined, 2]);

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { describe, test } from "node:test";
 import { validate } from "../../../../core/config/validate";
-import { plan } from "../../../../core/plan/plan";
+import { createPlan } from "../../../../core/plan/plan";
 import { environmentFiles, renderVariables } from "../../../../core/render/app/environment";
 import { fc } from "../../../support/randomCases";
 import { dualStack, specOf } from "../../../support/specs";
@@ -11,7 +11,7 @@ const app = (keys: object): Record<string, unknown> => dualStack({ appServers: {
 describe("the customer's environment variables", () => {
   test("every service of the application reads them, and those that are not there leave no trace", () => {
     const paths = (keys: object): string[] =>
-      environmentFiles(plan(specOf(app(keys))).appServers[0]!).map(({ path }) => path.replace("/etc/", ""));
+      environmentFiles(createPlan(specOf(app(keys))).appServers[0]!).map(({ path }) => path.replace("/etc/", ""));
     assert.deepEqual(paths({}), []);
     assert.deepEqual(paths({ secrets: { KEY: "x" } }), ["systemd/system/app.service.d/environment.conf"]);
     assert.deepEqual(paths({ runtime: "php", environment: { MODE: "x" } }), [

@@ -2,14 +2,14 @@ import assert from "node:assert/strict";
 import { execFileSync } from "node:child_process";
 import { describe, test } from "node:test";
 import { computeChange } from "../../../../core/diff/change";
-import { renderBundles, changedFiles, fileIn } from "../../../../core/diff/files";
-import { deployed } from "../../../../core/diff/parseState";
+import { renderBundles, changedFiles, fileInBundle } from "../../../../core/diff/files";
+import { parseDeployedState } from "../../../../core/diff/parseState";
 import { summarizeDiff } from "../../../../core/diff/summarizeDiff";
 import { ROOT } from "../../../../clients/lab/paths";
 import { validateAndPlan } from "../../../../core/plan/load";
-import { plan } from "../../../../core/plan/plan";
-import { secretFilesOf } from "../../../../core/render/files";
-import { accountOf } from "../../../../core/tiers/database/engines";
+import { createPlan } from "../../../../core/plan/plan";
+import { renderRoleSecretFiles } from "../../../../core/render/files";
+import { databaseCredentialsOf } from "../../../../core/tiers/database/engines";
 import { postgresql } from "../../../../core/tiers/database/postgresql/postgresql";
 import { found, RISK } from "../../../support/changes";
 import { draws, fc } from "../../../support/randomCases";
@@ -20,7 +20,7 @@ import { stateOf } from "../../../support/state";
 const stack = (keys: object = {}, rest: Raw = {}): Raw =>
   dualStack({ database: { engine: "postgresql", ...keys }, ...rest });
 const TWO = { datacenters: { dc1: {}, dc2: {} }, quorumRisk: RISK, mayDelete: ["db-dc3"] };
-const pushed = (raw: Raw, id: string): string => renderBundles(plan(specOf(raw)), SAMPLES)[id]!;
+const pushed = (raw: Raw, id: string): string => renderBundles(createPlan(specOf(raw)), SAMPLES)[id]!;
 const keys = fc.record({ strict: fc.boolean(), leaderTtl: fc.integer({ min: 7, max: 120 }) }, { requiredKeys: [] });
 
 describe("PostgreSQL", () => {
@@ -69,22 +69,25 @@ describe("PostgreSQL", () => {
       problems.map(({ path }) => path),
       ["database.strict"],
     );
-    const [standing, planned] = [deployed(stateOf(plan(specOf(stack())))), plan(specOf(stack({ strict: true })))];
+    const [standing, planned] = [
+      parseDeployedState(stateOf(createPlan(specOf(stack())))),
+      createPlan(specOf(stack({ strict: true }))),
+    ];
     const told = summarizeDiff(computeChange(planned, standing), standing, renderBundles(planned, SAMPLES)).join("\n");
     assert.match(told, /db-dc1: postgresql changed; nothing stops/);
   });
 
   test("applications are told the login that machines make for a password", () => {
-    const planned = plan(specOf(stack()));
+    const planned = createPlan(specOf(stack()));
     const ofMachine = `pg_fact() { echo app; }; . core/tiers/database/postgresql/node/postgresql-account.sh; pg_login "$1"`;
     const logins = ["One1", "Other2"].map((database) => {
-      const { user } = accountOf(planned.database!, database);
+      const { user } = databaseCredentialsOf(planned.database!, database);
       assert.equal(
         execFileSync("sh", ["-c", ofMachine, "sh", database], { cwd: ROOT, encoding: "utf8" }),
         `${user!}\n`,
       );
       const passwords = { database, vrrp: "", certificateKeys: {}, storePassword: () => "" };
-      const [secret] = secretFilesOf(planned, planned.appServers[0]!, passwords);
+      const [secret] = renderRoleSecretFiles(planned, planned.appServers[0]!, passwords);
       assert.equal(secret!.text, `DATABASE_USER=${user!}\nDATABASE_PASSWORD=${database}\n`);
       return user;
     });
@@ -92,7 +95,7 @@ describe("PostgreSQL", () => {
   });
 
   test("each server has what its own engine needs, and holds back that alone", () => {
-    const held = (raw: Raw, id: string): string => fileIn(pushed(raw, id), "/etc/apt/apt.conf.d/52ha-cluster");
+    const held = (raw: Raw, id: string): string => fileInBundle(pushed(raw, id), "/etc/apt/apt.conf.d/52ha-cluster");
     assert.match(held(stack(), "db-dc1"), /"\^postgresql";[^]*"\^etcd-";/);
     assert.match(held(dualStack(), "db-dc1"), /"\^mariadb-";/);
     assert.doesNotMatch(held(stack(), "db-dc1") + held(dualStack(), "lb-dc1"), /mariadb/);
@@ -107,7 +110,7 @@ describe("PostgreSQL", () => {
   });
 
   test("a node lacks what it says that it does", () => {
-    const read = (said: Record<string, string>) => postgresql.read(new Map(Object.entries(said)));
+    const read = (said: Record<string, string>) => postgresql.parseStatus(new Map(Object.entries(said)));
     assert.equal(read({}), undefined);
     for (const PostgreSQL of ["primary", "standby"])
       assert.deepEqual(read({ PostgreSQL, etcd: "votes", cluster: "7", size: "2", lacking: "" }), {

@@ -15,12 +15,12 @@ import {
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, before, test } from "node:test";
-import { plan } from "../../../../core/plan/plan";
-import { type Read, readReleases, type Standing } from "../../../../clients/readReleases";
-import { describeReleaseChanges, known } from "../../../../core/tiers/app/release";
+import { createPlan } from "../../../../core/plan/plan";
+import { type ReleaseReadResult, readReleases, type DeployedReleases } from "../../../../clients/readReleases";
+import { describeReleaseChanges, toRecordedReleases } from "../../../../core/tiers/app/release";
 import { dualStack, specOf } from "../../../support/specs";
 
-const NOBODY: Standing = { servers: [], releases: {}, brought: {} };
+const NOBODY: DeployedReleases = { servers: [], releases: {}, brought: {} };
 
 let folder: string;
 before(() => (folder = mkdtempSync(join(tmpdir(), "releases-"))));
@@ -34,9 +34,9 @@ function make(name: string, files: Record<string, string>): void {
   }
 }
 
-function read(release: string, standing = NOBODY): Promise<Read> {
+function read(release: string, standing = NOBODY): Promise<ReleaseReadResult> {
   const spec = specOf(dualStack({ appServers: { app: { release } } }));
-  return readReleases(spec, plan(spec), folder, standing);
+  return readReleases(spec, createPlan(spec), folder, standing);
 }
 
 const pathOf = async (release: string): Promise<string> => (await read(release)).releases["app"]!.path;
@@ -117,14 +117,14 @@ test("a zip that an earlier version brought is no new release until it is anothe
   const { releases } = await read("old.war", { ...NOBODY, releases: { app: { from: "old.war", path, files: "" } } });
   assert.equal(releases["app"]!.path, path);
   zip("old.war", [["index.jsp", FILE, "2"]]);
-  const next = await read("old.war", { ...NOBODY, releases: known(releases) });
-  assert.match(describeReleaseChanges(next.releases, known(releases))[0]!, /; changed index\.jsp$/);
+  const next = await read("old.war", { ...NOBODY, releases: toRecordedReleases(releases) });
+  assert.match(describeReleaseChanges(next.releases, toRecordedReleases(releases))[0]!, /; changed index\.jsp$/);
 });
 
 test("says which files are others, and of a large release which folders", async () => {
   make("site", { "index.php": "1", "old.php": "1", "lib/same.php": "1" });
   const { releases } = await read("site");
-  const before = known(releases);
+  const before = toRecordedReleases(releases);
   assert.deepEqual(describeReleaseChanges(releases, before), []);
   rmSync(join(folder, "site/old.php"));
   make("site", { "index.php": "2", "new.php": "2" });
@@ -139,7 +139,10 @@ test("says which files are others, and of a large release which folders", async 
   const large = (await read("large")).releases;
   assert.ok(large["app"]!.files.split("\n").length < 10, large["app"]!.files);
   make("large", { "lib/part3/3.php": "other" });
-  assert.match(describeReleaseChanges((await read("large")).releases, known(large))[0]!, /; changed lib\/part3\/…$/);
+  assert.match(
+    describeReleaseChanges((await read("large")).releases, toRecordedReleases(large))[0]!,
+    /; changed lib\/part3\/…$/,
+  );
 });
 
 test("what can't be one is a problem with its key, and says what to write", async () => {
@@ -172,7 +175,7 @@ test("what can't be one is a problem with its key, and says what to write", asyn
 test("who has not built it changes other things all the same, as long as every server has it", async () => {
   const path = "releases/shop-0123456789ab";
   const servers = ["app-dc1-1", "app-dc2-1", "lb-dc1"].map((id) => ({ id }));
-  const standing: Standing = {
+  const standing: DeployedReleases = {
     servers,
     releases: { app: { from: "../elsewhere", path, files: "" } },
     brought: { "app-dc1-1": path, "app-dc2-1": path },

@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { type Running, switchTo } from "../../../../core/tiers/app/runningRelease";
+import { type ServerReleases, planReleaseSwitch } from "../../../../core/tiers/app/runningRelease";
 
-const on = (name: string, runs: string, previous?: string): Running => ({
+const on = (name: string, runs: string, previous?: string): ServerReleases => ({
   ...{ name, runs, has: ["new", "old", "older"] },
   ...(previous !== undefined && { previous }),
 });
@@ -11,16 +11,16 @@ test("all go back to one release, and who lacks it keeps nobody from that", () =
   const all = [on("app1", "new", "old"), on("app2", "new", "old"), { ...on("app3", "new"), has: ["new"] }];
   const [first, second, third] = all;
   const found = { release: "old", servers: [first, second], without: [third] };
-  assert.deepEqual(switchTo("previous", all), found);
-  assert.deepEqual(switchTo("old", all), found);
-  assert.equal(switchTo("gone", all), "there is no release gone on app1, app2, app3");
+  assert.deepEqual(planReleaseSwitch("previous", all), found);
+  assert.deepEqual(planReleaseSwitch("old", all), found);
+  assert.equal(planReleaseSwitch("gone", all), "there is no release gone on app1, app2, app3");
 });
 
 test("what ran before is asked for by its name where that is not the same everywhere", () => {
   const stopped = [on("app1", "new", "old"), on("app2", "old", "older")];
   const refused = "previous is not the same release on all servers; specify the release by name";
-  assert.equal(switchTo("previous", stopped), refused);
+  assert.equal(planReleaseSwitch("previous", stopped), refused);
   const repeated = [on("app1", "old", "new"), on("app2", "new", "old")];
-  assert.equal(switchTo("previous", repeated), refused);
-  assert.deepEqual(switchTo("old", repeated), { release: "old", servers: repeated, without: [] });
+  assert.equal(planReleaseSwitch("previous", repeated), refused);
+  assert.deepEqual(planReleaseSwitch("old", repeated), { release: "old", servers: repeated, without: [] });
 });

@@ -7,10 +7,10 @@ import { summarizeDiff } from "../../../../core/diff/summarizeDiff";
 import { ROOT } from "../../../../clients/lab/paths";
 import { internalAddress } from "../../../../core/plan/addresses";
 import { validateAndPlan } from "../../../../core/plan/load";
-import { plan, serversOf } from "../../../../core/plan/plan";
-import { bundle } from "../../../../core/render/bundle";
+import { createPlan, listServers } from "../../../../core/plan/plan";
+import { bundleFiles } from "../../../../core/render/bundle";
 import { STORES } from "../../../../core/tiers/store/stores";
-import { judge, type Seen } from "../../../../operations/verify/verify";
+import { evaluateObservations, type ClusterObservations } from "../../../../operations/verify/verify";
 import { found, refuses, RISK } from "../../../support/changes";
 import { draws, fc } from "../../../support/randomCases";
 import { SAMPLES } from "../../../support/samples";
@@ -18,15 +18,15 @@ import { dualStack, type Raw, specOf } from "../../../support/specs";
 import { stateOf } from "../../../support/state";
 import { leastOf } from "../../../support/vendors";
 import * as fixture from "../../operations/verify/fixtures/cluster";
-import { deployed } from "../../../../core/diff/parseState";
-import { filesBetween } from "../../../../core/diff/transitions";
+import { parseDeployedState } from "../../../../core/diff/parseState";
+import { renderTransitionFiles } from "../../../../core/diff/transitions";
 
 const stores = { redis: {} };
 const UNUSED = dualStack({ stores });
 const USED = dualStack({ stores, appServers: { app: { uses: ["redis"] } } });
 
 function changed(before: Raw, now: Raw) {
-  const [standing, planned] = [deployed(stateOf(plan(specOf(before)))), plan(specOf(now))];
+  const [standing, planned] = [parseDeployedState(stateOf(createPlan(specOf(before)))), createPlan(specOf(now))];
   const change = computeChange(planned, standing);
   return { planned, change, told: summarizeDiff(change, standing, renderBundles(planned, SAMPLES)).join("\n") };
 }
@@ -35,11 +35,11 @@ describe("stores", () => {
   test("all fit into one cluster, and no row has an address of anybody else", () => {
     const all = Object.fromEntries(Object.keys(STORES).map((name) => [name, leastOf(name)]));
     assert.deepEqual(validateAndPlan(dualStack({ stores: all }), "dev", new Date()).problems, []);
-    assert.equal(new Set(Object.values(STORES).map(({ row }) => row)).size, Object.keys(STORES).length);
+    assert.equal(new Set(Object.values(STORES).map(({ addressRow: row }) => row)).size, Object.keys(STORES).length);
     for (const name of Object.keys(STORES)) assert.match(name, /^[a-z]+$/);
     const spec = specOf(dualStack());
     const rows = [0, 1, 2, 3].flatMap((row) => [1, 2, 3].map((slot) => internalAddress(spec, "store", { slot, row })));
-    assert.equal(new Set([...rows, ...serversOf(plan(spec)).map(({ internal }) => internal)]).size, 12 + 9);
+    assert.equal(new Set([...rows, ...listServers(createPlan(spec)).map(({ internal }) => internal)]).size, 12 + 9);
   });
 
   test("one that comes touches no database, and no application that does not use it", () => {
@@ -53,7 +53,9 @@ describe("stores", () => {
   test("load balancers give up a Redis that hangs when Sentinels do, and no sooner", () => {
     fc.assert(
       fc.property(fc.integer({ min: 500, max: 30_000 }), (downAfter) => {
-        const text = renderBundles(plan(specOf(dualStack({ stores: { redis: { downAfter } } }))), SAMPLES)["lb-dc1"]!;
+        const text = renderBundles(createPlan(specOf(dualStack({ stores: { redis: { downAfter } } }))), SAMPLES)[
+          "lb-dc1"
+        ]!;
         const [, time, unit] = /^backend redis.writer\n(?: .*\n)+? {4}timeout check (\d+)(m?s)\n/m.exec(text)!;
         const fall = Number(/default-server .* fall (\d+)/.exec(text)![1]);
         assert.ok(Math.abs(fall * Number(time) * (unit === "s" ? 1000 : 1) - downAfter) <= 1);
@@ -126,17 +128,17 @@ describe("stores", () => {
     const at = (vip: string): Raw => ({ ...USED, internal: { cidr: "198.51.100.0/24", vip } });
     const { planned, change } = changed(at("198.51.100.1"), at("198.51.100.2"));
     const node = planned.loadBalancers[0]!;
-    const text = bundle(filesBetween(planned, node, change.moves[node.id]!, SAMPLES));
+    const text = bundleFiles(renderTransitionFiles(planned, node, change.moves[node.id]!, SAMPLES));
     assert.deepEqual(text.match(/bind \S+:6379/g), ["bind 198.51.100.2:6379", "bind 198.51.100.1:6379"]);
     assert.equal(change.moves["redis-dc1"]?.due, true);
   });
 
   test("verify wants one writer, and every server to do its part", () => {
     const all = fixture.deployed(fixture.state({ stores }));
-    const findings = (name: string, facts: Partial<Seen["looks"][number]["facts"]>): string[] => {
+    const findings = (name: string, facts: Partial<ClusterObservations["looks"][number]["facts"]>): string[] => {
       const seen = fixture.healthy(all);
       Object.assign(seen.looks.find(({ machine }) => machine.name === name)!.facts, facts);
-      return judge(all, seen, fixture.NOW).map((each) => each.found);
+      return evaluateObservations(all, seen, fixture.NOW).map((each) => each.found);
     };
     const writers = (...states: string[]): string[] =>
       findings("dev-lb-dc1", {
@@ -161,7 +163,9 @@ describe("stores", () => {
             { backend: "mongodb.writer", server: "d", status: "UP" },
             { backend: "redis.writer", server: writers[at]!, status: "UP" },
           ];
-        const astray = judge(all, seen, fixture.NOW).map((each) => `${each.severity} ${each.what} ${each.found}`);
+        const astray = evaluateObservations(all, seen, fixture.NOW).map(
+          (each) => `${each.severity} ${each.what} ${each.found}`,
+        );
         const others = writers.filter((each) => each !== writers[0]).map((each) => `drift redis.writer ${each}`);
         assert.deepEqual(astray.sort(), others.sort());
       }),

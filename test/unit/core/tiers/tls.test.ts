@@ -5,12 +5,12 @@ import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { describe, test } from "node:test";
 import { computeChange } from "../../../../core/diff/change";
-import { describeTlsChange, tlsSteps } from "../../../../core/diff/checks/tls";
-import type { Resource } from "../../../../core/diff/deployed";
+import { describeTlsChange, checkTlsChange } from "../../../../core/diff/checks/tls";
+import type { StateResource } from "../../../../core/diff/deployed";
 import { renderBundles, changedFiles } from "../../../../core/diff/files";
-import { deployed } from "../../../../core/diff/parseState";
+import { parseDeployedState } from "../../../../core/diff/parseState";
 import { summarizeDiff } from "../../../../core/diff/summarizeDiff";
-import { plan } from "../../../../core/plan/plan";
+import { createPlan } from "../../../../core/plan/plan";
 import { ROLES } from "../../../../core/plan/servers";
 import { databaseTlsFiles } from "../../../../core/render/databaseTls";
 import { DerivedSecrets } from "../../../../core/secrets/derive";
@@ -24,7 +24,7 @@ import { dualStack, type Raw, specOf } from "../../../support/specs";
 import { stateOf } from "../../../support/state";
 
 const at = (tls: string, rest: Raw = {}): Raw => dualStack({ database: { tls }, ...rest });
-const PLANS = TLS_STEPS.map((step) => plan(specOf(at(step))));
+const PLANS = TLS_STEPS.map((step) => createPlan(specOf(at(step))));
 const DERIVED = new DerivedSecrets("of the tests");
 
 describe("database.tls", () => {
@@ -33,7 +33,10 @@ describe("database.tls", () => {
       for (const [to, now] of TLS_STEPS.entries()) {
         const next = found({ before: at(before), now: at(now) }).map(({ mend }) => /`tls: (\w+)`/.exec(mend)?.[1]);
         assert.deepEqual(next, Math.abs(to - from) > 1 ? [TLS_STEPS[to > from ? from + 1 : from - 1]] : []);
-        assert.equal(describeTlsChange(PLANS[to]!, deployed(stateOf(PLANS[from]!))).length, from === to ? 0 : 1);
+        assert.equal(
+          describeTlsChange(PLANS[to]!, parseDeployedState(stateOf(PLANS[from]!))).length,
+          from === to ? 0 : 1,
+        );
       }
     assert.deepEqual(found({ now: at("required"), state: () => [] }), []);
   });
@@ -43,7 +46,7 @@ describe("database.tls", () => {
     const pushed = new Map(stateOf(PLANS[2]!).map((each) => [each.urn, each]));
     fc.assert(
       fc.property(fc.subarray(servers, { minLength: 1, maxLength: 5 }), (done) => {
-        const state = (all: Resource[]) =>
+        const state = (all: StateResource[]) =>
           all.map((each) => (done.some((id) => each.urn.endsWith(`::${id}-config`)) ? pushed.get(each.urn)! : each));
         const allowed = TLS_STEPS.filter((step) => found({ before: at("offered"), now: at(step), state }).length === 0);
         assert.deepEqual(allowed, ["offered", "used"]);
@@ -68,32 +71,33 @@ describe("database.tls", () => {
 
   test("has a preview say that databases restart for another password", () => {
     for (const [index, step] of TLS_STEPS.entries()) {
-      const [standing, planned] = [deployed(stateOf(PLANS[index]!)), plan(specOf(at(step, password)))];
+      const [standing, planned] = [parseDeployedState(stateOf(PLANS[index]!)), createPlan(specOf(at(step, password)))];
       const told = summarizeDiff(computeChange(planned, standing), standing, renderBundles(planned, SAMPLES));
       assert.equal(told.filter((line) => /new certificates.*restarts/.test(line)).length, step === "none" ? 0 : 3);
     }
   });
 
   test("is not turned over while a database is off, or yet to come", () => {
-    const [standing, planned] = [deployed(stateOf(PLANS[2]!)), plan(specOf(at("used", password)))];
+    const [standing, planned] = [parseDeployedState(stateOf(PLANS[2]!)), createPlan(specOf(at("used", password)))];
     const change = computeChange(planned, standing);
     for (const how of [{ away: ["db-dc2"] }, { kept: change.kept.filter(({ planned }) => planned.id !== "db-dc2") }])
       assert.match(
-        tlsSteps(planned, standing, { ...change, ...how })[0]!.cause,
+        checkTlsChange(planned, standing, { ...change, ...how })[0]!.cause,
         /and `db-dc2` would start with the new ones/,
       );
   });
 
   test("lets a database be made anew in a turning over that was cut, which could not end otherwise", () => {
-    const [standing, planned] = [deployed(stateOf(PLANS[2]!)), plan(specOf(at("used", anew)))];
+    const [standing, planned] = [parseDeployedState(stateOf(PLANS[2]!)), createPlan(specOf(at("used", anew)))];
     standing.rollout.versions = { sshKey: [1], hostKeys: [1], vrrpPassword: [1], databasePassword: [1, 2] };
     const change = computeChange(planned, standing, { mayDelete: [], mayReplace: ["db-dc1"], mayRepair: [] });
-    assert.deepEqual([change.replaced.length, tlsSteps(planned, standing, change)], [1, []]);
+    assert.deepEqual([change.replaced.length, checkTlsChange(planned, standing, change)], [1, []]);
   });
 
   test("believes an operator who says that servers have what the file says, and the state is older", () => {
-    const [standing, planned] = [deployed(stateOf(PLANS[0]!)), PLANS[3]!];
-    const refused = (stands: string) => tlsSteps(planned, standing, computeChange(planned, standing), stands).length;
+    const [standing, planned] = [parseDeployedState(stateOf(PLANS[0]!)), PLANS[3]!];
+    const refused = (stands: string) =>
+      checkTlsChange(planned, standing, computeChange(planned, standing), stands).length;
     assert.deepEqual(TLS_STEPS.map(refused), [1, 1, 1, 0]);
   });
 
@@ -106,7 +110,7 @@ describe("database.tls", () => {
     const all = PLANS.map((each) => renderBundles(each, SAMPLES));
     const having = (id: string, line: RegExp): string =>
       TLS_STEPS.filter((_, step) => line.test(all[step]![id]!)).join();
-    assert.deepEqual(all[0], renderBundles(plan(specOf(dualStack())), SAMPLES));
+    assert.deepEqual(all[0], renderBundles(createPlan(specOf(dualStack())), SAMPLES));
     assert.equal(having("db-dc1", /socket.ssl=yes[^]*^ssl-cert[^]*^encrypt = 4/m), "offered,used,required");
     assert.equal(having("db-dc1", /socket.dynamic/), "offered");
     assert.equal(having("db-dc1", /= mariabackup/), "used,required");

@@ -1,21 +1,23 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { plan } from "../../../../core/plan/plan";
-import { APP_SUPERVISION, renderAppUnit } from "../../../../core/render/app/files";
+import { createPlan } from "../../../../core/plan/plan";
+import { APP_OOM_POLICY_FILE, renderAppUnit } from "../../../../core/render/app/files";
 import { runtimeFiles, RUNTIMES } from "../../../../core/tiers/app/runtimes";
 import { dualStack, specOf } from "../../../support/specs";
 
 for (const runtime of Object.keys(RUNTIMES))
   test(`${runtime}: an application outlives one process without memory, and is started however often it ends`, () => {
-    const [app] = plan(specOf(dualStack({ appServers: { app: { runtime, perDatacenter: 1 } } }))).appServers;
+    const [app] = createPlan(specOf(dualStack({ appServers: { app: { runtime, perDatacenter: 1 } } }))).appServers;
     const services = runtimeFiles(app!).filter(({ path }) => path.endsWith(".service"));
-    for (const unit of [renderAppUnit(app!) + APP_SUPERVISION.text, ...services.map(({ text }) => text)])
+    for (const unit of [renderAppUnit(app!) + APP_OOM_POLICY_FILE.text, ...services.map(({ text }) => text)])
       for (const line of ["OOMPolicy=continue", "StartLimitIntervalSec=0"])
         assert.ok(unit.split("\n").includes(line), unit);
   });
 
 test("java: uploads and compiled pages are on the disk, and none of them outlive the application", () => {
-  const [app] = plan(specOf(dualStack({ appServers: { app: { runtime: "java", perDatacenter: 1 } } }))).appServers;
+  const [app] = createPlan(
+    specOf(dualStack({ appServers: { app: { runtime: "java", perDatacenter: 1 } } })),
+  ).appServers;
   const unit = renderAppUnit(app!);
   for (const text of [unit, ...runtimeFiles(app!).map((each) => each.text)]) assert.doesNotMatch(text, /\/run\//);
   const [, temporary, base] = /-Djava\.io\.tmpdir=(\S+) .*-Dcatalina\.base=(\S+) /.exec(unit)!;

@@ -4,7 +4,7 @@ import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { after, test } from "node:test";
 import { ROOT } from "../../../../clients/lab/paths";
-import { updatesFiles } from "../../../../core/render/updates";
+import { updateExclusionFiles } from "../../../../core/render/updates";
 import { RUNTIMES } from "../../../../core/tiers/app/runtimes";
 import { temporaryFolder } from "../../../support/folder";
 import { sourcedRole } from "../../../support/role";
@@ -20,7 +20,7 @@ function sh(script: string): string[] {
 
 /** Whether unattended-upgrades leaves a package alone: it tries each expression from the start of the name. */
 function left(name: string, held: readonly string[] = []): boolean {
-  const text = updatesFiles(held).find(({ path }) => path.endsWith("/52ha-cluster"))!.text;
+  const text = updateExclusionFiles(held).find(({ path }) => path.endsWith("/52ha-cluster"))!.text;
   return [...text.matchAll(/^ +"(.*)";$/gm)].some(([, expression]) => new RegExp(`^(?:${expression!})`).test(name));
 }
 
@@ -34,7 +34,7 @@ const BROUGHT: Record<string, string[]> = {
 /** No code, or a library that stays in memory as it was loaded, of which `npm run patch` sees that it was replaced. */
 const OTHERS = ["libssl3", "libc6", "openssh-server", "linux-image-amd64", "media-types"];
 
-for (const [name, { held }] of Object.entries(RUNTIMES))
+for (const [name, { heldPackages: held }] of Object.entries(RUNTIMES))
   test(`${name}: nothing but \`npm run patch\` updates what an application runs on, and that only where one does`, () => {
     const script = join(ROOT, "core", "tiers", "app", name, `runtime-${name}.sh`);
     const needed = sh(`app_driver() { printf '%s\\n' "$@"; }; . ${script}; ${name}_packages`).filter(

@@ -5,10 +5,10 @@ import { describeUserChanges } from "../../../../core/diff/databaseUsers";
 import { renderBundles, changedFiles } from "../../../../core/diff/files";
 import { checkUnencryptedSecrets } from "../../../../program/readPulumiConfig";
 import { validate } from "../../../../core/config/validate";
-import { plan } from "../../../../core/plan/plan";
+import { createPlan } from "../../../../core/plan/plan";
 import { databaseSecretFiles } from "../../../../core/render/files";
 import { ENGINES } from "../../../../core/tiers/database/engines";
-import { USERS_FACTS } from "../../../../core/tiers/database/users/users";
+import { DATABASE_USERS_FILE } from "../../../../core/tiers/database/users/users";
 import { SAMPLES } from "../../../support/samples";
 import { dualStack, specOf } from "../../../support/specs";
 
@@ -16,13 +16,13 @@ const password = "hidden-and-long-enough";
 const BLOG = { databases: ["blog"], users: { wp: { password, writes: ["blog"], reads: ["app"] } } };
 
 const read = (database: unknown) => validate(dualStack({ database }), "dev");
-const planned = (database: object) => plan(specOf(dualStack({ database })));
+const planned = (database: object) => createPlan(specOf(dualStack({ database })));
 const bundles = (database: object) => renderBundles(planned(database), SAMPLES);
 
 test("databases alone get a file for them, which restarts nothing; passwords are root's, and say for which users they are", () => {
   const [without, now] = [bundles({}), bundles(BLOG)];
   for (const [id, text] of Object.entries(now))
-    assert.deepEqual(changedFiles(without[id]!, text), id.startsWith("db-") ? [USERS_FACTS] : []);
+    assert.deepEqual(changedFiles(without[id]!, text), id.startsWith("db-") ? [DATABASE_USERS_FILE] : []);
   assert.match(now["db-dc1"]!, /^DATABASES="blog"\nUSERS="wp"\nREADS_wp="app blog"\nWRITES_wp="blog"$/m);
   assert.doesNotMatch(JSON.stringify([planned(BLOG), now]), /hidden-/);
   const piped = read({ ...BLOG, users: { wp: { ...BLOG.users.wp, password: `${password}\n` } } });
@@ -99,9 +99,9 @@ test("a preview says once what comes, changes and goes, as long as one node has 
 
 test("what a node says of them is drift, whatever the engine", () => {
   for (const engine of Object.values(ENGINES)) {
-    assert.equal(engine.read(new Map([["users", "wp is locked"]]))?.astray[0]?.found, "wp is locked");
-    assert.equal(engine.read(new Map([["users", ""]]))?.astray.length, 0);
-    const both = engine.read(new Map(Object.entries({ users: "wp is locked", account: "it is gone" })))!;
+    assert.equal(engine.parseStatus(new Map([["users", "wp is locked"]]))?.astray[0]?.found, "wp is locked");
+    assert.equal(engine.parseStatus(new Map([["users", ""]]))?.astray.length, 0);
+    const both = engine.parseStatus(new Map(Object.entries({ users: "wp is locked", account: "it is gone" })))!;
     assert.deepEqual(
       both.astray.map(({ found }) => found),
       ["it is gone", "wp is locked"],

@@ -2,13 +2,13 @@ import assert from "node:assert/strict";
 import { describe, test } from "node:test";
 import { computeChange } from "../../../../core/diff/change";
 import { renderBundles } from "../../../../core/diff/files";
-import { deployed } from "../../../../core/diff/parseState";
+import { parseDeployedState } from "../../../../core/diff/parseState";
 import { summarizeDiff } from "../../../../core/diff/summarizeDiff";
 import { formatProblems } from "../../../../core/config/problems";
 import { validateAndPlan } from "../../../../core/plan/load";
-import { plan } from "../../../../core/plan/plan";
-import { watchesOf } from "../../../../core/plan/writerWatches";
-import { passwordsOf } from "../../../../core/render/stores";
+import { createPlan } from "../../../../core/plan/plan";
+import { planWriterWatches } from "../../../../core/plan/writerWatches";
+import { storePasswordVariables } from "../../../../core/render/stores";
 import { mongodb } from "../../../../core/tiers/store/mongodb/mongodb";
 import { type Case, found, refuses, RISK } from "../../../support/changes";
 import { draws, fc } from "../../../support/randomCases";
@@ -21,7 +21,7 @@ const having = (name: string, keys: Raw = {}, beside: Raw = {}): Raw =>
   dualStack({ stores: { [name]: { ...leastOf(name), ...keys } }, ...beside });
 
 function told(before: Raw, now: Raw): string {
-  const [standing, planned] = [deployed(stateOf(plan(specOf(before)))), plan(specOf(now))];
+  const [standing, planned] = [parseDeployedState(stateOf(createPlan(specOf(before)))), createPlan(specOf(now))];
   return summarizeDiff(computeChange(planned, standing), standing, renderBundles(planned, SAMPLES)).join("\n");
 }
 
@@ -57,7 +57,7 @@ for (const name of ["elasticsearch", "mongodb"])
 
     test("its key is one field of the source, also with a header and the line ends of Windows", () => {
       const repositoryKey = PUBLIC_KEY.replace("\n", "\nVersion: GnuPG v2\n").replaceAll("\n", "\r\n");
-      const files = renderBundles(plan(specOf(having(name, { repositoryKey }))), SAMPLES)[`${name}-dc1`]!;
+      const files = renderBundles(createPlan(specOf(having(name, { repositoryKey }))), SAMPLES)[`${name}-dc1`]!;
       assert.match(files, /\nSigned-By:\n -----BEGIN.*\n Version: GnuPG v2\n \.\n( \S+\n)+ -----END.*\n==> /);
     });
 
@@ -98,7 +98,7 @@ for (const name of ["elasticsearch", "mongodb"])
 
     test("an application has another user with another password, and can't name its own", () => {
       const [user, password] = [`${name.toUpperCase()}_USER`, `${name.toUpperCase()}_PASSWORD`];
-      assert.deepEqual(passwordsOf([name], { storePassword: () => "abc" }), {
+      assert.deepEqual(storePasswordVariables([name], { storePassword: () => "abc" }), {
         [user]: "app-ba7816bf",
         [password]: "abc",
       });
@@ -154,11 +154,11 @@ test("Elasticsearch's servers hang up on the two others after a third of downAft
     [3000, 1],
     [15_000, 5],
   ]) {
-    const planned = plan(specOf(having("elasticsearch", { downAfter })));
+    const planned = createPlan(specOf(having("elasticsearch", { downAfter })));
     const [first, ...others] = planned.stores;
     const peers = others.map(({ internal }) => internal);
-    assert.deepEqual(watchesOf(planned, first!), [{ does: "hang up", port: 9300, peers, seconds }]);
+    assert.deepEqual(planWriterWatches(planned, first!), [{ does: "hang up", port: 9300, peers, seconds }]);
   }
-  const two = plan(specOf(having("elasticsearch", {}, AT_RISK)));
-  assert.deepEqual(watchesOf(two, two.stores[0]!), []);
+  const two = createPlan(specOf(having("elasticsearch", {}, AT_RISK)));
+  assert.deepEqual(planWriterWatches(two, two.stores[0]!), []);
 });

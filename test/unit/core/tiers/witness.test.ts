@@ -2,14 +2,14 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { Document } from "yaml";
 import { renderBundles, changedFiles } from "../../../../core/diff/files";
-import { pin } from "../../../../core/diff/pinSlots";
-import { deployed } from "../../../../core/diff/parseState";
+import { pinSlots } from "../../../../core/diff/pinSlots";
+import { parseDeployedState } from "../../../../core/diff/parseState";
 import { deployedLayout } from "../../../../core/diff/deployedLayout";
 import { validate } from "../../../../core/config/validate";
 import { describePlan } from "../../../../core/plan/describe";
 import { checkDecisions } from "../plan/expected/decisions";
-import { plan, serversOf } from "../../../../core/plan/plan";
-import { filesOf } from "../../../../core/render/files";
+import { createPlan, listServers } from "../../../../core/plan/plan";
+import { renderServerFiles } from "../../../../core/render/files";
 import { ENGINES } from "../../../../core/tiers/database/engines";
 import { deployedWitness } from "../../../../core/tiers/database/witness";
 import { found, refuses } from "../../../support/changes";
@@ -32,8 +32,8 @@ test("whatever its name and slot, a witness comes and goes with no other change 
       const now = dualStack({ ...rest, datacenters: { ...datacenters, [name!]: { witness: true } } });
       assert.deepEqual([...found({ before, now }), ...found({ before: now, now: before })], []);
 
-      const planned = plan(specOf(now));
-      const [old, bundles] = [renderBundles(plan(specOf(before)), SAMPLES), renderBundles(planned, SAMPLES)];
+      const planned = createPlan(specOf(now));
+      const [old, bundles] = [renderBundles(createPlan(specOf(before)), SAMPLES), renderBundles(planned, SAMPLES)];
       assert.deepEqual(
         Object.keys(bundles).filter((id) => !(id in old)),
         [`witness-${name!}`, `redis-${name!}`],
@@ -44,16 +44,16 @@ test("whatever its name and slot, a witness comes and goes with no other change 
           "/etc/nftables.conf",
         ]);
       assert.equal(planned.witness!.internal, planned.database!.places[slots[2]! - 1]);
-      assert.equal(deployedLayout(deployed(stateOf(planned))).datacenters[name!], slots[2]);
+      assert.equal(deployedLayout(parseDeployedState(stateOf(planned))).datacenters[name!], slots[2]);
       assert.equal(
-        pin(new Document(), specOf(now)).getIn(["config", "ha-cluster:datacenters", name, "slot"]),
+        pinSlots(new Document(), specOf(now)).getIn(["config", "ha-cluster:datacenters", name, "slot"]),
         slots[2],
       );
       assert.notEqual(planned.stores.find(({ founder }) => founder)!.datacenter, name);
       assert.deepEqual(checkDecisions(specOf(now), planned), []);
       assert.match(describePlan(planned).ssh[planned.witness!.hostname]!, /^ssh -J /);
       assert.deepEqual(
-        serversOf(planned).flatMap((node) => deployedWitness(filesOf(planned, node, SAMPLES))?.unit ?? []),
+        listServers(planned).flatMap((node) => deployedWitness(renderServerFiles(planned, node, SAMPLES))?.unit ?? []),
         [`${ENGINES[engine]!.witness.service}.service`],
       );
     },
@@ -72,13 +72,14 @@ test("it needs no address of the provider, and has a flavor of its own", () => {
   external.ipv4 = { ...external.ipv4, loadBalancers: ["203.0.113.11-203.0.113.12"] };
   const { spec, problems } = validate({ ...raw, external }, "dev");
   assert.deepEqual(problems, []);
-  assert.equal(plan(spec!).witness!.flavor, "tiny");
+  assert.equal(createPlan(spec!).witness!.flavor, "tiny");
 });
 
 test("Galera's nodes count it, and it is no copy of the data", () => {
   const size = (addresses: string) =>
-    ENGINES.galera!.read(new Map(Object.entries({ wsrep_cluster_size: "3", wsrep_incoming_addresses: addresses })))!
-      .size;
+    ENGINES.galera!.parseStatus(
+      new Map(Object.entries({ wsrep_cluster_size: "3", wsrep_incoming_addresses: addresses })),
+    )!.size;
   assert.deepEqual(["a,b,c", ",a,b", "a,,b", "a,b,"].map(size), [3, 2, 2, 2]);
 });
 

@@ -1,11 +1,17 @@
 import assert from "node:assert/strict";
 import { describe, test } from "node:test";
-import { newestOfEach, readSnapshots, snapshotCalled, snapshotsOf, table } from "../../../../operations/backup/list";
-import { type Nodes, nodesOf, the } from "../../../../operations/backup/nodes";
-import { restore } from "../../../../operations/backup/restore";
-import { BACKUP_FACTS } from "../../../../core/tiers/backup/files";
+import {
+  selectLatestBackups,
+  parseBackups,
+  findBackupById,
+  listBackups,
+  formatBackupTable,
+} from "../../../../operations/backup/list";
+import { type BackupNodes, queryBackupNodes, requireNodeWithRole } from "../../../../operations/backup/nodes";
+import { restoreFromBackup } from "../../../../operations/backup/restore";
+import { BACKUP_SETTINGS_FILE } from "../../../../core/tiers/backup/files";
 
-const FILES = [{ path: BACKUP_FACTS, mode: "0644", owner: "root:root", text: "", part: "config" as const }];
+const FILES = [{ path: BACKUP_SETTINGS_FILE, mode: "0644", owner: "root:root", text: "", part: "config" as const }];
 const MACHINES = [
   ...["lb1", "lb2"].map((name) => ({ name, role: "load-balancer" as const, files: [] })),
   ...["db1", "db2"].map((name) => ({ name, role: "database" as const, files: FILES })),
@@ -16,7 +22,7 @@ const MACHINES = [
 async function fleet(
   answers: Record<string, string | number>,
   store?: string,
-): Promise<{ nodes: Nodes; asked: string[] }> {
+): Promise<{ nodes: BackupNodes; asked: string[] }> {
   const all: typeof answers = { "db1 part": "writer\n", "db2 part": "taker\n", ...answers };
   const asked: string[] = [];
   const run = (name: string, script: string, { by = "" } = {}) => {
@@ -29,7 +35,7 @@ async function fleet(
         : { code: answer, stdout: "", stderr: "its words" },
     );
   };
-  const nodes = await nodesOf({ run }, MACHINES, store);
+  const nodes = await queryBackupNodes({ run }, MACHINES, store);
   asked.length = 0;
   return { nodes, asked };
 }
@@ -37,28 +43,28 @@ async function fleet(
 describe("who is asked", () => {
   test("a database whose load balancer is away, by way of another", async () => {
     const { nodes, asked } = await fleet({ "db2 part": 255, "db2 part by lb1": 255, "db2 part by lb2": "taker" });
-    await the("taker", nodes).ask("now");
+    await requireNodeWithRole("taker", nodes).ask("now");
     assert.deepEqual(asked, ["db2 now by lb2"]);
   });
 
   test("nobody, where the one with that part does not answer", async () => {
     const { nodes } = await fleet({ "db1 part": 1 });
     assert.throws(
-      () => the("writer", nodes),
+      () => requireNodeWithRole("writer", nodes),
       /No reachable database server accepts writes.*\nCannot query db1: its words/,
     );
   });
 
   test("for the list the next one, until all have failed", async () => {
-    assert.deepEqual(await snapshotsOf((await fleet({ "db1 list": 1, "db2 list": "null" })).nodes), []);
+    assert.deepEqual(await listBackups((await fleet({ "db1 list": 1, "db2 list": "null" })).nodes), []);
     await assert.rejects(
-      snapshotsOf((await fleet({ "db1 list": 1, "db2 list": 1 })).nodes),
+      listBackups((await fleet({ "db1 list": 1, "db2 list": 1 })).nodes),
       /db1: its words\ndb2: its words/,
     );
   });
 
   test("nobody without `backup`", () =>
-    assert.rejects(nodesOf({ run: () => assert.fail("asked") }, MACHINES.slice(0, 2)), /has no backups/));
+    assert.rejects(queryBackupNodes({ run: () => assert.fail("asked") }, MACHINES.slice(0, 2)), /has no backups/));
 });
 
 describe("a restore", () => {
@@ -68,7 +74,7 @@ describe("a restore", () => {
     { untried = false, discard = false, signal = new AbortController().signal } = {},
   ) {
     const { nodes, asked } = await fleet(answers);
-    const said = await restore(nodes, "x", { untried, discard, say: () => undefined, signal }).then(
+    const said = await restoreFromBackup(nodes, "x", { untried, discard, say: () => undefined, signal }).then(
       () => "done",
       String,
     );
@@ -118,7 +124,7 @@ describe("the list", () => {
     ...{ id: id.repeat(64), time, hostname: "acme" },
     tags: ["ha-cluster", `engine=${engine}`, `data=${data}`, `why=${why}`],
   });
-  const snapshots = readSnapshots(
+  const snapshots = parseBackups(
     JSON.stringify([
       one("c", "2026-12-26T05:00:00.123456789Z", "new", "restore"),
       one("b", "2026-12-26T05:30:00+01:00", "old", "operator", "postgresql"),
@@ -128,7 +134,7 @@ describe("the list", () => {
 
   test("has each cluster's by their time, in UTC", () => {
     assert.equal(
-      table(snapshots),
+      formatBackupTable(snapshots),
       `cluster acme (postgresql, data old)
   bbbbbbbb  2026-12-26 04:30:00 UTC  manual
 
@@ -139,13 +145,13 @@ cluster acme (galera, data new)
   });
 
   test("knows a backup by its whole id, and of this engine alone", () => {
-    assert.equal(snapshotCalled("aaaaaaaa", snapshots, "galera").why, "schedule");
+    assert.equal(findBackupById("aaaaaaaa", snapshots, "galera").why, "schedule");
     assert.throws(
-      () => snapshotCalled("latest", snapshots, "galera"),
+      () => findBackupById("latest", snapshots, "galera"),
       /Backup latest does not exist\. Available backups:\n[^]*aaaaaaaa/,
     );
     assert.throws(
-      () => snapshotCalled("bbbbbbbb", snapshots, "galera"),
+      () => findBackupById("bbbbbbbb", snapshots, "galera"),
       /is from postgresql, but this cluster runs galera/,
     );
   });
@@ -155,7 +161,7 @@ describe("a store", () => {
   async function restored(answers: Record<string, string | number>): Promise<string> {
     const { nodes, asked } = await fleet({ "r1 part": "writer", "r2 part": "taker", ...answers }, "redis");
     const how = { untried: false, discard: false, say: () => undefined, signal: new AbortController().signal };
-    const said = await restore(nodes, "ID", how).then(() => "done", String);
+    const said = await restoreFromBackup(nodes, "ID", how).then(() => "done", String);
     return `${asked.join(", ")}: ${said}`;
   }
 
@@ -190,7 +196,10 @@ describe("a store", () => {
       why: "schedule",
       database: "app",
     }));
-    assert.deepEqual([...newestOfEach(all), ...newestOfEach(all, "redis"), ...newestOfEach(all, "mongodb")], all);
-    assert.equal(snapshotCalled("redis", all, "galera"), all[1]);
+    assert.deepEqual(
+      [...selectLatestBackups(all), ...selectLatestBackups(all, "redis"), ...selectLatestBackups(all, "mongodb")],
+      all,
+    );
+    assert.equal(findBackupById("redis", all, "galera"), all[1]);
   });
 });

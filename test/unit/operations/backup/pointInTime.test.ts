@@ -1,16 +1,16 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { fc } from "../../../support/randomCases";
-import { newestOfEach, readSnapshots, table } from "../../../../operations/backup/list";
+import { selectLatestBackups, parseBackups, formatBackupTable } from "../../../../operations/backup/list";
 import {
-  backupAt,
-  chainWith,
-  readChains,
-  readMoment,
-  replayOf,
-  stretches,
+  createPointInTimeBackup,
+  findChainCovering,
+  parseLogChains,
+  parseRecoveryTime,
+  formatReplayArguments,
+  describeRecoveryWindows,
 } from "../../../../operations/backup/pointInTime";
-import { about, type Nodes } from "../../../../operations/backup/nodes";
+import { scopeToDatabase, type BackupNodes } from "../../../../operations/backup/nodes";
 
 function entry(id: string, second: number, tags: Record<string, string | number>, path = "/dump.sql") {
   const written = Object.entries({ engine: "galera", data: "ours", ...tags }).map(([key, value]) => `${key}=${value}`);
@@ -25,7 +25,7 @@ function chain(base: string, from: number, ends: number[], tags = {}) {
   return [entry(base, from, { why: "base", ...tags }), ...parts];
 }
 
-const chains = (...all: object[][]) => readChains(JSON.stringify(all.flat()));
+const chains = (...all: object[][]) => parseLogChains(JSON.stringify(all.flat()));
 
 test("whatever is missing from a repository, a moment is replayed by all parts up to it, or not at all", () => {
   const whole = chain("a", 10, [10, 12, 14, 16]);
@@ -34,9 +34,9 @@ test("whatever is missing from a repository, a moment is replayed by all parts u
       for (let second = 9; second <= 17; second++) {
         const needed = whole.slice(0, 2 + Math.ceil((second - 10) / 2));
         const can = second >= 10 && second <= 16 && needed.every((each) => there.includes(each));
-        const found = chainWith(second, chains(there));
+        const found = findChainCovering(second, chains(there));
         assert.equal(
-          found && replayOf(found, second),
+          found && formatReplayArguments(found, second),
           can ? [second, ...needed.map(({ id }) => id)].join(" ") : undefined,
         );
       }
@@ -48,7 +48,7 @@ test("of a part that was sent twice the later one counts; of two bases the later
   const again = entry("again", 13, { why: "logs", base: "a", part: 2, from: 10, until: 13 });
   const all = chains(chain("b", 15, [20]), [again], chain("a", 10, [10, 12, 16]));
   assert.deepEqual(
-    [14, 15].map((second) => replayOf(chainWith(second, all)!, second)),
+    [14, 15].map((second) => formatReplayArguments(findChainCovering(second, all)!, second)),
     ["14 a a1 again a3", "15 b b1"],
   );
 });
@@ -63,7 +63,7 @@ test("stretches are joined where no second lies between, for each cluster", () =
     chain("e", 12, [50], { data: "theirs" }),
   );
   assert.deepEqual(
-    stretches(all).map((line) => line.replaceAll(/1970-01-01 00:00:| UTC| of cluster acme/g, "")),
+    describeRecoveryWindows(all).map((line) => line.replaceAll(/1970-01-01 00:00:| UTC| of cluster acme/g, "")),
     [
       "any time from 10 to 30 (data ours)",
       "any time from 12 to 50 (data theirs)",
@@ -79,9 +79,9 @@ test("a moment needs its zone, and has to be one", () => {
     "1970-01-01 01:01:00 +01:00",
     "1969-12-31T23:31:00-00:30",
   ])
-    assert.equal(readMoment(given), 60);
+    assert.equal(parseRecoveryTime(given), 60);
   for (const given of ["2026-12-27 14:05:00", "2026-02-30 14:05:00 UTC", "2026-12-27 25:05:00 UTC", "14:05", ""])
-    assert.throws(() => readMoment(given), /expected a date, time and time zone/);
+    assert.throws(() => parseRecoveryTime(given), /expected a date, time and time zone/);
 });
 
 test("servers send the end of their logs first; another cluster's log fills no gap unasked", async () => {
@@ -103,7 +103,8 @@ test("servers send the end of their logs first; another cluster's log fills no g
       });
     },
   }));
-  const at = (second: number, data?: string) => backupAt({ answered, silent: [] }, second, data, () => undefined);
+  const at = (second: number, data?: string) =>
+    createPointInTimeBackup({ answered, silent: [] }, second, data, () => undefined);
   assert.equal(await at(12), "0123abcd");
   assert.deepEqual(asked, ["writer send", "taker send", "writer list", "taker data", "taker moment acme ours 12 a a1"]);
   await at(15, "__theirs_");
@@ -112,7 +113,7 @@ test("servers send the end of their logs first; another cluster's log fills no g
 });
 
 test("logs are no backups; of each database the newest is checked, and none that a restore has made", () => {
-  const snapshots = readSnapshots(
+  const snapshots = parseBackups(
     JSON.stringify([
       entry("theirs", 1, { why: "schedule", data: "theirs" }, "/dump-shop.sql"),
       entry("blog", 2, { why: "schedule" }, "/dump-blog.sql"),
@@ -121,16 +122,16 @@ test("logs are no backups; of each database the newest is checked, and none that
     ]),
   );
   assert.deepEqual(
-    newestOfEach(snapshots).map(({ id, database }) => `${id} ${database}`),
+    selectLatestBackups(snapshots).map(({ id, database }) => `${id} ${database}`),
     ["blog blog", "operator app"],
   );
-  assert.match(table(snapshots), /UTC +blog +scheduled\n[^]* app +from the log$/);
+  assert.match(formatBackupTable(snapshots), /UTC +blog +scheduled\n[^]* app +from the log$/);
 });
 
 test("nodes speak of one database: that another is shut says nothing of it", async () => {
   const ask = (stdout: string) => Promise.resolve({ code: 0, stdout, stderr: "" });
-  const nodes: Nodes = { answered: [{ name: "db", is: ["shut", "shut blog"], ask }], silent: [] };
-  const of = (name: string) => about(name, nodes).answered[0]!;
+  const nodes: BackupNodes = { answered: [{ name: "db", is: ["shut", "shut blog"], ask }], silent: [] };
+  const of = (name: string) => scopeToDatabase(name, nodes).answered[0]!;
   assert.deepEqual(
     ["app", "blog", "shop"].map((name) => of(name).is.includes("shut")),
     [true, true, false],

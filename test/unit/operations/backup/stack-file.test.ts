@@ -2,26 +2,28 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { renderBundles, changedFiles } from "../../../../core/diff/files";
 import { validate } from "../../../../core/config/validate";
-import { plan, serversOf } from "../../../../core/plan/plan";
-import { secretFilesOf } from "../../../../core/render/files";
+import { createPlan, listServers } from "../../../../core/plan/plan";
+import { renderRoleSecretFiles } from "../../../../core/render/files";
 import { SAMPLES } from "../../../support/samples";
 import { BACKUP, dualStack, existing, specOf } from "../../../support/specs";
 import { galera } from "../../../../core/tiers/database/galera/galera";
 
-const planned = (keys: object = {}) => plan(specOf(dualStack({ backup: { ...BACKUP, ...keys } })));
+const planned = (keys: object = {}) => createPlan(specOf(dualStack({ backup: { ...BACKUP, ...keys } })));
 const SECRETS = { password: "hidden password", privateKey: "hidden key" };
 
 function secretsOf(keys: object = {}): Record<string, string> {
   const all = planned(keys);
   const passwords = { vrrp: "", database: "", storePassword: () => "", certificateKeys: {}, backup: SECRETS };
-  const files = serversOf(all).flatMap((node) =>
-    secretFilesOf(all, node, passwords).map(({ path, mode, text }) => [`${node.id} ${path} ${mode}`, text] as const),
+  const files = listServers(all).flatMap((node) =>
+    renderRoleSecretFiles(all, node, passwords).map(
+      ({ path, mode, text }) => [`${node.id} ${path} ${mode}`, text] as const,
+    ),
   );
   return Object.fromEntries(files.filter(([name]) => name.includes("backup")));
 }
 
 test("databases alone get other files for `backup`, and its secrets, which are root's", () => {
-  const [without, now] = [renderBundles(plan(specOf(dualStack())), SAMPLES), renderBundles(planned(), SAMPLES)];
+  const [without, now] = [renderBundles(createPlan(specOf(dualStack())), SAMPLES), renderBundles(planned(), SAMPLES)];
   assert.deepEqual(
     Object.keys(now)
       .filter((id) => now[id] !== without[id])
@@ -96,9 +98,11 @@ test("Galera restarts when its log begins or ends, and not for another number of
 
 test("a store gets the way to the repository just when it asks for it, keeps no log, and makes no repository", () => {
   const of = (backup: boolean) => {
-    const all = plan(specOf(dualStack({ backup: { ...BACKUP, logDays: 2 }, stores: { redis: { backup } } })));
+    const all = createPlan(specOf(dualStack({ backup: { ...BACKUP, logDays: 2 }, stores: { redis: { backup } } })));
     const passwords = { vrrp: "", database: "", storePassword: () => "", certificateKeys: {}, backup: SECRETS };
-    return renderBundles(all, SAMPLES)["redis-dc1"]! + JSON.stringify(secretFilesOf(all, all.stores[0]!, passwords));
+    return (
+      renderBundles(all, SAMPLES)["redis-dc1"]! + JSON.stringify(renderRoleSecretFiles(all, all.stores[0]!, passwords))
+    );
   };
   assert.doesNotMatch(of(false), /backup|hidden/);
   assert.match(of(true), /^ENGINE=redis$[^]*^KEEP_DAYS=30\nMAKES=no$[^]*hidden key.*hidden password/m);

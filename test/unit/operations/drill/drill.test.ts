@@ -1,13 +1,13 @@
 import assert from "node:assert/strict";
 import { describe, test } from "node:test";
-import { failoverTable } from "../../../../bench/failoverTable";
-import { events } from "../../../../operations/drill/events";
-import { duration, escape } from "../../../../operations/drill/markup";
-import { page } from "../../../../operations/drill/page";
-import { timeline } from "../../../../operations/drill/timeline";
-import { topology } from "../../../../operations/drill/topology";
-import { figuresOf } from "../../../../operations/measure/figures";
-import { promises } from "../../../../operations/measure/guarantees";
+import { formatFailoverTable } from "../../../../bench/failoverTable";
+import { listDrillEvents } from "../../../../operations/drill/events";
+import { formatMilliseconds, escapeMarkup } from "../../../../operations/drill/markup";
+import { renderDrillReport } from "../../../../operations/drill/page";
+import { renderTimeline } from "../../../../operations/drill/timeline";
+import { renderTopology } from "../../../../operations/drill/topology";
+import { computeDrillMetrics } from "../../../../operations/measure/figures";
+import { checkGuarantees } from "../../../../operations/measure/guarantees";
 import { ALL, attempts, beats, record, sample, VIPS } from "../measure/record";
 
 const EVIL = `</style><script>alert("x")</script>&'`;
@@ -41,9 +41,9 @@ const SERVERS = {
 
 function drawn(): string {
   const trial = { record: RECORD, after: { active: "lb-dc2", problems: [`lb-${EVIL} can't be reached`] } };
-  const figures = figuresOf(RECORD);
-  const pledges = promises(trial, figures, 1, 100);
-  return page({
+  const figures = computeDrillMetrics(RECORD);
+  const pledges = checkGuarantees(trial, figures, 1, 100);
+  return renderDrillReport({
     stack: EVIL,
     date: "2026-11-22 22:00 UTC",
     servers: SERVERS,
@@ -67,8 +67,8 @@ function unbalanced(xml: string): string[] {
 
 describe("the drill's pictures", () => {
   for (const [name, svg] of Object.entries({
-    timeline: timeline(RECORD),
-    topology: topology(SERVERS, VIPS, { before: `lb-${EVIL}`, after: "lb-dc2", hit: [`lb-${EVIL}`] }),
+    timeline: renderTimeline(RECORD),
+    topology: renderTopology(SERVERS, VIPS, { before: `lb-${EVIL}`, after: "lb-dc2", hit: [`lb-${EVIL}`] }),
   })) {
     test(`${name} is a well-formed document of its own, with a text for who can't see it`, () => {
       assert.match(svg, /^<svg [^>]*xmlns="http:\/\/www\.w3\.org\/2000\/svg"[^>]*role="img" aria-labelledby="[^"]+"/);
@@ -98,22 +98,22 @@ describe("the drill's pictures", () => {
 
 describe("the drill's words", () => {
   test("events are told in order, from the fault on", () => {
-    const told = events(RECORD).map(({ when, what }) => `${when} ${what.replace(EVIL, "dc1")}`);
+    const told = listDrillEvents(RECORD).map(({ when, what }) => `${when} ${what.replace(EVIL, "dc1")}`);
     assert.deepEqual(told.slice(-2), [`+3.00 s lb-dc2 acquires ${ALL.join(", ")}`, "+10.00 s fault reverted"]);
     assert.ok(told.includes("+3.00 s lb-dc2 becomes MASTER"));
     assert.ok(told.some((each) => each.endsWith("lb-dc1 stops reporting")));
   });
 
   test("durations and text", () => {
-    assert.deepEqual([40, 3080, 12_400].map(duration), ["40 ms", "3.08 s", "12.4 s"]);
-    assert.equal(escape(`<a b="c">&'\u0001`), "&#60;a b=&#34;c&#34;&#62;&#38;&#39;\ufffd");
+    assert.deepEqual([40, 3080, 12_400].map(formatMilliseconds), ["40 ms", "3.08 s", "12.4 s"]);
+    assert.equal(escapeMarkup(`<a b="c">&'\u0001`), "&#60;a b=&#34;c&#34;&#62;&#38;&#39;\ufffd");
   });
 
   test("the bench's table gives min, median and max", () => {
     const runs = [3, 1, 2].map((failed) => ({
       ...{ fault: "power-off", lag: 1, problems: [] },
-      figures: { ...figuresOf(RECORD), heal: failed * 1000 },
+      figures: { ...computeDrillMetrics(RECORD), heal: failed * 1000 },
     }));
-    assert.match(failoverTable(runs), /^\| power-off \| 3100 \|.*\| 1000 \/ 2000 \/ 3000 \| 1 \| 3 of 3 \|$/m);
+    assert.match(formatFailoverTable(runs), /^\| power-off \| 3100 \|.*\| 1000 \/ 2000 \/ 3000 \| 1 \| 3 of 3 \|$/m);
   });
 });

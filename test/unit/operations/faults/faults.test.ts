@@ -2,9 +2,14 @@ import assert from "node:assert/strict";
 import { spawnSync } from "node:child_process";
 import { describe, test, type TestContext } from "node:test";
 import { faults } from "../../../../operations/faults";
-import { cutOff, dropFrom, filtered, linkDown } from "../../../../operations/faults/filters";
-import { prepareScript, startScript, stopScript } from "../../../../operations/faults/unit";
-import { onMachines, same } from "../../../../operations/faults/onMachines";
+import {
+  partitionScripts,
+  dropFramesFromScripts,
+  packetFilterScripts,
+  linkDownScripts,
+} from "../../../../operations/faults/filters";
+import { prepareFaultScript, startFaultScript, stopFaultScript } from "../../../../operations/faults/unit";
+import { defineScriptedFault, assignScripts } from "../../../../operations/faults/onMachines";
 import { type Fleet, SSH_FAILED } from "../../../../clients/ssh/fleet";
 
 const CARDS = ["fa:16:3e:00:00:01", "fa:16:3e:00:00:02"];
@@ -20,14 +25,14 @@ describe("faults", () => {
   });
 
   for (const [name, scripts] of Object.entries({
-    cutOff: cutOff(CARDS, ["198.51.100.11"]),
-    dropFrom: dropFrom(CARDS),
-    filtered: filtered("", { in: "meta l4proto vrrp drop", out: "meta l4proto vrrp drop" }),
-    linkDown: linkDown("203.0.113.11"),
+    cutOff: partitionScripts(CARDS, ["198.51.100.11"]),
+    dropFrom: dropFramesFromScripts(CARDS),
+    filtered: packetFilterScripts("", { in: "meta l4proto vrrp drop", out: "meta l4proto vrrp drop" }),
+    linkDown: linkDownScripts("203.0.113.11"),
   })) {
     test(`${name} is a script that a POSIX shell can read, and ends by itself`, () => {
-      const script = prepareScript(scripts, 12);
-      for (const text of [script, startScript(1_800_000_000.5), scripts.begin, scripts.end, stopScript()]) {
+      const script = prepareFaultScript(scripts, 12);
+      for (const text of [script, startFaultScript(1_800_000_000.5), scripts.begin, scripts.end, stopFaultScript()]) {
         const { status, stderr } = spawnSync("sh", ["-n"], { input: text, encoding: "utf8" });
         assert.equal(status, 0, stderr);
       }
@@ -38,12 +43,12 @@ describe("faults", () => {
 });
 
 describe("a fault on machines that are slow", () => {
-  const fault = onMachines({
+  const fault = defineScriptedFault({
     name: "cut",
     does: "",
     kind: "crash",
     hits: () => ["a", "b"],
-    scripts: () => same(["a", "b"], { begin: ":", end: ":" }),
+    scripts: () => assignScripts(["a", "b"], { begin: ":", end: ":" }),
   });
 
   /** Each takes 5 s to prepare; `b` answers the start as it is told here. `leads`: seconds from being started until the fault. */
@@ -55,7 +60,7 @@ describe("a fault on machines that are slow", () => {
       must: () => Promise.resolve().then(() => t.mock.timers.tick(5000)),
       run(name: string, script: string) {
         const { seconds, code, afterwards } = name === "b" ? b : { seconds: 0, code: 0, afterwards: "1 2" };
-        if (script === stopScript()) {
+        if (script === stopFaultScript()) {
           stopped.push(name);
           return Promise.resolve({ code: 0, stdout: afterwards });
         }

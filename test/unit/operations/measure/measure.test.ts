@@ -1,9 +1,9 @@
 import assert from "node:assert/strict";
 import { describe, test } from "node:test";
-import { figuresOf } from "../../../../operations/measure/figures";
-import { promises, protocolLimit } from "../../../../operations/measure/guarantees";
-import { readPings, readSamples } from "../../../../operations/measure/record";
-import { spansOf } from "../../../../operations/measure/spans";
+import { computeDrillMetrics } from "../../../../operations/measure/figures";
+import { checkGuarantees, vrrpTakeoverLimit } from "../../../../operations/measure/guarantees";
+import { parsePings, parseBalancerSamples } from "../../../../operations/measure/record";
+import { splitIntoSpans } from "../../../../operations/measure/spans";
 import { ALL, attempts, beats, record, sample } from "./record";
 
 const [V4, V6] = ALL as [string, string, string];
@@ -27,7 +27,7 @@ const LOST = record({
 
 describe("what a fault cost", () => {
   test("gaps and failures by family, the worse scheme counting", () => {
-    const { ipv4, ipv6, gateway, internalVip } = figuresOf(LOST);
+    const { ipv4, ipv6, gateway, internalVip } = computeDrillMetrics(LOST);
     assert.equal(ipv4!.longest, 3300);
     assert.equal(ipv4!.failed, 30 + 32);
     assert.equal(ipv4!.sent, 440);
@@ -37,27 +37,27 @@ describe("what a fault cost", () => {
   });
 
   test("a family that was not asked has no figures", () => {
-    const figures = figuresOf(record({ attempts: attempts(HTTP4, 0, 0) }));
+    const figures = computeDrillMetrics(record({ attempts: attempts(HTTP4, 0, 0) }));
     assert.equal(figures.ipv6, undefined);
     assert.equal(figures.gateway, undefined);
   });
 
   test("a machine that is silent is no second master, and the VIPs moved once", () => {
-    const { twoMasters, apart, moves } = figuresOf(LOST);
+    const { twoMasters, apart, moves } = computeDrillMetrics(LOST);
     assert.deepEqual({ twoMasters, apart, moves }, { twoMasters: 0, apart: 0, moves: 1 });
   });
 
   test("it takes until the last one is back to heal", () => {
-    assert.equal(figuresOf(LOST).heal, 4000);
+    assert.equal(computeDrillMetrics(LOST).heal, 4000);
   });
 
   test("a failed request after the heal makes it longer", () => {
     const late = { url: HTTP4, at: 26_000, late: 0, milliseconds: 800, ok: false };
-    assert.equal(figuresOf({ ...LOST, attempts: [...LOST.attempts, late] }).heal, 6800);
+    assert.equal(computeDrillMetrics({ ...LOST, attempts: [...LOST.attempts, late] }).heal, 6800);
   });
 
   test("time with two masters, and with the families apart", () => {
-    const { twoMasters, apart } = figuresOf(
+    const { twoMasters, apart } = computeDrillMetrics(
       record({
         lanes: [
           {
@@ -83,13 +83,13 @@ describe("what was promised", () => {
   const healthy = { active: "lb-dc2", problems: [] };
 
   test("VRRP's own limit is 3 adverts and the skew of the lowest priority", () => {
-    assert.equal(Math.round(protocolLimit(1)), 3609);
-    assert.equal(Math.round(protocolLimit(0.1)), 361);
+    assert.equal(Math.round(vrrpTakeoverLimit(1)), 3609);
+    assert.equal(Math.round(vrrpTakeoverLimit(0.1)), 361);
   });
 
   test("a gap within 10 % of it is kept, a longer one is not", () => {
     const speed = (interval: number): boolean =>
-      promises({ record: LOST, after: healthy }, figuresOf(LOST), interval, 100).find(({ text }) =>
+      checkGuarantees({ record: LOST, after: healthy }, computeDrillMetrics(LOST), interval, 100).find(({ text }) =>
         text.includes("gap"),
       )!.held;
     assert.equal(speed(1), true);
@@ -98,22 +98,22 @@ describe("what was promised", () => {
 
   test("a planned handover loses no request", () => {
     const planned = { ...LOST, fault: { ...LOST.fault, kind: "planned" as const } };
-    const [first] = promises({ record: planned, after: healthy }, figuresOf(planned), 1, 100);
+    const [first] = checkGuarantees({ record: planned, after: healthy }, computeDrillMetrics(planned), 1, 100);
     assert.deepEqual(first, { text: "No request fails", held: false });
     const clean = { ...planned, attempts: attempts(HTTP4, 0, 0) };
-    assert.equal(promises({ record: clean, after: healthy }, figuresOf(clean), 1, 100)[0]!.held, true);
+    assert.equal(checkGuarantees({ record: clean, after: healthy }, computeDrillMetrics(clean), 1, 100)[0]!.held, true);
   });
 
   test("a cluster that is not as before breaks its promise", () => {
     const after = { problems: ["keepalived of lb-dc1 is in state FAULT"] };
-    assert.ok(promises({ record: LOST, after }, figuresOf(LOST), 1, 100).some(({ held }) => !held));
+    assert.ok(checkGuarantees({ record: LOST, after }, computeDrillMetrics(LOST), 1, 100).some(({ held }) => !held));
   });
 });
 
 describe("what machines write", () => {
   test("samples, by our clock, and without a last line that was cut off", () => {
     const text = "1500 MASTER 1 203.0.113.100 198.51.100.1\n2500 - 0\n3500 BACK";
-    assert.deepEqual(readSamples(text, 500), [
+    assert.deepEqual(parseBalancerSamples(text, 500), [
       sample(1000, "MASTER", ["203.0.113.100", "198.51.100.1"]),
       sample(2000, "-", [], false),
     ]);
@@ -121,7 +121,7 @@ describe("what machines write", () => {
 
   test("echo requests, answered or not", () => {
     assert.deepEqual(
-      readPings("1000 203.0.113.1 0.4\n1020 203.0.113.1 -\n", 0).map(({ at, ok, milliseconds }) => [
+      parsePings("1000 203.0.113.1 0.4\n1020 203.0.113.1 -\n", 0).map(({ at, ok, milliseconds }) => [
         at,
         ok,
         milliseconds,
@@ -139,7 +139,7 @@ describe("what machines write", () => {
       samples: [sample(1000, "BACKUP"), sample(2000, "BACKUP"), sample(9000, "MASTER", ALL)],
     };
     assert.deepEqual(
-      spansOf(lane, 0, 10_000).map(({ from, to, sample: said }) => [from, to, said?.state]),
+      splitIntoSpans(lane, 0, 10_000).map(({ from, to, sample: said }) => [from, to, said?.state]),
       [
         [0, 1000, undefined],
         [1000, 2000, "BACKUP"],

@@ -1,7 +1,7 @@
-import type { Attempt } from "../../../../operations/traffic/gap";
-import type { Record, Sample } from "../../../../operations/measure/record";
+import type { RequestAttempt } from "../../../../operations/traffic/gap";
+import type { DrillRecord, BalancerSample } from "../../../../operations/measure/record";
 
-export const VIPS: Record["vips"] = [
+export const VIPS: DrillRecord["vips"] = [
   { address: "203.0.113.100", kind: "ipv4" },
   { address: "2001:db8:45:67bb::1", kind: "ipv6" },
   { address: "198.51.100.1", kind: "internal" },
@@ -9,7 +9,7 @@ export const VIPS: Record["vips"] = [
 export const ALL = VIPS.map(({ address }) => address);
 
 /** A fault at 10 s, put back at 20 s, after which it was watched for 10 s. */
-export function record(parts: Partial<Record>): Record {
+export function record(parts: Partial<DrillRecord>): DrillRecord {
   return {
     fault: { name: "power-off", does: "the active load balancer loses its power", kind: "crash" },
     ...{ active: "lb-dc1", hit: ["lb-dc1"], vips: VIPS },
@@ -18,18 +18,18 @@ export function record(parts: Partial<Record>): Record {
   };
 }
 
-export function sample(at: number, state: string, holds: string[] = [], haproxy = true): Sample {
+export function sample(at: number, state: string, holds: string[] = [], haproxy = true): BalancerSample {
   return { at, state, haproxy, holds };
 }
 
 /** The same sample once a second, as holders.pl writes it. */
-export function beats(from: number, to: number, state: string, holds: string[] = []): Sample[] {
+export function beats(from: number, to: number, state: string, holds: string[] = []): BalancerSample[] {
   const count = Math.ceil((to - from) / 1000);
   return Array.from({ length: count }, (_, index) => sample(from + 1000 * index, state, holds));
 }
 
 /** One attempt every 100 ms, failed from `from` to `to`. */
-export function attempts(url: string, from: number, to: number): Attempt[] {
+export function attempts(url: string, from: number, to: number): RequestAttempt[] {
   return Array.from({ length: 220 }, (_, index) => {
     const at = 8000 + index * 100;
     return { url, at, late: 0, milliseconds: 5, ok: at < from || at >= to };

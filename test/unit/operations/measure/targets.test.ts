@@ -4,10 +4,10 @@ import { createServer } from "node:http";
 import type { AddressInfo } from "node:net";
 import { tmpdir } from "node:os";
 import { test } from "node:test";
-import { targetsOf } from "../../../../operations/measure/targets";
+import { listDrillTargets } from "../../../../operations/measure/targets";
 import { until } from "../../../../clients/poll";
 import { Traffic } from "../../../../operations/traffic/traffic";
-import { plan } from "../../../../core/plan/plan";
+import { createPlan } from "../../../../core/plan/plan";
 import { dualStack, specOf } from "../../../support/specs";
 
 test("a drill accepts the same statuses as the service's health check", async (t) => {
@@ -23,7 +23,7 @@ test("a drill accepts the same statuses as the service's health check", async (t
     [{ status: 401 }, 200, false],
   ];
   const targets = cases.map(([healthCheck, status], index) => ({
-    ...targetsOf(plan(specOf(dualStack({ services: { web: { http: 80, healthCheck } } }))), tmpdir())[0]!,
+    ...listDrillTargets(createPlan(specOf(dualStack({ services: { web: { http: 80, healthCheck } } }))), tmpdir())[0]!,
     url: `http://127.0.0.1:${(server.address() as AddressInfo).port}/${status}/${index}`,
   }));
   const traffic = Traffic.start(targets, { perSecond: 5, timeout: 10_000 });

@@ -4,20 +4,25 @@ import { once } from "node:events";
 import { existsSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { describe, test } from "node:test";
-import { holdOf } from "../../../../operations/measure/runTrial";
-import { figuresOf, writeFigures } from "../../../../operations/measure/figures";
-import { promises } from "../../../../operations/measure/guarantees";
-import { readWrites } from "../../../../operations/measure/record";
-import { drilledTier, mayLoseWrites, writerOf, writesProbe } from "../../../../operations/measure/writes";
+import { faultDurationSeconds } from "../../../../operations/measure/runTrial";
+import { computeDrillMetrics, computeWriteMetrics } from "../../../../operations/measure/figures";
+import { checkGuarantees } from "../../../../operations/measure/guarantees";
+import { parseWrites } from "../../../../operations/measure/record";
+import {
+  resolveDrilledTier,
+  mayLoseWrites,
+  findWriterServer,
+  buildWriteProbe,
+} from "../../../../operations/measure/writes";
 import { until } from "../../../../clients/poll";
-import { plan } from "../../../../core/plan/plan";
+import { createPlan } from "../../../../core/plan/plan";
 import { fc } from "../../../support/randomCases";
 import { temporaryFolder } from "../../../support/folder";
 import { dualStack, type Raw, specOf } from "../../../support/specs";
 import { leastOf } from "../../../support/vendors";
 import { record } from "./record";
 
-const tierOf = (name: string, keys: Raw = {}) => drilledTier(plan(specOf(dualStack(keys))), name);
+const tierOf = (name: string, keys: Raw = {}) => resolveDrilledTier(createPlan(specOf(dualStack(keys))), name);
 
 describe("whose writer a drill meets", () => {
   test("is promised what its keys say, and fails for longer than that", () => {
@@ -28,7 +33,13 @@ describe("whose writer a drill meets", () => {
       ...["mongodb", "elasticsearch"].map((name) => tierOf(name, { stores: { [name]: leastOf(name) } })),
     ];
     assert.deepEqual(
-      tiers.map((tier) => [tier.backend, tier.port, tier.promised.seconds, tier.promised.keepsAll, holdOf({ tier })]),
+      tiers.map((tier) => [
+        tier.backend,
+        tier.port,
+        tier.promised.seconds,
+        tier.promised.keepsAll,
+        faultDurationSeconds({ tier }),
+      ]),
       [
         ["database", 3310, 4, true, 10],
         ["database.writer", 5432, 24, true, 28],
@@ -37,11 +48,11 @@ describe("whose writer a drill meets", () => {
         ["elasticsearch.all", 9200, 9, true, 13],
       ],
     );
-    for (const tier of tiers) assert.match(writesProbe(tier).text, /^writes_one\(\)[^]*^attempt\(\)/m);
+    for (const tier of tiers) assert.match(buildWriteProbe(tier).text, /^writes_one\(\)[^]*^attempt\(\)/m);
   });
 
   test("is warned of where acknowledged writes may be lost, and nowhere else", () => {
-    const planned = plan(specOf(dualStack({ stores: { redis: {}, mongodb: leastOf("mongodb") } })));
+    const planned = createPlan(specOf(dualStack({ stores: { redis: {}, mongodb: leastOf("mongodb") } })));
     const warned = ["redis", "mongodb", "db"].filter((each) => mayLoseWrites(planned, `dev-${each}-dc2`));
     assert.deepEqual(warned, ["redis"]);
   });
@@ -63,7 +74,7 @@ describe("whose writer a drill meets", () => {
         row("database", "BACKEND", "UP") +
         states.map((each, at) => row("database", `db${at}`, each)).join("");
       const must = (_: string, command: string) => Promise.resolve(command.includes("show table") ? recorded : said);
-      return writerOf({ must }, "lb", tierOf("database"));
+      return findWriterServer({ runOrThrow: must }, "lb", tierOf("database"));
     };
     assert.deepEqual(await among("DOWN", "UP 1/3", "UP"), { machine: "db1", units: ["mariadb.service"] });
     recorded = "db1\n";
@@ -80,7 +91,7 @@ describe("the writes of a drill", () => {
       fc.property(fc.array(fc.record({ ok: fc.boolean(), there: fc.boolean() })), (all) => {
         const lines = all.map(({ ok }, at) => `${at * 200} ${at} ${ok ? 5 : "-"}\n`).join("");
         const kept = all.flatMap(({ there }, at) => (there ? at : [])).join(" ");
-        const { lost, acknowledged } = writeFigures(readWrites(`${lines}kept ${kept}\n`, 0), 0);
+        const { lost, acknowledged } = computeWriteMetrics(parseWrites(`${lines}kept ${kept}\n`, 0), 0);
         assert.equal(lost, all.filter(({ ok, there }) => ok && !there).length);
         assert.equal(acknowledged, all.filter(({ ok }) => ok).length);
       }),
@@ -88,8 +99,8 @@ describe("the writes of a drill", () => {
   });
 
   function broken(text: string, keepsAll = true): string[] {
-    const seen = record({ writes: { tier: "database", promised: { seconds: 4, keepsAll }, ...readWrites(text, 0) } });
-    return promises({ record: seen, after: { problems: [] } }, figuresOf(seen), 0.3, 20)
+    const seen = record({ writes: { tier: "database", promised: { seconds: 4, keepsAll }, ...parseWrites(text, 0) } });
+    return checkGuarantees({ record: seen, after: { problems: [] } }, computeDrillMetrics(seen), 0.3, 20)
       .filter(({ held }) => !held)
       .map(({ text }) => text.split(" ")[0]!);
   }
@@ -119,10 +130,10 @@ writes_kept() { if [ -e asked ]; then cat data; else : >asked && false; fi; }
 writes_end() { rm data; }\n`,
     );
     writeFileSync(seen, "");
-    const { text, args } = writesProbe({ ...tierOf("database"), script });
+    const { text, args } = buildWriteProbe({ ...tierOf("database"), script });
     const probe = spawn("sh", ["-c", text, "probe", seen, "90", ...args.map(String)], { cwd: folder.path });
     const ended = once(probe, "close");
-    const read = () => Promise.resolve(readWrites(readFileSync(seen, "utf8"), 0));
+    const read = () => Promise.resolve(parseWrites(readFileSync(seen, "utf8"), 0));
     await until("four writes", read, ({ attempts }) => attempts.length >= 4, { seconds: 60 }).finally(() =>
       probe.kill(),
     );
@@ -132,7 +143,7 @@ writes_end() { rm data; }\n`,
       writes.attempts.filter(({ ok }) => !ok).map(({ url }) => url),
       ["2"],
     );
-    assert.equal(writeFigures(writes, 0).lost, 1);
+    assert.equal(computeWriteMetrics(writes, 0).lost, 1);
     assert.ok(!existsSync(join(folder.path, "data")));
   });
 });

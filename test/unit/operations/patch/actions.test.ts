@@ -2,24 +2,24 @@ import assert from "node:assert/strict";
 import { mkdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { after, describe, test } from "node:test";
-import { exec, type Result } from "../../../../clients/exec";
+import { exec, type ExecResult } from "../../../../clients/exec";
 import type { Fleet } from "../../../../clients/ssh/fleet";
-import { handsOf } from "../../../../operations/patch/actions";
-import { LIMITS, type Outcome, rollout } from "../../../../operations/patch/rollout";
-import type { Deployed } from "../../../../clients/pulumi/deployed";
+import { createPatchActions } from "../../../../operations/patch/actions";
+import { DEFAULT_PATCH_TIMEOUTS, type PatchOutcome, runPatchRollout } from "../../../../operations/patch/rollout";
+import type { DeployedCluster } from "../../../../clients/pulumi/deployed";
 import { temporaryFolder } from "../../../support/folder";
 
 const folder = temporaryFolder();
 after(() => folder.remove());
 
 const NOTE = join(folder.path, "ha-cluster", "patch-ended");
-const LOST: Result = { code: 255, stdout: "", stderr: "Connection reset by peer\n" };
+const LOST: ExecResult = { code: 255, stdout: "", stderr: "Connection reset by peer\n" };
 
 /** One server with an update, on which an earlier run has ended well, and where `patch` is what becomes of this one. */
-async function patched(patch: () => Result, reached = true): Promise<Outcome> {
+async function patched(patch: () => ExecResult, reached = true): Promise<PatchOutcome> {
   mkdirSync(join(folder.path, "ha-cluster"), { recursive: true });
   writeFileSync(NOTE, "0\n");
-  const run = (_: string, script: string): Promise<Result> => {
+  const run = (_: string, script: string): Promise<ExecResult> => {
     if (script.endsWith(" serves")) return Promise.resolve({ code: 0, stdout: "", stderr: "" });
     if (script.includes("patch.sh")) return Promise.resolve(patch());
     return reached
@@ -27,14 +27,17 @@ async function patched(patch: () => Result, reached = true): Promise<Outcome> {
       : Promise.resolve(LOST);
   };
   const hands = {
-    ...handsOf({ run } as unknown as Fleet, {} as Deployed, () => undefined),
+    ...createPatchActions({ run } as unknown as Fleet, {} as DeployedCluster, () => undefined),
     health: () => Promise.resolve({ problems: [] }),
   };
   const { stdout } = await exec("cat", ["/proc/sys/kernel/random/boot_id"]);
   const updates = [{ name: "libssl3", from: "1", to: "2", security: true }];
   const facts = { boot: stdout.trim(), updates, held: [], half: [], stale: [], reboot: [] };
   const server = { name: "acme-app-dc1-1", id: "app-dc1-1", role: "app-server" as const, facts };
-  return rollout([server], "never", { problems: [] }, hands, new AbortController().signal, { ...LIMITS, lost: 5 });
+  return runPatchRollout([server], "never", { problems: [] }, hands, new AbortController().signal, {
+    ...DEFAULT_PATCH_TIMEOUTS,
+    lost: 5,
+  });
 }
 
 describe("a connection that is lost", () => {

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { parseFacts } from "../../../../operations/patch/facts";
-import { planWords } from "../../../../operations/patch/formatPlan";
+import { parsePatchFacts } from "../../../../operations/patch/facts";
+import { formatPatchPlan } from "../../../../operations/patch/formatPlan";
 
 const LOOK = `waiting up to 240 s for a lock: Could not get lock
 boot 5d3f
@@ -22,20 +22,20 @@ end
 const NONE = "boot 5d3f\nend\n";
 
 test("a look is read, and one that was cut is none", () => {
-  const facts = parseFacts(LOOK);
+  const facts = parsePatchFacts(LOOK);
   assert.deepEqual(facts.updates[1], { name: "linux-image-6.1.0-22-amd64", to: "6.1.94-1", security: true });
   assert.deepEqual([facts.boot, facts.half, facts.stale], ["5d3f", ["man-db"], ["haproxy"]]);
   assert.equal(facts.held[1]!.why, "apt keeps it back: apt-get install php says why");
-  assert.throws(() => parseFacts(LOOK.replace(/end\n$/, "")), /truncated/);
+  assert.throws(() => parsePatchFacts(LOOK.replace(/end\n$/, "")), /truncated/);
 });
 
 test("an operator reads who is next, what is updated, held and rebooted, and what customers notice", () => {
   const turns = [
-    { name: "acme-lb-dc2", id: "lb-dc2", role: "load-balancer" as const, facts: parseFacts(NONE) },
-    { name: "acme-lb-dc1", id: "lb-dc1", role: "load-balancer" as const, facts: parseFacts(LOOK) },
+    { name: "acme-lb-dc2", id: "lb-dc2", role: "load-balancer" as const, facts: parsePatchFacts(NONE) },
+    { name: "acme-lb-dc1", id: "lb-dc1", role: "load-balancer" as const, facts: parsePatchFacts(LOOK) },
   ];
   assert.equal(
-    planWords(turns, "acme-lb-dc1", "needed", false),
+    formatPatchPlan(turns, "acme-lb-dc1", "needed", false),
     `  1  acme-lb-dc2: nothing to do, skipped
   2  acme-lb-dc1 (active): 3 updates (2 security); REBOOTS
        libssl3 3.0.11-1 → 3.0.14-1, linux-image-6.1.0-22-amd64 6.1.94-1 (new), tzdata 2024a → 2024b
@@ -49,15 +49,15 @@ test("an operator reads who is next, what is updated, held and rebooted, and wha
 Servers are patched one at a time, in this order. The cluster must be healthy before each one, and the first failure stops the run.
 Impact on clients: the active load balancer hands over its VIPs and drains for up to 60 s, so only longer downloads and WebSocket connections are dropped`,
   );
-  const never = planWords(turns, undefined, "never", false);
+  const never = formatPatchPlan(turns, undefined, "never", false);
   assert.match(never, /acme-lb-dc1: 3 updates \(2 security\); no reboot/);
   assert.match(never, /reboot required, but skipped: kernel/);
 });
 
 test("nothing to do is said, and nobody is worried", () => {
-  const turns = [{ name: "acme-db-dc1", id: "db-dc1", role: "database" as const, facts: parseFacts(NONE) }];
+  const turns = [{ name: "acme-db-dc1", id: "db-dc1", role: "database" as const, facts: parsePatchFacts(NONE) }];
   assert.equal(
-    planWords(turns, undefined, "needed", false),
+    formatPatchPlan(turns, undefined, "needed", false),
     "  1  acme-db-dc1: nothing to do, skipped\n\nnothing to do",
   );
 });

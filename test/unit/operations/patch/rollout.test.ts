@@ -1,19 +1,24 @@
 import assert from "node:assert/strict";
 import { describe, test } from "node:test";
-import { hasWork, REBOOTS, type Facts, type Reboot } from "../../../../operations/patch/facts";
-import { chosen, order, type Server } from "../../../../operations/patch/order";
-import { type Hands, type Limits, type Outcome, rollout } from "../../../../operations/patch/rollout";
-import type { Planned } from "../../../../operations/patch/formatPlan";
+import { needsPatching, REBOOT_POLICIES, type PatchFacts, type RebootPolicy } from "../../../../operations/patch/facts";
+import { selectServersByName, sortInPatchOrder, type PatchTarget } from "../../../../operations/patch/order";
+import {
+  type PatchActions,
+  type PatchTimeouts,
+  type PatchOutcome,
+  runPatchRollout,
+} from "../../../../operations/patch/rollout";
+import type { PlannedPatch } from "../../../../operations/patch/formatPlan";
 import { fc } from "../../../support/randomCases";
 
-const NOTHING: Facts = { boot: "first", updates: [], held: [], half: [], stale: [], reboot: [] };
+const NOTHING: PatchFacts = { boot: "first", updates: [], held: [], half: [], stale: [], reboot: [] };
 const UPDATE = { name: "libssl3", from: "1", to: "2", security: true };
-const LIMITS: Limits = {
+const LIMITS: PatchTimeouts = {
   ...{ lost: 0, reboot: 0, well: 0 },
   serve: { "load-balancer": 0, database: 0, witness: 1, store: 1, "app-server": 0 },
 };
 
-function servers(datacenters: number): Server[] {
+function servers(datacenters: number): PatchTarget[] {
   return Array.from({ length: datacenters }, (_, index) => index + 1).flatMap((dc) => [
     { name: `acme-lb-dc${dc}`, id: `lb-dc${dc}`, role: "load-balancer" as const },
     { name: `acme-db-dc${dc}`, id: `db-dc${dc}`, role: "database" as const },
@@ -21,7 +26,7 @@ function servers(datacenters: number): Server[] {
   ]);
 }
 
-const three = (facts: Partial<Facts> = { updates: [UPDATE] }): Planned[] =>
+const three = (facts: Partial<PatchFacts> = { updates: [UPDATE] }): PlannedPatch[] =>
   servers(3).map((server) => ({ ...server, facts: { ...NOTHING, ...facts } }));
 
 /** A cluster in which all goes well, and what was done to it. */
@@ -31,10 +36,10 @@ class Fake {
   readonly boots = new Map<string, string>();
   readonly ended = new Map<string, number>();
   problems: string[] = [];
-  on: (server: Planned) => Partial<{ code: number; stdout: string; stderr: string }> = () => ({});
+  on: (server: PlannedPatch) => Partial<{ code: number; stdout: string; stderr: string }> = () => ({});
   away = new Map<string, string>();
 
-  readonly hands: Hands = {
+  readonly hands: PatchActions = {
     health: () =>
       Promise.resolve({ problems: this.problems, ...(this.active === undefined ? {} : { active: this.active }) }),
     run: (server, when) => {
@@ -49,8 +54,12 @@ class Fake {
     say: () => undefined,
   };
 
-  async roll(planned: Planned[], when: Reboot = "needed", signal = new AbortController().signal): Promise<Outcome> {
-    return rollout(planned, when, await this.hands.health(), this.hands, signal, LIMITS);
+  async roll(
+    planned: PlannedPatch[],
+    when: RebootPolicy = "needed",
+    signal = new AbortController().signal,
+  ): Promise<PatchOutcome> {
+    return runPatchRollout(planned, when, await this.hands.health(), this.hands, signal, LIMITS);
   }
 
   turns(): string[] {
@@ -60,7 +69,7 @@ class Fake {
 
 describe("the order", () => {
   test("load balancers, databases, applications; datacenters in turn; the active one last of its kind", () => {
-    const ids = order(servers(3), "acme-lb-dc3").map(({ id }) => id);
+    const ids = sortInPatchOrder(servers(3), "acme-lb-dc3").map(({ id }) => id);
     assert.deepEqual(ids, [
       ...["lb-dc2", "lb-dc1", "lb-dc3", "db-dc3", "db-dc2", "db-dc1"],
       ...["app-dc3-1", "app-dc2-1", "app-dc1-1"],
@@ -94,7 +103,7 @@ describe("the order", () => {
 
   test("servers are chosen by name or id; one that is not there is named", () => {
     const ids = (only: string[]): unknown => {
-      const some = chosen(servers(2), only);
+      const some = selectServersByName(servers(2), only);
       return typeof some === "string" ? some : some.map(({ id }) => id);
     };
     assert.deepEqual(ids(["lb-dc2", "acme-db-dc1"]), ["db-dc1", "lb-dc2"]);
@@ -115,10 +124,10 @@ describe("what is done to whom", () => {
       facts: { held: [{ name: "haproxy", installed: "1", candidate: "2", why: "" }] },
       works: ["always"],
     },
-  ] as { what: string; facts: Partial<Facts>; works: Reboot[] }[]) {
+  ] as { what: string; facts: Partial<PatchFacts>; works: RebootPolicy[] }[]) {
     test(`${what}: work with --reboot ${works.join(", ")}`, () => {
       assert.deepEqual(
-        REBOOTS.filter((when) => hasWork({ ...NOTHING, ...facts }, when)),
+        REBOOT_POLICIES.filter((when) => needsPatching({ ...NOTHING, ...facts }, when)),
         works,
       );
     });
@@ -148,8 +157,8 @@ describe("what stops it", () => {
   });
 
   test("wherever it fails, and however, it is the last one that was touched, and the outcome names it", async () => {
-    const ids = order(servers(3), "acme-lb-dc1").map(({ id }) => id);
-    const ways: ((fake: Fake, server: Planned) => ReturnType<Fake["on"]>)[] = [
+    const ids = sortInPatchOrder(servers(3), "acme-lb-dc1").map(({ id }) => id);
+    const ways: ((fake: Fake, server: PlannedPatch) => ReturnType<Fake["on"]>)[] = [
       () => ({ code: 1, stderr: "the updates failed" }),
       (fake, { name }) => {
         fake.away.set(name, "the updates failed: haproxy does not start");

@@ -1,10 +1,10 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { judgeApplication } from "../../../../operations/preflight/applications";
-import type { AppHost } from "../../../../program/hosts/expected";
-import { parseFacts } from "../../../../program/hosts/facts";
+import { checkAppHost } from "../../../../operations/preflight/applications";
+import type { ExpectedAppHost } from "../../../../program/hosts/expected";
+import { parseHostFacts } from "../../../../program/hosts/facts";
 
-const HOST: AppHost = { name: "web1", internal: "198.51.100.31", ports: [8080, 9201], release: "debian-12" };
+const HOST: ExpectedAppHost = { name: "web1", internal: "198.51.100.31", ports: [8080, 9201], release: "debian-12" };
 
 const FRESH = `release debian-12
 clock 1000.5
@@ -15,7 +15,7 @@ listener 127.0.0.1:8080 other
 `;
 
 const found = (text: string, host = HOST): string[] =>
-  judgeApplication({ host, facts: parseFacts(text, 1_000_000, 1_001_000) }).map(({ what }) => what);
+  checkAppHost({ host, facts: parseHostFacts(text, 1_000_000, 1_001_000) }).map(({ what }) => what);
 
 test("a fresh host may have its own network configuration, and other services", () => {
   assert.deepEqual(found(FRESH), []);
@@ -55,6 +55,6 @@ test("an adopted host's files and listeners are not conflicts", () => {
 });
 
 test("a host without sudo", () => {
-  const [finding] = judgeApplication({ host: HOST, unreachable: "sudo: a password is required" });
+  const [finding] = checkAppHost({ host: HOST, unreachable: "sudo: a password is required" });
   assert.match(finding!.mend, /NOPASSWD/);
 });

@@ -1,12 +1,12 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import type { Expected, Host } from "../../../../program/hosts/expected";
-import { type HostFacts, parseFacts, parseHeard } from "../../../../program/hosts/facts";
-import { judgeHosts } from "../../../../operations/preflight/checkHosts";
-import { packets } from "../../../../operations/preflight/packets";
-import type { Look } from "../../../../operations/preflight/inspectHosts";
+import type { HostRequirements, ExpectedLoadBalancer } from "../../../../program/hosts/expected";
+import { type HostFacts, parseHostFacts, parseVrrpCapture } from "../../../../program/hosts/facts";
+import { checkHosts } from "../../../../operations/preflight/checkHosts";
+import { planTestPackets } from "../../../../operations/preflight/packets";
+import type { HostInspection } from "../../../../operations/preflight/inspectHosts";
 
-function host(number: number): Host {
+function host(number: number): ExpectedLoadBalancer {
   return {
     name: `lb${number}`,
     external: { ipv4: `203.0.113.1${number}`, ipv6: `2001:db8:45:${number}::1` },
@@ -16,7 +16,7 @@ function host(number: number): Host {
   };
 }
 
-const EXPECTED: Expected = {
+const EXPECTED: HostRequirements = {
   hosts: [host(1), host(2)],
   applications: [],
   vips: { ipv4: ["203.0.113.100"], ipv6: ["2001:db8:45:67bb::1"], internal: "198.51.100.1" },
@@ -28,7 +28,7 @@ const EXPECTED: Expected = {
   timeouts: { server: 60, tunnel: 3600 },
   backends: [{ address: "198.51.100.40", port: 8000 }],
 };
-const SENT = packets(EXPECTED);
+const SENT = planTestPackets(EXPECTED);
 
 function text(number: number, more = ""): string {
   return `release debian-12
@@ -49,30 +49,30 @@ ipv6-disabled 0
 ${more}`;
 }
 
-function healthy(number: number, more = ""): Look {
+function healthy(number: number, more = ""): HostInspection {
   const marks = SENT.filter((packet) => packet.to.name === `lb${number}`).flatMap(({ word }) => [
     `seen eth0 x ${word}`,
     `passed - x ${word}`,
   ]);
   return {
     host: EXPECTED.hosts[number - 1]!,
-    facts: parseFacts(text(number, more), 1_000_000, 1_001_000),
-    heard: parseHeard(["ready", ...marks, "advert eth0 203.0.113.11 51"].join("\n")),
+    facts: parseHostFacts(text(number, more), 1_000_000, 1_001_000),
+    heard: parseVrrpCapture(["ready", ...marks, "advert eth0 203.0.113.11 51"].join("\n")),
     silent: [],
   };
 }
 
-function findings(first: Look, second: Look = healthy(2)): string[] {
-  return judgeHosts(EXPECTED, [first, second], SENT).map(({ level, host: name, what }) => `${level} ${name}: ${what}`);
+function findings(first: HostInspection, second: HostInspection = healthy(2)): string[] {
+  return checkHosts(EXPECTED, [first, second], SENT).map(({ level, host: name, what }) => `${level} ${name}: ${what}`);
 }
 
-function changed(change: Partial<HostFacts>): Look {
+function changed(change: Partial<HostFacts>): HostInspection {
   const look = healthy(1);
   return { ...look, facts: { ...look.facts!, ...change } };
 }
 
 /** As if these packets had not come through. */
-function deaf(number: number, lost: (packet: (typeof SENT)[number]) => boolean): Look {
+function deaf(number: number, lost: (packet: (typeof SENT)[number]) => boolean): HostInspection {
   const look = healthy(number);
   const gone = new Set(SENT.filter(lost).map(({ word }) => word));
   const left = (words: Set<string>): Set<string> => new Set([...words].filter((word) => !gone.has(word)));
@@ -96,7 +96,7 @@ test("parses the output of facts.sh", () => {
 });
 
 test("a host whose default route comes from router advertisements must configure it before disabling them", () => {
-  const mends = (more: string): string[] => judgeHosts(EXPECTED, [healthy(1, more)], []).map(({ mend }) => mend);
+  const mends = (more: string): string[] => checkHosts(EXPECTED, [healthy(1, more)], []).map(({ mend }) => mend);
   assert.deepEqual(mends("obeys-routers eth1\n"), []);
   assert.match(mends("obeys-routers eth0\n")[0]!, /^echo 'net.ipv6.conf.eth0.accept_ra = 0'/);
   assert.match(
@@ -106,10 +106,10 @@ test("a host whose default route comes from router advertisements must configure
 });
 
 test("one old keepalived causes a warning on every host, because the others cannot check its TTL", () => {
-  const [lb1, lb2] = EXPECTED.hosts as [Host, Host];
+  const [lb1, lb2] = EXPECTED.hosts as [ExpectedLoadBalancer, ExpectedLoadBalancer];
   const hosts = [lb1, { ...lb2, release: "ubuntu-20.04" as const }];
   const looks = [healthy(1), { ...healthy(2, "release ubuntu-20.04\n"), host: hosts[1]! }];
-  const said = judgeHosts({ ...EXPECTED, hosts }, looks, SENT).filter(({ what }) =>
+  const said = checkHosts({ ...EXPECTED, hosts }, looks, SENT).filter(({ what }) =>
     what.includes("forged source from beyond a router"),
   );
   assert.deepEqual(
@@ -123,14 +123,14 @@ test("one old keepalived causes a warning on every host, because the others cann
 });
 
 test("an unreachable host does not hide the findings of other hosts", () => {
-  const gone: Look = { host: EXPECTED.hosts[0]!, unreachable: "Connection refused", silent: [] };
+  const gone: HostInspection = { host: EXPECTED.hosts[0]!, unreachable: "Connection refused", silent: [] };
   assert.deepEqual(findings(gone, changedSecond({ free: { "/var": 3 } })), [
     "problem lb1: cannot be inspected: Connection refused",
     "problem lb2: only 3 MiB are free on /var",
   ]);
 });
 
-function changedSecond(change: Partial<HostFacts>): Look {
+function changedSecond(change: Partial<HostFacts>): HostInspection {
   const look = healthy(2);
   return { ...look, facts: { ...look.facts!, ...change } };
 }

@@ -2,8 +2,8 @@ import assert from "node:assert/strict";
 import { chmodSync, readFileSync, symlinkSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { after, test } from "node:test";
-import { run } from "../../../../clients/exec";
-import { type Ask, textOf } from "../../../../operations/preflight/differences";
+import { execOrThrow } from "../../../../clients/exec";
+import { type HostScriptRunner, collectFileDiffs } from "../../../../operations/preflight/differences";
 import { file } from "../../../../core/base/file";
 import { temporaryFolder } from "../../../support/folder";
 
@@ -12,7 +12,7 @@ after(() => folder.remove());
 
 /** This machine in place of a host, with paths in a folder of the test; in UTF-8, as most hosts are. */
 const env = { ...process.env, LC_ALL: "C.UTF-8" };
-const here: Ask = (script, input = "") => run("sh", ["-c", script], { input, env });
+const here: HostScriptRunner = (script, input = "") => execOrThrow("sh", ["-c", script], { input, env });
 
 function found(name: string, text: string | Buffer): string {
   const path = join(folder.path, name);
@@ -29,7 +29,7 @@ test("diffs an existing file, shows a new one, and only names a secret one", asy
     file(changed, "vrrp_instance EXTERN {\n    state BACKUP\n}\n"),
     file(added, "eth0 203.0.113.100/24\n"),
   ];
-  const text = await textOf(here, files, [absent, pem]);
+  const text = await collectFileDiffs(here, files, [absent, pem]);
   const [rights, ...rest] = text.split("\n");
   assert.match(rights!, /keepalived\.conf \(found\): 640 \S+:\S+, becomes 644 root:root$/);
   assert.deepEqual(rest, [
@@ -57,7 +57,7 @@ test("passwords in existing files are never shown", async () => {
   ];
   // A byte that is no UTF-8, as an editor of that time wrote it.
   const path = found("old.cfg", Buffer.from(`${lines.join("\n")}\n auth_pass h\xe9 hunter2\n`, "latin1"));
-  const text = await textOf(here, [file(path, "")], []);
+  const text = await collectFileDiffs(here, [file(path, "")], []);
   assert.equal(text.match(/^-.*\*\*\*$/gm)?.length, lines.length + 1);
   assert.doesNotMatch(text, /hunter2/);
 });
@@ -67,8 +67,8 @@ test("a link is reported as a link, and a failed comparison is an error", async 
   const link = join(folder.path, "haproxy.cfg");
   symlinkSync(target, link);
   assert.equal(
-    await textOf(here, [file(link, "global\n")], []),
+    await collectFileDiffs(here, [file(link, "global\n")], []),
     `${link} (found): a link to ${target}, becomes a file\n`,
   );
-  await assert.rejects(textOf(here, [file(folder.path, "global\n")], []), /directory/);
+  await assert.rejects(collectFileDiffs(here, [file(folder.path, "global\n")], []), /directory/);
 });

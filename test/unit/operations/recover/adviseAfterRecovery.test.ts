@@ -1,13 +1,13 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import type { Deployed } from "../../../../clients/pulumi/deployed";
+import type { DeployedCluster } from "../../../../clients/pulumi/deployed";
 import { adviseAfterRecovery } from "../../../../operations/recover/adviseAfterRecovery";
 import { deployed } from "../verify/fixtures/cluster";
 
 const CLUSTER = deployed();
 
 /** Returns the advised commands. Servers are ACTIVE unless `statuses` lists them. */
-async function advise(cluster: Deployed, statuses: Record<string, string | undefined> = {}): Promise<string[]> {
+async function advise(cluster: DeployedCluster, statuses: Record<string, string | undefined> = {}): Promise<string[]> {
   const advice = await adviseAfterRecovery("dev", cluster, (_, name) =>
     Promise.resolve(name in statuses ? statuses[name] : "ACTIVE"),
   );

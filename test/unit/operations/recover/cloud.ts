@@ -1,10 +1,10 @@
 import "../../../../harness/isolateEnvironment";
 import { createServer, type Server as Http } from "node:http";
 import type { AddressInfo } from "node:net";
-import type { Inventory, Server } from "../../../../operations/recover/inventory";
+import type { CloudInventory, InventoryServer } from "../../../../operations/recover/inventory";
 import { nothingThere } from "./project";
 
-const LISTS: Record<string, (cloud: Inventory) => object> = {
+const LISTS: Record<string, (cloud: CloudInventory) => object> = {
   "/v2.0/networks": ({ networks }) => ({ networks }),
   "/v2.0/subnets": ({ subnets }) => ({ subnets }),
   "/v2.0/ports": ({ ports }) => ({ ports }),
@@ -20,7 +20,7 @@ export class FakeCloud {
   /** Methods and paths of all that was no question, and in which status the server was. */
   readonly told: string[] = [];
   /** What becomes of a server that is asked for. */
-  becomes: (server: Server) => void = () => undefined;
+  becomes: (server: InventoryServer) => void = () => undefined;
   private readonly http: Http;
 
   private constructor() {

@@ -6,7 +6,12 @@ import { join } from "node:path";
 import { test } from "node:test";
 import { until } from "../../../../clients/poll";
 import { temporaryFolder } from "../../../support/folder";
-import { holderOf, locksIn, saidOf, type Seen } from "../../../../operations/recover/lock";
+import {
+  checkLockHolder,
+  parseStackLocks,
+  describeStackLock,
+  type LocalProcesses,
+} from "../../../../operations/recover/lock";
 
 const SAID = `error: the stack is currently locked by 1 lock(s). Either wait for the other process(es) to end or delete the lock file with \`pulumi cancel\`.
   file:///srv/state/.pulumi/locks/organization/ha-cluster/acme/6ab.json?no_tmp_dir=true: created by ann@admin1 (pid 19871) at 2026-11-27T22:16:07Z`;
@@ -14,33 +19,44 @@ const SAID = `error: the stack is currently locked by 1 lock(s). Either wait for
 /** When the lock of {@link SAID} was taken, in seconds. */
 const TAKEN = Date.parse("2026-11-27T22:16:07Z") / 1000;
 
-const engine = (...numbers: number[]): Seen["engines"][number] => ({ numbers, began: TAKEN - 1 });
+const engine = (...numbers: number[]): LocalProcesses["engines"][number] => ({ numbers, began: TAKEN - 1 });
 
 test("whose lock it is, as Pulumi tells it", () => {
   const lock = { user: "ann", host: "admin1", pid: 19871, since: "2026-11-27T22:16:07Z" };
-  assert.deepEqual(locksIn(SAID), [lock]);
-  assert.deepEqual(locksIn("error: no stack named 'acme' found"), []);
-  const here: Seen = { host: "admin1", user: "ann", all: true, engines: [engine(7, 3), engine(19872)] };
-  assert.equal(holderOf(lock, here), "gone");
-  assert.equal(holderOf(lock, { ...here, engines: [engine(31, 19871)] }), "works", "also by its number in a container");
+  assert.deepEqual(parseStackLocks(SAID), [lock]);
+  assert.deepEqual(parseStackLocks("error: no stack named 'acme' found"), []);
+  const here: LocalProcesses = { host: "admin1", user: "ann", all: true, engines: [engine(7, 3), engine(19872)] };
+  assert.equal(checkLockHolder(lock, here), "gone");
+  assert.equal(
+    checkLockHolder(lock, { ...here, engines: [engine(31, 19871)] }),
+    "works",
+    "also by its number in a container",
+  );
   const later = { numbers: [19871], began: TAKEN + 5 };
-  assert.equal(holderOf(lock, { ...here, engines: [later] }), "another");
-  assert.equal(holderOf(lock, { ...here, engines: [later, engine(31, 19871)] }), "works");
-  assert.equal(holderOf(lock, { ...here, engines: [{ ...later, began: NaN }] }), "works", "nobody knows since when");
+  assert.equal(checkLockHolder(lock, { ...here, engines: [later] }), "another");
+  assert.equal(checkLockHolder(lock, { ...here, engines: [later, engine(31, 19871)] }), "works");
+  assert.equal(
+    checkLockHolder(lock, { ...here, engines: [{ ...later, began: NaN }] }),
+    "works",
+    "nobody knows since when",
+  );
   for (const blind of [{ host: "admin2" }, { user: "bob" }, { all: false }])
-    assert.equal(holderOf(lock, { ...here, ...blind }), "unseen", JSON.stringify(blind));
+    assert.equal(checkLockHolder(lock, { ...here, ...blind }), "unseen", JSON.stringify(blind));
   assert.match(
-    saidOf(lock, "works", true),
+    describeStackLock(lock, "works", true),
     /^ann on admin1 \(pid 19871\).* since 2026-11-27T22:16:07Z, and that Pulumi process is still running\. Wait/,
   );
-  assert.match(saidOf(lock, "gone", false), /that process has exited\. Removing the lock/);
+  assert.match(describeStackLock(lock, "gone", false), /that process has exited\. Removing the lock/);
   assert.match(
-    saidOf(lock, "unseen", false),
+    describeStackLock(lock, "unseen", false),
     /`ps -p 19871` on admin1 shows no Pulumi process, rerun this command with --unlock/,
   );
-  assert.match(saidOf(lock, "another", false), /started later\. If it is not working on this stack, .* --unlock/);
+  assert.match(
+    describeStackLock(lock, "another", false),
+    /started later\. If it is not working on this stack, .* --unlock/,
+  );
   for (const holder of ["unseen", "another"] as const)
-    assert.match(saidOf(lock, holder, true), /Removing the lock because of --unlock/);
+    assert.match(describeStackLock(lock, holder, true), /Removing the lock because of --unlock/);
 });
 
 test("who is at work on this machine is asked of it", async () => {
@@ -53,12 +69,12 @@ test("who is at work on this machine is asked of it", async () => {
     const mine = { user: userInfo().username, host: hostname(), since: now, pid: child.pid! };
     await until(
       "it to run",
-      () => Promise.resolve(holderOf(mine)),
+      () => Promise.resolve(checkLockHolder(mine)),
       (holder) => holder === "works",
     );
-    assert.equal(holderOf({ ...mine, since: new Date(Date.now() - 3_600_000).toISOString() }), "another");
-    assert.notEqual(holderOf({ ...mine, pid: process.pid }), "works", "it is no pulumi");
-    assert.equal(holderOf({ ...mine, host: "elsewhere" }), "unseen");
+    assert.equal(checkLockHolder({ ...mine, since: new Date(Date.now() - 3_600_000).toISOString() }), "another");
+    assert.notEqual(checkLockHolder({ ...mine, pid: process.pid }), "works", "it is no pulumi");
+    assert.equal(checkLockHolder({ ...mine, host: "elsewhere" }), "unseen");
   } finally {
     child.kill("SIGKILL");
     folder.remove();

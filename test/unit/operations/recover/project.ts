@@ -1,6 +1,6 @@
-import type { Inventory, Server } from "../../../../operations/recover/inventory";
-import { KINDS } from "../../../../operations/recover/match";
-import type { Deployment, Resource } from "../../../../operations/recover/state";
+import type { CloudInventory, InventoryServer } from "../../../../operations/recover/inventory";
+import { RESOURCE_MATCHERS } from "../../../../operations/recover/match";
+import type { ExportedDeployment, ExportedResource } from "../../../../operations/recover/state";
 
 /** How far a run came with a resource before it was cut, and what became of it since. */
 export type Fate =
@@ -19,7 +19,7 @@ interface Wanted {
   /** By the names of those that it names, with their ids. */
   inputs: (id: (name: string) => string) => Record<string, unknown>;
   needs: string[];
-  cloud: (inputs: Record<string, unknown>, id: string) => (cloud: Inventory) => void;
+  cloud: (inputs: Record<string, unknown>, id: string) => (cloud: CloudInventory) => void;
 }
 
 const PARENT = "urn:pulumi:dev::ha-cluster::ha-cluster:index:Cluster::cluster";
@@ -144,15 +144,15 @@ function serverOf(index: number): Wanted {
 export function cutShort(
   servers: number,
   fateOf: (name: string, index: number) => Fate,
-): { deployment: Deployment; cloud: Inventory; ids: Map<string, string>; resources: Resource[] } {
+): { deployment: ExportedDeployment; cloud: CloudInventory; ids: Map<string, string>; resources: ExportedResource[] } {
   const cloud = nothingThere();
   const deployment = {
-    resources: [PARENT, PROVIDER].map((urn): Resource => ({ urn, type: urn.split("::")[2]! })),
-    pending_operations: [] as { type: string; resource: Resource }[],
+    resources: [PARENT, PROVIDER].map((urn): ExportedResource => ({ urn, type: urn.split("::")[2]! })),
+    pending_operations: [] as { type: string; resource: ExportedResource }[],
   };
   const ids = new Map<string, string>();
   const known = new Map<string, string>();
-  const resources: Resource[] = [];
+  const resources: ExportedResource[] = [];
   wanted(servers).forEach(({ name, type, inputs, needs, cloud: put }, index) => {
     const fate = needs.every((each) => known.has(each)) ? fateOf(name, index) : "not begun";
     const bare = {
@@ -163,7 +163,7 @@ export function cutShort(
     };
     resources.push({ ...bare, inputs: fate === "not begun" ? {} : inputs((each) => ids.get(each)!) });
     if (fate === "not begun") return;
-    const resource: Resource = { ...bare, inputs: inputs((each) => known.get(each)!) };
+    const resource: ExportedResource = { ...bare, inputs: inputs((each) => known.get(each)!) };
     if (fate !== "asked") {
       const id = `${name}-id`;
       ids.set(name, id);
@@ -181,16 +181,16 @@ export function cutShort(
   return { deployment, cloud, ids, resources };
 }
 
-export function nothingThere(): Inventory {
-  const nobody: Server[] = [];
+export function nothingThere(): CloudInventory {
+  const nobody: InventoryServer[] = [];
   return {
     ...{ networks: [], subnets: [], ports: [], groups: [], rules: [], serverGroups: [], keyPairs: [], servers: nobody },
   };
 }
 
 /** All ids that a cloud has. */
-export function idsIn(cloud: Inventory): string[] {
-  return Object.values(KINDS)
+export function idsIn(cloud: CloudInventory): string[] {
+  return Object.values(RESOURCE_MATCHERS)
     .flatMap(({ ids }) => ids(cloud) ?? [])
     .sort();
 }

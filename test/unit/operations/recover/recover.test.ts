@@ -1,13 +1,23 @@
 import assert from "node:assert/strict";
 import { describe, test } from "node:test";
-import { decide, neverRan, nothing, saidOfAll, strangers } from "../../../../operations/recover/decide";
-import type { Inventory } from "../../../../operations/recover/inventory";
-import { KINDS } from "../../../../operations/recover/match";
-import { inTheCloud } from "../../../../operations/recover/findInCloud";
-import { type Deployment, type Resource, withAdopted } from "../../../../operations/recover/state";
+import {
+  reconcileStateWithCloud,
+  hasNeverBooted,
+  emptyRecoveryDecision,
+  describeRecoveryDecision,
+  listUntrackedResources,
+} from "../../../../operations/recover/decide";
+import type { CloudInventory } from "../../../../operations/recover/inventory";
+import { RESOURCE_MATCHERS } from "../../../../operations/recover/match";
+import { adoptFromCloud } from "../../../../operations/recover/findInCloud";
+import {
+  type ExportedDeployment,
+  type ExportedResource,
+  withAdoptedResources,
+} from "../../../../operations/recover/state";
 import { cutShort, type Fate, idsIn, nothingThere, urnOf, wanted } from "./project";
 import { fc } from "../../../support/randomCases";
-import { deployed } from "../../../../core/diff/parseState";
+import { parseDeployedState } from "../../../../core/diff/parseState";
 
 const INSTANCE = "openstack:compute/instance:Instance";
 
@@ -15,7 +25,7 @@ const fates = (servers: number, ...of: Fate[]): fc.Arbitrary<Fate[]> =>
   fc.array(fc.constantFrom(...of), { minLength: wanted(servers).length, maxLength: wanted(servers).length });
 
 /** What Pulumi asks of a state before it takes it, and what the next run needs. */
-function isSound({ resources = [] }: Deployment): void {
+function isSound({ resources = [] }: ExportedDeployment): void {
   const seen = new Set<string>();
   for (const { urn, parent, provider, dependencies = [] } of resources) {
     assert.ok(!seen.has(urn), `${urn} stands there twice`);
@@ -25,12 +35,12 @@ function isSound({ resources = [] }: Deployment): void {
   }
 }
 
-function cloudHas(cloud: Inventory, urn: string): boolean {
+function cloudHas(cloud: CloudInventory, urn: string): boolean {
   return idsIn(cloud).includes(`${urn.split("::").at(-1)!}-id`);
 }
 
-function cloudIds({ resources = [] }: Deployment): string[] {
-  return resources.flatMap(({ type, id }) => (type in KINDS && id !== undefined ? [id] : [])).sort();
+function cloudIds({ resources = [] }: ExportedDeployment): string[] {
+  return resources.flatMap(({ type, id }) => (type in RESOURCE_MATCHERS && id !== undefined ? [id] : [])).sort();
 }
 
 describe("a run that was cut", () => {
@@ -38,7 +48,7 @@ describe("a run that was cut", () => {
     fc.assert(
       fc.property(fates(3, "done", "made", "asked", "not begun", "remade"), (drawn) => {
         const { deployment, cloud, ids } = cutShort(3, (_, index) => drawn[index]!);
-        const { deployment: after, decision } = inTheCloud(deployment, cloud);
+        const { deployment: after, decision } = adoptFromCloud(deployment, cloud);
         isSound(after);
         assert.deepEqual(cloudIds(after), idsIn(cloud));
         for (const [name, id] of ids)
@@ -51,8 +61,8 @@ describe("a run that was cut", () => {
           );
         assert.deepEqual([decision.unclear, decision.missing], [[], []]);
         assert.doesNotMatch(JSON.stringify(after), /-before"/);
-        assert.deepEqual(decide(after, cloud).adopted, []);
-        assert.deepEqual(strangers(after, cloud), []);
+        assert.deepEqual(reconcileStateWithCloud(after, cloud).adopted, []);
+        assert.deepEqual(listUntrackedResources(after, cloud), []);
       }),
       { numRuns: 300 },
     );
@@ -61,7 +71,7 @@ describe("a run that was cut", () => {
   test("is told in words, also of what it had only asked for", () => {
     const fate: Record<string, Fate> = { "app-1-internal": "made", "app-443": "asked", "group-app": "remade" };
     const { deployment, cloud } = cutShort(1, (name) => fate[name] ?? "done");
-    assert.deepEqual(saidOfAll(inTheCloud(deployment, cloud).decision), [
+    assert.deepEqual(describeRecoveryDecision(adoptFromCloud(deployment, cloud).decision), [
       "port app-1-internal: found in the cloud (app-1-internal-id), importing it into the state",
       "server group group-app: group-app-before no longer exists, replacing it with group-app-id in the state",
       "interrupted before they were created: app-443",
@@ -71,34 +81,34 @@ describe("a run that was cut", () => {
   test("of a server nothing is deleted but one that Nova gave up before it ran, and that says whose it is", () => {
     const { cloud } = cutShort(1, () => "done");
     const server = { ...cloud.servers[0]!, status: "ERROR", "OS-SRV-USG:launched_at": null };
-    assert.ok(neverRan(server));
+    assert.ok(hasNeverBooted(server));
     for (const other of [{ status: "SHUTOFF" }, { "OS-SRV-USG:launched_at": "then" }, { metadata: {} }])
-      assert.ok(!neverRan({ ...server, ...other }), JSON.stringify(other));
+      assert.ok(!hasNeverBooted({ ...server, ...other }), JSON.stringify(other));
   });
 
   test("of two servers of a name it takes the one with the ports, and of two without it takes none", () => {
     const { deployment, cloud } = cutShort(1, (name) => (name === "app-1" ? "made" : "done"));
     const other = { ...cloud.servers[0]!, id: "other" };
     cloud.servers.unshift(other);
-    assert.equal(decide(deployment, cloud).adopted[0]!.id, "app-1-id");
+    assert.equal(reconcileStateWithCloud(deployment, cloud).adopted[0]!.id, "app-1-id");
     cloud.ports[0]!.device_id = "";
-    const { adopted, unclear } = decide(deployment, cloud);
+    const { adopted, unclear } = reconcileStateWithCloud(deployment, cloud);
     assert.deepEqual([adopted, unclear[0]!.ids], [[], ["other", "app-1-id"]]);
     // One that says that it is another's, or says nothing, is not meant.
     for (const metadata of [{ "ha-cluster-customer": "dev (two)" }, {} as Record<string, string>]) {
       cloud.servers[0] = { ...other, metadata };
-      assert.equal(decide(deployment, cloud).adopted[0]!.id, "app-1-id");
+      assert.equal(reconcileStateWithCloud(deployment, cloud).adopted[0]!.id, "app-1-id");
     }
     cloud.servers[0] = other;
     // Nor one that has other ports.
     cloud.ports.push({ ...cloud.ports[0]!, id: "theirs", device_id: "other" });
     cloud.servers.pop();
-    assert.deepEqual(decide(deployment, cloud).adopted, []);
+    assert.deepEqual(reconcileStateWithCloud(deployment, cloud).adopted, []);
   });
 
   test("what is others' is nobody's: another name, network, address, key or rule", () => {
     const { deployment, cloud } = cutShort(1, () => "made");
-    const found = (): string[] => decide(deployment, cloud).adopted.map(({ id }) => id);
+    const found = (): string[] => reconcileStateWithCloud(deployment, cloud).adopted.map(({ id }) => id);
     assert.deepEqual(found(), ["internal-id", "app-id", "group-app-id"]);
     for (const description of ["", "made by hand", "ha-cluster dev (two)"]) {
       cloud.networks[0]!.description = description;
@@ -115,7 +125,7 @@ describe("a run that was cut", () => {
     ]) {
       const before = structuredClone(full.ports[0]!);
       change();
-      assert.ok(!decide(all, full).adopted.some(({ id }) => id === "app-1-internal-id"));
+      assert.ok(!reconcileStateWithCloud(all, full).adopted.some(({ id }) => id === "app-1-internal-id"));
       full.ports[0] = before;
     }
   });
@@ -124,20 +134,20 @@ describe("a run that was cut", () => {
     const { deployment, cloud } = cutShort(0, (name) => (name === "internal-ipv4" ? "made" : "done"));
     cloud.subnets.unshift({ ...cloud.subnets[0]!, id: "theirs", network_id: "another" });
     assert.deepEqual(
-      decide(deployment, cloud).adopted.map(({ id }) => id),
+      reconcileStateWithCloud(deployment, cloud).adopted.map(({ id }) => id),
       ["internal-ipv4-id"],
     );
     cloud.subnets.pop();
-    assert.deepEqual(decide(deployment, cloud).adopted, []);
+    assert.deepEqual(reconcileStateWithCloud(deployment, cloud).adopted, []);
   });
 
   test("what one resource has no other one gets", () => {
     const { deployment, cloud } = cutShort(1, () => "done");
     const server = deployment.resources!.find(({ type }) => type === INSTANCE)!;
-    const resource: Resource = { ...server, urn: urnOf(INSTANCE, "web-1") };
+    const resource: ExportedResource = { ...server, urn: urnOf(INSTANCE, "web-1") };
     delete resource.id;
     deployment.pending_operations = [{ type: "creating", resource }];
-    const { adopted, forgotten } = decide(deployment, cloud);
+    const { adopted, forgotten } = reconcileStateWithCloud(deployment, cloud);
     assert.deepEqual([adopted, forgotten], [[], [resource.urn]]);
   });
 
@@ -147,19 +157,19 @@ describe("a run that was cut", () => {
     server.pendingReplacement = true;
     deployment.pending_operations = [{ type: "creating", resource: { ...server } }];
     deployment.resources!.push({ ...server, id: "yet-another", delete: true });
-    const { deployment: after, decision } = inTheCloud(deployment, cloud);
+    const { deployment: after, decision } = adoptFromCloud(deployment, cloud);
     const [whole, old] = after.resources!.filter(({ type }) => type === INSTANCE);
     assert.deepEqual([whole!.id, "pendingReplacement" in whole!, old!.id], ["app-1-id", false, "yet-another"]);
     assert.equal(decision.adopted.length, 1);
     assert.deepEqual([decision.missing, decision.forgotten], [[], []]);
     // Nobody has begun to make it anew yet: the next run does, and has to know what of.
     cloud.servers = [];
-    assert.deepEqual(inTheCloud(deployment, cloud).decision, { ...nothing(), adopted: [] });
+    assert.deepEqual(adoptFromCloud(deployment, cloud).decision, { ...emptyRecoveryDecision(), adopted: [] });
   });
 
   test("rules are known again by all that they say, however Neutron writes it", () => {
     const { deployment, cloud } = cutShort(0, (name) => (name === "app-80" ? "made" : "done"));
-    const found = (): string[] => decide(deployment, cloud).adopted.map(({ id }) => id);
+    const found = (): string[] => reconcileStateWithCloud(deployment, cloud).adopted.map(({ id }) => id);
     assert.deepEqual(found(), ["app-80-id"]);
     const rule = cloud.rules.find(({ id }) => id === "app-80-id")!;
     for (const other of [
@@ -181,23 +191,31 @@ describe("a run that was cut", () => {
   });
 
   test("key pairs by name and key", () => {
-    const resource: Resource = {
+    const resource: ExportedResource = {
       ...{ urn: urnOf("openstack:compute/keypair:Keypair", "keypair"), type: "openstack:compute/keypair:Keypair" },
       inputs: { name: "dev", publicKey: "ssh-ed25519 AAAA" },
     };
     const deployment = { resources: [], pending_operations: [{ type: "creating", resource }] };
     const cloud = { ...nothingThere(), keyPairs: [{ name: "dev", public_key: "ssh-ed25519 AAAA\n" }] };
-    assert.equal(decide(deployment, cloud).adopted[0]!.id, "dev");
+    assert.equal(reconcileStateWithCloud(deployment, cloud).adopted[0]!.id, "dev");
     cloud.keyPairs[0]!.public_key = "ssh-ed25519 BBBB";
-    assert.deepEqual(decide(deployment, cloud).adopted, []);
+    assert.deepEqual(reconcileStateWithCloud(deployment, cloud).adopted, []);
     // What another operator made is not seen here, and not gone.
     const made = { resources: [{ ...resource, id: "dev" }] };
-    assert.deepEqual(decide(made, nothingThere()), { adopted: [], unclear: [], forgotten: [], missing: [] });
+    assert.deepEqual(reconcileStateWithCloud(made, nothingThere()), {
+      adopted: [],
+      unclear: [],
+      forgotten: [],
+      missing: [],
+    });
   });
 
   test("pushes that were begun, and updates, are none of the cloud's", () => {
     const { deployment, cloud } = cutShort(1, () => "done");
-    const command: Resource = { urn: urnOf("command:remote:Command", "app-1-config"), type: "command:remote:Command" };
+    const command: ExportedResource = {
+      urn: urnOf("command:remote:Command", "app-1-config"),
+      type: "command:remote:Command",
+    };
     const [server] = deployment.resources!.filter(({ type }) => type === INSTANCE);
     deployment.pending_operations = [
       { type: "creating", resource: command },
@@ -209,7 +227,7 @@ describe("a run that was cut", () => {
     deployment.resources = deployment.resources!.filter((each) => each !== server);
     deployment.resources.push(server!);
     cloud.servers.push({ ...cloud.servers[0]!, id: "free" });
-    const { adopted, forgotten } = decide(deployment, cloud);
+    const { adopted, forgotten } = reconcileStateWithCloud(deployment, cloud);
     assert.deepEqual([adopted, forgotten], [[], []]);
   });
 });
@@ -219,8 +237,11 @@ test("a run knows what was begun before it, and not what is there by now or was 
   const { deployment } = cutShort(1, (name) => fate[name] ?? "done");
   const pending = deployment.pending_operations!;
   const resources = deployment.resources!;
-  const begun = (): string[] => deployed(resources, pending).begun;
-  const command: Resource = { urn: urnOf("command:remote:Command", "app-1-config"), type: "command:remote:Command" };
+  const begun = (): string[] => parseDeployedState(resources, pending).begun;
+  const command: ExportedResource = {
+    urn: urnOf("command:remote:Command", "app-1-config"),
+    type: "command:remote:Command",
+  };
   pending.push({ type: "creating", resource: command }, { type: "updating", resource: resources.at(-1)! });
   pending.push({ type: "reading", resource: { ...pending[0]!.resource, urn: urnOf(INSTANCE, "read") } });
   assert.deepEqual(begun(), ["app-1-internal", "group-app"]);
@@ -238,18 +259,18 @@ describe("a state that is older than the cloud", () => {
     fc.assert(
       fc.property(fates(2, "done", "made"), (drawn) => {
         const { deployment, cloud, resources } = cutShort(2, (_, index) => drawn[index]!);
-        const component: Resource = {
+        const component: ExportedResource = {
           urn: urnOf("ha-cluster:index:AppServer", "app"),
           type: "ha-cluster:index:AppServer",
           parent: deployment.resources![0]!.urn,
         };
-        let after: Deployment = { ...deployment, pending_operations: [] };
+        let after: ExportedDeployment = { ...deployment, pending_operations: [] };
         const last = after.resources!.at(-1)!;
         // Somebody there depends on all that is planned, as what stands last does.
         const all = resources.filter((_, index) => index < wanted(2).length).map(({ urn }) => urn);
         const there = new Set(after.resources!.map(({ urn }) => urn));
         const made = all.filter((urn) => !there.has(urn) && cloudHas(cloud, urn));
-        const dependent: Resource = {
+        const dependent: ExportedResource = {
           urn: "urn:last",
           type: "ha-cluster:index:Protection",
           dependencies: [last.urn, ...made],
@@ -258,8 +279,8 @@ describe("a state that is older than the cloud", () => {
         const elsewhere = { dependencies: ["urn:a-push-of-the-plan"] };
         const planned = [component, ...resources.map((each) => ({ ...each, ...elsewhere, parent: component.urn }))];
         for (let round = 0; round < 4; round++) {
-          const { adopted } = decide(after, cloud, planned);
-          after = withAdopted(after, adopted, planned);
+          const { adopted } = reconcileStateWithCloud(after, cloud, planned);
+          after = withAdoptedResources(after, adopted, planned);
         }
         isSound(after);
         assert.deepEqual(cloudIds(after), idsIn(cloud));
@@ -269,12 +290,12 @@ describe("a state that is older than the cloud", () => {
 
   test("keeps what its pushes say of the server that they went to: the new one gets them anew", () => {
     const { deployment, cloud } = cutShort(1, (name) => (name === "app-1" ? "remade" : "done"));
-    const command: Resource = {
+    const command: ExportedResource = {
       ...{ urn: urnOf("command:remote:Command", "app-1-config"), type: "command:remote:Command", id: "c" },
       inputs: { triggers: ["app-1-before"] },
     };
     deployment.resources!.push(command);
-    const { deployment: after } = inTheCloud(deployment, cloud);
+    const { deployment: after } = adoptFromCloud(deployment, cloud);
     assert.deepEqual(after.resources!.find(({ urn }) => urn === command.urn)!.inputs, { triggers: ["app-1-before"] });
     assert.equal(after.resources!.find(({ type }) => type === INSTANCE)!.id, "app-1-id");
   });
@@ -289,8 +310,12 @@ describe("a state that is older than the cloud", () => {
     cloud.servers.push({ id: "s", name: "x", status: "ACTIVE", metadata: { "ha-cluster-customer": "dev" } });
     cloud.servers.push({ id: "t", name: "y", status: "ACTIVE", metadata: {} });
     cloud.servers.push({ id: "u", name: "z", status: "ACTIVE", metadata: { "ha-cluster-customer": "dev-two" } });
-    const { decision, deployment: after } = inTheCloud(deployment, cloud);
+    const { decision, deployment: after } = adoptFromCloud(deployment, cloud);
     assert.deepEqual(decision.missing, [urnOf(INSTANCE, "app-1")]);
-    assert.deepEqual(strangers(after, cloud), ["server x (s)", "port who-knows (p)", "security group old (g)"]);
+    assert.deepEqual(listUntrackedResources(after, cloud), [
+      "server x (s)",
+      "port who-knows (p)",
+      "security group old (g)",
+    ]);
   });
 });

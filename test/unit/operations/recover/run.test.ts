@@ -6,9 +6,9 @@ import { join } from "node:path";
 import { after, before, beforeEach, test } from "node:test";
 import { until } from "../../../../clients/poll";
 import { HALF_RECOVERED } from "../../../../core/plan/serverMetadata";
-import { OtherCloud } from "../../../../operations/recover/decide";
-import { holderOf } from "../../../../operations/recover/lock";
-import { KINDS } from "../../../../operations/recover/match";
+import { WrongCloudError } from "../../../../operations/recover/decide";
+import { checkLockHolder } from "../../../../operations/recover/lock";
+import { RESOURCE_MATCHERS } from "../../../../operations/recover/match";
 import { temporaryFolder } from "../../../support/folder";
 import { FakeCloud } from "./cloud";
 import { cutShort, type Fate, idsIn } from "./project";
@@ -146,7 +146,7 @@ test("the lock of a run that lives is no --unlock's, and a state that changes me
     const lock = { user: userInfo().username, host: hostname(), pid: child.pid!, since: "" };
     await until(
       "it to run",
-      () => Promise.resolve(holderOf(lock)),
+      () => Promise.resolve(checkLockHolder(lock)),
       (holder) => holder === "works",
     );
     state.locked = lockedBy(`${lock.user}@${lock.host}`, lock.pid);
@@ -212,7 +212,7 @@ test("in another cloud nothing is changed", async () => {
   const state = cut(() => "done");
   cloud.inventory = cutShort(0, () => "not begun").cloud;
   await assert.rejects(state.run(), /Check OS_CLOUD, the region and the project/);
-  await assert.rejects(state.run(), OtherCloud);
+  await assert.rejects(state.run(), WrongCloudError);
   assert.deepEqual([state.ran, cloud.told], [[], []]);
 });
 
@@ -228,7 +228,7 @@ test("a state that was lost gets the provider, and by it all that the cloud has 
   const { unclear, older, said } = await state.run();
   assert.deepEqual([unclear, older], [false, true]);
   assert.deepEqual(
-    state.deployment.resources.flatMap(({ type, id }) => (type in KINDS ? [id] : [])).sort(),
+    state.deployment.resources.flatMap(({ type, id }) => (type in RESOURCE_MATCHERS ? [id] : [])).sort(),
     idsIn(inventory),
   );
   assert.match(said[0]!, /^The Pulumi state is empty/);
@@ -265,7 +265,7 @@ test("nothing of any kind is taken in with an input that the preview leaves open
   const { cloud: inventory, resources } = cutShort(2, () => "done");
   cloud.inventory = inventory;
   const ids = ["04da6b54-80e4-46f7-96ec-b56ff0331ba9"];
-  for (const open of resources.filter(({ type }) => type in KINDS)) {
+  for (const open of resources.filter(({ type }) => type in RESOURCE_MATCHERS)) {
     const state = new State({ resources: [], pending_operations: [] }, cloud);
     state.lost = true;
     state.wanted = resources.map((each) => (each === open ? { ...each, inputs: { ...each.inputs, ids } } : each));

@@ -1,11 +1,15 @@
 import assert from "node:assert/strict";
 import { describe, test } from "node:test";
 import { computeChange } from "../../../../core/diff/change";
-import type { Resource } from "../../../../core/diff/deployed";
-import { loginOf } from "../../../../core/diff/logins";
-import { FIRST_VERSIONS, type SecretVersions } from "../../../../core/config/spec";
-import { plan } from "../../../../core/plan/plan";
-import { type Answer, learntFrom, withLearnt } from "../../../../operations/recover/secretVersions";
+import type { StateResource } from "../../../../core/diff/deployed";
+import { encodeLogin } from "../../../../core/diff/logins";
+import { INITIAL_SECRET_VERSIONS, type SecretVersions } from "../../../../core/config/spec";
+import { createPlan } from "../../../../core/plan/plan";
+import {
+  type ServerSecretFiles,
+  detectSecretVersions,
+  withDetectedVersions,
+} from "../../../../operations/recover/secretVersions";
 import { appServerSecretFiles } from "../../../../core/render/files";
 import { renderVrrpPassword } from "../../../../core/render/keepalived";
 import { DerivedSecrets } from "../../../../core/secrets/derive";
@@ -13,13 +17,13 @@ import { SECRETS } from "../../../support/changes";
 import { fc } from "../../../support/randomCases";
 import { dualStack, specOf } from "../../../support/specs";
 import { stateOf } from "../../../support/state";
-import { deployed } from "../../../../core/diff/parseState";
+import { parseDeployedState } from "../../../../core/diff/parseState";
 
 const secrets = new DerivedSecrets(SECRETS.root);
-const planned = (secretVersions: SecretVersions) => plan(specOf(dualStack({ secretVersions })));
+const planned = (secretVersions: SecretVersions) => createPlan(specOf(dualStack({ secretVersions })));
 
 /** As a run left it that came to its end with these. */
-function stateWith(versions: SecretVersions): Resource[] {
+function stateWith(versions: SecretVersions): StateResource[] {
   const built = planned(versions);
   const noted = Object.fromEntries(Object.entries(versions).map(([kind, version]) => [kind, [version]]));
   const begun = { number: 7, left: {}, steps: [], made: [], versions: noted };
@@ -27,7 +31,7 @@ function stateWith(versions: SecretVersions): Resource[] {
     ...stateOf(built).map((each) => {
       const create = String(each.inputs?.["create"]);
       if (!create.includes(" # as ")) return each;
-      return { ...each, inputs: { ...each.inputs, create: `sudo -n sh # as ${loginOf(built)}` } };
+      return { ...each, inputs: { ...each.inputs, create: `sudo -n sh # as ${encodeLogin(built)}` } };
     }),
     ...Object.entries({ Cluster: begun, Protection: 7 }).map(([name, rollout]) => ({
       urn: `urn:pulumi:dev::ha-cluster::x::${name}`,
@@ -38,13 +42,13 @@ function stateWith(versions: SecretVersions): Resource[] {
 }
 
 /** What all servers say that have these. */
-function answers(versions: SecretVersions, user = "debian"): Map<string, Answer> {
+function answers(versions: SecretVersions, user = "debian"): Map<string, ServerSecretFiles> {
   const text = [
     secrets.clientKey(versions.sshKey).publicKey,
     appServerSecretFiles({ password: secrets.databasePassword("app", versions.databasePassword) })[0]!.text,
     renderVrrpPassword(secrets.vrrpPassword(versions.vrrpPassword)),
   ].join("\n");
-  return new Map(deployed(stateWith(versions)).servers.map(({ id }) => [id, { user, text }]));
+  return new Map(parseDeployedState(stateWith(versions)).servers.map(({ id }) => [id, { user, text }]));
 }
 
 describe("a state of before secrets were turned over", () => {
@@ -60,16 +64,18 @@ describe("a state of before secrets were turned over", () => {
       fc.property(versions, versions, versions, (before, truth, wanted) => {
         const now = planned(wanted);
         const state = stateWith(before);
-        const learnt = learntFrom(deployed(state), now, secrets, answers(truth));
+        const learnt = detectSecretVersions(parseDeployedState(state), now, secrets, answers(truth));
         assert.equal(learnt === undefined, JSON.stringify(before) === JSON.stringify(truth));
-        const standing = deployed(
-          learnt ? (withLearnt({ resources: state.map((each) => ({ ...each })) }, learnt).resources ?? []) : state,
+        const standing = parseDeployedState(
+          learnt
+            ? (withDetectedVersions({ resources: state.map((each) => ({ ...each })) }, learnt).resources ?? [])
+            : state,
         );
         const { logins, password, versions: about } = computeChange(now, standing);
         for (const { id } of standing.servers) {
           const login = logins[id];
-          const by = login?.due === true ? login.by : loginOf(now);
-          assert.equal(by, loginOf(planned(truth)), id);
+          const by = login?.due === true ? login.by : encodeLogin(now);
+          assert.equal(by, encodeLogin(planned(truth)), id);
         }
         assert.deepEqual(about.vrrpPassword, [...new Set([truth.vrrpPassword, wanted.vrrpPassword])]);
         const both = [...new Set([truth.databasePassword, wanted.databasePassword])];
@@ -82,20 +88,20 @@ describe("a state of before secrets were turned over", () => {
   });
 
   test("servers that let another user in are reached as that one", () => {
-    const learnt = learntFrom(
-      deployed(stateWith(FIRST_VERSIONS)),
-      planned(FIRST_VERSIONS),
+    const learnt = detectSecretVersions(
+      parseDeployedState(stateWith(INITIAL_SECRET_VERSIONS)),
+      planned(INITIAL_SECRET_VERSIONS),
       secrets,
-      answers(FIRST_VERSIONS, "ops"),
+      answers(INITIAL_SECRET_VERSIONS, "ops"),
     );
     assert.equal(learnt?.logins["db-dc2"], "ops");
   });
 
   test("of who gives no answer, and of passwords that the stack file gives, nothing is learnt", () => {
-    const standing = deployed(stateWith(FIRST_VERSIONS));
-    assert.equal(learntFrom(standing, planned(FIRST_VERSIONS), secrets, new Map()), undefined);
+    const standing = parseDeployedState(stateWith(INITIAL_SECRET_VERSIONS));
+    assert.equal(detectSecretVersions(standing, planned(INITIAL_SECRET_VERSIONS), secrets, new Map()), undefined);
     const text = `${secrets.clientKey(1).publicKey}\n${renderVrrpPassword("theirs")}`;
     const own = new Map([["lb-dc1", { user: "debian", text }]]);
-    assert.equal(learntFrom(standing, planned(FIRST_VERSIONS), secrets, own), undefined);
+    assert.equal(detectSecretVersions(standing, planned(INITIAL_SECRET_VERSIONS), secrets, own), undefined);
   });
 });

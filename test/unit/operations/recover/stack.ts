@@ -1,7 +1,7 @@
-import type { Result } from "../../../../clients/exec";
+import type { ExecResult } from "../../../../clients/exec";
 import type { Stack } from "../../../../clients/pulumi/stack";
-import { recover, type Recovered } from "../../../../operations/recover/run";
-import type { Deployment, Resource } from "../../../../operations/recover/state";
+import { recoverStackState, type RecoveryResult } from "../../../../operations/recover/run";
+import type { ExportedDeployment, ExportedResource } from "../../../../operations/recover/state";
 import type { FakeCloud } from "./cloud";
 
 export const INSTANCE = "openstack:compute/instance:Instance";
@@ -12,18 +12,18 @@ export class State {
   locked: string | undefined;
   /** How often the state is read before somebody else changes it. */
   quiet = Infinity;
-  wanted: Resource[] | undefined = [];
+  wanted: ExportedResource[] | undefined = [];
   refreshes = true;
   lost = false;
   /** Ids of servers that the cloud knows when asked, and does not list. */
   readonly unlisted = new Set<string | undefined>();
 
   constructor(
-    public deployment: Deployment,
+    public deployment: ExportedDeployment,
     private readonly cloud: FakeCloud,
   ) {}
 
-  async run(unlock = false, environment = this.cloud.environment): Promise<Recovered & { said: string[] }> {
+  async run(unlock = false, environment = this.cloud.environment): Promise<RecoveryResult & { said: string[] }> {
     const said: string[] = [];
     const must = async (args: readonly string[], options?: { input?: string }): Promise<string> => {
       const { code, stdout, stderr } = await this.pulumi(args, options);
@@ -38,7 +38,7 @@ export class State {
       up: (args: readonly string[]) => must(["up", ...args]),
       pulumi: (args: readonly string[], options?: { input?: string }) => this.pulumi(args, options),
     };
-    const recovered = await recover(stack as unknown as Stack, {
+    const recovered = await recoverStackState(stack as unknown as Stack, {
       unlock,
       lost: this.lost,
       say: (line) => said.push(line),
@@ -46,10 +46,10 @@ export class State {
     return { ...recovered, said };
   }
 
-  private pulumi(args: readonly string[], { input = "" } = {}): Promise<Result> {
+  private pulumi(args: readonly string[], { input = "" } = {}): Promise<ExecResult> {
     const [verb, what] = args;
-    const done = (stdout = ""): Promise<Result> => Promise.resolve({ code: 0, stdout, stderr: "" });
-    const failed = (stderr: string): Promise<Result> => Promise.resolve({ code: 255, stdout: "", stderr });
+    const done = (stdout = ""): Promise<ExecResult> => Promise.resolve({ code: 0, stdout, stderr: "" });
+    const failed = (stderr: string): Promise<ExecResult> => Promise.resolve({ code: 255, stdout: "", stderr });
     if (what === "export" && --this.quiet < 0) this.deployment["metadata"] = { by: "another run" };
     if (what === "export") return done(JSON.stringify({ version: 3, deployment: this.deployment }));
     this.ran.push(verb === "stack" ? what! : verb!);
@@ -60,7 +60,10 @@ export class State {
     if (verb === "cancel") this.locked = undefined;
     else if (this.locked !== undefined) return failed(this.locked);
     else if (what === "import")
-      this.deployment = { ...(JSON.parse(input) as { deployment: Deployment }).deployment, pending_operations: [] };
+      this.deployment = {
+        ...(JSON.parse(input) as { deployment: ExportedDeployment }).deployment,
+        pending_operations: [],
+      };
     else if (verb === "up") this.deployment.resources = [{ urn: args[2]!, type: args[2]!.split("::")[2]!, id: "real" }];
     else if (verb === "refresh") {
       if (!this.refreshes) return failed("the cloud does not answer");
@@ -70,7 +73,7 @@ export class State {
   }
 
   /** @returns whether the cloud has it */
-  private read(args: readonly string[], each: Resource): boolean {
+  private read(args: readonly string[], each: ExportedResource): boolean {
     if (!args.includes(each.urn)) return true;
     delete each.initErrors;
     return (

@@ -2,42 +2,42 @@ import assert from "node:assert/strict";
 import { createHash } from "node:crypto";
 import { describe, test } from "node:test";
 import { HALF_RECOVERED } from "../../../../core/plan/serverMetadata";
-import { assertSame } from "../../../../operations/recover/decide";
-import { inTheCloud } from "../../../../operations/recover/findInCloud";
-import { type Resource, withAdopted } from "../../../../operations/recover/state";
+import { assertStateMatchesCloud } from "../../../../operations/recover/decide";
+import { adoptFromCloud } from "../../../../operations/recover/findInCloud";
+import { type ExportedResource, withAdoptedResources } from "../../../../operations/recover/state";
 import { cutShort, nothingThere, urnOf } from "./project";
-import { deployed } from "../../../../core/diff/parseState";
+import { parseDeployedState } from "../../../../core/diff/parseState";
 
 const INSTANCE = "openstack:compute/instance:Instance";
 
 test("another cloud, which has none of the ids, is not taken for the one that the state is of; one that lost most is the same", () => {
   const { deployment, cloud } = cutShort(2, () => "done");
   const resources = deployment.resources!;
-  assertSame(deployment, { ...nothingThere(), groups: cloud.groups });
+  assertStateMatchesCloud(deployment, { ...nothingThere(), groups: cloud.groups });
   assert.throws(
-    () => assertSame(deployment, nothingThere()),
+    () => assertStateMatchesCloud(deployment, nothingThere()),
     /^Error: Nothing was changed: none of the 10 resources .*Check OS_CLOUD/,
   );
   // What a destroy leaves that was cut near its end.
-  assertSame({ resources: resources.slice(0, 5) }, nothingThere());
+  assertStateMatchesCloud({ resources: resources.slice(0, 5) }, nothingThere());
   const pending = resources.slice(5).map((resource) => ({ type: "deleting", resource }));
-  assertSame({ resources, pending_operations: pending }, nothingThere());
-  assert.throws(() => assertSame({ resources, pending_operations: pending.slice(1) }, nothingThere()));
+  assertStateMatchesCloud({ resources, pending_operations: pending }, nothingThere());
+  assert.throws(() => assertStateMatchesCloud({ resources, pending_operations: pending.slice(1) }, nothingThere()));
 });
 
 test("what is taken into the state is marked until it was read: a run before that is refused, and a server kept as it is", () => {
   const { deployment, cloud } = cutShort(1, (name) => (name === "app-1" ? "made" : "done"));
-  const { deployment: after } = inTheCloud(deployment, cloud);
+  const { deployment: after } = adoptFromCloud(deployment, cloud);
   const server = after.resources!.find(({ type }) => type === INSTANCE)!;
   assert.deepEqual(server.initErrors, [HALF_RECOVERED]);
-  assert.deepEqual(deployed(after.resources!).begun, ["app-1"]);
+  assert.deepEqual(parseDeployedState(after.resources!).begun, ["app-1"]);
   delete server.initErrors;
-  assert.deepEqual(deployed(after.resources!).begun, []);
+  assert.deepEqual(parseDeployedState(after.resources!).begun, []);
 
   const name = "ha-cluster:index:AppServer$ha-cluster:openstack:Machine$";
   const urn = server.urn.replace("openstack:compute", `${name}openstack:compute`);
-  const standing = (more: Partial<Resource>): unknown => {
-    const [found] = deployed([{ ...server, urn, ...more }]).servers;
+  const standing = (more: Partial<ExportedResource>): unknown => {
+    const [found] = parseDeployedState([{ ...server, urn, ...more }]).servers;
     return [found!.failed, found!.adopted];
   };
   assert.deepEqual(standing({ initErrors: [HALF_RECOVERED] }), [undefined, undefined]);
@@ -50,10 +50,10 @@ describe("what stands in the state until the first refresh", () => {
     plaintext: '"#cloud-config"',
   };
   const inputs = { __defaults: [], name: "dev-app-1", networks: [{ __defaults: [], port: "p" }], userData };
-  const server: Resource = { urn: urnOf(INSTANCE, "app-1"), type: INSTANCE, inputs };
+  const server: ExportedResource = { urn: urnOf(INSTANCE, "app-1"), type: INSTANCE, inputs };
 
   test("are its inputs, as the provider has them: user data as its SHA-1, and secret", () => {
-    const [made] = withAdopted({ resources: [] }, [{ resource: server, id: "s" }]).resources!;
+    const [made] = withAdoptedResources({ resources: [] }, [{ resource: server, id: "s" }]).resources!;
     assert.deepEqual(made!.inputs, inputs);
     const { userData: hash, ...outputs } = made!.outputs!;
     assert.deepEqual(outputs, { name: "dev-app-1", networks: [{ port: "p" }], id: "s" });
@@ -63,7 +63,9 @@ describe("what stands in the state until the first refresh", () => {
 
   test("are the outputs that it had, where it had some", () => {
     const before = { ...server, id: "old", outputs: { name: "dev-app-1", created: "then", id: "old" } };
-    const [made] = withAdopted({ resources: [before] }, [{ resource: before, id: "s", instead: "old" }]).resources!;
+    const [made] = withAdoptedResources({ resources: [before] }, [
+      { resource: before, id: "s", instead: "old" },
+    ]).resources!;
     assert.deepEqual(made!.outputs, { name: "dev-app-1", created: "then", id: "s" });
   });
 });

@@ -1,14 +1,20 @@
 import assert from "node:assert/strict";
 import { describe, test } from "node:test";
 import { fc } from "../../../support/randomCases";
-import { drain, type Hands, look, madeAnew, ready } from "../../../../operations/rotation/drain";
-import type { Drained } from "../../../../operations/rotation/rotationState";
-import { table } from "../../../../operations/rotation/messages";
+import {
+  drainServers,
+  type RotationActions,
+  queryRotationStates,
+  syncRotationAfterReplace,
+  returnToRotation,
+} from "../../../../operations/rotation/drain";
+import type { DrainRecord } from "../../../../operations/rotation/rotationState";
+import { formatRotationTable } from "../../../../operations/rotation/messages";
 
 const HEADER =
   "# pxname,svname,qcur,qmax,scur,smax,slim,stot,bin,bout,dreq,dresp,ereq,econ,eresp,wretr,wredis,status,lastchg,check_status,check_code,last_chk,";
 const BALANCERS = ["lb-1", "lb-2", "lb-3"];
-const WISH: Drained = { server: "app-1", since: "2026-12-22T03:00:00Z", who: "ann@admin1", machine: "one" };
+const WISH: DrainRecord = { server: "app-1", since: "2026-12-22T03:00:00Z", who: "ann@admin1", machine: "one" };
 /** Looks once. */
 const ONCE = { seconds: 0, force: false };
 
@@ -27,7 +33,7 @@ class Fake {
 
   constructor(private readonly servers: readonly string[] = ["app-1", "app-2"]) {}
 
-  readonly hands: Hands = {
+  readonly hands: RotationActions = {
     balancers: BALANCERS,
     say: (text) => this.said.push(text),
     signal: this.controller.signal,
@@ -73,7 +79,7 @@ describe("ha-cluster server drain", () => {
     fake.before = (_, words) => {
       if (words === "show" && ++shown > 6) fake.open = 0;
     };
-    assert.equal(await drain([WISH], { ...ONCE, seconds: 5 }, fake.hands), true);
+    assert.equal(await drainServers([WISH], { ...ONCE, seconds: 5 }, fake.hands), true);
     assert.deepEqual(fake.drained(), BALANCERS);
     assert.ok(shown > 6);
     assert.ok(fake.said.includes("app-1: all connections are closed"));
@@ -83,7 +89,7 @@ describe("ha-cluster server drain", () => {
   test("says who is still connected when the time is up, also to workers from before a reload", async () => {
     const fake = new Fake();
     fake.earlier = 3;
-    assert.equal(await drain([WISH], ONCE, fake.hands), false);
+    assert.equal(await drainServers([WISH], ONCE, fake.hands), false);
     assert.match(fake.said.join("\n"), /open connections: 3 through lb-1, 3 through lb-2, 3 through lb-3/);
     assert.deepEqual(fake.drained(), BALANCERS);
   });
@@ -91,13 +97,13 @@ describe("ha-cluster server drain", () => {
   test("leaves the last one that is up, everywhere, unless it is forced", async () => {
     const fake = new Fake();
     fake.down.add("app-2");
-    assert.equal(await drain([WISH], ONCE, fake.hands), false);
+    assert.equal(await drainServers([WISH], ONCE, fake.hands), false);
     assert.match(
       fake.said.join("\n"),
       /^app-1: not drained, because a backend would have no healthy server left:\nlb-1: no other server is up for web$/m,
     );
     assert.deepEqual(fake.drained(), []);
-    assert.equal(await drain([WISH], { ...ONCE, force: true }, fake.hands), true);
+    assert.equal(await drainServers([WISH], { ...ONCE, force: true }, fake.hands), true);
     assert.deepEqual(fake.drained(), BALANCERS);
   });
 
@@ -111,7 +117,7 @@ describe("ha-cluster server drain", () => {
         const drained = (): string[] => all.filter((server) => fake.drained(server).length > 0);
         for (const servers of turns) {
           const before = drained();
-          const done = await drain(
+          const done = await drainServers(
             servers.map((server) => ({ ...WISH, server })),
             ONCE,
             fake.hands,
@@ -128,19 +134,19 @@ describe("ha-cluster server drain", () => {
     fake.before = (balancer, words) => {
       if (balancer === "lb-2" && words.startsWith("drain")) fake.down.add("app-2");
     };
-    assert.equal(await drain([WISH], ONCE, fake.hands), false);
+    assert.equal(await drainServers([WISH], ONCE, fake.hands), false);
     assert.deepEqual(fake.drained(), []);
   });
 
   test("names a load balancer out of reach and what follows; the same again tells it what the others know", async () => {
     const fake = new Fake();
     fake.away.add("lb-3");
-    assert.equal(await drain([WISH], ONCE, fake.hands), false);
+    assert.equal(await drainServers([WISH], ONCE, fake.hands), false);
     assert.deepEqual(fake.drained(), ["lb-1", "lb-2"]);
     assert.match(fake.said.join("\n"), /^lb-3: No route to host$/m);
     assert.match(fake.said.join("\n"), /not updated still sends requests to the drained servers whenever it is active/);
     fake.away.clear();
-    assert.equal(await drain([{ ...WISH, since: "later", who: "bob@admin2" }], ONCE, fake.hands), true);
+    assert.equal(await drainServers([{ ...WISH, since: "later", who: "bob@admin2" }], ONCE, fake.hands), true);
     assert.deepEqual(
       BALANCERS.map((name) => fake.notes.get(name)!.get("app-1")),
       BALANCERS.map(() => "app-1 2026-12-22T03:00:00Z ann@admin1 one"),
@@ -153,7 +159,7 @@ describe("ha-cluster server drain", () => {
     fake.before = (balancer, words) => {
       if (balancer === "lb-1" && words.startsWith("drain")) fake.controller.abort();
     };
-    assert.equal(await drain([WISH], { ...ONCE, seconds: 60 }, fake.hands), false);
+    assert.equal(await drainServers([WISH], { ...ONCE, seconds: 60 }, fake.hands), false);
     assert.deepEqual(fake.drained(), BALANCERS);
     assert.match(
       fake.said.at(-1)!,
@@ -165,19 +171,19 @@ describe("ha-cluster server drain", () => {
 describe("ha-cluster server ready", () => {
   test("has all send it requests again, and says why one does not find it up", async () => {
     const fake = new Fake();
-    await drain([WISH], ONCE, fake.hands);
-    assert.equal(await ready(["app-1"], 0, fake.hands), true);
+    await drainServers([WISH], ONCE, fake.hands);
+    assert.equal(await returnToRotation(["app-1"], 0, fake.hands), true);
     assert.deepEqual(fake.drained(), []);
     fake.down.add("app-1");
-    assert.equal(await ready(["app-1"], 0, fake.hands), false);
+    assert.equal(await returnToRotation(["app-1"], 0, fake.hands), false);
     assert.match(fake.said.join("\n"), /^app-1: DOWN on lb-2 \(web\) for 4 min: L7STS 500 wrong status, "500"$/m);
   });
 
   test("names who was not told", async () => {
     const fake = new Fake();
-    await drain([WISH], ONCE, fake.hands);
+    await drainServers([WISH], ONCE, fake.hands);
     fake.away.add("lb-1");
-    assert.equal(await ready(["app-1"], 0, fake.hands), false);
+    assert.equal(await returnToRotation(["app-1"], 0, fake.hands), false);
     assert.deepEqual(fake.drained(), ["lb-1"]);
     assert.match(fake.said.join("\n"), /^lb-1: No route to host\. Drained servers stay drained on this load balancer/m);
   });
@@ -185,13 +191,13 @@ describe("ha-cluster server ready", () => {
 
 test("ha-cluster server status: one line a server, then what is out of the ordinary", async () => {
   const fake = new Fake();
-  await drain([WISH], ONCE, fake.hands);
+  await drainServers([WISH], ONCE, fake.hands);
   fake.notes.get("lb-2")!.clear();
   fake.away.add("lb-3");
   fake.down.add("app-2");
   fake.open = 4;
   assert.equal(
-    table(await look(fake.hands), ["app-1", "app-2"]),
+    formatRotationTable(await queryRotationStates(fake.hands), ["app-1", "app-2"]),
     `       lb-1           lb-2          lb-3
 app-1  drain, 4 open  up, 4 open    unknown
 app-2  DOWN, 4 open   DOWN, 4 open  unknown
@@ -208,18 +214,18 @@ Cannot query lb-3: No route to host`,
 describe("a server that was made anew", () => {
   test("learns who is drained, if it is a load balancer", async () => {
     const fake = new Fake();
-    await drain([WISH], ONCE, fake.hands);
+    await drainServers([WISH], ONCE, fake.hands);
     fake.notes.get("lb-2")!.clear();
-    await madeAnew({ name: "lb-2", role: "load-balancer" }, fake.hands);
+    await syncRotationAfterReplace({ name: "lb-2", role: "load-balancer" }, fake.hands);
     assert.deepEqual(fake.drained(), BALANCERS);
   });
 
   test("is in rotation, if it took the place of one that was drained", async () => {
     const fake = new Fake();
-    await drain([WISH], ONCE, fake.hands);
-    await madeAnew({ name: "app-2", role: "app-server" }, fake.hands);
+    await drainServers([WISH], ONCE, fake.hands);
+    await syncRotationAfterReplace({ name: "app-2", role: "app-server" }, fake.hands);
     assert.deepEqual(fake.drained(), BALANCERS);
-    await madeAnew({ name: "app-1", role: "app-server" }, fake.hands);
+    await syncRotationAfterReplace({ name: "app-1", role: "app-server" }, fake.hands);
     assert.deepEqual(fake.drained(), []);
   });
 });

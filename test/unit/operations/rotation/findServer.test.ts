@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { serverOf } from "../../../../operations/rotation/findServer";
+import { resolveRotationTarget } from "../../../../operations/rotation/findServer";
 import { deployed } from "../verify/fixtures/cluster";
 
 const ALL = deployed();
@@ -8,25 +8,25 @@ const KNOWN = ["dev-app-dc1-1", "dev-db-dc1", "legacy"];
 
 test("a server is meant by its host name, its id, or as haproxy has somebody else's", () => {
   for (const name of ["dev-app-dc1-1", "app-dc1-1"])
-    assert.deepEqual(serverOf(name, ALL, KNOWN), { server: "dev-app-dc1-1", machine: "server-app-dc1-1" });
-  assert.deepEqual(serverOf("db-dc1", ALL, KNOWN), { server: "dev-db-dc1", machine: "server-db-dc1" });
-  assert.deepEqual(serverOf("legacy", ALL, KNOWN), { server: "legacy", machine: "-" });
+    assert.deepEqual(resolveRotationTarget(name, ALL, KNOWN), { server: "dev-app-dc1-1", machine: "server-app-dc1-1" });
+  assert.deepEqual(resolveRotationTarget("db-dc1", ALL, KNOWN), { server: "dev-db-dc1", machine: "server-db-dc1" });
+  assert.deepEqual(resolveRotationTarget("legacy", ALL, KNOWN), { server: "legacy", machine: "-" });
 });
 
 test("of a load balancer it is said what is done instead, of others what was meant, and what there is", () => {
-  assert.match(serverOf("lb-dc1", ALL, KNOWN).instead!, /hands over its VIPs.*--only lb-dc1 --reboot/);
-  assert.throws(() => serverOf("app-dc1-11", ALL, KNOWN), {
+  assert.match(resolveRotationTarget("lb-dc1", ALL, KNOWN).instead!, /hands over its VIPs.*--only lb-dc1 --reboot/);
+  assert.throws(() => resolveRotationTarget("app-dc1-11", ALL, KNOWN), {
     message: "Unknown server app-dc1-11. Did you mean app-dc1-1? Available servers: dev-app-dc1-1, dev-db-dc1, legacy",
   });
   assert.throws(
-    () => serverOf("x", ALL, KNOWN),
+    () => resolveRotationTarget("x", ALL, KNOWN),
     /^Error: Unknown server x\. Available servers: dev-app-dc1-1, dev-db-dc1, legacy$/,
   );
-  assert.throws(() => serverOf("app-dc2-1", ALL, KNOWN), /no service uses its group/);
+  assert.throws(() => resolveRotationTarget("app-dc2-1", ALL, KNOWN), /no service uses its group/);
 });
 
 test("databases that elect their writer are not drained: they might elect that one", () => {
   const files = [{ ...ALL.machines[0]!.files[0]!, path: "/etc/ha-cluster/postgresql" }];
   const machines = ALL.machines.map((each) => (each.role === "database" ? { ...each, files } : each));
-  assert.match(serverOf("db-dc1", { machines }, KNOWN).instead!, /elect their writer.*--only db-dc1/);
+  assert.match(resolveRotationTarget("db-dc1", { machines }, KNOWN).instead!, /elect their writer.*--only db-dc1/);
 });

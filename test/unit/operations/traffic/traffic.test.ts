@@ -3,25 +3,25 @@ import { createServer, type Server } from "node:http";
 import type { AddressInfo } from "node:net";
 import { after, before, describe, test } from "node:test";
 import { until } from "../../../../clients/poll";
-import { type Attempt, gapOf, gapsByUrl } from "../../../../operations/traffic/gap";
+import { type RequestAttempt, measureGap, measureGapsByUrl } from "../../../../operations/traffic/gap";
 import { Traffic } from "../../../../operations/traffic/traffic";
 
-function attempt(at: number, ok = true): Attempt {
+function attempt(at: number, ok = true): RequestAttempt {
   return { url: "http://192.0.2.1/", at, late: 0, milliseconds: 1, ok };
 }
 
 describe("a gap", () => {
   test("is the longest time between the starts of two successive answered requests", () => {
     const attempts = [attempt(100), attempt(0), attempt(110, false), attempt(120, false), attempt(135), attempt(145)];
-    assert.deepEqual(gapOf(attempts), { sent: 6, failed: 2, longest: 100 });
-    assert.deepEqual(gapOf(attempts.slice(2)), { sent: 4, failed: 2, longest: 10 });
-    assert.deepEqual(gapOf([]), { sent: 0, failed: 0, longest: 0 });
+    assert.deepEqual(measureGap(attempts), { sent: 6, failed: 2, longest: 100 });
+    assert.deepEqual(measureGap(attempts.slice(2)), { sent: 4, failed: 2, longest: 10 });
+    assert.deepEqual(measureGap([]), { sent: 0, failed: 0, longest: 0 });
   });
 
   test("is one for each URL", () => {
     const other = { ...attempt(50), url: "http://192.0.2.2/" };
     assert.deepEqual(
-      [...gapsByUrl([attempt(0), other, attempt(100)])].map(([url, { longest }]) => [url, longest]),
+      [...measureGapsByUrl([attempt(0), other, attempt(100)])].map(([url, { longest }]) => [url, longest]),
       [
         ["http://192.0.2.1/", 100],
         ["http://192.0.2.2/", 0],
@@ -56,10 +56,10 @@ describe("traffic", () => {
   test("opens a new connection for every request, at the pace that was asked for", async () => {
     const before = connections;
     const traffic = Traffic.start([{ url: url("/"), contains: "served" }], { perSecond: 100 });
-    await until("100 answers", () => Promise.resolve(traffic.steady(100)), Boolean);
+    await until("100 answers", () => Promise.resolve(traffic.isSteady(100)), Boolean);
     const attempts = await traffic.stop();
     assert.equal(connections - before, attempts.length);
-    assert.equal(gapOf(attempts).failed, 0);
+    assert.equal(measureGap(attempts).failed, 0);
     const seconds = (attempts.at(-1)!.at - attempts[0]!.at) / 1000;
     assert.ok(Math.abs((attempts.length - 1) / seconds - 100) < 1, `${attempts.length} in ${seconds} s`);
     assert.ok(traffic.cpu > 0);
@@ -74,7 +74,7 @@ describe("traffic", () => {
     ];
     const traffic = Traffic.start(targets, { perSecond: 50 });
     await until("answers", () => Promise.resolve(traffic.attempts.length >= 40), Boolean);
-    assert.equal(traffic.steady(1), false);
+    assert.equal(traffic.isSteady(1), false);
     const attempts = await traffic.stop();
     assert.deepEqual(
       new Set(attempts.map(({ error }) => error)),

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { judge } from "../../../../operations/verify/verify";
+import { evaluateObservations } from "../../../../operations/verify/verify";
 import { at } from "./fixtures/change";
 import { deployed, healthy, NOW } from "./fixtures/cluster";
 import { checkBackups } from "../../../../operations/verify/checks/backups";
@@ -24,7 +24,7 @@ function found(said: Record<string, string | number>, all = false): string[] {
     };
     facts.backup = new Map(Object.entries(lines).map(([key, value]) => [key, String(value)]));
   }
-  return judge(cluster, seen, NOW).map(({ check, what, severity, found, repair }) =>
+  return evaluateObservations(cluster, seen, NOW).map(({ check, what, severity, found, repair }) =>
     [check, what, severity, found, repair?.kind ?? "by hand"].join(" | "),
   );
 }

@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { bundle } from "../../../../core/render/bundle";
-import { parseFacts } from "../../../../operations/verify/gather/facts";
-import { filesOfBundle, filesOfOldScripts } from "../../../../clients/pulumi/pushedFiles";
+import { bundleFiles } from "../../../../core/render/bundle";
+import { parseMachineFacts } from "../../../../operations/verify/gather/facts";
+import { parseBundleFiles, parseLegacyScripts } from "../../../../clients/pulumi/pushedFiles";
 import { ANSWER } from "./fixtures/answer";
 
 const ASKED = { before: 100, after: 101 };
@@ -12,7 +12,7 @@ test("parsing a bundle returns the files that it was built from", () => {
     { path: "/etc/a", mode: "0644" as const, text: "one\n\ntwo\n" },
     { path: "/etc/b", mode: "0600" as const, text: "no newline at the end" },
   ];
-  assert.deepEqual(filesOfBundle(bundle(files), "config"), [
+  assert.deepEqual(parseBundleFiles(bundleFiles(files), "config"), [
     { path: "/etc/a", mode: "644", owner: "root:root", text: "one\n\ntwo\n", part: "config" },
     { path: "/etc/b", mode: "600", owner: "root:root", text: "no newline at the end\n", part: "config" },
   ]);
@@ -35,7 +35,7 @@ MARK
 }
 `;
   assert.deepEqual(
-    filesOfOldScripts(text).map(({ path, mode, text: script }) => ({ path, mode, script })),
+    parseLegacyScripts(text).map(({ path, mode, text: script }) => ({ path, mode, script })),
     [
       { path: "/opt/ha-cluster/a.sh", mode: "755", script: "#!/bin/sh\ncat <<'EOF'\nx\nEOF\n" },
       { path: "/opt/ha-cluster/b.sh", mode: "755", script: "true\n" },
@@ -44,7 +44,7 @@ MARK
 });
 
 test("parses each section of the inspection output", () => {
-  const facts = parseFacts("lb", ANSWER, ASKED);
+  const facts = parseMachineFacts("lb", ANSWER, ASKED);
   assert.deepEqual(facts.clock, { now: 5000.5, uptime: 1000.5 });
   assert.deepEqual(facts.files.get("/etc/haproxy/haproxy.cfg"), {
     state: "present",
@@ -77,5 +77,5 @@ test("parses each section of the inspection output", () => {
 });
 
 test("rejects truncated inspection output", () => {
-  assert.throws(() => parseFacts("lb", ANSWER.replace("@end\n", ""), ASKED), /truncated/);
+  assert.throws(() => parseMachineFacts("lb", ANSWER.replace("@end\n", ""), ASKED), /truncated/);
 });

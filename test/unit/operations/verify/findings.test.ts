@@ -1,14 +1,14 @@
 import assert from "node:assert/strict";
 import { describe, test } from "node:test";
-import { OtherCloud } from "../../../../operations/recover/decide";
-import { checkAhead, checkState } from "../../../../operations/verify/checks/cloud";
-import { type Finding, LAST_RUN, STATE } from "../../../../operations/verify/finding";
-import type { Step } from "../../../../clients/pulumi/previewSteps";
-import { asJson, asTable, exitCode } from "../../../../operations/verify/report";
-import { planRepairs, refusal } from "../../../../operations/verify/repair";
-import type { Rule } from "../../../../clients/openstack/neutron";
-import type { Server } from "../../../../clients/openstack/nova";
-import { judge } from "../../../../operations/verify/verify";
+import { WrongCloudError } from "../../../../operations/recover/decide";
+import { checkPendingChanges, checkOutdatedState } from "../../../../operations/verify/checks/cloud";
+import { type Finding, LAST_RUN_SUBJECT, STATE_SUBJECT } from "../../../../operations/verify/finding";
+import type { PreviewStep } from "../../../../clients/pulumi/previewSteps";
+import { formatVerifyJson, formatVerifyTable, getVerifyExitCode } from "../../../../operations/verify/report";
+import { planRepairs, describeRepairRefusal } from "../../../../operations/verify/repair";
+import type { NeutronRule } from "../../../../clients/openstack/neutron";
+import type { NovaServer } from "../../../../clients/openstack/nova";
+import { evaluateObservations } from "../../../../operations/verify/verify";
 import { OTHER_CERTIFICATE, PRIVATE_KEY } from "../../core/config/fixtures/pem";
 import { AROUND } from "./fixtures/around";
 import { BACKUP, ON_MACHINES } from "./fixtures/cases";
@@ -18,7 +18,7 @@ import { deployed, healthy, MASTER, NOW, SAMPLE } from "./fixtures/cluster";
 describe("evaluating observations", () => {
   test("finds nothing in a healthy cluster", () => {
     const all = deployed();
-    assert.deepEqual(judge(all, healthy(all), NOW), []);
+    assert.deepEqual(evaluateObservations(all, healthy(all), NOW), []);
   });
 
   test("checks the files whose contents are deployed with the scripts", () => {
@@ -36,7 +36,7 @@ describe("evaluating observations", () => {
       const all = deployed();
       const seen = healthy(all);
       change(seen, all);
-      const findings = judge(all, seen, NOW);
+      const findings = evaluateObservations(all, seen, NOW);
       assert.equal(findings.length, 1, JSON.stringify(findings));
       const [finding] = findings as [Finding];
       assert.deepEqual([finding.check, finding.where, finding.severity], [check, where, severity]);
@@ -44,8 +44,8 @@ describe("evaluating observations", () => {
       assert.match(finding.found, found);
       assert.notEqual(finding.mend, "");
       assert.equal(finding.repair?.kind, repair);
-      assert.equal(exitCode(findings), { drift: 1, warning: 0, unknown: 2 }[severity]);
-      const strict = asJson("dev", { deployed: all, seen, findings }, true);
+      assert.equal(getVerifyExitCode(findings), { drift: 1, warning: 0, unknown: 2 }[severity]);
+      const strict = formatVerifyJson("dev", { deployed: all, seen, findings }, true);
       assert.match(strict, new RegExp(`"exitCode": ${{ drift: 1, warning: 3, unknown: 2 }[severity]}`));
     });
   }
@@ -55,7 +55,12 @@ describe("evaluating observations", () => {
     const seen = healthy(all);
     beforeUpgrade(seen, all, "ba9876543210");
     assert.deepEqual(
-      judge(all, seen, NOW).map(({ check, expected, found, repair }) => [check, expected, found, repair?.kind]),
+      evaluateObservations(all, seen, NOW).map(({ check, expected, found, repair }) => [
+        check,
+        expected,
+        found,
+        repair?.kind,
+      ]),
       [
         ["files", "scripts 0123456789ab", "different scripts (ba9876543210)", "push"],
         ["versions", "the most recently deployed version", "0123456789ab", undefined],
@@ -68,7 +73,7 @@ describe("evaluating observations", () => {
     const seen = healthy(all);
     seen.looks = seen.looks.filter(({ machine }) => machine.name !== MASTER);
     seen.unreached = [{ name: MASTER, reason: "Connection timed out" }];
-    const findings = judge(all, seen, NOW);
+    const findings = evaluateObservations(all, seen, NOW);
     assert.deepEqual(
       findings.map(({ check, where, found }) => [check, where, found]),
       [["reachability", MASTER, "Connection timed out"]],
@@ -84,13 +89,13 @@ describe("evaluating observations", () => {
     });
     const ours = `${all.machines[0]!.name}-room`;
     seen.servers = [
-      ...(seen.servers as Server[]),
+      ...(seen.servers as NovaServer[]),
       server("left", ours, { "ha-cluster-room": "dev" }),
       server("unmarked", ours, {}),
       server("other", "acme-lb-dc1-room", { "ha-cluster-room": "acme" }),
     ];
     assert.deepEqual(
-      judge(all, seen, NOW).map(({ what, severity, mend }) => [what, severity, mend]),
+      evaluateObservations(all, seen, NOW).map(({ what, severity, mend }) => [what, severity, mend]),
       [[`server ${ours}`, "drift", "openstack server delete left"]],
     );
   });
@@ -98,7 +103,7 @@ describe("evaluating observations", () => {
   test("ignores an earlier release's key pair, which only one operator can see", () => {
     const all = deployed();
     const urn = "urn:pulumi:dev::ha-cluster::ha-cluster:index:Cluster$openstack:compute/keypair:Keypair::keypair";
-    assert.deepEqual(judge(all, { ...healthy(all), drift: [{ op: "delete", urn }] }, NOW), []);
+    assert.deepEqual(evaluateObservations(all, { ...healthy(all), drift: [{ op: "delete", urn }] }, NOW), []);
   });
 
   test("ignores the firewall and sysctls of an existing host", () => {
@@ -113,7 +118,7 @@ describe("evaluating observations", () => {
       facts.firewall = ["< table inet filter {"];
       facts.sysctls.set("net.ipv4.ip_forward", "0").set("net.ipv4.ip_nonlocal_bind", "1");
     }
-    assert.deepEqual(judge(all, seen, NOW), []);
+    assert.deepEqual(evaluateObservations(all, seen, NOW), []);
   });
 
   test("ignores pending updates and reboots of an existing host", () => {
@@ -124,15 +129,15 @@ describe("evaluating observations", () => {
       facts.updates.set("haproxy", "2.6.13-1");
       facts.reboot.push("libc6");
     }
-    assert.deepEqual(judge(all, seen, NOW), []);
+    assert.deepEqual(evaluateObservations(all, seen, NOW), []);
   });
 
   test("the content of a secret file is never shown", () => {
     const all = deployed();
     const seen = healthy(all);
     file(seen, BACKUP, "/etc/haproxy/certs/www.pem", { same: false, text: PRIVATE_KEY });
-    const verdict = { deployed: all, seen, findings: judge(all, seen, NOW) };
-    const shown = asJson("dev", verdict) + asTable("dev", verdict, 1);
+    const verdict = { deployed: all, seen, findings: evaluateObservations(all, seen, NOW) };
+    const shown = formatVerifyJson("dev", verdict) + formatVerifyTable("dev", verdict, 1);
     assert.match(shown, /www\.pem/);
     assert.ok(!shown.includes(PRIVATE_KEY.split("\n")[1]!));
   });
@@ -144,7 +149,7 @@ describe("certificates", () => {
     for (const { files } of all.machines) {
       for (const each of files) if (each.path.endsWith("www.pem")) each.text = change(each.text);
     }
-    return judge(all, { ...healthy(all), answers: [] }, now)
+    return evaluateObservations(all, { ...healthy(all), answers: [] }, now)
       .filter(({ check }) => check === "certificates")
       .map(({ severity, found: said }) => [severity, said]);
   }
@@ -175,8 +180,8 @@ describe("certificates", () => {
   test("are listed with their expiry dates", () => {
     const all = deployed();
     const verdict = { deployed: all, seen: healthy(all), findings: [] };
-    assert.match(asTable("dev", verdict, 1), /^certificates: www expires 2126-10-29$/m);
-    assert.match(asJson("dev", verdict), /"certificates": \{\s+"www": "2126-10-29"/);
+    assert.match(formatVerifyTable("dev", verdict, 1), /^certificates: www expires 2126-10-29$/m);
+    assert.match(formatVerifyJson("dev", verdict), /"certificates": \{\s+"www": "2126-10-29"/);
   });
 
   test("must be readable", () => {
@@ -188,7 +193,7 @@ describe("certificates", () => {
 });
 
 test("distinguishes an interrupted run from a changed stack file", () => {
-  const step = (create: string, more: Partial<Step> = {}): Step => ({
+  const step = (create: string, more: Partial<PreviewStep> = {}): PreviewStep => ({
     ...{
       op: "update",
       urn: "urn:pulumi:dev::ha-cluster::command:remote:Command::lb-dc1-scripts",
@@ -198,13 +203,13 @@ test("distinguishes an interrupted run from a changed stack file", () => {
     newState: { type: "command:remote:Command", inputs: { create } },
     ...more,
   });
-  const said = (...steps: Step[]): string => checkAhead(steps)[0]!.what;
+  const said = (...steps: PreviewStep[]): string => checkPendingChanges(steps)[0]!.what;
   const again = step("sudo -n sh # after: restarted; rollout 4 was cut # as debian");
-  assert.deepEqual(checkAhead([]), []);
-  assert.equal(said(again), LAST_RUN);
+  assert.deepEqual(checkPendingChanges([]), []);
+  assert.equal(said(again), LAST_RUN_SUBJECT);
   const urn = "urn:pulumi:dev::ha-cluster::command:remote:CopyToRemote::lb-dc1-copy";
-  const copied: Step = { op: "update", urn, diffReasons: ["source"] };
-  assert.equal(said(copied, again), LAST_RUN);
+  const copied: PreviewStep = { op: "update", urn, diffReasons: ["source"] };
+  assert.equal(said(copied, again), LAST_RUN_SUBJECT);
   assert.equal(said(copied), "stack file and program");
   for (const other of [
     step("sudo -n sh # after: rollout 4 was cut # as admin"),
@@ -243,28 +248,31 @@ describe("repairs", () => {
 
   test("are refused if the stack file has changed or cannot be compared", () => {
     const stack = { ...finding(undefined, "stack"), check: "stack" } as const;
-    assert.equal(refusal([finding(undefined)]), undefined);
-    assert.match(refusal([{ ...stack, severity: "warning" }])!, /has changed since the last deployment/);
-    assert.match(refusal([{ ...stack, severity: "unknown" }])!, /cannot compare the stack file/);
-    const [older] = checkState(["server app-dc1-1: the state has a, which is gone, and gets b"]);
-    assert.match(refusal([older!])!, /^Repair refused: run ha-cluster recover run first: .*the state is outdated/);
-    assert.match(refusal([{ ...stack, severity: "warning" }, older!])!, /recover/);
-    assert.deepEqual(checkState([]), []);
+    assert.equal(describeRepairRefusal([finding(undefined)]), undefined);
+    assert.match(describeRepairRefusal([{ ...stack, severity: "warning" }])!, /has changed since the last deployment/);
+    assert.match(describeRepairRefusal([{ ...stack, severity: "unknown" }])!, /cannot compare the stack file/);
+    const [older] = checkOutdatedState(["server app-dc1-1: the state has a, which is gone, and gets b"]);
+    assert.match(
+      describeRepairRefusal([older!])!,
+      /^Repair refused: run ha-cluster recover run first: .*the state is outdated/,
+    );
+    assert.match(describeRepairRefusal([{ ...stack, severity: "warning" }, older!])!, /recover/);
+    assert.deepEqual(checkOutdatedState([]), []);
   });
 
   test("a cloud that does not match the state is reported first and blocks all repairs", () => {
     const all = deployed();
-    const strange = { ...(healthy(all).rules as [Rule])[0], id: "strange" };
-    const unknown = new OtherCloud("6 of 10 things are gone. Is it the right one?");
-    const findings = judge(all, { ...healthy(all), rules: [strange], unknown }, NOW);
+    const strange = { ...(healthy(all).rules as [NeutronRule])[0], id: "strange" };
+    const unknown = new WrongCloudError("6 of 10 things are gone. Is it the right one?");
+    const findings = evaluateObservations(all, { ...healthy(all), rules: [strange], unknown }, NOW);
     assert.deepEqual(
-      findings.map(({ what }) => what === STATE),
+      findings.map(({ what }) => what === STATE_SUBJECT),
       [true, false],
     );
     assert.equal(findings[0]!.found, "6 of 10 things are gone. Is it the right one?");
-    assert.equal(exitCode(findings), 1);
+    assert.equal(getVerifyExitCode(findings), 1);
     assert.match(
-      refusal(findings)!,
+      describeRepairRefusal(findings)!,
       /^Repair refused: run pulumi up --refresh \(after checking that this is the right cloud\) first/,
     );
   });
@@ -272,9 +280,9 @@ describe("repairs", () => {
   test("with an outdated state, every hint says to recover the state first", () => {
     const all = deployed();
     const seen = { ...healthy(all), unknown: ["server app-dc1-1: it is there (b), the state gets it"] };
-    const strange = { ...(healthy(all).rules as [Rule])[0], id: "strange" };
-    const [rule, state] = judge(all, { ...seen, rules: [strange] }, NOW);
-    assert.deepEqual([state!.what, state!.mend], [STATE, "ha-cluster recover run"]);
+    const strange = { ...(healthy(all).rules as [NeutronRule])[0], id: "strange" };
+    const [rule, state] = evaluateObservations(all, { ...seen, rules: [strange] }, NOW);
+    assert.deepEqual([state!.what, state!.mend], [STATE_SUBJECT, "ha-cluster recover run"]);
     assert.match(rule!.mend, /^first ha-cluster recover run; then ha-cluster verify/);
   });
 });

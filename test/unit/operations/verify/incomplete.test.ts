@@ -1,33 +1,43 @@
 import assert from "node:assert/strict";
 import { describe, test } from "node:test";
 import type { Finding } from "../../../../operations/verify/finding";
-import type { Deployed } from "../../../../clients/pulumi/deployed";
+import type { DeployedCluster } from "../../../../clients/pulumi/deployed";
 import type { FileFacts } from "../../../../operations/verify/gather/facts";
-import { COMMAND, INSTANCE, machineOf, nameOf, PORT, type Resource } from "../../../../clients/pulumi/resources";
-import { judge, type Seen } from "../../../../operations/verify/verify";
-import { asJson, asTable } from "../../../../operations/verify/report";
+import {
+  REMOTE_COMMAND_TYPE,
+  INSTANCE_TYPE,
+  getResourceMachineId,
+  getUrnName,
+  PORT_TYPE,
+  type DecryptedStateResource,
+} from "../../../../clients/pulumi/resources";
+import { evaluateObservations, type ClusterObservations } from "../../../../operations/verify/verify";
+import { formatVerifyJson, formatVerifyTable } from "../../../../operations/verify/report";
 import { deployed, healthy, NOW, state } from "./fixtures/cluster";
 import { fc } from "../../../support/randomCases";
 
 const APP = "dev-app-dc1-1";
 const DATABASE = "dev-db-dc2";
 
-const without = (drop: (resource: Resource) => boolean): Resource[] => state().filter((each) => !drop(each));
-const named = (resource: Resource, type: string, id: string): boolean =>
-  resource.type === type && machineOf(resource) === id;
+const without = (drop: (resource: DecryptedStateResource) => boolean): DecryptedStateResource[] =>
+  state().filter((each) => !drop(each));
+const named = (resource: DecryptedStateResource, type: string, id: string): boolean =>
+  resource.type === type && getResourceMachineId(resource) === id;
 
 /** Changes the outputs of the stack itself. */
-function outputs(change: (servers: Record<string, unknown>, all: Record<string, unknown>) => void): Resource[] {
+function outputs(
+  change: (servers: Record<string, unknown>, all: Record<string, unknown>) => void,
+): DecryptedStateResource[] {
   const resources = state();
   const all = resources[0]!.outputs!;
   change(all.servers as Record<string, unknown>, all);
   return resources;
 }
 
-function found(all: Deployed, change: (seen: Seen) => void = () => undefined): Finding[] {
+function found(all: DeployedCluster, change: (seen: ClusterObservations) => void = () => undefined): Finding[] {
   const seen = healthy(all);
   change(seen);
-  return judge(all, seen, NOW);
+  return evaluateObservations(all, seen, NOW);
 }
 
 function brief(findings: readonly Finding[]): unknown[] {
@@ -36,19 +46,19 @@ function brief(findings: readonly Finding[]): unknown[] {
 
 describe("an incomplete server", () => {
   test("created but never configured", () => {
-    const all = deployed(without((each) => named(each, COMMAND, "app-dc1-1")));
+    const all = deployed(without((each) => named(each, REMOTE_COMMAND_TYPE, "app-dc1-1")));
     assert.deepEqual(brief(found(all)), [[APP, "push", "created but never configured", "pulumi up"]]);
     assert.equal(all.machines.length, 9);
   });
 
   test("recreated but not configured, with the old instance's Commands still in the state", () => {
     const resources = state();
-    resources.find((each) => named(each, INSTANCE, "app-dc1-1"))!.id = "another";
+    resources.find((each) => named(each, INSTANCE_TYPE, "app-dc1-1"))!.id = "another";
     assert.deepEqual(brief(found(deployed(resources))), [[APP, "push", "created but never configured", "pulumi up"]]);
   });
 
   test("partly configured: only the deployed parts are checked", () => {
-    const all = deployed(without((each) => nameOf(each.urn) === "app-dc1-1-config"));
+    const all = deployed(without((each) => getUrnName(each.urn) === "app-dc1-1-config"));
     const findings = found(all, (seen) => {
       const { facts } = seen.looks.find(({ machine }) => machine.name === APP)!;
       facts.units.clear();
@@ -65,8 +75,8 @@ describe("an incomplete server", () => {
   });
 
   test("only its port was created", () => {
-    const kept = (each: Resource): boolean => each.type === PORT;
-    const all = deployed(without((each) => machineOf(each) === "db-dc2" && !kept(each)));
+    const kept = (each: DecryptedStateResource): boolean => each.type === PORT_TYPE;
+    const all = deployed(without((each) => getResourceMachineId(each) === "db-dc2" && !kept(each)));
     const findings = found(all, (seen) => {
       for (const { facts } of seen.looks) if (facts.database.size > 0) facts.database.set("wsrep_cluster_size", "2");
     });
@@ -74,18 +84,18 @@ describe("an incomplete server", () => {
   });
 
   test("missing from the state but still running", () => {
-    const [finding, ...more] = found(deployed(without((each) => named(each, INSTANCE, "db-dc2"))));
+    const [finding, ...more] = found(deployed(without((each) => named(each, INSTANCE_TYPE, "db-dc2"))));
     assert.deepEqual([finding?.where, finding?.what, finding?.found], [DATABASE, "server", "missing"]);
     assert.match(finding!.mend, /destroys its data\. See docs\/recover-a-database\.md/);
     assert.deepEqual(more, []);
   });
 
   test("in ERROR: reports the cloud's message and the command that fixes it", () => {
-    const error = (seen: Seen): unknown =>
+    const error = (seen: ClusterObservations): unknown =>
       (seen.servers = (seen.servers as { id: string; status: string }[]).map((each) =>
         each.id === "server-app-dc1-1" ? { ...each, status: "ERROR", fault: { message: "No valid host" } } : each,
       ));
-    const never = deployed(without((each) => named(each, COMMAND, "app-dc1-1")));
+    const never = deployed(without((each) => named(each, REMOTE_COMMAND_TYPE, "app-dc1-1")));
     assert.deepEqual(brief(found(never, error)), [
       [
         APP,
@@ -136,7 +146,7 @@ describe("an incomplete server", () => {
 });
 
 describe("one finding per cause", () => {
-  function wipe(seen: Seen, name: string): void {
+  function wipe(seen: ClusterObservations, name: string): void {
     const { facts } = seen.looks.find(({ machine }) => machine.name === name)!;
     // An image has files of its own.
     const own: FileFacts = { state: "present", mode: "755", owner: "root:root", changed: 0, same: false, text: "" };
@@ -266,7 +276,9 @@ describe("one finding per cause", () => {
 
 test("a state with any resources missing causes no exception, and every incomplete server has a finding", () => {
   const resources = state();
-  const parts = resources.flatMap((each, index) => ([INSTANCE, COMMAND, PORT].includes(each.type) ? [index] : []));
+  const parts = resources.flatMap((each, index) =>
+    [INSTANCE_TYPE, REMOTE_COMMAND_TYPE, PORT_TYPE].includes(each.type) ? [index] : [],
+  );
   const names = Object.keys(resources[0]!.outputs!.servers as object);
   fc.assert(
     fc.property(fc.subarray(parts), fc.subarray(names), fc.boolean(), (gone, unnamed, silent) => {
@@ -280,12 +292,15 @@ test("a state with any resources missing causes no exception, and every incomple
       const all = deployed(left);
       const findings = found(all);
       const verdict = { deployed: all, seen: healthy(all), findings };
-      asTable("dev", verdict, 1);
-      asJson("dev", verdict);
+      formatVerifyTable("dev", verdict, 1);
+      formatVerifyJson("dev", verdict);
       const where = new Set(findings.map((each) => each.where));
       for (const index of gone) {
-        const id = machineOf(resources[index]!);
-        const known = left.some((each) => [INSTANCE, COMMAND, PORT].includes(each.type) && machineOf(each) === id);
+        const id = getResourceMachineId(resources[index]!);
+        const known = left.some(
+          (each) =>
+            [INSTANCE_TYPE, REMOTE_COMMAND_TYPE, PORT_TYPE].includes(each.type) && getResourceMachineId(each) === id,
+        );
         const planned = !silent && !unnamed.includes(`dev-${id}`);
         if (!known && !planned) continue;
         assert.ok(where.has(`dev-${id}`) || where.has(id), `${id} without ${resources[index]!.urn}`);

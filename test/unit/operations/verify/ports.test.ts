@@ -1,25 +1,35 @@
 import assert from "node:assert/strict";
 import { describe, test } from "node:test";
-import { type Finding, LAST_RUN } from "../../../../operations/verify/finding";
-import type { Port } from "../../../../clients/openstack/neutron";
-import type { Deployed } from "../../../../clients/pulumi/deployed";
-import { PORT, type Resource } from "../../../../clients/pulumi/resources";
-import { planRepairs, refusal } from "../../../../operations/verify/repair";
-import { judge, type Seen } from "../../../../operations/verify/verify";
+import { type Finding, LAST_RUN_SUBJECT } from "../../../../operations/verify/finding";
+import type { NeutronPort } from "../../../../clients/openstack/neutron";
+import type { DeployedCluster } from "../../../../clients/pulumi/deployed";
+import { PORT_TYPE, type DecryptedStateResource } from "../../../../clients/pulumi/resources";
+import { planRepairs, describeRepairRefusal } from "../../../../operations/verify/repair";
+import { evaluateObservations, type ClusterObservations } from "../../../../operations/verify/verify";
 import { deployed, healthy, NOW, state } from "./fixtures/cluster";
 
 const APP = "dev-app-dc1-1";
 const ALL = deployed();
 
 /** As the cloud is when somebody deleted ports; with those that he made instead. */
-function without(ids: readonly string[], instead: readonly Partial<Port>[] = [], all: Deployed = ALL): Finding[] {
-  return judge(all, seenWithout(ids, instead, all), NOW);
+function without(
+  ids: readonly string[],
+  instead: readonly Partial<NeutronPort>[] = [],
+  all: DeployedCluster = ALL,
+): Finding[] {
+  return evaluateObservations(all, seenWithout(ids, instead, all), NOW);
 }
 
-function seenWithout(ids: readonly string[], instead: readonly Partial<Port>[] = [], all: Deployed = ALL): Seen {
+function seenWithout(
+  ids: readonly string[],
+  instead: readonly Partial<NeutronPort>[] = [],
+  all: DeployedCluster = ALL,
+): ClusterObservations {
   const seen = healthy(all);
-  const made = instead.map((each) => ({ name: "", device_id: "", network_id: "", fixed_ips: [], ...each }) as Port);
-  seen.ports = [...(seen.ports as Port[]).filter(({ id }) => !ids.includes(id)), ...made];
+  const made = instead.map(
+    (each) => ({ name: "", device_id: "", network_id: "", fixed_ips: [], ...each }) as NeutronPort,
+  );
+  seen.ports = [...(seen.ports as NeutronPort[]).filter(({ id }) => !ids.includes(id)), ...made];
   const cut = all.machines.filter(({ ports }) => ports.some(({ id }) => ids.includes(id)));
   const away = cut.filter(({ role }) => role !== "load-balancer").map(({ name }) => name);
   seen.looks = seen.looks.filter(({ machine }) => !away.includes(machine.name));
@@ -50,7 +60,7 @@ describe("a missing port", () => {
       const seen = seenWithout([`port-${id}-${port}`]);
       // A load balancer is still reached, and nearly everything on it is wrong.
       for (const { machine, facts } of seen.looks) if (machine.id === id) facts.addresses.clear();
-      const findings = judge(ALL, seen, NOW);
+      const findings = evaluateObservations(ALL, seen, NOW);
       assert.deepEqual(brief(findings), [
         [`dev-${id}`, `port dev-${id}-${port}`, "missing", { kind: "attach", needsNewPort: true }],
       ]);
@@ -79,9 +89,9 @@ describe("a missing port", () => {
       seen.drift = [];
       seen.ahead = [{ op: "create", urn }];
       const forgotten = ["dev-lb-dc1", "port dev-lb-dc1-external", "missing", { kind: "attach", needsNewPort: true }];
-      assert.deepEqual(brief(judge(all, seen, NOW)), [forgotten]);
+      assert.deepEqual(brief(evaluateObservations(all, seen, NOW)), [forgotten]);
       seen.ahead = [{ op: "create", urn: urn.replace("lb-dc1", "lb-dc9") }];
-      assert.equal(judge(all, seen, NOW).at(-1)!.check, "stack");
+      assert.equal(evaluateObservations(all, seen, NOW).at(-1)!.check, "stack");
     });
   }
 
@@ -115,7 +125,7 @@ describe("a substitute port created by hand", () => {
       { network_id: "network-internal", fixed_ips: [{ ip_address: "198.51.100.31" }] },
       /^openstack port delete new; then ha-cluster verify --repair recreates the original port$/,
     ],
-  ] as [string, Partial<Port>, RegExp][]) {
+  ] as [string, Partial<NeutronPort>, RegExp][]) {
     test(`${kind} is reported, and never causes a replacement`, () => {
       const findings = without(["port-app-dc1-1-internal"], [{ id: "new", ...instead }]);
       const [finding] = findings.filter(({ what }) => what === `port ${APP}-internal`);
@@ -128,7 +138,7 @@ describe("a substitute port created by hand", () => {
   for (const [what, other] of [
     ["with the same address", { fixed_ips: [{ ip_address: "198.51.100.31" }] }],
     ["at the server", { device_id: "server-app-dc1-1" }],
-  ] as [string, Partial<Port>][]) {
+  ] as [string, Partial<NeutronPort>][]) {
     test(`${what}, in another network, is ignored`, () => {
       assert.deepEqual(
         without(["port-app-dc1-1-internal"], [{ id: "new", network_id: "another", ...other }]).map(
@@ -143,8 +153,8 @@ describe("a substitute port created by hand", () => {
 test("a detached port is reattached, but a port attached to another device is not", () => {
   const findings = (device: string): Finding[] => {
     const seen = healthy(ALL);
-    for (const port of seen.ports as Port[]) if (port.id === "port-lb-dc3-internal") port.device_id = device;
-    return judge(ALL, seen, NOW);
+    for (const port of seen.ports as NeutronPort[]) if (port.id === "port-lb-dc3-internal") port.device_id = device;
+    return evaluateObservations(ALL, seen, NOW);
   };
   assert.deepEqual(brief(findings("")), [
     ["dev-lb-dc3", "port dev-lb-dc3-internal", "detached", { kind: "attach", needsNewPort: false }],
@@ -157,15 +167,15 @@ test("a detached port is reattached, but a port attached to another device is no
 });
 
 test("a recreated port is identified by the state, not by the port that the server was created with", () => {
-  const recreated = state().map((each): Resource =>
-    each.id === "port-db-dc2-internal" ? { ...each, id: "new", type: PORT } : each,
+  const recreated = state().map((each): DecryptedStateResource =>
+    each.id === "port-db-dc2-internal" ? { ...each, id: "new", type: PORT_TYPE } : each,
   );
   const all = deployed(recreated);
   assert.deepEqual(
     all.machines.find(({ id }) => id === "db-dc2")!.ports.map(({ id }) => id),
     ["new"],
   );
-  assert.deepEqual(judge(all, healthy(all), NOW), []);
+  assert.deepEqual(evaluateObservations(all, healthy(all), NOW), []);
 });
 
 test("ports are repaired first, starting with load balancers, and redeployments wait for them", () => {
@@ -187,7 +197,7 @@ test("ports are repaired first, starting with load balancers, and redeployments 
 test("with pending changes, only ports are created, because deployments would fail on disconnected servers", () => {
   const attach = (where: string, needsNewPort: boolean): Finding =>
     ({ where, repair: { kind: "attach", needsNewPort } }) as Finding;
-  const cut = { check: "stack", what: LAST_RUN, severity: "warning" } as Finding;
+  const cut = { check: "stack", what: LAST_RUN_SUBJECT, severity: "warning" } as Finding;
   const urnOf = (port: string): string => state().find(({ urn }) => urn.endsWith(`::${port}`))!.urn;
   const [urn, urns] = [urnOf("app-dc1-1-internal"), ["external", "internal"].map((port) => urnOf(`lb-dc1-${port}`))];
   const found = [attach(APP, true), attach("dev-db-dc2", false), attach("dev-lb-dc1", true), cut];
@@ -204,7 +214,10 @@ test("with pending changes, only ports are created, because deployments would fa
   assert.deepEqual(planRepairs([attach(APP, false), cut], ALL), { rules: [], marked: [], attach: [APP] });
   const ahead = { ...cut, what: "stack file and program" };
   assert.deepEqual(planRepairs([...found.slice(0, 3), ahead], ALL), first);
-  for (const stack of [cut, ahead]) assert.equal(refusal([attach(APP, true), stack]), undefined);
-  assert.match(refusal([attach(APP, true), { ...ahead, severity: "unknown" }])!, /cannot compare the stack file/);
-  assert.match(refusal([ahead])!, /has changed since the last deployment/);
+  for (const stack of [cut, ahead]) assert.equal(describeRepairRefusal([attach(APP, true), stack]), undefined);
+  assert.match(
+    describeRepairRefusal([attach(APP, true), { ...ahead, severity: "unknown" }])!,
+    /cannot compare the stack file/,
+  );
+  assert.match(describeRepairRefusal([ahead])!, /has changed since the last deployment/);
 });

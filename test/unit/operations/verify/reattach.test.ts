@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { describe, test } from "node:test";
-import { reattach } from "../../../../operations/verify/reattach";
+import { reattachPorts } from "../../../../operations/verify/reattach";
 
 class Cut extends Error {}
 
@@ -46,7 +46,7 @@ class World {
 const WANTED = ["external", "internal"];
 
 const give = (world: World, ports = WANTED): Promise<void> =>
-  reattach({ name: "dev-lb-dc1", server: "server", ports }, world.nova, 1);
+  reattachPorts({ name: "dev-lb-dc1", server: "server", ports }, world.nova, 1);
 
 describe("reattaching ports", () => {
   for (const [what, had, calls] of [

@@ -2,15 +2,19 @@ import assert from "node:assert/strict";
 import { existsSync } from "node:fs";
 import { join } from "node:path";
 import { describe, test } from "node:test";
-import { SILENT } from "../../../../operations/verify/checks/services";
-import { announced, consequences, objection } from "../../../../operations/verify/consequences";
-import { copiesOf, doubt } from "../../../../operations/verify/databaseCopies";
-import { type Finding, LOST_DATABASE, LOST_DATABASES } from "../../../../operations/verify/finding";
-import type { Deployed } from "../../../../clients/pulumi/deployed";
-import type { Step } from "../../../../clients/pulumi/previewSteps";
-import { planRepairs, toldOf } from "../../../../operations/verify/repair";
-import { mended, type Timed } from "../../../../operations/verify/repairRounds";
-import { judge, type Seen } from "../../../../operations/verify/verify";
+import { NOT_RESPONDING } from "../../../../operations/verify/checks/services";
+import {
+  describeServerEffects,
+  listServerEffects,
+  checkRepairSafety,
+} from "../../../../operations/verify/consequences";
+import { listDatabaseCopies, describeDataRisk } from "../../../../operations/verify/databaseCopies";
+import { type Finding, LOST_DATABASE_HINT, DATABASE_OUTAGE_HINT } from "../../../../operations/verify/finding";
+import type { DeployedCluster } from "../../../../clients/pulumi/deployed";
+import type { PreviewStep } from "../../../../clients/pulumi/previewSteps";
+import { planRepairs, buildRepairEnvironment } from "../../../../operations/verify/repair";
+import { repairInRounds, type TimedVerification } from "../../../../operations/verify/repairRounds";
+import { evaluateObservations, type ClusterObservations } from "../../../../operations/verify/verify";
 import { deployed, healthy, NOW } from "./fixtures/cluster";
 
 const ASKED = { replaceServers: true };
@@ -18,7 +22,7 @@ const NOT_ASKED = { replaceServers: false };
 const ALL = deployed();
 
 /** As `pulumi preview --refresh --json` says it of a server whose port is gone. */
-function replaced(id: string): Step[] {
+function replaced(id: string): PreviewStep[] {
   const { server, ports, commands } = ALL.machines.find((machine) => machine.id === id)!;
   return [
     { op: "create", urn: ports[0]!.urn! },
@@ -27,19 +31,19 @@ function replaced(id: string): Step[] {
   ];
 }
 
-function pushed(id: string): Step[] {
+function pushed(id: string): PreviewStep[] {
   return [{ op: "replace", urn: ALL.machines.find((machine) => machine.id === id)!.commands.config! }];
 }
 
-const made = (id: string): Step[] => replaced(id).map(({ urn }) => ({ op: "create", urn }));
+const made = (id: string): PreviewStep[] => replaced(id).map(({ urn }) => ({ op: "create", urn }));
 
-function copies(change: (seen: Seen) => void = () => undefined): ReturnType<typeof copiesOf> {
+function copies(change: (seen: ClusterObservations) => void = () => undefined): ReturnType<typeof listDatabaseCopies> {
   const seen = healthy(ALL);
   change(seen);
-  return copiesOf(ALL, seen.looks);
+  return listDatabaseCopies(ALL, seen.looks);
 }
 
-function galera(seen: Seen, names: readonly string[], values: Record<string, string>): void {
+function galera(seen: ClusterObservations, names: readonly string[], values: Record<string, string>): void {
   for (const { machine, facts } of seen.looks) {
     if (!names.includes(machine.name)) continue;
     for (const [key, value] of Object.entries(values)) facts.database.set(key, value);
@@ -51,21 +55,21 @@ const UNSYNCED = { wsrep_local_state_comment: "Initialized", wsrep_cluster_statu
 
 describe("before --repair acts", () => {
   test("it describes the effect on each server once", () => {
-    const felt = consequences([...replaced("app-dc1-1"), ...pushed("db-dc2"), ...made("lb-dc3")], ALL);
+    const felt = listServerEffects([...replaced("app-dc1-1"), ...pushed("db-dc2"), ...made("lb-dc3")], ALL);
     assert.deepEqual(felt, [
       { name: "dev-app-dc1-1", role: "app-server", does: "replace" },
       { name: "dev-db-dc2", role: "database", does: "push" },
       { name: "dev-lb-dc3", role: "load-balancer", does: "make" },
     ]);
-    const stopped = { check: "databases", where: "dev-db-dc2", found: `MariaDB ${SILENT}` } as Finding;
-    assert.deepEqual(announced(felt, [stopped]), [
+    const stopped = { check: "databases", where: "dev-db-dc2", found: `MariaDB ${NOT_RESPONDING}` } as Finding;
+    assert.deepEqual(describeServerEffects(felt, [stopped]), [
       "dev-app-dc1-1 will be deleted, with everything on its disk, and recreated",
       "dev-db-dc2 will be redeployed: the database will be started",
       "dev-lb-dc3 is missing and will be created",
     ]);
     const edited = { check: "files", where: "dev-db-dc2", what: "/etc/mysql/mariadb.conf.d/60-ha-cluster.cnf" };
-    assert.match(announced(felt, [edited as Finding])[1]!, /will be restarted/);
-    assert.match(announced(felt, [])[1]!, /keeps running/);
+    assert.match(describeServerEffects(felt, [edited as Finding])[1]!, /will be restarted/);
+    assert.match(describeServerEffects(felt, [])[1]!, /keeps running/);
   });
 
   test("deletion and creation in one run count as a replacement, whatever the steps", () => {
@@ -75,63 +79,72 @@ describe("before --repair acts", () => {
       ["create", "delete"],
       ["create-replacement", "delete-replaced"],
     ]) {
-      const [felt] = consequences(
+      const [felt] = listServerEffects(
         ops.map((op) => ({ op, urn })),
         ALL,
       );
       assert.equal(felt!.does, "replace", ops.join());
     }
-    assert.deepEqual(consequences([{ op: "update", urn }], ALL), []);
+    assert.deepEqual(listServerEffects([{ op: "update", urn }], ALL), []);
   });
 
   test("it does not revert a flavor that was changed outside Pulumi", () => {
     const { urn } = ALL.machines.find(({ id }) => id === "db-dc1")!.server!;
-    const felt = consequences([{ op: "update", urn, diffReasons: ["flavorName"] }], ALL);
-    assert.deepEqual(announced(felt, []), ["dev-db-dc1 will be stopped and resized to another flavor"]);
-    assert.match(objection(felt, copies(), undefined, ASKED)!, /dev-db-dc1 would be stopped and resized/);
+    const felt = listServerEffects([{ op: "update", urn, diffReasons: ["flavorName"] }], ALL);
+    assert.deepEqual(describeServerEffects(felt, []), ["dev-db-dc1 will be stopped and resized to another flavor"]);
+    assert.match(checkRepairSafety(felt, copies(), undefined, ASKED)!, /dev-db-dc1 would be stopped and resized/);
   });
 
   test("it deletes a server only with --replace-servers, and never a database server", () => {
-    const app = consequences(replaced("app-dc1-1"), ALL);
+    const app = listServerEffects(replaced("app-dc1-1"), ALL);
     assert.match(
-      objection(app, copies(), undefined, NOT_ASKED)!,
+      checkRepairSafety(app, copies(), undefined, NOT_ASKED)!,
       /dev-app-dc1-1 would be deleted\. .*--replace-servers/,
     );
-    assert.equal(objection(app, copies(), undefined, ASKED), undefined);
-    const database = consequences([...replaced("app-dc1-1"), ...replaced("db-dc2")], ALL);
+    assert.equal(checkRepairSafety(app, copies(), undefined, ASKED), undefined);
+    const database = listServerEffects([...replaced("app-dc1-1"), ...replaced("db-dc2")], ALL);
     for (const flag of [ASKED, NOT_ASKED]) {
-      const why = objection(database, copies(), undefined, flag)!;
+      const why = checkRepairSafety(database, copies(), undefined, flag)!;
       assert.match(why, /nothing was changed: dev-db-dc2 would be deleted, with its data/);
-      assert.ok(why.endsWith(LOST_DATABASE));
+      assert.ok(why.endsWith(LOST_DATABASE_HINT));
     }
     const { urn } = ALL.machines.find(({ id }) => id === "db-dc1")!.server!;
-    assert.match(objection(consequences([{ op: "delete", urn }], ALL), copies(), undefined, ASKED)!, /with its data/);
+    assert.match(
+      checkRepairSafety(listServerEffects([{ op: "delete", urn }], ALL), copies(), undefined, ASKED)!,
+      /with its data/,
+    );
   });
 
   test("a missing database is recreated only if another one is synced", () => {
-    const anew = consequences(made("db-dc3"), ALL);
-    const lost = (seen: Seen): unknown =>
+    const anew = listServerEffects(made("db-dc3"), ALL);
+    const lost = (seen: ClusterObservations): unknown =>
       (seen.looks = seen.looks.filter(({ machine }) => machine.name !== "dev-db-dc3"));
-    assert.equal(objection(anew, copies(lost), doubt(copies(lost)), NOT_ASKED), undefined);
+    assert.equal(checkRepairSafety(anew, copies(lost), describeDataRisk(copies(lost)), NOT_ASKED), undefined);
     const last = copies((seen) => {
       galera(seen, DATABASES.slice(0, 2), UNSYNCED);
       galera(seen, DATABASES.slice(2), { wsrep_cluster_size: "1" });
     });
-    assert.equal(doubt(last), undefined);
-    assert.match(objection(anew, last, undefined, ASKED)!, /dev-db-dc3 would be recreated while no other database/);
+    assert.equal(describeDataRisk(last), undefined);
+    assert.match(
+      checkRepairSafety(anew, last, undefined, ASKED)!,
+      /dev-db-dc3 would be recreated while no other database/,
+    );
   });
 
   test("while the authoritative data is unclear, it redeploys other servers but no database", () => {
     const none = copies((seen) => galera(seen, DATABASES, UNSYNCED));
-    const why = doubt(none);
+    const why = describeDataRisk(none);
     assert.equal(why, "no database is synced");
-    assert.match(objection(consequences(pushed("db-dc2"), ALL), none, why, ASKED)!, /dev-db-dc2 would be redeployed/);
-    assert.equal(objection(consequences(pushed("lb-dc1"), ALL), none, why, NOT_ASKED), undefined);
+    assert.match(
+      checkRepairSafety(listServerEffects(pushed("db-dc2"), ALL), none, why, ASKED)!,
+      /dev-db-dc2 would be redeployed/,
+    );
+    assert.equal(checkRepairSafety(listServerEffects(pushed("lb-dc1"), ALL), none, why, NOT_ASKED), undefined);
   });
 });
 
 describe("unclear authoritative data", () => {
-  const CASES: [string, (seen: Seen) => void, RegExp | undefined][] = [
+  const CASES: [string, (seen: ClusterObservations) => void, RegExp | undefined][] = [
     ["not where all are synced", () => undefined, undefined],
     ["not where one is stopped", (seen) => galera(seen, ["dev-db-dc1"], UNSYNCED), undefined],
     ["where none is synced", (seen) => galera(seen, DATABASES, UNSYNCED), /no database is synced/],
@@ -170,7 +183,7 @@ describe("unclear authoritative data", () => {
   ];
   for (const [kind, change, says] of CASES) {
     test(kind, () => {
-      const why = doubt(copies(change));
+      const why = describeDataRisk(copies(change));
       if (says === undefined) assert.equal(why, undefined);
       else assert.match(why!, says);
     });
@@ -181,10 +194,10 @@ describe("unclear authoritative data", () => {
     galera(seen, DATABASES, UNSYNCED);
     const { facts } = seen.looks.find(({ machine }) => machine.name === "dev-lb-dc2")!;
     facts.scripts.push("mine.sh");
-    const findings = judge(ALL, seen, NOW);
+    const findings = evaluateObservations(ALL, seen, NOW);
     const own = findings.filter(({ where }) => DATABASES.includes(where));
     assert.equal(own.length, 6);
-    assert.ok(own.every(({ repair, mend }) => repair === undefined && mend.includes(LOST_DATABASES)));
+    assert.ok(own.every(({ repair, mend }) => repair === undefined && mend.includes(DATABASE_OUTAGE_HINT)));
     const { commands, copy } = ALL.machines.find(({ name }) => name === "dev-lb-dc2")!;
     assert.deepEqual(planRepairs(findings, ALL).up, ["--replace", commands.scripts, "--replace", copy]);
   });
@@ -194,24 +207,24 @@ describe("unclear authoritative data", () => {
     galera(seen, DATABASES, { wsrep_cluster_size: "2" });
     seen.looks.find(({ machine }) => machine.name === "dev-db-dc3")!.facts.database.clear();
     const { commands } = ALL.machines.find(({ name }) => name === "dev-db-dc3")!;
-    assert.deepEqual(planRepairs(judge(ALL, seen, NOW), ALL).up, ["--replace", commands.config]);
+    assert.deepEqual(planRepairs(evaluateObservations(ALL, seen, NOW), ALL).up, ["--replace", commands.config]);
   });
 });
 
 test("the program is told which servers are down, but not which only run with outdated files", () => {
   const seen = healthy(ALL);
   const factsOf = (name: string) => seen.looks.find(({ machine }) => machine.name === name)!.facts;
-  const told = () => toldOf(judge(ALL, seen, NOW), { attach: [] });
+  const told = () => buildRepairEnvironment(evaluateObservations(ALL, seen, NOW), { attach: [] });
   factsOf("dev-db-dc3").units.get("mariadb.service")!.needsDaemonReload = true;
-  assert.equal(judge(ALL, seen, NOW).length, 1);
+  assert.equal(evaluateObservations(ALL, seen, NOW).length, 1);
   assert.deepEqual(told(), {});
   galera(seen, DATABASES, { wsrep_cluster_size: "2" });
   factsOf("dev-db-dc1").database.clear();
   factsOf("dev-app-dc2-1").units.get("app.service")!.active = "failed";
   assert.deepEqual(told()["HA_CLUSTER_UNWELL"]!.split(",").sort(), ["dev-app-dc2-1", "dev-db-dc1"]);
   const store = { check: "stores", where: "dev-redis-dc1" } as Finding;
-  assert.deepEqual(toldOf([store], { attach: [] }), {});
-  assert.deepEqual(toldOf([{ ...store, repair: { kind: "push", part: "config" } }], { attach: [] }), {
+  assert.deepEqual(buildRepairEnvironment([store], { attach: [] }), {});
+  assert.deepEqual(buildRepairEnvironment([{ ...store, repair: { kind: "push", part: "config" } }], { attach: [] }), {
     HA_CLUSTER_UNWELL: "dev-redis-dc1",
   });
 });
@@ -228,14 +241,14 @@ test("all parts are deployed to an empty disk", () => {
 
 describe("repair rounds", () => {
   const DRIFT = { check: "files", where: "dev-lb-dc1", severity: "drift", repair: { kind: "refresh" } } as Finding;
-  const timed = (findings: Finding[], all: Deployed = ALL, seen = healthy(ALL)): Timed => ({
+  const timed = (findings: Finding[], all: DeployedCluster = ALL, seen = healthy(ALL)): TimedVerification => ({
     verdict: { deployed: all, seen, findings },
     seconds: 0,
   });
 
   test("a failed repair is a failure even if the cluster looks healthy afterwards", async () => {
     const said: string[] = [];
-    const { last, failed } = await mended(timed([DRIFT]), {
+    const { last, failed } = await repairInRounds(timed([DRIFT]), {
       look: () => Promise.resolve(timed([])),
       repair: () => Promise.reject(new Error("pulumi up ended with 255")),
       say: (text) => said.push(text),
@@ -245,7 +258,7 @@ describe("repair rounds", () => {
 
   test("a refused repair is a failure", async () => {
     const ahead = { check: "stack", severity: "warning", found: "" } as Finding;
-    const { failed } = await mended(timed([DRIFT, ahead]), {
+    const { failed } = await repairInRounds(timed([DRIFT, ahead]), {
       look: () => Promise.reject(new Error("not needed")),
       repair: () => Promise.reject(new Error("not wanted")),
       say: () => undefined,
@@ -257,7 +270,7 @@ describe("repair rounds", () => {
     const seen = healthy(ALL);
     galera(seen, DATABASES, UNSYNCED);
     const said: string[] = [];
-    const { failed } = await mended(timed([], ALL, seen), {
+    const { failed } = await repairInRounds(timed([], ALL, seen), {
       look: () => Promise.reject(new Error("not needed")),
       repair: () => Promise.reject(new Error("not wanted")),
       say: (text) => said.push(text),
@@ -272,7 +285,7 @@ describe("repair rounds", () => {
   test("continues until no findings are left", async () => {
     const left = [[DRIFT], []];
     let repairs = 0;
-    const { last, failed } = await mended(
+    const { last, failed } = await repairInRounds(
       timed([DRIFT]),
       {
         look: () => Promise.resolve(timed(left.shift()!)),
@@ -289,7 +302,7 @@ describe("repair rounds", () => {
 });
 
 test("the page that database hints refer to exists", () => {
-  const named = [...`${LOST_DATABASE} ${LOST_DATABASES}`.matchAll(/docs\/\S+\.md/g)].map(([path]) => path);
+  const named = [...`${LOST_DATABASE_HINT} ${DATABASE_OUTAGE_HINT}`.matchAll(/docs\/\S+\.md/g)].map(([path]) => path);
   assert.ok(named.length >= 2);
   for (const path of named) assert.ok(existsSync(join(__dirname, "..", "..", "..", "..", path)), path);
 });

@@ -1,13 +1,16 @@
 import assert from "node:assert/strict";
 import { describe, test } from "node:test";
-import { type Finding, STATE } from "../../../../operations/verify/finding";
-import { machineOf, objection } from "../../../../operations/verify/replace";
-import type { Seen, Verdict } from "../../../../operations/verify/verify";
+import { type Finding, STATE_SUBJECT } from "../../../../operations/verify/finding";
+import { findReplacementTarget, checkReplacementSafety } from "../../../../operations/verify/replace";
+import type { ClusterObservations, VerifyResult } from "../../../../operations/verify/verify";
 import { deployed, healthy } from "./fixtures/cluster";
 
 const ALL = deployed();
 
-function verdict(findings: Partial<Finding>[] = [], change: (seen: Seen) => void = () => undefined): Verdict {
+function verdict(
+  findings: Partial<Finding>[] = [],
+  change: (seen: ClusterObservations) => void = () => undefined,
+): VerifyResult {
   const seen = healthy(ALL);
   change(seen);
   const severity = "drift" as const;
@@ -15,10 +18,10 @@ function verdict(findings: Partial<Finding>[] = [], change: (seen: Seen) => void
 }
 
 function why(name: string, ...of: Parameters<typeof verdict>): string | undefined {
-  return objection(machineOf(name, ALL), verdict(...of));
+  return checkReplacementSafety(findReplacementTarget(name, ALL), verdict(...of));
 }
 
-function unsynced(...names: string[]): (seen: Seen) => void {
+function unsynced(...names: string[]): (seen: ClusterObservations) => void {
   return (seen) => {
     for (const { machine, facts } of seen.looks) {
       if (names.includes(machine.name))
@@ -27,14 +30,17 @@ function unsynced(...names: string[]): (seen: Seen) => void {
   };
 }
 
-function unseen(...names: string[]): (seen: Seen) => void {
+function unseen(...names: string[]): (seen: ClusterObservations) => void {
   return (seen) => (seen.looks = seen.looks.filter(({ machine }) => !names.includes(machine.name)));
 }
 
 describe("ha-cluster replace", () => {
   test("finds a server by name or ID, and rejects unknown names", () => {
-    assert.equal(machineOf("lb-dc1", ALL), machineOf("dev-lb-dc1", ALL));
-    assert.throws(() => machineOf("lb-dc9", ALL), /Unknown server lb-dc9\. The servers are: dev-app-dc1-1, /);
+    assert.equal(findReplacementTarget("lb-dc1", ALL), findReplacementTarget("dev-lb-dc1", ALL));
+    assert.throws(
+      () => findReplacementTarget("lb-dc9", ALL),
+      /Unknown server lb-dc9\. The servers are: dev-app-dc1-1, /,
+    );
   });
 
   test("rejects an existing host and a server that is missing from the state", () => {
@@ -42,8 +48,14 @@ describe("ha-cluster replace", () => {
       ...ALL,
       machines: ALL.machines.map((each) => (each.id === "lb-dc1" ? { ...each, ...more } : each)),
     });
-    assert.throws(() => machineOf("lb-dc1", changed({ server: undefined })), /not in the Pulumi state\. Run pulumi up/);
-    assert.throws(() => machineOf("lb-dc1", changed({ ours: false, server: undefined })), /is an existing host/);
+    assert.throws(
+      () => findReplacementTarget("lb-dc1", changed({ server: undefined })),
+      /not in the Pulumi state\. Run pulumi up/,
+    );
+    assert.throws(
+      () => findReplacementTarget("lb-dc1", changed({ ours: false, server: undefined })),
+      /is an existing host/,
+    );
   });
 
   test("is allowed if the other servers are healthy, however broken the target is", () => {
@@ -60,7 +72,7 @@ describe("ha-cluster replace", () => {
       const of = verdict([], unseen("dev-db-dc3", ...away));
       for (const { facts } of of.seen.looks)
         if (facts.database.size > 0) facts.database.set("wsrep_cluster_size", size);
-      return objection(machineOf("db-dc1", two), { ...of, deployed: two });
+      return checkReplacementSafety(findReplacementTarget("db-dc1", two), { ...of, deployed: two });
     };
     assert.match(told("2", "dev-db-dc1")!, /dev-db-dc2 would lose quorum/);
     assert.deepEqual([told("1", "dev-db-dc1"), told("2")], [undefined, undefined]);
@@ -74,7 +86,9 @@ describe("ha-cluster replace", () => {
       "port dev-db-dc1-internal of dev-db-dc1 is missing. To restore the port without replacing the server, run: ha-cluster verify --repair. If that fails because the hypervisor is down, use --skip-decommission",
     );
     assert.equal(
-      objection(machineOf("db-dc1", ALL), verdict(lost, unseen("dev-db-dc1")), { skipDecommission: true }),
+      checkReplacementSafety(findReplacementTarget("db-dc1", ALL), verdict(lost, unseen("dev-db-dc1")), {
+        skipDecommission: true,
+      }),
       undefined,
     );
     assert.equal(why("db-dc2", lost), undefined);
@@ -91,7 +105,7 @@ describe("ha-cluster replace", () => {
   });
 
   test("is refused for an unreachable database that may still be a member while another one is down", () => {
-    const two = (size: number) => (seen: Seen) => {
+    const two = (size: number) => (seen: ClusterObservations) => {
       unseen("dev-db-dc2", "dev-db-dc3")(seen);
       for (const { facts } of seen.looks) facts.database.set("wsrep_cluster_size", `${size}`);
     };
@@ -99,12 +113,15 @@ describe("ha-cluster replace", () => {
       why("db-dc2", [], two(2))!,
       /^dev-db-dc2 is unreachable, .* whether that member is dev-db-dc3, .*--skip-decommission$/,
     );
-    assert.equal(objection(machineOf("db-dc2", ALL), verdict([], two(2)), { skipDecommission: true }), undefined);
+    assert.equal(
+      checkReplacementSafety(findReplacementTarget("db-dc2", ALL), verdict([], two(2)), { skipDecommission: true }),
+      undefined,
+    );
     assert.equal(why("db-dc2", [], two(1)), undefined, "both are lost");
   });
 
   test("is refused for a database during a split brain", () => {
-    const apart = (seen: Seen): void => {
+    const apart = (seen: ClusterObservations): void => {
       for (const { machine, facts } of seen.looks)
         if (machine.name === "dev-db-dc2") facts.database.set("wsrep_cluster_state_uuid", "another");
     };
@@ -132,7 +149,7 @@ describe("ha-cluster replace", () => {
   test("does not count servers as healthy if they get no requests or were never configured", () => {
     const down =
       (...names: string[]) =>
-      (seen: Seen): void => {
+      (seen: ClusterObservations): void => {
         const found = names.map((server) => ({ backend: "web", server, status: "DOWN" }));
         for (const { machine, facts } of seen.looks)
           if (machine.role === "load-balancer") facts.backends.push(...found);
@@ -149,7 +166,7 @@ describe("ha-cluster replace", () => {
       ),
     };
     assert.match(
-      objection(machineOf("app-dc1-1", unfinished), { ...verdict(), deployed: unfinished })!,
+      checkReplacementSafety(findReplacementTarget("app-dc1-1", unfinished), { ...verdict(), deployed: unfinished })!,
       /^no other server of its group is healthy/,
     );
   });
@@ -162,8 +179,8 @@ describe("ha-cluster replace", () => {
       ),
     };
     const of = (skipDecommission: boolean): string | undefined =>
-      objection(
-        machineOf("db-dc2", anew),
+      checkReplacementSafety(
+        findReplacementTarget("db-dc2", anew),
         { ...verdict([], unseen("dev-db-dc2")), deployed: anew },
         { skipDecommission },
       );
@@ -195,8 +212,11 @@ describe("ha-cluster replace", () => {
         return { ...each, id };
       }),
     };
-    const target = machineOf("app-dc1-1", groups);
-    assert.match(objection(target, { ...verdict(), deployed: groups })!, /^no other server of its group is healthy/);
+    const target = findReplacementTarget("app-dc1-1", groups);
+    assert.match(
+      checkReplacementSafety(target, { ...verdict(), deployed: groups })!,
+      /^no other server of its group is healthy/,
+    );
   });
 
   test("is refused if the stack file has changed, unless it completes an interrupted run", () => {
@@ -204,9 +224,9 @@ describe("ha-cluster replace", () => {
     assert.match(why("lb-dc1", [ahead])!, /^the stack file or the program has changed/);
     const cut = { ...ALL, last: { number: 7, by: { who: "ann@admin1", at: "" }, ended: false } };
     const whileCut = (finding: Partial<Finding>) =>
-      objection(machineOf("lb-dc1", cut), { ...verdict([finding]), deployed: cut });
+      checkReplacementSafety(findReplacementTarget("lb-dc1", cut), { ...verdict([finding]), deployed: cut });
     assert.equal(whileCut(ahead), undefined);
-    assert.match(whileCut({ ...ahead, what: STATE, severity: "drift" })!, /^run .* first: /);
+    assert.match(whileCut({ ...ahead, what: STATE_SUBJECT, severity: "drift" })!, /^run .* first: /);
     assert.match(whileCut({ ...ahead, severity: "unknown" })!, /cannot compare the stack file/);
   });
 });

@@ -6,10 +6,10 @@ import { join } from "node:path";
 import { after, before, describe, test } from "node:test";
 import { Fleet } from "../../../../clients/ssh/fleet";
 import { CloudSession } from "../../../../clients/openstack/session";
-import { lookAtAll } from "../../../../operations/verify/gather/machine";
+import { inspectServers } from "../../../../operations/verify/gather/machine";
 import { Neutron } from "../../../../clients/openstack/neutron";
 import { Nova } from "../../../../clients/openstack/nova";
-import { fleetOf } from "../../../../clients/pulumi/deployed";
+import { openDeployedFleet } from "../../../../clients/pulumi/deployed";
 import { temporaryFolder } from "../../../support/folder";
 import { ANSWER } from "./fixtures/answer";
 import { deployed } from "./fixtures/cluster";
@@ -38,7 +38,7 @@ exit 255
   before(() => {
     writeFileSync(join(folder.path, "answer"), ANSWER);
     process.env.PATH = `${folder.path}:${PATH}`;
-    fleet = fleetOf(all);
+    fleet = openDeployedFleet(all);
   });
   after(async () => {
     await fleet.close();
@@ -50,7 +50,7 @@ exit 255
 
   test("is bypassed through another load balancer", async () => {
     client("*debian@203.0.113.1[23]*");
-    const { looks, unreached } = await lookAtAll(fleet, machines);
+    const { looks, unreached } = await inspectServers(fleet, machines);
     assert.deepEqual(looks.map(({ machine }) => machine.name).sort(), ["dev-app-dc1-1", "dev-lb-dc2", "dev-lb-dc3"]);
     assert.deepEqual(unreached, [{ name: "dev-lb-dc1", reason: "Connection timed out" }]);
     assert.match(readFileSync(calls, "utf8"), /-J debian@203\.0\.113\.12 debian@198\.51\.100\.31/);
@@ -58,7 +58,7 @@ exit 255
 
   test("is distinguished from an unreachable server behind it", async () => {
     client("*config\\ debian@203.0.113.1[23]*");
-    const { unreached } = await lookAtAll(fleet, machines);
+    const { unreached } = await inspectServers(fleet, machines);
     const { reason, jump } = unreached.find(({ name }) => name === "dev-app-dc1-1")!;
     assert.equal(jump, undefined);
     assert.match(reason, /^Connection timed out \(tried through dev-lb-dc2, because dev-lb-dc1 is unreachable\)$/);
@@ -66,7 +66,7 @@ exit 255
 
   test("leaves the servers behind it unchecked if no other load balancer is reachable", async () => {
     client("nobody");
-    const { unreached } = await lookAtAll(fleet, machines);
+    const { unreached } = await inspectServers(fleet, machines);
     assert.equal(unreached.length, 4);
     assert.equal(unreached.find(({ name }) => name === "dev-app-dc1-1")!.jump, "dev-lb-dc1");
   });
@@ -117,7 +117,7 @@ describe("the cloud", () => {
   test("queries many ports in several requests, and returns each once", async () => {
     const ids = Array.from({ length: 250 }, (_, index) => `port-${index}`);
     asked.length = 0;
-    const ports = await new Neutron(session).ports(ids, ["server"], ["198.51.100.31"]);
+    const ports = await new Neutron(session).listPorts(ids, ["server"], ["198.51.100.31"]);
     assert.deepEqual(
       ports.map(({ id }) => id),
       ["port-0", "port-100", "port-200", "server", "ip_address%3D198.51.100.31"],

@@ -1,14 +1,14 @@
 import assert from "node:assert/strict";
 import { before, test } from "node:test";
 import { warnAllocationPoolOverlap } from "../../../../program/checks/allocationPools";
-import { plan } from "../../../../core/plan/plan";
+import { createPlan } from "../../../../core/plan/plan";
 import { cloud, mocked, paths } from "../../../support/mockCloud";
 import { fc } from "../../../support/randomCases";
 import { dualStack, specOf } from "../../../support/specs";
 
 before(mocked);
 
-const planned = plan(specOf(dualStack()));
+const planned = createPlan(specOf(dualStack()));
 
 test("a range is warned of when one of its addresses is in an allocation pool", () => {
   const edge = fc.constantFrom(2, 95, 96, 111, 112, 254);

@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { before, test } from "node:test";
 import * as pulumi from "@pulumi/pulumi";
 import type { Problem } from "../../../../core/config/problems";
-import { plan } from "../../../../core/plan/plan";
+import { createPlan } from "../../../../core/plan/plan";
 import {
   BOOKWORM,
   cloud,
@@ -71,7 +71,7 @@ test("one that is of another release than the others may come back to theirs", a
 test("a load balancer goes to another release only without the versions of the old one", async () => {
   images(BOOKWORM, TRIXIE);
   const packages = { haproxy: "2.6.12-1", keepalived: "1:2.2.7-1" };
-  const pinned = stateOf(plan(specOf(dualStack({ loadBalancers: { packages } }))));
+  const pinned = stateOf(createPlan(specOf(dualStack({ loadBalancers: { packages } }))));
   const asked = (loadBalancers: object, mayReplace = ["lb-dc3"]): Promise<Problem[]> =>
     said({ loadBalancers: { image: "next", ...loadBalancers }, mayReplace }, pinned);
   const [problem, ...others] = await asked({ packages });
@@ -134,7 +134,7 @@ test("who is deleted by `npm run replace` can be made again of what the cloud st
   assert.deepEqual(await repaired({}), []);
   assert.deepEqual(paths(await repaired({ image: "next" })), ["database.image"], "of another release than its peers");
   const old = { database: { flavor: "retired" } };
-  const built = stateOf(plan(specOf(dualStack(old))));
+  const built = stateOf(createPlan(specOf(dualStack(old))));
   assert.deepEqual(await said(old, built), [], "nobody goes");
   const [gone, ...others] = await repaired(old, built);
   assert.deepEqual(others, []);

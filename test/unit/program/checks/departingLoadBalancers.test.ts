@@ -2,22 +2,22 @@ import assert from "node:assert/strict";
 import { type AddressInfo, createServer } from "node:net";
 import { describe, test } from "node:test";
 import * as pulumi from "@pulumi/pulumi";
-import { type Change, computeChange, NOTHING_MEANT } from "../../../../core/diff/change";
+import { type Change, computeChange, NO_INTENT } from "../../../../core/diff/change";
 import { summarizeDiff } from "../../../../core/diff/summarizeDiff";
-import { leave } from "../../../../components/decommission";
-import { answer, checkDepartingLoadBalancers } from "../../../../program/checks/departingLoadBalancers";
-import type { Door } from "../../../../components/machines/machine";
-import { plan } from "../../../../core/plan/plan";
+import { decommissionDepartingServers } from "../../../../components/decommission";
+import { probePort, checkDepartingLoadBalancers } from "../../../../program/checks/departingLoadBalancers";
+import type { SshConnection } from "../../../../components/machines/machine";
+import { createPlan } from "../../../../core/plan/plan";
 import { RISK } from "../../../support/changes";
 import { dualStack, specOf } from "../../../support/specs";
 import { stateOf } from "../../../support/state";
-import { deployed } from "../../../../core/diff/parseState";
+import { parseDeployedState } from "../../../../core/diff/parseState";
 
 /** What comes of it that dc3 leaves. */
 function changeWith(unheard: string[]): Change {
-  const standing = deployed(stateOf(plan(specOf(dualStack()))));
-  const planned = plan(specOf(dualStack({ datacenters: { dc1: {}, dc2: {} }, quorumRisk: RISK })));
-  return computeChange(planned, standing, { ...NOTHING_MEANT, unheard });
+  const standing = parseDeployedState(stateOf(createPlan(specOf(dualStack()))));
+  const planned = createPlan(specOf(dualStack({ datacenters: { dc1: {}, dc2: {} }, quorumRisk: RISK })));
+  return computeChange(planned, standing, { ...NO_INTENT, unheard });
 }
 
 /** Who says farewell, and the way to each. */
@@ -33,8 +33,9 @@ async function told(change: Change): Promise<Record<string, string>> {
     call: ({ inputs }) => inputs as object,
   });
   await pulumi.runtime.runInPulumiStack(() => {
-    const door = (_: unknown, way: Pick<Door, "host" | "jump">): Door => ({ user: "debian", ...way }) as Door;
-    leave(change, door, { parent: new pulumi.ComponentResource("test:index:Parent", "parent") });
+    const door = (_: unknown, way: Pick<SshConnection, "host" | "jump">): SshConnection =>
+      ({ user: "debian", ...way }) as SshConnection;
+    decommissionDepartingServers(change, door, { parent: new pulumi.ComponentResource("test:index:Parent", "parent") });
     return Promise.resolve({});
   });
   await pulumi.runtime.disconnect();
@@ -55,7 +56,7 @@ describe("a datacenter that leaves", () => {
   test("is told apart in the words of the change; who stays is not lost by a word", () => {
     const change = changeWith(["db-dc3", "lb-dc1"]);
     assert.deepEqual(change.away, ["db-dc3"]);
-    const lines = summarizeDiff(change, deployed(stateOf(plan(specOf(dualStack())))), {});
+    const lines = summarizeDiff(change, parseDeployedState(stateOf(createPlan(specOf(dualStack())))), {});
     const line = "db-dc3: DELETED at the end, with its copy of the data; it is lost, so it is not decommissioned first";
     assert.ok(
       lines.some((each) => each.endsWith(line)),
@@ -84,8 +85,8 @@ describe("a datacenter that leaves", () => {
     const server = createServer().listen(0, "127.0.0.1");
     await new Promise((resolve) => server.once("listening", resolve));
     const { port } = server.address() as AddressInfo;
-    assert.equal(await answer("127.0.0.1", port), "open");
+    assert.equal(await probePort("127.0.0.1", port), "open");
     await new Promise((resolve) => server.close(resolve));
-    assert.equal(await answer("127.0.0.1", port), "refused");
+    assert.equal(await probePort("127.0.0.1", port), "refused");
   });
 });

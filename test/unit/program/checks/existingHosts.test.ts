@@ -1,24 +1,26 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { renderBundles } from "../../../../core/diff/files";
-import { checkExistingHosts, type Said } from "../../../../program/checks/existingHosts";
+import { checkExistingHosts, type ExistingHostFacts } from "../../../../program/checks/existingHosts";
 import { splitConfigLines } from "../../../../program/hosts/takeover/hostConfig";
-import { plan } from "../../../../core/plan/plan";
+import { createPlan } from "../../../../core/plan/plan";
 import { ALL_SECRETS } from "../../../support/changes";
 import { existing, existingIpv4, type Raw, specOf } from "../../../support/specs";
 import { SAMPLES } from "../../../support/samples";
-import { deployed } from "../../../../core/diff/parseState";
+import { parseDeployedState } from "../../../../core/diff/parseState";
 
 /** Of hosts that were pushed to with this file. */
-function paths(raw: Raw, ...said: Partial<Said>[]): string[] {
-  const planned = plan(specOf(raw));
+function paths(raw: Raw, ...said: Partial<ExistingHostFacts>[]): string[] {
+  const planned = createPlan(specOf(raw));
   const pushed = Object.entries(renderBundles(planned, SAMPLES)).map(([id, stdin]) => ({
     urn: `urn:pulumi:dev::ha-cluster::x$command:remote:Command::${id}-config`,
     type: "command:remote:Command",
     inputs: { stdin },
   }));
   const all = said.map((each, index) => ({ name: `lb${index + 1}`, refusesFiles: false, ...each }));
-  return checkExistingHosts(all, planned, ALL_SECRETS, deployed(pushed)).map(({ path, cause }) => `${path} ${cause}`);
+  return checkExistingHosts(all, planned, ALL_SECRETS, parseDeployedState(pushed)).map(
+    ({ path, cause }) => `${path} ${cause}`,
+  );
 }
 
 const [OLD, NEW] = [{ vrrpPassword: "before" }, { vrrpPassword: ALL_SECRETS.vrrpPassword }];
@@ -47,7 +49,12 @@ test("up refuses a takeover that would drop a rule", () => {
 
 test("a configuration that cannot be read blocks a takeover, but not an update of a deployed host", () => {
   const unreadable = { name: "lb1", refusesFiles: false, config: { error: "Connection refused" } };
-  const problems = checkExistingHosts([unreadable], plan(specOf(existing())), ALL_SECRETS, deployed([]));
+  const problems = checkExistingHosts(
+    [unreadable],
+    createPlan(specOf(existing())),
+    ALL_SECRETS,
+    parseDeployedState([]),
+  );
   assert.deepEqual(
     problems.map(({ path }) => path),
     ["machines.loadBalancers.dc1"],

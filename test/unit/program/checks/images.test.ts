@@ -1,10 +1,10 @@
 import assert from "node:assert/strict";
 import { before, test } from "node:test";
-import { computeChange, NOTHING_MEANT } from "../../../../core/diff/change";
-import type { Resource } from "../../../../core/diff/deployed";
-import { deployed } from "../../../../core/diff/parseState";
+import { computeChange, NO_INTENT } from "../../../../core/diff/change";
+import type { StateResource } from "../../../../core/diff/deployed";
+import { parseDeployedState } from "../../../../core/diff/parseState";
 import { warnIrreversibleUpgrade } from "../../../../program/checks/images";
-import { plan } from "../../../../core/plan/plan";
+import { createPlan } from "../../../../core/plan/plan";
 import { BOOKWORM, images, mocked, paths, said, standing, TRIXIE } from "../../../support/mockCloud";
 import { dualStack, specOf } from "../../../support/specs";
 import { stateOf } from "../../../support/state";
@@ -13,7 +13,7 @@ before(mocked);
 
 const ALL = ["db-dc1", "db-dc2", "db-dc3"];
 
-const upgraded = (ids: readonly string[]): Resource[] =>
+const upgraded = (ids: readonly string[]): StateResource[] =>
   standing().map((each) =>
     ids.some((id) => each.urn.endsWith(`:Instance::${id}`))
       ? { ...each, outputs: { ...each.outputs, imageId: "id-of-next" } }
@@ -42,14 +42,14 @@ test("Galera goes to Debian 13, and two don't come back; PostgreSQL and stores s
     [{ database: { engine: "postgresql" } }, "db-dc3", "database.image"],
     [{ stores: { redis: {} } }, "redis-dc3", "stores.redis.image"],
   ] as const) {
-    const state = stateOf(plan(specOf(dualStack(keys))));
+    const state = stateOf(createPlan(specOf(dualStack(keys))));
     assert.deepEqual(paths(await said({ ...keys, image: "next", mayReplace: [id] }, state)), [path]);
   }
 });
 
 test("an upgrade is said to go one way; a newer build is not", async () => {
-  const planned = plan(specOf(dualStack({ image: "next" })));
-  const change = computeChange(planned, deployed(standing()), { ...NOTHING_MEANT, mayReplace: ALL });
+  const planned = createPlan(specOf(dualStack({ image: "next" })));
+  const change = computeChange(planned, parseDeployedState(standing()), { ...NO_INTENT, mayReplace: ALL });
   images(BOOKWORM, TRIXIE);
   assert.match(
     (await warnIrreversibleUpgrade(planned, change))[0]!.cause,

@@ -3,14 +3,14 @@ import { createServer, type Server } from "node:http";
 import type { AddressInfo } from "node:net";
 import { after, before, beforeEach, describe, test } from "node:test";
 import { computeChange } from "../../../../core/diff/change";
-import type { Resource } from "../../../../core/diff/deployed";
+import type { StateResource } from "../../../../core/diff/deployed";
 import { addPortAddresses } from "../../../../program/cloud/portAddresses";
 import type { Problem } from "../../../../core/config/problems";
-import { plan } from "../../../../core/plan/plan";
+import { createPlan } from "../../../../core/plan/plan";
 import { CloudSession } from "../../../../clients/openstack/session";
 import { dualStack, type Raw, specOf } from "../../../support/specs";
 import { stateOf } from "../../../support/state";
-import { deployed } from "../../../../core/diff/parseState";
+import { parseDeployedState } from "../../../../core/diff/parseState";
 
 /*
  * What Neutron is asked for before servers move to another external network. A real one answers in
@@ -101,14 +101,17 @@ const moved = dualStack({
   vips: { www: { ipv4: "203.0.113.100", ipv6: "2001:db8:46:67bb::1" } },
 });
 
-async function asked(now: Raw, state = (all: Resource[]) => all): Promise<{ problems: Problem[]; opened: number }> {
+async function asked(
+  now: Raw,
+  state = (all: StateResource[]) => all,
+): Promise<{ problems: Problem[]; opened: number }> {
   let opened = 0;
   const open = (): Promise<CloudSession> => {
     opened++;
     return CloudSession.open({ auth: { auth_url: url, username: "u", password: "p" }, interface: "public" });
   };
-  const standing = deployed(state(stateOf(plan(specOf(dualStack())))));
-  const planned = plan(specOf(now));
+  const standing = parseDeployedState(state(stateOf(createPlan(specOf(dualStack())))));
+  const planned = createPlan(specOf(now));
   return { problems: await addPortAddresses(planned, computeChange(planned, standing), open), opened };
 }
 

@@ -5,11 +5,11 @@ import { matchServers } from "../../../../core/diff/change";
 import { newExternalAddresses } from "../../../../program/checks/takenAddresses";
 import { checkCloudRole, probeAddresses } from "../../../../program/cloud/probeAddresses";
 import type { Problem } from "../../../../core/config/problems";
-import { plan } from "../../../../core/plan/plan";
+import { createPlan } from "../../../../core/plan/plan";
 import { type CloudSession, CloudHttpError } from "../../../../clients/openstack/session";
 import { dualStack, specOf } from "../../../support/specs";
 import { stateOf } from "../../../support/state";
-import { deployed } from "../../../../core/diff/parseState";
+import { parseDeployedState } from "../../../../core/diff/parseState";
 
 /*
  * Addresses of a network that other projects share, of which Neutron tells nothing but a refusal. A real one answers in
@@ -75,11 +75,11 @@ const session = {
 
 async function said(
   changes = {},
-  state = stateOf(plan(specOf(dualStack()))),
+  state = stateOf(createPlan(specOf(dualStack()))),
   open = (): Promise<CloudSession> => Promise.resolve(session),
 ): Promise<Problem[]> {
-  const planned = plan(specOf(dualStack(changes)));
-  const now = deployed(state);
+  const planned = createPlan(specOf(dualStack(changes)));
+  const now = parseDeployedState(state);
   return probeAddresses(planned, newExternalAddresses(planned, now, matchServers(planned, now)), open);
 }
 
@@ -157,7 +157,7 @@ test("another address of a server that stands may be taken, but needs no room fo
   for (const [why, problems] of Object.entries({ "answers 409: Quota exceeded": 0, "already allocated": 1 })) {
     against = { "203.0.113.50": why };
     assert.equal(
-      (await probeAddresses(plan(specOf(dualStack())), moves, () => Promise.resolve(session))).length,
+      (await probeAddresses(createPlan(specOf(dualStack())), moves, () => Promise.resolve(session))).length,
       problems,
     );
   }

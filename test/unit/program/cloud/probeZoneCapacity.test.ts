@@ -6,11 +6,11 @@ import * as pulumi from "@pulumi/pulumi";
 import { computeChange, type Change } from "../../../../core/diff/change";
 import type { ZoneCapacity } from "../../../../core/diff/zoneMoves";
 import { probeZoneCapacity } from "../../../../program/cloud/probeZoneCapacity";
-import { plan } from "../../../../core/plan/plan";
+import { createPlan } from "../../../../core/plan/plan";
 import { CloudSession } from "../../../../clients/openstack/session";
 import { dualStack, specOf } from "../../../support/specs";
 import { stateOf } from "../../../support/state";
-import { deployed } from "../../../../core/diff/parseState";
+import { parseDeployedState } from "../../../../core/diff/parseState";
 
 /*
  * What is asked of Nova to find out whether a zone has room, and what is left of it: nothing. A real one answers in
@@ -122,12 +122,17 @@ beforeEach(() => {
 const NONE = "No valid host was found. There are not enough hosts available.";
 
 function exchange(rooms: ZoneCapacity, mayReplace = ["lb-dc1", "lb-dc2"]): Change {
-  const standing = deployed(stateOf(plan(specOf(dualStack()))));
+  const standing = parseDeployedState(stateOf(createPlan(specOf(dualStack()))));
   const datacenters = { dc1: { availabilityZone: "dc2" }, dc2: { availabilityZone: "dc1" }, dc3: {} };
   const spec = specOf(dualStack({ datacenters, mayReplace }));
   const zones = Object.fromEntries(standing.servers.map(({ id, zone }) => [id, zone]));
   const cloud = { images: { "debian-12": "id-of-debian-12" }, zones, rooms };
-  return computeChange(plan(spec), standing, { mayDelete: [], mayReplace: spec.mayReplace, mayRepair: [] }, cloud);
+  return computeChange(
+    createPlan(spec),
+    standing,
+    { mayDelete: [], mayReplace: spec.mayReplace, mayRepair: [] },
+    cloud,
+  );
 }
 
 let logins = 0;

@@ -1,11 +1,11 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { computeChange } from "../../../../core/diff/change";
-import { deployed } from "../../../../core/diff/parseState";
+import { parseDeployedState } from "../../../../core/diff/parseState";
 import { watchServerFailures } from "../../../../program/cloud/serverFailures";
 import type { Problem } from "../../../../core/config/problems";
 import { type CloudSession, CloudHttpError } from "../../../../clients/openstack/session";
-import { plan } from "../../../../core/plan/plan";
+import { createPlan } from "../../../../core/plan/plan";
 import { dualStack, specOf } from "../../../support/specs";
 
 test("Nova is asked on after a bad answer, tells of a server once, and is left alone when the login is refused", async (t) => {
@@ -23,7 +23,7 @@ test("Nova is asked on after a bad answer, tells of a server once, and is left a
     return status === 200 ? Promise.resolve({ servers }) : Promise.reject(new CloudHttpError(status!, "failed"));
   };
   const told: Problem[] = [];
-  const change = computeChange(plan(specOf(dualStack())), deployed([]));
+  const change = computeChange(createPlan(specOf(dualStack())), parseDeployedState([]));
   await watchServerFailures(
     change,
     () => Promise.resolve({ read } as unknown as CloudSession),

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { describe, test } from "node:test";
-import { type Plan, plan } from "../../../../core/plan/plan";
+import { type Plan, createPlan } from "../../../../core/plan/plan";
 import { checkTakeover, findLostRules, type TakeoverHost } from "../../../../program/hosts/takeover/checkTakeover";
 import { parseHostConfig, splitConfigLines } from "../../../../program/hosts/takeover/hostConfig";
 import { digestsIn, theirHaproxy, theirKeepalived } from "../../../support/handwrittenConfigs";
@@ -12,7 +12,7 @@ const WEB = { http: 80, https: 443, certificate: "www", servers: "app", healthCh
 function planWith(changes: Raw = {}, acceptLostRules: string[] = []): Plan {
   const raw = existingIpv4();
   const machines = { ...(raw["machines"] as Raw), acceptLostRules };
-  return plan(specOf({ ...raw, machines, services: { web: WEB }, ...changes }));
+  return createPlan(specOf({ ...raw, machines, services: { web: WEB }, ...changes }));
 }
 
 const PLAN = planWith();

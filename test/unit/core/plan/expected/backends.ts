@@ -2,12 +2,17 @@ import type { Problem } from "../../../../../core/config/problems";
 import type { Service, Spec } from "../../../../../core/config/spec";
 import type { DatabaseCluster } from "../../../../../core/tiers/database/cluster";
 import { databaseBackendOf, engineOf, READERS_BACKEND } from "../../../../../core/tiers/database/engines";
-import { existingBackends } from "../../../../../core/plan/existing";
+import { planUnmanagedBackends } from "../../../../../core/plan/existing";
 import { type Backend, WEBSOCKET_SUFFIX } from "../../../../../core/plan/haproxy";
 import type { Plan } from "../../../../../core/plan/plan";
 import type { BackendServer } from "../../../../../core/plan/servers";
-import { contradiction, groupBy, onEach, repeated } from "../../../../../core/plan/lint/report";
-import { backendOf, storeOf } from "../../../../../core/tiers/store/stores";
+import {
+  internalPlanError,
+  groupBy,
+  checkEachLoadBalancer,
+  findDuplicates,
+} from "../../../../../core/plan/lint/report";
+import { storeBackendOf, storeOf } from "../../../../../core/tiers/store/stores";
 
 const FILE = "core/plan/planHaproxy.ts";
 
@@ -20,11 +25,11 @@ export function* checkBackends(spec: Spec, planned: Plan): Iterable<Problem> {
     yield* checkDatabase(spec, planned, cluster);
     yield* checkWriter(planned, cluster);
   }
-  const apps = [...existingBackends(spec), ...planned.appServers];
+  const apps = [...planUnmanagedBackends(spec), ...planned.appServers];
   const groups = groupBy(apps, (app) => app.group);
   const port = cluster && engineOf(cluster).ports.clients.port;
   const databases = planned.databases.map((node) => ({ name: node.hostname, address: node.internal, port: port! }));
-  yield* onEach(planned, function* ({ haproxy }) {
+  yield* checkEachLoadBalancer(planned, function* ({ haproxy }) {
     const left = new Map(haproxy.backends.map((backend) => [backend.name, backend]));
     const take = (name: string): Backend | undefined => {
       const backend = left.get(name);
@@ -39,23 +44,23 @@ export function* checkBackends(spec: Spec, planned: Plan): Iterable<Problem> {
     const database = cluster && take(databaseBackendOf(cluster));
     if (database) {
       yield* checkServers("database", database, databases);
-      if (database.mode !== "tcp") yield contradiction("database", `its backend speaks ${database.mode}`, FILE);
+      if (database.mode !== "tcp") yield internalPlanError("database", `its backend speaks ${database.mode}`, FILE);
       yield* checkStatus(database, cluster.statusPort);
     } else if (cluster) {
-      yield contradiction("database", "haproxy has no backend for the database", FILE);
+      yield internalPlanError("database", "haproxy has no backend for the database", FILE);
     }
     if (spec.database.readPort !== undefined)
       yield* checkServers("database.readPort", take(READERS_BACKEND) ?? { servers: [] }, databases);
     for (const { name } of spec.stores) {
       const nodes = planned.stores.filter(({ store }) => store === name);
       const wanted = nodes.map((node) => ({ name: node.hostname, address: node.internal, port: storeOf(name).port }));
-      yield* checkServers(`stores.${name}`, take(backendOf(name)) ?? { servers: [] }, wanted);
+      yield* checkServers(`stores.${name}`, take(storeBackendOf(name)) ?? { servers: [] }, wanted);
     }
     for (const name of left.keys()) {
-      yield contradiction("(haproxy)", `the backend ${name} belongs to no service`, FILE);
+      yield internalPlanError("(haproxy)", `the backend ${name} belongs to no service`, FILE);
     }
-    for (const name of repeated(haproxy.backends.map((backend) => backend.name))) {
-      yield contradiction("(haproxy)", `there are two backends ${name}`, FILE);
+    for (const name of findDuplicates(haproxy.backends.map((backend) => backend.name))) {
+      yield internalPlanError("(haproxy)", `there are two backends ${name}`, FILE);
     }
   });
 }
@@ -63,21 +68,21 @@ export function* checkBackends(spec: Spec, planned: Plan): Iterable<Problem> {
 function* checkService(service: Service, backend: Backend | undefined, apps: BackendServer[]): Iterable<Problem> {
   const path = `services.${service.name}`;
   if (!backend) {
-    yield contradiction(path, "haproxy has no backend for it", FILE);
+    yield internalPlanError(path, "haproxy has no backend for it", FILE);
     return;
   }
   if (backend.mode !== service.kind) {
-    yield contradiction(path, `its backend speaks ${backend.mode}, but the service ${service.kind}`, FILE);
+    yield internalPlanError(path, `its backend speaks ${backend.mode}, but the service ${service.kind}`, FILE);
   }
   const targets = apps.map((app) => ({ name: app.hostname, address: app.internal, port: app.port }));
   yield* checkServers(`${path}.servers`, backend, targets);
   for (const { name } of backend.servers.filter((server) => server.backup)) {
-    yield contradiction(`${path}.servers`, `${name} is only a backup, so it idles while the others work`, FILE);
+    yield internalPlanError(`${path}.servers`, `${name} is only a backup, so it idles while the others work`, FILE);
   }
   const is = backend.check.kind === "http" ? backend.check.path : backend.check.kind;
   const wants = service.kind === "http" ? (service.healthCheck.path ?? "/healthz") : "tcp";
   if (is !== wants) {
-    yield contradiction(`${path}.healthCheck`, `its backend checks ${is} rather than ${wants}`, FILE);
+    yield internalPlanError(`${path}.healthCheck`, `its backend checks ${is} rather than ${wants}`, FILE);
   }
 }
 
@@ -91,19 +96,19 @@ function* checkServers(
     const target = left.get(name);
     left.delete(name);
     if (!target) {
-      yield contradiction(path, `haproxy has the server ${name}, which is none of these, or has it twice`, FILE);
+      yield internalPlanError(path, `haproxy has the server ${name}, which is none of these, or has it twice`, FILE);
     } else if (target.address !== address || target.port !== port) {
       const cause = `haproxy looks for ${name} at ${address}:${port}, but it is at ${target.address}:${target.port}`;
-      yield contradiction(path, cause, FILE);
+      yield internalPlanError(path, cause, FILE);
     }
   }
-  if (left.size > 0) yield contradiction(path, `haproxy lacks the servers ${[...left.keys()].join(", ")}`, FILE);
+  if (left.size > 0) yield internalPlanError(path, `haproxy lacks the servers ${[...left.keys()].join(", ")}`, FILE);
 }
 
 function* checkStatus({ check }: Backend, statusPort: number): Iterable<Problem> {
   if (check.kind === "status" && check.port === statusPort) return;
   const is = check.kind === "status" ? `on port ${check.port}` : `by ${check.kind}`;
-  yield contradiction(
+  yield internalPlanError(
     "database",
     `haproxy checks it ${is}, but the status service answers on port ${statusPort}`,
     FILE,
@@ -123,7 +128,7 @@ function* checkWriter({ loadBalancers }: Plan, cluster: DatabaseCluster): Iterab
   const shown = [...writers].map(([names, on]) => `${names || "nobody"} on ${on.map(({ id }) => id).join(", ")}`);
   const one = shown.length === 1 && ![...writers.keys()].some((names) => names === "" || names!.includes(" and "));
   if (writers.size === 0 || one) return;
-  yield contradiction("database", `it has not one writer, the same everywhere: ${shown.join("; ")}`, FILE);
+  yield internalPlanError("database", `it has not one writer, the same everywhere: ${shown.join("; ")}`, FILE);
 }
 
 /** What the database's own configuration and the application are told. */
@@ -133,7 +138,7 @@ function* checkDatabase(spec: Spec, { databases }: Plan, database: DatabaseClust
     const [is, wants] = [database, { address: spec.internal.vip, port: spec.database.port }].map(
       ({ address, port }) => `${address}:${port}`,
     );
-    yield contradiction("database", `applications look for it at ${is}, but it is at ${wants}`, file);
+    yield internalPlanError("database", `applications look for it at ${is}, but it is at ${wants}`, file);
   }
   const members = (nodes: { id: string; address: string }[]): string =>
     nodes
@@ -144,9 +149,10 @@ function* checkDatabase(spec: Spec, { databases }: Plan, database: DatabaseClust
     members(database.nodes),
     members(databases.map(({ id, internal }) => ({ id, address: internal }))),
   ];
-  if (is !== wants) yield contradiction("database", `its nodes look for each other at ${is}, but are ${wants}`, file);
+  if (is !== wants)
+    yield internalPlanError("database", `its nodes look for each other at ${is}, but are ${wants}`, file);
   const founders = databases.filter((node) => node.founder).map((node) => node.id);
   if (founders.length === 1) return;
   const cause = `${founders.join(", ") || "no node"} would found it, but one node must: each makes a cluster of its own`;
-  yield contradiction("database", cause, "core/plan/plan.ts");
+  yield internalPlanError("database", cause, "core/plan/plan.ts");
 }

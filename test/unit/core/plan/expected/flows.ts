@@ -1,12 +1,12 @@
 import type { Problem } from "../../../../../core/config/problems";
 import { RELEASE_PORT, type Spec } from "../../../../../core/config/spec";
-import { SSH_PORT, type Zone } from "../../../../../core/plan/firewall";
+import { SSH_PORT, type FirewallZone } from "../../../../../core/plan/firewall";
 import { METRICS_PORT, PEERS_PORT } from "../../../../../core/plan/haproxy";
 import {
-  checkOpenings,
-  isAskedFor,
-  type Members,
-  type Opening,
+  checkAllowedTraffic,
+  isRequiredByStackKey,
+  type ZoneMembers,
+  type RequiredTraffic,
   zoneMembers,
 } from "../../../../../core/plan/lint/firewall";
 import type { Plan } from "../../../../../core/plan/plan";
@@ -20,36 +20,40 @@ import { AGENT_PORT } from "../../../../../core/tiers/app/agent";
 export function checkFlows(spec: Spec, planned: Plan): Problem[] {
   if (!planned.database) return [];
   // A gateway's port passes on what is for others, so the cloud can't look closer there.
-  const gateway: Opening[] = [{ family: "ipv4", protocol: "any", from: [spec.internal.cidr], path: "internal.cidr" }];
+  const gateway: RequiredTraffic[] = [
+    { family: "ipv4", protocol: "any", from: [spec.internal.cidr], path: "internal.cidr" },
+  ];
   const members = zoneMembers(planned);
   const outside = (spec.external.ipv6 ? (["ipv4", "ipv6"] as const) : (["ipv4"] as const)).flatMap(
-    (family): Opening[] => [
+    (family): RequiredTraffic[] => [
       { family, protocol: "icmp", from: [], path: `external.${family}` },
       { family, protocol: "vrrp", from: members["lb-external"][family], path: "datacenters" },
     ],
   );
   return [
-    ...checkOpenings(planned, "lb-external", outside, { among: (flow) => !isAskedFor(flow) }),
+    ...checkAllowedTraffic(planned, "lb-external", outside, { among: (flow) => !isRequiredByStackKey(flow) }),
     ...Object.entries(openings(spec, planned.database, members)).flatMap(([zone, wanted]) => [
-      ...checkOpenings(planned, zone as Zone, wanted, { inCloud: zone === "lb-internal" ? gateway : wanted }),
+      ...checkAllowedTraffic(planned, zone as FirewallZone, wanted, {
+        inCloud: zone === "lb-internal" ? gateway : wanted,
+      }),
     ]),
   ];
 }
 
-function openings(spec: Spec, database: DatabaseCluster, members: Members): Record<string, Opening[]> {
+function openings(spec: Spec, database: DatabaseCluster, members: ZoneMembers): Record<string, RequiredTraffic[]> {
   const balancers = members["lb-internal"].ipv4;
   const databases = members.database.ipv4;
   const internal = [spec.internal.cidr];
-  const tcp = (path: string, port: number, from: string[]): Opening => ({
+  const tcp = (path: string, port: number, from: string[]): RequiredTraffic => ({
     family: "ipv4",
     protocol: "tcp",
     port,
     from,
     path,
   });
-  const ping: Opening = { family: "ipv4", protocol: "icmp", from: internal, path: "internal.cidr" };
+  const ping: RequiredTraffic = { family: "ipv4", protocol: "icmp", from: internal, path: "internal.cidr" };
   const { clients, nodes } = engineOf(database).ports;
-  const ofStore = (name: string, path = `stores.${name}`): Opening[] => [
+  const ofStore = (name: string, path = `stores.${name}`): RequiredTraffic[] => [
     ...[SSH_PORT, storeOf(name).port].map((port) => tcp(path, port, balancers)),
     ...storeOf(name).peerPorts.map(({ port }) => tcp(path, port, members[`store-${name}`]!.ipv4)),
     ping,

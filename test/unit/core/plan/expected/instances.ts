@@ -1,6 +1,6 @@
 import type { Problem } from "../../../../../core/config/problems";
 import type { Spec } from "../../../../../core/config/spec";
-import { contradiction } from "../../../../../core/plan/lint/report";
+import { internalPlanError } from "../../../../../core/plan/lint/report";
 import type { PlannedLoadBalancer } from "../../../../../core/plan/plan";
 import type { LoadBalancer } from "../../../../../core/plan/servers";
 import type { VrrpInstance } from "../../../../../core/plan/vrrp";
@@ -27,7 +27,7 @@ export function* checkInstances(spec: Spec, node: PlannedLoadBalancer, balancers
     const { name, sourceIp, transport, peers, interface: device } = instance;
     const own = ownAddress(node, name);
     if (sourceIp !== own) {
-      yield contradiction(
+      yield internalPlanError(
         PATH,
         `${name} sends from ${sourceIp}, but the server's own address is ${own ?? "none"}`,
         FILE,
@@ -36,14 +36,14 @@ export function* checkInstances(spec: Spec, node: PlannedLoadBalancer, balancers
     // keepalived drops adverts of an address that is not among unicast_peer, and both sides become master.
     const others = balancers.filter((each) => each.id !== node.id).map((each) => ownAddress(each, name));
     const meant = name === "EXTERN6" ? "unicast" : spec.vrrp.transport;
-    if (transport !== meant) yield contradiction(PATH, `${name} sends by ${transport}, and not by ${meant}`, FILE);
+    if (transport !== meant) yield internalPlanError(PATH, `${name} sends by ${transport}, and not by ${meant}`, FILE);
     const missing = new Set(others);
     const strangers = peers.filter((peer) => !missing.delete(peer));
     if (missing.size > 0) {
-      yield contradiction(PATH, `${name} lacks the unicast peers ${[...missing].join(", ")}`, FILE);
+      yield internalPlanError(PATH, `${name} lacks the unicast peers ${[...missing].join(", ")}`, FILE);
     }
     if (strangers.length > 0) {
-      yield contradiction(
+      yield internalPlanError(
         PATH,
         `${name} has unicast peers that are no other load balancer: ${strangers.join(", ")}`,
         FILE,
@@ -51,7 +51,7 @@ export function* checkInstances(spec: Spec, node: PlannedLoadBalancer, balancers
     }
     const right = name === "INTERN" ? node.internalInterface : node.externalInterface;
     if (device !== right) {
-      yield contradiction(PATH, `${name} runs on the interface ${device}, but its network is on ${right}`, FILE);
+      yield internalPlanError(PATH, `${name} runs on the interface ${device}, but its network is on ${right}`, FILE);
     }
   }
 }
