@@ -1,7 +1,7 @@
 import { dirname, relative, resolve } from "node:path";
 import tseslint from "typescript-eslint";
 
-/** The layers of the product, from top to bottom. See docs/develop.md. */
+/** The layers of the product, from top to bottom. See docs/architecture.md. */
 const LAYERS = [
   "cli",
   "operations",

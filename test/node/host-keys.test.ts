@@ -123,7 +123,7 @@ describe("a server's host key", () => {
         script: SCRIPT,
         ...changes,
       };
-      const call = `require("./components/machines/replaceFirstHostKey").giveOwnHostKey(${JSON.stringify(newcomer)}, { seconds: ${seconds} })`;
+      const call = `require("./components/machines/replaceFirstHostKey").replaceFirstHostKey(${JSON.stringify(newcomer)}, { seconds: ${seconds} })`;
       const { stdout, stderr } = await exec(
         "ip",
         ["netns", "exec", machine.namespace, process.execPath, "--require", "tsx/cjs"],

@@ -11,10 +11,10 @@ import { temporaryFolder } from "../../support/folder";
 
 const ROOT = join(__dirname, "..", "..", "..");
 const PROGRAM = `
-  const { heed } = require("./clients/interruption");
+  const { installSignalHandlers } = require("./clients/interruption");
   const { Fleet } = require("./clients/ssh/fleet");
-  heed();
-  Fleet.of({ sshPrivateKey: "key", sshKnownHosts: [], ssh: {}, servers: {} });
+  installSignalHandlers();
+  Fleet.fromOutputs({ sshPrivateKey: "key", sshKnownHosts: [], ssh: {}, servers: {} });
   setInterval(() => {}, 1000);`;
 
 const folder = temporaryFolder();
@@ -60,7 +60,7 @@ test("what a killed one left goes an hour later, and nobody else's", () => {
     made(`ha-cluster-y-${ended}-abc123`, 2),
   ];
   const env = { ...process.env, TMPDIR: folder.path };
-  const program = `require("./clients/privateFolder").ownFolder("x")`;
+  const program = `require("./clients/privateFolder").createPrivateFolder("x")`;
   const { status } = spawnSync(process.execPath, ["--import", "tsx", "--eval", program], { cwd: ROOT, env });
   assert.equal(status, 0);
   const left = readdirSync(folder.path);
