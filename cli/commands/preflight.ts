@@ -28,7 +28,7 @@ export const subcommand: Subcommand<PreflightOptions> = {
       .description(
         `Check that the first deployment can succeed.
 
-For a stack on existing hosts, inspects the hosts without changing them. For an OpenStack stack, runs the checks of a preview, and tests new addresses by creating ports and deleting them again.`,
+For a stack on existing hosts, inspects the hosts without changing them. For an OpenStack stack, runs the checks of a preview.`,
       )
       .addOption(jsonOption("the findings on existing hosts").conflicts("diff"))
       .option("--diff", "instead of findings, show how the first deployment changes the files on each existing host"),
