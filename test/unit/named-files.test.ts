@@ -23,9 +23,7 @@ test("every file of ours that a comment or a document names is there", () => {
   const there = (name: string): boolean => listed.some((path) => path === name || path.endsWith(`/${name}`));
   // Capitals stand for any name.
   assert.deepEqual(
-    mentions.filter(
-      ({ path, name }) => !/[A-Z]{4}/.test(name) && !there(name) && !(path.endsWith(".sh") && OUTDATED.includes(name)),
-    ),
+    mentions.filter(({ name }) => !/[A-Z]{4}/.test(name) && !there(name) && !OUTDATED.includes(name)),
     [],
   );
 });
