@@ -2,7 +2,7 @@ import * as pulumi from "@pulumi/pulumi";
 import type { PlannedStoreServer } from "../core/plan/plan";
 import { declareInternalServer, type InternalServerArgs } from "./internalServer";
 
-/** One server of a store: Redis, MongoDB or Elasticsearch. */
+/** One server of a store, such as a cache or a search index. */
 export class StoreServer extends pulumi.ComponentResource {
   /** Completes when the server has joined the store and is healthy. */
   readonly done: pulumi.Resource;

@@ -253,7 +253,7 @@ export interface AppServers {
   name: string;
   /** The group's original name, which is part of its server names and cannot be changed after creation. */
   serversNamed: string;
-  /** The name of the application runtime, such as `php` or `java`. */
+  /** The application runtime: a key of `RUNTIMES`. */
   runtime: string;
   /** How many concurrent requests each server handles. Unused for unmanaged servers. */
   capacity: Capacity;
@@ -292,7 +292,7 @@ export interface AppServers {
 }
 
 export interface StoreSpec {
-  /** The kind of store, such as `redis`. Its module defines the valid `settings`. */
+  /** The kind of store: a key of `STORES`. Its module defines the valid `settings`. */
   name: string;
   settings: Record<string, unknown>;
   flavor: Record<string, string>;
@@ -300,7 +300,7 @@ export interface StoreSpec {
 }
 
 export interface Database {
-  /** The database engine: `galera` or `postgresql`. */
+  /** The database engine: a key of `ENGINES`. */
   engine: string;
   /** Port of the frontend on the internal VIP. */
   port: number;

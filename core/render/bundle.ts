@@ -34,7 +34,7 @@ export function expandBundle(text: string, texts: Readonly<Record<string, string
 
 /**
  * Scripts are written in sh, in Perl if they need a socket or a system call (every Debian and Ubuntu has perl-base), or
- * in Python if a tier needs a library.
+ * in another language if a tier needs a library.
  */
 export function isScript(name: string): boolean {
   return /\.(sh|pl|py)$/.test(name);

@@ -140,7 +140,7 @@ net.ipv4.tcp_keepalive_time = 60
 /**
  * The kernel settings of a database server. A load balancer that loses power closes no connection, so the transactions of its clients keep
  * their locks until the kernel gives up: by default after two hours on an idle connection, and after 15 minutes with unacknowledged data.
- * MariaDB and PostgreSQL set SO_KEEPALIVE on client connections and use these values.
+ * Both database engines set SO_KEEPALIVE on client connections and use these values.
  */
 export const DATABASE_SYSCTLS = `${BASE_SYSCTLS}# Close an idle connection to a dead load balancer, which releases the locks of its session.
 net.ipv4.tcp_keepalive_time = ${DATABASE_KEEPALIVE.idle}

@@ -1,7 +1,7 @@
 import type { Backend, Peers } from "../plan/haproxy";
 
 /*
- * Every Galera node accepts writes, but locks such as GET_LOCK() and SELECT … FOR UPDATE are local to a node. So all connections have to
+ * In a multi-primary database every node accepts writes, but locks such as GET_LOCK() and SELECT … FOR UPDATE are local to a node. So all connections have to
  * reach the same node. A stick table with a single entry records that node. The peers protocol copies the entry to the other load
  * balancers, and to the new process after a reload.
  */
@@ -17,7 +17,7 @@ export function peersSection({ members }: Peers): string {
   return `peers ${PEERS}\n${members.map(({ name, address, port }) => `    peer ${name} ${address}:${port}\n`).join("")}`;
 }
 
-/** Lines of the backend. galera-watch.pl reads the X-Writer header of the health check. */
+/** Lines of the backend. The status service of a node reads the X-Writer header of the health check. */
 export function stickyWriterRules({ name, servers }: Backend): string {
   const lines = [
     "# The only entry is the writer. It changes when that server is down.",

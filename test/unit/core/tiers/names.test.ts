@@ -5,8 +5,18 @@ import { RUNTIMES } from "../../../../core/tiers/app/runtimes";
 import { ENGINES } from "../../../../core/tiers/database/engines";
 import { STORES } from "../../../../core/tiers/store/stores";
 
-/** What tries or explains them, and the example of a stack file. */
-const MAY_NAME = ["test", "docs", "bench", "lab", "toolchain", "*.md", "Pulumi.*", "package-lock.json"];
+/** Tests, docs, and examples of stack files. */
+const MAY_NAME = [
+  "test",
+  "docs",
+  "bench",
+  "lab",
+  "toolchain",
+  "*.md",
+  "Pulumi.*",
+  "cli/templates",
+  "package-lock.json",
+];
 
 test("no file outside core/tiers/ names what an application, a database or a store runs on", () => {
   assert.match(named(), /^core\/tiers\//m);

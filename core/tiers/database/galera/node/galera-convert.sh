@@ -10,7 +10,7 @@ HERE=${0%/*}
 
 [ $# = 2 ] || fail "Usage: $0 DATABASE TABLE"
 case $1$2 in *[\`\'\\]*) fail "Names that contain quotes or backslashes are not supported. Rename the table first." ;; esac
-DATABASE=$1 TABLE=$2 ORIGINAL=$2_unreplicated COPY=$2_innodb
+TABLE_SCHEMA=$1 TABLE=$2 ORIGINAL=$2_unreplicated COPY=$2_innodb
 
 client() {
     local program
@@ -21,21 +21,21 @@ client() {
 
 sql() {
     printf '%s\n' "SET sql_mode = 'NO_AUTO_VALUE_ON_ZERO,STRICT_ALL_TABLES'; $1" |
-        client mariadb --batch --raw --skip-column-names --binary-mode --comments --skip-print-query-on-error -- "$DATABASE"
+        client mariadb --batch --raw --skip-column-names --binary-mode --comments --skip-print-query-on-error -- "$TABLE_SCHEMA"
 }
 
-where="table_schema = '$DATABASE' AND table_name = '$TABLE'"
+where="table_schema = '$TABLE_SCHEMA' AND table_name = '$TABLE'"
 engine=$(sql "SELECT engine FROM information_schema.tables WHERE $where AND table_type = 'BASE TABLE'")
 case $engine in
 MyISAM | Aria | MEMORY | ARCHIVE | CSV) ;;
-'') fail "Database $DATABASE has no table $TABLE on $(uname -n)." ;;
-InnoDB) fail "$DATABASE.$TABLE already is an InnoDB table on $(uname -n)." ;;
-*) fail "$DATABASE.$TABLE uses the $engine engine, which cannot be converted." ;;
+'') fail "Database $TABLE_SCHEMA has no table $TABLE on $(uname -n)." ;;
+InnoDB) fail "$TABLE_SCHEMA.$TABLE already is an InnoDB table on $(uname -n)." ;;
+*) fail "$TABLE_SCHEMA.$TABLE uses the $engine engine, which cannot be converted." ;;
 esac
 columns=$(sql "SELECT GROUP_CONCAT('\`', REPLACE(column_name, '\`', '\`\`'), '\`') FROM information_schema.columns WHERE $where AND is_generated = 'NEVER'")
-triggers=$(client mariadb-dump --compact --skip-lock-tables --no-data --no-create-info --triggers -- "$DATABASE" "$TABLE")
+triggers=$(client mariadb-dump --compact --skip-lock-tables --no-data --no-create-info --triggers -- "$TABLE_SCHEMA" "$TABLE")
 drop_triggers=$(sql "SELECT CONCAT('DROP TRIGGER \`', REPLACE(trigger_name, '\`', '\`\`'), '\`;') FROM information_schema.triggers
-    WHERE event_object_schema = '$DATABASE' AND event_object_table = '$TABLE'")
+    WHERE event_object_schema = '$TABLE_SCHEMA' AND event_object_table = '$TABLE'")
 definition=$(sql "SHOW CREATE TABLE \`$TABLE\`" | sed 1d | "$HERE/galera-innodb.sh")
 
 sql "CREATE TABLE \`$COPY\` (
@@ -53,5 +53,5 @@ if ! rows=$(sql "INSERT INTO \`$COPY\` ($columns) SELECT $columns FROM \`$ORIGIN
 fi
 sql "$drop_triggers RENAME TABLE \`$COPY\` TO \`$TABLE\`;
 $triggers"
-say "Converted $DATABASE.$TABLE to InnoDB. Its $rows rows are now on all nodes."
+say "Converted $TABLE_SCHEMA.$TABLE to InnoDB. Its $rows rows are now on all nodes."
 say "Each node keeps its original rows in $ORIGINAL. Drop that table when you no longer need it."
