@@ -45,16 +45,10 @@ export function acceptOldAndNewPasswords(
     dependencies,
   );
   const jumps = jumpHostLookup(context.change);
-  const perServer = updateLocalCredentials(
-    "passwords",
-    context,
-    opts,
-    dependencies,
-    ({ planned, current }) => {
-      const jumpHost = jumps(planned.datacenter)!;
-      return connect(current, { host: planned.internal, jump: connect(jumpHost, { host: jumpHost.way! }) });
-    },
-  );
+  const perServer = updateLocalCredentials("passwords", context, opts, dependencies, ({ planned, current }) => {
+    const jumpHost = jumps(planned.datacenter)!;
+    return connect(current, { host: planned.internal, jump: connect(jumpHost, { host: jumpHost.way! }) });
+  });
   return password.due ? [done, ...perServer] : dependencies;
 }
 

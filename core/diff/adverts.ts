@@ -35,7 +35,11 @@ export function parseAdverts(bundle: string): AdvertsByInstance {
           addresses: [...addresses.matchAll(/^\s*([^\s/]+)\//gm)].map(([, address]) => address!),
           transport: text!.includes(" unicast_peer {") ? ("unicast" as const) : ("multicast" as const),
           members: sortedMembers(setting("(?:uni|m)cast_src_ip"), parseUnicastPeers(text!)),
-          protocol: describeProtocol(Number(setting("version")), Number(setting("advert_int")), / include /.test(text!)),
+          protocol: describeProtocol(
+            Number(setting("version")),
+            Number(setting("advert_int")),
+            / include /.test(text!),
+          ),
           password: / include /.test(text!),
           near: setting("unicast_ttl") !== "" && setting("unicast_src_ip").includes(":"),
         },

@@ -184,10 +184,7 @@ export function computeChange(
       kept.flatMap(({ current: { id, farewell } }) => (farewell === undefined ? [] : [[id, farewell]])),
     ),
     ...Object.fromEntries(
-      resized.map(({ planned, current, why }) => [
-        planned.id,
-        distinctDecommissionReason(why.join(", "), current),
-      ]),
+      resized.map(({ planned, current, why }) => [planned.id, distinctDecommissionReason(why.join(", "), current)]),
     ),
     ...Object.fromEntries(
       replaced.map(({ current, why }) => [current.id, distinctDecommissionReason(why.join(", "), current)]),
@@ -239,9 +236,7 @@ export function computeChange(
     }),
     images: cloud.images,
     otherLength: findOutdatedPrefixLengths(plan, kept, deployed),
-    returning: kept
-      .filter(({ current }) => isDecommissioned(current, deployed))
-      .map(({ planned }) => planned.id),
+    returning: kept.filter(({ current }) => isDecommissioned(current, deployed)).map(({ planned }) => planned.id),
     unwell: kept.filter(({ current }) => unwell.includes(current.hostname)).map(({ planned }) => planned.id),
     forgotten: forgotten.map(({ id }) => id),
     leftoverMayReplace: kept

@@ -82,9 +82,7 @@ export function planZoneMoves(
   zones: Readonly<Record<string, string>>,
   capacity: ZoneCapacity,
 ): ZoneMovePlan {
-  const initialZones = new Map(
-    kept.map(({ planned, current }) => [planned, zones[planned.id] ?? current.zone]),
-  );
+  const initialZones = new Map(kept.map(({ planned, current }) => [planned, zones[planned.id] ?? current.zone]));
   const routes = ANTI_AFFINITY_ROLES.map((role) => {
     const sameRole = [...initialZones].filter(([planned]) => planned.role === role);
     const moves = replaced

@@ -146,9 +146,7 @@ export function checkEngine({ database }: Plan, deployed: Deployed): Problem[] {
  * outputs, which are no longer reliable once an `up` with a new user has failed.
  */
 export function checkSshUser(plan: Plan, { sshUser }: Deployed, { kept }: Change): Problem[] {
-  const withoutLogin = kept
-    .filter(({ current }) => current.user === undefined)
-    .map(({ planned }) => planned.id);
+  const withoutLogin = kept.filter(({ current }) => current.user === undefined).map(({ planned }) => planned.id);
   if (withoutLogin.length === 0 || sshUser === undefined || sshUser === encodeLogin(plan)) return [];
   if (sshUser === plan.sshUser) {
     const { sshKey } = plan.secretVersions;

@@ -57,7 +57,7 @@ describe("a fault on machines that are slow", () => {
     const leads: number[] = [];
     const stopped: string[] = [];
     const fleet = {
-      must: () => Promise.resolve().then(() => t.mock.timers.tick(5000)),
+      runOrThrow: () => Promise.resolve().then(() => t.mock.timers.tick(5000)),
       run(name: string, script: string) {
         const { seconds, code, afterwards } = name === "b" ? b : { seconds: 0, code: 0, afterwards: "1 2" };
         if (script === stopFaultScript()) {

@@ -25,7 +25,7 @@ export class State {
 
   async run(unlock = false, environment = this.cloud.environment): Promise<RecoveryResult & { said: string[] }> {
     const said: string[] = [];
-    const must = async (args: readonly string[], options?: { input?: string }): Promise<string> => {
+    const runOrThrow = async (args: readonly string[], options?: { input?: string }): Promise<string> => {
       const { code, stdout, stderr } = await this.pulumi(args, options);
       if (code !== 0) throw new Error(stderr);
       return stdout;
@@ -34,8 +34,8 @@ export class State {
       // Other checkouts may run this very test.
       options: { name: `dev-${process.pid}`, environment },
       env: {},
-      must,
-      up: (args: readonly string[]) => must(["up", ...args]),
+      runOrThrow,
+      up: (args: readonly string[]) => runOrThrow(["up", ...args]),
       pulumi: (args: readonly string[], options?: { input?: string }) => this.pulumi(args, options),
     };
     const recovered = await recoverStackState(stack as unknown as Stack, {
