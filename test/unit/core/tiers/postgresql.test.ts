@@ -39,7 +39,7 @@ describe("PostgreSQL", () => {
     ] as const) {
       const [problem, ...others] = found({ before, now });
       assert.deepEqual([problem?.path, others], ["database.engine", []]);
-      assert.match(problem!.mend, new RegExp(`^write ${runs};`));
+      assert.match(problem!.mend, new RegExp(`^set it back to ${runs}\\.`));
     }
   });
 
