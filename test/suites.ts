@@ -65,10 +65,11 @@ export function unitSuite(): Part[] {
 export function defaultSuite(): Part[] {
   const build = clusterPart("build", { prepare: removeLeftovers });
   return [
+    // First of the background parts, because these tests have deadlines and the lab is still idle.
+    inBackground(nodePart("golden files by daemons", testFiles("golden"))),
     ...unitSuite(),
     inBackground({ name: "shell lint", command: [join(ROOT, "test", "shellcheck.sh")], count: "exit" }),
     inBackground({ name: "lab: lint", command: [LAB_TESTS, "lint", join(ROOT, "core", "tiers")], count: "exit" }),
-    nodePart("golden files by daemons", testFiles("golden")),
     build,
     clusterPart("ipv6-rollout", { needs: build.name, needsIdleMachine: true }),
     clusterPart("failover", { needs: build.name, cleanUp: removeLeftovers }),
