@@ -24,7 +24,7 @@ export interface NodeFiles extends AllScripts {
 const ROOT = join(__dirname, "..", "..");
 
 /** Folders of on-demand scripts, which are sent over SSH and never installed. */
-const ON_DEMAND_FOLDERS = ["inspect", "login", "preflight", "visitors"];
+const ON_DEMAND_FOLDERS = ["inspect", "login", "preflight", "on-demand"];
 
 /** The folders whose scripts are installed only on certain roles. */
 const ROLES_BY_FOLDER: ScriptOwners = {
@@ -79,7 +79,7 @@ export function readNodeFiles(): NodeFiles {
 
 /** Returns the path of an on-demand script of a database engine or store. */
 export function onDemandScriptPath(tier: string, name: string): string {
-  return join(ROOT, "core", "tiers", tier in ENGINES ? "database" : "store", tier, "visitors", name);
+  return join(ROOT, "core", "tiers", tier in ENGINES ? "database" : "store", tier, "on-demand", name);
 }
 
 function withScripts(texts: AllScripts): AllScripts {

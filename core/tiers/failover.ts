@@ -1,5 +1,5 @@
 /**
- * A tier's guarantees when its writer fails, which `ha-cluster drill` verifies. The tier's `visitors/writes.sh`
+ * A tier's guarantees when its writer fails, which `ha-cluster drill` verifies. The tier's `on-demand/writes.sh`
  * implements the functions listed in operations/measure/probes/writes.sh.
  */
 export interface FailoverGuarantee {

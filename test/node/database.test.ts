@@ -195,7 +195,7 @@ test("another password: nobody is refused while applications are told, and the o
   const [old, other] = [PASSWORD, "another1Password"];
   // What the old one has is more than derived ones may have: first such a one.
   const first = "thePassword1OfBefore";
-  const script = readFileSync(join(ROOT, "core", "tiers", "database", "galera", "visitors", "passwords.sh"), "utf8");
+  const script = readFileSync(join(ROOT, "core", "tiers", "database", "galera", "on-demand", "passwords.sh"), "utf8");
   const accept = async (...passwords: string[]): Promise<void> => {
     const { code, text } = await databases[1]!.run("sh -s -- app", `passwords='${passwords.join("\n")}'\n${script}`);
     assert.equal(code, 0, text);
@@ -233,7 +233,7 @@ test("another password: nobody is refused while applications are told, and the o
 });
 
 test("passwords that databases don't take are in no message", async () => {
-  const script = readFileSync(join(ROOT, "core", "tiers", "database", "galera", "visitors", "passwords.sh"), "utf8");
+  const script = readFileSync(join(ROOT, "core", "tiers", "database", "galera", "on-demand", "passwords.sh"), "utf8");
   const tell = (user: string, password: string) =>
     databases[1]!.run(`sh -s -- ${user}`, `passwords='${password}'\n${script}`);
   for (const [user, password, words] of [

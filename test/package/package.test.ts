@@ -155,7 +155,7 @@ describe("the package, installed from the `npm pack` tarball", () => {
 
   test("the package has every server script and sample of the checkout", async () => {
     const tracked = (await execOrThrow("git", ["ls-files"], { cwd: PACKAGE_ROOT })).split("\n");
-    const scripts = tracked.filter((path) => /\/(keepalived|push|sample|visitors|probes)\//.test(path));
+    const scripts = tracked.filter((path) => /\/(keepalived|push|sample|on-demand|probes)\//.test(path));
     const shipped = scripts.filter((path) => !/^(test|bench)\//.test(path));
     assert.ok(shipped.length > 30);
     assert.deepEqual(

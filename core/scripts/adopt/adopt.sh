@@ -20,14 +20,14 @@ write \`release: $found\` for it there"
 
 mkdir -p "$STATE"
 chmod 0700 "$STATE"
-hold_machine
+lock_server
 
 mkdir -p "$ORIGINAL/root"
 cat >"$ORIGINAL/facts.new"
 check_release "$ORIGINAL/facts.new"
 ROLE=$(originals_role_in "$ORIGINAL/facts.new")
-role_does suits "$ORIGINAL/facts.new"
-if ! has_originals; then role_does found; fi
+call_role_hook check_adoptable "$ORIGINAL/facts.new"
+if ! has_originals; then call_role_hook record_original_state; fi
 touch "$ORIGINAL/kept" "$ORIGINAL/absent" "$ORIGINAL/directories"
 before=$(wc -l <"$ORIGINAL/kept")
 sed -n 's/^OURS=//p' "$ORIGINAL/facts.new" >"$ORIGINAL/paths"
@@ -35,4 +35,4 @@ while read -r path; do keep_original "$path"; done <"$ORIGINAL/paths"
 mv "$ORIGINAL/facts.new" "$ORIGINAL/facts"
 sync "$ORIGINAL"/*
 : >"$ORIGINAL/complete"
-say "adoption: $(($(wc -l <"$ORIGINAL/kept") - before)) paths are kept as they are, for the way back ($ORIGINAL)"
+log "adoption: $(($(wc -l <"$ORIGINAL/kept") - before)) paths are kept as they are, for the way back ($ORIGINAL)"

@@ -13,21 +13,21 @@ HERE=$(cd "$(dirname "$0")" && pwd)
 
 finish() {
     local code=$?
-    role_does ended
+    call_role_hook post_push
     rm -rf "$INCOMING"
     exit $code
 }
 
 mkdir -p "$STATE"
-hold_machine
+lock_server
 mkdir -p "$INCOMING"
 if has_originals; then
     ROLE=$(originals_role_in "$ORIGINAL/facts")
     trap finish EXIT
-    role_does lets_go
+    call_role_hook pre_release
     restore_originals
-    role_does returns
-    say "given back: $(wc -l <"$ORIGINAL/kept") paths are as they were"
+    call_role_hook restore_original_state
+    log "given back: $(wc -l <"$ORIGINAL/kept") paths are as they were"
 fi
 trap - EXIT
 home=$(getent passwd "${SUDO_USER:-root}" | cut -d : -f 6)

@@ -88,7 +88,7 @@ originals_remove_installed() {
     # shellcheck disable=SC2046 # likewise
     left=$(dpkg-query -W -f='${db:Status-Status} ${Package}\n' $(sort -u "$ORIGINAL/installed") 2>/dev/null |
         sed -n 's/^installed //p' | paste -s -d ' ')
-    [ -z "$left" ] || say "packages that came with us and that others need by now stay: $left"
+    [ -z "$left" ] || log "packages that came with us and that others need by now stay: $left"
     drop_leavings
 }
 
@@ -111,7 +111,7 @@ drop_leavings() {
         [ ! -e "$path" ] || continue # its package stays
         if [ "$kind" = user ]; then
             if [ ! -s "$ORIGINAL/users" ] || grep -qxF "$name" "$ORIGINAL/users" || ! grep -q "^$name:" /etc/passwd; then continue; fi
-            userdel "$name" || say "the user $name came with a package, and stays"
+            userdel "$name" || log "the user $name came with a package, and stays"
         elif [ "$(unit_property "$name" LoadState)" = not-found ]; then
             systemctl stop "$name" 2>/dev/null || :
             systemctl reset-failed "$name" 2>/dev/null || :

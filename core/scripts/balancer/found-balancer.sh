@@ -10,7 +10,7 @@ set -eu
 
 READS_INTERFACES_D='^[[:space:]]*source(-directory)?[[:space:]]+(/etc/network/)?interfaces\.d(/\*)?[[:space:]]*$'
 
-load_balancer_suits() {
+load_balancer_check_adoptable() {
     local daemon
     for daemon in keepalived haproxy; do
         ! systemctl -q is-active $daemon || command -v $daemon >/dev/null ||
@@ -41,7 +41,7 @@ write \`timeouts: { $name: $seconds }\` under each service that needs it, and $o
     done <"$ORIGINAL/timeouts"
 }
 
-load_balancer_found() {
+load_balancer_record_original_state() {
     local unit
     for unit in haproxy keepalived; do
         echo "$unit $(systemctl is-enabled $unit 2>/dev/null || :) $(systemctl is-active $unit || :)"
@@ -55,12 +55,12 @@ load_balancer_found() {
 
 haproxy_endpoints() { tcp_listeners | awk '/"haproxy"/ { print $4 }' | sort -u; }
 
-load_balancer_lets_go() {
+load_balancer_pre_release() {
     keepalived_hand_over
     if [ -e "$ADDRESSES" ]; then cp "$ADDRESSES" "$ORIGINAL/ours"; fi
 }
 
-load_balancer_returns() {
+load_balancer_restore_original_state() {
     validate_haproxy_found
     systemctl daemon-reload
     restore_found_units
@@ -77,7 +77,7 @@ load_balancer_returns() {
         rm -f /var/lib/haproxy/dev/log
         rmdir /var/lib/haproxy/dev /var/lib/haproxy 2>/dev/null || :
     fi
-    say "as they were: $(paste -s -d ';' "$ORIGINAL/units")"
+    log "as they were: $(paste -s -d ';' "$ORIGINAL/units")"
 }
 
 # restore_found_units: with a restart, so that the daemons run on the files that are there again.
@@ -91,7 +91,7 @@ restore_found_units() {
         if [ "$active" = active ]; then
             systemctl reset-failed "$unit" 2>/dev/null || :
             systemctl restart "$unit" || fail "$unit does not start on the files it had:
-$(last_words "$unit")"
+$(recent_logs "$unit")"
         else
             # It may never have come, or be gone already.
             systemctl stop "$unit" || [ "$(unit_property "$unit" LoadState)" = not-found ]

@@ -41,7 +41,7 @@ haproxy_drain_again() {
     while read -r server since who _; do
         [ -n "$(haproxy_backends_with "$server")" ] || continue
         haproxy_set_server "$server" drain
-        say "haproxy: $server stays drained (since $since, by $who)"
+        log "haproxy: $server stays drained (since $since, by $who)"
     done <"$DRAINED"
 }
 

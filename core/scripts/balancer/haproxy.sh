@@ -27,7 +27,7 @@ haproxy_apply() {
         haproxy_forget_servers
     fi
     wait_for 15 haproxy_listens || fail "haproxy does not listen on: $(haproxy_missing_listeners)
-$(last_words haproxy)"
+$(recent_logs haproxy)"
     haproxy_drain_again
 }
 
@@ -78,7 +78,7 @@ haproxy_finish_forgotten() {
     forgotten_servers >"$INCOMING/forgotten"
     if [ -n "$WAY_BACK" ] || [ ! -s "$INCOMING/forgotten" ]; then return 0; fi
     wait_for "$KEPT_SECONDS" nobody_earlier || wait_for "$DRAIN_SECONDS" nobody_on_forgotten ||
-        say "haproxy: connections to servers that get no new ones ($(paste -s -d ' ' "$INCOMING/forgotten")), cut when those go: $(forgotten_connections)"
+        log "haproxy: connections to servers that get no new ones ($(paste -s -d ' ' "$INCOMING/forgotten")), cut when those go: $(forgotten_connections)"
 }
 
 forgotten_servers() {
@@ -110,8 +110,8 @@ haproxy_start() {
     systemctl reset-failed haproxy 2>/dev/null || :
     haproxy_forget_servers
     systemctl restart haproxy || fail "haproxy does not start:
-$(last_words haproxy)"
-    say "haproxy: started"
+$(recent_logs haproxy)"
+    log "haproxy: started"
 }
 
 # "systemctl reload" is content once the signal is sent: a worker that can't bind a port dies, the old
@@ -123,11 +123,11 @@ haproxy_reload() {
     fi
     wait_for 10 count_reloads || fail "haproxy's master does not answer on $HAPROXY_MASTER: systemctl restart haproxy"
     systemctl reload haproxy || fail "haproxy does not reload:
-$(last_words haproxy)"
+$(recent_logs haproxy)"
     wait_for 20 haproxy_reloaded "$RELOADS" || fail "haproxy goes on with its old files, the new ones do not work:
-$(last_words haproxy)"
+$(recent_logs haproxy)"
     keep_running_at_boot haproxy
-    say "haproxy: reloaded"
+    log "haproxy: reloaded"
 }
 
 # haproxy_finish_kept: on a machine whose VIPs have gone. By itself haproxy goes on with connections that clients keep until they break; after
@@ -136,7 +136,7 @@ $(last_words haproxy)"
 haproxy_finish_kept() {
     systemctl -q is-active haproxy || return 0
     if ! systemctl --job-mode=fail reload haproxy; then # not in the place of a stop that waits for the drain
-        say "haproxy does not reload: connections that clients keep will break with the drain"
+        log "haproxy does not reload: connections that clients keep will break with the drain"
         return 0
     fi
     # systemd ends a unit that is still reloading without its ExecStop, which waits for the drain.

@@ -21,20 +21,20 @@ keepalived_hand_over() {
     stat -c %y "$MAINTENANCE" >"$MARKED"
     # The others must know before the VIPs move; check-maintenance.sh waits for that.
     ! systemctl cat ha-cluster-drain >/dev/null 2>&1 || systemctl restart ha-cluster-drain ||
-        say "handover: connections that are open will break, the drain does not start: systemctl status ha-cluster-drain"
+        log "handover: connections that are open will break, the drain does not start: systemctl status ha-cluster-drain"
     keepalived_await_successor 'the other load balancers are away'
 }
 
 # keepalived_await_successor WHY: why nobody may come.
 keepalived_await_successor() {
     local started
-    started=$(clock)
+    started=$(uptime_centiseconds)
     if wait_for 12 lacks_vips; then
         # shellcheck disable=SC2034 # for haproxy.sh and successor.sh
         HANDED_OVER=yes
-        say "handover: another load balancer took the VIPs after $(since "$started") s"
+        log "handover: another load balancer took the VIPs after $(seconds_since "$started") s"
     else
-        say "handover: nobody took the VIPs within 12 s ($1); going on with them here"
+        log "handover: nobody took the VIPs within 12 s ($1); going on with them here"
     fi
     successor_end_linger
     successor_say_ties
@@ -47,7 +47,7 @@ keepalived_end_handover() {
         rm -f "$MAINTENANCE"
     else
         : >"$MAINTENANCE"
-        say "maintenance: somebody touched $MAINTENANCE during this push, so it stays"
+        log "maintenance: somebody touched $MAINTENANCE during this push, so it stays"
     fi
     rm -f "$MARKED"
 }
@@ -69,13 +69,13 @@ keepalived_relay_apply() {
     keep_running_at_boot ha-cluster-relay
     if ! systemctl -q is-active ha-cluster-relay; then
         systemctl start ha-cluster-relay || fail "the relay to the other load balancers cannot be set up:
-$(last_words ha-cluster-relay)"
+$(recent_logs ha-cluster-relay)"
     elif file_changed "$RELAY_SETTINGS*"; then
         "$HERE/relay.sh" up
     else
         return 0
     fi
-    say "relay: up"
+    log "relay: up"
 }
 
 keepalived_apply() {
@@ -89,8 +89,8 @@ keepalived_apply() {
         keep_running_at_boot keepalived
         systemctl reset-failed keepalived 2>/dev/null || :
         systemctl restart keepalived || fail "keepalived does not start:
-$(last_words keepalived)"
-        say "keepalived: started"
+$(recent_logs keepalived)"
+        log "keepalived: started"
     elif file_changed '/etc/keepalived/*'; then
         keepalived_reload
     elif ! file_changed "$KEEPALIVED_DROPIN" "$VIPS"; then
@@ -98,8 +98,8 @@ $(last_words keepalived)"
     fi
     drop_gone_vips
     wait_for 20 keepalived_settled || fail "keepalived is not ready to serve ($(keepalived_group_states)):
-$(last_words keepalived)"
-    say "keepalived: $(keepalived_group_states)"
+$(recent_logs keepalived)"
+    log "keepalived: $(keepalived_group_states)"
 }
 
 # Before 2.2 keepalived does not say when it has read its files again, nor whether it could ("Reload finished" is its BFD
@@ -115,9 +115,9 @@ keepalived_reload() {
     cursor=$(journal_cursor)
     systemctl reload keepalived
     wait_for 20 keepalived_reloaded "$cursor" || fail "keepalived does not reload:
-$(last_words keepalived)"
+$(recent_logs keepalived)"
     keep_running_at_boot keepalived
-    say "keepalived: reloaded"
+    log "keepalived: reloaded"
 }
 
 keepalived_reloaded() { journal_after "$1" keepalived | grep -q 'Reload complete'; }

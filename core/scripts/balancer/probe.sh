@@ -116,7 +116,7 @@ probe_before() { probe_all >"$INCOMING/probe-before"; }
 probe_after() {
     local started address port kind answer family failures
     [ -e $PROBES ] || return 0
-    started=$(clock)
+    started=$(uptime_centiseconds)
     probe_all >"$INCOMING/probe-after"
     failures=$(while read -r address port kind answer; do
         case $answer in
@@ -129,10 +129,10 @@ probe_after() {
     done <"$INCOMING/probe-after")
     [ -z "$failures" ] || fail "this machine's haproxy does not serve as it should:
 $failures
-$(last_words haproxy)"
-    say "probe: $(wc -l <"$INCOMING/probe-after") of $(wc -l <$PROBES) listeners answer ($(since "$started") s)"
+$(recent_logs haproxy)"
+    log "probe: $(wc -l <"$INCOMING/probe-after") of $(wc -l <$PROBES) listeners answer ($(seconds_since "$started") s)"
     if [ -z "$OPENSSL" ] && grep -q ' https' $PROBES; then
-        say "probe: certificates were not looked at, openssl is not installed"
+        log "probe: certificates were not looked at, openssl is not installed"
     fi
 }
 

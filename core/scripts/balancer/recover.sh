@@ -18,4 +18,4 @@ systemctl daemon-reload
 if [ -e "$NETWORKD_MARK" ] && ! file_owned "$INTERFACES"; then return_networkd; fi
 # Everything starts from these files now: unlike a push, which finds daemons that run on the others.
 files_close_journal
-say "a push did not come to its end: the files from before it are back"
+log "a push did not come to its end: the files from before it are back"

@@ -67,7 +67,7 @@ validate_keepalived() {
     fi
 }
 
-load_balancer_take() { fetch_packages "$INCOMING/files$VERSIONS"; }
+load_balancer_pre_install() { fetch_packages "$INCOMING/files$VERSIONS"; }
 
 load_balancer_apply() {
     balancer_apply
@@ -75,9 +75,9 @@ load_balancer_apply() {
     forbid_nonlocal_bind
 }
 
-# load_balancer_forbidden: of ip_nonlocal_bind what is set though no file asks for it: haproxy binds "transparent", and with it
+# load_balancer_forbidden_sysctls: of ip_nonlocal_bind what is set though no file asks for it: haproxy binds "transparent", and with it
 # everything else would bind what is elsewhere as well.
-load_balancer_forbidden() {
+load_balancer_forbidden_sysctls() {
     local name
     # The haproxy that somebody else's host returns to may need it.
     if has_originals; then return 0; fi
@@ -89,9 +89,9 @@ load_balancer_forbidden() {
 
 forbid_nonlocal_bind() {
     local name
-    load_balancer_forbidden | while read -r name; do
+    load_balancer_forbidden_sysctls | while read -r name; do
         sysctl -q -w "$name=0"
-        say "kernel settings: $name is 0 again"
+        log "kernel settings: $name is 0 again"
     done
 }
 
@@ -119,7 +119,7 @@ balancer_apply() {
     keepalived_apply
     # keepalived must not have taken haproxy's listeners, nor a late worker have died.
     ! file_owned "$HAPROXY_CONFIG" || haproxy_listens || fail "haproxy stopped serving: $(haproxy_missing_listeners)
-$(last_words haproxy)"
+$(recent_logs haproxy)"
     if file_owned "$HAPROXY_CONFIG"; then
         probe_after
         probe_successor
@@ -127,7 +127,7 @@ $(last_words haproxy)"
     fi
 }
 
-load_balancer_unapplied() {
+load_balancer_unapplied_files() {
     ! file_owned "$HAPROXY_CONFIG" || haproxy_runs || echo "$HAPROXY_CONFIG"
     ! file_owned "$KEEPALIVED_CONFIG" || keepalived_runs || echo "$KEEPALIVED_CONFIG"
     ! file_owned "$RELAY_UNIT" || relay_runs || echo "$RELAY_SETTINGS"
@@ -163,17 +163,17 @@ drop_stray_vips() {
     local interface address
     ! wait_for 3 no_stray_vips || return 0
     while read -r interface address; do
-        if ip addr del "$address" dev "$interface" 2>/dev/null; then say "keepalived: took ${address%/*} from this backup"; fi
+        if ip addr del "$address" dev "$interface" 2>/dev/null; then log "keepalived: took ${address%/*} from this backup"; fi
     done <"$VIPS"
 }
 
-load_balancer_not_serving() {
+load_balancer_health_problem() {
     haproxy_listens || echo "haproxy does not listen on: $(haproxy_missing_listeners)"
     keepalived_settled || echo "keepalived is not ready to serve ($(keepalived_group_states))"
     [ ! -e "$MAINTENANCE" ] || grep -qsxF "$PUSH_MARK" "$MAINTENANCE" || echo "it is marked for maintenance ($MAINTENANCE)"
 }
 
-load_balancer_leaves() {
+load_balancer_leave_service() {
     keepalived_hand_over
     if holds_vip; then
         keepalived_end_handover
@@ -185,12 +185,12 @@ load_balancer_leaves() {
     systemctl stop keepalived
 }
 
-load_balancer_stays() {
+load_balancer_resume_service() {
     [ ! -e "$STOPPED" ] || systemctl start keepalived || :
     keepalived_end_handover
 }
 
-load_balancer_ended() {
+load_balancer_post_push() {
     ! has_originals || successor_drop_linger
     if [ -z "$UNFIT" ]; then keepalived_end_handover; else keepalived_keep_handover; fi
 }

@@ -25,7 +25,7 @@ usage() {
 # While a push has haproxy reload, what is set would be lost.
 lock() {
     mkdir -p "$STATE"
-    hold_machine
+    lock_server
     [ -n "$(haproxy_worker)" ] || fail "haproxy does not answer: systemctl status haproxy"
 }
 

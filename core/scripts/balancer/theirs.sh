@@ -16,17 +16,17 @@ take_over() {
     network_apply
     haproxy_start
     wait_for 15 haproxy_listens || fail "haproxy does not listen on: $(haproxy_missing_listeners)
-$(last_words haproxy)"
+$(recent_logs haproxy)"
     rm -f "$RUN"/group-*
     systemctl -q enable keepalived
     systemctl reset-failed keepalived 2>/dev/null || :
     systemctl restart keepalived || fail "keepalived does not start:
-$(last_words keepalived)"
+$(recent_logs keepalived)"
     wait_for 20 keepalived_settled || fail "keepalived is not ready to serve ($(keepalived_group_states)):
-$(last_words keepalived)"
+$(recent_logs keepalived)"
     probe_successor
     : >"$TAKEN_OVER"
-    say "taken over: $(keepalived_group_states)"
+    log "taken over: $(keepalived_group_states)"
 }
 
 # lower_theirs: their keepalived holds the VIPs, and knows no mark of ours. With the least priority it hands them over
@@ -66,10 +66,10 @@ reload_their_haproxy() {
     local before
     before=$(haproxy_worker)
     systemctl reload haproxy || fail "haproxy does not reload:
-$(last_words haproxy)"
+$(recent_logs haproxy)"
     wait_for 20 another_worker "$before" || fail "haproxy goes on with its old files, the new ones do not work:
-$(last_words haproxy)"
-    say "haproxy: reloaded"
+$(recent_logs haproxy)"
+    log "haproxy: reloaded"
 }
 
 another_worker() {

@@ -29,8 +29,8 @@ run() {
     sleep 0.5 # two or three datagrams
     kill -0 $ANNOUNCER # it says itself why not
     : >$DRAINING
-    began=$(clock) gone=
-    while [ $(($(clock) - began)) -lt $((LIMIT * 100)) ]; do
+    began=$(uptime_centiseconds) gone=
+    while [ $(($(uptime_centiseconds) - began)) -lt $((LIMIT * 100)) ]; do
         if holds_vip; then
             [ -z "$gone" ] || reset_unheard
             gone=
@@ -38,12 +38,12 @@ run() {
             [ -e "$RUN/maintenance" ] || return 0
         else
             [ -n "$gone" ] || finish_unless_pushed
-            : "${gone:=$(clock)}"
-            if [ $(($(clock) - gone)) -ge $((QUIET * 100)) ] && drained; then return 0; fi
+            : "${gone:=$(uptime_centiseconds)}"
+            if [ $(($(uptime_centiseconds) - gone)) -ge $((QUIET * 100)) ] && drained; then return 0; fi
         fi
         sleep 0.5
     done
-    say "drained for $LIMIT s; connections that are left: $(connections | wc -l)"
+    log "drained for $LIMIT s; connections that are left: $(connections | wc -l)"
 }
 
 # A push, and a farewell, does it itself, when it has placed its files.
@@ -55,7 +55,7 @@ reset_unheard() {
     local client port reset
     sleep $QUIET
     reset=$(relayed | while read -r client port; do ss -HK state connected dst "$client" dport = ":$port"; done | wc -l)
-    say "the VIPs are back; connections reset, of whose clients nothing has arrived since: $reset"
+    log "the VIPs are back; connections reset, of whose clients nothing has arrived since: $reset"
 }
 
 # relayed: lines "CLIENT PORT".
@@ -84,7 +84,7 @@ over() { [ ! -e $DRAINING ] || { ! holds_vip && drained; }; }
 
 case "$1" in
 run) run ;;
-wait) wait_for "$2" over || say "connections that are left: $(connections | wc -l)" ;;
+wait) wait_for "$2" over || log "connections that are left: $(connections | wc -l)" ;;
 *)
     echo "usage: drain.sh run|wait SECONDS" >&2
     exit 2

@@ -31,7 +31,7 @@ successor_say_ties() {
     # shellcheck disable=SC2086 # one word per process
     wait $TIE_BREAKERS || :
     TIE_BREAKERS=
-    while read -r both; do say "handover: $both took over at once; the one that stays was asked to announce the VIPs again"; done <"$INCOMING/ties"
+    while read -r both; do log "handover: $both took over at once; the one that stays was asked to announce the VIPs again"; done <"$INCOMING/ties"
 }
 
 # linger: keepalived before 2.0 has the master give the VIPs up, and sets them up to three adverts later. Neighbours
@@ -84,13 +84,13 @@ probe_successor() {
     local words
     if [ -n "$WAY_BACK" ] || [ ! -s "$VIPS" ] || [ ! -s "$LISTENERS" ] || holds_vip; then return 0; fi
     if wait_for 10 none_is_mute; then
-        say "probe: over the network, $(grep -c ' serves$' "$INCOMING/active") of $(wc -l <"$INCOMING/active") VIPs serve"
+        log "probe: over the network, $(grep -c ' serves$' "$INCOMING/active") of $(wc -l <"$INCOMING/active") VIPs serve"
         return
     fi
     words="the active load balancer has $(sed -n 's/ mute$//p' "$INCOMING/active" | paste -s -d ' '), and answers nothing there over the network.
 Look at its firewall (iptables-save, ip6tables-save, nft list ruleset); \`touch $MAINTENANCE\` there has it hand over"
     [ -z "$HANDED_OVER" ] || fail "$words"
-    say "probe: $words"
+    log "probe: $words"
 }
 
 # The external VIPs stand first.

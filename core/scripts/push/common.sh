@@ -7,9 +7,9 @@ INCOMING=$STATE/incoming  # the push under way: bundle, files, view, reason
 # shellcheck disable=SC2034 # for those who source this
 RUN=/run/ha-cluster # marks that must not outlive a boot
 
-# say TEXT…: a line for the operator. Nobody may be left to read it: a change of addresses can cut
+# log TEXT…: a line for the operator. Nobody may be left to read it: a change of addresses can cut
 # the very SSH session that asked for it, and the push must come to its end all the same.
-say() { printf '%s\n' "$*" 2>/dev/null || :; }
+log() { printf '%s\n' "$*" 2>/dev/null || :; }
 
 # fail TEXT…: ends the step that runs; TEXT is the reason the operator sees.
 fail() {
@@ -17,24 +17,24 @@ fail() {
     exit 1
 }
 
-# hold_machine: keeps whatever else changes this machine waiting, until this shell ends. By descriptor 9.
-hold_machine() {
+# lock_server: keeps whatever else changes this machine waiting, until this shell ends. By descriptor 9.
+lock_server() {
     exec 9>"$STATE/lock"
     flock -w 120 9 || fail "a push has been running on $(uname -n) for two minutes: wait for it, then try again"
 }
 
-# clock: hundredths of a second since boot. Not the wall clock, which jumps when a fresh machine
+# uptime_centiseconds: hundredths of a second since boot. Not the wall clock, which jumps when a fresh machine
 # first hears of NTP.
-clock() {
+uptime_centiseconds() {
     local uptime
     read -r uptime _ </proc/uptime
     echo $((${uptime%.*} * 100 + 1${uptime#*.} - 100))
 }
 
-# since CLOCK: seconds since then, "1.2".
-since() {
+# seconds_since CLOCK: seconds since then, "1.2".
+seconds_since() {
     local tenths
-    tenths=$((($(clock) - $1) / 10))
+    tenths=$((($(uptime_centiseconds) - $1) / 10))
     echo "$((tenths / 10)).$((tenths % 10))"
 }
 
@@ -42,7 +42,7 @@ since() {
 # COMMAND itself says 2: it will never succeed.
 wait_for() {
     local limit answer
-    limit=$(($(clock) + $1 * 100))
+    limit=$(($(uptime_centiseconds) + $1 * 100))
     shift
     while :; do
         answer=0
@@ -50,7 +50,7 @@ wait_for() {
         case $answer in
         0 | 2) return "$answer" ;;
         esac
-        [ "$(clock)" -lt "$limit" ] || return 1
+        [ "$(uptime_centiseconds)" -lt "$limit" ] || return 1
         sleep 0.1
     done
 }
@@ -70,11 +70,11 @@ unit_property() { systemctl show -p "$2" "$1" | sed 's/^[^=]*=//'; }
 # tcp_listeners [FILTER]: as ss(8) lists them, the local address fourth. iproute2 4.3 (Ubuntu 16.04) has no -H.
 tcp_listeners() { ss -ltnp "$@" | sed 1d; }
 
-# last_words UNIT: what it last said, for a reason. A busy journald may be seconds behind, and before systemd 254 `--sync` writes down
+# recent_logs UNIT: what it last said, for a reason. A busy journald may be seconds behind, and before systemd 254 `--sync` writes down
 # only what it has read: it has read all when it has this.
-last_words() {
+recent_logs() {
     local mark
-    mark="looking for the last words of $1, $(clock)"
+    mark="looking for the last words of $1, $(uptime_centiseconds)"
     logger -t ha-cluster -p daemon.notice "$mark"
     wait_for 10 noted_in_journal "$mark" || :
     journalctl -q -o cat -n 12 -u "$1" | sed 's/^/    /'
@@ -82,9 +82,9 @@ last_words() {
 
 noted_in_journal() { journalctl -q -o cat -n 50 -t ha-cluster | grep -qF "$1"; }
 
-# note_secrets PATH: remembers every word in that file, or in all below that directory, so that redact hides it:
+# register_secrets PATH: remembers every word in that file, or in all below that directory, so that redact hides it:
 # of KEY=VALUE the value, else all words but keepalived's keywords. Fewer than six letters are no secret.
-note_secrets() {
+register_secrets() {
     [ ! -e "$1" ] || find "$1" -type f -exec awk '
         sub(/^[A-Za-z0-9_]+=/, "") {
             # Daemons quote what is meant.

@@ -15,14 +15,14 @@ HERE=$(cd "$(dirname "$0")" && pwd)
 stays() {
     local code=$?
     [ $code -ne 0 ] || return 0
-    role_does stays
+    call_role_hook resume_service
     rm -f "$STOPPED"
     cancel_leaving
 }
 
 mkdir -p "$RUN" "$STATE"
 if [ -z "${LOCK_IS_HELD-}" ]; then # by patch.sh, whose part this is
-    hold_machine
+    lock_server
 fi
 ROLE=${1-}
 is_role || {
@@ -33,5 +33,5 @@ rm -f "$STOPPED"
 trap stays EXIT
 trap 'exit 130' INT
 trap 'exit 143' TERM
-role_does leaves
-say "$ROLE: serves no more, and may be stopped"
+call_role_hook leave_service
+log "$ROLE: serves no more, and may be stopped"

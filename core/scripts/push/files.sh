@@ -169,7 +169,7 @@ files_record_owned() {
         cat "$LEAVING" "$INCOMING/leaving" 2>/dev/null | sort -u >"$LEAVING.new"
         sync "$LEAVING.new"
         mv "$LEAVING.new" "$LEAVING"
-        while read -r path; do say "  $path stays until no file names it any more"; done <"$INCOMING/leaving"
+        while read -r path; do log "  $path stays until no file names it any more"; done <"$INCOMING/leaving"
     fi
     cut -d ' ' -f 3- "$2" >"$STATE/owned/$1.new"
     sync "$STATE/owned/$1.new"

@@ -54,5 +54,5 @@ leaving_nobody_on() { [ "$(leaving_clients "$@")" -eq 0 ]; }
 cancel_leaving() {
     [ -e "$LEAVING_MARK" ] || return 0
     leaving_accept_new
-    say "this machine was about to be stopped, and serves again"
+    log "this machine was about to be stopped, and serves again"
 }

@@ -10,7 +10,7 @@ POLICY_MARK='# put here by ha-cluster while it installs packages'
 
 missing_packages() {
     local needed installed package
-    needed=$(role_does packages && boot_network_packages)
+    needed=$(call_role_hook packages && boot_network_packages)
     [ -n "$needed" ] || return 0
     # shellcheck disable=SC2086 # one word per package
     installed=$(dpkg-query -W -f='${Package} ${db:Status-Status}\n' $needed 2>/dev/null) || : # some are unknown
@@ -36,7 +36,7 @@ packages_forbid_own_starts() {
 #!/bin/sh
 $POLICY_MARK
 for word; do
-    case \${word%.service} in $(role_does daemons | paste -s -d '|') | nftables) exit 101 ;; esac
+    case \${word%.service} in $(call_role_hook daemons | paste -s -d '|') | nftables) exit 101 ;; esac
 done
 exit 0
 POLICY_END
@@ -86,7 +86,7 @@ unless_locked() {
     # LC_ALL: the words are looked for in English.
     ! LC_ALL=C DEBIAN_FRONTEND=noninteractive NEEDRESTART_MODE=l "$@" >>"$APT_WORDS" 2>&1 </dev/null || return 0
     holder=$(tail -n "+$((known + 1))" "$APT_WORDS" | grep -m 1 -E "$LOCK_HELD") || return 2
-    [ -n "$WAITING" ] || say "waiting up to $LOCK_SECONDS s for a lock: $holder"
+    [ -n "$WAITING" ] || log "waiting up to $LOCK_SECONDS s for a lock: $holder"
     WAITING=yes
     sleep 1
     return 1
@@ -109,7 +109,7 @@ update_lists() {
     local updated
     updated=0
     packages_apt update || updated=$?
-    [ $updated -ne 2 ] || say "apt-get update failed: $(grep -m 1 '^E: ' "$APT_WORDS" || echo 'without a word')"
+    [ $updated -ne 2 ] || log "apt-get update failed: $(grep -m 1 '^E: ' "$APT_WORDS" || echo 'without a word')"
     [ $updated -ne 1 ]
 }
 
@@ -120,14 +120,14 @@ install_packages() {
     [ "$BUNDLE" != files ] || asked=$INCOMING/files$VERSIONS
     missing=$(missing_packages)
     [ -n "$missing" ] || return 0
-    started=$(clock)
-    role_does has_sources
+    started=$(uptime_centiseconds)
+    call_role_hook check_repositories
     : >"$APT_WORDS"
     update_lists || packages_fail "install $(echo "$missing" | paste -s -d ' ')"
     # shellcheck disable=SC2046 # one word per package
     set -- $(echo "$missing" | with_versions "$asked")
     without_starts install --allow-downgrades --no-install-recommends "$@" || packages_fail "install $*"
-    say "installed $* ($(since "$started") s)"
+    log "installed $* ($(seconds_since "$started") s)"
 }
 
 # without_starts WORDS…: apt, while no package starts or restarts its daemon.
@@ -195,7 +195,7 @@ fetch_packages() {
     while read -r package _; do
         old=$package=$(package_version "$package")
         (cd "$OLD_PACKAGES" && packages_apt download "$old") ||
-            say "the archive has $old no more: should the other version fail, there is no way back to it"
+            log "the archive has $old no more: should the other version fail, there is no way back to it"
     done <"$INCOMING/packages"
 }
 
@@ -230,7 +230,7 @@ change_package() {
     : >"$APT_WORDS"
     without_starts install --allow-downgrades --no-install-recommends "${kept:-$1=$2}" || packages_fail "install $1=$2"
     systemctl daemon-reload # Debian's own packages see to that; a vendor's may not
-    say "$1: $old replaced by $2"
+    log "$1: $old replaced by $2"
 }
 
 # kept_package NAME VERSION: its file, if fetch_packages kept it.

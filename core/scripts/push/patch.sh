@@ -28,12 +28,12 @@ usage() {
 lock() {
     local path
     mkdir -p "$RUN" "$STATE" "${REASON%/*}"
-    hold_machine
+    lock_server
     [ ! -e "$JOURNAL" ] || fail "a push did not come to its end on this machine: pulumi up first"
     rm -rf "$INCOMING"
     mkdir -p "$INCOMING/files"
     : >"$APT_WORDS"
-    [ ! -e "$STATE/owned/secrets" ] || while read -r path; do note_secrets "$path"; done <"$STATE/owned/secrets"
+    [ ! -e "$STATE/owned/secrets" ] || while read -r path; do register_secrets "$path"; done <"$STATE/owned/secrets"
 }
 
 # serve: what a push does for files that are as they were, but not in force.
@@ -47,7 +47,7 @@ serve() {
 
 must_serve() {
     local why_not
-    why_not=$(role_does not_serving)
+    why_not=$(call_role_hook health_problem)
     [ -z "$why_not" ] || fail "$why_not"
 }
 
@@ -59,13 +59,13 @@ stop_daemons() {
         exit 1
     }
     # shellcheck disable=SC2046 # one word per service
-    [ -n "$(role_does stops_all)" ] || systemctl stop $(role_does daemons)
+    [ -n "$(call_role_hook stops_all_daemons)" ] || systemctl stop $(call_role_hook daemons)
 }
 
 return_to_service() {
     settle_step serve
     case $STEP_FAILED in
-    '') say "$ROLE: serves again" ;;
+    '') log "$ROLE: serves again" ;;
     "$GOES_ON") settle_say_reason ;;
     *)
         UNFIT=yes
@@ -79,7 +79,7 @@ return_to_service() {
 
 run() {
     local begun why
-    begun=$(clock)
+    begun=$(uptime_centiseconds)
     if ! { updates_fetch_lists && updates_list_pins && updates_with_pins upgrade --with-new-pkgs --download-only; }; then packages_fail upgrade; fi
     stop_daemons
     FAILED=
@@ -89,11 +89,11 @@ run() {
         settle_complain "$ROLE: the updates failed:"
         settle_say_reason
     else
-        say "$ROLE: updated ($(since "$begun") s)"
+        log "$ROLE: updated ($(seconds_since "$begun") s)"
     fi
     why=$(updates_reboot_reasons | paste -s -d ';')
     if [ -z "$FAILED" ] && { [ "$1" = always ] || { [ "$1" = needed ] && [ -n "$why" ]; }; }; then
-        say "$REBOOT_TOKEN: ${why:-asked for}"
+        log "$REBOOT_TOKEN: ${why:-asked for}"
         AWAY=
         systemctl reboot
         exit 0
@@ -110,7 +110,7 @@ finish() {
     if [ -n "$AWAY" ]; then
         return_to_service || code=1
     fi
-    role_does ended
+    call_role_hook post_push
     packages_allow_starts
     rm -rf "$INCOMING" "$REASON"
     echo $code >"$ENDED"
@@ -119,7 +119,7 @@ finish() {
 
 [ $# -ge 2 ] || usage
 # A push of secrets says nothing of versions: those that are installed stay.
-ROLE=$1 BUNDLE=secrets WAY_BACK='' AWAY='' BEGAN=$(clock)
+ROLE=$1 BUNDLE=secrets WAY_BACK='' AWAY='' BEGAN=$(uptime_centiseconds)
 is_role || usage
 case $2 in
 look)

@@ -31,7 +31,7 @@ lock() {
     mkdir -p "$STATE"
     chmod 0700 "$STATE"
     mkdir -p "${REASON%/*}"
-    hold_machine
+    lock_server
     files_need_room "$STATE"
 }
 
@@ -48,7 +48,7 @@ recover() {
     # What a push of secrets says nobody gets to read: the one after it says it.
     if [ "$BUNDLE" = files ] && [ -e "$TAKEN_BACK" ]; then
         rm "$TAKEN_BACK"
-        say "an earlier push did not come to its end: the files from before it are back"
+        log "an earlier push did not come to its end: the files from before it are back"
     fi
 }
 
@@ -65,8 +65,8 @@ receive() {
 
 note_all_secrets() {
     local path
-    if [ "$BUNDLE" = secrets ]; then note_secrets "$INCOMING/files"; fi
-    cat "$STATE/owned/secrets" "$LEAVING" 2>/dev/null | while read -r path; do note_secrets "$path"; done
+    if [ "$BUNDLE" = secrets ]; then register_secrets "$INCOMING/files"; fi
+    cat "$STATE/owned/secrets" "$LEAVING" 2>/dev/null | while read -r path; do register_secrets "$path"; done
 }
 
 compare() {
@@ -92,7 +92,7 @@ show_differences() {
 
 judge_all() {
     validate "$INCOMING/list" "$INCOMING/files"
-    role_does take
+    call_role_hook pre_install
 }
 
 # apply_as_before: for files that were there before; packages return with them, see list_packages.
@@ -110,7 +110,7 @@ change() {
 ROLE=$1 BUNDLE=$2 WHO=${3:-} WAY_BACK=
 is_role || usage
 case $BUNDLE in files) OTHER_BUNDLE=secrets ;; secrets) OTHER_BUNDLE=files ;; *) usage ;; esac
-BEGAN=$(clock)
+BEGAN=$(uptime_centiseconds)
 
 lock
 trap settle_push EXIT
@@ -136,7 +136,7 @@ if [ ! -s "$INCOMING/changes" ]; then
         files_forget_left
     fi
     if [ -z "$STEP_FAILED" ] && [ "$BUNDLE" = files ]; then mend_running; fi
-    [ -n "$STEP_FAILED" ] || say "$ROLE $BUNDLE: $ENDED ($(since "$BEGAN") s)"
+    [ -n "$STEP_FAILED" ] || log "$ROLE $BUNDLE: $ENDED ($(seconds_since "$BEGAN") s)"
     [ -z "$STEP_FAILED" ] || exit 1
     exit 0
 fi
@@ -152,8 +152,8 @@ if ! nothing_serves_yet; then
     [ -z "$STEP_FAILED" ] || settle_refuse "the new files are not fit to serve"
 fi
 
-say "$ROLE $BUNDLE: $(wc -l <"$INCOMING/changes") of $(grep '^removed ' "$INCOMING/changes" | cat "$INCOMING/list" - | wc -l) files differ"
-while read -r line; do say "  $line"; done <"$INCOMING/changes"
+log "$ROLE $BUNDLE: $(wc -l <"$INCOMING/changes") of $(grep '^removed ' "$INCOMING/changes" | cat "$INCOMING/list" - | wc -l) files differ"
+while read -r line; do log "  $line"; done <"$INCOMING/changes"
 show_differences
 {
     cut -d ' ' -f 2- "$INCOMING/changes"
@@ -179,4 +179,4 @@ files_close_journal
 files_forget_left
 rm -rf "$STATE/refused/$BUNDLE"
 settle_note_push changed
-say "$ROLE $BUNDLE: done in $(since "$BEGAN") s"
+log "$ROLE $BUNDLE: done in $(seconds_since "$BEGAN") s"

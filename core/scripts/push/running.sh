@@ -8,7 +8,7 @@ set -eu
 list_unapplied() {
     network_unapplied
     units_unapplied
-    role_does unapplied
+    call_role_hook unapplied_files
 }
 
 network_unapplied() {
@@ -32,7 +32,7 @@ addresses_set() {
 
 sysctls_set() {
     local name equals value place
-    [ -z "$(role_does forbidden)" ] || return 1
+    [ -z "$(call_role_hook forbidden_sysctls)" ] || return 1
     [ -e "$SYSCTL" ] || return 0
     while read -r name equals value; do
         [ "$equals" = = ] || continue
@@ -75,7 +75,7 @@ units_unapplied() {
 
 running_apply() {
     logins_apply
-    role_does apply
+    call_role_hook apply
 }
 
 is_running() { systemctl -q is-active "$1" && systemctl -q is-enabled "$1"; }
@@ -101,7 +101,7 @@ running_unit_apply() {
     verb=start
     if file_changed "/etc/systemd/system/$1"; then verb=restart; fi
     systemctl $verb "$1" || fail "$1 does not start:
-$(last_words "$1")"
+$(recent_logs "$1")"
 }
 
 # running_since PID: seconds after boot (proc(5), field 22, behind a name that may hold anything).
@@ -127,8 +127,8 @@ mend_running() {
     local path
     settle_step running_unapplied_into "$INCOMING/paths"
     [ -z "$STEP_FAILED" ] && [ -s "$INCOMING/paths" ] || return 0
-    say "$ROLE $BUNDLE: as pushed, but not in force on this machine:"
-    while read -r path; do say "  $path"; done <"$INCOMING/paths"
+    log "$ROLE $BUNDLE: as pushed, but not in force on this machine:"
+    while read -r path; do log "  $path"; done <"$INCOMING/paths"
     settle_list_old_trees
     sed 's/^/unapplied /' "$INCOMING/paths" >"$INCOMING/changes"
     settle_step judge_all

@@ -88,7 +88,7 @@ settle_take_back() {
     CHANGING=
     UNFIT=yes
     settle_note_push failed
-    settle_complain "$ROLE $BUNDLE: failed after $(since "$BEGAN") s:"
+    settle_complain "$ROLE $BUNDLE: failed after $(seconds_since "$BEGAN") s:"
     settle_say_reason
     cp "$REASON" "$REASON.refused"
     files_restore_previous "$BUNDLE"
@@ -115,7 +115,7 @@ settle_let_go() {
     CHANGING=
     files_close_journal
     files_forget_left
-    settle_complain "$ROLE $BUNDLE: not finished after $(since "$BEGAN") s:"
+    settle_complain "$ROLE $BUNDLE: not finished after $(seconds_since "$BEGAN") s:"
     settle_say_reason
 }
 
@@ -125,7 +125,7 @@ settle_push() {
     set +e # all of the following, whatever becomes of the way back
     trap '' INT TERM
     if [ -n "$CHANGING" ]; then
-        role_does goes_on >"$REASON"
+        call_role_hook background_task >"$REASON"
         [ ! -s "$REASON" ] || settle_let_go
     fi
     if [ -n "$CHANGING" ]; then
@@ -139,7 +139,7 @@ settle_push() {
         # shellcheck disable=SC2181
         [ $? -eq 0 ] || UNFIT=yes
     fi
-    role_does ended
+    call_role_hook post_push
     packages_allow_starts
     rm -rf "$INCOMING" "$REASON" "$REASON.refused"
     exit $code

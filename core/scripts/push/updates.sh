@@ -62,7 +62,7 @@ updates_look() {
 held() {
     local package why
     [ ! -e "$VERSIONS" ] || while read -r package _; do
-        say_held "$package" "$(role_does version_key "$package")"
+        say_held "$package" "$(call_role_hook version_key "$package")"
     done <"$VERSIONS"
     apt-mark showhold >"${1%/*}/holds"
     awk '/ kept back:$/ { kept = 1; next } !/^  / { kept = 0 } kept { for (i = 1; i <= NF; i++) print $i }' "$1" |
@@ -84,7 +84,7 @@ say_held() {
 # themselves.
 stale() {
     local own pid file group whose
-    own="/($(role_does daemons | paste -s -d '|'))(-[a-z]+)?\\.service"
+    own="/($(call_role_hook daemons | paste -s -d '|'))(-[a-z]+)?\\.service"
     grep -HsE '^[0-9a-f-]+ ..x. .* /(usr|lib|lib64|bin|sbin)/[^ ]+ \(deleted\)$' /proc/[0-9]*/maps |
         sed 's|^/proc/\([0-9]*\)/maps:.* \(/[^ ]*\) (deleted)$|\1 \2|' | sort -u | while read -r pid file; do
         group=$(cat "/proc/$pid/cgroup" 2>/dev/null) || continue

@@ -118,6 +118,6 @@ validate() {
     boot_validate_name_servers
     validate_nftables
     validate_logins
-    role_does validate
+    call_role_hook validate
     validate_units
 }

@@ -108,7 +108,7 @@ retire_networkd() {
     # shellcheck disable=SC2086
     systemctl -q mask $NETWORKD
     systemctl reset-failed systemd-networkd 2>/dev/null || :
-    say "network at boot: /etc/network/interfaces, no longer systemd-networkd"
+    log "network at boot: /etc/network/interfaces, no longer systemd-networkd"
 }
 
 # boot_as_before: after files have returned. Without ours a reboot from now on would find nobody who sets the network up.

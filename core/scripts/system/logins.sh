@@ -41,9 +41,9 @@ sshd_reads() {
 logins_apply() {
     file_changed $SSHD_SETTING $SSHD_LIMITS || return 0
     systemctl try-reload-or-restart ssh || fail "sshd does not take its settings:
-$(last_words ssh)"
+$(recent_logs ssh)"
     if [ -e $SSHD_LIMITS ] && /usr/sbin/sshd -T 2>/dev/null | grep -qx 'passwordauthentication yes'; then
-        say "logins: sshd still takes passwords: another file says so before $SSHD_LIMITS"
+        log "logins: sshd still takes passwords: another file says so before $SSHD_LIMITS"
     fi
     [ -e $SSHD_SETTING ] || return 0
     keys_looked_for | grep -qxF '/etc/ssh/authorized_keys.%u' ||

@@ -18,7 +18,7 @@ network_apply() {
         # Names that only an older file set keep their value until the next boot.
         sysctl -q -p $SYSCTL
         forget_routers
-        say "kernel settings: loaded"
+        log "kernel settings: loaded"
     fi
     if file_changed $FIREWALL; then apply_firewall; fi
 }
@@ -40,7 +40,7 @@ apply_addresses() {
     wait_for 10 addresses_usable ||
         fail "IPv6 addresses are not usable after 10 s: $(ip -6 -o addr show tentative | awk '{ print $2, $4 }')"
     [ -n "$WAY_BACK" ] || new_gateways_answer
-    say "addresses: $(wc -l <$ADDRESSES) set, $(wc -l <"$INCOMING/gone-addresses") gone"
+    log "addresses: $(wc -l <$ADDRESSES) set, $(wc -l <"$INCOMING/gone-addresses") gone"
 }
 
 # new_gateways_answer: those in the place of others. Or nobody outside gets an answer, and the next push may not get in.
@@ -155,7 +155,7 @@ apply_firewall() {
         "$HERE/connection-table.sh" 2>/dev/null || : # a container has its host's
         keep_running_at_boot nftables
         network_tables_in $FIREWALL >"$INCOMING/tables"
-        say "firewall: loaded"
+        log "firewall: loaded"
     else
         systemctl -q disable nftables
         : >"$INCOMING/tables"

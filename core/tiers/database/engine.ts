@@ -8,7 +8,7 @@ import type { DumpFormat } from "./dump";
 
 /**
  * A database engine. Each has a subfolder with this definition, the scripts installed on its servers (`node/`,
- * including `engine-NAME.sh`, whose functions role-database.sh calls), and its on-demand scripts (`visitors/`).
+ * including `engine-NAME.sh`, whose functions role-database.sh calls), and its on-demand scripts (`on-demand/`).
  */
 export interface Engine {
   /** The name used in messages. */
@@ -70,7 +70,7 @@ export interface Engine {
   dump: DumpFormat;
   /** The server script that permits the first node to bootstrap the cluster. */
   bootstrapScript: string;
-  /** Parses the "KEY VALUE" lines of `visitors/look.sh`. Returns undefined if the node does not answer. */
+  /** Parses the "KEY VALUE" lines of `on-demand/inspect.sh`. Returns undefined if the node does not answer. */
   parseStatus: (facts: ReadonlyMap<string, string>) => DatabaseNodeStatus | undefined;
 }
 

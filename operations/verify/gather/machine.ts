@@ -113,7 +113,7 @@ export function buildInspectionScript(machine: DeployedMachine): string {
     `UNITS=${quoteForShell(units.join(" "))}`,
     `PACKAGES=${quoteForShell(listComparedPackages(machine).join(" "))}`,
     `WANTED=${quoteForShell(wanted.join("\n"))}`,
-    `LOOK=${quoteForShell(engine === undefined ? "" : readScript(onDemandScriptPath(engine, "look.sh")))}`,
+    `LOOK=${quoteForShell(engine === undefined ? "" : readScript(onDemandScriptPath(engine, "inspect.sh")))}`,
     readScript(join(SERVER_SCRIPTS_FOLDER, "inspect", "inspect.sh")),
     existsSync(roleScript) ? readScript(roleScript) : "",
     "sections\n",

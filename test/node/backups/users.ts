@@ -41,7 +41,7 @@ export function users(engine: string): void {
   const newest = async (name: string) =>
     selectLatestBackups(await world.snapshots()).find(({ database }) => database === name)!.id;
   async function astray(): Promise<string | undefined> {
-    const said = await world.cluster.servers[1]!.output(readFileSync(onDemandScriptPath(engine, "look.sh"), "utf8"));
+    const said = await world.cluster.servers[1]!.output(readFileSync(onDemandScriptPath(engine, "inspect.sh"), "utf8"));
     const pairs = said.split("\n").map((line) => /^(\S*) ?(.*)$/.exec(line)!.slice(1) as [string, string]);
     return engineOf({ engine }).parseStatus(new Map(pairs))!.astray[0]?.found;
   }

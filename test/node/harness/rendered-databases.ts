@@ -113,14 +113,14 @@ export class RenderedDatabases {
     );
   }
 
-  /** A script of `visitors/`, after these lines. */
+  /** A script of `on-demand/`, after these lines. */
   visit(at: number, name: string, before = ""): Promise<Result> {
     return this.servers[at]!.run("sh -s -- app", before + readFileSync(onDemandScriptPath(this.engine, name), "utf8"));
   }
 
   /** As `verify` reads it. */
   async state(at: number): Promise<DatabaseNodeStatus> {
-    const lines = assertDone(await this.visit(at, "look.sh")).stdout.matchAll(/^(\S+) ?(.*)$/gm);
+    const lines = assertDone(await this.visit(at, "inspect.sh")).stdout.matchAll(/^(\S+) ?(.*)$/gm);
     return engineOf(this).parseStatus(new Map([...lines].map(([, key, value]) => [key!, value!])))!;
   }
 

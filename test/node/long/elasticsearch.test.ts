@@ -55,7 +55,7 @@ test("an index without a replica is warned of, and its server does not stop", as
 test("a push that fails when the newer version has started leaves it there, and the lower one is refused from then on", async () => {
   const [good, server] = [store().keys, store().servers[2]!];
   const kind = "/opt/ha-cluster/kind-elasticsearch.sh";
-  await server.output(`echo 'elasticsearch_serving() { [ -n "$WAY_BACK" ]; }' >>${kind}`);
+  await server.output(`echo 'elasticsearch_apply_cluster_settings() { [ -n "$WAY_BACK" ]; }' >>${kind}`);
   store().keys = { ...good, version: "8.19.21" };
   assert.match((await store().push(2)).stderr, /The previous files are back and applied/);
   await server.output(`sed -i '$d' ${kind}`);

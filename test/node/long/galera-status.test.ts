@@ -82,7 +82,7 @@ test("a setting that was changed by hand comes back by a push, without a restart
 test("an account that was changed by hand is told of, and comes back by a push; one that a restore has locked stays so", async () => {
   const astray = async (): Promise<string | undefined> => {
     const { stdout } = assertDone(
-      await cluster.servers[0]!.run("sh -s", readScript(onDemandScriptPath("galera", "look.sh"))),
+      await cluster.servers[0]!.run("sh -s", readScript(onDemandScriptPath("galera", "inspect.sh"))),
     );
     const pairs = stdout
       .trim()

@@ -125,7 +125,7 @@ test("required: restarts nobody, and refuses such clients; a state transfer can'
 });
 
 test("what was changed by hand is found, and mended by a push", async () => {
-  const look = () => on(1, readScript(onDemandScriptPath("galera", "look.sh")));
+  const look = () => on(1, readScript(onDemandScriptPath("galera", "inspect.sh")));
   for (const hand of ["mariadb -e 'SET GLOBAL require_secure_transport = 0'", "rm /etc/mysql/ha-cluster-tls/ca.pem"]) {
     await on(1, hand);
     assert.match(await look(), /^tls \w/m);

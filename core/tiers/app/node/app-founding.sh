@@ -10,11 +10,11 @@ HERE=$(cd "$(dirname "$0")" && pwd)
 . "$HERE/take-release.sh"
 
 if release_linked; then
-    say "this machine has a release, and needs no sample"
+    log "this machine has a release, and needs no sample"
     exit 0
 fi
 mkdir -p "$STATE"
 chmod 0700 "$STATE"
 : >"$MAY_SERVE_SAMPLE"
 sync "$MAY_SERVE_SAMPLE"
-say "this machine may serve the sample, once"
+log "this machine may serve the sample, once"

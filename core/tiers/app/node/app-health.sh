@@ -46,9 +46,9 @@ app_answers() {
     local kind path host wanted started elapsed
     APP_REGRESSED='' APP_CHECK_TIME=0
     while read -r kind path host wanted; do
-        started=$(clock)
+        started=$(uptime_centiseconds)
         app_run_check "$kind" "$path" "$host"
-        elapsed=$(($(clock) - started))
+        elapsed=$(($(uptime_centiseconds) - started))
         [ "$elapsed" -le "$APP_CHECK_TIME" ] || APP_CHECK_TIME=$elapsed
         case $wanted/$APP_HEARD in
         any/[23]?? | /open | "$APP_HEARD/$APP_HEARD") ;;

@@ -35,12 +35,12 @@ AGAIN="pulumi up --replace '**::ID-release-copy', with the id of this server (ap
 release=$APP/releases/$1 kind=$2 sum=$3 size=$4 file=$5
 mkdir -p "$STATE"
 chmod 0700 "$STATE"
-hold_machine
+lock_server
 
 if [ -d "$release" ]; then
     rm -f "$file"
     release_brought "$1"
-    say "$release is here"
+    log "$release is here"
     exit 0
 fi
 [ -e "$file" ] || fail "$release is not here any more, nor what it was unpacked from:
@@ -60,4 +60,4 @@ sync -f "$BROUGHT_INTO"
 release_brought "$1"
 mv -T "$BROUGHT_INTO" "$release"
 rm -f "$file"
-say "$release is here, and waits for the push"
+log "$release is here, and waits for the push"

@@ -39,7 +39,7 @@ release_migrate() {
     # systemd takes ${name} for a variable of its own, and $$ for a dollar.
     as_app "$APP/$1" 600 /bin/sh -c "$(sed 's/\$/$$/g' $MIGRATION)" >"$said" 2>&1 || fail "failed in $1, which no server runs: $(cat $MIGRATION)
 $(tail -n 30 "$said" | sed 's/^/    /')"
-    say "release: did $(cat $MIGRATION)"
+    log "release: did $(cat $MIGRATION)"
 }
 
 # database_greets: a load balancer that has none says nothing.
@@ -64,7 +64,7 @@ release_follow() {
     lead_to_release "$wanted"
     # shellcheck disable=SC2034 # likewise
     MOVED=yes
-    say "release: $CURRENT leads to $wanted, and led to $(cat "$FORMER") before"
+    log "release: $CURRENT leads to $wanted, and led to $(cat "$FORMER") before"
 }
 
 # release_followed: until the stack file says another one, nothing leads the link elsewhere.

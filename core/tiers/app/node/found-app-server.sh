@@ -4,8 +4,8 @@
 #   original/folder  the runtime's own, which was not there
 set -eu
 
-# app_server_suits FACTS: before anything is ours there.
-app_server_suits() {
+# app_server_check_adoptable FACTS: before anything is ours there.
+app_server_check_adoptable() {
     local path address taken
     ! has_originals || return 0
     for path in "$APP" "$APP_UNIT" $(setting "$1" FOLDER); do
@@ -20,7 +20,7 @@ $taken
 Stop that, or choose another \`port\` for the group where it is that one"
 }
 
-app_server_found() { setting "$ORIGINAL/facts.new" FOLDER >"$ORIGINAL/folder"; }
+app_server_record_original_state() { setting "$ORIGINAL/facts.new" FOLDER >"$ORIGINAL/folder"; }
 
 # listeners_on ADDRESS "PORT…"
 listeners_on() {
@@ -34,9 +34,9 @@ listeners_on() {
 }
 
 # Load balancers ask it no more by now; what they have begun is answered.
-app_server_lets_go() {
+app_server_pre_release() {
     local unit
-    if systemctl -q is-active app && [ -e "$APP_ENV" ]; then app_server_leaves; fi
+    if systemctl -q is-active app && [ -e "$APP_ENV" ]; then app_server_leave_service; fi
     systemctl stop 'app-release@*' 2>/dev/null || :
     sed -n 's|^/etc/systemd/system/\([^/@]*\)$|\1|p' "$ORIGINAL/kept" | while read -r unit; do
         systemctl stop "$unit" 2>/dev/null || :
@@ -45,7 +45,7 @@ app_server_lets_go() {
     done
 }
 
-app_server_returns() {
+app_server_restore_original_state() {
     systemctl daemon-reload
     leaving_accept_new
     rm -rf "${APP:?}"

@@ -53,12 +53,12 @@ app_server_daemons() {
 app_server_validate() { ! validate_in_view $APP_UNIT || "$(runtime)_validate"; }
 
 # While FORMER exists, an interrupted push may have left its release running. The baseline of that push still applies.
-app_server_take() {
+app_server_pre_install() {
     release_take
     [ -e "$FORMER" ] || app_record_baseline
 }
 
-app_server_ended() {
+app_server_post_push() {
     release_drop
     [ -e "$FORMER" ] || rm -f "$APP_BASELINE"
 }
@@ -71,7 +71,7 @@ app_server_apply() {
     running_unit_apply app-release.socket
     running_unit_apply app-agent.service
     ! file_owned $APP_AGENT || wait_for 20 app_agent_listens || fail "the service by which load balancers drain this server does not listen:
-$(last_words app-agent)"
+$(recent_logs app-agent)"
     if ! file_owned $APP_UNIT; then
         systemctl -q disable --now app 2>/dev/null || :
         workers_gone
@@ -99,13 +99,13 @@ $(last_words app-agent)"
     if [ -n "$answers" ] || [ -z "$MOVED$APP_REGRESSED" ] || [ -n "$WAY_BACK" ]; then leaving_accept_new; fi
     [ -n "$answers" ] || fail "the application does not answer as load balancers want it: $APP_SAID
 $(app_last_words)"
-    say "app: answers on $(app_address)"
+    log "app: answers on $(app_address)"
     workers_apply
     # The next server stops only when load balancers send requests here again.
     [ -z "$unseen" ] || app_wait_until_up
     if file_owned $RELEASE_SOCKET; then
         wait_for 20 gives_release || fail "the service that gives the release to others does not answer on port $RELEASE_PORT: $RELEASE_SAID
-$(last_words 'app-release*')"
+$(recent_logs 'app-release*')"
     fi
     release_settled
     ! has_originals || : >"$TAKEN_OVER"
@@ -122,7 +122,7 @@ app_agent_takes_back() {
 
 app_agent_listens() { tcp_listeners | grep -qF "pid=$(unit_property app-agent MainPID),"; }
 
-app_server_unapplied() {
+app_server_unapplied_files() {
     local path
     ! file_owned "$APP_UNIT" || app_runs || echo "$APP_UNIT"
     ! file_owned "$RELEASE_SOCKET" || is_running app-release.socket || echo "$RELEASE_SOCKET"
@@ -137,19 +137,19 @@ app_runs() {
         ! changed_while_running "$(running_since "$(unit_property app MainPID)")" "$APP_UNIT" "$APP_ENV" $(app_settings_read)
 }
 
-app_server_not_serving() { app_answers || echo "the application does not answer as load balancers want it: $APP_SAID"; }
+app_server_health_problem() { app_answers || echo "the application does not answer as load balancers want it: $APP_SAID"; }
 
-app_server_leaves() {
+app_server_leave_service() {
     local port
     port=$(setting $APP_ENV LISTEN_PORT)
     leaving_refuse_new "$port"
     app_wait_until_down
-    wait_for "$DRAIN_SECONDS" leaving_nobody_on "$port" || say "connections that are left: $(leaving_clients "$port")"
+    wait_for "$DRAIN_SECONDS" leaving_nobody_on "$port" || log "connections that are left: $(leaving_clients "$port")"
     : >"$STOPPED"
     systemctl stop app
 }
 
-app_server_stays() { [ ! -e "$STOPPED" ] || systemctl start app || :; }
+app_server_resume_service() { [ ! -e "$STOPPED" ] || systemctl start app || :; }
 
 # app_settings_read: of the password and the customer's variables the files that the service reads at its start. Secrets come before it does.
 app_settings_read() {
@@ -175,7 +175,7 @@ $(grep -v '^ ' "$INCOMING/loading" | sed 's/^/    /')"
 
 # A runtime whose last lines don't say why has RUNTIME_causes.
 app_last_words() {
-    last_words app
+    recent_logs app
     ! command -v "$(runtime)_causes" >/dev/null || "$(runtime)_causes"
 }
 
@@ -200,15 +200,15 @@ app_restart() {
         # shellcheck disable=SC2046 # one word per port
         set -- $(app_ports)
         leaving_refuse_new "$@"
-        wait_for "$DRAIN_SECONDS" leaving_nobody_on "$@" || say "connections that are cut: $(leaving_clients "$@")"
+        wait_for "$DRAIN_SECONDS" leaving_nobody_on "$@" || log "connections that are cut: $(leaving_clients "$@")"
     fi
     systemctl reset-failed app 2>/dev/null || :
     systemctl restart app || {
         leaving_accept_new
         fail "the application does not start:
-$(last_words app)"
+$(recent_logs app)"
     }
-    say "app: restarted"
+    log "app: restarted"
 }
 
 # Where the old workers can't answer what they had beside new ones it restarts, which has it finish first.
@@ -220,8 +220,8 @@ app_reload() {
     app_workers >"$INCOMING/old-workers"
     systemctl reload app
     wait_for 40 old_workers_gone || fail "the application's old workers go on, the new release does not work:
-$(last_words app)"
-    say "app: reloaded"
+$(recent_logs app)"
+    log "app: reloaded"
 }
 
 app_workers() { ps --no-headers -o pid --ppid "$(unit_property app MainPID)" | tr -d ' '; }
@@ -256,7 +256,7 @@ app_starts() {
 app_answers_yet() {
     ! app_answers "$APP_BASELINE" || return 0
     case $APP_HEARD in [1-5]??) ;; *) return 1 ;; esac
-    WRONG_SINCE=${WRONG_SINCE:-$(clock)}
-    [ $(($(clock) - WRONG_SINCE)) -lt $((WRONG_SECONDS * 100)) ] || return 2
+    WRONG_SINCE=${WRONG_SINCE:-$(uptime_centiseconds)}
+    [ $(($(uptime_centiseconds) - WRONG_SINCE)) -lt $((WRONG_SECONDS * 100)) ] || return 2
     return 1
 }

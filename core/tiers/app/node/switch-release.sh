@@ -72,7 +72,7 @@ fi
 release=releases/$1 UNDER_WAY=
 [ -d "$APP/$release" ] || fail "there is no folder $APP/$release"
 mkdir -p "${REASON%/*}"
-hold_machine
+lock_server
 [ ! -e "$JOURNAL" ] || fail "a push did not come to its end on this machine: pulumi up first"
 trap finish EXIT
 trap 'exit 130' INT
@@ -92,7 +92,7 @@ if [ -z "$STEP_FAILED" ]; then
     UNDER_WAY=
     workers_follow
     echo "$former" >"$PREVIOUS"
-    say "this server runs $release, and ran $former before"
+    log "this server runs $release, and ran $former before"
     exit 0
 fi
 settle_complain "$release does not serve:"

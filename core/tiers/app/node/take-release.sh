@@ -44,7 +44,7 @@ release_take() {
     # Others may be in the middle of a boot.
     if wait_for $ASK_SECONDS ask_neighbours; then return 0; fi
     if [ -n "$brought" ]; then
-        say "release: $brought, as the stack file says; nobody in the group runs one"
+        log "release: $brought, as the stack file says; nobody in the group runs one"
         echo "$brought" >"$INCOMING/release"
         return 0
     fi
@@ -77,7 +77,7 @@ ask_neighbours() {
         fi
         if [ $code -eq 0 ] && unpack_release "$path" >"$INCOMING/why" 2>&1; then
             echo "$path" >"$INCOMING/release"
-            say "release: $path, from $neighbour"
+            log "release: $path, from $neighbour"
             return 0
         fi
         release_drop
@@ -86,7 +86,7 @@ ask_neighbours() {
     done <"$neighbours"
     if [ -z "$sample" ] || [ -n "$other" ]; then return 1; fi
     echo $SAMPLE >"$INCOMING/release"
-    say "release: the sample, as on $sample"
+    log "release: the sample, as on $sample"
 }
 
 # fetch_release ADDRESS BROUGHT: prints the path of its release, whose stream lies in $STREAM. 1 when it runs none, as far as anybody knows, 2
@@ -140,7 +140,7 @@ release_apply() {
     if [ "$path" = "$(cat "$RELEASE" 2>/dev/null)" ]; then release_migrate "$path"; fi
     ln -s "$path" $CURRENT
     release_followed
-    say "release: $CURRENT leads to $path"
+    log "release: $CURRENT leads to $path"
 }
 
 # release_forget: what a push linked that did not come to its end, so that the next one asks anew.

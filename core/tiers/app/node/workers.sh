@@ -13,7 +13,7 @@ workers_gone() {
         systemctl -q stop "$unit" 2>/dev/null || :
         systemctl reset-failed "$unit" 2>/dev/null || :
         rm -f "/etc/systemd/system/multi-user.target.wants/$unit"
-        say "$unit: stopped, and gone"
+        log "$unit: stopped, and gone"
     done
 }
 
@@ -39,9 +39,9 @@ worker_restart() {
     started=$(unit_property "$1" MainPID)
     if wait_for 3 another_one "$1" "$started"; then
         fail "$1 does not go on running:
-$(last_words "$1")"
+$(recent_logs "$1")"
     fi
-    say "$1: restarted"
+    log "$1: restarted"
 }
 
 another_one() { [ "$(unit_property "$1" MainPID)" != "$2" ]; }

@@ -39,7 +39,7 @@ logs_send() {
         fail "the log was not kept: $UNKEPT"
     note_chain "$run" "$base" "$from" $((part + 1)) "${marked#* }"
     [ "$part" -eq 1 ] || [ "$from" -lt "$(backup_last_due)" ] || rm -f "$BASES"
-    say "log: kept until $(logs_utc "${marked% *}") UTC"
+    log "log: kept until $(logs_utc "${marked% *}") UTC"
 }
 
 this_run() { echo "$(engine run)@$(backup_fact PLACE)"; }
@@ -51,7 +51,7 @@ end_broken_chain() {
     backup_snapshots 300 --tag "base=$base" >"$WORK/parts"
     kept=$(grep -o '"part=[0-9]*"' "$WORK/parts" | tr -cd '0-9\n' | sort -u | awk -v next_part="$part" '$1 < next_part + 0' | wc -l)
     if [ "$kept" -eq $((part - 1)) ] && grep -q "$base\$" "$WORK/listing"; then return; fi
-    say "log: the repository has lost base $base, or a part after it"
+    log "log: the repository has lost base $base, or a part after it"
     rm "$CHAIN"
 }
 
@@ -72,7 +72,7 @@ logs_due() {
         fail "no base for the log was taken: $UNKEPT"
     }
     set -- "$new_run" "$SNAPSHOT" $(($(date +%s) + 1)) 1 "$begins"
-    say "log: base $SNAPSHOT taken on $(uname -n)"
+    log "log: base $SNAPSHOT taken on $(uname -n)"
     # Until that second has begun; the chain before goes up to there.
     sleep 1
     logs_send
@@ -92,14 +92,14 @@ logs_utc() { date -u -d "@$1" '+%F %T'; }
 # logs_replay SECOND BASE PART…: into a scratch instance.
 logs_replay() {
     local began second base part
-    began=$(clock) second=$1 base=$2
+    began=$(uptime_centiseconds) second=$1 base=$2
     shift 2
     restore_scratch_begin
     mkdir "$SCRATCH/logs"
     for part in "$@"; do unpack "$part" logs.tar tar -x --no-same-owner -C "$SCRATCH/logs"; done
     unpack "$base" base engine replay_base
     engine replay "$second" >"$WORK/words" 2>&1 || fail "the log does not replay: $(cat "$WORK/short" "$WORK/words" 2>/dev/null | backup_one_line)"
-    say "log: base $base and $# part(s) replayed up to $(logs_utc "$second") UTC, in a scratch instance on $(uname -n), in $(since "$began") s"
+    log "log: base $base and $# part(s) replayed up to $(logs_utc "$second") UTC, in a scratch instance on $(uname -n), in $(seconds_since "$began") s"
 }
 
 # unpack ID FILE COMMAND…

@@ -36,7 +36,7 @@ repository_learns() (
     new=$BACKUP_PASSWORD BACKUP_PASSWORD=$1
     repository_lets_in || exit 1
     [ "$new" != "$1" ] && [ -e "$1" ] && cut -d = -f 2- "$new" | repository_within 60 key add --new-password-file /dev/stdin >/dev/null 2>&1 || exit 1
-    say "backups: the repository opens by the new password, and still by the one before"
+    log "backups: the repository opens by the new password, and still by the one before"
 )
 
 backup_apply() {
@@ -50,7 +50,7 @@ backup_apply() {
     fi
     running_unit_apply "$BACKUP_TIMER"
     if [ -z "$WAY_BACK" ] && file_changed "$BACKUP_FACTS" && ! repository_ready; then
-        say "backups: WARNING: they can't go to $(backup_place): $RESTIC_SAID"
+        log "backups: WARNING: they can't go to $(backup_place): $RESTIC_SAID"
     fi
 }
 

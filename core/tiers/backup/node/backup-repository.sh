@@ -84,7 +84,7 @@ repository_ready() {
         RESTIC_SAID=$(printf '%s\n' "$made" | backup_one_line)
         return 1
     fi
-    say "backups: $(backup_place) had no repository, and has a new one"
+    log "backups: $(backup_place) had no repository, and has a new one"
 }
 
 # backup_one_line: of restic's words, which repeat themselves as it tries again.

@@ -53,14 +53,14 @@ restore_scratch_begin() {
 
 restore_try() {
     local began
-    began=$(clock)
+    began=$(uptime_centiseconds)
     restore_read "$1"
     restore_scratch_begin
     engine scratch >"$WORK/words" 2>&1 || fail "the scratch instance does not start: $(backup_one_line <"$WORK/words")
-$(last_words $SCRATCH_UNIT)"
+$(recent_logs $SCRATCH_UNIT)"
     engine make "$DATABASE"
     load "$1" "$DATABASE"
-    say "backup $1: restored into a scratch instance on $(uname -n) in $(since "$began") s; $COMPARED"
+    log "backup $1: restored into a scratch instance on $(uname -n) in $(seconds_since "$began") s; $COMPARED"
 }
 
 restore_check() {
@@ -81,7 +81,7 @@ check_append_only() {
     backup_unlock || :
     [ "$(bait)" = "$bait" ] || fail "$(backup_place) lets these servers delete backups: $mend"
     grep -q 403 "$WORK/restic" || fail "whether $(backup_place) lets these servers delete can't be told: $(backup_one_line <"$WORK/restic")"
-    say "$(backup_place) lets these servers delete nothing"
+    log "$(backup_place) lets these servers delete nothing"
 }
 
 bait() { repository_within 60 --no-lock snapshots --json --tag bait </dev/null | grep -o '"short_id":"[^"]*"' | cut -d '"' -f 4 | head -n 1; }
@@ -108,14 +108,14 @@ restore_replace() {
     need_lock
     trap 'tidy; exit 3' EXIT
     is_shut || fail "applications are not shut out"
-    hold_machine
+    lock_server
     restore_read "$1"
     if [ "$2" != discard ]; then
         backup_need_data
         take restore
     fi
     wait_for 15 is_writer || fail "$(uname -n) is not the writer any more"
-    began=$(clock)
+    began=$(uptime_centiseconds)
     trap 'tidy; exit 1' EXIT
     : >"$HALF"
     apart load_anew "$1"
@@ -127,5 +127,5 @@ restore_replace() {
     engine open
     rm "$HALF"
     trap tidy EXIT
-    say "backup $1: restored as $CALLED $DATABASE in $(since "$began") s; applications are let in"
+    log "backup $1: restored as $CALLED $DATABASE in $(seconds_since "$began") s; applications are let in"
 }

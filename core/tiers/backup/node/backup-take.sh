@@ -83,15 +83,15 @@ backup_unlock() { repository_within 60 unlock >/dev/null 2>&1 </dev/null; }
 # take WHY: of DATABASE.
 take() {
     local began lacking
-    began=$(clock)
+    began=$(uptime_centiseconds)
     fit_for "$1"
     backup_unlock || :
     backup_keep "$DUMP" "ha-cluster,why=$1" dump_for "$1" || broke_off "$1"
     rm -f "$BROKEN"
     case $1 in schedule | operator) [ -e "$FORGET_DUE" ] || : >"$FORGET_DUE" ;; esac
-    say "backup $SNAPSHOT$BACKUP_TAKEN_TOKEN on $(uname -n) in $(since "$began") s;$(sed -n 's/^processed [0-9]* files,\( .*\) in .*/\1/p' "$WORK/restic") of $DUMPED$DATABASE"
+    log "backup $SNAPSHOT$BACKUP_TAKEN_TOKEN on $(uname -n) in $(seconds_since "$began") s;$(sed -n 's/^processed [0-9]* files,\( .*\) in .*/\1/p' "$WORK/restic") of $DUMPED$DATABASE"
     lacking=$(engine omits | paste -s -d ' ')
-    [ -z "$lacking" ] || say "WARNING: $OMITTED: $lacking"
+    [ -z "$lacking" ] || log "WARNING: $OMITTED: $lacking"
 }
 
 dump_for() { engine dump "$DATABASE" && fit_for "$1" && echo "$LAST_LINE"; }
@@ -124,7 +124,7 @@ forget() {
         >"$WORK/restic" 2>&1 </dev/null; then
         rm "$FORGET_DUE"
     elif was_locked && [ -z "$(find "$FORGET_DUE" -mmin +1440)" ]; then
-        say "the repository is in use, so old backups are removed later"
+        log "the repository is in use, so old backups are removed later"
     else
         was_locked || rm "$FORGET_DUE"
         fail "the backup is there, but old ones could not be removed: $(backup_one_line <"$WORK/restic")"

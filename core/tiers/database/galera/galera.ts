@@ -110,7 +110,7 @@ export const galera: Engine = {
   },
 };
 
-/** @param text from visitors/look.sh: ENGINE:ROWS:DATABASE:TABLE for each table, with the names in hexadecimal */
+/** @param text from on-demand/inspect.sh: ENGINE:ROWS:DATABASE:TABLE for each table, with the names in hexadecimal */
 function parseUnreplicatedTables(text: string): UnreplicatedTable[] {
   return [...text.matchAll(/(\w+):(\d+):(\w+):(\w+)/g)].map(([, storage, rows, ...hex]) => {
     const names = hex.map((each) => Buffer.from(each, "hex").toString());

@@ -64,19 +64,19 @@ sql_users_follow() (
 )
 
 # sql_users_return: the database is whole, whatever comes of this.
-sql_users_return() { sql_users_follow 2>&1 || say "WARNING: users of $DATABASE are not as the stack file has them: npm run verify -- --repair"; }
+sql_users_return() { sql_users_follow 2>&1 || log "WARNING: users of $DATABASE are not as the stack file has them: npm run verify -- --repair"; }
 
 restore_beside() {
     local began
-    began=$(clock) BESIDE_NAME=${DATABASE}_$1
+    began=$(uptime_centiseconds) BESIDE_NAME=${DATABASE}_$1
     need_listed
     ! engine has "$BESIDE_NAME" || fail "there is a database $BESIDE_NAME already, which is not whole if its restore was cut: drop it first"
-    hold_machine
+    lock_server
     restore_read "$1"
     restore_need_room "$1" 2 # tables and their indexes
     engine make "$BESIDE_NAME"
     trap 'engine drop "$BESIDE_NAME" || :; tidy' EXIT
     load "$1" "$BESIDE_NAME"
     trap tidy EXIT
-    say "backup $1: restored as database $BESIDE_NAME in $(since "$began") s; $DATABASE is as it was"
+    log "backup $1: restored as database $BESIDE_NAME in $(seconds_since "$began") s; $DATABASE is as it was"
 }

@@ -59,7 +59,7 @@ import_try() {
     import_store "$IMPORT_FILE" ||
         fail "The upload to $(uname -n) is incomplete: it was interrupted, or the disk is too small ($(($(restore_free_kib) / 1024)) MiB free)."
     trap 'rm -f "$IMPORT_FILE"; tidy' EXIT
-    say "Loading the dump into a scratch instance on $(uname -n)"
+    log "Loading the dump into a scratch instance on $(uname -n)"
     restore_scratch_begin
     engine scratch >"$WORK/errors" 2>&1 || fail "The scratch instance on $(uname -n) did not start: $(import_error)"
     engine import_try 3>&1 >/dev/null 2>"$WORK/errors" || fail "The dump failed in the scratch instance: $(import_error)"
@@ -74,7 +74,7 @@ import_replace() {
     trap 'rm -f "$IMPORT_FILE"; tidy; exit 3' EXIT
     [ -e "$IMPORT_FILE" ] || fail "Another import has removed the uploaded dump from $(uname -n). Wait for it to finish."
     is_shut || fail "Another command has unlocked database $DATABASE. Run the import again."
-    hold_machine
+    lock_server
     count=$(engine import_count)
     if [ "$count" != 0 ]; then
         [ "$1" = force ] || fail "Database $DATABASE is no longer empty. Add --replace to overwrite it."
@@ -84,7 +84,7 @@ import_replace() {
         fi
     fi
     wait_for 15 is_writer || fail "$(uname -n) is no longer the writer. Run the import again."
-    say "Loading the dump into database $DATABASE"
+    log "Loading the dump into database $DATABASE"
     engine import_replace 3>&1
     import_commit
     engine open

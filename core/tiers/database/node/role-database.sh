@@ -27,8 +27,8 @@ engine() {
     done
 }
 
-# engine_does NAME: nothing where there is none yet, as secrets come first.
-engine_does() {
+# call_engine_hook NAME: nothing where there is none yet, as secrets come first.
+call_engine_hook() {
     local engine
     engine=$(engine)
     [ -z "$engine" ] || "${engine}_$1"
@@ -36,13 +36,13 @@ engine_does() {
 
 database_packages() {
     echo nftables
-    engine_does packages
+    call_engine_hook packages
     backup_packages perl
 }
 
-database_daemons() { engine_does daemons; }
+database_daemons() { call_engine_hook daemons; }
 
-database_validate() { engine_does validate; }
+database_validate() { call_engine_hook validate; }
 
 # other_engine: says so where these scripts are not those of the data here.
 other_engine() {
@@ -55,39 +55,39 @@ other_engine() {
     echo "this machine has its data in another engine: write \`database.engine\` as it was"
 }
 
-database_take() {
+database_pre_install() {
     [ -z "$(other_engine)" ] || fail "$(other_engine)"
-    engine_does take
+    call_engine_hook pre_install
     backup_take
 }
 
 database_apply() {
     reload_unit_files
     network_apply
-    engine_does apply
+    call_engine_hook apply
     users_apply "$(engine)"
     backup_apply
 }
 
-database_unapplied() {
-    engine_does unapplied
+database_unapplied_files() {
+    call_engine_hook unapplied_files
     # Not for an update: after a run that was cut, this node's files are older than the cluster's users.
     [ "$BUNDLE" != files ] || [ -z "$(users_lacks "$(engine)")" ] || echo "$USERS_FACTS"
     backup_unapplied
 }
 
 # upgrade.sh asks new scripts this before they take the place of those that run.
-database_not_serving() {
+database_health_problem() {
     other_engine
-    engine_does not_serving
+    call_engine_hook health_problem
 }
 
-database_leaves() { engine_does leaves; }
+database_leave_service() { call_engine_hook leave_service; }
 
-database_yields() { engine_does yields; }
+database_step_down() { call_engine_hook step_down; }
 
-database_stops_all() { echo yes; }
+database_stops_all_daemons() { echo yes; }
 
-database_stays() { engine_does stays; }
+database_resume_service() { call_engine_hook resume_service; }
 
-database_goes_on() { engine_does goes_on; }
+database_background_task() { call_engine_hook background_task; }

@@ -1,9 +1,9 @@
 #!/bin/sh
 # What a witness does with changed files. Sourced by roles.sh. What votes there, witness-ENGINE.sh knows, by
 #   ENGINE_witness_packages   one a line
-#   ENGINE_witness_lacks      prints why the databases don't count it; nothing when they do
-#   ENGINE_witness_is_spared  refuses unless both databases do their part
-#   ENGINE_witness_resigns    before its service stops: the databases stop counting it
+#   ENGINE_witness_membership_problem      prints why the databases don't count it; nothing when they do
+#   ENGINE_witness_check_removable  refuses unless both databases do their part
+#   ENGINE_witness_leave_cluster    before its service stops: the databases stop counting it
 set -eu
 
 WITNESS_FACTS=/etc/ha-cluster/witness # see tiers/database/witness.ts
@@ -23,8 +23,8 @@ witness_facts() {
     echo /dev/null
 }
 
-# witness_does NAME: the function gets the path of the facts.
-witness_does() {
+# call_witness_hook NAME: the function gets the path of the facts.
+call_witness_hook() {
     local engine
     engine=$(setting "$(witness_facts)" ENGINE)
     [ -z "$engine" ] || "${engine}_witness_$1" "$(witness_facts)"
@@ -32,7 +32,7 @@ witness_does() {
 
 witness_packages() {
     echo nftables
-    witness_does packages
+    call_witness_hook packages
 }
 
 witness_daemons() { setting "$(witness_facts)" SERVICE; }
@@ -46,27 +46,27 @@ witness_reads() {
     [ ! -e "$certificates" ] || echo "$certificates"
 }
 
-witness_not_serving() {
-    if is_running "$(witness_daemons)"; then witness_does lacks; else echo "$(witness_daemons) does not run"; fi
+witness_health_problem() {
+    if is_running "$(witness_daemons)"; then call_witness_hook membership_problem; else echo "$(witness_daemons) does not run"; fi
 }
 
-witness_votes() { [ -e $WITNESS_FACTS ] && [ -z "$(witness_not_serving)" ]; }
+witness_votes() { [ -e $WITNESS_FACTS ] && [ -z "$(witness_health_problem)" ]; }
 
-witness_take() {
-    if grep -qF "$(witness_reads)" "$INCOMING/changes" && witness_votes; then witness_does is_spared; fi
+witness_pre_install() {
+    if grep -qF "$(witness_reads)" "$INCOMING/changes" && witness_votes; then call_witness_hook check_removable; fi
 }
 
 witness_stop() {
-    witness_does resigns
+    call_witness_hook leave_cluster
     systemctl stop "$(witness_daemons)"
 }
 
 witness_start() {
     keep_running_at_boot "$(witness_daemons)"
     systemctl start --no-block "$(witness_daemons)"
-    wait_for $WITNESS_SECONDS witness_votes || fail "this witness has no vote: $(witness_not_serving)
-$(last_words "$(witness_daemons)")"
-    say "witness: votes"
+    wait_for $WITNESS_SECONDS witness_votes || fail "this witness has no vote: $(witness_health_problem)
+$(recent_logs "$(witness_daemons)")"
+    log "witness: votes"
 }
 
 witness_apply() {
@@ -85,7 +85,7 @@ witness_apply() {
     fi
 }
 
-witness_unapplied() {
+witness_unapplied_files() {
     local path
     file_owned $WITNESS_FACTS || return 0
     if ! wait_for 5 witness_votes; then
@@ -97,9 +97,9 @@ witness_unapplied() {
     done
 }
 
-witness_leaves() {
-    if witness_votes; then witness_does is_spared; fi
+witness_leave_service() {
+    if witness_votes; then call_witness_hook check_removable; fi
     witness_stop
 }
 
-witness_stays() { systemctl start --no-block "$(witness_daemons)" || :; }
+witness_resume_service() { systemctl start --no-block "$(witness_daemons)" || :; }

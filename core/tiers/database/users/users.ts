@@ -55,7 +55,7 @@ function accessFingerprint(access: DatabaseAccess): string {
   return createHash("sha256").update(JSON.stringify(access)).digest("hex").slice(0, 12);
 }
 
-/** Lists the accounts that differ from what was pushed. @param facts the output of an engine's `visitors/look.sh` */
+/** Lists the accounts that differ from what was pushed. @param facts the output of an engine's `on-demand/inspect.sh` */
 export function findAccountDrift(facts: ReadonlyMap<string, string>): Record<"what" | "expected" | "found", string>[] {
   return Object.entries({ account: "the application's account", users: "databases and users" }).flatMap(
     ([key, what]) => {

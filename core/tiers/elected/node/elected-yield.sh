@@ -10,4 +10,4 @@ ROLE=$1
 # Not waited for: by then the way may be open again.
 exec 9>"$STATE/lock"
 flock -n 9 || fail "a push, an update or a restore is running on this machine: nothing is handed over meanwhile"
-role_does yields
+call_role_hook step_down

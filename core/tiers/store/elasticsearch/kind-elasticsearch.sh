@@ -3,7 +3,7 @@
 set -eu
 
 ELASTICSEARCH_FOUNDS=$STATE/elasticsearch-founds # its unit reads it
-ELASTICSEARCH_SHARD_LOST='has NO copy of a shard' # printed by elasticsearch_warns; elasticsearch_promotes looks for it
+ELASTICSEARCH_SHARD_LOST='has NO copy of a shard' # printed by elasticsearch_warnings; elasticsearch_force_quorum looks for it
 
 # elasticsearch_ask ADDRESS PATH [CURL'S WORDS…]: fails without a good answer. The password is on no command line.
 elasticsearch_ask() { elasticsearch_ask_as peer PEER_PASSWORD "$@"; }
@@ -34,7 +34,7 @@ elasticsearch_has_placed() {
     elasticsearch_ask "$1" '_cluster/health?wait_for_events=languid&timeout=3s' 2>/dev/null | grep -qF '"number_of_in_flight_fetch":0,'
 }
 
-elasticsearch_lacks() {
+elasticsearch_node_problem() {
     if ! elasticsearch_own "$1" >/dev/null; then
         echo "Elasticsearch does not answer"
     elif ! elasticsearch_master "$1" >/dev/null; then
@@ -46,9 +46,9 @@ elasticsearch_lacks() {
 
 elasticsearch_has_clients() { elasticsearch_master "$(store_fact NODE)" >/dev/null; }
 
-elasticsearch_takes_data() { elasticsearch_coming "$(store_fact NODE)"; }
+elasticsearch_is_loading_data() { elasticsearch_coming "$(store_fact NODE)"; }
 
-elasticsearch_refuses() {
+elasticsearch_rejects_login() {
     elasticsearch_ask_as app CLIENT_PASSWORD "$(store_fact NODE)" '_cluster/state/version?local=true' -o /dev/null -w '%{http_code}' | grep -qx '40[13]'
 }
 
@@ -58,14 +58,14 @@ elasticsearch_prepare() {
 }
 
 # Not as root, who would follow links that somebody put into the daemon's folder. One that is stopped reads them at its start.
-elasticsearch_passwords() {
+elasticsearch_apply_passwords() {
     systemctl -q is-active elasticsearch || return 0
     systemd-run -q --pipe --wait --collect -p User=elasticsearch -p EnvironmentFile="$STORE_FACTS" -p EnvironmentFile="$STORE_SECRETS" \
         -p EnvironmentFile=-"$STORE_ACCEPTED" "$HERE/elasticsearch-configure.py" passwords </dev/null
 }
 
 # With the leave left there, a server whose data were wiped would found a second cluster.
-elasticsearch_serving() {
+elasticsearch_apply_cluster_settings() {
     rm -f "$ELASTICSEARCH_FOUNDS"
     elasticsearch_all_vote
 }
@@ -76,7 +76,7 @@ elasticsearch_all_vote() {
 
 # Not by the cluster's colour: it is yellow for as long as a shard on a newer version can't have its replica on an older one.
 # A server that is not in the cluster may have whatever nobody else has.
-elasticsearch_is_needed() {
+elasticsearch_removal_blocker() {
     local peer shards
     peer=$(store_fact PEERS | cut -d ' ' -f 1)
     shards=$(elasticsearch_shards "$peer") || {
@@ -100,7 +100,7 @@ elasticsearch_is_needed() {
 }
 
 # Of two servers one alone may have the vote, which is lost for ever with its disk.
-elasticsearch_hands_over() {
+elasticsearch_hand_over() {
     [ "$(store_fact PEERS | wc -w)" = 1 ] || return 0
     elasticsearch_all_vote
     elasticsearch_ask "$(store_fact PEERS)" "_cluster/voting_config_exclusions?node_names=$(store_fact NODE)" -X POST --max-time 40 ||
@@ -114,7 +114,7 @@ elasticsearch_leads_alone() {
 }
 
 # The cluster gets another UUID by it, so that no former node can join. The tool wants a folder of settings, and the daemon's goes with it.
-elasticsearch_promotes() {
+elasticsearch_force_quorum() {
     local said
     elasticsearch_is_member "$(store_fact NODE)" || fail "this server does not run, or never had the data: nothing was changed"
     if ! wait_for "$STORE_SYNC_SECONDS" elasticsearch_leads_alone; then
@@ -124,18 +124,18 @@ elasticsearch_promotes() {
         said=$(echo y | systemd-run -q --pipe --wait --collect -p User=elasticsearch -p UMask=0077 -p PrivateTmp=yes \
             -p BindReadOnlyPaths=/dev/null:/etc/default/elasticsearch -E ES_PATH_CONF=/etc/elasticsearch-ha-cluster \
             /usr/share/elasticsearch/bin/elasticsearch-node unsafe-bootstrap 2>&1) || {
-            store_stays
+            store_resume_service
             fail "elasticsearch-node has failed: $said"
         }
         store_units start --no-block
         store_await
     fi
-    say "this server is the master, and has the only copy until another one has joined it"
-    elasticsearch_warns | sed -n "s|\($ELASTICSEARCH_SHARD_LOST\).*|\1: backups fail until this is fixed, see docs/elasticsearch.md|p"
+    log "this server is the master, and has the only copy until another one has joined it"
+    elasticsearch_warnings | sed -n "s|\($ELASTICSEARCH_SHARD_LOST\).*|\1: backups fail until this is fixed, see docs/elasticsearch.md|p"
 }
 
 # The master speaks of what concerns all.
-elasticsearch_warns() {
+elasticsearch_warnings() {
     store_disk_warns /var/lib/elasticsearch
     [ "$(elasticsearch_master "$(store_fact NODE)" | tr -d ' ')" = "$(store_fact NODE)" ] || return 0
     elasticsearch_shards "$(store_fact NODE)" | awk -v "lost=$ELASTICSEARCH_SHARD_LOST" '

@@ -4,15 +4,15 @@ set -eu
 
 MONGODB_KEYS=/etc/mongodb-ha-cluster/keys # by which its servers know each other
 
-mongodb_lacks() { "$HERE/mongodb.py" lacks "$1" || echo "mongodb.py fails"; }
+mongodb_node_problem() { "$HERE/mongodb.py" lacks "$1" || echo "mongodb.py fails"; }
 
 mongodb_is_member() { "$HERE/mongodb.py" is_member "$1"; }
 
-mongodb_takes_data() { "$HERE/mongodb.py" takes_data; }
+mongodb_is_loading_data() { "$HERE/mongodb.py" takes_data; }
 
-mongodb_refuses() { "$HERE/mongodb.py" refuses; }
+mongodb_rejects_login() { "$HERE/mongodb.py" refuses; }
 
-mongodb_warns() { store_disk_warns /var/lib/mongodb; }
+mongodb_warnings() { store_disk_warns /var/lib/mongodb; }
 
 mongodb_next_key() { [ ! -e "$STORE_ACCEPTED" ] || setting "$STORE_ACCEPTED" OTHER_PEER_PASSWORDS | awk 'NF { print $NF }'; }
 
@@ -39,12 +39,12 @@ mongodb_prepare() {
     mv $MONGODB_KEYS.new $MONGODB_KEYS
 }
 
-mongodb_joins() { if store_founds; then "$HERE/mongodb.py" found; else "$HERE/mongodb.py" join; fi; }
+mongodb_join() { if store_founds; then "$HERE/mongodb.py" found; else "$HERE/mongodb.py" join; fi; }
 
-mongodb_serving() { "$HERE/mongodb.py" settle; }
+mongodb_apply_cluster_settings() { "$HERE/mongodb.py" settle; }
 
 # Users are the whole set's. A push takes none away: a server that was made just now does not know who else has to be let in.
-mongodb_passwords() {
+mongodb_apply_passwords() {
     [ "${1-}" = only ] || return 0
     mongodb_prepare
     store_units start --no-block
@@ -54,6 +54,6 @@ mongodb_passwords() {
 
 mongodb_is_writer() { "$HERE/mongodb.py" is_writer; }
 
-mongodb_hands_over() { "$HERE/mongodb.py" hand_over; }
+mongodb_hand_over() { "$HERE/mongodb.py" hand_over; }
 
-mongodb_promotes() { "$HERE/mongodb.py" promote; }
+mongodb_force_quorum() { "$HERE/mongodb.py" promote; }

@@ -41,7 +41,7 @@ scratch_answers() {
 
 databases() { echo "$OWN"; }
 
-stored_well() { [ -z "$(store_does lacks "$1")" ]; }
+stored_well() { [ -z "$(call_store_hook node_problem "$1")" ]; }
 
 stored_writer() { stored_by_python writer 2>/dev/null; }
 
@@ -69,15 +69,15 @@ load() { if command -v stored_load >/dev/null; then stored_load "$1"; else with_
 
 restore_beside() {
     local began
-    began=$(clock) BESIDE=${1:?}
-    hold_machine
+    began=$(uptime_centiseconds) BESIDE=${1:?}
+    lock_server
     BESIDE_NAME=$(engine beside)
     restore_read "$1"
     restore_need_room "$1" 2 # with indexes, or the log that is rewritten
     trap 'engine drop "$DATABASE" || echo "a part of the copy is left ($BESIDE_NAME): delete it" >&2; tidy' EXIT
     load "$1"
     trap tidy EXIT
-    say "backup $1: restored as $BESIDE_NAME in $(since "$began") s; all else is as it was"
+    log "backup $1: restored as $BESIDE_NAME in $(seconds_since "$began") s; all else is as it was"
 }
 
 stored_state() { if [ -e "$STORE_SHUT" ]; then echo shut; else stored_by_python state 2>/dev/null || :; fi; }

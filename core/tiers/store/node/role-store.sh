@@ -1,22 +1,22 @@
 #!/bin/sh
 # What the server of a store does with changed files. Sourced by roles.sh. What it is, kind-NAME.sh in a folder beside this one knows, by
-#   NAME_lacks ADDRESS  prints why the server there, this one or a peer, does not do its part; nothing when it does. The line ends
+#   NAME_node_problem ADDRESS  prints why the server there, this one or a peer, does not do its part; nothing when it does. The line ends
 #                       with STORE_SYNCING_SUFFIX if the server only needs more time
 # and, where it needs them,
 #   NAME_prepare        before its units start; a fresh machine joins the others, or founds where STORE_MAY_FOUND is there
 #   NAME_is_member ADDRESS  whether the server there belongs to a store that was founded; see store_founds
-#   NAME_joins          again and again after its units have started, until it serves
-#   NAME_serving        at the end of each push: what all servers share is brought to what this one was told
-#   NAME_is_needed      prints what this server alone has, although its peers serve; ends with 2 where waiting does not help
+#   NAME_join          again and again after its units have started, until it serves
+#   NAME_apply_cluster_settings        at the end of each push: what all servers share is brought to what this one was told
+#   NAME_removal_blocker      prints what this server alone has, although its peers serve; ends with 2 where waiting does not help
 #   NAME_has_clients    whether load balancers send it any, although it lacks something
-#   NAME_takes_data     whether it is reading its data, from its disk or a peer, which goes on by itself
-#   NAME_refuses        whether it answers applications' login with a no, which NAME_passwords or NAME_serving mends; silence is none
-#   NAME_warns          prints what will keep it from serving unless somebody acts, and after " => " what to do; for verify
-#   NAME_backup_needs   prints the packages that backup-NAME.sh needs
-#   NAME_hands_over     before its units stop, while all peers serve
+#   NAME_is_loading_data     whether it is reading its data, from its disk or a peer, which goes on by itself
+#   NAME_rejects_login        whether it answers applications' login with a no, which NAME_apply_passwords or NAME_apply_cluster_settings mends; silence is none
+#   NAME_warnings          prints what will keep it from serving unless somebody acts, and after " => " what to do; for verify
+#   NAME_backup_packages   prints the packages that backup-NAME.sh needs
+#   NAME_hand_over     before its units stop, while all peers serve
 #   NAME_is_writer      whether this server is, where one is elected; see tiers/elected
-#   NAME_promotes       makes this server a majority by itself; see store-promote.sh
-#   NAME_passwords      brings STORE_SECRETS and STORE_ACCEPTED into force; "only": all others are refused from now on
+#   NAME_force_quorum       makes this server a majority by itself; see store-promote.sh
+#   NAME_apply_passwords      brings STORE_SECRETS and STORE_ACCEPTED into force; "only": all others are refused from now on
 set -eu
 
 STORE_FACTS=/etc/ha-cluster/store           # see render/stores.ts
@@ -27,7 +27,7 @@ STORE_MAY_FOUND=$STATE/store-may-found
 STORE_SERVED=$STATE/store-served # a push has come to its end here
 STORE_SYNC_SECONDS=240 # to take all data from another
 STORE_PEERS_SECONDS=35
-STORE_SYNCING_SUFFIX='yet' # see NAME_lacks; mongodb.py prints it too
+STORE_SYNCING_SUFFIX='yet' # see NAME_node_problem; mongodb.py prints it too
 STORE_SHUT=/etc/systemd/system/ha-cluster-shut.service # there while a restore keeps applications out; see backup-store.sh
 
 . "$HERE/backup-push.sh"
@@ -48,7 +48,7 @@ store_fact() {
     done
 }
 
-store_does() {
+call_store_hook() {
     local of_kind
     of_kind=$(store_fact STORE)_$1
     shift
@@ -59,14 +59,14 @@ store_units() { store_fact UNITS | xargs -r systemctl "$@"; }
 
 store_packages() {
     echo "nftables $(store_fact PACKAGES)" | xargs -n 1
-    backup_packages "$(store_does backup_needs)"
+    backup_packages "$(call_store_hook backup_packages)"
 }
 
 store_daemons() { store_fact UNITS | xargs -n 1 | sed 's/\.service$//'; }
 
 store_version_key() { echo "stores.$(store_fact STORE).version"; }
 
-store_has_sources() {
+store_check_repositories() {
     package_sources_answer || fail "apt can't read the repository:
 $(tail -n 6 "$APT_WORDS" | sed 's/^/    /')
 Mend stores.$(store_fact STORE).repository or .repositoryKey, or this machine's way there$(network_knows_name_server || echo ": it has no name server, see \`nameservers\`")"
@@ -75,7 +75,7 @@ Mend stores.$(store_fact STORE).repository or .repositoryKey, or this machine's 
 store_stands() {
     local peer
     for peer in $(store_fact PEERS); do
-        ! store_does is_member "$peer" || return 0
+        ! call_store_hook is_member "$peer" || return 0
     done
     return 1
 }
@@ -95,14 +95,14 @@ store_disk_warns() {
     '
 }
 
-store_not_serving() { store_does lacks "$(store_fact NODE)"; }
+store_health_problem() { call_store_hook node_problem "$(store_fact NODE)"; }
 
-store_serves() { [ -z "$(store_not_serving)" ]; }
+store_serves() { [ -z "$(store_health_problem)" ]; }
 
 # store_peers_serve: otherwise "lacking" says why not.
 store_peers_serve() {
     local peer
-    PEERS_LACK=$(for peer in $(store_fact PEERS); do store_does lacks "$peer" | sed "s/^/    $peer: /"; done)
+    PEERS_LACK=$(for peer in $(store_fact PEERS); do call_store_hook node_problem "$peer" | sed "s/^/    $peer: /"; done)
     [ -z "$PEERS_LACK" ]
 }
 
@@ -112,11 +112,11 @@ store_peers_will_serve() {
     return 1
 }
 
-store_time_left() { echo $((STORE_DEADLINE - $(clock) / 100)); }
+store_time_left() { echo $((STORE_DEADLINE - $(uptime_centiseconds) / 100)); }
 
 # One deadline for all of it: a farewell that takes 300 s is ended without a word (components/told.ts).
 store_needs_peers() {
-    STORE_DEADLINE=$(($(clock) / 100 + STORE_SYNC_SECONDS))
+    STORE_DEADLINE=$(($(uptime_centiseconds) / 100 + STORE_SYNC_SECONDS))
     wait_for $STORE_PEERS_SECONDS store_peers_serve || wait_for "$(store_time_left)" store_peers_will_serve || fail "this server is to stop, and the others can't do without it:
 $PEERS_LACK
 Heal them first, with the stack file as it was: npm run verify -- --repair"
@@ -126,7 +126,7 @@ $PEERS_NEED"
 
 # store_can_be_spared: otherwise "needed" says why not.
 store_can_be_spared() {
-    PEERS_NEED=$(store_does is_needed) || return $?
+    PEERS_NEED=$(call_store_hook removal_blocker) || return $?
     [ -z "$PEERS_NEED" ]
 }
 
@@ -135,12 +135,12 @@ store_is_missed() {
     store_serves || "$(store_fact STORE)_has_clients" 2>/dev/null
 }
 
-store_take() {
+store_pre_install() {
     local package version path
     [ ! -e $STORE_SHUT ] || ! grep -qE '^removed /etc/ha-cluster/(secrets/)?backup' "$INCOMING/changes" ||
         fail "a restore keeps applications out of this server, which nothing could end without its backups: npm run restore -- --reopen"
     backup_take
-    if grep -q " $SOURCES\$" "$INCOMING/changes"; then store_has_sources; fi
+    if grep -q " $SOURCES\$" "$INCOMING/changes"; then store_check_repositories; fi
     [ "$(store_fact ONE_WAY)" != yes ] || packages_of_other_versions "$INCOMING/files$VERSIONS" | while read -r package version; do
         dpkg --compare-versions "$version" gt "$(package_version "$package")" ||
             fail "this server has $package $(package_version "$package"), and no older one opens its data: write that under $(store_version_key)"
@@ -157,7 +157,7 @@ store_take() {
 store_stop() {
     if store_is_missed; then
         store_needs_peers
-        store_does hands_over
+        call_store_hook hand_over
     fi
     store_units stop
 }
@@ -179,15 +179,15 @@ store_apply() {
     change_packages
     # From its first start on, a push that is taken back must leave it: the older one would never start again.
     [ "$(store_fact ONE_WAY)" != yes ] || rm -f "$REPLACED"
-    store_does prepare
+    call_store_hook prepare
     for daemon in $(store_daemons); do keep_running_at_boot "$daemon"; done
     store_units start --no-block
     store_await
-    if file_changed $STORE_SECRETS || store_refuses; then store_does passwords; fi
-    store_does serving
+    if file_changed $STORE_SECRETS || store_refuses; then call_store_hook apply_passwords; fi
+    call_store_hook apply_cluster_settings
     : >"$STORE_SERVED"
     rm -f "$STORE_MAY_FOUND"
-    say "$(store_fact STORE): serves"
+    log "$(store_fact STORE): serves"
     backup_apply
     # One that is new, in the midst of a restore. The first ones of a store have no writer to ask.
     # shellcheck disable=SC2031 # the one that is here
@@ -197,26 +197,26 @@ store_apply() {
 store_await() {
     local daemon
     ! wait_for $STORE_SYNC_SECONDS store_serves_yet || return 0
-    ! store_goes_on | grep . >&2 || exit "$GOES_ON"
-    fail "$(store_fact STORE) does not serve: $(store_not_serving)
-$(for daemon in $(store_daemons); do last_words "$daemon"; done)"
+    ! store_background_task | grep . >&2 || exit "$GOES_ON"
+    fail "$(store_fact STORE) does not serve: $(store_health_problem)
+$(for daemon in $(store_daemons); do recent_logs "$daemon"; done)"
 }
 
-store_takes_data() { "$(store_fact STORE)_takes_data" 2>/dev/null; }
+store_takes_data() { "$(store_fact STORE)_is_loading_data" 2>/dev/null; }
 
-store_refuses() { [ -e "$STORE_SERVED" ] && "$(store_fact STORE)_refuses" 2>/dev/null; }
+store_refuses() { [ -e "$STORE_SERVED" ] && "$(store_fact STORE)_rejects_login" 2>/dev/null; }
 
-store_goes_on() { ! store_takes_data || echo "this server is still taking the data. That goes on by itself; run up again."; }
+store_background_task() { ! store_takes_data || echo "this server is still taking the data. That goes on by itself; run up again."; }
 
 # 2 when there is nothing to wait for: a daemon has ended by itself.
 store_serves_yet() {
     ! store_serves || return 0
     ! store_units show -p Result | grep -qx Result=exit-code || return 2
-    store_does joins || :
+    call_store_hook join || :
     return 1
 }
 
-store_unapplied() {
+store_unapplied_files() {
     local daemon path
     file_owned $STORE_FACTS || return 0
     backup_unapplied
@@ -238,18 +238,18 @@ store_unapplied() {
 }
 
 # Also where it does not serve: what it has may be the only copy, and its disk may be about to go.
-store_leaves() {
+store_leave_service() {
     store_needs_peers
     store_stop
 }
 
-store_stays() { store_units start --no-block || :; }
+store_resume_service() { store_units start --no-block || :; }
 
-store_yields() {
-    [ ! -e $STORE_SHUT ] && store_does is_writer || return 0
+store_step_down() {
+    [ ! -e $STORE_SHUT ] && call_store_hook is_writer || return 0
     store_peers_serve || fail "this server stays the writer, as the others can't do without it:
 $PEERS_LACK"
-    trap store_stays EXIT
+    trap store_resume_service EXIT
     trap 'exit 143' TERM
-    store_does hands_over
+    call_store_hook hand_over
 }

@@ -1,5 +1,5 @@
 #!/bin/sh
-# For verify: says so where this server refuses what applications log in with; see NAME_refuses in role-store.sh. It only reads.
+# For verify: says so where this server refuses what applications log in with; see NAME_rejects_login in role-store.sh. It only reads.
 set -eu
 
 HERE=$(cd "$(dirname "$0")" && pwd)

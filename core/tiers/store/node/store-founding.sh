@@ -8,9 +8,9 @@ HERE=$(cd "$(dirname "$0")" && pwd)
 . "$HERE/roles.sh"
 
 if file_owned "$STORE_FACTS"; then
-    say "this machine has been in a store, and founds no other"
+    log "this machine has been in a store, and founds no other"
     exit 0
 fi
 mkdir -p "$STATE"
 : >"$STORE_MAY_FOUND"
-say "this machine may found its store, once"
+log "this machine may found its store, once"

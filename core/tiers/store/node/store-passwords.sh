@@ -8,13 +8,13 @@ HERE=$(cd "$(dirname "$0")" && pwd)
 . "$HERE/common.sh"
 . "$HERE/roles.sh"
 
-hold_machine
+lock_server
 cat >"$STORE_ACCEPTED.new"
 [ "$(wc -l <"$STORE_ACCEPTED.new")" = 2 ] || fail "the passwords were cut on their way: pulumi up again"
 sync "$STORE_ACCEPTED.new"
 mv "$STORE_ACCEPTED.new" "$STORE_ACCEPTED"
 # Where it has stopped for them, it serves again whatever becomes of this.
-trap '[ $? -eq 0 ] || store_stays' EXIT
+trap '[ $? -eq 0 ] || store_resume_service' EXIT
 trap 'exit 130' INT
 trap 'exit 143' TERM
-store_does passwords only
+call_store_hook apply_passwords only

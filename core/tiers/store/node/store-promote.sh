@@ -8,9 +8,9 @@ HERE=$(cd "$(dirname "$0")" && pwd)
 . "$HERE/common.sh"
 . "$HERE/roles.sh"
 
-hold_machine
+lock_server
 [ -e "$STORE_FACTS" ] || fail "this server never had the data: nothing was changed"
-command -v "$(store_fact STORE)_promotes" >/dev/null || fail "$(store_fact STORE) needs no majority: nothing was changed"
+command -v "$(store_fact STORE)_force_quorum" >/dev/null || fail "$(store_fact STORE) needs no majority: nothing was changed"
 for peer in $(store_fact PEERS); do
     [ "$("$HERE/ask.sh" tcp "$peer" "$(store_fact PORT)" 3)" != open ] || fail "$peer answers, and may have more: nothing was changed"
 done
@@ -22,7 +22,7 @@ See to it in the cloud that the others can't come back (docs/$(store_fact STORE)
     esac
 done
 # One that is cut short may have stopped them.
-trap '[ $? -lt 128 ] || store_stays' EXIT
+trap '[ $? -lt 128 ] || store_resume_service' EXIT
 trap 'exit 130' INT
 trap 'exit 143' TERM
-store_does promotes
+call_store_hook force_quorum

@@ -47,7 +47,7 @@ If they are lost for good, see docs/redis.md: \"No writer is left\""
     redis_configure join "$REDIS_WRITER"
 }
 
-redis_lacks() {
+redis_node_problem() {
     local info named
     info=$(redis_info "$1") named=$(redis_writers "$1")
     if [ -z "$info" ]; then
@@ -65,15 +65,15 @@ redis_lacks() {
 
 redis_has_clients() { redis_info "$(store_fact NODE)" | grep -q '^min_slaves_good_slaves:[1-9]'; }
 
-redis_takes_data() { redis_info "$(store_fact NODE)" default | grep -x -e loading:1 -e master_sync_in_progress:1 >/dev/null; }
+redis_is_loading_data() { redis_info "$(store_fact NODE)" default | grep -x -e loading:1 -e master_sync_in_progress:1 >/dev/null; }
 
 # Rights are looked at before the syntax, for which this SET writes nothing.
-redis_refuses() {
+redis_rejects_login() {
     printf '%s\n' 'EXISTS any' 'SET any thing NX XX' |
         REDISCLI_AUTH=$(setting "$STORE_SECRETS" CLIENT_PASSWORD) timeout 3 redis-cli -h "$(store_fact NODE)" 2>&1 | grep -qE 'WRONGPASS|NOPERM'
 }
 
-redis_warns() {
+redis_warnings() {
     redis_quorum_warns
     redis_lag_warns
     redis_memory_warns
@@ -119,30 +119,30 @@ redis_memory_warns() {
     '
 }
 
-redis_backup_needs() { echo python3-redis; }
+redis_backup_packages() { echo python3-redis; }
 
-redis_passwords() { redis_configure passwords; }
+redis_apply_passwords() { redis_configure passwords; }
 
 redis_is_writer() { redis_info "$(store_fact NODE)" | grep -qx role:master; }
 
 # A writer that stops takes no more writes, and waits until replicas have all it took (shutdown-timeout, from Redis 7 on). SENTINEL FAILOVER
 # alone would have it go on taking writes, which are lost. Its Sentinel stays for the election.
-redis_hands_over() {
+redis_hand_over() {
     redis_is_writer || return 0
     redis_configure end_writer || :
     systemctl stop redis-server
     wait_for $REDIS_FAILOVER_SECONDS redis_another_writes || fail "Sentinels have chosen no other writer:
-$(last_words redis-sentinel)"
+$(recent_logs redis-sentinel)"
     redis_configure follow "$REDIS_WRITER"
     # The Sentinel that leads the failover may be this one, and has yet to tell the other replica.
     wait_for $REDIS_FAILOVER_SECONDS store_peers_serve || :
-    say "redis: $REDIS_WRITER is the writer now"
+    log "redis: $REDIS_WRITER is the writer now"
 }
 
-redis_promotes() {
+redis_force_quorum() {
     if [ ! -e $REDIS_JOINED ] || [ -e /var/lib/redis/empty ]; then fail "this server never had the data: nothing was changed"; fi
     store_units stop
     redis_configure join "$(store_fact NODE)"
     store_units start
-    say "this server is the writer, and takes writes as soon as another one has joined it"
+    log "this server is the writer, and takes writes as soon as another one has joined it"
 }

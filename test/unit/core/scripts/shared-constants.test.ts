@@ -39,7 +39,7 @@ test("a store waits for peers that are syncing, and not for peers that are down"
   assert.equal(await verdict(syncing), 1);
   assert.equal(await verdict("elasticsearch_own() { false; }"), 2);
   const [, mongodb] = /said\["secondary"\]\):\n +print\("(.*)"\)/.exec(scripts["mongodb.py"]!)!;
-  assert.equal(await verdict(`elasticsearch_lacks() { echo '${mongodb!}'; }`), 1);
+  assert.equal(await verdict(`elasticsearch_node_problem() { echo '${mongodb!}'; }`), 1);
 });
 
 test("promoting an Elasticsearch server reports the indices that lost a shard", async () => {
@@ -48,7 +48,7 @@ test("promoting an Elasticsearch server reports the indices that lost a shard", 
     `store_fact() { echo 192.0.2.1; }; store_disk_warns() { :; }; elasticsearch_master() { echo 192.0.2.1; }
 elasticsearch_is_member() { :; }; elasticsearch_leads_alone() { :; }
 elasticsearch_shards() { printf 'orders 0 UNASSIGNED\\ninvoices 0 STARTED\\n'; }
-elasticsearch_promotes`,
+elasticsearch_force_quorum`,
   );
   assert.match(stdout, /orders/);
   assert.doesNotMatch(stdout, /invoices/);
@@ -76,7 +76,7 @@ test("a probe that times out fails a push only if the service answered before", 
   const { port } = silent.address() as AddressInfo;
   const { stdout: timeout } = await shell([], `"$HERE/ask.sh" status 127.0.0.1 ${port} / 1 ''`);
   const passes = async (answeredBefore: boolean): Promise<boolean> => {
-    const stubs = `probe_all() { echo '192.0.2.1 80 http ${timeout.trim()}'; }; answered_before() { ${answeredBefore}; }; before_was() { :; }; last_words() { :; }`;
+    const stubs = `probe_all() { echo '192.0.2.1 80 http ${timeout.trim()}'; }; answered_before() { ${answeredBefore}; }; before_was() { :; }; recent_logs() { :; }`;
     return (await shell(["probe.sh"], `PROBES=$HERE/probe.sh; ${stubs}; probe_after`)).code === 0;
   };
   assert.deepEqual([await passes(false), await passes(true)], [true, false]);

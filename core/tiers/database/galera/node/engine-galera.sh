@@ -33,7 +33,7 @@ galera_validate() {
     done
 }
 
-galera_take() {
+galera_pre_install() {
     tls_refuses_leap
     galera_refuses_change "$INCOMING/changes"
 }
@@ -69,7 +69,7 @@ enforcement_apply() {
     echo "SET GLOBAL enforce_storage_engine = $wanted; SET @threads = @@wsrep_slave_threads;
         SET GLOBAL wsrep_slave_threads = 2 * @threads; DO SLEEP(0.5); SET GLOBAL wsrep_slave_threads = @threads" | galera_sql ||
         fail "Cannot set enforce_storage_engine on $(uname -n). See journalctl -u mariadb, then run pulumi up again."
-    say "mariadb: set enforce_storage_engine to $wanted without a restart"
+    log "mariadb: set enforce_storage_engine to $wanted without a restart"
 }
 
 # A line of the file is an assignment in SQL, and a comparison.
@@ -77,7 +77,7 @@ settings_apply() {
     local words
     if ! file_owned "$GALERA_SETTINGS" || settings_hold; then return 0; fi
     words=$(sed -n 's/.* = .*/SET GLOBAL &;/p' "$GALERA_SETTINGS" | galera_sql 2>&1) || fail "MariaDB does not take $GALERA_SETTINGS: $words"
-    say "mariadb: has taken its settings, without a restart"
+    log "mariadb: has taken its settings, without a restart"
 }
 
 settings_hold() { [ "$(sed -n 's/.* = .*/SELECT @@GLOBAL.&;/p' "$GALERA_SETTINGS" | galera_sql 2>/dev/null | sort -u)" = 1 ]; }
@@ -86,8 +86,8 @@ status_apply() {
     running_unit_apply galera-status.socket
     file_owned $STATUS_SOCKET || return 0
     wait_for 20 status_answers || fail "the status service on port $STATUS_PORT does not say that this node is synced: $STATUS_SAID
-$(last_words 'galera-status*')"
-    say "galera-status: answers on port $STATUS_PORT"
+$(recent_logs 'galera-status*')"
+    log "galera-status: answers on port $STATUS_PORT"
 }
 
 # Runs at boots only; here MariaDB is already where it shall be.
@@ -107,7 +107,7 @@ status_answers() {
     done
 }
 
-galera_unapplied() {
+galera_unapplied_files() {
     file_owned "$GALERA_CONFIG" || return 0
     if ! is_running mariadb || ! galera_in_cluster || galera_stuck_as_donor || [ -e "$ASIDE" ]; then
         echo "$GALERA"
@@ -120,9 +120,9 @@ galera_unapplied() {
     ! file_owned "$BOOT_SERVICE" || systemctl -q is-enabled galera-boot.service || echo "$BOOT_SERVICE"
 }
 
-galera_not_serving() { status_answers || echo "MariaDB is $(mariadb_state), and not synced: $STATUS_SAID"; }
+galera_health_problem() { status_answers || echo "MariaDB is $(mariadb_state), and not synced: $STATUS_SAID"; }
 
-galera_leaves() {
+galera_leave_service() {
     # Also where MariaDB is stopped: what this machine has may be the newest, and its disk may be about to go.
     galera_need_peers "this database is about to go"
     [ "$(mariadb_state)" = active ] || return 0
@@ -132,8 +132,8 @@ galera_leaves() {
 }
 
 # The mark: MariaDB was stopped by a farewell before this one.
-galera_stays() {
+galera_resume_service() {
     if [ -e "$STOPPED" ] || [ -e "$LEAVING_MARK" ]; then systemctl start --no-block mariadb || :; fi
 }
 
-galera_goes_on() { ! sync_joining || sync_join_words; }
+galera_background_task() { ! sync_joining || sync_join_words; }

@@ -7,7 +7,7 @@ set -eu
 account_apply() {
     local accepts
     if [ ! -e "$DATABASE_SECRET" ]; then
-        say "account: waits for the secrets bundle, which brings its password"
+        log "account: waits for the secrets bundle, which brings its password"
         return
     fi
     account_read
@@ -18,7 +18,7 @@ account_apply() {
     [ -n "$accepts" ] || fail "cannot make the database's account: MariaDB does not say which passwords it has"
     account_sql | galera_sql >"$INCOMING/sql-words" 2>&1 ||
         fail "cannot make the database's account: $(cat "$INCOMING/sql-words")"
-    say "account: $ACCOUNT_USER may use database $ACCOUNT_DATABASE"
+    log "account: $ACCOUNT_USER may use database $ACCOUNT_DATABASE"
 }
 
 account_read() {

@@ -21,7 +21,7 @@ tell() {
     gist=${2-$(printf '%s\n' "$1" | sed '/^    /d')}
     [ "$gist" != "$TOLD" ] || return 0
     TOLD=$gist
-    say "$1"
+    log "$1"
 }
 TOLD=
 
@@ -34,7 +34,7 @@ return_to_cluster() {
     local without why
     history_recover_position
     without=silent
-    [ $(($(clock) - BEGAN)) -lt $((UP_SECONDS * 100)) ] || without=nothing
+    [ $(($(uptime_centiseconds) - BEGAN)) -lt $((UP_SECONDS * 100)) ] || without=nothing
     history_decide $without
     case $DECISION in
     join)
@@ -55,8 +55,8 @@ return_to_cluster() {
     esac
 }
 
-BEGAN=$(clock)
-while [ $(($(clock) - BEGAN)) -lt $((LIMIT * 100)) ]; do
+BEGAN=$(uptime_centiseconds)
+while [ $(($(uptime_centiseconds) - BEGAN)) -lt $((LIMIT * 100)) ]; do
     case $(systemctl show -p ActiveState --value mariadb) in
     active) exit 0 ;;
     failed | inactive) return_to_cluster ;;

@@ -8,11 +8,11 @@ trap '' HUP PIPE
 HERE=$(cd "$(dirname "$0")" && pwd)
 . "$HERE/common.sh"
 . "$HERE/roles.sh"
-BEGAN=$(clock)
+BEGAN=$(uptime_centiseconds)
 # shellcheck disable=SC2034 # for galera-tls.sh
 [ ! -e "$WITNESS_FACTS" ] || GALERA=$WITNESS_FACTS
 
-hold_machine
+lock_server
 cat >"$TLS_MEANWHILE.new"
 [ "$(tail -n 1 "$TLS_MEANWHILE.new")" = end ] || fail "the certificates were cut on their way: pulumi up again"
 sed -i '$d' "$TLS_MEANWHILE.new"
@@ -20,7 +20,7 @@ sync "$TLS_MEANWHILE.new"
 mv "$TLS_MEANWHILE.new" "$TLS_MEANWHILE"
 ! cmp -s "$TLS_MEANWHILE" "$(tls_pushed)" || rm "$TLS_MEANWHILE"
 if [ -e "$WITNESS_FACTS" ]; then
-    witness_leaves
+    witness_leave_service
     witness_start
     exit
 fi

@@ -53,5 +53,5 @@ if ! rows=$(sql "INSERT INTO \`$COPY\` ($columns) SELECT $columns FROM \`$ORIGIN
 fi
 sql "$drop_triggers RENAME TABLE \`$COPY\` TO \`$TABLE\`;
 $triggers"
-say "Converted $TABLE_SCHEMA.$TABLE to InnoDB. Its $rows rows are now on all nodes."
-say "Each node keeps its original rows in $ORIGINAL. Drop that table when you no longer need it."
+log "Converted $TABLE_SCHEMA.$TABLE to InnoDB. Its $rows rows are now on all nodes."
+log "Each node keeps its original rows in $ORIGINAL. Drop that table when you no longer need it."

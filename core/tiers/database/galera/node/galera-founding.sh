@@ -9,11 +9,11 @@ HERE=$(cd "$(dirname "$0")" && pwd)
 . "$HERE/galera-history.sh"
 
 if [ -e "$JOINED" ] || [ "$(history_position_on_disk)" != nothing ]; then
-    say "this machine has been in a cluster, and founds no other"
+    log "this machine has been in a cluster, and founds no other"
     exit 0
 fi
 mkdir -p "$STATE"
 chmod 0700 "$STATE"
 : >"$MAY_FOUND"
 sync "$MAY_FOUND"
-say "this machine may found the cluster of databases, once"
+log "this machine may found the cluster of databases, once"

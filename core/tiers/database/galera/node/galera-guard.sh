@@ -187,7 +187,7 @@ if [ "$MINE" = nothing ]; then TABLE=$(history_ask_peers); else wait_for $SILENC
 if [ "$1" = start ] && [ -z "${_WSREP_NEW_CLUSTER-}" ] && [ "$MINE" != nothing ] && galera_has_witness; then
     until majority_beside_witness; do sleep 1; done
 elif [ "$1" = start ] && [ -z "${_WSREP_NEW_CLUSTER-}" ] && [ -s $GVWSTATE ]; then
-    WAITS_SINCE=$(clock)
+    WAITS_SINCE=$(uptime_centiseconds)
     until may_take_up; do
         if majority_goes_on_without; then _WSREP_NEW_CLUSTER=yes && break; fi
         sleep 1

@@ -66,7 +66,7 @@ others_forgot() {
 # majority_goes_on_without: whether this start of MariaDB founds the cluster anew, without those that stay away.
 majority_goes_on_without() {
     local why away forgotten
-    [ $(($(clock) - WAITS_SINCE)) -ge $((AWAY_SECONDS * 100)) ] || return 1
+    [ $(($(uptime_centiseconds) - WAITS_SINCE)) -ge $((AWAY_SECONDS * 100)) ] || return 1
     history_recover_position
     MINE=$(history_position_on_disk)
     why=$(why_not_without)

@@ -42,12 +42,12 @@ moved() {
 }
 
 # Seen on a busy host: a node that has met the others ends before it has touched any data, and joins at its next start.
-stumbled() { last_words mariadb | grep -q 'Failed to open channel.*State not recoverable'; }
+stumbled() { recent_logs mariadb | grep -q 'Failed to open channel.*State not recoverable'; }
 
 # wait_for_sync OLD_PID
 wait_for_sync() {
     local last still answer now again=yes
-    last='' still=$(clock)
+    last='' still=$(uptime_centiseconds)
     while :; do
         answer=0
         wait_for 2 started_and_synced "$1" || answer=$?
@@ -55,16 +55,16 @@ wait_for_sync() {
         0) return ;;
         2)
             if [ $again = no ] || ! stumbled; then fail "MariaDB does not start:
-$(last_words mariadb)"; fi
-            say "mariadb: has ended as it met the others, and is started once more"
+$(recent_logs mariadb)"; fi
+            log "mariadb: has ended as it met the others, and is started once more"
             again=no
             systemctl start --no-block mariadb
             ;;
         esac
         now=$(moved)
-        if [ "$now" != "$last" ]; then last=$now still=$(clock); fi
-        [ $(($(clock) - still)) -lt $((SYNC_SECONDS * 100)) ] || give_up
-        [ $(($(clock) - BEGAN)) -lt $((JOIN_SECONDS * 100)) ] || leave_join
+        if [ "$now" != "$last" ]; then last=$now still=$(uptime_centiseconds); fi
+        [ $(($(uptime_centiseconds) - still)) -lt $((SYNC_SECONDS * 100)) ] || give_up
+        [ $(($(uptime_centiseconds) - BEGAN)) -lt $((JOIN_SECONDS * 100)) ] || leave_join
     done
 }
 
@@ -85,17 +85,17 @@ give_up() {
         stop_transfer
         fail "$stuck
 The state transfer was stopped; the next push starts another. What it last said:
-$(last_words mariadb)"
+$(recent_logs mariadb)"
     fi
     fail "$stuck
 $(galera_way_out)
-$(last_words mariadb)"
+$(recent_logs mariadb)"
 }
 
 # leave_join: before the push is stopped from outside.
 leave_join() {
     sync_joining || fail "MariaDB is not synced after $JOIN_SECONDS s:
-$(last_words mariadb)"
+$(recent_logs mariadb)"
     sync_join_words >&2
     exit "$GOES_ON"
 }

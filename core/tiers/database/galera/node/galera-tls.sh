@@ -60,7 +60,7 @@ tls_reload() {
     [ "$(echo "SHOW VARIABLES LIKE 'ssl_key'" | galera_sql | cut -f 2)" = $TLS_FOLDER/node.pem ] || return 0
     words=$(echo "SET wsrep_on = OFF; FLUSH LOCAL SSL; SET GLOBAL wsrep_provider_options = 'socket.ssl_reload=1'" | galera_sql 2>&1) ||
         fail "MariaDB does not take its certificates: $words"
-    say "mariadb: has taken other certificates, without a restart"
+    log "mariadb: has taken other certificates, without a restart"
 }
 
 # When MariaDB runs without.

@@ -16,5 +16,5 @@ version_apply() (
     words=$(mariadb-upgrade --no-defaults --socket=/run/mysqld/mysqld.sock --user=root --force --skip-write-binlog --silent 2>&1) ||
         fail "mariadb-upgrade fails, and the next push tries it again: $words"
     echo "SET wsrep_on = OFF, sql_log_bin = OFF, enforce_storage_engine = NULL; CREATE TABLE mysql.${UPGRADED##*/}$(echo "$to" | tr . _) (i INT) ENGINE = Aria" | galera_sql
-    say "mariadb: has upgraded its tables from $from to $to"
+    log "mariadb: has upgraded its tables from $from to $to"
 )

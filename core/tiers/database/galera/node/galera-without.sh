@@ -59,6 +59,6 @@ else
     stop_mariadb
     history_mark_as_founder
     timeout "$SYNC_SECONDS" galera_new_cluster || fail "MariaDB does not start:
-$(last_words mariadb)"
+$(recent_logs mariadb)"
 fi
-say "$(uname -n) has started the cluster anew. The other nodes join when they come back."
+log "$(uname -n) has started the cluster anew. The other nodes join when they come back."

@@ -133,14 +133,14 @@ mariadb_apply() {
         elif file_changed $GALERA_CONFIG; then
             restart_mariadb
         elif galera_stuck_as_donor; then
-            say "mariadb: is stuck as a donor"
+            log "mariadb: is stuck as a donor"
             galera_refuses_restart "MariaDB has to restart here"
             restart_mariadb
         fi
         ;;
     *)
         if [ -z "$WAY_BACK" ] && sync_transferring; then
-            say "mariadb: a state transfer is under way, from before this push"
+            log "mariadb: a state transfer is under way, from before this push"
             wait_for_sync 0
         else
             # Not active, or a start of this very push that hangs and is being taken back.
@@ -184,7 +184,7 @@ not_synced() { ! synced; }
 
 restart_mariadb() {
     local started before
-    started=$(clock)
+    started=$(uptime_centiseconds)
     before=$(systemctl show -p MainPID --value mariadb)
     (
         trap 'rm -f "$LEAVING_MARK"' EXIT
@@ -194,25 +194,25 @@ restart_mariadb() {
         wait_for $SETTLE_SECONDS not_synced || :
     )
     wait_for_sync "$before"
-    say "mariadb: restarted and synced after $(since "$started") s, $(galera_wsrep cluster_size) nodes"
+    log "mariadb: restarted and synced after $(seconds_since "$started") s, $(galera_wsrep cluster_size) nodes"
 }
 
 found_or_join() {
     local started
-    started=$(clock)
+    started=$(uptime_centiseconds)
     decide_patiently
     case $DECISION in
     found)
         # Comes back when MariaDB is up.
         timeout "$SYNC_SECONDS" galera_new_cluster || fail "MariaDB does not start:
-$(last_words mariadb)"
+$(recent_logs mariadb)"
         wait_for_sync 0
-        say "mariadb: started the cluster ($(since "$started") s)"
+        log "mariadb: started the cluster ($(seconds_since "$started") s)"
         ;;
     join)
         systemctl start --no-block mariadb
         wait_for_sync 0
-        say "mariadb: joined and synced after $(since "$started") s, $(galera_wsrep cluster_size) nodes"
+        log "mariadb: joined and synced after $(seconds_since "$started") s, $(galera_wsrep cluster_size) nodes"
         ;;
     wait) fail "$WHY" ;;
     esac

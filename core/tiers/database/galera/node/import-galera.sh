@@ -25,7 +25,7 @@ galera_import_replace() {
         return
     fi
     error="The dump failed on $(uname -n): $(import_error)"
-    say "The import failed. Reloading the previous data."
+    log "The import failed. Reloading the previous data."
     { galera_drop "$DATABASE" && galera_make "$DATABASE" && gzip -dc "$previous" | galera_load "$DATABASE"; } >/dev/null 2>"$WORK/errors" ||
         fail "$error
 Reloading the previous data also failed: $(import_error)

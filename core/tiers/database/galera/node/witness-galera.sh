@@ -5,7 +5,7 @@ set -eu
 
 galera_witness_packages() { echo galera-arbitrator-4; }
 
-galera_witness_lacks() {
+galera_witness_membership_problem() {
     local each
     GALERA=$1
     pgrep -x garbd >/dev/null || { echo "it waits for a database that runs" && return; }
@@ -13,10 +13,10 @@ galera_witness_lacks() {
     echo "no database that writes counts it"
 }
 
-galera_witness_is_spared() {
+galera_witness_check_removable() {
     GALERA=$1
     galera_need_peers "this witness is about to stop"
 }
 
 # garbd says goodbye when it is stopped.
-galera_witness_resigns() { :; }
+galera_witness_leave_cluster() { :; }

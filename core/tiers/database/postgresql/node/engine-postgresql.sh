@@ -23,7 +23,7 @@ postgresql_validate() {
         validate_by patroni python3 -B -c 'import sys, patroni.config; patroni.config.Config(sys.argv[1])' "$VIEW$PATRONI_CONFIG"
 }
 
-postgresql_take() {
+postgresql_pre_install() {
     if grep -qE " ($PATRONI_CONFIG|$PATRONI_UNIT|$PATRONI_WATCHDOG|$ETCD_UNIT)\$" "$INCOMING/changes" && pg_counts; then
         pg_need_peers "these files restart this database"
     fi
@@ -97,28 +97,28 @@ pg_hears() {
 # pg_wait: until this node serves, however long it takes to get data that keep coming.
 pg_wait() {
     local node started moved seen now
-    node=$(pg_fact NODE) started=$(clock) moved=$(clock) seen=
+    node=$(pg_fact NODE) started=$(uptime_centiseconds) moved=$(uptime_centiseconds) seen=
     until wait_for 3 pg_serves "$node"; do
         case $PG_LACKS in *"$ETCD_IS_LEARNER"*) "$HERE/postgresql-etcd.sh" vote || : ;; esac
         pg_renew
         now="$(du -s "$PG_DATA" 2>/dev/null | cut -f 1) $(pg_value "$node" 'SELECT pg_last_wal_replay_lsn()' || :)"
-        [ "$now" = "$seen" ] || seen=$now moved=$(clock)
-        [ $(($(clock) - moved)) -lt $((PG_STUCK_SECONDS * 100)) ] || fail "$PG_LACKS, and nothing has moved for $PG_STUCK_SECONDS s (docs/postgresql.md):
-$(last_words etcd)
-$(last_words patroni)"
-        if [ $(($(clock) - BEGAN)) -ge $((PG_JOIN_SECONDS * 100)) ]; then
+        [ "$now" = "$seen" ] || seen=$now moved=$(uptime_centiseconds)
+        [ $(($(uptime_centiseconds) - moved)) -lt $((PG_STUCK_SECONDS * 100)) ] || fail "$PG_LACKS, and nothing has moved for $PG_STUCK_SECONDS s (docs/postgresql.md):
+$(recent_logs etcd)
+$(recent_logs patroni)"
+        if [ $(($(uptime_centiseconds) - BEGAN)) -ge $((PG_JOIN_SECONDS * 100)) ]; then
             pg_join_words >&2
             exit "$GOES_ON"
         fi
     done
-    say "postgresql: serves as $(pg_part "$node") ($(since "$started") s)"
+    log "postgresql: serves as $(pg_part "$node") ($(seconds_since "$started") s)"
 }
 
 # pg_renew: a standby that was away for more than the writer keeps (wal_keep_size) asks for that for ever. It has nothing of its own.
 pg_renew() {
     [ "$(pg_source "$node" || :)" = nobody ] || return 0
     journalctl -q -o cat -u patroni --since -2s | grep 'requested WAL segment .* has already been removed' >/dev/null || return 0
-    say "postgresql: was away for longer than the writer remembers, and takes all data anew"
+    log "postgresql: was away for longer than the writer remembers, and takes all data anew"
     patroni_do reinit --force "$(pg_fact CLUSTER)" "$(pg_fact NAME)" >/dev/null || :
 }
 
@@ -129,7 +129,7 @@ pg_forget_departed() {
     local id address
     pg_departed | while read -r id address; do
         wait_for 20 etcd_forgets "$(pg_fact NODE)" "$id" || fail "etcd does not forget its member $address, which has left"
-        say "etcd: has forgotten $address"
+        log "etcd: has forgotten $address"
     done
 }
 
@@ -142,7 +142,7 @@ pg_settings_apply() {
     pg_settings_hold || {
         # shellcheck disable=SC2046 # one word per setting
         patroni_do edit-config --force --quiet $(pg_fact SETTINGS | sed 's/[^ ]*/--set &/g') "$(pg_fact CLUSTER)" >/dev/null
-        say "patroni: has $(pg_fact SETTINGS), on all nodes"
+        log "patroni: has $(pg_fact SETTINGS), on all nodes"
     }
 }
 
@@ -151,7 +151,7 @@ pg_settings_hold() {
     lacking=$(pg_settings_lacking) && [ -z "$lacking" ]
 }
 
-postgresql_unapplied() {
+postgresql_unapplied_files() {
     file_owned "$PATRONI_CONFIG" || return 0
     if ! is_running patroni || ! is_running etcd || ! wait_for 3 pg_serves "$(pg_fact NODE)" || ! pg_settings_hold ||
         [ -n "$(pg_departed)$(pg_account_lacks "$DATABASE_SECRET")" ]; then
@@ -170,9 +170,9 @@ pg_unread() {
     [ -z "$second" ] || ! changed_while_running "$second" "$2" || echo "$2"
 }
 
-postgresql_not_serving() { pg_lacks "$(pg_fact NODE)"; }
+postgresql_health_problem() { pg_lacks "$(pg_fact NODE)"; }
 
-postgresql_leaves() {
+postgresql_leave_service() {
     # Also where it is stopped: what this machine has may be the newest, and its disk may be about to go.
     pg_need_peers "this database is about to go"
     pg_hand_over
@@ -181,8 +181,8 @@ postgresql_leaves() {
 }
 
 # Nothing is waited for: by then the way may be open again.
-postgresql_yields() { ! patroni_find sync >/dev/null || pg_hand_over 1; }
+postgresql_step_down() { ! patroni_find sync >/dev/null || pg_hand_over 1; }
 
-postgresql_stays() { [ ! -e "$STOPPED" ] || systemctl start --no-block etcd patroni || :; }
+postgresql_resume_service() { [ ! -e "$STOPPED" ] || systemctl start --no-block etcd patroni || :; }
 
-postgresql_goes_on() { ! pgrep -x pg_basebackup >/dev/null || pg_join_words; }
+postgresql_background_task() { ! pgrep -x pg_basebackup >/dev/null || pg_join_words; }

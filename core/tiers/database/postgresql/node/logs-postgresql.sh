@@ -54,7 +54,7 @@ postgresql_replay() (
         postgresql_scratch_run -c hot_standby=off -c max_prepared_transactions=200 -c "restore_command=cp $SCRATCH/logs/%f %p" \
             -c "recovery_target_time=$(logs_utc "$1")+00" -c recovery_target_inclusive=off -c recovery_target_action=promote || exit 1
     until postgresql_scratch_answers; do
-        runs_scratch || fail "$(last_words "$SCRATCH_UNIT" | grep -E 'FATAL|PANIC' | grep -v 'database system is' || echo 'PostgreSQL has ended')"
+        runs_scratch || fail "$(recent_logs "$SCRATCH_UNIT" | grep -E 'FATAL|PANIC' | grep -v 'database system is' || echo 'PostgreSQL has ended')"
         sleep 0.5
     done
 )

@@ -8,10 +8,10 @@ HERE=$(cd "$(dirname "$0")" && pwd)
 . "$HERE/postgresql-ask.sh"
 
 if [ -e $PG_DATA/PG_VERSION ]; then
-    say "this machine has been in a cluster, and founds no other"
+    log "this machine has been in a cluster, and founds no other"
     exit 0
 fi
 mkdir -p "$STATE"
 : >"$PG_MAY_FOUND"
 sync "$PG_MAY_FOUND"
-say "this machine may found the cluster of databases, once"
+log "this machine may found the cluster of databases, once"

@@ -41,7 +41,7 @@ $(patroni_do list 2>&1)"
     words=$(patroni_do switchover --force --candidate "$name" "$(pg_fact CLUSTER)" 2>&1) || :
     wait_for 30 pg_another_leads || fail "this database could not hand over to $name:
 $words"
-    say "postgresql: $(patroni_find primary) is the writer now"
+    log "postgresql: $(patroni_find primary) is the writer now"
 }
 
 pg_another_leads() {

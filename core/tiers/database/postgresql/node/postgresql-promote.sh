@@ -36,7 +36,7 @@ rm -rf $ETCD_DATA
 : >"$PG_MAY_FOUND"
 systemctl start etcd patroni
 wait_for 180 leads || fail "Patroni does not lead yet:
-$(last_words etcd)
-$(last_words patroni)"
+$(recent_logs etcd)
+$(recent_logs patroni)"
 rm "$PG_MAY_FOUND"
-say "this database is the writer, alone. Now make the others anew, for which writes wait where it is strict: pulumi up --refresh"
+log "this database is the writer, alone. Now make the others anew, for which writes wait where it is strict: pulumi up --refresh"

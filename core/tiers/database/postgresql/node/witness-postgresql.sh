@@ -5,19 +5,19 @@ set -eu
 
 postgresql_witness_packages() { printf '%s\n' etcd-server etcd-client; }
 
-postgresql_witness_lacks() {
+postgresql_witness_membership_problem() {
     local part
     part=$(etcd_part "$(setting "$1" NODE)")
     [ "$part" = votes ] || echo "etcd $part"
 }
 
-postgresql_witness_is_spared() {
+postgresql_witness_check_removable() {
     local peer
     for peer in $(setting "$1" NODES); do etcd_need "$peer" "this witness is about to stop"; done
 }
 
 # Else it would count as a member that is down, and neither database could stop. Its next start joins anew.
-postgresql_witness_resigns() {
+postgresql_witness_leave_cluster() {
     local peer
     PG_FACTS=$1
     # Not where one of them is away: the other would be left without a majority.

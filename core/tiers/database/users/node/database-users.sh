@@ -89,7 +89,7 @@ users_mend() (
             said=$(printf '%s\n' "$said" | grep -oE -m 1 "^$USERS_REASON_PREFIX.*|ERROR:? *[0-9A-Z]*" || echo 'no answer')
             fail "$(echo "$does $line" | users_words), and that can't be changed: ${said#"$USERS_REASON_PREFIX"} (docs/databases-and-users.md)"
         }
-        say "users: $does $line"
+        log "users: $does $line"
     done
 )
 
