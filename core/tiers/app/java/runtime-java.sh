@@ -1,21 +1,22 @@
 #!/bin/sh
-# Applications in Java, under Tomcat. Sourced by roles.sh.
+# Runtime hooks for Java applications on Tomcat. Sourced by role-app-server.sh, which describes the hooks.
 set -eu
 
 java_packages() { printf '%s\n' tomcat10 "$(app_driver libmariadb-java libpostgresql-jdbc-java)"; }
 
-java_settings() { echo /etc/app/tomcat.xml; }
+java_config_files() { echo /etc/app/tomcat.xml; }
 
-# Tomcat goes on with the default of what it can't read.
+# Checks the XML syntax, because Tomcat falls back to its defaults if it cannot parse the file.
 java_validate() { validate_by python3 python3 -c 'import sys, xml.dom.minidom; xml.dom.minidom.parse(sys.argv[1])' "$VIEW/etc/app/tomcat.xml"; }
 
-java_prepare() { app_rest_service tomcat10; }
+java_prepare() { app_disable_default_service tomcat10; }
 
-# Nothing but Tomcat itself can tell.
-java_loads() { :; }
+# A release cannot be checked without starting Tomcat.
+java_check_release() { :; }
 
-# Tomcat goes on without an application that does not start, and answers 404: why stands before pages of frames.
-java_causes() {
+# Tomcat keeps running and returns 404 if the application fails to start. Long stack traces push the cause out of the
+# last log lines, so this prints the first five distinct exceptions.
+java_startup_errors() {
     journalctl -q -o cat "_SYSTEMD_INVOCATION_ID=$(unit_property app InvocationID)" |
         awk '/^[ \t]*(Caused by: )?[a-z][A-Za-z0-9.]*(Exception|Error)[:;]/ && !seen[$0]++ && count++ < 5 { print "    " $0 }'
 }

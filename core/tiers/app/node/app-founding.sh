@@ -1,6 +1,6 @@
 #!/bin/sh
-# Lets this machine serve the sample, once. The first build of a group runs it on one machine, and nothing ever runs it again:
-# a machine that is made anew, or any other, takes the release that the others of its group run.
+# Bootstraps an application group by allowing this server to start with the sample application. It runs once, on one
+# server, in the group's first deployment. All other servers, including recreated ones, copy the release from a peer.
 set -eu
 umask 077
 
@@ -9,12 +9,12 @@ HERE=$(cd "$(dirname "$0")" && pwd)
 . "$HERE/files.sh"
 . "$HERE/take-release.sh"
 
-if release_linked; then
-    log "this machine has a release, and needs no sample"
+if release_is_linked; then
+    log "this server already has a release, and does not need the sample application"
     exit 0
 fi
 mkdir -p "$STATE"
 chmod 0700 "$STATE"
-: >"$MAY_SERVE_SAMPLE"
-sync "$MAY_SERVE_SAMPLE"
-log "this machine may serve the sample, once"
+: >"$SAMPLE_ALLOWED_MARKER"
+sync "$SAMPLE_ALLOWED_MARKER"
+log "this server may serve the sample application for its first deployment"

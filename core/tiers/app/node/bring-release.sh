@@ -1,10 +1,10 @@
 #!/bin/sh
-# bring-release.sh NAME KIND SHA256 KIB FILE: unpacks FILE as /srv/app/releases/NAME, beside the one that runs, and removes it. The push
-# after it has the application run it.
+# bring-release.sh NAME KIND SHA256 KIB FILE: unpacks the uploaded archive FILE to /srv/app/releases/NAME, and deletes
+# FILE. The running release is not affected; the next push activates the new one.
 #
-#   KIND    tar, compressed or not, or zip
-#   SHA256  of FILE as the operator's machine has it
-#   KIB     that it takes unpacked
+#   KIND    tar (optionally compressed) or zip
+#   SHA256  the checksum of FILE on the operator's machine
+#   KIB     the unpacked size
 set -eu
 umask 022
 trap '' HUP PIPE
@@ -15,49 +15,49 @@ HERE=$(cd "$(dirname "$0")" && pwd)
 . "$HERE/take-release.sh"
 . "$HERE/follow-release.sh"
 
-BROUGHT_INTO=$APP/.ha-cluster-brought
+UPLOAD_STAGING_DIR=$APP_ROOT/.ha-cluster-brought
 
-# unpack KIND FILE
-unpack() {
+# unpack_archive KIND FILE
+unpack_archive() {
     case $1 in
-    tar) tar -xf "$2" --no-same-owner -C "$BROUGHT_INTO" ;;
-    zip) python3 "$HERE/unzip-release.py" "$2" "$BROUGHT_INTO" ;;
+    tar) tar -xf "$2" --no-same-owner -C "$UPLOAD_STAGING_DIR" ;;
+    zip) python3 "$HERE/unzip-release.py" "$2" "$UPLOAD_STAGING_DIR" ;;
     esac
 }
 
-# What has arrived once Pulumi copies again only when it is told to.
-AGAIN="pulumi up --replace '**::ID-release-copy', with the id of this server (app-dc1-1, say), brings it again"
+# Pulumi repeats a completed upload only if its resource is replaced.
+REUPLOAD_HINT="To upload it again, run pulumi up --replace '**::ID-release-copy', where ID is this server's id, such as app-dc1-1."
 
 [ $# -eq 5 ] || {
     echo 'usage: bring-release.sh NAME tar|zip SHA256 KIB FILE' >&2
     exit 2
 }
-release=$APP/releases/$1 kind=$2 sum=$3 size=$4 file=$5
+release=$APP_ROOT/releases/$1 kind=$2 checksum=$3 size=$4 file=$5
 mkdir -p "$STATE"
 chmod 0700 "$STATE"
 lock_server
 
 if [ -d "$release" ]; then
     rm -f "$file"
-    release_brought "$1"
-    log "$release is here"
+    release_record_upload "$1"
+    log "$release is already installed"
     exit 0
 fi
-[ -e "$file" ] || fail "$release is not here any more, nor what it was unpacked from:
-$AGAIN"
-trap 'rm -rf "$BROUGHT_INTO"' EXIT
-rm -rf "$BROUGHT_INTO"
-mkdir -p "$BROUGHT_INTO" "$APP/releases"
+[ -e "$file" ] || fail "$release and its uploaded archive are both missing from this server.
+$REUPLOAD_HINT"
+trap 'rm -rf "$UPLOAD_STAGING_DIR"' EXIT
+rm -rf "$UPLOAD_STAGING_DIR"
+mkdir -p "$UPLOAD_STAGING_DIR" "$APP_ROOT/releases"
 "$HERE/release-room.sh" "$1" 0 "$size" "$file"
-echo "$sum  $file" | sha256sum --check --status || fail "the release did not come whole:
-$AGAIN"
-unpack "$kind" "$file" || fail "the release can't be unpacked"
-odd=$(find "$BROUGHT_INTO" ! -type f ! -type d ! -type l | head -n 1)
-[ -z "$odd" ] || fail "${odd#"$BROUGHT_INTO"/} of the release is neither file, folder nor link"
-# Whatever its modes were on the operator's machine: the application reads it as another user, and writes nothing there.
-chmod -R u=rwX,go=rX "$BROUGHT_INTO"
-sync -f "$BROUGHT_INTO"
-release_brought "$1"
-mv -T "$BROUGHT_INTO" "$release"
+echo "$checksum  $file" | sha256sum --check --status || fail "the uploaded release is incomplete or corrupt (checksum mismatch).
+$REUPLOAD_HINT"
+unpack_archive "$kind" "$file" || fail "cannot unpack the release. Check that it is a valid $kind archive."
+special_file=$(find "$UPLOAD_STAGING_DIR" ! -type f ! -type d ! -type l | head -n 1)
+[ -z "$special_file" ] || fail "${special_file#"$UPLOAD_STAGING_DIR"/} is not a regular file, folder or symlink. Remove it from the release."
+# Override the modes from the operator's machine: the application runs as another user and needs read-only access.
+chmod -R u=rwX,go=rX "$UPLOAD_STAGING_DIR"
+sync -f "$UPLOAD_STAGING_DIR"
+release_record_upload "$1"
+mv -T "$UPLOAD_STAGING_DIR" "$release"
 rm -f "$file"
-log "$release is here, and waits for the push"
+log "$release is unpacked; the next push activates it"

@@ -1,96 +1,99 @@
 #!/bin/sh
-# Has the application run the release that the stack file says, once for each that it says: an operator who leads the link elsewhere
-# afterwards decides until it says another one. Sourced by roles.sh and bring-release.sh.
+# Activates the release that the stack file specifies, once per release. If an operator then switches to another one,
+# that choice holds until the stack file's release changes. Sourced by role-app-server.sh and bring-release.sh.
 set -eu
 
-RELEASE=/etc/ha-cluster/release # its path below /srv/app; missing where the stack file says none
-MIGRATION=/etc/ha-cluster/migrate # a command, see release_migrate
-FOLLOWED=$STATE/followed-release # what that said when this machine last did as it says
-FORMER=$STATE/former-release     # what ran before the push under way, until it has settled
+RELEASE_FILE=/etc/ha-cluster/release # the configured release, relative to /srv/app; absent if none is configured
+MIGRATION_FILE=/etc/ha-cluster/migrate # the migration command; see release_migrate
+APPLIED_RELEASE_FILE=$STATE/followed-release # the content of RELEASE_FILE when this server last applied it
+ROLLBACK_RELEASE_FILE=$STATE/former-release # the release to roll back to; exists until the current push succeeds
 # shellcheck disable=SC2034 # for take-release.sh and switch-release.sh
-PREVIOUS=$STATE/previous-release # what ran before the one that runs
-BROUGHT=$STATE/brought-releases  # names of those that bring-release.sh has unpacked, the newest last
-KEEP_RELEASES=/etc/ha-cluster/keep-releases # how many of those; five where it is missing
+PREVIOUS_RELEASE_FILE=$STATE/previous-release # the release that ran before the current one
+UPLOADED_RELEASES_FILE=$STATE/brought-releases # the releases that bring-release.sh unpacked, newest last
+KEEP_RELEASES_FILE=/etc/ha-cluster/keep-releases # how many uploaded releases to keep; 5 if the file is absent
 
-# lead_to_release PATH: in one step.
-lead_to_release() {
-    ln -sfn "$1" "$APP/next"
-    mv -T "$APP/next" "$CURRENT"
+# link_release PATH: atomically points /srv/app/current to PATH.
+link_release() {
+    ln -sfn "$1" "$APP_ROOT/next"
+    mv -T "$APP_ROOT/next" "$CURRENT_LINK"
 }
 
-# wanted_release: prints what the files of this push say; nothing when they don't.
-wanted_release() { cat "$INCOMING/files$RELEASE" 2>/dev/null || :; }
+# Prints the release that the incoming bundle specifies, if any.
+read_incoming_release() { cat "$INCOMING/files$RELEASE_FILE" 2>/dev/null || :; }
 
-# wanted_release_is_here: or ends the push.
-wanted_release_is_here() {
+# Fails the push if it specifies a new release that is not on this server.
+require_incoming_release() {
     local wanted
-    wanted=$(wanted_release)
-    if [ -z "$wanted" ] || [ "$wanted" = "$(cat "$FOLLOWED" 2>/dev/null)" ] || [ -d "$APP/$wanted" ]; then return 0; fi
-    fail "the stack file says $wanted, and $APP/$wanted is not here"
+    wanted=$(read_incoming_release)
+    if [ -z "$wanted" ] || [ "$wanted" = "$(cat "$APPLIED_RELEASE_FILE" 2>/dev/null)" ] || [ -d "$APP_ROOT/$wanted" ]; then return 0; fi
+    fail "the stack file specifies $wanted, but $APP_ROOT/$wanted is missing from this server"
 }
 
-# release_migrate PATH: what has to be done once for that release, before any server runs it. Of a group one server has such a command.
+# release_migrate PATH: runs the migration command before any server starts that release. Only one server of each group
+# has the command.
 release_migrate() {
-    local said
-    [ -s $MIGRATION ] || return 0
-    # In the first build it may still be founded. On a host that somebody else built it is theirs, and not named.
-    [ -z "$(setting "$APP_ENV" DATABASE_HOST)" ] || wait_for 180 database_greets || fail "the database does not answer, and the new release needs: $(cat $MIGRATION)"
-    said=$INCOMING/migration
-    # systemd takes ${name} for a variable of its own, and $$ for a dollar.
-    as_app "$APP/$1" 600 /bin/sh -c "$(sed 's/\$/$$/g' $MIGRATION)" >"$said" 2>&1 || fail "failed in $1, which no server runs: $(cat $MIGRATION)
-$(tail -n 30 "$said" | sed 's/^/    /')"
-    log "release: did $(cat $MIGRATION)"
+    local output_file
+    [ -s $MIGRATION_FILE ] || return 0
+    # In the first deployment, the database may still be bootstrapping. Existing hosts use an unmanaged database, and
+    # have no DATABASE_HOST.
+    [ -z "$(setting "$APP_ENV" DATABASE_HOST)" ] || wait_for 180 is_database_responding || fail "the database did not respond within 180 s (check it with ha-cluster verify), so this migration cannot run: $(cat $MIGRATION_FILE)"
+    output_file=$INCOMING/migration
+    # Escape each $ as $$, because systemd would expand ${name} itself.
+    run_as_app "$APP_ROOT/$1" 600 /bin/sh -c "$(sed 's/\$/$$/g' $MIGRATION_FILE)" >"$output_file" 2>&1 || fail "the migration failed, so $1 was not activated: $(cat $MIGRATION_FILE)
+$(tail -n 30 "$output_file" | sed 's/^/    /')"
+    log "release: ran the migration: $(cat $MIGRATION_FILE)"
 }
 
-# database_greets: a load balancer that has none says nothing.
-database_greets() { "$HERE/ask.sh" greets "$(setting "$APP_ENV" DATABASE_HOST)" "$(setting "$APP_ENV" DATABASE_PORT)" 5; }
+# Requires a protocol response, because a load balancer accepts connections even if it has no database to forward to.
+is_database_responding() { "$HERE/ask.sh" greets "$(setting "$APP_ENV" DATABASE_HOST)" "$(setting "$APP_ENV" DATABASE_PORT)" 5; }
 
-# release_follow: MOVED is yes when another one is linked now.
-release_follow() {
+# Reverts an unfinished switch, then links the configured release if it is new. Sets RELEASE_SWITCHED to yes if the
+# link changed.
+release_switch_to_configured() {
     local wanted
     # shellcheck disable=SC2034 # for role-app-server.sh
-    MOVED=
-    if [ -s "$FORMER" ]; then
-        lead_to_release "$(cat "$FORMER")"
-        rm -f "$FORMER"
-        MOVED=yes
+    RELEASE_SWITCHED=
+    if [ -s "$ROLLBACK_RELEASE_FILE" ]; then
+        link_release "$(cat "$ROLLBACK_RELEASE_FILE")"
+        rm -f "$ROLLBACK_RELEASE_FILE"
+        RELEASE_SWITCHED=yes
     fi
     [ -z "$WAY_BACK" ] || return 0
-    wanted=$(cat $RELEASE 2>/dev/null) || return 0
-    if [ "$wanted" = "$(cat "$FOLLOWED" 2>/dev/null)" ] || [ "$wanted" = "$(readlink "$CURRENT")" ]; then return 0; fi
+    wanted=$(cat $RELEASE_FILE 2>/dev/null) || return 0
+    if [ "$wanted" = "$(cat "$APPLIED_RELEASE_FILE" 2>/dev/null)" ] || [ "$wanted" = "$(readlink "$CURRENT_LINK")" ]; then return 0; fi
     release_migrate "$wanted"
-    readlink "$CURRENT" >"$FORMER"
-    sync "$FORMER"
-    lead_to_release "$wanted"
-    # shellcheck disable=SC2034 # likewise
-    MOVED=yes
-    log "release: $CURRENT leads to $wanted, and led to $(cat "$FORMER") before"
+    readlink "$CURRENT_LINK" >"$ROLLBACK_RELEASE_FILE"
+    sync "$ROLLBACK_RELEASE_FILE"
+    link_release "$wanted"
+    # shellcheck disable=SC2034 # for role-app-server.sh
+    RELEASE_SWITCHED=yes
+    log "release: switched $CURRENT_LINK from $(cat "$ROLLBACK_RELEASE_FILE") to $wanted"
 }
 
-# release_followed: until the stack file says another one, nothing leads the link elsewhere.
-release_followed() { [ ! -e $RELEASE ] || cp $RELEASE "$FOLLOWED"; }
+# Records the configured release as applied, so that pushes leave the link alone until that release changes.
+release_record_applied() { [ ! -e $RELEASE_FILE ] || cp $RELEASE_FILE "$APPLIED_RELEASE_FILE"; }
 
-# release_brought NAME: notes it as the newest.
-release_brought() {
-    { grep -vxF -e "$1" "$BROUGHT" 2>/dev/null || :; } >"$BROUGHT.new"
-    echo "$1" >>"$BROUGHT.new"
-    mv "$BROUGHT.new" "$BROUGHT"
+# release_record_upload NAME: records NAME as the newest uploaded release.
+release_record_upload() {
+    { grep -vxF -e "$1" "$UPLOADED_RELEASES_FILE" 2>/dev/null || :; } >"$UPLOADED_RELEASES_FILE.new"
+    echo "$1" >>"$UPLOADED_RELEASES_FILE.new"
+    mv "$UPLOADED_RELEASES_FILE.new" "$UPLOADED_RELEASES_FILE"
 }
 
-release_was_brought() { grep -qsxF -e "${1#releases/}" "$BROUGHT"; }
+release_was_uploaded() { grep -qsxF -e "${1#releases/}" "$UPLOADED_RELEASES_FILE"; }
 
-# release_sweep: of what was brought the newest stay, what runs, and what ran before. What somebody has put there by hand is theirs.
-release_sweep() {
-    local running before name
-    [ -e "$BROUGHT" ] || return 0
-    running=$(readlink "$CURRENT")
-    before=$(cat "$PREVIOUS" 2>/dev/null) || :
-    head -n "-$(cat $KEEP_RELEASES 2>/dev/null || echo 5)" "$BROUGHT" | while read -r name; do
-        case releases/$name in "$running" | "$before") continue ;; esac
-        rm -rf "$APP/releases/${name:?}"
+# Deletes the oldest uploaded releases, except the current and previous ones. Manually installed releases are kept.
+release_prune_old() {
+    local running previous name
+    [ -e "$UPLOADED_RELEASES_FILE" ] || return 0
+    running=$(readlink "$CURRENT_LINK")
+    previous=$(cat "$PREVIOUS_RELEASE_FILE" 2>/dev/null) || :
+    head -n "-$(cat $KEEP_RELEASES_FILE 2>/dev/null || echo 5)" "$UPLOADED_RELEASES_FILE" | while read -r name; do
+        case releases/$name in "$running" | "$previous") continue ;; esac
+        rm -rf "$APP_ROOT/releases/${name:?}"
     done
     while read -r name; do
-        [ ! -d "$APP/releases/$name" ] || echo "$name"
-    done <"$BROUGHT" >"$BROUGHT.new"
-    mv "$BROUGHT.new" "$BROUGHT"
+        [ ! -d "$APP_ROOT/releases/$name" ] || echo "$name"
+    done <"$UPLOADED_RELEASES_FILE" >"$UPLOADED_RELEASES_FILE.new"
+    mv "$UPLOADED_RELEASES_FILE.new" "$UPLOADED_RELEASES_FILE"
 }

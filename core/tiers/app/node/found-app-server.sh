@@ -1,39 +1,39 @@
 #!/bin/sh
-# An application on a host that somebody else built: what would be in its way there, and how the host is given back. Sourced by roles.sh.
+# Hooks that adopt an existing host as an application server, and release it again. Sourced by role-app-server.sh.
 #
-#   original/folder  the runtime's own, which was not there
+#   original/folder  names the runtime's cache folder, which did not exist before adoption and is deleted on release
 set -eu
 
-# app_server_check_adoptable FACTS: before anything is ours there.
+# app_server_check_adoptable FACTS: checks the address, and looks for path and port conflicts, before the first push.
 app_server_check_adoptable() {
-    local path address taken
+    local path address conflicts
     ! has_originals || return 0
-    for path in "$APP" "$APP_UNIT" $(setting "$1" FOLDER); do
-        ! file_exists "$path" || fail "this host has $path, which is the name of what would come here: move it away, or take another host"
+    for path in "$APP_ROOT" "$APP_UNIT" $(setting "$1" FOLDER); do
+        ! file_exists "$path" || fail "this host already has $path, which the deployment would overwrite. Move it away, or use another host."
     done
     address=$(setting "$1" ADDRESS)
-    [ -n "$(ip -o addr show to "$address")" ] || fail "this host does not have the address $address, which the stack file says (\`internal\`);
-it has: $(ip -4 -o addr show scope global | awk '{ print $4 }' | paste -s -d ' ')"
-    taken=$(listeners_on "$address" "$(setting "$1" PORTS)")
-    [ -z "$taken" ] || fail "somebody else listens where the application or its release would:
-$taken
-Stop that, or choose another \`port\` for the group where it is that one"
+    [ -n "$(ip -o addr show to "$address")" ] || fail "this host does not have the address $address. Correct its \`internal\` key in the stack file.
+The host's addresses are: $(ip -4 -o addr show scope global | awk '{ print $4 }' | paste -s -d ' ')"
+    conflicts=$(list_port_listeners "$address" "$(setting "$1" PORTS)")
+    [ -z "$conflicts" ] || fail "another process listens on a port that the application or its helper services need:
+$conflicts
+Stop that process. If it uses the application's port, you can instead choose another \`port\` for the group."
 }
 
 app_server_record_original_state() { setting "$ORIGINAL/facts.new" FOLDER >"$ORIGINAL/folder"; }
 
-# listeners_on ADDRESS "PORT…"
-listeners_on() {
+# list_port_listeners ADDRESS "PORT…": prints the listeners on those ports of ADDRESS or a wildcard address.
+list_port_listeners() {
     tcp_listeners | awk -v address="$1" -v ports=" $2 " '
         {
-            port = place = $4
+            port = bind_address = $4
             sub(/.*:/, "", port)
-            sub(/(%[^:]*)?:[0-9]+$/, "", place)
-            if (index(ports, " " port " ") && (place == address || place ~ /^(\*|0\.0\.0\.0|\[::\])$/)) print "    " $4, $6
+            sub(/(%[^:]*)?:[0-9]+$/, "", bind_address)
+            if (index(ports, " " port " ") && (bind_address == address || bind_address ~ /^(\*|0\.0\.0\.0|\[::\])$/)) print "    " $4, $6
         }'
 }
 
-# Load balancers ask it no more by now; what they have begun is answered.
+# Load balancers no longer send requests to this host. Lets open requests finish, then stops the managed units.
 app_server_pre_release() {
     local unit
     if systemctl -q is-active app && [ -e "$APP_ENV" ]; then app_server_leave_service; fi
@@ -48,11 +48,11 @@ app_server_pre_release() {
 app_server_restore_original_state() {
     systemctl daemon-reload
     leaving_accept_new
-    rm -rf "${APP:?}"
+    rm -rf "${APP_ROOT:?}"
     [ ! -e "$ORIGINAL/folder" ] || xargs rm -rf <"$ORIGINAL/folder"
     originals_remove_installed
 }
 
-# app_rest_service PACKAGE: Debian's own service of that name would serve beside the application, from the next boot on. One that was there before
-# us serves somebody else.
-app_rest_service() { is_original "$1" || systemctl -q disable --now "$1" 2>/dev/null || :; }
+# app_disable_default_service PACKAGE: disables the package's default service, which would otherwise start at the next
+# boot in addition to the application. A package that was installed before adoption has other users and is left alone.
+app_disable_default_service() { is_original "$1" || systemctl -q disable --now "$1" 2>/dev/null || :; }

@@ -1,63 +1,63 @@
 #!/bin/sh
-# Gives the running release to another server of the group, over HTTP: its path below /srv/app as a header, then the folder as a tar
-# stream and a line that only a whole one ends with. Of the sample the path alone: every push brings it. Another header has the one that
-# the stack file said when this server last did as it says.
-# For app-release@.service (Accept=yes, StandardInput=socket). The link alone says which release runs.
+# Serves the running release (the target of /srv/app/current) over HTTP to a peer in the same group. Run by
+# app-release@.service (Accept=yes, StandardInput=socket). Peers may run other script versions: keep responses stable.
 #
-#   200  "Release: PATH", "Told: PATH", the stream, "==> end"
-#   403  who asks is no neighbour
-#   409  a release runs that is not given, and why
-#   503  none runs
+#   200  The header "Release" has the release's path relative to /srv/app, and "Told" has the stack file's release that
+#        this server last applied. The body is a tar stream, then the line "==> end" to show that it is complete.
+#        The stream is omitted for the sample application, which every push includes.
+#   403  The client is not a peer.
+#   409  The running release cannot be served. The body has the reason.
+#   503  No release is running.
 set -eu
 
-NEIGHBOURS=/etc/ha-cluster/neighbours
-FOLLOWED=/var/lib/ha-cluster/followed-release
-APP=/srv/app
+APP_PEERS_FILE=/etc/ha-cluster/neighbours
+APPLIED_RELEASE_FILE=/var/lib/ha-cluster/followed-release
+APP_ROOT=/srv/app
 
-# The whole request first: closing a socket with unread bytes resets it, and the answer may be lost.
-hear() {
+# Reads the whole request. Closing a socket with unread bytes resets the connection, which may lose the response.
+read_request() {
     local carriage_return line
     carriage_return=$(printf '\r')
     while read -r line && [ "${line%"$carriage_return"}" != "" ]; do :; done
 }
 
-# head_of STATUS TYPE [HEADER…]
-head_of() {
+# send_headers STATUS TYPE [HEADER…]
+send_headers() {
     printf 'HTTP/1.1 %s\r\nContent-Type: %s\r\nConnection: close\r\n' "$1" "$2"
     shift 2
     [ $# -eq 0 ] || printf '%s\r\n' "$@"
     printf '\r\n'
 }
 
-# say_no STATUS TEXT
-say_no() {
-    head_of "$1" text/plain
+# send_error STATUS TEXT
+send_error() {
+    send_headers "$1" text/plain
     printf '%s\n' "$2"
     exit 0
 }
 
 if [ "${1-}" = hear ]; then
-    hear
+    read_request
     exit 0
 fi
 timeout 5 "$0" hear || exit 0
 
-grep -qsxF -e "${REMOTE_ADDR:-nobody}" $NEIGHBOURS ||
-    say_no '403 Forbidden' "${REMOTE_ADDR:-nobody} is no neighbour of this server ($NEIGHBOURS)"
-release=$(readlink -e $APP/current) || say_no '503 Service Unavailable' "no release runs here: $APP/current leads nowhere"
-root=$(readlink -e $APP)
+grep -qsxF -e "${REMOTE_ADDR:-nobody}" $APP_PEERS_FILE ||
+    send_error '403 Forbidden' "${REMOTE_ADDR:-nobody} is no neighbour of this server ($APP_PEERS_FILE)"
+release=$(readlink -e $APP_ROOT/current) || send_error '503 Service Unavailable' "no release runs here: $APP_ROOT/current leads nowhere"
+root=$(readlink -e $APP_ROOT)
 path=${release#"$root"/}
 case $path in
 /* | .* | */.* | *[!A-Za-z0-9._@+/-]* | releases)
-    say_no '409 Conflict' "its release is $release, and only a folder below $APP/releases with a plain name is given"
+    send_error '409 Conflict' "its release is $release, and only a folder below $APP_ROOT/releases with a plain name is given"
     ;;
 esac
-cd -P "$release" 2>/dev/null || say_no '409 Conflict' "its release $release is no folder"
-# A folder that was swapped for a link meanwhile.
-[ "$(pwd -P)" = "$release" ] || say_no '409 Conflict' "its release $release leads to $(pwd -P)"
+cd -P "$release" 2>/dev/null || send_error '409 Conflict' "its release $release is no folder"
+# Detect a folder that was replaced with a symlink after its path was resolved.
+[ "$(pwd -P)" = "$release" ] || send_error '409 Conflict' "its release $release leads to $(pwd -P)"
 [ "$path" != current ] || path=releases/current
 
-head_of '200 OK' application/gzip "Release: $path" "Told: $(cat $FOLLOWED 2>/dev/null || :)"
-# The exit code is that of both programs, and not 0 when a file could not be read or has changed meanwhile.
+send_headers '200 OK' application/gzip "Release: $path" "Told: $(cat $APPLIED_RELEASE_FILE 2>/dev/null || :)"
+# tar fails if gzip fails, or if a file is unreadable or changes while it is read. The end marker is then not sent.
 [ "$path" = releases/sample ] || tar -I 'gzip -1' -cf - .
 echo '==> end'

@@ -1,32 +1,33 @@
 #!/bin/sh
-# release-room.sh NAME PACKED KIB FILE: refuses a release that would fill a disk, before it is copied here as FILE. Touches nothing.
+# release-room.sh NAME PACKED KIB FILE: checks that there is enough disk space for a release, before it is uploaded as
+# FILE. Read-only.
 #
-#   PACKED  KiB that FILE takes; 0 when it is here
-#   KIB     that /srv/app/releases/NAME takes
+#   PACKED  the size of FILE in KiB; 0 if it is already uploaded
+#   KIB     the unpacked size of /srv/app/releases/NAME
 set -eu
 
 HERE=$(cd "$(dirname "$0")" && pwd)
 . "$HERE/common.sh"
 . "$HERE/take-release.sh"
 
-SPARE=102400 # KiB that the machine keeps: an application that runs on a full disk fails
+RESERVED_KIB=102400 # must stay free, because applications fail on a full disk
 
 [ $# -eq 4 ] || {
     echo 'usage: release-room.sh NAME PACKED KIB FILE' >&2
     exit 2
 }
 packed=$2 size=$3 file=$(realpath -m "$4")
-[ ! -d "$APP/releases/$1" ] || size=0
-for folder in "$APP" "${APP%/*}" /; do
+[ ! -d "$APP_ROOT/releases/$1" ] || size=0
+for folder in "$APP_ROOT" "${APP_ROOT%/*}" /; do
     if [ -d "$folder" ]; then break; fi
 done
-missing=$({
-    df -Pk "${file%/*}/" | awk -v takes="$packed" 'NR == 2 { print $6, $4, takes }'
-    df -Pk "$folder" | awk -v takes=$((size + SPARE)) 'NR == 2 { print $6, $4, takes }'
+shortfall=$({
+    df -Pk "${file%/*}/" | awk -v needed="$packed" 'NR == 2 { print $6, $4, needed }'
+    df -Pk "$folder" | awk -v needed=$((size + RESERVED_KIB)) 'NR == 2 { print $6, $4, needed }'
 } | awk '
-    { left[$1] = $2; takes[$1] += $3 }
-    END { for (disk in left) if (takes[disk] > left[disk]) printf "    %s: %.0f KiB, beside %.0f that are left\n", disk, takes[disk] - left[disk], left[disk] }
+    { free[$1] = $2; needed[$1] += $3 }
+    END { for (disk in free) if (needed[disk] > free[disk]) printf "    %s: needs %.0f KiB more than the %.0f KiB available\n", disk, needed[disk] - free[disk], free[disk] }
 ')
-[ -z "$missing" ] || fail "no room for the release: it takes $size KiB, $packed more while it is packed, and $SPARE have to stay free. $(uname -n) lacks
-$missing
-Make some (du -sk $APP/releases/* $file; apt-get clean; journalctl --vacuum-size=50M), or give it a larger disk; then pulumi up again"
+[ -z "$shortfall" ] || fail "not enough disk space for the release: it needs $size KiB, plus $packed KiB for its archive, and $RESERVED_KIB KiB must stay free. On $(uname -n):
+$shortfall
+Free some space (du -sk $APP_ROOT/releases/* $file; apt-get clean; journalctl --vacuum-size=50M) or enlarge the disk, then run pulumi up again"

@@ -1,5 +1,13 @@
 #!/bin/sh
-# What an application server does with changed files: network, release, service. Sourced by roles.sh.
+# Role hooks for application servers: applies changes to the network, the release and the services. Sourced by roles.sh.
+#
+# Each runtime-NAME.sh defines these runtime hooks:
+#   NAME_packages        prints the required packages, one per line
+#   NAME_config_files    prints the configuration files whose change requires a restart
+#   NAME_validate        validates the staged files before they are installed
+#   NAME_prepare         prepares the server before the application starts
+#   NAME_check_release   fails and prints the errors if the linked release does not load
+#   NAME_startup_errors  (optional) prints the cause of a failed start, if the last log lines do not show it
 set -eu
 
 . "$HERE/take-release.sh"
@@ -7,30 +15,30 @@ set -eu
 . "$HERE/workers.sh"
 . "$HERE/app-health.sh"
 . "$HERE/found-app-server.sh"
-for each in "$HERE"/runtime-*.sh; do
+for runtime_script in "$HERE"/runtime-*.sh; do
     # shellcheck source=/dev/null
-    . "$each"
+    . "$runtime_script"
 done
 
 APP_UNIT=/etc/systemd/system/app.service
 RELEASE_SOCKET=/etc/systemd/system/app-release.socket
-APP_AGENT=/etc/systemd/system/app-agent.service
-APP_ENV=/etc/ha-cluster/app.env # LISTEN_ADDRESS, LISTEN_PORT and what the application itself wants
-APP_SECRET=/etc/ha-cluster/secrets/app.env
-# The customer's own variables, where there are any, and what has services read them.
-APP_SETTINGS=/etc/ha-cluster/environment
-APP_SECRET_SETTINGS=/etc/ha-cluster/secrets/environment
-APP_READS=/etc/systemd/system/app.service.d/environment.conf
+APP_AGENT_UNIT=/etc/systemd/system/app-agent.service
+APP_ENV=/etc/ha-cluster/app.env # LISTEN_ADDRESS, LISTEN_PORT and the other generated variables
+APP_SECRET_ENV=/etc/ha-cluster/secrets/app.env
+# The optional `environment` and `secrets` from the stack file, and the systemd drop-in that loads them.
+APP_CUSTOM_ENV=/etc/ha-cluster/environment
+APP_CUSTOM_SECRET_ENV=/etc/ha-cluster/secrets/environment
+APP_ENV_DROP_IN=/etc/systemd/system/app.service.d/environment.conf
 
-# runtime: what the application runs on, as its unit says: the one that comes, else the one that is here. Nothing on a fresh machine.
-runtime() {
+# Prints the runtime's name from the incoming app.service, or else from the installed one. Empty on a new server.
+app_runtime() {
     local unit
     unit=$INCOMING/files$APP_UNIT
     [ -e "$unit" ] || unit=$APP_UNIT
     sed -n 's/^Description=Application (\([a-z]*\))$/\1/p' "$unit" 2>/dev/null || :
 }
 
-# app_driver OF_MARIADB OF_POSTGRESQL: the package by which a runtime speaks to this cluster's databases.
+# app_driver MARIADB_PACKAGE POSTGRESQL_PACKAGE: prints the driver package for this cluster's database engine.
 app_driver() {
     local settings
     settings=$INCOMING/files$APP_ENV
@@ -38,202 +46,205 @@ app_driver() {
     if grep -qsx DATABASE_ENGINE=postgresql "$settings"; then echo "$2"; else echo "$1"; fi
 }
 
-# Secrets come first to a fresh machine, and need nothing.
+# A new server receives its secrets bundle first. The runtime is unknown then, and its packages are not needed yet.
 app_server_packages() {
     echo nftables
-    [ -z "$(runtime)" ] || "$(runtime)_packages"
+    [ -z "$(app_runtime)" ] || "$(app_runtime)_packages"
 }
 
 app_server_daemons() {
     local path
     echo app
-    for path in $APP_AGENT "$WORKERS"*.service; do [ ! -e "$path" ] || basename "$path" .service; done
+    for path in $APP_AGENT_UNIT "$WORKERS"*.service; do [ ! -e "$path" ] || basename "$path" .service; done
 }
 
-app_server_validate() { ! validate_in_view $APP_UNIT || "$(runtime)_validate"; }
+app_server_validate() { ! validate_in_view $APP_UNIT || "$(app_runtime)_validate"; }
 
-# While FORMER exists, an interrupted push may have left its release running. The baseline of that push still applies.
+# While ROLLBACK_RELEASE_FILE exists, an interrupted push may have left its release running. The baseline of that push
+# still applies.
 app_server_pre_install() {
-    release_take
-    [ -e "$FORMER" ] || app_record_baseline
+    release_stage_initial
+    [ -e "$ROLLBACK_RELEASE_FILE" ] || app_record_baseline
 }
 
 app_server_post_push() {
-    release_drop
-    [ -e "$FORMER" ] || rm -f "$APP_BASELINE"
+    release_discard_download
+    [ -e "$ROLLBACK_RELEASE_FILE" ] || rm -f "$APP_BASELINE"
 }
 
 app_server_apply() {
-    local unseen answers
+    local was_out_of_rotation is_healthy
     reload_unit_files
-    app_agent_takes_back
+    app_stop_removed_agent
     network_apply
     running_unit_apply app-release.socket
     running_unit_apply app-agent.service
-    ! file_owned $APP_AGENT || wait_for 20 app_agent_listens || fail "the service by which load balancers drain this server does not listen:
+    ! file_owned $APP_AGENT_UNIT || wait_for 20 app_agent_is_listening || fail "app-agent, which load balancers query to drain this server, is not listening:
 $(recent_logs app-agent)"
     if ! file_owned $APP_UNIT; then
         systemctl -q disable --now app 2>/dev/null || :
-        workers_gone
-        release_forget
+        workers_stop_removed
+        release_discard_pending
         return
     fi
-    release_apply
-    release_follow
-    "$(runtime)_prepare"
+    release_link_initial
+    release_switch_to_configured
+    "$(app_runtime)_prepare"
     keep_running_at_boot app
-    app_release_loads
+    app_check_release
     # shellcheck disable=SC2046 # one word per path
-    if [ -n "$MOVED" ] || file_changed $APP_UNIT $APP_ENV $APP_READS $(app_settings_read) $("$(runtime)_settings") || ! systemctl -q is-active app; then
+    if [ -n "$RELEASE_SWITCHED" ] || file_changed $APP_UNIT $APP_ENV $APP_ENV_DROP_IN $(app_startup_env_files) $("$(app_runtime)_config_files") || ! systemctl -q is-active app; then
         app_restart
-    elif file_changed "$(readlink -f "$CURRENT")/*"; then
+    elif file_changed "$(readlink -f "$CURRENT_LINK")/*"; then
         app_reload
     fi
-    unseen=$MOVED
-    if [ -e "$LEAVING_MARK" ] || taken_linked; then unseen=yes; fi
+    was_out_of_rotation=$RELEASE_SWITCHED
+    if [ -e "$LEAVING_MARK" ] || is_pending_release_linked; then was_out_of_rotation=yes; fi
     [ -z "$WAY_BACK" ] || rm -f "$APP_BASELINE"
-    answers=yes
-    app_starts || answers=
-    # Also where it does not: it may be well a moment later, and nobody could tell why load balancers get no answer. But a new release that
-    # does not is shown to nobody: the one before comes first.
-    if [ -n "$answers" ] || [ -z "$MOVED$APP_REGRESSED" ] || [ -n "$WAY_BACK" ]; then leaving_accept_new; fi
-    [ -n "$answers" ] || fail "the application does not answer as load balancers want it: $APP_SAID
-$(app_last_words)"
-    log "app: answers on $(app_address)"
+    is_healthy=yes
+    app_wait_until_healthy || is_healthy=
+    # Accept connections even if the health check failed: the application may recover, and a leftover firewall rule
+    # would be hard to diagnose. The exception is a failing new release or a regression, which is rolled back first.
+    if [ -n "$is_healthy" ] || [ -z "$RELEASE_SWITCHED$APP_REGRESSED" ] || [ -n "$WAY_BACK" ]; then leaving_accept_new; fi
+    [ -n "$is_healthy" ] || fail "the application fails its health check: $APP_CHECK_SUMMARY
+$(app_failure_logs)"
+    log "app: healthy on $(app_address)"
     workers_apply
     # The next server stops only when load balancers send requests here again.
-    [ -z "$unseen" ] || app_wait_until_up
+    [ -z "$was_out_of_rotation" ] || app_wait_until_up
     if file_owned $RELEASE_SOCKET; then
-        wait_for 20 gives_release || fail "the service that gives the release to others does not answer on port $RELEASE_PORT: $RELEASE_SAID
+        wait_for 20 is_release_service_up || fail "app-release, which serves the release to peers, does not respond as expected on port $RELEASE_PORT: $RELEASE_SERVICE_RESPONSE
 $(recent_logs 'app-release*')"
     fi
-    release_settled
+    release_commit
     ! has_originals || : >"$TAKEN_OVER"
 }
 
-# Before it goes, on the way back of the push that brought it: load balancers keep its last word. Connections are still refused.
-app_agent_takes_back() {
-    ! file_owned $APP_AGENT && systemctl -q is-active app-agent || return 0
+# Stops the agent when the push that installed it is rolled back. Load balancers keep the last weight that the agent
+# reported, so it must report full weight first. New connections are still refused during that time.
+app_stop_removed_agent() {
+    ! file_owned $APP_AGENT_UNIT && systemctl -q is-active app-agent || return 0
     [ ! -e "$LEAVING_MARK" ] || mv "$LEAVING_MARK" "$INCOMING/leaving"
     sleep "$SEEN_SECONDS"
     systemctl stop app-agent
     [ ! -e "$INCOMING/leaving" ] || mv "$INCOMING/leaving" "$LEAVING_MARK"
 }
 
-app_agent_listens() { tcp_listeners | grep -qF "pid=$(unit_property app-agent MainPID),"; }
+app_agent_is_listening() { tcp_listeners | grep -qF "pid=$(unit_property app-agent MainPID),"; }
 
 app_server_unapplied_files() {
     local path
-    ! file_owned "$APP_UNIT" || app_runs || echo "$APP_UNIT"
+    ! file_owned "$APP_UNIT" || app_is_healthy_and_current || echo "$APP_UNIT"
     ! file_owned "$RELEASE_SOCKET" || is_running app-release.socket || echo "$RELEASE_SOCKET"
-    for path in "$APP_AGENT" "$WORKERS"*.service; do
+    for path in "$APP_AGENT_UNIT" "$WORKERS"*.service; do
         if [ -e "$path" ] && ! is_running "${path##*/}"; then echo "$path"; fi
     done
 }
 
-app_runs() {
+app_is_healthy_and_current() {
     # shellcheck disable=SC2046 # one word per path
-    is_running app && app_answers &&
-        ! changed_while_running "$(running_since "$(unit_property app MainPID)")" "$APP_UNIT" "$APP_ENV" $(app_settings_read)
+    is_running app && app_is_healthy &&
+        ! changed_while_running "$(running_since "$(unit_property app MainPID)")" "$APP_UNIT" "$APP_ENV" $(app_startup_env_files)
 }
 
-app_server_health_problem() { app_answers || echo "the application does not answer as load balancers want it: $APP_SAID"; }
+app_server_health_problem() { app_is_healthy || echo "the application fails its health check: $APP_CHECK_SUMMARY"; }
 
 app_server_leave_service() {
     local port
     port=$(setting $APP_ENV LISTEN_PORT)
     leaving_refuse_new "$port"
     app_wait_until_down
-    wait_for "$DRAIN_SECONDS" leaving_nobody_on "$port" || log "connections that are left: $(leaving_clients "$port")"
+    wait_for "$DRAIN_SECONDS" leaving_nobody_on "$port" || log "drain timed out; connections still open: $(leaving_clients "$port")"
     : >"$STOPPED"
     systemctl stop app
 }
 
 app_server_resume_service() { [ ! -e "$STOPPED" ] || systemctl start app || :; }
 
-# app_settings_read: of the password and the customer's variables the files that the service reads at its start. Secrets come before it does.
-app_settings_read() {
+# Prints the files with the database password and custom variables that the service reads at startup. A secret file may
+# be pushed before the service is configured to read it.
+app_startup_env_files() {
     local path
-    grep -qs ^DATABASE_PASSWORD_FILE= $APP_ENV || echo $APP_SECRET
-    for path in $APP_SETTINGS $APP_SECRET_SETTINGS; do
-        ! grep -qsxF "EnvironmentFile=$path" $APP_READS || echo "$path"
+    grep -qs ^DATABASE_PASSWORD_FILE= $APP_ENV || echo $APP_SECRET_ENV
+    for path in $APP_CUSTOM_ENV $APP_CUSTOM_SECRET_ENV; do
+        ! grep -qsxF "EnvironmentFile=$path" $APP_ENV_DROP_IN || echo "$path"
     done
 }
 
-# It is no neighbour of its own, and is told so.
-gives_release() {
+# A working release service returns 403 here, because a server is not in its own list of peers.
+is_release_service_up() {
     local self
     self=$(setting $APP_ENV LISTEN_ADDRESS)
-    RELEASE_SAID=$("$HERE/ask.sh" status "$self" "$RELEASE_PORT" / 3 "$self" 2>&1) || return 1
-    [ "$RELEASE_SAID" = 403 ]
+    RELEASE_SERVICE_RESPONSE=$("$HERE/ask.sh" status "$self" "$RELEASE_PORT" / 3 "$self" 2>&1) || return 1
+    [ "$RELEASE_SERVICE_RESPONSE" = 403 ]
 }
 
-app_release_loads() {
-    "$(runtime)_loads" >"$INCOMING/loading" 2>&1 || fail "the release does not load:
+app_check_release() {
+    "$(app_runtime)_check_release" >"$INCOMING/loading" 2>&1 || fail "the release does not load:
 $(grep -v '^ ' "$INCOMING/loading" | sed 's/^/    /')"
 }
 
-# A runtime whose last lines don't say why has RUNTIME_causes.
-app_last_words() {
+# Prints the application's last log lines, and the output of the runtime's optional startup_errors hook.
+app_failure_logs() {
     recent_logs app
-    ! command -v "$(runtime)_causes" >/dev/null || "$(runtime)_causes"
+    ! command -v "$(app_runtime)_startup_errors" >/dev/null || "$(app_runtime)_startup_errors"
 }
 
-# beside_app COMMAND…: as the service would run it, but beside it; in the release's folder.
-beside_app() { as_app "$CURRENT" 30 "$@"; }
+# app_run_in_release COMMAND…: runs COMMAND in the current release's folder, without affecting the service.
+app_run_in_release() { run_as_app "$CURRENT_LINK" 30 "$@"; }
 
-# as_app FOLDER SECONDS COMMAND…
-as_app() {
+# run_as_app FOLDER TIMEOUT_SECONDS COMMAND…: runs COMMAND with the application's user and environment.
+run_as_app() {
     local folder="$1" seconds="$2"
     shift 2
     systemd-run -q --pipe --wait --collect -p User="$(unit_property app User)" -p PrivateTmp=yes \
         -p UnsetEnvironment="$(unit_property app UnsetEnvironment)" \
-        -p EnvironmentFile=$APP_ENV -p EnvironmentFile=-$APP_SECRET \
-        -p EnvironmentFile=-$APP_SETTINGS -p EnvironmentFile=-$APP_SECRET_SETTINGS -p WorkingDirectory="$folder" -p RuntimeMaxSec="$seconds" \
+        -p EnvironmentFile=$APP_ENV -p EnvironmentFile=-$APP_SECRET_ENV \
+        -p EnvironmentFile=-$APP_CUSTOM_ENV -p EnvironmentFile=-$APP_CUSTOM_SECRET_ENV -p WorkingDirectory="$folder" -p RuntimeMaxSec="$seconds" \
         "$@" </dev/null
 }
 
-# One that serves is first let finish: servers drop connections that they have accepted and not yet read. Nobody gets through
-# before it has shown that it answers as it should; after a mere reload clients would be the first to see a new release.
+# Drains a running application first, because a restart drops connections that were accepted but not yet read. New
+# connections stay blocked until the health check passes. A reload would expose clients to an unchecked release.
 app_restart() {
     if systemctl -q is-active app; then
         # shellcheck disable=SC2046 # one word per port
         set -- $(app_ports)
         leaving_refuse_new "$@"
-        wait_for "$DRAIN_SECONDS" leaving_nobody_on "$@" || log "connections that are cut: $(leaving_clients "$@")"
+        wait_for "$DRAIN_SECONDS" leaving_nobody_on "$@" || log "drain timed out; the restart closes these connections: $(leaving_clients "$@")"
     fi
     systemctl reset-failed app 2>/dev/null || :
     systemctl restart app || {
         leaving_accept_new
-        fail "the application does not start:
+        fail "the application failed to start:
 $(recent_logs app)"
     }
     log "app: restarted"
 }
 
-# Where the old workers can't answer what they had beside new ones it restarts, which has it finish first.
+# Reloads gracefully. If the runtime cannot run old and new workers side by side, drains and restarts instead.
 app_reload() {
     if [ "$(unit_property app CanReload)" != yes ]; then
         app_restart
         return
     fi
-    app_workers >"$INCOMING/old-workers"
+    app_worker_pids >"$INCOMING/old-workers"
     systemctl reload app
-    wait_for 40 old_workers_gone || fail "the application's old workers go on, the new release does not work:
+    wait_for 40 are_old_workers_replaced || fail "the reload failed: the new release did not replace the application's old worker processes:
 $(recent_logs app)"
     log "app: reloaded"
 }
 
-app_workers() { ps --no-headers -o pid --ppid "$(unit_property app MainPID)" | tr -d ' '; }
+app_worker_pids() { ps --no-headers -o pid --ppid "$(unit_property app MainPID)" | tr -d ' '; }
 
-# 2 when the server has died of a release that does not even load.
-old_workers_gone() {
+# Returns 2 if the service has exited, which happens when the release does not load.
+are_old_workers_replaced() {
     systemctl -q is-active app || return 2
-    app_workers >"$INCOMING/workers" || return 1
+    app_worker_pids >"$INCOMING/workers" || return 1
     [ -s "$INCOMING/workers" ] && ! grep -qxF -f "$INCOMING/old-workers" "$INCOMING/workers"
 }
 
-# Where it listens now or did before: it may run on the files of either.
+# Prints the new and previous listen ports, because the running application may use either configuration.
 app_ports() {
     local tree
     {
@@ -246,17 +257,17 @@ app_ports() {
 
 app_address() { echo "$(setting $APP_ENV LISTEN_ADDRESS):$(setting $APP_ENV LISTEN_PORT)"; }
 
-# app_starts: waits until it answers as it should.
-app_starts() {
-    WRONG_SINCE=
-    wait_for "$START_SECONDS" app_answers_yet
+# Waits until the application passes its health checks.
+app_wait_until_healthy() {
+    BAD_STATUS_SINCE=
+    wait_for "$START_SECONDS" app_poll_health
 }
 
-# app_answers_yet: 2 when there is nothing to wait for.
-app_answers_yet() {
-    ! app_answers "$APP_BASELINE" || return 0
-    case $APP_HEARD in [1-5]??) ;; *) return 1 ;; esac
-    WRONG_SINCE=${WRONG_SINCE:-$(uptime_centiseconds)}
-    [ $(($(uptime_centiseconds) - WRONG_SINCE)) -lt $((WRONG_SECONDS * 100)) ] || return 2
+# One attempt for wait_for. Returns 2 (give up) once the HTTP status has been wrong for WRONG_SECONDS.
+app_poll_health() {
+    ! app_is_healthy "$APP_BASELINE" || return 0
+    case $APP_CHECK_RESULT in [1-5]??) ;; *) return 1 ;; esac
+    BAD_STATUS_SINCE=${BAD_STATUS_SINCE:-$(uptime_centiseconds)}
+    [ $(($(uptime_centiseconds) - BAD_STATUS_SINCE)) -lt $((WRONG_SECONDS * 100)) ] || return 2
     return 1
 }

@@ -1,64 +1,66 @@
 #!/bin/sh
-# switch-release.sh RELEASE  this server runs /srv/app/releases/RELEASE from now on. Requests that it has are answered first. If that
-#                            one does not load or answer, the one before goes on, and the exit code is 1
-# switch-release.sh --list   lines "runs PATH", "previous PATH", "file PATH", what the stack file says, and "has NAME" for each, the newest first
+# switch-release.sh RELEASE  Drains the application and restarts it with /srv/app/releases/RELEASE. If that release does
+#                            not load or fails its health check, rolls back and exits with status 1.
+# switch-release.sh --list   Prints "runs PATH" (current release), "previous PATH", "file PATH" (the stack file's
+#                            release), and "has NAME" for each installed release, newest first.
 set -eu
 umask 022
 trap '' HUP PIPE
 
 HERE=$(cd "$(dirname "$0")" && pwd)
 . "$HERE/common.sh"
-# shellcheck source=role-app-server.sh # which it takes in
+# shellcheck source=role-app-server.sh # sourced through roles.sh
 . "$HERE/roles.sh"
 
-# run_it BACK: what does not answer is shown to nobody, unless it is all that there is.
+# start_linked_release IS_ROLLBACK: restarts the application. An unhealthy release gets no traffic, except in a
+# rollback (non-empty argument), where there is no other release to fall back to.
 # shellcheck disable=SC2317 # settle_step calls it
-run_it() {
-    local answers
-    app_release_loads
+start_linked_release() {
+    local is_healthy
+    app_check_release
     app_restart
     [ -z "$1" ] || rm -f "$APP_BASELINE"
-    answers=yes
-    app_starts || answers=
-    if [ -n "$answers$1" ]; then leaving_accept_new; fi
-    [ -n "$answers" ] || fail "the application does not answer as load balancers want it: $APP_SAID
-$(app_last_words)"
-    # The next server may go once load balancers send requests here again.
+    is_healthy=yes
+    app_wait_until_healthy || is_healthy=
+    if [ -n "$is_healthy$1" ]; then leaving_accept_new; fi
+    [ -n "$is_healthy" ] || fail "the application fails its health check: $APP_CHECK_SUMMARY
+$(app_failure_logs)"
+    # The next server may only be drained after load balancers send requests here again.
     [ -n "$1" ] || app_wait_until_up
 }
 
-# workers_follow: the release serves, whatever becomes of those: one of the stack file's may be of a later release.
-workers_follow() {
+# A failing worker is reported but does not undo the switch: the stack file may define workers for a newer release.
+restart_all_workers() {
     local path
     for path in "$WORKERS"*.service; do
         [ -e "$path" ] || continue
         settle_step worker_restart "${path##*/}"
         if [ -n "$STEP_FAILED" ]; then
-            settle_complain "with $(readlink "$CURRENT"):"
+            settle_complain "a worker fails with $(readlink "$CURRENT_LINK"):"
             settle_say_reason
         fi
     done
 }
 
-# finish: on every exit but SIGKILL.
+# Rolls back an unfinished switch and removes temporary files. Runs on every exit except SIGKILL.
 # shellcheck disable=SC2317 # trap calls it
-finish() {
+clean_up_switch() {
     local code=$?
     set +e
     trap '' INT TERM
-    if [ -n "$UNDER_WAY" ]; then
-        lead_to_release "$former"
-        settle_step run_it BACK
+    if [ -n "$SWITCH_IN_PROGRESS" ]; then
+        link_release "$previous_release"
+        settle_step start_linked_release BACK
     fi
     rm -rf "$INCOMING" "$APP_BASELINE"
     exit "$code"
 }
 
-list() {
-    echo "runs $(readlink "$CURRENT")"
-    [ ! -e "$PREVIOUS" ] || echo "previous $(cat "$PREVIOUS")"
-    [ ! -e $RELEASE ] || echo "file $(cat $RELEASE)"
-    find $APP/releases -mindepth 1 -maxdepth 1 -type d -printf '%C@ has %f\n' | sort -rn | cut -d ' ' -f 2-
+list_releases() {
+    echo "runs $(readlink "$CURRENT_LINK")"
+    [ ! -e "$PREVIOUS_RELEASE_FILE" ] || echo "previous $(cat "$PREVIOUS_RELEASE_FILE")"
+    [ ! -e $RELEASE_FILE ] || echo "file $(cat $RELEASE_FILE)"
+    find $APP_ROOT/releases -mindepth 1 -maxdepth 1 -type d -printf '%C@ has %f\n' | sort -rn | cut -d ' ' -f 2-
 }
 
 [ $# -eq 1 ] || {
@@ -66,15 +68,15 @@ list() {
     exit 2
 }
 if [ "$1" = --list ]; then
-    list
+    list_releases
     exit 0
 fi
-release=releases/$1 UNDER_WAY=
-[ -d "$APP/$release" ] || fail "there is no folder $APP/$release"
+release=releases/$1 SWITCH_IN_PROGRESS=
+[ -d "$APP_ROOT/$release" ] || fail "there is no folder $APP_ROOT/$release. To see the installed releases, run: $0 --list"
 mkdir -p "${REASON%/*}"
 lock_server
-[ ! -e "$JOURNAL" ] || fail "a push did not come to its end on this machine: pulumi up first"
-trap finish EXIT
+[ ! -e "$JOURNAL" ] || fail "a push to this server was interrupted. Run pulumi up first."
+trap clean_up_switch EXIT
 trap 'exit 130' INT
 trap 'exit 143' TERM
 rm -rf "$INCOMING"
@@ -82,28 +84,28 @@ mkdir -p "$INCOMING/files"
 : >"$INCOMING/old-trees"
 : >"$INCOMING/paths"
 
-former=$(readlink "$CURRENT")
+previous_release=$(readlink "$CURRENT_LINK")
 # A rollback may return to a release that had no health endpoint yet.
-if [ "$release" = "$(cat "$PREVIOUS" 2>/dev/null)" ]; then rm -f "$APP_BASELINE"; else app_record_baseline; fi
-UNDER_WAY=yes
-lead_to_release "$release"
-settle_step run_it ""
+if [ "$release" = "$(cat "$PREVIOUS_RELEASE_FILE" 2>/dev/null)" ]; then rm -f "$APP_BASELINE"; else app_record_baseline; fi
+SWITCH_IN_PROGRESS=yes
+link_release "$release"
+settle_step start_linked_release ""
 if [ -z "$STEP_FAILED" ]; then
-    UNDER_WAY=
-    workers_follow
-    echo "$former" >"$PREVIOUS"
-    log "this server runs $release, and ran $former before"
+    SWITCH_IN_PROGRESS=
+    restart_all_workers
+    echo "$previous_release" >"$PREVIOUS_RELEASE_FILE"
+    log "switched from $previous_release to $release"
     exit 0
 fi
-settle_complain "$release does not serve:"
+settle_complain "cannot switch to $release:"
 settle_say_reason
-UNDER_WAY=
-lead_to_release "$former"
-settle_step run_it BACK
+SWITCH_IN_PROGRESS=
+link_release "$previous_release"
+settle_step start_linked_release BACK
 if [ -n "$STEP_FAILED" ]; then
-    settle_complain "$former, which ran before, does not serve any more either:"
+    settle_complain "the previous release, $previous_release, also fails after the rollback:"
     settle_say_reason
 else
-    settle_complain "$former serves as before"
+    settle_complain "rolled back to $previous_release, which is serving again"
 fi
 exit 1

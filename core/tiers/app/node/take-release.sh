@@ -1,168 +1,170 @@
 #!/bin/sh
-# Where a server without a release gets its first one: from the others of its group, or, in the first build, from the push
-# itself. Sourced by push.sh and app-founding.sh; see give-release.sh for what they answer.
+# Gets the initial release for a server that has none: from a peer in its group (see give-release.sh), or from the push
+# itself in the group's first deployment. Sourced by role-app-server.sh and the standalone release scripts.
 #
-# It comes, and lies beside, before anything is touched; the apply then links it.
+# The release is downloaded and staged before any live file changes. The apply step then links it.
 set -eu
 
-APP=/srv/app
-CURRENT=$APP/current
-SAMPLE=releases/sample
-NEIGHBOURS=/etc/ha-cluster/neighbours
+APP_ROOT=/srv/app
+CURRENT_LINK=$APP_ROOT/current
+SAMPLE_RELEASE=releases/sample
+APP_PEERS_FILE=/etc/ha-cluster/neighbours
 RELEASE_PORT=9201
-MAY_SERVE_SAMPLE=$STATE/may-serve-sample # until this machine has served; see app-founding.sh
-TAKEN=$STATE/taken-release               # path of the release that the push under way has linked, until it has settled
-STREAM=$APP/.ha-cluster-taken.tar.gz
-UNPACKED=$APP/.ha-cluster-taken
-ASK_SECONDS=15
-NONE_COMES='docs/recover.md of ha-cluster, "No release comes"'
+SAMPLE_ALLOWED_MARKER=$STATE/may-serve-sample # removed after the first successful start; see app-founding.sh
+PENDING_RELEASE_FILE=$STATE/taken-release # the initial release's path; exists until the push that linked it succeeds
+DOWNLOAD_ARCHIVE=$APP_ROOT/.ha-cluster-taken.tar.gz
+DOWNLOAD_STAGING_DIR=$APP_ROOT/.ha-cluster-taken
+PEER_RETRY_SECONDS=15
+NO_RELEASE_DOCS='docs/recover.md of ha-cluster, "A new server cannot get a release"'
 
-# release_linked: by anybody but a push that did not come to its end.
-release_linked() { file_exists $CURRENT && ! taken_linked; }
+# Whether a release is linked, not counting a link that an unfinished push created.
+release_is_linked() { file_exists $CURRENT_LINK && ! is_pending_release_linked; }
 
-taken_linked() { [ -s "$TAKEN" ] && [ "$(readlink $CURRENT)" = "$(cat "$TAKEN")" ]; }
+is_pending_release_linked() { [ -s "$PENDING_RELEASE_FILE" ] && [ "$(readlink $CURRENT_LINK)" = "$(cat "$PENDING_RELEASE_FILE")" ]; }
 
-# release_take: before anything is touched.
-release_take() {
-    local brought neighbours
-    release_drop
+# Selects and stages the initial release, if one is needed, and writes its path to $INCOMING/release.
+release_stage_initial() {
+    local uploaded peers_file
+    release_discard_download
     if [ "$BUNDLE" = files ] && [ ! -e "$INCOMING/files$APP_UNIT" ]; then return 0; fi
-    if release_linked; then
-        wanted_release_is_here
+    if release_is_linked; then
+        require_incoming_release
         return 0
     fi
-    # What was brought here for this push.
-    brought=$(wanted_release)
-    [ -d "$APP/${brought:-none}" ] || brought=
-    if [ -e "$MAY_SERVE_SAMPLE" ]; then
-        echo "${brought:-$SAMPLE}" >"$INCOMING/release"
+    # The release that was uploaded for this push, if any.
+    uploaded=$(read_incoming_release)
+    [ -d "$APP_ROOT/${uploaded:-none}" ] || uploaded=
+    if [ -e "$SAMPLE_ALLOWED_MARKER" ]; then
+        echo "${uploaded:-$SAMPLE_RELEASE}" >"$INCOMING/release"
         return 0
     fi
-    neighbours=$INCOMING/files$NEIGHBOURS
-    [ -e "$neighbours" ] || neighbours=$NEIGHBOURS
+    peers_file=$INCOMING/files$APP_PEERS_FILE
+    [ -e "$peers_file" ] || peers_file=$APP_PEERS_FILE
     : >"$INCOMING/answers"
-    # Others may be in the middle of a boot.
-    if wait_for $ASK_SECONDS ask_neighbours; then return 0; fi
-    if [ -n "$brought" ]; then
-        log "release: $brought, as the stack file says; nobody in the group runs one"
-        echo "$brought" >"$INCOMING/release"
+    # Retry, because peers may still be booting.
+    if wait_for $PEER_RETRY_SECONDS fetch_release_from_peers; then return 0; fi
+    if [ -n "$uploaded" ]; then
+        log "release: using $uploaded from the stack file, because no peer provided a release"
+        echo "$uploaded" >"$INCOMING/release"
         return 0
     fi
-    fail "this server has no release, and nobody in its group gives it one:
+    fail "this server has no release, and cannot copy one from a peer in its group:
 $(cat "$INCOMING/answers")
-Heal one of them (systemctl status app app-release.socket), then push again. If there is none to heal, see
-$NONE_COMES."
+Repair one of the peers (systemctl status app app-release.socket), then run pulumi up again. If no peer is left, see
+$NO_RELEASE_DOCS."
 }
 
-# ask_neighbours: 2 when there are none. A release goes before the sample, which nobody but a group that is being built runs.
-ask_neighbours() {
-    local sample other neighbour code path
+# Tries each peer in turn, and returns 2 if there are no peers. A real release takes precedence over the sample, which
+# only a newly created group runs. Reads the caller's `peers_file` and `uploaded`.
+fetch_release_from_peers() {
+    local sample_peer peer_has_release peer code path
     : >"$INCOMING/answers"
-    if ! grep -qs . "$neighbours"; then
-        echo "    it is the only server of its group" >"$INCOMING/answers"
+    if ! grep -qs . "$peers_file"; then
+        echo "    this is the only server of its group" >"$INCOMING/answers"
         return 2
     fi
-    sample='' other=''
-    while read -r neighbour; do
-        [ -n "$neighbour" ] || continue
+    sample_peer='' peer_has_release=''
+    while read -r peer; do
+        [ -n "$peer" ] || continue
         code=0
-        path=$(fetch_release "$neighbour" "$brought" 2>"$INCOMING/why") || code=$?
-        if [ $code -eq 0 ] && [ -n "$brought" ] && [ "$path" = "$brought" ]; then
+        path=$(fetch_release "$peer" "$uploaded" 2>"$INCOMING/why") || code=$?
+        if [ $code -eq 0 ] && [ -n "$uploaded" ] && [ "$path" = "$uploaded" ]; then
             echo "$path" >"$INCOMING/release"
             return 0
         fi
-        if [ $code -eq 0 ] && [ "$path" = $SAMPLE ]; then
-            sample=$neighbour
+        if [ $code -eq 0 ] && [ "$path" = $SAMPLE_RELEASE ]; then
+            sample_peer=$peer
             continue
         fi
         if [ $code -eq 0 ] && unpack_release "$path" >"$INCOMING/why" 2>&1; then
             echo "$path" >"$INCOMING/release"
-            log "release: $path, from $neighbour"
+            log "release: copied $path from $peer"
             return 0
         fi
-        release_drop
-        [ $code -eq 1 ] || other=yes
-        echo "    $neighbour: $(head -n 3 "$INCOMING/why")" >>"$INCOMING/answers"
-    done <"$neighbours"
-    if [ -z "$sample" ] || [ -n "$other" ]; then return 1; fi
-    echo $SAMPLE >"$INCOMING/release"
-    log "release: the sample, as on $sample"
+        release_discard_download
+        [ $code -eq 1 ] || peer_has_release=yes
+        echo "    $peer: $(head -n 3 "$INCOMING/why")" >>"$INCOMING/answers"
+    done <"$peers_file"
+    if [ -z "$sample_peer" ] || [ -n "$peer_has_release" ]; then return 1; fi
+    echo $SAMPLE_RELEASE >"$INCOMING/release"
+    log "release: using the sample application, which $sample_peer also runs"
 }
 
-# fetch_release ADDRESS BROUGHT: prints the path of its release, whose stream lies in $STREAM. 1 when it runs none, as far as anybody knows, 2
-# when it runs one that did not come whole. BROUGHT, which the stack file says, takes its place where that server runs it too, or was not
-# told of it yet; one that was told, and runs another, was led back by an operator.
+# fetch_release ADDRESS UPLOADED: downloads a peer's release to $DOWNLOAD_ARCHIVE, and prints the release's path.
+# Returns 1 if the peer is not known to run a release, and 2 if it runs one that could not be downloaded completely.
+# Prints UPLOADED (the stack file's release) instead if the peer runs it too, or has not applied it yet. A peer that has
+# applied it but runs another release was rolled back by an operator, so the peer's release takes precedence.
 fetch_release() {
-    (umask 022 && mkdir -p $APP)
-    "$HERE/fetch-release.pl" "$1" $RELEASE_PORT $STREAM "$2"
+    (umask 022 && mkdir -p $APP_ROOT)
+    "$HERE/fetch-release.pl" "$1" $RELEASE_PORT $DOWNLOAD_ARCHIVE "$2"
 }
 
-# unpack_release PATH: to $UNPACKED. tar itself lets no member and no link lead out of the folder.
+# unpack_release PATH: unpacks to $DOWNLOAD_STAGING_DIR. tar prevents members from being written outside that folder.
 unpack_release() {
-    local odd
+    local special_file
     case /$1/ in
     */.* | *//* | /releases/ | /current/ | *[!A-Za-z0-9._@+/-]*)
-        echo "its release is called $1"
+        echo "the peer's release has an invalid path: $1"
         return 1
         ;;
     esac
-    if file_exists "$APP/$1" && [ "$1" != "$(cat "$TAKEN" 2>/dev/null)" ]; then
-        echo "its release is $APP/$1, and here is something of that name: remove it, or link it ($CURRENT)"
+    if file_exists "$APP_ROOT/$1" && [ "$1" != "$(cat "$PENDING_RELEASE_FILE" 2>/dev/null)" ]; then
+        echo "the peer's release $APP_ROOT/$1 already exists on this server: remove it, or point $CURRENT_LINK to it"
         return 1
     fi
-    mkdir -m 0755 $UNPACKED &&
-        tar -xzpf $STREAM -C $UNPACKED || return 1
-    rm -f $STREAM
-    odd=$(find $UNPACKED ! -type f ! -type d ! -type l | head -n 1)
-    if [ -n "$odd" ]; then
-        echo "${odd#"$UNPACKED"/} of its release $1 is neither file, folder nor link"
+    mkdir -m 0755 $DOWNLOAD_STAGING_DIR &&
+        tar -xzpf $DOWNLOAD_ARCHIVE -C $DOWNLOAD_STAGING_DIR || return 1
+    rm -f $DOWNLOAD_ARCHIVE
+    special_file=$(find $DOWNLOAD_STAGING_DIR ! -type f ! -type d ! -type l | head -n 1)
+    if [ -n "$special_file" ]; then
+        echo "${special_file#"$DOWNLOAD_STAGING_DIR"/} in the peer's release $1 is not a regular file, folder or symlink"
         return 1
     fi
-    # Its code runs as www-data; nothing that comes from another machine may make it root.
-    find $UNPACKED -type f -perm /6000 -exec chmod ug-s {} + && sync -f $UNPACKED
+    # Clear setuid and setgid bits: files from another server must not let the application (www-data) become root.
+    find $DOWNLOAD_STAGING_DIR -type f -perm /6000 -exec chmod ug-s {} + && sync -f $DOWNLOAD_STAGING_DIR
 }
 
-# release_apply: links what came, unless somebody has linked a release meanwhile.
-release_apply() {
+# Links the staged initial release, unless an operator has linked a release in the meantime.
+release_link_initial() {
     local path
-    if release_linked; then return 0; fi
-    # On the way back it is all that there is.
-    if [ -n "$WAY_BACK" ] && file_exists $CURRENT; then return 0; fi
-    [ -s "$INCOMING/release" ] || fail "this server has no release: $CURRENT is missing"
-    release_forget
+    if release_is_linked; then return 0; fi
+    # Keep the link during a rollback, because there is no earlier release to return to.
+    if [ -n "$WAY_BACK" ] && file_exists $CURRENT_LINK; then return 0; fi
+    [ -s "$INCOMING/release" ] || fail "this server has no release: $CURRENT_LINK is missing"
+    release_discard_pending
     path=$(cat "$INCOMING/release")
-    echo "$path" >"$TAKEN"
-    sync "$TAKEN"
-    if [ -d $UNPACKED ]; then
-        (umask 022 && mkdir -p "$APP/${path%/*}")
-        mv -T $UNPACKED "$APP/$path"
+    echo "$path" >"$PENDING_RELEASE_FILE"
+    sync "$PENDING_RELEASE_FILE"
+    if [ -d $DOWNLOAD_STAGING_DIR ]; then
+        (umask 022 && mkdir -p "$APP_ROOT/${path%/*}")
+        mv -T $DOWNLOAD_STAGING_DIR "$APP_ROOT/$path"
     fi
-    if [ "$path" = "$(cat "$RELEASE" 2>/dev/null)" ]; then release_migrate "$path"; fi
-    ln -s "$path" $CURRENT
-    release_followed
-    log "release: $CURRENT leads to $path"
+    if [ "$path" = "$(cat "$RELEASE_FILE" 2>/dev/null)" ]; then release_migrate "$path"; fi
+    ln -s "$path" $CURRENT_LINK
+    release_record_applied
+    log "release: linked $CURRENT_LINK to $path"
 }
 
-# release_forget: what a push linked that did not come to its end, so that the next one asks anew.
-release_forget() {
+# Removes the initial release that an unfinished push linked, so that the next push queries the peers again.
+release_discard_pending() {
     local path
-    [ -s "$TAKEN" ] || return 0
-    path=$(cat "$TAKEN")
-    if taken_linked; then rm -f $CURRENT; fi
-    if [ "$path" != $SAMPLE ] && ! file_exists $CURRENT && ! release_was_brought "$path"; then rm -rf "${APP:?}/$path"; fi
-    rm -f "$TAKEN"
+    [ -s "$PENDING_RELEASE_FILE" ] || return 0
+    path=$(cat "$PENDING_RELEASE_FILE")
+    if is_pending_release_linked; then rm -f $CURRENT_LINK; fi
+    if [ "$path" != $SAMPLE_RELEASE ] && ! file_exists $CURRENT_LINK && ! release_was_uploaded "$path"; then rm -rf "${APP_ROOT:?}/$path"; fi
+    rm -f "$PENDING_RELEASE_FILE"
 }
 
-release_settled() {
-    rm -f "$TAKEN" "$MAY_SERVE_SAMPLE"
-    [ ! -e "$FORMER" ] || mv "$FORMER" "$PREVIOUS"
-    release_followed
-    release_sweep
+release_commit() {
+    rm -f "$PENDING_RELEASE_FILE" "$SAMPLE_ALLOWED_MARKER"
+    [ ! -e "$ROLLBACK_RELEASE_FILE" ] || mv "$ROLLBACK_RELEASE_FILE" "$PREVIOUS_RELEASE_FILE"
+    release_record_applied
+    release_prune_old
 }
 
-# release_drop: what came and was not linked.
-release_drop() {
-    [ -d $APP ] || return 0
-    rm -rf $STREAM $UNPACKED
-    rmdir $APP 2>/dev/null || :
+# Deletes a downloaded release that was never linked.
+release_discard_download() {
+    [ -d $APP_ROOT ] || return 0
+    rm -rf $DOWNLOAD_ARCHIVE $DOWNLOAD_STAGING_DIR
+    rmdir $APP_ROOT 2>/dev/null || :
 }

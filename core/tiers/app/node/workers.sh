@@ -1,11 +1,12 @@
 #!/bin/sh
-# What runs beside the application, and has its release and its settings. Sourced by roles.sh.
+# Manages the background workers, which share the application's release and environment. Sourced by role-app-server.sh.
 set -eu
 
-WORKERS=/etc/systemd/system/app-worker- # and a name, and .service
+WORKERS=/etc/systemd/system/app-worker- # followed by NAME.service
 
-# workers_gone: stops those whose files this push has removed. Of a unit without a file systemd disables nothing.
-workers_gone() {
+# Stops the workers whose unit files this push removed. Deletes their boot symlinks directly, because systemd cannot
+# disable a unit that has no file.
+workers_stop_removed() {
     local path unit
     grep -s "^$WORKERS" "$INCOMING/paths" | while read -r path; do
         unit=${path##*/}
@@ -13,35 +14,35 @@ workers_gone() {
         systemctl -q stop "$unit" 2>/dev/null || :
         systemctl reset-failed "$unit" 2>/dev/null || :
         rm -f "/etc/systemd/system/multi-user.target.wants/$unit"
-        log "$unit: stopped, and gone"
+        log "$unit: stopped and removed"
     done
 }
 
-# workers_apply: after the application, which has shown that the release is sound.
+# Starts or restarts workers as needed. Call it after the application has passed its health check with the release.
 workers_apply() {
     local path unit
-    workers_gone
+    workers_stop_removed
     for path in "$WORKERS"*.service; do
         [ -e "$path" ] || continue
         unit=${path##*/}
         keep_running_at_boot "${unit%.service}"
         # shellcheck disable=SC2046 # one word per path
-        if [ -n "$MOVED" ] || file_changed "$path" "$path.d/environment.conf" "$APP_ENV" $(app_settings_read) || ! systemctl -q is-active "$unit"; then
+        if [ -n "$RELEASE_SWITCHED" ] || file_changed "$path" "$path.d/environment.conf" "$APP_ENV" $(app_startup_env_files) || ! systemctl -q is-active "$unit"; then
             worker_restart "$unit"
         fi
     done
 }
 
-# worker_restart UNIT: one that ends at once would be started again and again.
+# worker_restart UNIT: fails if the worker exits within 3 s, because systemd would restart it in a loop.
 worker_restart() {
-    local started
+    local initial_pid
     systemctl restart "$1"
-    started=$(unit_property "$1" MainPID)
-    if wait_for 3 another_one "$1" "$started"; then
-        fail "$1 does not go on running:
+    initial_pid=$(unit_property "$1" MainPID)
+    if wait_for 3 has_main_pid_changed "$1" "$initial_pid"; then
+        fail "$1 exited right after it started:
 $(recent_logs "$1")"
     fi
     log "$1: restarted"
 }
 
-another_one() { [ "$(unit_property "$1" MainPID)" != "$2" ]; }
+has_main_pid_changed() { [ "$(unit_property "$1" MainPID)" != "$2" ]; }

@@ -1,14 +1,14 @@
 #!/bin/sh
-# Applications in Python, under gunicorn. Sourced by roles.sh.
+# Runtime hooks for Python applications on gunicorn. Sourced by role-app-server.sh, which describes the hooks.
 set -eu
 
-PYTHON_SETTINGS=/etc/gunicorn.conf.py
+GUNICORN_CONFIG=/etc/gunicorn.conf.py
 
 python_packages() { printf '%s\n' gunicorn python3-flask "$(app_driver python3-pymysql python3-psycopg2)"; }
 
-python_settings() { echo $PYTHON_SETTINGS; }
+python_config_files() { echo $GUNICORN_CONFIG; }
 
-# Whether a release also loads shows beside the running one, see python_loads.
+# Checks only the syntax. python_check_release later imports the application in a separate process.
 python_validate() {
     local path
     while read -r path; do
@@ -20,8 +20,9 @@ python_validate() {
 
 python_prepare() { :; }
 
-# gunicorn 20.1 dies of workers that don't start, now and then only after 30 s: it never gets to see such a release.
-python_loads() {
-    [ -e "$CURRENT/wsgi.py" ] || return 0
-    beside_app /usr/bin/python3 -B /usr/bin/gunicorn --check-config --config $PYTHON_SETTINGS wsgi:application
+# gunicorn 20.1 exits if its workers fail to start, sometimes only after 30 s. This check keeps a release that cannot be
+# imported away from the running gunicorn.
+python_check_release() {
+    [ -e "$CURRENT_LINK/wsgi.py" ] || return 0
+    app_run_in_release /usr/bin/python3 -B /usr/bin/gunicorn --check-config --config $GUNICORN_CONFIG wsgi:application
 }

@@ -1,18 +1,18 @@
 #!/bin/sh
-# Applications in Ruby, under puma. Sourced by roles.sh.
+# Runtime hooks for Ruby applications on Puma. Sourced by role-app-server.sh, which describes the hooks.
 set -eu
 
 rails_packages() { printf '%s\n' puma ruby-rails "$(app_driver ruby-mysql2 ruby-pg)" ruby-bundler; }
 
-rails_settings() { echo /etc/app/puma.rb; }
+rails_config_files() { echo /etc/app/puma.rb; }
 
 rails_validate() { validate_by ruby ruby -c "$VIEW/etc/app/puma.rb"; }
 
 rails_prepare() { :; }
 
-rails_loads() {
-    # shellcheck disable=SC2016 # ruby's own
-    beside_app /bin/sh -c 'set -- ruby -rrack -e "Rack::Builder.parse_file(%q(config.ru))"
+rails_check_release() {
+    # shellcheck disable=SC2016 # the inner shell expands "$@"
+    app_run_in_release /bin/sh -c 'set -- ruby -rrack -e "Rack::Builder.parse_file(%q(config.ru))"
         [ ! -e Gemfile ] || set -- bundle exec "$@"
         RAILS_ENV=production RACK_ENV=production exec "$@"'
 }
