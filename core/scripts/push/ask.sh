@@ -1,3 +1,3 @@
 #!/bin/sh
-# ask.pl by the name that operators know, and scripts of earlier versions, which may be running while these take their place.
+# Wrapper for ask.pl. Operators use this name, and so do older scripts, which may still be running during an upgrade.
 exec perl "${0%.sh}.pl" "$@"

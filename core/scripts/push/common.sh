@@ -1,93 +1,95 @@
 #!/bin/sh
-# Words, waiting and secrets: what every other part of a push uses. Sourced by push.sh, never run.
+# Shared helpers for logging, locking, polling and redacting secrets. Sourced by other scripts, never executed.
 set -eu
 
-STATE=/var/lib/ha-cluster # root's alone: it holds copies of secret files
-INCOMING=$STATE/incoming  # the push under way: bundle, files, view, reason
-# shellcheck disable=SC2034 # for those who source this
-RUN=/run/ha-cluster # marks that must not outlive a boot
+STATE=/var/lib/ha-cluster # readable only by root, because it contains copies of secret files
+INCOMING=$STATE/incoming  # working directory of the current push
+# shellcheck disable=SC2034 # used by the scripts that source this file
+RUN=/run/ha-cluster # marker files that must not survive a reboot
 
-# log TEXT…: a line for the operator. Nobody may be left to read it: a change of addresses can cut
-# the very SSH session that asked for it, and the push must come to its end all the same.
+# log TEXT…: prints a line for the operator. Write errors are ignored: an address change can drop the SSH session that
+# started the push, and the push must still finish.
 log() { printf '%s\n' "$*" 2>/dev/null || :; }
 
-# fail TEXT…: ends the step that runs; TEXT is the reason the operator sees.
+# fail TEXT…: prints an error for the operator and aborts the current step.
 fail() {
     printf '%s\n' "$*" >&2
     exit 1
 }
 
-# lock_server: keeps whatever else changes this machine waiting, until this shell ends. By descriptor 9.
+# lock_server: takes the lock that serializes changes to this server. Descriptor 9 holds it until this shell exits.
 lock_server() {
     exec 9>"$STATE/lock"
-    flock -w 120 9 || fail "a push has been running on $(uname -n) for two minutes: wait for it, then try again"
+    flock -w 120 9 || fail "Cannot lock $(uname -n): a push has been running for two minutes. Wait for it to finish, then try again."
 }
 
-# uptime_centiseconds: hundredths of a second since boot. Not the wall clock, which jumps when a fresh machine
-# first hears of NTP.
+# uptime_centiseconds: prints the hundredths of a second since boot. The wall clock is unsuitable for timing, because it
+# jumps when a new server first synchronizes with NTP.
 uptime_centiseconds() {
     local uptime
     read -r uptime _ </proc/uptime
     echo $((${uptime%.*} * 100 + 1${uptime#*.} - 100))
 }
 
-# seconds_since CLOCK: seconds since then, "1.2".
+# seconds_since START: prints the seconds elapsed since an uptime_centiseconds value, such as "1.2".
 seconds_since() {
     local tenths
     tenths=$((($(uptime_centiseconds) - $1) / 10))
     echo "$((tenths / 10)).$((tenths % 10))"
 }
 
-# wait_for SECONDS COMMAND…: polls until COMMAND succeeds. 1 when the time is up first, 2 as soon as
-# COMMAND itself says 2: it will never succeed.
+# wait_for SECONDS COMMAND…: polls until COMMAND succeeds. Returns 1 on timeout. Returns 2 as soon as COMMAND returns 2,
+# which signals a permanent failure.
 wait_for() {
-    local limit answer
-    limit=$(($(uptime_centiseconds) + $1 * 100))
+    local deadline exit_code
+    deadline=$(($(uptime_centiseconds) + $1 * 100))
     shift
     while :; do
-        answer=0
-        "$@" || answer=$?
-        case $answer in
-        0 | 2) return "$answer" ;;
+        exit_code=0
+        "$@" || exit_code=$?
+        case $exit_code in
+        0 | 2) return "$exit_code" ;;
         esac
-        [ "$(uptime_centiseconds)" -lt "$limit" ] || return 1
+        [ "$(uptime_centiseconds)" -lt "$deadline" ] || return 1
         sleep 0.1
     done
 }
 
-# setting FILE KEY: the value of a KEY=VALUE line, without its quotes; nothing when there is none.
+# setting FILE KEY: prints the unquoted value of a KEY=VALUE line, or nothing if the key is absent.
 setting() {
     sed -n "s/^$2=//p" "$1" | sed -n '$ { s/^"\(.*\)"$/\1/; s/^'"'"'\(.*\)'"'"'$/\1/; p; }'
 }
 
-# journal_cursor: now, in the journal's own terms; journal_after CURSOR UNIT: what UNIT said since.
+# journal_cursor: prints the current position in the systemd journal.
+# journal_after CURSOR UNIT: prints what UNIT has logged since that position.
 journal_cursor() { journalctl -q -n 1 -o cat --show-cursor | sed -n 's/^-- cursor: //p'; }
 journal_after() { journalctl -q -o cat --after-cursor="$1" -u "$2"; }
 
-# unit_property UNIT PROPERTY: its value. systemd 229 (Ubuntu 16.04) has no --value.
+# unit_property UNIT PROPERTY: prints a property of a systemd unit. systemd 229 (Ubuntu 16.04) has no --value.
 unit_property() { systemctl show -p "$2" "$1" | sed 's/^[^=]*=//'; }
 
-# tcp_listeners [FILTER]: as ss(8) lists them, the local address fourth. iproute2 4.3 (Ubuntu 16.04) has no -H.
+# tcp_listeners [FILTER]: lists listening sockets in ss(8) format, with the local address in column 4.
+# sed removes the header, because iproute2 4.3 (Ubuntu 16.04) has no -H.
 tcp_listeners() { ss -ltnp "$@" | sed 1d; }
 
-# recent_logs UNIT: what it last said, for a reason. A busy journald may be seconds behind, and before systemd 254 `--sync` writes down
-# only what it has read: it has read all when it has this.
+# recent_logs UNIT: prints the unit's last log lines, for an error message. A busy journald can lag by seconds, and
+# before systemd 254 `--sync` flushes only what journald has already read. So this logs a marker and waits for it.
 recent_logs() {
-    local mark
-    mark="looking for the last words of $1, $(uptime_centiseconds)"
-    logger -t ha-cluster -p daemon.notice "$mark"
-    wait_for 10 noted_in_journal "$mark" || :
+    local marker
+    marker="collecting recent logs of $1, $(uptime_centiseconds)"
+    logger -t ha-cluster -p daemon.notice "$marker"
+    wait_for 10 noted_in_journal "$marker" || :
     journalctl -q -o cat -n 12 -u "$1" | sed 's/^/    /'
 }
 
 noted_in_journal() { journalctl -q -o cat -n 50 -t ha-cluster | grep -qF "$1"; }
 
-# register_secrets PATH: remembers every word in that file, or in all below that directory, so that redact hides it:
-# of KEY=VALUE the value, else all words but keepalived's keywords. Fewer than six letters are no secret.
+# register_secrets PATH: records the secrets in a file or directory tree, so that redact hides them. A secret is the
+# value of a KEY=VALUE line, or any other word except keepalived's keywords. Strings under six characters are ignored.
 register_secrets() {
     [ ! -e "$1" ] || find "$1" -type f -exec awk '
         sub(/^[A-Za-z0-9_]+=/, "") {
-            # Daemons quote what is meant.
+            # Unescape the value, because daemons print it unescaped.
             if (gsub(/^["\047]|["\047]$/, "")) { gsub(/\\"/, "\""); gsub(/\\\$/, "$"); gsub(/\\`/, "`"); gsub(/\\\\/, "\\") }
             if (length($0) >= 6) print
             next
@@ -96,19 +98,19 @@ register_secrets() {
     ' {} + >>"$INCOMING/secret-words"
 }
 
-# redact: copies its input with every noted secret hidden. Daemons quote the line they dislike.
+# redact: copies stdin to stdout with every registered secret masked. Daemons quote invalid lines in their errors.
 redact() {
     [ -e "$INCOMING/secret-words" ] || { cat && return; }
     awk -v words="$INCOMING/secret-words" '
         BEGIN { while ((getline word < words) > 0) secret[word] }
         {
             for (word in secret) {
-                shown = ""
-                while (at = index($0, word)) {
-                    shown = shown substr($0, 1, at - 1) "***"
-                    $0 = substr($0, at + length(word))
+                redacted = ""
+                while (position = index($0, word)) {
+                    redacted = redacted substr($0, 1, position - 1) "***"
+                    $0 = substr($0, position + length(word))
                 }
-                $0 = shown $0
+                $0 = redacted $0
             }
             print
         }

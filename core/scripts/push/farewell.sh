@@ -1,6 +1,8 @@
 #!/bin/sh
-# farewell.sh ROLE: before this machine is stopped, or goes for good: the others are asked whether they can do without it,
-# take over what it does, and then it stops serving. A push, or a boot, has it serve again.
+# Takes this server out of service before it is stopped or decommissioned. Checks that the remaining servers can keep
+# the service up, hands the work over to them, and stops serving. A push or a reboot returns the server to service.
+#
+# Usage: farewell.sh ROLE (the file name is stored in the Pulumi state, so it must not change)
 #
 #   ROLE  load-balancer, database, witness, store or app-server; see roles.sh
 set -eu
@@ -11,8 +13,8 @@ HERE=$(cd "$(dirname "$0")" && pwd)
 . "$HERE/common.sh"
 . "$HERE/roles.sh"
 
-# Whatever stops it on the way: nobody will stop this machine now, so it serves again.
-stays() {
+# EXIT trap. If this script fails or is interrupted, the server will not be stopped, so it must return to service.
+resume_service_on_failure() {
     local code=$?
     [ $code -ne 0 ] || return 0
     call_role_hook resume_service
@@ -21,7 +23,7 @@ stays() {
 }
 
 mkdir -p "$RUN" "$STATE"
-if [ -z "${LOCK_IS_HELD-}" ]; then # by patch.sh, whose part this is
+if [ -z "${LOCK_IS_HELD-}" ]; then # patch.sh already holds the lock when it calls this script
     lock_server
 fi
 ROLE=${1-}
@@ -30,8 +32,8 @@ is_role || {
     exit 2
 }
 rm -f "$STOPPED"
-trap stays EXIT
+trap resume_service_on_failure EXIT
 trap 'exit 130' INT
 trap 'exit 143' TERM
 call_role_hook leave_service
-log "$ROLE: serves no more, and may be stopped"
+log "$ROLE: out of service and safe to stop"

@@ -1,55 +1,56 @@
 #!/bin/sh
-# What lies on the disk: which files a bundle owns, what a push changes, and the way back.
-# Sourced by push.sh.
+# Tracks which files a bundle owns, installs changed files, and restores the previous ones. Sourced by push.sh.
 #
-#   owned/BUNDLE     paths that the bundle put here
-#   previous/BUNDLE  what the last push replaced: root/… as it was, absent (paths that were not
-#                    there), owned (as it was)
-#   journal          "BUNDLE", then the paths being changed: exists from the first rename until the
-#                    push has settled. Found at the start of a push, it tells of one that was killed.
-#   interrupted/*/files  what that one sent: daemons may be running on it
-#   leaving          secrets that their bundle brings no longer, but live files name: they come first, and the files that
-#                    end that follow. The push of those removes them. One in owned/secrets as well is not leaving.
+# State files under $STATE:
+#   owned/BUNDLE         the paths that the bundle installed
+#   previous/BUNDLE      rollback data of the last push: root/… (the replaced files), absent (paths that did not exist)
+#                        and owned (the previous list)
+#   journal              the bundle name, then the paths being changed. It exists from the first rename until the push
+#                        has finished or rolled back. If it exists when a push starts, an earlier push was killed.
+#   interrupted/*/files  the files of killed pushes, which daemons may still have loaded
+#   leaving              obsolete secrets: no longer in the secrets bundle, but still referenced by installed files.
+#                        Secrets are pushed first, so the files push that drops the reference deletes them. A path that
+#                        is also in owned/secrets is not obsolete.
 set -eu
 
 JOURNAL=$STATE/journal
-LEAVING=$STATE/leaving
+OBSOLETE_SECRETS=$STATE/leaving
 
-# What the machine had before this push and not from us ("INTERFACE ADDRESS/LENGTH", "INTERFACE via GATEWAY"): a push
-# that is taken back, the first one above all, must not take it along. Until the push has settled.
+# Addresses and routes that existed before this push and were not set by ha-cluster ("INTERFACE ADDRESS/LENGTH",
+# "INTERFACE via GATEWAY"). A rollback, especially of the first push, must not remove them. Deleted with the journal.
 FOUND=$STATE/found
 
-# Of an upgrade, until the push has settled; see packages.sh.
-REPLACED=$STATE/replaced-packages # lines "NAME VERSION" of what the push replaces
-OLD_PACKAGES=$STATE/old-packages  # their .deb files, for the way back: archives drop old versions
+# Rollback data of a package upgrade, deleted with the journal; see packages.sh.
+REPLACED=$STATE/replaced-packages # one line "NAME VERSION" per package that the push replaces
+OLD_PACKAGES=$STATE/old-packages  # the .deb files of the replaced packages, because repositories drop old versions
 
-# file_owned PATH: whether a bundle put it here.
-# Not by a BUNDLE.new, which a cut push leaves. grep ends with 2 where a file is missing, and wait_for gives up on that.
+# file_owned PATH: whether a bundle installed the file. Ignores the BUNDLE.new list that an interrupted push can leave.
+# Never returns 2 (grep's status for a missing file), which wait_for would treat as a permanent failure.
 file_owned() { grep -qsxF "$1" "$STATE/owned/files" "$STATE/owned/secrets" || return 1; }
 
-# same FILE LIVE: text, mode and owner.
-same() {
+# is_same_file FILE LIVE: whether both files have the same content, mode and owner.
+is_same_file() {
     [ -f "$2" ] && [ ! -L "$2" ] && cmp -s "$1" "$2" || return 1
-    # shellcheck disable=SC2046 # two words
+    # shellcheck disable=SC2046 # split into one argument per file
     set -- $(stat -c '%a,%U:%G' "$1" "$2")
     [ "$1" = "$2" ]
 }
 
-# file_listed PATH LIST
+# file_listed PATH LIST: whether the path occurs in LIST, a file written by list_bundle.
 file_listed() { cut -d ' ' -f 3- "$2" | grep -qxF "$1"; }
 
 file_exists() { [ -e "$1" ] || [ -L "$1" ]; }
 
-# named PATH: whether a live file of the bundle files names it.
-named() { [ -s "$STATE/owned/files" ] && xargs grep -qswF -e "$1" <"$STATE/owned/files"; }
+# is_referenced PATH: whether an installed file of the "files" bundle mentions the path.
+is_referenced() { [ -s "$STATE/owned/files" ] && xargs grep -qswF -e "$1" <"$STATE/owned/files"; }
 
-# files_list_changes BUNDLE LIST TREE: prints "new|changed|removed PATH" for what differs from the disk.
+# files_list_changes BUNDLE LIST TREE: prints "new|changed|removed PATH" for each file that differs from the disk.
 files_list_changes() {
     local path
     while read -r _ _ path; do
         if ! file_exists "$path"; then
             echo "new $path"
-        elif ! same "$3$path" "$path"; then
+        elif ! is_same_file "$3$path" "$path"; then
             echo "changed $path"
         fi
     done <"$2"
@@ -57,65 +58,65 @@ files_list_changes() {
     cut -d ' ' -f 3 "$2" >"$INCOMING/listed"
     { grep -vxF -f "$INCOMING/listed" "$STATE/owned/$1" || :; } | while read -r path; do
         if ! file_exists "$path"; then continue; fi
-        if [ "$1" = secrets ] && named "$path"; then echo "$path" >>"$INCOMING/leaving"; else echo "removed $path"; fi
+        if [ "$1" = secrets ] && is_referenced "$path"; then echo "$path" >>"$INCOMING/leaving"; else echo "removed $path"; fi
     done
 }
 
-# files_list_left LIST TREE: of the leaving secrets those that these files name no longer, in the form of files_list_changes.
-files_list_left() {
+# files_list_unused_secrets LIST TREE: prints "removed PATH" for each obsolete secret that no new file references.
+files_list_unused_secrets() {
     local path
-    [ ! -e "$LEAVING" ] || while read -r path; do
+    [ ! -e "$OBSOLETE_SECRETS" ] || while read -r path; do
         if ! file_exists "$path" || grep -qxF -e "$path" "$STATE/owned/secrets"; then continue; fi
         file_listed "$path" "$1" || grep -rqwF -e "$path" "$2" || echo "removed $path"
-    done <"$LEAVING"
+    done <"$OBSOLETE_SECRETS"
 }
 
-# files_forget_left: of the leaving secrets those that are gone, or owned again.
-files_forget_left() {
+# files_prune_obsolete_list: drops the entries that were deleted, or that belong to a bundle again.
+files_prune_obsolete_list() {
     local path
-    [ -e "$LEAVING" ] || return 0
+    [ -e "$OBSOLETE_SECRETS" ] || return 0
     while read -r path; do
         if file_exists "$path" && ! file_owned "$path"; then echo "$path"; fi
-    done <"$LEAVING" >"$LEAVING.new"
-    mv "$LEAVING.new" "$LEAVING"
+    done <"$OBSOLETE_SECRETS" >"$OBSOLETE_SECRETS.new"
+    mv "$OBSOLETE_SECRETS.new" "$OBSOLETE_SECRETS"
 }
 
-ROOM=4096 # KiB
+MIN_FREE_KIB=4096
 
-# files_need_room PATH…: a disk that fills up in mid-change would be in the way of the way back, too.
-files_need_room() {
+# files_require_disk_space PATH…: fails if a file system is nearly full. A full disk would also block the rollback.
+files_require_disk_space() {
     local path full
     full=$(for path in "$@"; do
         while [ -n "$path" ] && [ ! -d "$path" ]; do path=${path%/*}; done
-        df -Pk "${path:-/}" | awk -v room=$ROOM 'NR == 2 && $4 < room { print "    " $6 ": " $4 " KiB are left" }'
+        df -Pk "${path:-/}" | awk -v minimum=$MIN_FREE_KIB 'NR == 2 && $4 < minimum { print "    " $6 ": " $4 " KiB are left" }'
     done | sort -u)
-    [ -z "$full" ] || fail "no room: a push wants $ROOM KiB, to be sure of the way back. Make some
-(df -h; apt-get clean; journalctl --vacuum-size=50M), then push again:
+    [ -z "$full" ] || fail "Not enough disk space: a push needs $MIN_FREE_KIB KiB so that it can roll back. Free some space
+(df -h; apt-get clean; journalctl --vacuum-size=50M), then run pulumi up again:
 $full"
 }
 
-# files_keep_current BUNDLE CHANGES: the way back, complete on the disk before anything live is touched.
-files_keep_current() {
-    local keep kind path
-    keep=$STATE/previous/$1.new
-    rm -rf "$keep"
-    mkdir -p "$keep/root" "$STATE/owned"
-    : >"$keep/absent"
+# files_save_current BUNDLE CHANGES: copies the current files and syncs them to disk, before any live file changes.
+files_save_current() {
+    local backup_dir kind path
+    backup_dir=$STATE/previous/$1.new
+    rm -rf "$backup_dir"
+    mkdir -p "$backup_dir/root" "$STATE/owned"
+    : >"$backup_dir/absent"
     while read -r kind path; do
         case $kind in
-        new) echo "$path" >>"$keep/absent" ;;
-        *) (cd / && cp -a --parents ".$path" "$keep/root") ;;
+        new) echo "$path" >>"$backup_dir/absent" ;;
+        *) (cd / && cp -a --parents ".$path" "$backup_dir/root") ;;
         esac
     done <"$2"
-    [ ! -e "$STATE/owned/$1" ] || cp "$STATE/owned/$1" "$keep/owned"
-    find "$keep" ! -type l -exec sync {} +
+    [ ! -e "$STATE/owned/$1" ] || cp "$STATE/owned/$1" "$backup_dir/owned"
+    find "$backup_dir" ! -type l -exec sync {} +
     rm -rf "$STATE/previous/$1.old"
     [ ! -d "$STATE/previous/$1" ] || mv "$STATE/previous/$1" "$STATE/previous/$1.old"
-    mv "$keep" "$STATE/previous/$1"
+    mv "$backup_dir" "$STATE/previous/$1"
     rm -rf "$STATE/previous/$1.old"
 }
 
-# files_open_journal BUNDLE PATHS: the second argument is a file of paths, one a line.
+# files_open_journal BUNDLE PATHS: records that a push is changing files. PATHS is a file with one path per line.
 files_open_journal() {
     { echo "$1" && cat "$2"; } >"$JOURNAL.new"
     sync "$JOURNAL.new"
@@ -128,8 +129,8 @@ files_close_journal() {
     sync "$STATE"
 }
 
-# place_file FILE LIVE: by rename, so that no reader ever meets half a file. The temporary name starts
-# with a dot and ends in no suffix that a conf.d directory reads.
+# place_file FILE LIVE: installs a file by atomic rename, so that no reader sees partial content. The temporary name
+# starts with a dot and has a suffix that conf.d directories ignore.
 place_file() {
     local temporary
     make_directory "${2%/*}" "$1"
@@ -140,7 +141,7 @@ place_file() {
     mv -f -T "$temporary" "$2"
 }
 
-# make_directory DIRECTORY FILE: open to all, but for a directory of secrets (FILE is root's alone).
+# make_directory DIRECTORY FILE: creates the directory for FILE. It is world-readable unless FILE is private.
 make_directory() {
     [ ! -d "$1" ] || return 0
     make_directory "${1%/*}" "$2"
@@ -150,7 +151,7 @@ make_directory() {
     esac
 }
 
-# install_files BUNDLE LIST TREE CHANGES: everything that differs goes live.
+# install_files BUNDLE LIST TREE CHANGES: installs the new and changed files, and deletes the removed ones.
 install_files() {
     local kind path
     while read -r kind path; do
@@ -166,21 +167,21 @@ files_record_owned() {
     local path
     mkdir -p "$STATE/owned"
     if [ -e "$INCOMING/leaving" ]; then
-        cat "$LEAVING" "$INCOMING/leaving" 2>/dev/null | sort -u >"$LEAVING.new"
-        sync "$LEAVING.new"
-        mv "$LEAVING.new" "$LEAVING"
-        while read -r path; do log "  $path stays until no file names it any more"; done <"$INCOMING/leaving"
+        cat "$OBSOLETE_SECRETS" "$INCOMING/leaving" 2>/dev/null | sort -u >"$OBSOLETE_SECRETS.new"
+        sync "$OBSOLETE_SECRETS.new"
+        mv "$OBSOLETE_SECRETS.new" "$OBSOLETE_SECRETS"
+        while read -r path; do log "  $path is kept until no configuration file references it"; done <"$INCOMING/leaving"
     fi
     cut -d ' ' -f 3- "$2" >"$STATE/owned/$1.new"
     sync "$STATE/owned/$1.new"
     mv "$STATE/owned/$1.new" "$STATE/owned/$1"
 }
 
-# files_restore_previous BUNDLE: the disk as it was before the last push of BUNDLE. May run twice.
+# files_restore_previous BUNDLE: restores the files from before the last push of BUNDLE. Idempotent.
 files_restore_previous() {
     local previous path
     previous=$STATE/previous/$1
-    # The power was cut between two renames of files_keep_current, with the journal of an earlier push still open.
+    # Handles a power failure between the two renames in files_save_current, with an earlier journal still open.
     [ -d "$previous" ] || mv "$previous.old" "$previous"
     while read -r path; do rm -f "$path"; done <"$previous/absent"
     find "$previous/root" ! -type d -printf '/%P\n' >"$previous/paths"
@@ -193,8 +194,8 @@ files_restore_previous() {
     fi
 }
 
-# files_recover_interrupted: after a kill or a power cut in mid-push. The files go back; what daemons made
-# of the half-done push is settled by the apply that follows, for which the paths go to stdout.
+# files_recover_interrupted: restores the previous files after a push was killed or lost power. Prints the affected
+# paths, so that the next apply step reloads any daemon that read the partly installed files.
 files_recover_interrupted() {
     local bundle
     [ -e "$JOURNAL" ] || return 0
@@ -207,8 +208,8 @@ files_recover_interrupted() {
     tail -n +2 "$JOURNAL"
 }
 
-# files_gone FILE: prints the lines that FILE had in the versions this step replaces and has no longer.
-# OLD_TREES, one a line, are those versions; set by push.sh.
+# files_gone FILE: prints the lines that were in a replaced version of FILE but are not in the current one.
+# $INCOMING/old-trees lists the directories with the replaced versions; see settle_list_old_trees.
 files_gone() {
     local tree line
     while read -r tree; do
@@ -218,17 +219,17 @@ files_gone() {
     done
 }
 
-# file_changed PATTERN…: whether this step changes a path that matches.
+# file_changed PATTERN…: whether the current step changes a path that matches one of the glob patterns.
 file_changed() {
     local path pattern
     while read -r path; do
         for pattern in "$@"; do
-            # shellcheck disable=SC2254 # patterns on purpose
+            # shellcheck disable=SC2254 # glob matching is intended
             case $path in $pattern) return 0 ;; esac
         done
     done <"$INCOMING/paths"
     return 1
 }
 
-# reload_unit_files: systemd reads the unit files that changed.
+# reload_unit_files: reloads systemd if a unit file changed.
 reload_unit_files() { ! file_changed '/etc/systemd/system/*' || systemctl daemon-reload; }

@@ -1,30 +1,31 @@
 #!/bin/sh
-# A machine that serves no more for a while: what it keeps of its farewell, gone with a reboot, and how an application is taken
-# from those who ask it. Sourced by roles.sh.
+# Helpers for taking a server out of service temporarily: marker files, which a reboot clears, and connection draining.
+# Sourced by roles.sh.
 set -eu
 
-# shellcheck disable=SC2034 # for farewell.sh and role-app-server.sh
-DRAIN_SECONDS=60 # for connections that are open; downloads that take longer are cut
-# shellcheck disable=SC2034 # for role-app-server.sh
-SEEN_SECONDS=3 # until every load balancer has read the agent's new weight (plan/timers.ts: inter)
-# shellcheck disable=SC2034 # likewise
-START_SECONDS=120 # for an application to come up; most take some seconds
-# shellcheck disable=SC2034 # likewise
-WRONG_SECONDS=20 # for one that answers, to answer as it should
-HEARD_SECONDS=1.3 # until they have asked its agent (plan/timers.ts: inter)
+# shellcheck disable=SC2034 # used by the role scripts
+DRAIN_SECONDS=60 # time for open connections to finish; longer downloads are aborted
+# shellcheck disable=SC2034 # used by role-app-server.sh
+SEEN_SECONDS=3 # time for every load balancer to read the agent's new weight (plan/timers.ts: inter)
+# shellcheck disable=SC2034 # used by role-app-server.sh
+START_SECONDS=120 # time limit for an application to start; most need a few seconds
+# shellcheck disable=SC2034 # used by role-app-server.sh
+WRONG_SECONDS=20 # how long a started application may keep returning the wrong response
+AGENT_POLL_SECONDS=1.3 # time for every load balancer to poll the agent once (plan/timers.ts: inter)
 
-LEAVING_MARK=/run/ha-cluster/leaving # a database's status service says no, and an application's agent "0%", while it is there
-# shellcheck disable=SC2034 # for the roles
-STOPPED=/run/ha-cluster/stopped      # its daemon was, by the farewell that runs
-LEAVING_TABLE=ha_cluster_leaving     # of nftables: refuses new connections to the application
+# While this file exists, a database's status service reports "unavailable", and an application's agent reports "0%".
+LEAVING_MARK=/run/ha-cluster/leaving
+# shellcheck disable=SC2034 # used by the role scripts
+STOPPED=/run/ha-cluster/stopped  # exists once the current leave_service hook has stopped the daemon
+LEAVING_TABLE=ha_cluster_leaving # the nftables table that rejects new connections to the application
 
-# leaving_refuse_new PORT…: load balancers drain it. Then new connections are refused, which one that has not heard takes to another server;
-# those that are there go on.
+# leaving_refuse_new PORT…: makes the load balancers drain this server, then rejects new connections.
+# A load balancer that has not noticed the drain retries on another server. Established connections continue.
 leaving_refuse_new() {
     mkdir -p "${LEAVING_MARK%/*}"
     if [ ! -e "$LEAVING_MARK" ]; then
         : >"$LEAVING_MARK"
-        sleep $HEARD_SECONDS
+        sleep $AGENT_POLL_SECONDS
     fi
     nft -f - <<NFT
 table inet $LEAVING_TABLE {}
@@ -50,9 +51,9 @@ leaving_clients() {
 
 leaving_nobody_on() { [ "$(leaving_clients "$@")" -eq 0 ]; }
 
-# It stayed after all.
+# Returns the server to service if it was drained but never stopped.
 cancel_leaving() {
     [ -e "$LEAVING_MARK" ] || return 0
     leaving_accept_new
-    log "this machine was about to be stopped, and serves again"
+    log "This server was drained for a shutdown, and is now back in service."
 }

@@ -1,10 +1,10 @@
 #!/bin/sh
-# Updates of a machine's packages, and reboots; `npm run patch` asks for them, on one machine at a time.
+# Updates this server's packages and reboots it. `ha-cluster patch` runs this script on one server at a time.
 #
-#   patch.sh ROLE look          prints what there is to do, one fact a line; touches nothing but apt's lists
-#   patch.sh ROLE run REBOOT    farewell, updates, and back to service; or a reboot, after which the boot has it serve. REBOOT
-#                               says when: needed, always or never. It comes to its end also when nobody listens any more
-#   patch.sh ROLE serves        whether it does what its role is for; if not, why
+#   patch.sh ROLE look          Prints pending updates and reboot reasons, one per line. Changes only apt's lists.
+#   patch.sh ROLE run REBOOT    Leaves service, updates, then returns to service directly or by rebooting. REBOOT is
+#                               needed, always or never. The script continues if the SSH connection drops.
+#   patch.sh ROLE serves        Checks the server's health, and prints the problem if there is one.
 #
 #   ROLE  load-balancer, database, witness, store or app-server; see roles.sh
 set -eu
@@ -16,7 +16,7 @@ HERE=$(cd "$(dirname "$0")" && pwd)
 . "$HERE/roles.sh"
 . "$HERE/updates.sh"
 
-ENDED=$RUN/patch-ended # exit code of the last run since the machine booted
+EXIT_CODE_FILE=$RUN/patch-ended # exit code of the last patch run since boot
 # Protocol token for patch/rollout.ts, which also reads the output of older scripts. The value must never change.
 REBOOT_TOKEN='reboots now'
 
@@ -25,37 +25,37 @@ usage() {
     exit 2
 }
 
-lock() {
+lock_and_prepare() {
     local path
     mkdir -p "$RUN" "$STATE" "${REASON%/*}"
     lock_server
-    [ ! -e "$JOURNAL" ] || fail "a push did not come to its end on this machine: pulumi up first"
+    [ ! -e "$JOURNAL" ] || fail "Cannot patch this server, because its last push was interrupted. Run pulumi up first."
     rm -rf "$INCOMING"
     mkdir -p "$INCOMING/files"
     : >"$APT_WORDS"
     [ ! -e "$STATE/owned/secrets" ] || while read -r path; do register_secrets "$path"; done <"$STATE/owned/secrets"
 }
 
-# serve: what a push does for files that are as they were, but not in force.
-serve() {
+# start_services: applies the installed files that are not in effect, like a push without changes, and checks health.
+start_services() {
     cancel_leaving
-    running_unapplied_into "$INCOMING/paths"
+    running_write_unapplied_files "$INCOMING/paths"
     settle_list_old_trees
     running_apply
-    must_serve
+    require_healthy
 }
 
-must_serve() {
-    local why_not
-    why_not=$(call_role_hook health_problem)
-    [ -z "$why_not" ] || fail "$why_not"
+require_healthy() {
+    local problem
+    problem=$(call_role_hook health_problem)
+    [ -z "$problem" ] || fail "$problem"
 }
 
-# Its daemons start afresh, on whatever they use that is new.
+# Leaves service and stops the role's daemons, so that they later start with the updated programs and libraries.
 stop_daemons() {
-    AWAY=yes # a signal that comes meanwhile is dealt with when the farewell is said
+    OUT_OF_SERVICE=yes # set first: a signal is only handled after the next command has stopped the service
     LOCK_IS_HELD=yes "$HERE/farewell.sh" "$ROLE" || {
-        AWAY=
+        OUT_OF_SERVICE=
         exit 1
     }
     # shellcheck disable=SC2046 # one word per service
@@ -63,81 +63,81 @@ stop_daemons() {
 }
 
 return_to_service() {
-    settle_step serve
+    settle_step start_services
     case $STEP_FAILED in
-    '') log "$ROLE: serves again" ;;
+    '') log "$ROLE: back in service" ;;
     "$GOES_ON") settle_say_reason ;;
     *)
         UNFIT=yes
-        settle_complain "$ROLE: does not serve again:"
+        settle_complain "$ROLE: failed to return to service:"
         settle_say_reason
         ;;
     esac
-    AWAY=
+    OUT_OF_SERVICE=
     [ -z "$UNFIT" ]
 }
 
-run() {
-    local begun why
-    begun=$(uptime_centiseconds)
-    if ! { updates_fetch_lists && updates_list_pins && updates_with_pins upgrade --with-new-pkgs --download-only; }; then packages_fail upgrade; fi
+patch_server() {
+    local start_time reboot_reasons
+    start_time=$(uptime_centiseconds)
+    if ! { updates_fetch_lists && updates_write_pins && updates_run_apt upgrade --with-new-pkgs --download-only; }; then packages_fail upgrade; fi
     stop_daemons
-    FAILED=
-    settle_step update
+    PATCH_FAILED=
+    settle_step updates_install
     if [ -n "$STEP_FAILED" ]; then
-        FAILED=yes
+        PATCH_FAILED=yes
         settle_complain "$ROLE: the updates failed:"
         settle_say_reason
     else
-        log "$ROLE: updated ($(seconds_since "$begun") s)"
+        log "$ROLE: updated ($(seconds_since "$start_time") s)"
     fi
-    why=$(updates_reboot_reasons | paste -s -d ';')
-    if [ -z "$FAILED" ] && { [ "$1" = always ] || { [ "$1" = needed ] && [ -n "$why" ]; }; }; then
-        log "$REBOOT_TOKEN: ${why:-asked for}"
-        AWAY=
+    reboot_reasons=$(updates_reboot_reasons | paste -s -d ';')
+    if [ -z "$PATCH_FAILED" ] && { [ "$1" = always ] || { [ "$1" = needed ] && [ -n "$reboot_reasons" ]; }; }; then
+        log "$REBOOT_TOKEN: ${reboot_reasons:-requested by the operator}"
+        OUT_OF_SERVICE=
         systemctl reboot
         exit 0
     fi
-    return_to_service || FAILED=yes
-    [ -z "$FAILED" ]
+    return_to_service || PATCH_FAILED=yes
+    [ -z "$PATCH_FAILED" ]
 }
 
-# finish: on every exit but SIGKILL.
-finish() {
+# finish_patch: EXIT trap that returns the server to service, cleans up and records the exit code.
+finish_patch() {
     local code=$?
     set +e
     trap '' INT TERM
-    if [ -n "$AWAY" ]; then
+    if [ -n "$OUT_OF_SERVICE" ]; then
         return_to_service || code=1
     fi
     call_role_hook post_push
     packages_allow_starts
     rm -rf "$INCOMING" "$REASON"
-    echo $code >"$ENDED"
+    echo $code >"$EXIT_CODE_FILE"
     exit $code
 }
 
 [ $# -ge 2 ] || usage
-# A push of secrets says nothing of versions: those that are installed stay.
-ROLE=$1 BUNDLE=secrets WAY_BACK='' AWAY='' BEGAN=$(uptime_centiseconds)
+# BUNDLE=secrets makes the hooks ignore version pins and keep the installed versions, as in a secrets push.
+ROLE=$1 BUNDLE=secrets WAY_BACK='' OUT_OF_SERVICE='' BEGAN=$(uptime_centiseconds)
 is_role || usage
 case $2 in
 look)
-    updates_look
+    updates_print_pending
     exit 0
     ;;
 serves)
-    must_serve
+    require_healthy
     exit 0
     ;;
 run) ;;
 *) usage ;;
 esac
 case ${3-} in needed | always | never) ;; *) usage ;; esac
-lock
-rm -f "$ENDED"
-trap finish EXIT
+lock_and_prepare
+rm -f "$EXIT_CODE_FILE"
+trap finish_patch EXIT
 trap 'exit 130' INT
 trap 'exit 143' TERM
 packages_allow_starts
-run "$3"
+patch_server "$3"

@@ -1,16 +1,16 @@
 #!/bin/sh
-# push.sh ROLE BUNDLE [WHO] <bundle: makes this machine what the bundle says, or leaves it as it was.
+# push.sh ROLE BUNDLE [WHO] <bundle: applies a bundle to this server completely, or leaves the server unchanged.
 #
 #   ROLE    load-balancer, database, witness, store or app-server; see roles.sh
-#   BUNDLE  files (anybody may read them) or secrets; each comes in a push of its own
-#   WHO     has made the bundle what it is, for this machine's notes (PUSHES)
+#   BUNDLE  files (not confidential) or secrets; each is pushed separately
+#   WHO     the author of the change, for the server's push history
 #
-# The machine's own daemons judge the new files; what is there is kept; the new ones are renamed into place and
-# whatever they concern is reloaded and must serve. Otherwise everything returns to what it was, and the
-# exit code is 1. The same bundle again changes nothing, but starts and loads what no longer runs on its files. Runs as root; see bundle.sh for the format.
+# Validates the new files with the server's own daemons, saves the current files, renames the new ones into place, then
+# reloads and health-checks the affected daemons. On failure, it rolls back and exits with 1. Pushing the same bundle
+# again only starts or reloads daemons that are stopped or out of date. Runs as root; see bundle.sh for the format.
 set -eu
 umask 077
-# An address change can cut the connection that brought the bundle: go on, and end, without it.
+# An address change can drop the SSH connection, and the push must still finish.
 trap '' HUP PIPE
 
 HERE=$(cd "$(dirname "$0")" && pwd)
@@ -20,67 +20,67 @@ HERE=$(cd "$(dirname "$0")" && pwd)
 . "$HERE/validate.sh"
 . "$HERE/differences.sh"
 
-TAKEN_BACK=$STATE/taken-back # by a push that has not told anybody yet
+UNREPORTED_ROLLBACK=$STATE/taken-back # exists if an interrupted push was rolled back and that has not been reported yet
 
 usage() {
     echo "usage: push.sh ROLE files|secrets [WHO] <bundle" >&2
     exit 2
 }
 
-lock() {
+lock_and_prepare() {
     mkdir -p "$STATE"
     chmod 0700 "$STATE"
     mkdir -p "${REASON%/*}"
     lock_server
-    files_need_room "$STATE"
+    files_require_disk_space "$STATE"
 }
 
-recover() {
+recover_interrupted_push() {
     local interrupted
     interrupted=$(files_recover_interrupted)
     rm -rf "$INCOMING"
     mkdir -p "$INCOMING/files"
     if [ -n "$interrupted" ]; then
         printf '%s\n' "$interrupted" >"$INCOMING/carried"
-        CARRIED=yes
-        : >"$TAKEN_BACK"
+        RECOVERY_PENDING=yes
+        : >"$UNREPORTED_ROLLBACK"
     fi
-    # What a push of secrets says nobody gets to read: the one after it says it.
-    if [ "$BUNDLE" = files ] && [ -e "$TAKEN_BACK" ]; then
-        rm "$TAKEN_BACK"
-        log "an earlier push did not come to its end: the files from before it are back"
+    # The output of a secrets push is hidden, so the next files push reports the rollback.
+    if [ "$BUNDLE" = files ] && [ -e "$UNREPORTED_ROLLBACK" ]; then
+        rm "$UNREPORTED_ROLLBACK"
+        log "An earlier push was interrupted. The previous files were restored."
     fi
 }
 
-receive() {
+receive_bundle() {
     local path
-    timeout 60 cat >"$INCOMING/bundle" || fail "the bundle did not come within 60 s"
+    timeout 60 cat >"$INCOMING/bundle" || fail "The bundle was not received within 60 s. Run pulumi up again."
     list_bundle "$INCOMING/bundle" >"$INCOMING/list"
     if [ -e "$STATE/owned/$OTHER_BUNDLE" ]; then
         path=$(cut -d ' ' -f 3 "$INCOMING/list" | grep -xF -m 1 -f "$STATE/owned/$OTHER_BUNDLE") || path=
-        [ -z "$path" ] || fail "$path is in the bundle $OTHER_BUNDLE already"
+        [ -z "$path" ] || fail "$path already belongs to the $OTHER_BUNDLE bundle"
     fi
     unpack_bundle "$INCOMING/bundle" "$INCOMING/list" "$INCOMING/files"
 }
 
-note_all_secrets() {
+register_all_secrets() {
     local path
     if [ "$BUNDLE" = secrets ]; then register_secrets "$INCOMING/files"; fi
-    cat "$STATE/owned/secrets" "$LEAVING" 2>/dev/null | while read -r path; do register_secrets "$path"; done
+    cat "$STATE/owned/secrets" "$OBSOLETE_SECRETS" 2>/dev/null | while read -r path; do register_secrets "$path"; done
 }
 
-compare() {
+compare_with_disk() {
     take_boot_over "$INCOMING/list" "$INCOMING/files"
-    dress_bundle "$INCOMING/list" "$INCOMING/files"
+    set_bundle_permissions "$INCOMING/list" "$INCOMING/files"
     files_list_changes "$BUNDLE" "$INCOMING/list" "$INCOMING/files" >"$INCOMING/changes"
     list_boot_changes "$INCOMING/list" >>"$INCOMING/changes"
-    [ "$BUNDLE" = secrets ] || files_list_left "$INCOMING/list" "$INCOMING/files" >>"$INCOMING/changes"
+    [ "$BUNDLE" = secrets ] || files_list_unused_secrets "$INCOMING/list" "$INCOMING/files" >>"$INCOMING/changes"
 }
 
-# Secrets come first to a fresh machine and have nobody to serve yet.
-nothing_serves_yet() { [ "$BUNDLE" = secrets ] && [ ! -s "$STATE/owned/files" ]; }
+# A new server receives its secrets before any configuration, so there is nothing to validate or reload yet.
+is_initial_secrets_push() { [ "$BUNDLE" = secrets ] && [ ! -s "$STATE/owned/files" ]; }
 
-# show_differences: what the first push changes in the files found here. Passwords stay out of it.
+# show_differences: on the first push to an adopted host, prints a diff of its original files, with passwords redacted.
 show_differences() {
     local kind path
     if ! has_originals || [ -e "$TAKEN_OVER" ] || [ "$BUNDLE" != files ]; then return 0; fi
@@ -90,20 +90,20 @@ show_differences() {
     done <"$INCOMING/changes" | redact
 }
 
-judge_all() {
-    validate "$INCOMING/list" "$INCOMING/files"
+validate_and_prepare() {
+    validate_bundle "$INCOMING/list" "$INCOMING/files"
     call_role_hook pre_install
 }
 
-# apply_as_before: for files that were there before; packages return with them, see list_packages.
-apply_as_before() {
+# apply_previous_files: applies the restored files, and restores the previous package versions; see list_packages.
+apply_previous_files() {
     WAY_BACK=yes
     running_apply
 }
 
-change() {
+install_and_apply() {
     install_files "$BUNDLE" "$INCOMING/list" "$INCOMING/files" "$INCOMING/changes"
-    nothing_serves_yet || running_apply
+    is_initial_secrets_push || running_apply
 }
 
 [ $# -eq 2 ] || [ $# -eq 3 ] || usage
@@ -112,44 +112,44 @@ is_role || usage
 case $BUNDLE in files) OTHER_BUNDLE=secrets ;; secrets) OTHER_BUNDLE=files ;; *) usage ;; esac
 BEGAN=$(uptime_centiseconds)
 
-lock
-trap settle_push EXIT
+lock_and_prepare
+trap settle_on_exit EXIT
 trap 'exit 130' INT
 trap 'exit 143' TERM
 packages_allow_starts
 cancel_leaving
-recover
+recover_interrupted_push
 
-settle_step receive
-note_all_secrets
-[ -z "$STEP_FAILED" ] || settle_refuse "the bundle is not sound"
+settle_step receive_bundle
+register_all_secrets
+[ -z "$STEP_FAILED" ] || settle_refuse "the bundle is malformed"
 settle_step install_packages
-[ -z "$STEP_FAILED" ] || settle_refuse "packages are missing"
-settle_step compare
-[ -z "$STEP_FAILED" ] || settle_refuse "the bundle does not suit this machine"
+[ -z "$STEP_FAILED" ] || settle_refuse "required packages could not be installed"
+settle_step compare_with_disk
+[ -z "$STEP_FAILED" ] || settle_refuse "the bundle is incompatible with this server"
 
 if [ ! -s "$INCOMING/changes" ]; then
-    ENDED='nothing to change'
+    PUSH_OUTCOME='nothing to change'
     settle_interrupted
     if [ -z "$STEP_FAILED" ]; then
         files_record_owned "$BUNDLE" "$INCOMING/list"
-        files_forget_left
+        files_prune_obsolete_list
     fi
-    if [ -z "$STEP_FAILED" ] && [ "$BUNDLE" = files ]; then mend_running; fi
-    [ -n "$STEP_FAILED" ] || log "$ROLE $BUNDLE: $ENDED ($(seconds_since "$BEGAN") s)"
+    if [ -z "$STEP_FAILED" ] && [ "$BUNDLE" = files ]; then repair_running_state; fi
+    [ -n "$STEP_FAILED" ] || log "$ROLE $BUNDLE: $PUSH_OUTCOME ($(seconds_since "$BEGAN") s)"
     [ -z "$STEP_FAILED" ] || exit 1
     exit 0
 fi
-# shellcheck disable=SC2046 # one word per path; none has a blank
-settle_step files_need_room $(cut -d ' ' -f 2 "$INCOMING/changes")
+# shellcheck disable=SC2046 # one word per path; paths contain no spaces
+settle_step files_require_disk_space $(cut -d ' ' -f 2 "$INCOMING/changes")
 [ -z "$STEP_FAILED" ] || settle_refuse "a disk is full"
 if [ "$BUNDLE" = files ]; then
-    settle_step running_unapplied_into "$INCOMING/unapplied"
-    [ -z "$STEP_FAILED" ] || settle_refuse "this machine's state can't be told"
+    settle_step running_write_unapplied_files "$INCOMING/unapplied"
+    [ -z "$STEP_FAILED" ] || settle_refuse "the state of this server could not be determined"
 fi
-if ! nothing_serves_yet; then
-    settle_step judge_all
-    [ -z "$STEP_FAILED" ] || settle_refuse "the new files are not fit to serve"
+if ! is_initial_secrets_push; then
+    settle_step validate_and_prepare
+    [ -z "$STEP_FAILED" ] || settle_refuse "the new files failed validation"
 fi
 
 log "$ROLE $BUNDLE: $(wc -l <"$INCOMING/changes") of $(grep '^removed ' "$INCOMING/changes" | cat "$INCOMING/list" - | wc -l) files differ"
@@ -157,26 +157,26 @@ while read -r line; do log "  $line"; done <"$INCOMING/changes"
 show_differences
 {
     cut -d ' ' -f 2- "$INCOMING/changes"
-    [ -z "$CARRIED" ] || cat "$INCOMING/carried"
+    [ -z "$RECOVERY_PENDING" ] || cat "$INCOMING/carried"
     [ "$BUNDLE" = secrets ] || cat "$INCOMING/unapplied"
 } | sort -u >"$INCOMING/paths"
-files_keep_current "$BUNDLE" "$INCOMING/changes"
+files_save_current "$BUNDLE" "$INCOMING/changes"
 settle_list_old_trees "$STATE/previous/$BUNDLE/root"
 network_note_found
 files_open_journal "$BUNDLE" "$INCOMING/paths"
-CHANGING=yes
-settle_step change
+CHANGE_IN_PROGRESS=yes
+settle_step install_and_apply
 if [ "$STEP_FAILED" = "$GOES_ON" ]; then
-    settle_let_go
+    settle_without_rollback
     exit 1
 fi
 if [ -n "$STEP_FAILED" ]; then
-    settle_take_back
+    settle_roll_back
     exit 1
 fi
-CHANGING=
+CHANGE_IN_PROGRESS=
 files_close_journal
-files_forget_left
+files_prune_obsolete_list
 rm -rf "$STATE/refused/$BUNDLE"
-settle_note_push changed
+settle_record_push changed
 log "$ROLE $BUNDLE: done in $(seconds_since "$BEGAN") s"

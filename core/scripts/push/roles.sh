@@ -1,36 +1,42 @@
 #!/bin/sh
-# All that bringing a role's files into force may call, for whoever does: sourced by push.sh and patch.sh, which have HERE
-# and common.sh. A script that one of them lacked would fail on a machine in mid-change.
+# Dispatches role hooks, and sources every library that a hook may call, so that no function turns out to be missing in
+# the middle of a change. The caller (such as push.sh or patch.sh) must set HERE and source common.sh first.
 set -eu
 
-# call_role_hook NAME [ARGUMENT…]: what this machine's role has of that name; load_balancer_apply, say. Every role has
-#   packages     prints what it needs, one a line
-#   daemons      prints its services, one a line, which start when they are told to and not by an update
-#   validate     has its daemons judge the new files in VIEW; refuses by ending with another exit code than 0, like take
-#   pre_install         what else must be before anything is touched
-#   apply        brings changed files into force, and proves that it serves
-#   unapplied_files    prints the paths that apply has to take for changed, as they are not in force
-#   health_problem  prints why it does not serve; nothing when it does
-#   leave_service       asks the others whether they can do without it, and stops serving
-#   resume_service        serves again, after a farewell that did not come to its end
-# and may have
-#   background_task      prints what goes on by itself when a push is stopped from outside, so that nothing is to be taken back
-#   step_down       hands over where it is the elected writer, and serves on
-#   stops_all_daemons    prints anything where leaves has stopped all its daemons
-#   forbidden_sysctls    prints the kernel settings that somebody has set, and that apply takes back
-#   check_repositories  refuses a vendor's repository that can't be read, before anything is installed
-#   version_key  prints the key of the stack file that names the version of this package
-#   post_push        a push, an update or a giving back has come to its end, whatever became of it; UNFIT says so where it does not serve
-# and, where somebody else may have built the machine,
-#   check_adoptable FACTS  refuses one that it can't be on, by what the stack says of it; see render/existing.ts
-#   record_original_state        notes what the machine does before us
-#   pre_release      has others take over, before the files that were there return
-#   restore_original_state      the machine does again what it did
+# call_role_hook HOOK [ARGUMENT…]: calls the hook of this server's role, such as load_balancer_apply for "apply".
+# Does nothing if the role does not define the hook. A hook that checks something refuses by exiting non-zero.
+#
+# Required hooks:
+#   packages                Prints the packages that the role needs, one per line.
+#   daemons                 Prints the role's services, one per line. Package updates must not start them.
+#   pre_install             Runs the last checks and preparations before any live file changes.
+#   apply                   Applies the changed files and checks that the server is healthy.
+#   unapplied_files         Prints the installed files that are not in effect, which apply must treat as changed.
+#   health_problem          Prints why the server is unhealthy, or nothing if it is healthy.
+#   leave_service           Checks that the other servers can keep the service up, then stops serving.
+#   resume_service          Returns to service after leave_service failed or was interrupted.
+#
+# Optional hooks:
+#   check_repositories      Checks that the vendor's apt repository is readable, before any package is installed.
+#   version_key PACKAGE     Prints the stack file key that pins the package's version.
+#   validate                Checks the new files in $VIEW with the role's own daemons.
+#   forbidden_sysctls       Prints the kernel settings that were set outside ha-cluster and that apply reverts.
+#   background_task         Prints any work that continues after an interrupted push. Output prevents the rollback.
+#   step_down               Hands over the writer role if this server holds it, and stays in service.
+#   stops_all_daemons       Prints any text if leave_service stops all of the role's daemons.
+#   post_push               Runs after every push, package update or release of a host, even a failed one.
+#                           $UNFIT is non-empty if the server was left unhealthy.
+#
+# Hooks for roles that can adopt an existing host:
+#   check_adoptable FACTS   Checks that the host suits the role, given the stack's settings; see render/existing.ts.
+#   record_original_state   Records what the host was running before the adoption.
+#   pre_release             Hands the work over to other servers, before the original files are restored.
+#   restore_original_state  Makes the host run what it ran before the adoption.
 call_role_hook() {
-    local does
-    does=$(role_hook_name "$1")
+    local hook
+    hook=$(role_hook_name "$1")
     shift
-    ! command -v "$does" >/dev/null || "$does" "$@"
+    ! command -v "$hook" >/dev/null || "$hook" "$@"
 }
 
 role_hook_name() { echo "$ROLE" | sed "s/-/_/g; s/\$/_$1/"; }
@@ -46,8 +52,8 @@ is_role() { command -v "$(role_hook_name apply)" >/dev/null; }
 . "$HERE/running.sh"
 . "$HERE/originals.sh"
 . "$HERE/leaving.sh"
-# A machine has that of its own role alone.
-for each in "$HERE"/role-*.sh; do
+# Only the script of the server's own role is installed.
+for role_script in "$HERE"/role-*.sh; do
     # shellcheck source=/dev/null
-    . "$each"
+    . "$role_script"
 done

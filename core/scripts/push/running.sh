@@ -1,24 +1,24 @@
 #!/bin/sh
-# Whether the machine runs on the files that are on its disk: they may be as pushed while a daemon is stopped, a rule is
-# gone or an address was added by hand. And what brings it there. Sourced by push.sh and patch.sh.
+# Detects and repairs drift between the installed files and the running system, such as a stopped daemon, a missing
+# firewall rule or a manually added address. Sourced by push.sh and patch.sh.
 set -eu
 
-# list_unapplied: prints the paths that apply has to take for changed, so that what they say is in force again.
-# Only what is ours already: what comes for the first time is applied anyway.
+# list_unapplied: prints the installed files that are not in effect, so that the apply hook treats them as changed.
+# Only files that a bundle already owns are checked, because new files are applied anyway.
 list_unapplied() {
-    network_unapplied
-    units_unapplied
+    list_unapplied_network_files
+    list_unapplied_units
     call_role_hook unapplied_files
 }
 
-network_unapplied() {
-    ! file_owned "$ADDRESSES" || { addresses_set && ! others_set_network_up; } || echo "$ADDRESSES"
-    ! file_owned "$SYSCTL" || sysctls_set || echo "$SYSCTL"
-    ! file_owned "$FIREWALL" || firewall_loaded || echo "$FIREWALL"
+list_unapplied_network_files() {
+    ! file_owned "$ADDRESSES" || { are_addresses_set && ! others_set_network_up; } || echo "$ADDRESSES"
+    ! file_owned "$SYSCTL" || are_sysctls_set || echo "$SYSCTL"
+    ! file_owned "$FIREWALL" || is_firewall_loaded || echo "$FIREWALL"
 }
 
-# A file that is missing differs, and is no matter of this part.
-addresses_set() {
+# Whether all configured addresses and gateways are set. A missing file is detected by the file comparison instead.
+are_addresses_set() {
     local interface address gateway family
     [ -e "$ADDRESSES" ] || return 0
     while read -r interface address gateway; do
@@ -30,21 +30,21 @@ addresses_set() {
     done <"$ADDRESSES"
 }
 
-sysctls_set() {
-    local name equals value place
+are_sysctls_set() {
+    local name equals value proc_file
     [ -z "$(call_role_hook forbidden_sysctls)" ] || return 1
     [ -e "$SYSCTL" ] || return 0
     while read -r name equals value; do
         [ "$equals" = = ] || continue
-        # Names may be patterns, as sysctl(8) takes them.
-        for place in /proc/sys/$(echo "$name" | tr . /); do
-            [ ! -e "$place" ] || [ "$(cat "$place")" = "$value" ] || return 1
+        # Names may be glob patterns, as in sysctl(8).
+        for proc_file in /proc/sys/$(echo "$name" | tr . /); do
+            [ ! -e "$proc_file" ] || [ "$(cat "$proc_file")" = "$value" ] || return 1
         done
     done <"$SYSCTL"
 }
 
-# The loaded tables are what the file makes of an empty machine, a network namespace.
-firewall_loaded() {
+# Whether the live nftables tables match the result of loading the file into an empty network namespace.
+is_firewall_loaded() {
     local family table
     systemctl -q is-enabled nftables || return 1
     if [ ! -e "$FIREWALL" ] || ! unshare -n true 2>/dev/null; then return 0; fi
@@ -54,11 +54,11 @@ firewall_loaded() {
     done | cmp -s "$INCOMING/firewall-wanted"
 }
 
-# Unit files that systemd has not read. Of a template (@) it only knows the instances that run.
-units_unapplied() {
+# Prints the unit files that systemd has not reloaded. Skips templates (@): systemd only tracks their running instances.
+list_unapplied_units() {
     local units path unit
     [ -e "$STATE/owned/files" ] || return 0
-    # One question for all of them, as a rule.
+    # Query all units at once first, because usually none needs a reload.
     units=$(sed -n -e '/@/d' -e 's|^/etc/systemd/system/\([^/]*\)\.d/.*|\1|p; t' -e 's|^/etc/systemd/system/||p' "$STATE/owned/files")
     # shellcheck disable=SC2086 # one word per unit
     case $(systemctl show -p NeedDaemonReload $units) in *=yes*) ;; *) return 0 ;; esac
@@ -80,68 +80,69 @@ running_apply() {
 
 is_running() { systemctl -q is-active "$1" && systemctl -q is-enabled "$1"; }
 
-# keep_running_at_boot UNIT: enables it. Only where it may not be: systemctl looks for SysV scripts and has systemd read all its
-# units anew, which takes half a second.
+# keep_running_at_boot UNIT: enables the unit unless it is enabled and unchanged. `systemctl enable` takes half a
+# second, because it searches for SysV scripts and reloads all units.
 keep_running_at_boot() {
     if file_changed "/etc/systemd/system/$1*" || [ "$(systemctl is-enabled "$1" 2>/dev/null)" != enabled ]; then
         systemctl -q enable "$1"
     fi
 }
 
-# running_unit_apply UNIT: one whose restart nobody notices, a socket or a timer say.
+# running_unit_apply UNIT: starts, restarts or removes a unit that is safe to restart, such as a socket or a timer.
 running_unit_apply() {
-    local verb
+    local action
     if ! file_owned "/etc/systemd/system/$1"; then
-        # systemctl disables no unit whose file is gone.
+        # `systemctl disable` does not work once the unit file is deleted.
         systemctl stop "$1" 2>/dev/null || :
         rm -f /etc/systemd/system/*.target.wants/"$1"
         return 0
     fi
     keep_running_at_boot "$1"
-    verb=start
-    if file_changed "/etc/systemd/system/$1"; then verb=restart; fi
-    systemctl $verb "$1" || fail "$1 does not start:
+    action=start
+    if file_changed "/etc/systemd/system/$1"; then action=restart; fi
+    systemctl $action "$1" || fail "$1 failed to start:
 $(recent_logs "$1")"
 }
 
-# running_since PID: seconds after boot (proc(5), field 22, behind a name that may hold anything).
+# running_since PID: prints the process's start time in seconds after boot. This is field 22 in proc(5), which follows
+# a process name that may contain any character.
 running_since() { sed 's/^.*) //' "/proc/${1:-none}/stat" 2>/dev/null | awk '{ printf "%.2f\n", $20 / 100 }'; }
 
-# changed_while_running SECONDS FILE…: whether one of the files became what it is after that second from boot on. The time of
-# the inode's change, which renaming an older file into place renews too.
+# changed_while_running SECONDS FILE…: whether a file changed later than SECONDS after boot. Uses the ctime, which is
+# also updated when an older file is renamed into place.
 changed_while_running() {
     local uptime now since
     read -r uptime _ </proc/uptime
     now=$(date +%s.%N) since=$1
     shift
-    # 0.1: ticks of the kernel.
-    stat -c %.3Z -- "$@" 2>/dev/null | awk -v read="$now $uptime $since" '
-        BEGIN { split(read, at, " ") }
-        $1 > at[1] - at[2] + at[3] + 0.1 { later = 1 }
+    # The 0.1 s tolerance covers the resolution of kernel ticks.
+    stat -c %.3Z -- "$@" 2>/dev/null | awk -v clocks="$now $uptime $since" '
+        BEGIN { split(clocks, seconds, " ") }
+        $1 > seconds[1] - seconds[2] + seconds[3] + 0.1 { later = 1 }
         END { exit !later }
     '
 }
 
-# mend_running: for a push whose files are all there.
-mend_running() {
+# repair_running_state: reapplies installed files that are not in effect. Used when a push changes no file.
+repair_running_state() {
     local path
-    settle_step running_unapplied_into "$INCOMING/paths"
+    settle_step running_write_unapplied_files "$INCOMING/paths"
     [ -z "$STEP_FAILED" ] && [ -s "$INCOMING/paths" ] || return 0
-    log "$ROLE $BUNDLE: as pushed, but not in force on this machine:"
+    log "$ROLE $BUNDLE: these files are up to date, but not in effect on this server:"
     while read -r path; do log "  $path"; done <"$INCOMING/paths"
     settle_list_old_trees
     sed 's/^/unapplied /' "$INCOMING/paths" >"$INCOMING/changes"
-    settle_step judge_all
+    settle_step validate_and_prepare
     [ -n "$STEP_FAILED" ] || settle_step running_apply
-    # shellcheck disable=SC2034 # for push.sh
-    ENDED='in force again'
+    # shellcheck disable=SC2034 # used by push.sh
+    PUSH_OUTCOME='configuration reapplied'
     if [ "$STEP_FAILED" = "$GOES_ON" ]; then
-        settle_complain "$ROLE $BUNDLE: the files are as pushed, but not in force yet:"
+        settle_complain "$ROLE $BUNDLE: the files are up to date, but not in effect yet:"
         settle_say_reason
     elif [ -n "$STEP_FAILED" ]; then
-        settle_complain "$ROLE $BUNDLE: the files are as pushed, but this machine does not serve with them:"
+        settle_complain "$ROLE $BUNDLE: the files are up to date, but this server is unhealthy:"
         settle_say_reason
     fi
 }
 
-running_unapplied_into() { list_unapplied | sort -u >"$1"; }
+running_write_unapplied_files() { list_unapplied | sort -u >"$1"; }

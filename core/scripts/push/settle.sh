@@ -1,17 +1,17 @@
 #!/bin/sh
-# The ways a push comes to its end: refused, taken back, stopped from outside. Sourced by push.sh.
+# Runs the steps of a push and handles their failure: refusal, rollback and interruption. Sourced by push.sh.
 set -eu
 
-PUSHES=$STATE/pushes # the last 200: "TIME BUNDLE changed|failed FILE…", with who has made them so
-REASON=/run/ha-cluster-push/reason # what the last step said on its standard error; not on a disk that may be full
-CARRIED=             # yes while daemons may still run on what an interrupted push left
-CHANGING=            # yes from the first rename until the push has settled
-# shellcheck disable=SC2034 # for push.sh
-GOES_ON=75           # exit code of a step: what it has started goes on by itself, and is not taken back
-UNFIT=               # yes unless the machine serves with the files from before
+PUSH_HISTORY=$STATE/pushes # the last 200 pushes, as "TIME BUNDLE changed|failed by AUTHOR: FILE…"
+REASON=/run/ha-cluster-push/reason # stderr of the last step; stored in /run because the disk may be full
+RECOVERY_PENDING= # "yes" while daemons may still be using the files of an interrupted push
+CHANGE_IN_PROGRESS= # "yes" from the first rename until the push finishes or starts to roll back
+# shellcheck disable=SC2034 # used by push.sh
+GOES_ON=75 # exit code of a step whose work continues in the background and must not be rolled back
+UNFIT= # "yes" if a failure left the server unhealthy, even with the previous files
 
-# settle_step FUNCTION ARGUMENTS…: in a subshell that ends at the first command that fails, which a condition
-# ("if step …") would switch off: ask STEP_FAILED afterwards.
+# settle_step FUNCTION ARGUMENT…: runs the function in a subshell with `set -e`, and sets STEP_FAILED to its exit code,
+# or to "" on success. Do not call this inside a condition, which would disable `set -e`.
 settle_step() {
     set +e
     (
@@ -23,59 +23,59 @@ settle_step() {
     [ $STEP_FAILED -ne 0 ] || STEP_FAILED=
 }
 
-# settle_complain TEXT…: for the operator, like say.
+# settle_complain TEXT…: like log, but prints to stderr.
 settle_complain() { printf '%s\n' "$*" >&2 2>/dev/null || :; }
 
 settle_say_reason() { redact <"$REASON" >&2 || :; }
 
-# settle_note_push OUTCOME: when what was changed here. A disk that is full by now is no reason to fail.
-settle_note_push() {
+# settle_record_push OUTCOME: appends this push to the server's push history. Write errors (a full disk) are ignored.
+settle_record_push() {
     local files
     files=$(cut -d ' ' -f 2 "$INCOMING/changes" | sed 's|.*/||' | paste -s -d ' ')
     {
-        tail -n 199 "$PUSHES" 2>/dev/null || :
+        tail -n 199 "$PUSH_HISTORY" 2>/dev/null || :
         echo "$(date -u +%Y-%m-%dT%H:%M:%SZ) $BUNDLE $1${WHO:+ by $WHO}: $files"
-    } >"$PUSHES.new" || return 0
-    mv "$PUSHES.new" "$PUSHES" || :
+    } >"$PUSH_HISTORY.new" || return 0
+    mv "$PUSH_HISTORY.new" "$PUSH_HISTORY" || :
 }
 
-# settle_refuse WHY: the end of a push that has touched nothing.
+# settle_refuse REASON: aborts a push that has not changed any live file.
 settle_refuse() {
     cp "$REASON" "$REASON.refused"
     settle_interrupted
     mv "$REASON.refused" "$REASON"
-    keep_refused || settle_complain "the refused files could not be kept"
+    save_rejected_files || settle_complain "Could not save a copy of the rejected files in $STATE/refused/$BUNDLE."
     settle_complain "$ROLE $BUNDLE: refused, nothing was touched: $1"
     settle_say_reason
     exit 1
 }
 
-# For a look at them afterwards, root's alone: secrets are among them.
-keep_refused() {
+# Saves the rejected files for debugging. Only root can read them, because they may contain secrets.
+save_rejected_files() {
     rm -rf "$STATE/refused/$BUNDLE"
     mkdir -p "$STATE/refused/$BUNDLE"
     cp -a "$INCOMING/files" "$STATE/refused/$BUNDLE/files"
     redact <"$REASON" >"$STATE/refused/$BUNDLE/reason"
 }
 
-# settle_interrupted: daemons return to the files that files_recover_interrupted put back; when this push brings
-# others, its own apply does that.
+# settle_interrupted: makes the daemons load the files that files_recover_interrupted restored. A push that installs
+# new files does not need this, because its own apply step covers those paths.
 settle_interrupted() {
-    [ -n "$CARRIED" ] || return 0
-    CARRIED=
+    [ -n "$RECOVERY_PENDING" ] || return 0
+    RECOVERY_PENDING=
     cp "$INCOMING/carried" "$INCOMING/paths"
     settle_list_old_trees
-    settle_step apply_as_before
+    settle_step apply_previous_files
     if [ -z "$STEP_FAILED" ]; then
         files_close_journal
         return
     fi
     UNFIT=yes
-    settle_complain "The files from before the interrupted push are back, but this machine does not serve with them:"
+    settle_complain "The files from before the interrupted push were restored, but this server is still unhealthy:"
     settle_say_reason
 }
 
-# settle_list_old_trees TREE…: the versions that daemons may be running on now; see files_gone.
+# settle_list_old_trees TREE…: records the directories with file versions that daemons may still have loaded.
 settle_list_old_trees() {
     {
         [ $# -eq 0 ] || printf '%s\n' "$@"
@@ -83,59 +83,60 @@ settle_list_old_trees() {
     } >"$INCOMING/old-trees"
 }
 
-# settle_take_back: the push has failed in mid-change. Its files are kept for a look, the previous ones return.
-settle_take_back() {
-    CHANGING=
+# settle_roll_back: restores and applies the previous files after a failed change. Saves the new files for debugging.
+settle_roll_back() {
+    CHANGE_IN_PROGRESS=
     UNFIT=yes
-    settle_note_push failed
+    settle_record_push failed
     settle_complain "$ROLE $BUNDLE: failed after $(seconds_since "$BEGAN") s:"
     settle_say_reason
     cp "$REASON" "$REASON.refused"
     files_restore_previous "$BUNDLE"
     boot_as_before
-    # Not before: there may be no more room than the way back needs.
+    # Save the rejected files only now, because the disk may have just enough space for the rollback.
     mv "$REASON.refused" "$REASON"
-    keep_refused || settle_complain "the refused files could not be kept"
+    save_rejected_files || settle_complain "Could not save a copy of the rejected files in $STATE/refused/$BUNDLE."
     settle_list_old_trees "$INCOMING/files"
-    settle_step apply_as_before
+    settle_step apply_previous_files
     if [ -z "$STEP_FAILED" ]; then
         UNFIT=
         files_close_journal
-        settle_complain "The previous files are back and applied. Mend the cause and push again; the refused files" \
-            "lie in $STATE/refused/$BUNDLE on this machine."
+        settle_complain "The previous files were restored and applied. Fix the cause and run pulumi up again." \
+            "The rejected files are in $STATE/refused/$BUNDLE on this server."
     else
-        settle_complain "The previous files are back, but this machine does not serve with them either:"
+        settle_complain "The previous files were restored, but this server is still unhealthy:"
         settle_say_reason
-        settle_complain "Log in, mend that first (systemctl --failed), then push again."
+        settle_complain "Log in and repair the server (start with systemctl --failed), then run pulumi up again."
     fi
 }
 
-# settle_let_go: the files are all in place, and what they started takes longer than a push may; the next one goes on from there.
-settle_let_go() {
-    CHANGING=
+# settle_without_rollback: ends the push without a rollback. All files are installed, but the work that they
+# started outlasts the push's time limit. The next push resumes from there.
+settle_without_rollback() {
+    CHANGE_IN_PROGRESS=
     files_close_journal
-    files_forget_left
+    files_prune_obsolete_list
     settle_complain "$ROLE $BUNDLE: not finished after $(seconds_since "$BEGAN") s:"
     settle_say_reason
 }
 
-# settle_push: on every exit but SIGKILL, after which the journal tells the next push.
-settle_push() {
+# settle_on_exit: EXIT trap that rolls back an unfinished change. After SIGKILL, the next push uses the journal.
+settle_on_exit() {
     local code=$?
-    set +e # all of the following, whatever becomes of the way back
+    set +e # run all of the cleanup, even if the rollback fails
     trap '' INT TERM
-    if [ -n "$CHANGING" ]; then
+    if [ -n "$CHANGE_IN_PROGRESS" ]; then
         call_role_hook background_task >"$REASON"
-        [ ! -s "$REASON" ] || settle_let_go
+        [ ! -s "$REASON" ] || settle_without_rollback
     fi
-    if [ -n "$CHANGING" ]; then
-        echo "the push was stopped from outside (its time limit, or a signal)" >"$REASON"
+    if [ -n "$CHANGE_IN_PROGRESS" ]; then
+        echo "the push was interrupted by its time limit or a signal" >"$REASON"
         (
             set -e
-            settle_take_back
+            settle_roll_back
             [ -z "$UNFIT" ]
         )
-        # Not "( … ) || …": within a condition, nothing in it would end at a command that fails.
+        # "( … ) || …" would disable `set -e` inside the subshell.
         # shellcheck disable=SC2181
         [ $? -eq 0 ] || UNFIT=yes
     fi

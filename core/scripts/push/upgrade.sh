@@ -1,37 +1,37 @@
 #!/bin/sh
-# upgrade.sh ROLE VERSION: has this machine run the scripts beside this one, which were staged in DIRECTORY.new, instead of those in
-# DIRECTORY: all at once, when they have shown that they work here, or not at all.
+# upgrade.sh ROLE VERSION: replaces the server's scripts in DIRECTORY with those staged in DIRECTORY.new, where this
+# script runs. The new scripts are tested on the server first, and either all of them are installed or none.
 #
 #   ROLE     load-balancer, database, witness, store or app-server
-#   VERSION  of the scripts, see version
+#   VERSION  the expected checksum of the new scripts; see compute_version
 #
-# keepalived, systemd and pushes find scripts by their paths, every second: there is no moment without them, nor with half of
-# them. Whoever staged them holds the lock.
+# keepalived, systemd and pushes call the scripts by path every second, so the directory must never be missing or
+# incomplete. The caller holds the server lock.
 set -eu
 
-NEW=$(cd "$(dirname "$0")" && pwd)
-LIVE=${NEW%.new}
-FORMER=$LIVE.former  # from the switch until the new ones have proved themselves
-UNPROVED=.unproved   # in them, for as long
+NEW_DIR=$(cd "$(dirname "$0")" && pwd)
+LIVE_DIR=${NEW_DIR%.new}
+PREVIOUS_DIR=$LIVE_DIR.former # holds the previous scripts until the new ones pass their checks
+UNVERIFIED_MARKER=.unproved # exists among the new scripts until they pass their checks
 KEEPALIVED_CONFIG=${KEEPALIVED_CONFIG:-/etc/keepalived/keepalived.conf}
-CHECK_SECONDS=2 # as keepalived gives a check, see SCRIPT_TIMERS
-SERVES_SECONDS=30
-TRIES=5 # what a check asks may change between two questions
+CHECK_SECONDS=2 # the same timeout that keepalived uses for a check; see SCRIPT_TIMERS
+HEALTH_CHECK_SECONDS=30
+CHECK_ATTEMPTS=5 # the server's health can change between checking the old scripts and the new ones
 
-refuse() {
+refuse_upgrade() {
     printf '%s\n' "scripts $VERSION: refused, nothing was touched: $*" >&2
-    rm -rf "$NEW"
+    rm -rf "$NEW_DIR"
     exit 1
 }
 
-# version DIRECTORY: of the texts there and their names; the same as in render/scripts.ts.
-version() { (cd "$1" && sha256sum -- *) | LC_ALL=C sort -k 2 | sha256sum | cut -c 1-12; }
+# compute_version DIRECTORY: prints a checksum of the file names and contents. Must match render/scripts.ts.
+compute_version() { (cd "$1" && sha256sum -- *) | LC_ALL=C sort -k 2 | sha256sum | cut -c 1-12; }
 
-# exchange A B: two directories. The working directory is that of the new scripts, whatever it is called by now.
-exchange() { perl ./exchange.pl "$1" "$2" || exchange_each "$1" "$2"; }
+# swap_directories A B: swaps atomically if possible. The working directory follows the new scripts through renames.
+swap_directories() { perl ./exchange.pl "$1" "$2" || swap_file_by_file "$1" "$2"; }
 
-# The same where the kernel or the file system can't: script by script. What is cut in between is whole with the next upgrade.
-exchange_each() {
+# Fallback for kernels and file systems without an atomic swap. If it is interrupted, the next upgrade repairs that.
+swap_file_by_file() {
     local name
     (ls -A "$1" && ls -A "$2") | sort -u | while read -r name; do
         [ ! -e "$2/$name" ] || ln "$2/$name" "$1/.aside"
@@ -40,78 +40,79 @@ exchange_each() {
     done
 }
 
-# judge SCRIPT: whether it is one at all.
-judge() {
-    local first words
-    read -r first <"$1"
-    [ "$first" = '#!/bin/sh' ] || refuse "$1 does not begin with #!/bin/sh"
-    words=$(sh -n "$1" 2>&1) || refuse "$1 is no shell script: $words"
+# check_shell_syntax SCRIPT: refuses the upgrade unless the file is a valid /bin/sh script.
+check_shell_syntax() {
+    local first_line errors
+    read -r first_line <"$1"
+    [ "$first_line" = '#!/bin/sh' ] || refuse_upgrade "$1 does not begin with #!/bin/sh"
+    errors=$(sh -n "$1" 2>&1) || refuse_upgrade "$1 is not a valid shell script: $errors"
 }
 
-judge_perl() {
-    local words
-    words=$(perl -c "$1" 2>&1) || refuse "$1 is no script of this machine's Perl: $words"
+check_perl_syntax() {
+    local errors
+    errors=$(perl -c "$1" 2>&1) || refuse_upgrade "$1 does not compile with this server's Perl: $errors"
 }
 
-judge_python() {
-    local words
-    command -v python3 >/dev/null || refuse "this host has no python3, which $1 needs: apt-get install python3"
-    words=$(python3 -c 'import ast, sys; ast.parse(sys.stdin.read())' <"$1" 2>&1) || refuse "$1 is no script of this machine's python3: $words"
+check_python_syntax() {
+    local errors
+    command -v python3 >/dev/null || refuse_upgrade "this host has no python3, which $1 needs: apt-get install python3"
+    errors=$(python3 -c 'import ast, sys; ast.parse(sys.stdin.read())' <"$1" 2>&1) || refuse_upgrade "$1 does not compile with this server's python3: $errors"
 }
 
-# load SCRIPT: of one that is run, the beginning, in which it takes its other parts in and does nothing yet.
-load() {
-    local last part
+# check_script_loads SCRIPT: runs an executable script up to its last `.` line, which only sources its libraries.
+check_script_loads() {
+    local last_source_line library
     grep -q '^HERE=' "$1" || return 0
-    last=$(grep -n '^\. "[$]HERE/' "$1" | tail -n 1 | cut -d : -f 1)
-    { head -n "$last" "$1" && echo 'echo loaded'; } >.loading
+    last_source_line=$(grep -n '^\. "[$]HERE/' "$1" | tail -n 1 | cut -d : -f 1)
+    { head -n "$last_source_line" "$1" && echo 'echo loaded'; } >.loading
     if [ "$(PS4='+ ' sh -x ./.loading 2>.words </dev/null)" != loaded ]; then
-        part=$(sed -n 's|^+* \. .*/||p' .words | tail -n 1)
-        refuse "${part:-$1} ends $1 before it has begun: $(grep -v '^+' .words || echo 'without a word')"
+        library=$(sed -n 's|^+* \. .*/||p' .words | tail -n 1)
+        refuse_upgrade "${library:-$1} exits while $1 is loading: $(grep -v '^+' .words || echo 'no error message')"
     fi
     rm .loading .words
 }
 
-# working DIRECTORY: prints which of the scripts there do what is asked of them all the time, by keepalived and load balancers.
-working() {
+# list_passing_scripts DIRECTORY: runs the scripts that keepalived and health checks rely on; prints those that pass.
+list_passing_scripts() {
     local check
-    sed -n "s|.*$LIVE/\(check-[a-z]*\.sh\).*|\1|p" "$KEEPALIVED_CONFIG" 2>/dev/null | sort -u | while read -r check; do
-        ! succeeds $CHECK_SECONDS "$1/$check" || echo "$check"
+    sed -n "s|.*$LIVE_DIR/\(check-[a-z]*\.sh\).*|\1|p" "$KEEPALIVED_CONFIG" 2>/dev/null | sort -u | while read -r check; do
+        ! succeeds_within $CHECK_SECONDS "$1/$check" || echo "$check"
     done
-    # What would be felt is tried where it is not: without the machine's networks and marks.
-    if grep -qs "$LIVE/notify.sh" "$KEEPALIVED_CONFIG" && [ -d /run/ha-cluster ]; then
-        ! succeeds $CHECK_SECONDS apart "$1/notify.sh" GROUP trial TRIED 0 || echo notify.sh
-        ! succeeds $CHECK_SECONDS apart "$1/drop-vips.sh" || echo drop-vips.sh
+    # Scripts with side effects run in separate namespaces, without the server's network and marker files.
+    if grep -qs "$LIVE_DIR/notify.sh" "$KEEPALIVED_CONFIG" && [ -d /run/ha-cluster ]; then
+        ! succeeds_within $CHECK_SECONDS isolated "$1/notify.sh" GROUP trial TRIED 0 || echo notify.sh
+        ! succeeds_within $CHECK_SECONDS isolated "$1/drop-vips.sh" || echo drop-vips.sh
     fi
-    ! succeeds $SERVES_SECONDS "$1/patch.sh" "$ROLE" serves || echo patch.sh
+    ! succeeds_within $HEALTH_CHECK_SECONDS "$1/patch.sh" "$ROLE" serves || echo patch.sh
 }
 
-succeeds() {
+succeeds_within() {
     local seconds="$1"
     shift
-    if [ "$1" = apart ]; then
+    if [ "$1" = isolated ]; then
         shift
         set -- unshare -mn sh -ec '
             mount -t tmpfs none /run/ha-cluster
             mount -t tmpfs none /var/lib/ha-cluster
-            mount --bind /bin/true /usr/bin/logger # who reads the journal takes what notify.sh says there for true
+            mount --bind /bin/true /usr/bin/logger # keep the fake state change of notify.sh out of the journal
             exec "$@"
         ' sh "$@"
     fi
     env -i PATH=/usr/sbin:/usr/bin:/sbin:/bin timeout -k 1 "$seconds" "$@" >/dev/null 2>&1 </dev/null 9>&-
 }
 
-# fails DIRECTORY FORMER: whether one does not work there that does in FORMER; WORSE then has its name, and WORKING all that do.
-fails() {
+# has_regressions NEW OLD: whether a script fails in the directory NEW but passes in OLD. Sets REGRESSED_SCRIPTS to
+# the names of such scripts, and PASSING_SCRIPTS to the scripts that pass in NEW.
+has_regressions() {
     local before name
-    for _ in $(seq $TRIES); do
-        before=$(working "$2")
-        WORKING=$(working "$1" | paste -s -d ' ' -)
-        WORSE=
+    for _ in $(seq $CHECK_ATTEMPTS); do
+        before=$(list_passing_scripts "$2")
+        PASSING_SCRIPTS=$(list_passing_scripts "$1" | paste -s -d ' ' -)
+        REGRESSED_SCRIPTS=
         for name in $before; do
-            case " $WORKING " in *" $name "*) ;; *) WORSE="$WORSE $name" ;; esac
+            case " $PASSING_SCRIPTS " in *" $name "*) ;; *) REGRESSED_SCRIPTS="$REGRESSED_SCRIPTS $name" ;; esac
         done
-        [ -n "$WORSE" ] || return 1
+        [ -n "$REGRESSED_SCRIPTS" ] || return 1
     done
 }
 
@@ -121,40 +122,40 @@ fails() {
 }
 ROLE=$1 VERSION=$2
 
-cd "$NEW"
-[ "$(version .)" = "$VERSION" ] || refuse "they are $(version .): run up again"
-windows=$(grep -l "$(printf '\r')" -- * | paste -s -d ' ' -) || windows=
-[ -z "$windows" ] || refuse "lines end as on Windows (CRLF) in $windows: git config core.autocrlf input, and check it out anew"
-for script in *.sh; do judge "$script"; done
-for script in *.pl; do judge_perl "$script"; done
-for script in *.py; do [ ! -e "$script" ] || judge_python "$script"; done
-for script in *.sh; do load "$script"; done
+cd "$NEW_DIR"
+[ "$(compute_version .)" = "$VERSION" ] || refuse_upgrade "the uploaded scripts have a different checksum, $(compute_version .). Run pulumi up again."
+crlf_files=$(grep -l "$(printf '\r')" -- * | paste -s -d ' ' -) || crlf_files=
+[ -z "$crlf_files" ] || refuse_upgrade "Windows line endings (CRLF) in $crlf_files. Run git config core.autocrlf input, and check the files out again."
+for script in *.sh; do check_shell_syntax "$script"; done
+for script in *.pl; do check_perl_syntax "$script"; done
+for script in *.py; do [ ! -e "$script" ] || check_python_syntax "$script"; done
+for script in *.sh; do check_script_loads "$script"; done
 
-# An upgrade was cut before it had proved itself.
-if [ -e "$LIVE/$UNPROVED" ] && [ -d "$FORMER" ]; then exchange "$FORMER" "$LIVE"; fi
-rm -rf "$FORMER"
+# Roll back an earlier upgrade that was interrupted before its scripts passed their checks.
+if [ -e "$LIVE_DIR/$UNVERIFIED_MARKER" ] && [ -d "$PREVIOUS_DIR" ]; then swap_directories "$PREVIOUS_DIR" "$LIVE_DIR"; fi
+rm -rf "$PREVIOUS_DIR"
 
 sync -- *
-if [ ! -d "$LIVE" ]; then
-    mv -T "$NEW" "$LIVE"
+if [ ! -d "$LIVE_DIR" ]; then
+    mv -T "$NEW_DIR" "$LIVE_DIR"
     echo "scripts $VERSION: installed"
     exit 0
 fi
 
-if fails "$NEW" "$LIVE"; then
-    refuse "on this machine$WORSE fails, and that of the scripts that run ($(version "$LIVE")) does not"
+if has_regressions "$NEW_DIR" "$LIVE_DIR"; then
+    refuse_upgrade "the new$REGRESSED_SCRIPTS fails on this server, but the installed version ($(compute_version "$LIVE_DIR")) passes"
 fi
-: >"$UNPROVED"
-mv -T "$NEW" "$FORMER"
-exchange "$FORMER" "$LIVE"
-former=$(version "$FORMER")
-if fails "$LIVE" "$FORMER"; then
-    exchange "$FORMER" "$LIVE"
-    rm -rf "$FORMER"
-    echo "scripts $VERSION:$WORSE failed once they were in their place; scripts $former are back" >&2
+: >"$UNVERIFIED_MARKER"
+mv -T "$NEW_DIR" "$PREVIOUS_DIR"
+swap_directories "$PREVIOUS_DIR" "$LIVE_DIR"
+previous_version=$(compute_version "$PREVIOUS_DIR")
+if has_regressions "$LIVE_DIR" "$PREVIOUS_DIR"; then
+    swap_directories "$PREVIOUS_DIR" "$LIVE_DIR"
+    rm -rf "$PREVIOUS_DIR"
+    echo "scripts $VERSION:$REGRESSED_SCRIPTS failed after installation; rolled back to scripts $previous_version" >&2
     exit 1
 fi
-rm "$LIVE/$UNPROVED"
-rm -rf "$FORMER"
-if [ "$former" = "$VERSION" ]; then what='they run already'; else what="in the place of $former"; fi
-echo "scripts $VERSION: $what${WORKING:+; tried here: $WORKING}"
+rm "$LIVE_DIR/$UNVERIFIED_MARKER"
+rm -rf "$PREVIOUS_DIR"
+if [ "$previous_version" = "$VERSION" ]; then outcome='already up to date'; else outcome="replaced version $previous_version"; fi
+echo "scripts $VERSION: $outcome${PASSING_SCRIPTS:+; checks passed: $PASSING_SCRIPTS}"

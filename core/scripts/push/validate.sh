@@ -1,17 +1,16 @@
 #!/bin/sh
-# Lets the machine's own daemons judge the new files before anything live is touched. Sourced by push.sh.
+# Validates the new files with the server's own daemons before any live file changes. Sourced by push.sh.
 #
-# They judge a *view*: the live files of both bundles, the new ones over them, and in the texts every
-# path of such a file rewritten to its place in the view, so that an include or a certificate means
-# the new one.
+# Validation uses a staging directory, the "view", with the new bundle and the live files of the other bundle. Paths
+# inside these files are rewritten to point into the view, so that includes and certificates resolve to the new files.
 set -eu
 
 RELAY_RULES=/etc/ha-cluster/relay.nft
 
 VIEW=$INCOMING/view
 
-# build_view LIST TREE: for the bundle in LIST and TREE; the other one's files are the live ones.
-build_view() {
+# build_staging_directory LIST TREE: stages the new files in TREE together with the other bundle's live files.
+build_staging_directory() {
     local path
     rm -rf "$VIEW" "$INCOMING/raw"
     mkdir -p "$INCOMING/raw"
@@ -24,11 +23,11 @@ build_view() {
     rewrite_paths
 }
 
-# rewrite_paths: a path counts only where it stands alone, not inside a longer one. A directory
-# that holds nothing but secrets ("crt /etc/haproxy/certs") counts as well.
+# rewrite_paths: redirects references to bundle files into the staging directory. Only whole paths match, not parts of
+# longer ones. The certificate directory ("crt /etc/haproxy/certs"), which holds only secrets, is redirected too.
 rewrite_paths() {
     find "$INCOMING/raw" -type f -exec awk -v raw="$INCOMING/raw" -v view="$VIEW" -v paths="$INCOMING/view-paths" '
-        function inside(letter) { return letter ~ /[A-Za-z0-9._\/-]/ } # a path goes on with this letter
+        function is_path_character(character) { return character ~ /[A-Za-z0-9._\/-]/ }
         BEGIN {
             while ((getline path < paths) > 0) known[path]
             known["/etc/haproxy/certs"]
@@ -39,36 +38,36 @@ rewrite_paths() {
         }
         {
             for (path in known) {
-                done = ""
-                while (at = index($0, path)) {
-                    done = done substr($0, 1, at - 1)
-                    $0 = substr($0, at + length(path))
-                    alone = !inside(substr(done, length(done))) && !inside(substr($0, 1, 1))
-                    done = done (alone ? view : "") path
+                output = ""
+                while (position = index($0, path)) {
+                    output = output substr($0, 1, position - 1)
+                    $0 = substr($0, position + length(path))
+                    is_whole_path = !is_path_character(substr(output, length(output))) && !is_path_character(substr($0, 1, 1))
+                    output = output (is_whole_path ? view : "") path
                 }
-                $0 = done $0
+                $0 = output $0
             }
             print >rewritten
         }
     ' {} +
 }
 
-# validate_in_view PATH: whether the view holds it.
+# validate_in_view PATH: whether the file exists in the staging directory.
 validate_in_view() { [ -e "$VIEW$1" ]; }
 
-# validate_by NAME COMMAND…: refuses when COMMAND fails. Its words name the real paths again.
+# validate_by NAME COMMAND…: refuses the push if COMMAND fails, and prints its output with the real paths restored.
 validate_by() {
-    local name="$1" answer
+    local name="$1" exit_code
     shift
-    answer=0
-    "$@" >"$INCOMING/judgement" 2>&1 </dev/null || answer=$?
-    [ $answer -eq 0 ] || validate_refuse "$name refuses the new files (exit code $answer)"
+    exit_code=0
+    "$@" >"$INCOMING/judgement" 2>&1 </dev/null || exit_code=$?
+    [ $exit_code -eq 0 ] || validate_refuse "$name rejected the new files (exit code $exit_code)"
 }
 
-# validate_strictly_by NAME COMMAND…: refuses mere complaints as well.
+# validate_strictly_by NAME COMMAND…: like validate_by, but also refuses the push if COMMAND prints a warning.
 validate_strictly_by() {
     validate_by "$@"
-    [ ! -s "$INCOMING/judgement" ] || validate_refuse "$1 complains about the new files"
+    [ ! -s "$INCOMING/judgement" ] || validate_refuse "$1 reported warnings for the new files"
 }
 
 validate_refuse() {
@@ -77,8 +76,8 @@ validate_refuse() {
     exit 1
 }
 
-# "nft -c" also looks at the live ruleset: what it accepts here, it accepts a second later.
-# The relay's rules name a device, which a first push has yet to make.
+# "nft -c" takes the live ruleset into account, so rules that pass here will also load.
+# The relay's rules refer to a network device that does not exist before the first push.
 validate_nftables() {
     ! validate_in_view /etc/nftables.conf || validate_by nft nft -c -f "$VIEW/etc/nftables.conf"
     if validate_in_view "$RELAY_RULES" && [ -d /sys/class/net/ha-relay ]; then validate_by nft nft -c -f "$VIEW$RELAY_RULES"; fi
@@ -88,14 +87,14 @@ validate_interfaces() {
     local interface
     [ ! -e "$VIEW$ADDRESSES" ] || while read -r interface _; do
         [ -d "/sys/class/net/$interface" ] ||
-            fail "this machine has no interface $interface; it has: $(ls /sys/class/net). Name its own in the stack file (interfaces)"
+            fail "this server has no interface $interface; it has: $(ls /sys/class/net). Set \`interfaces\` in the stack file."
     done <"$VIEW$ADDRESSES"
     if validate_in_view /etc/network/interfaces && command -v ifquery >/dev/null; then
         validate_by ifquery ifquery -i "$VIEW/etc/network/interfaces" --list --all
     fi
 }
 
-# The exit code says whether the unit itself is sound; warnings about other units are left alone.
+# Checks the bundle's systemd units. Only the exit code counts, because warnings may concern unrelated units.
 validate_units() {
     local units path unit
     units=
@@ -111,9 +110,9 @@ validate_units() {
         systemd-analyze verify --man=no --recursive-errors=no $units
 }
 
-# validate LIST TREE
-validate() {
-    build_view "$1" "$2"
+# validate_bundle LIST TREE: stages the new files and runs all validators.
+validate_bundle() {
+    build_staging_directory "$1" "$2"
     validate_interfaces
     boot_validate_name_servers
     validate_nftables
