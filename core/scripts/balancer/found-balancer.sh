@@ -1,43 +1,44 @@
 #!/bin/sh
-# A load balancer that somebody else built: whether it can be taken over, and how it is given back. Sourced by roles.sh.
+# Role hooks for a load balancer on an existing host: check that it can be adopted, record its original state, and
+# restore that state when the host is released. Sourced by role-load-balancer.sh.
 #
 #   original/units      lines "UNIT ENABLED ACTIVE"
 #   original/addresses  lines "INTERFACE ADDRESS/LENGTH" and "INTERFACE via GATEWAY", IPv6 only
-#   original/listeners  where haproxy listened
+#   original/listeners  the endpoints that HAProxy listened on
 set -eu
 
 . "$HERE/timeouts.sh"
 
-READS_INTERFACES_D='^[[:space:]]*source(-directory)?[[:space:]]+(/etc/network/)?interfaces\.d(/\*)?[[:space:]]*$'
+SOURCES_INTERFACES_D_PATTERN='^[[:space:]]*source(-directory)?[[:space:]]+(/etc/network/)?interfaces\.d(/\*)?[[:space:]]*$'
 
 load_balancer_check_adoptable() {
     local daemon
     for daemon in keepalived haproxy; do
         ! systemctl -q is-active $daemon || command -v $daemon >/dev/null ||
-            fail "this host runs a $daemon that is not on PATH ($PATH): link it there, or stop it, and Debian's is installed"
+            fail "$daemon is running on this host, but is not on PATH ($PATH). Link it into PATH, or stop it so that the distribution's package is installed."
     done
-    check_interfaces "$1"
-    check_timeouts "$1"
+    check_interfaces_d_sourced "$1"
+    check_timeouts_not_shortened "$1"
 }
 
-# check_interfaces FACTS: whether what we put into interfaces.d is read at boot.
-check_interfaces() {
+# check_interfaces_d_sourced FACTS: fails if ha-cluster writes a file to interfaces.d that would be ignored at boot.
+check_interfaces_d_sourced() {
     grep -qx 'OURS=/etc/network/interfaces.d/.*' "$1" || return 0
-    if command -v ifup >/dev/null && grep -Eqs "$READS_INTERFACES_D" /etc/network/interfaces; then return 0; fi
-    fail "this host's /etc/network/interfaces does not read /etc/network/interfaces.d, where its IPv6 address would go.
-Add the line \`source /etc/network/interfaces.d/*\` to it. If the network is configured otherwise, give the host its
-IPv6 address there, and write \`configureIpv6: false\` under machines"
+    if command -v ifup >/dev/null && grep -Eqs "$SOURCES_INTERFACES_D_PATTERN" /etc/network/interfaces; then return 0; fi
+    fail "this host's /etc/network/interfaces does not read /etc/network/interfaces.d, so its IPv6 address would not be set at boot.
+Add the line \`source /etc/network/interfaces.d/*\` to that file. If another tool manages the network, configure the
+IPv6 address with that tool, and set \`configureIpv6: false\` under \`machines\` in the stack file."
 }
 
-# check_timeouts FACTS: nobody wants to learn from clients that their connections end sooner than they did.
-check_timeouts() {
-    local name seconds ours
+# check_timeouts_not_shortened FACTS: fails if adoption would silently shorten the host's current HAProxy timeouts.
+check_timeouts_not_shortened() {
+    local name seconds new_seconds
     if [ -e "$TAKEN_OVER" ] || [ ! -e /etc/haproxy/haproxy.cfg ]; then return 0; fi
     longest_timeouts </etc/haproxy/haproxy.cfg >"$ORIGINAL/timeouts"
     while read -r name seconds; do
-        ours=$(setting "$1" "TIMEOUT_$name")
-        [ "$seconds" -le "${ours:-$seconds}" ] || fail "this host's haproxy waits up to $seconds s (timeout $name), ours would wait $ours s:
-write \`timeouts: { $name: $seconds }\` under each service that needs it, and $ours under the others"
+        new_seconds=$(setting "$1" "TIMEOUT_$name")
+        [ "$seconds" -le "${new_seconds:-$seconds}" ] || fail "this host's haproxy waits up to $seconds s (timeout $name), but the new configuration would wait only $new_seconds s.
+Set \`timeouts: { $name: $seconds }\` under each service that needs it, and $new_seconds under the other services."
     done <"$ORIGINAL/timeouts"
 }
 
@@ -50,10 +51,10 @@ load_balancer_record_original_state() {
         ip -6 -o addr show scope global | awk '{ print $2, $4 }'
         ip -6 route show default | awk '$2 == "via" { print $5, "via", $3 }'
     } >"$ORIGINAL/addresses"
-    haproxy_endpoints >"$ORIGINAL/listeners"
+    list_haproxy_endpoints >"$ORIGINAL/listeners"
 }
 
-haproxy_endpoints() { tcp_listeners | awk '/"haproxy"/ { print $4 }' | sort -u; }
+list_haproxy_endpoints() { tcp_listeners | awk '/"haproxy"/ { print $4 }' | sort -u; }
 
 load_balancer_pre_release() {
     keepalived_hand_over
@@ -61,27 +62,27 @@ load_balancer_pre_release() {
 }
 
 load_balancer_restore_original_state() {
-    validate_haproxy_found
+    validate_original_haproxy_config
     systemctl daemon-reload
-    restore_found_units
-    drop_our_addresses
-    keep_theirs
+    restore_original_balancer_units
+    remove_added_addresses
+    keep_original_daemon_packages
     originals_remove_installed
-    # keepalived 2.3 writes it at its start, and its package knows nothing of it.
+    # keepalived 2.3 creates this file at startup, so removing the package leaves it behind.
     if ! is_original keepalived && ! sh -c 'command -v keepalived' >/dev/null; then
         rm -f /etc/iproute2/rt_addrprotos.d/keepalived.conf
         rmdir /etc/iproute2/rt_addrprotos.d /etc/iproute2 2>/dev/null || :
     fi
-    # Where systemd has mounted the journal's socket for it.
+    # systemd created this mount point for the journal socket in HAProxy's chroot.
     if ! is_original haproxy && ! sh -c 'command -v haproxy' >/dev/null; then
         rm -f /var/lib/haproxy/dev/log
         rmdir /var/lib/haproxy/dev /var/lib/haproxy 2>/dev/null || :
     fi
-    log "as they were: $(paste -s -d ';' "$ORIGINAL/units")"
+    log "restored the original service states: $(paste -s -d ';' "$ORIGINAL/units")"
 }
 
-# restore_found_units: with a restart, so that the daemons run on the files that are there again.
-restore_found_units() {
+# Restores the enabled and active state of each unit. Active daemons are restarted so that they load the restored files.
+restore_original_balancer_units() {
     local unit enabled active
     while read -r unit enabled active; do
         case $enabled in
@@ -90,36 +91,36 @@ restore_found_units() {
         esac
         if [ "$active" = active ]; then
             systemctl reset-failed "$unit" 2>/dev/null || :
-            systemctl restart "$unit" || fail "$unit does not start on the files it had:
+            systemctl restart "$unit" || fail "$unit failed to start with its original configuration:
 $(recent_logs "$unit")"
         else
-            # It may never have come, or be gone already.
+            # The package may never have been installed, or may already be removed.
             systemctl stop "$unit" || [ "$(unit_property "$unit" LoadState)" = not-found ]
         fi
     done <"$ORIGINAL/units"
-    wait_for 15 runs_as_found || fail "this host does not run as it did; haproxy listened on:
+    wait_for 15 are_original_daemons_serving || fail "the original services did not come back within 15 s. Check \`systemctl status haproxy keepalived\`. Before adoption, haproxy listened on:
 $(sed 's/^/    /' "$ORIGINAL/listeners")"
 }
 
-# keep_theirs: what ran here before us stays, also where its package came anew since.
-keep_theirs() {
+# Excludes daemons that ran before adoption from the packages to uninstall, even if a push has reinstalled them since.
+keep_original_daemon_packages() {
     [ -e "$ORIGINAL/installed" ] || return 0
     sed -n 's/ .* active$//p' "$ORIGINAL/units" >"$INCOMING/theirs"
     grep -vxF -f "$INCOMING/theirs" "$ORIGINAL/installed" >"$INCOMING/installed" || :
     mv "$INCOMING/installed" "$ORIGINAL/installed"
 }
 
-runs_as_found() {
+are_original_daemons_serving() {
     local unit active
     while read -r unit _ active; do
         [ "$active" != active ] || systemctl -q is-active "$unit" || return 1
     done <"$ORIGINAL/units"
-    haproxy_endpoints >"$INCOMING/endpoints"
+    list_haproxy_endpoints >"$INCOMING/endpoints"
     ! grep -qvxF -f "$INCOMING/endpoints" "$ORIGINAL/listeners"
 }
 
-# An address or a gateway that was there before is not ours to take away.
-drop_our_addresses() {
+# Removes the addresses and default routes that ha-cluster added. Those that existed before adoption are kept.
+remove_added_addresses() {
     local interface address gateway
     [ -e "$ORIGINAL/ours" ] || return 0
     while read -r interface address gateway; do
@@ -129,10 +130,10 @@ drop_our_addresses() {
     done <"$ORIGINAL/ours"
 }
 
-validate_haproxy_found() {
+validate_original_haproxy_config() {
     grep -q '^haproxy .* active$' "$ORIGINAL/units" || return 0
     if [ -e "$ORIGINAL/root$HAPROXY_CONFIG" ] && ! haproxy -c -f "$HAPROXY_CONFIG" >"$INCOMING/judgement" 2>&1 </dev/null; then
-        fail "haproxy refuses the file it had before; it goes on with ours, mend this and destroy again:
+        fail "haproxy rejects its original configuration, and is still running with ha-cluster's. Fix these errors, then run \`pulumi destroy\` again:
 $(sed 's/^/    /' "$INCOMING/judgement")"
     fi
 }

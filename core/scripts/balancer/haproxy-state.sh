@@ -1,94 +1,95 @@
 #!/bin/sh
-# What haproxy knows of its servers when it starts. By itself it takes all of them for well until their checks have failed:
-# one that is down, or listed before it is there, would get requests, each of which then waits for `timeout connect`. And it
-# would forget whom an operator drained. Sourced by push.sh, recover.sh and rotation.sh.
+# Maintains HAProxy's server state file. Without it, a new HAProxy process treats all servers as healthy until their
+# checks fail. Requests sent to a server that is down or not yet created would then wait for `timeout connect`, and
+# operator drains would be lost. Sourced by push.sh, recover.sh and rotation.sh.
 set -eu
 
-HAPROXY_SERVERS=$STATE/haproxy-servers # "server-state-file" in haproxy.cfg
-DRAINED=$STATE/drained                 # lines "SERVER SINCE WHO MACHINE"; see rotation.sh
+HAPROXY_STATE_FILE=$STATE/haproxy-servers # "server-state-file" in haproxy.cfg
+DRAIN_RECORDS=$STATE/drained              # lines "SERVER SINCE WHO MACHINE"; see rotation.sh
 
-# haproxy_forget_servers: for every start but a push's reload. Who is drained stays so.
-haproxy_forget_servers() { tell_haproxy /dev/null; }
+# Reduces the state file to the drained servers. Every HAProxy start uses this form, except a reload during a push.
+haproxy_forget_servers() { write_server_state_file /dev/null; }
 
-# haproxy_remember_servers: from the one that runs to the one that comes.
+# Saves the running HAProxy's server states for the process that replaces it.
 haproxy_remember_servers() {
-    # One that starts without, or has none to show, leaves it empty.
-    if "$HERE/ask.sh" unix "$HAPROXY_STATS" 'show servers state' >"$INCOMING/servers" 2>/dev/null; then forget_gone; fi
-    tell_haproxy "$INCOMING/servers"
+    # If HAProxy has no server state to report, the file stays empty.
+    if "$HERE/ask.sh" unix "$HAPROXY_STATS" 'show servers state' >"$INCOMING/servers" 2>/dev/null; then prune_drain_records; fi
+    write_server_state_file "$INCOMING/servers"
 }
 
-# tell_haproxy STATE
-tell_haproxy() {
+# write_server_state_file STATE: STATE is a file with the output of "show servers state".
+write_server_state_file() {
     local config
     config=$HAPROXY_CONFIG
     [ -e "$config" ] || config=/dev/null
-    known_servers "$1" "$config" >"$HAPROXY_SERVERS.new"
-    mv "$HAPROXY_SERVERS.new" "$HAPROXY_SERVERS" # haproxy complains of a file that is not there
+    known_servers "$1" "$config" >"$HAPROXY_STATE_FILE.new"
+    mv "$HAPROXY_STATE_FILE.new" "$HAPROXY_STATE_FILE" # HAProxy warns if the file is missing
 }
 
-# forget_gone: that a server was drained which the running haproxy has no longer: the next one of that name is another one. Not on the
-# way back, to files that may have it.
-forget_gone() {
-    if [ -n "$WAY_BACK" ] || [ ! -s "$DRAINED" ]; then return 0; fi
-    awk 'FILENAME == ARGV[1] { known[$4]; next } $1 in known' "$INCOMING/servers" "$DRAINED" >"$DRAINED.new"
-    mv "$DRAINED.new" "$DRAINED"
+# Deletes the drain records of servers that the running HAProxy no longer has, so that a new server with the same name
+# does not start drained. Skipped during a rollback, because the restored configuration may contain those servers.
+prune_drain_records() {
+    if [ -n "$WAY_BACK" ] || [ ! -s "$DRAIN_RECORDS" ]; then return 0; fi
+    awk 'FILENAME == ARGV[1] { known[$4]; next } $1 in known' "$INCOMING/servers" "$DRAIN_RECORDS" >"$DRAIN_RECORDS.new"
+    mv "$DRAIN_RECORDS.new" "$DRAIN_RECORDS"
 }
 
-# haproxy_drain_again: haproxy 1.6.3 (Ubuntu 16.04) reads of its servers everything but that.
-haproxy_drain_again() {
+# Drains the recorded servers again, because HAProxy 1.6.3 (Ubuntu 16.04) ignores the drain flag in the state file.
+haproxy_reapply_drains() {
     local server since who
-    [ -s "$DRAINED" ] || return 0
+    [ -s "$DRAIN_RECORDS" ] || return 0
     while read -r server since who _; do
-        [ -n "$(haproxy_backends_with "$server")" ] || continue
-        haproxy_set_server "$server" drain
+        [ -n "$(haproxy_backends_of_server "$server")" ] || continue
+        haproxy_set_server_state "$server" drain
         log "haproxy: $server stays drained (since $since, by $who)"
-    done <"$DRAINED"
+    done <"$DRAIN_RECORDS"
 }
 
-# haproxy_statistics: lines of CSV, one for each server of each backend; the first one names the columns.
+# Prints HAProxy's statistics as CSV: a header, then one line for each server of each backend.
 haproxy_statistics() { "$HERE/ask.sh" unix "$HAPROXY_STATS" 'show stat -1 4 -1'; }
 
-# haproxy_statuses <statistics: lines "BACKEND SERVER STATUS". Verbs and tests read by it too (operate/backends.ts).
-# haproxy says "DRAIN (agent)" of an operator's drain where there is an agent, and "UP" of the agent's own, which is a weight of 0.
+# haproxy_statuses <statistics: prints "BACKEND SERVER STATUS" lines. clients/haproxyStats.ts embeds this one-liner.
+# With an agent check, HAProxy reports an operator's drain as "DRAIN (agent)", and the agent's as "UP" with weight 0.
 haproxy_statuses() { awk -F, '!/^#/ && $2 != "FRONTEND" && NF >= 18 { sub(/ .agent.$/, "", $18); print $1, $2, ($18 ~ /^UP/ && $19 == "0" && $2 != "BACKEND" ? "DRAIN 0%" : $18) }'; }
 
-# haproxy_served: backends with a server that gets requests.
-# Not a store's writer, which may be handing over in the same run.
+# Prints the backends that have a server in rotation. A store's writer backend is excluded, because the same run may be
+# switching the writer.
 haproxy_served() { haproxy_statistics | haproxy_statuses | awk '$1 !~ /[.]writer$/ && / (UP|no check)/ { print $1 }' | sort -u; }
 
-# haproxy_unserved: those of $INCOMING/served that the file still has, and that have none by now.
+# Prints the backends that were up before the reload ($INCOMING/served), are still configured, and are now down.
 haproxy_unserved() {
     haproxy_served >"$INCOMING/serves"
     awk '$1 == "backend" { print $2 }' "$HAPROXY_CONFIG" | grep -xF -f "$INCOMING/served" | grep -vxF -f "$INCOMING/serves" || :
 }
 
-haproxy_backends_with() { haproxy_statistics | awk -F , -v server="$1" '$2 == server { print $1 }'; }
+haproxy_backends_of_server() { haproxy_statistics | awk -F , -v server="$1" '$2 == server { print $1 }'; }
 
-# haproxy_set_server SERVER drain|ready: in every backend.
-haproxy_set_server() {
+# haproxy_set_server_state SERVER drain|ready: sets the server's state in every backend.
+haproxy_set_server_state() {
     local backend answer
-    for backend in $(haproxy_backends_with "$1"); do
-        answer=$("$HERE/ask.sh" unix "$HAPROXY_STATS" "set server $backend/$1 state $2") || answer="no answer"
-        [ -z "$answer" ] || fail "haproxy does not set $backend/$1 to $2: $answer"
+    for backend in $(haproxy_backends_of_server "$1"); do
+        answer=$("$HERE/ask.sh" unix "$HAPROXY_STATS" "set server $backend/$1 state $2") || answer="no response"
+        [ -z "$answer" ] || fail "haproxy failed to set $backend/$1 to $2: $answer"
     done
 }
 
-# known_servers STATE CONFIG: prints STATE ("show servers state") for the servers that CONFIG has, where it has them. One that is
-# unknown comes as down, if another one of its backend is up: where all are, as after a change of names, they are taken for well.
-# Ports, and where checks ask, are CONFIG's. Who is drained comes so, known or not.
+# known_servers STATE CONFIG: prints a state file for the servers in CONFIG, based on STATE.
+# STATE is the output of "show servers state". A server keeps its state if its name and address are unchanged.
+# A new server starts as down if another server in its backend is up. Otherwise, such as after all were renamed, it
+# starts as healthy. Ports and check targets come from CONFIG. A server with a drain record always starts drained.
 known_servers() {
-    awk -v notes="$DRAINED" '
+    awk -v drain_records="$DRAIN_RECORDS" '
         BEGIN {
-            while ((getline note <notes) > 0) { split(note, word, " "); drained[word[1]] }
-            # From 2.4 on these count for more than CONFIG. With "check port" an agent has a port as well, and where there is no agent
-            # haproxy complains of it.
-            unsaid["srv_check_port"] = unsaid["srv_agent_port"] = 0
-            unsaid["srv_check_addr"] = unsaid["srv_agent_addr"] = "-"
+            while ((getline record <drain_records) > 0) { split(record, word, " "); drained[word[1]] }
+            # Clear these columns, because since HAProxy 2.4 they override CONFIG. Also, "check port" sets an agent
+            # port, which causes a warning on servers without an agent.
+            unset_value["srv_check_port"] = unset_value["srv_agent_port"] = 0
+            unset_value["srv_check_addr"] = unset_value["srv_agent_addr"] = "-"
         }
         files == 1 && $1 == "#" { for (i = 2; i <= NF; i++) column[$i] = i - 1; header = $0 }
         files == 1 && header != "" && $1 != "#" && NF > 1 {
             known[$column["be_name"], $column["srv_name"]] = $0
-            alike[$column["be_name"]] = $0
+            sample_row[$column["be_name"]] = $0
         }
         files == 2 && $1 ~ /^(backend|frontend|listen|defaults|global)$/ {
             backend = $1 == "backend" ? $2 : ""
@@ -97,46 +98,46 @@ known_servers() {
         }
         files == 2 && $1 == "server" && backend != "" {
             total++
-            in_backend[total] = backend; named[total] = $2; place[total] = $3; at[total] = ++position; proxy[total] = proxies
+            in_backend[total] = backend; server_name[total] = $2; endpoint[total] = $3; server_id[total] = ++position; proxy[total] = proxies
             if (is_up(backend, $2, $3)) up[backend] = 1
         }
         END {
-            print 1 # the version of the format
+            print 1 # state file format version
             if (header != "") print header
             for (n = 1; n <= total; n++) {
-                if (named[n] in drained) tell_drained(n)
-                else if (header != "") tell(in_backend[n], named[n], place[n], at[n])
+                if (server_name[n] in drained) print_drained(n)
+                else if (header != "") print_state(in_backend[n], server_name[n], endpoint[n], server_id[n])
             }
         }
-        # The columns that all releases read, from 1.6 on; 8 is drained by force.
-        function tell_drained(n,    port) {
-            port = place[n]
+        # Prints only the columns that all versions since 1.6 accept. Admin state 8 means forced drain.
+        function print_drained(n,    port) {
+            port = endpoint[n]
             sub(/^.*:/, "", port)
-            print proxy[n], in_backend[n], at[n], named[n], address_of(place[n]), 2, 8, 1, 1, 0, 1, 0, 3, 6, 0, 0, 0, "-", port, "-"
+            print proxy[n], in_backend[n], server_id[n], server_name[n], address_of(endpoint[n]), 2, 8, 1, 1, 0, 1, 0, 3, 6, 0, 0, 0, "-", port, "-"
         }
-        function address_of(where) { sub(/:[0-9]+$/, "", where); return where }
-        function is_known(backend, name, where) {
+        function address_of(address_port) { sub(/:[0-9]+$/, "", address_port); return address_port }
+        function is_known(backend, name, address_port) {
             if (!((backend, name) in known)) return 0
             split(known[backend, name], field, " ")
-            return field[column["srv_addr"]] == address_of(where)
+            return field[column["srv_addr"]] == address_of(address_port)
         }
-        function is_up(backend, name, where) {
-            return is_known(backend, name, where) && field[column["srv_op_state"]] == 2 && field[column["srv_admin_state"]] == 0
+        function is_up(backend, name, address_port) {
+            return is_known(backend, name, address_port) && field[column["srv_op_state"]] == 2 && field[column["srv_admin_state"]] == 0
         }
-        function tell(backend, name, where, position,    line, i) {
-            if (!is_known(backend, name, where)) {
+        function print_state(backend, name, address_port, position,    line, i) {
+            if (!is_known(backend, name, address_port)) {
                 if (!up[backend]) return
-                split(alike[backend], field, " ")
+                split(sample_row[backend], field, " ")
                 field[column["srv_id"]] = position
                 field[column["srv_name"]] = name
                 field[column["srv_check_result"]] = 2 # failed
                 field[column["srv_op_state"]] = field[column["srv_admin_state"]] = field[column["srv_check_health"]] = 0
-                field[column["srv_addr"]] = address_of(where)
+                field[column["srv_addr"]] = address_of(address_port)
             }
-            # Its agent says it again, where it is still asked.
+            # Reset a weight of 0. If the agent check is still configured, the agent reports that weight again.
             if (field[column["srv_uweight"]] == "0") field[column["srv_uweight"]] = field[column["srv_iweight"]]
-            if ("srv_port" in column) { sub(/^.*:/, "", where); field[column["srv_port"]] = where }
-            for (name in unsaid) if (name in column) field[column[name]] = unsaid[name]
+            if ("srv_port" in column) { sub(/^.*:/, "", address_port); field[column["srv_port"]] = address_port }
+            for (name in unset_value) if (name in column) field[column[name]] = unset_value[name]
             line = ""
             for (i = 1; i in field; i++) line = line (i > 1 ? " " : "") field[i]
             print line

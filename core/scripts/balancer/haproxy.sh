@@ -1,12 +1,12 @@
 #!/bin/sh
-# haproxy: reload, and proof that it runs on the files on the disk. Sourced by push.sh.
+# Starts or reloads HAProxy, and verifies that it runs the installed configuration. Sourced by push.sh.
 set -eu
 
 HAPROXY_CONFIG=/etc/haproxy/haproxy.cfg
 HAPROXY_STATS=/run/haproxy/admin.sock # "stats socket" in haproxy.cfg
-HAPROXY_MASTER=/run/haproxy-master.sock # -S in Debian's unit
-KEPT_SECONDS=10                       # for connections on which clients may ask again (plan/timers.ts: httpKeepAlive)
-LISTENERS=/etc/ha-cluster/listeners   # lines "ADDRESS PORT"
+HAPROXY_MASTER=/run/haproxy-master.sock # the -S option in Debian's systemd unit
+KEPT_SECONDS=10 # how long clients may reuse an idle connection (httpKeepAlive in plan/timers.ts)
+LISTENERS=/etc/ha-cluster/listeners # lines "ADDRESS PORT"
 
 haproxy_apply() {
     if ! file_owned $HAPROXY_CONFIG; then
@@ -15,42 +15,43 @@ haproxy_apply() {
     fi
     if ! systemctl -q is-active haproxy; then
         haproxy_start
-    elif package_changed haproxy || file_changed '/etc/haproxy/*'; then # the master starts its program anew
+    elif package_changed haproxy || file_changed '/etc/haproxy/*'; then # a reload also re-executes the binary
         haproxy_served >"$INCOMING/served"
         haproxy_remember_servers
         haproxy_reload
         haproxy_forget_servers
-        if [ -z "$WAY_BACK" ] && asks_otherwise; then still_served; fi
-    elif [ -n "$HANDED_OVER" ] && file_owned "$RELAY_UNIT"; then # without a relay the handover has ended them
+        if [ -z "$WAY_BACK" ] && have_health_checks_changed; then check_backends_still_up; fi
+    elif [ -n "$HANDED_OVER" ] && file_owned "$RELAY_UNIT"; then # connections survive a handover only with a relay
         haproxy_remember_servers
-        haproxy_finish_kept
+        haproxy_end_keep_alive_connections
         haproxy_forget_servers
     fi
-    wait_for 15 haproxy_listens || fail "haproxy does not listen on: $(haproxy_missing_listeners)
+    wait_for 15 haproxy_is_listening || fail "haproxy does not listen on: $(haproxy_missing_listeners)
 $(recent_logs haproxy)"
-    haproxy_drain_again
+    haproxy_reapply_drains
 }
 
-# asks_otherwise: whether the new file asks servers for something else, or other servers.
-asks_otherwise() {
+# Succeeds if the new configuration has different health checks or backend servers.
+have_health_checks_changed() {
     local tree
     while read -r tree; do
-        if [ -e "$tree$HAPROXY_CONFIG" ] && [ "$(asked_in "$tree$HAPROXY_CONFIG")" != "$(asked_in $HAPROXY_CONFIG)" ]; then return 0; fi
+        if [ -e "$tree$HAPROXY_CONFIG" ] && [ "$(print_health_check_config "$tree$HAPROXY_CONFIG")" != "$(print_health_check_config $HAPROXY_CONFIG)" ]; then return 0; fi
     done <"$INCOMING/old-trees"
     return 1
 }
 
-asked_in() { grep -E '^backend |^ +(option httpchk|http-check|timeout check|server) ' "$1" | sed -E 's/ maxconn [0-9]+//'; }
+print_health_check_config() { grep -E '^backend |^ +(option httpchk|http-check|timeout check|server) ' "$1" | sed -E 's/ maxconn [0-9]+//'; }
 
-# still_served: the checks of before count until the new ones have failed, and by then every load balancer would ask like this one.
-still_served() {
-    local lost
+# Fails if the new health checks take a whole backend down. The old results stay in effect until the new checks have
+# failed, so without this wait a broken check would be rolled out to every load balancer.
+check_backends_still_up() {
+    local down_backends
     sleep "$(haproxy_fall_seconds <$HAPROXY_CONFIG)"
-    lost=$(haproxy_unserved | paste -s -d ' ')
-    [ -z "$lost" ] || fail "no server of $lost answers the health check as it is now: see its path, host, status and timeout in the stack file"
+    down_backends=$(haproxy_unserved | paste -s -d ' ')
+    [ -z "$down_backends" ] || fail "no server of $down_backends passes the new health check. Check its path, host, status and timeout in the stack file."
 }
 
-# haproxy_fall_seconds <haproxy.cfg: how long the slowest backend takes to mark a hanging server as down, plus one second.
+# haproxy_fall_seconds <haproxy.cfg: prints the longest time to mark a hanging server as down, plus one second.
 haproxy_fall_seconds() {
     awk '
         function finish(    seconds) {
@@ -72,33 +73,33 @@ haproxy_fall_seconds() {
     '
 }
 
-# haproxy_finish_forgotten: servers that are asked no more may be deleted as soon as all load balancers have been pushed to, but workers from before
-# the reload still ask them for the clients that they have.
+# Waits for connections to removed servers to close. Those servers may be deleted as soon as every load balancer has
+# been updated, but workers from before the reload still send them the requests of existing clients.
 haproxy_finish_forgotten() {
-    forgotten_servers >"$INCOMING/forgotten"
+    list_removed_servers >"$INCOMING/forgotten"
     if [ -n "$WAY_BACK" ] || [ ! -s "$INCOMING/forgotten" ]; then return 0; fi
-    wait_for "$KEPT_SECONDS" nobody_earlier || wait_for "$DRAIN_SECONDS" nobody_on_forgotten ||
-        log "haproxy: connections to servers that get no new ones ($(paste -s -d ' ' "$INCOMING/forgotten")), cut when those go: $(forgotten_connections)"
+    wait_for "$KEPT_SECONDS" are_old_workers_idle || wait_for "$DRAIN_SECONDS" are_removed_servers_drained ||
+        log "haproxy: open connections that will break when the removed servers ($(paste -s -d ' ' "$INCOMING/forgotten")) are deleted: $(count_removed_server_connections)"
 }
 
-forgotten_servers() {
+list_removed_servers() {
     local tree
     while read -r tree; do
-        [ ! -e "$tree$HAPROXY_CONFIG" ] || servers_in "$tree$HAPROXY_CONFIG"
+        [ ! -e "$tree$HAPROXY_CONFIG" ] || list_server_addresses "$tree$HAPROXY_CONFIG"
     done <"$INCOMING/old-trees" | sort -u >"$INCOMING/asked"
-    servers_in "$HAPROXY_CONFIG" | grep -vxF -f - "$INCOMING/asked" || :
+    list_server_addresses "$HAPROXY_CONFIG" | grep -vxF -f - "$INCOMING/asked" || :
 }
 
-servers_in() { sed -n 's/^ *server [^ ]* \([0-9.]*\):.*/\1/p' "$1"; }
+list_server_addresses() { sed -n 's/^ *server [^ ]* \([0-9.]*\):.*/\1/p' "$1"; }
 
-nobody_earlier() { [ -z "$(haproxy_earlier_peers)" ]; }
+are_old_workers_idle() { [ -z "$(haproxy_old_worker_peers)" ]; }
 
-nobody_on_forgotten() { [ "$(forgotten_connections)" -eq 0 ]; }
+are_removed_servers_drained() { [ "$(count_removed_server_connections)" -eq 0 ]; }
 
-forgotten_connections() { haproxy_earlier_peers | sed 's/:[0-9]*$//' | grep -cxF -f "$INCOMING/forgotten" || :; }
+count_removed_server_connections() { haproxy_old_worker_peers | sed 's/:[0-9]*$//' | grep -cxF -f "$INCOMING/forgotten" || :; }
 
-# haproxy_earlier_peers: "ADDRESS:PORT" of the client or server at the other end of each connection that workers from before a reload still have.
-haproxy_earlier_peers() {
+# Prints the remote "ADDRESS:PORT" (client or server) of each connection held by a worker from before a reload.
+haproxy_old_worker_peers() {
     local worker
     worker=$(haproxy_worker)
     ss -tnp state established | awk -v worker="pid=$worker," '/"haproxy"/ && !index($0, worker) { print $4 }'
@@ -106,54 +107,54 @@ haproxy_earlier_peers() {
 
 haproxy_start() {
     keep_running_at_boot haproxy
-    # A unit that failed too often in a row is not started any more.
+    # systemd refuses to start a unit that has hit its start limit.
     systemctl reset-failed haproxy 2>/dev/null || :
     haproxy_forget_servers
-    systemctl restart haproxy || fail "haproxy does not start:
+    systemctl restart haproxy || fail "haproxy failed to start:
 $(recent_logs haproxy)"
     log "haproxy: started"
 }
 
-# "systemctl reload" is content once the signal is sent: a worker that can't bind a port dies, the old
-# one goes on, and nobody hears of it. The master counts both.
+# `systemctl reload` succeeds as soon as the signal is sent. If the new worker cannot bind a port, it exits and the old
+# one silently keeps running. So check the master's counters of reloads and failures.
 haproxy_reload() {
     if ! original_understands HAPROXY_MASTER; then
-        reload_their_haproxy
+        reload_their_legacy_haproxy
         return
     fi
-    wait_for 10 count_reloads || fail "haproxy's master does not answer on $HAPROXY_MASTER: systemctl restart haproxy"
-    systemctl reload haproxy || fail "haproxy does not reload:
+    wait_for 10 read_reload_count || fail "the haproxy master process does not respond on $HAPROXY_MASTER. Run: systemctl restart haproxy"
+    systemctl reload haproxy || fail "haproxy failed to reload:
 $(recent_logs haproxy)"
-    wait_for 20 haproxy_reloaded "$RELOADS" || fail "haproxy goes on with its old files, the new ones do not work:
+    wait_for 20 haproxy_reloaded "$RELOAD_COUNT" || fail "haproxy failed to load the new configuration, and is still running the old one:
 $(recent_logs haproxy)"
     keep_running_at_boot haproxy
     log "haproxy: reloaded"
 }
 
-# haproxy_finish_kept: on a machine whose VIPs have gone. By itself haproxy goes on with connections that clients keep until they break; after
-# a reload each ends with its next answer, and the client opens the next one where the VIPs are now. Whoever is down is taken for well
-# for a second or two, unless it is remembered: nobody asks a machine without VIPs.
-haproxy_finish_kept() {
+# Reloads HAProxy after the VIPs have moved away. Otherwise keep-alive connections would stay here until they break.
+# After a reload, each one closes with its next response, and the client reconnects to the active load balancer.
+# Unless the server state was saved, down servers count as healthy for a second or two, which is harmless without VIPs.
+haproxy_end_keep_alive_connections() {
     systemctl -q is-active haproxy || return 0
-    if ! systemctl --job-mode=fail reload haproxy; then # not in the place of a stop that waits for the drain
-        log "haproxy does not reload: connections that clients keep will break with the drain"
+    if ! systemctl --job-mode=fail reload haproxy; then # must not cancel a stop job that is waiting for the drain
+        log "haproxy failed to reload, so keep-alive connections will break when the drain ends"
         return 0
     fi
-    # systemd ends a unit that is still reloading without its ExecStop, which waits for the drain.
-    wait_for 5 haproxy_has_reloaded || :
+    # If a unit is stopped while it is reloading, systemd skips its ExecStop, which is what waits for the drain.
+    wait_for 5 haproxy_is_unit_active || :
 }
 
-haproxy_has_reloaded() { [ "$(unit_property haproxy ActiveState)" = active ]; }
+haproxy_is_unit_active() { [ "$(unit_property haproxy ActiveState)" = active ]; }
 
-# count_reloads: RELOADS. A master that has just reloaded is a new program, which does not answer at once.
-count_reloads() {
-    RELOADS=$(haproxy_master | master_reloads)
-    [ -n "$RELOADS" ]
+# Sets RELOAD_COUNT. Fails briefly after a reload, because the re-executed master does not respond at once.
+read_reload_count() {
+    RELOAD_COUNT=$(haproxy_master | master_reloads)
+    [ -n "$RELOAD_COUNT" ]
 }
 
 haproxy_master() { "$HERE/ask.sh" unix $HAPROXY_MASTER 'show proc' 2>/dev/null; }
 
-# master_reloads and newest_worker: of "show proc". Before 2.5 it has a column "<relative PID>" before "<reloads>".
+# The next two functions parse "show proc". Before HAProxy 2.5, it has a "<relative PID>" column before "<reloads>".
 master_reloads() {
     awk '
         /^#<PID>/ { columns = split($0, name, ">"); for (i = 1; i <= columns; i++) if (name[i] ~ /<reloads$/) column = i }
@@ -163,8 +164,8 @@ master_reloads() {
 
 newest_worker() { awk '/^#/ { current = $0 == "# workers" } current && $2 == "worker" { print $1; exit }'; }
 
-# haproxy_reloaded BEFORE: the master has reloaded more than BEFORE times and the newest worker answers on the
-# statistics socket; 2 when the reload failed.
+# haproxy_reloaded COUNT: succeeds if the master has reloaded more than COUNT times and the newest
+# worker responds on the stats socket. Returns 2 if the reload failed.
 haproxy_reloaded() {
     local count worker
     haproxy_master >"$INCOMING/haproxy-master" || return 1
@@ -177,19 +178,19 @@ haproxy_reloaded() {
 
 haproxy_worker() { "$HERE/ask.sh" unix $HAPROXY_STATS 'show info' 2>/dev/null | sed -n 's/^Pid: //p'; }
 
-haproxy_listens() {
+haproxy_is_listening() {
     systemctl -q is-active haproxy && [ -n "$(haproxy_worker)" ] && [ -z "$(haproxy_missing_listeners)" ]
 }
 
 haproxy_missing_listeners() {
-    local places any listening place
+    local endpoints filter listening endpoint
     [ -s $LISTENERS ] || return 0
-    places=$(awk '{ print ($1 ~ /:/ ? "[" $1 "]" : $1) ":" $2 }' $LISTENERS | sort -u)
-    # One question for all of them, as a rule: each matches one local address.
-    any=$(echo "$places" | awk '{ printf "%ssrc %s", sep, $1; sep = " or " }')
-    listening=$(tcp_listeners "$any" | awk '/"haproxy"/ { print $4 }' | sort -u | wc -l)
-    [ "$listening" -ne "$(echo "$places" | wc -l)" ] || return 0
-    echo "$places" | while read -r place; do
-        tcp_listeners "src $place" | grep -q '"haproxy"' || echo "$place"
+    endpoints=$(awk '{ print ($1 ~ /:/ ? "[" $1 "]" : $1) ":" $2 }' $LISTENERS | sort -u)
+    # Fast path: query all endpoints with one ss call. Each endpoint matches one local address.
+    filter=$(echo "$endpoints" | awk '{ printf "%ssrc %s", sep, $1; sep = " or " }')
+    listening=$(tcp_listeners "$filter" | awk '/"haproxy"/ { print $4 }' | sort -u | wc -l)
+    [ "$listening" -ne "$(echo "$endpoints" | wc -l)" ] || return 0
+    echo "$endpoints" | while read -r endpoint; do
+        tcp_listeners "src $endpoint" | grep -q '"haproxy"' || echo "$endpoint"
     done
 }

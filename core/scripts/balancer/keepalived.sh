@@ -1,65 +1,65 @@
 #!/bin/sh
-# keepalived: planned handover, reload, and proof that it holds. Sourced by push.sh.
+# Hands over the VIPs, reloads keepalived and verifies that it is ready. Sourced by push.sh.
 set -eu
 
 KEEPALIVED_CONFIG=/etc/keepalived/keepalived.conf
 KEEPALIVED_DROPIN='/etc/systemd/system/keepalived.service.d/*'
-MAINTENANCE=$RUN/maintenance
-PUSH_MARK='set by a push' # in the file; an operator's mark is empty, and outlives the push
-MARKED=$RUN/handover      # when the push set it: later an operator has touched it
-HANDED_OVER='' # another load balancer took the VIPs of this one
+MAINTENANCE_MARKER=$RUN/maintenance
+PUSH_MAINTENANCE_TOKEN='set by a push' # the marker's content; an operator's marker is empty and survives the push
+MAINTENANCE_MTIME_FILE=$RUN/handover   # the marker's mtime when the push wrote it, to detect an operator's `touch`
+HANDED_OVER=''                         # "yes" once another load balancer has taken over the VIPs
 RELAY_SETTINGS=/etc/ha-cluster/relay
 RELAY_UNIT=/etc/systemd/system/ha-cluster-relay.service
 
-# Before the active load balancer is touched, another one takes over, because keepalived's tracked weight
-# moves VIPs without a gap and a fault does not. Connections that are open here go on, see drain.sh.
-# Nobody there to take them: go on, the reload itself is short.
+# Moves the VIPs away before the active load balancer is changed. Lowering the priority through a tracked script moves
+# them without downtime, whereas the FAULT state would leave a gap. Open connections continue; see drain.sh.
+# If no other load balancer takes over, the push continues anyway, because the reload is short.
 keepalived_hand_over() {
-    if [ -e "$MAINTENANCE" ] || [ ! -e "$RUN/master" ] || ! holds_vip; then return 0; fi
-    expect_successor
-    echo "$PUSH_MARK" >"$MAINTENANCE"
-    stat -c %y "$MAINTENANCE" >"$MARKED"
-    # The others must know before the VIPs move; check-maintenance.sh waits for that.
+    if [ -e "$MAINTENANCE_MARKER" ] || [ ! -e "$RUN/master" ] || ! holds_any_vip; then return 0; fi
+    prepare_for_successor
+    echo "$PUSH_MAINTENANCE_TOKEN" >"$MAINTENANCE_MARKER"
+    stat -c %y "$MAINTENANCE_MARKER" >"$MAINTENANCE_MTIME_FILE"
+    # The drain must be announced to the peers before the VIPs move. check-maintenance.sh waits for that.
     ! systemctl cat ha-cluster-drain >/dev/null 2>&1 || systemctl restart ha-cluster-drain ||
-        log "handover: connections that are open will break, the drain does not start: systemctl status ha-cluster-drain"
-    keepalived_await_successor 'the other load balancers are away'
+        log "handover: the drain service failed to start, so open connections will break. See: systemctl status ha-cluster-drain"
+    keepalived_await_successor 'the other load balancers are unavailable'
 }
 
-# keepalived_await_successor WHY: why nobody may come.
+# keepalived_await_successor CAUSE: waits for the VIPs to move. On a timeout, it logs CAUSE as the likely reason.
 keepalived_await_successor() {
     local started
     started=$(uptime_centiseconds)
-    if wait_for 12 lacks_vips; then
+    if wait_for 12 holds_no_vip; then
         # shellcheck disable=SC2034 # for haproxy.sh and successor.sh
         HANDED_OVER=yes
         log "handover: another load balancer took the VIPs after $(seconds_since "$started") s"
     else
-        log "handover: nobody took the VIPs within 12 s ($1); going on with them here"
+        log "handover: the VIPs did not move within 12 s ($1); continuing while this server holds them"
     fi
-    successor_end_linger
-    successor_say_ties
+    successor_end_grace_period
+    successor_report_ties
 }
 
-# The mark of the planned handover; without it the machine has its full priority again.
+# Removes the maintenance marker that the push set, which restores this server's full VRRP priority.
 keepalived_end_handover() {
-    grep -qsxF "$PUSH_MARK" "$MAINTENANCE" || return 0
-    if [ ! -e "$MARKED" ] || [ "$(cat "$MARKED")" = "$(stat -c %y "$MAINTENANCE")" ]; then
-        rm -f "$MAINTENANCE"
+    grep -qsxF "$PUSH_MAINTENANCE_TOKEN" "$MAINTENANCE_MARKER" || return 0
+    if [ ! -e "$MAINTENANCE_MTIME_FILE" ] || [ "$(cat "$MAINTENANCE_MTIME_FILE")" = "$(stat -c %y "$MAINTENANCE_MARKER")" ]; then
+        rm -f "$MAINTENANCE_MARKER"
     else
-        : >"$MAINTENANCE"
-        log "maintenance: somebody touched $MAINTENANCE during this push, so it stays"
+        : >"$MAINTENANCE_MARKER"
+        log "maintenance: keeping $MAINTENANCE_MARKER, because an operator touched it during this push"
     fi
-    rm -f "$MARKED"
+    rm -f "$MAINTENANCE_MTIME_FILE"
 }
 
-# Until a push succeeds, this machine is only to have the VIPs when nobody else can.
-keepalived_keep_handover() {
+# Keeps the maintenance marker, so that this server holds the VIPs only as a last resort until a push succeeds.
+keepalived_stay_in_maintenance() {
     [ -d "$RUN" ] || return 0
-    [ -e "$MAINTENANCE" ] || echo "$PUSH_MARK" >"$MAINTENANCE"
-    settle_complain "It keeps the maintenance mark $MAINTENANCE, and so has VIPs only while no other load balancer is well."
+    [ -e "$MAINTENANCE_MARKER" ] || echo "$PUSH_MAINTENANCE_TOKEN" >"$MAINTENANCE_MARKER"
+    settle_complain "This server keeps the maintenance marker $MAINTENANCE_MARKER, so it holds the VIPs only if no other load balancer is healthy."
 }
 
-# keepalived_relay_apply: the device, its routes and rules.
+# Sets up, updates or removes the relay's network device, routes and rules.
 keepalived_relay_apply() {
     if ! file_owned $RELAY_UNIT; then
         systemctl -q disable --now ha-cluster-relay 2>/dev/null || :
@@ -68,7 +68,7 @@ keepalived_relay_apply() {
     fi
     keep_running_at_boot ha-cluster-relay
     if ! systemctl -q is-active ha-cluster-relay; then
-        systemctl start ha-cluster-relay || fail "the relay to the other load balancers cannot be set up:
+        systemctl start ha-cluster-relay || fail "cannot set up the relay tunnel to the other load balancers:
 $(recent_logs ha-cluster-relay)"
     elif file_changed "$RELAY_SETTINGS*"; then
         "$HERE/relay.sh" up
@@ -88,7 +88,7 @@ keepalived_apply() {
         rm -f "$RUN"/group-*
         keep_running_at_boot keepalived
         systemctl reset-failed keepalived 2>/dev/null || :
-        systemctl restart keepalived || fail "keepalived does not start:
+        systemctl restart keepalived || fail "keepalived failed to start:
 $(recent_logs keepalived)"
         log "keepalived: started"
     elif file_changed '/etc/keepalived/*'; then
@@ -96,25 +96,25 @@ $(recent_logs keepalived)"
     elif ! file_changed "$KEEPALIVED_DROPIN" "$VIPS"; then
         return 0
     fi
-    drop_gone_vips
-    wait_for 20 keepalived_settled || fail "keepalived is not ready to serve ($(keepalived_group_states)):
+    drop_removed_vips
+    wait_for 20 keepalived_is_ready || fail "keepalived is not ready to serve ($(keepalived_group_states)):
 $(recent_logs keepalived)"
     log "keepalived: $(keepalived_group_states)"
 }
 
-# Before 2.2 keepalived does not say when it has read its files again, nor whether it could ("Reload finished" is its BFD
-# process's, which runs only where BFD is configured).
+# Before version 2.2, keepalived does not log the result of a reload, so it is restarted instead. ("Reload finished"
+# comes from its BFD process, which runs only if BFD is configured.)
 keepalived_must_restart() {
     package_changed keepalived || ! systemctl -q is-active keepalived ||
         { file_changed '/etc/keepalived/*' && ! original_understands KEEPALIVED_RELOAD; }
 }
 
-# keepalived says so in the journal when it has read its files again; its process stays the same.
+# A reload does not change keepalived's PID, so wait for the confirmation in the journal.
 keepalived_reload() {
     local cursor
     cursor=$(journal_cursor)
     systemctl reload keepalived
-    wait_for 20 keepalived_reloaded "$cursor" || fail "keepalived does not reload:
+    wait_for 20 keepalived_reloaded "$cursor" || fail "keepalived did not finish reloading within 20 s:
 $(recent_logs keepalived)"
     keep_running_at_boot keepalived
     log "keepalived: reloaded"
@@ -122,8 +122,8 @@ $(recent_logs keepalived)"
 
 keepalived_reloaded() { journal_after "$1" keepalived | grep -q 'Reload complete'; }
 
-# keepalived itself removes a VIP that its file no longer names, but only if it knew of it.
-drop_gone_vips() {
+# keepalived deletes a VIP that was removed from its configuration only if the running process was managing that VIP.
+drop_removed_vips() {
     local interface address
     files_gone "$VIPS" | while read -r interface address; do
         ip addr del "$address" dev "$interface" 2>/dev/null || :
@@ -132,7 +132,7 @@ drop_gone_vips() {
 
 keepalived_groups() { awk '$1 == "vrrp_sync_group" { print $2 }' $KEEPALIVED_CONFIG; }
 
-# notify.sh writes down what keepalived tells it of a group.
+# Prints the state of each sync group, as recorded by notify.sh.
 keepalived_group_states() {
     local group
     for group in $(keepalived_groups); do
@@ -140,7 +140,7 @@ keepalived_group_states() {
     done | paste -s -d ' '
 }
 
-keepalived_settled() {
+keepalived_is_ready() {
     local group
     systemctl -q is-active keepalived || return 1
     for group in $(keepalived_groups); do

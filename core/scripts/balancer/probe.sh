@@ -1,40 +1,40 @@
 #!/bin/sh
-# Asks this machine's own haproxy at every VIP and port, whether or not the VIP is here: connections from the loopback
-# address are delivered here, by a rule of their own, and never see the network. Sourced by push.sh.
+# Probes the local HAProxy on every VIP and port, even if another server holds the VIP. A temporary routing rule
+# delivers connections from the loopback address locally, so they never reach the network. Sourced by push.sh.
 set -eu
 
-PROBE_TABLE=6803 # routing table, and the preference of its rules
+PROBE_TABLE=6803 # the routing table number, also used as the preference of its rules
 PROBES=/etc/ha-cluster/probes # lines "ADDRESS PORT http|https|tcp [CERTIFICATE]"
-PROBE_SECONDS=10 # for one answer; haproxy tries its servers for that long
-PROBES_AT_ONCE=16
+PROBE_SECONDS=10 # timeout per probe; HAProxy retries its backend servers for this long
+PROBE_CONCURRENCY=16
 PROBE_TIMED_OUT='none: no answer within' # how `ask.pl status` reports a timeout
 OPENSSL=$(command -v openssl || :)
 
-# probe_all: lines "ADDRESS PORT KIND ANSWER".
+# Probes every listener, and prints "ADDRESS PORT KIND RESULT" lines. RESULT is "none: REASON" on failure, otherwise:
 #
-#   http    the answer's status: 200; "none: WHY" without one
-#   https   ok after a handshake in which haproxy proved that it has the certificate's key; else "none: WHY"
-#   tcp     ok when the connection is accepted; else "none: WHY"
+#   http    the response status, such as 200
+#   https   "ok", after a TLS handshake with the expected certificate
+#   tcp     "ok", when the connection is accepted
 probe_all() {
     local number address port kind certificate
     [ -s $PROBES ] || return 0
-    probe_rules add
+    change_probe_routing add
     rm -rf "$INCOMING/answers"
     mkdir "$INCOMING/answers"
-    number=100000 # so that the answers' names sort
+    number=100000 # a fixed width makes the result files sort in order
     while read -r address port kind certificate; do
         number=$((number + 1))
-        probe "$address" "$port" "$kind" "$certificate" >"$INCOMING/answers/$number" &
-        [ $((number % PROBES_AT_ONCE)) -ne 0 ] || wait
+        probe_listener "$address" "$port" "$kind" "$certificate" >"$INCOMING/answers/$number" &
+        [ $((number % PROBE_CONCURRENCY)) -ne 0 ] || wait
     done <$PROBES
     wait
-    probe_rules del
+    change_probe_routing del
     cat "$INCOMING"/answers/*
 }
 
-probe() {
+probe_listener() {
     local answer
-    if ! is_listened_to "$1" "$2"; then
+    if ! has_tcp_listener "$1" "$2"; then
         answer="none: nothing listens there"
     else
         case $3 in
@@ -46,16 +46,17 @@ probe() {
     echo "$1 $2 $3 $answer"
 }
 
-# is_listened_to ADDRESS PORT: by whomever. An IPv4 address that is elsewhere can't even refuse a connection: the kernel
-# answers only in the name of an address that it has, so that one would wait in vain.
-is_listened_to() {
-    local place
-    case $1 in *:*) place="[$1]:$2" ;; *) place=$1:$2 ;; esac
-    [ -n "$(tcp_listeners "src $place or src 0.0.0.0:$2 or src [::]:$2")" ]
+# has_tcp_listener ADDRESS PORT: succeeds if any process listens there. The kernel cannot refuse a connection to an IPv4
+# address that this server does not hold, so probing a closed port would only time out.
+has_tcp_listener() {
+    local endpoint
+    case $1 in *:*) endpoint="[$1]:$2" ;; *) endpoint=$1:$2 ;; esac
+    [ -n "$(tcp_listeners "src $endpoint or src 0.0.0.0:$2 or src [::]:$2")" ]
 }
 
-# probe_rules add|del: nobody else sends from a loopback address to one that is not local.
-probe_rules() {
+# change_probe_routing add|del: the rules affect only the probes, because nothing else sends from a loopback address to
+# a non-local one.
+change_probe_routing() {
     local family source
     for family in 4 6; do
         case $family in 4) source=127.0.0.1 ;; 6) source=::1 ;; esac
@@ -68,7 +69,7 @@ probe_rules() {
     done
 }
 
-# loopback_for ADDRESS
+# loopback_for ADDRESS: prints the loopback address of the same IP family.
 loopback_for() { case $1 in *:*) echo ::1 ;; *) echo 127.0.0.1 ;; esac }
 
 probe_http() { "$HERE/ask.sh" status "$1" "$2" / "$PROBE_SECONDS" "$(loopback_for "$1")" 2>&1 || :; }
@@ -81,26 +82,26 @@ probe_tcp() {
     esac
 }
 
-# probe_tls ADDRESS PORT CERTIFICATE: without openssl, whether the port is open.
+# probe_tls ADDRESS PORT CERTIFICATE: checks the served certificate. Without openssl, only checks that the port is open.
 probe_tls() {
-    local place source shown
+    local endpoint source output
     if [ -z "$OPENSSL" ]; then
         probe_tcp "$1" "$2"
         return
     fi
-    case $1 in *:*) place="[$1]:$2" source='[::1]:0' ;; *) place="$1:$2" source=127.0.0.1:0 ;; esac
-    shown=$(timeout $PROBE_SECONDS openssl s_client -connect "$place" -bind "$source" </dev/null 2>&1) || {
-        echo "none: no TLS handshake: $(printf '%s\n' "$shown" | grep -i -m 1 -e error -e errno || echo "not within $PROBE_SECONDS s")"
+    case $1 in *:*) endpoint="[$1]:$2" source='[::1]:0' ;; *) endpoint="$1:$2" source=127.0.0.1:0 ;; esac
+    output=$(timeout $PROBE_SECONDS openssl s_client -connect "$endpoint" -bind "$source" </dev/null 2>&1) || {
+        echo "none: no TLS handshake: $(printf '%s\n' "$output" | grep -i -m 1 -e error -e errno || echo "timed out after $PROBE_SECONDS s")"
         return
     }
-    if [ ! -f "$3" ] || [ "$(printf '%s\n' "$shown" | first_certificate)" = "$(first_certificate <"$3")" ]; then
+    if [ ! -f "$3" ] || [ "$(printf '%s\n' "$output" | first_certificate)" = "$(first_certificate <"$3")" ]; then
         echo ok
     else
         echo "none: the certificate served is not the one in $3"
     fi
 }
 
-# first_certificate: of the PEM text on standard input, in one line.
+# Prints the first certificate of the PEM text on standard input, as one line of base64.
 first_certificate() {
     awk '
         /^-----END / { if (inside) exit }
@@ -109,10 +110,11 @@ first_certificate() {
     '
 }
 
-# probe_before, at the start of a change, and probe_after, at its end: whatever haproxy answers is an answer, but an
-# error of the gateway (502 to 504) or none at all is a failure where there was an answer before.
-probe_before() { probe_all >"$INCOMING/probe-before"; }
+# Records the probe results before a change.
+probe_record_baseline() { probe_all >"$INCOMING/probe-before"; }
 
+# Repeats the probes after a change. A timeout or gateway error (502 to 504) fails the push only if the listener
+# responded before. Any other HTTP status passes, and any other connection error fails.
 probe_after() {
     local started address port kind answer family failures
     [ -e $PROBES ] || return 0
@@ -127,26 +129,26 @@ probe_after() {
         case $address in *:*) family=IPv6 ;; *) family=IPv4 ;; esac
         echo "    $address port $port ($family, $kind): ${answer#none: }$(before_was "$address" "$port")"
     done <"$INCOMING/probe-after")
-    [ -z "$failures" ] || fail "this machine's haproxy does not serve as it should:
+    [ -z "$failures" ] || fail "haproxy on this server failed the probes of these listeners:
 $failures
 $(recent_logs haproxy)"
     log "probe: $(wc -l <"$INCOMING/probe-after") of $(wc -l <$PROBES) listeners answer ($(seconds_since "$started") s)"
     if [ -z "$OPENSSL" ] && grep -q ' https' $PROBES; then
-        log "probe: certificates were not looked at, openssl is not installed"
+        log "probe: certificates were not checked, because openssl is not installed"
     fi
 }
 
-# earlier ADDRESS PORT: the answer before the change.
-earlier() { sed -n "s/^$1 $2 [a-z]* //p" "$INCOMING/probe-before"; }
+# baseline_probe_result ADDRESS PORT: prints the listener's probe result from before the change.
+baseline_probe_result() { sed -n "s/^$1 $2 [a-z]* //p" "$INCOMING/probe-before"; }
 
 answered_before() {
-    case $(earlier "$1" "$2") in
+    case $(baseline_probe_result "$1" "$2") in
     '' | none:* | 50[234]) return 1 ;;
     esac
 }
 
 before_was() {
-    local was
-    was=$(earlier "$1" "$2")
-    case $was in '' | none:*) ;; *) echo "; before the push: $was" ;; esac
+    local baseline
+    baseline=$(baseline_probe_result "$1" "$2")
+    case $baseline in '' | none:*) ;; *) echo "; before the push: $baseline" ;; esac
 }

@@ -1,6 +1,6 @@
 #!/bin/sh
-# For ha-cluster-recover.service, at boot before network and daemons start: takes back what a push left half done
-# when the machine lost its power.
+# Rolls back a push that was interrupted by a power loss. ha-cluster-recover.service runs this at boot, before the
+# network and the daemons start.
 set -eu
 umask 077
 
@@ -12,10 +12,10 @@ HERE=$(cd "$(dirname "$0")" && pwd)
 . "$HERE/haproxy-state.sh"
 
 [ ! -e "$JOURNAL" ] || files_restore_previous "$(head -n 1 "$JOURNAL")"
-[ ! -e "$HAPROXY_SERVERS" ] || haproxy_forget_servers
+[ ! -e "$HAPROXY_STATE_FILE" ] || haproxy_forget_servers
 [ -e "$JOURNAL" ] || exit 0
 systemctl daemon-reload
 if [ -e "$NETWORKD_MARK" ] && ! file_owned "$INTERFACES"; then return_networkd; fi
-# Everything starts from these files now: unlike a push, which finds daemons that run on the others.
+# No reload is needed, unlike in a rollback during a push: the daemons have yet to start, and read the restored files.
 files_close_journal
-log "a push did not come to its end: the files from before it are back"
+log "rolled back an interrupted push: the previous files are restored"

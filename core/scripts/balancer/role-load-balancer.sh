@@ -1,7 +1,6 @@
 #!/bin/sh
-# What a load balancer does with changed files, in this order: others take its VIPs, then network, packages, haproxy,
-# keepalived.
-# Sourced by roles.sh.
+# Role hooks of a load balancer. A push first hands over the VIPs, then applies changes to the network, packages,
+# HAProxy and keepalived, in that order. Sourced by roles.sh.
 set -eu
 
 . "$HERE/haproxy.sh"
@@ -15,7 +14,7 @@ set -eu
 
 RECOVER_UNIT=/etc/systemd/system/ha-cluster-recover.service
 
-recover_at_boot() {
+configure_boot_recovery() {
     if file_owned $RECOVER_UNIT; then
         keep_running_at_boot ha-cluster-recover
     else
@@ -23,7 +22,8 @@ recover_at_boot() {
     fi
 }
 
-# On a host that somebody else built, what it lacks, and what has come for that: theirs need not be a package.
+# On an existing host, lists only daemons that are missing or that ha-cluster installed. The host's own daemons may not
+# come from a package.
 load_balancer_packages() {
     local daemon
     if ! has_originals; then
@@ -44,18 +44,18 @@ load_balancer_validate() {
     validate_keepalived
 }
 
-# keepalived -t says 0 and complains when an include is missing, and other than 0 for mere warnings:
-# only silence is consent. haproxy -dW makes its warnings errors.
+# `keepalived -t` exits with 0 for a missing include, and non-zero for mere warnings, so only empty output counts as
+# valid. `haproxy -dW` treats warnings as errors.
 validate_haproxy() {
-    local strictly
+    local strict_flag
     validate_in_view /etc/haproxy/haproxy.cfg || return 0
-    # haproxy warns of each server that is down or drained there, also with -c.
+    # Use an empty state file, because even `haproxy -c` warns about each server that is listed as down or drained.
     echo 1 >"$VIEW/servers"
     sed -i "s|^\( *server-state-file\) .*|\1 $VIEW/servers|" "$VIEW/etc/haproxy/haproxy.cfg"
-    strictly=
-    ! original_understands HAPROXY_STRICT || strictly=-dW
+    strict_flag=
+    ! original_understands HAPROXY_STRICT || strict_flag=-dW
     # shellcheck disable=SC2086 # one word or none
-    validate_by haproxy haproxy -c $strictly -f "$VIEW/etc/haproxy/haproxy.cfg"
+    validate_by haproxy haproxy -c $strict_flag -f "$VIEW/etc/haproxy/haproxy.cfg"
 }
 
 validate_keepalived() {
@@ -63,7 +63,7 @@ validate_keepalived() {
     if original_understands KEEPALIVED_TEST; then
         validate_strictly_by keepalived keepalived -t -f "$VIEW/etc/keepalived/keepalived.conf"
     else
-        validate_by keepalived read_their_keepalived "$VIEW/etc/keepalived/keepalived.conf"
+        validate_by keepalived check_their_keepalived_syntax "$VIEW/etc/keepalived/keepalived.conf"
     fi
 }
 
@@ -72,14 +72,14 @@ load_balancer_pre_install() { fetch_packages "$INCOMING/files$VERSIONS"; }
 load_balancer_apply() {
     balancer_apply
     drop_stray_vips
-    forbid_nonlocal_bind
+    disable_nonlocal_bind
 }
 
-# load_balancer_forbidden_sysctls: of ip_nonlocal_bind what is set though no file asks for it: haproxy binds "transparent", and with it
-# everything else would bind what is elsewhere as well.
+# Prints the ip_nonlocal_bind settings that are enabled although no sysctl file sets them. HAProxy binds "transparent"
+# and does not need them, and they would let every other process bind non-local addresses too.
 load_balancer_forbidden_sysctls() {
     local name
-    # The haproxy that somebody else's host returns to may need it.
+    # On an existing host, the original HAProxy configuration may need the setting after the host is released.
     if has_originals; then return 0; fi
     for name in net.ipv4.ip_nonlocal_bind net.ipv6.ip_nonlocal_bind; do
         [ "$(sysctl -n $name 2>/dev/null)" = 1 ] || continue
@@ -87,38 +87,38 @@ load_balancer_forbidden_sysctls() {
     done
 }
 
-forbid_nonlocal_bind() {
+disable_nonlocal_bind() {
     local name
     load_balancer_forbidden_sysctls | while read -r name; do
         sysctl -q -w "$name=0"
-        log "kernel settings: $name is 0 again"
+        log "kernel settings: reset $name to 0"
     done
 }
 
 balancer_apply() {
-    local probing
+    local probe_pid
     install -d -m 0755 "$RUN"
-    if theirs_concerned; then
-        theirs_apply
+    if is_switching_their_config; then
+        switch_their_config
         return
     fi
-    # A handover changes nothing of what is asked.
-    probe_before &
-    probing=$!
+    # The probes can run in parallel with the handover, which does not affect their results.
+    probe_record_baseline &
+    probe_pid=$!
     list_packages
     if packages_differ || file_changed '/etc/haproxy/*' '/etc/keepalived/*' "$KEEPALIVED_DROPIN" "$ADDRESSES" "$SYSCTL"; then
         keepalived_hand_over
     fi
-    wait $probing
+    wait $probe_pid
     reload_unit_files
-    recover_at_boot
+    configure_boot_recovery
     network_apply
     keepalived_relay_apply
     change_packages
     haproxy_apply
     keepalived_apply
-    # keepalived must not have taken haproxy's listeners, nor a late worker have died.
-    ! file_owned "$HAPROXY_CONFIG" || haproxy_listens || fail "haproxy stopped serving: $(haproxy_missing_listeners)
+    # Check again: applying keepalived may have affected HAProxy's listeners, or a worker may have died since.
+    ! file_owned "$HAPROXY_CONFIG" || haproxy_is_listening || fail "haproxy stopped serving: $(haproxy_missing_listeners)
 $(recent_logs haproxy)"
     if file_owned "$HAPROXY_CONFIG"; then
         probe_after
@@ -128,23 +128,23 @@ $(recent_logs haproxy)"
 }
 
 load_balancer_unapplied_files() {
-    ! file_owned "$HAPROXY_CONFIG" || haproxy_runs || echo "$HAPROXY_CONFIG"
-    ! file_owned "$KEEPALIVED_CONFIG" || keepalived_runs || echo "$KEEPALIVED_CONFIG"
-    ! file_owned "$RELAY_UNIT" || relay_runs || echo "$RELAY_SETTINGS"
-    ! stray_vips || echo "$VIPS"
+    ! file_owned "$HAPROXY_CONFIG" || is_haproxy_up_to_date || echo "$HAPROXY_CONFIG"
+    ! file_owned "$KEEPALIVED_CONFIG" || is_keepalived_up_to_date || echo "$KEEPALIVED_CONFIG"
+    ! file_owned "$RELAY_UNIT" || is_relay_working || echo "$RELAY_SETTINGS"
+    ! has_stray_vips || echo "$VIPS"
 }
 
-# The unit is active as long as nobody stops it, whatever became of what it set up.
-relay_runs() {
+# The unit stays active even if its device or nftables table was deleted, so check those too.
+is_relay_working() {
     is_running ha-cluster-relay && [ -e /sys/class/net/ha-relay ] && nft list table inet ha_cluster_relay >/dev/null 2>&1
 }
 
-haproxy_runs() {
-    is_running haproxy && haproxy_listens && ! changed_while_running "$(running_since "$(haproxy_worker)")" /etc/haproxy/*.cfg /etc/haproxy/certs/*
+is_haproxy_up_to_date() {
+    is_running haproxy && haproxy_is_listening && ! changed_while_running "$(running_since "$(haproxy_worker)")" /etc/haproxy/*.cfg /etc/haproxy/certs/*
 }
 
-# A reload leaves its processes as they are; systemd notes when it was.
-keepalived_runs() {
+# A reload does not replace keepalived's processes, so take the time of the last reload from systemd.
+is_keepalived_up_to_date() {
     local reloaded
     is_running keepalived || return 1
     reloaded=$(unit_property keepalived StateChangeTimestampMonotonic)
@@ -154,32 +154,33 @@ keepalived_runs() {
 
 is_master() { grep -qsx MASTER "$RUN"/group-*; }
 
-stray_vips() { ! is_master && holds_vip; }
+has_stray_vips() { ! is_master && holds_any_vip; }
 
-no_stray_vips() { ! stray_vips; }
+has_no_stray_vips() { ! has_stray_vips; }
 
-# keepalived leaves alone what it did not set. It may also be about to become master: only what stays is stray.
+# Removes VIPs from a backup, because keepalived ignores addresses that it did not add. Waits 3 s first, in case this
+# server is just becoming master.
 drop_stray_vips() {
     local interface address
-    ! wait_for 3 no_stray_vips || return 0
+    ! wait_for 3 has_no_stray_vips || return 0
     while read -r interface address; do
-        if ip addr del "$address" dev "$interface" 2>/dev/null; then log "keepalived: took ${address%/*} from this backup"; fi
+        if ip addr del "$address" dev "$interface" 2>/dev/null; then log "keepalived: removed the stray VIP ${address%/*} from this standby"; fi
     done <"$VIPS"
 }
 
 load_balancer_health_problem() {
-    haproxy_listens || echo "haproxy does not listen on: $(haproxy_missing_listeners)"
-    keepalived_settled || echo "keepalived is not ready to serve ($(keepalived_group_states))"
-    [ ! -e "$MAINTENANCE" ] || grep -qsxF "$PUSH_MARK" "$MAINTENANCE" || echo "it is marked for maintenance ($MAINTENANCE)"
+    haproxy_is_listening || echo "haproxy does not listen on: $(haproxy_missing_listeners)"
+    keepalived_is_ready || echo "keepalived is not ready to serve ($(keepalived_group_states))"
+    [ ! -e "$MAINTENANCE_MARKER" ] || grep -qsxF "$PUSH_MAINTENANCE_TOKEN" "$MAINTENANCE_MARKER" || echo "the load balancer is marked for maintenance ($MAINTENANCE_MARKER)"
 }
 
 load_balancer_leave_service() {
     keepalived_hand_over
-    if holds_vip; then
+    if holds_any_vip; then
         keepalived_end_handover
-        fail "no other load balancer took the VIPs, so this one stays: are keepalived and haproxy well there (npm run verify)?"
+        fail "no other load balancer took the VIPs, so this one stays in service. Run \`ha-cluster verify\` to check keepalived and haproxy on the others."
     fi
-    haproxy_finish_kept
+    haproxy_end_keep_alive_connections
     "$HERE/drain.sh" wait "$DRAIN_SECONDS"
     : >"$STOPPED"
     systemctl stop keepalived
@@ -191,6 +192,6 @@ load_balancer_resume_service() {
 }
 
 load_balancer_post_push() {
-    ! has_originals || successor_drop_linger
-    if [ -z "$UNFIT" ]; then keepalived_end_handover; else keepalived_keep_handover; fi
+    ! has_originals || successor_remove_grace_routes
+    if [ -z "$UNFIT" ]; then keepalived_end_handover; else keepalived_stay_in_maintenance; fi
 }

@@ -1,13 +1,13 @@
 #!/bin/sh
-# Servers that an operator takes out of rotation, and back, on this load balancer; `npm run server` asks all of them.
+# Takes backend servers out of rotation, or back in, on this load balancer. `ha-cluster server` runs it on each one.
 #
-#   rotation.sh show                   haproxy's statistics of its servers, who is drained, and connections that earlier workers still have
+#   rotation.sh show          prints HAProxy's server statistics, the drain records, and the connections of old workers
 #   rotation.sh drain SERVER SINCE WHO MACHINE [force]
-#                                      no new requests go there until it is ready, whatever restarts. Exit code 3, and nothing is done, where a
-#                                      backend would have no other server that is up
-#   rotation.sh ready SERVER           requests go there again, once checks find it well
+#                             stops new requests to SERVER until `ready`, even across restarts. Without `force`, exits
+#                             with 3 and changes nothing if a backend would have no healthy server left
+#   rotation.sh ready SERVER  returns SERVER to rotation once it passes its health checks
 #
-#   MACHINE  tells one server from the next of the same name
+#   MACHINE  an ID that distinguishes the server from a replacement with the same name
 set -eu
 umask 077
 trap '' HUP PIPE
@@ -22,53 +22,54 @@ usage() {
     exit 2
 }
 
-# While a push has haproxy reload, what is set would be lost.
-lock() {
+# Waits for a running push, because a state change made while the push reloads HAProxy would be lost.
+lock_and_check_haproxy() {
     mkdir -p "$STATE"
     lock_server
-    [ -n "$(haproxy_worker)" ] || fail "haproxy does not answer: systemctl status haproxy"
+    [ -n "$(haproxy_worker)" ] || fail "haproxy does not answer on its stats socket. See: systemctl status haproxy"
 }
 
-show() {
+show_rotation_state() {
     echo @servers
     haproxy_statistics
     echo @drained
-    cat "$DRAINED" 2>/dev/null || :
+    cat "$DRAIN_RECORDS" 2>/dev/null || :
     echo @earlier
-    earlier_connections
+    count_old_worker_connections
     echo @end
 }
 
-# earlier_connections: "SERVER NUMBER" of workers from before a reload, which the statistics leave out.
-earlier_connections() {
-    haproxy_earlier_peers | awk '
+# Prints "SERVER COUNT" lines for connections held by workers from before a reload, which the statistics omit.
+count_old_worker_connections() {
+    haproxy_old_worker_peers | awk '
         files == 1 { if ($1 == "server") server[$3] = $2; next }
         $1 in server { count[server[$1]]++ }
         END { for (name in count) print name, count[name] }
     ' files=1 "$HAPROXY_CONFIG" files=2 -
 }
 
-# last_of SERVER: backends in which it is up, and no other one is.
-last_of() {
+# list_backends_served_only_by SERVER: prints the backends in which SERVER is the only server that is up.
+list_backends_served_only_by() {
     haproxy_statistics | haproxy_statuses | awk -v server="$1" '
-        / (UP|no check)/ { if ($2 == server) its[$1]; else others[$1] }
-        END { for (backend in its) if (!(backend in others)) print backend }
+        / (UP|no check)/ { if ($2 == server) server_up[$1]; else others_up[$1] }
+        END { for (backend in server_up) if (!(backend in others_up)) print backend }
     ' | paste -s -d ' '
 }
 
-# note [LINE]: in the place of what was noted of the server.
-note() {
-    { grep -v "^$server " "$DRAINED" 2>/dev/null || :; } >"$DRAINED.new"
-    [ $# -eq 0 ] || echo "$*" >>"$DRAINED.new"
-    sync "$DRAINED.new"
-    mv "$DRAINED.new" "$DRAINED"
+# update_drain_record [LINE]: replaces the drain record of $server with LINE, or deletes it if LINE is omitted.
+update_drain_record() {
+    { grep -v "^$server " "$DRAIN_RECORDS" 2>/dev/null || :; } >"$DRAIN_RECORDS.new"
+    [ $# -eq 0 ] || echo "$*" >>"$DRAIN_RECORDS.new"
+    sync "$DRAIN_RECORDS.new"
+    mv "$DRAIN_RECORDS.new" "$DRAIN_RECORDS"
     haproxy_forget_servers
-    # A reload that has begun, as after a handover, may have read what was there before.
-    wait_for 20 haproxy_has_reloaded || fail "haproxy's reload does not end: systemctl status haproxy"
+    # A reload that is in progress, such as after a handover, may have read the old state file.
+    wait_for 20 haproxy_is_unit_active || fail "haproxy did not finish reloading within 20 s. See: systemctl status haproxy"
 }
 
-# end_sessions: where they end when the server is down, as a database's do: they would go on writing beside those on the next one.
-end_sessions() {
+# Closes the sessions of $server in backends that also close them on failure, such as the database's. Otherwise those
+# sessions would keep writing while new ones write to another node.
+shut_down_server_sessions() {
     local backend
     awk -v server="$server" '
         $1 == "backend" { backend = $2 }
@@ -78,11 +79,11 @@ end_sessions() {
     done
 }
 
-# release_writer: haproxy keeps sending connections to a drained server that has open connections or that a stick table names (see
+# HAProxy keeps sending connections to a drained server that has open connections or a stick table entry (see
 # render/stickyWriter.ts). Maintenance mode blocks new connections while both are removed.
-release_writer() {
+clear_sticky_writer() {
     local backend
-    for backend in $(haproxy_backends_with "$server"); do
+    for backend in $(haproxy_backends_of_server "$server"); do
         haproxy_command "show table $backend" | grep -q ' server_key=' || continue
         haproxy_command "set server $backend/$server state maint; shutdown sessions server $backend/$server" >/dev/null
         if haproxy_command "show table $backend" | grep -qE " server_key=$server( |\$)"; then haproxy_command "clear table $backend" >/dev/null; fi
@@ -91,32 +92,32 @@ release_writer() {
 
 haproxy_command() { "$HERE/ask.sh" unix "$HAPROXY_STATS" "$1"; }
 
-drain() {
-    local last
-    [ -n "$(haproxy_backends_with "$server")" ] || fail "haproxy has no server $server"
-    last=$(last_of "$server")
-    if [ -n "$last" ] && [ "${4-}" != force ]; then
-        echo "no other server is up for $last" >&2
+drain_server() {
+    local sole_backends
+    [ -n "$(haproxy_backends_of_server "$server")" ] || fail "haproxy has no server $server"
+    sole_backends=$(list_backends_served_only_by "$server")
+    if [ -n "$sole_backends" ] && [ "${4-}" != force ]; then
+        echo "no other server is up for $sole_backends" >&2
         exit 3
     fi
-    note "$server" "$1" "$2" "$3"
-    release_writer
-    haproxy_set_server "$server" drain
-    end_sessions
+    update_drain_record "$server" "$1" "$2" "$3"
+    clear_sticky_writer
+    haproxy_set_server_state "$server" drain
+    shut_down_server_sessions
 }
 
 server=${2-}
 case "${1-} $#" in
-'show 1') show ;;
+'show 1') show_rotation_state ;;
 'drain 5' | 'drain 6')
-    lock
+    lock_and_check_haproxy
     shift 2
-    drain "$@"
+    drain_server "$@"
     ;;
 'ready 2')
-    lock
-    note
-    haproxy_set_server "$server" ready
+    lock_and_check_haproxy
+    update_drain_record
+    haproxy_set_server_state "$server" ready
     ;;
 *) usage ;;
 esac

@@ -1,92 +1,94 @@
 #!/bin/sh
-# The first push to a load balancer that somebody else built, and the way back if it fails. Sourced by push.sh.
+# Takes over an existing load balancer on the first push, and rolls back if that fails. In function names, "their" means
+# the daemons and configuration that the host had before adoption. Sourced by push.sh.
 set -eu
 
-# theirs_concerned: whether the daemons run on somebody else's files, or are to do so again.
-theirs_concerned() { has_originals && { [ ! -e "$TAKEN_OVER" ] || ! file_owned "$KEEPALIVED_CONFIG"; }; }
+# Succeeds if the daemons still run the host's original configuration, or are being rolled back to it.
+is_switching_their_config() { has_originals && { [ ! -e "$TAKEN_OVER" ] || ! file_owned "$KEEPALIVED_CONFIG"; }; }
 
-theirs_apply() {
+switch_their_config() {
     reload_unit_files
-    if file_owned "$KEEPALIVED_CONFIG"; then take_over; else give_back; fi
+    if file_owned "$KEEPALIVED_CONFIG"; then take_over_daemons; else roll_back_takeover; fi
 }
 
-# Restarts, no reloads: their master processes and instances are not ours, and nobody comes by this host any more.
-take_over() {
-    lower_theirs
+# Restarts the daemons instead of reloading them, because the original master processes and VRRP instances differ from
+# ha-cluster's. This is safe once the VIPs have moved, because no client traffic arrives here.
+take_over_daemons() {
+    hand_over_from_original_keepalived
     network_apply
     haproxy_start
-    wait_for 15 haproxy_listens || fail "haproxy does not listen on: $(haproxy_missing_listeners)
+    wait_for 15 haproxy_is_listening || fail "haproxy does not listen on: $(haproxy_missing_listeners)
 $(recent_logs haproxy)"
     rm -f "$RUN"/group-*
     systemctl -q enable keepalived
     systemctl reset-failed keepalived 2>/dev/null || :
-    systemctl restart keepalived || fail "keepalived does not start:
+    systemctl restart keepalived || fail "keepalived failed to start:
 $(recent_logs keepalived)"
-    wait_for 20 keepalived_settled || fail "keepalived is not ready to serve ($(keepalived_group_states)):
+    wait_for 20 keepalived_is_ready || fail "keepalived is not ready to serve ($(keepalived_group_states)):
 $(recent_logs keepalived)"
     probe_successor
     : >"$TAKEN_OVER"
     log "taken over: $(keepalived_group_states)"
 }
 
-# lower_theirs: their keepalived holds the VIPs, and knows no mark of ours. With the least priority it hands them over
-# while it lives, which leaves no gap; stopping it would leave one of more than half a second.
-lower_theirs() {
-    local theirs
-    theirs=$ORIGINAL/root$KEEPALIVED_CONFIG
-    if [ ! -e "$theirs" ] || ! systemctl -q is-active keepalived || ! holds_vip; then return 0; fi
-    expect_successor
-    cp -a "$theirs" "$INCOMING/lowered"
-    lower_priorities <"$theirs" >"$INCOMING/lowered"
+# The original keepalived configuration ignores the maintenance marker, so reload it with the lowest priority instead.
+# That moves the VIPs without downtime, whereas stopping keepalived would leave a gap of more than half a second.
+hand_over_from_original_keepalived() {
+    local original_config
+    original_config=$ORIGINAL/root$KEEPALIVED_CONFIG
+    if [ ! -e "$original_config" ] || ! systemctl -q is-active keepalived || ! holds_any_vip; then return 0; fi
+    prepare_for_successor
+    cp -a "$original_config" "$INCOMING/lowered"
+    lower_priorities <"$original_config" >"$INCOMING/lowered"
     place_file "$INCOMING/lowered" "$KEEPALIVED_CONFIG"
     systemctl reload keepalived
-    keepalived_await_successor "the others are away, or don't preempt"
+    keepalived_await_successor "the other load balancers are unavailable, or do not preempt"
     place_file "$INCOMING/files$KEEPALIVED_CONFIG" "$KEEPALIVED_CONFIG"
 }
 
-# Each vrrp_instance says "priority 1", in place of its own line or in addition.
+# Copies a keepalived.conf from standard input, with "priority 1" set in every vrrp_instance.
 lower_priorities() {
     awk '
-        $1 == "vrrp_instance" { due = 1 }
+        $1 == "vrrp_instance" { needs_priority = 1 }
         $1 == "priority" { next }
         { print }
-        due && /{/ { print "    priority 1"; due = 0 }
+        needs_priority && /{/ { print "    priority 1"; needs_priority = 0 }
     '
 }
 
-give_back() {
+roll_back_takeover() {
     keepalived_hand_over
     network_apply
     rm -f "$TAKEN_OVER" "$RUN/master" "$RUN"/group-*
-    restore_found_units
+    restore_original_balancer_units
 }
 
-# reload_their_haproxy: before 2.0 there is no master to ask. The newest worker answers on the statistics socket.
-reload_their_haproxy() {
+# HAProxy before 2.0 has no master socket, so confirm the reload by a new worker PID on the stats socket.
+reload_their_legacy_haproxy() {
     local before
     before=$(haproxy_worker)
-    systemctl reload haproxy || fail "haproxy does not reload:
+    systemctl reload haproxy || fail "haproxy failed to reload:
 $(recent_logs haproxy)"
-    wait_for 20 another_worker "$before" || fail "haproxy goes on with its old files, the new ones do not work:
+    wait_for 20 has_new_haproxy_worker "$before" || fail "haproxy failed to load the new configuration, and is still running the old one:
 $(recent_logs haproxy)"
     log "haproxy: reloaded"
 }
 
-another_worker() {
+has_new_haproxy_worker() {
     local worker
     worker=$(haproxy_worker)
     [ -n "$worker" ] && [ "$worker" != "$1" ]
 }
 
-# read_their_keepalived: what can be judged without "keepalived -t": braces, and files that are included.
-read_their_keepalived() {
+# A fallback for versions without `keepalived -t`: checks that braces are balanced and included files are readable.
+check_their_keepalived_syntax() {
     awk '
         { sub(/[#!].*/, "") }
         { depth += gsub(/{/, "{") - gsub(/}/, "}") }
-        depth < 0 { print "line " NR ": a } without its {"; bad = 1; exit 1 }
+        depth < 0 { print "line " NR ": unmatched }"; bad = 1; exit 1 }
         $1 == "include" && (getline line <$2) < 0 { print "line " NR ": cannot read " $2; bad = 1 }
         END {
-            if (depth > 0) print "the end: " depth " blocks are not closed"
+            if (depth > 0) print "end of file: " depth " blocks are not closed"
             exit (bad || depth > 0)
         }
     ' "$1"

@@ -1,9 +1,10 @@
 #!/bin/sh
-# How long a haproxy.cfg lets connections wait. Sourced by adopt.sh; preflight brings it along over SSH, so it sources nothing.
+# Reads the timeouts from a haproxy.cfg. Preflight sends this script over SSH, so it must not source other files.
 set -eu
 
-# longest_timeouts: of the file on standard input, each with the longest that any section has, in whole seconds: "server 300" for an
-# answer, "tunnel 3600" for a connection on which nobody speaks. Without a timeout of its own the latter ends by that of either side.
+# longest_timeouts <haproxy.cfg: prints the longest timeouts of any section in whole seconds, such as "server 300" (for
+# a response) and "tunnel 3600" (for an idle connection). The tunnel timeout defaults to the shorter of the client and
+# server timeouts.
 longest_timeouts() {
     awk '
         function seconds(text,    number) {
@@ -15,10 +16,10 @@ longest_timeouts() {
             if (text == "s") return number
             return int(number / (text == "us" ? 1000000 : 1000))
         }
-        function note(name, text) { if (seconds(text) > longest[name]) longest[name] = seconds(text) }
-        $1 == "timeout" { note($2, $3) }
-        $1 == "clitimeout" { note("client", $2) }
-        $1 == "srvtimeout" { note("server", $2) }
+        function record_timeout(name, text) { if (seconds(text) > longest[name]) longest[name] = seconds(text) }
+        $1 == "timeout" { record_timeout($2, $3) }
+        $1 == "clitimeout" { record_timeout("client", $2) }
+        $1 == "srvtimeout" { record_timeout("server", $2) }
         END {
             if (!longest["tunnel"]) longest["tunnel"] = longest["client"] < longest["server"] ? longest["client"] : longest["server"]
             print "server", longest["server"] + 0

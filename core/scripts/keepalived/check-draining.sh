@@ -1,4 +1,4 @@
 #!/bin/sh
-# For keepalived's vrrp_script: 1 while this machine drains without the VIPs, so that they go to another one if there is any: connections
-# that were relayed meanwhile would not outlive their return (drain.sh).
+# A keepalived vrrp_script. Exits with 1 while this server is draining after a handover, so that another load balancer
+# is preferred. Relayed connections would break if the VIPs returned here (see drain.sh).
 [ ! -e /run/ha-cluster/draining ] || [ -e /run/ha-cluster/master ]

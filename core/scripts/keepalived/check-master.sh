@@ -1,4 +1,4 @@
 #!/bin/sh
-# For keepalived's vrrp_script with a positive weight: 0 while this machine is master, so that it stays master
-# when one with a higher priority returns. notify.sh keeps the mark.
+# A keepalived vrrp_script with a positive weight. Exits with 0 while this server is master, so that it stays master
+# when a load balancer with a higher base priority returns. notify.sh maintains the marker.
 [ -e /run/ha-cluster/master ]

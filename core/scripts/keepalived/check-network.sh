@@ -1,37 +1,37 @@
 #!/bin/sh
-# For keepalived's vrrp_script: 1 while a network of this machine is broken, which VRRP alone does not notice: a sync
-# group stays where it is while the others hear it on one network (IPv6 is lost, and IPv4 is not), and a master that is
-# cut off from everybody goes on with the priority that would take the VIPs back when it returns.
+# A keepalived vrrp_script. Exits with 1 while one of this server's networks is broken. VRRP alone misses two cases:
+# - A sync group does not move while its adverts arrive on any network, for example if only IPv6 fails.
+# - A partitioned master keeps its priority, and would reclaim the VIPs when the partition heals.
 #
-# A network works as long as one other load balancer, or the gateway, answers a ping there. Who sees no other load
-# balancer at all is cut off only if a gateway that answered before has fallen silent too: else it is the last one.
-# /etc/ha-cluster/networks has lines "NETWORK OWN-ADDRESS GATEWAY|- PEER…". Where there is no ping, nothing is judged.
+# A network works if the gateway or another load balancer responds to a ping on it. If no peer responds at all, this
+# server counts as partitioned only if a gateway that used to respond has stopped too. Otherwise it is the sole
+# survivor. /etc/ha-cluster/networks has lines "NETWORK OWN-ADDRESS GATEWAY|- PEER…". Without ping, the check passes.
 set -eu
 NETWORKS=/etc/ha-cluster/networks
-GATEWAY_ANSWERED=/run/ha-cluster/gateway-answered
-LAST_ONE=/run/ha-cluster/last-one # touched whenever it is
-COMING_SECONDS=15
+GATEWAY_SEEN_MARKER=/run/ha-cluster/gateway-answered
+SOLE_SURVIVOR_MARKER=/run/ha-cluster/last-one # touched whenever this is the only load balancer left
+PEER_BOOT_GRACE_SECONDS=15
 if [ ! -e $NETWORKS ] || ! command -v ping >/dev/null; then exit 0; fi
 
-# Nor where the kernel's table of connections is all but full, and has no room for pings: the VIPs would leave without a drain, and take
-# along whatever has filled it.
+# The check also passes if the conntrack table is nearly full, because the kernel then drops pings. Failing would move
+# the VIPs without a drain, along with the traffic that filled the table.
 CONNTRACK=/proc/sys/net/netfilter/nf_conntrack
-fail_unless_full() {
+fail_unless_conntrack_full() {
     [ -e ${CONNTRACK}_max ] && [ $(($(cat ${CONNTRACK}_count) * 100 / 95)) -gt "$(cat ${CONNTRACK}_max)" ] || exit 1
 }
 
-mark() {
+touch_marker() {
     [ -d /run/ha-cluster ] || mkdir -p /run/ha-cluster
     : >"$1"
 }
 
-# One that boots answers on one network after the other. Taken for a fault here, that would count until three runs have passed, while
-# its own keepalived believes the first: it would take the VIPs, without a drain.
-others_are_coming() {
+# A booting peer brings up its networks one at a time, which must not count as a local fault. The fault would last for
+# three runs, while the peer's keepalived trusts its own first result, so the peer would take the VIPs without a drain.
+may_peers_be_booting() {
     local age
-    [ -e $LAST_ONE ] || return 1
-    age=$(($(date +%s) - $(stat -c %Y $LAST_ONE)))
-    [ $age -ge 0 ] && [ $age -lt $COMING_SECONDS ]
+    [ -e $SOLE_SURVIVOR_MARKER ] || return 1
+    age=$(($(date +%s) - $(stat -c %Y $SOLE_SURVIVOR_MARKER)))
+    [ $age -ge 0 ] && [ $age -lt $PEER_BOOT_GRACE_SECONDS ]
 }
 
 answers=$(
@@ -40,17 +40,17 @@ answers=$(
             [ "$address" != - ] || continue
             kind=peer
             [ "$address" != "$gateway" ] || kind=gateway
-            # Ubuntu 16.04's ping knows IPv4 alone.
+            # On Ubuntu 16.04, ping supports only IPv4.
             case $address in *:*) ping=$(command -v ping6 || echo ping) ;; *) ping=ping ;; esac
-            # -w as well: an error from the network would end -W's second, and start another.
+            # -w sets an overall deadline, because an ICMP error would restart the timeout of -W.
             { "$ping" -n -q -c 1 -W 1 -w 1 -I "$source" "$address" >/dev/null 2>&1 && echo "$network $kind"; } &
         done
     done <$NETWORKS
     wait
 )
-case $answers in *gateway*) [ -e $GATEWAY_ANSWERED ] || mark $GATEWAY_ANSWERED ;; esac
+case $answers in *gateway*) [ -e $GATEWAY_SEEN_MARKER ] || touch_marker $GATEWAY_SEEN_MARKER ;; esac
 case $answers in
-*peer*) while read -r network _; do case $answers in *"$network "*) ;; *) others_are_coming || fail_unless_full ;; esac done <$NETWORKS ;;
-*gateway*) mark $LAST_ONE ;;
-*) if [ -e $GATEWAY_ANSWERED ]; then fail_unless_full; else mark $LAST_ONE; fi ;;
+*peer*) while read -r network _; do case $answers in *"$network "*) ;; *) may_peers_be_booting || fail_unless_conntrack_full ;; esac done <$NETWORKS ;;
+*gateway*) touch_marker $SOLE_SURVIVOR_MARKER ;;
+*) if [ -e $GATEWAY_SEEN_MARKER ]; then fail_unless_conntrack_full; else touch_marker $SOLE_SURVIVOR_MARKER; fi ;;
 esac

@@ -1,9 +1,10 @@
 #!/bin/sh
-# A load balancer that hands its VIPs over goes on answering the connections it has: the one that takes the VIPs
-# relays to it what it doesn't know itself (relay.nft), for as long as this machine says that it is draining.
+# Keeps open connections working after this load balancer hands over its VIPs. While this server announces that it is
+# draining, the new master relays packets of unknown connections to it (see relay.nft).
 #
-#   drain.sh run           for ha-cluster-drain.service: says so, until no connection to a VIP is left here, or for ten minutes
-#   drain.sh wait SECONDS  until it is over, for whoever would end these connections; never longer than SECONDS
+#   drain.sh run           announces the drain until all client connections have closed, for at most ten minutes;
+#                          run by ha-cluster-drain.service
+#   drain.sh wait SECONDS  waits up to SECONDS for the drain to finish; use it before a step that breaks connections
 set -eu
 
 HERE=$(cd "$(dirname "$0")" && pwd)
@@ -12,63 +13,65 @@ HERE=$(cd "$(dirname "$0")" && pwd)
 . "$HERE/keepalived.sh"
 . "$HERE/haproxy.sh"
 
-DRAINING=$RUN/draining # the other load balancers know that this one drains
+DRAINING_MARKER=$RUN/draining # exists once the drain has been announced to the other load balancers
 SETTINGS=/etc/ha-cluster/relay
 PEERS=/etc/ha-cluster/relay-peers # lines "INTERNAL MAC LINK-LOCAL"
-LIMIT=600                         # seconds; as hard-stop-after in haproxy.cfg
-QUIET=3                           # seconds that neighbours may need to learn where a VIP is now
+MAX_DRAIN_SECONDS=600             # matches hard-stop-after in haproxy.cfg
+NEIGHBOR_UPDATE_SECONDS=3         # how long neighbors may take to learn a VIP's new MAC address
 
-run() {
-    local began gone
+run_drain() {
+    local started vips_left_at
     mkdir -p "$RUN"
     # shellcheck disable=SC2046 # one word per peer
     "$HERE/announce-drain.pl" "$(setting $SETTINGS INTERNAL)" "$(setting $SETTINGS DRAIN_PORT)" $(cut -d ' ' -f 1 $PEERS) &
-    ANNOUNCER=$!
-    trap 'rm -f $DRAINING; kill $ANNOUNCER' EXIT
+    ANNOUNCER_PID=$!
+    trap 'rm -f $DRAINING_MARKER; kill $ANNOUNCER_PID' EXIT
     trap 'exit 0' INT TERM
-    sleep 0.5 # two or three datagrams
-    kill -0 $ANNOUNCER # it says itself why not
-    : >$DRAINING
-    began=$(uptime_centiseconds) gone=
-    while [ $(($(uptime_centiseconds) - began)) -lt $((LIMIT * 100)) ]; do
-        if holds_vip; then
-            [ -z "$gone" ] || reset_unheard
-            gone=
-            # Nobody took them, or they are back.
+    sleep 0.5 # long enough for two or three announcements
+    kill -0 $ANNOUNCER_PID # if the announcer has died, it has already logged the cause
+    : >$DRAINING_MARKER
+    started=$(uptime_centiseconds) vips_left_at=
+    while [ $(($(uptime_centiseconds) - started)) -lt $((MAX_DRAIN_SECONDS * 100)) ]; do
+        if holds_any_vip; then
+            [ -z "$vips_left_at" ] || reset_stranded_connections
+            vips_left_at=
+            # The VIPs never moved, or have returned.
             [ -e "$RUN/maintenance" ] || return 0
         else
-            [ -n "$gone" ] || finish_unless_pushed
-            : "${gone:=$(uptime_centiseconds)}"
-            if [ $(($(uptime_centiseconds) - gone)) -ge $((QUIET * 100)) ] && drained; then return 0; fi
+            [ -n "$vips_left_at" ] || end_keep_alive_unless_pushing
+            : "${vips_left_at:=$(uptime_centiseconds)}"
+            if [ $(($(uptime_centiseconds) - vips_left_at)) -ge $((NEIGHBOR_UPDATE_SECONDS * 100)) ] && is_drained; then return 0; fi
         fi
         sleep 0.5
     done
-    log "drained for $LIMIT s; connections that are left: $(connections | wc -l)"
+    log "the drain timed out after $MAX_DRAIN_SECONDS s; connections still open: $(list_client_connections | wc -l)"
 }
 
-# A push, and a farewell, does it itself, when it has placed its files.
-finish_unless_pushed() { grep -qsxF "$PUSH_MARK" "$MAINTENANCE" || haproxy_finish_kept; }
+# A push reloads HAProxy itself once its files are installed, and so does a decommission.
+end_keep_alive_unless_pushing() { grep -qsxF "$PUSH_MAINTENANCE_TOKEN" "$MAINTENANCE_MARKER" || haproxy_end_keep_alive_connections; }
 
-# reset_unheard: the VIPs are back, and this machine's port in the cloud has not seen what was relayed meanwhile. It drops all that goes on
-# from there, and clients would wait in vain. relay.nft has marked their connections until one of their packets arrives here.
-reset_unheard() {
+# Resets relayed connections after the VIPs have returned. This server's cloud port never saw the relayed packets, so
+# port security drops the rest of those connections and clients would hang. relay.nft keeps a connection marked until
+# one of its packets arrives directly.
+reset_stranded_connections() {
     local client port reset
-    sleep $QUIET
-    reset=$(relayed | while read -r client port; do ss -HK state connected dst "$client" dport = ":$port"; done | wc -l)
-    log "the VIPs are back; connections reset, of whose clients nothing has arrived since: $reset"
+    sleep $NEIGHBOR_UPDATE_SECONDS
+    reset=$(list_relayed_clients | while read -r client port; do ss -HK state connected dst "$client" dport = ":$port"; done | wc -l)
+    log "the VIPs are back; relayed connections that were reset because no packet has arrived since: $reset"
 }
 
-# relayed: lines "CLIENT PORT".
-relayed() {
+# Prints "CLIENT PORT" for each established connection that is marked as relayed.
+list_relayed_clients() {
     sed -n 's/.* ESTABLISHED src=\([^ ]*\) dst=[^ ]* sport=\([0-9]*\) .* mark=[1-9][0-9]* .*/\1 \2/p' /proc/net/nf_conntrack |
         sed 's/^[^ ]*:[^ ]*/[&]/'
 }
 
-# connections: of clients. What is left in TIME-WAIT has been answered, and the last packets between a probe on this
-# machine and a VIP that has just gone never arrive: such a connection would be waited for a minute or two. So would one in
-# FIN-WAIT-2 that no process has any more: its client has had everything, and has not closed its own end, as an application
-# does that keeps connections to its database.
-connections() {
+# Prints the open client connections to the VIPs. Three kinds are excluded, as they would needlessly delay the drain by
+# a minute or two:
+# - Connections in TIME-WAIT, which are complete.
+# - Local probes, whose last packets never arrive once the VIP has moved.
+# - Orphaned sockets in FIN-WAIT-2. The client has all the data but has not closed its end, as in a connection pool.
+list_client_connections() {
     local address
     while read -r _ address; do
         case $address in
@@ -78,13 +81,13 @@ connections() {
     done <$VIPS | grep -Ev '^FIN-WAIT-2 .* ino:0 ' || :
 }
 
-drained() { [ -z "$(connections)" ]; }
+is_drained() { [ -z "$(list_client_connections)" ]; }
 
-over() { [ ! -e $DRAINING ] || { ! holds_vip && drained; }; }
+is_drain_finished() { [ ! -e $DRAINING_MARKER ] || { ! holds_any_vip && is_drained; }; }
 
 case "$1" in
-run) run ;;
-wait) wait_for "$2" over || log "connections that are left: $(connections | wc -l)" ;;
+run) run_drain ;;
+wait) wait_for "$2" is_drain_finished || log "connections still open: $(list_client_connections | wc -l)" ;;
 *)
     echo "usage: drain.sh run|wait SECONDS" >&2
     exit 2

@@ -1,8 +1,8 @@
 #!/bin/sh
-# For keepalived.service, ExecStartPre and ExecStopPost: no VIP stays on a machine whose keepalived is gone.
+# Removes all VIPs while keepalived is not running. It is the ExecStartPre and ExecStopPost of keepalived.service.
 #
-# A killed keepalived leaves its VIPs behind, and then two machines answer for them; the new keepalived would take them
-# for its own. /etc/ha-cluster/vips has lines "INTERFACE ADDRESS/LENGTH".
+# A killed keepalived leaves its VIPs behind. Two servers would then respond on them, and a restarted keepalived would
+# treat them as its own. /etc/ha-cluster/vips has lines "INTERFACE ADDRESS/LENGTH".
 set -eu
 rm -f /run/ha-cluster/master /run/ha-cluster/group-*
 [ -e /etc/ha-cluster/vips ] || exit 0

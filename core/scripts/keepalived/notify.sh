@@ -1,66 +1,66 @@
 #!/bin/sh
-# For keepalived's notify, of the sync group: notify.sh GROUP|INSTANCE NAME STATE PRIORITY.
+# The notify script of keepalived's sync group: notify.sh GROUP|INSTANCE NAME STATE PRIORITY.
 #
-# Keeps /run/ha-cluster/master (see check-master.sh) and /run/ha-cluster/group-NAME with the state, for whoever asks.
+# Records the VRRP state in /run/ha-cluster/group-NAME, and maintains /run/ha-cluster/master (see check-master.sh).
 #
-# keepalived does not wait for one notify before it starts the next, so they get the lock in any order; before 2.0 they even start
-# in any. When two backups take over within a few milliseconds, one yields at once, and its older MASTER must not come last.
-# So master is who has VIPs. Between states without them the order decides.
+# keepalived runs notify scripts concurrently, so they get the lock in any order. Before 2.0 they even start in any
+# order. When two backups take over within milliseconds, one yields at once, and its outdated MASTER state must not be
+# recorded last. So MASTER is recorded only while this server holds a VIP. Among the other states, the latest wins.
 set -eu
 umask 022
 . "$(dirname "$0")/vips.sh"
 RUN=/run/ha-cluster
 kind=$1 name=$2 state=$3
 group=$RUN/group-$name
-last=$RUN/notify-$name # when the notify was started that was kept last
-# The last 200: "TIME GROUP STATE". haproxy logs every request, which pushes all else out of the journal.
+last_notify_file=$RUN/notify-$name # the start time and PID of the last recorded notification
+# The last 200 state changes, as "TIME GROUP STATE". The journal loses them quickly, because HAProxy logs every request.
 HISTORY=/var/lib/ha-cluster/failovers
 
-# fits STATE: whether the VIPs are where it says.
-fits() { if [ "$1" = MASTER ]; then holds_vip; else lacks_vips; fi; }
+# state_matches_vips STATE: MASTER requires that this server holds a VIP, and any other state that it holds none.
+state_matches_vips() { if [ "$1" = MASTER ]; then holds_any_vip; else holds_no_vip; fi; }
 
-# overtaken: whether a later notify was kept, and still holds.
-overtaken() {
+# Succeeds if a later notification was already recorded, and its state still matches the VIPs.
+is_superseded() {
     local ticks pid
-    [ -e "$last" ] && read -r ticks pid <"$last" &&
+    [ -e "$last_notify_file" ] && read -r ticks pid <"$last_notify_file" &&
         { [ "$ticks" -gt "$started" ] || { [ "$ticks" -eq "$started" ] && [ "$pid" -gt $$ ]; }; } &&
-        fits "$(cat "$group")"
+        state_matches_vips "$(cat "$group")"
 }
 
-# remember: under the lock. A disk that is full is no reason to fail.
-remember() {
+# Call this with the lock held. The caller ignores errors such as a full disk.
+append_failover_history() {
     {
         tail -n 199 "$HISTORY" || :
         echo "$(date -u +%Y-%m-%dT%H:%M:%SZ) $name $state"
     } >"$HISTORY.new" && mv "$HISTORY.new" "$HISTORY"
 }
 
-leave() {
-    logger -t ha-cluster -p daemon.notice "keepalived: $kind $name was $state, which is over"
+exit_as_outdated() {
+    logger -t ha-cluster -p daemon.notice "keepalived: ignoring the outdated state $state of $kind $name"
     exit 0
 }
 
 mkdir -p "$RUN"
 if [ "$kind" = GROUP ]; then
-    # When this process was forked (proc(5), stat, field 22, in ticks), then its pid: together they order the notifies.
+    # Notifications are ordered by process start time (field 22 of stat in proc(5), in ticks), then by PID.
     read -r _ _ _ _ _ _ _ _ _ _ _ _ _ _ _ _ _ _ _ _ _ started _ </proc/$$/stat
     exec 9>"$RUN/notify.lock"
-    # The other instances of the group may only be about to move their VIPs.
+    # Retry, because the group's other instances may not have moved their VIPs yet.
     tries=10
-    until flock -w 5 9 && fits "$state"; do
+    until flock -w 5 9 && state_matches_vips "$state"; do
         flock -u 9
         tries=$((tries - 1))
-        [ $tries -gt 0 ] || leave
+        [ $tries -gt 0 ] || exit_as_outdated
         sleep 0.1
     done
-    ! overtaken || leave
-    echo "$started $$" >"$last"
+    ! is_superseded || exit_as_outdated
+    echo "$started $$" >"$last_notify_file"
     case $state in
     MASTER) : >"$RUN/master" ;;
     *) rm -f "$RUN/master" ;;
     esac
     echo "$state" >"$group.new"
     mv "$group.new" "$group"
-    remember 2>/dev/null || :
+    append_failover_history 2>/dev/null || :
 fi
 logger -t ha-cluster -p daemon.notice "keepalived: $kind $name is now $state"

@@ -1,100 +1,102 @@
 #!/bin/sh
-# The load balancer that has the VIPs in the place of this one: waits for it, and asks it as a client would. Sourced by
-# role-load-balancer.sh.
+# Waits for the successor (the load balancer that takes over the VIPs), and probes it over the network as a client
+# would. Sourced by role-load-balancer.sh.
 set -eu
 
-LINGER_TABLE=6804 # routing table, and the preference of its rules
-LINGER_SECONDS=30 # at most, also where the push is killed
-LINGER_GUARD=     # process that sees to that
-TIE_BREAKERS=     # processes, see break-tie.pl
+VIP_GRACE_TABLE=6804 # the routing table number, also used as the preference of its rules
+VIP_GRACE_SECONDS=30 # the longest grace period, even if the push is killed
+VIP_GRACE_TIMER_PID= # the background process that enforces VIP_GRACE_SECONDS
+TIE_BREAKER_PIDS=    # the running break-tie.pl processes
 
-# expect_successor: before a handover.
-expect_successor() {
-    linger
-    break_ties
+# Call this before a handover.
+prepare_for_successor() {
+    start_vip_grace_period
+    start_tie_breakers
 }
 
-# Load balancers that we made have a priority each, and repeat their gratuitous ARP every second.
-break_ties() {
+# Only existing hosts need break-tie.pl. Load balancers that ha-cluster created have distinct priorities, and repeat
+# their gratuitous ARP every second.
+start_tie_breakers() {
     local interface
     has_originals || return 0
     : >"$INCOMING/ties"
     for interface in $(cut -d ' ' -f 1 "$VIPS" | sort -u | xargs); do
         "$HERE/break-tie.pl" "$interface" 13 </dev/null >>"$INCOMING/ties" 9>&- &
-        TIE_BREAKERS="$TIE_BREAKERS $!"
+        TIE_BREAKER_PIDS="$TIE_BREAKER_PIDS $!"
     done
 }
 
-successor_say_ties() {
+successor_report_ties() {
     local both
-    [ -n "$TIE_BREAKERS" ] || return 0
+    [ -n "$TIE_BREAKER_PIDS" ] || return 0
     # shellcheck disable=SC2086 # one word per process
-    wait $TIE_BREAKERS || :
-    TIE_BREAKERS=
-    while read -r both; do log "handover: $both took over at once; the one that stays was asked to announce the VIPs again"; done <"$INCOMING/ties"
+    wait $TIE_BREAKER_PIDS || :
+    TIE_BREAKER_PIDS=
+    while read -r both; do log "handover: $both took over at once; prompted the winner to repeat its gratuitous ARP"; done <"$INCOMING/ties"
 }
 
-# linger: keepalived before 2.0 has the master give the VIPs up, and sets them up to three adverts later. Neighbours
-# send here until then: so what comes for them is delivered here, to a haproxy that listens anyway.
-linger() {
+# Keeps accepting traffic for the VIPs after giving them up. A successor with keepalived before 2.0 adds the VIPs up to
+# three adverts after the master has dropped them. Until then neighbors still send here, where HAProxy is listening.
+start_vip_grace_period() {
     local interface address family
     has_originals && original_understands LATE_SUCCESSOR || return 0
-    setsid sh -c "sleep $LINGER_SECONDS; ip -4 route flush table $LINGER_TABLE; ip -6 route flush table $LINGER_TABLE" \
+    setsid sh -c "sleep $VIP_GRACE_SECONDS; ip -4 route flush table $VIP_GRACE_TABLE; ip -6 route flush table $VIP_GRACE_TABLE" \
         </dev/null >/dev/null 2>&1 9>&- &
-    LINGER_GUARD=$!
+    VIP_GRACE_TIMER_PID=$!
     while read -r interface address; do
         case $address in fe80:*) continue ;; *:*) family=-6 ;; *) family=-4 ;; esac
         has_vip "$interface" "$address" || continue
-        ip "$family" route replace local "$address" dev lo table $LINGER_TABLE
-        # Not what this machine sends itself, which has to find the successor.
-        ip "$family" rule add iif "$interface" to "$address" lookup $LINGER_TABLE pref $LINGER_TABLE 2>/dev/null || :
+        ip "$family" route replace local "$address" dev lo table $VIP_GRACE_TABLE
+        # Match only incoming packets, because this server's own probes must reach the successor.
+        ip "$family" rule add iif "$interface" to "$address" lookup $VIP_GRACE_TABLE pref $VIP_GRACE_TABLE 2>/dev/null || :
         echo "$interface ${address%/*}"
     done <"$VIPS" >"$INCOMING/lingering"
 }
 
-# successor_end_linger: as soon as the successor has them all, as both answer ARP for them from then on.
-successor_end_linger() {
-    [ -n "$LINGER_GUARD" ] || return 0
-    holds_vip || wait_for 10 successor_has_all || :
-    successor_drop_linger
-    kill -s TERM -- "-$LINGER_GUARD" 2>/dev/null || :
-    LINGER_GUARD=
+# Ends the grace period as soon as the successor holds all VIPs, because from then on both servers reply to ARP.
+successor_end_grace_period() {
+    [ -n "$VIP_GRACE_TIMER_PID" ] || return 0
+    holds_any_vip || wait_for 10 successor_has_all_vips || :
+    successor_remove_grace_routes
+    kill -s TERM -- "-$VIP_GRACE_TIMER_PID" 2>/dev/null || :
+    VIP_GRACE_TIMER_PID=
 }
 
-successor_drop_linger() {
+successor_remove_grace_routes() {
     local family
     for family in -4 -6; do
-        while ip $family rule del pref $LINGER_TABLE 2>/dev/null; do :; done
-        ip $family route flush table $LINGER_TABLE 2>/dev/null || :
+        while ip $family rule del pref $VIP_GRACE_TABLE 2>/dev/null; do :; done
+        ip $family route flush table $VIP_GRACE_TABLE 2>/dev/null || :
     done
 }
 
-# Any port does, to learn whether somebody is there.
-successor_has_all() {
+# The port is arbitrary, because the probe only has to show that some server holds the address.
+successor_has_all_vips() {
     local interface vip
     ! while read -r interface vip; do probe_vip "$interface" "$vip" 9 & done <"$INCOMING/lingering" | grep absent >/dev/null
 }
 
-# probe_successor: what a machine can't see of itself, such as a filter before its VIPs, another one can: who has none of them asks for
-# the external ones over the network, as a client would. The active one may not have been pushed to yet: so a port or a VIP that is not
-# there is no failure, but a VIP is which somebody has, and at which nothing answers at all.
+# Probes the external VIPs over the network from a standby. This finds faults that the active load balancer cannot
+# detect locally, such as a firewall rule. It may still have the old configuration, so a closed port or missing VIP is
+# not a failure. A VIP fails only if a server holds it and does not respond at all.
 #
-# It ends only a push that has handed over, so that a load balancer with the files of before is left; the next one goes through.
+# A failure aborts the push only if this server has just handed over, which preserves one load balancer with the old
+# configuration. A repeated push then only logs a warning.
 probe_successor() {
-    local words
-    if [ -n "$WAY_BACK" ] || [ ! -s "$VIPS" ] || [ ! -s "$LISTENERS" ] || holds_vip; then return 0; fi
-    if wait_for 10 none_is_mute; then
+    local message
+    if [ -n "$WAY_BACK" ] || [ ! -s "$VIPS" ] || [ ! -s "$LISTENERS" ] || holds_any_vip; then return 0; fi
+    if wait_for 10 has_no_unresponsive_vip; then
         log "probe: over the network, $(grep -c ' serves$' "$INCOMING/active") of $(wc -l <"$INCOMING/active") VIPs serve"
         return
     fi
-    words="the active load balancer has $(sed -n 's/ mute$//p' "$INCOMING/active" | paste -s -d ' '), and answers nothing there over the network.
-Look at its firewall (iptables-save, ip6tables-save, nft list ruleset); \`touch $MAINTENANCE\` there has it hand over"
-    [ -z "$HANDED_OVER" ] || fail "$words"
-    log "probe: $words"
+    message="the active load balancer has $(sed -n 's/ mute$//p' "$INCOMING/active" | paste -s -d ' '), but does not respond there over the network.
+Check its firewall (iptables-save, ip6tables-save, nft list ruleset). To move the VIPs away, run \`touch $MAINTENANCE_MARKER\` on it."
+    [ -z "$HANDED_OVER" ] || fail "$message"
+    log "probe: $message"
 }
 
-# The external VIPs stand first.
-none_is_mute() {
+# Probes only the external VIPs. The first line of $VIPS names their interface.
+has_no_unresponsive_vip() {
     local external vip port
     read -r external _ <"$VIPS"
     sed -n "/ fe80:/d; s|^$external \(.*\)/.*|\1|p" "$VIPS" | while read -r vip; do
@@ -104,11 +106,12 @@ none_is_mute() {
     ! grep -q ' mute$' "$INCOMING/active"
 }
 
-# probe_vip INTERFACE ADDRESS PORT: serves, answers (but not on that port), mute, or absent.
+# probe_vip INTERFACE ADDRESS PORT: prints "serves" (the port is open), "answers" (reachable, but not on that port),
+# "mute" (a server holds the address but does not respond) or "absent" (no server holds it).
 probe_vip() {
     local ping answer
     case $2 in *:*) ping=$(command -v ping6 || echo ping) ;; *) ping=ping ;; esac
-    # Whom this machine remembers there may have had it long ago.
+    # The cached neighbor entry may point to a previous holder of the VIP.
     ip neigh del "$2" dev "$1" 2>/dev/null || :
     answer=$("$HERE/ask.sh" tcp "$2" "$3" 1)
     if [ "$answer" = open ]; then

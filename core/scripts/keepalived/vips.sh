@@ -1,10 +1,10 @@
 #!/bin/sh
-# Where the VIPs are. Sourced by push.sh and drain.sh.
+# Checks which VIPs this server holds. Sourced by push.sh, drain.sh and notify.sh.
 set -eu
 
 VIPS=/etc/ha-cluster/vips # lines "INTERFACE ADDRESS/LENGTH"
 
-# addresses_held [SELECTOR…]: in lines like those. Verbs and tests read by it too (operate/holders.ts).
+# addresses_held [SELECTOR…]: prints "INTERFACE ADDRESS/LENGTH" lines. clients/vipHolders.ts embeds this one-liner.
 addresses_held() { ip -o addr show "$@" | awk '{ print $2, $4 }'; }
 
 # has_vip INTERFACE ADDRESS/LENGTH
@@ -18,8 +18,7 @@ holds_all_vips() {
     done <$VIPS
 }
 
-# Any of them.
-holds_vip() {
+holds_any_vip() {
     local interface address
     [ -e $VIPS ] || return 1
     while read -r interface address; do
@@ -28,4 +27,4 @@ holds_vip() {
     return 1
 }
 
-lacks_vips() { ! holds_vip; }
+holds_no_vip() { ! holds_any_vip; }
