@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# npm run bench: from a fresh machine to the figures.
+# npm run bench: prepares this machine and runs the benchmarks.
 set -euo pipefail
 # shellcheck source=cli/setup.sh
 . "$(dirname "${BASH_SOURCE[0]}")/../cli/setup.sh"

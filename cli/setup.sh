@@ -4,7 +4,7 @@ set -euo pipefail
 
 root=$(cd "$(dirname "${BASH_SOURCE[0]}")/.." && pwd)
 
-# The operator's shell may point at a production cloud or Pulumi backend. The demo, tests and benchmarks must not use it.
+# The operator's shell may point at a production cloud or Pulumi backend, which these scripts must never use.
 unset "${!OS_@}" "${!PULUMI_@}"
 
 need_root() {
@@ -13,8 +13,8 @@ need_root() {
     exit 1
 }
 
-# labelled NAME COMMAND...: runs the command and prefixes each output line with [NAME].
-labelled() {
+# run_with_label NAME COMMAND...: runs the command and prefixes each output line with [NAME].
+run_with_label() {
     local name=$1
     shift
     # sed ignores Ctrl-C, so that the command's last messages are still printed.
@@ -41,10 +41,10 @@ node_packages() {
 # Installs the packages and the toolchain and starts the lab, in parallel. Fails if any of these steps fails.
 prepare_machine() {
     local jobs=() job failed=0
-    labelled packages debian_packages
-    trap 'interrupted 129' HUP
-    trap 'interrupted 130' INT
-    trap 'interrupted 143' TERM
+    run_with_label packages debian_packages
+    trap 'handle_interrupt 129' HUP
+    trap 'handle_interrupt 130' INT
+    trap 'handle_interrupt 143' TERM
     start_job npm node_packages
     start_job toolchain "$root/toolchain/install.sh"
     start_job lab "$root/lab/lab.sh" up
@@ -56,13 +56,13 @@ prepare_machine() {
 # Uses job control, because without it bash makes background commands ignore Ctrl-C.
 start_job() {
     set -m
-    labelled "$@" </dev/null &
+    run_with_label "$@" </dev/null &
     set +m
     jobs+=($!)
 }
 
-# interrupted CODE: forwards the signal to the jobs, waits for them and exits with CODE. A second Ctrl-C kills them.
-interrupted() {
+# handle_interrupt CODE: interrupts the jobs, waits for them and exits with CODE. A second Ctrl-C kills them.
+handle_interrupt() {
     local since=$SECONDS
     trap kill_jobs_unless_duplicate HUP INT TERM
     echo "interrupted: run the same command again to resume" >&2 || true

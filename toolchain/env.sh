@@ -1,25 +1,27 @@
 #!/bin/bash
-# Prints the environment for Pulumi, for: eval "$(toolchain/env.sh)". With no toolchain, the eval fails with a message.
+# Prints the environment for Pulumi. Usage: eval "$(toolchain/env.sh)". The eval fails if Pulumi is not installed.
 # shellcheck disable=SC1091,SC2016
 set -euo pipefail
 toolchain=$(cd "$(dirname "${BASH_SOURCE[0]}")" && pwd)
 . "$toolchain/lib/places.sh"
 
-if [ -z "$(users_pulumi)" ]; then
-  own=$(own_folder)
-  if [ ! -x "$own/bin/pulumi" ]; then
-    echo "toolchain: no Pulumi yet: run toolchain/install.sh" >&2
+if [ -z "$(find_user_pulumi)" ]; then
+  install_folder=$(private_toolchain_folder)
+  if [ ! -x "$install_folder/bin/pulumi" ]; then
+    echo "toolchain: Pulumi is not installed. Run toolchain/install.sh" >&2
     echo false
     exit 1
   fi
-  printf 'export PATH=%q:"$PATH"\n' "$own/bin"
-  printf 'export PULUMI_HOME=%q\n' "$own/home"
-  # Logins must outlive a new toolchain.
+  printf 'export PATH=%q:"$PATH"\n' "$install_folder/bin"
+  printf 'export PULUMI_HOME=%q\n' "$install_folder/home"
+  # Store Pulumi's logins outside the toolchain folder, so that they survive a toolchain upgrade.
   printf 'export PULUMI_CREDENTIALS_PATH=%q\n' "$(cache_folder)/pulumi"
 fi
 echo 'export PULUMI_SKIP_UPDATE_CHECK=true'
-# Engine and plugins would collect their garbage for a fifth of their time; GOMEMLIMIT has them do so again where that costs too much memory.
+# By default, the engine and plugins spend a fifth of their time on garbage collection. GOGC makes it less frequent,
+# and GOMEMLIMIT limits the additional memory use.
 echo 'export GOGC=400 GOMEMLIMIT=2GiB'
-# Each step of a run writes the whole state: a fifth of it this way. Both are refused, and a shell may have the other from before.
+# Pulumi writes the whole state after each step, and zstd shrinks it to a fifth. Pulumi refuses to run with both zstd
+# and gzip enabled, and the shell may still have the gzip variable set.
 echo 'unset PULUMI_DIY_BACKEND_GZIP'
 echo 'export PULUMI_DIY_BACKEND_ZSTD=true'

@@ -1,5 +1,5 @@
 # shellcheck shell=bash disable=SC2154
-# The vendor's way: his archive of the engine with its language hosts, and his plugins.
+# Downloads Pulumi's official releases: the engine with its language hosts, and the plugins.
 
 vendor_architecture() {
   case $(uname -m) in
@@ -9,18 +9,18 @@ vendor_architecture() {
   esac
 }
 
-# download_engine FOLDER: fails where the network is closed, after 5 seconds at most.
+# download_engine FOLDER: fails within 5 seconds if there is no internet access.
 download_engine() {
   local archive
   archive=pulumi-v$pulumi_version-linux-$(vendor_architecture).tar.gz || return
   rm -rf "$work/download" && mkdir "$work/download"
   curl -fsSL --connect-timeout 5 --speed-limit 10000 --speed-time 30 -o "$work/download/$archive" \
     "https://get.pulumi.com/releases/sdk/$archive" || return
-  # From another host: who could exchange the archive could exchange a sum beside it.
+  # Fetch the checksums from a different host: an attacker who can replace the archive could replace files next to it.
   curl -fsSL --connect-timeout 5 --max-time 60 -o "$work/download/sums" \
     "https://github.com/pulumi/pulumi/releases/download/v$pulumi_version/pulumi-$pulumi_version-checksums.txt" || return
   (cd "$work/download" && grep -F "  $archive" sums | sha256sum --check --status) || {
-    say "the archive of Pulumi is not the one that its release names: it is not used"
+    log_message "rejected the Pulumi archive, because it does not match the published checksum"
     return 1
   }
   tar -xzf "$work/download/$archive" -C "$work/download" || return
@@ -30,7 +30,7 @@ download_engine() {
   rm -rf "$work/download"
 }
 
-# download_plugin PULUMI NAME VERSION: bounded, since Pulumi retries for long where nobody answers.
+# download_plugin PULUMI NAME VERSION: has a timeout, because Pulumi retries an unreachable server for a long time.
 download_plugin() {
   timeout --foreground 180 "$1" plugin install resource "$2" "$3"
 }

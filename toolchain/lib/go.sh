@@ -1,30 +1,30 @@
 # shellcheck shell=bash disable=SC2154
-# Finds a Go that can build the toolchain.
+# Finds or downloads a Go version that can build the toolchain.
 
-# use_go: sets $go and, where Go must fetch its own successor, GOTOOLCHAIN.
-use_go() {
-  need go golang-go
+# Sets $go to the Go binary, and sets GOTOOLCHAIN so that an outdated Go downloads a newer version.
+select_go() {
+  ensure_command go golang-go
   go=$(command -v go)
-  local have
-  have=$(cd / && GOTOOLCHAIN=local "$go" env GOVERSION)
-  have=${have#go}
-  if version_at_least "$have" "$go_minimum"; then
+  local installed_version
+  installed_version=$(cd / && GOTOOLCHAIN=local "$go" env GOVERSION)
+  installed_version=${installed_version#go}
+  if version_at_least "$installed_version" "$go_minimum"; then
     export GOTOOLCHAIN=local
-  elif version_at_least "$have" 1.21; then
-    say "Go $have is older than $go_minimum: it fetches $go_version"
+  elif version_at_least "$installed_version" 1.21; then
+    log_message "Go $installed_version is older than $go_minimum, so Go $go_version will be downloaded"
     export GOTOOLCHAIN=go$go_version
   else
-    # Before 1.21 Go can't replace itself, but its successors are modules like any other.
+    # Go before 1.21 does not support GOTOOLCHAIN, but can download a newer Go as an ordinary module.
     local module
     module=golang.org/toolchain@v0.0.1-go$go_version.linux-$(go_architecture)
-    step "fetching Go $go_version (Go $have is older than $go_minimum)" "$(mktemp)" fetch_go "$module"
+    step "fetching Go $go_version (Go $installed_version is older than $go_minimum)" "$(mktemp)" fetch_go "$module"
     go=$("$go" env GOMODCACHE)/$module/bin/go
     unset GOROOT
     export GOTOOLCHAIN=local
   fi
 }
 
-# fetch_go: module files come without the right to be executed.
+# fetch_go MODULE: downloads Go and makes its binaries executable, which files in a module are not.
 fetch_go() {
   local root
   root=$("$go" env GOMODCACHE)/$1
@@ -36,6 +36,6 @@ go_architecture() {
   case $(uname -m) in
     x86_64) echo amd64 ;;
     aarch64) echo arm64 ;;
-    *) die "no Go for $(uname -m)" "Install Go $go_minimum or newer and run this again." ;;
+    *) die "cannot download Go for the architecture $(uname -m)" "Install Go $go_minimum or newer and run this again." ;;
   esac
 }

@@ -1,7 +1,7 @@
 # shellcheck shell=bash disable=SC2154
-# Where things are. Needs $toolchain, the folder of these scripts.
+# Locates the cache, Pulumi and its plugins. The caller sets $toolchain to the repository's toolchain folder.
 
-# cache_folder: outside every checkout, shared by all of them.
+# Prints the cache folder, which is outside the repository and shared by all checkouts.
 cache_folder() {
   if [ -n "${HA_CLUSTER_CACHE:-}" ]; then
     printf '%s\n' "$HA_CLUSTER_CACHE"
@@ -12,17 +12,17 @@ cache_folder() {
   fi
 }
 
-# own_folder: our toolchain for the sources as they are; other sources have another folder, so that checkouts of different
-# age don't disturb each other.
-own_folder() {
+# Prints the folder of ha-cluster's private Pulumi installation. Its name contains a hash of the sources, so that
+# checkouts of different versions do not conflict. Any edit to a hashed file, even to a comment, forces a reinstall.
+private_toolchain_folder() {
   local hash
   hash=$(cd "$toolchain" && find versions.sh lib/build.sh engine openstack command \
     -type f ! -name '*_test.go' -print0 | LC_ALL=C sort -z | xargs -0 sha256sum | sha256sum | cut -c1-12)
   printf '%s/toolchain-%s-%s\n' "$(cache_folder)" "$hash" "$(uname -m)"
 }
 
-# users_pulumi: the pulumi on PATH, unless it is ours; nothing if there is none.
-users_pulumi() {
+# Prints the first pulumi on PATH that install.sh did not install, or nothing if there is none.
+find_user_pulumi() {
   local candidate real
   while read -r candidate; do
     real=$(readlink -f "$candidate")
@@ -36,8 +36,8 @@ users_pulumi() {
   done < <(type -aP pulumi)
 }
 
-# plugin_present HOME NAME VERSION: whether Pulumi would find this plugin without a download.
-plugin_present() {
+# is_plugin_installed HOME NAME VERSION: whether Pulumi would find this plugin without a download.
+is_plugin_installed() {
   local folder=$1/plugins/resource-$2-v$3
   { [ -x "$folder/pulumi-resource-$2" ] && [ ! -e "$folder.partial" ]; } || command -v "pulumi-resource-$2" >/dev/null
 }

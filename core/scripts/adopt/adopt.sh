@@ -1,8 +1,8 @@
 #!/bin/sh
-# adopt.sh <facts: prepares a host that somebody else built for the first push, and changes nothing of it.
+# adopt.sh <FACTS: prepares an existing host for its first push, without changing its configuration.
 #
-# Refuses what does not suit; then keeps, for good, every file that pushes will replace, and what the host does.
-# Runs again whenever the facts change, and keeps what has come to them. leave.sh is the way back.
+# Refuses an unsuitable host. Otherwise, it permanently saves every file that pushes will replace, and the state of the
+# host's services. It runs again whenever the facts change, and saves any newly listed paths. leave.sh restores them.
 set -eu
 umask 077
 
@@ -10,12 +10,12 @@ HERE=$(cd "$(dirname "$0")" && pwd)
 . "$HERE/common.sh"
 . "$HERE/roles.sh"
 
-check_release() {
-    local found stated
-    found=$(setting /etc/os-release ID)-$(setting /etc/os-release VERSION_ID)
-    stated=$(setting "$1" RELEASE)
-    [ "$found" = "$stated" ] || fail "this host runs $found, but its \`release\` in the stack file is $stated:
-write \`release: $found\` for it there"
+check_os_release() {
+    local actual configured
+    actual=$(setting /etc/os-release ID)-$(setting /etc/os-release VERSION_ID)
+    configured=$(setting "$1" RELEASE)
+    [ "$actual" = "$configured" ] || fail "this host runs $actual, but its \`release\` in the stack file is $configured.
+Set \`release: $actual\` for this host."
 }
 
 mkdir -p "$STATE"
@@ -24,15 +24,15 @@ lock_server
 
 mkdir -p "$ORIGINAL/root"
 cat >"$ORIGINAL/facts.new"
-check_release "$ORIGINAL/facts.new"
-ROLE=$(originals_role_in "$ORIGINAL/facts.new")
+check_os_release "$ORIGINAL/facts.new"
+ROLE=$(originals_read_role "$ORIGINAL/facts.new")
 call_role_hook check_adoptable "$ORIGINAL/facts.new"
 if ! has_originals; then call_role_hook record_original_state; fi
 touch "$ORIGINAL/kept" "$ORIGINAL/absent" "$ORIGINAL/directories"
-before=$(wc -l <"$ORIGINAL/kept")
+previous_count=$(wc -l <"$ORIGINAL/kept")
 sed -n 's/^OURS=//p' "$ORIGINAL/facts.new" >"$ORIGINAL/paths"
-while read -r path; do keep_original "$path"; done <"$ORIGINAL/paths"
+while read -r path; do save_original "$path"; done <"$ORIGINAL/paths"
 mv "$ORIGINAL/facts.new" "$ORIGINAL/facts"
 sync "$ORIGINAL"/*
 : >"$ORIGINAL/complete"
-log "adoption: $(($(wc -l <"$ORIGINAL/kept") - before)) paths are kept as they are, for the way back ($ORIGINAL)"
+log "adoption: saved the original state of $(($(wc -l <"$ORIGINAL/kept") - previous_count)) paths in $ORIGINAL"

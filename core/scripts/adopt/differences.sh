@@ -1,34 +1,34 @@
 #!/bin/sh
-# What a push changes in the files found on a host, for people to read. Sourced by push.sh; preflight brings it along over
-# SSH before there was a push, so it sources nothing. It only reads.
+# Prints a human-readable diff between a host's existing files and the files of a push. Read-only.
+# Sourced by push.sh. Preflight also sends it over SSH before any script is installed, so it must not source anything.
 set -eu
 
-# hide_passwords: in bytes, as in UTF-8 "." stops at a byte that is none, and what follows it would be shown.
+# Uses the C locale: in UTF-8, "." does not match an invalid byte, so the rest of a password would be printed.
 hide_passwords() {
     LC_ALL=C sed -E 's/((auth_pass|password|stats[[:space:]]+auth)[[:space:]=:"]+|authorization).*/\1***/I'
 }
 
-# difference PATH <TEXT: from the file found at PATH, if there is one, to TEXT.
+# difference PATH <TEXT: prints a unified diff from the file at PATH, which may be missing, to TEXT.
 difference() {
-    local found label shown
-    found=$1 label="$1 (found)"
-    if [ ! -e "$1" ]; then found=/dev/null label=/dev/null; fi
-    shown=$(diff -u --label "$label" --label "$1" "$found" -) || [ $? -eq 1 ] || return 1
-    if [ -n "$shown" ]; then printf '%s\n' "$shown" | hide_passwords; fi
+    local existing label diff_text
+    existing=$1 label="$1 (existing)"
+    if [ ! -e "$1" ]; then existing=/dev/null label=/dev/null; fi
+    diff_text=$(diff -u --label "$label" --label "$1" "$existing" -) || [ $? -eq 1 ] || return 1
+    if [ -n "$diff_text" ]; then printf '%s\n' "$diff_text" | hide_passwords; fi
 }
 
-# rights PATH MODE: what becomes of kind, mode and owner of a file found.
+# rights PATH MODE: prints how a push would change the type, mode or owner of an existing file.
 rights() {
-    local was
+    local permissions
     if [ -L "$1" ]; then
-        echo "$1 (found): a link to $(readlink "$1"), becomes a file"
+        echo "$1 (existing): a link to $(readlink "$1"), becomes a file"
     elif [ -e "$1" ]; then
-        was=$(stat -c '%a %U:%G' "$1")
-        if [ "$was" != "${2#0} root:root" ]; then echo "$1 (found): $was, becomes ${2#0} root:root"; fi
+        permissions=$(stat -c '%a %U:%G' "$1")
+        if [ "$permissions" != "${2#0} root:root" ]; then echo "$1 (existing): $permissions, becomes ${2#0} root:root"; fi
     fi
 }
 
-# secret PATH: no more than that it is there.
+# secret PATH: prints whether a secret file already exists, but never its content.
 secret() {
-    if [ -e "$1" ]; then echo "$1 (secret): takes the place of the one found"; else echo "$1 (secret): new"; fi
+    if [ -e "$1" ]; then echo "$1 (secret): replaces the existing file"; else echo "$1 (secret): new"; fi
 }

@@ -1,8 +1,8 @@
 #!/bin/sh
-# leave.sh: gives a host back to whoever built it, as it was. Runs as root, and may run again after a failure.
+# leave.sh: releases an adopted host and restores its original state. Runs as root. Safe to rerun after a failure.
 #
-# Others take over what it does; the old files return with mode and owner, and it does again what it did; then everything of
-# ours goes.
+# Hands the host's traffic over to other servers, restores the original files (with mode and owner) and services, and
+# then removes all of ha-cluster's scripts and state.
 set -eu
 umask 077
 trap '' HUP PIPE
@@ -11,7 +11,7 @@ HERE=$(cd "$(dirname "$0")" && pwd)
 . "$HERE/common.sh"
 . "$HERE/roles.sh"
 
-finish() {
+clean_up_on_exit() {
     local code=$?
     call_role_hook post_push
     rm -rf "$INCOMING"
@@ -22,12 +22,12 @@ mkdir -p "$STATE"
 lock_server
 mkdir -p "$INCOMING"
 if has_originals; then
-    ROLE=$(originals_role_in "$ORIGINAL/facts")
-    trap finish EXIT
+    ROLE=$(originals_read_role "$ORIGINAL/facts")
+    trap clean_up_on_exit EXIT
     call_role_hook pre_release
     restore_originals
     call_role_hook restore_original_state
-    log "given back: $(wc -l <"$ORIGINAL/kept") paths are as they were"
+    log "host released: restored $(wc -l <"$ORIGINAL/kept") paths to their original state"
 fi
 trap - EXIT
 home=$(getent passwd "${SUDO_USER:-root}" | cut -d : -f 6)

@@ -1,52 +1,52 @@
 #!/bin/sh
-# A host that somebody else built: what it had before anything was replaced. Sourced, never run.
+# Saves and restores the files and packages that an existing host had before it was adopted. Sourced, never run.
 #
-#   original/facts        what the stack says of this host, see render/existing.ts
-#   original/kept         paths that are looked after, one a line
-#   original/root         those that were there, as they were
-#   original/absent       those that were not
-#   original/directories  directories that were not there, the deepest last
-#   original/installed    packages that were not there and have come by a push
-#   original/users        names of those that were there before any of these
-#   original/leavings     lines "unit|user NAME FILE": of these packages, noted before they go
-#   original/taken-over   exists while the daemons run on our files
+#   original/facts        the stack's settings for this host; see core/render/existing.ts
+#   original/kept         all tracked paths, one per line
+#   original/root         copies of the tracked paths that existed
+#   original/absent       the tracked paths that did not exist
+#   original/directories  the parent directories that did not exist, deepest last
+#   original/installed    the packages that pushes added
+#   original/users        the users that existed before any of those installations
+#   original/leavings     "unit|user NAME FILE" for each unit and user of those packages, recorded before the purge
+#   original/taken-over   exists while the daemons run with ha-cluster's configuration
 set -eu
 
 ORIGINAL=$STATE/original
-# shellcheck disable=SC2034 # for theirs.sh
+# shellcheck disable=SC2034 # used by theirs.sh
 TAKEN_OVER=$ORIGINAL/taken-over
 
 has_originals() { [ -e "$ORIGINAL/complete" ]; }
 
-# originals_role_in FACTS: the role that the stack has for this host.
-originals_role_in() {
-    local stated
-    stated=$(setting "$1" ROLE)
-    echo "${stated:-load-balancer}"
+# originals_read_role FACTS: prints the host's role in the stack.
+originals_read_role() {
+    local configured
+    configured=$(setting "$1" ROLE)
+    echo "${configured:-load-balancer}"
 }
 
-# original_understands FACT: whether this host's daemons do; those of a machine that we made do.
+# original_understands FEATURE: whether an adopted host's daemons support FEATURE. Always true on other servers.
 original_understands() { ! has_originals || [ "$(setting "$ORIGINAL/facts" "$1")" = yes ]; }
 
-# keep_original PATH: the first time only, so that what is kept is never ours.
-keep_original() {
+# save_original PATH: saves PATH only once, so that a pushed file never overwrites the saved original.
+save_original() {
     ! grep -qsxF "$1" "$ORIGINAL/kept" || return 0
     if file_exists "$1"; then
         (cd / && cp -a --parents ".$1" "$ORIGINAL/root")
     else
         echo "$1" >>"$ORIGINAL/absent"
-        note_directories "${1%/*}"
+        record_missing_directories "${1%/*}"
     fi
     echo "$1" >>"$ORIGINAL/kept"
 }
 
-note_directories() {
+record_missing_directories() {
     if [ -d "$1" ] || grep -qsxF "$1" "$ORIGINAL/directories"; then return 0; fi
-    note_directories "${1%/*}"
+    record_missing_directories "${1%/*}"
     echo "$1" >>"$ORIGINAL/directories"
 }
 
-# restore_originals: the files byte for byte, with mode and owner. May run twice.
+# Restores the content, mode and owner of the saved files. Idempotent.
 restore_originals() {
     local path directory
     while read -r path; do
@@ -61,8 +61,8 @@ restore_originals() {
     done
 }
 
-# originals_note_coming WORDS…: what that apt command would install and is not here yet, so that it can go again. Apt names what it
-# replaces in brackets: "Inst NAME [OLD] (NEW …)".
+# originals_note_coming APT_ARGUMENT...: records the packages that this apt-get command would add, so that leave.sh can
+# purge them. Upgrades do not match, because apt prints the old version in brackets: "Inst NAME [OLD] (NEW ...)".
 originals_note_coming() {
     has_originals || return 0
     cut -d : -f 1 /etc/passwd >>"$ORIGINAL/users"
@@ -70,30 +70,31 @@ originals_note_coming() {
     sync "$ORIGINAL/installed"
 }
 
-# is_original PACKAGE: before us.
+# is_original PACKAGE: whether this is an adopted host on which no push added PACKAGE.
 is_original() { has_originals && ! grep -qsxF "$1" "$ORIGINAL/installed"; }
 
-# originals_remove_installed: with their settings. What another package needs by now dpkg leaves, and all that this one needs.
+# Purges the packages that pushes added. dpkg keeps any that another package now depends on, directly or indirectly.
 originals_remove_installed() {
-    local left
+    local remaining
     [ -s "$ORIGINAL/installed" ] || return 0
     : >"$APT_WORDS"
-    list_leavings >>"$ORIGINAL/leavings"
+    list_package_leftovers >>"$ORIGINAL/leavings"
     packages_forbid_starts
     # shellcheck disable=SC2046 # one word per package
     packages_patiently dpkg --purge $(sort -u "$ORIGINAL/installed") || :
     packages_allow_starts
-    # Some were there without their package, which has taken them along.
+    # The purge also deletes configuration files that existed before their package was installed.
     restore_originals
-    # shellcheck disable=SC2046 # likewise
-    left=$(dpkg-query -W -f='${db:Status-Status} ${Package}\n' $(sort -u "$ORIGINAL/installed") 2>/dev/null |
+    # shellcheck disable=SC2046 # one word per package
+    remaining=$(dpkg-query -W -f='${db:Status-Status} ${Package}\n' $(sort -u "$ORIGINAL/installed") 2>/dev/null |
         sed -n 's/^installed //p' | paste -s -d ' ')
-    [ -z "$left" ] || log "packages that came with us and that others need by now stay: $left"
-    drop_leavings
+    [ -z "$remaining" ] || log "kept these packages that ha-cluster installed, because other packages now depend on them: $remaining"
+    remove_package_leftovers
 }
 
-# What a purge leaves: units that a boot has started, as policy-rc.d forbids to stop them too, and users of sysusers.d(5).
-list_leavings() {
+# Lists what a purge leaves behind: users created by sysusers.d(5), and units started at boot, which keep running
+# because policy-rc.d also prevents the purge from stopping them.
+list_package_leftovers() {
     local path
     sort -u "$ORIGINAL/installed" | xargs dpkg-query -L 2>/dev/null | while read -r path; do
         case $path in
@@ -104,14 +105,14 @@ list_leavings() {
     done
 }
 
-drop_leavings() {
+remove_package_leftovers() {
     local kind name path
     systemctl daemon-reload
     while read -r kind name path; do
-        [ ! -e "$path" ] || continue # its package stays
+        [ ! -e "$path" ] || continue # the package is still installed
         if [ "$kind" = user ]; then
             if [ ! -s "$ORIGINAL/users" ] || grep -qxF "$name" "$ORIGINAL/users" || ! grep -q "^$name:" /etc/passwd; then continue; fi
-            userdel "$name" || log "the user $name came with a package, and stays"
+            userdel "$name" || log "cannot delete user $name, which a purged package created. Delete it with: userdel $name"
         elif [ "$(unit_property "$name" LoadState)" = not-found ]; then
             systemctl stop "$name" 2>/dev/null || :
             systemctl reset-failed "$name" 2>/dev/null || :

@@ -1,51 +1,57 @@
 #!/bin/sh
-# What `npm run verify` sees of a machine: prints facts, judges nothing, changes nothing. It comes over SSH and is never
-# installed, so that it tells the truth of a machine on which anything may be wrong.
+# Prints facts about a server for `ha-cluster verify`, which evaluates them. Read-only. It is sent over SSH and never
+# installed, so that it also works on a server whose installed scripts are damaged.
 #
-# Before this text stand the functions show_addresses and status_lines, ASK (the text of ask.pl), SYSCTLS (names of kernel settings, or patterns of names), UNITS and PACKAGES
-# (names), WANTED (lines "SHA256 shown|secret PATH" of what was pushed) and, for a database, LOOK: a script that has it speak of itself.
-# After it stand the text of its role, if that has one, and the call of sections.
-# Every section starts with "@NAME"; "@end" tells a whole answer from one that was cut.
+# operations/verify/gather/machine.ts prepends the functions show_addresses and status_lines, and these variables:
+#   ASK: the text of ask.pl
+#   SYSCTLS: names or glob patterns of kernel settings
+#   UNITS, PACKAGES: names of systemd units and of packages
+#   WANTED: "SHA256 shown|secret PATH" for each pushed file
+#   LOOK: on a database server, the engine's script that prints its status
+# It appends the script for the server's role, if any, and the call that prints the output.
+#
+# Every section starts with "@NAME". The final "@end" shows that the output was not truncated.
 set -eu
 
 STATE=/var/lib/ha-cluster
 WORK=$(mktemp -d /run/ha-cluster-inspect.XXXXXX)
 trap 'rm -rf "$WORK"' EXIT
 
-# What the text of a role, which comes after this one, may say otherwise: what it notes first, the ids of processes that are no unit's main one, its sections.
-role_begins() { :; }
-role_processes() { :; }
+# Hooks that a role's script may override: take initial readings, list PIDs other than the units' main PIDs, and print
+# additional sections.
+take_initial_readings() { :; }
+list_role_pids() { :; }
 role_sections() { :; }
 
-# Seconds since 1970 and since boot, read together: what the kernel counts from boot is compared with the times of files.
-clock() {
+# Prints Unix time and uptime together, so that times measured since boot can be compared with file timestamps.
+print_clock() {
     local uptime
     read -r uptime _ </proc/uptime
     echo "$(date +%s.%N) $uptime"
 }
 
 sections() {
-    local path mark pid name values
+    local path marker pid name values
     echo @clock
-    clock
-    role_begins
+    print_clock
+    take_initial_readings
     echo @sync
     systemd-detect-virt --container || :
     timedatectl show -p NTPSynchronized --value 2>/dev/null || :
     echo @files
-    files
+    print_file_status
     echo @scripts
     ls -A /opt/ha-cluster 2>/dev/null || :
     echo @version
-    # As upgrade.sh finds it, which may be what is broken.
+    # Computes the same hash as upgrade.sh, without calling it, because that script may be damaged.
     (cd /opt/ha-cluster && sha256sum -- *) 2>/dev/null | LC_ALL=C sort -k 2 | sha256sum | cut -c 1-12
     echo @owned
     cat $STATE/owned/files $STATE/owned/secrets 2>/dev/null | while read -r path; do [ -e "$path" ] || echo "$path"; done
     echo @interrupted
     if [ -e $STATE/journal ]; then head -n 1 $STATE/journal; fi
     echo @marks
-    for mark in /run/ha-cluster/*; do
-        [ ! -f "$mark" ] || echo "${mark##*/} $(head -n 1 "$mark")"
+    for marker in /run/ha-cluster/*; do
+        [ ! -f "$marker" ] || echo "${marker##*/} $(head -n 1 "$marker")"
     done
     echo @units
     # shellcheck disable=SC2086 # one word per unit
@@ -54,8 +60,8 @@ sections() {
     echo
     echo @started
     # shellcheck disable=SC2086
-    for pid in $(systemctl show -p MainPID -- $UNITS | sed -n 's/^MainPID=//p') $(role_processes); do
-        [ "$pid" = 0 ] || started "$pid"
+    for pid in $(systemctl show -p MainPID -- $UNITS | sed -n 's/^MainPID=//p') $(list_role_pids); do
+        [ "$pid" = 0 ] || print_start_time "$pid"
     done
     echo @failed
     systemctl list-units --failed --plain --no-legend | cut -d ' ' -f 1
@@ -65,7 +71,7 @@ sections() {
     df -Pi / /var/lib 2>/dev/null | awk 'NR > 1 && $2 > 0 { print $6, $2, $4 }' | sort -u
     echo @sysctls
     for name in $SYSCTLS net.ipv4.ip_nonlocal_bind net.ipv6.ip_nonlocal_bind net.netfilter.nf_conntrack_count net.netfilter.nf_conntrack_max; do
-        # shellcheck disable=SC2046 # a pattern is for the shell
+        # shellcheck disable=SC2046 # the name may be a glob pattern
         values=$(sort -u /proc/sys/$(echo "$name" | tr . /) 2>/dev/null | paste -s -d ' ')
         [ -z "$values" ] || echo "$name $values"
     done
@@ -74,10 +80,10 @@ sections() {
     echo @routes
     { ip -4 route show default && ip -6 route show default; } | awk '$2 == "via" && $4 == "dev" { print $5, $3 }'
     echo @firewall
-    firewall
+    print_firewall_diff
     echo @packages
     for name in $PACKAGES; do
-        # shellcheck disable=SC2016 # dpkg's own
+        # shellcheck disable=SC2016 # expanded by dpkg-query
         dpkg-query -W -f='${Package} ${Version} ${db:Status-Status}\n' "$name" 2>/dev/null || :
     done
     echo @updates
@@ -88,13 +94,13 @@ sections() {
     echo @database
     if [ -n "$LOOK" ]; then sh -c "$LOOK"; fi
     echo @backup
-    [ ! -e /etc/ha-cluster/backup ] || timeout 20 /opt/ha-cluster/backup.sh look 2>/dev/null </dev/null || echo 'trouble backup.sh look does not come to its end'
+    [ ! -e /etc/ha-cluster/backup ] || timeout 20 /opt/ha-cluster/backup.sh look 2>/dev/null </dev/null || echo 'trouble the status command "backup.sh look" failed or timed out'
     echo @end
 }
 
-# "PATH MODE OWNER:GROUP CHANGED same|differs", or "PATH absent|other"; the text of one that differs follows, unless it is
-# secret. All files at once: a process for each would cost seconds on a busy machine.
-files() {
+# Prints "PATH MODE OWNER:GROUP CTIME same|differs shown|secret" or "PATH absent|other" for each pushed file, followed
+# by its content if it differs and is not secret. Works in batches: one process per file takes seconds on a busy server.
+print_file_status() {
     local path facts
     printf '%s\n' "$WANTED" >"$WORK/wanted-files"
     cut -d ' ' -f 3 "$WORK/wanted-files" | xargs stat -c 'stat %n %a %U:%G %.9Z %F' >"$WORK/seen" 2>/dev/null || :
@@ -111,16 +117,17 @@ files() {
     done
 }
 
-# started PID: "PID SECONDS" since boot (proc(5), field 22, behind a name that may hold anything).
-started() { sed -n 's/^.*) //p' "/proc/$1/stat" 2>/dev/null | awk -v pid="$1" '{ printf "%s %.2f\n", pid, $20 / 100 }'; }
+# print_start_time PID: prints "PID SECONDS_SINCE_BOOT" from field 22 of /proc/PID/stat (see proc(5)). The command name
+# is stripped first, because it may contain any character.
+print_start_time() { sed -n 's/^.*) //p' "/proc/$1/stat" 2>/dev/null | awk -v pid="$1" '{ printf "%s %.2f\n", pid, $20 / 100 }'; }
 
-# Lines "NAME VERSION", by the lists that apt has, for what unattended-upgrades leaves to `npm run patch`. Versions that the
-# stack file names, or an operator holds, are meant.
+# Prints "NAME VERSION" for each update that unattended-upgrades leaves to `ha-cluster patch`, using apt's cached lists.
+# Skips packages that are pinned in the stack file or held by an operator.
 due_updates() {
     local names name installed candidate
     cut -d ' ' -f 1 /etc/ha-cluster/packages >"$WORK/named" 2>/dev/null || :
     sed -n 's/^ *"\(.*\)";$/\1/p' /etc/apt/apt.conf.d/52ha-cluster >"$WORK/left" 2>/dev/null || :
-    # shellcheck disable=SC2016 # dpkg's own
+    # shellcheck disable=SC2016 # expanded by dpkg-query
     names=$(dpkg-query -W -f='${db:Status-Want} ${db:Status-Status} ${Package}\n' |
         sed -n 's/^install installed //p' | grep -E -f "$WORK/left" | grep -vxF -f "$WORK/named") || :
     # shellcheck disable=SC2086 # one word per name
@@ -133,8 +140,8 @@ due_updates() {
     done
 }
 
-# "<" and ">" lines where the loaded rules differ from what the file makes of an empty machine.
-firewall() {
+# Prints missing ("<") and unexpected (">") rules, compared with loading the file into an empty network namespace.
+print_firewall_diff() {
     local family table
     if [ -e /etc/ha-cluster/relay.nft ] && ! nft list table inet ha_cluster_relay >/dev/null 2>&1; then
         echo '< table inet ha_cluster_relay'

@@ -1,5 +1,5 @@
 #!/bin/sh
-# What inspect.sh sees of a store alone: by its own scripts, as a push and an update judge it.
+# The additional sections of inspect.sh for a store server. Runs the same installed health check as a push or a patch.
 set -eu
 
 role_sections() {

@@ -1,5 +1,5 @@
 #!/bin/sh
-# What inspect.sh sees of a witness alone: by its own scripts, as a push and an update judge it.
+# The additional section of inspect.sh for a witness. Runs the same installed health check as a push or a patch.
 set -eu
 
 role_sections() {

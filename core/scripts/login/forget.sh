@@ -1,13 +1,13 @@
 #!/bin/sh
-# forget.sh KEY…: no user of this machine is let in by these public KEYs any more. Comes over SSH by somebody who logs in with
-# another one, and is never installed. Who is logged in stays so; the same again changes nothing.
+# forget.sh KEY...: removes these public keys from every user's authorized_keys. Idempotent; open sessions stay open.
+# Never installed: it is sent over an SSH connection that uses a different key.
 set -eu
 
-# forget USER HOME KEY…: as the user itself, whose home it is.
-forget() {
+# remove_keys USER HOME KEY...: edits the file as USER, who owns the home directory.
+remove_keys() {
     local user="$1"
     shift
-    # shellcheck disable=SC2016 # expanded by the other shell
+    # shellcheck disable=SC2016 # expanded by the inner shell
     runuser -u "$user" -- sh -c '
         set -eu
         umask 077
@@ -15,31 +15,31 @@ forget() {
         shift
         cp "$keys" "$keys.new"
         for key; do
-            material=${key#* }
-            { grep -vF "${material%% *}" "$keys.new" || :; } >"$keys.left"
+            key_data=${key#* }
+            { grep -vF "${key_data%% *}" "$keys.new" || :; } >"$keys.left"
             mv "$keys.left" "$keys.new"
         done
         if cmp -s "$keys.new" "$keys"; then rm "$keys.new"; else mv "$keys.new" "$keys"; fi
     ' sh "$@"
 }
 
-# holds HOME KEY…: whether one of them is let in there.
-holds() {
-    local home="$1" key material
+# is_any_key_authorized HOME KEY...: whether the authorized_keys file under HOME contains any of the keys.
+is_any_key_authorized() {
+    local home="$1" key key_data
     shift
     for key; do
-        material=${key#* }
-        ! grep -qsF "${material%% *}" "$home/.ssh/authorized_keys" || return 0
+        key_data=${key#* }
+        ! grep -qsF "${key_data%% *}" "$home/.ssh/authorized_keys" || return 0
     done
     return 1
 }
 
 getent passwd | cut -d : -f 1,6 | while IFS=: read -r user home; do
-    holds "$home" "$@" || continue
-    forget "$user" "$home" "$@"
-    if holds "$home" "$@"; then
-        echo "$user is still let in by a key that is to go: see $home/.ssh/authorized_keys" >&2
+    is_any_key_authorized "$home" "$@" || continue
+    remove_keys "$user" "$home" "$@"
+    if is_any_key_authorized "$home" "$@"; then
+        echo "cannot revoke the old SSH key of user $user. Remove it from $home/.ssh/authorized_keys" >&2
         exit 1
     fi
-    echo "$user: has the old key no more"
+    echo "$user: revoked the old SSH key"
 done

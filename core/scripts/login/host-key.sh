@@ -1,72 +1,80 @@
 #!/bin/sh
-# host-key.sh beside|alone KIND CLIENT PORT ADDRESS PORT: has sshd show a host key of that KIND beside those of other kinds, the private
-# one that is set in front of this text as "key"; or alone, the one that it has. The rest is $SSH_CONNECTION: where sshd can be asked.
-# Comes over SSH and is never installed. Whoever is logged in stays so; the same again changes nothing.
+# host-key.sh beside|alone KEY_TYPE CLIENT_ADDRESS CLIENT_PORT SERVER_ADDRESS SERVER_PORT: changes sshd's host keys.
+#
+#   beside  installs the private key in $key, which the caller prepends to this script, and keeps keys of other types
+#   alone   removes all host keys except the one of KEY_TYPE
+#
+# The last four arguments are $SSH_CONNECTION. The script checks the result at the server's address and port.
+# It is sent over SSH and never installed. Idempotent; open sessions stay open.
 set -eu
 umask 077
 
-what=$1 kind=$2 address=$5 port=$6
-FILE=/etc/ssh/ssh_host_${kind}_key
-SETTINGS="HostKey and HostKeyAlgorithms in /etc/ssh/sshd_config and /etc/ssh/sshd_config.d"
+mode=$1 key_type=$2 address=$5 port=$6
+KEY_FILE=/etc/ssh/ssh_host_${key_type}_key
+SETTINGS_TO_CHECK="HostKey and HostKeyAlgorithms in /etc/ssh/sshd_config and /etc/ssh/sshd_config.d"
 
 fail() {
     printf '%s\n' "$*" >&2
     exit 1
 }
 
-# What sshd shows to a newcomer, "type key" each.
-shown() { ssh-keyscan -T 5 -p "$port" -t ed25519,ecdsa,rsa "$address" 2>/dev/null | sed -n 's/^[^# ][^ ]* //p'; }
+# Prints "TYPE KEY" for each host key that sshd offers to new connections.
+list_offered_keys() { ssh-keyscan -T 5 -p "$port" -t ed25519,ecdsa,rsa "$address" 2>/dev/null | sed -n 's/^[^# ][^ ]* //p'; }
 
-shows() { shown | grep -qxF "$1"; }
+is_key_offered() { list_offered_keys | grep -qxF "$1"; }
 
-shows_nothing_else() {
-    shown >"$FILE.shown"
-    grep -q "^[^ ]*$kind" "$FILE.shown" && ! grep -qv "^[^ ]*$kind" "$FILE.shown"
+are_other_keys_gone() {
+    list_offered_keys >"$KEY_FILE.shown"
+    grep -q "^[^ ]*$key_type" "$KEY_FILE.shown" && ! grep -qv "^[^ ]*$key_type" "$KEY_FILE.shown"
 }
 
-# For 10 s: sshd begins anew by itself.
+# wait_until COMMAND...: polls for up to 10 s, because sshd re-executes asynchronously after a reload.
 wait_until() {
-    local end
-    end=$(($(date +%s) + 10))
+    local deadline
+    deadline=$(($(date +%s) + 10))
     until "$@"; do
-        [ "$(date +%s)" -lt "$end" ] || return 1
+        [ "$(date +%s)" -lt "$deadline" ] || return 1
         sleep 0.2
     done
 }
 
-# From OpenSSH 9.8 on sshd keeps the keys that it began with; before, it reads them for each newcomer.
-reload() {
-    local said
-    said=$(/usr/sbin/sshd -t 2>&1) || fail "sshd does not take its settings: $said"
+# Since OpenSSH 9.8, sshd reads its host keys only at startup. Earlier versions read them for each connection.
+reload_sshd() {
+    local output
+    output=$(/usr/sbin/sshd -t 2>&1) || fail "sshd's configuration is invalid: $output"
     systemctl reload ssh
 }
 
-# Debian's package makes keys of the kinds that there are none of, which nobody knows: ours takes the place of such a one.
-beside() {
-    local public
-    printf '%s\n' "${key:?}" >"$FILE.new"
-    cmp -s "$FILE.new" "$FILE" || echo "another host key, $kind"
-    public=$(ssh-keygen -y -f "$FILE.new" | cut -d ' ' -f 1,2)
-    echo "$public" >"$FILE.pub"
-    chmod 0644 "$FILE.pub"
-    mv "$FILE.new" "$FILE"
-    ! shows "$public" || return 0
-    reload
-    wait_until shows "$public" || fail "sshd does not show $FILE: see $SETTINGS"
+# Overwrites any key of the same type: Debian's package generates keys of missing types, which no client trusts.
+add_host_key() {
+    local public_key
+    printf '%s\n' "${key:?}" >"$KEY_FILE.new"
+    cmp -s "$KEY_FILE.new" "$KEY_FILE" || echo "installing a new $key_type host key"
+    public_key=$(ssh-keygen -y -f "$KEY_FILE.new" | cut -d ' ' -f 1,2)
+    echo "$public_key" >"$KEY_FILE.pub"
+    chmod 0644 "$KEY_FILE.pub"
+    mv "$KEY_FILE.new" "$KEY_FILE"
+    ! is_key_offered "$public_key" || return 0
+    reload_sshd
+    wait_until is_key_offered "$public_key" || fail "sshd does not offer the host key $KEY_FILE. Check $SETTINGS_TO_CHECK"
 }
 
-alone() {
-    local each
-    [ -e "$FILE" ] || fail "there is no $FILE: sshd would not start again without the others"
-    for each in /etc/ssh/ssh_host_*_key; do
-        [ "$each" != "$FILE" ] || continue
-        rm -f "$each" "$each.pub"
-        echo "no ${each##*/} any more"
+remove_other_host_keys() {
+    local other_key
+    [ -e "$KEY_FILE" ] || fail "cannot remove the old host keys: $KEY_FILE is missing, and sshd cannot start without a host key"
+    for other_key in /etc/ssh/ssh_host_*_key; do
+        [ "$other_key" != "$KEY_FILE" ] || continue
+        rm -f "$other_key" "$other_key.pub"
+        echo "removed ${other_key##*/}"
     done
-    ! shows_nothing_else || return 0
-    reload
-    wait_until shows_nothing_else || fail "sshd still shows an old host key: see $SETTINGS"
+    ! are_other_keys_gone || return 0
+    reload_sshd
+    wait_until are_other_keys_gone || fail "sshd still offers an old host key. Check $SETTINGS_TO_CHECK"
 }
 
-trap 'rm -f "$FILE.shown"' EXIT
-$what
+trap 'rm -f "$KEY_FILE.shown"' EXIT
+case $mode in
+beside) add_host_key ;;
+alone) remove_other_host_keys ;;
+*) fail "host-key.sh: unknown mode \"$mode\". Use beside or alone." ;;
+esac

@@ -1,7 +1,7 @@
 #!/bin/sh
-# login.sh USER KEY: lets USER log in with the public KEY and be root by sudo, whether or not there is such a user yet. Comes
-# over SSH by somebody who can do both already, and is never installed. Nothing stops, nobody loses a login; the same again
-# changes nothing.
+# login.sh USER KEY: creates USER if necessary, grants it passwordless sudo and authorizes the public KEY.
+# Never installed: it is sent over SSH as a user who already has root access. Idempotent. It stops no service and
+# revokes no login.
 set -eu
 umask 022
 
@@ -13,63 +13,63 @@ fail() {
     exit 1
 }
 
-# entry FIELD: of the user in passwd(5).
-entry() { getent passwd "$user" | cut -d : -f "$1"; }
+# get_passwd_field NUMBER: prints that field of the user's line in passwd(5).
+get_passwd_field() { getent passwd "$user" | cut -d : -f "$1"; }
 
-make_user() {
+create_user() {
     ! getent passwd "$user" >/dev/null || return 0
     if getent group "$user" >/dev/null; then set -- -g "$user"; else set --; fi
     useradd --create-home --shell /bin/bash "$@" "$user"
-    echo "$user: made, without a password"
+    echo "$user: created without a password"
 }
 
-# Of somebody who was there before, and may be a service.
-look_at_user() {
-    case $(entry 7) in
-    */nologin | */false) fail "$user is there already, and may not log in (its shell is $(entry 7)): name another ssh.user" ;;
+# An existing user may be a service account that has no login shell.
+check_user() {
+    case $(get_passwd_field 7) in
+    */nologin | */false) fail "user $user already exists and cannot log in (its shell is $(get_passwd_field 7)). Choose a different ssh.user." ;;
     esac
-    [ "$user" = root ] || command -v sudo >/dev/null || fail "sudo is not installed, and $user has to be root by it"
+    [ "$user" = root ] || command -v sudo >/dev/null || fail "sudo is not installed, but user $user needs it to become root. Install the sudo package."
 }
 
-# A name without a dot: sudo ignores others.
-let_be_root() {
-    local new
+# sudo ignores files with a dot in their name, so the rule takes effect only when the temporary file is renamed.
+grant_sudo() {
+    local staged_rule
     [ "$user" != root ] || return 0
-    new=/etc/sudoers.d/.ha-cluster-$user.new
-    echo "$user ALL=(ALL:ALL) NOPASSWD:ALL" >"$new"
-    chmod 0440 "$new"
-    if [ -e "$SUDOERS" ] && cmp -s "$new" "$SUDOERS"; then
-        rm "$new"
+    staged_rule=/etc/sudoers.d/.ha-cluster-$user.new
+    echo "$user ALL=(ALL:ALL) NOPASSWD:ALL" >"$staged_rule"
+    chmod 0440 "$staged_rule"
+    if [ -e "$SUDOERS" ] && cmp -s "$staged_rule" "$SUDOERS"; then
+        rm "$staged_rule"
     else
-        visudo -cqf "$new" || fail "sudo does not take its rule for $user"
-        mv "$new" "$SUDOERS"
-        echo "$user: may use sudo"
+        visudo -cqf "$staged_rule" || fail "visudo rejected the sudoers rule for user $user"
+        mv "$staged_rule" "$SUDOERS"
+        echo "$user: granted sudo access"
     fi
-    runuser -u "$user" -- sudo -n true || fail "$user can't be root by sudo -n: see /etc/sudoers and /etc/sudoers.d"
+    runuser -u "$user" -- sudo -n true || fail "user $user cannot run sudo without a password. Check /etc/sudoers and /etc/sudoers.d for a conflicting rule."
 }
 
-# As the user itself, whose home it is. A line of the same key goes: sshd takes the first one, and cloud-init gives root one that
-# only says "Please login as".
-let_in() {
+# Edits authorized_keys as the user, who owns the home directory. Removes other lines with the same key, because sshd
+# uses the first match, and cloud-init gives root a line that only prints "Please login as ...".
+authorize_key() {
     local home
-    home=$(entry 6)
+    home=$(get_passwd_field 6)
     [ -d "$home" ] || install -d -o "$user" -g "$(id -gn "$user")" "$home"
-    # shellcheck disable=SC2016 # expanded by the other shell
+    # shellcheck disable=SC2016 # expanded by the inner shell
     runuser -u "$user" -- sh -c '
         set -eu
         umask 077
         key=$1 keys=$2/.ssh/authorized_keys
         mkdir -p "${keys%/*}"
         touch "$keys"
-        material=${key#* }
-        { grep -vF "${material%% *}" "$keys" || :; echo "$key"; } >"$keys.new"
+        key_data=${key#* }
+        { grep -vF "${key_data%% *}" "$keys" || :; echo "$key"; } >"$keys.new"
         if cmp -s "$keys.new" "$keys"; then rm "$keys.new"; exit; fi
         mv "$keys.new" "$keys"
-        echo "$3: has the key"
+        echo "$3: authorized the SSH key"
     ' sh "$key" "$home" "$user"
 }
 
-make_user
-look_at_user
-let_be_root
-let_in
+create_user
+check_user
+grant_sudo
+authorize_key

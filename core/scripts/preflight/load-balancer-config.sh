@@ -13,7 +13,7 @@ ORIGINAL=/var/lib/ha-cluster/original
 HAPROXY_CONFIG=/etc/haproxy/haproxy.cfg
 KEEPALIVED_CONFIG=/etc/keepalived/keepalived.conf
 
-# An interrupted takeover may have installed the generated files already. The operator's files are then the saved copies.
+# An interrupted takeover may have installed the generated files. The operator's files are then the saved copies.
 # operator_copy FILE: the path to read for FILE.
 operator_copy() {
     if grep -qsxF "$1" "$ORIGINAL/kept" &&

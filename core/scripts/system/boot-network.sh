@@ -1,80 +1,82 @@
 #!/bin/sh
-# Who sets the network up at the next boot: ifupdown, by /etc/network/interfaces, on every machine that a bundle brings it to.
-# Debian's images for clouds have had cloud-init write it for netplan and systemd-networkd since release 12, and for ifupdown
-# before. Sourced by roles.sh.
+# Makes ifupdown configure the network at boot, on every server whose bundle contains /etc/network/interfaces.
+# In Debian's cloud images, cloud-init configures netplan and systemd-networkd since Debian 12, and ifupdown in earlier
+# releases. Sourced by roles.sh.
 set -eu
 
 INTERFACES=/etc/network/interfaces
 CLOUD_INIT_INTERFACES=/etc/network/interfaces.d/50-cloud-init
-CLOUD_INIT_SETTING=/etc/cloud/cloud.cfg.d/99-ha-cluster-network.cfg
+CLOUD_INIT_CONFIG=/etc/cloud/cloud.cfg.d/99-ha-cluster-network.cfg
 
-RESOLV=/etc/resolv.conf
-RESOLVED=/run/systemd/resolve/resolv.conf # what systemd-resolved asks, among others by what networkd has told it
+RESOLV_CONF=/etc/resolv.conf
+RESOLVED_UPSTREAMS=/run/systemd/resolve/resolv.conf # systemd-resolved's upstream name servers, including those from networkd
 
-NETWORKD='systemd-networkd.socket systemd-networkd.service systemd-networkd-wait-online.service'
-NETWORKD_MARK=$STATE/networkd # exists where it was in charge before us; with the name servers that it knew
+NETWORKD_UNITS='systemd-networkd.socket systemd-networkd.service systemd-networkd-wait-online.service'
+NETWORKD_MARK=$STATE/networkd # exists if a push disabled networkd; contains the name servers in use at that time
 NETWORKD_DROPIN=/run/systemd/system/systemd-networkd.service.d/ha-cluster.conf
 
-# take_boot_over LIST TREE: adds to a bundle that brings /etc/network/interfaces what else that takes.
+# take_boot_over LIST TREE: if the bundle has /etc/network/interfaces, adds the files that ifupdown needs.
 take_boot_over() {
     file_listed $INTERFACES "$1" || return 0
-    # cloud-init's file for the same interfaces would make ifup fail, and cloud-init would write it anew.
-    if [ -d "${CLOUD_INIT_SETTING%/*}" ]; then
-        mkdir -p "$2${CLOUD_INIT_SETTING%/*}"
-        printf '# ha-cluster renders %s\nnetwork: {config: disabled}\n' $INTERFACES >"$2$CLOUD_INIT_SETTING"
-        echo "0644 root:root $CLOUD_INIT_SETTING" >>"$1"
+    # cloud-init's file for the same interfaces would make ifup fail, so stop cloud-init from recreating it.
+    if [ -d "${CLOUD_INIT_CONFIG%/*}" ]; then
+        mkdir -p "$2${CLOUD_INIT_CONFIG%/*}"
+        printf '# ha-cluster renders %s\nnetwork: {config: disabled}\n' $INTERFACES >"$2$CLOUD_INIT_CONFIG"
+        echo "0644 root:root $CLOUD_INIT_CONFIG" >>"$1"
     fi
-    if ! file_listed $RESOLV "$1" && name_servers >"$INCOMING/name-servers"; then
-        mv "$INCOMING/name-servers" "$2$RESOLV"
-        echo "0644 root:root $RESOLV" >>"$1"
+    if ! file_listed $RESOLV_CONF "$1" && list_name_servers_to_keep >"$INCOMING/name-servers"; then
+        mv "$INCOMING/name-servers" "$2$RESOLV_CONF"
+        echo "0644 root:root $RESOLV_CONF" >>"$1"
     fi
 }
 
-# name_servers: those that would be gone with networkd; 1 when there are none.
-name_servers() {
-    local from
-    from=$RESOLV
-    if ! file_owned $RESOLV; then
-        case $(readlink $RESOLV) in */systemd/resolve/*) from=$RESOLVED ;; *) return 1 ;; esac
+# Prints the name servers that would be lost when networkd is disabled. Returns 1 if there are none.
+list_name_servers_to_keep() {
+    local resolv_file
+    resolv_file=$RESOLV_CONF
+    if ! file_owned $RESOLV_CONF; then
+        case $(readlink $RESOLV_CONF) in */systemd/resolve/*) resolv_file=$RESOLVED_UPSTREAMS ;; *) return 1 ;; esac
     fi
-    # After a push that was taken back nobody has told systemd-resolved of any since the last boot.
-    name_servers_in "$from" || name_servers_in "$NETWORKD_MARK"
+    # After a rolled-back push and a reboot, systemd-resolved has no name servers, so fall back to the saved list.
+    read_name_servers "$resolv_file" || read_name_servers "$NETWORKD_MARK"
 }
 
-name_servers_in() { awk '/^nameserver / && !seen[$2]++ { print; any = 1 } END { exit !any }' "$1" 2>/dev/null; }
+read_name_servers() { awk '/^nameserver / && !seen[$2]++ { print; any = 1 } END { exit !any }' "$1" 2>/dev/null; }
 
 network_knows_name_server() {
-    local from
-    from=$RESOLV
-    [ ! -e $RESOLVED ] || from=$RESOLVED
-    grep -qs '^nameserver ' "$from"
+    local resolv_file
+    resolv_file=$RESOLV_CONF
+    [ ! -e $RESOLVED_UPSTREAMS ] || resolv_file=$RESOLVED_UPSTREAMS
+    grep -qs '^nameserver ' "$resolv_file"
 }
 
-# list_boot_changes LIST: in the form of files_list_changes.
+# list_boot_changes LIST: lists cloud-init's interfaces file for removal, in the format of files_list_changes.
 list_boot_changes() {
     if file_listed $INTERFACES "$1" && file_exists $CLOUD_INIT_INTERFACES; then
         echo "removed $CLOUD_INIT_INTERFACES"
     fi
 }
 
-networkd_in_charge() { systemctl -q is-active systemd-networkd || systemctl -q is-enabled systemd-networkd 2>/dev/null; }
+is_networkd_in_use() { systemctl -q is-active systemd-networkd || systemctl -q is-enabled systemd-networkd 2>/dev/null; }
 
-# others_set_network_up: whether the next boot would have the network from somebody else.
-others_set_network_up() { file_owned $INTERFACES && networkd_in_charge; }
+# Whether systemd-networkd is active or enabled although ha-cluster manages the network with ifupdown.
+others_set_network_up() { file_owned $INTERFACES && is_networkd_in_use; }
 
-# On hosts that somebody else built the network is theirs. Secrets come also where an archive is away.
+# Prints the packages to install. Adopted hosts need none, because ha-cluster does not manage their network. A push of
+# secrets needs none, because it must also work while the package mirror is unreachable.
 boot_network_packages() { [ "${BUNDLE-}" = secrets ] || has_originals || echo ifupdown; }
 
-# boot_validate_name_servers: what answered names before must not give way to what answers nothing.
+# Refuses to replace working name servers with name servers that do not respond.
 boot_validate_name_servers() {
-    validate_in_view $RESOLV || return 0
-    ! wait_for 6 any_answers "$VIEW$RESOLV" '[0-9]*' || return 0
-    ! any_answers $RESOLV '[03]' || fail "none of the name servers in the stack file answers this machine, and one that it has does:
-$(sed 's/^/    /' "$VIEW$RESOLV")"
+    validate_in_view $RESOLV_CONF || return 0
+    ! wait_for 6 any_name_server_responds "$VIEW$RESOLV_CONF" '[0-9]*' || return 0
+    ! any_name_server_responds $RESOLV_CONF '[03]' || fail "none of the name servers in the stack file responds to this server, but a current one does. Check \`nameservers\`:
+$(sed 's/^/    /' "$VIEW$RESOLV_CONF")"
 }
 
-# any_answers FILE CODES: whether a name server in FILE answers with such a code; 0 and 3 are of those that know (RFC 1035, 4.1.1).
-any_answers() {
+# any_name_server_responds FILE PATTERN: whether any name server in FILE responds with an RCODE that matches PATTERN.
+# A working resolver returns 0 (no error) or 3 (no such name); see RFC 1035, section 4.1.1.
+any_name_server_responds() {
     local server code
     sed -n 's/^nameserver //p' "$1" >"$INCOMING/asked"
     while read -r server; do
@@ -85,45 +87,47 @@ any_answers() {
     return 1
 }
 
-# boot_network_apply: before addresses are set, which have an end where DHCP gave them. By files alone: a push of secrets sets none.
+# Must run before the addresses are set, which makes expiring DHCP addresses permanent. Only a push of files disables
+# networkd, because a push of secrets does not set addresses.
 boot_network_apply() {
     if ! file_owned $INTERFACES; then
-        if [ -e "$NETWORKD_MARK" ]; then give_network_back; fi
+        if [ -e "$NETWORKD_MARK" ]; then roll_back_to_networkd; fi
     elif [ "$BUNDLE" = files ]; then
         keep_running_at_boot networking
-        if networkd_in_charge; then retire_networkd; fi
+        if is_networkd_in_use; then disable_networkd; fi
     fi
 }
 
-# retire_networkd: whenever it starts, with an update of systemd, say, it drops VIPs and routes that it has not set. Asked to end it
-# would give back the addresses that DHCP gave it, and with them this push's connection: it is not asked.
-retire_networkd() {
-    name_servers_in $RESOLV >"$NETWORKD_MARK" || :
+# Whenever networkd starts, for example after a systemd update, it removes the VIPs and routes that it did not add.
+# It is stopped with SIGKILL, because a clean stop would release its DHCP addresses and break this push's connection.
+disable_networkd() {
+    read_name_servers $RESOLV_CONF >"$NETWORKD_MARK" || :
     mkdir -p "${NETWORKD_DROPIN%/*}"
     printf '[Service]\nKillSignal=SIGKILL\n' >$NETWORKD_DROPIN
     systemctl daemon-reload
     # shellcheck disable=SC2086 # one word per unit
-    systemctl stop $NETWORKD
+    systemctl stop $NETWORKD_UNITS
     rm -r "${NETWORKD_DROPIN%/*}"
     # shellcheck disable=SC2086
-    systemctl -q mask $NETWORKD
+    systemctl -q mask $NETWORKD_UNITS
     systemctl reset-failed systemd-networkd 2>/dev/null || :
-    log "network at boot: /etc/network/interfaces, no longer systemd-networkd"
+    log "network at boot: now configured by /etc/network/interfaces, no longer by systemd-networkd"
 }
 
-# boot_as_before: after files have returned. Without ours a reboot from now on would find nobody who sets the network up.
+# Runs after a rollback has restored the files. If that removed ha-cluster's /etc/network/interfaces, networkd must be
+# unmasked, or the server would have no network after a reboot.
 boot_as_before() {
     # shellcheck disable=SC2086 # one word per unit
-    [ ! -e "$NETWORKD_MARK" ] || file_owned $INTERFACES || systemctl -q unmask $NETWORKD
+    [ ! -e "$NETWORKD_MARK" ] || file_owned $INTERFACES || systemctl -q unmask $NETWORKD_UNITS
 }
 
-# give_network_back: and what others had set, which it drops.
-give_network_back() {
+# Starts networkd again, and then re-adds the unmanaged addresses and routes that networkd removes when it starts.
+roll_back_to_networkd() {
     local interface address gateway
-    # The one that was killed still says that all is configured.
+    # The state files of the killed networkd still report every link as configured.
     rm -f /run/systemd/netif/links/*
     return_networkd
-    wait_for 20 networkd_settled || :
+    wait_for 20 is_networkd_configured || :
     while read -r interface address gateway; do
         if [ "$address" != via ]; then
             ip addr add "$address" dev "$interface" 2>/dev/null || :
@@ -133,16 +137,16 @@ give_network_back() {
     done <"$FOUND"
 }
 
-networkd_settled() {
+is_networkd_configured() {
     local links
     links=$(networkctl --no-legend 2>/dev/null) && echo "$links" | grep -qE ' configured *$' &&
         ! echo "$links" | grep -qE ' (pending|initialized|configuring) *$'
 }
 
-# return_networkd: also at a boot that finds a first push cut.
+# Unmasks and starts networkd. Also runs at boot, after an interrupted first push.
 return_networkd() {
     # shellcheck disable=SC2086 # one word per unit
-    systemctl -q unmask $NETWORKD
+    systemctl -q unmask $NETWORKD_UNITS
     systemctl start --no-block systemd-networkd
     rm "$NETWORKD_MARK"
 }

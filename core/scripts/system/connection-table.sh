@@ -1,10 +1,10 @@
 #!/bin/sh
-# For nftables.service, ExecStartPost, and for pushes: how many connections the kernel has room for. Before the firewall is loaded there
-# is no such setting.
+# Sets the size of the conntrack table. Runs as ExecStartPost of nftables.service and during pushes, because the
+# setting exists only after the firewall is loaded.
 #
-# One for 16 KiB of memory: all of them take some 2 % of it. By itself a machine of 1 GiB has room for 8192.
+# Allows one entry per 16 KiB of RAM, so a full table uses about 2% of it. The default for 1 GiB is 8192 entries.
 set -eu
-MAX=/proc/sys/net/netfilter/nf_conntrack_max
-read -r _ kib _ </proc/meminfo
-# An operator may have made it larger.
-[ "$(cat $MAX)" -ge $((kib / 16)) ] || echo $((kib / 16)) >$MAX
+CONNTRACK_MAX_FILE=/proc/sys/net/netfilter/nf_conntrack_max
+read -r _ memory_kib _ </proc/meminfo
+# Never lower the limit: an operator may have raised it.
+[ "$(cat $CONNTRACK_MAX_FILE)" -ge $((memory_kib / 16)) ] || echo $((memory_kib / 16)) >$CONNTRACK_MAX_FILE

@@ -1,51 +1,52 @@
 #!/bin/sh
-# Operators' own keys, which sshd reads beside what users have in authorized_keys, and what keeps its door free. Sourced by push.sh.
+# Validates and applies sshd's configuration: its connection limits, and the operators' keys, which sshd accepts in
+# addition to each user's authorized_keys. Sourced by push.sh.
 set -eu
 
-SSHD_SETTING=/etc/ssh/sshd_config.d/10-ha-cluster.conf
+SSHD_KEYS_CONFIG=/etc/ssh/sshd_config.d/10-ha-cluster.conf
 SSHD_LIMITS=/etc/ssh/sshd_config.d/11-ha-cluster-limits.conf
 
-# keys_looked_for: where sshd looks for the keys of somebody who comes from elsewhere.
-keys_looked_for() {
+# Prints sshd's effective AuthorizedKeysFile paths for a remote client.
+list_authorized_keys_files() {
     /usr/sbin/sshd -T -C user=root,host=elsewhere,addr=192.0.2.1 | sed -n 's/^authorizedkeysfile //p' | tr ' ' '\n'
 }
 
-# validate_logins: nobody may lose a login by our setting, which takes the place of any other.
+# Also refuses a push that would lock anyone out, because ha-cluster's AuthorizedKeysFile overrides all others.
 validate_logins() {
-    local setting lost
-    for setting in $SSHD_SETTING $SSHD_LIMITS; do
-        ! validate_in_view "$setting" || validate_by sshd sshd_reads "$VIEW$setting"
+    local config_file overridden_paths
+    for config_file in $SSHD_KEYS_CONFIG $SSHD_LIMITS; do
+        ! validate_in_view "$config_file" || validate_by sshd check_sshd_config "$VIEW$config_file"
     done
-    validate_in_view $SSHD_SETTING || return 0
-    sed -n 's/^AuthorizedKeysFile //p' "$VIEW$SSHD_SETTING" | tr ' ' '\n' >"$INCOMING/keys"
-    lost=$(keys_looked_for | grep -vxF -e none -f "$INCOMING/keys") || return 0
-    fail "sshd looks for keys in $(echo "$lost" | paste -s -d ' ') on this machine, and would no longer: take AuthorizedKeysFile out of its image's settings, or ssh.authorizedKeys out of the stack file"
+    validate_in_view $SSHD_KEYS_CONFIG || return 0
+    sed -n 's/^AuthorizedKeysFile //p' "$VIEW$SSHD_KEYS_CONFIG" | tr ' ' '\n' >"$INCOMING/keys"
+    overridden_paths=$(list_authorized_keys_files | grep -vxF -e none -f "$INCOMING/keys") || return 0
+    fail "sshd reads keys from $(echo "$overridden_paths" | paste -s -d ' ') on this server, and this push would disable them. Remove AuthorizedKeysFile from the image's sshd configuration, or remove ssh.authorizedKeys from the stack file."
 }
 
-# sshd_reads FILE: by a key and a folder that it wants, and may not have yet.
-sshd_reads() {
-    local said
+# check_sshd_config FILE: runs `sshd -t`, which needs a host key and /run/sshd. Neither may exist yet.
+check_sshd_config() {
+    local output
     rm -f "$INCOMING/host-key"
     ssh-keygen -q -t ed25519 -N '' -f "$INCOMING/host-key"
-    # systemd takes the folder away when an ssh.service ends, which may be between these lines.
+    # Retry, because systemd removes /run/sshd whenever ssh.service stops, which can happen right after the mkdir.
     for _ in 1 2 3; do
         [ -d /run/sshd ] || mkdir -m 0755 /run/sshd
-        ! said=$(/usr/sbin/sshd -t -f "$1" -h "$INCOMING/host-key" 2>&1) || return 0
+        ! output=$(/usr/sbin/sshd -t -f "$1" -h "$INCOMING/host-key" 2>&1) || return 0
         [ ! -d /run/sshd ] || break
     done
-    echo "$said"
+    echo "$output"
     return 1
 }
 
-# Whoever is logged in stays so.
+# Reloads sshd if its configuration changed. Open sessions stay connected.
 logins_apply() {
-    file_changed $SSHD_SETTING $SSHD_LIMITS || return 0
-    systemctl try-reload-or-restart ssh || fail "sshd does not take its settings:
+    file_changed $SSHD_KEYS_CONFIG $SSHD_LIMITS || return 0
+    systemctl try-reload-or-restart ssh || fail "cannot reload sshd with the new configuration:
 $(recent_logs ssh)"
     if [ -e $SSHD_LIMITS ] && /usr/sbin/sshd -T 2>/dev/null | grep -qx 'passwordauthentication yes'; then
-        log "logins: sshd still takes passwords: another file says so before $SSHD_LIMITS"
+        log "logins: sshd still accepts passwords, because another file enables PasswordAuthentication before $SSHD_LIMITS is read"
     fi
-    [ -e $SSHD_SETTING ] || return 0
-    keys_looked_for | grep -qxF '/etc/ssh/authorized_keys.%u' ||
-        fail "sshd does not read $SSHD_SETTING: /etc/ssh/sshd_config has to begin with \"Include /etc/ssh/sshd_config.d/*.conf\", and no other file there may set AuthorizedKeysFile before"
+    [ -e $SSHD_KEYS_CONFIG ] || return 0
+    list_authorized_keys_files | grep -qxF '/etc/ssh/authorized_keys.%u' ||
+        fail "sshd ignores $SSHD_KEYS_CONFIG: /etc/ssh/sshd_config must begin with \"Include /etc/ssh/sshd_config.d/*.conf\", and no earlier file in that folder may set AuthorizedKeysFile"
 }

@@ -1,9 +1,8 @@
 #!/bin/sh
-# Addresses, routes, kernel settings and the firewall, on machines of every role. Sourced by push.sh.
+# Applies addresses, routes, kernel settings and the firewall on servers of every role. Sourced by push.sh.
 #
-# What the next boot does is in boot-network.sh. A running machine is brought to the same state
-# from /etc/ha-cluster/addresses, without taking an interface down: ifdown would cut every
-# connection, this push's own as well.
+# boot-network.sh handles the configuration for the next boot. This script applies the same configuration to the running
+# server from /etc/ha-cluster/addresses. It avoids ifdown, which would break every connection, including this push's.
 set -eu
 
 ADDRESSES=/etc/ha-cluster/addresses # lines "INTERFACE ADDRESS/LENGTH GATEWAY|-"
@@ -14,52 +13,53 @@ network_apply() {
     boot_network_apply
     if file_changed $ADDRESSES; then apply_addresses; fi
     if file_changed $SYSCTL && [ -e $SYSCTL ]; then
-        gateways_answer
-        # Names that only an older file set keep their value until the next boot.
+        check_ipv6_gateways
+        # Settings that were removed from the file keep their values until the next boot.
         sysctl -q -p $SYSCTL
-        forget_routers
+        delete_advertised_routes
         log "kernel settings: loaded"
     fi
     if file_changed $FIREWALL; then apply_firewall; fi
 }
 
-# New ones first, so that the machine is reachable all the time.
+# Adds the new addresses before removing the old ones, so that the server stays reachable.
 apply_addresses() {
     local interface address gateway
     files_gone $ADDRESSES >"$INCOMING/gone-addresses"
     [ ! -e $ADDRESSES ] || set_addresses
     while read -r interface address gateway; do
-        # Another line may still have the address, or the gateway.
-        to_keep "$interface $address" || drop_address "$interface" "$address"
-        if [ "$gateway" != - ] && ! to_keep "$interface via $gateway"; then
+        # Another line of the file may still use this address or gateway.
+        should_keep_network_entry "$interface $address" || delete_address "$interface" "$address"
+        if [ "$gateway" != - ] && ! should_keep_network_entry "$interface via $gateway"; then
             ip route del default via "$gateway" dev "$interface" 2>/dev/null || :
         fi
     done <"$INCOMING/gone-addresses"
     [ -e $ADDRESSES ] || return 0
     set_addresses
-    wait_for 10 addresses_usable ||
-        fail "IPv6 addresses are not usable after 10 s: $(ip -6 -o addr show tentative | awk '{ print $2, $4 }')"
-    [ -n "$WAY_BACK" ] || new_gateways_answer
-    log "addresses: $(wc -l <$ADDRESSES) set, $(wc -l <"$INCOMING/gone-addresses") gone"
+    wait_for 10 are_ipv6_addresses_usable ||
+        fail "duplicate address detection has not finished after 10 s for these IPv6 addresses: $(ip -6 -o addr show tentative | awk '{ print $2, $4 }')"
+    [ -n "$WAY_BACK" ] || check_changed_gateways
+    log "addresses: $(wc -l <$ADDRESSES) set, $(wc -l <"$INCOMING/gone-addresses") removed"
 }
 
-# new_gateways_answer: those in the place of others. Or nobody outside gets an answer, and the next push may not get in.
-new_gateways_answer() {
+# Fails if a changed gateway is unreachable. External clients would get no replies, and the next push might not connect.
+check_changed_gateways() {
     local tree interface gateway
     while read -r tree; do
         [ ! -e "$tree$ADDRESSES" ] || cat "$tree$ADDRESSES"
     done <"$INCOMING/old-trees" >"$INCOMING/old-addresses"
     [ -s "$INCOMING/old-addresses" ] || return 0
     while read -r interface _ gateway; do
-        [ "$gateway" = - ] || grep -q " $gateway\$" "$INCOMING/old-addresses" || wait_for 5 gateway_answers "$interface" "$gateway" ||
-            fail "the gateway $gateway does not answer on $interface: is it the right one in the stack file?"
+        [ "$gateway" = - ] || grep -q " $gateway\$" "$INCOMING/old-addresses" || wait_for 5 is_gateway_reachable "$interface" "$gateway" ||
+            fail "the gateway $gateway does not answer on $interface. Check the gateway address in the stack file."
     done <$ADDRESSES
 }
 
-# network_note_found: before anything changes. After an interrupted push the older note holds.
+# Records the addresses and default routes that ha-cluster did not add. Runs before a push changes anything. A record
+# left by an interrupted push is kept.
 network_note_found() {
     [ ! -e "$FOUND" ] || return 0
-    set_by_us >"$INCOMING/set-by-us"
+    list_managed_network_entries >"$INCOMING/set-by-us"
     {
         ip -o addr show | awk '{ print $2, $4 }'
         { ip -4 route show default && ip -6 route show default; } |
@@ -67,13 +67,13 @@ network_note_found() {
     } | { grep -vxF -f "$INCOMING/set-by-us" || :; } >"$FOUND"
 }
 
-# set_by_us: what $ADDRESSES says, in the form of $FOUND.
-set_by_us() {
+# Prints the addresses and default routes in $ADDRESSES, in the format of $FOUND.
+list_managed_network_entries() {
     [ ! -e $ADDRESSES ] || awk '{ print $1, $2; if ($3 != "-") print $1, "via", $3 }' $ADDRESSES
 }
 
-# No -q: it would end before cat does, which then complains.
-to_keep() { { set_by_us && cat "$FOUND"; } | grep -xF "$1" >/dev/null; }
+# Avoids grep -q, which could exit before cat finishes and make cat report a broken pipe.
+should_keep_network_entry() { { list_managed_network_entries && cat "$FOUND"; } | grep -xF "$1" >/dev/null; }
 
 set_addresses() {
     local interface address gateway
@@ -84,60 +84,60 @@ set_addresses() {
     done <$ADDRESSES
 }
 
-# Removing the first address of a subnet takes the others with it, unless the kernel promotes them.
-drop_address() {
+# Deleting a subnet's primary address also deletes its secondary addresses, unless promote_secondaries is set.
+delete_address() {
     echo 1 >"/proc/sys/net/ipv4/conf/$1/promote_secondaries" 2>/dev/null || :
     ip addr del "$2" dev "$1" 2>/dev/null || :
 }
 
-# gateways_answer: before routers that advertise themselves are heard no more. Replies may have gone by one of them, and nobody
-# have noticed that the gateway of the stack file is wrong.
-gateways_answer() {
+# Checks the configured IPv6 gateways before router advertisements are disabled. Until now, an advertised route may have
+# hidden a wrong gateway in the stack file.
+check_ipv6_gateways() {
     local interface gateway
-    by_routers | while read -r interface gateway; do
-        wait_for 5 gateway_answers "$interface" "$gateway" ||
-            fail "the IPv6 gateway $gateway does not answer on $interface. Replies go by a router that advertises itself, which
-is to be believed no longer: $(advertised "$interface" | head -n 1)
-Write the right one as external.ipv6.gateway, then push again."
+    list_gateways_with_advertised_routes | while read -r interface gateway; do
+        wait_for 5 is_gateway_reachable "$interface" "$gateway" ||
+            fail "the IPv6 gateway $gateway does not answer on $interface. Replies currently use a route from a router advertisement,
+which this push would remove: $(list_advertised_routes "$interface" | head -n 1)
+Correct external.ipv6.gateway in the stack file, then run pulumi up again."
     done
 }
 
-# Where there is no ping, nothing is judged. Its MAC is enough: a router need not answer pings.
-gateway_answers() {
+# A router may ignore pings, so a resolved MAC address also counts. Always true if ping is not installed.
+is_gateway_reachable() {
     command -v ping >/dev/null || return 0
     ping -n -q -c 1 -W 1 -w 1 -I "$1" "$2" >/dev/null 2>&1 || ip neigh show "$2" dev "$1" | grep -q lladdr
 }
 
-# forget_routers: what they have said would hold until its lifetime ends, which they choose. Only where the file has a gateway.
-forget_routers() {
+# Deletes default routes learned from router advertisements, which would otherwise last as long as the router chose.
+# Applies only to interfaces with a configured IPv6 gateway.
+delete_advertised_routes() {
     local interface via router
-    by_routers | while read -r interface _; do
-        advertised "$interface" | while read -r _ via router _; do
+    list_gateways_with_advertised_routes | while read -r interface _; do
+        list_advertised_routes "$interface" | while read -r _ via router _; do
             ip -6 route del default "$via" "$router" dev "$interface" proto ra 2>/dev/null || :
         done
     done
 }
 
-# by_routers: "INTERFACE GATEWAY" of the file, where routers have said that they are one as well.
-by_routers() {
+# Prints "INTERFACE GATEWAY" for each configured IPv6 gateway whose interface also has an advertised default route.
+list_gateways_with_advertised_routes() {
     local interface gateway
     [ ! -e $ADDRESSES ] || while read -r interface _ gateway; do
-        case $gateway in *:*) [ -z "$(advertised "$interface")" ] || echo "$interface $gateway" ;; esac
+        case $gateway in *:*) [ -z "$(list_advertised_routes "$interface")" ] || echo "$interface $gateway" ;; esac
     done <$ADDRESSES
 }
 
-advertised() { ip -6 route show default dev "$1" proto ra; }
+list_advertised_routes() { ip -6 route show default dev "$1" proto ra; }
 
-# A daemon can't bind an IPv6 address while the kernel still asks whether somebody else has it
-# (tentative).
-addresses_usable() {
-    local interface address shown
+# A daemon cannot bind an IPv6 address while it is tentative, that is, during duplicate address detection.
+are_ipv6_addresses_usable() {
+    local interface address address_info
     while read -r interface address _; do
         case $address in
         *:*)
-            shown=$(ip -6 -o addr show dev "$interface" to "${address%/*}")
-            case $shown in
-            *dadfailed*) fail "another machine already uses $address: find it before you push again" ;;
+            address_info=$(ip -6 -o addr show dev "$interface" to "${address%/*}")
+            case $address_info in
+            *dadfailed*) fail "another machine already uses $address. Remove the address from that machine, then run pulumi up again." ;;
             *tentative*) return 1 ;;
             esac
             ;;
@@ -145,14 +145,14 @@ addresses_usable() {
     done <$ADDRESSES
 }
 
-# The file holds our own tables only, deleted and made anew in one transaction. Tables that no file of
-# ours names any longer go by name. Debian's own file flushes everything: it is never loaded here.
+# The firewall file recreates only ha-cluster's tables, in one transaction. Tables that it no longer defines are deleted
+# by name. Debian's default nftables.conf flushes the whole ruleset, so it is never loaded here.
 apply_firewall() {
     local tree family table
     while read -r tree; do network_tables_in "$tree$FIREWALL"; done <"$INCOMING/old-trees" | sort -u >"$INCOMING/old-tables"
     if file_owned $FIREWALL; then
         nft -f $FIREWALL
-        "$HERE/connection-table.sh" 2>/dev/null || : # a container has its host's
+        "$HERE/connection-table.sh" 2>/dev/null || : # fails in a container, which uses the host's limit
         keep_running_at_boot nftables
         network_tables_in $FIREWALL >"$INCOMING/tables"
         log "firewall: loaded"
@@ -165,7 +165,7 @@ apply_firewall() {
     done <"$INCOMING/old-tables"
 }
 
-# network_tables_in FILE: "FAMILY NAME" of each, for files that are ours.
+# network_tables_in FILE: prints "FAMILY NAME" for each table. Skips Debian's default file ("flush ruleset").
 network_tables_in() {
     if [ -e "$1" ] && ! grep -q '^flush ruleset' "$1"; then
         sed -n 's/^\(add \)\{0,1\}table \([a-z0-9]*\) \([A-Za-z0-9_]*\).*/\2 \3/p' "$1"

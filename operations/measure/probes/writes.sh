@@ -1,48 +1,50 @@
 #!/bin/sh
-# writes.sh OUTPUT SECONDS INTERVAL VIP PORT: writes numbers as an application would, each by a new connection, INTERVAL seconds apart. At its end,
-# also by SIGTERM, it reads them back and takes them away. Lines of OUTPUT: "SENT_AT NUMBER MILLISECONDS", with "-" where one was not acknowledged;
-# last "kept NUMBER…", unless they can't be read.
+# writes.sh OUTPUT SECONDS INTERVAL VIP PORT: measures write availability as an application would see it.
 #
-# In front of this text a tier has set functions, which speak to VIP and VIP_PORT and give up after PATIENCE seconds:
-#   writes_begin        makes an empty place
-#   writes_one NUMBER   succeeds if that was acknowledged
-#   writes_kept         prints the numbers that are there
-#   writes_end          takes the place away
+# Writes a sequence number every INTERVAL seconds, each over a new connection. After SECONDS, or on SIGTERM, it reads
+# the numbers back and deletes them. OUTPUT gets "SENT_AT NUMBER MILLISECONDS" for each write, with "-" as the duration
+# if it was not acknowledged. The last line is "kept NUMBER...", unless the numbers cannot be read back.
+#
+# The tier's on-demand/writes.sh is prepended. Its functions connect to VIP:VIP_PORT with a timeout of PATIENCE seconds:
+#   writes_begin        creates an empty test table, or the store's equivalent
+#   writes_one NUMBER   writes NUMBER, and succeeds if the write was acknowledged
+#   writes_kept         prints the stored numbers
+#   writes_end          deletes the test table
 set -eu
 
-# shellcheck disable=SC2034 # for the tier
-OUTPUT=$1 UNTIL=$(($(date +%s) + $2)) INTERVAL=$3 VIP=$4 VIP_PORT=$5 PATIENCE=10
+# shellcheck disable=SC2034 # used by the tier's functions
+OUTPUT=$1 END_TIME=$(($(date +%s) + $2)) INTERVAL=$3 VIP=$4 VIP_PORT=$5 PATIENCE=10
 
-attempt() {
-    # shellcheck disable=SC2034 # likewise
-    PATIENCE=2 sent=$(date +%s%3N) took=-
-    if writes_one "$1" >/dev/null 2>&1; then took=$(($(date +%s%3N) - sent)); fi
-    echo "$sent $1 $took" >>"$OUTPUT"
+measure_write() {
+    # shellcheck disable=SC2034 # used by the tier's functions
+    PATIENCE=2 sent_at=$(date +%s%3N) duration_ms=-
+    if writes_one "$1" >/dev/null 2>&1; then duration_ms=$(($(date +%s%3N) - sent_at)); fi
+    echo "$sent_at $1 $duration_ms" >>"$OUTPUT"
 }
 
-# A drill that is interrupted ends while there may be no writer yet.
-patiently() {
-    last=$(($(date +%s) + 25))
+# Retries for up to 25 s, because an interrupted drill may end before a new writer is available.
+retry_during_failover() {
+    deadline=$(($(date +%s) + 25))
     until "$1"; do
-        [ "$(date +%s)" -lt $last ] || return 1
+        [ "$(date +%s)" -lt $deadline ] || return 1
         sleep 1
     done
 }
 
-finish() {
+read_back_and_clean_up() {
     trap '' TERM
     wait
-    if kept=$(patiently writes_kept); then echo "kept $kept" | paste -s -d ' ' >>"$OUTPUT"; fi
-    patiently writes_end
+    if kept=$(retry_during_failover writes_kept); then echo "kept $kept" | paste -s -d ' ' >>"$OUTPUT"; fi
+    retry_during_failover writes_end
 }
 
 : >>"$OUTPUT"
 writes_begin
-trap finish EXIT
+trap read_back_and_clean_up EXIT
 trap 'exit 0' TERM
 number=0
-while [ "$(date +%s)" -lt "$UNTIL" ]; do
+while [ "$(date +%s)" -lt "$END_TIME" ]; do
     number=$((number + 1))
-    attempt $number &
+    measure_write $number &
     sleep "$INTERVAL"
 done

@@ -1,5 +1,5 @@
 #!/bin/sh
-# shellcheck disable=SC1091,SC2153 # files of the machine
+# shellcheck disable=SC1091,SC2153 # the sourced files exist only on the server
 set -eu
 . /etc/ha-cluster/galera
 . /etc/ha-cluster/secrets/database

@@ -1,5 +1,5 @@
 #!/bin/sh
-# /etc/network/interfaces is what the next boot does; this is the same for the running machine.
+# Applies the addresses to the running server. /etc/network/interfaces takes effect only at the next boot.
 set -eu
 while read -r interface address gateway; do
     ip addr replace "$address" dev "$interface"
