@@ -1,124 +1,131 @@
 #!/bin/sh
-# What a database was at any moment: a base, which is a copy of the whole server, and the server's own log from there on, in parts.
-# Sourced by backup.sh. Each node has a log of its own, which a start may exchange for another: so a chain is of one run of one node.
+# Point-in-time recovery. Sourced by backup.sh.
 #
-# logs-ENGINE.sh has, as functions ENGINE_NAME:
-#   log_size              prints how much of it a load leaves on the disk for a while, in sizes of its dump; spare gives that room back
-#   run                   prints what tells this run of the server from others
-#   position              prints from where on a base that is begun now needs the log
-#   base                  prints it
-#   mark                  prints "SECOND POSITION": all that was acknowledged before that second is here, up to there
-#   has_logs FROM TO      whether none between these positions is gone; logs FROM TO prints them as a tar
-#   replay_base           brings its standard input into SCRATCH
-#   replay SECOND         and then the logs of SCRATCH/logs, up to that second; afterwards the scratch instance answers
+# A log chain is a base backup of the whole server, followed by the server's transaction log in numbered parts. Each
+# node has its own log, which a restart may replace. A chain therefore covers one node from one start to the next.
+#
+# logs-ENGINE.sh defines these hooks, as functions named ENGINE_HOOK:
+#   log_size_factor        prints the temporary disk usage of the log after a restore, as a multiple of the dump size
+#   purge_logs             frees that disk space
+#   server_run_id          prints an ID that changes whenever the database server restarts
+#   log_position           prints the first log position needed by a base backup that starts now
+#   stream_base_backup     prints a base backup
+#   sync_log               prints "TIME POSITION": this node's log up to POSITION has every commit from before TIME
+#   has_logs FROM TO       whether all log files between these positions still exist
+#   archive_logs FROM TO   prints those files as a tar archive
+#   restore_base_backup    restores the base backup on standard input into SCRATCH
+#   replay_logs TIME       replays SCRATCH/logs up to the Unix time TIME, and leaves the scratch instance running
 set -eu
 
-CHAIN=$STATE/backup/chain # "RUN BASE FROM PART POSITION": the base is good from that second on; the next part, and where it begins
-BASES=$STATE/backup/bases # a byte for each that was begun since the chain of the newest went on
+# Contains "RUN_ID BASE FROM PART POSITION". FROM is the earliest time that the snapshot BASE can be recovered to. PART
+# and POSITION are the number and the start of the next part to upload.
+LOG_CHAIN_FILE=$STATE/backup/chain
+BASE_ATTEMPTS_FILE=$STATE/backup/bases # one byte per base backup attempt, until the newest chain has a second part
 
-keeps_logs() { [ -n "$(backup_fact LOG_DAYS)" ]; }
+logs_are_archived() { [ -n "$(backup_setting LOG_DAYS)" ]; }
 
-log_size() { if keeps_logs; then engine log_size; else echo 0; fi; }
+logs_size_factor() { if logs_are_archived; then call_backup_hook log_size_factor; else echo 0; fi; }
 
-# logs_spare: all nodes log the same, and would be full together.
-logs_spare() { ! keeps_logs || [ "$(restore_free_kib)" -ge $((SPARE_KIB * 4)) ] || engine spare || :; }
+# logs_purge_if_disk_low: all nodes log the same writes, so their disks would fill up at the same time.
+logs_purge_if_disk_low() { ! logs_are_archived || [ "$(restore_free_kib)" -ge $((RESERVED_DISK_KIB * 4)) ] || call_backup_hook purge_logs || :; }
 
-note_chain() { echo "$*" >"$CHAIN.new" && mv "$CHAIN.new" "$CHAIN"; }
+save_log_chain() { echo "$*" >"$LOG_CHAIN_FILE.new" && mv "$LOG_CHAIN_FILE.new" "$LOG_CHAIN_FILE"; }
 
-# logs_send: the next part of this node's chain; CHAIN is gone where that has come to its end.
-logs_send() {
-    local run base from part position marked
-    [ -s "$CHAIN" ] || return 0
-    read -r run base from part position <"$CHAIN"
-    marked=$(engine mark 2>"$WORK/words") || fail "the log was not kept: $(backup_one_line <"$WORK/words")"
-    if [ "$run" != "$(this_run)" ] || ! engine has_logs "$position" "${marked#* }"; then
-        rm "$CHAIN"
+# logs_upload: uploads the next part of this node's chain. Removes LOG_CHAIN_FILE if the chain cannot continue.
+logs_upload() {
+    local run base from part position time_and_position
+    [ -s "$LOG_CHAIN_FILE" ] || return 0
+    read -r run base from part position <"$LOG_CHAIN_FILE"
+    time_and_position=$(call_backup_hook sync_log 2>"$WORK/words") || fail "Cannot upload the transaction log: $(backup_summarize_error <"$WORK/words")"
+    if [ "$run" != "$(current_run_id)" ] || ! call_backup_hook has_logs "$position" "${time_and_position#* }"; then
+        rm "$LOG_CHAIN_FILE"
         return
     fi
-    backup_keep logs.tar "ha-cluster-logs,why=logs,base=$base,part=$part,from=$from,until=${marked% *}" engine logs "$position" "${marked#* }" ||
-        fail "the log was not kept: $UNKEPT"
-    note_chain "$run" "$base" "$from" $((part + 1)) "${marked#* }"
-    [ "$part" -eq 1 ] || [ "$from" -lt "$(backup_last_due)" ] || rm -f "$BASES"
-    log "log: kept until $(logs_utc "${marked% *}") UTC"
+    backup_upload logs.tar "ha-cluster-logs,why=logs,base=$base,part=$part,from=$from,until=${time_and_position% *}" call_backup_hook archive_logs "$position" "${time_and_position#* }" ||
+        fail "Cannot upload the transaction log: $UPLOAD_ERROR"
+    save_log_chain "$run" "$base" "$from" $((part + 1)) "${time_and_position#* }"
+    [ "$part" -eq 1 ] || [ "$from" -lt "$(backup_last_due_time)" ] || rm -f "$BASE_ATTEMPTS_FILE"
+    log "transaction log: uploaded up to $(logs_format_utc "${time_and_position% *}") UTC"
 }
 
-this_run() { echo "$(engine run)@$(backup_fact PLACE)"; }
+current_run_id() { echo "$(call_backup_hook server_run_id)@$(backup_setting PLACE)"; }
 
-# end_broken_chain: where the repository has lost its base or a part, nothing that is sent after that can be replayed.
+# end_broken_chain: ends the chain if the repository lost its base backup or a part, since later parts would be useless.
 end_broken_chain() {
-    local base part kept
-    read -r _ base _ part _ <"$CHAIN"
+    local base part stored_parts
+    read -r _ base _ part _ <"$LOG_CHAIN_FILE"
     backup_snapshots 300 --tag "base=$base" >"$WORK/parts"
-    kept=$(grep -o '"part=[0-9]*"' "$WORK/parts" | tr -cd '0-9\n' | sort -u | awk -v next_part="$part" '$1 < next_part + 0' | wc -l)
-    if [ "$kept" -eq $((part - 1)) ] && grep -q "$base\$" "$WORK/listing"; then return; fi
-    log "log: the repository has lost base $base, or a part after it"
-    rm "$CHAIN"
+    stored_parts=$(grep -o '"part=[0-9]*"' "$WORK/parts" | tr -cd '0-9\n' | sort -u | awk -v next_part="$part" '$1 < next_part + 0' | wc -l)
+    if [ "$stored_parts" -eq $((part - 1)) ] && grep -q "$base\$" "$WORK/listing"; then return; fi
+    log "transaction log: base backup $base or a later log part is missing from the repository; starting a new chain"
+    rm "$LOG_CHAIN_FILE"
 }
 
-# logs_due WHY: after backup_listing. A new base with each backup of the schedule, so that no replay is longer than that.
-logs_due() {
-    local new_run begins
-    keeps_logs || return 0
-    backup_unlock || :
-    [ ! -s "$CHAIN" ] || end_broken_chain
-    logs_send
-    [ ! -s "$CHAIN" ] || [ "$(cut -d ' ' -f 3 "$CHAIN")" -lt "$(backup_last_due)" ] || return 0
-    [ "$1" = operator ] || ! backup_tried_enough "$BASES" || fail "the log was not kept: two bases in a row came to nothing (docs/backups.md, \"To a moment\")"
-    echo >>"$BASES"
-    new_run=$(this_run)
-    begins=$(engine position)
-    backup_keep base "ha-cluster-logs,why=base" engine base || {
-        backup_clear_leftovers
-        fail "no base for the log was taken: $UNKEPT"
+# logs_archive REASON: uploads the log. Also starts a new chain once per backup interval, which limits the length of a
+# replay. Needs the output of backup_listing in WORK/listing.
+logs_archive() {
+    local new_run start_position
+    logs_are_archived || return 0
+    backup_remove_stale_locks || :
+    [ ! -s "$LOG_CHAIN_FILE" ] || end_broken_chain
+    logs_upload
+    [ ! -s "$LOG_CHAIN_FILE" ] || [ "$(cut -d ' ' -f 3 "$LOG_CHAIN_FILE")" -lt "$(backup_last_due_time)" ] || return 0
+    [ "$1" = operator ] || ! backup_should_delay_retry "$BASE_ATTEMPTS_FILE" || fail "Cannot start a new transaction log chain: two base backups in a row failed (docs/backups.md, \"To a moment\"). To retry now, run: ha-cluster backup now"
+    echo >>"$BASE_ATTEMPTS_FILE"
+    new_run=$(current_run_id)
+    start_position=$(call_backup_hook log_position)
+    backup_upload base "ha-cluster-logs,why=base" call_backup_hook stream_base_backup || {
+        backup_prune_partial_uploads
+        fail "Cannot take the base backup for point-in-time recovery: $UPLOAD_ERROR"
     }
-    set -- "$new_run" "$SNAPSHOT" $(($(date +%s) + 1)) 1 "$begins"
-    log "log: base $SNAPSHOT taken on $(uname -n)"
-    # Until that second has begun; the chain before goes up to there.
+    set -- "$new_run" "$SNAPSHOT" $(($(date +%s) + 1)) 1 "$start_position"
+    log "transaction log: base backup $SNAPSHOT taken on $(uname -n)"
+    # Wait for the new chain's start time, and extend the previous chain up to it, so that there is no gap.
     sleep 1
-    logs_send
-    note_chain "$@"
-    logs_send
-    [ -e "$CHAIN" ] || fail "the log was not kept: the database has cleared it away, or restarted, while its base was taken"
+    logs_upload
+    save_log_chain "$@"
+    logs_upload
+    [ -e "$LOG_CHAIN_FILE" ] || fail "Cannot upload the transaction log: the database purged it or restarted during the base backup. To retry, run: ha-cluster backup now"
 }
 
-# logs_forget: a base lasts until the next one is due.
-logs_forget() {
-    ! keeps_logs || repository_within 0 forget --quiet --prune --tag "ha-cluster-logs,data=$DATA" --group-by '' \
-        --keep-within "$(backup_fact LOG_DAYS)d$(backup_fact EVERY_HOURS)h"
+# logs_prune_expired: keeps one extra backup interval, because each base backup is needed until the next one.
+logs_prune_expired() {
+    ! logs_are_archived || repository_run_restic 0 forget --quiet --prune --tag "ha-cluster-logs,data=$DATASET_ID" --group-by '' \
+        --keep-within "$(backup_setting LOG_DAYS)d$(backup_setting EVERY_HOURS)h"
 }
 
-logs_utc() { date -u -d "@$1" '+%F %T'; }
+logs_format_utc() { date -u -d "@$1" '+%F %T'; }
 
-# logs_replay SECOND BASE PART…: into a scratch instance.
+# logs_replay TIME BASE PART…: recovers a scratch instance to the Unix time TIME.
 logs_replay() {
-    local began second base part
-    began=$(uptime_centiseconds) second=$1 base=$2
+    local began unix_time base part
+    began=$(uptime_centiseconds) unix_time=$1 base=$2
     shift 2
     restore_scratch_begin
     mkdir "$SCRATCH/logs"
-    for part in "$@"; do unpack "$part" logs.tar tar -x --no-same-owner -C "$SCRATCH/logs"; done
-    unpack "$base" base engine replay_base
-    engine replay "$second" >"$WORK/words" 2>&1 || fail "the log does not replay: $(cat "$WORK/short" "$WORK/words" 2>/dev/null | backup_one_line)"
-    log "log: base $base and $# part(s) replayed up to $(logs_utc "$second") UTC, in a scratch instance on $(uname -n), in $(seconds_since "$began") s"
+    for part in "$@"; do pipe_snapshot_file "$part" logs.tar tar -x --no-same-owner -C "$SCRATCH/logs"; done
+    pipe_snapshot_file "$base" base call_backup_hook restore_base_backup
+    call_backup_hook replay_logs "$unix_time" >"$WORK/words" 2>&1 || fail "Cannot replay the transaction log: $(cat "$WORK/short" "$WORK/words" 2>/dev/null | backup_summarize_error)"
+    log "transaction log: base backup $base and $# part(s) replayed up to $(logs_format_utc "$unix_time") UTC, in a scratch instance on $(uname -n), in $(seconds_since "$began") s"
 }
 
-# unpack ID FILE COMMAND…
-unpack() {
+# pipe_snapshot_file ID FILE COMMAND…: passes a file of a snapshot to the command's standard input.
+pipe_snapshot_file() {
     local id file code
     id=$1 file=$2 code=0
     shift 2
     restore_fetch "$id" "$file" | { "$@" || code=$?; cat >/dev/null; exit $code; } >"$WORK/words" 2>&1 || code=$?
-    [ ! -e "$WORK/unread" ] || fail "$file of $id can't be read: $(cat "$WORK/unread")"
-    [ $code -eq 0 ] || fail "$file of $id does not load: $(cat "$WORK/short" "$WORK/words" 2>/dev/null | backup_one_line)"
+    [ ! -e "$WORK/unread" ] || fail "Cannot read $file of snapshot $id: $(cat "$WORK/unread")"
+    [ $code -eq 0 ] || fail "Cannot load $file of snapshot $id: $(cat "$WORK/short" "$WORK/words" 2>/dev/null | backup_summarize_error)"
 }
 
-# logs_moment CLUSTER DATA SECOND BASE PART…: takes the backup that this cluster would have taken then.
-logs_moment() {
-    # shellcheck disable=SC2034 # for backup_keep
-    CLUSTER=$1 DATA=$2 MOMENT=$(logs_utc "$3")
+# logs_backup_at_time CLUSTER DATASET_ID TIME BASE PART…: creates the backup that the cluster would have taken at TIME.
+logs_backup_at_time() {
+    # shellcheck disable=SC2034 # used by backup_upload
+    CLUSTER=$1 DATASET_ID=$2 SNAPSHOT_TIME=$(logs_format_utc "$3")
     shift 2
     logs_replay "$@"
-    engine has "$DATABASE" || fail "there was no database $DATABASE at that moment"
-    ! is_shut || fail "a restore of $DATABASE was under way at that moment: choose one before it, or after"
-    take moment
+    call_backup_hook has_database "$DATABASE" || fail "Database $DATABASE did not exist at the requested time. Choose another time."
+    ! is_locked_out || fail "Database $DATABASE was being restored at the requested time. Choose a time before or after that restore."
+    take_backup moment
 }

@@ -1,56 +1,59 @@
 #!/bin/sh
-# What a push does about backups. Sourced by role-database.sh and role-store.sh.
-# shellcheck disable=SC2030,SC2031 # the files that come are tried in subshells alone
+# Validates and applies the backup settings during a push. Sourced by role-database.sh and role-store.sh.
+# shellcheck disable=SC2030,SC2031 # the incoming files are deliberately used only in subshells
 set -eu
 
 . "$HERE/backup-repository.sh"
 
-BACKUP_MEANT=/etc/ha-cluster/secrets/backup-place # PLACE=…, as in BACKUP_FACTS: for which place key and password are
-BACKUP_FORMER=$STATE/backup-former-password       # from a push of secrets that could not be tried, until the files have come
+# Identifies the destination that the key and password belong to, with the same PLACE=… line as in BACKUP_FACTS.
+BACKUP_SECRETS_DESTINATION=/etc/ha-cluster/secrets/backup-place
+# Keeps the old password after a push of secrets that could not be tested, until the matching settings arrive.
+BACKUP_PREVIOUS_PASSWORD=$STATE/backup-former-password
 
-# coming PATH: the file that this push brings, else the one that is here.
-coming() { if [ -e "$INCOMING/files$1" ]; then echo "$INCOMING/files$1"; else echo "$1"; fi; }
+# incoming_or_installed PATH: prints the path of this push's version of the file, or else that of the installed file.
+incoming_or_installed() { if [ -e "$INCOMING/files$1" ]; then echo "$INCOMING/files$1"; else echo "$1"; fi; }
 
-# backup_packages OTHERS…
-backup_packages() { [ ! -e "$(coming "$BACKUP_FACTS")" ] || echo "restic openssh-client $*" | xargs -n 1; }
+# backup_packages EXTRA_PACKAGE…: prints the packages to install if backups are enabled.
+backup_packages() { [ ! -e "$(incoming_or_installed "$BACKUP_FACTS")" ] || echo "restic openssh-client $*" | xargs -n 1; }
 
-# backup_take: refuses what would end the backups. Not a machine that is new: it has to be made also while their host is away.
+# backup_take: rejects settings that would break backups. Skipped on a new server, which must be
+# deployable while the backup host is down.
 backup_take() (
     grep -qE '^(new|changed) /etc/ha-cluster/(secrets/)?backup' "$INCOMING/changes" && [ -s "$STATE/owned/files" ] || exit 0
-    former=$BACKUP_PASSWORD
-    BACKUP_FACTS=$(coming "$BACKUP_FACTS") BACKUP_HOST_KEY=$(coming "$BACKUP_HOST_KEY")
-    BACKUP_KEY=$(coming "$BACKUP_KEY") BACKUP_PASSWORD=$(coming "$BACKUP_PASSWORD")
-    # Secrets come first: those of another place are tried when the files say which.
+    old_password_file=$BACKUP_PASSWORD
+    BACKUP_FACTS=$(incoming_or_installed "$BACKUP_FACTS") BACKUP_HOST_KEY=$(incoming_or_installed "$BACKUP_HOST_KEY")
+    BACKUP_KEY=$(incoming_or_installed "$BACKUP_KEY") BACKUP_PASSWORD=$(incoming_or_installed "$BACKUP_PASSWORD")
+    # Secrets are pushed first. Those for a new destination are tested later, when its settings arrive.
     [ -e "$BACKUP_FACTS" ] || exit 0
-    if [ "$(setting "$(coming $BACKUP_MEANT)" PLACE)" != "$(backup_fact PLACE)" ]; then
-        [ -e "$BACKUP_FORMER" ] || [ ! -e "$former" ] || cp "$former" "$BACKUP_FORMER"
+    if [ "$(setting "$(incoming_or_installed $BACKUP_SECRETS_DESTINATION)" PLACE)" != "$(backup_setting PLACE)" ]; then
+        [ -e "$BACKUP_PREVIOUS_PASSWORD" ] || [ ! -e "$old_password_file" ] || cp "$old_password_file" "$BACKUP_PREVIOUS_PASSWORD"
         exit 0
     fi
-    repository_ready || repository_learns "$former" || repository_learns "$BACKUP_FORMER" || fail "backups can't go to $(backup_place): $RESTIC_SAID
-Mend \`backup\` in the stack file, or that place (docs/backups.md), then run up again."
-    rm -f "$BACKUP_FORMER"
+    repository_ensure_exists || repository_add_password "$old_password_file" || repository_add_password "$BACKUP_PREVIOUS_PASSWORD" || fail "Cannot back up to $(backup_destination): $REPOSITORY_ERROR
+Fix the destination, or \`backup\` in the stack file (docs/backups.md), then run: pulumi up"
+    rm -f "$BACKUP_PREVIOUS_PASSWORD"
 )
 
-# repository_learns FILE: the new password, by the one in FILE.
-repository_learns() (
-    new=$BACKUP_PASSWORD BACKUP_PASSWORD=$1
-    repository_lets_in || exit 1
-    [ "$new" != "$1" ] && [ -e "$1" ] && cut -d = -f 2- "$new" | repository_within 60 key add --new-password-file /dev/stdin >/dev/null 2>&1 || exit 1
-    log "backups: the repository opens by the new password, and still by the one before"
+# repository_add_password FILE: adds the new password to the repository, using the old password in FILE.
+repository_add_password() (
+    new_password_file=$BACKUP_PASSWORD BACKUP_PASSWORD=$1
+    repository_is_reachable || exit 1
+    [ "$new_password_file" != "$1" ] && [ -e "$1" ] && cut -d = -f 2- "$new_password_file" | repository_run_restic 60 key add --new-password-file /dev/stdin >/dev/null 2>&1 || exit 1
+    log "backups: added the new password to the repository; the previous password remains valid"
 )
 
 backup_apply() {
     if ! file_owned "$BACKUP_FACTS"; then
         file_changed "$BACKUP_FACTS" || return 0
         systemctl stop 'ha-cluster-backup.*'
-        rm -rf "/etc/systemd/system/timers.target.wants/$BACKUP_TIMER" "$BACKUP_FORMER" "$STATE/backup"
+        rm -rf "/etc/systemd/system/timers.target.wants/$BACKUP_TIMER" "$BACKUP_PREVIOUS_PASSWORD" "$STATE/backup"
         systemctl daemon-reload
         systemctl reset-failed 'ha-cluster-backup.*'
         return
     fi
     running_unit_apply "$BACKUP_TIMER"
-    if [ -z "$WAY_BACK" ] && file_changed "$BACKUP_FACTS" && ! repository_ready; then
-        log "backups: WARNING: they can't go to $(backup_place): $RESTIC_SAID"
+    if [ -z "$WAY_BACK" ] && file_changed "$BACKUP_FACTS" && ! repository_ensure_exists; then
+        log "backups: WARNING: cannot back up to $(backup_destination): $REPOSITORY_ERROR"
     fi
 }
 

@@ -1,91 +1,94 @@
 #!/bin/sh
-# The restic repository that the stack file names. Sourced, after common.sh.
+# Access to the restic repository that is configured in the stack file. Source common.sh first.
 set -eu
 
 BACKUP_FACTS=/etc/ha-cluster/backup
 BACKUP_HOST_KEY=/etc/ha-cluster/backup-host-key
 BACKUP_KEY=/etc/ha-cluster/secrets/backup-key
-BACKUP_PASSWORD=/etc/ha-cluster/secrets/backup-password # PASSWORD=…, which a push hides as a whole and not word by word
-# shellcheck disable=SC2034 # for those who source this
+# Has the form PASSWORD=…, so that a push redacts the password as a whole rather than word by word.
+BACKUP_PASSWORD=/etc/ha-cluster/secrets/backup-password
+# shellcheck disable=SC2034 # used by the scripts that source this file
 BACKUP_TIMER=ha-cluster-backup.timer
 
-CACHE=--no-cache # one would vouch for what the repository has lost
+RESTIC_CACHE_OPTION=--no-cache # a cache would hide that the repository has lost data
 
-backup_fact() { setting "$BACKUP_FACTS" "$1"; }
+backup_setting() { setting "$BACKUP_FACTS" "$1"; }
 
-by_ssh() { [ -n "$(backup_fact HOST)" ]; }
+is_ssh_repository() { [ -n "$(backup_setting HOST)" ]; }
 
-backup_place() { echo "$(! by_ssh || echo "$(backup_fact USER)@$(backup_fact HOST):")$(backup_fact FOLDER)"; }
+backup_destination() { echo "$(! is_ssh_repository || echo "$(backup_setting USER)@$(backup_setting HOST):")$(backup_setting FOLDER)"; }
 
-backup_ssh() {
+backup_ssh_command() {
     echo "ssh -F none -i $BACKUP_KEY -o IdentitiesOnly=yes -o BatchMode=yes -o LogLevel=ERROR -o HostKeyAlias=backup" \
         "-o UserKnownHostsFile=$BACKUP_HOST_KEY -o GlobalKnownHostsFile=none -o StrictHostKeyChecking=yes -o UpdateHostKeys=no" \
-        "-o ConnectTimeout=8 -o ServerAliveInterval=15 -p $(backup_fact PORT) -l $(backup_fact USER) $(backup_fact HOST)"
+        "-o ConnectTimeout=8 -o ServerAliveInterval=15 -p $(backup_setting PORT) -l $(backup_setting USER) $(backup_setting HOST)"
 }
 
-# repository_become_restic SECONDS WORDS…: in the place of this shell; 0 seconds are no limit.
-repository_become_restic() {
+# repository_exec_restic SECONDS ARGUMENT…: replaces this shell with restic. A timeout of 0 means no limit.
+repository_exec_restic() {
     local seconds="$1"
     shift
-    if ! by_ssh; then
-        set -- --repo "local:$(backup_fact FOLDER)" "$@"
-    elif [ "$(backup_fact APPEND_ONLY)" = true ]; then
-        set -- --repo "rclone:$(backup_fact FOLDER)" --option "rclone.program=$(backup_ssh) rclone" \
+    if ! is_ssh_repository; then
+        set -- --repo "local:$(backup_setting FOLDER)" "$@"
+    elif [ "$(backup_setting APPEND_ONLY)" = true ]; then
+        set -- --repo "rclone:$(backup_setting FOLDER)" --option "rclone.program=$(backup_ssh_command) rclone" \
             --option 'rclone.args=serve restic --stdio --append-only' "$@"
     else
-        set -- --repo "sftp:backup:$(backup_fact FOLDER)" --option "sftp.command=$(backup_ssh) -s sftp" "$@"
+        set -- --repo "sftp:backup:$(backup_setting FOLDER)" --option "sftp.command=$(backup_ssh_command) -s sftp" "$@"
     fi
-    TZ=UTC exec timeout -k 5 "$seconds" restic "$CACHE" --password-command "cut -d = -f 2- $BACKUP_PASSWORD" "$@" 7>&- 8>&- 9>&-
+    TZ=UTC exec timeout -k 5 "$seconds" restic "$RESTIC_CACHE_OPTION" --password-command "cut -d = -f 2- $BACKUP_PASSWORD" "$@" 7>&- 8>&- 9>&-
 }
 
-repository_within() { (repository_become_restic "$@"); }
+repository_run_restic() { (repository_exec_restic "$@"); }
 
-# folder_lacks: no server makes the folder. Somebody has, once: so whoever sees it shares it with the others.
-folder_lacks() {
+# backup_folder_problem: prints why the backup folder is unusable, if it is. Only the operator creates the folder,
+# and only once, so its presence shows that this server has mounted the shared file system.
+backup_folder_problem() {
     local device
-    if ! device=$(timeout -k 1 8 stat -c %d "$(backup_fact FOLDER)/" 2>/dev/null); then
-        echo "this server does not see that folder: mount what all of them share, and make it there once"
+    if ! device=$(timeout -k 1 8 stat -c %d "$(backup_setting FOLDER)/" 2>/dev/null); then
+        echo "the folder is not accessible on this server. Mount the shared file system, and create the folder on it once."
     elif stat -c %d / /var/lib /tmp /run | grep -qx "$device"; then
-        echo "that is on this server's own disk, and would be lost with it: mount what all of them share"
+        echo "the folder is on this server's own disk, so the backups would be lost with the server. Mount a shared file system there."
     fi
 }
 
-# repository_lets_in: RESTIC_SAID has why not. restic loses the words of its ssh.
-repository_lets_in() {
+# repository_is_reachable: sets REPOSITORY_ERROR on failure. Runs ssh directly, because restic drops ssh's errors.
+repository_is_reachable() {
     local code
-    if ! by_ssh; then
-        RESTIC_SAID=$(folder_lacks)
-        [ -z "$RESTIC_SAID" ]
+    if ! is_ssh_repository; then
+        REPOSITORY_ERROR=$(backup_folder_problem)
+        [ -z "$REPOSITORY_ERROR" ]
         return
     fi
     code=0
-    # shellcheck disable=SC2046 # its words
-    RESTIC_SAID=$(timeout 9 $(backup_ssh) true 2>&1 </dev/null) || code=$?
-    RESTIC_SAID=$(printf '%s\n' "$RESTIC_SAID" | tail -n 1 | backup_one_line)
+    # shellcheck disable=SC2046 # the command line must be split into arguments
+    REPOSITORY_ERROR=$(timeout 9 $(backup_ssh_command) true 2>&1 </dev/null) || code=$?
+    REPOSITORY_ERROR=$(printf '%s\n' "$REPOSITORY_ERROR" | tail -n 1 | backup_summarize_error)
     [ $code -ne 255 ] && [ $code -ne 124 ]
 }
 
-# repository_opens: RESTIC_SAID has why not.
-repository_opens() {
-    repository_lets_in || return 1
-    RESTIC_SAID=$(repository_within 40 --no-lock cat config 2>&1 </dev/null) && return
-    RESTIC_SAID=$(printf '%s\n' "$RESTIC_SAID" | backup_one_line)
+# repository_is_readable: whether restic can read the repository. Sets REPOSITORY_ERROR on failure.
+repository_is_readable() {
+    repository_is_reachable || return 1
+    REPOSITORY_ERROR=$(repository_run_restic 40 --no-lock cat config 2>&1 </dev/null) && return
+    REPOSITORY_ERROR=$(printf '%s\n' "$REPOSITORY_ERROR" | backup_summarize_error)
     return 1
 }
 
-# repository_ready: makes it where there is none; restic makes none over another.
-repository_ready() {
-    local made
-    ! repository_opens || return 0
-    case $RESTIC_SAID in *'unable to open config file'*) ;; *) return 1 ;; esac
-    # Two that make it at once leave one that opens by chance. Databases get their push beside a store's.
-    [ "$(backup_fact MAKES)" != no ] || return 0
-    if ! made=$(repository_within 120 init 2>&1 </dev/null); then
-        RESTIC_SAID=$(printf '%s\n' "$made" | backup_one_line)
+# repository_ensure_exists: creates the repository if it is missing. restic never overwrites an existing one.
+repository_ensure_exists() {
+    local output
+    ! repository_is_readable || return 0
+    case $REPOSITORY_ERROR in *'unable to open config file'*) ;; *) return 1 ;; esac
+    # Two concurrent `restic init` runs leave a repository that opens only intermittently. Databases and stores are
+    # pushed in parallel, so only one tier may create it.
+    [ "$(backup_setting MAKES)" != no ] || return 0
+    if ! output=$(repository_run_restic 120 init 2>&1 </dev/null); then
+        REPOSITORY_ERROR=$(printf '%s\n' "$output" | backup_summarize_error)
         return 1
     fi
-    log "backups: $(backup_place) had no repository, and has a new one"
+    log "backups: created a new repository at $(backup_destination)"
 }
 
-# backup_one_line: of restic's words, which repeat themselves as it tries again.
-backup_one_line() { tr -d '\r' | awk 'NF && !seen[$0]++ && ++count <= 3' | cut -c 1-240 | paste -s -d ' ' | grep . || echo 'no answer in time'; }
+# backup_summarize_error: joins the first three distinct input lines. restic repeats its errors when it retries.
+backup_summarize_error() { tr -d '\r' | awk 'NF && !seen[$0]++ && ++count <= 3' | cut -c 1-240 | paste -s -d ' ' | grep . || echo 'no answer in time'; }

@@ -1,22 +1,23 @@
 #!/bin/sh
-# The way back of a backup. Sourced by backup.sh.
+# Tests and restores backups. Sourced by backup.sh.
 set -eu
 
-SCRATCH=/var/lib/ha-cluster-scratch # not in STATE, which is root's alone
+SCRATCH=/var/lib/ha-cluster-scratch # the scratch instance's folder; outside STATE, which only root can access
 SCRATCH_UNIT=ha-cluster-scratch.service
-FLAVOR_KEY=database.flavor # unless a store says its own
-SPARE_KIB=524288 # of the disk, for the database that serves
+FLAVOR_KEY=database.flavor # the stack key that disk space errors name; stores override it
+RESERVED_DISK_KIB=524288 # disk space that must stay free for the live database
 SCRATCH_FULL_CODE='[scratch-disk-full]' # error code for backup/restore.ts, which then suggests --skip-test-restore
 
 restore_free_kib() { df -Pk /var/lib | awk 'NR == 2 { print $4 }'; }
 
-# restore_fetch ID [FILE]: prints its dump, or that; WORK/unread says what went wrong, as a pipeline won't. Without a lock, which a full disk has no room for.
+# restore_fetch ID [FILE]: prints the snapshot's dump, or FILE. Writes any error to WORK/unread, because a pipeline
+# loses the exit code. Takes no repository lock, which could not be written if the backup host's disk is full.
 restore_fetch() {
     rm -f "$WORK/unread"
-    repository_within 0 --no-lock dump "$1" "/${2:-$DUMP}" 2>"$WORK/restic" </dev/null || backup_one_line <"$WORK/restic" >"$WORK/unread"
+    repository_run_restic 0 --no-lock dump "$1" "/${2:-$DUMP_FILE}" 2>"$WORK/restic" </dev/null || backup_summarize_error <"$WORK/restic" >"$WORK/unread"
 }
 
-# restore_scratch_run USER COMMAND…: a database that nobody can reach but root, by its socket.
+# restore_scratch_run USER COMMAND…: starts a sandboxed database without network access. Root connects to its socket.
 restore_scratch_run() {
     local user="$1"
     shift
@@ -30,102 +31,103 @@ restore_scratch_stop() {
     rm -rf $SCRATCH
 }
 
-# scratch_watch: how much room a dump needs nobody knows before.
+# scratch_watch: stops the scratch instance before it fills the disk, and writes the error to WORK/short. The
+# space that a dump needs is not known in advance.
 scratch_watch() {
-    while [ -e $SCRATCH ] && [ -e /proc/$$ ] && [ "$(restore_free_kib)" -ge $SPARE_KIB ]; do sleep 0.2; done
+    while [ -e $SCRATCH ] && [ -e /proc/$$ ] && [ "$(restore_free_kib)" -ge $RESERVED_DISK_KIB ]; do sleep 0.2; done
     [ -e $SCRATCH ] || return 0
-    echo "The scratch instance on $(uname -n) was stopped: less than $((SPARE_KIB / 1024)) MiB of disk space was left. $SCRATCH_FULL_CODE" >"$WORK/short"
+    echo "The scratch instance on $(uname -n) was stopped: less than $((RESERVED_DISK_KIB / 1024)) MiB of disk space was left. $SCRATCH_FULL_CODE" >"$WORK/short"
     restore_scratch_stop
 }
 
 restore_scratch_room() {
     [ ! -e $SCRATCH ] || return 0
-    [ "$(restore_free_kib)" -ge $((SPARE_KIB * 2)) ] || fail "Cannot start a scratch instance on $(uname -n): only $(($(restore_free_kib) / 1024)) MiB of disk space is free. $SCRATCH_FULL_CODE"
+    [ "$(restore_free_kib)" -ge $((RESERVED_DISK_KIB * 2)) ] || fail "Cannot start a scratch instance on $(uname -n): only $(($(restore_free_kib) / 1024)) MiB of disk space is free. $SCRATCH_FULL_CODE"
     mkdir $SCRATCH
     scratch_watch 8>&- 9>&- >/dev/null 2>&1 &
 }
 
 restore_scratch_begin() {
     restore_scratch_room
-    # shellcheck disable=SC2034 # for the engines
+    # shellcheck disable=SC2034 # used by the engine scripts
     IN_SCRATCH=yes
 }
 
-restore_try() {
+restore_into_scratch() {
     local began
     began=$(uptime_centiseconds)
-    restore_read "$1"
+    restore_verify_dump "$1"
     restore_scratch_begin
-    engine scratch >"$WORK/words" 2>&1 || fail "the scratch instance does not start: $(backup_one_line <"$WORK/words")
+    call_backup_hook start_scratch >"$WORK/words" 2>&1 || fail "The scratch instance on $(uname -n) did not start: $(backup_summarize_error <"$WORK/words")
 $(recent_logs $SCRATCH_UNIT)"
-    engine make "$DATABASE"
-    load "$1" "$DATABASE"
-    log "backup $1: restored into a scratch instance on $(uname -n) in $(seconds_since "$began") s; $COMPARED"
+    call_backup_hook create_database "$DATABASE"
+    load_and_verify "$1" "$DATABASE"
+    log "backup $1: restored into a scratch instance on $(uname -n) in $(seconds_since "$began") s; $VERIFIED_MESSAGE"
 }
 
 restore_check() {
-    restore_try "$1"
-    [ "$(backup_fact APPEND_ONLY)" != true ] || check_append_only
+    restore_into_scratch "$1"
+    [ "$(backup_setting APPEND_ONLY)" != true ] || check_append_only
 }
 
-# check_append_only: tries what an intruder would, on a snapshot that is there for nothing else.
+# check_append_only: checks that the backup key can neither run commands nor delete a disposable test snapshot.
 check_append_only() {
-    local mend bait
-    mend='allow this key nothing but the command in docs/backups.md, "Backups that an intruder cannot delete"'
-    [ "$($(backup_ssh) echo a shell </dev/null 2>/dev/null)" != 'a shell' ] || fail "$(backup_place) runs whatever these servers ask: $mend"
-    [ -n "$(bait)" ] || echo bait | repository_within 120 backup --quiet --stdin --tag bait
-    bait=$(bait)
-    [ -n "$bait" ] || fail "$(backup_place) does not say what it has"
-    # A refusal is tried again and again.
-    repository_within 10 forget "$bait" >"$WORK/restic" 2>&1 </dev/null || :
-    backup_unlock || :
-    [ "$(bait)" = "$bait" ] || fail "$(backup_place) lets these servers delete backups: $mend"
-    grep -q 403 "$WORK/restic" || fail "whether $(backup_place) lets these servers delete can't be told: $(backup_one_line <"$WORK/restic")"
-    log "$(backup_place) lets these servers delete nothing"
+    local hint test_snapshot
+    hint='Restrict the key to the command in docs/backups.md, "Backups that an intruder cannot delete".'
+    [ "$($(backup_ssh_command) echo a shell </dev/null 2>/dev/null)" != 'a shell' ] || fail "$(backup_destination) is not append-only: the backup key can run any command. $hint"
+    [ -n "$(find_test_snapshot)" ] || echo bait | repository_run_restic 120 backup --quiet --stdin --tag bait
+    test_snapshot=$(find_test_snapshot)
+    [ -n "$test_snapshot" ] || fail "Cannot check whether $(backup_destination) is append-only: the repository does not list the test snapshot."
+    # The timeout is short because restic keeps retrying a refused deletion.
+    repository_run_restic 10 forget "$test_snapshot" >"$WORK/restic" 2>&1 </dev/null || :
+    backup_remove_stale_locks || :
+    [ "$(find_test_snapshot)" = "$test_snapshot" ] || fail "$(backup_destination) is not append-only: the backup key can delete backups. $hint"
+    grep -q 403 "$WORK/restic" || fail "Cannot check whether $(backup_destination) is append-only: $(backup_summarize_error <"$WORK/restic")"
+    log "$(backup_destination) is append-only: the backup key cannot delete backups."
 }
 
-bait() { repository_within 60 --no-lock snapshots --json --tag bait </dev/null | grep -o '"short_id":"[^"]*"' | cut -d '"' -f 4 | head -n 1; }
+find_test_snapshot() { repository_run_restic 60 --no-lock snapshots --json --tag bait </dev/null | grep -o '"short_id":"[^"]*"' | cut -d '"' -f 4 | head -n 1; }
 
-# restore_need_room ID TIMES: for so many times its dump, and its log.
-restore_need_room() {
-    local times bytes needed
-    times=$(($2 + $(log_size)))
-    [ $times -gt 0 ] || return 0
-    bytes=$(repository_within 600 --no-lock stats --json "$1" </dev/null | sed -n 's/.*"total_size":\([0-9]*\).*/\1/p')
-    needed=$((${bytes:-0} * times / 1024 + SPARE_KIB))
-    [ "$(restore_free_kib)" -ge $needed ] || fail "backup $1 may need $((needed / 1024)) MiB on every server, and $(uname -n) has $(($(restore_free_kib) / 1024)): give them a larger \`$FLAVOR_KEY\`"
+# restore_require_disk_space ID FACTOR: requires FACTOR times the dump's size, plus space for the transaction log.
+restore_require_disk_space() {
+    local size_factor bytes needed
+    size_factor=$(($2 + $(logs_size_factor)))
+    [ $size_factor -gt 0 ] || return 0
+    bytes=$(repository_run_restic 600 --no-lock stats --json "$1" </dev/null | sed -n 's/.*"total_size":\([0-9]*\).*/\1/p')
+    needed=$((${bytes:-0} * size_factor / 1024 + RESERVED_DISK_KIB))
+    [ "$(restore_free_kib)" -ge $needed ] || fail "Restoring backup $1 may need $((needed / 1024)) MiB of disk space on every server, but $(uname -n) has $(($(restore_free_kib) / 1024)) MiB free. Set a larger \`$FLAVOR_KEY\`."
 }
 
-load_anew() {
-    engine drop "$DATABASE"
-    engine make "$DATABASE"
-    load "$1" "$DATABASE"
+recreate_and_load() {
+    call_backup_hook drop_database "$DATABASE"
+    call_backup_hook create_database "$DATABASE"
+    load_and_verify "$1" "$DATABASE"
 }
 
 restore_replace() {
     local began
     trap 'exit 3' EXIT
-    need_lock
-    trap 'tidy; exit 3' EXIT
-    is_shut || fail "applications are not shut out"
+    require_backup_lock
+    trap 'remove_temporary_data; exit 3' EXIT
+    is_locked_out || fail "Cannot restore $DATABASE: applications are not locked out. Run the restore again."
     lock_server
-    restore_read "$1"
+    restore_verify_dump "$1"
     if [ "$2" != discard ]; then
-        backup_need_data
-        take restore
+        backup_require_dataset_id
+        take_backup restore
     fi
-    wait_for 15 is_writer || fail "$(uname -n) is not the writer any more"
+    wait_for 15 is_writer || fail "$(uname -n) is no longer the writer. Run the restore again."
     began=$(uptime_centiseconds)
-    trap 'tidy; exit 1' EXIT
-    : >"$HALF"
-    apart load_anew "$1"
-    # It could be read a moment ago: another server has pruned the repository under it.
-    if [ -n "$ONE_FAILED" ]; then
+    trap 'remove_temporary_data; exit 1' EXIT
+    : >"$PARTIAL_RESTORE_MARKER"
+    run_step recreate_and_load "$1"
+    # Retry after a read error. The backup was just readable, so another server has pruned the repository meanwhile.
+    if [ -n "$STEP_FAILED" ]; then
         [ -e "$WORK/unread" ] || exit 1
-        load_anew "$1"
+        recreate_and_load "$1"
     fi
-    engine open
-    rm "$HALF"
-    trap tidy EXIT
-    log "backup $1: restored as $CALLED $DATABASE in $(seconds_since "$began") s; applications are let in"
+    call_backup_hook end_lockout
+    rm "$PARTIAL_RESTORE_MARKER"
+    trap remove_temporary_data EXIT
+    log "backup $1: restored as $TARGET_NOUN $DATABASE in $(seconds_since "$began") s; applications can connect again"
 }

@@ -1,159 +1,167 @@
 #!/bin/sh
-# How backups come into the repository, and leave it. Sourced by backup.sh.
+# Takes backups and removes expired ones. Sourced by backup.sh.
 set -eu
 
-MOMENT= # of which a backup is, where that is not now
-DATA=   # see backup_need_data
-FORGET_DUE=$STATE/backup/forget-due # since the first backup after which no old ones were removed
-# Protocol token for backup/moments.ts, which also reads the output of older scripts. It follows the snapshot id and must never change.
+SNAPSHOT_TIME= # the timestamp of a point-in-time backup; empty means now
+DATASET_ID=    # set by backup_require_dataset_id
+PRUNE_DUE_MARKER=$STATE/backup/forget-due # created by the first backup since expired ones were last removed
+# Protocol token for operations/backup/pointInTime.ts, which also reads the output of older scripts. It follows the
+# snapshot id and must never change.
 BACKUP_TAKEN_TOKEN=': taken'
 
-backup_need_data() {
-    DATA=$(engine data lasting)
-    [ -n "$DATA" ] || fail "the database on $(uname -n) does not answer"
+backup_require_dataset_id() {
+    DATASET_ID=$(call_backup_hook dataset_id lasting)
+    [ -n "$DATASET_ID" ] || fail "The database on $(uname -n) does not respond. For causes and fixes, run: ha-cluster verify"
 }
 
-# backup_snapshots SECONDS WORDS…: there may be thousands, each a file of its own. Which there are the repository says, not the cache.
+# backup_snapshots SECONDS ARGUMENT…: prints the snapshots as JSON. Uses a cache, because there may be thousands, each
+# in its own file. The list of files still comes from the repository, so the cache cannot hide a lost snapshot.
 backup_snapshots() (
-    # shellcheck disable=SC2034 # for repository_become_restic
-    CACHE=--cache-dir=$STATE/backup/cache within=$1
+    # shellcheck disable=SC2034 # used by repository_exec_restic
+    RESTIC_CACHE_OPTION=--cache-dir=$STATE/backup/cache seconds=$1
     shift
-    repository_become_restic "$within" --no-lock snapshots --json "$@" </dev/null
+    repository_exec_restic "$seconds" --no-lock snapshots --json "$@" </dev/null
 )
 
-# backup_listing SECONDS: lines "TIME /FILE ID" of these data, but for what restores have made.
+# backup_listing SECONDS: prints "TIME /FILE ID" for each snapshot of this dataset, except those taken by restores.
 backup_listing() (
-    # shellcheck disable=SC2046 # its words
-    listed=$(backup_snapshots "$1" $(printf " --tag data=$DATA,why=%s" schedule operator base logs)) || exit 1
+    # shellcheck disable=SC2046 # the options must be split into arguments
+    listed=$(backup_snapshots "$1" $(printf " --tag data=$DATASET_ID,why=%s" schedule operator base logs)) || exit 1
     printf '%s\n' "$listed" | grep -oE '"(time|paths|short_id)":\[?"[^"]*"' | cut -d '"' -f 4 | paste -d ' ' - - -
 )
 
-# backup_newest FILE <listing: when it began, in seconds since 1970; 0 without one. That of a clock far ahead would keep all others from being due.
-backup_newest() {
+# backup_newest_time FILE <listing: prints the Unix time at which the newest backup of FILE started, or 0 if there is
+# none. Ignores times in the future: after one backup with a wrong clock, no other would become due.
+backup_newest_time() {
     awk -v file="/$1" '$2 == file { print $1 }' | date -f - +%s |
         awk -v limit=$(($(date +%s) + 600)) '$1 <= limit && $1 > newest { newest = $1 } END { printf "%d\n", newest }'
 }
 
-backup_last_due() (
+backup_last_due_time() (
     now=$(date +%s)
-    echo $((now - (now - $(backup_fact HOUR) * 3600) % ($(backup_fact EVERY_HOURS) * 3600)))
+    echo $((now - (now - $(backup_setting HOUR) * 3600) % ($(backup_setting EVERY_HOURS) * 3600)))
 )
 
-# backup_tried_enough FILE: which has a byte for each try, that leaves its data there. Twice at once, then once an hour.
-backup_tried_enough() { [ -n "$(find "$1" -mmin -55 -size +1c 2>/dev/null)" ]; }
+# backup_should_delay_retry FILE: allows two attempts right away and then one per hour, because each failed attempt
+# leaves data in the repository. FILE has one byte per attempt.
+backup_should_delay_retry() { [ -n "$(find "$1" -mmin -55 -size +1c 2>/dev/null)" ]; }
 
-# Databases and stores share the repository, and whoever removes backups needs it alone. restic waits for no lock before 0.16.
-was_locked() { grep -q 'is already locked' "$WORK/restic"; }
+# Databases and stores share the repository, and pruning locks it exclusively. Before version 0.16, restic cannot wait
+# for a lock itself.
+was_repository_locked() { grep -q 'is already locked' "$WORK/restic"; }
 
-lets_add() { repository_within 60 cat config >"$WORK/restic" 2>&1 </dev/null || ! was_locked || { sleep 3 && false; }; }
+is_repository_unlocked() { repository_run_restic 60 cat config >"$WORK/restic" 2>&1 </dev/null || ! was_repository_locked || { sleep 3 && false; }; }
 
-# backup_keep FILE TAGS COMMAND…: what it prints; SNAPSHOT has the id, UNKEPT why there is none.
-backup_keep() {
+# backup_upload FILE TAGS COMMAND…: saves the command's output as a snapshot. Sets SNAPSHOT to its ID, or UPLOAD_ERROR
+# on failure.
+backup_upload() {
     for _ in 1 2 3 4 5; do
-        ! keep_once "$@" || return 0
-        was_locked && wait_for 600 lets_add || return 1
+        ! upload_once "$@" || return 0
+        was_repository_locked && wait_for 600 is_repository_unlocked || return 1
     done
     return 1
 }
 
-# restic keeps whatever came before the end of its input, so that end does not come of a command that failed.
-keep_once() {
-    local restic
+# restic saves a snapshot as soon as its input ends. If the command fails, restic is therefore killed before the pipe
+# is closed.
+upload_once() {
+    local restic_pid
     rm -f "$WORK/dump" && mkfifo "$WORK/dump"
-    repository_become_restic 0 backup --stdin --stdin-filename "$1" --host "$CLUSTER" ${MOMENT:+--time "$MOMENT"} --force \
-        --tag "$2,engine=$ENGINE,data=$DATA" <"$WORK/dump" >"$WORK/restic" 2>&1 &
-    restic=$! SNAPSHOT=
+    repository_exec_restic 0 backup --stdin --stdin-filename "$1" --host "$CLUSTER" ${SNAPSHOT_TIME:+--time "$SNAPSHOT_TIME"} --force \
+        --tag "$2,engine=$ENGINE,data=$DATASET_ID" <"$WORK/dump" >"$WORK/restic" 2>&1 &
+    restic_pid=$! SNAPSHOT=
     shift 2
     exec 7>"$WORK/dump"
     if ("$@") >&7 2>"$WORK/words"; then
         exec 7>&-
         : >"$WORK/words"
-        ! wait $restic || SNAPSHOT=$(sed -n 's/^snapshot \([0-9a-f]*\) saved$/\1/p' "$WORK/restic")
+        ! wait $restic_pid || SNAPSHOT=$(sed -n 's/^snapshot \([0-9a-f]*\) saved$/\1/p' "$WORK/restic")
     else
-        kill $restic 2>/dev/null || :
-        wait $restic 2>/dev/null || :
+        kill $restic_pid 2>/dev/null || :
+        wait $restic_pid 2>/dev/null || :
     fi
-    UNKEPT=$(cat "$WORK/words" "$WORK/restic" | backup_one_line)
+    UPLOAD_ERROR=$(cat "$WORK/words" "$WORK/restic" | backup_summarize_error)
     [ -n "$SNAPSHOT" ]
 }
 
-# backup_unlock: only locks of those that have ended.
-backup_unlock() { repository_within 60 unlock >/dev/null 2>&1 </dev/null; }
+# backup_remove_stale_locks: removes only the repository locks of processes that have exited.
+backup_remove_stale_locks() { repository_run_restic 60 unlock >/dev/null 2>&1 </dev/null; }
 
-# take WHY: of DATABASE.
-take() {
-    local began lacking
+# take_backup REASON: backs up DATABASE. REASON is schedule, operator, restore or moment.
+take_backup() {
+    local began omitted
     began=$(uptime_centiseconds)
-    fit_for "$1"
-    backup_unlock || :
-    backup_keep "$DUMP" "ha-cluster,why=$1" dump_for "$1" || broke_off "$1"
-    rm -f "$BROKEN"
-    case $1 in schedule | operator) [ -e "$FORGET_DUE" ] || : >"$FORGET_DUE" ;; esac
+    require_backup_allowed "$1"
+    backup_remove_stale_locks || :
+    backup_upload "$DUMP_FILE" "ha-cluster,why=$1" dump_for_backup "$1" || fail_backup "$1"
+    rm -f "$FAILED_ATTEMPTS_FILE"
+    case $1 in schedule | operator) [ -e "$PRUNE_DUE_MARKER" ] || : >"$PRUNE_DUE_MARKER" ;; esac
     log "backup $SNAPSHOT$BACKUP_TAKEN_TOKEN on $(uname -n) in $(seconds_since "$began") s;$(sed -n 's/^processed [0-9]* files,\( .*\) in .*/\1/p' "$WORK/restic") of $DUMPED$DATABASE"
-    lacking=$(engine omits | paste -s -d ' ')
-    [ -z "$lacking" ] || log "WARNING: $OMITTED: $lacking"
+    omitted=$(call_backup_hook list_omitted | paste -s -d ' ')
+    [ -z "$omitted" ] || log "WARNING: $OMITTED_MESSAGE: $omitted"
 }
 
-dump_for() { engine dump "$DATABASE" && fit_for "$1" && echo "$LAST_LINE"; }
+dump_for_backup() { call_backup_hook dump "$DATABASE" && require_backup_allowed "$1" && echo "$DUMP_TRAILER"; }
 
-# fit_for WHY: what a restore has half loaded is nobody's backup but that restore's own.
-fit_for() {
-    [ "$1" = restore ] || case $(engine state) in
+# require_backup_allowed REASON: a database under lockout may be partly loaded, so only the restore itself may
+# back it up.
+require_backup_allowed() {
+    [ "$1" = restore ] || case $(call_backup_hook lockout_state) in
     open) ;;
-    shut) fail "no backup was taken of $DATABASE: a restore has not come to its end" ;;
-    *) fail "no backup was taken: database $DATABASE is not there, or does not answer" ;;
+    shut) fail "Cannot back up $DATABASE: a restore is running or did not finish. Complete it, or run: ha-cluster restore --reopen" ;;
+    *) fail "Cannot back up $DATABASE: the database does not exist or does not respond. To find the cause, run: ha-cluster verify" ;;
     esac
 }
 
-backup_clear_leftovers() {
-    if [ "$(backup_fact APPEND_ONLY)" != true ] && backup_unlock; then repository_within 600 prune >/dev/null 2>&1 </dev/null || :; fi
+backup_prune_partial_uploads() {
+    if [ "$(backup_setting APPEND_ONLY)" != true ] && backup_remove_stale_locks; then repository_run_restic 600 prune >/dev/null 2>&1 </dev/null || :; fi
 }
 
-# broke_off WHY: what it has left there is not cleared away while applications are shut out.
-broke_off() {
-    echo >>"$BROKEN"
-    [ "$1" = restore ] || backup_clear_leftovers
-    fail "no backup was taken of $DATABASE: $UNKEPT"
+# fail_backup REASON: prunes the partial upload, unless that would prolong the lockout of a restore.
+fail_backup() {
+    echo >>"$FAILED_ATTEMPTS_FILE"
+    [ "$1" = restore ] || backup_prune_partial_uploads
+    fail "Cannot back up $DATABASE: $UPLOAD_ERROR"
 }
 
-# forget: by the time before the newest one of each database, so that backups which have ceased don't run out. And of these data alone: a
-# cluster that was built anew has yet to be given those of the one before.
-forget() {
-    if [ "$(backup_fact APPEND_ONLY)" = true ] || { backup_unlock || :; { [ -n "$LOGS_FAILED" ] || logs_forget; } &&
-        repository_within 0 forget --quiet --prune --tag "ha-cluster,data=$DATA" --group-by paths --keep-within "$(backup_fact KEEP_DAYS)d"; } \
+# prune_expired_backups: age is measured from each database's newest backup, so nothing expires once backups stop.
+# Only this dataset is pruned, because a rebuilt cluster may still have to restore the backups of its predecessor.
+prune_expired_backups() {
+    if [ "$(backup_setting APPEND_ONLY)" = true ] || { backup_remove_stale_locks || :; { [ -n "$LOGS_FAILED" ] || logs_prune_expired; } &&
+        repository_run_restic 0 forget --quiet --prune --tag "ha-cluster,data=$DATASET_ID" --group-by paths --keep-within "$(backup_setting KEEP_DAYS)d"; } \
         >"$WORK/restic" 2>&1 </dev/null; then
-        rm "$FORGET_DUE"
-    elif was_locked && [ -z "$(find "$FORGET_DUE" -mmin +1440)" ]; then
-        log "the repository is in use, so old backups are removed later"
+        rm "$PRUNE_DUE_MARKER"
+    elif was_repository_locked && [ -z "$(find "$PRUNE_DUE_MARKER" -mmin +1440)" ]; then
+        log "The repository is in use, so expired backups will be removed later."
     else
-        was_locked || rm "$FORGET_DUE"
-        fail "the backup is there, but old ones could not be removed: $(backup_one_line <"$WORK/restic")"
+        was_repository_locked || rm "$PRUNE_DUE_MARKER"
+        fail "The backup succeeded, but removing expired backups failed: $(backup_summarize_error <"$WORK/restic")"
     fi
 }
 
-# take_all schedule|operator: one that fails keeps no other from being taken.
-take_all() {
-    local waits name
-    backup_need_data
+# take_all_backups schedule|operator: backs up each database, and continues with the others if one fails.
+take_all_backups() {
+    local retry_delayed name
+    backup_require_dataset_id
     backup_listing 300 >"$WORK/listing"
-    apart logs_due "$1"
-    LOGS_FAILED=$ONE_FAILED waits='' # where no base is taken any more, the last one must not run out
-    for name in $(databases); do
-        choose "$name"
+    run_step logs_archive "$1"
+    LOGS_FAILED=$STEP_FAILED retry_delayed='' # while base backups fail, the last good one must not expire
+    for name in $(list_databases); do
+        select_database "$name"
         if [ "$1" = schedule ]; then
-            [ "$(backup_newest "$DUMP" <"$WORK/listing")" -lt "$(backup_last_due)" ] || continue
-            ! backup_tried_enough "$BROKEN" || { waits=yes && continue; }
+            [ "$(backup_newest_time "$DUMP_FILE" <"$WORK/listing")" -lt "$(backup_last_due_time)" ] || continue
+            ! backup_should_delay_retry "$FAILED_ATTEMPTS_FILE" || { retry_delayed=yes && continue; }
         fi
-        apart take "$1"
+        run_step take_backup "$1"
     done
-    # The oldest may be the one that is being restored.
-    [ ! -e "$FORGET_DUE" ] || [ -n "$(all_shut)" ] || forget
-    [ -z "$ONE_FAILED" ] || exit 1
-    [ -n "$waits" ] || rm -f "$LAST_FAILURE"
+    # Don't prune during a restore, which may be reading the oldest backup.
+    [ ! -e "$PRUNE_DUE_MARKER" ] || [ -n "$(list_locked_databases)" ] || prune_expired_backups
+    [ -z "$STEP_FAILED" ] || exit 1
+    [ -n "$retry_delayed" ] || rm -f "$LAST_FAILURE"
 }
 
-# backup_due: makes no repository, which would hide that all backups are gone.
-backup_due() {
-    repository_opens || fail "backups can't go to $(backup_place): $RESTIC_SAID"
-    take_all schedule
+# take_scheduled_backups: never creates the repository, because that would hide the loss of all backups.
+take_scheduled_backups() {
+    repository_is_readable || fail "Cannot back up to $(backup_destination): $REPOSITORY_ERROR"
+    take_all_backups schedule
 }

@@ -1,45 +1,63 @@
 #!/bin/sh
-# Backups of the stack file's databases and stores, and their way back; for the timer, `npm run backup`, `npm run restore` and `npm run verify`.
+# Backs up and restores the databases and stores of the stack file. Run by the backup timer, and by the ha-cluster
+# commands backup, restore, import and verify.
 #
-#   backup.sh part                 "writer", "taker" (whose turn backups are) and "shut [DB]" (a restore keeps applications out), as far as they hold
-#   backup.sh look                 lines "KEY VALUE" for verify/checks/backups.ts
-#   backup.sh data                 what tells this cluster's data from another's
-#   backup.sh list                 restic's JSON of all backups there, of whatever cluster
-#   backup.sh due                  if this node is the taker: sends the log, and takes one of each that has none since the last hour of the schedule
-#   backup.sh now                  the same, whatever there is
-#   backup.sh send                 sends the log, if this node has a chain; see backup-logs.sh
-#   backup.sh replay SECOND BASE PART…   into a scratch instance
+# Usage: backup.sh [--engine NAME] [--database DB] COMMAND
 #
-# Of the application's database, or of another after `--database DB`:
-#   backup.sh moment CLUSTER DATA SECOND BASE PART…   replays, and takes a backup of that
-#   backup.sh check ID             restores it into a scratch instance, and compares every table
-#   backup.sh try ID               the same before `replace`: whether it fits here, and no look at what that host allows
-#   backup.sh beside ID            restores it as another database
-#   backup.sh read ID              like `try`, but only reads all of it
-#   backup.sh shut|disconnect|open keeps applications out; ends the sessions that they have here; lets them in
-#   backup.sh follow               this server keeps applications out, or lets them in, as its store is shut or open
-#   backup.sh resume               lets them in, unless a restore here has left half a database
-#   backup.sh replace ID [discard] while shut: backs up what is there unless told, restores in its place, compares, opens.
-#                                  Exit code 3: it failed before anything was touched
-#   backup.sh import COMMAND…      on database servers, for `npm run import`
+#   part     prints the flags that apply to this node: "writer", "taker" (it is the backup node, which takes the
+#            backups) and "shut [DB]" (a restore has locked applications out)
+#   look     prints the backup status as "KEY VALUE" lines for operations/verify/checks/backups.ts
+#   data     prints the dataset ID, which distinguishes this cluster's data from that of other clusters
+#   list     prints restic's JSON for all backups in the repository, including those of other clusters
+#   due      on the backup node: uploads the transaction log, and backs up each database whose backup is due
+#   now      uploads the transaction log and backs up every database, regardless of the schedule
+#   send     uploads the transaction log, if this node has a log chain; see backup-logs.sh
+#   replay TIME BASE PART…   replays the log in a scratch instance, up to the Unix time TIME
 #
-# With `--engine NAME` as the first option, part, import, shut, disconnect, open and resume also work in a stack without backups.
+# These commands apply to the application's database, or to the one given with --database:
+#   moment CLUSTER DATASET_ID TIME BASE PART…   replays the log, and backs up the result
+#   check ID     restores the backup into a scratch instance and compares every table; also tests `appendOnly`
+#   try ID       before `replace`: checks the disk space and test-restores, without the `appendOnly` test
+#   read ID      like `try`, but only reads the whole backup
+#   beside ID    restores the backup as a copy under another name
+#   shut         locks applications out
+#   disconnect   closes the applications' sessions on this node
+#   open         ends the lockout
+#   resume       ends the lockout, unless a restore on this node left the database partly loaded
+#   follow       applies the store's lockout state to this server's firewall
+#   replace ID [discard]   during a lockout: backs up the current data (unless `discard` is given), restores and
+#                verifies the backup, and ends the lockout. Exit code 3: it failed before changing any data
+#   import COMMAND…        the server side of `ha-cluster import`, on database servers; see import.sh
 #
-# A store counts as one database of its name. backup-ENGINE.sh has, most of it by what it shares with its like:
-#   NODE, NODES, OWN       this server's address, those of all, the application's database; `databases` prints all
-#   DUMPED, OMITTED, COMPARED   words for what a dump is, for what it lacks, and for what `load` has shown
-#   CALLED                 what messages call one of them
-#   dump_name              prints that of DATABASE's in the repository
-#   restore_read ID, restore_beside ID; load ID DB, which compares too; follow
-# and as `engine NAME`:
-#   well ADDRESS, writer   whether that node serves; the address of the one that clients get
-#   data [lasting]         prints what tells this cluster's data from another's; with that word it may make it
-#   dump DB                of one moment; make DB, drop DB. All in the scratch instance where IN_SCRATCH is set
-#   scratch                starts one in SCRATCH, by restore_scratch_run
-#   owner DB               prints whose it is
-#   omits                  prints what a dump lacks, one a line
-#   shut, disconnect, open; state prints "open" or "shut", and nothing where it can't tell
-# shellcheck disable=SC2034 # for the engines
+# With --engine, the commands part, import, shut, disconnect, open and resume also work in a stack without backups.
+#
+# A store is treated as one database with the store's name. backup-ENGINE.sh defines the following, mostly by sourcing
+# backup-sql.sh or backup-store.sh:
+#   NODE, NODES              the address of this server, and those of all servers of its tier
+#   DEFAULT_DATABASE         the application's database
+#   TARGET_NOUN              "database" or "store", for messages
+#   DUMPED                   the text that precedes the database name in the report of a new backup
+#   OMITTED_MESSAGE          introduces the list of objects that a dump omits
+#   VERIFIED_MESSAGE         reports what load_and_verify has confirmed
+#   list_databases           prints the names of all databases
+#   dump_name                prints the file name of the dump of DATABASE in the repository
+#   restore_verify_dump ID   fails unless the whole dump can be read
+#   restore_as_copy ID       implements `beside`
+#   load_and_verify ID DB    loads the dump, and compares the result with it
+#   sync_lockout             implements `follow`
+#
+# It also defines these hooks, which are run as `call_backup_hook NAME`:
+#   is_healthy ADDRESS       whether that node is serving
+#   find_writer              prints the address of the node that receives the clients
+#   dataset_id [lasting]     prints the dataset ID. With `lasting`, it may create and store one
+#   dump DB                  prints a consistent dump
+#   create_database DB, drop_database DB   like `dump`, these act on the scratch instance if IN_SCRATCH is set
+#   start_scratch            starts a scratch instance in SCRATCH, using restore_scratch_run
+#   database_owner DB        prints the account that owns the database
+#   list_omitted             prints the objects that a dump omits, one per line
+#   lock_out, disconnect_clients, end_lockout   implement `shut`, `disconnect` and `open`
+#   lockout_state            prints "open" or "shut", or nothing if the state is unknown
+# shellcheck disable=SC2034 # used by the engine scripts
 set -eu
 umask 077
 trap '' HUP PIPE
@@ -51,187 +69,190 @@ HERE=$(cd "$(dirname "$0")" && pwd)
 . "$HERE/backup-restore.sh"
 . "$HERE/backup-logs.sh"
 
-WORK=$STATE/backup/work
-LAST_FAILURE=$STATE/backup/failed # why the last one of the schedule did
-LAST_LINE='-- ha-cluster: this dump is whole'
+WORK=$STATE/backup/work # temporary files, such as `words` (a command's error output) and `restic` (restic's output)
+LAST_FAILURE=$STATE/backup/failed             # the error of the last scheduled backup, if it failed
+DUMP_TRAILER='-- ha-cluster: this dump is whole' # ends every dump. Part of the backup format, so it must not change
 IN_SCRATCH=
-ONE_FAILED=
+STEP_FAILED=
 
-# choose DB: which one is meant from now on.
-choose() {
-    DATABASE=$1 OWNER=$(engine owner "$1") DATABASE_SUFFIX=-$1
-    [ "$1" != "$OWN" ] || DATABASE_SUFFIX=
-    DUMP=$(dump_name)
-    HALF=$STATE/backup/half$DATABASE_SUFFIX     # a restore here has begun to replace it, and has not come to its end
-    BROKEN=$STATE/backup/broken$DATABASE_SUFFIX # a byte for each backup that has broken off since the last whole one
+# select_database DB: sets the database on which the other functions act.
+select_database() {
+    DATABASE=$1 OWNER=$(call_backup_hook database_owner "$1") DATABASE_SUFFIX=-$1
+    [ "$1" != "$DEFAULT_DATABASE" ] || DATABASE_SUFFIX=
+    DUMP_FILE=$(dump_name)
+    PARTIAL_RESTORE_MARKER=$STATE/backup/half$DATABASE_SUFFIX # exists until a restore on this node has finished
+    FAILED_ATTEMPTS_FILE=$STATE/backup/broken$DATABASE_SUFFIX # one byte per failed backup since the last successful one
 }
 
-need_listed() {
-    case " $(databases) " in *" $DATABASE "*) ;; *) fail "this cluster has no database $DATABASE: add it to \`database.databases\`, then pulumi up" ;; esac
+require_declared_database() {
+    case " $(list_databases) " in *" $DATABASE "*) ;; *) fail "This cluster has no database $DATABASE: add it to \`database.databases\`, then run: pulumi up" ;; esac
 }
 
-# apart COMMAND…: ONE_FAILED says if it has. Not "( … ) || …": within a condition, nothing in it would end at a command that fails.
-apart() {
+# run_step COMMAND…: runs the command in a subshell, and sets STEP_FAILED instead of exiting if it fails.
+# "( … ) || …" would not work, because the shell ignores `set -e` inside a condition.
+run_step() {
     local code
     set +e
     (set -e && "$@")
     code=$?
     set -e
-    [ $code -eq 0 ] || ONE_FAILED=yes
+    [ $code -eq 0 ] || STEP_FAILED=yes
 }
 
-# lock SECONDS: one at a time on a machine, which is left to the database where time or memory are short.
-lock() {
+# acquire_backup_lock SECONDS: allows one backup operation per server at a time. Also lowers this process's priority, so
+# that the database comes first when CPU or memory is short.
+acquire_backup_lock() {
     mkdir -p "${WORK%/*}"
     exec 8>"${WORK%/*}/lock"
     flock -w "$1" 8 || return 1
     echo 1000 >/proc/self/oom_score_adj
     renice -n 10 $$ >/dev/null
-    tidy
-    trap tidy EXIT
+    remove_temporary_data
+    trap remove_temporary_data EXIT
     trap 'exit 143' INT TERM
     mkdir "$WORK"
 }
 
-need_lock() { lock 60 || fail "a backup, a check or a restore is under way on $(uname -n): wait for it (pgrep -af backup.sh), then try again"; }
+require_backup_lock() { acquire_backup_lock 60 || fail "Another backup, check or restore is running on $(uname -n). Wait for it to finish (pgrep -af backup.sh), then try again."; }
 
-tidy() {
+remove_temporary_data() {
     restore_scratch_stop
     rm -rf "$WORK"
 }
 
-# taker: the last node that serves and does not write; else the one that writes.
-taker() {
-    local taker other
-    taker=$(engine writer) || return 1
-    for other in $(echo "$NODES" | tr ' ' '\n' | grep -vxF "$taker" | tac); do
-        engine well "$other" || continue
-        taker=$other
+# find_backup_node: prints the last healthy node that is not the writer, or the writer if there is none.
+find_backup_node() {
+    local backup_node replica
+    backup_node=$(call_backup_hook find_writer) || return 1
+    for replica in $(echo "$NODES" | tr ' ' '\n' | grep -vxF "$backup_node" | tac); do
+        call_backup_hook is_healthy "$replica" || continue
+        backup_node=$replica
         break
     done
-    echo "$taker"
+    echo "$backup_node"
 }
 
-is_writer() { [ "$(engine writer)" = "$NODE" ]; }
+is_writer() { [ "$(call_backup_hook find_writer)" = "$NODE" ]; }
 
-is_shut() { [ "$(engine state)" = shut ]; }
+is_locked_out() { [ "$(call_backup_hook lockout_state)" = shut ]; }
 
-part() {
+print_node_flags() {
     ! is_writer || echo writer
-    [ "$(taker)" != "$NODE" ] || echo taker
-    all_shut | sed "s/^/shut /; s/ $OWN\$//"
+    [ "$(find_backup_node)" != "$NODE" ] || echo taker
+    list_locked_databases | sed "s/^/shut /; s/ $DEFAULT_DATABASE\$//"
 }
 
-all_shut() (for each in $(databases); do choose "$each" && { ! is_shut || echo "$each"; }; done)
+list_locked_databases() (for database in $(list_databases); do select_database "$database" && { ! is_locked_out || echo "$database"; }; done)
 
-look() {
-    local runs each said
-    if runs=$(systemctl is-active "$BACKUP_TIMER"); then runs=$(systemctl is-enabled "$BACKUP_TIMER") || :; fi
-    echo "timer $runs"
-    echo "hours $(backup_fact EVERY_HOURS)"
-    [ ! -e "$LAST_FAILURE" ] || echo "failed $(backup_one_line <"$LAST_FAILURE")"
-    all_shut | paste -s -d ' ' | sed -n 's/^./shut &/p'
-    # Of a database that does not answer others tell.
-    DATA=$(engine data)
-    [ -n "$DATA" ] || return 0
-    echo "omits $(for each in $(databases); do choose "$each" && engine omits | sed "s/^/${DATABASE_SUFFIX:+$each.}/"; done | paste -s -d ' ')"
-    if ! repository_lets_in; then
-        echo "trouble $RESTIC_SAID"
-    elif said=$(backup_listing 15 2>&1); then
-        for each in $(databases); do
-            choose "$each"
-            echo "newest$DATABASE_SUFFIX $(printf '%s\n' "$said" | backup_newest "$DUMP")"
+print_backup_status() {
+    local timer_state database output
+    if timer_state=$(systemctl is-active "$BACKUP_TIMER"); then timer_state=$(systemctl is-enabled "$BACKUP_TIMER") || :; fi
+    echo "timer $timer_state"
+    echo "hours $(backup_setting EVERY_HOURS)"
+    [ ! -e "$LAST_FAILURE" ] || echo "failed $(backup_summarize_error <"$LAST_FAILURE")"
+    list_locked_databases | paste -s -d ' ' | sed -n 's/^./shut &/p'
+    # Other checks report a database that does not respond.
+    DATASET_ID=$(call_backup_hook dataset_id)
+    [ -n "$DATASET_ID" ] || return 0
+    echo "omits $(for database in $(list_databases); do select_database "$database" && call_backup_hook list_omitted | sed "s/^/${DATABASE_SUFFIX:+$database.}/"; done | paste -s -d ' ')"
+    if ! repository_is_reachable; then
+        echo "trouble $REPOSITORY_ERROR"
+    elif output=$(backup_listing 15 2>&1); then
+        for database in $(list_databases); do
+            select_database "$database"
+            echo "newest$DATABASE_SUFFIX $(printf '%s\n' "$output" | backup_newest_time "$DUMP_FILE")"
         done
-        ! keeps_logs || echo "log $(printf '%s\n' "$said" | backup_newest logs.tar)"
+        ! logs_are_archived || echo "log $(printf '%s\n' "$output" | backup_newest_time logs.tar)"
     else
-        echo "trouble $(printf '%s\n' "$said" | backup_one_line)"
+        echo "trouble $(printf '%s\n' "$output" | backup_summarize_error)"
     fi
 }
 
 if [ "${1-}" = --engine ]; then
     ENGINE=$2
     shift 2
-    [ ! -e "$BACKUP_FACTS" ] || CLUSTER=$(backup_fact CLUSTER)
+    [ ! -e "$BACKUP_FACTS" ] || CLUSTER=$(backup_setting CLUSTER)
 else
-    [ -e "$BACKUP_FACTS" ] || fail "this cluster has no backups: write \`backup\` in the stack file (docs/backups.md), then pulumi up"
-    ENGINE=$(backup_fact ENGINE) CLUSTER=$(backup_fact CLUSTER)
+    [ -e "$BACKUP_FACTS" ] || fail "This cluster has no backups. Add \`backup\` to the stack file (docs/backups.md), then run: pulumi up"
+    ENGINE=$(backup_setting ENGINE) CLUSTER=$(backup_setting CLUSTER)
 fi
 # shellcheck source=/dev/null
 . "$HERE"/backup-"$ENGINE".sh
 cd /
 if [ "${1-}" = --database ]; then
-    choose "$2"
+    select_database "$2"
     shift 2
 else
-    choose "$OWN"
+    select_database "$DEFAULT_DATABASE"
 fi
 
 case "${1-} $#" in
-'part 1' | 'look 1') "$1" ;;
+'part 1') print_node_flags ;;
+'look 1') print_backup_status ;;
 'list 1')
-    repository_lets_in || fail "$(backup_place): $RESTIC_SAID"
+    repository_is_reachable || fail "$(backup_destination): $REPOSITORY_ERROR"
     backup_snapshots 300 --tag ha-cluster --tag ha-cluster-logs
     ;;
-'data 1') backup_need_data && echo "$DATA" ;;
+'data 1') backup_require_dataset_id && echo "$DATASET_ID" ;;
 'due 1')
-    apart follow
-    ONE_FAILED=
-    logs_spare
-    if [ "$(taker)" != "$NODE" ]; then
+    run_step sync_lockout
+    STEP_FAILED=
+    logs_purge_if_disk_low
+    if [ "$(find_backup_node)" != "$NODE" ]; then
         rm -f "$LAST_FAILURE"
-        # For its cache: verify does not wait for a thousand that are new.
-        ! keeps_logs || backup_snapshots 300 >/dev/null 2>&1 || :
+        # Keep restic's cache warm, so that `verify` need not wait for thousands of new log snapshots.
+        ! logs_are_archived || backup_snapshots 300 >/dev/null 2>&1 || :
         exit 0
     fi
-    lock 0 || exit 0
-    apart backup_due 2>"$WORK/reason"
-    [ -z "$ONE_FAILED" ] || fail "$(tee "$LAST_FAILURE" <"$WORK/reason")"
+    acquire_backup_lock 0 || exit 0
+    run_step take_scheduled_backups 2>"$WORK/reason"
+    [ -z "$STEP_FAILED" ] || fail "$(tee "$LAST_FAILURE" <"$WORK/reason")"
     ;;
 'now 1')
-    need_lock
-    repository_ready || fail "backups can't go to $(backup_place): $RESTIC_SAID"
-    take_all operator
+    require_backup_lock
+    repository_ensure_exists || fail "Cannot back up to $(backup_destination): $REPOSITORY_ERROR"
+    take_all_backups operator
     ;;
 'send 1')
-    keeps_logs && [ -e "$CHAIN" ] || exit 0
-    need_lock
-    backup_need_data
-    logs_send
+    logs_are_archived && [ -e "$LOG_CHAIN_FILE" ] || exit 0
+    require_backup_lock
+    backup_require_dataset_id
+    logs_upload
     ;;
 'replay '* | 'moment '*)
-    need_lock
-    verb=logs_$1
+    require_backup_lock
+    subcommand=$1
     shift
-    "$verb" "$@"
+    if [ "$subcommand" = replay ]; then logs_replay "$@"; else logs_backup_at_time "$@"; fi
     ;;
 'try 2' | 'read 2')
-    need_listed
-    need_lock
-    restore_need_room "$2" 0
-    "restore_$1" "$2"
+    require_declared_database
+    require_backup_lock
+    restore_require_disk_space "$2" 0
+    if [ "$1" = try ]; then restore_into_scratch "$2"; else restore_verify_dump "$2"; fi
     ;;
 'check 2' | 'beside 2')
-    need_lock
-    "restore_$1" "$2"
+    require_backup_lock
+    if [ "$1" = check ]; then restore_check "$2"; else restore_as_copy "$2"; fi
     ;;
 'replace 2' | 'replace 3') restore_replace "$2" "${3-}" ;;
 'import '*)
-    need_listed
+    require_declared_database
     "$@"
     ;;
 'shut 1')
-    need_listed
-    [ "$(engine state)" != open ] || rm -f "$HALF"
-    engine shut
+    require_declared_database
+    [ "$(call_backup_hook lockout_state)" != open ] || rm -f "$PARTIAL_RESTORE_MARKER"
+    call_backup_hook lock_out
     ;;
-'disconnect 1') engine disconnect ;;
-'follow 1') follow ;;
+'disconnect 1') call_backup_hook disconnect_clients ;;
+'follow 1') sync_lockout ;;
 'open 1' | 'resume 1')
-    need_listed
-    need_lock
-    [ "$1" = open ] || [ ! -e "$HALF" ] || fail "another restore has left $CALLED $DATABASE half loaded"
-    engine open
-    rm -f "$HALF"
+    require_declared_database
+    require_backup_lock
+    [ "$1" = open ] || [ ! -e "$PARTIAL_RESTORE_MARKER" ] || fail "Another restore left $TARGET_NOUN $DATABASE partly loaded."
+    call_backup_hook end_lockout
+    rm -f "$PARTIAL_RESTORE_MARKER"
     ;;
-*) fail "usage: see the beginning of $0" ;;
+*) fail "Invalid arguments. For usage, see the comment at the top of $0" ;;
 esac

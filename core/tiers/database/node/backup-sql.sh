@@ -1,9 +1,10 @@
 #!/bin/sh
-# What backup.sh asks, as far as it is the same for all engines. Sourced by backup-ENGINE.sh, which has as functions ENGINE_NAME what
-# backup.sh lists for `engine NAME`, and
-#   load DB, has DB
-#   sums              table-sums.pl with the patterns of its dumps
-# shellcheck disable=SC2034 # for backup.sh
+# The backup code that all SQL engines share. Sourced by backup-ENGINE.sh, which defines a function ENGINE_HOOK for each
+# hook that backup.sh lists, and for these:
+#   load DB           runs the dump on standard input in the database
+#   has_database DB   whether the database exists
+#   checksum_tables   runs table-sums.pl with the patterns for the engine's dump format
+# shellcheck disable=SC2034 # used by backup.sh
 set -eu
 
 . "$HERE/database-users.sh"
@@ -11,72 +12,74 @@ set -eu
 FACTS=/etc/ha-cluster/$ENGINE
 NODE=$(setting "$FACTS" NODE)
 NODES=$(setting "$FACTS" NODES)
-OWN=$(setting "$FACTS" DATABASE)
-CALLED=database
+DEFAULT_DATABASE=$(setting "$FACTS" DATABASE)
+TARGET_NOUN=database
 DUMPED='SQL of '
-OMITTED='the rows of these tables are not replicated, and may be missing from it'
-COMPARED='every table has the rows of the backup'
+OMITTED_MESSAGE='the rows of these tables are not replicated, and may be missing from the backup'
+VERIFIED_MESSAGE='every table matches the backup'
 
 # shellcheck source=/dev/null
 . "$HERE"/logs-"$ENGINE".sh
 . "$HERE/import.sh"
 
-engine() {
-    local does
-    does=${ENGINE}_$1
+call_backup_hook() {
+    local hook
+    hook=${ENGINE}_$1
     shift
-    "$does" "$@"
+    "$hook" "$@"
 }
 
-databases() { echo "$OWN $(users_fact DATABASES)"; }
+list_databases() { echo "$DEFAULT_DATABASE $(users_setting DATABASES)"; }
 
-dump_name() { if [ "$DATABASE" = "$OWN" ]; then echo dump.sql; else echo "dump-$DATABASE.sql"; fi; }
+dump_name() { if [ "$DATABASE" = "$DEFAULT_DATABASE" ]; then echo dump.sql; else echo "dump-$DATABASE.sql"; fi; }
 
-# Accounts are shut, which all nodes share.
-follow() { :; }
+# Nothing to do: the lockout is part of the database's own state, which replicates to all nodes.
+sync_lockout() { :; }
 
-dump() { engine dump "$1" && echo "$LAST_LINE"; }
+dump_with_trailer() { call_backup_hook dump "$1" && echo "$DUMP_TRAILER"; }
 
-# restore_read ID: WORK/wanted has what its tables come to. restic believes no byte without its signature.
-restore_read() {
-    local whole
-    whole=yes
-    restore_fetch "$1" | engine sums >"$WORK/wanted" || whole=
-    [ ! -e "$WORK/unread" ] || fail "backup $1 can't be read: $(cat "$WORK/unread")"
-    [ -n "$whole" ] || fail "backup $1 is not whole: its dump ends before its end"
+# restore_verify_dump ID: writes each table's row count and checksum to WORK/wanted. restic authenticates all data that
+# it reads, so this also detects corruption.
+restore_verify_dump() {
+    local is_complete
+    is_complete=yes
+    restore_fetch "$1" | call_backup_hook checksum_tables >"$WORK/wanted" || is_complete=
+    [ ! -e "$WORK/unread" ] || fail "Cannot read backup $1: $(cat "$WORK/unread")"
+    [ -n "$is_complete" ] || fail "Backup $1 is incomplete: its dump is truncated. Choose another from: ha-cluster backup list"
 }
 
-# load ID DB: into an empty database, which then has to come to the same.
-load() {
-    restore_fetch "$1" | engine load "$2" >/dev/null 2>"$WORK/words" || fail "backup $1 does not load: $(cat "$WORK/short" "$WORK/words" 2>/dev/null | backup_one_line)"
-    [ ! -e "$WORK/unread" ] || fail "backup $1 can't be read: $(cat "$WORK/unread")"
-    dump "$2" 2>"$WORK/words" | engine sums >"$WORK/found" || fail "what backup $1 has brought can't be read: $(backup_one_line <"$WORK/words")"
-    diff "$WORK/wanted" "$WORK/found" >"$WORK/differences" || fail "backup $1 comes back with other rows than it has (rows, checksum, table):
+# load_and_verify ID DB: loads the backup into an empty database, and compares its tables with WORK/wanted.
+load_and_verify() {
+    restore_fetch "$1" | call_backup_hook load "$2" >/dev/null 2>"$WORK/words" || fail "Cannot load backup $1: $(cat "$WORK/short" "$WORK/words" 2>/dev/null | backup_summarize_error)"
+    [ ! -e "$WORK/unread" ] || fail "Cannot read backup $1: $(cat "$WORK/unread")"
+    dump_with_trailer "$2" 2>"$WORK/words" | call_backup_hook checksum_tables >"$WORK/found" || fail "Cannot verify the data restored from backup $1: $(backup_summarize_error <"$WORK/words")"
+    diff "$WORK/wanted" "$WORK/found" >"$WORK/differences" || fail "The restored rows differ from backup $1 (rows, checksum, table):
 $(sed -n 's/^</    in the backup/p; s/^>/    restored     /p' "$WORK/differences")"
     awk '{ rows = $1; sum = $2; sub(/^[^ ]* [^ ]* /, ""); printf "%12s rows  %s  %s\n", rows, sum, $0 }' "$WORK/found" 2>/dev/null || :
 }
 
-# sql_users_follow: rights to DATABASE, of which a dump brings those of its day, and the locks of those who have any.
-sql_users_follow() (
+# sql_sync_users: reapplies the stack file's privileges on DATABASE, because a dump may contain outdated ones. Also
+# locks or unlocks the database's users to match its lockout state.
+sql_sync_users() (
     [ -e "$USERS_FACTS" ] || exit 0
-    its=$(sed -n "s/^READS_\([^=]*\)=.*[\" ]${DATABASE}[\" ].*/\1/p" "$USERS_FACTS" | paste -s -d '|')
-    users_mend "$ENGINE" " (readable|(reads|writes|changes) \w+) $DATABASE\$| login ($its)\$" >/dev/null
+    user_pattern=$(sed -n "s/^READS_\([^=]*\)=.*[\" ]${DATABASE}[\" ].*/\1/p" "$USERS_FACTS" | paste -s -d '|')
+    users_mend "$ENGINE" " (readable|(reads|writes|changes) \w+) $DATABASE\$| login ($user_pattern)\$" >/dev/null
 )
 
-# sql_users_return: the database is whole, whatever comes of this.
-sql_users_return() { sql_users_follow 2>&1 || log "WARNING: users of $DATABASE are not as the stack file has them: npm run verify -- --repair"; }
+# sql_sync_users_or_warn: a failure is only a warning, because the data is already fully restored.
+sql_sync_users_or_warn() { sql_sync_users 2>&1 || log "WARNING: the users of database $DATABASE differ from the stack file. To fix them, run: ha-cluster verify --repair"; }
 
-restore_beside() {
+restore_as_copy() {
     local began
-    began=$(uptime_centiseconds) BESIDE_NAME=${DATABASE}_$1
-    need_listed
-    ! engine has "$BESIDE_NAME" || fail "there is a database $BESIDE_NAME already, which is not whole if its restore was cut: drop it first"
+    began=$(uptime_centiseconds) COPY_NAME=${DATABASE}_$1
+    require_declared_database
+    ! call_backup_hook has_database "$COPY_NAME" || fail "Database $COPY_NAME already exists, and is incomplete if its restore was interrupted. Drop it, then try again."
     lock_server
-    restore_read "$1"
-    restore_need_room "$1" 2 # tables and their indexes
-    engine make "$BESIDE_NAME"
-    trap 'engine drop "$BESIDE_NAME" || :; tidy' EXIT
-    load "$1" "$BESIDE_NAME"
-    trap tidy EXIT
-    log "backup $1: restored as database $BESIDE_NAME in $(seconds_since "$began") s; $DATABASE is as it was"
+    restore_verify_dump "$1"
+    restore_require_disk_space "$1" 2 # tables and their indexes
+    call_backup_hook create_database "$COPY_NAME"
+    trap 'call_backup_hook drop_database "$COPY_NAME" || :; remove_temporary_data' EXIT
+    load_and_verify "$1" "$COPY_NAME"
+    trap remove_temporary_data EXIT
+    log "backup $1: restored as database $COPY_NAME in $(seconds_since "$began") s; $DATABASE is unchanged"
 }

@@ -1,14 +1,15 @@
 #!/bin/sh
-# The server side of `npm run import`. Sourced by backup-sql.sh, and called as `backup.sh import COMMAND`:
+# The server side of `ha-cluster import`. Sourced by backup-sql.sh, and called as `backup.sh import COMMAND`:
 #
 #   count               prints how many tables, views and routines the database has
 #   try ID              stores the gzipped SQL on its standard input, and loads it into a scratch instance
-#   replace ID [force]  while applications are locked out: loads the stored SQL in place of the database, and lets them in.
-#                       Without `force` the database must be empty. Exit code 3: it failed, and the database has its previous data
+#   replace ID [force]  while applications are locked out: replaces the database with the stored SQL, and ends the
+#                       lockout. Without `force` the database must be empty. Exit code 3: the import failed, and the
+#                       database has its previous data
 #   remove ID           deletes the stored SQL
 #
-# import-ENGINE.sh provides ENGINE_import_count, ENGINE_import_try and ENGINE_import_replace. The SQL is untrusted: they run it under
-# an account that can write only this database, in a client whose own commands are disabled.
+# import-ENGINE.sh provides ENGINE_import_count, ENGINE_import_try and ENGINE_import_replace. The SQL is untrusted: they
+# run it under an account that can write only this database, in a client whose own commands are disabled.
 set -eu
 
 IMPORT_DIR=$STATE/import
@@ -19,7 +20,7 @@ IMPORT_DIR=$STATE/import
 import() {
     IMPORT_FILE=$IMPORT_DIR/upload-${2-}.sql.gz
     case $1 in
-    count) engine import_count ;;
+    count) call_backup_hook import_count ;;
     try) import_try ;;
     replace) import_replace "${3-}" ;;
     remove) rm -f "$IMPORT_FILE" ;;
@@ -27,10 +28,10 @@ import() {
     esac
 }
 
-# import_store FILE: writes standard input, which must be a complete gzip stream, and leaves the spare disk space free.
+# import_store FILE: saves standard input, which must be a complete gzip stream. Leaves RESERVED_DISK_KIB free.
 import_store() {
     local kib
-    kib=$(($(restore_free_kib) - SPARE_KIB))
+    kib=$(($(restore_free_kib) - RESERVED_DISK_KIB))
     [ $kib -gt 0 ] && head -c "${kib}K" >"$1" && gzip -t "$1" 2>/dev/null && return
     rm -f "$1"
     return 1
@@ -50,47 +51,47 @@ import_read() {
 
 import_random() { od -An -N16 -tx1 /dev/urandom | tr -d ' \n'; }
 
-import_error() { cat "$WORK/short" "$WORK/errors" 2>/dev/null | backup_one_line; }
+import_error() { cat "$WORK/short" "$WORK/errors" 2>/dev/null | backup_summarize_error; }
 
 import_try() {
-    need_lock
+    require_backup_lock
     mkdir -p "$IMPORT_DIR"
     rm -f "$IMPORT_DIR"/upload-*
     import_store "$IMPORT_FILE" ||
         fail "The upload to $(uname -n) is incomplete: it was interrupted, or the disk is too small ($(($(restore_free_kib) / 1024)) MiB free)."
-    trap 'rm -f "$IMPORT_FILE"; tidy' EXIT
+    trap 'rm -f "$IMPORT_FILE"; remove_temporary_data' EXIT
     log "Loading the dump into a scratch instance on $(uname -n)"
     restore_scratch_begin
-    engine scratch >"$WORK/errors" 2>&1 || fail "The scratch instance on $(uname -n) did not start: $(import_error)"
-    engine import_try 3>&1 >/dev/null 2>"$WORK/errors" || fail "The dump failed in the scratch instance: $(import_error)"
-    [ "$(engine import_count)" -gt 0 ] || fail "The dump creates no table, view or routine. Check the command that wrote it."
-    trap tidy EXIT
+    call_backup_hook start_scratch >"$WORK/errors" 2>&1 || fail "The scratch instance on $(uname -n) did not start: $(import_error)"
+    call_backup_hook import_try 3>&1 >/dev/null 2>"$WORK/errors" || fail "The dump failed in the scratch instance: $(import_error)"
+    [ "$(call_backup_hook import_count)" -gt 0 ] || fail "The dump creates no table, view or routine. Check the command that wrote it."
+    trap remove_temporary_data EXIT
 }
 
 import_replace() {
     local count
     trap 'exit 3' EXIT
-    need_lock
-    trap 'rm -f "$IMPORT_FILE"; tidy; exit 3' EXIT
+    require_backup_lock
+    trap 'rm -f "$IMPORT_FILE"; remove_temporary_data; exit 3' EXIT
     [ -e "$IMPORT_FILE" ] || fail "Another import has removed the uploaded dump from $(uname -n). Wait for it to finish."
-    is_shut || fail "Another command has unlocked database $DATABASE. Run the import again."
+    is_locked_out || fail "Another command has unlocked database $DATABASE. Run the import again."
     lock_server
-    count=$(engine import_count)
+    count=$(call_backup_hook import_count)
     if [ "$count" != 0 ]; then
         [ "$1" = force ] || fail "Database $DATABASE is no longer empty. Add --replace to overwrite it."
         if [ -e "$BACKUP_FACTS" ]; then
-            backup_need_data
-            take restore
+            backup_require_dataset_id
+            take_backup restore
         fi
     fi
     wait_for 15 is_writer || fail "$(uname -n) is no longer the writer. Run the import again."
     log "Loading the dump into database $DATABASE"
-    engine import_replace 3>&1
+    call_backup_hook import_replace 3>&1
     import_commit
-    engine open
-    rm -f "$HALF" "$IMPORT_FILE"
-    trap tidy EXIT
+    call_backup_hook end_lockout
+    rm -f "$PARTIAL_RESTORE_MARKER" "$IMPORT_FILE"
+    trap remove_temporary_data EXIT
 }
 
 # import_commit: from here on, a failure does not mean that the database has its previous data.
-import_commit() { trap 'rm -f "$IMPORT_FILE"; tidy; exit 1' EXIT; }
+import_commit() { trap 'rm -f "$IMPORT_FILE"; remove_temporary_data; exit 1' EXIT; }

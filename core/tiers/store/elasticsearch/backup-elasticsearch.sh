@@ -1,21 +1,21 @@
 #!/bin/sh
-# Elasticsearch: what backup.sh asks. Sourced by it.
+# The backup hooks for Elasticsearch. Sourced by backup.sh.
 set -eu
 
 . "$HERE/backup-store.sh"
 
-# shellcheck disable=SC2034 # for backup.sh
-OMITTED='these are closed, of a data stream, or without their whole _source, and are not in it'
+# shellcheck disable=SC2034 # used by backup.sh
+OMITTED_MESSAGE='the backup omits these indices, which are closed, belong to a data stream or lack a complete _source'
 
-# With less than 5 % free, or 100 GB, the node that serves takes no more writes.
-SPARE_KIB=$(df -Pk /var/lib | awk -v spare="$SPARE_KIB" 'NR == 2 { printf "%d\n", spare + ($2 < 2^31 ? $2 : 2^31) / 20 }')
+# The live node rejects writes when free disk space falls below 5% or 100 GB, whichever is less. Reserve that too.
+RESERVED_DISK_KIB=$(df -Pk /var/lib | awk -v spare="$RESERVED_DISK_KIB" 'NR == 2 { printf "%d\n", spare + ($2 < 2^31 ? $2 : 2^31) / 20 }')
 
 dump_name() { echo elasticsearch.ndjson; }
 
-stored_scratch() {
+store_backup_start_scratch() {
     mkdir "$SCRATCH/config" "$SCRATCH/tmp" "$SCRATCH/logs"
     cp /etc/elasticsearch-ha-cluster/log4j2.properties "$SCRATCH/config"
-    # It ends where its host's name has no address.
+    # Elasticsearch exits if the hostname does not resolve.
     echo "127.0.0.1 localhost $(uname -n)" >"$SCRATCH/hosts"
     printf '%s\n' -Xms512m -Xmx512m -XX:+UseG1GC "-Djava.io.tmpdir=$SCRATCH/tmp" >"$SCRATCH/config/jvm.options"
     cat >"$SCRATCH/config/elasticsearch.yml" <<END
@@ -29,5 +29,5 @@ xpack.security.enabled: false
 END
     chown -R elasticsearch "$SCRATCH"
     restore_scratch_run elasticsearch -p LimitNOFILE=65535 -p PrivateTmp=yes -p "BindReadOnlyPaths=/dev/null:/etc/default/elasticsearch $SCRATCH/hosts:/etc/hosts" \
-        -E "ES_PATH_CONF=$SCRATCH/config" -E "ES_TMPDIR=$SCRATCH/tmp" /usr/share/elasticsearch/bin/elasticsearch && wait_for 600 scratch_answers
+        -E "ES_PATH_CONF=$SCRATCH/config" -E "ES_TMPDIR=$SCRATCH/tmp" /usr/share/elasticsearch/bin/elasticsearch && wait_for 600 is_store_scratch_ready
 }

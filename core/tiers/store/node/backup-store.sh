@@ -1,89 +1,100 @@
 #!/bin/sh
-# What backup.sh asks, as far as it is the same for all stores. Sourced by backup-NAME.sh, which has dump_name, OMITTED where it omits
-# something, and stored_scratch. All else backup-NAME.py does, unless there is a function stored_WHAT for it:
-#   writer, data, dump, drop, dismiss
-#   state [shut|open]   prints it, or sets it; in the store itself, for servers that are away or yet to come
-#   read <dump    refuses one that is not whole
-#   load <dump    into an empty store; compares, and prints what it has brought
-#   beside        prints what a copy is called; refuses where there is one
-# Where BESIDE has a backup's id, drop, read and load are of its copy beside the data.
-# shellcheck disable=SC2034 # for backup.sh
+# The backup hooks that all stores share; backup.sh lists them. Sourced by backup-NAME.sh, which defines dump_name,
+# store_backup_start_scratch and, if its dumps omit anything, OMITTED_MESSAGE.
+#
+# A hook is the function store_backup_HOOK if that exists, and otherwise the command of the same name in backup-NAME.py.
+# That script's commands are:
+#   writer, data        print the writer's address, and the dataset ID
+#   dump, drop          print a dump of the data, and delete the data
+#   omits               prints what a dump omits
+#   dismiss             closes the applications' connections
+#   scratch_answers     succeeds once the scratch instance responds
+#   state [shut|open]   prints or sets the lockout state. It is saved in the store itself, so that it also reaches
+#                       servers that are down or are created later
+#   read <dump          fails if the dump is incomplete
+#   load <dump          loads the dump into an empty store, verifies the result and prints a summary
+#   beside              prints the name for a restored copy, and fails if that copy already exists
+# If the environment variable BESIDE holds a backup ID, then drop, read and load act on the copy, not on the live data.
+# shellcheck disable=SC2034 # used by backup.sh
 set -eu
 
 . "$HERE/role-store.sh"
 
 NODE=$(store_fact NODE)
 NODES=$(echo "$NODE $(store_fact PEERS)" | xargs -n 1 | sort -V)
-OWN=$ENGINE
-CALLED=store
+DEFAULT_DATABASE=$ENGINE
+TARGET_NOUN=store
 FLAVOR_KEY=stores.$ENGINE.flavor
-BESIDE=
+COPY_BACKUP_ID=
 DUMPED=
-OMITTED=
-COMPARED='it has all that the backup has'
+OMITTED_MESSAGE=
+VERIFIED_MESSAGE='the restored data matches the backup'
 
-engine() {
-    if command -v "stored_$1" >/dev/null; then "stored_$1" "${2-}"; else stored_by_python "$@"; fi
+call_backup_hook() {
+    if command -v "store_backup_$1" >/dev/null; then "store_backup_$1" "${2-}"; else run_backup_python "$@"; fi
 }
 
-# The scratch instance has a network of its own.
-stored_by_python() {
-    set -- env "LAST_LINE=$LAST_LINE" "SCRATCH=$SCRATCH" "IN_SCRATCH=$IN_SCRATCH" "BESIDE=$BESIDE" "$HERE"/backup-"$ENGINE".py "$@"
+# Runs a command of backup-NAME.py. The scratch instance is reachable only inside its own network namespace.
+run_backup_python() {
+    set -- env "LAST_LINE=$DUMP_TRAILER" "SCRATCH=$SCRATCH" "IN_SCRATCH=$IN_SCRATCH" "BESIDE=$COPY_BACKUP_ID" "$HERE"/backup-"$ENGINE".py "$@"
     [ -z "$IN_SCRATCH" ] || set -- nsenter --net --target "$(unit_property "$SCRATCH_UNIT" MainPID)" "$@"
     "$@"
 }
 
-# scratch_answers: for wait_for.
-scratch_answers() {
+# is_store_scratch_ready: returns 2 if the scratch instance has exited, which makes wait_for give up.
+is_store_scratch_ready() {
     systemctl -q is-active "$SCRATCH_UNIT" || return 2
-    stored_by_python scratch_answers 2>/dev/null || { sleep 0.5 && false; }
+    run_backup_python scratch_answers 2>/dev/null || { sleep 0.5 && false; }
 }
 
-databases() { echo "$OWN"; }
+list_databases() { echo "$DEFAULT_DATABASE"; }
 
-stored_well() { [ -z "$(call_store_hook node_problem "$1")" ]; }
+store_backup_is_healthy() { [ -z "$(call_store_hook node_problem "$1")" ]; }
 
-stored_writer() { stored_by_python writer 2>/dev/null; }
+store_backup_find_writer() { run_backup_python writer 2>/dev/null; }
 
-stored_data() { if [ -n "$1" ]; then stored_by_python data "$1"; else stored_by_python data 2>/dev/null || :; fi; }
+store_backup_dataset_id() { if [ -n "$1" ]; then run_backup_python data "$1"; else run_backup_python data 2>/dev/null || :; fi; }
 
-stored_owner() { :; }
+store_backup_database_owner() { :; }
 
-stored_make() { :; }
+store_backup_create_database() { :; }
 
-stored_omits() { [ -z "$OMITTED" ] || stored_by_python omits; }
+store_backup_drop_database() { run_backup_python drop "$1"; }
 
-# with_dump ID WHAT WORDS: has the engine do that with it.
-with_dump() {
+store_backup_list_omitted() { [ -z "$OMITTED_MESSAGE" ] || run_backup_python omits; }
+
+# pipe_dump_to_hook ID HOOK ACTION: passes the backup's dump to the hook. ACTION is the verb for the error message.
+pipe_dump_to_hook() {
     local code
     code=0
-    restore_fetch "$1" | { engine "$2" || code=$?; cat >/dev/null; exit $code; } >"$WORK/found" 2>"$WORK/words" || code=$?
-    [ ! -e "$WORK/unread" ] || fail "backup $1 can't be read: $(cat "$WORK/unread")"
-    [ $code -eq 0 ] || fail "backup $1 $3: $(cat "$WORK/short" "$WORK/words" 2>/dev/null | backup_one_line)"
+    restore_fetch "$1" | { call_backup_hook "$2" || code=$?; cat >/dev/null; exit $code; } >"$WORK/found" 2>"$WORK/words" || code=$?
+    [ ! -e "$WORK/unread" ] || fail "Cannot read backup $1: $(cat "$WORK/unread")"
+    [ $code -eq 0 ] || fail "Cannot $3 backup $1: $(cat "$WORK/short" "$WORK/words" 2>/dev/null | backup_summarize_error)"
     cat "$WORK/found" 2>/dev/null || :
 }
 
-restore_read() { with_dump "$1" read "can't be restored"; }
+restore_verify_dump() { pipe_dump_to_hook "$1" read restore; }
 
-load() { if command -v stored_load >/dev/null; then stored_load "$1"; else with_dump "$1" load 'does not load'; fi; }
+load_and_verify() { if command -v store_backup_load >/dev/null; then store_backup_load "$1"; else pipe_dump_to_hook "$1" load load; fi; }
 
-restore_beside() {
+restore_as_copy() {
     local began
-    began=$(uptime_centiseconds) BESIDE=${1:?}
+    began=$(uptime_centiseconds) COPY_BACKUP_ID=${1:?}
     lock_server
-    BESIDE_NAME=$(engine beside)
-    restore_read "$1"
-    restore_need_room "$1" 2 # with indexes, or the log that is rewritten
-    trap 'engine drop "$DATABASE" || echo "a part of the copy is left ($BESIDE_NAME): delete it" >&2; tidy' EXIT
-    load "$1"
-    trap tidy EXIT
-    log "backup $1: restored as $BESIDE_NAME in $(seconds_since "$began") s; all else is as it was"
+    COPY_NAME=$(call_backup_hook beside)
+    restore_verify_dump "$1"
+    restore_require_disk_space "$1" 2 # the data, plus its indexes or a rewrite of the log
+    trap 'call_backup_hook drop_database "$DATABASE" || echo "Cannot remove the incomplete copy ($COPY_NAME). Delete it manually." >&2; remove_temporary_data' EXIT
+    load_and_verify "$1"
+    trap remove_temporary_data EXIT
+    log "backup $1: restored as $COPY_NAME in $(seconds_since "$began") s; the live data is unchanged"
 }
 
-stored_state() { if [ -e "$STORE_SHUT" ]; then echo shut; else stored_by_python state 2>/dev/null || :; fi; }
+store_backup_lockout_state() { if [ -e "$STORE_SHUT" ]; then echo shut; else run_backup_python state 2>/dev/null || :; fi; }
 
-# A unit, so that it outlasts a boot. nftables.service flushes all tables when it stops.
-keep_out() {
+# The firewall rule is a systemd unit, so that it survives a reboot. It restarts with nftables.service, which flushes
+# all tables when it stops.
+enable_lockout_firewall() {
     cat >"$STORE_SHUT.new" <<END
 [Unit]
 Description=Keeps applications out until a restore has come to its end
@@ -107,31 +118,31 @@ END
     sync "$STORE_SHUT" "${STORE_SHUT%/*}" "${STORE_SHUT%/*}/multi-user.target.wants"
 }
 
-let_in() {
+disable_lockout_firewall() {
     [ -e "$STORE_SHUT" ] || return 0
     systemctl -q disable --now "${STORE_SHUT##*/}"
     rm "$STORE_SHUT"
     systemctl daemon-reload
 }
 
-# Under a lock of its own: the timer must not act on what it has read before a restore began.
-follow() (
+# Holds a separate lock, so that the timer cannot apply a state that it read before a restore started.
+sync_lockout() (
     flock 6
-    state=$(stored_by_python state)
-    if [ "$state" = shut ]; then keep_out; else let_in; fi
+    state=$(run_backup_python state)
+    if [ "$state" = shut ]; then enable_lockout_firewall; else disable_lockout_firewall; fi
 ) 6>"$STATE/shut-lock"
 
-stored_shut() {
-    stored_by_python state shut
-    follow
+store_backup_lock_out() {
+    run_backup_python state shut
+    sync_lockout
 }
 
-stored_disconnect() {
-    (flock 6 && keep_out) 6>"$STATE/shut-lock"
-    ! store_serves || stored_by_python dismiss
+store_backup_disconnect_clients() {
+    (flock 6 && enable_lockout_firewall) 6>"$STATE/shut-lock"
+    ! store_serves || run_backup_python dismiss
 }
 
-stored_open() {
-    stored_by_python state open
-    follow
+store_backup_end_lockout() {
+    run_backup_python state open
+    sync_lockout
 }

@@ -3,7 +3,7 @@
 set -eu
 
 galera_import_count() {
-    galera_do "SET SESSION wsrep_sync_wait = @@wsrep_on;
+    galera_admin_query "SET SESSION wsrep_sync_wait = @@wsrep_on;
         SELECT (SELECT COUNT(*) FROM information_schema.tables WHERE table_schema = '$DATABASE' AND table_name <> 'ha_cluster_drill')
         + (SELECT COUNT(*) FROM mysql.proc WHERE db = '$DATABASE') + (SELECT COUNT(*) FROM mysql.event WHERE db = '$DATABASE')"
 }
@@ -14,11 +14,11 @@ galera_import_try() { chmod 711 "$SCRATCH" && galera_import_load 'Scratch instan
 galera_import_replace() {
     local previous error was_partial
     previous=$IMPORT_DIR/previous-$DATABASE.sql.gz was_partial=
-    [ ! -e "$HALF" ] || was_partial=yes
+    [ ! -e "$PARTIAL_RESTORE_MARKER" ] || was_partial=yes
     # After an interrupted import, the file has the only complete copy.
     if [ -n "$was_partial" ] && [ -e "$previous" ]; then was_partial=; else galera_import_save "$previous"; fi
-    : >"$HALF"
-    sync "$previous" "$HALF"
+    : >"$PARTIAL_RESTORE_MARKER"
+    sync "$previous" "$PARTIAL_RESTORE_MARKER"
     import_commit
     if galera_import_load "Database $DATABASE" >/dev/null 2>"$WORK/errors"; then
         rm "$previous"
@@ -26,13 +26,13 @@ galera_import_replace() {
     fi
     error="The dump failed on $(uname -n): $(import_error)"
     log "The import failed. Reloading the previous data."
-    { galera_drop "$DATABASE" && galera_make "$DATABASE" && gzip -dc "$previous" | galera_load "$DATABASE"; } >/dev/null 2>"$WORK/errors" ||
+    { galera_drop_database "$DATABASE" && galera_create_database "$DATABASE" && gzip -dc "$previous" | galera_load "$DATABASE"; } >/dev/null 2>"$WORK/errors" ||
         fail "$error
 Reloading the previous data also failed: $(import_error)
 The previous data is in $previous on $(uname -n)."
-    [ -n "$was_partial" ] || rm "$HALF"
+    [ -n "$was_partial" ] || rm "$PARTIAL_RESTORE_MARKER"
     rm "$previous"
-    trap 'rm -f "$IMPORT_FILE"; tidy; exit 3' EXIT
+    trap 'rm -f "$IMPORT_FILE"; remove_temporary_data; exit 3' EXIT
     fail "$error"
 }
 
@@ -46,33 +46,34 @@ Repair or drop the object that the error names, then run the import again."; }
 
 # galera_import_load LABEL: recreates the database from the stored SQL.
 #
-# The session runs as the account that becomes the definer of views, triggers and routines: the application's, or for an additional
-# database a dedicated one. That account is unlocked only until the session is open, and the database does not exist during that time.
+# The session runs as the account that becomes the definer of views, triggers and routines: the application's, or a
+# dedicated one for an additional database. That account is unlocked only until the session is open, and the database
+# does not exist during that time.
 galera_import_load() (
     account=${OWNER:-ha_cluster_import_$DATABASE} password='' socket=/run/mysqld/mysqld.sock
     [ -z "$IN_SCRATCH" ] || socket=$SCRATCH/socket
     if [ -z "$OWNER" ]; then
         password=$(import_random)
-        printf '%s\n' "$(galera_user_sql "$account"); ALTER USER '$account'@'%' IDENTIFIED BY '$password';
-            GRANT ALL PRIVILEGES ON $(galera_all_of "$DATABASE") TO '$account'@'%'" | as_root mariadb --skip-print-query-on-error || exit 1
+        printf '%s\n' "$(galera_create_user_sql "$account"); ALTER USER '$account'@'%' IDENTIFIED BY '$password';
+            GRANT ALL PRIVILEGES ON $(galera_grant_target "$DATABASE") TO '$account'@'%'" | run_mariadb_client mariadb --skip-print-query-on-error || exit 1
     elif [ -z "$IN_SCRATCH" ]; then
         password=$(setting /etc/ha-cluster/secrets/database DATABASE_PASSWORD)
     fi
     rm -f "$WORK/sent"
-    galera_drop "$DATABASE" && limit=$(galera_do 'SELECT @@GLOBAL.max_allowed_packet') || exit 1
-    galera_do "SET GLOBAL max_allowed_packet = 1073741824; ALTER USER '$account'@'%' ACCOUNT UNLOCK" || exit 1
+    galera_drop_database "$DATABASE" && limit=$(galera_admin_query 'SELECT @@GLOBAL.max_allowed_packet') || exit 1
+    galera_admin_query "SET GLOBAL max_allowed_packet = 1073741824; ALTER USER '$account'@'%' ACCOUNT UNLOCK" || exit 1
     {
         wait_for 20 galera_import_is_connected "$account" || :
-        galera_do "ALTER USER '$account'@'%' ACCOUNT LOCK; SET GLOBAL max_allowed_packet = $limit" || exit 1
-        for id in $(galera_import_sessions "$account" '<>'); do galera_do "KILL $id" 2>/dev/null || :; done
+        galera_admin_query "ALTER USER '$account'@'%' ACCOUNT LOCK; SET GLOBAL max_allowed_packet = $limit" || exit 1
+        for id in $(galera_import_sessions "$account" '<>'); do galera_admin_query "KILL $id" 2>/dev/null || :; done
         # No line break, so that error messages have the line numbers of the dump.
-        galera_make "$DATABASE" && printf '%s' "USE \`$DATABASE\`; " && import_read "$1" && : >"$WORK/sent"
+        galera_create_database "$DATABASE" && printf '%s' "USE \`$DATABASE\`; " && import_read "$1" && : >"$WORK/sent"
     } | MYSQL_PWD=$password setpriv --reuid nobody --regid nogroup --clear-groups --no-new-privs \
         mariadb --no-defaults --socket="$socket" --user="$account" --default-character-set=utf8mb4 --max-allowed-packet=1G \
         --binary-mode --local-infile=0 --comments --skip-reconnect --skip-print-query-on-error 3>&- 8>&- 9>&- && [ -e "$WORK/sent" ]
 )
 
-# galera_import_sessions ACCOUNT =|<>: the IDs of its local, or of its remote sessions.
-galera_import_sessions() { galera_do "SELECT id FROM information_schema.processlist WHERE user = '$1' AND host $2 'localhost'"; }
+# galera_import_sessions ACCOUNT =|<>: prints the IDs of the account's local (=) or remote (<>) sessions.
+galera_import_sessions() { galera_admin_query "SELECT id FROM information_schema.processlist WHERE user = '$1' AND host $2 'localhost'"; }
 
 galera_import_is_connected() { [ -n "$(galera_import_sessions "$1" =)" ]; }

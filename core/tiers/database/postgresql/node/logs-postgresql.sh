@@ -1,31 +1,33 @@
 #!/bin/sh
-# PostgreSQL under Patroni: what backup-logs.sh asks of an engine. Sourced by backup.sh. Positions are the numbers of WAL segments.
+# The point-in-time recovery hooks for PostgreSQL; see backup-logs.sh. Sourced by backup-sql.sh.
+# A log position is the number of a WAL segment.
 #
-# No archive_command, with which a host that is away fills the disk: segments are taken while wal_keep_size has them there anyway.
+# archive_command is not used, because it would fill the disk while the backup host is down. Segments are instead
+# uploaded while wal_keep_size retains them.
 set -eu
 
 pg_segment_sql() { echo "floor(($1 - '0/1') / 16777216)"; }
 
-postgresql_log_size() { echo 0; }
+postgresql_log_size_factor() { echo 0; }
 
-postgresql_spare() { :; }
+postgresql_purge_logs() { :; }
 
-postgresql_run() { postgresql_ask 'SELECT extract(epoch FROM pg_postmaster_start_time())'; }
+postgresql_server_run_id() { postgresql_admin_query 'SELECT extract(epoch FROM pg_postmaster_start_time())'; }
 
-postgresql_position() { postgresql_ask "SELECT $(pg_segment_sql redo_lsn) FROM pg_control_checkpoint()"; }
+postgresql_log_position() { postgresql_admin_query "SELECT $(pg_segment_sql redo_lsn) FROM pg_control_checkpoint()"; }
 
-postgresql_base() {
-    as_postgres pg_basebackup --username replicator --pgdata - --format tar --wal-method none --checkpoint fast --no-manifest </dev/null
+postgresql_stream_base_backup() {
+    run_postgres_client pg_basebackup --username replicator --pgdata - --format tar --wal-method none --checkpoint fast --no-manifest </dev/null
 }
 
-# A recovery knows that it has reached a moment only by a commit after it.
-postgresql_mark() (
-    second=$(echo "SELECT floor(extract(epoch FROM now())) FROM pg_logical_emit_message(true, 'ha-cluster', '')" | pg_sql "$(postgresql_writer)" 30) &&
+# Commits a marker, because recovery detects that it has reached the target time only when it sees a later commit.
+postgresql_sync_log() (
+    unix_time=$(echo "SELECT floor(extract(epoch FROM now())) FROM pg_logical_emit_message(true, 'ha-cluster', '')" | pg_sql "$(postgresql_find_writer)" 30) &&
         postgresql_catch_up &&
-        postgresql_ask "SELECT '$second ' || $(pg_segment_sql 'CASE WHEN pg_is_in_recovery() THEN pg_last_wal_replay_lsn() ELSE pg_current_wal_flush_lsn() END')"
+        postgresql_admin_query "SELECT '$unix_time ' || $(pg_segment_sql 'CASE WHEN pg_is_in_recovery() THEN pg_last_wal_replay_lsn() ELSE pg_current_wal_flush_lsn() END')"
 )
 
-# Of whatever timeline.
+# pg_log_files FROM TO: lists these WAL segments on all timelines, and the timeline history files.
 pg_log_files() (
     cd "$PG_DATA/pg_wal" || exit 1
     for number in $(seq "$1" "$2"); do
@@ -36,27 +38,28 @@ pg_log_files() (
 
 postgresql_has_logs() { pg_log_files "$@" >/dev/null 2>&1; }
 
-# The last one is being written (tar's exit code 1), and comes again with the next part. One that was recycled meanwhile has another name.
-postgresql_logs() {
+# The last segment is still being written (tar's exit code 1), and is uploaded again with the next part. The second
+# listing detects a segment that was recycled in the meantime, because recycling renames it.
+postgresql_archive_logs() {
     { pg_log_files "$@" | tar -c --warning=no-file-changed -C "$PG_DATA/pg_wal" --files-from - || [ $? -eq 1 ]; } && pg_log_files "$@" >/dev/null
 }
 
-postgresql_replay_base() { mkdir "$SCRATCH/data" && tar -x --no-same-owner -C "$SCRATCH/data"; }
+postgresql_restore_base_backup() { mkdir "$SCRATCH/data" && tar -x --no-same-owner -C "$SCRATCH/data"; }
 
-postgresql_replay() (
+postgresql_replay_logs() (
     cd "$SCRATCH/data" || exit 1
     rm -f standby.signal postgresql.auto.conf postgresql.conf pg_hba.conf
     touch recovery.signal
-    # Checksums are of a dump's text, which has times in the server's zone.
+    # Use the live server's time zone: checksums are computed from the dump's text, which contains local times.
     pg_value "$NODE" "SELECT format('timezone = %L', current_setting('timezone'))" >postgresql.conf || exit 1
     echo 'local all all trust' >pg_hba.conf
     chown -R postgres "$SCRATCH" &&
         postgresql_scratch_run -c hot_standby=off -c max_prepared_transactions=200 -c "restore_command=cp $SCRATCH/logs/%f %p" \
-            -c "recovery_target_time=$(logs_utc "$1")+00" -c recovery_target_inclusive=off -c recovery_target_action=promote || exit 1
-    until postgresql_scratch_answers; do
-        runs_scratch || fail "$(recent_logs "$SCRATCH_UNIT" | grep -E 'FATAL|PANIC' | grep -v 'database system is' || echo 'PostgreSQL has ended')"
+            -c "recovery_target_time=$(logs_format_utc "$1")+00" -c recovery_target_inclusive=off -c recovery_target_action=promote || exit 1
+    until postgresql_is_scratch_ready; do
+        is_scratch_running || fail "$(recent_logs "$SCRATCH_UNIT" | grep -E 'FATAL|PANIC' | grep -v 'database system is' || echo 'PostgreSQL exited during recovery')"
         sleep 0.5
     done
 )
 
-runs_scratch() { systemctl -q is-active "$SCRATCH_UNIT"; }
+is_scratch_running() { systemctl -q is-active "$SCRATCH_UNIT"; }

@@ -1,7 +1,8 @@
 #!/bin/sh
-# PostgreSQL under Patroni: what database-users.sh asks of an engine. Sourced by it.
+# The user management hooks for PostgreSQL. Sourced by database-users.sh.
 #
-# Users own nothing, so that they can come and go: who writes a database acts there as its owner, and who reads it is a member of DB_reader.
+# Users own no objects, so they can be added and removed freely. A user with write access acts as the database's owner
+# role, and a user with read access is a member of DB_reader.
 set -eu
 
 . "$HERE/postgresql-ask.sh"
@@ -10,9 +11,10 @@ PG_MEMBERS='pg_auth_members JOIN pg_roles u ON u.oid = member JOIN pg_roles r ON
 
 pg_owner_of() { if [ "$1" = "$(pg_fact DATABASE)" ]; then pg_fact DATABASE_USER; else echo "$1_owner"; fi; }
 
-pg_role_sql() { printf '%s\n' "SELECT 'CREATE ROLE \"$1\"' WHERE to_regrole('\"$1\"') IS NULL \\gexec"; }
+pg_create_role_sql() { printf '%s\n' "SELECT 'CREATE ROLE \"$1\"' WHERE to_regrole('\"$1\"') IS NULL \\gexec"; }
 
-# pg_users_sql STATEMENTS [DB]: on the writer, past every command line and log. The founder has no standby yet that it could wait for.
+# pg_users_sql STATEMENTS [DB]: runs them on the writer, and keeps them out of command lines and logs. Commits locally
+# if there is no standby to wait for, as during bootstrap.
 pg_users_sql() (
     primary=$(wait_for 5 patroni_find primary) || exit 1
     export PGOPTIONS="$PG_NOTHING_OF_THEIRS"
@@ -25,45 +27,45 @@ $1
 SQL
 )
 
-postgresql_users_have() (
-    own=$(pg_fact DATABASE)
-    name="CASE r.rolname WHEN '$(pg_owner_of "$own")' THEN '$own' ELSE substring(r.rolname FROM '^(\\w+)_owner\$') END"
-    have=$(pg_users_sql "SELECT 'database', datname FROM pg_database JOIN pg_roles r ON r.oid = datdba WHERE datname = $name AND datconnlimit <> -2;
+postgresql_users_actual_state() (
+    app_database=$(pg_fact DATABASE)
+    name="CASE r.rolname WHEN '$(pg_owner_of "$app_database")' THEN '$app_database' ELSE substring(r.rolname FROM '^(\\w+)_owner\$') END"
+    actual=$(pg_users_sql "SELECT 'database', datname FROM pg_database JOIN pg_roles r ON r.oid = datdba WHERE datname = $name AND datconnlimit <> -2;
         SELECT 'user', u.rolname FROM $PG_MEMBERS WHERE r.rolname = 'ha_cluster_users';
         SELECT 'login', u.rolname FROM $PG_MEMBERS WHERE r.rolname = 'ha_cluster_users' AND u.rolcanlogin;
         SELECT CASE WHEN EXISTS (SELECT FROM pg_db_role_setting JOIN pg_database d ON d.oid = setdatabase
                 WHERE setrole = u.oid AND datname = $name AND 'role=' || r.rolname = ANY (setconfig)) THEN 'writes' ELSE 'changes' END,
             u.rolname, $name FROM $PG_MEMBERS WHERE $name IS NOT NULL;
         SELECT 'reads', u.rolname, left(r.rolname, -7) FROM $PG_MEMBERS WHERE r.rolname ~ '^\\w+_reader\$';") || exit 1
-    printf '%s\n' "$have"
-    # shellcheck disable=SC2016 # quotes of SQL
-    pg_users_sql "$(printf '%s\n' "$have" | sed -n 's/^database \(.*\)/\\connect \1\
+    printf '%s\n' "$actual"
+    # shellcheck disable=SC2016 # $$ is SQL dollar quoting
+    pg_users_sql "$(printf '%s\n' "$actual" | sed -n 's/^database \(.*\)/\\connect \1\
 SELECT DISTINCT $$readable \1$$ FROM pg_default_acl, aclexplode(defaclacl) WHERE grantee = to_regrole($$\1_reader$$);/p')"
 )
 
-postgresql_users_knows() { ! pg_refuses "$(patroni_find primary)" "$1" "$2"; }
+postgresql_users_has_password() { ! pg_refuses "$(patroni_find primary)" "$1" "$2"; }
 
 postgresql_users_add() {
     case $1 in
-    database) pg_users_sql "$(pg_role_sql "$2_owner")
+    database) pg_users_sql "$(pg_create_role_sql "$2_owner")
         CREATE DATABASE \"$2\" OWNER $2_owner TEMPLATE template0;" ;;
-    readable) pg_users_sql "$(pg_readable_sql "$(pg_owner_of "$2")" "$2_reader")" "$2" ;;
-    user) pg_users_sql "$(pg_role_sql ha_cluster_users && pg_role_sql "$2")
+    readable) pg_users_sql "$(pg_grant_read_sql "$(pg_owner_of "$2")" "$2_reader")" "$2" ;;
+    user) pg_users_sql "$(pg_create_role_sql ha_cluster_users && pg_create_role_sql "$2")
         GRANT ha_cluster_users TO \"$2\";" ;;
     password) pg_users_sql "ALTER ROLE \"$2\" PASSWORD '$(users_password "$2")';" ;;
     reads) pg_users_sql "GRANT $3_reader TO \"$2\";" ;;
     writes)
         [ -z "$(pg_users_sql "SELECT 1 FROM pg_class WHERE relowner = '\"$2\"'::regrole LIMIT 1;" "$3")" ] ||
-            fail "${USERS_REASON_PREFIX}it would act as $(pg_owner_of "$3"), and lose the tables that are its own: REASSIGN OWNED BY $2 TO $(pg_owner_of "$3") there"
+            fail "${USERS_REASON_PREFIX}this user would act as $(pg_owner_of "$3") and lose access to its own tables. In that database, run: REASSIGN OWNED BY $2 TO $(pg_owner_of "$3")"
         pg_users_sql "BEGIN; GRANT $(pg_owner_of "$3") TO \"$2\"; ALTER ROLE \"$2\" IN DATABASE \"$3\" SET role = $(pg_owner_of "$3"); COMMIT;"
         ;;
     login) pg_users_sql "ALTER ROLE \"$2\" LOGIN;" ;;
     esac
 }
 
-# pg_readable_sql OWNER READER: not by pg_read_all_data, which has all databases, and the hashes of passwords.
-pg_readable_sql() {
-    pg_role_sql "$2"
+# pg_grant_read_sql OWNER READER: avoids pg_read_all_data, which would expose all databases and the password hashes.
+pg_grant_read_sql() {
+    pg_create_role_sql "$2"
     cat <<SQL
 BEGIN;
 ALTER DEFAULT PRIVILEGES FOR ROLE $1 GRANT USAGE ON SCHEMAS TO $2;
@@ -85,10 +87,10 @@ postgresql_users_remove() {
     esac
 }
 
-# A database is shut by itself.
-postgresql_users_keeps_out() { false; }
+# A PostgreSQL lockout uses the database's connection limit, so no user has to be locked.
+postgresql_users_is_locked_out() { false; }
 
-# Who they are the writer says, as this node may not have heard yet.
+# Queries the writer for the locked users, because the change may not have replicated to this node yet.
 postgresql_users_end_sessions() (
     locked=$(pg_users_sql "SELECT quote_literal(coalesce(array_agg(u.oid), '{}')) FROM $PG_MEMBERS WHERE r.rolname = 'ha_cluster_users' AND NOT u.rolcanlogin;")
     echo "SELECT pg_terminate_backend(pid) FROM pg_stat_activity WHERE usesysid = ANY ($locked)" | pg_sql "$(pg_fact NODE)" >/dev/null

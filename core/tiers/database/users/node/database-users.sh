@@ -1,17 +1,22 @@
 #!/bin/sh
-# Databases and users beside the application's, as the stack file has them; see docs/databases-and-users.md. Sourced, after common.sh.
+# Manages the stack file's additional databases and users; see docs/databases-and-users.md. Source common.sh first.
 #
-# What is wanted and what is there are lines, and their difference is what a push does and what verify tells:
-#   database DB, readable DB      it is there; what it has and will have is open to its readers
-#   user USER, password USER      it is one of the stack file's, or was; it has the file's password
-#   reads USER DB, writes USER DB who writes reads too; "changes USER DB" is a part of writing, which nobody is meant to have
-#   login USER
-# users-ENGINE.sh has, as functions ENGINE_users_NAME:
-#   have             prints the lines that hold, but for passwords; 1 where it can't tell
-#   knows USER WORD  whether that is its password
-#   add LINE, remove LINE   to refuse, they fail with a line that begins with USERS_REASON_PREFIX
-#   keeps_out DB     whether those who may use it are locked for a restore
-#   end_sessions     of those who can't log in, on this node
+# The desired and the actual state are lists of these lines. A push applies the difference, and `verify` reports it.
+#   database DB       the database exists
+#   readable DB       its readers have access to its current and future objects
+#   user USER         the user is managed: it is or was in the stack file
+#   password USER     the user has the password from the stack file
+#   reads USER DB     the user has read access
+#   writes USER DB    the user has write access, which includes read access
+#   changes USER DB   the user has only some of the write privileges, which is never desired
+#   login USER        the user can log in
+#
+# users-ENGINE.sh defines these hooks, as functions named ENGINE_users_HOOK:
+#   actual_state                 prints the lines that are true, except for passwords. Returns 1 if the query fails
+#   has_password USER PASSWORD   whether that is the user's password
+#   add LINE, remove LINE        apply a change. To refuse it, they fail with a line starting with USERS_REASON_PREFIX
+#   is_locked_out DB             whether the database's users are locked for a restore
+#   end_sessions                 closes the sessions of locked users on this node
 set -eu
 
 USERS_FACTS=/etc/ha-cluster/database-users
@@ -23,77 +28,79 @@ for each in "$HERE"/users-*.sh; do
     . "$each"
 done
 
-users_fact() { [ ! -e $USERS_FACTS ] || setting $USERS_FACTS "$1"; }
+users_setting() { [ ! -e $USERS_FACTS ] || setting $USERS_FACTS "$1"; }
 
 users_password() { setting $USERS_SECRET "PASSWORD_$1"; }
 
-# users_agree: whether the passwords here are for the users here. They come by two pushes, between which this node would undo what the one
-# before it has done for all.
-users_agree() { [ -e $USERS_SECRET ] && [ "$(setting $USERS_SECRET FOR)" = "$(users_fact LIST)" ]; }
+# users_agree: whether the installed passwords belong to the installed user list. They arrive in separate
+# pushes. Applying them in between would revert the cluster-wide changes that the previous node made.
+users_agree() { [ -e $USERS_SECRET ] && [ "$(setting $USERS_SECRET FOR)" = "$(users_setting LIST)" ]; }
 
-# users_wanted ENGINE
-users_wanted() (
-    for name in $(users_fact DATABASES); do echo "database $name"; done
-    for user in $(users_fact USERS); do
+# users_desired_state ENGINE: prints the state lines that the stack file asks for.
+users_desired_state() (
+    for name in $(users_setting DATABASES); do echo "database $name"; done
+    for user in $(users_setting USERS); do
         echo "user $user"
         ! users_agree || echo "password $user"
-        out=
-        for name in $(users_fact "READS_$user"); do
+        is_locked=
+        for name in $(users_setting "READS_$user"); do
             printf '%s\n' "readable $name" "reads $user $name"
-            ! "$1_users_keeps_out" "$name" || out=yes
+            ! "$1_users_is_locked_out" "$name" || is_locked=yes
         done
-        for name in $(users_fact "WRITES_$user"); do echo "writes $user $name"; done
-        [ -n "$out" ] || echo "login $user"
+        for name in $(users_setting "WRITES_$user"); do echo "writes $user $name"; done
+        [ -n "$is_locked" ] || echo "login $user"
     done
 )
 
-# users_due ENGINE: lines "add LINE", then "remove LINE", so that one which fails leaves nobody without.
-# A user that has left keeps its rights, by which its views and triggers run.
+# users_due ENGINE: prints "add LINE" entries before "remove LINE" entries, so that a failure midway leaves
+# no user without access. A user removed from the stack file keeps its privileges, which its views and triggers need.
 users_due() (
-    have=$("$1_users_have") || exit 1
+    actual=$("$1_users_actual_state") || exit 1
     {
-        users_wanted "$1" | sed 's/^/wanted /'
-        printf '%s\n' "$have" | sed 's/^/there /'
-        ! users_agree || for user in $(users_fact USERS); do
-            ! "$1_users_knows" "$user" "$(users_password "$user")" || echo "there password $user"
+        users_desired_state "$1" | sed 's/^/wanted /'
+        printf '%s\n' "$actual" | sed 's/^/actual /'
+        ! users_agree || for user in $(users_setting USERS); do
+            ! "$1_users_has_password" "$user" "$(users_password "$user")" || echo "actual password $user"
         done
     } | awk '
         { line = substr($0, length($1) + 2) }
         $1 == "wanted" { if (!(line in wanted)) order[++count] = line; wanted[line]; next }
-        { there[line] }
+        { actual[line] }
         $2 == "changes" && ("writes " $3 " " $4) in wanted { next }
-        !(line in wanted) && ($2 == "login" || (NF == 4 && ("user " $3) in wanted)) { last = last "remove " line "\n" }
-        END { for (at = 1; at <= count; at++) if (!(order[at] in there)) print "add " order[at]; printf "%s", last }'
+        !(line in wanted) && ($2 == "login" || (NF == 4 && ("user " $3) in wanted)) { removals = removals "remove " line "\n" }
+        END { for (i = 1; i <= count; i++) if (!(order[i] in actual)) print "add " order[i]; printf "%s", removals }'
 )
 
-# users_words: what is wrong, for each line of users_due.
-users_words() {
-    sed -E 's/^add (database|user) (.*)/\1 \2 is missing, or was made by hand/
-        s/^add readable (.*)/\1 is closed to its readers/
-        s/^add password (.*)/\1 has another password/
+# users_describe_drift: turns the output of users_due into a one-line list of problems.
+users_describe_drift() {
+    sed -E 's/^add (database|user) (.*)/\1 \2 is missing or was created manually/
+        s/^add readable (.*)/\1 is not accessible to its read-only users/
+        s/^add password (.*)/\1 has a different password/
         s/^add login (.*)/\1 is locked/
-        s/^remove login (.*)/\1 may log in/
-        s/^add (.*)s (.*) (.*)/\2 may not \1 \3/
-        s/^remove (.*)s (.*) (.*)/\2 may \1 \3/' | paste -s -d ';' | sed 's/;/; /g'
+        s/^remove login (.*)/\1 can log in but should be locked/
+        s/^add (.*)s (.*) (.*)/\2 cannot \1 \3/
+        s/^remove (.*)s (.*) (.*)/\2 can \1 \3 but should not/' | paste -s -d ';' | sed 's/;/; /g'
 }
 
-# users_lacks ENGINE: what somebody has changed by hand; nothing where a node can't say.
-users_lacks() { ! users_agree || users_due "$1" 2>/dev/null | users_words; }
+# users_lacks ENGINE: describes manual changes to the users. Prints nothing if this node cannot query them.
+# The name must stay: the on-demand inspect.sh also calls it on servers that have the scripts of release 1ccc81ab.
+users_lacks() { ! users_agree || users_due "$1" 2>/dev/null | users_describe_drift; }
 
-# users_mend ENGINE [PATTERN]: for the whole cluster; only the lines that match. Of an error no more than its number: its words may quote a password.
+# users_mend ENGINE [PATTERN]: applies the pending changes that match PATTERN, for the whole cluster. Reports only
+# the code of a database error, because its text may contain a password.
 users_mend() (
-    due=$(users_due "$1") || fail "the database does not say which users it has"
-    printf '%s\n' "$due" | grep -E "${2:-.}" | while read -r does line; do
-        # shellcheck disable=SC2086 # its words
-        said=$("$1_users_$does" $line 2>&1) || {
-            said=$(printf '%s\n' "$said" | grep -oE -m 1 "^$USERS_REASON_PREFIX.*|ERROR:? *[0-9A-Z]*" || echo 'no answer')
-            fail "$(echo "$does $line" | users_words), and that can't be changed: ${said#"$USERS_REASON_PREFIX"} (docs/databases-and-users.md)"
+    changes=$(users_due "$1") || fail "Cannot query the database for its users. To find the cause, run: ha-cluster verify"
+    printf '%s\n' "$changes" | grep -E "${2:-.}" | while read -r action line; do
+        # shellcheck disable=SC2086 # the line must be split into arguments
+        output=$("$1_users_$action" $line 2>&1) || {
+            output=$(printf '%s\n' "$output" | grep -oE -m 1 "^$USERS_REASON_PREFIX.*|ERROR:? *[0-9A-Z]*" || echo 'no answer')
+            fail "Cannot update the database users ($(echo "$action $line" | users_describe_drift)): ${output#"$USERS_REASON_PREFIX"} (docs/databases-and-users.md)"
         }
-        log "users: $does $line"
+        log "users: $action $line"
     done
 )
 
-# users_apply ENGINE: of a push. Not on its way back, as other nodes have the new files.
+# users_apply ENGINE: updates the users during a push. Skipped in a rollback, because other nodes have the new files.
 users_apply() {
     [ -z "$WAY_BACK" ] || return 0
     if [ -e $USERS_FACTS ]; then
